@@ -18,6 +18,7 @@ import (
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
+	"ringo/testkit/memnet"
 )
 
 const (
@@ -40,7 +41,7 @@ type array struct {
 	a, b, c *machine
 	target  *memtarget.Target
 	second  *memtarget.Target // has the LUN second/1
-	wires   [3]memtarget.Network
+	wires   [3]memnet.Network
 	portals [3]int // the target's numbers of the nodes' portals
 	opened  int
 	badRead atomic.Pointer[int] // the portal at which the next READ fails

@@ -26,6 +26,7 @@ import (
 	"ringo/node/nodetest"
 	"ringo/storage/block"
 	"ringo/storage/pool"
+	"ringo/testkit/memnet"
 )
 
 const mib = 1 << 20
@@ -35,7 +36,7 @@ type rack struct {
 	t         *testing.T
 	keys      *keys.Folder
 	net       linktest.Network
-	udp       linktest.Packets
+	udp       memnet.Packets
 	tie       *sharedtest.LUN  // nil: there is no SAN
 	customize func(*node.Host) // changes the machines that are added, if it is there
 	more      string           // is appended to their ringo.yaml

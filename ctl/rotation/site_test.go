@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/ctl/rotation"
 	"ringo/frontend/server/servertest"
@@ -34,7 +34,7 @@ func onSite(t *testing.T, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(10 * time.Minute) }) // for dials that outlive the servers
 		s := &site{Installation: servertest.Install(t), t: t, addresses: map[string]string{}}
-		s.Network = new(servertest.Network)
+		s.Network = servertest.NewNetwork()
 		require.NoError(t, s.Keys.WriteUser("ann", s.Keys.Path))
 		test(t, s)
 	})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 )
 
@@ -15,7 +15,7 @@ func TestClusterPoolCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(10 * time.Minute) }) // dials that outlive the servers end
 		i := servertest.Install(t)
-		i.Network = new(servertest.Network)
+		i.Network = servertest.NewNetwork()
 		a := i.NewRack().AddCluster(i, "a")[0]
 		_, err := a.As("ann").Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}})
 		require.NoError(t, err)

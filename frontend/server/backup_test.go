@@ -23,10 +23,12 @@ func TestStalledBackupDownload(t *testing.T) {
 		time.Sleep(time.Second) // tasks are listed by their start
 		x, err := c.Exports().Open(t.Context(), "demo", v1.NewExport{})
 		require.NoError(t, err)
+		unpace := r.pace()
 		conn, raw := r.entry.dialTLS()
 		_, err = io.WriteString(conn, r.head(http.MethodGet, "vms/demo/exports/"+x.ID+"/backup", ""))
 		require.NoError(t, err)
 		dropped(t, raw, time.Minute, "a backup that is not read")
+		unpace()
 		time.Sleep(time.Minute)
 		tasks, err := c.Tasks().List(t.Context())
 		require.NoError(t, err)

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server"
-	"ringo/frontend/server/servertest"
+	"ringo/testkit/memnet"
 )
 
 // TestBalance fills one node of two, and has the cluster even that out.
@@ -76,7 +76,7 @@ func testBalance(t *testing.T) {
 
 // wires are connections that a node makes, all of which can be cut.
 type wires struct {
-	network *servertest.Network
+	network *memnet.Network
 	mu      sync.Mutex
 	all     []net.Conn
 	refuse  int // so many of the next ones

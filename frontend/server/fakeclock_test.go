@@ -12,12 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/hv"
 	"ringo/node"
 	"ringo/node/vm"
+	"ringo/testkit/memnet"
 )
 
 // long is several times the longest timeout of a request, which is 2 minutes.
@@ -35,7 +36,7 @@ type rig struct {
 // install makes an installation on an in-memory network.
 func install(t *testing.T) *servertest.Installation {
 	i := servertest.Install(t)
-	i.Network = new(servertest.Network)
+	i.Network = servertest.NewNetwork()
 	return i
 }
 
@@ -84,7 +85,7 @@ func newRig(t *testing.T, proxied bool, change ...func(*node.Host)) *rig {
 }
 
 // client is the administrator's client. The channel receives each connection it opens.
-func (r *rig) client() (*client.Client, chan *servertest.Conn) {
+func (r *rig) client() (*client.Client, chan *memnet.Conn) {
 	dir := r.t.TempDir()
 	require.NoError(r.t, r.Keys.WriteUser("ann", dir))
 	k, err := client.Keys(dir)
@@ -93,7 +94,7 @@ func (r *rig) client() (*client.Client, chan *servertest.Conn) {
 	if r.entry != r.site {
 		k.Via = r.Name
 	}
-	conns := make(chan *servertest.Conn, 100)
+	conns := make(chan *memnet.Conn, 100)
 	k.Dial = client.DialWith(func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c := r.entry.dial()
 		conns <- c
@@ -105,15 +106,15 @@ func (r *rig) client() (*client.Client, chan *servertest.Conn) {
 }
 
 // dial opens a connection without TLS.
-func (s *site) dial() *servertest.Conn {
+func (s *site) dial() *memnet.Conn {
 	c, err := s.Network.Dial(s.t.Context(), "tcp", s.Address)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = c.Close() })
-	return c.(*servertest.Conn)
+	return c.(*memnet.Conn)
 }
 
 // dialTLS opens a connection for requests that a test writes itself.
-func (s *site) dialTLS() (*tls.Conn, *servertest.Conn) {
+func (s *site) dialTLS() (*tls.Conn, *memnet.Conn) {
 	raw := s.dial()
 	c := tls.Client(raw, &tls.Config{InsecureSkipVerify: true})
 	require.NoError(s.t, c.Handshake())

@@ -22,7 +22,7 @@ import (
 	"ringo/node"
 	"ringo/node/store"
 	"ringo/node/vm"
-	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/memnet"
 )
 
 // tunedVM is the VM "hot" of liveSettings, alone on its node, with the test as its guest.
@@ -35,7 +35,7 @@ func newTunedVM(t *testing.T, i *servertest.Installation) *tunedVM {
 	p, customize := &tunedVM{}, i.Customize
 	i.Settings = "memory-unbacked: 1G"
 	i.Customize = func(h *node.Host) {
-		if h.DialSAN = new(memtarget.Network).Dial; customize != nil {
+		if h.DialSAN = new(memnet.Network).Dial; customize != nil {
 			customize(h)
 		}
 		h.Memory, h.HV.TimerCost, p.backend = 200<<20, time.Millisecond, h.HV.Backend.(*hvtest.Fake)

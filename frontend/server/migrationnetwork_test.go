@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/node/log"
 )
@@ -46,7 +46,7 @@ func testMigrationNetwork(t *testing.T) {
 		}
 	})
 	for name, s := range all {
-		i.Network.Alias(s.Address, own(name))
+		i.Network.Alias(s.Address, own(name).String()+":443")
 	}
 	a := all["a"]
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "web", Memory: 8 * mib, Kernel: "talk"}, nil))

@@ -10,21 +10,28 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
-	"ringo/frontend/server/servertest"
+	v1 "ringo/api/v1"
+	"ringo/testkit/memnet"
 )
 
 // These tests check that a client that stalls loses its connection in bounded time.
 
 // dropped requires that the node closes a connection within a time of the fake clock. The
 // limits below include the 5 s that TLS tries to send its closing alert.
-func dropped(t *testing.T, c *servertest.Conn, within time.Duration, what string) {
+func dropped(t *testing.T, c *memnet.Conn, within time.Duration, what string) {
 	t.Helper()
 	select {
 	case <-c.PeerClosed():
 	case <-time.After(within):
 		t.Errorf("%s: the connection is still open after %v", what, within)
 	}
+}
+
+// pace makes each read take fake time. httputil.ReverseProxy flushes the header on a goroutine of its own, under
+// the mutex of its writes; that must be over before a write stalls, or the clock never advances.
+func (r *rig) pace() (unpace func()) {
+	r.Network.Rate.Store(1 << 30)
+	return func() { r.Network.Rate.Store(0) }
 }
 
 func TestUnauthenticatedClientIsDropped(t *testing.T) {
@@ -83,7 +90,7 @@ func TestStalledReaderIsDropped(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		require.NoError(t, r.do(http.MethodPost, "/v1/volumes", v1.NewVolume{Name: "main/big", Size: 8 * mib}, nil))
 		const upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
-		stall := func(path, lines string, status int) *servertest.Conn {
+		stall := func(path, lines string, status int) *memnet.Conn {
 			c, raw := r.entry.dialTLS()
 			_, err := io.WriteString(c, r.head(http.MethodGet, path, lines))
 			require.NoError(t, err)
@@ -92,7 +99,9 @@ func TestStalledReaderIsDropped(t *testing.T) {
 			require.Equal(t, status, a.StatusCode)
 			return raw
 		}
+		unpace := r.pace()
 		dropped(t, stall("volumes/main/big/content", "", http.StatusOK), 36*time.Second, "download")
+		unpace()
 		dropped(t, stall("events", "", http.StatusOK), 2*time.Minute, "events, once the buffers are full")
 		dropped(t, stall("vms/other/console", upgrade, http.StatusSwitchingProtocols), time.Minute, "console")
 		tunnel := stall("vms/other/vsock/22", upgrade, http.StatusSwitchingProtocols)

@@ -61,7 +61,7 @@ func (w *world) all(what string, ends []func()) func() {
 }
 
 func (w *world) cutBothWays(a, b netip.Addr) []func() {
-	return []func(){w.net.cut(a, b), w.net.cut(b, a)}
+	return []func(){w.net.Cut(a.String(), b.String()), w.net.Cut(b.String(), a.String())}
 }
 
 func (w *world) powerLoss(m *machine) func() {
@@ -78,7 +78,7 @@ func (w *world) partition(m *machine, from []*machine) func() {
 	what, oneWay := m.name+" is cut from", w.rand.IntN(4) == 0
 	for _, other := range from {
 		if what += " " + other.name; oneWay {
-			ends = append(ends, w.net.cut(m.address, other.address))
+			ends = append(ends, w.net.Cut(m.address.String(), other.address.String()))
 		} else {
 			ends = append(ends, w.cutBothWays(m.address, other.address)...)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
@@ -27,6 +27,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/medium"
 	"ringo/storage/ram"
+	"ringo/testkit/memnet"
 )
 
 const (
@@ -65,7 +66,7 @@ type machine struct {
 type boot struct {
 	node   *node.Node
 	member *member.Member
-	host   *host
+	host   *memnet.Host
 	end    context.CancelFunc
 	off    time.Time // when it lost its power
 }
@@ -105,9 +106,9 @@ func (m *machine) start() {
 		return
 	}
 	w.logf("%s boots", m.name)
-	b := &boot{host: w.net.powerOn(m.address, latency)}
+	b := &boot{host: w.net.PowerOn(m.address.String(), latency)}
 	m.hardware.Host.Slot = m.bootLoader()
-	m.hardware.Host.DialSAN = b.host.dial
+	m.hardware.Host.DialSAN = b.host.Dial
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
 	b.node, _ = m.hardware.NewNode(w.t, m.config) // it logs what it lacks
 	first := !m.installed
@@ -119,8 +120,8 @@ func (m *machine) start() {
 	require.NoError(w.t, err)
 	b.member, _ = member.New(member.Config{
 		Node: b.node, Keys: keys, CPUs: 2, Drift: m.drift,
-		Listen:  func() (net.Listener, error) { return b.host.listen(member.Port), nil },
-		Dial:    func(ctx context.Context, address string) (net.Conn, error) { return b.host.dial(ctx, "tcp", address) },
+		Listen:  func() (net.Listener, error) { return b.host.Listen(member.Port), nil },
+		Dial:    func(ctx context.Context, address string) (net.Conn, error) { return b.host.Dial(ctx, "tcp", address) },
 		Packets: func() (heartbeat.Socket, error) { return nil, errors.New("no heartbeats") }, // nothing depends on them
 		Endpoints: func() state.Endpoints {
 			return state.Endpoints{Addresses: []string{m.address.String()}, API: []string{m.address.String()}}
@@ -128,8 +129,8 @@ func (m *machine) start() {
 	})
 	var life context.Context
 	life, b.end = context.WithCancel(context.Background())
-	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.dial, Machine: v1.Machine{Backend: "fake"}})
-	listener := b.host.listen(apiPort)
+	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.Dial, Machine: v1.Machine{Backend: "fake"}})
+	listener := b.host.Listen(apiPort)
 	w.cleanup.Go(func() { _ = s.Serve(life, listener) })
 	if !first {
 		w.cleanup.Go(b.node.Autostart)
@@ -178,7 +179,7 @@ func (m *machine) cutPower() {
 	}
 	m.w.logf("%s loses its power", m.name)
 	b.off = time.Now()
-	b.host.powerOff()
+	b.host.PowerOff()
 	m.hardware.CutPower()
 	for _, d := range m.disks {
 		d.cutPower()

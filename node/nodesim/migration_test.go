@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/hv"
 )
 
@@ -36,17 +36,17 @@ func (a *admin) disturbSwitchover() {
 		return
 	}
 	// The faults begin while one of the target's answers is on its way, or during the commit.
-	line := route{source.on.address, netip.AddrPortFrom(target.address, apiPort)}
+	from, to := source.on.address.String(), netip.AddrPortFrom(target.address, apiPort).String()
 	for range a.rand.IntN(4) {
-		before := a.net.answered(line)
-		soon(func() bool { return a.net.answered(line) > before })
+		before := a.net.Replies(from, to)
+		soon(func() bool { return a.net.Replies(from, to) > before })
 	}
 	if a.rand.IntN(4) == 0 {
 		time.Sleep(a.between(0, 5*latency))
 	}
 	if a.rand.IntN(3) > 0 {
 		a.logf("the connection of the migration is reset")
-		a.net.reset(line)
+		a.net.Reset(from, to)
 	}
 	first, second := target, source.on
 	if a.rand.IntN(4) == 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -112,14 +112,16 @@ func (w *world) build(l layout) {
 		site := l.site(i, l.nodes)
 		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", "san:\n"+sans).Replace(settings))
 		m.released = l.released && i == l.nodes-1
-		w.net.sites[m.address], w.machines = site, append(w.machines, m)
+		w.net.place(m.address, site)
+		w.machines = append(w.machines, m)
 		if l.kind == ownDisks {
 			m.disks = append(m.disks, newDisk(size, w.rand.Uint64()))
 			m.hardware.Host.Disks = append(m.hardware.Host.Disks, hostdisk.Disk{Name: poolDisk, Driver: "ram", Disk: abortableDisk{m.disks[2]}})
 		}
 	}
 	if l.witness {
-		w.witness, w.net.sites[witnessAddress] = &witnessPC{w: w, power: make(chan struct{}, 1)}, l.site(2, 3)
+		w.witness = &witnessPC{w: w, power: make(chan struct{}, 1)}
+		w.net.place(witnessAddress, l.site(2, 3))
 	}
 	w.makeCluster()
 	time.Sleep(3 * time.Second) // until all have announced their features

@@ -56,17 +56,17 @@ func (p *witnessPC) start() {
 	require.NoError(w.t, err)
 	bootstrap, err := witness.Read(witnessFolder)
 	require.NoError(w.t, err)
-	h, done := w.net.powerOn(witnessAddress, latency), make(chan error, 1)
+	h, done := w.net.PowerOn(witnessAddress.String(), latency), make(chan error, 1)
 	life, cancel := context.WithCancel(context.Background())
 	c := witness.Config{
 		Keys:   own.ForWitness(),
-		Folder: witnessFolder, Port: member.Port, Listen: h.listen(member.Port),
-		Dial: func(ctx context.Context, address string) (net.Conn, error) { return h.dial(ctx, "tcp", address) },
+		Folder: witnessFolder, Port: member.Port, Listen: h.Listen(member.Port),
+		Dial: func(ctx context.Context, address string) (net.Conn, error) { return h.Dial(ctx, "tcp", address) },
 		Log:  func(format string, args ...any) { w.logf("the witness: "+format, args...) },
 	}
 	go func() { done <- witness.Run(life, c, bootstrap) }()
 	p.end = func() {
-		h.powerOff()
+		h.PowerOff()
 		cancel()
 		require.NoError(w.t, <-done)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
@@ -88,7 +88,7 @@ func newRoom(t *testing.T, seed uint64, medium []byte) *world {
 	require.NoError(t, w.keys.WriteUser("admin", w.keys.Path))
 	w.admin, err = client.Keys(w.keys.Path)
 	require.NoError(t, err)
-	w.admin.Dial = client.DialWith(w.net.powerOn(netip.MustParseAddr("10.0.0.100"), latency).dial)
+	w.admin.Dial = client.DialWith(w.net.PowerOn("10.0.0.100", latency).Dial)
 	return w
 }
 
@@ -127,8 +127,8 @@ func (w *world) addArray(target *memtarget.Target, site string) {
 	i := len(w.targets)
 	target.Name, target.Unit.Serial = fmt.Sprint("iqn.2026-01.org.example:", i), fmt.Sprint("memory-", i)
 	for fabric := range 2 {
-		w.net.sites[portal(fabric, i)] = site
-		target.Serve(w.net.powerOn(portal(fabric, i), 0).listen(3260))
+		w.net.place(portal(fabric, i), site)
+		target.Serve(w.net.PowerOn(portal(fabric, i).String(), 0).Listen(3260))
 	}
 	w.targets = append(w.targets, target)
 }
@@ -245,7 +245,7 @@ func (w *world) end() {
 		m.cutPower()
 		m.api.Close()
 	}
-	w.net.end()
+	w.net.Close()
 	for _, target := range w.targets {
 		target.Close()
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,7 @@ import (
 	"ringo/storage/disktest"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
+	"ringo/testkit/memnet"
 )
 
 const (
@@ -36,9 +38,23 @@ var unhurried = timeouts{
 	retry: time.Second, poll: 10 * time.Second, closing: 5 * time.Minute, noPath: 5 * time.Minute, stagger: time.Minute,
 }
 
-// san is the network of all tests with the fake target. No address is used twice.
+// fabrics has a network for each portal, since synctest bubbles cannot share one.
+type fabrics struct{ byPortal sync.Map }
+
+func (f *fabrics) Listen(address string) net.Listener {
+	n := new(memnet.Network)
+	defer f.byPortal.Store(address, n)
+	return n.Listen(address)
+}
+
+func (f *fabrics) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	n, _ := f.byPortal.LoadOrStore(address, new(memnet.Network))
+	return n.(*memnet.Network).Dial(ctx, network, address)
+}
+
+// san connects all tests to the fake target. No address is used twice.
 var (
-	san       memtarget.Network
+	san       fabrics
 	addresses atomic.Int64
 )
 

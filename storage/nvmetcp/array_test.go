@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	iscsitarget "ringo/storage/iscsi/memtarget"
 	"ringo/storage/nvmetcp/memtarget"
+	"ringo/testkit/memnet"
 	"ringo/testkit/targettest"
 	"ringo/testkit/tier"
 )
@@ -42,7 +42,7 @@ func newFake(t testing.TB, options ...func(*memtarget.Target)) *array {
 	for _, f := range options {
 		f(target)
 	}
-	var network iscsitarget.Network
+	var network memnet.Network
 	portals := []string{"192.0.2.1:4420", "192.0.2.2:4420"}
 	for _, p := range portals {
 		target.Serve(network.Listen(p))

@@ -61,7 +61,7 @@ func TestForgottenAddresses(t *testing.T) {
 		second := n.Listen("b")
 		go func() { _ = b.Serve(&forgetfulListener{second, 100}) }()
 		for range 100 {
-			conn, err := second.Dial(t.Context())
+			conn, err := n.Dial(t.Context(), second.Addr().String())
 			require.NoError(t, err)
 			require.NoError(t, conn.Close())
 		}

@@ -26,7 +26,7 @@ import (
 // party is one node with all that it has heard and logged.
 type party struct {
 	*link.Links
-	*linktest.Listener
+	net.Listener
 	mu   sync.Mutex
 	got  []*core.Message
 	said []string
@@ -104,7 +104,7 @@ func TestMessages(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NotEmpty(t, b.heard())
 		require.Equal(t, uint64(7), b.heard()[len(b.heard())-1].Generation)
-		require.Contains(t, a.log(), "nobody has no address")
+		require.Contains(t, a.log(), "dial nobody: connection refused")
 		require.Less(t, len(a.said), 10)
 		a.Links.Close()
 		b.Links.Close()
@@ -143,10 +143,10 @@ func TestStrangers(t *testing.T) {
 		// Somebody without keys, and more of them than there is room for.
 		crowded := join(all.Node(t, "d"), "d", n)
 		for range 200 {
-			_, err := crowded.Dial(t.Context())
+			_, err := n.Dial(t.Context(), crowded.Addr().String())
 			require.NoError(t, err)
 		}
-		conn, err := b.Dial(t.Context())
+		conn, err := n.Dial(t.Context(), b.Addr().String())
 		require.NoError(t, err)
 		_, err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Read(make([]byte, 1))
 		require.ErrorContains(t, err, "certificate required")
@@ -187,7 +187,7 @@ func TestACrowd(t *testing.T) {
 		second := n.Listen("b2")
 		go func() { _ = b.Serve(placed{second, &net.TCPAddr{IP: net.IP{10, 0, 0, 9}, Port: 1}}) }()
 		for range 200 {
-			_, err := second.Dial(t.Context())
+			_, err := n.Dial(t.Context(), second.Addr().String())
 			require.NoError(t, err)
 		}
 		a.Send(&core.Message{To: "b"})
@@ -289,7 +289,7 @@ func TestWays(t *testing.T) {
 		a.Close()
 		b.Links.Close()
 		c.Close()
-		require.Equal(t, []string{"b pipe"}, from)
+		require.Equal(t, []string{"b tcp"}, from)
 	})
 }
 

@@ -3,6 +3,7 @@ package servertest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
@@ -14,13 +15,14 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent/link/linktest"
 	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/frontend/server"
 	"ringo/node"
 	"ringo/node/nodetest"
+	"ringo/testkit/memnet"
 )
 
 // Name is that of the node.
@@ -53,14 +55,18 @@ type Installation struct {
 	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
 	// instead of by loopback TCP. Tests under testing/synctest need it.
-	Network *Network
+	Network *memnet.Network
 
 	t        testing.TB
 	networks string           // more entries of networks in ringo.yaml
 	members  int              // how many were added to Network
+	servers  int              // how many have an address of Network
 	links    linktest.Network // between members, with Network
-	packets  linktest.Packets // their heartbeats
+	packets  memnet.Packets   // their heartbeats
 }
+
+// NewNetwork returns a network for Installation.Network, with buffers of the size that TCP has.
+func NewNetwork() *memnet.Network { return &memnet.Network{Window: 128 << 10} }
 
 // Install makes an installation without nodes.
 func Install(t testing.TB) *Installation {
@@ -177,11 +183,12 @@ func (s *Site) serve(x *server.Server) {
 }
 
 func (s *Site) listen() net.Listener {
-	if s.Network != nil && s.Address != "" {
-		return s.Network.relisten(s.Address)
+	if s.Network != nil && s.Address == "" {
+		s.servers++
+		s.Address = fmt.Sprintf("127.0.0.%d:443", 1+s.servers)
 	}
 	if s.Network != nil {
-		return s.Network.Listen()
+		return s.Network.Listen(s.Address)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(s.t, err)

@@ -7,12 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/node"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/ram"
+	"ringo/testkit/memnet"
 )
 
 // lunSize is that of each LUN and of each node's disk "data", in bytes.
@@ -28,14 +29,14 @@ type Rack struct {
 	Targets map[string]*memtarget.Target // by SAN
 	Serve   func(*server.Config)         // changes the servers of the nodes that are added
 
-	wires   map[string]*memtarget.Network // by node
-	portals map[[2]string]int             // the target's number of the portal, by node and SAN
-	opened  map[string]int                // portals, by SAN
+	wires   map[string]*memnet.Network // by node
+	portals map[[2]string]int          // the target's number of the portal, by node and SAN
+	opened  map[string]int             // portals, by SAN
 }
 
 // NewRack makes the targets, and has AddCluster use them.
 func (i *Installation) NewRack() *Rack {
-	r := &Rack{Serve: func(*server.Config) {}, Targets: map[string]*memtarget.Target{}, wires: map[string]*memtarget.Network{}, portals: map[[2]string]int{}, opened: map[string]int{}}
+	r := &Rack{Serve: func(*server.Config) {}, Targets: map[string]*memtarget.Target{}, wires: map[string]*memnet.Network{}, portals: map[[2]string]int{}, opened: map[string]int{}}
 	i.More = "san:\n"
 	for _, san := range sans {
 		t := &memtarget.Target{Name: "iqn.2026-01.org.example:" + san, Unit: memtarget.NewUnit(lunSize)}
@@ -54,7 +55,7 @@ func (r *Rack) AddCluster(i *Installation, names ...string) []*Site {
 	t, first := i.t, len(r.Nodes)
 	t.Helper()
 	for _, name := range names {
-		r.wires[name] = new(memtarget.Network)
+		r.wires[name] = new(memnet.Network)
 		i.Customize = func(h *node.Host) {
 			h.DialSAN = r.wires[name].Dial
 			h.Disks = append(h.Disks, hostdisk.Disk{Name: "data", Disk: ram.NewBytes(make([]byte, lunSize), false)})

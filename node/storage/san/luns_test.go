@@ -13,6 +13,7 @@ import (
 	"ringo/storage/block"
 	iscsitarget "ringo/storage/iscsi/memtarget"
 	"ringo/storage/nvmetcp/memtarget"
+	"ringo/testkit/memnet"
 )
 
 // eachTransport runs a test on a manager whose LUN array/1 has one path that works and one that does not.
@@ -20,7 +21,7 @@ func eachTransport(t *testing.T, test func(t *testing.T, m *Manager, driver stri
 	for driver, name := range map[string]string{"iscsi": "iqn.2026-01.org.example:a", "nvme-tcp": "nqn.2026-01.org.example:a"} {
 		t.Run(driver, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var network iscsitarget.Network
+				var network memnet.Network
 				s := bundle.SAN{Name: "array", Target: name, Portals: []string{"192.0.2.1:1", "192.0.2.2:1"}, Digests: true}
 				if s.NVMe() {
 					target := &memtarget.Target{Name: name, Hosts: []string{"nqn.2026-01.local.ringo:shop-1"}, Size: 1 << 20, NGUID: [16]byte{1}}

@@ -14,13 +14,13 @@ import (
 	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/storage/block"
-	iscsitarget "ringo/storage/iscsi/memtarget"
 	"ringo/storage/nvmetcp/memtarget"
+	"ringo/testkit/memnet"
 )
 
 // nodesOf serves a target as array/1, and returns a function that makes a node's manager.
 func nodesOf(t *testing.T, target *memtarget.Target) func(node string) *Manager {
-	var network iscsitarget.Network
+	var network memnet.Network
 	s := bundle.SAN{Name: "array", Target: "nqn.2026-01.org.example:a", Portals: []string{"192.0.2.1:1"}}
 	target.Name, target.Size, target.NGUID = s.Target, 64<<10, [16]byte{1}
 	target.Serve(network.Listen(s.Portals[0]))

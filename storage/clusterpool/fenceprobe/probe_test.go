@@ -11,6 +11,7 @@ import (
 	"ringo/storage/clusterpool/fenceprobe"
 	"ringo/storage/iscsi"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/memnet"
 )
 
 // checked hides WriteUnchecked.
@@ -82,7 +83,7 @@ func TestRun(t *testing.T) {
 }
 
 func connect(t *testing.T, target *memtarget.Target) (a, b block.Registry) {
-	var network memtarget.Network
+	var network memnet.Network
 	const portal = "portal.example:3260"
 	target.Serve(network.Listen(portal))
 	t.Cleanup(target.Close)

@@ -10,6 +10,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/testkit/memnet"
 )
 
 // Config describes a cluster. Only Open is required.
@@ -34,10 +35,11 @@ type Cluster struct {
 // Node is one start of a node.
 type Node struct {
 	*clusterpool.Manager
-	Name    string
-	View    *View
-	Account *budget.Account // has the memory of its volumes
-	host    *host
+	Name     string
+	View     *View
+	Account  *budget.Account // has the memory of its volumes
+	host     *memnet.Host
+	listener net.Listener
 }
 
 // New returns a cluster without nodes.
@@ -51,31 +53,42 @@ func New(c Config) *Cluster {
 
 // Start starts a node. Its last start, if any, has been stopped.
 func (c *Cluster) Start(name, site string) *Node {
-	n := &Node{Name: name, View: c.Log.Enter(name), Account: budget.Fixed(1 << 40), host: &host{network: c.Network, name: name}}
+	host, dial := c.Network.start(name)
+	n := &Node{Name: name, View: c.Log.Enter(name), Account: budget.Fixed(1 << 40), host: host, listener: host.Listen(poolPort)}
 	logf := func(format string, args ...any) { c.config.Logf(name+": "+format, args...) }
-	c.Network.change(func() { c.Network.hosts[name] = n.host })
 	n.Manager = clusterpool.NewManager(clusterpool.Env{
-		Node: name, Site: site, Cluster: c.config.ID, Log: n.View, Dial: n.host.dial, Account: n.Account, Infof: logf, Warnf: logf,
+		Node: name, Site: site, Cluster: c.config.ID, Log: n.View, Dial: dial, Account: n.Account, Infof: logf, Warnf: logf,
 		Open: func(ctx context.Context, l *catalog.LUN, instance int) (block.Registry, func() error, error) {
 			return c.config.Open(ctx, name, l, instance)
 		},
 		CheckEmpty: func(block.Disk) error { return nil },
 		ResyncRate: func() uint64 { return c.config.ResyncRate },
 	})
-	c.Network.change(func() {
-		n.host.serve = func(peer string, conn net.Conn) { _ = n.Serve(peer, conn) } // every connection ends with an error
-	})
+	go n.accept()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes = append(c.nodes, n)
 	return n
 }
 
+// accept serves the node's peers until Stop.
+func (n *Node) accept() {
+	for {
+		conn, err := n.listener.Accept()
+		if err != nil {
+			return
+		}
+		peer, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+		go func() { _ = n.Serve(peer, conn) }() // every connection ends with an error
+	}
+}
+
 // Stop ends a node without a word to the log or to its peers. The caller closes its open volumes
 // afterwards. For a power cut, Storage.PowerCut comes first.
 func (n *Node) Stop() {
 	n.View.End()
-	n.host.network.change(func() { n.host.dead = true })
+	n.host.Halt()
+	_ = n.listener.Close()
 	n.Close()
 }
 

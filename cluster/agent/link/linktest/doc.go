@@ -1,3 +1,3 @@
 // Package linktest has fixtures for tests that connect nodes: the keys of an installation, and an
-// in-memory network.
+// adapter for memnet.
 package linktest

@@ -8,14 +8,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"fmt"
 	"math/big"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
 	"ringo/cluster/agent/link"
+	"ringo/testkit/memnet"
 )
 
 // Installation signs nodes as api/keys does.
@@ -74,59 +73,10 @@ func (i *Installation) Claims(t testing.TB, name, says string) link.Keys {
 	}
 }
 
-// Network connects nodes in memory. The zero value has none.
-type Network struct{ nodes sync.Map }
+// Network is a memnet.Network whose Dial fits link.Config. The zero value is ready to use.
+type Network struct{ memnet.Network }
 
-// Listen gives a node an address, replacing its earlier listener.
-func (n *Network) Listen(name string) *Listener {
-	l := &Listener{conns: make(chan net.Conn), gone: make(chan struct{})}
-	n.nodes.Store(name, l)
-	return l
+// Dial connects to a node's address, from a host without an IP address that the node could learn.
+func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return n.DialFrom(ctx, "anonymous", address)
 }
-
-// Dial connects to a node.
-func (n *Network) Dial(ctx context.Context, name string) (net.Conn, error) {
-	if l, ok := n.nodes.Load(name); ok {
-		return l.(*Listener).Dial(ctx)
-	}
-	return nil, fmt.Errorf("%s has no address", name)
-}
-
-// Listener takes connections in memory.
-type Listener struct {
-	conns chan net.Conn
-	gone  chan struct{}
-	once  sync.Once
-}
-
-// Dial connects to the listener.
-func (l *Listener) Dial(ctx context.Context) (net.Conn, error) {
-	here, there := net.Pipe()
-	select {
-	case l.conns <- there:
-		return here, nil
-	case <-l.gone:
-		return nil, net.ErrClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// Accept implements net.Listener.
-func (l *Listener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.gone:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *Listener) Close() error {
-	l.once.Do(func() { close(l.gone) })
-	return nil
-}
-
-// Addr implements net.Listener.
-func (l *Listener) Addr() net.Addr { return &net.UnixAddr{Name: "memory", Net: "pipe"} }
