@@ -103,7 +103,7 @@ func TestCreateWithAgentAndHotAdd(t *testing.T) {
 func TestErrorsNameTheUsersLines(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	for text, message := range map[string]string{
-		"name: x\n\tmemory: 8M\n":                                  "file.yaml:2: not valid YAML: a tab",
+		"name: x\n\tmemory: 8M\n":                                  "file.yaml:2: not valid YAML: the key is indented with a tab",
 		"```\nname: x\nmemory: 8M\n```\n":                          "leave out the marks",
 		"name: x\nmemory:\u00a08M\nkernel: talk\n":                 "no-break space",
 		"# x\nvms:\n  - name: x\n    memory: 3M\n    kernel: talk": "file.yaml:4: memory: bad value",
