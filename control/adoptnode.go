@@ -9,7 +9,7 @@ import (
 	"ringo/control/fault"
 )
 
-// AdoptNode returns a blank machine this node's keys and users, with a certificate of its own. No node
+// AdoptNode gives a blank machine this node's keys and users, with a certificate of its own. No node
 // has the authority's key, so the client brings that certificate.
 func (c *Cluster) AdoptNode(ctx context.Context, a v1.AdoptNode) error {
 	if err := keys.CheckName(a.Name); err != nil {

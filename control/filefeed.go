@@ -80,7 +80,7 @@ func (f *fileFeed) fetch(ctx context.Context, names []string, got func(int, io.R
 	return nil
 }
 
-// pass returns got the files of a part, and counts those that it has taken. A break is no error.
+// pass hands got the files of a part, and counts those that it has taken. A break is no error.
 func (p feedPart) pass(names []string, got func(int, io.Reader) error) (int, error) {
 	defer close(p.read)
 	body := &watchedReader{Reader: p.files}

@@ -89,7 +89,7 @@ func (k *Keys) ask(ctx context.Context, u User, m v1.NodeKeys) v1.NodeKeys {
 	return m
 }
 
-// Update returns this node new keys, or relays them to a witness of its cluster.
+// Update installs new keys on this node, or relays them to a witness of its cluster.
 func (k *Keys) Update(ctx context.Context, name string, u v1.KeyUpdate) (v1.NodeKeys, error) {
 	if name == k.keys.Name {
 		return k.apply(u)

@@ -11,7 +11,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// withDisks returns a VM disks in memory.
+// withDisks gives a VM disks in memory.
 func withDisks(disks ...machine.Disk) func(*Config) {
 	return func(c *Config) {
 		c.Machine = MachineRingo2

@@ -256,7 +256,7 @@ func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
 	return p
 }
 
-// breakWhole returns a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
+// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
 func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	if split, ok := pg.frames.alloc.(Splitter); !ok || !split.Split(h) {
 		return false

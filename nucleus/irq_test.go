@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// resetIRQs returns the machine one I/O APIC of 24 pins from GSI 16 on, whose
+// resetIRQs gives the machine one I/O APIC of 24 pins from GSI 16 on, whose
 // registers are plain memory: it holds the last value written.
 func resetIRQs() (window uintptr) {
 	resetDescriptors()

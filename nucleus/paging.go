@@ -124,7 +124,7 @@ func mapMMIO(p phys, n uintptr) uintptr { return mapApart(p, n, uncached) }
 // uncached are the bits of an entry for device registers.
 const uncached = ptePCD | ptePWT
 
-// mapApart returns n bytes at p, which are not RAM of ours, addresses beside the direct
+// mapApart gives n bytes at p, which are not RAM of ours, addresses beside the direct
 // map, or 0.
 func mapApart(p phys, n uintptr, flags uint64) uintptr {
 	first := p &^ (pageSize - 1)

@@ -65,7 +65,7 @@ func regOrder(r *Registers) [18]*uint64 {
 // long, the goroutine would never come to where it can stop.
 const signalMicros = 20
 
-// deliver returns t its most urgent unblocked signal, if any, and returns t. A
+// deliver gives t its most urgent unblocked signal, if any, and returns t. A
 // signal without a handler is dropped if that is its default, else it ends
 // the program.
 func deliver(t *Thread) *Thread {

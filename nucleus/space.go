@@ -212,7 +212,7 @@ func sysMunmap(addr, n uintptr) uint64 {
 	return 0
 }
 
-// sysMadvise returns pages back at once for DONTNEED and FREE: the runtime
+// sysMadvise frees pages at once for DONTNEED and FREE: the runtime
 // relies on zeroes afterwards. Advice about huge pages is taken and ignored.
 func sysMadvise(addr, n uintptr, advice int32) uint64 {
 	to, ok := checkRange(addr, n)

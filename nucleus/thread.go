@@ -91,7 +91,7 @@ func threadAt(id uint32) *Thread {
 	return (*Thread)(unsafe.Pointer(threadBase + uintptr(id)*threadStride))
 }
 
-// thisThread returns Go code the record of its thread. One instruction reads it, so a move to
+// thisThread returns the record of the calling Go code's thread. One instruction reads it, so a move to
 // another CPU does no harm.
 func thisThread() *Thread
 

@@ -15,7 +15,7 @@ type timerModel struct {
 	due  map[*Thread]uint64
 }
 
-// newTimerModel returns CPU 0 no timers, and n alarms, which ring without a CPU
+// newTimerModel gives CPU 0 no timers, and n alarms, which ring without a CPU
 // of their own. Alarm i counts in descriptor 3+i.
 func newTimerModel(t require.TestingT, n int) *timerModel {
 	resetThreads()

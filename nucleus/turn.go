@@ -27,7 +27,7 @@ func (c *CPU) runGuests() *Thread {
 	return nil
 }
 
-// runGuest returns g a turn on this CPU. It returns its thread if Go is needed.
+// runGuest gives g a turn on this CPU. It returns its thread if Go is needed.
 func (c *CPU) runGuest(g *Guest) *Thread {
 	g.cpu.Store(c.number)
 	g.state.Store(guestRunning)

@@ -47,7 +47,7 @@ func bindingOf(irq uint64) *irqBinding {
 	return cpus[irq>>8].binding(uint32(irq & 0xff))
 }
 
-// takeVector returns c's next free vector to b and returns the interrupt's
+// takeVector assigns c's next free vector to b and returns the interrupt's
 // number. irqLock is held.
 func (c *CPU) takeVector(b irqBinding) uint64 {
 	if c.devices == 0 {

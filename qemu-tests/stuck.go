@@ -37,7 +37,7 @@ func (q *Monitor) Args() []string {
 	return []string{"-monitor", "unix:" + q.socket() + ",server=on,wait=off"}
 }
 
-// Ask returns the monitor commands and returns all that it says within a second
+// Ask sends the monitor commands and returns all that it says within a second
 // after each.
 func (q *Monitor) Ask(commands ...string) (string, error) {
 	conn, err := net.DialTimeout("unix", q.socket(), time.Second)

@@ -31,7 +31,7 @@ func (p *cpuASID) valid(g *guestASID, cpu uint32) bool {
 	return g.cpu == cpu && g.generation == p.generation && g.asid != 0
 }
 
-// take returns g a fresh identifier on CPU cpu and returns the TLB_CONTROL value
+// take gives g a fresh identifier on CPU cpu and returns the TLB_CONTROL value
 // that the next VMRUN needs.
 func (p *cpuASID) take(g *guestASID, cpu uint32) (tlbControl uint32) {
 	if p.next > p.max {

@@ -32,7 +32,7 @@ func (c *vcpuMem) exitCR4() (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// writeCR4 returns CR4 a value that the guest may set without asking. It reports false,
+// writeCR4 sets CR4 to a value that the guest may set without asking. It reports false,
 // and has done nothing, if the owner has to look at it.
 func (c *vcpuMem) writeCR4(v uint64) bool {
 	s := &c.vmcb.Save

@@ -279,7 +279,7 @@ func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// exitException returns #DB and #AC back to the guest, whose own they are.
+// exitException reflects #DB and #AC to the guest, whose own they are.
 func (c *vcpuMem) exitException() (nucleus.Verdict, bool) {
 	info := c.exit.interruption
 	switch eventVector(info) {

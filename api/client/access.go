@@ -77,7 +77,7 @@ func (a Access) Keys(ctx context.Context) ([]v1.NodeKeys, error) {
 	return Get[[]v1.NodeKeys](ctx, a.c, "/v1/keys")
 }
 
-// UpdateKeys returns the node, or a witness of its cluster, the keys of keys.Folder.Update.
+// UpdateKeys sends the node, or a witness of its cluster, the keys of keys.Folder.Update.
 func (a Access) UpdateKeys(ctx context.Context, name string, u v1.KeyUpdate) (v1.NodeKeys, error) {
 	return call[v1.NodeKeys](ctx, a.c, http.MethodPut, "/v1/keys/"+url.PathEscape(name), "", u)
 }

@@ -1,6 +1,6 @@
 package v1
 
-// NIC is a NIC of the machine.
+// NIC is a network adapter of the host.
 type NIC struct {
 	Name    string `json:"name" doc:"eth0, eth1, ..."`
 	MAC     string `json:"mac"`

@@ -16,7 +16,7 @@ import (
 	"ringo/x86"
 )
 
-// with returns a machine's processor other features in ECX of leaf 1, and another vendor.
+// with gives a machine's processor other features in ECX of leaf 1, and another vendor.
 func with(ecx uint32, vendor cpuid.Vendor) func(*node.Host) {
 	return func(h *node.Host) {
 		old := h.HV.CPUID

@@ -42,7 +42,7 @@ func changeEntry(definition []byte, list string, entry int, pairs [][2]string, k
 	return text, true, err
 }
 
-// SetKeys returns keys of a definition plain values, and removes those whose value is empty.
+// SetKeys sets keys of a definition to plain values, and removes those whose value is empty.
 func SetKeys(definition []byte, pairs [][2]string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

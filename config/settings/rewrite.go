@@ -40,7 +40,7 @@ type rewriter struct {
 	left int // of rewriteWork
 }
 
-// try returns n other content, if that leaves the meaning.
+// try gives n other content, if that leaves the meaning.
 func (r *rewriter) try(n *yaml.Node, content []*yaml.Node) bool {
 	if r.left <= 0 {
 		return false

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CopyKeys returns keys of a definition the values that they have in another, and removes those that
+// CopyKeys sets keys of a definition to the values that they have in another, and removes those that
 // the other lacks.
 func CopyKeys(definition, from []byte, names ...string) ([]byte, error) {
 	top, err := read(definition)

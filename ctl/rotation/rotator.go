@@ -184,7 +184,7 @@ func (r *Rotator) Resume(ctx context.Context) error {
 	}
 }
 
-// spread returns the folder's last step to each node that lacks it. Afterwards each has it, or a Problem.
+// spread sends the folder's last step to each node that lacks it. Afterwards each has it, or a Problem.
 // outcome says what the step means for a node.
 func (r *Rotator) spread(ctx context.Context, outcome func(node string) string) ([]Node, error) {
 	all, err := r.survey(ctx)

@@ -32,7 +32,7 @@ const maxEventRequests = 4
 // admin is the diskio.Model of the admin queue.
 type admin struct{ *submissionQueue }
 
-// Fetch returns the controller's own commands before the guest's.
+// Fetch takes the controller's own commands before the guest's.
 func (a admin) Fetch(c *diskio.Command) bool { return a.fetchOwn(c) || a.submissionQueue.Fetch(c) }
 
 func (a admin) fetchOwn(c *diskio.Command) bool {

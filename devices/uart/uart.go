@@ -83,7 +83,7 @@ func (u *UART) SetDrained(f func()) {
 	u.drained = f
 }
 
-// Input returns characters to the guest and returns how many were taken; the
+// Input passes characters to the guest and returns how many were taken; the
 // rest must be given again when the queue has drained. It never waits. In
 // loopback the input pin is cut off: nothing is taken.
 func (u *UART) Input(p []byte) int {

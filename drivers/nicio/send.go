@@ -55,7 +55,7 @@ func (c *Card) queueOf(frames []ether.Frame) uint {
 	return uint(frames[0].FlowHash() % uint32(len(c.out)))
 }
 
-// put returns frames to a queue until one finds no room. Those that do not fit the link are
+// put adds frames to a queue until one finds no room. Those that do not fit the link are
 // dropped: they would never go.
 func (c *Card) put(q *sendQueue, frames []ether.Frame, tell bool) (taken int) {
 	q.mu.Lock()

@@ -118,7 +118,7 @@ func (r *receiver) keep(e extent) bool {
 	return true
 }
 
-// take returns the user what has arrived.
+// take passes the user what has arrived.
 func (r *receiver) take(p []byte) int {
 	a, b := r.buffer.view(r.read, min(r.nxt, r.read+int64(len(p))))
 	n := copy(p, a)

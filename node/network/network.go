@@ -54,7 +54,7 @@ func switchConfig(d *bundle.Network) vswitch.Config {
 	return vswitch.Config{MTU: d.MTU, Aggregate: d.Bond.Mode == bundle.BondLACP, Hash: hashLayers[d.Bond.Complete().Hash]}
 }
 
-// newNetworks returns networks their NICs, and no switches yet. One of last whose uplinks are written
+// newNetworks gives networks their NICs, and no switches yet. One of last whose uplinks are written
 // as before keeps its NICs. An uplink that is missing or that another network has is an error, and
 // the network goes on without it.
 func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network, error) {

@@ -12,7 +12,7 @@ import (
 	"ringo/node/errdefs"
 )
 
-// Plug returns NIC i of a VM a port of its network. The link is down while the VM still runs on
+// Plug connects NIC i of a VM to a port of its network. The link is down while the VM still runs on
 // another node.
 func (m *Manager) Plug(v *bundle.VM, i int, down bool, failed func(any, []byte)) (hw.NIC, error) {
 	d := &v.NICs[i]

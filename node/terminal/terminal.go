@@ -104,7 +104,7 @@ func (t *Terminal) Read(p []byte, at uint64) (n int, first uint64) {
 	return t.back.read(p, at)
 }
 
-// Type returns p to the guest, in order, as fast as it reads. It takes less
+// Type sends p to the guest, in order, as fast as it reads. It takes less
 // than p, and says how much, if too much waits already. It never waits.
 func (t *Terminal) Type(p []byte) int {
 	t.in.Lock()

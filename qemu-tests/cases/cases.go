@@ -101,7 +101,7 @@ func nucleus() []qt.Case {
 	})
 }
 
-// bundles returns the node bundles that it must refuse with a clear message,
+// bundles gives the node bundles that it must refuse with a clear message,
 // and stay up.
 func bundles() []qt.Case {
 	node := func(name, about string, s qt.Case, want string) qt.Case {

@@ -25,7 +25,7 @@ func loaders() []qt.Case {
 	return list
 }
 
-// greeting returns the machine two CPUs and a bundle with a guest that says hello.
+// greeting gives the machine two CPUs and a bundle with a guest that says hello.
 func greeting(s qt.Case) qt.Case {
 	s.SMP, s.Timeout, s.Exit = 2, 3*time.Minute, qt.Killed
 	s.Config = "vms:\n- name: small\n  memory: 16M\n  kernel: hello\n  boot-protocol: pvh\n  debug-exit: true\n"

@@ -30,12 +30,12 @@ type shape struct {
 	often bool  // "make test-all" has it too
 }
 
-// memory returns a machine as much that takes nothing of this one until it is used.
+// memory gives a machine that much RAM, which takes nothing of this one until it is used.
 func memory(size string, machine string) []string {
 	return []string{"-object", "memory-backend-ram,id=all,reserve=off,size=" + size, "-machine", machine + ",memory-backend=all"}
 }
 
-// sockets returns a machine two NUMA nodes.
+// sockets gives a machine two NUMA nodes.
 func sockets(cpus int, each string) []string {
 	return []string{
 		"-smp", fmt.Sprintf("%d,sockets=2", cpus),

@@ -63,7 +63,7 @@ func hostileKernel(r *rand.Rand, i int) []byte {
 	return tiny.Chaos(tiny.ChaosOptions{Seed: uint64(seed), RAM: 8 << 20, Rounds: 400, Kernel: true, AvoidPorts: resetPorts})
 }
 
-// runHostile returns a guest some time and says how it ended. Many never end by
+// runHostile gives a guest some time and says how it ended. Many never end by
 // themselves: they halt, or run in a circle. The option limit says how much,
 // because a second of Bochs' clock is many of ours.
 func runHostile(kernel []byte) (string, error) {

@@ -130,7 +130,7 @@ func (h *hostile) loops() int {
 	})
 }
 
-// inflate returns the balloon every other page of some spare memory, which leaves it in small
+// inflate gives the balloon every other page of some spare memory, which leaves it in small
 // frames, and then lists of 4 GiB each.
 func (h *hostile) inflate() int {
 	for i := range pageSize / 4 {

@@ -126,7 +126,7 @@ func (s *State) NextDomain(v *Volume, near string, avoid []string) (Domain, bool
 	}), true
 }
 
-// addLeg returns the caller's copy of a volume one more leg, if a domain has room.
+// addLeg gives the caller's copy of a volume one more leg, if a domain has room.
 func (s *State) addLeg(v *Volume, state LegState, near string, avoid []string) bool {
 	d, ok := s.NextDomain(v, near, avoid)
 	if ok {

@@ -162,7 +162,7 @@ func (a *Adoption) addDefinition(f *slab.Found) {
 	a.Carriers[f.Definition] = append(a.Carriers[f.Definition], f.FullName())
 }
 
-// renameTwins returns unique names to volumes that have the same. One of them was in the trash, which
+// renameTwins assigns unique names to volumes that have the same. One of them was in the trash, which
 // its headers did not say yet.
 func renameTwins(volumes []catalog.Volume) (warnings []string) {
 	counts := map[string]int{}

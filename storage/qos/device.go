@@ -60,7 +60,7 @@ func NewDevice() *Device {
 
 func (d *Device) now() time.Duration { return time.Since(d.epoch) }
 
-// Join returns a disk that lies on the device to a party. All disks of a party have one share.
+// Join assigns a disk that lies on the device to a party. All disks of a party have one share.
 func (d *Device) Join(name string, disk block.Disk) *Share {
 	d.mu.Lock()
 	defer d.mu.Unlock()

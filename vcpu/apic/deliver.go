@@ -44,7 +44,7 @@ func Deliver(vm *vcpu.VMArea, m Message, wake func(*vcpu.Area)) bool {
 	return deliver(vm, m, nil, nil, wake)
 }
 
-// deliver returns m to every APIC that it is addressed to but skip. from, which
+// deliver sends m to every APIC that it is addressed to but skip. from, which
 // may be nil, is not woken. It reports whether one has accepted m.
 func deliver(vm *vcpu.VMArea, m Message, from, skip *vcpu.Area, wake func(*vcpu.Area)) (accepted bool) {
 	if m.Mode == DeliveryLowestPriority {
@@ -120,7 +120,7 @@ func accepts(t *vcpu.Area) bool {
 
 func fixed(mode uint8) bool { return mode == DeliveryFixed || mode == DeliveryLowestPriority }
 
-// accept returns m to t, and reports whether t takes it. An APIC that software has disabled still takes NMI,
+// accept offers m to t, and reports whether t takes it. An APIC that software has disabled still takes NMI,
 // INIT and SIPI; one that IA32_APIC_BASE disables takes nothing. SMI and
 // ExtINT messages have no effect: there is no SMM, and the PIC is wired to
 // LINT0.

@@ -61,7 +61,7 @@ func Done(region []byte) {
 	}
 }
 
-// Next returns the next error of the block, of which there is at least one.
+// Next decodes the next error of the block, of which there is at least one.
 func (b *Block) Next(e *Error) bool {
 	r := b.entries.part(b.next, uint64(len(b.entries)))
 	if len(r) < entryHead {

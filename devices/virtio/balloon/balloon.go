@@ -101,7 +101,7 @@ func (b *Balloon) SetTarget(bytes uint64) {
 // Actual returns the balloon's size in bytes, as the guest reports it.
 func (b *Balloon) Actual() uint64 { return uint64(b.model.actual.Load()) << pageShift }
 
-// ReadConfig returns the target size to the driver.
+// ReadConfig reports the target size to the driver.
 func (m *model) ReadConfig(p []byte) {
 	binary.LittleEndian.PutUint32(p[configTarget:], m.target.Load())
 	binary.LittleEndian.PutUint32(p[configActual:], m.actual.Load())

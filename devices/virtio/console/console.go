@@ -91,7 +91,7 @@ func (c *Console) SetDrained(f func()) {
 	c.model.drained = f
 }
 
-// Input returns characters to the guest and returns how many were taken; the rest
+// Input passes characters to the guest and returns how many were taken; the rest
 // must be given again when there is room. It does not wait.
 func (c *Console) Input(p []byte) int {
 	m := &c.model

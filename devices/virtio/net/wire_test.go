@@ -45,7 +45,7 @@ func (e *end) Send(batch []ether.Frame) int {
 	return len(batch)
 }
 
-// receive returns frames to the device at this end.
+// receive delivers frames to the device at this end.
 func (e *end) receive(batch []ether.Frame) int {
 	e.mu.Lock()
 	to := e.to

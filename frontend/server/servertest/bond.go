@@ -7,7 +7,7 @@ import (
 	"ringo/node/network"
 )
 
-// WithBonds returns the nodes that are added the networks near and far, which are each other's LACP
+// WithBonds gives the nodes that are added the networks near and far, which are each other's LACP
 // partner by one cable.
 func (i *Installation) WithBonds() *Installation {
 	i.networks = "  - {name: near, uplinks: [eth0], bond: lacp, lacp-rate: fast}\n  - {name: far, uplinks: [eth1], bond: lacp}\n"

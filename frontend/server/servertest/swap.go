@@ -14,7 +14,7 @@ import (
 // Swap stands for the swap disks of an installation.
 type Swap struct{ disks []*faulty.Injector }
 
-// WithSwap returns the nodes that are added so much memory for VMs, and a swap disk. With evict, they
+// WithSwap gives the nodes that are added so much memory for VMs, and a swap disk. With evict, they
 // evict pages at random although they are not short of memory.
 func (i *Installation) WithSwap(memory, swap uint64, evict bool) *Swap {
 	s := &Swap{}
