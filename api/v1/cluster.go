@@ -108,7 +108,7 @@ type LeaveCluster struct {
 type NewMember struct {
 	Name      string   `json:"name" minLength:"1" maxLength:"63"`
 	Addresses []string `json:"addresses" maxItems:"16" doc:"the addresses at which other nodes reach it"`
-	API       []string `json:"api" maxItems:"16" doc:"the address at which users reach it"`
+	API       []string `json:"api" maxItems:"16" doc:"the addresses at which users reach it"`
 	Witness   bool     `json:"witness,omitempty" doc:"a witness, which only votes"`
 	// Processor is the node's offer, of which earlier versions do not know.
 	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`

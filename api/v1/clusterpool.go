@@ -5,7 +5,7 @@ type NewClusterPool struct {
 	Name   string   `json:"name" maxLength:"63"`
 	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
 	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"copies of new volumes. Default: 1 if all LUNs are of one SAN or node, else 2"`
-	Erase  bool     `json:"erase,omitempty" doc:"allow LUNs that hold data, which is destroyed"`
+	Erase  bool     `json:"erase,omitempty" doc:"allow LUNs or disks that hold data, which is destroyed"`
 }
 
 // AddLUN is the body of POST /v1/pools/NAME/add.

@@ -92,7 +92,7 @@ type Provision struct {
 	Pool     string   `json:"pool,omitempty" maxLength:"63" doc:"Default: the template's pool, or the only suitable one"`
 	Network  string   `json:"network,omitempty" doc:"none: no NIC. Default: the only network for VMs"`
 	VLAN     int      `json:"vlan,omitempty"`
-	Address  []string `json:"address,omitempty" doc:"address for cloud-init. Default: DHCP"`
+	Address  []string `json:"address,omitempty" doc:"addresses for cloud-init. Default: DHCP"`
 	Gateway  []string `json:"gateway,omitempty"`
 	DNS      []string `json:"dns,omitempty"`
 	SSHKeys  []string `json:"ssh-keys,omitempty"`

@@ -30,7 +30,7 @@ func (i Install) Encode() string {
 // InstallPlan describes the changes that an installation makes to a disk.
 type InstallPlan struct {
 	Disk   string   `json:"disk" doc:"name, size, model and serial number"`
-	Erases []string `json:"erases" doc:"the disk's current content; absent if it is empty"`
+	Erases []string `json:"erases" doc:"the disk's current content; no entries if it is empty"`
 }
 
 // AdoptNode is the body of POST /v1/adoptions.

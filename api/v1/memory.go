@@ -31,7 +31,7 @@ type DynamicMemory struct {
 // free memory.
 type Overcommit struct {
 	Lent          uint64 `json:"lent" doc:"the part of the free memory that dynamic VMs and their compressed pages use"`
-	Wanted        uint64 `json:"wanted" doc:"the part of the free memory that dynamic VMs demand; they slow down if it exceeds the free memory"`
+	Wanted        uint64 `json:"wanted" doc:"the memory that dynamic VMs demand; they slow down if it exceeds the free memory"`
 	Swap          uint64 `json:"swap" doc:"size of node.swap; 0 unless it is open"`
 	UnbackedLimit uint64 `json:"unbacked-limit" doc:"node.memory-unbacked"`
 }

@@ -9,7 +9,7 @@ type NIC struct {
 	Network string `json:"network,omitempty" doc:"the network that it is an uplink of"`
 	// Neighbours is empty for a card that no network uses.
 	Neighbours []Neighbour `json:"neighbours,omitempty" doc:"its LLDP neighbours"`
-	Queues     []NICQueue  `json:"queues,omitempty" doc:"number of queue pairs"`
+	Queues     []NICQueue  `json:"queues,omitempty" doc:"counters of each queue pair"`
 }
 
 // NICQueue counts the frames of a pair of queues. A frame that the NIC segments or has joined counts once.
@@ -25,7 +25,7 @@ type Neighbour struct {
 	Port      string   `json:"port" doc:"the neighbor's port"`
 	PortText  string   `json:"port-text,omitempty" doc:"the description of its port"`
 	About     string   `json:"about,omitempty" doc:"its system description"`
-	Addresses []string `json:"addresses,omitempty" doc:"the neighbor's management address"`
+	Addresses []string `json:"addresses,omitempty" doc:"the neighbor's management addresses"`
 	VLAN      int      `json:"vlan,omitempty" doc:"the port's native VLAN"`
 }
 

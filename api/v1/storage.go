@@ -10,7 +10,7 @@ type Disk struct {
 	Driver   string   `json:"driver,omitempty" doc:"absent for a partition"`
 	Model    string   `json:"model,omitempty"`
 	Serial   string   `json:"serial,omitempty"`
-	Label    string   `json:"label,omitempty" doc:"partition type, or why the partition table cannot be read"`
+	Label    string   `json:"label,omitempty" doc:"the partition's name, or why the partition table cannot be read"`
 	ReadOnly bool     `json:"read-only,omitempty"`
 	User     string   `json:"user,omitempty" doc:"the VM, pool or setting that uses the disk"`
 	Paths    []Path   `json:"paths,omitempty" doc:"paths to a LUN"`
@@ -71,7 +71,7 @@ type Volume struct {
 // Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.
 type Trashed struct {
 	ID      string    `json:"id" doc:"POOL/ID, for the path of a restore"`
-	Name    string    `json:"name" doc:"its former POOL/NAME, cut to 52 characters"`
+	Name    string    `json:"name" doc:"its former POOL/NAME, with NAME cut to 52 characters"`
 	Size    uint64    `json:"size" doc:"bytes that a guest sees"`
 	Used    uint64    `json:"used" doc:"bytes allocated in the pool, which count as free space"`
 	Shrunk  bool      `json:"shrunk" doc:"the copy from before a shrink, not a deleted volume"`

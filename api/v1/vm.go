@@ -214,7 +214,7 @@ type DefinedDisk struct {
 
 	IOPS  int    `json:"iops,omitempty" doc:"requests a second; 0: no limit"`
 	Rate  uint64 `json:"rate,omitempty" doc:"bytes a second, read and written together; 0: no limit"`
-	Burst string `json:"burst,omitempty" doc:"how long an idle disk may exceed iops and rate, such as 30s. Default: 100ms"`
+	Burst string `json:"burst,omitempty" doc:"how much unused iops and rate an idle disk may save up, as a time such as 30s. Default: 100ms"`
 }
 
 // MemorySize is the body of PUT /v1/vms/NAME/memory.

@@ -33,7 +33,7 @@ func (r *remote) poolCommands() *cobra.Command {
 		return nil
 	})
 	add.Long = "Add LUNs to a cluster pool, one at a time.\n" + lunHelp
-	add.Flags().BoolVar(&lun.Erase, "erase", false, "allow LUNs that hold data, which is destroyed")
+	add.Flags().BoolVar(&lun.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
 
 	var options v1.PoolCheck
 	check := command("check NAME", "check a cluster pool while it is in use", exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -82,7 +82,7 @@ func (r *remote) createPoolCommand() *cobra.Command {
 		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: atMost(1, 1+maxLUNs),
 		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
 	}
-	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs that hold data, which is destroyed")
+	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
 	create.Flags().StringVar(&device, "device", "", "the disk or partition of a local pool that ringo.yaml does not have yet")
 	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes of a cluster pool: 1 to 3 (default: 1 with one SAN, else 2)")
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

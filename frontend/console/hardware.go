@@ -26,7 +26,7 @@ var hardwareCommands = []command{
 	{name: "pool check", args: []arg{{"NAME", argPool}, {"data", argOther}}, required: 1,
 		help: "checks a cluster pool; with data also compares the copies", note: "this may take a while\n", run: checkPool},
 	{name: "pool create", args: []arg{{"NAME", argPool}, {"erase", argOther}}, required: 1,
-		help: "makes the pool on its device; with erase allow LUNs that hold data, which is destroyed", run: createPool},
+		help: "makes the pool on its device; erase allows a device that holds data, which is destroyed", run: createPool},
 	{name: "volume list", help: "lists the volumes of all pools", run: listVolumes},
 	{name: "volume show", args: []arg{{"POOL/NAME", argVolume}}, required: 1, help: "shows a volume with its copies, snapshots and linked clones", run: showVolume},
 	{name: "volume create", args: []arg{{"POOL/NAME", argVolume}, {"SIZE", argOther}, {"N", argOther}}, required: 2,
