@@ -88,7 +88,7 @@ type Content interface {
 	ZeroDisk(i int, at, n uint64) error
 }
 
-// Restore loads memory and disks, and then the state. progress gets the bytes read so far.
+// Restore loads memory and disks, and returns the state. progress gets the bytes read so far.
 func (f *File) Restore(to Content, progress func(done uint64) error) (state []byte, err error) {
 	done := uint64(0)
 	read := func(from, size uint64, give func(at uint64, p []byte) error) error {
