@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -120,7 +121,12 @@ func TestOpenStreamKeepsSession(t *testing.T) {
 func TestLogoutEndsStream(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		b, _ := r.entry.login("vic", r.Passwords["vic"])
-		defer time.AfterFunc(time.Minute, func() { r.entry.ask(b, http.MethodPost, "/v1/logout", "") }).Stop()
+		var logout sync.WaitGroup
+		defer logout.Wait() // the stream may end before the logout is answered
+		logout.Go(func() {
+			time.Sleep(time.Minute)
+			r.entry.ask(b, http.MethodPost, "/v1/logout", "")
+		})
 		require.InDelta(t, 70, r.watch(b, long).Seconds(), 10)
 	})
 }
