@@ -10,8 +10,8 @@ import (
 // emulator's command line.
 type Machine struct {
 	Case
-	Kernel      string
-	Initrd      string
+	KernelPath  string // the file that is booted: the image, or Case.Kernel
+	InitrdPath  string // the bundle, or Case.Initrd
 	Disc        string // image of a CD or a USB stick with both, if the test case boots from one
 	VolumeImage string // folder with both, if firmware starts them
 	flash       string // variables of the UEFI firmware
@@ -76,9 +76,9 @@ func (m *Machine) medium() []string {
 	case m.VolumeImage != "":
 		return []string{"-drive", "if=virtio,format=raw,readonly=on,file=fat:" + m.VolumeImage}
 	}
-	args := []string{"-kernel", m.Kernel}
-	if m.Initrd != "" {
-		args = append(args, "-initrd", m.Initrd)
+	args := []string{"-kernel", m.KernelPath}
+	if m.InitrdPath != "" {
+		args = append(args, "-initrd", m.InitrdPath)
 	}
 	if m.Append != "" {
 		args = append(args, "-append", m.Append)

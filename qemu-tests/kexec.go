@@ -19,14 +19,14 @@ const (
 // RAM disk. Linux unpacks one archive after the other.
 func (l Lab) makeKexec(m *Machine) error {
 	files := []cpio.Record{cpio.StaticFile("ringo.options", m.Append, 0o644)}
-	for name, path := range map[string]string{"ringo": m.Kernel, "ringo.bundle": m.Initrd} {
+	for name, path := range map[string]string{"ringo": m.KernelPath, "ringo.bundle": m.InitrdPath} {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
 		files = append(files, cpio.StaticFile(name, string(data), 0o644))
 	}
-	if err := l.Need("cache/vmlinuz-cloud", &m.Kernel); err != nil {
+	if err := l.Need("cache/vmlinuz-cloud", &m.KernelPath); err != nil {
 		return err
 	}
 	var first string
@@ -45,7 +45,7 @@ func (l Lab) makeKexec(m *Machine) error {
 	if err := cpio.WriteTrailer(w); err != nil {
 		return err
 	}
-	m.Initrd = filepath.Join(l.folder(), m.Name+".cpio")
+	m.InitrdPath = filepath.Join(l.folder(), m.Name+".cpio")
 	m.Append = "console=ttyS0 quiet cryptomgr.notests ringo.kexec=" + m.Kexec
-	return os.WriteFile(m.Initrd, all.Bytes(), 0o644)
+	return os.WriteFile(m.InitrdPath, all.Bytes(), 0o644)
 }

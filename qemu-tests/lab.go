@@ -66,13 +66,13 @@ func (l Lab) Prepare(s Case) (*Machine, error) {
 // files finds the image or kernel and what goes with it.
 func (l Lab) files(m *Machine) error {
 	if m.Kernel != "" {
-		return errors.Join(l.Need(m.Kernel, &m.Kernel), l.Need(m.Initrd, &m.Initrd))
+		return errors.Join(l.Need(m.Kernel, &m.KernelPath), l.Need(m.Initrd, &m.InitrdPath))
 	}
-	err := l.Need(cmp.Or(m.Image, "ringo"), &m.Kernel)
+	err := l.Need(cmp.Or(m.Image, "ringo"), &m.KernelPath)
 	if err != nil {
 		return err
 	}
-	m.Initrd, err = l.bundle(m.Case)
+	m.InitrdPath, err = l.bundle(m.Case)
 	return err
 }
 
@@ -85,7 +85,7 @@ func makeDisc(m *Machine) error {
 	if err != nil {
 		return err
 	}
-	args := []string{m.Disc, m.Kernel, m.Append, m.Initrd}
+	args := []string{m.Disc, m.KernelPath, m.Append, m.InitrdPath}
 	if m.Updatable {
 		args = append([]string{"-u"}, args...)
 	}

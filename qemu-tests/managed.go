@@ -29,7 +29,7 @@ type Managed struct {
 	Arrays  []*array
 	Number  int
 	Folder  string // of the logs
-	Keys    string // Folder of the administrator's keys
+	Keys    string // folder of the administrator's keys
 }
 
 // Ready waits until the node's API answers.

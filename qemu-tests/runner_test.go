@@ -241,7 +241,7 @@ func TestBundleOfACase(t *testing.T) {
 }
 
 func TestCommandLine(t *testing.T) {
-	m := Machine{Case: Case{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.WithDefaults(1), Kernel: "k", Initrd: "i"}
+	m := Machine{Case: Case{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.WithDefaults(1), KernelPath: "k", InitrdPath: "i"}
 	line := strings.Join(m.Command(), " ")
 	m.Disc = "d.iso"
 	require.Contains(t, strings.Join(m.Command(), " "), "-no-reboot -cdrom d.iso -icount")

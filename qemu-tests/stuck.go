@@ -59,7 +59,7 @@ func (q *Monitor) Ask(commands ...string) (string, error) {
 // whereStuck asks twice for every processor's registers, and once for its APIC and
 // its stack, writes the answers to the log and gives a line for each processor.
 func (m *Machine) whereStuck(q *Monitor, log interface{ Write([]byte) (int, error) }) string {
-	names := loadSymbols(m.Kernel + ".elf")
+	names := loadSymbols(m.KernelPath + ".elf")
 	ask := func(commands ...string) string {
 		said, err := q.Ask(commands...)
 		if err != nil {

@@ -59,7 +59,7 @@ func (l Lab) makeVolume(m *Machine) error {
 	if err := errors.Join(os.RemoveAll(m.VolumeImage), os.MkdirAll(folder, 0o755)); err != nil {
 		return err
 	}
-	for name, from := range map[string]string{"BOOTX64.EFI": m.Kernel, entry.BundleName: m.Initrd} {
+	for name, from := range map[string]string{"BOOTX64.EFI": m.KernelPath, entry.BundleName: m.InitrdPath} {
 		if from == "" {
 			continue
 		}

@@ -195,8 +195,8 @@ func TestMachinesHoles(t *testing.T) {
 	tree := t.TempDir()
 	folder := filepath.Join(tree, "boot", "grub")
 	require.NoError(t, os.MkdirAll(folder, 0o755))
-	command(t, 0, "cp", m.Kernel, filepath.Join(tree, "boot", "ringo"))
-	command(t, 0, "cp", m.Initrd, filepath.Join(tree, "boot", "ringo.bundle"))
+	command(t, 0, "cp", m.KernelPath, filepath.Join(tree, "boot", "ringo"))
+	command(t, 0, "cp", m.InitrdPath, filepath.Join(tree, "boot", "ringo.bundle"))
 	text := "serial\nterminal_output serial\ninsmod mmap\n"
 	const holes, size = 40, 1<<20 + 0x234
 	for i := range uint64(holes) {

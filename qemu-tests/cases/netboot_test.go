@@ -103,7 +103,7 @@ func TestLoaderURL(t *testing.T) {
 				tier.SoakOnly(t)
 			}
 			m := prepared(t, greeting(qt.Case{UEFI: true}))
-			m.Append, m.Initrd = "initrd="+serveFile(t, m.Initrd)+c.suffix+" panic=halt", ""
+			m.Append, m.InitrdPath = "initrd="+serveFile(t, m.InitrdPath)+c.suffix+" panic=halt", ""
 			_, out := powerOn(t, m, "stdio", c.cards...)
 			out.expect(t, c.want)
 			if name == "absent" { // the firmware goes on with its next entry
@@ -144,8 +144,8 @@ func TestLoaderDnsmasq(t *testing.T) {
 			folder := filepath.Join(root, c.folder)
 			require.NoError(t, os.MkdirAll(filepath.Join(folder, "pxelinux.cfg"), 0o755))
 			require.NoError(t, os.WriteFile(filepath.Join(folder, "pxelinux.cfg", "default"), []byte(example(t, "pxelinux.cfg")), 0o644))
-			command(t, 0, "cp", m.Kernel, "../../scripts/ringo.ipxe", "/usr/lib/PXELINUX/pxelinux.0", "/usr/lib/syslinux/modules/bios/ldlinux.c32", folder)
-			command(t, 0, "cp", m.Initrd, filepath.Join(folder, "ringo.bundle"))
+			command(t, 0, "cp", m.KernelPath, "../../scripts/ringo.ipxe", "/usr/lib/PXELINUX/pxelinux.0", "/usr/lib/syslinux/modules/bios/ldlinux.c32", folder)
+			command(t, 0, "cp", m.InitrdPath, filepath.Join(folder, "ringo.bundle"))
 			m.Emulator, m.VolumeImage = filepath.Join(t.TempDir(), "machine"), t.TempDir() // a disk that it cannot start from
 			conf := strings.NewReplacer(append(c.change, "/srv/pxe", root)...).Replace(example(t, "enable-tftp"))
 			require.NoError(t, os.WriteFile(m.Emulator+".conf", []byte(conf), 0o644))
