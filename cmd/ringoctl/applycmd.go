@@ -47,7 +47,7 @@ func (r *remote) applyCommand() *cobra.Command {
 			}
 		}
 		if err != nil {
-			return err
+			return explain(err, inFile(file))
 		}
 		err = r.show(cmd, changes, func(row func(...any)) {
 			if len(changes) == 0 {

@@ -112,6 +112,7 @@ func TestErrorsNameTheUsersLines(t *testing.T) {
 	} {
 		refused(t, message, "vm", "create", "-f", write(t, text))
 	}
+	refused(t, "file.yaml:3: ", "apply", "-f", write(t, "vms:\n- name: x\n  memory: 3M\n  kernel: talk\n"))
 	code, out, errOut := call("vm", "create", "-f", write(t, "vms:\n- name: x\n  memory: 64G\n  disks:\n  - volume: main/typo\n  - device: sda\n"))
 	require.Equal(t, exitOK, code, errOut)
 	require.Equal(t, "x: defined\n", out)
