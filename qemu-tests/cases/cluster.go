@@ -190,7 +190,7 @@ func outlive(ctx context.Context, nodes []*qt.Managed, losses int) error {
 	for i := range losses {
 		var at *qt.Managed
 		if err == nil {
-			at, err = whereabouts(ctx, nodes, name, "")
+			at, err = awaitRunning(ctx, nodes, name, "")
 		}
 		if err == nil {
 			any := nodes[(i+2)%len(nodes)] // it shows the console wherever the VM is
@@ -258,7 +258,7 @@ func lose(ctx context.Context, nodes []*qt.Managed, at *qt.Managed, vm string, p
 	} else {
 		at.LAN.Pull(at.Number, true)
 	}
-	next, err := whereabouts(ctx, watched, vm, at.Name)
+	next, err := awaitRunning(ctx, watched, vm, at.Name)
 	if err == nil && !power {
 		err = apart(ctx, at, next, vm)
 	}
@@ -325,9 +325,9 @@ func has(ctx context.Context, n *qt.Managed, vm string) bool {
 	return err == nil && slices.ContainsFunc(all, func(v v1.VM) bool { return v.Name == vm && v.State == v1.StateRunning })
 }
 
-// whereabouts waits until a VM runs on another node than the one of a name. It is an error
+// awaitRunning waits until a VM runs on another node than the one of a name. It is an error
 // if two of the nodes run it.
-func whereabouts(ctx context.Context, nodes []*qt.Managed, vm, not string) (*qt.Managed, error) {
+func awaitRunning(ctx context.Context, nodes []*qt.Managed, vm, not string) (*qt.Managed, error) {
 	for {
 		var runs []*qt.Managed
 		for _, n := range nodes {

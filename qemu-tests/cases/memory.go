@@ -132,7 +132,7 @@ func (r *memoryRun) begin() error {
 			_, err = n.VMs().Act(r.ctx, name, client.Any, v1.ActionStart)
 		}
 		if err == nil {
-			r.at[name], err = whereabouts(r.ctx, r.nodes, name, "")
+			r.at[name], err = awaitRunning(r.ctx, r.nodes, name, "")
 		}
 		if err == nil && r.at[name] != n {
 			err = migrateTo(r.ctx, r.at[name], n, name)

@@ -100,7 +100,7 @@ func (r *poolRun) isolate() error {
 func (r *poolRun) partition(copies int, setCut func(bool)) error {
 	last := r.at
 	setCut(true)
-	next, err := whereabouts(r.ctx, r.nodes, clusterVM, last.Name)
+	next, err := awaitRunning(r.ctx, r.nodes, clusterVM, last.Name)
 	if err == nil {
 		err = apart(r.ctx, last, next, clusterVM)
 	}
@@ -131,7 +131,7 @@ func (r *poolRun) rejoined(last *qt.Managed) error {
 	if err := r.copies(2); err != nil {
 		return err
 	}
-	at, err := whereabouts(r.ctx, r.nodes, clusterVM, "")
+	at, err := awaitRunning(r.ctx, r.nodes, clusterVM, "")
 	if err == nil && at != r.at {
 		err = fmt.Errorf("the VM went from %s to %s when %s came back", r.at.Name, at.Name, last.Name)
 	}

@@ -156,7 +156,7 @@ func (r *poolRun) number(line string) (int, error) {
 
 // resumed waits until the VM has started on one of some nodes, and has found all that it had flushed.
 func (r *poolRun) resumed(nodes []*qt.Managed, not string) (err error) {
-	if r.at, err = whereabouts(r.ctx, nodes, clusterVM, not); err != nil {
+	if r.at, err = awaitRunning(r.ctx, nodes, clusterVM, not); err != nil {
 		return err
 	}
 	found, err := r.number("RINGO-RESUMED")

@@ -231,7 +231,7 @@ func (u *upgrade) poolSteps(old, updated *qt.Managed) []upgradeStep {
 
 // locate waits until the VM works.
 func (u *upgrade) locate() (err error) {
-	if u.at, err = whereabouts(u.ctx, u.nodes, clusterVM, ""); err != nil {
+	if u.at, err = awaitRunning(u.ctx, u.nodes, clusterVM, ""); err != nil {
 		return err
 	}
 	if u.from.pools {
