@@ -30,6 +30,7 @@ func TestPIT(t *testing.T) {
 		out(0x40, 0x04)
 		a.Sti()
 		a.Hlt()
+		a.Cli() // the next tick would change AL before the guest has reported its result
 		a.Jmp("done")
 		a.Label("tick")
 		out(0x20, 0x20)
