@@ -23,7 +23,7 @@ import (
 )
 
 // releaseLimit leaves later releases room in the 16 MiB slots of the first installations.
-const releaseLimit = 12 << 20
+const releaseLimit = 11 << 20
 
 func needXZ(t testing.TB) {
 	if _, err := exec.LookPath("xz"); err != nil {
@@ -97,8 +97,9 @@ func noise(size int) []byte {
 }
 
 func TestLZMA(t *testing.T) {
-	// Calls at the limits of the filter, calls within calls, and one that the end cuts off.
-	calls := []byte("\xe8\xff\xff\xff\x00\xe8\x00\x00\x00\x01\xe8\x00\x00\x00\xff\xe8\xff\xff\xff\xfe\xe8\xe8\xe8\x00\x00\x00\xe8\x01\x00\x00")
+	// Calls and operands at the limits of the filter, within each other, and one that the end cuts off.
+	calls := []byte("\x8d\x05\xe8\x00\x00\x00\x8b\x8d\x3d\x83\x05\x00\x00\x83\xe8\x01\x00\x00\x00\x8d\x45\x01\x00\x00\x00" +
+		"\xe8\xff\xff\xff\x03\xe8\x00\x00\x00\x04\xe8\x00\x00\x00\xfc\xe8\xff\xff\xff\xfb\xe8\xe8\xe8\x00\x00\x00\xe8\x01\x00\x00")
 	for name, data := range map[string][]byte{
 		"one byte":     {7},
 		"zeros":        make([]byte, 100_000),
