@@ -61,7 +61,9 @@ func (s *VMs) Details(name string) (v1.VMDetails, error) {
 	v, err := s.node.VMs.Find(name)
 	if err != nil {
 		x, err := s.fromClusterState(name, err)
-		return emptyDetails(x), err
+		d := emptyDetails(x)
+		d.MissingCertificates, _ = s.local.missingCertificates(&x) // unknown is none
+		return d, err
 	}
 	return s.local.withCounters(v, s.describe(v)), nil
 }

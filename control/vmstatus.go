@@ -81,6 +81,7 @@ func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
 		d.Report = log.Printable(st.Reason.Report.String())
 	}
+	d.MissingCertificates, _ = l.missingCertificates(&x) // unknown is none
 	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range d.Definition.Disks {
 		var t v1.DiskTraffic

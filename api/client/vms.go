@@ -70,6 +70,12 @@ func (v VMs) CloneWith(ctx context.Context, name, version string, to v1.Clone) (
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/clone", version, to)
 }
 
+// EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023. That changes
+// PCR 7, so BitLocker asks for its recovery key unless it is suspended.
+func (v VMs) EnrollCertificates(ctx context.Context, name, version string, o v1.EnrollCertificates) (v1.Enrollment, error) {
+	return call[v1.Enrollment](ctx, v.c, http.MethodPost, vmPath(name)+"/enroll-certificates", version, o)
+}
+
 // MoveDisk starts to move a disk of a VM, which may run, to another backend.
 func (v VMs) MoveDisk(ctx context.Context, name, version string, disk int, to v1.DiskMove) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/disks/"+strconv.Itoa(disk)+"/move", version, to)

@@ -58,6 +58,18 @@ type VMDetails struct {
 	Disks  []DiskTraffic `json:"disks" doc:"in the order of the definition"`
 	NICs   []NICTraffic  `json:"nics" doc:"in the order of the definition"`
 	CPU    CPUTime       `json:"cpu"`
+
+	MissingCertificates []string `json:"missing-certificates,omitempty" doc:"Microsoft's certificates of 2023 that its Secure Boot lacks"`
+}
+
+// EnrollCertificates is the body of POST /v1/vms/NAME/enroll-certificates.
+type EnrollCertificates struct {
+	DryRun bool `json:"dry-run,omitempty" doc:"only say which would be enrolled"`
+}
+
+// Enrollment is the answer to EnrollCertificates.
+type Enrollment struct {
+	Certificates []string `json:"certificates,omitempty" doc:"those that were missing"`
 }
 
 // CPUTime is a VM's CPU use since its last start.

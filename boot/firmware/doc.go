@@ -5,5 +5,5 @@
 // Machine version ringo-3 always has these very builds. Another one could lack Secure Boot, or
 // change what a guest has measured.
 //
-// Imports allowed: none.
+// Imports allowed: boot/firmware/secureboot.
 package firmware

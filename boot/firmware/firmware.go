@@ -1,12 +1,15 @@
 package firmware
 
 import (
+	"bytes"
 	"compress/gzip"
 	"embed"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+
+	"ringo/boot/firmware/secureboot"
 )
 
 // ErrMissing says that the program was built without the firmware.
@@ -19,7 +22,7 @@ var images embed.FS
 const (
 	UEFICode            = "OVMF_CODE_4M.fd"
 	UEFIVariables       = "OVMF_VARS_4M.fd"
-	SecureBootVariables = "OVMF_VARS_4M.ms.fd" // with Microsoft's and Debian's keys enrolled
+	SecureBootVariables = "OVMF_VARS_4M.ms.fd" // with Debian's keys and Microsoft's; Open adds those of 2023
 	BIOS                = "bios-256k.bin"
 	VGABIOS             = "vgabios-stdvga.bin"
 	Licences            = "LICENCES"
@@ -33,5 +36,13 @@ func Open(name string) (io.Reader, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return gzip.NewReader(f)
+	r, err := gzip.NewReader(f)
+	if err != nil || name != SecureBootVariables {
+		return r, err
+	}
+	flash, err := io.ReadAll(r)
+	if err == nil {
+		_, err = secureboot.Enroll(flash)
+	}
+	return bytes.NewReader(flash), err
 }

@@ -27,7 +27,7 @@ func (r *remote) defineCommands() []*cobra.Command {
 	}
 	return []*cobra.Command{
 		r.createCommand(), r.importCommand(), r.exportVMCommand(), r.setCommand(), edit, r.renameCommand(),
-		r.cloneCommand(), r.deleteCommand(), r.moveCommand(), r.moveDiskCommand(),
+		r.cloneCommand(), r.deleteCommand(), r.moveCommand(), r.moveDiskCommand(), r.enrollCommand(),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringo/api/bundle"
+	"ringo/boot/firmware/secureboot"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared"
 	"ringo/cluster/core/state"
@@ -47,6 +48,7 @@ var kinds = []struct {
 	{member.ErrLocal, Conflict, ""},
 	{member.ErrEarlierVersion, Conflict, "update all nodes and witnesses first"},
 	{state.ErrFull, Conflict, ""},
+	{secureboot.ErrStore, Conflict, "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables"},
 	{vm.ErrNVRAMSize, Conflict, ""},
 	{vm.ErrTPM, Conflict, "back the VM up, or have its recovery keys; then: ringoctl vm delete --discard-tpm"},
 	{member.ErrNoAnswer, Timeout, "look at the networks with the role heartbeat, and at the log of the other node"},

@@ -42,6 +42,9 @@ func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x.state(&v.VM)
 	x.resources(&v.VM)
 	x.boot(&v.Definition)
+	if missing := v.MissingCertificates; len(missing) > 0 {
+		x.value("certificates", "Secure Boot lacks "+strings.Join(missing, ", ")+"; see ringoctl vm enroll-certificates")
+	}
 	x.options(&v.Definition)
 	x.devices(v)
 }

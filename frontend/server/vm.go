@@ -54,6 +54,15 @@ func vmRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.VM], error) {
 			return bodyOf(c.VMs.ResizeMemory(in.Name, in.Body.Size, in.check))
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/enroll-certificates", "enroll-certificates",
+		"Give Secure Boot of a stopped VM Microsoft's certificates of 2023; BitLocker then asks for its recovery key unless it is suspended"),
+		func(_ context.Context, in *struct {
+			Named
+			Change
+			Body v1.EnrollCertificates
+		}) (*body[v1.Enrollment], error) {
+			return bodyOf(c.VMs.EnrollCertificates(in.Name, in.Body, in.check))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started, and has autostart off")),
 		func(ctx context.Context, in *struct {
 			Named

@@ -2,7 +2,7 @@
 import {any, api, finished, hasStatus, type Schema} from "../api"
 import {send} from "../cluster/moves"
 import {size, to} from "../format"
-import {latest, poll, state} from "../state"
+import {changed, latest, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
@@ -56,6 +56,10 @@ export const rename = ({name}: VM) => dialog({
 		location.hash = to("vms", body.name)
 	},
 })
+
+export const enrollCertificates = ({name}: VM) => warn(`Enroll Microsoft's certificates of 2023 in ${name}?`,
+	"This changes PCR 7: BitLocker, or LUKS that is bound to the TPM, asks for its recovery key at the next start. Have that key at hand, or suspend BitLocker in the guest first.", "Enroll",
+	() => api("POST /v1/vms/{name}/enroll-certificates", {name, version: any, body: {}}).then(() => changed("edited")))
 
 export function deleteVM(vm: {name: string, node?: string}, disks: boolean, snapshots: boolean, tpm = false): Promise<unknown> {
 	const where = {name: vm.name, node: nodeOf(vm), version: any}

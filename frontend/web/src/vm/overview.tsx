@@ -3,6 +3,7 @@ import {count, dropped, size} from "../format"
 import {isOn, latest} from "../state"
 import {Charts} from "../ui/charts"
 import {Admin, Facts, Section, Table, type Fact} from "../ui/parts"
+import {enrollCertificates} from "./actions"
 import {diskName, nicPort, sourceOf} from "./devices"
 import {bootOf} from "./hardware"
 import {editNotes, isDynamic, memoryRange} from "./settings"
@@ -19,6 +20,9 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 	const d = vm.definition, disks = d.disks ?? [], notes = latest(vm).notes
 	return <>
 		{details?.report && <Section title="Report of the crash"><pre>{details.report}</pre></Section>}
+		{details?.["missing-certificates"] && <Section title="Secure Boot" actions={
+			<Admin disabled={isOn(vm)} title={isOn(vm) ? "The VM must be stopped." : undefined} run={() => enrollCertificates(vm)}>Enroll certificates</Admin>
+		}><p>It lacks {details["missing-certificates"].join(", ")}, and so refuses newer boot loaders.</p></Section>}
 		<div class="columns">
 			<Section title="Summary"><Facts list={[
 				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "the guest agent has reported none" : "unknown without the guest agent; see Options"))],

@@ -1,0 +1,58 @@
+package control
+
+import (
+	"fmt"
+
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/version"
+)
+
+// missingCertificates is vm.NVRAM.MissingCertificates for a VM on this node or a stopped HA VM.
+func (l *Local) missingCertificates(x *v1.VM) ([]string, error) {
+	if !x.Latest().SecureBoot {
+		return nil, nil
+	}
+	v, end, err := l.node.VMs.Inspect(x.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	return v.NVRAM().MissingCertificates()
+}
+
+// EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023.
+func (s *VMs) EnrollCertificates(name string, o v1.EnrollCertificates, pre version.Precondition) (r v1.Enrollment, err error) {
+	defer s.local.lockVM(name)()
+	x, err := s.Find(name)
+	if err == nil {
+		err = pre.Check(x.Version)
+	}
+	if err != nil {
+		return r, err
+	}
+	if !x.Latest().SecureBoot {
+		return r, fault.New(fault.Conflict, "the VM "+name+" has no Secure Boot", "set secure-boot: true in its definition")
+	}
+	isOn := fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+	if known, ok := s.node.VMs.HA().Lookup(name); ok && x.Protected && known.On && known.Owner != s.node.VMs.HA().Self() {
+		return r, isOn
+	}
+	switch r.Certificates, err = s.local.missingCertificates(&x); {
+	case err != nil:
+		return r, fmt.Errorf("VM %s: %w", name, err)
+	case r.Certificates == nil:
+		return r, nil
+	case x.State != v1.StateStopped && x.State != v1.StateCreated:
+		return v1.Enrollment{}, isOn
+	case o.DryRun:
+		return r, nil
+	}
+	v, unpin, err := s.node.VMs.Pin(name)
+	if err != nil {
+		return v1.Enrollment{}, err
+	}
+	defer unpin()
+	r.Certificates, err = v.NVRAM().EnrollCertificates()
+	return r, err
+}
