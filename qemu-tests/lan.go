@@ -31,11 +31,7 @@ func newLAN() (*LAN, error) {
 		return nil, err
 	}
 	l := &LAN{LAN: wires}
-	mac := ether.MAC{2, 0, 0, 9, 0, 1}
-	port, err := l.Add(vswitch.PortConfig{Name: "server", MAC: mac})
-	if err == nil {
-		l.Server, err = stack.New(stack.Config{Link: port, MAC: mac, Name: "server", Addresses: []netip.Prefix{netip.MustParsePrefix(LANServer + "/24")}})
-	}
+	l.Server, err = l.AddHost("server", ether.MAC{2, 0, 0, 9, 0, 1}, 0, netip.MustParsePrefix(LANServer+"/24"))
 	if err != nil {
 		return nil, errors.Join(err, wires.Close())
 	}
@@ -45,6 +41,15 @@ func newLAN() (*LAN, error) {
 	}
 	go serveEach(echo, func(c net.Conn) { _, _ = io.Copy(c, c) })
 	return l, nil
+}
+
+// AddHost connects a TCP/IP stack to a VLAN; 0 is the untagged network.
+func (l *LAN) AddHost(name string, mac ether.MAC, vlan uint16, address netip.Prefix) (*stack.Stack, error) {
+	port, err := l.Add(vswitch.PortConfig{Name: name, MAC: mac, VLAN: vlan})
+	if err != nil {
+		return nil, err
+	}
+	return stack.New(stack.Config{Link: port, MAC: mac, Name: name, Addresses: []netip.Prefix{address}})
 }
 
 // serveEach serves connections until the listener is closed.

@@ -33,6 +33,7 @@
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
 #   bond         that kernel's bonding driver, the LACP partner in tests
 #   agent        Debian's qemu-guest-agent, unpacked into build/cache, for a guest of the tests
+#   keepalived   Debian's keepalived, unpacked into build/cache, for guests of the tests
 #   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
 #                the benchmark's peer for the cluster's data path
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
@@ -126,6 +127,7 @@ packages_of() {
 	qemu-iscsi) echo qemu-block-extra ;;
 	initiators) echo iproute2 libkmod2 libssl3 ;;
 	agent) echo e2fsprogs libglib2.0-0 libnuma1 libudev1 liburing2 ;;
+	keepalived) echo libglib2.0-0 libmnl0 libnftnl11 libnl-genl-3-200 libpcre2-8-0 libsnmp40 libssl3 libsystemd0 ;;
 	nvmet | xz | linux-source) echo xz-utils ;;
 	drivers) echo kmod xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
@@ -461,6 +463,12 @@ step_agent() {
 	unpack_debian agent qemu-guest-agent
 }
 
+step_keepalived() {
+	[ ! -s build/cache/keepalived/usr/sbin/keepalived ] || return 0
+	is_debian || die "this is not Debian; unpack its package keepalived into build/cache/keepalived"
+	unpack_debian keepalived keepalived
+}
+
 step_ceph() {
 	[ ! -s build/cache/ceph/usr/bin/ceph-osd ] || return 0
 	is_debian || die "this is not Debian; unpack its packages of Ceph and tgt-rbd into build/cache/ceph"
@@ -704,7 +712,7 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio bond agent initiators nvmet drivers qemu tgt staticcheck generator page firmware tpm swtpm typescript linux-headers
+[ $# -gt 0 ] || set -- packages go kernels lio bond agent keepalived initiators nvmet drivers qemu tgt staticcheck generator page firmware tpm swtpm typescript linux-headers
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

@@ -66,7 +66,7 @@ func testAll(o options) suite {
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
 		emulated("clusters", "several nodes: migration, failover, sites, upgrades", clusters, "",
-			slices.Concat(cache("initramfs-lio.cpio"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi"})...),
+			slices.Concat(cache("initramfs-lio.cpio"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived"})...),
 	}}
 }
 

@@ -16,6 +16,8 @@ import (
 const (
 	// Machines is how many a LAN takes.
 	Machines = 8
+	// vlans is how many VLANs, from 1, a machine's port carries with tags.
+	vlans = 100
 	// largestFrame is what a card without segmentation offload sends.
 	largestFrame = 1 << 14
 )
@@ -99,7 +101,11 @@ func (l *LAN) join(c net.Conn) {
 		defer l.mu.Unlock()
 		delete(l.conns, c)
 	}()
-	port, err := l.Add(vswitch.PortConfig{Name: name})
+	trunk := vswitch.PortConfig{Name: name}
+	for id := range uint16(vlans) {
+		trunk.Tagged = append(trunk.Tagged, id+1)
+	}
+	port, err := l.Add(trunk)
 	if err != nil {
 		return
 	}

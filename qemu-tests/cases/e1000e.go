@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"path"
 	"strings"
 	"time"
 
@@ -66,20 +67,32 @@ echo RINGO-CHECK e1000e PASS
 exec sh
 `
 
+const e1000eModule = "drivers/net/ethernet/intel/e1000e/e1000e"
+
+// virtioNetModules are those of a virtio NIC, each behind those that it needs.
+func virtioNetModules() []string {
+	return []string{
+		"drivers/virtio/virtio_ring", "drivers/virtio/virtio", "drivers/virtio/virtio_pci_legacy_dev", "drivers/virtio/virtio_pci_modern_dev",
+		"drivers/virtio/virtio_pci", "net/core/failover", "drivers/net/net_failover", "drivers/net/virtio_net",
+	}
+}
+
+// addModules puts modules of Debian's kernel for PCs into the root of an initramfs, and returns their names for a shell.
+func addModules(files map[string]qt.Source, modules ...string) string {
+	var names []string
+	for _, m := range modules {
+		name := path.Base(m)
+		names, files[name+".ko"] = append(names, name), system("lib/modules/*/kernel/"+m+".ko")
+	}
+	return strings.Join(names, " ")
+}
+
 // guestE1000e has three such NICs, one for each kind of interrupt. Jumbo frames make Linux use
 // packet-split descriptors.
 func guestE1000e() qt.Case {
-	const drivers = "lib/modules/*/kernel/"
-	files := map[string]qt.Source{"bin/busybox": system("bin/busybox"), "e1000e.ko": system(drivers + "drivers/net/ethernet/intel/e1000e/e1000e.ko")}
-	var names []string
-	for _, module := range []string{
-		"drivers/virtio/virtio_ring", "drivers/virtio/virtio", "drivers/virtio/virtio_pci_legacy_dev", "drivers/virtio/virtio_pci_modern_dev",
-		"drivers/virtio/virtio_pci", "net/core/failover", "drivers/net/net_failover", "drivers/net/virtio_net",
-	} {
-		name := module[strings.LastIndex(module, "/")+1:]
-		names, files[name+".ko"] = append(names, name), system(drivers+module+".ko")
-	}
-	files["init"] = qt.Text(strings.Replace(e1000eInit, "MODULES", strings.Join(names, " "), 1))
+	files := map[string]qt.Source{"bin/busybox": system("bin/busybox")}
+	addModules(files, e1000eModule)
+	files["init"] = qt.Text(strings.Replace(e1000eInit, "MODULES", addModules(files, virtioNetModules()...), 1))
 	return qt.Case{
 		Name: "guest-e1000e", About: "Linux's e1000e moves TCP data with TSO, also across a snapshot", SMP: 2, Timeout: 6 * time.Minute, Exit: qt.Killed,
 		Args: nodeDisks(),
