@@ -233,3 +233,18 @@ func TestNoTakeOverWithoutItsNVRAM(t *testing.T) {
 		require.Error(t, err)
 	})
 }
+
+func TestNVRAMOfNamesThatYAMLWouldConvert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, n := nodetest.Load(t, 64*mib, nodetest.OneVMWithState)
+		names := []string{"null", "1e3", "true"}
+		for _, name := range names {
+			require.NoError(t, n.Config.Store().SetNVRAM(name, []byte(name)))
+		}
+		n, err := nodetest.Restart(t, m, n, nodetest.OneVMWithState)
+		require.NoError(t, err)
+		for _, name := range names {
+			require.Equal(t, name, string(n.Config.Store().NVRAM(name)))
+		}
+	})
+}

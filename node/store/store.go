@@ -120,13 +120,13 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	rotated := s.storedKeys()
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
-		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram, Access: s.accessText(),
+		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(),
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
 	}
-	return s.disk.Save(data)
+	return s.disk.Save(s.nvram.before(data))
 }
 
 // saveInventory stores the inventory. If that fails, it is stored with the next change.
