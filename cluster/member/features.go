@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/machine/nvram"
 )
 
 // announceTime is how long a member that has just joined or started may take to announce its features.
@@ -44,12 +45,12 @@ func (s *session) requireAgent(d *bundle.VM) error {
 	return nil
 }
 
-// requireTPM is require for the key tpm, if a definition has it.
-func (s *session) requireTPM(name, definition string) error {
-	if settings.LineOf([]byte(definition), "tpm") == 0 {
+// requireTPM is require for a VM that has the key tpm, or an unused TPM in its NVRAM.
+func (s *session) requireTPM(name, definition string, content []byte) error {
+	if settings.LineOf([]byte(definition), "tpm") == 0 && !nvram.HasTPM(content) {
 		return nil
 	}
-	if err := s.require(state.FeatureTPM, "does not know the key tpm"); err != nil {
+	if err := s.require(state.FeatureTPM, "does not know the key tpm, and keeps no TPM"); err != nil {
 		return fmt.Errorf("VM %s: %w", name, err)
 	}
 	return nil
@@ -105,7 +106,7 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 			return err
 		}
 	}
-	if err := s.requireTPM(name, string(definition)); err != nil {
+	if err := s.requireTPM(name, string(definition), nil); err != nil {
 		return err
 	}
 	if err := s.requireNICModes(d, definition); err != nil {

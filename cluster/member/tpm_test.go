@@ -9,6 +9,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/devices/tpm/tpmtest"
+	"ringo/machine/nvram"
 	"ringo/node/nodetest"
 )
 
@@ -38,5 +39,18 @@ func TestEarlierVersionKeepsTheTPMOff(t *testing.T) {
 			require.ErrorIs(t, err, member.ErrEarlierVersion)
 			require.ErrorContains(t, err, "the key tpm")
 		}
+	})
+}
+
+// A member of an earlier version would store the NVRAM without the TPM.
+func TestEarlierVersionGetsNoUnusedTPM(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		member.ForgetFeatures(a.Member, "c")
+		content, err := (&nvram.Record{TPM: make([]byte, nvram.TPMSize)}).Encode()
+		require.NoError(t, err)
+		err = a.Define(t.Context(), state.VM{Name: "desk", Definition: "{name: desk, memory: 8M, firmware: uefi}", NVRAM: state.NVRAM{Content: content}})
+		require.ErrorIs(t, err, member.ErrEarlierVersion)
+		require.ErrorContains(t, err, "TPM")
 	})
 }

@@ -100,7 +100,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 		return err
 	}
 	if last == nil || last.Definition != v.Definition {
-		if err := s.requireTPM(v.Name, v.Definition); err != nil {
+		if err := s.requireTPM(v.Name, v.Definition, v.NVRAM.Content); err != nil {
 			return err
 		}
 		if err := s.requireNICModes(d, []byte(v.Definition)); err != nil {
