@@ -267,7 +267,7 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		}
 		made = append(made, x)
 	}
-	content, err := c.of.NVRAM().Get()
+	content, err := c.nvram(at)
 	if err = errors.Join(err, c.end()); err != nil {
 		return err
 	}
@@ -288,6 +288,18 @@ func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
 	}
 	name = "clone-" + strings.ToLower(rand.Text()[:4])
 	return name, c.manager.take(ctx, c.of, name, Options{DisksOnly: true})
+}
+
+// nvram returns the original's NVRAM at the time of its disks: that of the snapshot, if there is one.
+func (c *Clone) nvram(snapshot string) ([]byte, error) {
+	if snapshot == "" {
+		return c.of.NVRAM().Get()
+	}
+	a, err := c.manager.about(c.of.Name(), snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return a.NVRAM, nil
 }
 
 func (c *Clone) setNVRAM(content []byte) error {

@@ -192,9 +192,6 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 	resume := sync.OnceValue(out.Resume)
 	err = t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
 		err := t.precopy(ctx, out, f)
-		if err == nil {
-			f.NVRAM, err = v.NVRAM().Get() // outside the pause; the state has it too
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -220,6 +217,9 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 			if _, err = out.CopyContext(ctx, last); err == nil {
 				state, err = out.State()
 			}
+		}
+		if err == nil {
+			f.NVRAM, err = v.NVRAM().Get() // in the pause: the disks may hold keys that are sealed to the TPM
 		}
 		if err == nil {
 			err = t.capture()

@@ -1,8 +1,10 @@
 package store_test
 
 import (
+	"context"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -14,8 +16,10 @@ import (
 	"ringo/node"
 	"ringo/node/migration"
 	"ringo/node/nodetest"
+	"ringo/node/snapshot"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/storage/state"
 )
 
 const withTPM = "{name: desk, memory: 8M, firmware: uefi, tpm: true}"
@@ -124,5 +128,85 @@ func TestTPMWithoutAStoreIsWarnedOf(t *testing.T) {
 		_, n := nodetest.Load(t, 64*mib, "{}")
 		startWithTPM(t, n, "key")
 		require.Contains(t, strings.Join(nodetest.Logged(n), "\n"), "its TPM is lost when the node restarts")
+	})
+}
+
+// fillStore leaves no room for another NVRAM record.
+func fillStore(t *testing.T, n *node.Node) {
+	require.NoError(t, n.Editor.Define("filler", []byte("{name: filler, memory: 8M, kernel: talk}"), ""))
+	s := n.Config.Store()
+	for size := 256 << 10; size > 0; size /= 2 {
+		_ = s.SetNVRAM("filler", append(s.NVRAM("filler"), make([]byte, size)...))
+	}
+	require.Error(t, s.SetNVRAM("other", make([]byte, 3)))
+}
+
+func TestTPMStaysUnlessTheDestinationStoresIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, other := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
+		startWithTPM(t, n, "key")
+		fillStore(t, other)
+		err := n.Migrations.Migrate(t.Context(), "desk", nodetest.Dialer(other, nil), migration.Options{To: "second"})
+		require.ErrorContains(t, err, "node.state")
+		require.Equal(t, "key", nodetest.AskTPM(t, n, "desk", tpmtest.Read, ""))
+		require.Equal(t, "key", storedTPM(t, n, "desk"))
+	})
+}
+
+func TestCloneAndRevertFailUnlessTheTPMIsStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, nodetest.Source, "web")
+		v := startWithTPM(t, n, "a key that takes more room than none: 7Qx9-Lm2v-Zk4b-Hs8w-Pd3n-Yt6c")
+		require.NoError(t, nodetest.Take(t, n, "desk", "larger", true))
+		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "")
+		require.NoError(t, v.Stop())
+		fillStore(t, n)
+
+		c, err := n.Snapshots.Clone("desk", "copy")
+		require.NoError(t, err)
+		c.KeepTPM = true
+		require.ErrorIs(t, c.Run(t.Context(), func(uint64) {}), state.ErrTooMuch)
+		_, err = n.VMs.Find("copy")
+		require.Error(t, err)
+		require.ErrorContains(t, nodetest.Revert(t, n, "desk", "larger"), "repeat the revert")
+	})
+}
+
+func TestCloneOfARunningVMHasTheTPMOfItsDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, nodetest.Source, "web", "desk")
+		nodetest.Mark(t, n, "main/desk", 1)
+		require.NoError(t, n.Editor.Define("desk", []byte("{name: desk, memory: 8M, firmware: uefi, tpm: true, agent: true, disks: [{volume: main/desk}]}"), ""))
+		require.NoError(t, find(t, n, "desk").Start())
+		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "old")
+		c, err := n.Snapshots.Clone("desk", "copy")
+		require.NoError(t, err)
+		c.KeepTPM = true
+		require.NoError(t, c.Run(t.Context(), func(uint64) { nodetest.AskTPM(t, n, "desk", tpmtest.Write, "new") }))
+		require.Equal(t, []string{"new", "old"}, []string{storedTPM(t, n, "desk"), storedTPM(t, n, "copy")})
+	})
+}
+
+// observedContext calls a function whenever it is asked for its error.
+type observedContext struct {
+	context.Context
+	observe func()
+}
+
+func (c observedContext) Err() error {
+	c.observe()
+	return c.Context.Err()
+}
+
+// A guest runs on while its agent freezes the file systems. The context is checked after that.
+func TestSnapshotHasTheTPMOfItsDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, nodetest.Source, "web")
+		startWithTPM(t, n, "old")
+		ctx := observedContext{t.Context(), sync.OnceFunc(func() { nodetest.AskTPM(t, n, "desk", tpmtest.Write, "at the pause") })}
+		require.NoError(t, n.Snapshots.Take(ctx, "desk", "one", snapshot.Options{DisksOnly: true}))
+		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "later")
+		require.NoError(t, nodetest.Revert(t, n, "desk", "one"))
+		require.Equal(t, "at the pause", storedTPM(t, n, "desk"))
 	})
 }

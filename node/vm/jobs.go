@@ -180,8 +180,11 @@ func (in *Incoming) State(p []byte) error {
 	if err := in.Arrival.State(p); err != nil {
 		return err
 	}
-	in.vm.nvram.Flush() // the source's copy is about to be deleted
-	return nil
+	if in.vm.IsHA() {
+		in.vm.nvram.Flush()
+		return nil
+	}
+	return in.vm.nvram.persist() // the source's copy is about to be deleted
 }
 
 // ExpectAddresses implements migrate.AddressSink.

@@ -67,7 +67,7 @@ func (n *NVRAM) Attach(stored []byte, store func([]byte) error) {
 	}
 }
 
-// Set replaces and stores the content of a stopped VM.
+// Set replaces and stores the content of a stopped VM. It fails as persist does.
 func (n *NVRAM) Set(content []byte) error {
 	return n.vm.operate(func() error {
 		m := n.vm.machine()
@@ -75,9 +75,21 @@ func (n *NVRAM) Set(content []byte) error {
 			return fmt.Errorf("VM %s: its NVRAM cannot be replaced: %w", n.vm.Name(), ErrRunning)
 		}
 		m.NVRAM().Set(content)
-		n.Flush()
-		return nil
+		return n.persist()
 	})
+}
+
+// persist is Sync for content that the VM has just been given. A local VM without a TPM can do with the
+// retries of Flush. An HA VM that is off does not stay on this node for them.
+func (n *NVRAM) persist() error {
+	err := n.Sync()
+	if err == nil {
+		return nil
+	}
+	if content, _ := n.Get(); !n.vm.IsHA() && !nvram.HasTPM(content) {
+		return nil
+	}
+	return fmt.Errorf("VM %s: its TPM or UEFI variables cannot be stored: %w", n.vm.Name(), err)
 }
 
 // SetCopy is Set for the content of a snapshot or of another VM, which begins a new generation.
