@@ -270,6 +270,21 @@ func TestVectors(t *testing.T) {
 	require.Equal(t, StatusDone, run(t, m, s, "c5 f8 28 0b").Status)
 	require.Equal(t, make([]byte, 16), upper, "VEX clears the upper half")
 
+	// 256 bits: VMOVDQU to the device, and VMOVDQA from it.
+	binary.LittleEndian.PutUint64(s.XSAVE[x86.XSaveHeader:], s.XCR0)
+	binary.LittleEndian.PutUint64(upper[8:], 0x77)
+	m.log, s.RIP = nil, codeAt
+	require.Equal(t, StatusDone, run(t, m, s, "c5 fe 7f 0b").Status)
+	require.Len(t, m.log, 4)
+	require.EqualValues(t, 0x77, m.log[3].v)
+	m.log, s.RIP = nil, codeAt
+	require.Equal(t, StatusDone, run(t, m, s, "c5 fd 6f 0b").Status)
+	require.Len(t, m.log, 4)
+	require.Equal(t, m.device, binary.LittleEndian.Uint64(upper[8:]))
+	s.RIP, s.GPR[x86.RBX] = codeAt, mmioAt+16
+	require.EqualValues(t, x86.VectorGP, run(t, m, s, "c5 fd 6f 0b").Fault.Vector, "it wants 32 bytes of alignment")
+	s.GPR[x86.RBX] = mmioAt
+
 	// A component in its initial state reads as zero.
 	binary.LittleEndian.PutUint64(s.XSAVE[x86.XSaveHeader:], x86.XCR0X87)
 	m.log, s.RIP = nil, codeAt

@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// doVector executes a load or store of an XMM or MMX register.
+// doVector executes a load or store of a YMM, XMM or MMX register.
 func (e *Emulator) doVector() error {
 	in, v := e.in, &e.in.vec
 	if err := e.m.FPU(!v.store || v.mmx); err != nil {
@@ -20,13 +20,16 @@ func (e *Emulator) doVector() error {
 	}
 	offset := e.effective(&in.Mem, in.AddrSize)
 	if v.aligned {
-		if err := e.aligned16(in.Mem.Seg, offset); err != nil {
+		if err := e.vectorAligned(in.Mem.Seg, offset, v.size); err != nil {
 			return err
 		}
 	}
 	var access Access
 	if v.store {
 		access = AccessWrite
+	}
+	if v.size == 32 {
+		return e.doYMM(offset, access)
 	}
 	var err error
 	if e.mem, err = e.translate(in.Mem.Seg, offset, v.size, access); err != nil {
@@ -44,6 +47,37 @@ func (e *Emulator) doVector() error {
 		return err
 	}
 	e.loadXMM(in.Args[0].Reg, x)
+	return nil
+}
+
+// doYMM moves 256 bits as two halves, once both are known to be accessible.
+func (e *Emulator) doYMM(offset uint64, access Access) (err error) {
+	in := e.in
+	var halves [2]span
+	for i := range halves {
+		if halves[i], err = e.translate(in.Mem.Seg, offset+16*uint64(i), 16, access); err != nil {
+			return err
+		}
+	}
+	if in.vec.store {
+		reg := in.Args[1].Reg
+		if err := e.storeVector(&halves[0], 16, e.xmm(reg)); err != nil {
+			return err
+		}
+		return e.storeVector(&halves[1], 16, e.register(x86.XCR0AVX, ymmOffset, reg))
+	}
+	var x [2][2]uint64
+	for i := range halves {
+		if x[i], err = e.loadVector(&halves[i], 16); err != nil {
+			return err
+		}
+	}
+	reg := in.Args[0].Reg
+	e.loadXMM(reg, x[0])
+	e.component(x86.XCR0AVX, ymmOffset, ssePart)
+	upper := e.s.XSAVE[ymmOffset+16*int(reg&15):]
+	binary.LittleEndian.PutUint64(upper, x[1][0])
+	binary.LittleEndian.PutUint64(upper[8:], x[1][1])
 	return nil
 }
 
@@ -80,11 +114,14 @@ func (e *Emulator) component(bit uint64, from, n int) {
 const ssePart = 256
 
 // xmm reads a register.
-func (e *Emulator) xmm(reg uint8) [2]uint64 {
-	if binary.LittleEndian.Uint64(e.s.XSAVE[x86.XSaveHeader:])&x86.XCR0SSE == 0 {
+func (e *Emulator) xmm(reg uint8) [2]uint64 { return e.register(x86.XCR0SSE, x86.XSaveXMM0, reg) }
+
+// register reads the 16 bytes that a component has of a register.
+func (e *Emulator) register(component uint64, from int, reg uint8) [2]uint64 {
+	if binary.LittleEndian.Uint64(e.s.XSAVE[x86.XSaveHeader:])&component == 0 {
 		return [2]uint64{}
 	}
-	b := e.s.XSAVE[x86.XSaveXMM0+16*int(reg&15):]
+	b := e.s.XSAVE[from+16*int(reg&15):]
 	return [2]uint64{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}
 }
 

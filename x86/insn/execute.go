@@ -73,7 +73,7 @@ func (e *Emulator) prepare() error {
 		access = AccessWrite
 	}
 	if in.act == actCmpxchgPair && size == 16 {
-		if err := e.aligned16(in.Mem.Seg, offset); err != nil {
+		if err := e.vectorAligned(in.Mem.Seg, offset, 16); err != nil {
 			return err
 		}
 	}
@@ -90,12 +90,12 @@ func (e *Emulator) prepare() error {
 	return err
 }
 
-// aligned16 raises #GP(0) for a linear address that is not a multiple of 16.
-func (e *Emulator) aligned16(seg uint8, offset uint64) error {
+// vectorAligned raises #GP(0) for a linear address that is not a multiple of size.
+func (e *Emulator) vectorAligned(seg uint8, offset uint64, size uint8) error {
 	if e.mode != Mode64 || seg == x86.FS || seg == x86.GS {
 		offset += e.s.Seg[seg].Base
 	}
-	if offset&15 != 0 {
+	if offset%uint64(size) != 0 {
 		return e.gp()
 	}
 	return nil

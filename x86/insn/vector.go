@@ -4,7 +4,7 @@ package insn
 type vectorMove struct {
 	size    uint8 // bytes in memory; 0: not a vector move
 	store   bool
-	aligned bool // #GP(0) if the address is not a multiple of 16
+	aligned bool // #GP(0) if the address is not a multiple of the size
 	high    bool // bytes 8 to 15 of the register
 	merge   bool // a load leaves the rest of the register alone
 	vex     bool
@@ -19,7 +19,7 @@ type vectorForm struct {
 }
 
 // vectorForms are the plain loads and stores of 128 bits or less, in the order
-// of the opcode map.
+// of the opcode map. Those of 128 bits also have a form of 256.
 var vectorForms = [...]vectorForm{
 	{map0F, 0x10, noPrefix, vectorMove{size: 16}},              // MOVUPS
 	{map0F, 0x10, with66, vectorMove{size: 16}},                // MOVUPD
@@ -61,14 +61,14 @@ var vectorForms = [...]vectorForm{
 	{map0F, 0xF0, withF2, vectorMove{size: 16}},                               // LDDQU
 }
 
-// vectorMove recognizes a vector load or store between memory and an XMM or MMX
-// register and fills in. 256 bits and VEX forms that merge three operands are
+// vectorMove recognizes a vector load or store between memory and a YMM, XMM or MMX
+// register and fills in. EVEX, and VEX forms that merge three operands are
 // left out.
 func (l *layout) vectorMove(in *Inst) bool {
 	if !l.isMem() || l.lock || l.enc != encLegacy && l.enc != encVEX || l.opMap != map0F && l.opMap != map0F38 {
 		return false
 	}
-	if l.long || l.vvvv != 0 {
+	if l.vvvv != 0 {
 		return false
 	}
 	for i := range vectorForms {
@@ -81,11 +81,17 @@ func (l *layout) vectorMove(in *Inst) bool {
 		if in.vec.vex && (in.vec.merge || in.vec.mmx) {
 			return false
 		}
+		if l.long {
+			if in.vec.size != 16 {
+				return false
+			}
+			in.vec.size = 32
+		}
 		if l.opcode|0x10 == 0x7E && (f.prefix == with66 || f.prefix == noPrefix) && l.rex&rexW != 0 {
 			in.vec.size = 8
 		}
 		in.Op, in.act = VectorMove, actVector
-		xmm := Operand{Kind: KindXMM, Reg: l.reg() | l.rex&rexR<<1, Size: 16}
+		xmm := Operand{Kind: KindXMM, Reg: l.reg() | l.rex&rexR<<1, Size: max(16, in.vec.size)}
 		mem := Operand{Kind: KindMem, Size: in.vec.size}
 		in.Args = [3]Operand{xmm, mem}
 		if in.vec.store {
