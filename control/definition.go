@@ -41,6 +41,9 @@ func definition(d *bundle.VM) v1.Definition {
 	if d.HyperV || d.OS == bundle.OSWindows {
 		x.HyperV = new(d.HyperV)
 	}
+	if d.IgnoreMSRs || d.IgnoresMSRsByDefault() {
+		x.IgnoreMSRs = new(d.IgnoreMSRs)
+	}
 	for _, c := range d.CDROMs {
 		x.CDROMs = append(x.CDROMs, v1.DefinedCDROM(c))
 	}

@@ -162,6 +162,7 @@ vms:
   os: windows
   memory: 64M
   hyper-v: false
+  machine: ringo-4
   firmware: bios
   clock: utc
   cloud-init: {user-data-file: file, meta-data-file: file, network-config-file: file}

@@ -102,16 +102,20 @@ func (p *provisioning) plan(uploaded bool) error {
 	if p.Protect && (p.member == nil || p.member.View(func(agent.View) {}) != nil) {
 		return fault.Field("protect", "the node is in no cluster")
 	}
+	open := p.Firmware == ""
 	base, edits, err := p.base()
 	if err != nil {
 		return err
+	}
+	if open && uploaded && p.Upload == v1.UploadImage && !p.needsUEFI() && p.bootsOnlyByBIOS(p.upload) {
+		p.Firmware = string(bundle.FirmwareBIOS)
 	}
 	if p.text, err = edited(base, slices.Concat(edits, p.options(), p.Edits)); err != nil {
 		return err
 	}
 	d, err := p.parseAs(p.Name, p.text)
 	if err == nil {
-		d, err = p.withHotAdd(d)
+		d, err = p.withDefaults(d)
 	}
 	if err == nil && p.clone == nil {
 		if p.text, err = withTPM(p.text, d.vm, p.Edits); err == nil {
@@ -145,9 +149,9 @@ func (p *provisioning) plan(uploaded bool) error {
 	return nil
 }
 
-// withHotAdd enables the guest agent and vCPU hot-add for a new VM, unless the user has set them, or a
-// member of the cluster does not know the keys. It removes agent: false, for the sake of those.
-func (p *provisioning) withHotAdd(d *draft) (*draft, error) {
+// withDefaults gives a new VM the guest agent, vCPU hot-add and the newest machine, unless the user has set
+// them, or a member of the cluster does not know them. It removes agent: false, for the sake of those.
+func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
 	open := func(key string) bool {
 		return !has(key) && !slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == key })
@@ -163,6 +167,9 @@ func (p *provisioning) withHotAdd(d *draft) (*draft, error) {
 		if most := min(p.guestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs); open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
 			edits = append(edits, setKey("vcpus-max", strconv.Itoa(most)))
 		}
+	}
+	if m := p.newVMMachine(); m != "" && p.clone == nil && open("machine") && d.vm.HasChipset() {
+		edits = append(edits, setKey("machine", m))
 	}
 	if len(edits) == 0 {
 		return d, nil

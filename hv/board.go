@@ -60,6 +60,7 @@ type board struct {
 	tscHz    uint64        // frequency of the guest's TSC
 
 	unknown   msr.Counter // accesses to MSRs that do not exist
+	refused   msr.Counter // and to those that exist, with #GP
 	apicMoved atomic.Bool // a guest's attempt to move its local APIC is in the log
 
 	runs     atomic.Uint32 // how often vCPUs were started
@@ -86,7 +87,7 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 		PhysAddrBits: caps.PhysAddrBits, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	}
 	version, _ := c.version() // check has found it
-	config.PVEOI = version.PVEOI
+	config.PVEOI, config.Hypercalls, config.VirtualAPIC = version.PVEOI, version.Hypercalls, caps.VirtualAPIC
 	config.HyperV, config.NoKVM = c.HyperV, slices.Contains(config.Hide, HideKVM)
 	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
 	var p *cpuid.Policy

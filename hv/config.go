@@ -18,6 +18,7 @@ const (
 	MachineRingo1 = machine.Ringo1
 	MachineRingo2 = machine.Ringo2
 	MachineRingo3 = machine.Ringo3
+	MachineRingo4 = machine.Ringo4
 )
 
 // HideKVM in Config.HideCPUID hides the leaves of KVM's paravirtual interface.
@@ -47,6 +48,9 @@ type Config struct {
 	// one CPU, is CapPercent for each vCPU plus CapRemainder; 0 means no cap. The vCPUs share it
 	// equally.
 	Weight, CapPercent, CapRemainder uint32
+
+	// IgnoreMSRs makes an MSR that does not exist read as 0 and drop writes, instead of raising #GP.
+	IgnoreMSRs bool
 
 	// Options are passed to the machine unchanged.
 	machine.Options

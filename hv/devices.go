@@ -42,6 +42,7 @@ func (b builder) addDevices() (err error) {
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),
 		LINT0:       b.cpus[0].lapic.LINT(apic.LINT0), Deliver: b.deliver,
+		VMCALL: b.vm.host.Backend.Caps().VMCALL, FlushTLBs: b.backVM.FlushTLBs,
 		Print:    b.vm.console.print,
 		PowerOff: func() { b.end(Reason{Cause: CausePowerOff}) },
 		Reset:    b.restart,

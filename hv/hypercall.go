@@ -7,13 +7,19 @@ import (
 )
 
 // hypercall handles a hypercall that the fast path leaves to Go. Run skips the instruction.
-func (c *cpu) hypercall(*vcpu.Exit) bool {
-	s := c.store(x86.GroupCR | x86.GroupSeg)
-	c.answer(&c.area.GPR, s.CPL, s.Mode64())
+func (c *cpu) hypercall(e *vcpu.Exit) bool {
+	switch s := c.store(x86.GroupCR | x86.GroupSeg); {
+	case c.area.HyperV.Load()&vcpu.HyperVCalls == 0:
+		c.answer(&c.area.GPR, s.CPL, s.Mode64())
+	case s.CPL != 0 || s.CR0&x86.CR0PE == 0:
+		return c.survives(c.emul.RaiseUD(e))
+	default:
+		c.board.machine.HyperV().Hypercall(&c.area.GPR, s.Mode64())
+	}
 	return true
 }
 
-// answer puts the result of the hypercall in gpr into its RAX. Its arguments are in
+// answer puts the result of KVM's hypercall in gpr into its RAX. Its arguments are in
 // RBX and RCX.
 func (c *cpu) answer(gpr *[x86.NumGPR]uint64, cpl uint8, mode64 bool) {
 	v, ok := vcpu.FastHypercall(gpr[x86.RAX], cpl, mode64)

@@ -1,6 +1,8 @@
 package hv
 
 import (
+	"fmt"
+
 	"ringo/devices/hyperv"
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
@@ -13,42 +15,52 @@ import (
 // readMSR handles RDMSR; Run completes it with Data.
 func (c *cpu) readMSR(e *vcpu.Exit) bool {
 	v, r := c.readRegister(e.MSR)
-	if r == msr.OK {
-		e.Data = v
-		return true
+	if r != msr.OK {
+		var ok bool
+		if v, ok = c.excuse(e, r); !ok {
+			return c.survives(c.emul.RaiseGP(e))
+		}
 	}
-	if r == msr.Unknown {
-		c.board.noteUnknown(c.id, e.MSR, false, 0)
-	}
-	return c.survives(c.emul.RaiseGP(e))
+	e.Data = v
+	return true
 }
 
 // writeMSR handles WRMSR; Run steps over it.
 func (c *cpu) writeMSR(e *vcpu.Exit) bool {
-	r := c.writeRegister(e.MSR, e.Data)
-	if r == msr.OK {
-		return true
+	if r := c.writeRegister(e.MSR, e.Data); r != msr.OK {
+		if _, ok := c.excuse(e, r); !ok {
+			return c.survives(c.emul.RaiseGP(e))
+		}
 	}
-	if r == msr.Unknown {
-		c.board.noteUnknown(c.id, e.MSR, true, e.Data)
-	}
-	return c.survives(c.emul.RaiseGP(e))
+	return true
 }
 
-// noteUnknown counts an access to a register that does not exist, and logs it at a limited rate.
-func (b *board) noteUnknown(id, number uint32, write bool, v uint64) {
-	count, log := b.unknown.Note(number, write)
-	switch {
-	case !log:
-	case write:
-		b.vm.host.Log("VM %s: vCPU %d: WRMSR %#x = %#x: no such register, #GP (%d times)", b.vm.cfg.Name, id, number, v, count)
-	default:
-		b.vm.host.Log("VM %s: vCPU %d: RDMSR %#x: no such register, #GP (%d times)", b.vm.cfg.Name, id, number, count)
+// excuse reports whether a failed access completes nevertheless, and with which value. It logs the access
+// at a limited rate, unless the register is a probed one.
+func (c *cpu) excuse(e *vcpu.Exit, r msr.Result) (v uint64, ok bool) {
+	b := c.board
+	counter, outcome := &b.refused, "refused, #GP"
+	if r == msr.Unknown {
+		if v, ok := msr.Probed(e.MSR); ok && b.vm.version.ProbedMSRs {
+			return v, true
+		}
+		if counter, outcome, ok = &b.unknown, "no such register, #GP", b.vm.cfg.IgnoreMSRs; ok {
+			outcome = "no such register, ignored"
+		}
 	}
+	write := e.Kind == vcpu.KindWRMSR
+	if count, log := counter.Note(e.MSR, write); log {
+		access := fmt.Sprintf("RDMSR %#x", e.MSR)
+		if write {
+			access = fmt.Sprintf("WRMSR %#x = %#x", e.MSR, e.Data)
+		}
+		b.vm.host.Log("VM %s: vCPU %d: %s: %s (%d times), at RIP %#x", b.vm.cfg.Name, c.id, access, outcome, count, c.area.RIP)
+	}
+	return 0, ok
 }
 
 func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
-	if msr.IsX2APIC(number) {
+	if msr.IsX2APIC(number) || apic.IsSynthetic(c.area, number) {
 		v, ok := c.lapic.ReadMSR(number)
 		return v, okOrFault(ok)
 	}
@@ -89,7 +101,7 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 }
 
 func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
-	if msr.IsX2APIC(number) {
+	if msr.IsX2APIC(number) || apic.IsSynthetic(c.area, number) {
 		return okOrFault(c.lapic.WriteMSR(number, v))
 	}
 	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {

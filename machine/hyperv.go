@@ -6,10 +6,14 @@ import "ringo/devices/hyperv"
 // when both resume.
 func (m *Machine) addHyperV() error {
 	c := &m.cfg
-	m.hyperV = hyperv.New(hyperv.Config{
+	config := hyperv.Config{
 		Clock: c.Clock, Memory: c.Memory, Areas: c.Areas, TSC: c.TSC, TSCHz: c.TSCHz, APICHz: c.APICHz,
 		Uptime: m.pc.clock.Nanos, Deliver: c.Deliver, Log: c.Log,
-	})
+	}
+	if c.Version.Hypercalls {
+		config.Enlightened = &hyperv.Enlightened{VMCALL: c.VMCALL, FlushTLBs: c.FlushTLBs}
+	}
+	m.hyperV = hyperv.New(config)
 	m.all = append(m.all, m.hyperV)
 	return nil
 }

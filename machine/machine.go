@@ -71,6 +71,9 @@ type Config struct {
 	// interrupt message to the local APICs and reports whether one has accepted it.
 	LINT0   devices.Line
 	Deliver func(apic.Message) bool
+	// VMCALL and FlushTLBs are those of hyperv.Enlightened.
+	VMCALL    bool
+	FlushTLBs func(set uint64)
 
 	// Log receives the errors of guest drivers.
 	Log func(format string, args ...any)

@@ -19,6 +19,7 @@ const (
 	Ringo1 = "ringo-1" // a PC without PCI
 	Ringo2 = "ringo-2" // the same with PCI Express
 	Ringo3 = "ringo-3" // a Q35, with firmware and a screen
+	Ringo4 = "ringo-4" // the same with what Windows and the BSDs expect
 )
 
 // Version describes a machine version. A released descriptor never changes: saved and migrating
@@ -33,6 +34,12 @@ type Version struct {
 	Virtio virtio.FeatureSet
 	// PVEOI enables KVM's paravirtual end of interrupt.
 	PVEOI bool
+	// ProbedMSRs adds the MSRs that guests use without asking CPUID (msr.Probed).
+	ProbedMSRs bool
+	// Hypercalls adds the enlightenments to Hyper-V's interface.
+	Hypercalls bool
+	// FullSMBIOS is smbios.Config.Full.
+	FullSMBIOS bool
 }
 
 // DeviceSet is a set of the devices that only some machine versions have.
@@ -48,24 +55,21 @@ const (
 	Q35                                 // the chipset that firmware runs on, with NVRAM; a triple fault resets it
 )
 
+var virtioV1 = virtio.FeatureSet{
+	Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
+	Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
+}
+
+const virtioDevices = PCI | RNG | Balloon | VirtioConsole | Vsock
+
 // versions are the machine versions that this build knows, oldest first.
 var versions = []Version{
 	{Name: Ringo1, Layout: layout.New},
+	{Name: Ringo2, Layout: layout.New, Devices: virtioDevices, Virtio: virtioV1},
+	{Name: Ringo3, Layout: layout.NewQ35, Devices: virtioDevices | Q35, Virtio: virtioV1, PVEOI: true},
 	{
-		Name: Ringo2, Layout: layout.New,
-		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
-		Virtio: virtio.FeatureSet{
-			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
-			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
-		},
-	},
-	{
-		Name: Ringo3, Layout: layout.NewQ35, PVEOI: true,
-		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock | Q35,
-		Virtio: virtio.FeatureSet{
-			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
-			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
-		},
+		Name: Ringo4, Layout: layout.NewQ35, Devices: virtioDevices | Q35, Virtio: virtioV1, PVEOI: true,
+		ProbedMSRs: true, Hypercalls: true, FullSMBIOS: true,
 	},
 }
 

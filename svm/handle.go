@@ -115,14 +115,14 @@ func (c *vcpuMem) exitVMMCALL() (nucleus.Verdict, bool) {
 		return c.needLength()
 	}
 	s := &c.vmcb.Save
-	rax, ok := vcpu.FastHypercall(s.RAX, s.CPL, s.EFER&x86.EFERLMA != 0 && s.CS.Attrib&attribL != 0)
-	if !ok {
+	rax, r := loop.Hypercall(&c.area, s.RAX, s.CPL, s.EFER&x86.EFERLMA != 0 && s.CS.Attrib&attribL != 0, wakeArea)
+	if r == loop.ToGo {
 		return nucleus.VerdictExit, true
 	}
 	s.RAX = rax
 	c.area.CountFast(vcpu.KindHypercall)
 	c.stepOver(next)
-	return 0, false
+	return nucleus.VerdictYield, r == loop.DoneYield
 }
 
 // exitHLT halts the vCPU; prepare wakes it at once if something waits.

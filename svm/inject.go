@@ -163,7 +163,7 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 func (c *vcpuMem) pull(vector uint8) {
 	a := &c.area
 	c.pulled = offerAPIC
-	c.pvEOI.wanted = uint8(a.PVEOI & x86.KVMPVEOIEnable)
+	c.pvEOI.wanted = uint8((a.PVEOI | a.EOIAssist) & x86.KVMPVEOIEnable)
 	c.event = uint64(vector) | EventTypeINTR | EventV
 	if a.PendingIRQ.Load() != 0 {
 		if next, more := apic.Pending(a); more {

@@ -97,7 +97,7 @@ const interceptException = 1<<x86.VectorDB | 1<<x86.VectorAC | 1<<x86.VectorMC /
 // interceptMisc1 is what every guest is stopped at. Not in it, on purpose:
 // descriptor table and INVLPG accesses (the processor
 // virtualizes them under nested paging), RDTSC (offset in hardware), PUSHF,
-// POPF and INTn (nothing to virtualize), VINTR and IRET (only while a window
+// POPF and INTn (only during a single step), VINTR and IRET (only while a window
 // is wanted).
 const interceptMisc1 = InterceptINTR | // physical interrupts belong to the host
 	InterceptNMI | // so do NMIs

@@ -27,6 +27,9 @@ func (c *vcpuMem) fastWRMSR(msr uint32, v uint64) loop.Result {
 		}
 		return c.actAPIC(apic.Write(&c.area, msr-x86.MSRx2APICBase, v, c.left))
 	}
+	if apic.IsSynthetic(&c.area, msr) {
+		return c.actAPIC(apic.WriteSynthetic(&c.area, msr, v, c.left))
+	}
 	act, r := loop.WriteMSR(&c.area, msr, v, c.left)
 	if act != 0 {
 		c.busy = 1

@@ -1,7 +1,9 @@
 package svm
 
 // This file is the paravirtual end of interrupt (Linux documentation, "KVM-specific MSRs",
-// MSR_KVM_PV_EOI_EN). While an EOI would only end an edge-triggered interrupt, the loop sets a flag
+// MSR_KVM_PV_EOI_EN), and Hyper-V's EOI assist, which works alike.
+//
+// While an EOI would only end an edge-triggered interrupt, the loop sets a flag
 // in the guest's memory. The guest clears it in the place of writing the EOI register, which saves
 // an exit, and the loop ends the interrupt at the next one.
 //
@@ -33,10 +35,10 @@ type pvEOI struct {
 func (c *vcpuMem) offerEOI() {
 	p, a := &c.pvEOI, &c.area
 	switch vector, silent := apic.NextEOI(a); {
-	case vector < 0 || a.PVEOI&x86.KVMPVEOIEnable == 0:
+	case vector < 0 || a.EOIFlag()&x86.KVMPVEOIEnable == 0:
 		p.wanted = 0
 	case !silent:
-	case p.flag == 0 || p.msr != a.PVEOI || p.generation != c.ack.Load():
+	case p.flag == 0 || p.msr != a.EOIFlag() || p.generation != c.ack.Load():
 		p.wanted, p.stale, c.busy = 0, 1, 1 // one try for each interrupt
 	default:
 		*byteAt(p.flag), p.offered, p.vector = 1, 1, uint8(vector)
@@ -64,7 +66,7 @@ func (v *VCPU) findEOIFlag() {
 	stage2 := v.vm.Stage2()
 	p := &v.c.pvEOI
 	// A change of stage 2 behind this load raises the generation before its flush returns.
-	*p = pvEOI{msr: v.c.area.PVEOI, generation: v.vm.Area().Stage2Generation.Load()}
+	*p = pvEOI{msr: v.c.area.EOIFlag(), generation: v.vm.Area().Stage2Generation.Load()}
 	defer stage2.Leave(stage2.Enter())
 	at := memory.GPA(p.msr & x86.KVMPVEOIAddress)
 	if m, ok := stage2.Lookup(at); ok && m.Prot&memory.Write != 0 {

@@ -300,7 +300,7 @@ func (c *vcpuMem) afterExit() {
 		c.keepShadow()
 	}
 	if c.step.on != 0 && ExitCode(ctl.ExitCode) != ExitExcp+x86.VectorDB {
-		c.endStep(false)
+		c.cancelStep()
 	}
 	cut := c.offered != offerNone && c.settleOffer()
 	if ctl.ExitIntInfo&EventV != 0 && !cut {

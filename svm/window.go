@@ -15,10 +15,10 @@ const windowBits = VIRQ | VIgnTPR | VINTRPrioMask
 // and its delivery intercepted (APM volume 2, section 15.21.4 "Injecting
 // Virtual (INTR) Interrupts"). any ignores the task priority, as the PIC does.
 //
-// Inside an interrupt shadow the guest is stepped over one instruction instead: where
-// the window would open then, emulators do not agree.
+// A processor opens the window after an interrupt shadow. The emulator ignores the shadow (tcg.go), so
+// there the guest is stepped over one instruction instead.
 func (c *vcpuMem) openWindow(vector uint8, any bool) {
-	if c.shadow() && c.event == 0 {
+	if c.shadow() && c.event == 0 && c.features&featureEmulated != 0 {
 		c.startStep()
 		c.setVIntr(0)
 		return

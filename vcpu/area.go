@@ -151,6 +151,28 @@ type Area struct {
 
 	// PVEOI is the guest's MSR_KVM_PV_EOI_EN. A backend is free never to set the flag there.
 	PVEOI uint64
+	// EOIAssist is the same for Hyper-V's VP assist page, in the same format. It comes first.
+	EOIAssist uint64
+
+	// HyperV has the parts of Hyper-V's interface that the loop serves (any CPU).
+	HyperV atomic.Uint32
+	// AutoEOI has a bit for each vector that never enters ISR. HasAutoEOI is 1 if there is any.
+	HasAutoEOI uint32
+	AutoEOI    [8]uint32
+}
+
+// Bits of Area.HyperV.
+const (
+	HyperVAPIC  = 1 << iota // the synthetic MSRs for EOI, ICR and TPR exist
+	HyperVCalls             // hypercalls are Hyper-V's, not KVM's
+)
+
+// EOIFlag returns where the guest wants the flag of a paravirtual EOI, as PVEOI has it.
+func (a *Area) EOIFlag() uint64 {
+	if a.EOIAssist != 0 {
+		return a.EOIAssist
+	}
+	return a.PVEOI
 }
 
 // PostNMI asks for an NMI, from any CPU; the vCPU is to be woken. One more is held

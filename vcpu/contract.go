@@ -33,6 +33,9 @@ type VM interface {
 	Area() *VMArea
 	// NewVCPU makes vCPU number id; its APIC ID is id.
 	NewVCPU(id uint32) (VCPU, error)
+	// FlushTLBs returns when no vCPU with a bit in set can use a translation of the guest's own page
+	// tables from before the call.
+	FlushTLBs(set uint64)
 	// Close frees what NewVM took; every VCPU is closed already.
 	Close() error
 }
@@ -80,6 +83,7 @@ type Caps struct {
 	NextRIP      bool   // exits carry the next instruction's address
 	DecodeAssist bool   // exits carry instruction bytes
 	TSCScaling   bool   // VMArea.TSCRatio has an effect
+	VMCALL       bool   // the hypercall instruction is VMCALL, not VMMCALL
 	VirtualAPIC  bool   // APIC accesses are virtualized by the processor
 	ASIDs        uint32 // address space identifiers, or VPIDs
 	PhysAddrBits uint8  // bits of a guest-physical address

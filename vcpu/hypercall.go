@@ -1,8 +1,8 @@
 package vcpu
 
 // HypercallClockPairing asks for the time of day with the TSC at that moment (Linux
-// documentation, "Linux KVM Hypercall", KVM_HC_CLOCK_PAIRING). It is the one that
-// there is, and the owner of the VM answers it.
+// documentation, "Linux KVM Hypercall", KVM_HC_CLOCK_PAIRING). It is the only one of
+// KVM's, and the owner of the VM answers it.
 const HypercallClockPairing = 9
 
 // Results of a hypercall, as KVM defines them.
@@ -23,6 +23,12 @@ func FastHypercall(nr uint64, cpl uint8, mode64 bool) (rax uint64, ok bool) {
 	}
 	return hypercallNoSys & width, nr&width != HypercallClockPairing
 }
+
+// Hyper-V's hypercalls that the loop serves, as RCX has them with their input in registers.
+const (
+	HyperVSpinWait = 1<<16 | 0x08 // HvCallNotifyLongSpinWait
+	HyperVSendIPI  = 1<<16 | 0x0B // HvCallSendSyntheticClusterIpi: RDX has the vector, R8 the vCPUs
+)
 
 // HypercallRAX is v as RAX holds it: code of 32 bits has no more.
 func HypercallRAX(v uint64, mode64 bool) uint64 {

@@ -117,7 +117,7 @@ func (p *processor) maxPage() memory.PageSize {
 // caps tells the rest of the hypervisor.
 func (p *processor) caps() vcpu.Caps {
 	c := vcpu.Caps{
-		NextRIP: true, ASIDs: 1, PhysAddrBits: p.physBits, MaxPage: p.maxPage(), MXCSR: p.mxcsr, HideCPUID: p.hidden(),
+		NextRIP: true, VMCALL: true, ASIDs: 1, PhysAddrBits: p.physBits, MaxPage: p.maxPage(), MXCSR: p.mxcsr, HideCPUID: p.hidden(),
 	}
 	c.ArchCapabilities = p.guestArch()
 	c.VirtualAPIC = p.secondary(virtualX2APIC)

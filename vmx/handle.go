@@ -254,14 +254,14 @@ func (c *vcpuMem) endMSR(kind vcpu.Kind, r loop.Result) (nucleus.Verdict, bool) 
 // exitVMCALL answers a hypercall.
 func (c *vcpuMem) exitVMCALL() (nucleus.Verdict, bool) {
 	c.fetch(partCode)
-	rax, ok := vcpu.FastHypercall(c.area.GPR[x86.RAX], c.cpl(), c.code64())
-	if !ok {
+	rax, r := loop.Hypercall(&c.area, c.area.GPR[x86.RAX], c.cpl(), c.code64(), wakeArea)
+	if r == loop.ToGo {
 		return nucleus.VerdictExit, true
 	}
 	c.area.GPR[x86.RAX] = rax
 	c.area.CountFast(vcpu.KindHypercall)
 	c.stepOver()
-	return 0, false
+	return nucleus.VerdictYield, r == loop.DoneYield
 }
 
 // exitWindow has the next entry bring the interrupt that waited.

@@ -47,6 +47,10 @@ func (c *vcpuMem) fastWRMSR(msr uint32, v uint64) loop.Result {
 	if p := c.syscallMSR(msr); p != nil {
 		return c.writeSyscall(msr, p, v)
 	}
+	if apic.IsSynthetic(&c.area, msr) {
+		c.statusDue, c.busy = statusAll, 1 // the processor may be delivering interrupts by itself
+		return c.actAPIC(apic.WriteSynthetic(&c.area, msr, v, c.now))
+	}
 	return loop.ToGo
 }
 

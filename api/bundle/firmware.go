@@ -49,10 +49,33 @@ const (
 // machineWithFirmware is the first machine version with firmware, a screen and emulated devices.
 const machineWithFirmware = "ringo-3"
 
-// HasChipset reports whether the VM's machine version has a screen and NVRAM, and can have firmware.
-func (v *VM) HasChipset() bool {
-	return slices.Index(Machines(), v.Machine) >= slices.Index(Machines(), machineWithFirmware)
+// machineForWindows is the first one with all the MSRs and enlightenments that Windows and the BSDs expect.
+const machineForWindows = "ringo-4"
+
+// MachineAtLeast reports whether the VM has this machine version, or a later one.
+func (v *VM) MachineAtLeast(name string) bool {
+	return slices.Index(Machines(), v.Machine) >= slices.Index(Machines(), name)
 }
+
+// IgnoresMSRsByDefault is IgnoreMSRs of a definition without that key.
+func (v *VM) IgnoresMSRsByDefault() bool {
+	return v.OS == OSWindows && v.MachineAtLeast(machineForWindows)
+}
+
+// checkMSRs gives ignore-msrs its default, or its machine version. It comes before chooseMachine.
+func (v *VM) checkMSRs(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
+	switch {
+	case lines["ignore-msrs"] == 0:
+		v.IgnoreMSRs = v.IgnoresMSRsByDefault()
+	case v.Machine == "":
+		v.Machine = machineForWindows
+	case !v.MachineAtLeast(machineForWindows):
+		complain("ignore-msrs", ErrValue, "it needs machine: %s, and this VM has %s", machineForWindows, v.Machine)
+	}
+}
+
+// HasChipset reports whether the VM's machine version has a screen and NVRAM, and can have firmware.
+func (v *VM) HasChipset() bool { return v.MachineAtLeast(machineWithFirmware) }
 
 // TotalMemory is the bytes that the VM takes of a node's memory for VMs: its RAM, its video memory
 // and its ROMs.

@@ -15,6 +15,22 @@ func firmwareVM(t *testing.T, keys string) (*VM, error) {
 	return &b.VMs[0], nil
 }
 
+func TestIgnoreMSRs(t *testing.T) {
+	for keys, want := range map[string][]any{
+		"os: windows":                       {"ringo-3", false},
+		"os: windows, machine: ringo-4":     {"ringo-4", true},
+		"os: windows, ignore-msrs: false":   {"ringo-4", false},
+		"firmware: bios, machine: ringo-4":  {"ringo-4", false},
+		"firmware: bios, ignore-msrs: true": {"ringo-4", true},
+	} {
+		v, err := firmwareVM(t, keys)
+		require.NoError(t, err)
+		require.Equal(t, want, []any{v.Machine, v.IgnoreMSRs}, keys)
+	}
+	_, err := firmwareVM(t, "firmware: bios, machine: ringo-3, ignore-msrs: true")
+	require.ErrorContains(t, err, "ignore-msrs: bad value: it needs machine: ringo-4")
+}
+
 func TestWindowsDefaults(t *testing.T) {
 	v, err := firmwareVM(t, "os: windows, clock-offset: -5h, disks: [{ram: 1M}, {ram: 1M, bus: virtio}], nics: [{network: lan}], "+
 		"cdroms: [{volume: main/setup}, {}], boot-order: [CDROM1, disk], uuid: 6F1C0E52-8d3b-4a7e-9c41-2b5d7e90a3f8")

@@ -340,7 +340,7 @@ func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...a
 	switch need := v.needsChipset(); {
 	case v.Machine == "" && need != "":
 		v.Machine = machineWithFirmware
-	case need != "" && slices.Index(Machines(), v.Machine) < slices.Index(Machines(), machineWithFirmware):
+	case need != "" && !v.HasChipset():
 		complain("machine", ErrValue, "%s has no %s; use %s, or leave the key out", v.Machine, need, machineWithFirmware)
 	case v.Machine == "" && (virtio || hotAdd || v.Agent):
 		v.Machine = machineWithPCI

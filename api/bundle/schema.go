@@ -98,6 +98,7 @@ var vmKeys = []key[VM]{
 	{"snapshot-keep", func(f field, v *VM) { v.SnapshotKeep = f.integer(1, MaxSnapshotKeep) }},
 	{"cpuid", func(f field, v *VM) { nested(f, cpuidKeys, &v.CPUID) }},
 	{"hyper-v", func(f field, v *VM) { v.HyperV = f.boolean() }},
+	{"ignore-msrs", func(f field, v *VM) { v.IgnoreMSRs = f.boolean() }},
 	{"debug-exit", func(f field, v *VM) { v.DebugExit = f.boolean() }},
 }
 
@@ -166,6 +167,7 @@ func (f field) vm() VM {
 		f.d.report(v.Problem(key, err, format, args...))
 	}
 	v.checkFirmware(lines, complain)
+	v.checkMSRs(lines, complain)
 	v.checkMemory(lines, complain)
 	v.checkSchedule(lines, complain)
 	v.checkHotplug(complain)

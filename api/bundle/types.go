@@ -55,6 +55,7 @@ type VM struct {
 	TPM           bool
 	BootOrder     []string // such as cdrom0 or disk; none: the disks, then the CD drives
 	HyperV        bool     // the guest sees Hyper-V's interface
+	IgnoreMSRs    bool     // an MSR that does not exist reads as 0, and drops writes
 	Disks         []Disk
 	CDROMs        []CDROM
 	NICs          []NIC
@@ -224,7 +225,9 @@ const (
 )
 
 // Machines lists the machine versions that this Ringo can run.
-func Machines() []string { return []string{"ringo-1", machineWithPCI, machineWithFirmware} }
+func Machines() []string {
+	return []string{"ringo-1", machineWithPCI, machineWithFirmware, machineForWindows}
+}
 
 // machineWithPCI is the first machine version with disks and NICs.
 const machineWithPCI = "ringo-2"

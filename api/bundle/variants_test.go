@@ -176,6 +176,7 @@ vms:
     boot-order: [cdrom0, disk]
     clock-offset: 2h
     hyper-v: false
+    ignore-msrs: true
     disks:
       - ram: 2G
         bus: sata

@@ -19,7 +19,8 @@ type Node struct {
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
 	// WWPNs are for the zoning and the host mapping of a SAN.
-	WWPNs []string `json:"wwpns,omitempty" doc:"the WWPNs and SAS addresses of the node's own adapter ports"`
+	WWPNs        []string `json:"wwpns,omitempty" doc:"the WWPNs and SAS addresses of the node's own adapter ports"`
+	NewVMMachine string   `json:"new-vm-machine,omitempty" doc:"the machine version that new VMs get; absent while the node or a member of its cluster has none after ringo-3"`
 	// UploadFormats is left out by a node that takes only raw and qcow2 files.
 	UploadFormats Names `json:"upload-formats,omitempty" doc:"the image formats and compressions that the node converts in an upload; if absent, raw and qcow2 only"`
 

@@ -129,7 +129,7 @@ type Definition struct {
 	Tags          []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
 	Notes         string          `json:"notes,omitempty" doc:"free text"`
 	Machine       string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
-	UUID          string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one for machine ringo-3, else one derived from the name"`
+	UUID          string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one from machine ringo-3 on, else one derived from the name"`
 	OS            string          `json:"os,omitempty" enum:"linux,windows" doc:"windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults"`
 	Memory        uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
 	MemoryMin     uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims. Default: memory"`
@@ -165,6 +165,7 @@ type Definition struct {
 	Vsock         bool            `json:"vsock,omitempty" doc:"enable AF_VSOCK sockets to the node"`
 	CPUID         DefinedCPUID    `json:"cpuid" required:"false"`
 	HyperV        *bool           `json:"hyper-v,omitempty" doc:"offer Hyper-V's interface. Default: true for Windows"`
+	IgnoreMSRs    *bool           `json:"ignore-msrs,omitempty" doc:"an MSR that does not exist reads as 0 and drops writes. Needs machine ringo-4, where it is the default for Windows"`
 	DebugExit     bool            `json:"debug-exit,omitempty"`
 	Disks         []DefinedDisk   `json:"disks" required:"false"`
 	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`

@@ -69,8 +69,8 @@ func newEntryPoint(t *table, at memory.GPA) ([]byte, error) {
 	return b, nil
 }
 
-// writeEntries writes the entry points to t at address at.
-func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
+// newOldEntryPoint makes the 32-bit one.
+func newOldEntryPoint(t *table, at memory.GPA) ([]byte, error) {
 	old := oldEntryPoint{
 		Anchor: [4]byte([]byte("_SM_")), Major: versionMajor, Minor: versionMinor,
 		LargestStructure: uint16(t.largest), IntermediateAnchor: [5]byte([]byte("_DMI_")),
@@ -78,16 +78,25 @@ func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
 		BCDRevision: versionMajor<<4 | versionMinor,
 	}
 	old.Length = uint8(binary.Size(old))
+	b, err := binary.Append(nil, binary.LittleEndian, old)
+	if err != nil {
+		return nil, err
+	}
+	b[oldMiddleSum] = balance(b[oldMiddle:])
+	b[oldSum] = balance(b)
+	return b, nil
+}
+
+// writeEntries writes the entry points to t at address at.
+func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
 	first, err := newEntryPoint(t, at)
 	if err != nil {
 		return err
 	}
-	second, err := binary.Append(nil, binary.LittleEndian, old)
+	second, err := newOldEntryPoint(t, at)
 	if err != nil {
 		return err
 	}
-	second[oldMiddleSum] = balance(second[oldMiddle:])
-	second[oldSum] = balance(second)
 	if err := mem.WriteAt(first, layout.SMBIOSBase); err != nil {
 		return err
 	}

@@ -25,11 +25,15 @@ type Config struct {
 	Machine string
 	// UEFI says that the firmware is one.
 	UEFI bool
+	// Full adds the baseboard and the processor's speed. A BIOS then gets the 32-bit entry point, the only
+	// one that Windows looks for there.
+	Full bool
 }
 
 const (
 	manufacturer = "Ringo"
 	releaseDate  = "01/01/2026"
+	nominalMHz   = 2000 // the same on every host, since licences are bound to these structures
 )
 
 // Install writes the entry points and the structures into the BIOS area.
@@ -48,13 +52,17 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) error {
 	return writeEntries(mem, t, at)
 }
 
-// Files returns the 64-bit entry point and the structures for firmware, which places both.
+// Files returns an entry point and the structures for firmware, which places both.
 func Files(l *layout.Layout, c Config) (anchor, structures []byte, err error) {
 	t := build(l, c)
 	if t.err != nil {
 		return nil, nil, t.err
 	}
-	anchor, err = newEntryPoint(t, 0)
+	if c.Full && !c.UEFI {
+		anchor, err = newOldEntryPoint(t, 0)
+	} else {
+		anchor, err = newEntryPoint(t, 0)
+	}
 	return anchor, t.b, err
 }
 
@@ -80,11 +88,19 @@ func build(l *layout.Layout, c Config) *table {
 		Manufacturer: 1, ProductName: 2, Version: 3, SerialNumber: 4,
 		UUID: wireUUID(c.UUID), WakeUpType: wakePowerSwitch,
 	}, manufacturer, "Ringo virtual machine", cmp.Or(c.Machine, layout.Machine), c.Name)
+	speed := uint16(0)
+	if c.Full {
+		speed = nominalMHz
+		t.add(typeBaseboard, 0, baseboard{
+			Manufacturer: 1, Product: 2, Version: 3, SerialNumber: 4,
+			Features: hostingBoard, Chassis: handleChassis, Type: motherboard,
+		}, manufacturer, "Ringo virtual machine", c.Machine, c.Name)
+	}
 	t.add(typeChassis, 0, chassis{
 		Manufacturer: 1, Type: chassisOther, BootUpState: stateSafe,
 		PowerSupplyState: stateSafe, ThermalState: stateSafe, SecurityStatus: unknown,
 	}, manufacturer)
-	addProcessor(t, c.VCPUs)
+	addProcessor(t, c.VCPUs, speed)
 	addMemory(t, l)
 	t.add(typeBoot, 0, bootInformation{})
 	t.add(typeEnd, 0, nil)
@@ -99,7 +115,7 @@ func wireUUID(u [16]byte) [16]byte {
 }
 
 // addProcessor describes the vCPUs as the cores of one processor.
-func addProcessor(t *table, n int) {
+func addProcessor(t *table, n int, mhz uint16) {
 	short := uint8(min(n, countInSecondWord))
 	long := uint16(n)
 	t.add(typeProcessor, 0, processor{
@@ -108,7 +124,7 @@ func addProcessor(t *table, n int) {
 		L1Handle: noHandle, L2Handle: noHandle, L3Handle: noHandle,
 		CoreCount: short, CoreEnabled: short, ThreadCount: short,
 		CoreCount2: long, CoreEnabled2: long, ThreadCount2: long,
-		Characteristics: processor64,
+		Characteristics: processor64, MaxSpeed: mhz, CurrentSpeed: mhz,
 	}, "CPU 0", manufacturer)
 }
 

@@ -9,6 +9,7 @@ import (
 const (
 	typeBIOS          = 0
 	typeSystem        = 1
+	typeBaseboard     = 2
 	typeChassis       = 3
 	typeProcessor     = 4
 	typeMemoryArray   = 16
@@ -20,6 +21,7 @@ const (
 
 // Handles: the type in the high byte, so each structure has its own.
 const (
+	handleChassis     = typeChassis << 8
 	handleMemoryArray = typeMemoryArray << 8
 	handleNone        = 0xFFFE // no error information is provided
 )

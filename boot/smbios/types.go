@@ -35,6 +35,19 @@ type system struct {
 
 const wakePowerSwitch = 6
 
+// baseboard is Baseboard Information (type 2).
+type baseboard struct {
+	Manufacturer, Product, Version, SerialNumber uint8
+	AssetTag, Features, Location                 uint8
+	Chassis                                      uint16
+	Type, ContainedHandles                       uint8
+}
+
+const (
+	hostingBoard = 1 << 0
+	motherboard  = 0x0A
+)
+
 // chassis is System Enclosure or Chassis (type 3).
 type chassis struct {
 	Manufacturer                                      uint8

@@ -56,6 +56,17 @@ func (s *session) requireTPM(name, definition string, content []byte) error {
 	return nil
 }
 
+// requireMachine is require for a machine version. The feature has its name.
+func (s *session) requireMachine(d *bundle.VM) error {
+	if !d.MachineAtLeast(state.FeatureRingo4) {
+		return nil
+	}
+	if err := s.require(state.FeatureRingo4, "has no machine ringo-4"); err != nil {
+		return fmt.Errorf("VM %s: %w", d.Name, err)
+	}
+	return nil
+}
+
 // requireLabels is require for the keys of state.FeatureLabels, if a definition has any.
 func (s *session) requireLabels(d *bundle.VM) error {
 	c := d.CloudInit
@@ -100,6 +111,9 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 		if err := s.checkUpgraded(); err != nil {
 			return err
 		}
+	}
+	if err := s.requireMachine(d); err != nil {
+		return err
 	}
 	if d.Agent {
 		if err := s.requireAgent(d); err != nil {

@@ -106,6 +106,9 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 		if err := s.requireNICModes(d, []byte(v.Definition)); err != nil {
 			return err
 		}
+		if err := s.requireMachine(d); err != nil {
+			return err
+		}
 	}
 	if d.Agent && (last == nil || last.Definition != v.Definition) {
 		if err := s.requireAgent(d); err != nil {

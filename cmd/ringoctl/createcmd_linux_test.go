@@ -35,6 +35,26 @@ func textOf(t *testing.T, s *servertest.Site, vm string) string {
 	return text.Text
 }
 
+func TestCreateChoosesFirmwareByPartitionTable(t *testing.T) {
+	s := servertest.New(t)
+	at(t, s, "ann")
+	const ntfs, efi = 0x07, 0xEF
+	for name, c := range map[string]struct {
+		kind  byte
+		flags []string
+		want  string
+	}{
+		"first": {ntfs, nil, "bios"}, "second": {efi, nil, "uefi"}, "asked": {ntfs, []string{"--firmware", "uefi"}, "uefi"},
+	} {
+		disk := make([]byte, 2<<20)
+		copy(disk[446:], []byte{0x80, 0, 0, 0, c.kind, 0, 0, 0, 8, 0, 0, 0, 8, 0, 0, 0})
+		copy(disk[510:], "\x55\xAA")
+		ok(t, append([]string{"vm", "create", name, "--memory", "32M", "--image", write(t, string(disk))}, c.flags...)...)
+		require.Contains(t, textOf(t, s, name), "firmware: "+c.want, name)
+		require.Contains(t, textOf(t, s, name), "machine: ringo-4")
+	}
+}
+
 func TestCreateInOneLine(t *testing.T) {
 	s := servertest.New(t)
 	at(t, s, "ann")

@@ -126,7 +126,7 @@ func (o *importOptions) plan(ctx context.Context, c *client.Client, a *ovf.Appli
 	for _, n := range all {
 		networks.known = append(networks.known, n.Name)
 	}
-	return planImport(a, name, pool, networks)
+	return planImport(a, name, pool, node.NewVMMachine, networks)
 }
 
 // check has the node judge the definition and the names, before anything is sent.

@@ -66,7 +66,7 @@ func TestImport(t *testing.T) {
 	write("a.vmdk", []byte("a VMDK whose header is destroyed"))
 	refuses(exitFailed, `"a.vmdk": .*has 32 bytes.* 1048576`, in("m.ovf"))
 
-	require.YAMLEq(t, `{name: Mail-old, autostart: false, os: windows, firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
+	require.YAMLEq(t, `{name: Mail-old, autostart: false, machine: ringo-4, os: windows, firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
   disks: [{volume: main/Mail-old-disk0, bus: sata}, {volume: main/Mail-old-disk1, bus: sata}, {volume: main/Mail-old-disk2, bus: sata}],
   cdroms: [{volume: main/Mail-old-cdrom0}], nics: [{network: lan, model: e1000e}]}`, ok(t, "vm", "import", in("m.ova"), "--dry-run"))
 	require.NotContains(t, ok(t, "volume", "list"), "main/")

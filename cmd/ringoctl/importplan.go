@@ -24,6 +24,7 @@ type importedVM struct {
 	Name       string          `yaml:"name"`
 	Notes      string          `yaml:"notes,omitempty"`
 	Autostart  bool            `yaml:"autostart"` // never, since the original may still run
+	Machine    string          `yaml:"machine,omitempty"`
 	OS         bundle.OS       `yaml:"os"`
 	Firmware   bundle.Firmware `yaml:"firmware"`
 	SecureBoot bool            `yaml:"secure-boot,omitempty"`
@@ -77,7 +78,7 @@ const (
 )
 
 // planImport chooses the names, and checks the disk images as far as that needs no decompression.
-func planImport(a *ovf.Appliance, name, pool string, networks networkMap) (*importPlan, error) {
+func planImport(a *ovf.Appliance, name, pool, machine string, networks networkMap) (*importPlan, error) {
 	stem := maxVolumeName - len("-cdrom0")
 	if name == "" {
 		stem = maxVolumeStem
@@ -87,7 +88,7 @@ func planImport(a *ovf.Appliance, name, pool string, networks networkMap) (*impo
 	}
 	p := &importPlan{name: name}
 	vm := importedVM{
-		Name: name, Notes: a.Annotation, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, TPM: a.TPM, VCPUs: a.VCPUs,
+		Name: name, Notes: a.Annotation, Machine: machine, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, TPM: a.TPM, VCPUs: a.VCPUs,
 		Memory: bundle.FormatSize((a.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
 	}
 	if a.CDFirst {

@@ -53,8 +53,10 @@ type Config struct {
 	// Uptime is the VM's time in ns, with what a pause has caught up. It is read at Resume.
 	Uptime  func() int64
 	Deliver func(apic.Message) bool
-	// Log is told of crashes, and of what the guest asks for in vain.
+	// Log is told of crashes.
 	Log func(format string, args ...any)
+	// Enlightened adds hypercalls, the APIC's synthetic MSRs and the EOI assist. It may be nil.
+	Enlightened *Enlightened
 }
 
 // Interface is that of one VM.
@@ -93,6 +95,7 @@ func (h *Interface) Name() string { return "hyper-v" }
 func (h *Interface) Reset() {
 	h.mu.Lock()
 	h.partition, h.reported = partition{}, false
+	h.publish()
 	h.mu.Unlock()
 	h.reference.setPage(0)
 	for _, p := range h.cpus {
@@ -157,6 +160,7 @@ func (h *Interface) WriteMSR(cpu, msr uint32, v uint64) bool {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	defer h.publish()
 	switch msr {
 	case msrHypercall:
 		return h.setHypercall(v)
@@ -170,29 +174,6 @@ func (h *Interface) WriteMSR(cpu, msr uint32, v uint64) bool {
 			h.hypercall &^= enabled
 		}
 	}
-	return true
-}
-
-// hypercallCode returns HV_STATUS_INVALID_HYPERCALL_CODE, in 32-bit and in 64-bit mode.
-var hypercallCode = []byte{
-	0xF3, 0x0F, 0x1E, 0xFA, // endbr64
-	0x31, 0xD2, // xor edx, edx
-	0xB8, 2, 0, 0, 0, // mov eax, 2
-	0xC3, // ret
-}
-
-// setHypercall enables the page only for a guest that has said who it is.
-func (h *Interface) setHypercall(v uint64) bool {
-	if h.hypercall&hypercallLocked != 0 {
-		return true
-	}
-	if h.guestID == 0 {
-		v &^= enabled
-	}
-	if v&enabled != 0 && h.cfg.Memory.WriteAt(hypercallCode, pageOf(v)) != nil {
-		return false
-	}
-	h.hypercall = v
 	return true
 }
 

@@ -40,11 +40,16 @@ type guest struct {
 }
 
 func newGuest(t testing.TB, mem *devtest.Memory, ghz uint64) *guest {
+	return newGuestWith(t, mem, ghz, nil)
+}
+
+func newGuestWith(t testing.TB, mem *devtest.Memory, ghz uint64, e *hyperv.Enlightened) *guest {
 	g := &guest{t: t, clock: clocktest.NewFake(time.Time{}), memory: mem, areas: []*vcpu.Area{{ID: 0}, {ID: 1}}, perNano: ghz}
 	g.Interface = hyperv.New(hyperv.Config{
 		Clock: g.clock, Memory: mem, Areas: g.areas, TSC: g.tsc, TSCHz: ghz * 1e9, Uptime: func() int64 { return g.uptime },
-		Deliver: func(m apic.Message) bool { g.interrupts = append(g.interrupts, m); return true },
-		Log:     func(format string, args ...any) { g.log = append(g.log, fmt.Sprintf(format, args...)) },
+		Enlightened: e,
+		Deliver:     func(m apic.Message) bool { g.interrupts = append(g.interrupts, m); return true },
+		Log:         func(format string, args ...any) { g.log = append(g.log, fmt.Sprintf(format, args...)) },
 	})
 	return g
 }

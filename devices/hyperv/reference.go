@@ -91,6 +91,7 @@ func (h *Interface) Resume() error {
 	}
 	r.publish()
 	r.mu.Unlock()
+	h.followVendor()
 	for _, p := range h.cpus {
 		p.resume()
 	}

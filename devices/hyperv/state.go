@@ -68,6 +68,8 @@ func (h *Interface) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	h.partition, r.baseTime, r.page, r.sequence, r.paused = s.partition, s.time, s.page, uint32(s.sequence), true
 	for i, p := range h.cpus {
 		p.registers = s.cpus[i]
+		p.publish()
 	}
+	h.publish()
 	return nil
 }

@@ -31,9 +31,8 @@ type processor struct {
 	id   uint32
 	wake devices.Timer
 
-	mu     sync.Mutex
-	woken  uint64 // the reference time at which wake last fired
-	warned bool   // of automatic EOI
+	mu    sync.Mutex
+	woken uint64 // the reference time at which wake last fired
 	registers
 }
 
@@ -61,7 +60,24 @@ func (p *processor) reset() {
 	for i := range p.sources {
 		p.sources[i] = sourceMasked
 	}
+	p.publish()
 	p.wake.Stop()
+}
+
+// publish tells the local APIC of the vectors with automatic EOI, and of the assist page. Only the vCPU
+// itself calls it while the VM runs.
+func (p *processor) publish() {
+	a := p.h.cfg.Areas[p.id]
+	a.AutoEOI, a.HasAutoEOI, a.EOIAssist = [8]uint32{}, 0, 0
+	for _, v := range p.sources {
+		if v&(sourceMasked|sourceAutoEOI) == sourceAutoEOI {
+			a.AutoEOI[uint8(v)>>5] |= 1 << (v & 31)
+			a.HasAutoEOI = 1
+		}
+	}
+	if p.assist&enabled != 0 && p.h.cfg.Enlightened != nil {
+		a.EOIAssist = uint64(pageOf(p.assist)) | enabled
+	}
 }
 
 // resume has the timers looked at as soon as the VM's clock runs.
@@ -119,10 +135,8 @@ func (p *processor) writeMSR(msr uint32, v uint64) bool {
 		if v&sourceMasked == 0 && uint8(v) < firstVector {
 			return false
 		}
-		if *field = v; v&(sourceMasked|sourceAutoEOI) == sourceAutoEOI && !p.warned {
-			p.warned = true
-			p.h.cfg.Log("the guest wants Hyper-V's automatic EOI, which is not there; if it hangs, give it hyper-v: false")
-		}
+		*field = v
+		p.publish()
 	case msr == msrControl:
 		*field = v
 	default: // a page, which the guest expects to be empty when it appears
@@ -130,6 +144,7 @@ func (p *processor) writeMSR(msr uint32, v uint64) bool {
 			return false
 		}
 		*field = v
+		p.publish()
 	}
 	p.runTimers()
 	return true

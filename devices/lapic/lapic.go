@@ -120,6 +120,9 @@ func (l *LAPIC) ReadMSR(msr uint32) (v uint64, ok bool) {
 	case x86.MSRTSCDeadline:
 		return apic.ReadDeadline(l.a), true
 	}
+	if apic.IsSynthetic(l.a, msr) {
+		return apic.ReadSynthetic(l.a, msr)
+	}
 	return apic.ReadMSR(l.a, msr, l.host.TSC())
 }
 
@@ -127,11 +130,13 @@ func (l *LAPIC) ReadMSR(msr uint32) (v uint64, ok bool) {
 func (l *LAPIC) WriteMSR(msr uint32, v uint64) (ok bool) {
 	now := l.host.TSC()
 	var act apic.Action
-	switch msr {
-	case x86.MSRAPICBase:
+	switch {
+	case msr == x86.MSRAPICBase:
 		act = apic.WriteBase(l.a, v, now)
-	case x86.MSRTSCDeadline:
+	case msr == x86.MSRTSCDeadline:
 		act = apic.WriteDeadline(l.a, v, now)
+	case apic.IsSynthetic(l.a, msr):
+		act = apic.WriteSynthetic(l.a, msr, v, now)
 	default:
 		act = apic.WriteMSR(l.a, msr, v, now)
 	}

@@ -24,7 +24,7 @@ const kvmFeatures = x86.KVMFeatureClockSource | x86.KVMFeatureClockSource2 |
 // host's, and a guest on the paravirtual clock does not need them.
 func (p *Policy) hypervisorLeaves(t *table) {
 	if p.cfg.HyperV {
-		hyperVLeaves(t)
+		p.hyperVLeaves(t)
 	}
 	if p.cfg.NoKVM {
 		return
@@ -65,28 +65,4 @@ func (p *Policy) withPVEOIAsSeen(seen []vcpu.CPUIDEntry) *Policy {
 	other := *p
 	other.cfg.PVEOI = false
 	return &other
-}
-
-// hyperVLeaves tell of what devices/hyperv has (Hypervisor Top Level Functional Specification,
-// section 2.4 "Hypervisor CPUID Leaves").
-func hyperVLeaves(t *table) {
-	const (
-		first = 0x4000_0000
-		// Privileges: reference counter, SynIC, synthetic timers, hypercall page, VP index,
-		// TSC page, frequencies.
-		privileges = 1<<1 | 1<<2 | 1<<3 | 1<<5 | 1<<6 | 1<<9 | 1<<11
-		features   = 1<<8 | 1<<10 | 1<<19 // frequencies, crash MSRs, timers in direct mode
-		advice     = 1<<5 | 1<<9          // no watchdogs, no automatic EOI
-		never      = 0xFFFF_FFFF          // spins after which a lock tells the hypervisor
-	)
-	for i, r := range []registers{
-		{first + 5, 0x7263_694D, 0x666F_736F, 0x7648_2074}, // "Microsoft Hv"
-		{0x3123_7648},     // "Hv#1"
-		{14393, 10 << 16}, // build and version: those of Server 2016
-		{privileges, 0, 0, features},
-		{advice, never},
-		{vcpu.MaxVCPUs, vcpu.MaxVCPUs},
-	} {
-		t.any(first+uint32(i), r)
-	}
 }

@@ -30,6 +30,9 @@ type Config struct {
 	ArchCapabilities uint64
 	// HyperV adds the leaves of Hyper-V, behind which KVM's then come. NoKVM leaves those out.
 	HyperV, NoKVM bool
+	// Hypercalls adds Hyper-V's enlightenments. Its APIC MSRs are not recommended with VirtualAPIC,
+	// where the processor ends interrupts without an exit.
+	Hypercalls, VirtualAPIC bool
 	// PVEOI adds the paravirtual end of interrupt to KVM's features.
 	PVEOI bool
 }

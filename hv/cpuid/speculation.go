@@ -190,7 +190,7 @@ func bitsOf(names []string) (bits uint32) {
 // ForSnapshot is the policy for a guest that has seen a table. If that was of a build which
 // hid some of what this file shows, the guest goes on without it.
 func (p *Policy) ForSnapshot(seen []vcpu.CPUIDEntry) (*Policy, error) {
-	p = p.withPVEOIAsSeen(seen)
+	p = p.withPVEOIAsSeen(seen).withAdviceAsSeen(seen)
 	here, err := p.Table(0)
 	if err != nil || p.frozen || len(featureDiff(here, seen)) == 0 || len(featureDiff(seen, here)) != 0 {
 		return p, err

@@ -27,7 +27,7 @@ func (v *fakeCPU) owner(in *insn.Inst) bool {
 		return v.leave(vcpu.KindXSETBV)
 	case insn.VMMCALL:
 		rax, ok := vcpu.FastHypercall(s.GPR[x86.RAX], s.CPL, s.Mode64())
-		if !ok {
+		if !ok || v.area.HyperV.Load()&vcpu.HyperVCalls != 0 {
 			return v.leave(vcpu.KindHypercall)
 		}
 		s.GPR[x86.RAX] = rax

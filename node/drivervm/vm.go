@@ -125,7 +125,7 @@ func (v *VM) fail(why error) {
 // definition returns what all runs have in common.
 func (v *VM) definition() hv.Config {
 	return hv.Config{
-		Name: v.Name, Machine: hv.MachineRingo3, Memory: v.Memory, VCPUs: uint32(v.VCPUs), Weight: weight,
+		Name: v.Name, Machine: hv.MachineRingo4, Memory: v.Memory, VCPUs: uint32(v.VCPUs), Weight: weight,
 		Options: machine.Options{Vsock: true}, Budget: v.heap,
 	}
 }

@@ -134,6 +134,7 @@ var parts = []part{
 	{"mitigations", unlessQuick, (*lab).mitigations},
 	{"linux", unlessQuick, (*lab).linux},
 	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
+	{"hyper-v", unlessQuickSVM, (*lab).hyperV},
 	{"disks", unlessQuickSVM, (*lab).disks},
 	{"assigned", unlessQuickSVM, (*lab).assigned},
 	{"controllers", unlessQuickSVM, (*lab).controllers},

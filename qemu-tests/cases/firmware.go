@@ -12,12 +12,12 @@ import (
 // testLinux are the files of the Linux guest that checks its machine.
 var testLinux = map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"}}
 
-// firmwareGuests run on machine ringo-3.
+// firmwareGuests run on a Q35.
 func firmwareGuests() []qt.Case {
-	return []qt.Case{
-		q35Kernel(), hyperV(), firmwareLinux("uefi"), firmwareLinux("bios"),
+	return append(bootSectors(),
+		q35Kernel(), hyperV(), enlightened(), firmwareLinux("uefi"), firmwareLinux("bios"),
 		firmwareScreen("bios", image.Pt(720, 400), 0x0000AA), firmwareScreen("uefi", image.Pt(1280, 800), 0x000098),
-	}
+	)
 }
 
 func q35Kernel() qt.Case {
@@ -37,6 +37,16 @@ func hyperV() qt.Case {
 	s.Script = qt.Expect("Hypervisor detected: Microsoft Hyper-V", "RINGO-GUEST-UP cpus=2 .* clocksource=hyperv_clocksource_tsc_page",
 		"RINGO-CHECK hyper-v PASS", "RINGO-GUEST-DONE failed=0")
 	s.Forbid = append(s.Forbid, "unchecked MSR access")
+	return s
+}
+
+// enlightened is hyperV with the hypercalls and the APIC assist of ringo-4.
+func enlightened() qt.Case {
+	s := hyperV()
+	s.Name, s.About = "hyper-v-enlightened", "Linux sends IPIs and flushes TLBs by Hyper-V's hypercalls, and ends interrupts by its assist page"
+	s.Config = strings.NewReplacer("ringo-3", "ringo-4", "cpus,hyper-v", "cpus,hyper-v,hypercalls").Replace(s.Config)
+	s.Script = qt.Expect("Hyper-V: Using hypercall for remote TLB flush", "Hyper-V: Using IPI hypercalls", "Hyper-V: Using enlightened APIC",
+		"RINGO-CHECK hypercalls PASS", "RINGO-GUEST-DONE failed=0")
 	return s
 }
 

@@ -29,6 +29,8 @@ type check struct {
 var checks = []check{
 	{"timer", "sleeping takes the time asked for", checkTimer},
 	{"hyper-v", "every CPU has a synthetic timer of Hyper-V, and gets its interrupts", checkHyperV},
+	{"hypercalls", "no CPU uses a page after another has unmapped it, and they wake each other", checkShootdown},
+	{"smp-speed", "what a TLB shootdown and a wake-up of another CPU take", checkSMPSpeed},
 	{"clock", "the clock never goes back, on all CPUs at once", checkClock},
 	{"cpus", "every CPU computes the same thing", checkCPUs},
 	{"registers", "threads that take turns on each CPU keep their registers", checkRegisters},

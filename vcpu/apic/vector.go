@@ -139,10 +139,14 @@ func Pending(a *vcpu.Area) (vector uint8, ok bool) {
 }
 
 // Accept moves the interrupt that Pending gave from IRR to ISR: the vCPU is
-// about to take it. Its class is above all others, so it is the new PPR.
+// about to take it. Its class is above all others, so it is the new PPR. A vector with
+// automatic EOI only leaves IRR.
 func Accept(a *vcpu.Area, vector uint8) {
 	irr, bit := wordOf(a, vcpu.APICIRR, vector)
 	*irr &^= bit
+	if a.AutoEOI[vector>>5]&bit != 0 {
+		return
+	}
 	isr, bit := wordOf(a, vcpu.APICISR, vector)
 	*isr |= bit
 	*a.APIC.Reg(vcpu.APICPPR) = uint32(vector) & 0xF0
@@ -158,7 +162,7 @@ func TakeSole(a *vcpu.Area) (vector uint8, ok bool) {
 	word := uint32(bits.TrailingZeros32(marks)-postedShift) & lastWord
 	posted := a.Posted[word].Swap(0)
 	v := word<<5 + uint32(bits.TrailingZeros32(posted))
-	if posted == 0 || posted&(posted-1) != 0 || v>>4 <= *a.APIC.Reg(vcpu.APICPPR)>>4 {
+	if posted&^a.AutoEOI[word] == 0 || posted&(posted-1) != 0 || v>>4 <= *a.APIC.Reg(vcpu.APICPPR)>>4 {
 		*a.APIC.Reg(vcpu.APICIRR + word) |= posted
 		a.PendingIRQ.Or(inIRR)
 		return 0, false

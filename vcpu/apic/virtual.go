@@ -8,8 +8,8 @@ import "ringo/vcpu"
 
 // Virtualizable says whether such a processor may deliver interrupts: the APIC
 // is enabled, by software too. A processor would deliver to a disabled one as
-// well.
-func Virtualizable(a *vcpu.Area) bool { return accepts(a) }
+// well, and it has no automatic EOI.
+func Virtualizable(a *vcpu.Area) bool { return accepts(a) && a.HasAutoEOI == 0 }
 
 // ReadsPlain says whether RDMSR of register r in x2APIC mode gives the first
 // eight bytes of the register on the page and does nothing else.

@@ -1,9 +1,12 @@
 package group
 
 import (
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"ringo/vcpu"
 )
 
 // A flush waits by giving the processor away flushSpins times for each vCPU, and
@@ -26,10 +29,35 @@ func (g *Group[V]) flush() {
 	})
 	g.Each(func(v V) {
 		for spins := 0; v.Behind(generation); spins++ {
-			if spins < flushSpins {
-				runtime.Gosched()
-			} else {
-				time.Sleep(flushSleep)
+			backOff(spins)
+		}
+	})
+}
+
+func backOff(spins int) {
+	if spins < flushSpins {
+		runtime.Gosched()
+	} else {
+		time.Sleep(flushSleep)
+	}
+}
+
+// FlushTLBs implements vcpu.VM. A vCPU that is halted or preempted is not woken: it flushes before its
+// next entry. One that is inside runs on another CPU, so the wait begins without yielding.
+func (g *Group[V]) FlushTLBs(set uint64) {
+	const inside, busySpins = math.MaxUint64, 500
+	g.Each(func(v V) {
+		if a := v.Area(); set>>a.ID&1 != 0 {
+			if a.Request.Or(vcpu.RequestFlush); v.Behind(inside) {
+				v.Kick()
+			}
+		}
+	})
+	g.Each(func(v V) {
+		a := v.Area()
+		for spins := 0; set>>a.ID&1 != 0 && a.Request.Load()&vcpu.RequestFlush != 0 && v.Behind(inside); spins++ {
+			if spins >= busySpins {
+				backOff(spins - busySpins)
 			}
 		}
 	})

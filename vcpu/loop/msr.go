@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// Result is what became of an access to an MSR or to a register of the local
+// Result is what became of a hypercall, or of an access to an MSR or to a register of the local
 // APIC.
 type Result uint8
 
@@ -18,6 +18,8 @@ const (
 	// DoneEOI is Done, and Go must tell the I/O APIC of the vector that the
 	// apic.Action names.
 	DoneEOI
+	// DoneYield is Done, and the vCPU waits for another one, which may need its CPU.
+	DoneYield
 )
 
 // ReadMSR reads an MSR at time now (host TSC).
@@ -37,6 +39,10 @@ func ReadMSR(a *vcpu.Area, msr uint32, now uint64) (v uint64, r Result) {
 		return a.TSCAdjust, Done
 	case msr == x86.MSRAPICBase:
 		return a.APICBase, Done
+	case apic.IsSynthetic(a, msr):
+		if v, ok := apic.ReadSynthetic(a, msr); ok {
+			return v, Done
+		}
 	}
 	return 0, ToGo
 }

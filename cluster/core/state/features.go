@@ -47,11 +47,15 @@ const FeatureTPM = "tpm"
 // FeatureNICModes is known to members that take trunk, extra-macs, promiscuous and disconnected in a NIC.
 const FeatureNICModes = "nic-modes"
 
+// FeatureRingo4 is known to members that run the machine ringo-4, and take ignore-msrs.
+const FeatureRingo4 = "ringo-4"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
+		FeatureRingo4,
 	}
 }
 

@@ -80,7 +80,7 @@ export async function editBoot(vm: VM) {
 				{f.select("kernel", "Kernel", [["", "Installed on the first disk"], ...files])}
 				{f.values.kernel && f.select("initrd", "Initial RAM disk", [["", "None"], ...files])}{f.text("cmdline", "Command line", {maxLength: 2047})}
 			</>}
-			{f.select("machine", "Machine version", ["ringo-1", "ringo-2", "ringo-3"])}
+			{f.select("machine", "Machine version", ["ringo-1", "ringo-2", "ringo-3", "ringo-4"])}
 		</>,
 		// Keys that contradict the choices go.
 		stored: v => ({

@@ -1,0 +1,40 @@
+package control
+
+import (
+	"slices"
+
+	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
+	"ringo/storage/part"
+)
+
+// newVMMachine returns the machine version of new VMs with firmware, or "" if a member of the cluster lacks it.
+func (e *env) newVMMachine() string {
+	if e.member != nil && !e.member.AllKnow(state.FeatureRingo4) {
+		return ""
+	}
+	return state.FeatureRingo4
+}
+
+// needsUEFI reports whether the user has set a key that works only with UEFI.
+func (p *provisioning) needsUEFI() bool {
+	return slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == "secure-boot" || e.Key == "tpm" })
+}
+
+// bootsOnlyByBIOS reports whether a volume has an MBR without a FAT partition, in which UEFI would look
+// for a boot loader. A disk of Hyper-V's first generation is one.
+func (p *provisioning) bootsOnlyByBIOS(volume string) bool {
+	pool, name, err := p.node.Pools.Volume(volume)
+	if err != nil {
+		return false
+	}
+	disk, err := pool.Volume(name)
+	if err != nil {
+		return false
+	}
+	defer disk.Close()
+	fat := []byte{0x01, 0x04, 0x06, 0x0B, 0x0C, 0x0E, 0xEF}
+	table, err := part.Read(disk)
+	return err == nil && table.MBR && len(table.Partitions) > 0 &&
+		!slices.ContainsFunc(table.Partitions, func(p part.Partition) bool { return slices.Contains(fat, p.MBRType) })
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+)
+
+// onTwoCPUs runs each function on a thread that is bound to a CPU of its own. The second must return
+// once done is set.
+func onTwoCPUs(first func() error, second func(done *atomic.Bool) error) error {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	var done atomic.Bool
+	results := make(chan error)
+	for cpu, f := range []func() error{first, func() error { return second(&done) }} {
+		go func() {
+			runtime.LockOSThread() // the thread ends with the goroutine
+			var set unix.CPUSet
+			set.Set(cpu)
+			err := unix.SchedSetaffinity(0, &set)
+			if err == nil {
+				err = f()
+			}
+			done.Store(true)
+			results <- err
+		}()
+	}
+	return errors.Join(<-results, <-results)
+}
+
+// checkShootdown maps two pages in turn at one address, which the other CPU keeps in its TLB.
+func checkShootdown() error {
+	const rounds, size = 300, 4096
+	fd, err := unix.MemfdCreate("pages", 0)
+	if err != nil {
+		return err
+	}
+	f := os.NewFile(uintptr(fd), "pages")
+	defer f.Close()
+	if _, err := f.WriteAt([]byte{1, 0, 0, 0}, size); err != nil {
+		return err
+	}
+	at, err := unix.MmapPtr(fd, 0, nil, size, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return err
+	}
+	var mapped, seen atomic.Uint32
+	err = onTwoCPUs(func() error {
+		for round := uint32(1); round <= rounds; round++ {
+			if _, err := unix.MmapPtr(fd, int64(round%2)*size, at, size, unix.PROT_READ, unix.MAP_SHARED|unix.MAP_FIXED); err != nil {
+				return err
+			}
+			for mapped.Store(round); seen.Load() < round; {
+			}
+		}
+		return nil
+	}, func(done *atomic.Bool) error {
+		for !done.Load() {
+			round := mapped.Load()
+			if page := atomic.LoadUint32((*uint32)(at)); round != seen.Load() {
+				if page != round%2 {
+					seen.Store(rounds)
+					return fmt.Errorf("in round %d the other CPU still reads the old page", round)
+				}
+				seen.Store(round)
+			}
+		}
+		return nil
+	})
+	_, wakeErr := wakeUps(rounds)
+	return errors.Join(err, wakeErr)
+}
+
+// wakeUps returns the ticks of a round trip between two threads that sleep on different CPUs.
+func wakeUps(rounds uint64) (ticks uint64, err error) {
+	var there, back [2]int
+	if err := errors.Join(unix.Pipe(there[:]), unix.Pipe(back[:])); err != nil {
+		return 0, err
+	}
+	pass := func(out, in int, first bool) error {
+		defer unix.Close(out)
+		b := []byte{0}
+		start := tsc()
+		for i := range 2 * rounds {
+			var err error = unix.EINTR
+			for err == unix.EINTR {
+				if (i%2 == 0) == first {
+					_, err = unix.Write(out, b)
+				} else {
+					_, err = unix.Read(in, b)
+				}
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if first {
+			ticks = (tsc() - start) / rounds
+		}
+		return nil
+	}
+	err = onTwoCPUs(func() error { return pass(there[1], back[0], true) }, func(*atomic.Bool) error { return pass(back[1], there[0], false) })
+	return ticks, err
+}
+
+// shootdowns returns the ticks of a change of a page's protection while the other CPU computes.
+func shootdowns(rounds uint64) (ticks uint64, err error) {
+	page, err := unix.Mmap(-1, 0, 4096, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	if err != nil {
+		return 0, err
+	}
+	var busy atomic.Bool
+	err = onTwoCPUs(func() error {
+		for !busy.Load() {
+		}
+		start := tsc()
+		for range rounds {
+			page[0]++
+			if err := errors.Join(unix.Mprotect(page, unix.PROT_READ), unix.Mprotect(page, unix.PROT_READ|unix.PROT_WRITE)); err != nil {
+				return err
+			}
+		}
+		ticks = (tsc() - start) / rounds
+		return nil
+	}, func(done *atomic.Bool) error {
+		for busy.Store(true); !done.Load(); {
+		}
+		return nil
+	})
+	return ticks, err
+}
+
+func checkSMPSpeed() error {
+	wake, wakeErr := wakeUps(2000)
+	flush, flushErr := shootdowns(500)
+	fmt.Printf("bench smp wake-up %x shootdown %x.\n", wake, flush)
+	return errors.Join(wakeErr, flushErr)
+}
