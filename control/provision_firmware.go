@@ -16,9 +16,9 @@ func (e *env) newVMMachine() string {
 	return state.FeatureRingo4
 }
 
-// needsUEFI reports whether the user has set a key that works only with UEFI.
+// needsUEFI reports whether the user has asked for Secure Boot.
 func (p *provisioning) needsUEFI() bool {
-	return slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == "secure-boot" || e.Key == "tpm" })
+	return slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == "secure-boot" && e.Op == v1.EditSet && e.Value != "false" })
 }
 
 // bootsOnlyByBIOS reports whether a volume has an MBR without a FAT partition, in which UEFI would look

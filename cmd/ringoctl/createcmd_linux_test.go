@@ -45,6 +45,7 @@ func TestCreateChoosesFirmwareByPartitionTable(t *testing.T) {
 		want  string
 	}{
 		"first": {ntfs, nil, "bios"}, "second": {efi, nil, "uefi"}, "asked": {ntfs, []string{"--firmware", "uefi"}, "uefi"},
+		"tpm": {ntfs, []string{"--os", "windows", "--tpm=false"}, "bios"}, "secure": {ntfs, []string{"--set", "secure-boot=true"}, "uefi"},
 	} {
 		disk := make([]byte, 2<<20)
 		copy(disk[446:], []byte{0x80, 0, 0, 0, c.kind, 0, 0, 0, 8, 0, 0, 0, 8, 0, 0, 0})
