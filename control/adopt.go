@@ -68,7 +68,7 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 			err = fault.New(fault.Conflict, "its name is taken", "")
 		case err == nil:
 			err = p.commit(ctx, func(ctx context.Context, m *member.Member) error {
-				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
+				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text], NVRAM: m.AdoptedNVRAM(d.Name)})
 			})
 			if err == nil {
 				lines = append(lines, "VM "+d.Name+": defined, protected and stopped")

@@ -37,7 +37,7 @@ func (s *Settings) DeleteWithDisks(ctx context.Context, name string, o v1.Delete
 	if o.DryRun {
 		return all, nil
 	}
-	if err := s.checkNoTPM(name); err != nil && !o.DiscardTPM {
+	if err := s.checkNoTPM(name, o.DiscardTPM); err != nil {
 		return nil, err
 	}
 	for _, x := range snapshots {

@@ -218,7 +218,7 @@ func (s *Settings) changeVM(ctx context.Context, name string, text []byte, pre v
 // DeleteVM deletes a stopped VM. Its volumes stay. One with a TPM needs discardTPM.
 func (s *Settings) DeleteVM(ctx context.Context, name string, discardTPM bool, pre version.Precondition) error {
 	defer s.local.lockVM(name)()
-	if err := s.checkNoTPM(name); err != nil && !discardTPM {
+	if err := s.checkNoTPM(name, discardTPM); err != nil {
 		return err
 	}
 	return s.deleteVM(ctx, name, pre)

@@ -1,10 +1,12 @@
 package control
 
 import (
+	"fmt"
 	"slices"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/node/vm"
 )
@@ -24,10 +26,19 @@ func withTPM(text []byte, d *bundle.VM, edits []v1.Edit) ([]byte, error) {
 }
 
 // checkNoTPM refuses the deletion of a VM that has the state of a TPM, whether it uses that or not.
-func (s *Settings) checkNoTPM(name string) error {
+func (s *Settings) checkNoTPM(name string, discard bool) error {
+	if discard {
+		return nil
+	}
 	if known := s.haVM(name); known != nil {
-		x, _ := s.node.VMs.HA().Lookup(name)
-		return vm.CheckNoTPM(name, x.NVRAM)
+		if known.NVRAM.Volume != 0 && known.Owner != "" {
+			return fmt.Errorf("%w: VM %q is on; stop it first", state.ErrInUse, name)
+		}
+		content, err := s.node.VMs.HA().ReadNVRAM(name)
+		if err != nil {
+			return fmt.Errorf("delete VM %s: %v; if it has one, %w", name, err, vm.ErrTPM)
+		}
+		return vm.CheckNoTPM(name, content)
 	}
 	return vm.CheckNoTPM(name, s.node.Config.Store().NVRAM(name))
 }

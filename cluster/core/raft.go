@@ -299,7 +299,7 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		return
 	}
 	c.state.AddToSum(e.GetData())
-	if change.SetNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
+	if change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
 		c.nvramLogged += len(e.GetData())
 	}
 	names, err := c.state.Apply(change, e.GetTerm())

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/cluster/agent"
@@ -46,6 +47,8 @@ type haVM struct {
 	unfencedSince time.Time
 	evicted       error  // op guards it: why the next Run must turn the VM off
 	releasedEpoch uint64 // op guards it: the epoch in which the VM was released to the cluster
+
+	nvram atomic.Pointer[nvramStore] // nil unless the node has the VM
 
 	// These change under both op and the host's mutex.
 	vm    *vm.VM // nil until the node has it
@@ -103,13 +106,18 @@ func (h *host) run(g *haVM, v *state.VM) {
 	}
 	if g.vm == nil {
 		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) })
+		if err == nil {
+			if err = h.attachNVRAM(g, v, vm); err != nil {
+				h.node.HA.Destroy(vm)
+				g.closeNVRAM()
+			}
+		}
 		if err != nil {
 			h.node.Log.Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
 			time.AfterFunc(runRetryInterval, func() { h.retryRun(g, v) })
 			h.refuse(v.Name, g, err)
 			return
 		}
-		vm.NVRAM().Attach(v.NVRAM.Content, func(content []byte) error { return h.storeNVRAM(v.Name, g, content) })
 		h.mu.Lock()
 		g.vm = vm
 		h.node.HA.Lease(vm, g.until)
@@ -158,6 +166,7 @@ func (h *host) releaseLocked(name string, g *haVM, why error) {
 
 // forget notes that the node no longer has a VM. The caller holds op.
 func (h *host) forget(g *haVM) {
+	g.closeNVRAM()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	g.vm, g.definition, g.evicted = nil, "", nil
@@ -206,6 +215,7 @@ func (h *host) Halt(name string) {
 			h.flushNVRAM(g)
 		}
 		h.node.HA.Destroy(g.vm)
+		g.closeNVRAM()
 	}
 	h.node.HA.CancelIncoming(name, g.epoch) // a migration that was committed, and halted before the VM ran
 	h.mu.Lock()

@@ -132,6 +132,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
 	s.work.Go(func() { s.finishChanges(sessionCtx) })
+	s.work.Go(func() { s.placeNVRAMs(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	return s, nil
 }

@@ -13,7 +13,7 @@ func (s *session) Lookup(name string) (x vm.ClusterVM, ok bool) {
 	s.host.view(func(st *state.State) {
 		if v := st.VMs[name]; v != nil {
 			x, ok = vm.ClusterVM{
-				Definition: []byte(v.Definition), NVRAM: v.NVRAM.Content, Identity: v.Identity,
+				Definition: []byte(v.Definition), Identity: v.Identity,
 				Owner: v.Owner, Volumes: v.Volumes, On: v.On, Epoch: v.Epoch, Previous: v.Previous,
 			}, true
 		}

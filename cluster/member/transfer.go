@@ -25,7 +25,11 @@ func (m *Member) Protect(ctx context.Context, x state.VM) error {
 func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
 	n := m.c.Node
 	return m.transfer(ctx, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}, func(t *store.Transfer) error {
-		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), x.NVRAM.Content); err != nil {
+		content, err := n.HA.ReadNVRAM(x.Name)
+		if err != nil {
+			return err
+		}
+		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), content); err != nil {
 			return err
 		}
 		if err := n.VMs.SetIdentity(x.Name, x.Identity); err != nil {

@@ -91,6 +91,11 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
 	}
+	if v.NVRAM.Volume != 0 {
+		if err := s.require(state.FeatureNVRAMVolumes, "keeps no NVRAM on volumes"); err != nil {
+			return fmt.Errorf("VM %s: %w", v.Name, err)
+		}
+	}
 	if d.SnapshotEvery != 0 {
 		if err := s.require(state.FeatureSnapshotSchedule, "does not know snapshot-every"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)

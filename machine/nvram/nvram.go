@@ -116,16 +116,22 @@ func (r *Record) decode(stored []byte) error {
 	if err != nil {
 		return err
 	}
-	d := snapshot.NewDecoder(schema, s.main)
-	copy(r.Generation[:], d.Bytes("generation", len(r.Generation)))
-	r.ClockOffset = time.Duration(d.Int64("clock-offset-s")) * time.Second
-	r.ClockSet, r.SecureBoot = d.Bool("clock-set"), d.Bool("secure-boot")
-	packed := d.Bytes("variables", 2*VariablesSize)
-	if err := d.Done(); err != nil || len(packed) == 0 {
+	packed, err := r.decodeFields(s.main)
+	if err != nil || len(packed) == 0 {
 		return err
 	}
 	r.Variables, err = decompress("UEFI variables", packed, VariablesSize)
 	return err
+}
+
+// decodeFields reads the first section, and returns its variables compressed.
+func (r *Record) decodeFields(payload []byte) (packed []byte, err error) {
+	d := snapshot.NewDecoder(schema, payload)
+	copy(r.Generation[:], d.Bytes("generation", len(r.Generation)))
+	r.ClockOffset = time.Duration(d.Int64("clock-offset-s")) * time.Second
+	r.ClockSet, r.SecureBoot = d.Bool("clock-set"), d.Bool("secure-boot")
+	packed = d.Bytes("variables", 2*VariablesSize)
+	return packed, d.Done()
 }
 
 // NewGeneration returns a stored record without its generation ID, for a clone or a revert.

@@ -73,3 +73,13 @@ func Size(stored []byte) int {
 	}
 	return len(stored)
 }
+
+// HasFirmwareState reports whether a stored record has UEFI variables or a TPM.
+func HasFirmwareState(stored []byte) bool {
+	s, err := split(stored)
+	if err != nil {
+		return false
+	}
+	packed, err := new(Record).decodeFields(s.main)
+	return err == nil && (s.tpm != nil || len(packed) > 0)
+}

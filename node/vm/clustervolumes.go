@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/internal/oplock"
 	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -21,6 +23,9 @@ import (
 type clusterVolumes struct {
 	mu   sync.Mutex // protects open
 	open []clusterVolume
+
+	opening oplock.Mutex // held while the NVRAM volume is opened; protects frozen
+	frozen  bool
 }
 
 type clusterVolume struct {
@@ -55,9 +60,37 @@ func (c *clusterVolumes) add(v clusterVolume) *block.Handle {
 }
 
 func (c *clusterVolumes) freeze(ctx context.Context) error {
+	c.setFrozen(true)
 	var disks []*clusterpool.Disk
 	c.each(func(d *clusterpool.Disk) { disks = append(disks, d) })
 	return clusterpool.Freeze(ctx, disks)
+}
+
+func (c *clusterVolumes) thaw() {
+	c.each((*clusterpool.Disk).Thaw)
+	c.setFrozen(false)
+}
+
+func (c *clusterVolumes) setFrozen(frozen bool) {
+	c.opening.Lock()
+	defer c.opening.Unlock()
+	c.frozen = frozen
+}
+
+// OpenNVRAMVolume calls open, and has a live migration hand the volume over with the VM's disks. It
+// fails once these are frozen.
+func (v *VM) OpenNVRAMVolume(open func() (*clusterpool.Disk, error)) (*block.Handle, error) {
+	c := &v.backends.volumes
+	c.opening.Lock()
+	defer c.opening.Unlock()
+	if c.frozen {
+		return nil, hv.ErrMoving
+	}
+	d, err := open()
+	if err != nil {
+		return nil, err
+	}
+	return c.add(clusterVolume{clusterpool.NVRAMName(v.Name()), d}), nil
 }
 
 func (c *clusterVolumes) arrived() (err error) {

@@ -44,6 +44,8 @@ type Cluster interface {
 	// Lookup returns a VM of the cluster, and SetIdentity changes its Identity.
 	Lookup(vm string) (ClusterVM, bool)
 	SetIdentity(vm, id string) error
+	// ReadNVRAM returns the NVRAM of a VM that no node owns.
+	ReadNVRAM(vm string) ([]byte, error)
 	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error

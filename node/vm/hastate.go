@@ -9,7 +9,6 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/node/errdefs"
 	"ringo/node/log"
-	"ringo/storage/clusterpool"
 )
 
 // haState is the part of a VM that only an HA VM has.
@@ -89,7 +88,7 @@ func (s *haState) finishMigration() {
 		v.mu.Unlock()
 		switch {
 		case out != nil:
-			v.backends.volumes.each((*clusterpool.Disk).Thaw)
+			v.backends.volumes.thaw()
 			return out.stay()
 		case in != nil:
 			return resumeIncoming(in)

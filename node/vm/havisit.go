@@ -16,12 +16,12 @@ import (
 
 // ClusterVM is an HA VM as recorded in the cluster's state.
 type ClusterVM struct {
-	Definition, NVRAM []byte
-	Identity          string // see store.Identities
-	Owner             string // empty while no node has it
-	On                bool
-	Volumes           []string // of cluster pools, as POOL/NAME
-	Epoch, Previous   uint64   // the present one, and the one before
+	Definition      []byte
+	Identity        string // see store.Identities
+	Owner           string // empty while no node has it
+	On              bool
+	Volumes         []string // of cluster pools, as POOL/NAME
+	Epoch, Previous uint64   // the present one, and the one before
 }
 
 // Lookup returns the cluster's record of an HA VM, wherever it runs.
@@ -30,6 +30,14 @@ func (h *HA) Lookup(name string) (ClusterVM, bool) {
 		return c.Lookup(name)
 	}
 	return ClusterVM{}, false
+}
+
+// ReadNVRAM returns the NVRAM of an HA VM that no node owns.
+func (h *HA) ReadNVRAM(name string) ([]byte, error) {
+	if c := h.member(); c != nil {
+		return c.ReadNVRAM(name)
+	}
+	return nil, fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
 }
 
 // Identity distinguishes a VM from earlier ones with the same name; see store.Identities. It fails
@@ -87,6 +95,14 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if v != m.lookup(name) { // a stand-in
+		content, err := m.ha.ReadNVRAM(name)
+		if err != nil {
+			closeVM()
+			return nil, nil, fmt.Errorf("VM %s: %w", name, err)
+		}
+		v.machine().NVRAM().Set(content)
+	}
 	return v, func() error {
 		closeVM()
 		if err := m.ha.Confirm(m.env.Life); err != nil {
@@ -100,7 +116,7 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	}, nil
 }
 
-// Inspect is Visit without the quorum's confirmation, for a caller that reads no disk.
+// Inspect is Visit without the quorum's confirmation, for a caller that reads neither disks nor NVRAM.
 func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 	x, ok := m.ha.Lookup(name)
 	v, err = m.Find(name)
@@ -124,7 +140,6 @@ func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 		return nil, nil, err
 	}
 	v.instances.current.Load().text = x.Definition
-	v.machine().NVRAM().Set(x.NVRAM)
 	return v, func() { _ = v.machine().Close() }, nil // it has never run
 }
 

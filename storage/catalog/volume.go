@@ -279,3 +279,26 @@ func (s *State) setCopies(v *Volume, copies int) error {
 	s.raiseBase(v)
 	return nil
 }
+
+// HasCurrentLegIn reports whether a domain has a current copy of the volume.
+func (v *Volume) HasCurrentLegIn(domain string) bool {
+	return slices.ContainsFunc(v.Legs, func(g Leg) bool { return g.State == Current && g.Domain == domain })
+}
+
+// Complete lists a volume that is being made, and reports whether there was one.
+func (s *State) Complete(id ID) bool {
+	if s == nil || s.Volumes[id] == nil || !s.Volumes[id].Incomplete || s.Volumes[id].Deleting {
+		return false
+	}
+	s.Clock++
+	s.editVolume(id).Incomplete = false
+	return true
+}
+
+// Condemn deletes a volume without readers for good, and fences its owner.
+func (s *State) Condemn(id ID) {
+	s.Clock++
+	v := s.editVolume(id)
+	s.takeOver(v, "", Holder{})
+	v.condemn()
+}

@@ -144,7 +144,9 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		if !v.Listed() {
 			continue
 		}
-		a.Volumes++
+		if !isNVRAM(v.Name) {
+			a.Volumes++
+		}
 		if err := (&Pool{m, name}).withVolume(&v, catalog.Update{}, func(*pool.Pool) error { return nil }); err != nil {
 			a.Warnings = append(a.Warnings, err.Error())
 		}

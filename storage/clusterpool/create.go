@@ -15,9 +15,9 @@ import (
 
 // make creates a volume, whose private pool fill gives its content. It is listed only afterwards, and
 // is deleted if that fails or the node is lost meanwhile.
-func (p *Pool) make(d catalog.Description, fill func(*owned) error) error {
+func (p *Pool) make(d catalog.Description, fill func(*owned) error, avoid ...string) error {
 	m := p.manager
-	id, err := p.reserve(d)
+	id, err := p.reserve(d, avoid...)
 	if err != nil {
 		return err
 	}
@@ -34,8 +34,8 @@ func (p *Pool) make(d catalog.Description, fill func(*owned) error) error {
 	return o.rename(fill(o))
 }
 
-// reserve enters an incomplete volume into the catalog.
-func (p *Pool) reserve(d catalog.Description) (catalog.ID, error) {
+// reserve enters an incomplete volume into the catalog, outside some domains.
+func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, error) {
 	m, record := p.manager, p.record()
 	if d.Size%uint64(p.Sector()) != 0 {
 		return 0, fmt.Errorf("%w: size: want a multiple of %d bytes, not %d", catalog.ErrInvalid, p.Sector(), d.Size)
@@ -48,7 +48,7 @@ func (p *Pool) reserve(d catalog.Description) (catalog.ID, error) {
 	d.Copies = cmp.Or(d.Copies, record.Copies)
 	p.awaitRoutes()
 	for {
-		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: m.unreachableDomains(m.State(), p.name)}
+		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}
 		err := m.propose(m.life, &catalog.Change{Create: c})
 		switch {
 		case !errors.Is(err, catalog.ErrNoSpace):

@@ -78,7 +78,7 @@ func mirrored(domains []uint64, copies int) uint64 {
 // Volumes lists the volumes and their snapshots by name.
 func (p *Pool) Volumes() (all []pool.Info) {
 	for _, v := range p.manager.State().VolumesOf(p.name) {
-		if !v.Listed() || v.Incomplete {
+		if !v.Listed() || v.Incomplete || isNVRAM(v.Name) {
 			continue
 		}
 		all = append(all, pool.Info{Name: v.Name, Size: v.Size, Used: v.Used, InUse: v.User() != "", Snapshot: strings.Contains(v.Name, "@")})
@@ -99,7 +99,7 @@ func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error)
 			v = nil
 		}
 	}
-	if v == nil || v.Incomplete {
+	if v == nil || v.Incomplete || isNVRAM(v.Name) {
 		return nil, "", fmt.Errorf("%w: %s/%s", pool.ErrAbsent, p.name, name)
 	}
 	return v, snapshot, nil

@@ -47,6 +47,10 @@ func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) 
 	if err != nil {
 		return nil, err
 	}
+	return p.openForVM(v, holder, definition)
+}
+
+func (p *Pool) openForVM(v *catalog.Volume, holder catalog.Holder, definition string) (*Disk, error) {
 	o, err := p.manager.hold(v.ID, holder, definition)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,8 @@ type Change struct {
 	SetPower *SetPower `json:"turn,omitempty"`
 	SetNVRAM *SetNVRAM `json:"nvram,omitempty"`
 
+	MoveNVRAM *MoveNVRAM `json:"move-nvram,omitempty"`
+
 	Assign   *Assign   `json:"assign,omitempty"`
 	Handover *Handover `json:"hand,omitempty"`
 	Claim    *Move     `json:"claim,omitempty"` // turns a VM on, on the node that proposes it
@@ -118,10 +120,11 @@ type Handover struct {
 const (
 	formatBase    = 1
 	formatStorage = 2 // with cluster pools
+	formatNVRAM   = 3 // with NVRAM on their volumes
 )
 
 func knownFormat(data []byte) bool {
-	return len(data) > 0 && (data[0] == formatBase || data[0] == formatStorage)
+	return len(data) > 0 && data[0] >= formatBase && data[0] <= formatNVRAM
 }
 
 var (
@@ -139,10 +142,13 @@ var (
 	ErrInvalid = errors.New("not a change")
 )
 
-func encode(v any, storage bool) []byte {
+func encode(v any, storage, nvram bool) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // these types always marshal
+	}
+	if nvram {
+		return append([]byte{formatNVRAM}, data...)
 	}
 	if storage {
 		return append([]byte{formatStorage}, data...)
@@ -151,7 +157,9 @@ func encode(v any, storage bool) []byte {
 }
 
 // Encode returns the change as a log entry.
-func (c *Change) Encode() []byte { return encode(c, c.Storage != nil || c.Claim != nil) }
+func (c *Change) Encode() []byte {
+	return encode(c, c.Storage != nil || c.Claim != nil, c.MoveNVRAM != nil || c.Define != nil && c.Define.NVRAM.Volume != 0)
+}
 
 // DecodeChange is the inverse of Change.Encode.
 func DecodeChange(data []byte) (*Change, error) {
@@ -215,6 +223,8 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.SetPower.VM}, s.setPower(c.SetPower)
 	case c.SetNVRAM != nil:
 		return nil, s.setNVRAM(c.SetNVRAM)
+	case c.MoveNVRAM != nil:
+		return nil, s.moveNVRAM(c.MoveNVRAM)
 	case c.Assign != nil:
 		return s.assign(c.Assign, term)
 	case c.Claim != nil:

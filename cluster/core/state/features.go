@@ -50,12 +50,16 @@ const FeatureNICModes = "nic-modes"
 // FeatureRingo4 is known to members that run the machine ringo-4, and take ignore-msrs.
 const FeatureRingo4 = "ringo-4"
 
+// FeatureNVRAMVolumes is known to members that apply Change.MoveNVRAM.
+const FeatureNVRAMVolumes = "nvram-volumes"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4,
+		FeatureNVRAMVolumes,
 	}
 }
 

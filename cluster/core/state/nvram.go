@@ -3,6 +3,8 @@ package state
 import (
 	"errors"
 	"fmt"
+
+	"ringo/storage/catalog"
 )
 
 // NVRAM is what a VM's machine keeps while it is off. The content is opaque to this package, and
@@ -12,6 +14,8 @@ type NVRAM struct {
 	// Epoch is the VM's when its owner wrote it, and Serial rises with each write of that owner.
 	Epoch  uint64 `json:"epoch,omitempty"`
 	Serial uint64 `json:"serial,omitempty"`
+	// Volume, if not 0, has the content instead. It needs FeatureNVRAMVolumes.
+	Volume catalog.ID `json:"volume,omitempty"`
 }
 
 // SetNVRAM is proposed by the owner of a VM. Members of earlier versions ignore it.
@@ -32,6 +36,8 @@ func (s *State) setNVRAM(n *SetNVRAM) error {
 	switch {
 	case v == nil:
 		return fmt.Errorf("%w: VM %q", ErrNotFound, n.VM)
+	case v.NVRAM.Volume != 0:
+		return fmt.Errorf("%w: the NVRAM of VM %q is on a volume", ErrStale, n.VM)
 	case n.Epoch != v.Epoch || n.Epoch == v.NVRAM.Epoch && n.Serial <= v.NVRAM.Serial:
 		return fmt.Errorf("%w: VM %q is in epoch %d", ErrStale, n.VM, v.Epoch)
 	}

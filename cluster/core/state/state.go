@@ -158,7 +158,7 @@ func Decode(data []byte) (*State, error) {
 }
 
 // Encode serializes the state. Equal states give equal bytes.
-func (s *State) Encode() []byte { return encode(s, s.Storage != nil) }
+func (s *State) Encode() []byte { return encode(s, s.Storage != nil, s.hasNVRAMVolumes()) }
 
 // Member finds a member by its Raft ID; nil if there is none.
 func (s *State) Member(id uint64) *Member {

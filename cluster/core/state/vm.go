@@ -16,6 +16,9 @@ func (s *State) define(v VM, epoch uint64) error {
 	if epoch != 0 && old.Epoch != epoch {
 		return fmt.Errorf("%w: VM %q has epoch %d, not %d", ErrStale, v.Name, old.Epoch, epoch)
 	}
+	if old.Version == 0 && v.NVRAM.Volume != 0 && s.volume(v.NVRAM.Volume) == nil {
+		return fmt.Errorf("%w: the NVRAM of VM %q has moved", ErrStale, v.Name)
+	}
 	v.Version++
 	if old.Version > 0 {
 		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces
@@ -32,6 +35,9 @@ func (s *State) delete(d *Delete) error {
 		return err
 	case v.On || v.Owner != "":
 		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, d.VM)
+	}
+	if err := s.deleteNVRAMVolume(v); err != nil {
+		return err
 	}
 	delete(s.VMs, d.VM)
 	for _, other := range s.VMs {

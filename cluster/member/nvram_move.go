@@ -1,0 +1,128 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/internal/wait"
+	"ringo/machine/nvram"
+	"ringo/node"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	slots "ringo/storage/state"
+)
+
+const (
+	nvramReview = 2 * time.Second
+	// nvramSettle is how long all members must have known FeatureNVRAMVolumes before the first move. An
+	// updated node may still fall back to its last image, which would halt.
+	nvramSettle = 2 * node.ProofTime
+	// nvramRetry is the time after a move that has failed.
+	nvramRetry = time.Minute
+)
+
+// placeNVRAMs keeps the NVRAM of each HA VM on a volume beside its disks, or in the state if it has none
+// in a cluster pool. The leader moves it, always to or from the state. An owner only closes a volume
+// that has to move.
+func (s *session) placeNVRAMs(ctx context.Context) {
+	lacked, failed := time.Now(), map[string]time.Time{}
+	for wait.Sleep(ctx, nvramReview) {
+		vms, begun, known := map[string]state.NVRAM{}, false, false
+		s.host.view(func(st *state.State) {
+			known = len(st.Lacking(state.FeatureNVRAMVolumes)) == 0
+			for name, v := range st.VMs {
+				if onVolume := v.NVRAM.Volume != 0; v.Replaces.VM == "" && (onVolume || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
+					vms[name], begun = v.NVRAM, begun || onVolume
+				}
+			}
+		})
+		if !known {
+			lacked = time.Now()
+		}
+		if !known || len(vms) == 0 || !begun && time.Since(lacked) < nvramSettle {
+			continue
+		}
+		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })
+		volumes, leads := s.pools.State().Volumes, s.Leads()
+		disks := s.disksOfVMs(volumes)
+		for _, name := range slices.Sorted(maps.Keys(vms)) {
+			var err error
+			switch n, volume := vms[name], volumes[vms[name].Volume]; {
+			case !failed[name].IsZero() || ctx.Err() != nil:
+			case n.Volume == 0:
+				if leads && len(disks[name]) > 0 && nvram.HasFirmwareState(n.Content) {
+					err = s.moveToVolume(ctx, name, n, disks[name][0])
+				}
+			case volume == nil || isPlaced(name, volume, disks[name]):
+			case volume.User() != "":
+				s.host.releaseNVRAM(ctx, name)
+			case leads:
+				err = s.moveToState(ctx, name, volume)
+			}
+			if err != nil && !errors.Is(err, state.ErrStale) {
+				failed[name] = time.Now()
+				s.m.c.Node.Log.Warnf("VM %s: its NVRAM stays where it is for now: %v", name, err)
+			}
+		}
+	}
+}
+
+// disksOfVMs returns the cluster volumes that each HA VM writes to, those with the most copies first.
+func (s *session) disksOfVMs(volumes map[catalog.ID]*catalog.Volume) map[string][]*catalog.Volume {
+	s.redefining.Lock()
+	s.stampDefinitions()
+	written := s.writers.written
+	s.redefining.Unlock()
+	byName, disks := map[string]*catalog.Volume{}, map[string][]*catalog.Volume{}
+	for _, v := range volumes {
+		if v.Listed() && !v.Incomplete {
+			byName[v.FullName()] = v
+		}
+	}
+	for vm, names := range written {
+		for _, name := range names {
+			if v := byName[name]; v != nil {
+				disks[vm] = append(disks[vm], v)
+			}
+		}
+		slices.SortStableFunc(disks[vm], func(a, b *catalog.Volume) int { return b.Copies - a.Copies })
+	}
+	return disks
+}
+
+// isPlaced reports whether an NVRAM volume has its VM's name, and is as available as its safest disk.
+func isPlaced(vm string, v *catalog.Volume, disks []*catalog.Volume) bool {
+	return v.Name == clusterpool.NVRAMName(vm) && slices.ContainsFunc(disks, func(d *catalog.Volume) bool {
+		beside := v.Copies > 1 || slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && d.HasCurrentLegIn(g.Domain) })
+		return d.Pool == v.Pool && beside && v.Copies >= min(disks[0].Copies, disks[0].Count(catalog.Current))
+	})
+}
+
+func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, disk *catalog.Volume) error {
+	return s.pools.CreateNVRAM(name, disk, nvramSize, func(d block.Disk) error {
+		store, err := slots.Create(d)
+		if err != nil {
+			return err
+		}
+		return store.Save(n.Content)
+	}, func(id catalog.ID) error {
+		ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
+		defer cancel()
+		return s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: n.Sum()}})
+	})
+}
+
+func (s *session) moveToState(ctx context.Context, name string, v *catalog.Volume) error {
+	content, err := s.readNVRAM(state.NVRAM{Volume: v.ID})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
+	defer cancel()
+	return s.proposeNVRAM(ctx, name, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, From: v.ID, Starts: v.Starts, Content: content}})
+}

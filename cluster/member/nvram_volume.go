@@ -1,0 +1,219 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/pool"
+	slots "ringo/storage/state"
+)
+
+// nvramSize is that of an NVRAM volume: two slots for a header and nvram.MaxRecord.
+const nvramSize = 256 << 10
+
+// whileMoving repeats f for up to nvramTimeout while it fails because the leader moves the NVRAM.
+func whileMoving(f func() error) error {
+	for end := time.Now().Add(nvramTimeout); ; time.Sleep(50 * time.Millisecond) {
+		if err := f(); !errors.Is(err, pool.ErrInUse) && !errors.Is(err, pool.ErrAbsent) || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+// ReadNVRAM implements vm.Cluster.
+func (s *session) ReadNVRAM(name string) (content []byte, err error) {
+	err = whileMoving(func() error {
+		v := s.m.VM(name)
+		if v == nil {
+			return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+		}
+		content, err = s.readNVRAM(v.NVRAM)
+		return err
+	})
+	return content, err
+}
+
+func (s *session) readNVRAM(n state.NVRAM) ([]byte, error) {
+	if n.Volume == 0 {
+		return n.Content, nil
+	}
+	d, err := s.pools.ReadNVRAM(n.Volume)
+	if err != nil {
+		return nil, fmt.Errorf("NVRAM: %w", err)
+	}
+	store, err := slots.Open(d)
+	if closed := d.Close(); store == nil || closed != nil {
+		return nil, fmt.Errorf("NVRAM: %w", errors.Join(err, closed))
+	}
+	return store.Text(), nil
+}
+
+// nvramStore reads and writes the NVRAM of a VM that this node owns, wherever the state says it is.
+type nvramStore struct {
+	host  *host
+	name  string
+	owner *haVM
+	vm    *vm.VM
+
+	closed atomic.Bool
+	handle atomic.Pointer[block.Handle] // nil unless the volume is open
+
+	mu     oplock.Mutex // held during I/O; guards the fields below
+	volume catalog.ID
+	slots  *slots.Store
+}
+
+// attachNVRAM gives a VM that this node has added its NVRAM. A VM that has migrated here has the content
+// already, and does not wait for its volume.
+func (h *host) attachNVRAM(g *haVM, record *state.VM, v *vm.VM) error {
+	n := &nvramStore{host: h, name: record.Name, owner: g, vm: v}
+	g.nvram.Store(n)
+	switch {
+	case record.NVRAM.Volume == 0:
+		v.NVRAM().Attach(record.NVRAM.Content, n.store)
+	case !vm.IsOn(v.Machine().State()):
+		return n.attach()
+	default:
+		go func() {
+			for n.attach() != nil && !n.closed.Load() {
+				time.Sleep(time.Second)
+			}
+		}()
+	}
+	return nil
+}
+
+func (n *nvramStore) attach() error {
+	n.mu.Lock()
+	content, onVolume, err := n.locate()
+	if onVolume {
+		content = n.slots.Text()
+	}
+	n.mu.Unlock()
+	if err == nil {
+		n.vm.NVRAM().Attach(content, n.store)
+	}
+	return err
+}
+
+// locate opens the VM's volume, or returns the content that the state has. The caller holds mu.
+func (n *nvramStore) locate() (content []byte, onVolume bool, err error) {
+	err = whileMoving(func() error {
+		var now state.NVRAM
+		mine := false
+		epoch, _ := n.host.lease(n.name)
+		n.host.view(func(st *state.State) {
+			if v := st.VMs[n.name]; v != nil {
+				now, mine = v.NVRAM, v.Epoch == epoch
+			}
+		})
+		switch content, onVolume = now.Content, now.Volume != 0; {
+		case !mine || n.closed.Load():
+			return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, n.name)
+		case now.Volume == n.volume && n.handle.Load() != nil:
+			return nil
+		}
+		if n.release(); !onVolume {
+			return nil
+		}
+		return n.open(now.Volume)
+	})
+	return content, onVolume && err == nil, err
+}
+
+func (n *nvramStore) open(id catalog.ID) error {
+	pools := n.host.node.Pools.Cluster()
+	if pools == nil {
+		return ErrNoCluster
+	}
+	h, err := n.vm.OpenNVRAMVolume(func() (*clusterpool.Disk, error) { return pools.OpenNVRAM(id, n.name) })
+	if err != nil {
+		return fmt.Errorf("NVRAM: %w", err)
+	}
+	n.handle.Store(h)
+	n.volume = id
+	if n.slots, err = slots.Open(h); n.slots == nil || n.closed.Load() {
+		n.release()
+		return fmt.Errorf("NVRAM: its volume cannot be read: %w", errors.Join(err, clusterpool.ErrUnavailable))
+	}
+	if err != nil {
+		n.host.node.Log.Errorf("VM %s: the last change of its NVRAM is lost: %v", n.name, err)
+	}
+	return nil
+}
+
+func (n *nvramStore) store(content []byte) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch _, onVolume, err := n.locate(); {
+	case err != nil:
+		return err
+	case !onVolume:
+		return n.host.storeNVRAM(n.name, n.owner, content)
+	}
+	err := n.slots.Save(content)
+	if err != nil { // either slot may be the newer one now
+		n.release()
+	}
+	return err
+}
+
+// release closes the volume. The next store opens it again.
+func (n *nvramStore) release() {
+	if h := n.handle.Swap(nil); h != nil {
+		_ = h.Close() // each Save has flushed
+	}
+}
+
+// closeNVRAM ends the store of a VM that the node no longer has.
+func (g *haVM) closeNVRAM() {
+	if n := g.nvram.Swap(nil); n != nil {
+		n.closed.Store(true)
+		n.release()
+	}
+}
+
+// releaseNVRAM closes the NVRAM volume of a VM on this node, so that the leader can move it.
+func (h *host) releaseNVRAM(ctx context.Context, name string) {
+	h.mu.Lock()
+	g := h.vms[name]
+	h.mu.Unlock()
+	if g == nil || ctx.Err() != nil {
+		return
+	}
+	if n := g.nvram.Load(); n != nil {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.release()
+	}
+}
+
+// AdoptedNVRAM returns the NVRAM that an adopted pool has for a VM that is about to be defined.
+func (m *Member) AdoptedNVRAM(name string) (n state.NVRAM) {
+	s := m.session()
+	if s == nil {
+		return n
+	}
+	s.host.view(func(st *state.State) {
+		for id, v := range st.Storage.Snapshot().Volumes {
+			if v.Name == clusterpool.NVRAMName(name) && v.Listed() && !v.Incomplete {
+				n.Volume = max(n.Volume, id)
+			}
+		}
+		for _, v := range st.VMs {
+			if v.NVRAM.Volume == n.Volume {
+				n.Volume = 0
+			}
+		}
+	})
+	return n
+}

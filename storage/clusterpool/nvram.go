@@ -1,0 +1,80 @@
+package clusterpool
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+)
+
+// nvramPrefix begins the name of a volume with the NVRAM of an HA VM. No user can give such a name, and
+// a Pool neither lists nor finds it.
+const nvramPrefix = "_nvram-"
+
+// NVRAMName returns the name of a VM's NVRAM volume.
+func NVRAMName(vm string) string { return nvramPrefix + vm }
+
+func isNVRAM(name string) bool { return strings.HasPrefix(name, nvramPrefix) }
+
+// CreateNVRAM makes the NVRAM volume of a VM, with the copies of a disk and in its domains. fill writes
+// the content. The volume is deleted unless commit completes it in the catalog.
+func (m *Manager) CreateNVRAM(vm string, disk *catalog.Volume, size uint64, fill func(block.Disk) error, commit func(catalog.ID) error) error {
+	s := m.State()
+	var avoid []string
+	for _, d := range s.Domains(disk.Pool) {
+		if !disk.HasCurrentLegIn(d.Name) {
+			avoid = append(avoid, d.Name)
+		}
+	}
+	d := catalog.Description{Name: NVRAMName(vm), Size: size, Copies: min(disk.Copies, s.MostCopies(disk.Pool))}
+	return (&Pool{m, disk.Pool}).make(d, func(o *owned) error {
+		inner := o.content.pool
+		if err := inner.Create(mainName, size); err != nil {
+			return err
+		}
+		v, err := inner.Volume(mainName)
+		if err != nil {
+			return err
+		}
+		defer v.Close()
+		// All of it is allocated now, so that a full pool fails no later write.
+		if err := block.WriteAt(v, slices.Repeat([]byte{0xFF}, int(size)), 0); err != nil {
+			return err
+		}
+		if err := fill(v); err != nil {
+			return err
+		}
+		if err := o.legs.stamper.complete(); err != nil {
+			return err
+		}
+		return commit(o.legs.id)
+	}, avoid...)
+}
+
+func (m *Manager) findNVRAM(id catalog.ID) (*Pool, *catalog.Volume, error) {
+	v := m.State().Volumes[id]
+	if v == nil || !v.Listed() || v.Incomplete {
+		return nil, nil, fmt.Errorf("%w: its NVRAM volume", pool.ErrAbsent)
+	}
+	return &Pool{m, v.Pool}, v, nil
+}
+
+// OpenNVRAM opens an NVRAM volume for the HA VM that this node owns.
+func (m *Manager) OpenNVRAM(id catalog.ID, vm string) (*Disk, error) {
+	p, v, err := m.findNVRAM(id)
+	if err != nil {
+		return nil, err
+	}
+	return p.openForVM(v, catalog.Holder{Kind: catalog.HAVM, Name: vm}, "")
+}
+
+// ReadNVRAM opens an NVRAM volume that no VM holds. What was read is valid only if closing it succeeds.
+func (m *Manager) ReadNVRAM(id catalog.ID) (block.Disk, error) {
+	if _, _, err := m.findNVRAM(id); err != nil {
+		return nil, err
+	}
+	return disk(m.openShared(id, "", true))
+}
