@@ -35,7 +35,7 @@ func (b builder) addDevices() (err error) {
 	b.machine, err = machine.New(machine.Config{
 		Version: b.vm.version, Name: cfg.Name, Options: cfg.Options,
 		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
-		StoreNVRAM: b.vm.storeNVRAM, NewTPM: b.vm.host.NewTPM,
+		CommitVariables: b.commitVariables, StoreNVRAM: b.vm.storeNVRAM, NewTPM: b.vm.host.NewTPM,
 		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
 		Backends: b.backends, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space, Stage2: b.stage2,

@@ -107,7 +107,7 @@ func (c *cpu) proceed(*vcpu.Exit) bool { return true }
 func (c *cpu) kicked(*vcpu.Exit) bool {
 	c.pay()
 	c.followShare()
-	return c.board.gate.pass()
+	return c.awaitCommit()
 }
 
 // deadline blocks until the owner has paused or stopped the VM.

@@ -2,6 +2,8 @@ package hv
 
 import (
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"ringo/machine"
 	"ringo/machine/nvram"
@@ -11,9 +13,11 @@ import (
 // NVRAM is the state that a VM keeps while it is off, as an encoded nvram.Record. It is empty for a
 // machine version without a Q35. It is safe for concurrent use.
 type NVRAM struct {
-	changed func()
+	changed    func()
+	committing atomic.Pointer[chan struct{}] // nil unless the vCPUs wait; see commitVariables
 
 	mu      sync.Mutex
+	repaid  time.Time // when a whole burst of commits is allowed again
 	stored  []byte
 	machine *machine.Machine // has the current content while it is not nil
 }

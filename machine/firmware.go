@@ -68,6 +68,7 @@ func (m *Machine) addFirmware() error {
 	places := []place{{c.PIO, "fw-cfg", layout.FWConfigPort, layout.FWConfigSize, r.fwcfg}}
 	if c.Firmware.Kind == UEFI {
 		r.flash = flash.New(c.Memory, r.base, nvram.VariablesSize, c.NVRAMChanged)
+		r.flash.Commit = c.CommitVariables
 		m.all = append(m.all, r.flash)
 		places = append(places, place{c.MMIO, "flash", uint64(r.base), nvram.VariablesSize, r.flash})
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	// changed, possibly thousands of times in a row; it must not block.
 	NVRAM        nvram.Record
 	NVRAMChanged func()
+	// CommitVariables, if set, is called when UEFI has added or deleted a variable; it must not block.
+	CommitVariables func()
 	// StoreNVRAM makes Machine.NVRAM durable, and then calls done; it must not block. It and NewTPM are
 	// needed only with a TPM.
 	StoreNVRAM func(done func(error))

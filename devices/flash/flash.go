@@ -35,8 +35,13 @@ type Flash struct {
 	base    memory.GPA
 	size    uint64
 	changed func()
+	// Commit, if set before the first write, is called like changed when the firmware ends a write that
+	// adds or deletes a variable.
+	Commit func()
 
-	mu sync.Mutex
+	mu         sync.Mutex
+	programmed int  // bytes since the last command that was not Program
+	last       byte // of those
 	state
 }
 
@@ -115,6 +120,7 @@ func (f *Flash) Write(off uint64, p []byte) {
 	f.readArray()
 	switch {
 	case first == commandProgram || first == commandProgramAlias:
+		f.programmed, f.last = f.programmed+len(p), p[0]
 		var old [8]byte
 		if f.Read(off, old[:len(p)]); !bytes.Equal(old[:len(p)], p) {
 			f.put(p, off)
@@ -132,5 +138,22 @@ func (f *Flash) Write(off uint64, p []byte) {
 		f.put([]byte{statusCleared}, off)
 	case p[0] == commandProgram || p[0] == commandProgramAlias || p[0] == commandErase:
 		f.command = p[0]
+	default:
+		f.endWrite()
 	}
+}
+
+// States of a variable that OVMF writes before the one that adds or deletes it.
+const (
+	variableHeaderValid = 0x7F
+	variableInDeletion  = 0x3E
+)
+
+// endWrite handles the Read Array after a write. OVMF commits each change by a write of one byte. A
+// restored flash does not know how many there were.
+func (f *Flash) endWrite() {
+	if f.Commit != nil && f.programmed <= 1 && f.last != variableHeaderValid && f.last != variableInDeletion {
+		f.Commit()
+	}
+	f.programmed, f.last = 0, 0
 }

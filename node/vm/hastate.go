@@ -170,6 +170,9 @@ func (h Handover) Freeze(ctx context.Context) error {
 	if err := h.Outgoing.Freeze(ctx); err != nil {
 		return err
 	}
+	if err := h.vm.machine().NVRAM().AwaitCommit(ctx); err != nil {
+		return fmt.Errorf("a UEFI variable is being stored: %w", err)
+	}
 	if err := h.vm.backends.flushSharedImages(ctx); err != nil {
 		return err
 	}

@@ -98,6 +98,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	}
 	c.OnNVRAM, c.OnEject = v.nvram.changed, v.hotplug.start
 	c.SyncNVRAM = func() error { return v.guard(v.nvram.Sync) }
+	c.DurableVariables = v.ha != nil
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.policy.onStop(r) }
 	h := env.HV
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }

@@ -1,0 +1,35 @@
+package hv
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/boot/layout"
+	"ringo/machine"
+)
+
+func TestVariableWriteWaitsForItsStore(t *testing.T) {
+	began, stored := make(chan struct{}), make(chan error)
+	v := &firmwareVM{}
+	v.testVM = newTestVM(t, func(c *Config) {
+		c.Machine, c.Kernel, c.Firmware, c.DurableVariables = MachineRingo3, nil, machine.Firmware{Kind: machine.UEFI}, true
+		c.SyncNVRAM = func() error { close(began); return <-stored }
+	}, idle)
+	v.boot(t, v.Start)
+	_, _, mmio := v.Buses()
+	for _, state := range []byte{0x7F, 0x3F} { // only the second makes the variable valid
+		v.program(state)
+		mmio.Write(uint64(layout.FlashBase), []byte{0xFF})
+	}
+	<-began
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.Error(t, v.NVRAM().AwaitCommit(ended))
+	require.NoError(t, v.Pause(t.Context()), "vCPUs that wait can be paused")
+	require.NoError(t, v.Resume())
+	stored <- nil
+	require.NoError(t, v.NVRAM().AwaitCommit(t.Context()))
+	v.close(t)
+}
