@@ -86,3 +86,8 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 	}
 	return lines
 }
+
+// SalvageNVRAM implements volume.Cluster.
+func (p *Pools) SalvageNVRAM(ctx context.Context, vm string) error {
+	return p.member.SalvageNVRAM(ctx, vm)
+}

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -122,6 +123,39 @@ func (s *session) moveToState(ctx context.Context, name string, v *catalog.Volum
 	if err != nil {
 		return err
 	}
+	return s.replaceVolume(ctx, name, v, content)
+}
+
+// SalvageNVRAM gives a stopped HA VM the NVRAM of a stale copy, when the current ones are lost for good.
+func (m *Member) SalvageNVRAM(ctx context.Context, name string) error {
+	s, x := m.session(), m.VM(name)
+	if s == nil || x == nil {
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+	}
+	v := s.pools.State().Volumes[x.NVRAM.Volume]
+	switch {
+	case v == nil:
+		return fmt.Errorf("%w: an NVRAM volume of VM %q", state.ErrNotFound, name)
+	case x.On || v.User() != "":
+		return fmt.Errorf("%w: VM %q is on; stop it first", state.ErrInUse, name)
+	}
+	var content []byte
+	err := s.pools.SalvageNVRAM(v, func(d block.Disk) error {
+		store, err := slots.Open(d)
+		if store == nil {
+			return err
+		}
+		content = store.Text()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.replaceVolume(ctx, name, v, content)
+}
+
+// replaceVolume deletes a VM's NVRAM volume, and gives the state its content.
+func (s *session) replaceVolume(ctx context.Context, name string, v *catalog.Volume, content []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 	defer cancel()
 	return s.proposeNVRAM(ctx, name, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, From: v.ID, Starts: v.Starts, Content: content}})

@@ -9,6 +9,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
 
@@ -92,11 +93,22 @@ func (m *Manager) StartSalvage(user, from, to string) (*task.Task, error) {
 		return nil, err
 	}
 	poolName, name, _ := strings.Cut(from, "/")
+	if vm, ok := clusterpool.NVRAMOwner(name); ok {
+		return m.salvageNVRAM(user, vm, from, to)
+	}
 	saved, ok := strings.CutPrefix(to, poolName+"/")
 	if !ok {
 		return nil, fault.New(fault.Invalid, "name: a volume is salvaged in its own pool", "give a name that begins with "+poolName+"/")
 	}
 	return m.startCopy(user, "salvage", from, to, func(progress func(uint64) error) error { return p.Salvage(name, saved, progress) })
+}
+
+// salvageNVRAM replaces an NVRAM volume by its stale copy, since no other volume may get its content.
+func (m *Manager) salvageNVRAM(user, vm, from, to string) (*task.Task, error) {
+	if to != from {
+		return nil, fault.New(fault.Invalid, "name: an NVRAM volume is salvaged in place", "give "+from+" twice")
+	}
+	return m.tasks.Start(user, "salvage "+from, 0, func(ctx context.Context, _ *task.Task) error { return m.membership().SalvageNVRAM(ctx, vm) })
 }
 
 // checkCopy returns the source of a copy, unless the name of the new volume is taken.

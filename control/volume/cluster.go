@@ -30,6 +30,8 @@ const (
 type Cluster interface {
 	// Nodes lists the members that run VMs, by name.
 	Nodes() []Node
+	// SalvageNVRAM gives an HA VM the NVRAM of a stale copy of its volume.
+	SalvageNVRAM(ctx context.Context, vm string) error
 }
 
 // Node is a member of the cluster.

@@ -20,6 +20,7 @@ type stillCluster struct{ state *catalog.State }
 func (c stillCluster) State() (*catalog.State, <-chan struct{})       { return c.state, nil }
 func (c stillCluster) Propose(context.Context, *catalog.Change) error { return catalog.ErrStale }
 func (c stillCluster) Nodes() []volume.Node                           { return nil }
+func (c stillCluster) SalvageNVRAM(context.Context, string) error     { return catalog.ErrStale }
 
 func (c stillCluster) VolumesOfVMs() map[string][]string {
 	vms := map[string][]string{}

@@ -63,7 +63,7 @@ func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 		scenario(t, layout{kind: kind, nodes: 3}, func(t *testing.T, w *world) {
 			a := w.machines[0]
 			require.NoError(t, a.pool().Create("desk", mib))
-			w.protect(v1.Definition{Name: "desk", Memory: 8 * mib, Firmware: "uefi", TPM: true, Disks: []v1.DefinedDisk{onPool("desk")}})
+			w.protect(v1.Definition{Name: "desk", Memory: 8 * mib, Firmware: "uefi", TPM: new(true), Disks: []v1.DefinedDisk{onPool("desk")}})
 			g := &nvramGuest{guest: &guest{w: w, name: "desk"}}
 			time.Sleep(100 * time.Second)
 			ctx, stop := context.WithCancel(t.Context())
@@ -104,4 +104,28 @@ func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 			g.step(g.await(latency))
 		})
 	}
+}
+
+func TestNVRAMIsSalvaged(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a, g := w.machines[0], &guest{w: w, name: "desk"}
+		require.NoError(t, a.pool().Create("desk", mib))
+		w.protect(v1.Definition{Name: "desk", Memory: 8 * mib, Firmware: "uefi", TPM: new(true), Disks: []v1.DefinedDisk{onPool("desk")}})
+		time.Sleep(130 * time.Second)
+		nodetest.AskTPM(t, g.await(latency).boot.node, "desk", tpmtest.Write, "on both")
+		turnOn := w.turnOff(0)
+		nodetest.AskTPM(t, g.await(latency).boot.node, "desk", tpmtest.Write, "on one")
+		w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil)
+		defer w.turnOff(1)()
+		turnOn()
+		time.Sleep(time.Minute)
+		require.ErrorContains(t, w.ask(a, http.MethodDelete, "/v1/vms/desk", nil), "TPM would be discarded")
+		w.must(a, http.MethodPost, "/v1/volumes/shared/_nvram-desk/salvage", v1.Salvage{Name: "shared/_nvram-desk"})
+		content, err := a.up.Load().node.HA.ReadNVRAM("desk")
+		require.NoError(t, err)
+		r, err := nvram.Decode(content)
+		require.NoError(t, err)
+		require.Equal(t, "on both", tpmtest.Written(r.TPM))
+	})
 }

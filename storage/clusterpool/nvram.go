@@ -78,3 +78,19 @@ func (m *Manager) ReadNVRAM(id catalog.ID) (block.Disk, error) {
 	}
 	return disk(m.openShared(id, "", true))
 }
+
+// SalvageNVRAM lets read have a stale copy of an NVRAM volume whose current ones are unreachable.
+func (m *Manager) SalvageNVRAM(v *catalog.Volume, read func(block.Disk) error) error {
+	if m.AvailableCopies(v) > 0 {
+		return fmt.Errorf("%w: volume %s has a current copy", catalog.ErrInvalid, v.FullName())
+	}
+	return m.readStale(v, func(source block.Disk, valid func() error) error {
+		if err := read(source); err != nil {
+			return err
+		}
+		return valid()
+	})
+}
+
+// NVRAMOwner is the inverse of NVRAMName.
+func NVRAMOwner(volume string) (vm string, ok bool) { return strings.CutPrefix(volume, nvramPrefix) }

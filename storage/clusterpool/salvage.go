@@ -5,17 +5,24 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 )
 
 // Salvage copies a stale leg of a volume into a new one, for the day on which its current legs are lost
 // for good. The copy is the volume as it was when that leg was dropped, as after a power cut.
 func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
-	m := p.manager
 	v, err := p.findVolume(from)
 	if err != nil {
 		return err
 	}
+	return p.manager.readStale(v, func(source block.Disk, valid func() error) error {
+		return p.copyDisk(source, to, v.Copies, progress, valid)
+	})
+}
+
+// readStale lets use read the newest stale leg of a volume. What it has read counts if valid then succeeds.
+func (m *Manager) readStale(v *catalog.Volume, use func(source block.Disk, valid func() error) error) error {
 	var best *catalog.Leg
 	var s *catalog.State
 	ctx, cancel := context.WithTimeout(m.life, routeWait)
@@ -48,7 +55,7 @@ func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
 		return err
 	}
 	defer source.Close()
-	return p.copyDisk(source, to, v.Copies, progress, func() error {
+	return use(source, func() error {
 		switch g := m.State().Volumes[v.ID].Leg(best.Number); {
 		case g == nil || g.State == catalog.Removed:
 			return fmt.Errorf("volume %s: its stale copy was deleted meanwhile", v.FullName())
