@@ -3,12 +3,14 @@ package control
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/storage/clusterpool"
@@ -48,7 +50,11 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 		for _, warning := range found.Warnings {
 			lines = append(lines, "warning: "+warning)
 		}
-		t.SetResult(append(lines, p.defineAdopted(ctx, found)...)...)
+		lines = append(lines, p.defineAdopted(ctx, found)...)
+		for _, vm := range slices.Sorted(maps.Keys(p.member.UnclaimedNVRAM(name))) {
+			lines = append(lines, fmt.Sprintf("warning: the pool keeps the UEFI variables and TPM of VM %s; to use them, create that VM and protect it before its first start", vm))
+		}
+		t.SetResult(lines...)
 		return nil
 	})
 }
@@ -68,10 +74,13 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 			err = fault.New(fault.Conflict, "its name is taken", "")
 		case err == nil:
 			err = p.commit(ctx, func(ctx context.Context, m *member.Member) error {
-				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text], NVRAM: m.AdoptedNVRAM(d.Name)})
+				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
 			})
 			if err == nil {
 				lines = append(lines, "VM "+d.Name+": defined, protected and stopped")
+				if v := p.member.VM(d.Name); v != nil && v.NVRAM.Volume == 0 && settings.LineOf([]byte(text), "tpm") != 0 {
+					lines = append(lines, fmt.Sprintf("warning: VM %s has no TPM state on these LUNs; BitLocker or LUKS may need a recovery key", d.Name))
+				}
 			}
 		}
 		if seen[d.Name] = true; err != nil {

@@ -76,12 +76,17 @@ func (h *host) turnedOff(name string, g *haVM) (off bool) {
 	return off
 }
 
-// flushNVRAM stores the last changes of a guest that runs no more, while this node still owns it.
+// flushNVRAM stores the last changes of a guest that runs no more, while this node still owns it. It
+// does not wait for a volume that is unreachable: destroying the VM ends that write.
 func (h *host) flushNVRAM(g *haVM) {
 	h.mu.Lock()
 	vm := g.vm
 	h.mu.Unlock()
-	if vm != nil {
-		vm.NVRAM().Flush()
+	if vm == nil {
+		return
+	}
+	select {
+	case <-vm.NVRAM().StartFlush():
+	case <-time.After(nvramTimeout):
 	}
 }

@@ -74,35 +74,31 @@ type nvramStore struct {
 
 // attachNVRAM gives a VM that this node has added its NVRAM. A VM that has migrated here has the content
 // already, and does not wait for its volume.
-func (h *host) attachNVRAM(g *haVM, record *state.VM, v *vm.VM) error {
+func (h *host) attachNVRAM(g *haVM, record *state.VM, v *vm.VM) (err error) {
 	n := &nvramStore{host: h, name: record.Name, owner: g, vm: v}
 	g.nvram.Store(n)
-	switch {
-	case record.NVRAM.Volume == 0:
-		v.NVRAM().Attach(record.NVRAM.Content, n.store)
-	case !vm.IsOn(v.Machine().State()):
-		return n.attach()
-	default:
-		go func() {
-			for n.attach() != nil && !n.closed.Load() {
-				time.Sleep(time.Second)
-			}
-		}()
+	content := record.NVRAM.Content
+	if record.NVRAM.Volume != 0 {
+		if vm.IsOn(v.Machine().State()) {
+			v.NVRAM().AttachLater(n.load, n.store)
+			return nil
+		}
+		if content, err = n.load(); err != nil {
+			return err
+		}
 	}
+	v.NVRAM().Attach(content, n.store)
 	return nil
 }
 
-func (n *nvramStore) attach() error {
+func (n *nvramStore) load() ([]byte, error) {
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	content, onVolume, err := n.locate()
 	if onVolume {
 		content = n.slots.Text()
 	}
-	n.mu.Unlock()
-	if err == nil {
-		n.vm.NVRAM().Attach(content, n.store)
-	}
-	return err
+	return content, err
 }
 
 // locate opens the VM's volume, or returns the content that the state has. The caller holds mu.
@@ -154,13 +150,20 @@ func (n *nvramStore) open(id catalog.ID) error {
 func (n *nvramStore) store(content []byte) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	switch _, onVolume, err := n.locate(); {
-	case err != nil:
-		return err
-	case !onVolume:
-		return n.host.storeNVRAM(n.name, n.owner, content)
+	_, onVolume, err := n.locate()
+	if err == nil && !onVolume {
+		refused := n.host.storeNVRAM(n.name, n.owner, content)
+		if !errors.Is(refused, state.ErrStale) {
+			return refused
+		}
+		if _, onVolume, err = n.locate(); !onVolume { // else the leader has just moved it
+			return refused
+		}
 	}
-	err := n.slots.Save(content)
+	if err != nil {
+		return err
+	}
+	err = n.slots.Save(content)
 	if err != nil { // either slot may be the newer one now
 		n.release()
 	}
@@ -195,25 +198,4 @@ func (h *host) releaseNVRAM(ctx context.Context, name string) {
 		defer n.mu.Unlock()
 		n.release()
 	}
-}
-
-// AdoptedNVRAM returns the NVRAM that an adopted pool has for a VM that is about to be defined.
-func (m *Member) AdoptedNVRAM(name string) (n state.NVRAM) {
-	s := m.session()
-	if s == nil {
-		return n
-	}
-	s.host.view(func(st *state.State) {
-		for id, v := range st.Storage.Snapshot().Volumes {
-			if v.Name == clusterpool.NVRAMName(name) && v.Listed() && !v.Incomplete {
-				n.Volume = max(n.Volume, id)
-			}
-		}
-		for _, v := range st.VMs {
-			if v.NVRAM.Volume == n.Volume {
-				n.Volume = 0
-			}
-		}
-	})
-	return n
 }

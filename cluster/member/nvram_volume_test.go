@@ -35,10 +35,11 @@ func TestNVRAMVolumeFollowsItsVM(t *testing.T) {
 		_, err := x.a.pool().OpenReadOnly("_nvram-web")
 		require.ErrorIs(t, err, pool.ErrAbsent)
 		require.ErrorIs(t, x.a.pool().Copy("_nvram-web", "copy", pool.CopyOptions{}), pool.ErrAbsent)
+		require.ErrorIs(t, x.a.pool().Delete("_nvram-web"), pool.ErrAbsent)
+		require.Error(t, x.a.pool().Create("_nvram-other", 1<<20))
 
 		nodetest.AskTPM(t, x.a.Node, "web", tpmtest.Write, "on a")
 		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), migration.Options{}))
-		time.Sleep(time.Second)
 		nodetest.AskTPM(t, x.b.Node, "web", tpmtest.Write, "on b")
 		x.b.cut()
 		time.Sleep(20 * time.Second)

@@ -81,6 +81,8 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	}
 	if v.Version > 0 {
 		v.NVRAM = state.NVRAM{} // it keeps what it has
+	} else {
+		m.claimNVRAM(&v)
 	}
 	s, last := m.session(), m.VM(v.Name)
 	if s == nil {

@@ -1,61 +1,19 @@
 package nodesim
 
 import (
-	"context"
-	"fmt"
 	"net/http"
-	"strconv"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
-	bootlayout "ringo/boot/layout"
 	"ringo/devices/tpm/tpmtest"
-	"ringo/hv"
 	"ringo/machine/nvram"
 	"ringo/node/nodetest"
 	"ringo/testkit/tier"
 )
-
-// nvramGuest counts in its TPM and in its UEFI flash, and fails if either falls behind what was acknowledged.
-type nvramGuest struct {
-	*guest
-	tpm, flash int
-}
-
-func (g *nvramGuest) step(i instance) {
-	machine := i.vm.Machine().(*hv.VM)
-	content, _ := i.vm.NVRAM().Get()
-	r, err := nvram.Decode(content)
-	_, _, mmio := machine.Buses()
-	if err != nil || mmio == nil || !i.runs() {
-		return
-	}
-	if n, _ := strconv.Atoi(tpmtest.Written(r.TPM)); n < g.tpm || g.flash > 0 && r.Variables[g.flash] != 0x3F {
-		g.w.failf("%s on %s has lost TPM write %d (it has %d) or variable %d", g.name, i.on.name, g.tpm, n, g.flash)
-	}
-	for _, cycle := range []byte{0x10, 0x3F, 0xFF} {
-		mmio.Write(uint64(bootlayout.FlashBase)+uint64(g.flash+1), []byte{cycle})
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	if machine.NVRAM().AwaitCommit(ctx) != nil || !i.runs() {
-		return
-	}
-	if i.vm.NVRAM().Problem() == nil {
-		g.flash++
-	}
-	d := nodetest.TPM(g.w.t, i.boot.node, g.name)
-	for d.Send(tpmtest.Message(tpmtest.Write, fmt.Sprint(g.tpm+1))); i.runs(); time.Sleep(5 * time.Millisecond) {
-		if !d.Busy() {
-			g.tpm++
-			return
-		}
-	}
-}
 
 func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 	tier.Long(t)
@@ -63,19 +21,10 @@ func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 		scenario(t, layout{kind: kind, nodes: 3}, func(t *testing.T, w *world) {
 			a := w.machines[0]
 			require.NoError(t, a.pool().Create("desk", mib))
-			w.protect(v1.Definition{Name: "desk", Memory: 8 * mib, Firmware: "uefi", TPM: new(true), Disks: []v1.DefinedDisk{onPool("desk")}})
+			w.protect(desk("desk"))
 			g := &nvramGuest{guest: &guest{w: w, name: "desk"}}
 			time.Sleep(100 * time.Second)
-			ctx, stop := context.WithCancel(t.Context())
-			var running sync.WaitGroup
-			running.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(writeEvery / 3) {
-					for _, i := range g.running() {
-						g.step(i)
-					}
-				}
-			})
-			defer running.Wait()
+			stop := g.start()
 			defer stop()
 			time.Sleep(time.Minute) // the NVRAM moves while the guest writes
 			require.NotZero(t, a.up.Load().member.VM("desk").NVRAM.Volume)
@@ -91,7 +40,6 @@ func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 				w.awaitWhole()
 			}
 			stop()
-			running.Wait()
 			require.Greater(t, min(g.tpm, g.flash), 100)
 			for _, action := range []string{"stop", "snapshots", "snapshots/s/revert", "start"} {
 				var body any
@@ -109,13 +57,9 @@ func TestNVRAMLosesNoAcknowledgedChange(t *testing.T) {
 func TestNVRAMIsSalvaged(t *testing.T) {
 	tier.Long(t)
 	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
-		a, g := w.machines[0], &guest{w: w, name: "desk"}
-		require.NoError(t, a.pool().Create("desk", mib))
-		w.protect(v1.Definition{Name: "desk", Memory: 8 * mib, Firmware: "uefi", TPM: new(true), Disks: []v1.DefinedDisk{onPool("desk")}})
-		time.Sleep(130 * time.Second)
-		nodetest.AskTPM(t, g.await(latency).boot.node, "desk", tpmtest.Write, "on both")
+		a, g := w.machines[0], w.startDesk("desk", "on both")
 		turnOn := w.turnOff(0)
-		nodetest.AskTPM(t, g.await(latency).boot.node, "desk", tpmtest.Write, "on one")
+		g.askTPM(tpmtest.Write, "on one")
 		w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil)
 		defer w.turnOff(1)()
 		turnOn()
@@ -127,5 +71,87 @@ func TestNVRAMIsSalvaged(t *testing.T) {
 		r, err := nvram.Decode(content)
 		require.NoError(t, err)
 		require.Equal(t, "on both", tpmtest.Written(r.TPM))
+	})
+}
+
+// startDesk runs a protected VM with a TPM until its NVRAM is on a volume, and writes to the TPM.
+func (w *world) startDesk(name, written string) *guest {
+	g, a := &guest{w: w, name: name}, w.machines[0]
+	require.NoError(w.t, a.pool().Create("desk", mib))
+	w.protect(desk(name))
+	time.Sleep(130 * time.Second)
+	require.NotZero(w.t, a.up.Load().member.VM(name).NVRAM.Volume)
+	g.askTPM(tpmtest.Write, written)
+	return g
+}
+
+func desk(name string) v1.Definition {
+	return v1.Definition{Name: name, Memory: 8 * mib, Firmware: "uefi", TPM: new(true), Disks: []v1.DefinedDisk{onPool("desk")}}
+}
+
+func (g *guest) askTPM(op byte, data string) string {
+	return nodetest.AskTPM(g.w.t, g.await(latency).boot.node, g.name, op, data)
+}
+
+func TestVMStopsWhileItsNVRAMIsUnreachable(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a, g := w.machines[0], w.startDesk("desk", "acknowledged")
+		east, west := w.turnOff(0), w.turnOff(1)
+		d := nodetest.TPM(t, g.await(latency).boot.node, g.name)
+		d.Send(tpmtest.Message(tpmtest.Write, "under way"))
+		time.Sleep(time.Minute)
+		require.True(t, d.Busy())
+		w.within(10*time.Second, "stop", func() { w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil) })
+		require.Empty(t, a.up.Load().member.VM("desk").Owner)
+		east()
+		west()
+		time.Sleep(time.Minute)
+		w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+		require.Contains(t, []string{"acknowledged", "under way"}, g.askTPM(tpmtest.Read, ""))
+	})
+}
+
+// The VM is defined by the adoption, or by hand if its name was taken then.
+func TestNVRAMIsAdoptedWithItsPool(t *testing.T) {
+	tier.Long(t)
+	for _, taken := range []bool{false, true} {
+		scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+			a, g := w.machines[0], w.startDesk(strings.Repeat("d", 63), "sealed")
+			for _, m := range w.machines {
+				m.cutPower()
+			}
+			for _, m := range w.machines {
+				m.replaceSystemDisks()
+			}
+			w.makeCluster()
+			time.Sleep(3 * time.Second)
+			path := "/v1/vms/" + g.name
+			if taken {
+				w.must(a, http.MethodPost, "/v1/vms", definition(g.name))
+			}
+			w.must(a, http.MethodPost, "/v1/pools/"+poolName+"/adopt", v1.Adopt{LUNs: []string{"east/1", "west/1"}})
+			if taken {
+				w.must(a, http.MethodDelete, path, nil)
+				w.protect(desk(g.name))
+			} else {
+				w.must(a, http.MethodPost, path+"/start", nil)
+			}
+			require.Equal(t, "sealed", g.askTPM(tpmtest.Read, ""))
+		})
+	}
+}
+
+func TestNVRAMFollowsItsDiskOutOfThePool(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a, g := w.machines[0], w.startDesk("desk", "sealed")
+		require.ErrorContains(t, a.pools().DeletePool(t.Context(), poolName), "in use")
+		w.must(g.await(latency).on, http.MethodPost, "/v1/vms/desk/disks/0/move", v1.DiskMove{SAN: "raw/1", Erase: true, DeleteSource: true})
+		time.Sleep(10 * time.Second)
+		require.NoError(t, a.pools().DeletePool(t.Context(), poolName))
+		w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil)
+		w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+		require.Equal(t, "sealed", g.askTPM(tpmtest.Read, ""))
 	})
 }

@@ -24,10 +24,11 @@ const hangTime = 5 * time.Minute
 // mediumFile holds the disk that machines boot from, beside the directories of the seeds.
 const mediumFile = "medium"
 
-// Above poolSeeds worlds have a cluster pool. Above changeSeeds faults are aimed at an administrator's changes,
-// and above releaseSeeds one member runs the released version meanwhile.
+// Above poolSeeds worlds have a cluster pool, and above nvramSeeds a VM with its NVRAM there. Above changeSeeds
+// faults are aimed at an administrator's changes, and above releaseSeeds one member runs the released version meanwhile.
 const (
 	poolSeeds    = 1_000_000
+	nvramSeeds   = 1_500_000
 	changeSeeds  = 2_000_000
 	releaseSeeds = 3_000_000
 )
@@ -45,6 +46,8 @@ func TestSeeds(t *testing.T) {
 			switch {
 			case seed > changeSeeds:
 				runChanges(newRoom(t, seed, medium), seed)
+			case seed > nvramSeeds:
+				runWithNVRAM(newRoom(t, seed, medium))
 			case seed > poolSeeds:
 				runWithPool(newRoom(t, seed, medium), seed)
 			default:
@@ -70,6 +73,7 @@ func TestSeeds(t *testing.T) {
 	s := build(t)
 	s.runSeeds(t, 1, withLUNs)
 	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
+	s.runSeeds(t, nvramSeeds+1, nvramSeeds+tier.Pick[uint64](0, 30, 3_000))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
 }
 

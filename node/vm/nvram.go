@@ -2,6 +2,7 @@ package vm
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -44,8 +45,9 @@ type NVRAM struct {
 
 	mu      oplock.Mutex // one write at a time; guards the fields below
 	stored  []byte
-	inDoubt bool               // the last write has failed
-	store   func([]byte) error // nil for an HA VM until the cluster has adopted it
+	inDoubt bool                   // the last write has failed
+	store   func([]byte) error     // nil for an HA VM until the cluster has adopted it
+	load    func() ([]byte, error) // nil once stored is known
 }
 
 // NVRAM returns the VM's NVRAM.
@@ -59,12 +61,20 @@ func (n *NVRAM) Get() ([]byte, error) { return n.vm.machine().NVRAM().Get() }
 func (n *NVRAM) Attach(stored []byte, store func([]byte) error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.stored, n.store = stored, store
+	n.stored, n.store, n.load = stored, store, nil
 	if m := n.vm.machine(); IsOn(m.State()) {
 		n.changed()
 	} else {
 		m.NVRAM().Set(stored)
 	}
+}
+
+// AttachLater is Attach for a powered-on VM. It does not wait for load, which returns the stored content.
+func (n *NVRAM) AttachLater(load func() ([]byte, error), store func([]byte) error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.load, n.store = load, store
+	n.StartFlush()
 }
 
 // Set replaces and stores the content of a stopped VM. It fails as persist does.
@@ -129,6 +139,16 @@ func (n *NVRAM) nextDelay() time.Duration {
 // Flush stores the content now, if it has changed. A failure is reported by Problem, and retried.
 func (n *NVRAM) Flush() { _ = n.Sync() }
 
+// StartFlush calls Flush on another goroutine, and closes the result afterwards.
+func (n *NVRAM) StartFlush() <-chan struct{} {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = n.vm.guard(n.Sync) // it logs a panic
+	}()
+	return done
+}
+
 // Sync is Flush, and returns nil if the TPM's state is durable. UEFI variables that are too large
 // do not prevent that: the TPM is then stored with the last variables that were not.
 func (n *NVRAM) Sync() error {
@@ -137,7 +157,9 @@ func (n *NVRAM) Sync() error {
 	if n.store == nil || n.vm.state().deleted {
 		return errNoStore
 	}
+	loadErr := n.loadStored()
 	content, err := n.Get()
+	err = cmp.Or(err, loadErr)
 	tooLarge := CheckNVRAM(content)
 	if err == nil && tooLarge != nil {
 		content, err = nvram.WithTPM(n.stored, content)
@@ -159,6 +181,16 @@ func (n *NVRAM) Sync() error {
 	}
 	if n.vm.manager.Open() == nil {
 		n.changed()
+	}
+	return err
+}
+
+// loadStored completes AttachLater. The caller holds mu.
+func (n *NVRAM) loadStored() (err error) {
+	if n.load != nil {
+		if n.stored, err = n.load(); err == nil {
+			n.load = nil
+		}
 	}
 	return err
 }

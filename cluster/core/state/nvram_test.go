@@ -13,7 +13,7 @@ func TestNVRAM(t *testing.T) {
 		return err
 	}
 	set := func(content []byte, epoch, serial uint64) error {
-		return apply(Change{SetNVRAM: &SetNVRAM{"web", NVRAM{content, epoch, serial}}})
+		return apply(Change{SetNVRAM: &SetNVRAM{"web", NVRAM{Content: content, Epoch: epoch, Serial: serial}}})
 	}
 	assign := func(epoch uint64, to string) {
 		require.NoError(t, apply(Change{Assign: &Assign{Term: 1, Moves: []Move{{"web", epoch, to}}}}))

@@ -1,0 +1,49 @@
+package member
+
+import (
+	"strings"
+
+	"ringo/cluster/core/state"
+	"ringo/machine/nvram"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+)
+
+// UnclaimedNVRAM returns the NVRAM volumes of a pool that no VM has, by the names of their former VMs.
+// Only the adoption of a pool brings such volumes.
+func (m *Member) UnclaimedNVRAM(pool string) map[string]catalog.ID {
+	s, unclaimed := m.session(), map[string]catalog.ID{}
+	if s == nil {
+		return nil
+	}
+	s.host.view(func(st *state.State) {
+		if st.Storage == nil {
+			return
+		}
+		claimed := map[catalog.ID]bool{}
+		for _, v := range st.VMs {
+			claimed[v.NVRAM.Volume] = true
+		}
+		for id, v := range st.Storage.Volumes {
+			if vm, ok := clusterpool.NVRAMOwner(v.Name); ok && v.Pool == pool && v.Listed() && !v.Incomplete && !claimed[id] {
+				unclaimed[vm] = id
+			}
+		}
+	})
+	return unclaimed
+}
+
+// claimNVRAM gives a new HA VM without UEFI variables and TPM state the unclaimed volume of its name, if
+// a pool of its disks has one.
+func (m *Member) claimNVRAM(v *state.VM) {
+	if v.NVRAM.Volume != 0 || nvram.HasFirmwareState(v.NVRAM.Content) {
+		return
+	}
+	for _, volume := range v.Volumes {
+		pool, _, _ := strings.Cut(volume, "/")
+		if id := m.UnclaimedNVRAM(pool)[v.Name]; id != 0 {
+			v.NVRAM = state.NVRAM{Volume: id}
+			return
+		}
+	}
+}
