@@ -94,6 +94,9 @@ func runWithNVRAM(w *world) {
 		time.Sleep(w.between(0, 6*time.Second))
 	}
 	w.inTurn(a.recover, a.mustProceed, a.awaitWhole)
+	if b := w.machines[0].up.Load(); b != nil && len(b.member.UnclaimedNVRAM(poolName)) > 0 {
+		w.failf("an NVRAM volume belongs to no VM")
+	}
 }
 
 // nvramReview is how often the leader checks where NVRAM belongs.

@@ -9,10 +9,10 @@ import (
 )
 
 // TestGoldenLog replays log entries, one on each line, and compares the result with the snapshot that the
-// release took after them. Format 2 continues format 1.
+// release took after them. Each format continues the one before.
 func TestGoldenLog(t *testing.T) {
 	s := New(Member{Name: "a"})
-	for _, format := range []string{"1", "2"} {
+	for _, format := range []string{"1", "2", "3"} {
 		entries, err := os.ReadFile("testdata/entries-" + format)
 		require.NoError(t, err)
 		for line := range bytes.Lines(entries) {
@@ -30,8 +30,11 @@ func TestGoldenLog(t *testing.T) {
 		decoded, err := Decode(snapshot)
 		require.NoError(t, err)
 		require.Equal(t, string(snapshot), string(decoded.Encode()), "no field is lost")
+		if format != "3" {
+			require.Equal(t, "variables", string(s.VMs["web"].NVRAM.Content))
+		}
 	}
 	require.Equal(t, "b", s.VMs["web"].Owner)
-	require.Equal(t, "variables", string(s.VMs["web"].NVRAM.Content))
+	require.EqualValues(t, 4, s.VMs["web"].NVRAM.Volume)
 	require.Equal(t, 2, s.Storage.Pools["p"].Copies)
 }
