@@ -8,17 +8,12 @@ import (
 	"ringo/control/version"
 )
 
-// missingCertificates is vm.NVRAM.MissingCertificates for a VM on this node or a stopped HA VM.
+// missingCertificates is vm.Manager.MissingCertificates for a VM with Secure Boot.
 func (l *Local) missingCertificates(x *v1.VM) ([]string, error) {
 	if !x.Latest().SecureBoot {
 		return nil, nil
 	}
-	v, end, err := l.node.VMs.Inspect(x.Name)
-	if err != nil {
-		return nil, err
-	}
-	defer end()
-	return v.NVRAM().MissingCertificates()
+	return l.node.VMs.MissingCertificates(x.Name)
 }
 
 // EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023.

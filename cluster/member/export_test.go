@@ -40,3 +40,6 @@ func (m *Member) DefineUnchecked(ctx context.Context, v state.VM) error {
 func ForgetFeatures(m *Member, name string) {
 	_ = m.View(func(v agent.View) { v.Members[name].Features = nil })
 }
+
+// PeekNVRAM reads the NVRAM of a stopped VM as a status does.
+func (m *Member) PeekNVRAM(name string) ([]byte, error) { return m.session().PeekNVRAM(name) }

@@ -52,6 +52,17 @@ func TestNVRAMVolumeFollowsItsVM(t *testing.T) {
 		require.NoError(t, end())
 		require.Equal(t, "on b", writtenTo(t, content), "for a snapshot, a clone or a backup")
 
+		pools := x.a.Node.Pools.Cluster()
+		peek := func() uint64 {
+			content, err := x.a.PeekNVRAM("web")
+			require.NoError(t, err)
+			require.Equal(t, "on b", writtenTo(t, content))
+			return pools.State().Clock
+		}
+		time.Sleep(20 * time.Second) // until the catalog is at rest
+		first := peek()
+		require.Equal(t, first, peek(), "a repeated status adds nothing to the log")
+
 		require.NoError(t, x.a.Rename(t.Context(), *x.a.VM("web"), "new", []byte("name: new\n"+onVolumeWithTPM)))
 		time.Sleep(20 * time.Second)
 		require.NotNil(t, x.a.Node.Pools.Cluster().State().Find("shared", "_nvram-new"))

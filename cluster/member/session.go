@@ -42,8 +42,9 @@ type session struct {
 	redefining   oplock.Mutex  // so that a VM does not get an older definition after a newer one
 	writers      writerIndex   // redefining protects it
 	nvramTurn    chan struct{} // holds a token while NVRAM is proposed
-	transferring oplock.Mutex  // held while a store.Transfer is worked on
-	admitting    oplock.Mutex  // so that the changes of this node do not overtake each other; see admit
+	peeks        nvramPeeks
+	transferring oplock.Mutex // held while a store.Transfer is worked on
+	admitting    oplock.Mutex // so that the changes of this node do not overtake each other; see admit
 
 	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap

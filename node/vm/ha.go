@@ -46,6 +46,8 @@ type Cluster interface {
 	SetIdentity(vm, id string) error
 	// ReadNVRAM returns the NVRAM of a VM that no node owns.
 	ReadNVRAM(vm string) ([]byte, error)
+	// PeekNVRAM is ReadNVRAM for a status: it is cheap to repeat, waits only briefly, and may be out of date.
+	PeekNVRAM(vm string) ([]byte, error)
 	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error

@@ -23,11 +23,24 @@ func secureBootVariables(content []byte) (r nvram.Record, err error) {
 	return r, err
 }
 
-// MissingCertificates returns the names of Microsoft's certificates of 2023 that Secure Boot lacks.
-func (n *NVRAM) MissingCertificates() ([]string, error) {
+// MissingCertificates returns the names of Microsoft's certificates of 2023 that Secure Boot lacks, in
+// a VM on this node or a stopped HA VM.
+func (m *Manager) MissingCertificates(name string) ([]string, error) {
+	v, end, err := m.Inspect(name)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	if c := m.ha.member(); c != nil && v != m.lookup(name) { // a stand-in
+		content, err := c.PeekNVRAM(name)
+		if err != nil {
+			return nil, err
+		}
+		v.machine().NVRAM().Set(content)
+	}
 	inspecting.Lock()
 	defer inspecting.Unlock()
-	content, err := n.Get()
+	content, err := v.nvram.Get()
 	if err != nil {
 		return nil, err
 	}
