@@ -58,8 +58,7 @@ func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4,
-		FeatureNVRAMVolumes,
+		FeatureRingo4, FeatureNVRAMVolumes,
 	}
 }
 
