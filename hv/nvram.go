@@ -15,6 +15,7 @@ import (
 type NVRAM struct {
 	changed    func()
 	committing atomic.Pointer[chan struct{}] // nil unless the vCPUs wait; see commitVariables
+	queued     atomic.Bool                   // the last commit has not read the content yet
 
 	mu      sync.Mutex
 	repaid  time.Time // when a whole burst of commits is allowed again

@@ -20,11 +20,15 @@ func (b *board) commitVariables() {
 	if !vm.cfg.DurableVariables {
 		return
 	}
+	defer b.kickAll()
+	if n.queued.Swap(true) { // a string instruction makes many writes before its vCPU waits
+		return
+	}
 	done := make(chan struct{})
 	n.committing.Store(&done)
-	b.kickAll()
 	go func() {
 		time.Sleep(n.nextCommit())
+		n.queued.Store(false)
 		vm.storeNVRAM(func(error) {
 			n.committing.CompareAndSwap(&done, nil)
 			close(done)

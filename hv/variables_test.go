@@ -2,7 +2,10 @@ package hv
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,4 +35,27 @@ func TestVariableWriteWaitsForItsStore(t *testing.T) {
 	stored <- nil
 	require.NoError(t, v.NVRAM().AwaitCommit(t.Context()))
 	v.close(t)
+}
+
+// One REP STOSB makes many writes before its vCPU waits.
+func TestVariableWritesShareAWaitingStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stores atomic.Int32
+		v := &firmwareVM{}
+		v.testVM = newTestVM(t, func(c *Config) {
+			c.Machine, c.Kernel, c.Firmware, c.DurableVariables = MachineRingo3, nil, machine.Firmware{Kind: machine.UEFI}, true
+			c.SyncNVRAM = func() error { stores.Add(1); return nil }
+		}, idle)
+		v.boot(t, v.Start)
+		_, _, mmio := v.Buses()
+		began := time.Now()
+		for range 1024 {
+			mmio.Write(uint64(layout.FlashBase), []byte{0xFF})
+		}
+		require.NoError(t, v.NVRAM().AwaitCommit(t.Context()))
+		require.LessOrEqual(t, time.Since(began), variablePeriod)
+		time.Sleep(5 * time.Minute)
+		require.LessOrEqual(t, int(stores.Load()), variableBurst+2)
+		v.close(t)
+	})
 }
