@@ -48,6 +48,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
 	s.text, c.tree, c.invalid, merged = text, tree, invalid, valid
+	s.warnOfLostTPMs(tree)
 	if old.Seal != s.seal {
 		s.saveInventory(inv.Get())
 	}

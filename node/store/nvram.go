@@ -8,7 +8,9 @@ import (
 	"slices"
 	"sync"
 
+	"ringo/config/settings"
 	"ringo/internal/oplock"
+	"ringo/machine/nvram"
 	"ringo/storage/state"
 )
 
@@ -52,6 +54,16 @@ func (s *Store) NVRAM(vm string) []byte {
 	defer s.mu.Unlock()
 	content, _ := base64.StdEncoding.DecodeString(s.nvram[vm]) // what is cut short is refused by the VM's start
 	return content
+}
+
+// warnOfLostTPMs logs the VMs with a TPM that a new bundle has removed from the settings.
+func (s *Store) warnOfLostTPMs(now *settings.Tree) {
+	for _, vm := range slices.Sorted(maps.Keys(s.nvram)) {
+		migrated := slices.ContainsFunc(s.migrations, func(m Migration) bool { return m.VM == vm })
+		if text, _ := now.Get("vms", vm); text == nil && !migrated && nvram.HasTPM(s.NVRAM(vm)) {
+			s.log.Warnf("VM %s: the bundle lacks it, so the next change of the settings discards its TPM; to keep that, start the node with a bundle that has the VM", vm)
+		}
+	}
 }
 
 // nvramChange is a call of SetNVRAM.

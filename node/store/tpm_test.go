@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -208,5 +209,36 @@ func TestSnapshotHasTheTPMOfItsDisks(t *testing.T) {
 		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "later")
 		require.NoError(t, nodetest.Revert(t, n, "desk", "one"))
 		require.Equal(t, "at the pause", storedTPM(t, n, "desk"))
+	})
+}
+
+// The image's own advice, tpm: false, must not cost the VM its TPM.
+func TestTPMOfAVMThatTheNodeCouldNotLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, n := nodetest.Load(t, 64*mib, nodetest.OneVMWithState)
+		require.NoError(t, startWithTPM(t, n, "key").Stop())
+		m.Host.HV.NewTPM = nil
+		n, err := nodetest.Restart(t, m, n, nodetest.OneVMWithState)
+		require.ErrorContains(t, err, "tpm: false")
+		require.NoError(t, nodetest.Replace(t, n, "tpm: true", "tpm: false"))
+		require.NoError(t, find(t, n, "desk").Start())
+		time.Sleep(2 * time.Second)
+		require.Equal(t, "key", storedTPM(t, n, "desk"))
+	})
+}
+
+func TestBundleWithoutTheVMWarnsOfItsTPM(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const without = "node: {state: sda}\n"
+		const with = without + "vms: [" + withTPM + "]"
+		m, n := nodetest.Load(t, 64*mib, with)
+		require.NoError(t, find(t, n, "desk").Start())
+		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "key")
+		n, err := nodetest.Restart(t, m, n, without)
+		require.NoError(t, err)
+		require.Contains(t, strings.Join(nodetest.Logged(n), "\n"), "VM desk: the bundle lacks it")
+		n, err = nodetest.Restart(t, m, n, with)
+		require.NoError(t, err)
+		require.Equal(t, "key", storedTPM(t, n, "desk"))
 	})
 }

@@ -52,7 +52,6 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
 		if v, err = newVM(p.manager, b, d, nil); err != nil {
 			return err
 		}
-		v.nvram.attachLocal(nil)
 		p.added = append(p.added, v)
 	case v.IsHA():
 		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)
@@ -97,6 +96,9 @@ func (p *plan) apply() {
 	for _, v := range p.gone {
 		v.destroy()
 		v.log.Logf(log.LevelInfo, "VM %s: deleted", v.Name())
+	}
+	for _, v := range p.added { // one that was renamed, or could not be loaded, has a record
+		v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
 	}
 	m.mu.Lock()
 	m.local = p.vms

@@ -55,12 +55,8 @@ func (e *Editor) Rename(v *VM, to string, definition []byte) error {
 		}
 		return s.SetNVRAM(to, nvram) // after a failure the next change drops it
 	})
-	if err == nil {
-		v, err = e.VMs.Find(to)
-	}
 	if err != nil {
 		return err
 	}
-	v.nvram.attachLocal(nvram)
 	return e.VMs.SetIdentity(to, id)
 }
