@@ -10,6 +10,7 @@ import (
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
+	"ringo/node/vm"
 )
 
 // TestAmend: a VM of the cluster gets its new definition when it starts the next time, by
@@ -18,7 +19,7 @@ func TestAmend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.WithPool(t, "node: {name: n}\npools: [{name: main, device: sda}]\nvms: [{name: own, memory: 8M, kernel: talk}]\n")
 		const text = "name: web\nmemory: 8M\nkernel: talk\non-poweroff: restart\n"
-		v, err := n.HA.Add("web", []byte(text), 0, nil, func(error) {})
+		v, err := n.HA.Add("web", []byte(text), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
 		require.NoError(t, err)
 		n.HA.Lease(v, time.Now().Add(30*time.Second))
 		n.HA.Run(v)

@@ -56,7 +56,7 @@ func runTunable(t *testing.T, n *node.Node, ha bool) (v *vm.VM, redefine func(ol
 	define := func(text []byte) error { return n.Editor.Define("dyn", text, store.Any) }
 	if ha {
 		var err error
-		v, err = n.HA.Add("dyn", []byte(tunable), 0, nil, func(error) {})
+		v, err = n.HA.Add("dyn", []byte(tunable), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
 		require.NoError(t, err)
 		n.HA.Lease(v, time.Now().Add(time.Hour))
 		n.HA.Run(v)

@@ -105,14 +105,10 @@ func (h *host) run(g *haVM, v *state.VM) {
 		return
 	}
 	if g.vm == nil {
-		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) })
-		if err == nil {
-			if err = h.attachNVRAM(g, v, vm); err != nil {
-				h.node.HA.Destroy(vm)
-				g.closeNVRAM()
-			}
-		}
+		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) },
+			func(added *vm.VM) error { return h.attachNVRAM(g, v, added) })
 		if err != nil {
+			g.closeNVRAM()
 			h.node.Log.Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
 			time.AfterFunc(runRetryInterval, func() { h.retryRun(g, v) })
 			h.refuse(v.Name, g, err)

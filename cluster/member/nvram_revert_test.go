@@ -1,13 +1,16 @@
 package member_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices/tpm/tpmtest"
+	"ringo/machine/nvram"
 	"ringo/node/nodetest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/testkit/tier"
 )
 
@@ -63,5 +66,26 @@ func TestNVRAMLeavesThePoolWithTheLastDisk(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Equal(t, "new", writtenTo(t, x.a.VM("web").NVRAM.Content))
 		require.Len(t, x.a.Node.Pools.Cluster().State().Volumes, 1)
+	})
+}
+
+// A snapshot, a backup or a revert that found the VM before that would take it for one without a TPM.
+func TestVMAppearsOnlyWithItsNVRAM(t *testing.T) {
+	withNVRAMVolume(t, func(t *testing.T, x *array) {
+		x.setPower(false)
+		var without atomic.Bool
+		x.target.Override = func(int, []byte) *memtarget.Status {
+			for _, m := range []*machine{x.a, x.b, x.c} {
+				if v, err := m.Node.VMs.Find("web"); err == nil {
+					content, _ := v.NVRAM().Get()
+					without.CompareAndSwap(false, !nvram.HasTPM(content))
+				}
+			}
+			return nil
+		}
+		x.second.Override = x.target.Override
+		x.setPower(true)
+		require.False(t, without.Load())
+		require.Equal(t, "old", x.askTPM(tpmtest.Read, ""))
 	})
 }

@@ -92,25 +92,61 @@ func (v *VM) IsTwin() bool {
 // previous is the VM's epoch before it was assigned to this node. A complete live migration from
 // that epoch is adopted, with its own baseline. Any other is canceled: it is partial, or the VM has
 // run since.
-func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error)) (*VM, error) {
+//
+// attach gives the VM its NVRAM. A stopped VM cannot be found before it has returned.
+func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error), attach func(*VM) error) (*VM, error) {
 	m := h.manager
 	if v := m.lookup(name); v != nil && v.IsHA() && v.ha.adopt(previous, onStop) {
 		// The VM arrived with the definition in effect, and a change may be pending.
 		if err := h.Redefine(v, definition); err != nil {
 			v.log.Logf(log.LevelError, "VM %s: this node cannot have it as it was changed: %v", name, err)
 		}
+		if err := attach(v); err != nil {
+			h.Destroy(v)
+			return nil, err
+		}
 		return v, nil
 	}
 	h.CancelIncoming(name, math.MaxUint64)
-	tx := m.env.Config.Lock()
-	defer tx.Unlock()
-	if m.lookup(name) != nil {
-		return nil, fmt.Errorf("VM %s: %w: this node has one of its own", name, ErrExists)
+	var v *VM
+	err := h.ifFree(name, func(tx store.Tx) (err error) {
+		v, err = h.create(tx, name, definition, &haState{cpu: cpu, onStop: onStop})
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return h.add(tx, name, definition, &haState{cpu: cpu, onStop: onStop})
+	if err = attach(v); err == nil { // without the lock, since it may wait for a volume
+		err = h.ifFree(name, func(store.Tx) error { h.publish(v); return nil })
+	}
+	if err != nil {
+		_ = v.machine().Close() // it has never run
+		return nil, err
+	}
+	return v, nil
 }
 
-func (h *HA) add(tx store.Tx, name string, definition []byte, ha *haState) (*VM, error) {
+// ifFree calls f under the lock of the settings, unless the node has a VM of that name.
+func (h *HA) ifFree(name string, f func(store.Tx) error) error {
+	tx := h.manager.env.Config.Lock()
+	defer tx.Unlock()
+	if h.manager.lookup(name) != nil {
+		return fmt.Errorf("VM %s: %w: this node has one of its own", name, ErrExists)
+	}
+	return f(tx)
+}
+
+// publish adds a VM to those of the node. The caller holds the lock of the settings.
+func (h *HA) publish(v *VM) {
+	m := h.manager
+	m.mu.Lock()
+	m.clustered = append(slices.Clip(m.clustered), v)
+	m.mu.Unlock()
+	m.changed.Notify()
+}
+
+// create returns a VM that cannot be found before publish.
+func (h *HA) create(tx store.Tx, name string, definition []byte, ha *haState) (*VM, error) {
 	m := h.manager
 	b, d, err := tx.ParseVM(name, definition)
 	if err != nil {
@@ -121,10 +157,6 @@ func (h *HA) add(tx store.Tx, name string, definition []byte, ha *haState) (*VM,
 		return nil, err
 	}
 	v.instances.current.Load().text = definition
-	m.mu.Lock()
-	m.clustered = append(slices.Clip(m.clustered), v)
-	m.mu.Unlock()
-	m.changed.Notify()
 	return v, nil
 }
 
@@ -134,7 +166,10 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Ba
 		return nil, nil, errors.New("this node is in no cluster")
 	}
 	tx := h.manager.env.Config.Lock()
-	v, err := h.add(tx, name, definition, &haState{cpu: cpu, from: epoch})
+	v, err := h.create(tx, name, definition, &haState{cpu: cpu, from: epoch})
+	if err == nil {
+		h.publish(v)
+	}
 	tx.Unlock()
 	if err != nil {
 		return nil, nil, err
