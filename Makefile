@@ -253,6 +253,9 @@ build/debian.img: | $(CACHE)/debian.img
 $(CACHE)/installer.iso: scripts/installer.sh demo/installer/init | need-systems
 	scripts/installer.sh $(CACHE)
 
+$(CACHE)/tpm.iso: scripts/tpm-guest.sh qemu-tests/cases/testdata/tpm-init | need-systems need-tpm-tools
+	scripts/tpm-guest.sh $(CACHE)
+
 build/installer.bundle: demo/installer/ringo.yaml $(CACHE)/installer.iso | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/installer
 

@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -42,6 +42,7 @@
 #   drivers      Debian's kernel for PCs with all its modules, and the firmware of server adapters from
 #                non-free-firmware, unpacked into build/cache: the parts of the driver pack
 #   swtpm        Debian's software TPM, unpacked into build/cache, with which tests compare Ringo's
+#   tpm-tools    tpm2-tools and cryptsetup, unpacked into build/cache, for a guest of the tests
 #   kernels      "kernel", "generic", Debian's kernel for 32-bit PCs, Xen, and GRUB
 #   systems      boot loaders, small systems and the parts of an installer, for guests with
 #                firmware, into build/cache
@@ -131,6 +132,7 @@ packages_of() {
 	nvmet | xz | linux-source) echo xz-utils ;;
 	drivers) echo kmod xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
+	tpm-tools) echo sbsigntool ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
@@ -619,6 +621,14 @@ step_swtpm() {
 	[ ! -s build/cache/swtpm/usr/bin/swtpm ] || return 0
 	is_debian || die "this is not Debian; unpack the packages of step_swtpm into build/cache/swtpm"
 	unpack_debian swtpm "swtpm swtpm-libs libtpms0"
+}
+
+step_tpm_tools() {
+	[ ! -s build/cache/tpm-tools/usr/bin/tpm2 ] || return 0
+	is_debian || die "this is not Debian; unpack the packages of step_tpm_tools into build/cache/tpm-tools"
+	wanted="tpm2-tools libtss2-tcti-device0 cryptsetup-bin"
+	# shellcheck disable=SC2086 # a list
+	unpack_debian tpm-tools "$wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
 }
 
 step_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck "$STATICCHECK"; }

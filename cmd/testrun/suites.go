@@ -61,12 +61,12 @@ func testAll(o options) suite {
 			}},
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+clusters,
-			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "debian.img"), []string{"drivers", "dist", "ringoctl"})...),
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "debian.img", "tpm.iso"), []string{"drivers", "dist", "ringoctl"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", systems...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
 		emulated("clusters", "several nodes: migration, failover, sites, upgrades", clusters, "",
-			slices.Concat(cache("initramfs-lio.cpio"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived"})...),
+			slices.Concat(cache("initramfs-lio.cpio", "tpm.iso"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived"})...),
 	}}
 }
 
