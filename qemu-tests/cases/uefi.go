@@ -3,16 +3,11 @@ package cases
 import (
 	"context"
 	"fmt"
-	"time"
 
 	v1 "ringo/api/v1"
 
 	qt "ringo/qemu-tests"
 )
-
-// variablesStored is longer than a node takes to store a change of the UEFI variables, even of a guest
-// that keeps changing them.
-const variablesStored = 17 * time.Second
 
 // nodesUEFI fails a VM with UEFI firmware over, whose guest counts its starts in a UEFI variable.
 func nodesUEFI(files map[string]qt.Source, disks []string) qt.Case {
@@ -32,7 +27,6 @@ func nodesUEFI(files map[string]qt.Source, disks []string) qt.Case {
 			if starts++; err == nil && found != starts {
 				err = fmt.Errorf("start %d on %s is number %d by the UEFI variable", starts, r.at.Name, found)
 			}
-			time.Sleep(variablesStored)
 			return err
 		}
 		return r.run(twoArrays(), (*poolRun).loseNode, (*poolRun).isolate)
