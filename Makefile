@@ -92,6 +92,7 @@ bench: need-packages need-generic need-tgt release test-image path-image drivers
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
+	$(if $(ARGS),,go test -count 1 -v -run TestRates ./storage/pool)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
 

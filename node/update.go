@@ -72,7 +72,11 @@ func (n *Node) Update(file []byte) error {
 // ProofTime, and as soon as its driver VMs are ready and it is a full member of its cluster if it
 // has one, its image is the one that it starts with from then on.
 func (n *Node) Prove(member func() bool) {
-	if n.host.Slot == "" || !wait.Sleep(n.life, ProofTime) {
+	if !wait.Sleep(n.life, ProofTime) {
+		return
+	}
+	if n.host.Slot == "" { // there is no other image
+		n.Pools.ImageProven()
 		return
 	}
 	for !member() || !n.DriverVMs.Ready() {
@@ -89,6 +93,9 @@ func (n *Node) Prove(member func() bool) {
 	}
 	usual, err := m.Default()
 	next, _ := m.Next()
+	if err == nil && usual == n.host.Slot {
+		n.Pools.ImageProven()
+	}
 	if err != nil || usual == n.host.Slot || next != usual { // another one was put there meanwhile
 		return
 	}
@@ -101,6 +108,7 @@ func (n *Node) Prove(member func() bool) {
 		n.Log.Errorf("%s: the new image of Ringo is not the usual one yet: %v", disk, err)
 		return
 	}
+	n.Pools.ImageProven()
 	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
 }
 

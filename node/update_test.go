@@ -57,8 +57,10 @@ func TestUpdate(t *testing.T) {
 		go n.Prove(yes)
 		time.Sleep(node.ProofTime - time.Second)
 		is("a", "a")
+		require.False(t, n.Pools.AllowsPartialExtents(), "the old image could not open the pools")
 		time.Sleep(2 * time.Second)
 		is("b", "b")
+		require.True(t, n.Pools.AllowsPartialExtents())
 		require.NoError(t, n.Close())
 	})
 	synctest.Test(t, func(t *testing.T) {

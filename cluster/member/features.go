@@ -9,6 +9,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/machine/nvram"
+	"ringo/node"
 )
 
 // announceTime is how long a member that has just joined or started may take to announce its features.
@@ -128,3 +129,7 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 	}
 	return s.requireLabels(d)
 }
+
+// featureSettle is how long all members must have known a feature before stored data depends on it. An
+// updated node may still fall back to its last image.
+const featureSettle = 2 * node.ProofTime

@@ -11,7 +11,6 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/internal/wait"
 	"ringo/machine/nvram"
-	"ringo/node"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -20,9 +19,6 @@ import (
 
 const (
 	nvramReview = 2 * time.Second
-	// nvramSettle is how long all members must have known FeatureNVRAMVolumes before the first move. An
-	// updated node may still fall back to its last image, which would halt.
-	nvramSettle = 2 * node.ProofTime
 	// nvramRetry is the time after a move that has failed.
 	nvramRetry = time.Minute
 )
@@ -45,7 +41,7 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		if !known {
 			lacked = time.Now()
 		}
-		if !known || len(vms) == 0 || !begun && time.Since(lacked) < nvramSettle {
+		if !known || len(vms) == 0 || !begun && time.Since(lacked) < featureSettle {
 			continue
 		}
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })

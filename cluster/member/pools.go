@@ -6,9 +6,11 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/cluster/core/state"
+	"ringo/internal/wait"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -23,9 +25,10 @@ func (s *session) startPools(cluster uint64) {
 	s.pools = clusterpool.NewManager(clusterpool.Env{
 		Node: s.m.Self(), Site: n.Config.Node().Site, Cluster: cluster, Log: poolLog{s.agent.Storage(), s},
 		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
-		ResyncRate:     func() uint64 { return n.Config.Node().ResyncBytes() },
-		KnowsBadRanges: func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
-		Account:        n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
+		ResyncRate:          func() uint64 { return n.Config.Node().ResyncBytes() },
+		KnowsBadRanges:      func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
+		KnowsPartialExtents: s.partialExtents.Load,
+		Account:             n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
 	})
 	n.Pools.SetCluster(s.pools)
 }
@@ -130,4 +133,16 @@ func (s *session) checkNoStorage(alone bool) error {
 		}
 	}
 	return nil
+}
+
+// watchPoolFormat allows partial extents while all members have known them for featureSettle.
+func (s *session) watchPoolFormat(ctx context.Context) {
+	for lacked := time.Now(); wait.Sleep(ctx, 2*time.Second); {
+		s.host.view(func(st *state.State) {
+			if len(st.Members) == 0 || len(st.Lacking(state.FeaturePartialExtents)) > 0 {
+				lacked = time.Now()
+			}
+		})
+		s.partialExtents.Store(time.Since(lacked) >= featureSettle)
+	}
 }

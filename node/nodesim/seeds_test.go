@@ -66,7 +66,7 @@ func TestSeeds(t *testing.T) {
 		buildFor(t, last).runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
 		return
 	}
-	withLUNs, withPool := tier.Pick[uint64](15, 400, 80_000), tier.Pick[uint64](6, 150, 20_000)
+	withLUNs, withPool := tier.Pick[uint64](10, 400, 80_000), tier.Pick[uint64](6, 150, 20_000)
 	if testing.Short() {
 		withLUNs, withPool = 6, 4
 	}

@@ -21,6 +21,7 @@ type Pool struct {
 	Name, Device string
 	disks        *hostdisk.Disks
 	heap         *budget.Account
+	allowPartial func() bool
 	sector512    atomic.Bool // what ringo.yaml asks of Create
 
 	mu      oplock.Mutex
@@ -55,6 +56,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 		if err != nil {
 			err = errors.Join(err, d.Close())
 		} else {
+			p.pool.AllowPartialExtents(p.allowPartial)
 			p.on, p.device, p.at = at.Host().Disk, d, at
 			p.disks.NotePool(p.Name, p.Device, at, d)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
@@ -20,6 +21,7 @@ type Pools struct {
 	disks  *hostdisk.Disks
 	memory *admission.Controller
 	swaps  sync.Map // the names of the volumes that are open as swap
+	proven atomic.Bool
 
 	mu            sync.Mutex
 	all           []*Pool // never changed, only replaced
@@ -135,4 +137,13 @@ func (s *Pools) Close() (err error) {
 		}
 	}
 	return err
+}
+
+// ImageProven says that the node will not fall back to an earlier image by itself.
+func (s *Pools) ImageProven() { s.proven.Store(true) }
+
+// AllowsPartialExtents reports whether local pools may take a format that earlier releases refuse.
+func (s *Pools) AllowsPartialExtents() bool {
+	cluster := s.Cluster()
+	return s.proven.Load() && (cluster == nil || cluster.AllowsPartialExtents())
 }

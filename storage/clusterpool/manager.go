@@ -43,7 +43,15 @@ type Env struct {
 	Account    *budget.Account
 	// KnowsBadRanges reports whether all members heed catalog.Volume.Unreadable. nil says that they do.
 	KnowsBadRanges func() bool
-	Infof, Warnf   func(format string, args ...any)
+	// KnowsPartialExtents reports whether every member will be able to open a volume with partial extents.
+	// It must not block. nil says that they will.
+	KnowsPartialExtents func() bool
+	Infof, Warnf        func(format string, args ...any)
+}
+
+// AllowsPartialExtents reports whether pools may take that format.
+func (m *Manager) AllowsPartialExtents() bool {
+	return m.env.KnowsPartialExtents == nil || m.env.KnowsPartialExtents()
 }
 
 // Manager has the cluster volumes that a node uses. Any goroutine may use it.

@@ -81,7 +81,10 @@ func (o *owned) ownLegs(ctx context.Context, v *catalog.Volume, definition strin
 }
 
 func (o *owned) elastic() pool.Elastic {
-	return pool.Elastic{Account: o.manager.env.Account, Grow: o.space.grow, Used: o.space.used, Base: o.content.baseDisk()}
+	return pool.Elastic{
+		Account: o.manager.env.Account, Grow: o.space.grow, Used: o.space.used, Base: o.content.baseDisk(),
+		AllowPartial: o.manager.AllowsPartialExtents,
+	}
 }
 
 // begin ends the opening, once the private pool is open.

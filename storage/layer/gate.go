@@ -45,10 +45,20 @@ func (g *Gate) wakeChan() chan struct{} {
 
 // Wait returns when every job has ended that had begun before.
 func (g *Gate) Wait() {
+	before := g.epoch.Load()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.epoch.Load() != before { // a wait that began after this one has ended
+		return
+	}
 	old := g.epoch.Add(1)&1 ^ 1
 	for g.in[old].Load() != 0 {
 		<-g.wakeChan()
 	}
+}
+
+// Hold counts as a user until release is called.
+func (g *Gate) Hold() (release func()) {
+	epoch := g.enter()
+	return func() { g.leave(epoch) }
 }

@@ -51,6 +51,7 @@ func (p *Pool) Delete(name string) error {
 		return err
 	}
 	p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
+	p.admission.limitPartials()
 	return p.commits.commit()
 }
 

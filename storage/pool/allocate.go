@@ -20,7 +20,7 @@ type allocator struct {
 	trimmer *trimmer
 	grower  *grower
 	commits *committer
-	buffers chan []byte // for copies on write; nil until one is needed
+	merger  *merger
 
 	entry   oplock.Mutex // held throughout by a request that runs alone
 	mu      sync.Mutex   // protects running
@@ -60,7 +60,7 @@ func (al *allocator) add(n int) {
 }
 
 // allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending
-// frees, or evicts from the trash.
+// frees, merges partial extents, or evicts from the trash.
 func (al *allocator) allocExtent() (uint32, error) {
 	for {
 		al.meta.mu.Lock()
@@ -69,7 +69,7 @@ func (al *allocator) allocExtent() (uint32, error) {
 			al.trimmer.done.Wait()
 			e, ok = al.meta.state.find()
 		}
-		evictions := al.meta.evictions
+		evictions, merges := al.meta.evictions, al.meta.merged.Load()
 		al.meta.mu.Unlock()
 		if ok {
 			return e, nil
@@ -79,7 +79,17 @@ func (al *allocator) allocExtent() (uint32, error) {
 				return 0, err
 			}
 		}
-		al.meta.locked(func() { ok = al.free() > 0 || al.meta.evictions != evictions || al.meta.evictOldest(nil) })
+		if al.meta.locked(func() { ok = al.free() > 0 }); ok {
+			continue
+		}
+		merged, err := al.merger.mergeNext()
+		if err != nil {
+			return 0, err
+		}
+		al.meta.locked(func() {
+			ok = merged || al.free() > 0 || al.meta.merged.Load() > al.commits.stable.Load() || al.meta.merged.Load() != merges ||
+				al.meta.evictions != evictions || al.meta.evictOldest(nil)
+		})
 		if !ok {
 			return 0, block.ErrNoSpace
 		}
@@ -107,22 +117,4 @@ func (al *allocator) takeLowest() (extent uint32, ok bool) {
 		al.grower.announce()
 	}
 	return extent, ok
-}
-
-// duplicate copies an extent.
-func (al *allocator) duplicate(from, to uint32) error {
-	buf := <-al.buffers
-	if buf == nil {
-		buf = make([]byte, al.copyBuffer())
-	}
-	defer func() { al.buffers <- buf }()
-	for at := uint64(0); at < al.extent; at += uint64(len(buf)) {
-		if err := block.ReadAt(al.below, buf, al.at(from)+at); err != nil {
-			return err
-		}
-		if err := block.WriteAt(al.below, buf, al.at(to)+at); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -7,6 +7,14 @@ import (
 
 // In a pool with a base, an unmapped extent reads from the base, and one with a zero mark does not.
 
+// base is nil if there is none.
+func (dv *device) base() block.Disk {
+	if dv.elastic == nil {
+		return nil
+	}
+	return dv.elastic.Base
+}
+
 // baseSize is 0 without a base.
 func (dv *device) baseSize() uint64 {
 	if dv.elastic == nil {

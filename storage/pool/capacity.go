@@ -10,7 +10,8 @@ import (
 // A journal area must hold the whole state, whatever guests write. Volumes, snapshots and
 // reverts are therefore accepted only if the state would still fit, packed, with every extent
 // of every writable volume in a run of its own. Writes, discards, resizes and deletions cannot
-// raise that worst case, so none of them is ever refused for the journal's sake.
+// raise that worst case, so none of them is ever refused for the journal's sake. Partial extents
+// get the room that is left; when an operation needs it, some of them are made whole.
 
 // admission decides whether the journal has room for an administrator's operation. Its callers hold
 // Pool.admin.
@@ -18,6 +19,7 @@ type admission struct {
 	*device
 	meta    *metadata
 	grower  *grower
+	merger  *merger
 	repeats int // at least demand.repeats
 }
 
@@ -32,10 +34,35 @@ type demand struct {
 func (l *layout) stateBlocks() int { return int(l.area) - max(int(l.area)/16, 4) }
 
 // holds reports whether an area has room for the worst case.
-func (l *layout) holds(d demand) bool {
+func (l *layout) holds(d demand) bool { return l.spareBlocks(d) >= 0 }
+
+func (l *layout) spareBlocks(d demand) int {
 	// The head of each volume's record takes less than a run.
 	runs := int(l.extents) + d.repeats + d.runs + d.volumes
-	return d.volumes/volumesPerBlock+1+runs/runsPerBlock+1 <= l.stateBlocks()
+	return l.stateBlocks() - (d.volumes/volumesPerBlock + 1 + runs/runsPerBlock + 1)
+}
+
+// partialLimit is how many partial extents fit beside a demand. It leaves room for more snapshots.
+func (l *layout) partialLimit(d demand) int {
+	return min(max(l.spareBlocks(d)-1, 0)*mapsPerBlock, int(l.extents)/4)
+}
+
+// limitPartials sets the limit after a change that has lowered the demand.
+func (ad *admission) limitPartials() {
+	if ad.elastic == nil {
+		d := ad.demand(ad.repeats)
+		ad.meta.locked(func() { ad.meta.state.partials.limit = ad.partialLimit(ad.withTrash(d, nil)) })
+	}
+}
+
+// withTrash adds the trash to a demand, which includes restored. The caller holds metadata.mu.
+func (ad *admission) withTrash(d demand, restored *volume) demand {
+	for _, v := range ad.meta.state.trash {
+		if v != restored {
+			d.volumes, d.runs = d.volumes+1, d.runs+v.packedRuns()
+		}
+	}
+	return d
 }
 
 // admits reports whether the worst case fits with the given number of additional volumes and
@@ -53,8 +80,7 @@ func (ad *admission) admits(volumes, runs int) bool {
 		return false
 	}
 	ad.repeats = d.repeats
-	ad.makeRoom(d, nil)
-	return true
+	return ad.makeRoom(d, nil)
 }
 
 // admitsSnapshots is admits for a number of snapshots and their total of runs.
@@ -76,26 +102,25 @@ func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 		return false
 	}
 	ad.repeats = repeats
-	ad.makeRoom(d, restored)
-	return true
+	return ad.makeRoom(d, restored)
 }
 
 // makeRoom evicts from the trash until the rest of it fits beside a demand, which includes
-// restored.
-func (ad *admission) makeRoom(d demand, restored *volume) {
-	ad.meta.mu.Lock()
-	defer ad.meta.mu.Unlock()
-	for {
-		all := d
-		for _, v := range ad.meta.state.trash {
-			if v != restored {
-				all.volumes, all.runs = all.volumes+1, all.runs+v.packedRuns()
-			}
+// restored, and lowers the number of partial extents likewise.
+func (ad *admission) makeRoom(d demand, restored *volume) (ok bool) {
+	t := &ad.meta.state.partials
+	ad.meta.locked(func() {
+		all := ad.withTrash(d, restored)
+		for (all.volumes > maxVolumes || !ad.holds(all)) && ad.meta.evictOldest(restored) {
+			all = ad.withTrash(d, restored)
 		}
-		if all.volumes <= maxVolumes && ad.holds(all) || !ad.meta.evictOldest(restored) {
-			return
-		}
+		t.limit = ad.partialLimit(all)
+		ok = t.count+t.reserved <= t.limit
+	})
+	if !ok && ad.merger.meetLimit() == nil {
+		ad.meta.locked(func() { ok = t.count+t.reserved <= t.limit })
 	}
+	return ok
 }
 
 // demand returns the demand of the present volumes, without the trash. The caller holds Pool.admin.

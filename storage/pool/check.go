@@ -20,15 +20,12 @@ func (p *Pool) Check() []string {
 }
 
 func (cm *committer) checkLayout() (found []string) {
-	places, l := [2]uint64{0, cm.size - unit}, cm.layout
-	if cm.elastic != nil {
-		places, l.area = superblocks, shareBlocks
-	}
+	l, places := cm.superblock()
 	b := make([]byte, unit)
 	for side, at := range places {
 		if err := block.ReadAt(cm.below, b, at); err != nil {
 			found = append(found, fmt.Sprintf("copy %d of the layout is unreadable: %v", side+1, err))
-		} else if !bytes.Equal(b, l.format()) {
+		} else if l.partial = hasPartialFlag(b); !bytes.Equal(b, l.format()) { // a power cut may have come between the copies
 			found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
 		}
 	}
@@ -39,9 +36,9 @@ func (cm *committer) checkLayout() (found []string) {
 // copy, as after a power cut.
 func (cm *committer) checkJournal() (found []string) {
 	j := cm.journal
-	j.layout.area = j.next
 	a := &areaReader{journal: &j, area: j.area}
 	if cm.elastic != nil {
+		j.layout.area = j.next // its blocks lie where they do whatever the length
 		a.cache = newBlockCache(&j)
 		defer a.cache.drop()
 	}
@@ -79,6 +76,14 @@ func (m *metadata) checkMaps() (found []string) {
 			}
 		}
 	}
+	s.partials.each(func(e uint32, x partial) {
+		if !hasExtent(x.parent) {
+			return
+		}
+		if named.add(x.parent - 1); !s.all.has(x.parent-1) || x.parent > capacity {
+			found = append(found, fmt.Sprintf("the parent of extent %d of the pool is free", e))
+		}
+	})
 	for _, v := range volumes {
 		var problem string
 		v.each(0, v.extents(m.extent), func(n, e uint32) {

@@ -2,18 +2,19 @@ package pool
 
 import (
 	"fmt"
-	"slices"
 )
 
-// The journal has the map of each snapshot in full. To share leaves again, a replay stages a new
-// leaf of recordShares without counting its references, and when it is complete looks for a volume
-// that has the same one.
+// The journal has the map of each snapshot in full. To share leaves again, a replay collects a new
+// leaf of recordShares apart from its volume, and when it is complete looks for a volume that has the
+// same one.
 
 // staging is that leaf, if volume is not nil.
 type staging struct {
 	volume *volume
 	index  uint32
-	spare  *leaf   // an unused leaf from an earlier staging
+	slots  *[leafSize]uint32
+	used   int32
+	known  bool    // its first extent is a mark or has a reference, so that it may have a twin
 	twin   *volume // where the last one was found
 }
 
@@ -30,6 +31,9 @@ func (s *state) claim(v *volume, first, extent, count uint32, mayShare bool) err
 	case s.elastic:
 		s.cover(extent + count)
 	}
+	for i := uint32(0); i < count && !mayShare && !isMark(extent) && s.partials.count > 0; i++ {
+		s.setPartial(extent+i, partial{})
+	}
 	for count > 0 {
 		n := min(count, leafSize-first%leafSize)
 		if err := s.claimIn(v, first, extent, n, mayShare); err != nil {
@@ -42,72 +46,119 @@ func (s *state) claim(v *volume, first, extent, count uint32, mayShare bool) err
 
 // claimIn is claim for a range of one leaf.
 func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) error {
-	staged := mayShare && s.staged.volume == v && s.staged.index == first/leafSize
-	if !staged {
+	st := &s.staged
+	if !mayShare || st.volume != v || st.index != first/leafSize {
 		s.seal()
+		if err := s.chargeFor(0); err != nil {
+			return err
+		}
+		if mayShare && v.leaf(first) == nil {
+			st.volume, st.index, st.known = v, first/leafSize, isMark(extent) || s.all.has(extent)
+			if st.slots == nil {
+				st.slots = new([leafSize]uint32)
+			}
+		}
+	}
+	if st.volume != nil {
+		return st.add(first, extent, count)
 	}
 	for i := range count {
 		if v.slot(first+i) != 0 || !mayShare && !isMark(extent) && s.all.has(extent+i) {
-			return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", first+i, v.name, extent+i)
+			return givenTwice(v, first+i, extent+i)
 		}
 	}
-	if mayShare && v.leaves()[first/leafSize].Load() == nil && (isMark(extent) || s.all.has(extent)) {
-		s.stage(v, first/leafSize)
-		staged = true
-	}
-	for i := uint32(0); i < count && !staged && !isMark(extent); i++ {
-		s.sharing = s.sharing || s.all.has(extent+i)
-		s.refer(extent + i)
+	for i := uint32(0); i < count && !isMark(extent); i++ {
+		s.referShared(extent + i)
 	}
 	s.assign(v, first, extent, count, nil)
 	return s.chargeFor(0)
 }
 
-func (s *state) stage(v *volume, index uint32) {
-	l := s.staged.spare
-	if l == nil {
-		l = &leaf{users: 1, keepers: 1}
-	}
-	s.staged.volume, s.staged.index, s.staged.spare = v, index, nil
-	v.leaves()[index].Store(l)
-	v.private++
-	s.heap += leafBytes
-	s.sharing = true
+func givenTwice(v *volume, n, extent uint32) error {
+	return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", n, v.name, extent)
 }
 
-// seal ends the staging of a leaf.
+func (s *state) referShared(e uint32) {
+	s.sharing = s.sharing || s.all.has(e)
+	s.refer(e)
+}
+
+func (st *staging) add(first, extent, count uint32) error {
+	v, at := st.volume, first%leafSize
+	run := st.slots[at:][:count]
+	for i := range run {
+		if run[i] != 0 {
+			return givenTwice(v, first+uint32(i), extent+uint32(i))
+		}
+		run[i] = extent + uint32(i) + 1
+	}
+	st.used += int32(count)
+	v.used += int(count)
+	v.joins += int(count) - 1
+	if isMark(extent) {
+		v.zeroes += int(count)
+	}
+	if first > 0 && extent > 0 && st.slot(first-1) == extent {
+		v.joins++
+	}
+	if st.slot(first+count) == extent+count+1 {
+		v.joins++
+	}
+	return nil
+}
+
+func (st *staging) slot(n uint32) uint32 {
+	if i := n - st.index*leafSize; i < leafSize {
+		return st.slots[i]
+	}
+	return st.volume.slot(n)
+}
+
+// seal gives the staged leaf to its volume.
 func (s *state) seal() {
-	v, index := s.staged.volume, s.staged.index
+	st := &s.staged
+	v := st.volume
 	if v == nil {
 		return
 	}
-	s.staged.volume = nil
-	l := v.leaves()[index].Load()
-	twin := s.findTwin(l, index)
-	if twin == nil {
-		l.each(s.refer)
-		return
+	if twin := s.findTwin(); twin != nil {
+		same := twin.leaves()[st.index].Load()
+		s.shareLeaf(twin, same)
+		v.leaves()[st.index].Store(same)
+		st.twin, s.sharing = twin, true
+	} else {
+		l := s.own(v, st.index)
+		for i, slot := range st.slots {
+			if slot != 0 {
+				l.slots[i].Store(slot)
+			}
+		}
+		l.used = st.used
+		l.each(s.referShared)
 	}
-	same := twin.leaves()[index].Load()
-	s.shareLeaf(twin, same)
-	v.leaves()[index].Store(same)
-	v.private--
-	s.heap -= leafBytes
-	clear(l.slots[:])
-	l.used = 0
-	s.staged.spare, s.staged.twin = l, twin
+	clear(st.slots[:])
+	st.volume, st.used = nil, 0
 }
 
-// findTwin finds a volume that has another leaf with the same content at an index.
-func (s *state) findTwin(l *leaf, index uint32) *volume {
+// findTwin finds a volume that has a leaf like the staged one.
+func (s *state) findTwin() *volume {
+	st := &s.staged
+	if !st.known {
+		return nil
+	}
 	has := func(v *volume) bool {
-		if int(index) >= len(v.leaves()) {
+		other := v.leaf(st.index * leafSize)
+		if other == nil || other.used != st.used {
 			return false
 		}
-		other := v.leaves()[index].Load()
-		return other != nil && other != l && other.used == l.used && slices.Equal(other.slots[:], l.slots[:])
+		for i, slot := range st.slots {
+			if other.slots[i].Load() != slot {
+				return false
+			}
+		}
+		return true
 	}
-	if v := s.staged.twin; v != nil && s.volumes[v.id] == v && has(v) {
+	if v := st.twin; v != nil && s.volumes[v.id] == v && has(v) {
 		return v
 	}
 	for _, v := range s.volumes {
@@ -119,11 +170,11 @@ func (s *state) findTwin(l *leaf, index uint32) *volume {
 }
 
 // endReplay tells the maps which extents several leaves name.
-func (s *state) endReplay() {
+func (s *state) endReplay() error {
 	s.seal()
-	s.staged = staging{}
-	if s.all.pages == 0 {
-		return
+	s.staged, s.replaying = staging{}, false
+	if err := s.referParents(); err != nil || s.all.pages == 0 {
+		return err
 	}
 	for _, v := range s.volumes {
 		for _, l := range v.leafList() {
@@ -132,4 +183,5 @@ func (s *state) endReplay() {
 			}
 		}
 	}
+	return nil
 }

@@ -16,16 +16,22 @@ type committer struct {
 	meta    *metadata
 	trimmer *trimmer
 	grower  *grower
+	merger  *merger
 	stable  atomic.Uint64 // the number of the last commit that was written
+	group   commitGroup
 
 	mu             oplock.Mutex // held during a commit; protects the fields below
 	journal        journal
-	rewriteJournal bool // the journal's end is unknown: begin a new one
-	needsNewest    bool // metadata.largest, as of the commit under way
-	needsFlush     bool // metadata.barrier, likewise
+	rewriteJournal bool     // the journal's end is unknown: begin a new one
+	needsNewest    bool     // metadata.largest, as of the commit under way
+	needsFlush     bool     // metadata.barrier, likewise
+	needsPartial   bool     // the commit under way has partial extents
+	rewrite        *rewrite // in the background
+	rewriteFailed  bool
+	backgroundFrom uint32 // backgroundBlocks, but for tests
 }
 
-// commit makes all earlier writes and changes stable.
+// commit makes all earlier writes and changes stable, and frees what they have given up.
 func (cm *committer) commit() error {
 	if cm.elastic != nil {
 		return cm.commitElastic(nil)
@@ -42,13 +48,16 @@ func (cm *committer) writeChanges() error {
 	}
 	var freed pendingFree
 	defer cm.endCommit(&freed)
-	c, number, err := cm.takeChange(&freed)
+	c, due, number, err := cm.takeChange(&freed)
 	if err != nil {
 		return err
 	}
 	whole := cm.rewriteJournal
 	cm.rewriteJournal = whole || c.length() > 0 // until it is known to be written
-	switch err = cm.flushContent(); {
+	if err = cm.flushContent(); err == nil && cm.needsPartial && !cm.partial {
+		err = cm.setFormat(cm.version, true)
+	}
+	switch {
 	case err != nil:
 	case whole:
 		err = cm.restart(c)
@@ -58,11 +67,15 @@ func (cm *committer) writeChanges() error {
 	if err != nil {
 		return err
 	}
-	cm.rewriteJournal = false
+	cm.rewriteJournal, cm.rewriteFailed = false, cm.rewriteFailed && !whole
 	cm.stable.Store(number)
+	if cm.followRewrite(c); due != nil {
+		cm.startRewrite(due)
+	}
 	for more := freed.size() > 0; more; {
 		cm.meta.locked(func() { more = cm.meta.state.releaseSome(&freed) })
 	}
+	cm.meta.locked(cm.merger.start)
 	return nil
 }
 
@@ -80,8 +93,8 @@ func (cm *committer) flushContent() error {
 
 // takeChange returns the changes that the journal lacks and the number of this commit, and adds to
 // freed the extents that are free once they are written. If it returns the whole state,
-// rewriteJournal is set.
-func (cm *committer) takeChange(freed *pendingFree) (c change, number uint64, err error) {
+// rewriteJournal is set. due is the state after the changes, if it is time for a rewrite.
+func (cm *committer) takeChange(freed *pendingFree) (c change, due *view, number uint64, err error) {
 	var n *pendingChanges
 	var w *view
 	take := func() {
@@ -94,37 +107,54 @@ func (cm *committer) takeChange(freed *pendingFree) (c change, number uint64, er
 		cm.meta.commitNumber++
 		freed.add(cm.meta.pendingFree)
 		cm.meta.pendingFree = pendingFree{}
-		if cm.rewriteJournal = cm.rewriteJournal || cm.meta.largest && cm.version < versionPacked; cm.rewriteJournal {
+		cm.rewriteJournal = cm.rewriteJournal || cm.journal.otherCounts || cm.meta.largest && cm.version < versionPacked
+		if cm.rewriteJournal && cm.rewrite == nil {
+			cm.meta.state.closeView()
 			w = cm.meta.state.openView(&cm.meta.mu)
 			cm.meta.largest = cm.meta.state.hasLargest()
+		} else if !cm.rewriteJournal && cm.rewriteIsDue() {
+			due = cm.meta.state.openView(&cm.meta.mu)
 		}
-		cm.needsNewest = cm.meta.largest
+		cm.needsNewest, cm.needsPartial = cm.meta.largest, w == nil && n.partials || w != nil && w.partials != nil
 		cm.needsFlush, cm.meta.barrier = cm.needsFlush || cm.meta.barrier, false
 	}
 	if cm.meta.locked(take); err == nil && w == nil {
+		appends := !cm.rewriteJournal
 		cm.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
-		if c = n.change(); cm.journal.fits(c) {
+		if c = n.change(); !appends || !cm.journal.fits(c) {
+			cm.endRewrite(appends)
+		}
+		if appends && !cm.journal.otherCounts && cm.journal.fits(c) {
 			cm.rewriteJournal = false
-			return c, number, nil
+			return c, due, number, nil
 		}
 		cm.meta.locked(take)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, nil, 0, err
 	}
-	if cm.elastic != nil {
-		return newStream(w.packed), number, nil
+	return cm.stateEncoder(w)(), nil, number, nil
+}
+
+// stateEncoder returns a function that encodes a view, and needs no lock.
+func (cm *committer) stateEncoder(w *view) func() change {
+	most, mayPack := cm.stateBlocks(), cm.version >= versionSnapshots || w.partials != nil
+	return func() change {
+		if cm.elastic == nil {
+			if c := newStream(w.plain); c.length() <= most || !mayPack {
+				return c
+			}
+		}
+		return newStream(w.packed)
 	}
-	if c = newStream(w.plain); c.length() > cm.stateBlocks() && cm.version >= versionSnapshots {
-		c = newStream(w.packed)
-	}
-	return c, number, nil
 }
 
 // endCommit leaves the extents that could not be freed to the next commit.
 func (cm *committer) endCommit(left *pendingFree) {
 	cm.meta.locked(func() {
-		cm.meta.state.closeView()
+		if cm.rewrite == nil {
+			cm.meta.state.closeView()
+		}
 		cm.meta.pendingFree.add(*left)
 		cm.meta.changed.Store(cm.rewriteJournal || cm.meta.pending.count > 0 || cm.meta.pendingFree.size() > 0)
 		cm.trimmer.start()
@@ -145,4 +175,6 @@ func (cm *committer) commitIfBacklogged() {
 }
 
 // unstable reports whether the journal lacks a change of a volume.
-func (cm *committer) unstable(v *volume) bool { return v.changed.Load() > cm.stable.Load() }
+func (cm *committer) unstable(v *volume) bool {
+	return max(v.changed.Load(), cm.meta.merged.Load()) > cm.stable.Load()
+}

@@ -208,7 +208,7 @@ func cutAtEachWrite(t *testing.T, empty []byte, open func(block.Disk) (*Pool, er
 func cutOnSectors(t *testing.T, sector uint32, empty []byte, open func(block.Disk) (*Pool, error), list []step) {
 	restarts := 0
 	const never = 1 << 30
-	every := 1
+	every := tier.Pick(5, 1, 1)
 	if testing.Short() {
 		every = 7
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"ringo/memory/budget"
 	"ringo/storage/block"
 )
 
@@ -12,6 +13,7 @@ type device struct {
 	layout
 	below    block.Disk
 	elastic  *elastic // nil if the pool has a fixed size
+	account  *budget.Account
 	released atomic.Bool
 }
 

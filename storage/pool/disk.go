@@ -18,18 +18,11 @@ type Disk struct {
 	closed atomic.Bool
 	thick  atomic.Bool // all extents stay allocated; see Pool.Thick
 	gate   layer.Gate
-	worker slowPath
+	tasks  *tasks
 	change layer.RangeLock // serializes changes of the map
 	bytes  int64           // of heap
 
 	resized atomic.Pointer[func()]
-}
-
-// slowPath carries out the requests that Submit cannot forward: a layer.Worker one after the other,
-// or the tasks of an elastic pool in parallel.
-type slowPath interface {
-	Add(*block.Request)
-	Close() bool
 }
 
 // Volume gives a volume as a disk, to one user at a time.
@@ -78,11 +71,7 @@ func (p *Pool) attach(v *volume, writer bool) *Disk {
 	d.info.Model, d.info.Serial = "Ringo volume", v.name
 	d.info.ReadOnly = v.flags&flagSnapshot != 0 || p.elastic != nil && p.elastic.ReadOnly
 	d.size.Store(v.size)
-	if p.elastic != nil {
-		d.worker = newTasks(d)
-	} else {
-		d.worker = layer.NewWorker(d.slow, func() { d.closed.Store(true) })
-	}
+	d.tasks = newTasks(d)
 	v.disk, v.writer = d, writer
 	p.meta.state.heap += d.bytes
 	p.meta.state.reserve(v)
@@ -122,15 +111,9 @@ func (d *Disk) NextData(at uint64) (start, length uint64) {
 	return start, min(uint64(first+count)*extent, size) - start
 }
 
-// Abort implements block.Aborter, if the disk below does. In a pool of a fixed size it leaves out
-// the requests that change a map.
-func (d *Disk) Abort(mine func(*block.Request) bool) {
-	if t, ok := d.worker.(*tasks); ok {
-		t.abort(mine)
-		return
-	}
-	d.gate.Abort(d.pool.below, mine)
-}
+// Abort implements block.Aborter, if the disk below does. In a pool of a fixed size, the copies and
+// zeroes of whole extents go on.
+func (d *Disk) Abort(mine func(*block.Request) bool) { d.tasks.abort(mine) }
 
 // Close ends the use of the volume.
 func (d *Disk) Close() error {
@@ -142,7 +125,7 @@ func (d *Disk) Close() error {
 
 func (d *Disk) close() {
 	d.closed.Store(true)
-	if d.worker.Close() {
+	if d.tasks.close() {
 		d.gate.Wait()
 		d.pool.meta.locked(func() {
 			d.volume.disk, d.volume.writer = nil, false
@@ -152,7 +135,7 @@ func (d *Disk) close() {
 	}
 }
 
-// Submit forwards requests for mapped extents, and queues the others for the worker.
+// Submit forwards requests for mapped extents, and starts a task for each other one.
 func (d *Disk) Submit(queue int, batch []*block.Request) {
 	info := d.Info()
 	b := layer.Begin(&d.gate, queue)
@@ -160,7 +143,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 		if err := info.Check(r); err != nil {
 			r.Finish(err, false)
 		} else if !d.send(b, r) {
-			d.worker.Add(r)
+			d.tasks.add(queue, r)
 		}
 	}
 	b.End()
@@ -178,7 +161,7 @@ func (d *Disk) send(b *layer.Batch, r *block.Request) bool {
 }
 
 // mapRequest maps a request to the disk below. It returns false if that needs a change of the map
-// or of the journal, or if the disk is closed: the worker then handles the request.
+// or of the journal, or if the disk is closed: a task then handles the request.
 func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch {
 	case d.closed.Load() || r.Op > block.Flush || d.pool.elastic != nil && !d.pool.elastic.flow.passes(r.Op):
@@ -200,21 +183,59 @@ func (d *Disk) mapTransfer(j *layer.Job, r *block.Request) bool {
 	for j.Done() < r.Length {
 		at := r.Offset + j.Done()
 		n := min(r.Length-j.Done(), d.pool.extent-at&mask)
-		e, usable := uint32(0), false
 		if r.Op == block.Read {
-			e = d.volume.slot(uint32(at >> shift))
-			usable = e != 0 && !isMark(e)
+			d.mapChain(j, d.volume.slot(uint32(at>>shift)), at, n)
+		} else if e, ok := d.writable(at, n); ok {
+			j.To(d.pool.below, d.pool.at(e)+at&mask, n)
 		} else {
-			e, usable = d.volume.lookup(uint32(at >> shift))
-		}
-		switch {
-		case usable:
-			j.To(d.pool.below, d.pool.at(e-1)+at&mask, n)
-		case r.Op == block.Read:
-			d.pool.mapHole(j, e, at, n)
-		default:
 			return false
 		}
 	}
 	return true
+}
+
+// writable returns the extent of the pool in which n bytes within one extent can be written in place.
+func (d *Disk) writable(at, n uint64) (extent uint32, ok bool) {
+	p := d.pool
+	slot, ok := d.volume.lookup(uint32(at >> bits.TrailingZeros64(p.extent)))
+	if !ok {
+		return 0, false
+	}
+	missing := p.meta.state.partials.get(slot - 1).missing
+	return slot - 1, missing == 0 || missing&p.granuleMask(at, n) == 0
+}
+
+// inPlace reports whether a write needs no change of the map.
+func (d *Disk) inPlace(r *block.Request) bool {
+	for at, end := r.Offset, r.Offset+r.Length; at < end; {
+		n := min(end-at, d.pool.extent-at%d.pool.extent)
+		if _, ok := d.writable(at, n); !ok {
+			return false
+		}
+		at += n
+	}
+	return true
+}
+
+// mapChain maps n bytes of a read within one extent, through its parents if it is partial.
+func (d *Disk) mapChain(j *layer.Job, slot uint32, at, n uint64) {
+	p := d.pool
+	if !hasExtent(slot) {
+		p.mapHole(j, slot, at, n)
+		return
+	}
+	x := p.meta.state.partials.get(slot - 1)
+	if x.missing == 0 {
+		j.To(p.below, p.at(slot-1)+at&(p.extent-1), n)
+		return
+	}
+	for size := p.granule(); n > 0; {
+		part := min(n, size-at%size)
+		if x.missing&p.granuleMask(at, 1) != 0 {
+			d.mapChain(j, x.parent, at, part)
+		} else {
+			j.To(p.below, p.at(slot-1)+at%p.extent, part)
+		}
+		at, n = at+part, n-part
+	}
 }

@@ -11,19 +11,20 @@
 // data.
 //
 // A snapshot is a volume that shares the leaves of its map with another one (leaf.go). A write to a
-// shared extent allocates a new one (copy-on-write).
+// shared extent allocates a new one (copy-on-write), of which it may fill only a part (partial.go,
+// merge.go).
 //
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a trash,
 // which is evicted whenever its space is needed (trash.go).
 //
 // An elastic pool lies on a disk that grows (groups.go, grow.go). It writes new extents and the
-// journal with FUA in the place of the flushes, and in parallel (task.go, padded.go). It can have a
+// journal with FUA in the place of the flushes. It can have a
 // base (base.go), and be handed over to another node (freeze.go, follow.go).
 //
 // Pool lists the parts that do these jobs.
 //
-// Locks, outermost first: Pool.admin, Disk.change (one volume's map), the allocator, committer.mu
-// (the journal), metadata.mu (the state; never held during I/O). Reads and writes of mapped extents
+// Locks, outermost first: Pool.admin, Disk.change (a range of one volume's map), the allocator,
+// merger.mu, merger.filling, committer.mu (the journal), metadata.mu (the state; never held during I/O). Reads and writes of mapped extents
 // take none of them, nor does the flush of a volume whose map is in the journal.
 //
 // Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part,

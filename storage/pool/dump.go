@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 )
@@ -14,6 +15,9 @@ type view struct {
 	saved   map[*leaf]*leaf
 	bytes   int64
 	scratch leaf
+
+	partials      []*partialPage
+	savedPartials map[*partialPage]*partialPage
 }
 
 type volumeView struct {
@@ -27,6 +31,13 @@ func (s *state) openView(lock sync.Locker) *view {
 	for _, v := range append(s.sorted(), s.trash...) {
 		w.volumes = append(w.volumes, volumeView{&volume{id: v.id, name: v.name, size: v.size, flags: v.flags}, v.leafList()})
 		w.bytes += volumeBytes + tableBytes(len(v.leaves()))
+	}
+	if pages := s.partials.pages(); s.partials.count > 0 {
+		w.partials, w.savedPartials = make([]*partialPage, len(pages)), map[*partialPage]*partialPage{}
+		for i := range pages {
+			w.partials[i] = pages[i].Load()
+		}
+		w.bytes += tableBytes(len(pages))
 	}
 	s.view = w
 	s.heap += w.bytes
@@ -48,6 +59,26 @@ func (s *state) preserve(l *leaf) {
 		w.bytes += leafBytes
 		s.heap += leafBytes
 	}
+}
+
+// preservePartials is preserve for a page of partial extents.
+func (s *state) preservePartials(p *partialPage) {
+	if w := s.view; w != nil && w.partials != nil && w.savedPartials[p] == nil {
+		w.savedPartials[p] = new(partialPage)
+		copy(w.savedPartials[p].missing[:], p.missing[:])
+		copy(w.savedPartials[p].parent[:], p.parent[:])
+		w.bytes += partialPageBytes
+		s.heap += partialPageBytes
+	}
+}
+
+// readPartials copies a page of partial extents as it was.
+func (w *view) readPartials(p, to *partialPage) {
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	p = cmp.Or(w.savedPartials[p], p)
+	copy(to.missing[:], p.missing[:])
+	copy(to.parent[:], p.parent[:])
 }
 
 // read returns a leaf as it was. The result is valid until the next call.
@@ -81,13 +112,20 @@ func (w *view) packed(r *records) {
 	w.encode(r, func(id uint32, x run) { r.run(id, x.first, x.extent, x.count) })
 }
 
-// encode writes the volumes, and has add write their runs.
+// encode writes the volumes, has add write their runs, and ends with the partial extents.
 func (w *view) encode(r *records, add func(id uint32, x run)) {
 	for _, v := range w.volumes {
 		r.volume(v.head)
 	}
 	for _, v := range w.volumes {
 		eachRun(v.leaves, w.read, func(x run) { add(v.head.id, x) })
+	}
+	var page partialPage
+	for i, p := range w.partials {
+		if p != nil {
+			w.readPartials(p, &page)
+			page.each(i, r.partial)
+		}
 	}
 }
 

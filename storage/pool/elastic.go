@@ -22,6 +22,8 @@ type Elastic struct {
 	// Base is what unmapped extents read from, in a linked clone. It may be nil, and never changes.
 	Base     block.Disk
 	ReadOnly bool // never writes to the disk; all volumes are read-only
+	// AllowPartial, if not nil, is given to AllowPartialExtents.
+	AllowPartial func() bool
 }
 
 // elastic is what a pool of version 4 has besides.
@@ -29,11 +31,7 @@ type elastic struct {
 	Elastic
 	baseSize uint64
 	flow     flow
-	writes   chan struct{} // has an entry for each first write in flight
 }
-
-// maxFirstWrites is how many first writes of a pool are in flight at once.
-const maxFirstWrites = 32
 
 // CreateElastic makes an empty elastic pool on a disk with any content. extent is a power of two.
 func CreateElastic(d block.Disk, extent uint64) error {
@@ -68,12 +66,12 @@ func OpenElastic(d block.Disk, o Elastic) (*Pool, error) {
 	if _, err := f.finish(cache, shareBlocks); err != nil {
 		return nil, err
 	}
-	return f.pool(false), nil
+	return f.pool(false)
 }
 
 // newElastic makes a pool of a replayed journal, which it continues if appends is set.
 func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
-	e := &elastic{Elastic: o, writes: make(chan struct{}, maxFirstWrites)}
+	e := &elastic{Elastic: o}
 	if o.Base != nil {
 		e.baseSize = o.Base.Info().Size
 	}
@@ -82,6 +80,9 @@ func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
 	p := newPool(j, s)
 	p.elastic, p.commits.rewriteJournal, p.grower.journalEnd = e, !appends, j.next
 	p.meta.changed.Store(p.meta.pending.count > 0)
+	if o.AllowPartial != nil {
+		p.AllowPartialExtents(o.AllowPartial)
+	}
 	writable := 0
 	for _, v := range s.volumes {
 		if v.flags == 0 {
@@ -147,6 +148,7 @@ func (cm *committer) writeElastic() error {
 func (p *Pool) closeElastic() (err error) {
 	e := p.elastic
 	if e.flow.mode.Load() == running && e.flow.settled.Load() {
+		p.merger.stop()
 		p.expire()
 		p.commits.mu.Lock()
 		p.meta.locked(func() { // a shorter journal may need less of the disk
@@ -157,6 +159,7 @@ func (p *Pool) closeElastic() (err error) {
 		p.commits.mu.Unlock()
 	}
 	p.Abandon()
+	p.merger.stop()
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
 	p.trimmer.stop()

@@ -239,7 +239,7 @@ func TestElasticRoundTrips(t *testing.T) {
 		s.changes()
 
 		var list []<-chan error
-		for n := range uint64(maxFirstWrites + 1) {
+		for n := range uint64(maxLongPadded + 1) {
 			list = append(list, async(d, writeOf(1, n*extent+4096, 512)))
 		}
 		for _, done := range list {

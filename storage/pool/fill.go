@@ -5,76 +5,6 @@ import (
 	"ringo/storage/layer"
 )
 
-// slow carries out the requests that change the map or the journal.
-func (d *Disk) slow(r *block.Request) error {
-	if d.worker.(*layer.Worker).Forward(&d.gate, d.mapRequest) { // it was mapped while it waited
-		return nil
-	}
-	err := d.apply(r)
-	switch {
-	case err != nil || r.Op != block.Flush && !r.FUA:
-		d.pool.commits.commitIfBacklogged()
-		return err
-	case d.pool.commits.unstable(d.volume):
-		return d.pool.commits.commit()
-	}
-	return block.Sync(d.pool.below)
-}
-
-func (d *Disk) apply(r *block.Request) error {
-	d.change.Lock()
-	defer d.change.Unlock()
-	info := d.Info() // it may have shrunk
-	switch err := info.Check(r); {
-	case err != nil:
-		return err
-	case d.closed.Load():
-		return block.ErrGone
-	case r.Op == block.Write:
-		return d.pool.allocator.run(func() error { return d.write(r) })
-	case r.Op != block.Flush:
-		return d.pool.allocator.run(func() error { return d.erase(r) })
-	}
-	return nil
-}
-
-// write allocates the extents that the volume lacks. They are mapped only once they hold the
-// written data, with zeroes around it.
-func (d *Disk) write(r *block.Request) error {
-	if r.Length == 0 {
-		return nil
-	}
-	size := d.pool.extent
-	first, last := uint32(r.Offset/size), uint32((r.Offset+r.Length-1)/size)
-	fresh := make([]uint32, last-first+1) // extents that are new, plus one
-	var part []uint32                     // partly written extents, whose other data must be kept
-	if r.Offset%size != 0 {
-		part = append(part, first)
-	}
-	if (r.Offset+r.Length)%size != 0 {
-		part = append(part, last)
-	}
-	err := d.unshare(part...)
-	if err == nil {
-		err = d.allocMissing(fresh, first, d.pool.allocator.allocExtent)
-	}
-	if err == nil && fresh[0] != 0 {
-		err = layer.Clear(d.pool.below, d.pool.at(fresh[0]-1), r.Offset%size)
-	}
-	if end := (r.Offset + r.Length) % size; err == nil && end != 0 && fresh[last-first] != 0 {
-		err = layer.Clear(d.pool.below, d.pool.at(fresh[last-first]-1)+end, size-end)
-	}
-	if err == nil {
-		err = layer.Now(&d.gate, r, func(j *layer.Job) { d.mapWrite(j, r, fresh) })
-	}
-	if err != nil {
-		d.pool.meta.freeExtents(used(fresh))
-		return err
-	}
-	d.installExtents(first, fresh)
-	return nil
-}
-
 // installExtents maps new extents. The extents that they replace are free once no request uses them
 // and the journal records it.
 func (d *Disk) installExtents(first uint32, fresh []uint32) {
@@ -135,19 +65,6 @@ func used(fresh []uint32) []uint32 {
 	return list
 }
 
-// mapWrite sends the data to old and new extents.
-func (d *Disk) mapWrite(j *layer.Job, r *block.Request, fresh []uint32) {
-	size := d.pool.extent
-	for first := r.Offset / size; j.Done() < r.Length; {
-		at := r.Offset + j.Done()
-		e := fresh[at/size-first] - 1
-		if e == ^uint32(0) {
-			e, _ = d.volume.find(uint32(at / size))
-		}
-		j.To(d.pool.below, d.pool.at(e)+at%size, min(r.Length-j.Done(), size-at%size))
-	}
-}
-
 // erase unmaps the extents that a request covers, if it may, and zeroes the rest of its range, if
 // it must.
 func (d *Disk) erase(r *block.Request) error {
@@ -181,7 +98,7 @@ func (d *Disk) clear(from, to uint64) (err error) {
 	first, last := from/size, (to-1)/size
 	d.volume.each(uint32(first), uint32(last-first+1), func(n, _ uint32) {
 		if err == nil {
-			err = d.unshare(n)
+			err = d.ownWhole(n)
 		}
 		if err == nil {
 			extent, _ := d.volume.find(n)

@@ -149,7 +149,7 @@ func (f *Follower) Activate() (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.pool(a.generation == f.journal.generation && a.endsCleanly(f.journal.next, margin)), nil
+	return f.pool(a.generation == f.journal.generation && a.endsCleanly(f.journal.next, margin))
 }
 
 // finish reads the journal of a pool that nobody writes. It looks for lost changes in all blocks
@@ -168,11 +168,15 @@ func (f *Follower) finish(cache *blockCache, margin uint32) (*areaReader, error)
 	j := &f.journal
 	f.state.seal()
 	// A writer leaves the last block of an area free.
-	if size := j.below.Info().Size; j.next >= j.layout.area || f.state.all.end() > j.extentsIn(size) {
+	if size := j.below.Info().Size; j.next >= j.layout.area {
 		f.forget()
-		return nil, fmt.Errorf("%w: it reaches beyond the %d bytes of its disk", ErrDamaged, size)
+		return nil, errBeyond(size)
 	}
 	return a, nil
+}
+
+func errBeyond(size uint64) error {
+	return fmt.Errorf("%w: it reaches beyond the %d bytes of its disk", ErrDamaged, size)
 }
 
 // endsCleanly reports whether the last block has both copies, and no block of the generation lies in
@@ -191,11 +195,18 @@ func (a *areaReader) endsCleanly(end, margin uint32) bool {
 }
 
 // pool hands the state over.
-func (f *Follower) pool(appends bool) *Pool {
-	s := f.state
+func (f *Follower) pool(appends bool) (*Pool, error) {
+	s, j := f.state, &f.journal
+	err := s.endReplay()
+	if size := j.below.Info().Size; err == nil && s.all.end() > j.extentsIn(size) {
+		err = errBeyond(size)
+	}
+	if err != nil {
+		f.forget()
+		return nil, err
+	}
 	f.state, f.closed = nil, true
-	s.endReplay()
-	return newElastic(f.journal, s, f.options, appends)
+	return newElastic(f.journal, s, f.options, appends), nil
 }
 
 // Close frees the memory. After Activate it does nothing.

@@ -23,6 +23,9 @@ const (
 // disk has. Earlier releases take it for a newer version, and so show no guest other sectors.
 const emulatedFlag = 1 << 16
 
+// partialFlag, in the same field, says that the journal may have partial extents.
+const partialFlag = 1 << 17
+
 const (
 	unit      = 4096 // the size and alignment of all metadata
 	minExtent = 4096
@@ -44,6 +47,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type layout struct {
 	version  uint32
 	emulated bool // see emulatedFlag
+	partial  bool // see partialFlag
 	id       [16]byte
 	size     uint64 // bytes of the disk
 	extent   uint64 // bytes
@@ -102,10 +106,14 @@ func (l *layout) at(extent uint32) uint64 {
 func (l *layout) format() []byte {
 	b := make([]byte, unit)
 	copy(b, magic)
-	binary.LittleEndian.PutUint32(b[12:], l.version)
+	version := l.version
 	if l.emulated {
-		binary.LittleEndian.PutUint32(b[12:], l.version|emulatedFlag)
+		version |= emulatedFlag
 	}
+	if l.partial {
+		version |= partialFlag
+	}
+	binary.LittleEndian.PutUint32(b[12:], version)
 	copy(b[16:], l.id[:])
 	binary.LittleEndian.PutUint64(b[32:], l.size)
 	binary.LittleEndian.PutUint64(b[40:], l.extent)
@@ -125,12 +133,14 @@ func parseVersion(b []byte, newest uint32) (uint32, error) {
 	if sum := crc32.Checksum(b[12:], castagnoli); sum != binary.LittleEndian.Uint32(b[8:]) {
 		return 0, fmt.Errorf("%w: the checksum of its first block is %08x, not %08x", ErrDamaged, sum, binary.LittleEndian.Uint32(b[8:]))
 	}
-	v := binary.LittleEndian.Uint32(b[12:]) &^ emulatedFlag
+	v := binary.LittleEndian.Uint32(b[12:]) &^ (emulatedFlag | partialFlag)
 	if v == 0 || v > newest {
 		return 0, fmt.Errorf("%w: its format has version %d, this Ringo knows %d; start the newer Ringo", ErrNewer, v, newest)
 	}
 	return v, nil
 }
+
+func hasPartialFlag(b []byte) bool { return binary.LittleEndian.Uint32(b[12:])&partialFlag != 0 }
 
 // parse reads the layout of a disk of the given size.
 func parse(b []byte, size uint64) (layout, error) {
@@ -141,7 +151,7 @@ func parse(b []byte, size uint64) (layout, error) {
 	l := layout{
 		version: v, id: [16]byte(b[16:32]), size: binary.LittleEndian.Uint64(b[32:]), extent: binary.LittleEndian.Uint64(b[40:]),
 		extents: binary.LittleEndian.Uint32(b[48:]), area: binary.LittleEndian.Uint32(b[52:]), first: binary.LittleEndian.Uint64(b[56:]),
-		emulated: binary.LittleEndian.Uint32(b[12:])&emulatedFlag != 0,
+		emulated: binary.LittleEndian.Uint32(b[12:])&emulatedFlag != 0, partial: hasPartialFlag(b),
 	}
 	if l.size > size {
 		return l, fmt.Errorf("%w: it was made on %d bytes, but the disk has %d", ErrDamaged, l.size, size)

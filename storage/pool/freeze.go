@@ -99,6 +99,17 @@ func (f *flow) enter(s stop) error {
 	}
 }
 
+// tryEnter is enter without the wait.
+func (f *flow) tryEnter() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mode.Load() != running {
+		return false
+	}
+	f.active++
+	return true
+}
+
 func (f *flow) leave() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -139,16 +150,8 @@ func (p *Pool) Freeze() error {
 		return nil
 	}
 	f.drain()
-	var disks []*Disk
-	p.meta.locked(func() {
-		p.trimmer.pause()
-		for _, v := range p.meta.state.volumes {
-			if v.disk != nil {
-				disks = append(disks, v.disk)
-			}
-		}
-	})
-	for _, d := range disks {
+	p.meta.locked(p.trimmer.pause)
+	for _, d := range p.meta.openDisks() {
 		d.gate.Wait()
 	}
 	defer p.grower.announce()

@@ -70,6 +70,7 @@ func (gr *grower) contentNeeds() uint64 {
 func (gr *grower) worstCase(volumes, runs int) uint64 {
 	volumes += len(gr.meta.state.volumes) + len(gr.meta.state.trash)
 	runs += volumes + 2*gr.repeats + gr.meta.admitted + gr.meta.state.trashRuns()
+	runs += runsPerPartial * (gr.meta.state.partials.count + gr.meta.state.partials.reserved)
 	for _, v := range gr.meta.state.volumes {
 		runs += v.packedRuns()
 	}
@@ -139,7 +140,7 @@ func (gr *grower) callGrow(g *growth) {
 }
 
 // allocLowest allocates the lowest free extent. If the disk has none, it waits for a trim, commits
-// pending frees, grows the disk, or evicts from the trash.
+// pending frees, grows the disk, merges partial extents, or evicts from the trash.
 func (t *task) allocLowest() (uint32, error) {
 	p := t.disk.pool
 	for {
@@ -157,6 +158,15 @@ func (t *task) allocLowest() (uint32, error) {
 		err := block.ErrNoSpace
 		if e < p.extents {
 			err = t.grow(p.at(e) + p.extent)
+		}
+		if errors.Is(err, block.ErrNoSpace) && t.entered {
+			merged, err := p.merger.mergeNext()
+			if err != nil {
+				return 0, err
+			}
+			if merged {
+				continue
+			}
 		}
 		if errors.Is(err, block.ErrNoSpace) {
 			p.commits.mu.Lock() // a commit may be about to free extents

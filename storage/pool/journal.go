@@ -1,8 +1,10 @@
 package pool
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -26,6 +28,10 @@ type journal struct {
 
 	account *budget.Account // of an elastic pool, for its buffers
 	base    uint32          // blocks of the state with which the area begins
+
+	holdsFirst  bool // the area's first block goes to firstBlock, not to the disk
+	firstBlock  []byte
+	otherCounts bool // the other area may have a whole, newer generation
 }
 
 // blockHead is the header of a journal block.
@@ -107,7 +113,10 @@ func (j *journal) write(first uint32, data []byte) (err error) {
 	if j.group != 0 {
 		return doAll(j.below, j.requests(block.Write, j.area, first, data, data))
 	}
-	for side := 0; side < 2 && err == nil; side++ {
+	if first == 0 && j.holdsFirst {
+		j.firstBlock, first, data = bytes.Clone(data[:unit]), 1, data[unit:]
+	}
+	for side := 0; side < 2 && len(data) > 0 && err == nil; side++ {
 		err = block.WriteAt(j.below, data, j.areaOffset(j.area, side)+uint64(first)*unit)
 	}
 	return err
@@ -129,22 +138,39 @@ func nextGeneration(generation uint64) uint64 {
 // restart begins the other area with the whole state. Then the old one is invalidated, so that it
 // is not replayed if the new one is damaged one day.
 func (j *journal) restart(state change) error {
-	next := *j
-	next.area, next.next = 1-j.area, 0
-	next.generation = nextGeneration(j.generation)
-	if state.length() == 0 {
-		state = &records{blocks: [][]byte{nil}}
+	next := j.other()
+	if j.otherCounts { // half overwritten, it would look damaged
+		if err := errors.Join(next.write(0, blank[:unit]), block.Sync(j.below)); err != nil {
+			return fmt.Errorf("journal of the storage pool: %w", err)
+		}
 	}
-	if !next.fits(state) {
-		return fmt.Errorf("journal of the storage pool: the state takes %d blocks of %d: %w", state.length(), j.layout.area, block.ErrNoSpace)
-	}
-	if err := next.append(state); err != nil {
+	if err := next.begin(state); err != nil {
 		return err
 	}
 	j.invalidate()
-	next.base = next.next
 	*j = next
 	return nil
+}
+
+// other returns the start of the next generation, in the other area.
+func (j *journal) other() journal {
+	next := *j
+	next.area, next.next, next.otherCounts = 1-j.area, 0, false
+	next.generation = nextGeneration(j.generation)
+	return next
+}
+
+// begin writes the first change of an area.
+func (j *journal) begin(state change) error {
+	if state.length() == 0 {
+		state = &records{blocks: [][]byte{nil}}
+	}
+	if !j.fits(state) {
+		return fmt.Errorf("journal of the storage pool: the state takes %d blocks of %d: %w", state.length(), j.layout.area, block.ErrNoSpace)
+	}
+	err := j.append(state)
+	j.base = j.next
+	return err
 }
 
 // invalidate clears the first block of the area. If that is lost, a later start finds the older

@@ -93,9 +93,10 @@ func (s *state) dropLeaf(l *leaf, trashed bool) {
 func (s *state) keepLeaf(l *leaf, delta int32) {
 	switch l.keepers += delta; {
 	case l.keepers == 0:
-		l.each(func(e uint32) { s.kept.drop(e) })
+		l.each(s.unkeep)
 	case l.keepers == 1 && delta > 0:
 		l.each(s.kept.add)
+		s.partials.unmerged = s.partials.count > 0
 	}
 }
 

@@ -31,17 +31,19 @@ func (l *layout) fixedBytes() int64 {
 	if l.group != 0 {
 		return elasticBytes
 	}
-	return bitmapBytes(l.extents) + journalBytes + copyBuffers*int64(l.copyBuffer())
+	return bitmapBytes(l.extents) + journalBytes + parallelCopies*int64(l.copyBuffer())
 }
 
 // charge is the heap of a pool, and the amount charged to its account.
 type charge struct {
 	account *budget.Account
-	heap    int64 // without the pages of reference counts
+	heap    int64 // without the pages of reference counts and the table of partial extents
 	charged int64
 }
 
-func (s *state) needs() int64 { return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) }
+func (s *state) needs() int64 {
+	return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) + s.partials.bytes
+}
 
 // chargeFor charges for n more bytes of heap, which the caller takes before it lets go of metadata.mu.
 func (s *state) chargeFor(n int64) error {
@@ -102,8 +104,8 @@ func (s *state) growth(v *volume, length, private int) int64 {
 	return n
 }
 
-// copyBuffers is how many copies on write run at once.
-const copyBuffers = 4
+// parallelCopies is how many copies of whole extents run at once.
+const parallelCopies = 4
 
 // copyBuffer is the size of the buffer for one.
 func (l *layout) copyBuffer() uint64 { return min(l.extent, 1<<20) }

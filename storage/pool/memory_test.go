@@ -24,7 +24,7 @@ func TestChargeIsTheHeap(t *testing.T) {
 	account, base := unlimited(), liveHeap()
 	p, beyond := d.measured(t, account, base)
 	require.Less(t, beyond, int64(2*mib))
-	idle := journalBytes + copyBuffers*mib
+	idle := journalBytes + parallelCopies*mib
 	require.Less(t, int(account.Used())-idle, 2*4*int(x.volumes*x.extents), "less than twice the volumes' own maps")
 	require.InDelta(t, int(account.Used())-idle, liveHeap()-base, mib/4)
 
@@ -53,7 +53,7 @@ func TestVolumesKeepNoBuffers(t *testing.T) {
 		require.NoError(t, p.Snapshot(Pair{name, name + "@1"}))
 		require.NoError(t, block.WriteAt(d, fill(1, 512), 0))
 	}
-	require.Less(t, liveHeap()-base, int64(copyBuffers+1)*mib)
+	require.Less(t, liveHeap()-base, int64(parallelCopies+1)*mib)
 	p.check(t)
 }
 

@@ -10,6 +10,9 @@ import (
 type metadata struct {
 	*device
 	changed atomic.Bool // there is something for a commit to do
+	// merged is the number of the commit that has the last merge. Any volume may have written in place
+	// to the granules that a merge has filled.
+	merged atomic.Uint64
 
 	mu           sync.Mutex // protects the fields below; never held during I/O
 	state        *state
@@ -104,4 +107,16 @@ func (m *metadata) checkNameFree(name string) error {
 		return fmt.Errorf("%q: %w", name, ErrExists)
 	}
 	return nil
+}
+
+// openDisks returns the disks of the volumes that are in use.
+func (m *metadata) openDisks() (disks []*Disk) {
+	m.locked(func() {
+		for _, v := range m.state.volumes {
+			if v.disk != nil {
+				disks = append(disks, v.disk)
+			}
+		}
+	})
+	return disks
 }

@@ -4,6 +4,7 @@ package pool
 // records the change.
 type pendingFree struct {
 	extents []uint32
+	parents []uint32 // of partial extents
 	leaves  []*leaf
 	trashed []*leaf // of volumes that were in the trash
 }
@@ -12,10 +13,13 @@ type pendingFree struct {
 const maxPendingFree = 1 << 18
 
 // size is how many extents it has at most.
-func (l *pendingFree) size() int { return len(l.extents) + (len(l.leaves)+len(l.trashed))*leafSize }
+func (l *pendingFree) size() int {
+	return len(l.extents) + len(l.parents) + (len(l.leaves)+len(l.trashed))*leafSize
+}
 
 func (l *pendingFree) add(more pendingFree) {
 	l.extents = append(l.extents, more.extents...)
+	l.parents = append(l.parents, more.parents...)
 	l.leaves = append(l.leaves, more.leaves...)
 	l.trashed = append(l.trashed, more.trashed...)
 }
@@ -44,6 +48,12 @@ func (s *state) releaseSome(l *pendingFree) bool {
 			s.release(e)
 		}
 		l.extents = l.extents[n:]
+	case len(l.parents) > 0:
+		n := min(len(l.parents), leafSize)
+		for _, e := range l.parents[:n] {
+			s.unrefer(e)
+		}
+		l.parents = l.parents[n:]
 	case len(l.leaves) > 0:
 		s.dropLeaf(l.leaves[0], false)
 		l.leaves = l.leaves[1:]

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
@@ -29,10 +30,14 @@ type Pool struct {
 	trimmer   trimmer
 	grower    grower
 	commits   committer
+	merger    merger
 	allocator allocator
 	admission admission
 
 	admin oplock.Mutex // serializes creation, deletion and changes of volumes
+
+	allowPartial            atomic.Pointer[func() bool]
+	longPadded, shortPadded chan struct{} // have an entry for each padded write in flight
 }
 
 // DefaultExtent suits a disk: small extents waste less, large ones need less
@@ -105,13 +110,11 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 		return nil, err
 	}
 	p := newPool(j, s)
-	p.allocator.buffers = make(chan []byte, copyBuffers)
-	for range copyBuffers {
-		p.allocator.buffers <- nil
-	}
+	p.merger.buffers = newCopyBuffers()
 	if p.meta.state.sharing {
 		p.admission.repeats = p.admission.countRepeats(nil, nil)
 	}
+	p.admission.limitPartials()
 	if err := p.commits.commit(); err != nil {
 		p.meta.state.refund()
 		return nil, err
@@ -121,14 +124,17 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 
 // newPool makes a pool of a replayed journal, without its unfinished imports.
 func newPool(j journal, s *state) *Pool {
-	p := &Pool{device: device{layout: j.layout, below: j.below}}
+	p := &Pool{device: device{layout: j.layout, below: j.below, account: s.account}}
+	p.longPadded, p.shortPadded = make(chan struct{}, maxLongPadded), make(chan struct{}, maxShortPadded)
 	dv, m := &p.device, &p.meta
 	p.meta = metadata{device: dv, state: s, pending: new(pendingChanges), commitNumber: 1}
 	p.trimmer = trimmer{device: dv, meta: m, done: sync.Cond{L: &m.mu}}
 	p.grower = grower{device: dv, meta: m}
-	p.commits = committer{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, journal: j, rewriteJournal: true}
-	p.allocator = allocator{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, commits: &p.commits}
-	p.admission = admission{device: dv, meta: m, grower: &p.grower}
+	p.commits = committer{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, merger: &p.merger, journal: j, rewriteJournal: true}
+	p.commits.backgroundFrom = backgroundBlocks
+	p.merger = merger{device: dv, meta: m, commits: &p.commits, done: sync.Cond{L: &m.mu}}
+	p.allocator = allocator{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, commits: &p.commits, merger: &p.merger}
+	p.admission = admission{device: dv, meta: m, grower: &p.grower, merger: &p.merger}
 	if p.below.Info().Discard {
 		s.stale = make([]uint64, len(s.all.taken))
 	}
@@ -170,11 +176,15 @@ func (p *Pool) close() error {
 	if p.elastic != nil {
 		return p.closeElastic()
 	}
+	p.merger.stop()
 	p.expire()
 	p.commits.mu.Lock()
-	p.commits.rewriteJournal = p.commits.rewriteJournal || p.version == versionPacked
+	p.commits.rewriteJournal = p.commits.rewriteJournal || p.version == versionPacked || p.partial && p.PartialExtents() == 0
 	p.commits.mu.Unlock()
 	err := p.commits.commit()
+	p.commits.mu.Lock()
+	p.commits.endRewrite(err == nil)
+	p.commits.mu.Unlock()
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
 	p.trimmer.stop()
@@ -189,4 +199,11 @@ func (p *Pool) Space() (all, free uint64) {
 	defer p.meta.mu.Unlock()
 	n := p.capacity()
 	return uint64(n) * p.extent, uint64(n-min(n, p.meta.state.kept.used)) * p.extent
+}
+
+// PartialExtents returns the number of extents that hold only a part of their data.
+func (p *Pool) PartialExtents() int {
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return p.meta.state.partials.count
 }

@@ -117,10 +117,14 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 // recover replays the newest state, and positions the journal after it.
 func (j *journal) recover(account *budget.Account) (*state, error) {
 	s, _, err := j.load(account, nil, func(a *areaReader, end uint32) error { return a.checkEnd(end, j.layout.area) })
-	if err == nil {
-		s.endReplay()
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	if err := s.endReplay(); err != nil {
+		s.refund()
+		return nil, err
+	}
+	return s, nil
 }
 
 // beginAreas returns readers of the areas that have a first block, the newest first. If there is

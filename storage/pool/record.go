@@ -13,6 +13,8 @@ const (
 	recordUnmap  = 4 // id 4, first extent of the volume 4, count 4
 	recordShare  = 5 // as recordMap, of extents that other volumes may have too; since version 2
 	recordRuns   = 6 // id 4, count 2, so many packed runs, each as a recordShare; since version 3
+	// extent 4, its parent plus one 4, missing granules 8; only with partialFlag
+	recordPartial = 7
 )
 
 // Flags of a volume.
@@ -27,6 +29,7 @@ const (
 	mapSize         = 17
 	mapsPerBlock    = payload / mapSize
 	volumesPerBlock = payload / (15 + maxName)
+	runsPerPartial  = 3 // packed runs take at least the room of a recordPartial
 )
 
 // A packed run is 8 bytes: from the lowest bit on, its first extent in the volume, its first
@@ -52,10 +55,11 @@ func stored(extent uint32) uint32 {
 // records are encoded changes, cut into payloads of blocks: no record lies
 // across two.
 type records struct {
-	blocks [][]byte
-	count  int    // records
-	packed bool   // there is a recordRuns
-	head   []byte // of the last one
+	blocks   [][]byte
+	count    int    // records
+	packed   bool   // there is a recordRuns
+	head     []byte // of the last one
+	partials bool   // there is a recordPartial
 	// full, if not nil, gets each block but the last, and only that one is kept.
 	full func([]byte)
 }
@@ -97,9 +101,8 @@ func (r *records) deleted(id uint32) {
 func (r *records) mapped(kind byte, id, first, extent, count uint32) {
 	b := r.add(mapSize)
 	b[0] = kind
-	for i, n := range []uint32{id, first, stored(extent), count} {
-		binary.LittleEndian.PutUint32(b[1+4*i:], n)
-	}
+	binary.LittleEndian.PutUint64(b[1:], uint64(id)|uint64(first)<<32)
+	binary.LittleEndian.PutUint64(b[9:], uint64(stored(extent))|uint64(count)<<32)
 }
 
 // run adds a run to the last record, or begins a recordRuns with it. Only such records may
@@ -131,6 +134,18 @@ func (r *records) unmapped(id, first, count uint32) {
 	}
 }
 
+// partial has the size of a recordMap.
+func (r *records) partial(extent uint32, x partial) {
+	b := r.add(mapSize)
+	b[0], r.partials = recordPartial, true
+	if isMark(x.parent) {
+		x.parent = storedMark + 1
+	}
+	binary.LittleEndian.PutUint32(b[1:], extent)
+	binary.LittleEndian.PutUint32(b[5:], x.parent)
+	binary.LittleEndian.PutUint64(b[9:], x.missing)
+}
+
 // replay applies the records of one block. They are untrusted, even with a right checksum.
 func (s *state) replay(b []byte) error {
 	for len(b) > 0 {
@@ -155,7 +170,7 @@ func recordSize(b []byte) int {
 		}
 	case recordDelete:
 		return 5
-	case recordMap, recordShare:
+	case recordMap, recordShare, recordPartial:
 		return mapSize
 	case recordUnmap:
 		return 13
@@ -169,9 +184,15 @@ func recordSize(b []byte) int {
 
 func (s *state) apply(kind byte, b []byte) error {
 	number := func(i int) uint32 { return binary.LittleEndian.Uint32(b[4*i:]) }
-	v := s.volumes[number(0)]
+	v := s.staged.volume
+	if v == nil || v.id != number(0) {
+		v = s.volumes[number(0)]
+	}
 	if kind != recordShare && kind != recordRuns {
 		s.seal()
+	}
+	if kind == recordPartial {
+		return s.replayPartial(number(0), partial{binary.LittleEndian.Uint64(b[8:]), number(1)})
 	}
 	if kind == recordVolume {
 		return s.define(v, number(0), binary.LittleEndian.Uint64(b[4:]), b[12], string(b[14:]))

@@ -7,6 +7,7 @@ import (
 	"runtime/metrics"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -227,5 +228,47 @@ func BenchmarkScaleElasticSnapshot(b *testing.B) {
 				b.StartTimer()
 			}
 		})
+	}
+}
+
+// BenchmarkScaleLargest opens 100 TiB like those of BenchmarkScaleOpen, and then flushes first writes
+// until the journal has been rewritten: a thousand a second during the rewrite.
+func BenchmarkScaleLargest(b *testing.B) {
+	d := population{volumes: 100, extents: 450 << 10, run: 8, snapshots: 7}.store(b, 100<<40)
+	const populateWrite = 23 // so that no page fault of the disk counts
+	require.NoError(b, syscall.Madvise(d.head[:2*len(d.head)], populateWrite))
+	cpu := func() time.Duration {
+		var u syscall.Rusage
+		require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	for b.Loop() {
+		began := cpu()
+		p, err := Open(d)
+		require.NoError(b, err)
+		b.ReportMetric((cpu() - began).Seconds(), "open-CPU-s")
+		require.NoError(b, p.Create("new", 1<<40))
+		v, sector := use(b, p, "new"), make([]byte, 512)
+		var pause time.Duration
+		area := func() int {
+			p.commits.mu.Lock()
+			defer p.commits.mu.Unlock()
+			if p.commits.rewrite != nil {
+				pause = time.Millisecond
+			}
+			return p.commits.journal.area
+		}
+		var stall time.Duration
+		for first, at := area(), uint64(0); ; at += p.extent {
+			require.NoError(b, block.WriteAt(v, sector, at))
+			began := time.Now()
+			require.NoError(b, block.Sync(v))
+			now := area()
+			if stall = max(stall, time.Since(began)); now != first {
+				break
+			}
+			time.Sleep(pause)
+		}
+		b.ReportMetric(stall.Seconds()*1000, "longest-flush-ms")
 	}
 }

@@ -1,5 +1,10 @@
 package pool
 
+import (
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
 // owns reports whether an extent is mapped and can be written in place, which includes that all
 // other references to it are gone.
 func (d *Disk) owns(n uint32) (sole bool) {
@@ -16,25 +21,75 @@ func (d *Disk) owns(n uint32) (sole bool) {
 	return sole
 }
 
-// unshare replaces shared extents by private copies (copy-on-write).
-func (d *Disk) unshare(list ...uint32) error {
-	for _, n := range list {
-		e, ok := d.volume.find(n)
-		if !ok || d.owns(n) {
-			continue
+// unshare replaces a shared extent by a private, whole copy (copy-on-write).
+func (d *Disk) unshare(n uint32) error {
+	p := d.pool
+	if _, ok := d.volume.find(n); !ok || d.owns(n) {
+		return nil
+	}
+	to, err := p.allocator.allocExtent()
+	if err != nil {
+		if d.owns(n) { // it shared the extent with the trash, which was evicted
+			return nil
 		}
-		to, err := d.pool.allocator.allocExtent()
-		if err != nil {
-			if d.owns(n) { // it shared the extent with the trash, which was evicted
-				continue
-			}
+		return err
+	}
+	err = p.copyRange(p.merger.buffers, p.at(to), p.extent, func(buf []byte, done uint64) error {
+		r := transfer(block.Read, buf, uint64(n)*p.extent+done)
+		return layer.Now(&d.gate, r, func(j *layer.Job) { d.mapRead(j, r) })
+	})
+	if err != nil {
+		p.meta.freeExtents([]uint32{to})
+		return err
+	}
+	d.installExtents(n, []uint32{to + 1})
+	return nil
+}
+
+// ownWhole makes a mapped extent one that can be written anywhere in place.
+func (d *Disk) ownWhole(n uint32) error {
+	if err := d.unshare(n); err != nil {
+		return err
+	}
+	e, _ := d.volume.find(n)
+	return d.pool.merger.complete(e)
+}
+
+// copyBuffers are those for copies between extents; each is nil until it is needed. An elastic pool
+// has none, and is charged for one while it copies.
+type copyBuffers chan []byte
+
+func newCopyBuffers() copyBuffers {
+	buffers := make(copyBuffers, parallelCopies)
+	for range parallelCopies {
+		buffers <- nil
+	}
+	return buffers
+}
+
+// copyRange writes n bytes that read gives to an offset of the disk.
+func (dv *device) copyRange(buffers copyBuffers, to, n uint64, read func(buf []byte, done uint64) error) error {
+	var buf []byte
+	if dv.elastic != nil {
+		b := dv.takeBuffer(min(n, dv.copyBuffer()))
+		defer dv.freeBuffer(b)
+		buf = b.Bytes
+	} else {
+		if buf = <-buffers; buf == nil {
+			buf = make([]byte, dv.copyBuffer())
+		}
+		defer func() { buffers <- buf }()
+	}
+	for done := uint64(0); done < n; done += uint64(len(buf)) {
+		part := buf[:min(uint64(len(buf)), n-done)]
+		if err := read(part, done); err != nil {
 			return err
 		}
-		if err := d.pool.allocator.duplicate(e, to); err != nil {
-			d.pool.meta.freeExtents([]uint32{to})
+		w := transfer(block.Write, part, to+done)
+		w.FUA = dv.elastic != nil
+		if err := block.Do(dv.below, w); err != nil {
 			return err
 		}
-		d.installExtents(n, []uint32{to + 1})
 	}
 	return nil
 }

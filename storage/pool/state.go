@@ -25,6 +25,9 @@ type state struct {
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
 	stales int
 
+	partials partials
+
+	replaying    bool // until endReplay
 	sharing      bool // the journal may have recordShares
 	inconsistent bool // a change has panicked
 	view         *view
@@ -36,7 +39,7 @@ func newState(l *layout, account *budget.Account) (*state, error) {
 	s := &state{
 		charge: charge{account: account, heap: l.fixedBytes()},
 		extent: l.extent, count: l.extents, volumes: map[uint32]*volume{}, sharing: l.version >= versionSnapshots,
-		elastic: l.group != 0,
+		elastic: l.group != 0, replaying: true,
 	}
 	if err := s.chargeFor(0); err != nil {
 		return nil, err
@@ -133,8 +136,15 @@ func (s *state) refer(e uint32) {
 
 // release drops such a reference.
 func (s *state) release(e uint32) {
-	s.kept.drop(e)
+	s.unkeep(e)
 	s.unrefer(e)
+}
+
+// unkeep has a reference no longer count as kept.
+func (s *state) unkeep(e uint32) {
+	if s.kept.drop(e) && s.partials.count > 0 && s.all.shared(e) {
+		s.partials.unmerged = true
+	}
 }
 
 // unrefer drops a reference that is not counted as kept.
@@ -150,6 +160,9 @@ func (s *state) drop(e uint32) bool {
 	last := s.all.drop(e)
 	if last && s.elastic {
 		s.hint = min(s.hint, e)
+	}
+	if last {
+		s.dropPartial(e)
 	}
 	return last
 }

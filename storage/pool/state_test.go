@@ -38,12 +38,16 @@ func (s *state) sharedExtents() (n int) {
 	return n
 }
 
-// trimmed waits until nothing is left to discard.
+// trimmed waits until nothing is left to merge or to discard.
 func (p *Pool) trimmed() {
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
-	for p.trimmer.running {
-		p.trimmer.done.Wait()
+	for p.trimmer.running || p.merger.running {
+		if p.merger.running {
+			p.merger.done.Wait()
+		} else {
+			p.trimmer.done.Wait()
+		}
 	}
 }
 
@@ -58,6 +62,9 @@ func (p *Pool) unused() uint32 {
 func (p *Pool) check(t require.TestingT) {
 	require.NoError(t, p.commits.commit())
 	p.trimmed()
+	p.commits.mu.Lock()
+	p.commits.endRewrite(true)
+	p.commits.mu.Unlock()
 	heap := p.fixedBytes() + p.meta.state.check(t)
 	if p.elastic != nil {
 		heap += bitmapBytes(uint32(len(p.meta.state.all.taken)) * 64)
@@ -111,6 +118,14 @@ func (s *state) check(t require.TestingT) (heap int64) {
 			l.each(kept.add)
 		}
 	}
+	count := 0
+	s.partials.each(func(e uint32, x partial) {
+		if count++; hasExtent(x.parent) {
+			all.add(x.parent - 1)
+		}
+	})
+	s.partials.each(func(e uint32, _ partial) { require.True(t, all.has(e), "extent %d is free and partial", e) })
+	require.Equal(t, []int{count, 0}, []int{s.partials.count, s.partials.reserved})
 	require.Equal(t, all, s.all)
 	require.Equal(t, kept, s.kept)
 	for l := range users {

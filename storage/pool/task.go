@@ -10,10 +10,11 @@ import (
 	"ringo/storage/layer"
 )
 
-// tasks is the slow path of a volume of an elastic pool. Each request has a goroutine, so one that
+// tasks is the slow path of a volume. Each request has a goroutine, so one that
 // waits for space holds up only those for the same extents.
 type tasks struct {
 	disk *Disk
+	jobs layer.Gate // of the tasks' own I/O
 
 	mu      sync.Mutex // protects the fields below
 	running map[*task]struct{}
@@ -26,6 +27,7 @@ type tasks struct {
 type task struct {
 	disk    *Disk
 	request *block.Request // under tasks.mu; nil once it may be completed
+	queue   int
 	stop
 	cancelled bool // under tasks.mu
 	entered   bool // the pool's flow counts it
@@ -43,9 +45,9 @@ func newTasks(d *Disk) *tasks {
 	return ts
 }
 
-// Add implements slowPath.
-func (ts *tasks) Add(r *block.Request) {
-	t := &task{disk: ts.disk, request: r, stop: stop{make(chan struct{}), ts.closing}}
+// add has a request carried out.
+func (ts *tasks) add(queue int, r *block.Request) {
+	t := &task{disk: ts.disk, request: r, queue: queue, stop: stop{make(chan struct{}), ts.closing}}
 	ts.mu.Lock()
 	closed := ts.closed
 	if !closed {
@@ -99,19 +101,16 @@ func (ts *tasks) abort(mine func(*block.Request) bool) {
 		}
 	}
 	ts.mu.Unlock()
-	selected := func(r *block.Request) bool {
-		if s, ok := r.Done.(*taskIO); ok {
-			return s.task.err() != nil
-		}
-		return mine(r)
+	aborted := func(r *block.Request) bool { return r.Done.(*taskIO).task.err() != nil }
+	for _, below := range []block.Disk{ts.disk.pool.below, ts.disk.pool.base()} {
+		ts.disk.gate.Abort(below, mine)
+		ts.jobs.Abort(below, aborted)
 	}
-	d := ts.disk
-	d.gate.Abort(d.pool.below, selected)
-	d.gate.Abort(d.pool.elastic.Base, selected)
 }
 
-// Close implements slowPath. Requests that wait for space or for Thaw fail.
-func (ts *tasks) Close() bool {
+// close refuses new requests, waits for the others, and reports whether it is the first call. Requests
+// that wait for space or for Thaw fail.
+func (ts *tasks) close() bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	open := !ts.closed
@@ -136,16 +135,19 @@ func (t *task) err() error {
 
 // enter waits until the task may use the disk.
 func (t *task) enter() error {
-	err := t.disk.pool.elastic.flow.enter(t.stop)
+	var err error
+	if e := t.disk.pool.elastic; e != nil {
+		err = e.flow.enter(t.stop)
+	}
 	t.entered = err == nil
 	return err
 }
 
 func (t *task) leave() {
-	if t.entered {
-		t.entered = false
-		t.disk.pool.elastic.flow.leave()
+	if e := t.disk.pool.elastic; t.entered && e != nil {
+		e.flow.leave()
 	}
+	t.entered = false
 }
 
 // grow waits for space. The pool can be frozen meanwhile.
@@ -178,6 +180,9 @@ func (t *task) serve(r *block.Request) error {
 	if err := t.change(r); err != nil {
 		return err
 	}
+	if r.FUA && p.elastic == nil {
+		return t.flush()
+	}
 	if r.FUA && p.commits.unstable(d.volume) {
 		return t.await(background(d.commit))
 	}
@@ -188,7 +193,7 @@ func (t *task) serve(r *block.Request) error {
 // settle begins the first generation of the journal since the pool was opened.
 func (t *task) settle() error {
 	p := t.disk.pool
-	needed := func() bool { return !p.elastic.flow.settled.Load() }
+	needed := func() bool { return p.elastic != nil && !p.elastic.flow.settled.Load() }
 	if !needed() {
 		return nil
 	}
@@ -199,19 +204,20 @@ func (t *task) settle() error {
 	return t.await(background(func() error { return p.commits.commitElastic(needed) }))
 }
 
-// commit writes the journal if it lacks a change of the volume.
-func (d *Disk) commit() error {
-	return d.pool.commits.commitElastic(func() bool { return d.pool.commits.unstable(d.volume) })
-}
+// commit writes the journal, which lacks a change of the volume.
+func (d *Disk) commit() error { return d.pool.commits.commitVolume(d.volume) }
 
-// flush flushes the disk and commits the map in one round trip.
+// flush flushes the disk and commits the map; an elastic pool does both in one round trip.
 func (t *task) flush() error {
 	d := t.disk
 	if err := t.enter(); err != nil {
 		return err
 	}
+	if d.pool.elastic == nil && d.pool.commits.unstable(d.volume) {
+		return t.await(background(d.commit))
+	}
 	committed := background(func() error {
-		if !d.pool.commits.unstable(d.volume) {
+		if d.pool.elastic == nil || !d.pool.commits.unstable(d.volume) {
 			return nil
 		}
 		return d.commit()
@@ -254,23 +260,27 @@ func (t *task) start(place func(*layer.Job, *block.Request), list ...*block.Requ
 		return func() error { return err }
 	}
 	io := &taskIO{make(completions, len(list)), t}
-	b := layer.Begin(&t.disk.gate, 0)
-	var open *layer.Job
+	// The task holds the disk's gate itself, since a panic below never ends a job.
+	release, submitted := t.disk.gate.Hold(), false
 	defer func() {
-		if open != nil { // place has panicked
-			open.Drop()
+		if !submitted {
+			release()
 		}
 	}()
+	b := layer.Begin(&t.disk.tasks.jobs, t.queue)
 	for _, r := range list {
-		r.Done, open = io, b.Job(r)
-		place(open, r)
-		j := open
-		open = nil
+		r.Done = io
+		j := b.Job(r)
+		place(j, r)
 		b.Add(j)
 	}
 	b.End()
 	if t.err() != nil { // the abort may have come before the disk had them
 		t.disk.Abort(func(*block.Request) bool { return false })
 	}
-	return func() error { return io.wait(len(list)) }
+	submitted = true
+	return func() error {
+		defer release()
+		return io.wait(len(list))
+	}
 }

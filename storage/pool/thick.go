@@ -64,7 +64,7 @@ func (d *Disk) allocate(n uint32) error {
 	p := d.pool
 	return p.allocator.run(func() error {
 		if _, mapped := d.volume.find(n); mapped {
-			return d.unshare(n)
+			return d.ownWhole(n)
 		}
 		e, err := p.allocator.allocExtent()
 		if err != nil {

@@ -65,6 +65,7 @@ func (p *Pool) MoveToTrash(name string) error {
 	p.expire()
 	if v.flags&flagSnapshot != 0 {
 		p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
+		p.admission.limitPartials()
 		return p.commits.commit()
 	}
 	p.meta.keepLeaves(v, -1)

@@ -37,18 +37,27 @@ func (cm *committer) restart(state change) error {
 	if err := cm.journal.restart(state); err != nil {
 		return err
 	}
-	if !newest && cm.version == versionPacked {
-		_ = cm.setVersion(versionSnapshots) // either version is right, and the next restart tries again
+	version := cm.version
+	if !newest {
+		version = min(version, versionSnapshots)
+	}
+	if version != cm.version || cm.partial && !cm.needsPartial {
+		// Either format is right, and the next restart tries again. The flag must be set anew if it is
+		// needed, since one copy may lack it.
+		_ = cm.setFormat(version, cm.needsPartial)
+		cm.partial = cm.needsPartial
 	}
 	return nil
 }
 
-// setVersion writes both copies of the layout. Either one does, and this version reads both.
+func (cm *committer) setVersion(version uint32) error { return cm.setFormat(version, cm.partial) }
+
+// setFormat writes both copies of the layout. Either one does, and this version reads both.
 // The caller holds committer.mu.
-func (cm *committer) setVersion(version uint32) error {
-	next := cm.layout
-	next.version = version
-	for _, at := range []uint64{cm.size - unit, 0} {
+func (cm *committer) setFormat(version uint32, partial bool) error {
+	next, places := cm.superblock()
+	next.version, next.partial = version, partial
+	for _, at := range []uint64{places[1], places[0]} {
 		err := block.WriteAt(cm.below, next.format(), at)
 		if err == nil {
 			err = block.Sync(cm.below)
@@ -57,6 +66,19 @@ func (cm *committer) setVersion(version uint32) error {
 			return fmt.Errorf("layout of the storage pool: %w", err)
 		}
 	}
-	cm.version = version
+	cm.version, cm.partial = version, partial
 	return nil
 }
+
+// superblock returns the layout as it is stored, and where. The caller holds committer.mu.
+func (cm *committer) superblock() (l layout, places [2]uint64) {
+	l, places = cm.layout, [2]uint64{0, cm.size - unit}
+	if cm.elastic != nil {
+		places, l.area = superblocks, shareBlocks
+	}
+	return l, places
+}
+
+// AllowPartialExtents lets small writes fill a part of a new extent while allowed returns true, which
+// must not block. Releases up to 140b9c87 refuse a pool that has such extents.
+func (p *Pool) AllowPartialExtents(allowed func() bool) { p.allowPartial.Store(&allowed) }

@@ -53,12 +53,15 @@ const FeatureRingo4 = "ringo-4"
 // FeatureNVRAMVolumes is known to members that apply Change.MoveNVRAM.
 const FeatureNVRAMVolumes = "nvram-volumes"
 
+// FeaturePartialExtents is known to members that open volumes with partial extents.
+const FeaturePartialExtents = "partial-extents"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4, FeatureNVRAMVolumes,
+		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents,
 	}
 }
 

@@ -1,0 +1,202 @@
+package pool
+
+import (
+	"math/bits"
+	"sync"
+
+	"ringo/internal/oplock"
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// merger copies into partial extents what they read from a parent that no volume keeps any more, so
+// that the parent is freed. It works in the background, an extent at a time, and for whoever finds
+// the pool full.
+type merger struct {
+	*device
+	meta    *metadata
+	commits *committer
+	buffers copyBuffers
+
+	mu oplock.Mutex // held during a merge
+	// filling has the extents of the pool whose missing granules are being written.
+	filling layer.RangeLock
+
+	// Under metadata.mu.
+	passing bool   // a pass over the table has begun
+	cursor  uint32 // its next extent
+	running bool
+	stopped bool
+	done    sync.Cond // running has ended
+}
+
+// start begins the work in the background, if there is any. The caller holds metadata.mu.
+func (mg *merger) start() {
+	if (mg.passing || mg.meta.state.partials.unmerged) && !mg.running && !mg.stopped {
+		mg.running = true
+		go mg.run()
+	}
+}
+
+// run ends at an error, or when an elastic pool is frozen. The next commit starts it again.
+func (mg *merger) run() {
+	for more := true; ; {
+		mg.meta.mu.Lock()
+		if mg.stopped || !more || !mg.passing && !mg.meta.state.partials.unmerged {
+			mg.running = false
+			mg.done.Broadcast()
+			mg.meta.mu.Unlock()
+			return
+		}
+		mg.meta.mu.Unlock()
+		more = contain(mg.step) == nil
+	}
+}
+
+func (mg *merger) step() error {
+	if e := mg.elastic; e != nil {
+		if !e.flow.tryEnter() {
+			return block.ErrAborted
+		}
+		defer e.flow.leave()
+	}
+	merged, err := mg.mergeNext()
+	if merged {
+		mg.commits.commitIfBacklogged()
+	} else if mg.meta.merged.Load() > mg.commits.stable.Load() {
+		return mg.commits.commit()
+	}
+	return err
+}
+
+// stop ends the work in the background for good.
+func (mg *merger) stop() {
+	mg.meta.mu.Lock()
+	defer mg.meta.mu.Unlock()
+	for mg.stopped = true; mg.running; {
+		mg.done.Wait()
+	}
+}
+
+// mergeNext merges one extent with the parents that nobody keeps, and reports whether there was one. The
+// next commit frees them.
+func (mg *merger) mergeNext() (bool, error) {
+	mg.mu.Lock()
+	defer mg.mu.Unlock()
+	s := mg.meta.state
+	needed := func(e uint32, x partial) bool { return hasExtent(x.parent) && !s.kept.has(x.parent-1) && s.kept.has(e) }
+	for more := true; more; {
+		var extent uint32
+		var found bool
+		if mg.meta.locked(func() { extent, found, more = mg.scan(needed) }); found {
+			return true, mg.merge(extent, needed)
+		}
+	}
+	return false, nil
+}
+
+// scan goes on with the pass, to the end of a page at most. The caller holds metadata.mu.
+func (mg *merger) scan(needed func(uint32, partial) bool) (extent uint32, found, more bool) {
+	t := &mg.meta.state.partials
+	if !mg.passing {
+		mg.passing, mg.cursor, t.unmerged = t.unmerged, 0, false
+	}
+	if !mg.passing || int(mg.cursor/partialsPerPage) >= len(t.pages()) {
+		mg.passing = false
+		return 0, false, t.unmerged
+	}
+	page, end := t.page(mg.cursor), (mg.cursor/partialsPerPage+1)*partialsPerPage
+	for e := mg.cursor; page != nil && e < end; e++ {
+		if needed(e, page.at(e%partialsPerPage)) {
+			mg.cursor = e + 1
+			return e, true, true
+		}
+	}
+	mg.cursor = end
+	return 0, false, true
+}
+
+// complete makes an extent whole, in a pool without a base.
+func (mg *merger) complete(extent uint32) error {
+	if mg.meta.state.partials.get(extent).missing == 0 {
+		return nil
+	}
+	mg.mu.Lock()
+	defer mg.mu.Unlock()
+	return mg.merge(extent, func(uint32, partial) bool { return true })
+}
+
+// meetLimit completes extents until the journal has room for the rest.
+func (mg *merger) meetLimit() (err error) {
+	t := &mg.meta.state.partials
+	for i := 0; i < len(t.pages()) && err == nil; i++ {
+		t.pages()[i].Load().each(i, func(e uint32, _ partial) {
+			var over bool
+			if mg.meta.locked(func() { over = t.count+t.reserved > t.limit }); over && err == nil {
+				err = mg.complete(e)
+			}
+		})
+	}
+	return err
+}
+
+// merge takes an extent's parents into it, one after the other, while that is needed. The caller holds
+// merger.mu.
+func (mg *merger) merge(extent uint32, needed func(uint32, partial) bool) error {
+	m, s := mg.meta, mg.meta.state
+	defer mg.filling.Release(mg.filling.Acquire(uint64(extent), uint64(extent), nil))
+	for {
+		var x, next partial
+		var wanted bool
+		m.locked(func() {
+			x = s.partials.get(extent)
+			if wanted = x.missing != 0 && needed(extent, x); !wanted {
+				return
+			}
+			s.all.add(extent) // its volume may give it up meanwhile
+			if hasExtent(x.parent) {
+				next = s.partials.get(x.parent - 1)
+				next.missing &= x.missing
+			}
+		})
+		if !wanted {
+			return nil
+		}
+		err := mg.fill(extent, x.parent, x.missing&^next.missing)
+		var gone pendingFree
+		m.record(nil, func(*pendingChanges) {
+			if err == nil {
+				m.merged.Store(m.commitNumber)
+				m.changePartial(extent, next, &gone)
+			}
+			s.unrefer(extent)
+		})
+		if err != nil {
+			return err
+		}
+		for _, d := range m.openDisks() {
+			d.gate.Wait()
+		}
+		m.record(nil, func(*pendingChanges) {
+			m.merged.Store(m.commitNumber)
+			m.pendingFree.add(gone)
+		})
+	}
+}
+
+// fill copies granules from a parent, or zeroes them.
+func (mg *merger) fill(extent, parent uint32, mask uint64) (err error) {
+	for mask != 0 && err == nil {
+		first := bits.TrailingZeros64(mask)
+		at, n := uint64(first)*mg.granule(), uint64(bits.TrailingZeros64(^(mask>>first)))*mg.granule()
+		mask &^= mg.granuleMask(at, n)
+		if !hasExtent(parent) {
+			err = layer.Clear(mg.below, mg.at(extent)+at, n)
+			continue
+		}
+		err = mg.copyRange(mg.buffers, mg.at(extent)+at, n, func(buf []byte, done uint64) error {
+			return block.ReadAt(mg.below, buf, mg.at(parent-1)+at+done)
+		})
+	}
+	return err
+}

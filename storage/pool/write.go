@@ -1,0 +1,217 @@
+package pool
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// placement is where a write on the slow path goes. Its task holds the volume's extents.
+type placement struct {
+	disk       *Disk
+	start, end uint64   // of the write
+	first      uint32   // extent of the volume
+	fresh      []uint32 // extents that are new, plus one
+	partial    bool     // the first one is to be partial, and room for that is reserved
+	filling    []*layer.Range
+}
+
+// write allocates the extents that the volume lacks. They are mapped only once they hold the
+// written data and what lies around it. If the map need not change, it calls release once the write is
+// submitted.
+func (t *task) write(r *block.Request, release func()) error {
+	d, p := t.disk, t.disk.pool
+	first, last := uint32(r.Offset/p.extent), uint32((r.Offset+r.Length-1)/p.extent)
+	x := &placement{disk: d, start: r.Offset, end: r.Offset + r.Length, first: first, fresh: make([]uint32, last-first+1)}
+	defer x.release()
+	x.partial = x.reservePartial()
+	err := x.allocate(t)
+	if err == nil && !t.entered { // its wait for space was ended, and then proved needless
+		err = t.enter()
+	}
+	// In a pool of a fixed size the commit after the write flushes the disk.
+	w := &block.Request{Op: block.Write, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, FUA: r.FUA && p.elastic != nil, Priority: r.Priority}
+	if err == nil {
+		err = x.holdPartials(t)
+	}
+	if err == nil && len(used(x.fresh)) == 0 && len(x.filling) == 0 {
+		wait := t.start(x.mapWrite, w)
+		release()
+		return wait()
+	}
+	if err == nil {
+		err = x.writePadded(t, w)
+	}
+	if err != nil {
+		p.meta.freeExtents(used(x.fresh))
+		return err
+	}
+	x.install()
+	return nil
+}
+
+// inFirst returns the bytes of the write in its first extent.
+func (x *placement) inFirst() uint64 {
+	return min(x.end, uint64(x.first+1)*x.disk.pool.extent) - x.start
+}
+
+// reservePartial reports whether the first extent becomes a partial one. A write from the start of an
+// extent is likely to be sequential, and makes the extent whole.
+func (x *placement) reservePartial() (ok bool) {
+	d, p := x.disk, x.disk.pool
+	parent, allowed := d.volume.slot(x.first), p.allowPartial.Load()
+	switch {
+	case allowed == nil || x.start%p.extent == 0 || x.inFirst() > p.extent/2 || p.granuleMask(x.start, x.inFirst()) == p.allGranules():
+		return false
+	case parent == 0 && p.elastic == nil && p.below.Info().Zeroes: // clearing the rest moves no data
+		return false
+	case d.owns(x.first) || !(*allowed)():
+		return false
+	}
+	p.meta.locked(func() {
+		t := &p.meta.state.partials
+		switch {
+		case t.depth(parent) >= maxDepth:
+		case p.elastic != nil:
+			ok = p.grower.worstCase(0, runsPerPartial) <= p.below.Info().Size
+		case parent == 0: // these stay, and must leave room for those after a snapshot
+			ok = t.count+t.reserved < t.limit/2
+		default:
+			ok = t.count+t.reserved < t.limit
+		}
+		if ok {
+			t.reserved++
+		}
+	})
+	return ok
+}
+
+// allocate takes the new extents. A pool of a fixed size first copies those that are written in part,
+// through buffers that it has been charged for.
+func (x *placement) allocate(t *task) error {
+	d, p := x.disk, x.disk.pool
+	if p.elastic != nil {
+		return d.allocMissing(x.fresh, x.first, t.allocLowest)
+	}
+	last := x.first + uint32(len(x.fresh)) - 1
+	if x.start%p.extent != 0 && !x.partial {
+		if err := d.unshare(x.first); err != nil {
+			return err
+		}
+	}
+	if x.end%p.extent != 0 && (last != x.first || !x.partial) {
+		if err := d.unshare(last); err != nil {
+			return err
+		}
+	}
+	return d.allocMissing(x.fresh, x.first, p.allocator.allocExtent)
+}
+
+// span returns the extent of the pool for the write's extent i, and the granules that it touches there.
+func (x *placement) span(i int) (extent uint32, mask uint64) {
+	p, n := x.disk.pool, x.first+uint32(i)
+	from, to := max(x.start, uint64(n)*p.extent), min(x.end, uint64(n+1)*p.extent)
+	return cmp.Or(x.fresh[i], x.disk.volume.slot(n)) - 1, p.granuleMask(from, to-from)
+}
+
+// holdPartials keeps the merger from the extents in which the write fills missing granules.
+func (x *placement) holdPartials(t *task) error {
+	p := x.disk.pool
+	for i := range x.fresh {
+		if e, mask := x.span(i); x.fresh[i] == 0 && p.meta.state.partials.get(e).missing&mask != 0 {
+			held := p.merger.filling.Acquire(uint64(e), uint64(e), t.cancel)
+			if held == nil {
+				return block.ErrAborted
+			}
+			x.filling = append(x.filling, held)
+		}
+	}
+	return nil
+}
+
+// unit returns the unit to which the write must be padded at a byte, which is its first or its last.
+func (x *placement) unit(at uint64) uint64 {
+	p := x.disk.pool
+	i := int(at/p.extent) - int(x.first)
+	e, _ := x.span(i)
+	switch {
+	case x.fresh[i] != 0 && (i > 0 || !x.partial):
+		return p.extent
+	case x.fresh[i] != 0 || p.meta.state.partials.get(e).missing&p.granuleMask(at, 1) != 0:
+		return p.granule()
+	}
+	return 1
+}
+
+// writePadded extends the write at both ends with what the volume holds there. In an elastic pool it
+// has FUA, so that no map ever names space with somebody's old data.
+func (x *placement) writePadded(t *task, w *block.Request) error {
+	p := x.disk.pool
+	head, tail := x.unit(x.start), x.unit(x.end-1)
+	before, after := x.start%head, -x.end%tail
+	steps := []func() error{func() error { return t.padAndWrite(w, before, after, x.mapWrite) }}
+	// In a pool of a fixed size, a new whole extent that is written in part was a hole.
+	clearAt := func(i int, offset uint64, n *uint64) {
+		at, length := p.at(x.fresh[i]-1)+offset, *n
+		*n, steps = 0, append(steps, func() error { return layer.Clear(p.below, at, length) })
+	}
+	if p.elastic == nil && head == p.extent && before > 0 && x.fresh[0] != 0 && x.disk.isBlank(x.start) {
+		clearAt(0, 0, &before)
+	}
+	if last := len(x.fresh) - 1; p.elastic == nil && tail == p.extent && after > 0 && x.fresh[last] != 0 && x.disk.isBlank(x.end) {
+		clearAt(last, p.extent-after, &after)
+	}
+	w.FUA = p.elastic != nil
+	errs := layer.Parallel(len(steps), func(i int) error { return contain(steps[i]) })
+	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, errPanic) }); i >= 0 {
+		return errs[i]
+	}
+	return cmp.Or(errs...)
+}
+
+// mapWrite sends the data to old and new extents.
+func (x *placement) mapWrite(j *layer.Job, r *block.Request) {
+	p := x.disk.pool
+	for j.Done() < r.Length {
+		at := r.Offset + j.Done()
+		e, _ := x.span(int(at/p.extent) - int(x.first))
+		j.To(p.below, p.at(e)+at%p.extent, min(r.Length-j.Done(), p.extent-at%p.extent))
+	}
+}
+
+// install changes the map and the table of partial extents.
+func (x *placement) install() {
+	d, m := x.disk, &x.disk.pool.meta
+	var gone pendingFree
+	m.record(d.volume, func(*pendingChanges) {
+		for i := 0; i < len(x.fresh) && len(x.filling) > 0; i++ {
+			e, mask := x.span(i)
+			if old := m.state.partials.get(e); old.missing&mask != 0 {
+				m.changePartial(e, partial{old.missing &^ mask, old.parent}, &gone)
+			}
+		}
+		if x.partial && x.fresh[0] != 0 {
+			e, mask := x.span(0)
+			m.mapPartial(d.volume, x.first, e, m.allGranules()&^mask)
+			m.state.partials.reserved--
+			x.partial, x.fresh[0] = false, 0
+		}
+		d.mapExtents(x.first, x.fresh, &gone)
+	})
+	x.release()
+	d.deferFree(gone)
+}
+
+func (x *placement) release() {
+	p := x.disk.pool
+	for _, held := range x.filling {
+		p.merger.filling.Release(held)
+	}
+	if x.partial {
+		p.meta.locked(func() { p.meta.state.partials.reserved-- })
+	}
+	x.filling, x.partial = nil, false
+}
