@@ -3,6 +3,7 @@ package cases
 import (
 	"fmt"
 	"image"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +16,7 @@ var testLinux = map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, 
 // firmwareGuests run on a Q35.
 func firmwareGuests() []qt.Case {
 	return append(bootSectors(),
-		q35Kernel(), hyperV(), enlightened(), firmwareLinux("uefi"), firmwareLinux("bios"),
+		q35Kernel(), hyperV(), enlightened(), enlightenedVMX(), firmwareLinux("uefi"), firmwareLinux("bios"),
 		firmwareScreen("bios", image.Pt(720, 400), 0x0000AA), firmwareScreen("uefi", image.Pt(1280, 800), 0x000098),
 	)
 }
@@ -47,6 +48,15 @@ func enlightened() qt.Case {
 	s.Config = strings.NewReplacer("ringo-3", "ringo-4", "cpus,hyper-v", "cpus,hyper-v,hypercalls").Replace(s.Config)
 	s.Script = qt.Expect("Hyper-V: Using hypercall for remote TLB flush", "Hyper-V: Using IPI hypercalls", "Hyper-V: Using enlightened APIC",
 		"RINGO-CHECK hypercalls PASS", "RINGO-GUEST-DONE failed=0")
+	return s
+}
+
+func enlightenedVMX() qt.Case {
+	s := enlightened()
+	s.Name, s.About = "bochs-"+s.Name, "Linux sends IPIs and flushes TLBs by Hyper-V's hypercalls on VT-x"
+	s.Emulator, s.SMP, s.Timeout = qt.Bochs, 2, 20*time.Minute
+	s.Config = strings.Replace(s.Config, "timer,clock,", "", 1)
+	s.Script = slices.Delete(s.Script, 2, 3) // the processor's virtual APIC is faster than the assist page
 	return s
 }
 
