@@ -85,8 +85,10 @@ function request(v: Values): Schema["Provision"] {
 	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
 	if (v.source === "from") return {...general, from: v.from}
 	const nic = v.network !== "none"
+	// Without a firmware the node takes UEFI, unless the image has an MBR that only a BIOS boots.
+	const firmware = v.source === "upload-image" && v.firmware === "uefi" ? undefined : v.firmware
 	return {
-		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware: v.firmware, pool: v.pool, disk: v.disk, network: v.network, vlan: nic ? +v.vlan : 0,
+		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware, pool: v.pool, disk: v.disk, network: v.network, vlan: nic ? +v.vlan : 0,
 		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
 		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
 		...mayCloudInit(v) && v.cloudInit && {"ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
