@@ -27,8 +27,15 @@ type job struct {
 	lock           rangeLock // of a write
 }
 
+var freeJobs = sync.Pool{New: func() any {
+	j := new(job)
+	j.self[0] = &j.read
+	return j
+}}
+
 func (m *Mirror) begin(queue int, r *block.Request) {
-	j := &job{mirror: m, request: r, op: r.Op, offset: r.Offset, length: r.Length}
+	j := freeJobs.Get().(*job)
+	j.mirror, j.request, j.op, j.offset, j.length = m, r, r.Op, r.Offset, r.Length
 	m.mu.Lock()
 	j.index, m.active = len(m.active), append(m.active, j)
 	m.mu.Unlock()
@@ -46,7 +53,7 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 			}()
 		}
 	default:
-		j.read, j.self[0] = *r, &j.read
+		j.read = *r
 		j.read.Layer, j.read.Done = nil, j
 		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) || m.bad.within(r.Offset, r.Length) != nil {
 			go func() { j.end(j.readSlowly(nil, nil)) }()
@@ -67,6 +74,7 @@ func (j *job) take() *block.Request {
 	return r
 }
 
+// end completes the request, unless it was given back. The caller must not use the job afterwards.
 func (j *job) end(err error) {
 	r, m := j.take(), j.mirror
 	m.mu.Lock()
@@ -77,6 +85,10 @@ func (j *job) end(err error) {
 		m.drained.Broadcast()
 	}
 	m.mu.Unlock()
+	if !j.aborted { // or Abort may still refer to it
+		j.mirror, j.leg, j.read, j.lock = nil, nil, block.Request{}, rangeLock{}
+		freeJobs.Put(j)
+	}
 	if r != nil {
 		r.Finish(err, false)
 	}

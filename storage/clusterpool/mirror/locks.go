@@ -1,22 +1,30 @@
 package mirror
 
 import (
-	"slices"
+	"iter"
 	"sync"
 )
+
+// A lock of at most lockSpan bytes is in the hash chain of the span in which it starts. Longer ones share
+// one more chain.
+const lockSpan, lockChains = 64 << 10, 128
 
 // rangeLocks gives overlapping ranges their turns in the order in which they were enqueued.
 type rangeLocks struct {
 	mu      sync.Mutex // protects the fields below, and those of the locks
-	queue   []*rangeLock
+	chains  [lockChains + 1]*rangeLock
 	waiting int // locks that are not granted
 }
 
 type rangeLock struct {
 	start, end uint64
+	next       *rangeLock    // in its chain
+	link       **rangeLock   // what points to it there
 	ahead      int           // earlier locks that overlap it
 	granted    chan struct{} // nil if it never had to wait
 }
+
+func (l *rangeLock) long() bool { return l.end-l.start > lockSpan }
 
 func (l *rangeLock) overlaps(o *rangeLock) bool { return l.start < o.end && o.start < l.end }
 
@@ -31,14 +39,37 @@ func (q *rangeLocks) add(l *rangeLock, offset, length uint64) {
 	l.start, l.end = offset, offset+length
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, o := range q.queue {
-		if l.overlaps(o) {
-			l.ahead++
-		}
+	for range q.overlapping(l) {
+		l.ahead++
 	}
-	if q.queue = append(q.queue, l); l.ahead > 0 {
+	if l.link = &q.chains[l.start/lockSpan%lockChains]; l.long() {
+		l.link = &q.chains[lockChains]
+	}
+	if l.next, *l.link = *l.link, l; l.next != nil {
+		l.next.link = &l.next
+	}
+	if l.ahead > 0 {
 		l.granted = make(chan struct{})
 		q.waiting++
+	}
+}
+
+// overlapping yields the enqueued locks that overlap l. The caller holds mu.
+func (q *rangeLocks) overlapping(l *rangeLock) iter.Seq[*rangeLock] {
+	return func(yield func(*rangeLock) bool) {
+		first := max(l.start/lockSpan, 1) - 1 // a short lock reaches into the next span at most
+		spans := min(l.end/lockSpan+1-first, lockChains)
+		for i := range spans + 1 {
+			o := q.chains[(first+i)%lockChains]
+			if i == spans {
+				o = q.chains[lockChains]
+			}
+			for ; o != nil; o = o.next {
+				if l.overlaps(o) && !yield(o) {
+					return
+				}
+			}
+		}
 	}
 }
 
@@ -48,18 +79,17 @@ func (l *rangeLock) wait() {
 	}
 }
 
+// unlock releases a lock that was granted, so all that overlap it are later ones.
 func (q *rangeLocks) unlock(l *rangeLock) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := slices.Index(q.queue, l)
-	q.queue = slices.Delete(q.queue, i, i+1)
+	if *l.link = l.next; l.next != nil {
+		l.next.link = l.link
+	}
 	if q.waiting == 0 {
 		return
 	}
-	for _, o := range q.queue[i:] {
-		if !l.overlaps(o) {
-			continue
-		}
+	for o := range q.overlapping(l) {
 		if o.ahead--; o.ahead == 0 {
 			close(o.granted)
 			q.waiting--
@@ -71,8 +101,10 @@ func (q *rangeLocks) unlock(l *rangeLock) {
 func (q *rangeLocks) each(f func(offset, length uint64)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, l := range q.queue {
-		f(l.start, l.end-l.start)
+	for _, l := range q.chains {
+		for ; l != nil; l = l.next {
+			f(l.start, l.end-l.start)
+		}
 	}
 }
 

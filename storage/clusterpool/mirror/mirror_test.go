@@ -94,17 +94,21 @@ func TestMirrorIsADisk(t *testing.T) {
 	})
 }
 
-func TestSmallWriteAllocatesOnlyItsJob(t *testing.T) {
+func TestReadsAndSmallWritesAllocateNothing(t *testing.T) {
 	if disktest.Race {
 		t.Skip("the race detector allocates")
 	}
 	a, b := newCopy(), newCopy()
 	m := tracking(t, a, b)
 	put(t, m, 0)
-	data := bytes.Repeat([]byte{2}, 512)
-	batch := []*block.Request{{Op: block.Write, Length: 512, Pieces: [][]byte{data}, Done: disktest.Nobody{}}}
-	require.EqualValues(t, 1, testing.AllocsPerRun(1000, func() { m.Submit(0, batch) }))
+	data, read := bytes.Repeat([]byte{2}, 512), make([]byte, 512)
+	batch := []*block.Request{
+		{Op: block.Write, Length: 512, Pieces: [][]byte{data}, Done: disktest.Nobody{}},
+		{Op: block.Read, Length: 512, Pieces: [][]byte{read}, Done: disktest.Nobody{}},
+	}
+	require.Zero(t, testing.AllocsPerRun(1000, func() { m.Submit(0, batch) }))
 	require.Equal(t, data, b.data[:512])
+	require.Equal(t, data, read)
 }
 
 func TestResyncUnderLoad(t *testing.T) {
