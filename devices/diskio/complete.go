@@ -8,6 +8,7 @@ import (
 
 	"ringo/memory"
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 const (
@@ -39,6 +40,28 @@ func (k *completer) Complete(r *block.Request, more bool) {
 	start := meter.Now()
 	if inTurn := q.complete(q.commands[r.Tag], more); !inTurn { // the thread of a turn is charged anyway
 		meter.Charge(start, sampleEvery)
+	}
+}
+
+// CompleteIn implements burst.Completer.
+func (k *completer) CompleteIn(r *block.Request, b *burst.Burst) {
+	if b != nil {
+		b.Defer(k)
+	}
+	k.Complete(r, b != nil)
+}
+
+// Signal implements burst.Signaler.
+func (k *completer) Signal() {
+	q := (*Queue)(k)
+	defer q.engine.Guard()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	// The last request has posted all, and the device may be stopped by now.
+	if !q.inTurn && q.flying.Load() != 0 {
+		defer q.engine.host.Meter.Charge(q.engine.host.Meter.Now(), 1)
+		q.post()
+		q.unblock()
 	}
 }
 

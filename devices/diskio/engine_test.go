@@ -12,6 +12,7 @@ import (
 	"ringo/memory"
 	"ringo/memory/budget"
 	"ringo/storage/block"
+	"ringo/storage/burst"
 	"ringo/testkit/tier"
 )
 
@@ -239,4 +240,35 @@ func TestRandom(t *testing.T) {
 			require.Zero(t, outstanding, "seed %d", seed)
 		})
 	}
+}
+
+// collector keeps the requests that it gets.
+type collector struct {
+	*diskiotest.Disk
+	list []*block.Request
+}
+
+func (d *collector) Submit(_ int, batch []*block.Request) { d.list = append(d.list, batch...) }
+
+func TestBurstIsPostedAtItsEnd(t *testing.T) {
+	onBoth(t, func(t *testing.T, r *rig) {
+		d := &collector{Disk: r.disk}
+		r.backend.Disk = d
+		r.boot()
+		for tag := range 3 {
+			r.submit(tag, false, 0, bufferOf(tag))
+		}
+		b := burst.Begin()
+		b.Finish(d.list[0], nil)
+		b.Finish(d.list[1], nil)
+		r.expect(0, 0b111)
+		b.End()
+		r.expect(0b011, 0b111)
+
+		b = burst.Begin()
+		b.Finish(d.list[2], nil)
+		require.NoError(t, r.controller.Pause(t.Context()), "the last request does not wait for the end")
+		r.expect(0b100, 0b100)
+		b.End()
+	})
 }

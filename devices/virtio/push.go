@@ -24,7 +24,8 @@ func (c *Chain) SetStatus(status uint8, written uint32) {
 	c.written, c.tail, c.tailed = written, status, true
 }
 
-// PushBatch is PushStatus for several chains, of which the driver hears together.
+// PushBatch is PushStatus for several chains, of which the driver hears together, and with those
+// that were pushed with more.
 func (q *Queue) PushBatch(chains []*Chain) {
 	q.mu.Lock()
 	q.done = append(q.done, chains...)

@@ -7,6 +7,7 @@ import (
 
 	"ringo/drivers/dma"
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // queue is a Ring with the requests that are under way in it.
@@ -86,9 +87,7 @@ func (q *queue) take(last bool) bool {
 			n, found = q.collect(&done)
 		}
 		q.mu.Unlock()
-		for i, r := range done[:n] {
-			r.Done.Complete(r, i < n-1)
-		}
+		burst.FinishAll(done[:n])
 		some = some || found
 		if n < reapBatch {
 			return some

@@ -2,5 +2,5 @@
 // array of bytes, whatever requests come, one after the other or at once. It also makes
 // disks with files for other tests.
 //
-// Imports allowed: testkit/tier, storage/block.
+// Imports allowed: testkit/tier, storage/block, storage/burst.
 package disktest

@@ -34,7 +34,7 @@ func (b *Batch) Job(r *block.Request) *Job {
 // Add submits the job's parts with the batch. The caller must not use the job afterwards.
 func (b *Batch) Add(j *Job) {
 	if j.used == 0 {
-		j.finish()
+		j.finish(nil)
 		return
 	}
 	j.left.Store(int32(j.used))

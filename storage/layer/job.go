@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // maxKeptParts is how many parts a Job holds on to when it is free.
@@ -114,21 +115,24 @@ func (j *Job) step(n, rest int) {
 	}
 }
 
-// Complete handles a finished part. The last one completes the request. It never passes more on:
-// the next completion may be a part of an unfinished request.
-func (j *Job) Complete(r *block.Request, _ bool) {
+// Complete implements block.Completer. It never passes more on: the next completion may be a part of
+// an unfinished request.
+func (j *Job) Complete(r *block.Request, _ bool) { j.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer. The last part completes the request.
+func (j *Job) CompleteIn(r *block.Request, b *burst.Burst) {
 	if r.Err != nil {
 		err := r.Err
 		j.failed.CompareAndSwap(nil, &err)
 	}
 	if j.left.Add(-1) == 0 {
-		j.finish()
+		j.finish(b)
 	}
 }
 
 // finish is the end. The job is free before the request is, whose owner may
 // submit it again at once.
-func (j *Job) finish() {
+func (j *Job) finish(b *burst.Burst) {
 	request, gate, epoch := j.request, j.gate, j.epoch
 	var err error
 	if failed := j.failed.Load(); failed != nil {
@@ -136,7 +140,7 @@ func (j *Job) finish() {
 	}
 	j.free()
 	gate.leave(epoch)
-	request.Finish(err, false)
+	b.Finish(request, err)
 }
 
 // free clears the job and keeps it for reuse.

@@ -1,6 +1,7 @@
 package qos
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,7 @@ type Device struct {
 
 	mu       sync.Mutex
 	parties  map[string]*party
+	taken    []bool        // by Share.first
 	halved   time.Duration // when the window was last
 	lastSlow [2]slowEvent  // the latest, and the latest of another party
 }
@@ -61,6 +63,7 @@ func NewDevice() *Device {
 func (d *Device) now() time.Duration { return time.Since(d.epoch) }
 
 // Join assigns a disk that lies on the device to a party. All disks of a party have one share.
+// Each disk begins at another queue, so that guests with few queues together use all of the device's.
 func (d *Device) Join(name string, disk block.Disk) *Share {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -71,13 +74,20 @@ func (d *Device) Join(name string, disk block.Disk) *Share {
 	}
 	p.disks++
 	d.shared.Store(len(d.parties) > 1)
-	return &Share{below: below{disk}, party: p}
+	first := slices.Index(d.taken, false)
+	if first < 0 {
+		first, d.taken = len(d.taken), append(d.taken, false)
+	}
+	d.taken[first] = true
+	return &Share{below: below{disk}, party: p, first: first}
 }
 
 // leave follows the close of one of a party's disks.
-func (d *Device) leave(p *party) {
+func (d *Device) leave(s *Share) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	p := s.party
+	d.taken[s.first] = false
 	if p.disks--; p.disks == 0 {
 		delete(d.parties, p.name)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // party is one user of a Device, with the requests of all its disks.
@@ -161,7 +162,10 @@ func (p *party) pump() {
 func (t *part) Guarded(f func()) { block.Guarded(t.job.request, f) }
 
 // Complete implements block.Completer.
-func (t *part) Complete(*block.Request, bool) {
+func (t *part) Complete(r *block.Request, _ bool) { t.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer.
+func (t *part) CompleteIn(_ *block.Request, b *burst.Burst) {
 	j, start, measured := t.job, t.start, t.Op <= block.Write
 	p := j.share.party
 	now := p.device.now()
@@ -183,17 +187,17 @@ func (t *part) Complete(*block.Request, bool) {
 		p.device.observe(p, start, now, mean)
 	}
 	if over {
-		j.finish()
+		j.finish(b)
 	}
 }
 
 // finish completes the request of a job that nothing refers to any more.
-func (j *job) finish() {
+func (j *job) finish(b *burst.Burst) {
 	r, s, err := j.request, j.share, j.err
 	defer s.jobs.Done()
 	*j = job{}
 	jobs.Put(j)
-	r.Finish(err, false)
+	b.Finish(r, err)
 }
 
 // batch is room for the parts of one call of Submit.

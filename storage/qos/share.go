@@ -11,13 +11,14 @@ import (
 type Share struct {
 	below
 	party  *party
+	first  int         // the queue below that its queue 0 is mapped to
 	closed atomic.Bool // set under the party's lock
 	jobs   sync.WaitGroup
 }
 
 // Submit implements block.Disk. The requests of a device's only party go straight through.
 func (s *Share) Submit(queue int, requests []*block.Request) {
-	if !s.party.device.shared.Load() && !s.closed.Load() {
+	if queue += s.first; !s.party.device.shared.Load() && !s.closed.Load() {
 		s.disk.Submit(queue, requests)
 		return
 	}
@@ -85,7 +86,7 @@ func (s *Share) Abort(mine func(*block.Request) bool) {
 	p.wake()
 	p.mu.Unlock()
 	for _, j := range over {
-		j.finish()
+		j.finish(nil)
 	}
 	s.below.Abort(func(r *block.Request) bool {
 		if t, ok := r.Done.(*part); ok {
@@ -103,7 +104,7 @@ func (s *Share) Close() error {
 	s.party.mu.Unlock()
 	if !again {
 		s.jobs.Wait()
-		s.party.device.leave(s.party)
+		s.party.device.leave(s)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ var nucleusUses = []string{
 }
 
 // contracts are all that devices and drivers may import of storage and network.
-var contracts = []string{"storage/block", "network/ether", "network/packet", "network/offload"}
+var contracts = []string{"storage/block", "storage/burst", "network/ether", "network/packet", "network/offload"}
 
 // Check gives every import of the graph that the architecture forbids.
 func Check(graph []Package) []string {

@@ -9,6 +9,9 @@ import (
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/blk"
 	"ringo/memory"
+	"ringo/storage/burst"
+	"ringo/storage/part"
+	"ringo/storage/qos"
 	"ringo/storage/ram"
 )
 
@@ -64,4 +67,35 @@ func TestBatchesFromARAMDisk(t *testing.T) {
 func mustBeLogged(t *testing.T, log memory.DirtyLog, before, after []byte) {
 	require.NoError(t, log.Harvest(func(g memory.GPA) { copy(before[g:g+4096], after[g:]) }))
 	require.True(t, bytes.Equal(before, after), "a page has changed and is not in the dirty log")
+}
+
+// TestBurstThroughLayers: a host queue completes the requests of two guest queues in turn, while others
+// stay in flight. Each queue gets one interrupt.
+func TestBurstThroughLayers(t *testing.T) {
+	const depth = 8
+	each(t, func(t *testing.T, features uint64) {
+		r := newRig(t, features, func(c *blk.Config, d *disk) {
+			p, err := part.New(d, 0, d.info.Size)
+			require.NoError(t, err)
+			device := qos.NewDevice()
+			device.Join("other", d)
+			c.Disk, d.slow = device.Join("vm", p), true
+		})
+		for range depth + 1 {
+			for q := range 2 {
+				r.send(q, in, 0, r.Room(512))
+				r.Queues[q].WantInterrupt()
+				r.Queues[q].Kick()
+			}
+		}
+		burst.FinishAll(r.disk.waiting[:2*depth])
+		for q := range 2 {
+			require.Equal(t, 1, r.QueueInterrupts(q))
+			for i := range depth + 1 {
+				_, _, done := r.Queues[q].Used()
+				require.Equal(t, i < depth, done)
+			}
+		}
+		burst.FinishAll(r.disk.waiting[2*depth:])
+	})
 }

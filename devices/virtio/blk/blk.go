@@ -56,6 +56,7 @@ type model struct {
 // places in the list.
 type queue struct {
 	model      *model
+	index      int
 	chains     [popMax]*virtio.Chain // that were popped last
 	batch      []*block.Request      // of this turn
 	bytes      uint64                // of the batch
@@ -83,7 +84,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	sizes := make([]uint16, c.Queues)
 	for i := range sizes {
 		sizes[i] = queueSize
-		m.queues[i].model = m
+		m.queues[i].model, m.queues[i].index = m, i
 		m.queues[i].requests.Store(new([]*request))
 	}
 	var err error

@@ -6,6 +6,7 @@ import (
 
 	"ringo/devices/virtio"
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // sampleEvery is the average number of completions for each one that is timed.
@@ -56,6 +57,23 @@ func (q *queue) Complete(done *block.Request, more bool) {
 		status = statusUnsupported
 	}
 	r.finish(status, 0, more)
+}
+
+// CompleteIn implements burst.Completer.
+func (q *queue) CompleteIn(done *block.Request, b *burst.Burst) {
+	if b != nil {
+		b.Defer(q)
+	}
+	q.Complete(done, b != nil)
+}
+
+// Signal implements burst.Signaler.
+func (q *queue) Signal() {
+	defer q.model.device.Guard()
+	if !q.submitting.Load() {
+		defer q.model.meter.Charge(q.model.meter.Now(), 1)
+	}
+	q.model.device.Queue(q.index).PushBatch(nil)
 }
 
 // CompleteBatch implements block.BatchCompleter for the requests that have succeeded as a whole.

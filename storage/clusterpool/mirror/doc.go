@@ -11,5 +11,5 @@
 //
 // A volume with a single leg passes its requests through unchanged, until Track is called.
 //
-// Imports allowed: internal/oplock, storage/block, storage/layer.
+// Imports allowed: internal/oplock, storage/block, storage/burst, storage/layer.
 package mirror

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // job is a request that is not passed through.
@@ -20,6 +21,7 @@ type job struct {
 	copying sync.Mutex
 
 	op             block.Op
+	queue          int // of the legs
 	offset, length uint64
 	read           block.Request // as it is sent to a leg
 	self           [1]*block.Request
@@ -36,27 +38,28 @@ var freeJobs = sync.Pool{New: func() any {
 func (m *Mirror) begin(queue int, r *block.Request) {
 	j := freeJobs.Get().(*job)
 	j.mirror, j.request, j.op, j.offset, j.length = m, r, r.Op, r.Offset, r.Length
+	j.queue = queue
 	m.mu.Lock()
 	j.index, m.active = len(m.active), append(m.active, j)
 	m.mu.Unlock()
 	switch {
 	case r.Op == block.Flush || m.legs.Load().current == 0:
-		j.end(errNoLeg)
+		j.end(errNoLeg, nil)
 	case r.Length == 0:
-		j.end(nil)
+		j.end(nil, nil)
 	case r.Op != block.Read:
 		m.locks.add(&j.lock, r.Offset, r.Length)
 		if !j.writeAtOnce() {
 			go func() {
 				j.lock.wait()
-				j.endWrite(j.write())
+				j.endWrite(j.write(), nil)
 			}()
 		}
 	default:
 		j.read = *r
 		j.read.Layer, j.read.Done = nil, j
 		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) || m.bad.within(r.Offset, r.Length) != nil {
-			go func() { j.end(j.readSlowly(nil, nil)) }()
+			go func() { j.end(j.readSlowly(nil, nil), nil) }()
 			return
 		}
 		j.leg.Data.Submit(queue, j.self[:])
@@ -75,7 +78,7 @@ func (j *job) take() *block.Request {
 }
 
 // end completes the request, unless it was given back. The caller must not use the job afterwards.
-func (j *job) end(err error) {
+func (j *job) end(err error, b *burst.Burst) {
 	r, m := j.take(), j.mirror
 	m.mu.Lock()
 	n := len(m.active) - 1
@@ -90,7 +93,7 @@ func (j *job) end(err error) {
 		freeJobs.Put(j)
 	}
 	if r != nil {
-		r.Finish(err, false)
+		b.Finish(r, err)
 	}
 }
 
@@ -105,12 +108,15 @@ func (j *job) giveBack() {
 }
 
 // Complete implements block.Completer for the first attempt of a read.
-func (j *job) Complete(r *block.Request, _ bool) {
+func (j *job) Complete(r *block.Request, _ bool) { j.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer.
+func (j *job) CompleteIn(r *block.Request, b *burst.Burst) {
 	if r.Err == nil {
-		j.end(nil)
+		j.end(nil, b)
 		return
 	}
-	go func() { j.end(j.readSlowly(j.leg, r.Err)) }()
+	go func() { j.end(j.readSlowly(j.leg, r.Err), nil) }()
 }
 
 // readSlowly reads regions that have to be equalized first, or tries the other legs after one has

@@ -50,7 +50,7 @@ func TestAbortedJobIsNotReused(t *testing.T) {
 	m := tracking(t, newCopy(), newCopy())
 	j := &job{mirror: m, op: block.Write, request: &block.Request{Done: disktest.Nobody{}}, aborted: true}
 	m.active = append(m.active, j)
-	j.end(nil)
+	j.end(nil, nil)
 	require.Same(t, m, j.mirror)
 	j.giveBack()
 }

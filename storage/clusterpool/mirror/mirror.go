@@ -12,7 +12,7 @@ import (
 
 // Config describes a mirror.
 type Config struct {
-	ID     uint64 // goes into the checksums of the bitmap
+	ID     uint64 // random; goes into the checksums of the bitmap, and selects the legs' queues
 	Sector uint32
 	Region uint64 // bytes for each bit of the bitmap
 	// BitmapBytes is the size of each leg's Bitmap, a multiple of 4096.
@@ -145,9 +145,14 @@ func (m *Mirror) Info() block.Info {
 	return block.Info{Size: m.size.Load(), Sector: m.c.Sector, Physical: m.c.Sector, Queues: 1, Cache: true, Discard: true}
 }
 
+// firstQueue is the queue of the legs that queue 0 is mapped to. It differs between volumes, so that guests
+// with few queues together use all of a disk's.
+func (m *Mirror) firstQueue() int { return int(uint16(m.c.ID)) }
+
 // Submit implements block.Disk.
 func (m *Mirror) Submit(queue int, batch []*block.Request) {
 	info := m.Info()
+	queue += m.firstQueue()
 	b := layer.Begin(&m.direct, queue)
 	for _, r := range batch {
 		err := info.Check(r)

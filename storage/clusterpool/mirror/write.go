@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 	"ringo/storage/layer"
 )
 
@@ -34,38 +35,38 @@ func (j *job) writeAtOnce() bool {
 	w := smallWrites.Get().(*smallWrite)
 	w.job, w.buffer = j, layer.NewBuffer(j.length)
 	if w.piece[0] = w.buffer.Bytes; !j.copy(w.piece[0], 0) {
-		w.end(block.ErrAborted)
+		w.end(block.ErrAborted, nil)
 		return true
 	}
-	w.legs.done = w
+	w.legs.done, w.legs.queue = w, j.queue
 	w.legs.send(m.legs.Load().all, block.Request{Op: block.Write, Offset: j.offset, Length: j.length, Pieces: w.piece[:]}, dataOf, nil)
 	return true
 }
 
 // legsAnswered implements legWaiter.
-func (w *smallWrite) legsAnswered() {
+func (w *smallWrite) legsAnswered(b *burst.Burst) {
 	if w.legs.succeeded() {
-		w.end(nil)
+		w.end(nil, b)
 		return
 	}
 	go func() {
 		j := w.job
-		w.end(j.wrote(0, j.length, j.mirror.settle(&w.legs)))
+		w.end(j.wrote(0, j.length, j.mirror.settle(&w.legs)), nil)
 	}()
 }
 
-func (w *smallWrite) end(err error) {
+func (w *smallWrite) end(err error, b *burst.Burst) {
 	j := w.job
 	w.buffer.Free()
 	*w = smallWrite{}
 	smallWrites.Put(w)
 	j.mirror.buffers.give(j.length)
-	j.endWrite(err)
+	j.endWrite(err, b)
 }
 
-func (j *job) endWrite(err error) {
+func (j *job) endWrite(err error, b *burst.Burst) {
 	j.mirror.locks.unlock(&j.lock)
-	j.end(err)
+	j.end(err, b)
 }
 
 // write carries out a write or a discard, whose range is locked.
@@ -129,6 +130,7 @@ func (j *job) copy(to []byte, from uint64) bool {
 // legWrites is a write or a discard on its way to the legs.
 type legWrites struct {
 	legs     []*Leg
+	queue    int
 	requests []legRequest  // for each
 	usual    [2]legRequest // the memory of requests, unless there are more legs
 	left     atomic.Int32
@@ -141,7 +143,7 @@ type legRequest struct {
 }
 
 // legWaiter is told when all legs have answered. It must not block.
-type legWaiter interface{ legsAnswered() }
+type legWaiter interface{ legsAnswered(*burst.Burst) }
 
 // send submits a request to legs, except one that has the data already.
 func (w *legWrites) send(legs []*Leg, r block.Request, disk func(*Leg) block.Disk, except *Leg) {
@@ -152,16 +154,19 @@ func (w *legWrites) send(legs []*Leg, r block.Request, disk func(*Leg) block.Dis
 		if own := &w.requests[i]; l != except {
 			own.Request, own.self[0] = r, &own.Request
 			w.left.Add(1)
-			disk(l).Submit(0, own.self[:])
+			disk(l).Submit(w.queue, own.self[:])
 		}
 	}
 	w.Complete(nil, false)
 }
 
 // Complete implements block.Completer.
-func (w *legWrites) Complete(*block.Request, bool) {
+func (w *legWrites) Complete(r *block.Request, _ bool) { w.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer.
+func (w *legWrites) CompleteIn(_ *block.Request, b *burst.Burst) {
 	if w.left.Add(-1) == 0 {
-		w.done.legsAnswered()
+		w.done.legsAnswered(b)
 	}
 }
 
@@ -197,7 +202,7 @@ func (m *Mirror) settle(w *legWrites) error {
 // writeAll sends a request to the attached legs, except one, and waits for the result.
 func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
 	done := make(legSignal)
-	w := &legWrites{done: done}
+	w := &legWrites{done: done, queue: m.firstQueue()}
 	w.send(m.legs.Load().all, r, disk, except)
 	<-done
 	return m.settle(w)
@@ -206,7 +211,7 @@ func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *L
 // legSignal is a legWaiter that is closed.
 type legSignal chan struct{}
 
-func (s legSignal) legsAnswered() { close(s) }
+func (s legSignal) legsAnswered(*burst.Burst) { close(s) }
 
 func dataOf(l *Leg) block.Disk   { return l.Data }
 func bitmapOf(l *Leg) block.Disk { return l.Bitmap }

@@ -14,5 +14,5 @@
 // Each node with a direct route also closes retired routes, its own and those of others (close.go),
 // and forwards the requests of peers (forward.go).
 //
-// Imports allowed: internal/oplock, internal/wait, storage/block, storage/catalog, storage/clusterpool/remote.
+// Imports allowed: internal/oplock, internal/wait, storage/block, storage/burst, storage/catalog, storage/clusterpool/remote.
 package route

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // Local is a node's own disk as a block.Registry. Only that node reaches it, and no request outlives
@@ -39,7 +40,10 @@ func (d *Local) Submit(queue int, batch []*block.Request) {
 }
 
 // Complete implements block.Completer.
-func (w *localRequest) Complete(*block.Request, bool) {
+func (w *localRequest) Complete(r *block.Request, _ bool) { w.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer.
+func (w *localRequest) CompleteIn(_ *block.Request, b *burst.Burst) {
 	r, d, err := w.original, w.disk, w.Err
 	*w = localRequest{}
 	localRequests.Put(w)
@@ -53,7 +57,7 @@ func (w *localRequest) Complete(*block.Request, bool) {
 			(*f)()
 		}
 	}
-	r.Finish(err, false)
+	b.Finish(r, err)
 }
 
 // Register implements block.Registry.

@@ -10,6 +10,7 @@ import (
 
 	"ringo/internal/wait"
 	"ringo/storage/block"
+	"ringo/storage/burst"
 	"ringo/storage/catalog"
 )
 
@@ -100,7 +101,7 @@ func (q *queue) send(queue int, w *request) {
 	}
 	q.mu.Unlock()
 	if err != nil {
-		w.finish(err)
+		w.finish(err, nil)
 	}
 }
 
@@ -119,7 +120,10 @@ func (q *queue) failBeyond() {
 }
 
 // Complete implements block.Completer.
-func (w *request) Complete(*block.Request, bool) {
+func (w *request) Complete(r *block.Request, _ bool) { w.CompleteIn(r, nil) }
+
+// CompleteIn implements burst.Completer.
+func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
 	q, err := w.port.queue, w.Err
 	lost := err != nil && (errors.Is(err, block.ErrUnanswered) || errors.Is(err, block.ErrGone))
 	broken := lost || err != nil && (errors.Is(err, block.ErrNotSent) || errors.Is(err, block.ErrFenced))
@@ -147,17 +151,17 @@ func (w *request) Complete(*block.Request, bool) {
 		q.send(0, w)
 		return
 	}
-	w.finish(err)
+	w.finish(err, b)
 }
 
 // Guarded implements block.Guard.
 func (w *request) Guarded(f func()) { block.Guarded(w.original, f) }
 
-func (w *request) finish(err error) {
+func (w *request) finish(err error, b *burst.Burst) {
 	r := w.original
 	*w = request{}
 	requests.Put(w)
-	r.Finish(err, false)
+	b.Finish(r, err)
 }
 
 // failHeld fails the held requests for which why gives an error.
@@ -172,7 +176,7 @@ func (q *queue) failHeld(why func(*request) error) {
 	})
 	q.mu.Unlock()
 	for _, w := range failed {
-		w.finish(w.Err)
+		w.finish(w.Err, nil)
 	}
 }
 
