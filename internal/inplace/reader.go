@@ -9,6 +9,9 @@ type Lender interface {
 
 // Reader is a buffered reader.
 type Reader struct {
+	// Idle is called when the buffer is empty, before the reader may wait. It may be nil.
+	Idle func()
+
 	from Lender
 	rest []byte
 }
@@ -24,6 +27,9 @@ func NewReader(r io.Reader, size int) *Reader {
 // Take returns the next bytes, at least one and at most n. They last until the next call.
 func (r *Reader) Take(n int) (p []byte, err error) {
 	if len(r.rest) == 0 {
+		if r.Idle != nil {
+			r.Idle()
+		}
 		if r.rest, err = r.from.Borrow(); err != nil {
 			return nil, err
 		}

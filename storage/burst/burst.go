@@ -64,3 +64,22 @@ func FinishAll(batch []*block.Request) {
 		b.Finish(r, r.Err)
 	}
 }
+
+// Series is the bursts of a goroutine that receives from a stream. The zero Series is ready.
+type Series struct{ open *Burst }
+
+// Burst returns the open burst, or begins one.
+func (s *Series) Burst() *Burst {
+	if s.open == nil {
+		s.open = Begin()
+	}
+	return s.open
+}
+
+// End ends the open burst, if there is one. The goroutine calls it before it waits, and before it exits.
+func (s *Series) End() {
+	if b := s.open; b != nil {
+		s.open = nil
+		b.End()
+	}
+}

@@ -1,7 +1,9 @@
 package disktest
 
 import (
+	"net"
 	"sync"
+	"time"
 
 	"ringo/storage/block"
 	"ringo/storage/burst"
@@ -44,4 +46,18 @@ func (s *Signals) Count() (requests, signals int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.shown, s.signals
+}
+
+// Moderated is a connection that delivers what arrives within a millisecond together, as a NIC's interrupt moderation does.
+type Moderated struct{ net.Conn }
+
+// Read implements net.Conn.
+func (c Moderated) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	_ = c.SetReadDeadline(time.Now().Add(time.Millisecond))
+	defer c.SetReadDeadline(time.Time{})
+	for more, late := 0, err; late == nil && n < len(p); n += more {
+		more, late = c.Conn.Read(p[n:])
+	}
+	return n, err
 }

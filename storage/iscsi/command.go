@@ -9,6 +9,7 @@ type command struct {
 	abortSent  bool   // ABORT TASK was sent for it
 	n          uint32 // bytes of its data
 	got        uint32 // bytes that have arrived, or that the target has asked for
+	batch      uint64 // the last one with some of its data
 	r2t        r2t
 	cursor     cursor
 }
@@ -33,6 +34,12 @@ func (c *cursor) next(n int) []byte {
 	p = p[:min(n, len(p))]
 	c.skip += uint64(len(p))
 	return p
+}
+
+func (c *cursor) advance(n int) {
+	for n > 0 {
+		n -= len(c.next(n))
+	}
 }
 
 func (c *cursor) read(to []byte) {

@@ -11,5 +11,5 @@
 //
 // Sources: RFC 7143, RFC 1994.
 //
-// Imports allowed: storage/block, storage/iscsi/pdu, storage/scsi.
+// Imports allowed: storage/block, storage/burst, storage/iscsi/pdu, storage/scsi.
 package iscsi

@@ -56,8 +56,8 @@ func (s *session) handlePDU(h *pdu.Header, data []byte) error {
 }
 
 func (s *session) find(tag uint32) *command {
-	if slot := tag & 0xff; slot < scsi.Slots && s.commands[slot].active && s.commands[slot].tag == tag {
-		return &s.commands[slot]
+	if slot := int(tag & slotMask); slot < len(s.commands) && s.commands[slot].active && s.commands[slot].tag == tag {
+		return s.commands[slot]
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func unknownTask(tag uint32) error {
 
 // handleTaskResponse handles the response to ABORT TASK or to a LUN reset.
 func (s *session) handleTaskResponse(tag uint32, response byte) error {
-	if tag&0xff == resetSlot {
+	if tag&slotMask == resetSlot {
 		s.resetDone(tag, response)
 		return nil
 	}

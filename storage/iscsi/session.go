@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/storage/burst"
 	"ringo/storage/iscsi/pdu"
 	"ringo/storage/scsi"
 )
@@ -22,16 +23,27 @@ type session struct {
 	scsi   *scsi.Session
 	limits *scsi.Timeouts
 
-	out          []byte        // to be sent next
-	unsealed     []pdu.Segment // of out, whose digests are computed without the lock
+	out          []byte    // to be sent next
+	unfilled     []segment // of out
+	batch        uint64    // counts the times that the sender has taken out
 	head         pdu.Header
 	next         scsi.Command
-	commands     [scsi.Slots]command
+	commands     []*command            // by slot
 	solicited    []*command            // writes with an outstanding R2T
 	tagCounter   uint32                // makes tags unique
 	resets       map[uint32]chan error // that wait for their answers, by tag
 	lastReceived time.Time
 	pinged       bool
+
+	// copying is held while the sender copies the data of the last batch. It is taken under the session's
+	// lock, and held beyond it.
+	copying sync.Mutex
+}
+
+// segment is a PDU's data, which the sender copies and digests without the session's lock.
+type segment struct {
+	pdu.Segment
+	from cursor
 }
 
 var errFlood = errors.New("the target wants answers and does not take them")
@@ -46,7 +58,10 @@ func (s *session) Attach(to *scsi.Session) { s.scsi = to }
 func (s *session) LastReceived() time.Time { return s.lastReceived }
 
 // Ready reports whether the command window is open.
-func (s *session) Ready() bool { return int32(s.maxCmdSN-s.cmdSN) >= 0 }
+func (s *session) Ready() bool { return s.Room() > 0 }
+
+// Room returns what is left of the command window.
+func (s *session) Room() int { return max(int(int32(s.maxCmdSN-s.cmdSN))+1, 0) }
 
 // Serve runs until the connection has failed and the session's goroutines have ended.
 func (s *session) Serve() {
@@ -69,6 +84,9 @@ func (s *session) Logout() { s.sendImmediate(&pdu.Header{0: byte(pdu.LogoutReq)}
 // read receives and handles PDUs.
 func (s *session) read() error {
 	var h pdu.Header
+	var bursts burst.Series
+	defer bursts.End()
+	s.in.OnIdle(bursts.End)
 	for {
 		data, err := s.readPDU(&h)
 		if err != nil {
@@ -80,7 +98,7 @@ func (s *session) read() error {
 		if len(s.solicited) > 0 || s.scsi.Pending() {
 			s.scsi.Wake()
 		}
-		s.scsi.Unlock()
+		s.scsi.UnlockIn(bursts.Burst())
 		if err != nil {
 			return err
 		}
@@ -108,22 +126,28 @@ func (s *session) readPDU(h *pdu.Header) (data []byte, err error) {
 // write sends the pending PDUs in batches.
 func (s *session) write() {
 	var sending []byte
-	var unsealed []pdu.Segment
+	var unfilled []segment
 	for {
 		s.scsi.Lock()
 		for s.scsi.Err() == nil && !s.fill() {
 			s.scsi.Wait()
 		}
 		s.out, sending = sending[:0], s.out
-		s.unsealed, unsealed = unsealed[:0], s.unsealed
-		over := s.scsi.Err() != nil
-		s.scsi.Unlock()
-		if over {
+		s.unfilled, unfilled = unfilled[:0], s.unfilled
+		if s.scsi.Err() != nil {
+			s.scsi.Unlock()
 			return
 		}
-		for _, data := range unsealed {
-			s.dig.End(sending, data)
+		s.batch++
+		s.copying.Lock()
+		s.scsi.Unlock()
+		for i := range unfilled {
+			data := &unfilled[i]
+			data.from.read(data.In(sending))
+			s.dig.End(sending, data.Segment)
 		}
+		s.copying.Unlock()
+		clear(unfilled)
 		if _, err := s.Write(sending); err != nil {
 			s.scsi.End(err)
 			return
@@ -145,15 +169,21 @@ func (s *session) fill() bool {
 	return len(s.out) > 0
 }
 
+// The low bits of a task tag name a slot.
+const slotBits, slotMask = 10, 1<<10 - 1
+
 // newTag makes a task tag that names a slot.
 func (s *session) newTag(slot int) uint32 {
-	s.tagCounter = (s.tagCounter + 1) & 0x7fffff
-	return s.tagCounter<<8 | uint32(slot)
+	s.tagCounter = (s.tagCounter + 1) % (abortBit >> slotBits)
+	return s.tagCounter<<slotBits | uint32(slot)
 }
 
 // sendCommand sends a SCSI Command PDU, with immediate data.
 func (s *session) sendCommand(c *scsi.Command) {
-	t := &s.commands[c.Slot]
+	if c.Slot == len(s.commands) {
+		s.commands = append(s.commands, new(command))
+	}
+	t := s.commands[c.Slot]
 	*t = command{tag: s.newTag(c.Slot), cmdSN: s.cmdSN, slot: c.Slot, active: true, write: c.Write, n: c.Length, cursor: cursor{c.Pieces, c.Skip}}
 	s.cmdSN++
 	const reportLUNs = 0xa0
@@ -197,7 +227,7 @@ func (s *session) sendData(t *command) {
 	}
 }
 
-// put adds a PDU of which head is the header, with the next n bytes of a task's data. The
+// put adds a PDU of which head is the header, with room for the next n bytes of a task's data. The
 // copy makes the digest right, whatever a guest does to its memory meanwhile.
 func (s *session) put(t *command, n int) {
 	h := &s.head
@@ -205,8 +235,9 @@ func (s *session) put(t *command, n int) {
 	h.Set(pdu.AtExpStatSN, s.statSN)
 	var data pdu.Segment
 	if s.out, data = s.dig.Begin(s.out, h, n); n > 0 {
-		t.cursor.read(data.In(s.out))
-		s.unsealed = append(s.unsealed, data)
+		s.unfilled = append(s.unfilled, segment{data, t.cursor})
+		t.cursor.advance(n)
+		t.batch = s.batch + 1
 	}
 }
 
@@ -261,7 +292,7 @@ func (s *session) ping() {
 }
 
 // pingTag is no task's, as slots are fewer.
-const pingTag = 0xff
+const pingTag = slotMask
 
 // address enters the LUN into a header.
 func (s *session) address(h *pdu.Header) { binary.BigEndian.PutUint16(h[pdu.AtLUN:], s.scsi.Address()) }
@@ -269,7 +300,7 @@ func (s *session) address(h *pdu.Header) { binary.BigEndian.PutUint16(h[pdu.AtLU
 // Abort sends ABORT TASK. The response has the task's tag with abortBit.
 func (s *session) Abort(slot int) {
 	const abortTask = 1
-	t := &s.commands[slot]
+	t := s.commands[slot]
 	t.abortSent = true
 	h := pdu.Header{0: byte(pdu.TaskReq), 1: abortTask}
 	s.address(&h)
@@ -282,7 +313,7 @@ func (s *session) Abort(slot int) {
 const abortBit = 1 << 31
 
 // resetSlot is the slot in the tag of a reset. It is no task's.
-const resetSlot = 0xfe
+const resetSlot = slotMask - 1
 
 func (s *session) Reset() <-chan error {
 	const unitReset = 5
@@ -296,8 +327,13 @@ func (s *session) Reset() <-chan error {
 	return answer
 }
 
-// release ends a command.
+// release ends a command. A target may answer before it has all data: then the sender may still be
+// reading the request's pieces.
 func (s *session) release(t *command) {
+	if t.batch == s.batch {
+		s.copying.Lock()
+		defer s.copying.Unlock()
+	}
 	if t.r2t.n != 0 {
 		s.solicited = slices.DeleteFunc(s.solicited, func(o *command) bool { return o == t })
 	}

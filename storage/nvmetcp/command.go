@@ -1,6 +1,10 @@
 package nvmetcp
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"ringo/storage/burst"
+)
 
 var le = binary.LittleEndian
 
@@ -53,7 +57,7 @@ type command struct {
 	short   bool   // the controller may send less data than was asked for
 	// maxRetries is how often it may be sent again after a status without Do Not Retry.
 	maxRetries int
-	owner      interface{ ended() }
+	owner      interface{ ended(*burst.Burst) }
 
 	// The outcome: err is block.ErrNotSent, block.ErrUnanswered, a status, or nil.
 	err    error

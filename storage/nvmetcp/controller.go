@@ -27,7 +27,9 @@ type controller struct {
 	config    *Config
 	portal    string
 	host      hostID
-	admin, io *queue
+	admin, io *queue                   // io is the first I/O queue, which has the reservation commands too
+	extra     atomic.Pointer[[]*queue] // the other I/O queues
+	crowded   signal                   // asks for another
 	abilities
 	life    context.Context // its cause says why the controller was given up
 	fail    context.CancelCauseFunc
@@ -54,7 +56,7 @@ func (s signal) raise() {
 
 // connect makes a controller and reads the namespace. ctx bounds only that.
 func connect(ctx context.Context, config *Config, portal string, host hostID) (*controller, namespace, error) {
-	c := &controller{config: config, portal: portal, host: host, recheck: make(signal, 1)}
+	c := &controller{config: config, portal: portal, host: host, recheck: make(signal, 1), crowded: make(signal, 1)}
 	c.life, c.fail = context.WithCancelCause(context.Background())
 	limit := config.timeouts.connect
 	overdue := time.AfterFunc(limit, func() { c.fail(fmt.Errorf("no answer within %v", limit)) })
@@ -83,7 +85,7 @@ func (c *controller) close(why error) {
 // start takes the controller through its initialization. It calls step before each exchange.
 func (c *controller) start(step func()) (ns namespace, err error) {
 	const anyController = 0xffff
-	if c.admin, err = c.dial(step, adminDepth, fabricsCapsule); err != nil {
+	if c.admin, err = c.dial(c.life, c.fail, step, adminDepth, fabricsCapsule); err != nil {
 		return ns, err
 	}
 	id, err := c.join(c.admin, 0, anyController)
@@ -100,8 +102,9 @@ func (c *controller) start(step func()) (ns namespace, err error) {
 		return ns, err
 	}
 	step()
-	const featureQueues, featureEvents = 0x07, 0x0b
-	if _, err := c.admin.exec(c.life, newEntry(opSetFeatures, 0, featureQueues, 0), nil); err != nil {
+	const featureEvents = 0x0b
+	queues, err := c.askForQueues()
+	if err != nil {
 		return ns, fmt.Errorf("asking for an I/O queue: %w", err)
 	}
 	if c.events != 0 {
@@ -113,7 +116,7 @@ func (c *controller) start(step func()) (ns namespace, err error) {
 	if ns, err = c.readNamespace(); err != nil {
 		return ns, err
 	}
-	if c.io, err = c.dial(step, c.depth, c.capsule); err != nil {
+	if c.io, err = c.dial(c.life, c.fail, step, c.depth, c.capsule); err != nil {
 		return ns, err
 	}
 	if _, err := c.join(c.io, 1, id); err != nil {
@@ -122,18 +125,19 @@ func (c *controller) start(step func()) (ns namespace, err error) {
 	c.running.Store(true)
 	c.work.Go(c.watchCommands)
 	c.work.Go(c.awaitEvents)
+	c.work.Go(func() { c.addQueues(id, queues) })
 	return ns, nil
 }
 
-// dial opens the connection of a queue, which lasts as long as the controller.
-func (c *controller) dial(step func(), depth int, capsule uint32) (*queue, error) {
+// dial opens the connection of a queue, which lasts as long as life. fail must end life.
+func (c *controller) dial(life context.Context, fail func(error), step func(), depth int, capsule uint32) (*queue, error) {
 	step()
-	conn, err := c.config.Dial(c.life, "tcp", c.portal)
+	conn, err := c.config.Dial(life, "tcp", c.portal)
 	if err != nil {
 		return nil, err
 	}
 	c.work.Go(func() {
-		<-c.life.Done()
+		<-life.Done()
 		if tcp, ok := conn.(interface{ SetLinger(int) error }); ok {
 			_ = tcp.SetLinger(0) // what TCP has not delivered must not arrive later
 		}
@@ -146,7 +150,7 @@ func (c *controller) dial(step func(), depth int, capsule uint32) (*queue, error
 	}
 	step()
 	q := newQueue(conn, f, depth, capsule)
-	c.work.Go(func() { q.run(c.fail) })
+	c.work.Go(func() { q.run(fail) })
 	return q, nil
 }
 

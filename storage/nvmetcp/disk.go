@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // heldPause is between two looks at the held requests, if nothing else happens.
@@ -156,16 +157,19 @@ func (y *relay) proceed(send bool, err error) {
 	if send {
 		y.disk.submit(&y.Request)
 	} else if err != nil {
-		y.finish(err)
+		y.finish(err, nil)
 	}
 }
 
-// Complete takes the result of an attempt.
-func (y *relay) Complete(*block.Request, bool) {
+// Complete implements block.Completer.
+func (y *relay) Complete(r *block.Request, _ bool) { y.CompleteIn(r, nil) }
+
+// CompleteIn takes the result of an attempt.
+func (y *relay) CompleteIn(_ *block.Request, b *burst.Burst) {
 	d := y.disk
 	s, again := y.Err.(retryable)
 	if again = again && (s.busy() || s.pathError() || y.failures < maxFailures); !again && !undelivered(y.Err) {
-		y.finish(y.Err)
+		y.finish(y.Err, b)
 		return
 	}
 	d.mu.Lock()
@@ -182,7 +186,7 @@ func (y *relay) Complete(*block.Request, bool) {
 	d.hold(y)
 }
 
-func (y *relay) finish(err error) {
+func (y *relay) finish(err error, b *burst.Burst) {
 	d := y.disk
 	d.mu.Lock()
 	r := y.user
@@ -192,7 +196,7 @@ func (y *relay) finish(err error) {
 	y.user, y.Pieces = nil, nil
 	d.spare = append(d.spare, y)
 	d.mu.Unlock()
-	r.Finish(err, false)
+	b.Finish(r, err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.pending--; d.pending == 0 {

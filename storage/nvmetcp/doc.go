@@ -1,7 +1,7 @@
 // Package nvmetcp is an NVMe/TCP initiator. A namespace is opened as a Registry, which many nodes
 // write to, or as the Disk of one VM. The caller supplies the connections.
 //
-// Each portal is a path with a controller of its own, which has an admin queue and one I/O queue.
+// Each portal is a path with a controller of its own, which has an admin queue and I/O queues.
 // Type multipath keeps the paths connected and sends each request once, by a path in the best ANA
 // state. Registry adds keys to that. Disk is a layer above it that holds and repeats requests.
 //
@@ -15,5 +15,5 @@
 // Sources: NVM Express Base Specification 2.1, NVM Command Set Specification 1.1, NVMe over TCP
 // Transport Specification 1.1.
 //
-// Imports allowed: internal/inplace, internal/oplock, storage/block.
+// Imports allowed: internal/inplace, internal/oplock, storage/block, storage/burst.
 package nvmetcp

@@ -32,7 +32,7 @@ const maxTransfer = 1 << 20
 // abilities is what a controller says of itself.
 type abilities struct {
 	model, serial                        string
-	depth                                int    // of the I/O queue
+	depth                                int    // of an I/O queue
 	transfer, capsule                    uint32 // longest data of a command; of a capsule
 	zeroBytes                            uint64 // longest range of Write Zeroes
 	discardBlocks                        uint64 // longest range of Dataset Management

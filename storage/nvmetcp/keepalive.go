@@ -38,7 +38,7 @@ func (c *controller) outwait(answer waiter, restarted time.Time) bool {
 		return false
 	}
 	c.silentSince.Store(new(time.Now()))
-	for end := restarted.Add(c.kato); ahead(end) && c.io.has(func(o *command) bool { return o.costly }); {
+	for end := restarted.Add(c.kato); ahead(end) && c.has(func(o *command) bool { return o.costly }); {
 		if answer.within(min(heldPause, time.Until(end))) {
 			return true
 		}
@@ -47,16 +47,22 @@ func (c *controller) outwait(answer waiter, restarted time.Time) bool {
 }
 
 // watchCommands gives the controller up when it keeps a command for too long, or when TCP cannot
-// deliver to its I/O queue.
+// deliver to one of its I/O queues.
 func (c *controller) watchCommands() {
 	t := &c.config.timeouts
-	tcp, _ := c.io.conn.(interface{ Stalled() time.Duration })
 	for sleep(c.life, t.tick) {
-		switch age := time.Duration(max(c.admin.tick(), c.io.tick())) * t.tick; {
+		ticks, stalled := c.admin.tick(), time.Duration(0)
+		for q := range c.ioQueues() {
+			ticks = max(ticks, q.tick())
+			if tcp, ok := q.conn.(interface{ Stalled() time.Duration }); ok {
+				stalled = max(stalled, tcp.Stalled())
+			}
+		}
+		switch age := time.Duration(ticks) * t.tick; {
 		case !c.alive():
 		case age > t.command:
 			c.fail(fmt.Errorf("%w a command has had no answer for %v", errStuck, t.command))
-		case tcp != nil && tcp.Stalled() > t.undelivered:
+		case stalled > t.undelivered:
 			c.fail(fmt.Errorf("%w TCP has delivered nothing to its I/O queue for %v", errStuck, t.undelivered))
 		}
 	}

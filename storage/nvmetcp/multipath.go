@@ -302,7 +302,7 @@ func (m *multipath) disconnect(why error, match func(*block.Request) bool) {
 		return ok && match(t.request)
 	}
 	for _, p := range m.allPaths() {
-		if c := m.current(p); c != nil && c.io.has(matches) {
+		if c := m.current(p); c != nil && c.has(matches) {
 			c.fail(why)
 		}
 	}

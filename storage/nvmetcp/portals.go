@@ -57,7 +57,7 @@ func (m *multipath) SetPortals(portals []string) error {
 func (m *multipath) retire(p *path) {
 	for tries := 0; sleep(m.life, retirePause); {
 		c := m.current(p)
-		idle := c == nil || !c.io.has(func(*command) bool { return true })
+		idle := c == nil || !c.has(func(*command) bool { return true })
 		m.mu.Lock()
 		c = p.controller
 		replaced := slices.ContainsFunc(m.paths, func(o *path) bool {

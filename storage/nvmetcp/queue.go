@@ -5,9 +5,11 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 const (
@@ -27,7 +29,8 @@ const (
 type queue struct {
 	conn net.Conn
 	framing
-	capsule uint32 // longest in-capsule data
+	capsule uint32       // longest in-capsule data
+	tasks   atomic.Int32 // requests that it has
 
 	mu      sync.Mutex // protects the fields below, and the progress of commands
 	work    sync.Cond  // for the sender
@@ -82,7 +85,7 @@ func (q *queue) run(fail func(error)) {
 	}
 	q.mu.Unlock()
 	for c := over.pop(); c != nil; c = over.pop() {
-		c.owner.ended()
+		c.owner.ended(nil)
 	}
 }
 
@@ -157,7 +160,7 @@ func (q *queue) has(match func(*command) bool) bool {
 // waiter owns a command of the initiator's own.
 type waiter chan struct{}
 
-func (w waiter) ended() { close(w) }
+func (w waiter) ended(*burst.Burst) { close(w) }
 
 // within reports whether the command ends within a time.
 func (w waiter) within(d time.Duration) bool {

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"ringo/internal/inplace"
+	"ringo/storage/burst"
 )
 
 const receiveBuffer = 64 << 10
@@ -14,6 +15,7 @@ const receiveBuffer = 64 << 10
 type receiver struct {
 	*queue
 	in      *inplace.Reader
+	bursts  burst.Series
 	header  [shortHeader]byte
 	digest  [digestBytes]byte
 	padding [maxHeader]byte
@@ -22,6 +24,8 @@ type receiver struct {
 // receive handles PDUs until the connection fails or the target breaks the protocol.
 func (q *queue) receive() error {
 	r := &receiver{queue: q, in: inplace.NewReader(q.conn, receiveBuffer)}
+	r.in.Idle = r.bursts.End
+	defer r.bursts.End()
 	for {
 		if err := r.pdu(); err != nil {
 			return err
@@ -81,7 +85,8 @@ func (q *queue) find(id uint16) (*command, error) {
 }
 
 // answer takes the completion of a command.
-func (q *queue) answer(id uint16, s status, retry bool, result uint64) error {
+func (r *receiver) answer(id uint16, s status, retry bool, result uint64) error {
+	q := r.queue
 	q.mu.Lock()
 	c, err := q.find(id)
 	switch {
@@ -108,7 +113,7 @@ func (q *queue) answer(id uint16, s status, retry bool, result uint64) error {
 	over := q.settle(c)
 	q.mu.Unlock()
 	if over {
-		c.owner.ended()
+		c.owner.ended(r.bursts.Burst())
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (q *queue) send() error {
 			q.mu.Lock()
 			if c.uses--; q.settle(c) {
 				q.mu.Unlock()
-				c.owner.ended()
+				c.owner.ended(nil)
 				q.mu.Lock()
 			}
 		case len(s.buffer) > 0:

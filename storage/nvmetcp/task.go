@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // task is a request on one controller. It runs as one command after the other, each as long as the
@@ -13,6 +14,7 @@ type task struct {
 	command
 	paths      *multipath
 	controller *controller
+	queue      *queue
 	request    *block.Request
 	sector     uint64
 	done, step uint64 // bytes of the request: in earlier commands; in this one
@@ -31,6 +33,8 @@ func (m *multipath) submit(r *block.Request) {
 		r.Finish(err, false)
 		return
 	}
+	t.queue = t.controller.pickQueue(r)
+	t.queue.tasks.Add(1)
 	t.issue(cursor{pieces: r.Pieces})
 }
 
@@ -100,14 +104,14 @@ func (t *task) issue(data cursor) {
 	case block.Flush:
 		t.step, t.entry = left, newEntry(opFlush, id)
 	}
-	if !c.io.submit(&t.command) {
+	if !t.queue.submit(&t.command) {
 		t.err = block.ErrNotSent
-		t.ended()
+		t.ended(nil)
 	}
 }
 
 // ended goes on with the next command, or completes the request.
-func (t *task) ended() {
+func (t *task) ended(b *burst.Burst) {
 	m, r, err := t.paths, t.request, t.err
 	if t.damaged {
 		m.mu.Lock()
@@ -120,8 +124,9 @@ func (t *task) ended() {
 		t.issue(t.rest)
 		return
 	}
+	t.queue.tasks.Add(-1)
 	*t = task{}
-	r.Finish(err, false)
+	b.Finish(r, err)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.unused = append(m.unused, t)

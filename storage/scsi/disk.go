@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // Disk is a LUN of a target.
@@ -228,9 +229,11 @@ func (d *Disk) recycle(t *task) {
 }
 
 // finish completes tasks that have ended.
-func (d *Disk) finish(over list) {
+func (d *Disk) finish(over list) { d.finishIn(over, nil) }
+
+func (d *Disk) finishIn(over list, b *burst.Burst) {
 	for t := over.pop(); t != nil; t = over.pop() {
-		t.finish(d)
+		t.finish(d, b)
 	}
 }
 

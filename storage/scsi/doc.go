@@ -18,5 +18,5 @@
 //
 // Sources: SAM-5, SPC-4, SBC-3.
 //
-// Imports allowed: storage/block.
+// Imports allowed: storage/block, storage/burst.
 package scsi

@@ -37,7 +37,7 @@ func (s *Session) leaveToOthers(writes func(*Session) bool) bool {
 	}
 	for _, p := range s.d.paths {
 		if o := p.session; o != nil && o.load+imbalance <= s.load && o.resting && o.open && !o.pause && o.rank == s.rank &&
-			o.used < min(o.depth, Slots-spareSlots) && o.link.Ready() && writes(o) {
+			!o.full(spareSlots) && o.link.Ready() && writes(o) {
 			o.more.Signal()
 			return true
 		}

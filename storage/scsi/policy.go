@@ -52,7 +52,7 @@ func (d failover) next(s *Session) *task {
 	if s.used >= s.depth {
 		return nil
 	}
-	if t := s.internal.pop(); t != nil || !s.open || s.pause || s.rank != d.best || s.rank == rankUnavailable {
+	if t := s.internal.pop(); t != nil || !s.open || s.pause || s.full(0) || s.rank != d.best || s.rank == rankUnavailable {
 		return t
 	}
 	switch {

@@ -123,7 +123,7 @@ func (r *Registry) accept(t *task, _ bool) error {
 const spareSlots = 4
 
 func (r *Registry) next(s *Session) *task {
-	if t := s.internal.pop(); t != nil || !s.up() || s.pause || s.used >= min(s.depth, Slots-spareSlots) {
+	if t := s.internal.pop(); t != nil || !s.up() || s.pause || s.full(spareSlots) {
 		return t
 	}
 	writes := r.registered(s) && r.checked == r.doubts
@@ -218,7 +218,7 @@ func (r *Registry) tick(s *Session, now time.Time) {
 		return
 	}
 	for _, t := range s.tasks {
-		if t != nil && now.Sub(t.sent) >= r.d.config.Timeouts.NopInterval && s.used < Slots-1 {
+		if t != nil && now.Sub(t.sent) >= r.d.config.Timeouts.NopInterval && s.used < s.slots()-1 {
 			s.internal.push(&task{cdb: CDB{0: testUnitReady}, reply: make(chan struct{}, 1)})
 			s.more.Signal()
 			return

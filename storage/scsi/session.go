@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // Session is a path from one Connect until its link fails. The disk's lock protects it, so that
@@ -18,11 +19,12 @@ type Session struct {
 	cleanedUp chan struct{} // closed when its goroutines have ended and its tasks are requeued
 	err       error         // why it has ended
 
-	resting   bool // the sender waits for more
-	internal  list // the initiator's own commands, which go first
-	again     list // a Registry's requests that have begun on this session, and go on there
-	ended     list // tasks that Unlock completes
-	tasks     [Slots]*task
+	resting   bool    // the sender waits for more
+	internal  list    // the initiator's own commands, which go first
+	again     list    // a Registry's requests that have begun on this session, and go on there
+	ended     list    // tasks that Unlock completes
+	tasks     []*task // by slot; it grows with the queue
+	free      []int   // slots
 	used      int
 	load      int    // bytes of the tasks
 	sequence  uint32 // counts the commands
@@ -51,7 +53,7 @@ var (
 
 func newSession(d *Disk, l Link) *Session {
 	s := &Session{d: d, link: l, group: l.Group(), limit: l.MaxTransfer(), gone: make(chan struct{}), cleanedUp: make(chan struct{})}
-	s.lun, s.depth = samAddress(d.config.LUN), Slots
+	s.lun, s.depth = samAddress(d.config.LUN), MaxSlots
 	s.more.L = &d.mu
 	l.Attach(s)
 	return s
@@ -61,11 +63,14 @@ func newSession(d *Disk, l Link) *Session {
 func (s *Session) Lock() { s.d.mu.Lock() }
 
 // Unlock unlocks the session, and completes the requests that have ended meanwhile.
-func (s *Session) Unlock() {
+func (s *Session) Unlock() { s.UnlockIn(nil) }
+
+// UnlockIn is Unlock with the completions as part of a burst, which may be nil.
+func (s *Session) UnlockIn(b *burst.Burst) {
 	over := s.ended
 	s.ended = list{}
 	s.d.mu.Unlock()
-	s.d.finish(over)
+	s.d.finishIn(over, b)
 }
 
 // Fail ends the session. It is locked.
@@ -117,7 +122,7 @@ func (s *Session) Pending() bool {
 // Next gives a slot to the next command that may be sent, and reports whether there is one. The
 // session is locked.
 func (s *Session) Next(c *Command) bool {
-	if s.used == Slots || !s.link.Ready() {
+	if s.used >= s.slots() || !s.link.Ready() {
 		return false
 	}
 	t := s.d.policy.next(s)
@@ -129,9 +134,11 @@ func (s *Session) Next(c *Command) bool {
 		u.transfer = min(u.transfer, uint64(s.limit))
 		t.prepare(&u)
 	}
-	slot := 0
-	for s.tasks[slot] != nil {
-		slot++
+	slot := len(s.tasks)
+	if last := len(s.free) - 1; last >= 0 {
+		slot, s.free = s.free[last], s.free[:last]
+	} else {
+		s.tasks = append(s.tasks, nil)
 	}
 	t.slot, t.sequence, t.sent, t.abortSent, t.got = slot, s.sequence, time.Now(), false, 0
 	s.tasks[slot], s.used, s.sequence = t, s.used+1, s.sequence+1
@@ -240,6 +247,6 @@ func (s *Session) reclaimTasks() (over list, staleWrites bool) {
 
 // release takes a task out of its slot.
 func (s *Session) release(t *task) {
-	s.tasks[t.slot] = nil
+	s.tasks[t.slot], s.free = nil, append(s.free, t.slot)
 	s.used, s.load = s.used-1, s.load-int(t.n)
 }

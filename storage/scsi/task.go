@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 )
 
 // task is an internal command, or a request that becomes a series of commands.
@@ -152,12 +153,12 @@ func (t *task) send(data []byte) {
 }
 
 // finish completes the task. No lock is held.
-func (t *task) finish(d *Disk) {
+func (t *task) finish(d *Disk, b *burst.Burst) {
 	if t.request == nil {
 		t.reply <- struct{}{}
 		return
 	}
-	t.request.Finish(t.err, false)
+	b.Finish(t.request, t.err)
 	d.recycle(t)
 }
 

@@ -34,6 +34,9 @@ type Link interface {
 
 	// Ready reports whether the link takes another command.
 	Ready() bool
+	// Room returns how many more commands the target has offered to take. Without such an offer it is 0,
+	// and the link gets only slots below Slots.
+	Room() int
 	// LastReceived returns when the target last answered.
 	LastReceived() time.Time
 	// Abort asks for the end of the command in a slot.
@@ -46,12 +49,15 @@ type Link interface {
 	Drop()
 }
 
-// Slots is the most commands that a session has in flight.
-const Slots = 64
+// A session has up to Slots commands in flight, or MaxSlots as far as its link has Room.
+const (
+	Slots    = 64
+	MaxSlots = 512 + spareSlots
+)
 
 // Command is a SCSI command on its way through a link.
 type Command struct {
-	Slot  int
+	Slot  int // one that the link has had before, or the next higher
 	CDB   CDB
 	Write bool // data go to the target
 	// The data are Length bytes of Pieces, after the first Skip.

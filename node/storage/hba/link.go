@@ -68,6 +68,7 @@ func newLink(t *transport, portal string, n *ringdisk.Nexus) *link {
 func (l *link) Group() int              { return 0 }
 func (l *link) MaxTransfer() uint32     { return min(l.nexus.MaxTransfer, scsiring.MaxTransfer) &^ 4095 }
 func (l *link) Ready() bool             { return l.held < 0 }
+func (l *link) Room() int               { return 0 }
 func (l *link) LastReceived() time.Time { return l.lastReceived }
 func (l *link) Logout()                 { l.session.Fail(block.ErrGone) }
 

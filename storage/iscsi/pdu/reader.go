@@ -28,12 +28,19 @@ func (r *Reader) Read(h *Header) (data []byte, err error) {
 	return r.Data(h)
 }
 
-// Header takes the headers of the next PDU. Data or Stream must follow.
-func (r *Reader) Header(h *Header) error {
+func (r *Reader) source() *inplace.Reader {
 	if r.in == nil {
 		r.in = inplace.NewReader(r.From, 64<<10)
 	}
-	if err := r.in.Fill(h[:]); err != nil {
+	return r.in
+}
+
+// OnIdle has f called whenever the reader may have to wait for bytes.
+func (r *Reader) OnIdle(f func()) { r.source().Idle = f }
+
+// Header takes the headers of the next PDU. Data or Stream must follow.
+func (r *Reader) Header(h *Header) error {
+	if err := r.source().Fill(h[:]); err != nil {
 		return err
 	}
 	sum, err := r.pass(int(h[4])*4, r.Digests.Header, update(r.Digests.Header, 0, h[:]), nil)

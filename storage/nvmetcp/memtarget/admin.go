@@ -31,10 +31,7 @@ const (
 	eventReservation = 0x80_00_06
 )
 
-const (
-	queueEntries = 32
-	anaGroup     = 2
-)
+const anaGroup = 2
 
 type controller struct {
 	admin   *conn
@@ -92,9 +89,10 @@ func (m *command) connect() (status uint16, result uint64) {
 	q, t := m.conn, m.conn.target
 	name := func(at int) string { return string(bytes.TrimRight(m.data[at:at+256], "\x00")) }
 	host, id, entries := [16]byte(m.data), int(le.Uint16(m.data[16:])), int(uint16(m.dword(11)))
-	admin := m.dword(10)>>16 == 0
+	number := int(m.dword(10) >> 16)
+	admin := number == 0
 	switch {
-	case name(256) != t.Name || entries == 0 || entries >= queueEntries || admin && id != 0xffff:
+	case name(256) != t.Name || entries == 0 || entries >= t.Entries || admin && id != 0xffff:
 		return connectInvalid, 0
 	case t.Hosts != nil && !slices.Contains(t.Hosts, name(512)):
 		return connectHost, 0
@@ -109,7 +107,10 @@ func (m *command) connect() (status uint16, result uint64) {
 		id, t.controllers = len(t.controllers), append(t.controllers, c)
 	case id >= len(t.controllers) || t.controllers[id].host != host || !t.controllers[id].enabled || t.controllers[id].admin.closed:
 		return connectInvalid, 0
+	case number > t.Queues || slices.ContainsFunc(t.conns, func(o *conn) bool { return o.controller == t.controllers[id] && o.number == number }):
+		return connectInvalid, 0
 	}
+	q.number = number
 	q.controller, q.entries, q.noFlowControl = t.controllers[id], entries, m.entry[46]&4 != 0
 	return 0, uint64(id)
 }
@@ -118,7 +119,7 @@ func (m *command) property(c *controller) (status uint16, result uint64) {
 	const set, get = 0, 4
 	switch kind, wide, offset := m.entry[4], m.entry[40] == 1, m.dword(11); {
 	case kind == get && wide && offset == 0:
-		return 0, 1<<37 | 20<<24 | queueEntries - 1
+		return 0, 1<<37 | 20<<24 | uint64(m.conn.target.Entries-1)
 	case kind == set && !wide && offset == 0x14:
 		c.enabled = m.dword(12) == 0x460001
 		c.readyAt = time.Now().Add(m.conn.target.ReadyAfter)
@@ -141,7 +142,11 @@ func (m *command) executeAdmin(c *controller) {
 		if m.entry[40] == 0x0b {
 			c.notices = m.dword(11)
 		}
-		m.complete(0, 0)
+		var result uint64
+		if m.entry[40] == 0x07 { // like Linux, it grants all that it has
+			result = uint64(m.conn.target.Queues-1) * 0x10001
+		}
+		m.complete(0, result)
 	case 0x0a: // Get Features
 		if m.entry[40] == 0x0f {
 			m.complete(0, uint64(c.kato.Milliseconds()))

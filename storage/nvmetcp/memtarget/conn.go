@@ -32,6 +32,7 @@ type conn struct {
 	align   int // of our data
 
 	controller    *controller
+	number        int // of the queue
 	entries       int
 	noFlowControl bool
 	open          map[uint16]*command // not completed, by identifier

@@ -25,6 +25,8 @@ type Target struct {
 
 	MDTS        byte          // commands take 4 KiB << MDTS; 0: any length
 	Capsule     int           // in-capsule data of I/O commands
+	Entries     int           // of a queue; 32 if 0
+	Queues      int           // the I/O queues that a controller grants; 1 if 0
 	Align       int           // of the host's data; 4 if 0
 	Granularity time.Duration // of the keep-alive timer; 1 s if 0
 
@@ -72,6 +74,7 @@ func (t *Target) Serve(l net.Listener) {
 	defer t.mu.Unlock()
 	if t.ports == nil {
 		t.data = make([]byte, t.Size)
+		t.Entries, t.Queues = cmp.Or(t.Entries, 32), cmp.Or(t.Queues, 1)
 		t.Sector, t.Align, t.Granularity = cmp.Or(t.Sector, 512), cmp.Or(t.Align, 4), cmp.Or(t.Granularity, time.Second)
 	}
 	p := &port{listener: l, state: Optimized}
