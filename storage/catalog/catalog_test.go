@@ -64,7 +64,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 	owner(Update{Grant: &Grant{2, 5}})
 	owner(Update{Shorten: 3})
 	owner(Update{AddLeg: &[]string{}})
-	owner(Update{Resync: &Resync{3, 100, 50}})
+	owner(Update{Resync: &Resync{Leg: 3, Total: 100, Left: 50}})
 	do("a", Change{Join: leg(3)})
 	do("a", Change{Drop: []LegRef{*leg(3)}})
 	owner(Update{RemoveLeg: 3})

@@ -26,6 +26,35 @@ type Resync struct {
 	Leg   uint32 `json:"leg"`
 	Total uint64 `json:"total,omitempty"`
 	Left  uint64 `json:"left,omitempty"`
+	// Copied is how many bytes from the start the leg has up to date, for as long as it has this Fence and
+	// the volume this epoch. Earlier versions drop these fields, and their resyncs start over.
+	Copied uint64 `json:"copied,omitempty"`
+	Fence  uint64 `json:"fence,omitempty"`
+	// Inherited is Copied as it was at the live migration that began this epoch.
+	Inherited uint64 `json:"inherited,omitempty"`
+}
+
+// Inherited returns how many bytes from the start the leg had up to date when this epoch began.
+func (g *Leg) Inherited() uint64 {
+	if g.Resync == nil || g.Resync.Fence != g.Fence {
+		return 0
+	}
+	return g.Resync.Inherited
+}
+
+// passResyncs ends the epoch of the legs' progress. Only a live migration keeps it: its source has sent all
+// writes to those legs, and has had their answers.
+func (v *Volume) passResyncs(migrated bool) {
+	for i, g := range v.Legs {
+		if g.Resync == nil {
+			continue
+		}
+		next := Resync{Leg: g.Resync.Leg, Total: g.Resync.Total, Left: g.Resync.Left}
+		if migrated {
+			next.Fence, next.Inherited = g.Resync.Fence, g.Resync.Copied
+		}
+		v.Legs[i].Resync = &next
+	}
 }
 
 // LegState says what a leg holds.

@@ -43,12 +43,13 @@ func (s *State) takeOver(v *Volume, to string, h Holder) {
 		// A repair writes to a current leg only what another one has.
 		v.Unequal = v.Unequal || v.Holder.Kind != Repair && v.Count(Current) > 1
 	}
-	s.handOver(v, to, h)
+	s.handOver(v, to, h, false)
 	v.Handed = false
 }
 
 // handOver gives a volume a new owner, or none. The last one has no write in flight.
-func (s *State) handOver(v *Volume, to string, h Holder) {
+func (s *State) handOver(v *Volume, to string, h Holder, migrated bool) {
+	v.passResyncs(migrated)
 	if v.Owner != "" {
 		v.Stamped = Stamp{}
 	}
@@ -132,7 +133,7 @@ func (s *State) update(from string, u *Update) error {
 	v.Sealed, v.Unequal = v.Sealed || u.Seal, v.Unequal && !u.Equal
 	switch u.Release {
 	case Drained:
-		s.handOver(v, "", Holder{})
+		s.handOver(v, "", Holder{}, false)
 		v.Stamped = u.Stamped
 	case Undrained:
 		s.takeOver(v, "", Holder{})
@@ -217,7 +218,7 @@ func (s *State) MoveVMs(to map[string]string, drained bool) {
 		return moves && v.Holder.Kind == HAVM
 	}, func(v *Volume) {
 		if drained {
-			s.handOver(v, to[v.Holder.Name], v.Holder)
+			s.handOver(v, to[v.Holder.Name], v.Holder, true)
 		} else {
 			s.takeOver(v, to[v.Holder.Name], v.Holder)
 		}

@@ -99,7 +99,7 @@ func (r *repairer) resync(ctx context.Context, number uint32, skip bool) error {
 	total := uint64(0)
 	if err == nil {
 		err = r.copyAroundErrors(skip, func() error {
-			return r.legs.mirror.Resync(&l.mirror, r.legs.mirror.Size(), empty, r.pace(ctx, number, &total))
+			return r.legs.mirror.Resync(&l.mirror, r.legs.mirror.Size(), empty, r.pace(ctx, l, &total))
 		})
 	}
 	if err == nil {
@@ -132,6 +132,10 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	}
 	r.updating.Lock()
 	defer r.updating.Unlock()
+	_, before, err := r.legs.owner()
+	if err != nil {
+		return nil, false, err
+	}
 	if err := errors.Join(r.update(catalog.Update{Grant: &catalog.Grant{}}), r.update(catalog.Update{Resync: &catalog.Resync{Leg: number}})); err != nil {
 		return nil, false, err
 	}
@@ -144,6 +148,9 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 		return nil, false, catalog.ErrStale
 	}
 	l = r.legs.add(s, g)
+	if was := l.in(before); was != nil {
+		l.mirror.Inherited = was.Inherited()
+	}
 	if _, err = readHeader(l); err == nil {
 		// The catalog counts more labels than the owner does after a return of slabs that was lost.
 		err = l.slabs.Label(0, max(r.space.labels(), v.Labelled), r.legs.pool.Era, s.Clock)
@@ -155,12 +162,13 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 }
 
 // pace limits the rate of a resync, and reports its progress.
-func (r *repairer) pace(ctx context.Context, number uint32, total *uint64) mirror.Pace {
+func (r *repairer) pace(ctx context.Context, l *leg, total *uint64) mirror.Pace {
 	var reported time.Time
 	return func(bytes, left uint64) error {
 		if *total = max(*total, left); time.Since(reported) >= progressInterval {
 			reported = time.Now()
-			_ = r.commit(catalog.Update{Resync: &catalog.Resync{Leg: number, Total: *total, Left: left}}) // it only informs
+			progress := catalog.Resync{Leg: l.number, Total: *total, Left: left, Copied: l.mirror.Copied, Fence: l.fence}
+			_ = r.commit(catalog.Update{Resync: &progress}) // the last one stays true
 		}
 		return r.manager.pacer.pace(ctx, bytes)
 	}

@@ -40,6 +40,7 @@ type page struct {
 	marked  [pageData]byte
 	stable  [pageData]byte // those of them that all legs have
 	touched [pageData]byte // since the last Sweep
+	written [pageData]byte // by this mirror
 	dirty   bool           // the legs have something else than marked
 }
 
@@ -85,6 +86,7 @@ func (b *bitmap) set(first, end uint64) bool {
 	for region := first; region < end; region++ {
 		p, at, mask := b.find(region)
 		p.marked[at] |= mask
+		p.written[at] |= mask
 		if p.touched[at] |= mask; p.stable[at]&mask == 0 {
 			p.dirty, stable = true, false
 		}
@@ -97,6 +99,13 @@ func (b *bitmap) isMarked(region uint64) bool {
 	defer b.mu.Unlock()
 	p, at, mask := b.find(region)
 	return p.marked[at]&mask != 0
+}
+
+func (b *bitmap) wasWritten(region uint64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p, at, mask := b.find(region)
+	return p.written[at]&mask != 0
 }
 
 // flush writes the dirty pages to all legs. Writers that wait meanwhile share the next one.

@@ -33,6 +33,11 @@ type Leg struct {
 	Data, Bitmap block.Disk
 	// Distance ranks the legs for reads, the lowest first. It must be cheap.
 	Distance func() int
+	// Inherited is how many bytes from the start it had up to date before this mirror's first write. Resync
+	// copies only what was written there since.
+	Inherited uint64
+	// Copied is how many bytes from the start Resync has brought up to date. Only its Pace may read it.
+	Copied uint64
 }
 
 // legs are the attached ones at one time. The current ones come first; the others are being resynced.

@@ -136,3 +136,26 @@ func TestRangeIsReadOnlyFromALegThatHasAllOfIt(t *testing.T) {
 		require.Error(x.t, x.skipSector(MaxBadSectors*512, nil), "the next owner would not learn of it")
 	})
 }
+
+func TestResyncSkipsWhatItInheritsUnlessThatWasWritten(t *testing.T) {
+	onBench(t, true, func(x *bench) {
+		require.NoError(x.t, x.write(region, 1))
+		require.NoError(x.t, errors.Join(x.Sweep(), x.Sweep())) // as while a new leg waits for its turn
+		c := newCopy()
+		c.Inherited = size - 2*region
+		x.Attach(&c.Leg, false)
+		var copied []uint64
+		note := func(_, _ uint64) error {
+			copied = append(copied, c.Copied)
+			return nil
+		}
+		require.NoError(x.t, x.Resync(&c.Leg, size, true, note))
+		require.Equal(x.t, []uint64{region, size - 2*region, size - region}, copied)
+		require.Equal(x.t, x.a.data, c.data)
+
+		x.SetBadRanges([]BadRange{{0, 512, x.a.ID}})
+		copied = nil
+		require.NoError(x.t, x.Resync(&c.Leg, size, true, note))
+		require.Equal(x.t, []uint64{0, 0, 0}, copied, "no progress is passed on beside bad sectors")
+	})
+}

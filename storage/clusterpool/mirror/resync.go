@@ -37,11 +37,14 @@ type Pace func(bytes, left uint64) error
 func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 	var due []uint64
 	for region, end := m.regions(0, size); region < end; region++ {
-		if all || m.bitmap.isMarked(region) {
+		if (all || m.bitmap.isMarked(region)) && (region >= l.Inherited/m.c.Region || m.bitmap.wasWritten(region)) {
 			due = append(due, region)
 		}
 	}
 	for i, region := range due {
+		if l.Copied = region * m.c.Region; m.bad.count.Load() > 0 { // the next owner may not know of them
+			l.Copied = 0
+		}
 		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
 			return err
 		}
