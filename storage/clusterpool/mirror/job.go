@@ -27,6 +27,8 @@ type job struct {
 	self           [1]*block.Request
 	leg            *Leg      // that has the read
 	lock           rangeLock // of a write
+	piece          [1][]byte // of its chunk
+	run            func()    // writeInTurn, kept since a go statement would allocate it each time
 }
 
 var freeJobs = sync.Pool{New: func() any {
@@ -50,10 +52,10 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	case r.Op != block.Read:
 		m.locks.add(&j.lock, r.Offset, r.Length)
 		if !j.writeAtOnce() {
-			go func() {
-				j.lock.wait()
-				j.endWrite(j.write(), nil)
-			}()
+			if j.run == nil {
+				j.run = j.writeInTurn
+			}
+			go j.run()
 		}
 	default:
 		j.read = *r
@@ -90,6 +92,7 @@ func (j *job) end(err error, b *burst.Burst) {
 	m.mu.Unlock()
 	if !j.aborted { // or Abort may still refer to it
 		j.mirror, j.leg, j.read, j.lock = nil, nil, block.Request{}, rangeLock{}
+		j.piece[0] = nil
 		freeJobs.Put(j)
 	}
 	if r != nil {

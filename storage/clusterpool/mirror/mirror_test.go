@@ -94,21 +94,37 @@ func TestMirrorIsADisk(t *testing.T) {
 	})
 }
 
-func TestReadsAndSmallWritesAllocateNothing(t *testing.T) {
+type completions chan error
+
+func (c completions) Complete(r *block.Request, _ bool) { c <- r.Err }
+
+func TestRequestsAllocateNothing(t *testing.T) {
 	if disktest.Race {
 		t.Skip("the race detector allocates")
 	}
+	const large = 2 * maxAtOnce
 	a, b := newCopy(), newCopy()
-	m := tracking(t, a, b)
-	put(t, m, 0)
-	data, read := bytes.Repeat([]byte{2}, 512), make([]byte, 512)
-	batch := []*block.Request{
-		{Op: block.Write, Length: 512, Pieces: [][]byte{data}, Done: disktest.Nobody{}},
-		{Op: block.Read, Length: 512, Pieces: [][]byte{read}, Done: disktest.Nobody{}},
+	for _, c := range []*copyOf{a, b} {
+		c.data = make([]byte, large)
+		c.Data = ram.NewBytes(c.data, false)
 	}
-	require.Zero(t, testing.AllocsPerRun(1000, func() { m.Submit(0, batch) }))
-	require.Equal(t, data, b.data[:512])
-	require.Equal(t, data, read)
+	m := tracking(t, a, b)
+	m.SetSize(large)
+	for _, n := range []int{512, large} {
+		data, read, done := bytes.Repeat([]byte{2}, n), make([]byte, n), make(completions, 1)
+		batch := []*block.Request{
+			{Op: block.Write, Length: uint64(n), Pieces: [][]byte{data}, Done: done},
+			{Op: block.Read, Length: uint64(n), Pieces: [][]byte{read}, Done: done},
+		}
+		require.Zero(t, testing.AllocsPerRun(200, func() {
+			for i := range batch {
+				if m.Submit(0, batch[i:i+1]); <-done != nil {
+					t.Fail()
+				}
+			}
+		}), "%d bytes", n)
+		require.True(t, bytes.Equal(data, b.data[:n]) && bytes.Equal(data, read))
+	}
 }
 
 func TestResyncUnderLoad(t *testing.T) {

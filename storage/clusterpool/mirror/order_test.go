@@ -112,7 +112,7 @@ func TestAbortedReadEndsOnlyWhenItsLegHasAnswered(t *testing.T) {
 func TestWriteThatIsAbortedAtOnceSendsNothing(t *testing.T) {
 	onBench(t, true, func(x *bench) {
 		require.NoError(x.t, x.write(0, 1))
-		j := &job{mirror: x.Mirror, op: block.Write, length: 512} // its request was given back
+		j := &job{mirror: x.Mirror, op: block.Write, length: 512, aborted: true} // its request was given back
 		x.active = append(x.active, j)
 		x.locks.add(&j.lock, 0, 512)
 		x.onData(x.a, block.Write, faulty.ErrHold)

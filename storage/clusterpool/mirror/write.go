@@ -69,6 +69,11 @@ func (j *job) endWrite(err error, b *burst.Burst) {
 	j.end(err, b)
 }
 
+func (j *job) writeInTurn() {
+	j.lock.wait()
+	j.endWrite(j.write(), nil)
+}
+
 // write carries out a write or a discard, whose range is locked.
 func (j *job) write() error {
 	m := j.mirror
@@ -98,7 +103,8 @@ func (j *job) writeChunk(from, n uint64) error {
 	if !j.copy(b.Bytes, from) {
 		return block.ErrAborted
 	}
-	r := block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: [][]byte{b.Bytes}}
+	j.piece[0] = b.Bytes
+	r := block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: j.piece[:]}
 	return j.wrote(from, n, m.writeAll(r, dataOf, nil))
 }
 
@@ -201,17 +207,50 @@ func (m *Mirror) settle(w *legWrites) error {
 
 // writeAll sends a request to the attached legs, except one, and waits for the result.
 func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
-	done := make(legSignal)
-	w := &legWrites{done: done, queue: m.firstQueue()}
-	w.send(m.legs.Load().all, r, disk, except)
-	<-done
-	return m.settle(w)
+	w := awaitedWrites.Get().(*awaitedWrite)
+	w.legs.done, w.legs.queue = w, m.firstQueue()
+	w.legs.send(m.legs.Load().all, r, disk, except)
+	w.wait()
+	var err error
+	if !w.legs.succeeded() {
+		err = m.settle(&w.legs)
+	}
+	w.legs = legWrites{}
+	awaitedWrites.Put(w)
+	return err
 }
 
-// legSignal is a legWaiter that is closed.
-type legSignal chan struct{}
+// awaitedWrite is the state of one writeAll.
+type awaitedWrite struct {
+	legs legWrites
 
-func (s legSignal) legsAnswered(*burst.Burst) { close(s) }
+	mu       sync.Mutex // protects answered
+	wake     sync.Cond
+	answered bool
+}
+
+var awaitedWrites = sync.Pool{New: func() any {
+	w := new(awaitedWrite)
+	w.wake.L = &w.mu
+	return w
+}}
+
+// legsAnswered implements legWaiter.
+func (w *awaitedWrite) legsAnswered(*burst.Burst) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.answered = true
+	w.wake.Signal()
+}
+
+func (w *awaitedWrite) wait() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for !w.answered {
+		w.wake.Wait()
+	}
+	w.answered = false
+}
 
 func dataOf(l *Leg) block.Disk   { return l.Data }
 func bitmapOf(l *Leg) block.Disk { return l.Bitmap }
