@@ -60,7 +60,9 @@ func (n *Node) trackDevices(tx store.Tx) {
 	}
 	add := func(d *bundle.VM) {
 		for _, k := range d.DisksAndMedia() {
-			names.OfVMs = append(names.OfVMs, k.Device)
+			if k.Device != "" {
+				names.OfVMs = append(names.OfVMs, k.Device)
+			}
 		}
 	}
 	for i := range b.VMs {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +13,7 @@ import (
 	"ringo/node/nodetest"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/testkit/cputime"
 )
 
 func liveHeap() float64 {
@@ -28,7 +30,7 @@ func smallVM(i int) []byte {
 	return fmt.Appendf(nil, "name: vm%d\nmachine: ringo-2\nmemory: 2M\nkernel: talk\ndisks: [{ram: 1M}]\nnics: [{network: lan}]\n", i)
 }
 
-// TestDefinitionsKeepNoOldSettings: each change parses all definitions, and a VM must not keep that result.
+// TestDefinitionsKeepNoOldSettings: each change makes a new list of all definitions, and a VM must not keep it.
 func TestDefinitionsKeepNoOldSettings(t *testing.T) {
 	const count = 100
 	n, err := nodetest.NewMachine(t, 64<<20).NewNode(t, settingsWithKernel)
@@ -68,24 +70,44 @@ func TestDevicesCountForAdmission(t *testing.T) {
 	require.Equal(t, u.Total, u.Free)
 }
 
-// BenchmarkScaleVMs defines VMs one by one and starts them.
+// BenchmarkScaleVMs defines VMs one by one and starts them, without and with node.state on a RAM disk.
+// The time leaves out the collections by which the heap is measured.
 func BenchmarkScaleVMs(b *testing.B) {
-	for _, count := range []int{100, 1000} {
-		b.Run(fmt.Sprint(count), func(b *testing.B) {
-			for range b.N {
-				n, err := nodetest.NewMachine(b, 16<<30).NewNode(b, settingsWithKernel)
-				require.NoError(b, err)
-				before := liveHeap()
-				for i := range count {
-					require.NoError(b, n.Editor.Define(fmt.Sprint("vm", i), smallVM(i), ""))
+	for _, c := range []struct{ name, node string }{{"volatile", ""}, {"stored", "node: {state: sda}\n"}} {
+		for _, count := range []int{100, 1000} {
+			b.Run(fmt.Sprint(c.name, "/", count), func(b *testing.B) {
+				for range b.N {
+					defineAndStart(b, c.node+settingsWithKernel, count)
 				}
-				b.ReportMetric((liveHeap()-before)/(1<<20), "MiB-defined")
-				for _, v := range n.VMs.List()[1:] {
-					require.NoError(b, v.Start())
-				}
-				b.ReportMetric((liveHeap()-before)/(1<<20), "MiB-running")
-				b.ReportMetric(float64(n.Memory.Usage().Heap.Owners[admission.VMs])/(1<<20), "MiB-charged")
-			}
-		})
+			})
+		}
 	}
+}
+
+func defineAndStart(b *testing.B, config string, count int) {
+	b.StopTimer()
+	m := nodetest.NewMachine(b, 16<<30)
+	m.AddDisk(2 << 20)
+	n, err := m.NewNode(b, config)
+	require.NoError(b, err)
+	before := liveHeap()
+	timed := func(f func()) time.Duration {
+		b.StartTimer()
+		defer b.StopTimer()
+		return cputime.Of(f)
+	}
+	cpu := timed(func() {
+		for i := range count {
+			require.NoError(b, n.Editor.Define(fmt.Sprint("vm", i), smallVM(i), ""))
+		}
+	})
+	b.ReportMetric((liveHeap()-before)/(1<<20), "MiB-defined")
+	cpu += timed(func() {
+		for _, v := range n.VMs.List()[1:] {
+			require.NoError(b, v.Start())
+		}
+	})
+	b.ReportMetric(cpu.Seconds()*1e3, "CPU-ms")
+	b.ReportMetric((liveHeap()-before)/(1<<20), "MiB-running")
+	b.ReportMetric(float64(n.Memory.Usage().Heap.Owners[admission.VMs])/(1<<20), "MiB-charged")
 }

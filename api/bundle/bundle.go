@@ -26,6 +26,7 @@ type Bundle struct {
 
 	files  *archive
 	config []byte
+	spare  *spareVMs // may be nil
 }
 
 // Parse reads a bundle from a cpio archive in the newc format. The bundle

@@ -81,17 +81,41 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 		return nil, d.problems
 	}
 	v := field{&d, "", entry}.vm()
-	with := &Bundle{Node: b.Node, Networks: slices.Clone(b.Networks), Pools: slices.Clone(b.Pools), SANs: slices.Clone(b.SANs)}
-	for i := range b.VMs {
-		if o := &b.VMs[i]; o.Name != v.Name {
-			with.VMs = append(with.VMs, VM{Name: o.Name, NICs: slices.Clone(o.NICs)}) // for their MAC addresses
-		}
-	}
-	with.VMs = append(with.VMs, v)
+	with := b.around(v)
 	if d.join(with); len(d.problems) > 0 {
 		return nil, d.failure()
 	}
 	return &with.VMs[len(with.VMs)-1], nil
+}
+
+// around returns the part of b that join needs to check v, which is its last VM: of the other VMs, only
+// the NICs of those that have one of its MAC addresses.
+func (b *Bundle) around(v VM) *Bundle {
+	with := &Bundle{Node: b.Node, Networks: b.Networks, Pools: b.Pools, SANs: b.SANs}
+	var macs []string
+	for _, n := range v.NICs {
+		if macs = append(macs, n.ExtraMACs...); n.MAC != "" {
+			macs = append(macs, n.MAC)
+		}
+	}
+	for i := 0; i < len(b.VMs) && len(macs) > 0; i++ {
+		if o := &b.VMs[i]; o.statesMAC(macs) && o.Name != v.Name {
+			with.VMs = append(with.VMs, VM{Name: o.Name, NICs: slices.Clone(o.NICs)})
+		}
+	}
+	with.VMs = append(with.VMs, v)
+	return with
+}
+
+// statesMAC reports whether a NIC has one of some addresses in mac or extra-macs.
+func (v *VM) statesMAC(macs []string) bool {
+	listed := func(mac string) bool { return slices.Contains(macs, mac) }
+	for i := range v.NICs {
+		if n := &v.NICs[i]; listed(n.MAC) || slices.ContainsFunc(n.ExtraMACs, listed) {
+			return true
+		}
+	}
+	return false
 }
 
 // notes reads a free text.

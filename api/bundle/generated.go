@@ -1,6 +1,10 @@
 package bundle
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+)
 
 // WithGenerated is With for a ringo.yaml that a program derived from that of b. Its lines mean
 // nothing to the user, so problems and notes name none. A VM that is unchanged keeps the lines that
@@ -13,22 +17,118 @@ func (b *Bundle) WithGenerated(config []byte) (*Bundle, error) {
 		}
 		return nil, problems
 	}
-	for i, note := range next.Notes {
-		if at := slices.IndexFunc(b.Notes, func(p *Problem) bool { return p.Key == note.Key && p.Msg == note.Msg }); at >= 0 {
-			next.Notes[i] = b.Notes[at]
-		} else {
-			next.markGenerated(note)
-		}
-	}
+	next.keepNotes(b)
 	last := b.vmsByName()
 	for i := range next.VMs {
-		v := &next.VMs[i]
-		v.at = position{}
-		if was := last[v.Name]; was != nil && was.at.line != 0 && was.Same(v) {
-			v.at = was.at
-		}
+		next.VMs[i].keepPosition(last[next.VMs[i].Name])
 	}
 	return next, nil
+}
+
+// WithGeneratedVM is WithGenerated for a config that differs from that of b in one VM, and parses only that
+// VM's definition. A new VM is the last one, and a nil definition deletes the VM. The result shares the
+// other VMs' slices with b. It is nil if there is a problem, which WithGenerated then names.
+func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) *Bundle {
+	start, end := len(b.VMs), len(b.VMs)
+	if i := b.VMIndex(name); i >= 0 {
+		start, end = i, i+1
+	}
+	d := decoder{files: b.files}
+	var changed []VM
+	if definition != nil {
+		entry, _ := d.entry(definition)
+		if entry == nil {
+			return nil
+		}
+		with := b.around(field{&d, fmt.Sprintf("vms[%d]", start), entry}.vm())
+		d.join(with)
+		d.joinSwap(with)
+		if changed = with.VMs[len(with.VMs)-1:]; changed[0].Name != name {
+			return nil
+		}
+		changed[0].keepPosition(b.vmAt(start))
+	}
+	next := *b
+	if next.config = config; start == len(b.VMs) && changed != nil {
+		next.appendVM(changed[0])
+	} else {
+		next.VMs, next.spare = slices.Concat(b.VMs[:start], changed, b.VMs[end:]), nil
+	}
+	if len(d.problems) > 0 || len(next.VMs) > MaxVMs || len(config) > MaxConfigSize {
+		return nil
+	}
+	var behind Problems
+	next.Notes = nil
+	for _, note := range b.Notes { // only VMs have any
+		switch i, _ := note.vmIndex(); {
+		case i < start:
+			next.Notes = append(next.Notes, new(*note))
+		case i >= end:
+			key := fmt.Sprintf("vms[%d].%s", i+len(next.VMs)-len(b.VMs), note.KeyInVM())
+			behind = append(behind, &Problem{Key: key, Msg: note.Msg, Err: note.Err})
+		}
+	}
+	next.Notes = slices.Concat(next.Notes, d.notes, behind)
+	next.keepNotes(b)
+	return &next
+}
+
+// spareVMs is the array of a bundle's VMs with its unused end. The first bundle that is derived from that
+// one by adding a VM takes it, so that adding many does not copy the list each time.
+type spareVMs struct {
+	vms   []VM
+	taken atomic.Bool
+}
+
+// appendVM adds a VM to the copy of a bundle.
+func (b *Bundle) appendVM(v VM) {
+	vms := slices.Clip(b.VMs)
+	if s := b.spare; s != nil && len(vms) > 0 && len(s.vms) == len(vms) && &s.vms[0] == &vms[0] && !s.taken.Swap(true) {
+		vms = s.vms
+	}
+	vms = append(vms, v)
+	b.VMs, b.spare = slices.Clip(vms), &spareVMs{vms: vms}
+}
+
+// VMIndex returns the index in VMs of the VM with a name, or -1.
+func (b *Bundle) VMIndex(name string) int {
+	for i := range b.VMs {
+		if b.VMs[i].Name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// vmAt is nil beyond the last VM.
+func (b *Bundle) vmAt(i int) *VM {
+	if i >= len(b.VMs) {
+		return nil
+	}
+	return &b.VMs[i]
+}
+
+// keepNotes gives the notes that last has too their lines, and marks the others as generated.
+func (b *Bundle) keepNotes(last *Bundle) {
+	known := make(map[[2]string]*Problem, len(last.Notes))
+	for _, note := range slices.Backward(last.Notes) {
+		known[[2]string{note.Key, note.Msg}] = note
+	}
+	for i, note := range b.Notes {
+		if was := known[[2]string{note.Key, note.Msg}]; was != nil {
+			b.Notes[i] = was
+		} else {
+			b.markGenerated(note)
+		}
+	}
+}
+
+// keepPosition gives a generated VM the lines of was if it is unchanged, and else none. was may be nil.
+func (v *VM) keepPosition(was *VM) {
+	v.at = position{}
+	if was != nil && was.at.line != 0 && was.Same(v) {
+		v.at = was.at
+	}
 }
 
 // UseLinesOf is for a bundle that was generated from written, a ringo.yaml with which the user

@@ -6,7 +6,7 @@
 // the node if both did.
 //
 // Edit changes one key of a definition, and Rewrite gives a generated definition the user's spelling.
-// Diff compares two texts, and Redact hides values in one.
+// Diff compares two texts, and Redact hides values in one. An Index changes one definition of a long list.
 //
 // The package knows lists of named definitions, and nothing of their keys: package bundle validates
 // the result.

@@ -28,6 +28,9 @@ func Read(text []byte) (*Tree, error) {
 	return &Tree{top}, nil
 }
 
+// Empty returns the tree of an empty text.
+func Empty() *Tree { return &Tree{&yaml.Node{Kind: yaml.MappingNode}} }
+
 // read parses a definition into its top-level mapping.
 func read(text []byte) (*yaml.Node, error) { return readMapping(text, limits.DefinitionValues) }
 

@@ -32,31 +32,57 @@ func dump(n *yaml.Node) ([]byte, error) { return yaml.Dump(n, yaml.WithLineWidth
 // writeInBatches is dump for a mapping whose Content[i] is a long list in block style. The mapping is
 // written with a placeholder for the inner entries, and each batch of those between two placeholders.
 func writeInBatches(top *yaml.Node, i int) ([]byte, error) {
-	mark := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "x" + rand.Text()}
-	aroundMark := func(text []byte) (before, after []byte) {
-		before, after, _ = bytes.Cut(text, []byte(mark.Value+"\n"))
-		return before[:bytes.LastIndexByte(before, '\n')+1], after
-	}
-	outline, list, entries := *top, *top.Content[i], top.Content[i].Content
-	outline.Content = slices.Replace(slices.Clone(top.Content), i, i+1, &list)
-	list.Content = []*yaml.Node{entries[0], mark, entries[len(entries)-1]}
-	text, err := write(&outline)
+	mark, entries := newPlaceholder(), top.Content[i].Content
+	text, err := write(mark.outline(top, i))
 	if err != nil {
 		return nil, err
 	}
-	head, tail := aroundMark(text)
+	head, tail := mark.cut(text)
 	out := slices.Clone(head)
 	for some := range slices.Chunk(entries[1:len(entries)-1], batch) {
-		text, err := dump(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{
-			{Kind: yaml.ScalarNode, Value: "list"},
-			{Kind: yaml.SequenceNode, Content: slices.Concat([]*yaml.Node{mark}, some, []*yaml.Node{mark})},
-		}})
+		text, err := mark.dumpEntries(some...)
 		if err != nil {
 			return nil, err
 		}
-		_, text = aroundMark(text)
-		text, _ = aroundMark(text)
 		out = append(out, text...)
 	}
 	return append(out, tail...), nil
+}
+
+// placeholder is an entry of a list that no user's text has.
+type placeholder struct{ node *yaml.Node }
+
+func newPlaceholder() placeholder {
+	return placeholder{&yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "x" + rand.Text()}}
+}
+
+// outline returns a mapping whose list Content[i] has the placeholder for all but its first and last entry.
+func (p placeholder) outline(top *yaml.Node, i int) *yaml.Node {
+	entries := top.Content[i].Content
+	return withEntries(top, i, []*yaml.Node{entries[0], p.node, entries[len(entries)-1]})
+}
+
+// cut splits a text around the first line of the placeholder.
+func (p placeholder) cut(text []byte) (before, after []byte) {
+	before, after, _ = bytes.Cut(text, []byte(p.node.Value+"\n"))
+	return before[:bytes.LastIndexByte(before, '\n')+1], after
+}
+
+// dumpEntries returns the lines of some inner entries of a list.
+func (p placeholder) dumpEntries(entries ...*yaml.Node) ([]byte, error) {
+	text, err := dump(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{
+		{Kind: yaml.ScalarNode, Value: "list"},
+		{Kind: yaml.SequenceNode, Content: slices.Concat([]*yaml.Node{p.node}, entries, []*yaml.Node{p.node})},
+	}})
+	_, text = p.cut(text)
+	text, _ = p.cut(text)
+	return text, err
+}
+
+// withEntries returns a shallow copy of a mapping whose list Content[i] has other entries.
+func withEntries(top *yaml.Node, i int, entries []*yaml.Node) *yaml.Node {
+	next, list := *top, *top.Content[i]
+	next.Content, list.Content = slices.Clone(top.Content), entries
+	next.Content[i] = &list
+	return &next
 }

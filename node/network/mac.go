@@ -49,6 +49,31 @@ func AssignMACs(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	return changed
 }
 
+// SharesMAC reports whether another VM of all has an address that some versions of one VM have. If none has,
+// AssignMACs needs only that VM.
+func SharesMAC(all, versions []bundle.VM) bool {
+	var macs []string
+	stated := false
+	for i := range versions {
+		for n, c := range versions[i].NICs {
+			macs, stated = append(macs, macText(&versions[i], n)), stated || c.MAC != ""
+		}
+	}
+	for i := 0; i < len(all) && len(macs) > 0; i++ {
+		v := &all[i]
+		for n := range v.NICs {
+			mac := v.NICs[n].MAC
+			if mac == "" && stated {
+				mac = macText(v, n)
+			}
+			if slices.Contains(macs, mac) && v.Name != versions[0].Name {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // inheritedMACs gives, for each NIC without an address, that of the NIC which it was: the one
 // that has not changed, else the next on the same VLAN or network, else the one at its position.
 // last is nil for a new VM.

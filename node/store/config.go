@@ -43,7 +43,8 @@ type Config struct {
 
 	mu      oplock.Mutex // held by a Tx; guards what follows, and changes of current
 	tree    *settings.Tree
-	invalid []string // VMs of the tree that are not valid with this bundle, and so not in current
+	index   *settings.Index // of the VMs of tree; nil until DraftVM needs it
+	invalid []string        // VMs of the tree that are not valid with this bundle, and so not in current
 }
 
 // New makes the configuration of a node that has no bundle yet.

@@ -27,20 +27,6 @@ func (all nvrams) size() (n uint64) {
 	return n
 }
 
-// before returns the key nvram of the record, followed by its other keys. Each TPM command that changes
-// NV memory rewrites the record, and the YAML library is slow for megabytes of text.
-func (all nvrams) before(others []byte) []byte {
-	if len(all) == 0 {
-		return others
-	}
-	const line = 80 // without the base64
-	text := append(make([]byte, 0, int(all.size())+line*(len(all)+1)+len(others)), "nvram:\n"...)
-	for _, vm := range slices.Sorted(maps.Keys(all)) {
-		text = append(append(fmt.Appendf(text, "  %q: \"", vm), all[vm]...), "\"\n"...)
-	}
-	return append(text, others...)
-}
-
 // only is a copy with the records of some VMs.
 func (all nvrams) only(keep func(vm string) bool) nvrams {
 	all = maps.Clone(all)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"go.yaml.in/yaml/v4"
-
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
@@ -29,8 +27,8 @@ const formatVersion = 1
 // it was made, for a three-way merge with the next bundle.
 type record struct {
 	Format     int         `yaml:"format"`
-	Bundle     string      `yaml:"bundle"`
-	Node       string      `yaml:"node"`
+	Bundle     string      `yaml:"bundle,omitempty"`
+	Node       string      `yaml:"node,omitempty"`
 	Migrations []Migration `yaml:"journeys,omitempty"`
 
 	// Versions that do not know the following keys skip them, and drop them when they write.
@@ -118,15 +116,15 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 		return nil
 	}
 	rotated := s.storedKeys()
-	data, err := yaml.Dump(record{
-		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
+	data, err := record{
+		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(),
-	}, yaml.WithLineWidth(-1))
+	}.encode(s.bundle.Config(), text)
 	if err != nil {
 		return err
 	}
-	return s.disk.Save(s.nvram.before(data))
+	return s.disk.Save(data)
 }
 
 // saveInventory stores the inventory. If that fails, it is stored with the next change.

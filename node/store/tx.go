@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
@@ -34,6 +35,10 @@ func (tx Tx) Complete() bool { return len(tx.c.invalid) == 0 }
 func (tx Tx) VMText(name string) ([]byte, string, error) {
 	if tx.c.tree == nil {
 		return nil, "", errdefs.ErrNoSettings
+	}
+	if x := tx.c.index; x != nil {
+		text, err := x.Get(name)
+		return text, Version(text), err
 	}
 	text, err := tx.c.tree.Get("vms", name)
 	return text, Version(text), err
@@ -103,7 +108,11 @@ type Draft struct {
 	Bundle *bundle.Bundle
 	// KeepNVRAM says that a record under the name of a new VM is its own.
 	KeepNVRAM bool
-	text      []byte
+	// OnlyVM names the VM of DraftVM. The draft changes nothing else, and its Tree must not be changed.
+	OnlyVM string
+
+	text  []byte
+	index *settings.Index // only from DraftVM
 }
 
 // Current is the ringo.yaml that is in effect. It must not be changed, and Commit leaves it as it is.
@@ -126,6 +135,29 @@ func (tx Tx) Draft(change Change) (*Draft, error) {
 		err = tx.Reparse(d)
 	}
 	return d, err
+}
+
+// DraftVM is Draft for a change of one VM, and neither serializes nor parses the others. only has that VM
+// alone, or none for its deletion. The result is nil if it takes Draft to make or to refuse the change.
+func (tx Tx) DraftVM(name string, only *settings.Tree) *Draft {
+	c := tx.c
+	if c.tree == nil || !tx.Complete() || name == "" {
+		return nil
+	}
+	if c.index == nil {
+		if c.index = c.tree.Index("vms"); c.index == nil {
+			return nil
+		}
+	}
+	x := c.index.With(name, only)
+	if x == nil {
+		return nil
+	}
+	b := tx.Bundle().WithGeneratedVM(x.Text(), name, x.Only(name))
+	if b == nil {
+		return nil
+	}
+	return &Draft{Tree: x.Tree(), Bundle: b, OnlyVM: name, text: x.Text(), index: x}
 }
 
 // Reparse validates a draft whose Tree was changed. VMs that were invalid at the node's start stay
@@ -158,14 +190,19 @@ func without(text []byte, vms []string) ([]byte, error) {
 
 // ParseVM validates a definition as if it were in ringo.yaml.
 func (tx Tx) ParseVM(name string, definition []byte) (*bundle.Bundle, *bundle.VM, error) {
-	d, err := tx.Draft(func(t *settings.Tree) error { return t.Put("vms", name, definition) })
-	if err != nil {
-		return nil, nil, err
+	put := func(t *settings.Tree) error { return t.Put("vms", name, definition) }
+	var d *Draft
+	if only := settings.Empty(); put(only) == nil {
+		d = tx.DraftVM(name, only)
 	}
-	for i := range d.Bundle.VMs {
-		if v := &d.Bundle.VMs[i]; v.Name == name {
-			return d.Bundle, v, nil
+	if d == nil {
+		var err error
+		if d, err = tx.Draft(put); err != nil {
+			return nil, nil, err
 		}
+	}
+	if i := d.Bundle.VMIndex(name); i >= 0 {
+		return d.Bundle, &d.Bundle.VMs[i], nil
 	}
 	return nil, nil, fmt.Errorf("%w: the definition is not that of %s", errdefs.ErrNoVM, name)
 }
@@ -182,24 +219,32 @@ func (tx Tx) Identities() Identities {
 
 // Commit stores a draft and puts it into effect. deleted are the VMs that it removes.
 func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
-	had := map[string]bool{}
-	for _, v := range tx.DiskUsers() {
-		had[v.Name] = true
-	}
-	stays := func(vm string) bool { return (had[vm] || d.KeepNVRAM) && !slices.Contains(deleted, vm) }
+	had := sync.OnceValue(func() map[string]bool { // only a node with NVRAM records asks
+		users := tx.DiskUsers()
+		names := make(map[string]bool, len(users))
+		for _, v := range users {
+			names[v.Name] = true
+		}
+		return names
+	})
+	stays := func(vm string) bool { return (had()[vm] || d.KeepNVRAM) && !slices.Contains(deleted, vm) }
 	if err := tx.c.store.save(d.text, deleted, stays, ids); err != nil {
 		return err
 	}
-	tx.c.tree = d.Tree
+	tx.c.tree, tx.c.index = d.Tree, d.index
 	tx.c.current.Store(d.Bundle)
 	return nil
 }
 
 // SetIdentities stores other identities.
 func (tx Tx) SetIdentities(ids Identities) error {
+	all := func(string) bool { return true }
+	if x := tx.c.index; x != nil && x.Text() != nil {
+		return tx.c.store.save(x.Text(), nil, all, ids)
+	}
 	text, err := tx.c.tree.Text()
 	if err != nil {
 		return err
 	}
-	return tx.c.store.save(text, nil, func(string) bool { return true }, ids)
+	return tx.c.store.save(text, nil, all, ids)
 }

@@ -82,39 +82,56 @@ func (e *Editor) HandOver(name string) error {
 }
 
 func (e *Editor) define(name string, definition []byte, seen string, mode editMode) error {
-	return e.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
+	return e.edit(name, seen, mode, func([]byte) ([]byte, error) { return definition, nil })
 }
 
 func (e *Editor) remove(name, seen string, mode editMode) error {
 	if _, err := e.VMs.Find(name); err != nil {
 		return err
 	}
-	return e.edit(name, seen, mode, func(t *settings.Tree) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	if _, err := e.editable(tx, name, seen); err != nil {
+		return err
+	}
+	return e.commitVM(tx, name, mode, func(t *settings.Tree) error {
 		t.Delete("vms", name)
 		return nil
 	})
 }
 
-// edit changes the definition of one VM.
-func (e *Editor) edit(name, seen string, mode editMode, change store.Change) error {
+// edit changes the definition of one VM. change gets nil for a new one.
+func (e *Editor) edit(name, seen string, mode editMode, change func([]byte) ([]byte, error)) error {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
-	if v := e.VMs.lookup(name); v != nil && v.IsHA() {
-		return fmt.Errorf("VM %s: %w", name, ErrHA)
+	text, err := e.editable(tx, name, seen)
+	if err == nil {
+		text, err = change(text)
 	}
-	_, now, err := tx.VMText(name)
+	if err != nil {
+		return err
+	}
+	return e.commitVM(tx, name, mode, func(t *settings.Tree) error { return t.Put("vms", name, text) })
+}
+
+// editable returns the definition of a local VM, unless it has another version than seen.
+func (e *Editor) editable(tx store.Tx, name, seen string) ([]byte, error) {
+	if v := e.VMs.lookup(name); v != nil && v.IsHA() {
+		return nil, fmt.Errorf("VM %s: %w", name, ErrHA)
+	}
+	text, now, err := tx.VMText(name)
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case seen == "" && now != "":
-		return fmt.Errorf("VM %s: %w", name, ErrExists)
+		return nil, fmt.Errorf("VM %s: %w", name, ErrExists)
 	case seen != store.Any && seen != now:
 		if now == "" {
 			now = "none, since it is gone"
 		}
-		return fmt.Errorf("VM %s: %w: the change is for version %s, and it has version %s; look at it again", name, store.ErrChanged, seen, now)
+		return nil, fmt.Errorf("VM %s: %w: the change is for version %s, and it has version %s; look at it again", name, store.ErrChanged, seen, now)
 	}
-	return e.commit(tx, mode, change)
+	return text, nil
 }
 
 // amend changes the text of a VM's definition, local or HA. If owned is set, the change of an HA VM
@@ -129,16 +146,7 @@ func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) e
 	case v.IsHA():
 		return cluster.Amend(name, change)
 	}
-	return e.edit(name, store.Any, keepMACs, func(t *settings.Tree) error {
-		text, err := t.Get("vms", name)
-		if err == nil {
-			text, err = change(text)
-		}
-		if err != nil {
-			return err
-		}
-		return t.Put("vms", name, text)
-	})
+	return e.edit(name, store.Any, keepMACs, change)
 }
 
 // Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Redacted secrets
@@ -186,7 +194,7 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := prepare(e.VMs, d.Bundle, deletable)
+	p, err := prepare(e.VMs, d, deletable)
 	if err != nil {
 		return nil, err
 	}
@@ -217,6 +225,37 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	return e.commitDraft(tx, mode, d)
 }
 
+// commitVM is commit for a change that puts or deletes one VM, and has no other effect.
+func (e *Editor) commitVM(tx store.Tx, name string, mode editMode, change store.Change) error {
+	if d := draftVM(tx, name, mode, change); d != nil {
+		return e.commitDraft(tx, mode, d)
+	}
+	return e.commit(tx, mode, change)
+}
+
+// draftVM is draft without a parse of the other VMs. It returns nil if the change has a problem or concerns them.
+func draftVM(tx store.Tx, name string, mode editMode, change store.Change) *store.Draft {
+	only, b := settings.Empty(), tx.Bundle()
+	if change(only) != nil {
+		return nil
+	}
+	if text, _ := only.Get("vms", name); text != nil && mode&keepMACs == 0 {
+		is, err := b.ParseVM(text)
+		if err != nil || is.Name != name {
+			return nil
+		}
+		var was []bundle.VM
+		if i := b.VMIndex(name); i >= 0 {
+			was = b.VMs[i : i+1]
+		}
+		if network.SharesMAC(b.VMs, append([]bundle.VM{*is}, was...)) {
+			return nil
+		}
+		assignIDs(only, was, []bundle.VM{*is})
+	}
+	return tx.DraftVM(name, only)
+}
+
 func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 	if err := e.Check(tx, d.Bundle); err != nil {
 		return err
@@ -226,7 +265,7 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 			return err
 		}
 	}
-	p, err := prepare(e.VMs, d.Bundle, markDeleted)
+	p, err := prepare(e.VMs, d, markDeleted)
 	if err != nil {
 		return err
 	}
@@ -239,7 +278,7 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 	last := tx.Current()
 	ids := tx.Identities()
 	if mode&keepIdentity == 0 {
-		ids.Renew(append(p.deleted(), created(last.Bundle, d.Bundle)...), e.HasSnapshots)
+		ids.Renew(append(p.deleted(), created(last.Bundle, d)...), e.HasSnapshots)
 	}
 	if err := tx.Commit(d, p.deleted(), ids); err != nil {
 		p.abort()
@@ -266,8 +305,15 @@ func (e *Editor) checkTransfers(last, next *bundle.Bundle) error {
 	return nil
 }
 
-// created returns the names of the VMs that are in next but not in last.
-func created(last, next *bundle.Bundle) (names []string) {
+// created returns the names of the VMs that are in a draft but not in last.
+func created(last *bundle.Bundle, d *store.Draft) (names []string) {
+	next := d.Bundle
+	if name := d.OnlyVM; name != "" {
+		if len(next.VMs) > len(last.VMs) {
+			return []string{name}
+		}
+		return nil
+	}
 	had := map[string]bool{}
 	for i := range last.VMs {
 		had[last.VMs[i].Name] = true
@@ -290,11 +336,8 @@ func (e *Editor) WithMACs(name string, last, next []byte) ([]byte, error) {
 	if lastErr != nil || nextErr != nil {
 		return next, nil
 	}
-	t, err := settings.Read(nil)
-	if err == nil {
-		err = t.Put("vms", name, next)
-	}
-	if err != nil || !assignIDs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
+	t := settings.Empty()
+	if err := t.Put("vms", name, next); err != nil || !assignIDs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
 		return next, err
 	}
 	return t.Get("vms", name)

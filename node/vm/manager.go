@@ -109,6 +109,13 @@ func (m *Manager) Local() []*VM {
 	return slices.Clone(m.local)
 }
 
+// haVMs returns the HA VMs on this node. The list must not be changed.
+func (m *Manager) haVMs() []*VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.clustered
+}
+
 // Find returns the VM with the given name.
 func (m *Manager) Find(name string) (*VM, error) {
 	if v := m.lookup(name); v != nil {

@@ -7,6 +7,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
+	"ringo/node/store"
 )
 
 // plan is a prepared change of the VMs, which can no longer fail.
@@ -20,16 +21,32 @@ type plan struct {
 
 // prepare compares a new ringo.yaml with the VMs, and does the part of the change that can fail.
 // remove is called for the VMs that it lacks.
-func prepare(m *Manager, b *bundle.Bundle, remove func(*VM) error) (*plan, error) {
+func prepare(m *Manager, d *store.Draft, remove func(*VM) error) (*plan, error) {
 	p := &plan{manager: m, changed: map[*VM]*instance{}}
-	for i := range b.VMs {
-		if err := p.add(b, &b.VMs[i]); err != nil {
+	b, last := d.Bundle, m.env.Config.Bundle()
+	local, defined := m.Local(), b.VMs
+	var behind []*VM
+	if d.OnlyVM != "" && len(local) == len(last.VMs) { // else some could not be loaded, and are tried again
+		start, end := len(local), len(local)
+		if i := last.VMIndex(d.OnlyVM); i >= 0 {
+			start, end = i, i+1
+		}
+		p.vms, behind = append(make([]*VM, 0, len(defined)), local[:start]...), local[end:]
+		local, defined = local[start:end], defined[start:len(defined)-len(behind)]
+	}
+	named := map[string]*VM{}
+	for _, v := range slices.Concat(m.haVMs(), local) {
+		named[v.Name()] = v
+	}
+	for i := range defined {
+		if err := p.add(b, &defined[i], named[defined[i].Name]); err != nil {
 			p.abort()
 			return nil, err
 		}
+		delete(named, defined[i].Name)
 	}
-	for _, v := range m.Local() {
-		if slices.Contains(p.vms, v) {
+	for _, v := range local {
+		if named[v.Name()] == nil {
 			continue
 		}
 		if err := remove(v); err != nil {
@@ -38,12 +55,12 @@ func prepare(m *Manager, b *bundle.Bundle, remove func(*VM) error) (*plan, error
 		}
 		p.gone = append(p.gone, v)
 	}
+	p.vms = append(p.vms, behind...)
 	return p, nil
 }
 
-// add plans the change for one definition.
-func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
-	v := p.manager.lookup(d.Name)
+// add plans the change for one definition. v is the VM of its name, or nil.
+func (p *plan) add(b *bundle.Bundle, d *bundle.VM, v *VM) (err error) {
 	switch {
 	case v == nil:
 		if err := p.manager.env.Memory.Admit(); err != nil {

@@ -46,7 +46,7 @@ func (e *Editor) Rename(v *VM, to string, definition []byte) error {
 	if err != nil {
 		return err
 	}
-	err = e.edit(name, store.Any, keepMACs|keepIdentity|keepNVRAM, func(t *settings.Tree) error {
+	err = e.replace(name, func(t *settings.Tree) error {
 		if other, _ := t.Get("vms", to); other != nil {
 			return fmt.Errorf("VM %s: %w", to, ErrExists)
 		}
@@ -59,4 +59,14 @@ func (e *Editor) Rename(v *VM, to string, definition []byte) error {
 		return err
 	}
 	return e.VMs.SetIdentity(to, id)
+}
+
+// replace commits a change that puts another VM in the place of a local one.
+func (e *Editor) replace(name string, change store.Change) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	if _, err := e.editable(tx, name, store.Any); err != nil {
+		return err
+	}
+	return e.commit(tx, keepMACs|keepIdentity|keepNVRAM, change)
 }

@@ -144,9 +144,8 @@ func (s *Store) Save(text []byte) error {
 	if to == 1 {
 		s.second = max(s.second, next.length)
 	}
-	if len(text) > 0 {
-		whole := make([]byte, aligned(uint64(len(text))))
-		copy(whole, text)
+	whole := make([]byte, aligned(uint64(len(text))))
+	if copy(whole, text) > 0 {
 		if err := block.WriteAt(s.disk, whole, start+unit); err != nil {
 			return err
 		}
@@ -160,7 +159,7 @@ func (s *Store) Save(text []byte) error {
 	if err := block.Sync(s.disk); err != nil {
 		return err
 	}
-	s.text, s.at, s.slot = append([]byte(nil), text...), to, next
+	s.text, s.at, s.slot = whole[:len(text):len(text)], to, next
 	if to == 1 {
 		s.second = next.length
 	}

@@ -1,0 +1,144 @@
+package settings
+
+import (
+	"bytes"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
+)
+
+// Index is an immutable Tree that keeps the text of each definition of one list, so that a change of
+// one definition serializes no other. Derived indexes share the unchanged nodes.
+type Index struct {
+	tree    *Tree
+	at      int // of the list in the top mapping's Content
+	mark    placeholder
+	entries []*indexed
+	text    []byte
+}
+
+// indexed is a serialized definition.
+type indexed struct {
+	name   string
+	text   []byte
+	values int // an upper bound
+}
+
+// Index indexes a list, after which t must not be changed. It returns nil unless the list is in block style.
+func (t *Tree) Index(list string) *Index {
+	all := value(t.top, list)
+	if all == nil || all.Kind != yaml.SequenceNode || (all.Style|t.top.Style)&yaml.FlowStyle != 0 {
+		return nil
+	}
+	x := &Index{tree: t, at: slices.Index(t.top.Content, all), mark: newPlaceholder()}
+	for _, n := range all.Content {
+		e, err := x.serialize(n)
+		if err != nil {
+			return nil
+		}
+		x.entries = append(x.entries, e)
+	}
+	return x
+}
+
+func (x *Index) serialize(n *yaml.Node) (*indexed, error) {
+	text, err := x.mark.dumpEntries(n)
+	return &indexed{nameOf(n), bytes.Clone(text), yamltext.Count(text, limits.ConfigBytes)}, err
+}
+
+func (x *Index) find(name string) int {
+	return slices.IndexFunc(x.entries, func(e *indexed) bool { return e.name == name })
+}
+
+// With returns an index in which a definition is as another tree has it, or is deleted if that has none.
+// from must not be changed afterwards. The result is nil if only a parse of the whole text can tell
+// whether it is valid.
+func (x *Index) With(name string, from *Tree) *Index {
+	list, nodes := x.tree.top.Content[x.at-1].Value, x.tree.top.Content[x.at].Content
+	var node []*yaml.Node
+	var entry []*indexed
+	switch all := content(value(from.top, list)); {
+	case len(all) > 1 || len(all) == 1 && nameOf(all[0]) != name:
+		return nil
+	case len(all) == 1:
+		e, err := x.serialize(all[0])
+		if err != nil {
+			return nil
+		}
+		node, entry = all, []*indexed{e}
+	}
+	start, end := len(nodes), len(nodes)
+	if i := x.find(name); i >= 0 {
+		start, end = i, i+1
+	}
+	next := &Index{
+		tree: &Tree{withEntries(x.tree.top, x.at, slices.Concat(nodes[:start], node, nodes[end:]))},
+		at:   x.at, mark: x.mark, entries: slices.Concat(x.entries[:start], entry, x.entries[end:]),
+	}
+	if !next.join() {
+		return nil
+	}
+	return next
+}
+
+// join makes the text, and reports whether it is within the limits of Read. The outline has the comments
+// at both ends of the list; it is read back, since the library misplaces some.
+func (x *Index) join() bool {
+	outline, inner := x.tree.top, []*indexed(nil)
+	if n := len(x.entries); n > 2 {
+		outline, inner = x.mark.outline(outline, x.at), x.entries[1:n-1]
+	}
+	text, err := write(outline)
+	if err != nil {
+		return false
+	}
+	if back, err := Read(text); err != nil || !sameValues(back.top, outline) {
+		return false
+	}
+	if x.text = text; inner == nil {
+		return true
+	}
+	size, values := len(text), yamltext.Count(text, limits.ConfigBytes)
+	for _, e := range inner {
+		size, values = size+len(e.text), values+e.values
+	}
+	head, tail := x.mark.cut(text)
+	x.text = append(make([]byte, 0, size), head...)
+	for _, e := range inner {
+		x.text = append(x.text, e.text...)
+	}
+	x.text = append(x.text, tail...)
+	return values <= yamltext.ConfigValues(x.text)
+}
+
+// sameValues compares two nodes without their tags, which the library removes from a node that it serializes.
+func sameValues(a, b *yaml.Node) bool {
+	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, sameValues)
+}
+
+// Tree returns the tree, which must not be changed.
+func (x *Index) Tree() *Tree { return x.tree }
+
+// Text returns the text of an index that With has made. It must not be changed.
+func (x *Index) Text() []byte { return x.text }
+
+// Get is that of the Tree for the indexed list.
+func (x *Index) Get(name string) ([]byte, error) {
+	i := x.find(name)
+	if i < 0 {
+		return nil, nil
+	}
+	return write(x.tree.top.Content[x.at].Content[i])
+}
+
+// Only returns a text that has the list with one definition and nothing else; nil if there is no such definition.
+func (x *Index) Only(name string) []byte {
+	i := x.find(name)
+	if i < 0 {
+		return nil
+	}
+	return append([]byte(x.tree.top.Content[x.at-1].Value+":\n"), x.entries[i].text...)
+}
