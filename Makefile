@@ -87,13 +87,14 @@ test-all: build/bin/testrun ## the same with more seeds, and every case in emula
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages need-generic need-tgt release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-generic need-tgt need-restic release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
 	$(if $(ARGS),,go test -count 1 -v -run TestRates ./storage/pool)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
+	$(if $(ARGS),,go test -run '^$$' -bench 'BesideRestic|BesideQEMU' -benchtime 5x -p 1 ./control/backup ./storage/diskimage)
 	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
 
 soak: build/bin/testrun ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape; BUDGET=2h limits the time; PART, LIST and FRESH as for test-all

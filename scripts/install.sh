@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, restic, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -50,6 +50,7 @@
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
+#   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
@@ -134,7 +135,7 @@ packages_of() {
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
-	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | staticcheck | generator | linux-headers) ;;
+	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
 	esac
 }
@@ -469,6 +470,12 @@ step_keepalived() {
 	[ ! -s build/cache/keepalived/usr/sbin/keepalived ] || return 0
 	is_debian || die "this is not Debian; unpack its package keepalived into build/cache/keepalived"
 	unpack_debian keepalived keepalived
+}
+
+step_restic() {
+	[ ! -s build/cache/restic/usr/bin/restic ] || return 0
+	is_debian || die "this is not Debian; unpack its package restic into build/cache/restic"
+	unpack_debian restic restic
 }
 
 step_ceph() {

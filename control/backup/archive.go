@@ -10,8 +10,10 @@ import (
 )
 
 const (
+	// archiveWorkers is how many chunks a Writer of an Archive has in progress.
+	archiveWorkers = 4
 	// ArchiveHeap is the memory that an Archive and one Writer of it use, in bytes.
-	ArchiveHeap = (workers + 8) * chunkSize
+	ArchiveHeap = (archiveWorkers + 8) * chunkSize
 	// maxSeen is how many chunks an archive remembers. One that it has forgotten may be in it twice.
 	maxSeen = 1 << 14
 )
@@ -37,7 +39,7 @@ func NewArchive(to io.Writer, b *Backup) (*Archive, error) {
 }
 
 // Writer begins a disk that has no base. After an error, its Sync waits for its last write to the archive.
-func (a *Archive) Writer(d *Disk) *Writer { return newWriter(a, d) }
+func (a *Archive) Writer(d *Disk) *Writer { return newWriter(a, d, archiveWorkers) }
 
 // Commit adds the manifest and ends the file.
 func (a *Archive) Commit() error {

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -24,8 +25,6 @@ const (
 	pageLength = 4096
 	pageSpan   = pageLength * chunkSize
 	pageSize   = pageLength * sha256.Size
-	// workers is how many chunks are compressed and written at once.
-	workers = 4
 	// damagedSuffix ends the name of a chunk that was set aside.
 	damagedSuffix = ".damaged"
 )
@@ -57,15 +56,18 @@ func (s Sum) path() string {
 
 var (
 	zeroChunk [chunkSize]byte
-	decoder   = sync.OnceValue(func() *zstd.Decoder { return newFileDecoder(workers) })
+	decoder   = sync.OnceValue(func() *zstd.Decoder { return newFileDecoder(workers()) })
 	// The encoder is not made by an initializer, which would link it into the node's image.
 	encoderOnce sync.Once
 	theEncoder  *zstd.Encoder
 )
 
+// workers returns how many chunks of a folder are written, or read ahead, at once.
+func workers() int { return min(max(runtime.GOMAXPROCS(0), 4), 32) }
+
 func encoder() *zstd.Encoder {
 	encoderOnce.Do(func() {
-		theEncoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers), zstd.WithWindowSize(chunkSize)) // the options are valid
+		theEncoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers()), zstd.WithWindowSize(chunkSize)) // the options are valid
 	})
 	return theEncoder
 }

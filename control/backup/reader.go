@@ -1,17 +1,20 @@
 package backup
 
 import (
+	"crypto/sha256"
 	"io"
 	"sync"
 )
 
-// Reader reads a disk of a backup, and checks all that it reads. Any goroutine may use it.
+// Reader reads a disk of a backup, and checks all that it reads. Any goroutine may use it. It reads
+// ahead, so it is fast in ascending order.
 type Reader struct {
 	chunks *chunks
 	disk   *Disk
 
-	mu          sync.Mutex // guards the caches
+	mu          sync.Mutex // guards what follows
 	page, chunk cached
+	ahead       readAhead
 }
 
 type cached struct {
@@ -22,23 +25,39 @@ type cached struct {
 // Reader opens a disk.
 func (f *Folder) Reader(d *Disk) *Reader { return &Reader{chunks: f.chunks, disk: d} }
 
-func (r *Reader) get(c *cached, s Sum, size int) ([]byte, error) {
-	if c.data == nil || c.sum != s {
-		data, err := r.chunks.get(s, size)
+func (r *Reader) sumAt(at uint64) (Sum, error) {
+	if s := r.disk.Index[at/pageSpan]; r.page.data == nil || r.page.sum != s {
+		data, err := r.chunks.get(s, pageSize)
 		if err != nil {
-			return nil, err
+			return Sum{}, err
 		}
-		*c = cached{s, data}
+		r.page = cached{s, data}
 	}
-	return c.data, nil
+	return *page(r.page.data).at(at % pageSpan / chunkSize), nil
 }
 
-func (r *Reader) sumAt(at uint64) (Sum, error) {
-	p, err := r.get(&r.page, r.disk.Index[at/pageSpan], pageSize)
-	if err != nil {
-		return Sum{}, err
+// chunkAt returns the chunk that has an offset. It is valid until the next call.
+func (r *Reader) chunkAt(at uint64) ([]byte, error) {
+	s, err := r.sumAt(at)
+	switch {
+	case err != nil:
+		return nil, err
+	case s == Sum{}:
+		return zeroChunk[:], nil
+	case s == r.chunk.sum:
+		return r.chunk.data, nil
 	}
-	return *page(p).at(at % pageSpan / chunkSize), nil
+	r.ahead.recycle(r.chunk.data)
+	r.chunk = cached{}
+	chunks := (min(r.disk.Size-(at-at%pageSpan), pageSpan) + chunkSize - 1) / chunkSize
+	data := r.ahead.take(r.chunks, r.page.data[:chunks*sha256.Size], at%pageSpan/chunkSize)
+	if data == nil {
+		if data, err = r.chunks.get(s, chunkSize); err != nil {
+			return nil, err
+		}
+	}
+	r.chunk = cached{s, data}
+	return data, nil
 }
 
 // ReadAt implements io.ReaderAt.
@@ -50,11 +69,7 @@ func (r *Reader) ReadAt(p []byte, off int64) (n int, err error) {
 		if at >= r.disk.Size {
 			return n, io.EOF
 		}
-		s, err := r.sumAt(at)
-		if err != nil {
-			return n, err
-		}
-		data, err := r.get(&r.chunk, s, chunkSize)
+		data, err := r.chunkAt(at)
 		if err != nil {
 			return n, err
 		}

@@ -34,9 +34,9 @@ type Writer struct {
 }
 
 // Writer begins or continues a disk.
-func (f *Folder) Writer(d *Disk) *Writer { return newWriter(f.chunks, d) }
+func (f *Folder) Writer(d *Disk) *Writer { return newWriter(f.chunks, d, workers()) }
 
-func newWriter(to chunkStore, d *Disk) *Writer {
+func newWriter(to chunkStore, d *Disk, workers int) *Writer {
 	return &Writer{chunks: to, disk: d, at: d.Done, slots: make(chan struct{}, workers)}
 }
 

@@ -182,7 +182,7 @@ func vmdkInputs() []input {
 func imageReaders() []reader {
 	image := func(format diskimage.Format, options string, ratio int64, inputs ...input) reader {
 		return reader{
-			name: string(format), packages: []string{"storage/diskimage"}, read: convert(format), sound: soundImage(options),
+			name: string(format), packages: []string{"storage/diskimage", "storage/inflate"}, read: convert(format), sound: soundImage(options),
 			fixed: 2 * diskimage.HeapBytes, perByte: 4, ratio: ratio, inputs: inputs,
 		}
 	}

@@ -36,8 +36,8 @@ const (
 var readers = map[Format]func(File) (*Image, error){Qcow2: openQcow2, VMDK: openVMDK, VHD: openVHD, VHDX: openVHDX, VDI: openVDI}
 
 const (
-	// HeapBytes is the most memory that Open and a Reader keep: a cluster of 2 MiB, the window of
-	// its decompressor, and pieces of tables.
+	// HeapBytes is the most memory that Open and a Reader keep: a cluster of 2 MiB, pieces of
+	// tables, and either zstd's window or the batches of readAhead.
 	HeapBytes = 10 << 20
 
 	sector = 512
@@ -81,7 +81,8 @@ func Open(f File, format Format) (*Image, error) {
 type extent struct {
 	at, length uint64
 	// open gives at least length bytes. They are valid until the next extent is opened.
-	open func() (io.Reader, error)
+	open     func() (io.Reader, error)
+	deflated *deflated // nil for other data
 }
 
 func (m *Image) extents(emit func(extent) error) error {
@@ -150,14 +151,14 @@ func (w *walker) block(f File, what string, offset, at, length uint64) error {
 
 // plain reports that the disk has the content of s at an offset.
 func (w *walker) plain(at uint64, s File) error {
-	return w.data(at, s.size, func() (io.Reader, error) { return s.Reader(), nil })
+	return w.data(at, s.size, nil, func() (io.Reader, error) { return s.Reader(), nil })
 }
 
-func (w *walker) data(at, length uint64, open func() (io.Reader, error)) error {
+func (w *walker) data(at, length uint64, d *deflated, open func() (io.Reader, error)) error {
 	if length = w.clamp(at, length); length == 0 {
 		return nil
 	}
-	return w.emit(extent{w.base + at, length, open})
+	return w.emit(extent{w.base + at, length, open, d})
 }
 
 // runs calls visit for each run of the numbers below n that are set.

@@ -97,7 +97,21 @@ func (q *qcow2Image) reportCompressed(w *walker, c qcow2.Location, at uint64) er
 	if err := w.take(n); err != nil {
 		return err
 	}
-	return w.data(at, q.Cluster, func() (io.Reader, error) { return q.inflate(w, c.Offset, c.Compressed) })
+	var d *deflated
+	if !q.Zstd {
+		d = &deflated{
+			size: q.Cluster, claim: func(used uint64) error { return q.claimRest(w, used) },
+			locate: func() (File, error) {
+				return q.file.section("a compressed cluster", c.Offset, min(c.Compressed, q.file.size-c.Offset))
+			},
+		}
+	}
+	return w.data(at, q.Cluster, d, func() (io.Reader, error) { return q.inflate(w, c.Offset, c.Compressed) })
+}
+
+// claimRest claims what reportCompressed has not, of a cluster that has taken so many bytes.
+func (q *qcow2Image) claimRest(w *walker, used uint64) error {
+	return w.take(used - min(used, q.LeastCompressed))
 }
 
 // inflate decompresses a cluster. Its size counts whole sectors, which the file need not have.
@@ -117,8 +131,7 @@ func (q *qcow2Image) inflate(w *walker, offset, size uint64) (io.Reader, error) 
 		return nil, cmp.Or(packed.err, cut, corrupt("the compressed cluster at %d: %v", offset, err))
 	}
 	read, _ := section.Seek(0, io.SeekCurrent) // it cannot fail
-	used := uint64(read) - uint64(q.input.Buffered())
-	return bytes.NewReader(q.cluster), w.take(used - min(used, q.LeastCompressed))
+	return bytes.NewReader(q.cluster), q.claimRest(w, uint64(read)-uint64(q.input.Buffered()))
 }
 
 // decompressor starts to read the input.

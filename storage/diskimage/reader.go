@@ -11,7 +11,7 @@ import (
 // Reader yields the bytes of the disk. It is a sparse.Skipper.
 type Reader struct {
 	size, at uint64
-	next     func() (extent, error, bool)
+	ahead    readAhead
 	stop     func()
 
 	// The extent at or behind the position; an empty one at the end of the disk after the last.
@@ -25,7 +25,7 @@ var errStopped = errors.New("the reader is closed")
 // Reader starts to read the disk. It must be closed.
 func (m *Image) Reader() *Reader {
 	r := &Reader{size: m.Size}
-	r.next, r.stop = iter.Pull2(func(yield func(extent, error) bool) {
+	r.ahead.walk, r.stop = iter.Pull2(func(yield func(extent, error) bool) {
 		err := m.extents(func(e extent) error {
 			if !yield(e, nil) {
 				return errStopped
@@ -40,13 +40,16 @@ func (m *Image) Reader() *Reader {
 }
 
 // Close ends the pass over the tables.
-func (r *Reader) Close() { r.stop() }
+func (r *Reader) Close() {
+	r.stop()
+	r.ahead.wait()
+}
 
 // advance finds the next extent when the current one is used up, and opens it when it is reached.
 func (r *Reader) advance() {
 	if r.err == nil && r.at == r.current.at+r.current.length {
 		var more bool
-		if r.current, r.err, more = r.next(); !more {
+		if r.current, r.err, more = r.ahead.next(); !more {
 			r.current = extent{at: r.size}
 		}
 		r.data = nil

@@ -125,7 +125,9 @@ func (s *sparseExtent) walk(w *walker) error {
 			if err := w.take(grainMarkerSize); err != nil {
 				return err
 			}
-			return w.data(at, s.grain, func() (io.Reader, error) { return s.inflate(w, offset, at) })
+			need := w.clamp(at, s.grain) // the walk may be in another extent when the grain is opened
+			d := &deflated{zlib: true, size: s.grain, claim: w.take, locate: func() (File, error) { return s.compressedGrain(offset, at) }}
+			return w.data(at, s.grain, d, func() (io.Reader, error) { return s.inflate(w, offset, at, need) })
 		})
 	})
 	if err == nil && last.offset != 0 {
@@ -157,7 +159,7 @@ func (s *sparseExtent) compressedGrain(offset, at uint64) (File, error) {
 }
 
 // inflate decompresses a grain to its end, where its checksum is. The last may be short.
-func (s *sparseExtent) inflate(w *walker, offset, at uint64) (io.Reader, error) {
+func (s *sparseExtent) inflate(w *walker, offset, at, need uint64) (io.Reader, error) {
 	grain, err := s.compressedGrain(offset, at)
 	if err == nil {
 		err = w.take(grain.size)
@@ -165,7 +167,7 @@ func (s *sparseExtent) inflate(w *walker, offset, at uint64) (io.Reader, error) 
 	if err != nil {
 		return nil, err
 	}
-	d, need := &w.grains, w.clamp(at, s.grain)
+	d := &w.grains
 	if d.input == nil {
 		d.input = bufio.NewReaderSize(nil, 64<<10)
 	}

@@ -1,0 +1,4 @@
+// Package peerbench measures work on files beside another program that does the same.
+//
+// Imports allowed: testkit/cputime.
+package peerbench
