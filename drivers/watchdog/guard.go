@@ -3,7 +3,6 @@ package watchdog
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"time"
 
 	"ringo/nucleus"
@@ -15,8 +14,6 @@ type Proof struct {
 	// Ask has every CPU serve an interrupt, and Served counts those that one has served.
 	Ask    func()
 	Served func(cpu int) uint64
-	// Go returns when Go's scheduler has had all goroutines stop and go on.
-	Go func()
 }
 
 // Host is the proof of the machine that this program runs on.
@@ -24,16 +21,15 @@ func Host() Proof {
 	return Proof{
 		CPUs: nucleus.CPUs(), Ask: nucleus.AskCPUs,
 		Served: func(cpu int) uint64 { return nucleus.StatsOf(cpu).Interrupts },
-		Go:     func() { runtime.ReadMemStats(new(runtime.MemStats)) }, // it stops the world
 	}
 }
 
 // Guard feeds a watchdog that was started with the limit, each time that the node has
-// proved that it works, until the context ends. It tells of CPUs that stand still.
+// proved that it works, until the context ends. It tells of CPUs that stand still. A Go scheduler
+// that hangs stops this goroutine too.
 func (w *Watchdog) Guard(ctx context.Context, limit time.Duration, p Proof, tell func(string)) {
 	for ctx.Err() == nil {
 		if p.awaitCPUs(ctx, limit, tell) {
-			p.Go()
 			w.feed()
 			time.Sleep(limit / 6)
 		}

@@ -25,7 +25,6 @@ func (w *watched) feed() {
 type fakeNode struct {
 	served [3]atomic.Uint64
 	late   [3]atomic.Int64 // <0: it stands still
-	stops  atomic.Bool     // Go does
 }
 
 func (n *fakeNode) proof() Proof {
@@ -36,11 +35,6 @@ func (n *fakeNode) proof() Proof {
 				if late := n.late[i].Load(); late >= 0 {
 					time.AfterFunc(time.Duration(late), func() { n.served[i].Add(1) })
 				}
-			}
-		},
-		Go: func() {
-			for n.stops.Load() {
-				time.Sleep(time.Second)
 			}
 		},
 	}
@@ -73,13 +67,6 @@ func TestGuard(t *testing.T) {
 		require.Contains(t, said[1], "all CPUs serve interrupts again, after 3")
 		n.late[1].Store(0)
 		time.Sleep(2 * limit)
-
-		n.stops.Store(true) // only the timer runs
-		time.Sleep(time.Hour)
-		require.Greater(t, hungry(), 59*time.Minute)
-		n.stops.Store(false)
-		time.Sleep(limit)
-		require.Less(t, hungry(), limit)
 
 		n.late[2].Store(-1)
 		time.Sleep(time.Hour)

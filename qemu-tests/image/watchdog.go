@@ -52,6 +52,8 @@ func testWatchdog(_ *rand.Rand, _ int) error {
 		nucleus.OnCPU(spinForever, uint32(nucleus.CPUs()-1))
 	case "go":
 		go spinForever()
+		time.Sleep(time.Second)
+		runtime.GC() // which cannot stop that goroutine
 	case "halt":
 		panic("planted")
 	default:
