@@ -17,6 +17,7 @@ func resetCPUs(n uint32) {
 	}
 	for i := range idleMask {
 		idleMask[i].Store(0)
+		queuedMask[i].Store(0)
 	}
 	nCPU.Store(n)
 }

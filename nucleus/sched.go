@@ -17,6 +17,20 @@ const sliceMicros = 4000
 // idleMask has a bit for each CPU that halts for want of work.
 var idleMask [MaxCPUs / 64]atomic.Uint64
 
+// queuedMask has a bit for each CPU at which a host thread waits, so that an idle CPU need not look at all
+// of them. A bit changes under its CPU's lock.
+var queuedMask [MaxCPUs / 64]atomic.Uint64
+
+// nextQueued returns the first such CPU from a number on, or MaxCPUs.
+func nextQueued(from uint32) uint32 {
+	for ; from < nCPU.Load(); from = from&^63 + 64 {
+		if m := queuedMask[from/64].Load() >> (from % 64); m != 0 {
+			return from + uint32(bits.TrailingZeros64(m))
+		}
+	}
+	return MaxCPUs
+}
+
 func setIdle(n uint32)   { idleMask[n/64].Or(1 << (n % 64)) }
 func clearIdle(n uint32) { idleMask[n/64].And(^uint64(1 << (n % 64))) }
 
@@ -76,6 +90,7 @@ func (c *CPU) pushThread(t *Thread) {
 		threadAt(c.runTail).next = t.id
 	} else {
 		c.runHead = t.id
+		queuedMask[c.number/64].Or(1 << (c.number % 64))
 	}
 	c.runTail = t.id
 	c.runCount.Store(c.runCount.Load() + 1)
@@ -96,6 +111,7 @@ func (c *CPU) popThread() *Thread {
 	c.runHead = t.next
 	if c.runHead == 0 {
 		c.runTail = 0
+		queuedMask[c.number/64].And(^uint64(1 << (c.number % 64)))
 	}
 	c.runCount.Store(c.runCount.Load() - 1)
 	c.lock.unlock()
@@ -236,13 +252,14 @@ func schedule(c *CPU) *Thread {
 
 // steal takes a host thread that waits on another CPU.
 func (c *CPU) steal() *Thread {
-	n := nCPU.Load()
-	for i := uint32(1); i < n; i++ {
-		v := &cpus[(c.number+i)%n]
-		if v.runCount.Load() != 0 {
-			if t := v.popThread(); t != nil {
-				return t
-			}
+	for i := nextQueued(c.number + 1); i < MaxCPUs; i = nextQueued(i + 1) {
+		if t := cpus[i].popThread(); t != nil {
+			return t
+		}
+	}
+	for i := nextQueued(0); i < c.number; i = nextQueued(i + 1) {
+		if t := cpus[i].popThread(); t != nil {
+			return t
 		}
 	}
 	return nil
@@ -284,12 +301,7 @@ func (c *CPU) mayHalt() bool {
 	if c.resched.Load() != 0 || c.runsGuests() && guestsWaiting.Load() != 0 || c.anyPending() {
 		return false
 	}
-	for i := uint32(0); i < nCPU.Load(); i++ {
-		if cpus[i].runCount.Load() != 0 {
-			return false
-		}
-	}
-	return true
+	return nextQueued(0) == MaxCPUs
 }
 
 func (c *CPU) anyPending() bool {

@@ -80,6 +80,22 @@ func TestRunQueues(t *testing.T) {
 	})
 }
 
+// A CPU finds a waiting thread in any word of the mask, and halts only if there is none.
+func TestStealAmongManyCPUs(t *testing.T) {
+	resetThreads()
+	resetCPUs(200)
+	guestsWaiting.Store(0)
+	for _, self := range []int{0, 63, 64, 199} {
+		for _, other := range []int{1, 62, 65, 128, 198} {
+			th := mustThread(t)
+			cpus[other].pushThread(th)
+			require.False(t, cpus[self].mayHalt())
+			require.Same(t, th, cpus[self].steal())
+			require.True(t, cpus[self].mayHalt())
+		}
+	}
+}
+
 func TestLeastBusy(t *testing.T) {
 	resetThreads()
 	resetCPUs(4)
