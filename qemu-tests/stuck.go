@@ -3,6 +3,7 @@ package qemutests
 import (
 	"bytes"
 	"debug/elf"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -38,7 +39,7 @@ func (q *Monitor) Args() []string {
 }
 
 // Ask sends the monitor commands and returns all that it says within a second
-// after each.
+// after each, or until its next prompt if the machine is slower, but for ten seconds at most.
 func (q *Monitor) Ask(commands ...string) (string, error) {
 	conn, err := net.DialTimeout("unix", q.socket(), time.Second)
 	if err != nil {
@@ -46,12 +47,18 @@ func (q *Monitor) Ask(commands ...string) (string, error) {
 	}
 	defer conn.Close()
 	var out bytes.Buffer
-	for _, c := range commands {
+	for i, c := range commands {
 		_ = conn.SetDeadline(time.Now().Add(time.Second))
 		if _, err := fmt.Fprintln(conn, c); err != nil {
 			return out.String(), err
 		}
-		_, _ = out.ReadFrom(conn) // ends with the deadline
+		for range 10 {
+			_, err := out.ReadFrom(conn)
+			if !errors.Is(err, os.ErrDeadlineExceeded) || bytes.Count(out.Bytes(), []byte("(qemu) ")) > i+1 {
+				break
+			}
+			_ = conn.SetDeadline(time.Now().Add(time.Second))
+		}
 	}
 	return out.String(), nil
 }
