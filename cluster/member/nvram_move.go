@@ -110,7 +110,11 @@ func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, 
 	}, func(id catalog.ID) error {
 		ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 		defer cancel()
-		return s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: n.Sum()}})
+		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: n.Sum()}})
+		if err == nil {
+			s.m.c.Node.Log.Infof("VM %s: its UEFI variables and TPM are on a cluster volume now; earlier releases cannot be members any more", name)
+		}
+		return err
 	})
 }
 
