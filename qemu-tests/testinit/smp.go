@@ -117,6 +117,7 @@ func shootdowns(rounds uint64) (ticks uint64, err error) {
 	var busy atomic.Bool
 	err = onTwoCPUs(func() error {
 		for !busy.Load() {
+			pause()
 		}
 		start := tsc()
 		for range rounds {
@@ -129,15 +130,20 @@ func shootdowns(rounds uint64) (ticks uint64, err error) {
 		return nil
 	}, func(done *atomic.Bool) error {
 		for busy.Store(true); !done.Load(); {
+			pause()
 		}
 		return nil
 	})
 	return ticks, err
 }
 
+// pause also has an emulator that runs one CPU at a time go on with the next.
+func pause()
+
 func checkSMPSpeed() error {
-	wake, wakeErr := wakeUps(2000)
-	flush, flushErr := shootdowns(500)
-	fmt.Printf("bench smp wake-up %x shootdown %x.\n", wake, flush)
+	wake, wakeErr := wakeUps(100)
+	fmt.Printf("bench smp wake-up %x.\n", wake)
+	flush, flushErr := shootdowns(100)
+	fmt.Printf("bench smp shootdown %x.\n", flush)
 	return errors.Join(wakeErr, flushErr)
 }

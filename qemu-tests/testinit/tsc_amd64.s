@@ -7,3 +7,7 @@ TEXT ·tsc(SB), NOSPLIT, $0-8
 	ORQ  DX, AX
 	MOVQ AX, ret+0(FP)
 	RET
+
+TEXT ·pause(SB), NOSPLIT, $0-0
+	PAUSE
+	RET

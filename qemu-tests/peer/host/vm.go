@@ -41,6 +41,9 @@ func run(j peer.Job) (peer.Result, error) {
 		return r, onConsole(j.Command)
 	}
 	until, err := regexp.Compile(j.Until)
+	if err == nil && j.NoHaltPolling {
+		err = os.WriteFile("/sys/module/kvm/parameters/halt_poll_ns", []byte("0"), 0)
+	}
 	if err == nil && (j.Paging != nil || j.Servers > 0) {
 		err = startSwap()
 	}
