@@ -133,3 +133,14 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 // featureSettle is how long all members must have known a feature before stored data depends on it. An
 // updated node may still fall back to its last image.
 const featureSettle = 2 * node.ProofTime
+
+// settling tells when a feature has been known for featureSettle.
+type settling struct{ since time.Time }
+
+// observe reports that, given whether all members know the feature now.
+func (x *settling) observe(known bool) bool {
+	if !known {
+		x.since = time.Now()
+	}
+	return time.Since(x.since) >= featureSettle
+}

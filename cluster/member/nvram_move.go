@@ -27,7 +27,7 @@ const (
 // in a cluster pool. The leader moves it, always to or from the state. An owner only closes a volume
 // that has to move.
 func (s *session) placeNVRAMs(ctx context.Context) {
-	lacked, failed := time.Now(), map[string]time.Time{}
+	feature, failed := settling{time.Now()}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {
 		vms, begun, known := map[string]state.NVRAM{}, false, false
 		s.host.view(func(st *state.State) {
@@ -38,10 +38,7 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 				}
 			}
 		})
-		if !known {
-			lacked = time.Now()
-		}
-		if !known || len(vms) == 0 || !begun && time.Since(lacked) < featureSettle {
+		if settled := feature.observe(known); !known || len(vms) == 0 || !begun && !settled {
 			continue
 		}
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })

@@ -137,12 +137,11 @@ func (s *session) checkNoStorage(alone bool) error {
 
 // watchPoolFormat allows partial extents while all members have known them for featureSettle.
 func (s *session) watchPoolFormat(ctx context.Context) {
-	for lacked := time.Now(); wait.Sleep(ctx, 2*time.Second); {
+	for feature := (settling{time.Now()}); wait.Sleep(ctx, 2*time.Second); {
+		var known bool
 		s.host.view(func(st *state.State) {
-			if len(st.Members) == 0 || len(st.Lacking(state.FeaturePartialExtents)) > 0 {
-				lacked = time.Now()
-			}
+			known = len(st.Members) > 0 && len(st.Lacking(state.FeaturePartialExtents)) == 0
 		})
-		s.partialExtents.Store(time.Since(lacked) >= featureSettle)
+		s.partialExtents.Store(feature.observe(known))
 	}
 }

@@ -71,7 +71,7 @@ func (n *pendingChanges) encode(r *records) {
 	count, shares := 0, n.shares
 	for _, b := range n.blocks {
 		for len(b) > 0 {
-			b = b[copy(r.add(recordSize(b)), b):]
+			b = r.addFirst(b)
 			for count++; len(shares) > 0 && shares[0].after == count; shares = shares[1:] {
 				eachRun(shares[0].leaves, func(l *leaf) *leaf { return l }, func(x run) {
 					r.mapped(recordShare, shares[0].id, x.first, x.extent, x.count)

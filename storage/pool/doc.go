@@ -18,14 +18,15 @@
 // which is evicted whenever its space is needed (trash.go).
 //
 // An elastic pool lies on a disk that grows (groups.go, grow.go). It writes new extents and the
-// journal with FUA in the place of the flushes. It can have a
-// base (base.go), and be handed over to another node (freeze.go, follow.go).
+// journal with FUA in the place of the flushes. It can have a base (base.go), and be handed over to
+// another node (freeze.go, follow.go).
 //
 // Pool lists the parts that do these jobs.
 //
 // Locks, outermost first: Pool.admin, Disk.change (a range of one volume's map), the allocator,
-// merger.mu, merger.filling, committer.mu (the journal), metadata.mu (the state; never held during I/O). Reads and writes of mapped extents
-// take none of them, nor does the flush of a volume whose map is in the journal.
+// merger.mu, merger.filling, committer.mu (the journal), metadata.mu (the state; never held during
+// I/O). Reads and writes of mapped extents take none of them, nor does the flush of a volume whose map
+// is in the journal.
 //
 // Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part,
 // storage/sector512, storage/sparse.

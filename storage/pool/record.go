@@ -82,6 +82,9 @@ func (r *records) add(n int) []byte {
 	return r.blocks[last][len(b):]
 }
 
+// addFirst copies the first record of b, and returns the rest.
+func (r *records) addFirst(b []byte) []byte { return b[copy(r.add(recordSize(b)), b):] }
+
 func (r *records) volume(v *volume) {
 	b := r.add(15 + len(v.name))
 	b[0] = recordVolume

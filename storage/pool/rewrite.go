@@ -66,7 +66,7 @@ func (cm *committer) followRewrite(c change) {
 	}
 	c.each(func(b []byte) {
 		for len(b) > 0 {
-			b = b[copy(rw.tail.add(recordSize(b)), b):]
+			b = rw.tail.addFirst(b)
 		}
 	})
 }

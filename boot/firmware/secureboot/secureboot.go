@@ -96,16 +96,11 @@ func (c certificate) isIn(s store) (found bool, err error) {
 // Enroll adds the certificates that a flash lacks, and returns their names. All other variables keep
 // their values. If none is missing, and after an error, the flash is unchanged.
 func Enroll(flash []byte) (added []string, err error) {
-	s, err := readStore(flash)
+	s, missing, err := readMissing(flash)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range certificates {
-		if found, err := c.isIn(s); err != nil {
-			return nil, err
-		} else if found {
-			continue
-		}
+	for _, c := range missing {
 		v := s.find(c.in.id).appended(c.signatureList())
 		if len(v) > maxVariable {
 			return nil, fmt.Errorf("%w: Secure Boot's %s has no room for %s", ErrStore, c.in.name, c.name)
@@ -122,16 +117,24 @@ func Enroll(flash []byte) (added []string, err error) {
 
 // Missing returns the names of the certificates that a flash lacks.
 func Missing(flash []byte) (names []string, err error) {
-	s, err := readStore(flash)
-	if err != nil {
-		return nil, err
+	_, missing, err := readMissing(flash)
+	for _, c := range missing {
+		names = append(names, c.name)
+	}
+	return names, err
+}
+
+// readMissing returns the variables of a flash, and the certificates that they lack.
+func readMissing(flash []byte) (s store, missing []certificate, err error) {
+	if s, err = readStore(flash); err != nil {
+		return s, nil, err
 	}
 	for _, c := range certificates {
 		if found, err := c.isIn(s); err != nil {
-			return nil, err
+			return s, nil, err
 		} else if !found {
-			names = append(names, c.name)
+			missing = append(missing, c)
 		}
 	}
-	return names, nil
+	return s, missing, nil
 }
