@@ -22,8 +22,10 @@ var (
 // Backing supplies the frames of a dynamic Space, and stores its evicted pages.
 type Backing struct {
 	Frames FrameSource
-	Store  Store // nil: nothing is compressed
-	Swap   Swap  // nil: nothing is swapped
+	// Records supplies frames for the records of pages that may be evicted. Nil leaves them on the heap.
+	Records PageAllocator
+	Store   Store // nil: nothing is compressed
+	Swap    Swap  // nil: nothing is swapped
 	// Resize is asked before the hot-added memory grows to so many bytes, and may refuse. It is
 	// also told when that has shrunk. Nil allows all.
 	Resize func(plugged uint64) error
@@ -92,6 +94,7 @@ func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 		return nil, err
 	}
 	s.pager.backing, s.frames.source, s.waiters.dynamic = &b, b.Frames, true
+	s.pager.records.frames = b.Records
 	s.SetPinQuota(b.PinQuota)
 	if t, ok := stage2.(AccessTracker); ok && t.TracksAccess() {
 		s.reclaimer.tracker = t

@@ -63,7 +63,7 @@ func (d *Discarder) Add(g GPA, n uint64) error {
 
 // Finish flushes, and frees the frames. No lock is held.
 func (d *Discarder) Finish() {
-	if len(d.freed) == 0 {
+	if len(d.freed) == 0 && !d.space.pager.records.hasRetired() {
 		return
 	}
 	d.space.frames.quiesce()

@@ -145,8 +145,7 @@ func (e *eviction) pick(sl *slot, c *chunk, base GPA, n int) {
 			e.full = !errors.Is(err, ErrNoExtent)
 			return
 		}
-		n, p.extent = min(n, v.write.Room()), true
-		p.writes++
+		n, p.extent, p.version = min(n, v.write.Room()), true, s.pager.versions.Add(1)
 	}
 	v.pages = v.pages.first(n)
 	if e.to != SwapCompressed {

@@ -68,18 +68,28 @@ func (s *Space) allocate(sl *slot, c *chunk, g GPA) (*load, error) {
 	if c.unplugged() {
 		return nil, ErrNotRAM
 	}
-	if s.large && c.pages.Load() == nil && sl.holds2M(g) {
-		h, err := s.frames.take(Page2M)
-		if err == nil {
-			s.pager.install(sl, c, h)
-			return nil, nil
-		}
-		if !errors.Is(err, ErrNoFrames) {
+	pageable, large := s.pager.pageable(sl), s.large && c.pages.Load() == nil && sl.holds2M(g)
+	if pageable {
+		if err := s.pager.ensurePaging(sl, c); err != nil {
 			return nil, err
 		}
 	}
-	if s.pager.pageable(sl) || c.paging != nil {
-		s.pager.pagingOf(c)
+	if large {
+		switch h, err := s.frames.take(Page2M); {
+		case errors.Is(err, ErrNoFrames):
+		case err != nil:
+			return nil, err
+		case !pageable:
+			c.whole.store(presentRecord(h))
+			return nil, nil
+		case s.frames.source.Split(h):
+			s.pager.install(c, h)
+			return nil, nil
+		default:
+			s.frames.give(h, Page2M)
+		}
+	}
+	if c.paging != nil {
 		l, err := s.pager.pageIn(c, g)
 		if l != nil {
 			s.pager.readAhead(c, l)
@@ -137,8 +147,8 @@ func (s *Space) Populate(g GPA, n uint64) error {
 			return rangeError("populate", g, n, err)
 		}
 		step := min(n, uint64(Page4K)-uint64(g)&pageMask)
-		if f, ok := s.slots.find(g).chunk(g).frameOf(g); ok {
-			step = min(n, uint64(f.gpa)+uint64(f.size)-uint64(g))
+		if s.slots.find(g).chunk(g).whole.load().present() {
+			step = min(n, uint64(Page2M)-uint64(g&largeMask))
 		}
 		g, n = g+GPA(step), n-step
 	}

@@ -9,6 +9,7 @@ type frameAccount struct {
 	source  FrameSource // alloc, if the Space is dynamic
 	stage2  Stage2
 	waiters *waitQueue
+	records *recordStore
 	quota   uint64 // 0: no limit
 
 	used    atomic.Uint64 // bytes in frames
@@ -44,8 +45,13 @@ func (fa *frameAccount) give(h HPA, size PageSize) {
 }
 
 // quiesce returns when neither a CPU nor a Section can use a frame that was not Present at the call.
+// It frees the page records that were retired before.
 func (fa *frameAccount) quiesce() {
+	retired := fa.records.takeRetired()
 	fa.stage2.Flush()
 	fa.freed.Add(1) // before the wait: see Generation
 	fa.readers.wait()
+	for _, h := range retired {
+		fa.records.give(h)
+	}
 }

@@ -30,7 +30,7 @@ func (s *Space) AddMovable(home Slot) (*Movable, error) {
 	m := &Movable{space: s}
 	m.at.Store(uint64(nowhere))
 	var err error
-	if m.slot, err = newSlot(home, apertureTable{m}); err != nil {
+	if m.slot, err = newSlot(home, apertureTable{m}, false); err != nil {
 		return nil, err
 	}
 	if err := s.slots.insert(m.slot); err != nil {

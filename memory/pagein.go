@@ -1,16 +1,16 @@
 package memory
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
-// load is a read from swap into the frame of a Loading page. It counts only while it is in its
-// chunk's list: a Discard takes it out, and the page may be Loading again when it completes.
+// load is a read from swap into the frame of a Loading page. It counts only until it has ended: a
+// Discard ends it, and the page may be Loading again when it completes.
 type load struct {
 	pager   *pager
 	chunk   *chunk
 	gpa     GPA
+	record  record  // of its page
+	next    *load   // in the loadSet
+	ended   bool    // guarded by the chunk's lock
 	ahead   []*load // of the pages behind it, which share its read
 	unasked bool    // no access waits for it
 }
@@ -40,9 +40,9 @@ func (pg *pager) pageIn(c *chunk, g GPA) (*load, error) {
 	}
 	switch r.state() {
 	case Swapped:
-		l := &load{pager: pg, chunk: c, gpa: g &^ pageMask}
-		pg.set(c, i, frameRecord(Loading, h))
-		c.paging.loads = append(c.paging.loads, l)
+		l := &load{pager: pg, chunk: c, gpa: g &^ pageMask, record: frameRecord(Loading, h)}
+		pg.set(c, i, l.record)
+		pg.loads.add(l)
 		return l, ErrPaging
 	case Compressed:
 		err := pg.backing.Store.Get(r.handle(), pg.frames.bytes(h, uint64(Page4K)))
@@ -73,11 +73,11 @@ func (l *load) start() {
 func (l *load) done(p []byte, err error) {
 	pg, c, i := l.pager, l.chunk, pageIndex(l.gpa)
 	c.mu.Lock()
-	if c.paging == nil || !slices.Contains(c.paging.loads, l) {
+	if l.ended {
 		c.mu.Unlock()
 		return
 	}
-	h := c.pages.Load()[i].load().frame()
+	h := l.record.frame()
 	if err == nil {
 		copy(pg.frames.bytes(h, uint64(Page4K)), p)
 		pg.arrive(c, i, h)

@@ -1,14 +1,16 @@
 package memory
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 )
 
 // paging is the state of a chunk whose pages may be evicted. The chunk has page records, and its lock
-// guards all of this.
+// guards all of this. It may be in a frame, so it must not point to the heap.
 type paging struct {
+	slab    *slab // that holds it; nil on the heap
+	records HPA   // the frame of the page records, if slab is set
+
 	ages       ages
 	resident   PageSet // Present
 	compressed PageSet
@@ -19,10 +21,9 @@ type paging struct {
 	fresh   [2]PageSet
 	freshAt int64
 
-	loads   []*load // in flight, one for each Loading page
-	swapped int     // pages that are Swapped or Loading
-	writes  uint32  // counts changes of the swap extent
-	extent  bool    // it has one
+	swapped int    // pages that are Swapped or Loading
+	version uint64 // of the swap extent's content; no two in a Space are equal
+	extent  bool   // it has one
 	// A fault on page nextFault is sequential, and reads twice the window of the last.
 	nextFault, window uint16
 
@@ -37,10 +38,7 @@ type paging struct {
 	collapsing bool
 }
 
-const (
-	pagingBytes = 704
-	freshPeriod = 500 * time.Millisecond
-)
+const freshPeriod = 500 * time.Millisecond
 
 // pager changes the states of a Space's pages, and fetches those that are not in RAM. The state of
 // a page is in its chunk, whose lock the caller holds.
@@ -52,7 +50,9 @@ type pager struct {
 	made    time.Time
 	onGap   func(gapKind)
 
-	records  atomic.Uint64 // bytes in page records
+	records  recordStore
+	loads    loadSet
+	versions atomic.Uint64 // the last paging.version
 	counters counters
 	loss     lossReporter
 }
@@ -96,9 +96,18 @@ func (s *Space) Usage() Usage {
 	}
 }
 
-// pagingOf makes c.paging if there is none. c is locked and has no frame of 2 MiB.
-func (pg *pager) pagingOf(c *chunk) *paging {
-	if c.paging == nil {
+// ensurePaging makes c.paging if there is none. c is locked and has no frame of 2 MiB. The error is ErrNoFrames.
+func (pg *pager) ensurePaging(sl *slot, c *chunk) error {
+	switch {
+	case c.paging != nil:
+	case sl.offHeap:
+		cells, p, err := pg.records.alloc()
+		if err != nil {
+			return err
+		}
+		p.ages, c.paging = oldest, p
+		c.setPages(cells)
+	default:
 		p := &paging{ages: oldest}
 		cells := pg.pagesOf(c)
 		for i := range cells {
@@ -106,16 +115,17 @@ func (pg *pager) pagingOf(c *chunk) *paging {
 				p.resident.add(uint64(i))
 			}
 		}
-		pg.records.Add(pagingBytes)
+		pg.records.bytes.Add(pagingBytes)
 		c.paging = p
 	}
-	return c.paging
+	return nil
 }
 
 // set changes the state of page i, which has no pins. c is locked and has page records.
 func (pg *pager) set(c *chunk, i uint64, r record) {
 	cell := &c.pages.Load()[i]
-	from, to := cell.load().state(), r.state()
+	old := cell.load()
+	from, to := old.state(), r.state()
 	cell.store(r)
 	p := c.paging
 	if p == nil {
@@ -128,7 +138,7 @@ func (pg *pager) set(c *chunk, i uint64, r record) {
 	case Compressed:
 		p.compressed.remove(i)
 	case Loading:
-		p.loads = slices.DeleteFunc(p.loads, func(l *load) bool { return pageIndex(l.gpa) == i })
+		pg.loads.end(old)
 		fallthrough
 	case Swapped:
 		p.swapped--
@@ -211,52 +221,59 @@ func (pg *pager) tidy(c *chunk, base GPA) {
 
 // dropPages removes the page records of a chunk whose whole record is valid.
 func (pg *pager) dropPages(c *chunk) {
+	p := c.paging
 	c.pages.Store(nil)
-	pg.records.Add(^uint64(pagesBytes - 1))
-	if c.paging != nil {
-		c.paging = nil
-		pg.records.Add(^uint64(pagingBytes - 1))
+	switch c.paging = nil; {
+	case p == nil:
+		pg.records.bytes.Add(^uint64(pagesBytes - 1))
+	case p.slab == nil:
+		pg.records.bytes.Add(^(pagesBytes + pagingBytes - 1))
+	default:
+		pg.records.retire(p)
+	}
+}
+
+// dropBusy removes the page records that writes to swap still hold in a closed slot.
+func (pg *pager) dropBusy(sl *slot) {
+	for i := range sl.chunks {
+		c := &sl.chunks[i]
+		c.mu.Lock()
+		if c.paging != nil {
+			pg.dropPages(c)
+		}
+		c.mu.Unlock()
 	}
 }
 
 // releaseExtent frees a swap extent that holds no page.
 func (pg *pager) releaseExtent(p *paging, base GPA) {
 	if p.extent && p.swapped == 0 && !p.busy {
-		p.extent = false
-		p.writes++
+		p.extent, p.version = false, pg.versions.Add(1)
 		pg.backing.Swap.Release(base)
 	}
 }
 
-// install assigns a frame of 2 MiB to an untouched chunk. One that can be evicted has page records at
-// once.
-func (pg *pager) install(sl *slot, c *chunk, h HPA) {
-	if !pg.pageable(sl) || !pg.breakWhole(c, h) {
-		c.whole.store(presentRecord(h))
-		return
+// install makes the 2 MiB frame h, which is split, the pages of a chunk with paging that has none.
+func (pg *pager) install(c *chunk, h HPA) {
+	cells, p := c.pages.Load(), c.paging
+	for i := range cells {
+		cells[i].store(presentRecord(h + HPA(i)<<pageShift))
 	}
-	p := pg.pagingOf(c)
-	p.large, pg.freshIn(p)[0] = true, allPages
+	p.large, p.resident, pg.freshIn(p)[0] = true, allPages, allPages
 	pg.counters.active.Add(entryCount)
 }
 
-// pagesOf makes the page records of c if there are none. c is locked and has
-// no frame of 2 MiB; its state goes to every page.
+// pagesOf makes the page records of c on the heap, if there are none. c is locked and has no frame of 2 MiB.
 func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
-	if p := c.pages.Load(); p != nil {
-		return p
+	if c.pages.Load() == nil {
+		pg.records.bytes.Add(pagesBytes)
+		c.setPages(new([entryCount]cell))
 	}
-	p := new([entryCount]cell)
-	for i := range p {
-		p[i].store(c.whole.load())
-	}
-	pg.records.Add(pagesBytes)
-	c.pages.Store(p)
-	c.whole.store(0)
-	return p
+	return c.pages.Load()
 }
 
 // breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
+// A pageable chunk never has a whole frame.
 func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	if split, ok := pg.frames.alloc.(Splitter); !ok || !split.Split(h) {
 		return false
@@ -265,7 +282,7 @@ func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	for i := range p {
 		p[i].store(presentRecord(h + HPA(i)<<pageShift))
 	}
-	pg.records.Add(pagesBytes)
+	pg.records.bytes.Add(pagesBytes)
 	c.pages.Store(p)
 	c.whole.store(0)
 	return true

@@ -48,7 +48,7 @@ func (pc *PostCopy) MarkRemote(ranges ...Range) error {
 	d.Finish()
 	for _, r := range ranges {
 		for g := r.GPA; g < r.GPA+GPA(r.Size); g += GPA(Page4K) {
-			if err := pc.markRemote(g); err != nil {
+			if err := s.waiters.insist(func() error { return pc.markRemote(g) }, nil); err != nil {
 				return err
 			}
 		}
@@ -58,13 +58,19 @@ func (pc *PostCopy) MarkRemote(ranges ...Range) error {
 
 func (pc *PostCopy) markRemote(g GPA) error {
 	s := pc.space
-	c := s.slots.find(g).chunk(g)
+	sl := s.slots.find(g)
+	c := sl.chunk(g)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if s.closed.Load() {
+		return ErrClosed
+	}
 	if r := c.cellOf(g).load(); r.holds() && r.state() != Remote {
 		return rangeError("mark as remote", g, uint64(Page4K), ErrPageSize) // in a large frame that cannot be split
 	}
-	s.pager.pagingOf(c)
+	if err := s.pager.ensurePaging(sl, c); err != nil {
+		return err
+	}
 	s.pager.set(c, pageIndex(g), record(Remote))
 	return nil
 }
@@ -82,6 +88,7 @@ func (pc *PostCopy) IsRemote(g GPA) bool {
 	if sl == nil {
 		return false
 	}
+	defer pc.space.Leave(pc.space.Enter())
 	cells := sl.chunk(g).pages.Load()
 	return cells != nil && cells[pageIndex(g)].load().state() == Remote
 }

@@ -61,7 +61,7 @@ func (pg *pager) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int
 	for n < most && cells[first+n].load().inSwap() {
 		n++
 	}
-	state, writes := c.paging, c.paging.writes
+	version := c.paging.version
 	c.mu.Unlock()
 
 	buf := awayBuffers.Get().(*awayBuffer)
@@ -77,7 +77,7 @@ func (pg *pager) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.paging != state || state.writes != writes:
+	case c.paging == nil || c.paging.version != version:
 		return 0, nil // the slots may have been reused
 	case r.err != nil:
 		return 0, fmt.Errorf("%w: swap: %w", lostAt(a), r.err)

@@ -89,6 +89,17 @@ func pageIndex(g GPA) uint64 { return uint64(g) >> pageShift % entryCount }
 // touched reports whether some page of the chunk may have a frame.
 func (c *chunk) touched() bool { return c.whole.load().present() || c.pages.Load() != nil }
 
+// setPages gives a locked chunk without a frame zeroed page records. Its state goes to every page.
+func (c *chunk) setPages(cells *[entryCount]cell) {
+	if r := c.whole.load(); r != 0 {
+		for i := range cells {
+			cells[i].store(r)
+		}
+	}
+	c.pages.Store(cells)
+	c.whole.store(0)
+}
+
 // cellOf is the cell that speaks for g. The chunk is locked.
 func (c *chunk) cellOf(g GPA) *cell {
 	if p := c.pages.Load(); p != nil {
@@ -109,7 +120,7 @@ func (c *chunk) mapsLarge() bool {
 	return c.whole.load().present() || c.paging != nil && c.paging.large
 }
 
-// frameOf is the frame behind g. It needs no lock, but may then miss a page that is
+// frameOf is the frame behind g. In a Section it needs no lock, but may then miss a page that is
 // becoming Present: only the lock tells where a page without a frame is.
 func (c *chunk) frameOf(g GPA) (frame, bool) {
 	if r := c.whole.load(); r.present() {

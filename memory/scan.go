@@ -45,7 +45,11 @@ func (rc *Reclaimer) Scan(pressure bool) {
 		}
 		return true
 	})
-	s.stage2.Flush()
+	if s.pager.records.hasRetired() {
+		s.frames.quiesce()
+	} else {
+		s.stage2.Flush()
+	}
 	s.pager.counters.active.Store(int64(active))
 	s.pager.counters.large.Store(int64(large))
 }

@@ -10,6 +10,8 @@ type slot struct {
 	first  uint64 // number of the chunk that holds the slot's start
 	chunks []chunk
 	table  slotTable
+	// offHeap says that the chunks' records are in frames.
+	offHeap bool
 }
 
 // slotTable is the stage-2 table as a slot changes it, by the slot's own addresses.
@@ -47,7 +49,7 @@ func (s *slot) holds2M(g GPA) bool {
 }
 
 // newSlot checks a slot and makes its records.
-func newSlot(s Slot, table slotTable) (*slot, error) {
+func newSlot(s Slot, table slotTable, offHeap bool) (*slot, error) {
 	end := uint64(s.GPA) + s.Size
 	switch {
 	case s.Size == 0 || (uint64(s.GPA)|s.Size)&pageMask != 0:
@@ -60,17 +62,22 @@ func newSlot(s Slot, table slotTable) (*slot, error) {
 		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: %w", s.Name, s.Size, uint64(s.GPA), ErrOutOfRange)
 	}
 	first := uint64(s.GPA) >> largeShift
-	chunks := make([]chunk, (end-1)>>largeShift-first+1)
+	var chunks []chunk
+	if n := (end-1)>>largeShift - first + 1; offHeap {
+		chunks = unscannedChunks(n)
+	} else {
+		chunks = make([]chunk, n)
+	}
 	for i := 0; s.Hotplug && i < len(chunks); i++ {
 		chunks[i].whole.store(record(Unplugged))
 	}
-	return &slot{s, first, chunks, table}, nil
+	return &slot{s, first, chunks, table, offHeap}, nil
 }
 
 // AddSlot adds RAM or ROM while the memory is in use. It is ErrStarted while a dirty log runs,
 // which would miss the slot.
 func (s *Space) AddSlot(added Slot) error {
-	sl, err := newSlot(added, s.stage2)
+	sl, err := newSlot(added, s.stage2, s.pager.records.frames != nil && !added.ReadOnly)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	}
 	s := &Space{stage2: stage2, large: true}
 	s.waiters = waitQueue{closed: &s.closed}
-	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, quota: quota}
+	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, records: &s.pager.records, quota: quota}
 	s.pager = pager{frames: &s.frames, waiters: &s.waiters, remote: &s.postCopy.source, made: time.Now()}
 	s.logs.slots = &s.slots
 	s.logs.writes, _ = stage2.(WriteLogger)
@@ -102,7 +102,7 @@ func (s *Space) Used() uint64 { return s.frames.used.Load() }
 
 // Overhead is the number of bytes of records.
 func (s *Space) Overhead() uint64 {
-	n := s.pager.records.Load()
+	n := s.pager.records.bytes.Load()
 	for _, sl := range s.slots.all() {
 		n += uint64(len(sl.chunks)) * chunkBytes
 	}
@@ -142,6 +142,7 @@ func (s *Space) Close() error {
 		if err := d.slot(sl); err != nil {
 			return fmt.Errorf("close memory %q: %w", sl.Name, err)
 		}
+		s.pager.dropBusy(sl)
 	}
 	return nil
 }

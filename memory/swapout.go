@@ -21,17 +21,14 @@ func (rc *Reclaimer) swapOut(v victim) (pages int) {
 		rc.commit(c, i, record(Zero))
 		c.mu.Unlock()
 	}
-	v.write.Start(func(err error) {
+	rc.startWrite(v, func(err error) {
 		to := record(Swapped)
 		if err != nil {
 			to = record(Present)
 		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
 		for i := range written.all() {
 			rc.commit(c, i, to)
 		}
-		rc.disown(v)
 	})
 	return pages
 }
@@ -52,16 +49,28 @@ func (rc *Reclaimer) demote(v victim) (pages int) {
 			written.add(i)
 		}
 	}
-	v.write.Start(func(err error) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
+	rc.startWrite(v, func(err error) {
 		for i := range written.all() {
 			if r := c.pages.Load()[i].load(); err == nil && r.state() == Compressed {
 				s.pager.set(c, i, record(Swapped))
 				store.Free(r.handle())
 			}
 		}
-		rc.disown(v)
 	})
 	return written.count()
+}
+
+// startWrite starts a victim's write. At its end commit is called with the chunk locked, unless the Space
+// was closed meanwhile.
+func (rc *Reclaimer) startWrite(v victim, commit func(error)) {
+	v.write.Start(func(err error) {
+		v.chunk.mu.Lock()
+		defer v.chunk.mu.Unlock()
+		if v.chunk.paging == nil {
+			rc.space.pager.backing.Swap.Release(v.base)
+			return
+		}
+		commit(err)
+		rc.disown(v)
+	})
 }

@@ -70,7 +70,8 @@ func New(h Host) (*Node, error) {
 	n := &Node{Log: log.New(), host: h, started: time.Now(), life: life}
 	h.HV.Log = n.Log.Infof
 	n.Audit = audit.New(n.Log.Source())
-	n.Memory = admission.New(h.Memory, func() uint64 { return n.VMs.Held() }, h.Runtime)
+	offHeap := &overcommit.OffHeap{}
+	n.Memory = admission.New(h.Memory, func() uint64 { return n.VMs.Held() }, offHeap.Wrap(h.Runtime))
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
@@ -89,7 +90,7 @@ func New(h Host) (*Node, error) {
 	n.SAN = san.NewManager(san.Env{Life: life, Log: n.Log, Bundle: n.Config.Bundle, Dial: dial})
 	n.Overcommit = overcommit.New(overcommit.Env{
 		Life: life, Log: n.Log, Memory: n.Memory, Frames: h.HV.Frames, FreeFrames: h.FreeFrames, Settings: n.memorySettings,
-		Changed: func() { n.VMs.Notify() }, RandomEviction: h.RandomEviction,
+		Changed: func() { n.VMs.Notify() }, RandomEviction: h.RandomEviction, OffHeap: offHeap,
 	})
 	n.VMs = vm.NewManager(vm.Env{
 		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},

@@ -12,23 +12,24 @@ import (
 	"ringo/memory/memorytest"
 )
 
-// Backing is the three parts together.
+// Backing is the four parts together.
 type Backing struct {
-	Frames *Frames
-	Store  *Store
-	Swap   *Swap
+	Frames  *Frames
+	Records *Records
+	Store   *Store
+	Swap    *Swap
 }
 
 // New makes a Backing without limits, whose swap completes each request at once.
 func New(a *memorytest.Arena) *Backing {
 	f := &Frames{Arena: a}
 	f.limit.Store(math.MaxInt64)
-	return &Backing{f, &Store{pages: map[memory.Handle][]byte{}}, &Swap{extents: map[memory.GPA]*extent{}}}
+	return &Backing{f, &Records{}, &Store{pages: map[memory.Handle][]byte{}}, &Swap{extents: map[memory.GPA]*extent{}}}
 }
 
 // Backing is b for memory.NewDynamicSpace. The caller passes the Space's Wake to Frames.OnFree.
 func (b *Backing) Backing() memory.Backing {
-	return memory.Backing{Frames: b.Frames, Store: b.Store, Swap: b.Swap, PinQuota: math.MaxUint64}
+	return memory.Backing{Frames: b.Frames, Records: b.Records, Store: b.Store, Swap: b.Swap, PinQuota: math.MaxUint64}
 }
 
 // NewSpace makes a dynamic Space on b.
@@ -44,6 +45,9 @@ func (b *Backing) NewSpace(stage2 memory.Stage2, slots ...memory.Slot) (*memory.
 func (b *Backing) Empty() error {
 	if frames, pages, extents := b.Frames.Used(), b.Store.Len(), b.Swap.Extents(); frames != 0 || pages != 0 || extents != 0 {
 		return fmt.Errorf("%d bytes of frames, %d compressed pages and %d swap extents are still held", frames, pages, extents)
+	}
+	if n := b.Records.Len(); n != 0 {
+		return fmt.Errorf("%d frames of records are still held", n)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package overcommit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,6 +25,8 @@ type Env struct {
 	Log    *log.Log
 	Memory *admission.Controller
 	Frames memory.PageAllocator
+	// OffHeap, which may be nil, is the runtime that Memory was made with.
+	OffHeap *OffHeap
 	// FreeFrames is the free memory of the machine, in bytes; nil unless the node is all of its program.
 	FreeFrames func() uint64
 	Settings   func() Settings
@@ -44,11 +47,12 @@ type Settings struct {
 
 // Manager has the dynamic VMs of a node. Any goroutine may use it.
 type Manager struct {
-	env   Env
-	pool  pool
-	store *zpool.Pool
-	swap  swapDevice
-	heap  *budget.Account
+	env     Env
+	pool    pool
+	store   *zpool.Pool
+	swap    swapDevice
+	heap    *budget.Account
+	records recordFrames
 
 	reclaiming atomic.Bool // memory was reclaimed since the balancer last looked
 	blind      atomic.Bool // pages of the youngest age were reclaimed since the last scan
@@ -69,7 +73,8 @@ func New(env Env) *Manager {
 	m := &Manager{env: env, heap: env.Memory.Account(admission.VMs)}
 	m.pool = pool{frames: env.Frames, physical: env.FreeFrames, lent: env.Memory.Lent(), short: make(chan struct{}, 1)}
 	m.store = zpool.New(storeFrames{env.Frames, &m.pool}, env.Memory.Total()/storeShare)
-	m.swap.env, m.swap.heap = &m.env, m.heap
+	m.records = recordFrames{env.Frames, cmp.Or(env.OffHeap, &OffHeap{})}
+	m.swap.env, m.swap.heap, m.swap.records = &m.env, m.heap, m.records
 	return m
 }
 
@@ -116,6 +121,7 @@ func (m *Manager) remove(g *Guest) {
 func (m *Manager) refresh() {
 	m.refreshing.Lock()
 	defer m.refreshing.Unlock()
+	m.records.count.follow()
 	m.pool.resize(int64(m.env.Memory.Usage().Free))
 }
 

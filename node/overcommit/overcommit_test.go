@@ -347,3 +347,6 @@ func TestAdmission(t *testing.T) {
 		require.EqualValues(t, 64*m, v.Status().Size)
 	})
 }
+
+// sleepUntilStale lets the pages that were faulted in become evictable.
+func sleepUntilStale() { time.Sleep(1100 * time.Millisecond) }

@@ -7,6 +7,7 @@ import (
 
 	"ringo/internal/oplock"
 	"ringo/internal/wait"
+	"ringo/memory"
 	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/swap"
@@ -22,8 +23,9 @@ const (
 
 // swapDevice is the node's swap.
 type swapDevice struct {
-	env  *Env
-	heap *budget.Account
+	env     *Env
+	heap    *budget.Account
+	records memory.PageAllocator
 
 	opening oplock.Mutex // held to open or close it; guards tried
 	tried   time.Time
@@ -120,7 +122,7 @@ func (s *swapDevice) newArea() *swap.Area {
 		return nil
 	}
 	s.areas++
-	return s.device.NewArea()
+	return s.device.NewArea(s.records)
 }
 
 // closeArea takes a result of newArea.

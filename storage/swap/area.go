@@ -19,6 +19,7 @@ const (
 type Area struct {
 	device *Device
 	aead   cipher.AEAD
+	frames memory.PageAllocator // of the seals
 
 	// The device's lock guards these.
 	extents map[memory.GPA]*extent
@@ -34,20 +35,12 @@ type extent struct {
 	number   uint32
 	users    int // its area, until Release, and each read or write
 	released bool
-	seals    *[ExtentSize / uint64(pageSize)]seal
-}
-
-// seal is what opens the page in a slot.
-type seal struct {
-	nonce uint64
-	tag   [tagSize]byte
+	seals    seals
 }
 
 func (e *extent) offset(g memory.GPA) uint64 {
 	return (uint64(e.number)+1)*ExtentSize + uint64(g&chunkMask)
 }
-
-func (e *extent) seal(g memory.GPA) *seal { return &e.seals[int(g&chunkMask)/pageSize] }
 
 // label is the nonce of a page, and behind it the additional data.
 type label [nonceSize + 8]byte
@@ -58,13 +51,13 @@ func (l *label) set(nonce uint64, g memory.GPA) (iv, additional []byte) {
 	return l[:nonceSize], l[nonceSize:]
 }
 
-// NewArea makes one with a new key, and without a quota.
-func (d *Device) NewArea() *Area {
+// NewArea makes one with a new key, and without a quota. It takes three frames for each extent.
+func (d *Device) NewArea(frames memory.PageAllocator) *Area {
 	var key [32]byte
 	rand.Read(key[:])
 	c, _ := aes.NewCipher(key[:]) // only the size of a key can be wrong
 	aead, _ := cipher.NewGCM(c)
-	return &Area{device: d, aead: aead, extents: map[memory.GPA]*extent{}}
+	return &Area{device: d, aead: aead, frames: frames, extents: map[memory.GPA]*extent{}}
 }
 
 // SetQuota sets how many bytes of extents the area may have. The quotas of a device do not exceed its Size.
@@ -92,16 +85,24 @@ func (a *Area) Release(chunk memory.GPA) {
 	}
 }
 
-// extentOf finds or makes a chunk's extent; nil if there is none to be had. The device is locked.
-func (a *Area) extentOf(chunk memory.GPA) *extent {
-	if e := a.extents[chunk]; e != nil || len(a.extents) >= a.quota {
-		return e
+// extentOf finds or makes a chunk's extent. The device is locked.
+func (a *Area) extentOf(chunk memory.GPA) (*extent, error) {
+	d := a.device
+	if e := a.extents[chunk]; e != nil {
+		return e, nil
 	}
-	number, ok := a.device.takeExtent()
+	if len(a.extents) >= a.quota {
+		return nil, memory.ErrNoExtent
+	}
+	number, ok := d.takeExtent()
 	if !ok {
-		return nil
+		return nil, memory.ErrNoExtent
 	}
-	e := &extent{number: number, users: 1, seals: new([ExtentSize / uint64(pageSize)]seal)}
+	e := &extent{number: number, users: 1}
+	if !e.seals.alloc(a.frames) {
+		d.free = append(d.free, number)
+		return nil, memory.ErrNoExtent // chunks that have one can still be written
+	}
 	a.extents[chunk] = e
-	return e
+	return e, nil
 }

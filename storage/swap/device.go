@@ -137,6 +137,7 @@ func (d *Device) noted(err error) {
 func (d *Device) drop(e *extent) {
 	if e.users--; e.users == 0 {
 		d.free = append(d.free, e.number)
+		e.seals.free()
 	}
 }
 

@@ -89,7 +89,9 @@ func (r *reader) Complete(request *block.Request, _ bool) {
 	d.mu.Lock()
 	d.noted(err)
 	wanted := !r.extent.released && !r.area.closed
-	copy(r.seals[:r.pages], r.extent.seals[int(r.gpa&chunkMask)/pageSize:])
+	for i := range r.pages {
+		r.seals[i] = r.extent.seals.get(r.gpa + memory.GPA(i*pageSize))
+	}
 	d.mu.Unlock()
 	again := transient(err)
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/pagingtest"
 	"ringo/storage/block"
 	"ringo/storage/faulty"
 	"ringo/storage/ram"
@@ -41,7 +42,7 @@ func open(t *testing.T, size int) (*disk, *Device, *Area) {
 	disk := newDisk(size)
 	d, err := Open(disk, "node1", false)
 	require.NoError(t, err)
-	a := d.NewArea()
+	a := d.NewArea(&pagingtest.Records{})
 	a.SetQuota(d.Size())
 	return disk, d, a
 }
@@ -82,7 +83,7 @@ func TestPagesComeBackAndAreEncrypted(t *testing.T) {
 	require.NoError(t, <-store(t, a, 4*mib, 1, 0))
 	require.NotEqual(t, first, disk.data[2*mib:][:pageSize], "a nonce is used once")
 	a.Release(4 * mib)
-	other := d.NewArea()
+	other := d.NewArea(&pagingtest.Records{})
 	other.SetQuota(2 * mib)
 	require.NoError(t, <-store(t, other, 4*mib, 1, 0))
 	require.NotEqual(t, first, disk.data[2*mib:][:pageSize], "each run has its own key")
@@ -98,7 +99,7 @@ func TestChangedReplayedAndMisplacedPagesAreRefused(t *testing.T) {
 		copy(extent, old)
 		extent[pageSize] ^= 1
 		copy(extent[2*pageSize:], extent[3*pageSize:][:pageSize])
-		*a.extents[0].seal(2 * 4096) = *a.extents[0].seal(3 * 4096)
+		a.extents[0].seals.set(2*4096, a.extents[0].seals.get(3*4096))
 		for i := range 3 {
 			require.ErrorIs(t, (<-load(a, memory.GPA(i*pageSize), 1)).err, errTampered)
 		}
@@ -145,7 +146,7 @@ func TestAnExtentStaysWithItsWrite(t *testing.T) {
 		late := store(t, a, 0, 1, 0)
 		a.Release(0)
 		a.Close()
-		next := d.NewArea()
+		next := d.NewArea(&pagingtest.Records{})
 		next.SetQuota(d.Size())
 		_, err := next.Begin(0, 1)
 		require.ErrorIs(t, err, memory.ErrNoExtent)
@@ -204,4 +205,20 @@ func TestOnlyABlankDiskOrOwnSwapIsTaken(t *testing.T) {
 	require.NoError(t, err)
 	_, err = Open(d, "node2", false)
 	require.ErrorContains(t, err, `the swap of node "node1"`)
+}
+
+func TestAnExtentNeedsFramesForItsSeals(t *testing.T) {
+	_, d, _ := open(t, 4*mib)
+	var frames pagingtest.Records
+	a := d.NewArea(&frames)
+	a.SetQuota(d.Size())
+	frames.SetLimit(2)
+	_, err := a.Begin(0, 1)
+	require.ErrorIs(t, err, memory.ErrNoExtent)
+	require.Zero(t, frames.Len())
+	frames.SetLimit(3)
+	require.NoError(t, <-store(t, a, 0, 1, 511), "the only extent is free again")
+	require.Equal(t, result{filled(0), nil}, <-load(a, memory.GPA(511*pageSize), 1))
+	a.Release(0)
+	require.Zero(t, frames.Len())
 }

@@ -36,9 +36,9 @@ func (a *Area) Begin(chunk memory.GPA, pages int) (memory.SwapWrite, error) {
 	if last < 0 || time.Now().Before(d.paused) {
 		return nil, errBusy
 	}
-	e := a.extentOf(chunk)
-	if e == nil {
-		return nil, memory.ErrNoExtent
+	e, err := a.extentOf(chunk)
+	if err != nil {
+		return nil, err
 	}
 	w := d.writes[last]
 	d.writes = d.writes[:last]
@@ -61,7 +61,7 @@ func (w *write) Add(g memory.GPA, page []byte) {
 	iv, additional := w.label.set(w.nonce, g)
 	w.area.aead.Seal(at[:0], iv, page, additional)
 	w.area.device.mu.Lock()
-	*w.extent.seal(g) = seal{w.nonce, [tagSize]byte(at[pageSize:])}
+	w.extent.seals.set(g, seal{w.nonce, [tagSize]byte(at[pageSize:])})
 	w.area.device.mu.Unlock()
 
 	n, offset := len(w.batch), w.extent.offset(g)
