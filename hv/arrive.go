@@ -13,7 +13,8 @@ import (
 
 // Arrival is the destination side of a live migration. As a Content it receives the memory and
 // disks that a Departure sends; then State restores the vCPUs and devices, and Activate commits.
-// Until then the VM shows as paused, and only Stop and Close can change it.
+// Until then the VM shows as paused, and only Stop and Close can change it. Ranges of memory that do
+// not overlap may be written at the same time.
 type Arrival struct {
 	vm    *VM
 	board *board

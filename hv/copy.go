@@ -1,8 +1,10 @@
 package hv
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"ringo/hv/state"
@@ -17,15 +19,27 @@ var ErrSwapStalled = errors.New("swap stalls, and the VM cannot stay paused for 
 
 // copier reads a VM's memory and disks for a Departure.
 type copier struct {
-	ctx   context.Context
-	to    Content
-	space *memory.Space
-	buf   []byte
-	again bool
-	n     uint64 // bytes that were read
+	to  Content
+	buf []byte
+	n   uint64 // bytes that were read
+	*RoundReader
+}
 
+// ParallelContent is a Content that reads the memory of a round itself, on goroutines of its own.
+type ParallelContent interface {
+	Content
+	// QueueMemory takes the place of Memory and ZeroMemory for a range of at most 2 MiB. The range must
+	// have been read before the next round begins, and before the VM is frozen or resumed.
+	QueueMemory(memory.Range, *RoundReader) error
+}
+
+// RoundReader reads the memory of one round. It is safe for concurrent use.
+type RoundReader struct {
+	ctx     context.Context
+	space   *memory.Space
+	again   bool // it is not the first round
 	frozen  bool
-	reading time.Duration // spent on reads of memory so far
+	reading atomic.Int64 // nanoseconds spent on reads so far
 }
 
 // all sends every populated page.
@@ -53,35 +67,51 @@ func addPage(list []memory.Range, g memory.GPA) []memory.Range {
 	return append(list, memory.Range{GPA: g, Size: uint64(memory.Page4K)})
 }
 
-// memory sends [g, g+n), which must fit in the buffer.
+// memory sends [g, g+n), which has at most state.Piece bytes.
 func (c *copier) memory(g memory.GPA, n uint64) error {
-	p := c.buf[:n]
-	if err := c.read(p, g); err != nil {
-		return err
-	}
 	c.n += n
-	return pieces(p, func(off uint64, p []byte) error { return c.to.Memory(g+memory.GPA(off), p) },
-		func(off, n uint64) error {
-			if !c.again {
-				return nil // the destination's memory starts as zeros
-			}
-			return c.to.ZeroMemory(g+memory.GPA(off), n)
-		})
+	r := memory.Range{GPA: g, Size: n}
+	if to, ok := c.to.(ParallelContent); ok {
+		return to.QueueMemory(r, c.RoundReader)
+	}
+	return c.Copy(c.to, r, c.buf, func() error { return nil })
+}
+
+// Copy sends a range through buf, which holds whole pages. While it waits for swap it calls waiting four
+// times a second, and fails with the first error of that.
+func (r *RoundReader) Copy(to Content, from memory.Range, buf []byte, waiting func() error) error {
+	for g, end := from.GPA, from.GPA+memory.GPA(from.Size); g < end; g += memory.GPA(len(buf)) {
+		p := buf[:min(len(buf), int(end-g))]
+		if err := r.read(p, g, waiting); err != nil {
+			return err
+		}
+		err := pieces(p, func(off uint64, p []byte) error { return to.Memory(g+memory.GPA(off), p) },
+			func(off, n uint64) error {
+				if !r.again {
+					return nil // the destination's memory starts as zeros
+				}
+				return to.ZeroMemory(g+memory.GPA(off), n)
+			})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // read reads guest memory, unless the copy is canceled or a frozen VM waits too long.
-func (c *copier) read(p []byte, g memory.GPA) error {
-	if err := c.ctx.Err(); err != nil {
+func (r *RoundReader) read(p []byte, g memory.GPA, waiting func() error) error {
+	if err := r.ctx.Err(); err != nil {
 		return err
 	}
 	began := time.Now()
-	err := c.space.ReadAtUnless(p, g, func() error {
-		if c.frozen && c.reading+time.Since(began) > maxFrozenWait {
+	err := r.space.ReadAtUnless(p, g, func() error {
+		if r.frozen && time.Duration(r.reading.Load())+time.Since(began) > maxFrozenWait {
 			return ErrSwapStalled
 		}
-		return c.ctx.Err()
+		return cmp.Or(r.ctx.Err(), waiting())
 	})
-	c.reading += time.Since(began)
+	r.reading.Add(int64(time.Since(began)))
 	return err
 }
 

@@ -129,8 +129,10 @@ func (d *Departure) CopyContext(ctx context.Context, to Content) (n uint64, err 
 	if err := cmp.Or(d.board.movable("live migration, or a snapshot with memory"), d.board.whole()); err != nil {
 		return 0, err
 	}
-	buf := make([]byte, state.Piece)
-	c := &copier{ctx: ctx, to: to, buf: buf, again: d.again, frozen: d.frozen, space: d.board.space}
+	c := &copier{to: to, RoundReader: &RoundReader{ctx: ctx, space: d.board.space, again: d.again, frozen: d.frozen}}
+	if _, parallel := to.(ParallelContent); !parallel || len(d.disks) > 0 {
+		c.buf = make([]byte, state.Piece)
+	}
 	if d.again {
 		err = d.changed(c)
 	} else {

@@ -18,6 +18,7 @@ import (
 
 // Incoming is a VM that can be received: an hv.Arrival.
 type Incoming interface {
+	// Memory and ZeroMemory are called by several connections at once, also beside Disk and ZeroDisk.
 	hv.Content
 	// MayWait reports whether Memory may wait for frames. Cancel ends that.
 	MayWait() bool
@@ -265,20 +266,17 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		t.Host.Ended(h, runs)
 	}()
 	a.Node, a.Heartbeats = t.Host.Name(), h.Heartbeats && vm.MayWait()
-	var content hv.Content = vm
-	var others *fanIn
-	if a.Heartbeats { // which would not keep further connections alive
-		content = patient{vm, l}
-	} else if a.FanOut = h.FanOut; a.FanOut {
-		others = t.newFanIn(h.ID, vm)
-		defer t.endFanIn(h.ID, others)
-		content = others
+	a.FanOut = h.FanOut && (!a.Heartbeats || h.FanOutHeartbeats)
+	in := newFanIn(vm, a.Heartbeats)
+	defer in.end()
+	if a.FanOut {
+		defer t.offer(h.ID, in)()
 	}
 	if err := l.sendJSON(kindAnswer, a); err != nil {
 		return err
 	}
-	if err := l.receiveVM(vm, content, others, pages); err != nil {
-		return others.cause(err)
+	if err := l.receiveVM(vm, in, pages); err != nil {
+		return in.cause(err)
 	}
 	k, p, err := l.receive(nil)
 	if err != nil {
@@ -321,9 +319,11 @@ func (l *stream) refuse(err error) error {
 }
 
 // receiveVM applies content until the VM's state has arrived and is loaded.
-func (l *stream) receiveVM(vm Incoming, content hv.Content, others *fanIn, pages *fetcher) error {
+func (l *stream) receiveVM(vm Incoming, others *fanIn, pages *fetcher) error {
 	var in contentReader
-	l.heap.Force(contentCost) // the VM was admitted, and the next one sees this
+	content := others.writer(0)
+	defer others.keepAlive(l, others.end)() // the source closes this connection when it gives up
+	l.heap.Force(contentCost)               // the VM was admitted, and the next one sees this
 	l.takesState = true
 	defer func() { l.takesState = false }()
 	for {
@@ -345,6 +345,7 @@ func (l *stream) receiveVM(vm Incoming, content hv.Content, others *fanIn, pages
 		case kindAddresses:
 			err = receiveAddresses(vm, p)
 		case kindState:
+			others.end()
 			if err = pages.start(vm); err == nil {
 				err = vm.State(p)
 			}

@@ -26,6 +26,6 @@
 //
 // The caller must authenticate and encrypt the connection.
 //
-// Imports allowed: hv, internal/jsonscan, internal/limits, internal/wait,
-// internal/yamltext, memory, memory/budget.
+// Imports allowed: hv, internal/jsonscan, internal/limits, internal/oplock,
+// internal/wait, internal/yamltext, memory, memory/budget.
 package migrate

@@ -62,6 +62,8 @@ type largeCopy struct {
 }
 
 func (c *largeCopy) Memory(at memory.GPA, p []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.late = c.late || c.state != nil || c.canceled
 	if at == c.failAt && at != 0 {
 		return errNoRoom

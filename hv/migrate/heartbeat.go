@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"ringo/memory"
 )
 
 // heartbeatInterval is well below the idle timeout of a connection.
@@ -45,20 +43,34 @@ func (l *stream) withHeartbeats(f func() error, beat func(error)) error {
 	return f()
 }
 
-// patient is an Incoming that sends heartbeats while it waits for frames. It is canceled when they
-// show that the source has gone.
-type patient struct {
-	Incoming
-	stream *stream
-}
-
-func (p patient) Memory(at memory.GPA, content []byte) error {
-	return p.stream.withHeartbeats(func() error { return p.Incoming.Memory(at, content) }, func(err error) {
-		if err != nil {
-			_ = p.Cancel() // it is called again, and its error reported then
+// beatWhile sends heartbeats whenever waiting says so, until stop is called. If one fails, it calls
+// broken and ends.
+func (l *stream) beatWhile(waiting func() bool, broken func()) (stop func()) {
+	stopped := make(chan struct{})
+	var beating sync.WaitGroup
+	beating.Go(func() {
+		tick := time.NewTicker(heartbeatInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-tick.C:
+			}
+			if waiting() && l.sendNow(kindAlive) != nil {
+				broken()
+				return
+			}
 		}
 	})
+	return func() {
+		close(stopped)
+		beating.Wait()
+	}
 }
+
+// discardHeartbeats reads a further connection until it ends. Each heartbeat keeps a blocked write alive.
+func (l *stream) discardHeartbeats() { _, _, _ = l.receiveAlive(nil, func() {}) }
 
 // receiveAlive is receive that passes heartbeats to beat.
 func (l *stream) receiveAlive(buf []byte, beat func()) (kind, []byte, error) {

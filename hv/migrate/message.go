@@ -15,6 +15,7 @@ import (
 	"ringo/hv"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/internal/oplock"
 	"ringo/memory/budget"
 )
 
@@ -63,8 +64,9 @@ var ErrProtocol = errors.New("the other node sent what it should not")
 
 // stream frames messages on a connection.
 type stream struct {
-	r *bufio.Reader
-	w *bufio.Writer
+	r       *bufio.Reader
+	w       *bufio.Writer
+	sending oplock.Mutex // held by sendNow, which a destination's heartbeats call from another goroutine
 
 	*meter
 	throttle   *throttle // nil: no limit
@@ -167,6 +169,8 @@ func (l *stream) begin(k kind, n int, parts ...[]byte) error {
 
 // sendNow is send with a flush, for messages that the peer waits for.
 func (l *stream) sendNow(k kind, parts ...[]byte) error {
+	l.sending.Lock()
+	defer l.sending.Unlock()
 	if err := l.send(k, parts...); err != nil {
 		return err
 	}

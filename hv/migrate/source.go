@@ -46,6 +46,9 @@ type Hello struct {
 	Heartbeats bool `json:"heartbeats,omitempty"`
 	// FanOut says that the source would like to send the rounds over several connections.
 	FanOut bool `json:"fanOut,omitempty"`
+	// FanOutHeartbeats says that it takes heartbeats on each of them. Without that, a destination that may
+	// wait for frames allows only one.
+	FanOutHeartbeats bool `json:"fanOutHeartbeats,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -191,6 +194,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 		}
 	}
 	h.PostCopy, h.FanOut = o.PostCopy != nil, o.Connections > 1 && o.Limit == 0
+	h.FanOutHeartbeats = h.FanOut
 	a, err := handshake(l, h)
 	if err != nil {
 		return err
@@ -200,6 +204,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	}
 	if a.FanOut && h.FanOut {
 		f := openFanOut(ctx, l, vm, &o, question{ID: h.ID, Node: a.Node})
+		f.first, _ = c.(io.Closer)
 		defer f.close()
 		defer context.AfterFunc(ctx, f.close)()
 		vm = f

@@ -1,6 +1,7 @@
 package migration_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -71,8 +72,12 @@ func (h *hectic) migrate(ctx context.Context) <-chan error {
 // transfer stands still until stalled is closed.
 func (h *hectic) stallBackground(ctx context.Context) (<-chan error, *vm.VM) {
 	h.stalled = make(chan struct{})
+	var background atomic.Int64 // a large VM has further connections before it
 	h.Before = func(conn int, p []byte) {
-		if conn == backgroundConn && len(p) > 4096 {
+		if len(p) > 0 && p[0] == 'n' && bytes.Contains(p, []byte(`"node":`)) && !bytes.Contains(p, []byte("urgent")) {
+			background.Store(int64(conn))
+		}
+		if conn != controlConn && conn == int(background.Load()) && len(p) > 4096 {
 			<-h.stalled
 		}
 	}

@@ -27,12 +27,15 @@ type Options struct {
 	Abandoned func() bool
 }
 
-// A VM of at least minSpread gets a connection for each CPU, up to connections.
-const minSpread, connections = 128 << 20, 4
+// minSpread is the least memory of a VM that gets several connections.
+const minSpread = 128 << 20
+
+// connections gives a migration each CPU of a small node, and at most half of those of a large one.
+func connections(cpus int) int { return min(cpus, max(4, cpus/2), migrate.MaxConnections) }
 
 func (o *Options) spread(v *vm.VM, dial Dialer) {
 	if v.Definition().Memory >= minSpread {
-		o.Connections, o.Dial = min(runtime.NumCPU(), connections), dial
+		o.Connections, o.Dial = connections(runtime.NumCPU()), dial
 	}
 }
 
