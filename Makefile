@@ -91,7 +91,7 @@ bench: need-packages need-generic need-tgt need-restic release test-image path-i
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
-	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./memory ./storage/pool ./hv ./node)
+	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./memory ./memory/zpool ./node/overcommit ./storage/pool ./hv ./node)
 	$(if $(ARGS),,go test -count 1 -v -run TestRates ./storage/pool)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -run '^$$' -bench 'BesideRestic|BesideQEMU' -benchtime 5x -p 1 ./control/backup ./storage/diskimage)

@@ -31,6 +31,8 @@ type Backing struct {
 	Resize func(plugged uint64) error
 	// PinQuota is how many bytes the requests of all devices may pin together; see Pins.Reserve.
 	PinQuota uint64
+	// Workers is how many goroutines an eviction may use; 0 means one.
+	Workers int
 }
 
 // FrameSource is the allocator of a dynamic Space. After it has refused a frame of 4 KiB, it

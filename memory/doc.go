@@ -16,7 +16,7 @@
 //
 // Imports allowed: internal/oplock.
 //
-// Lock order: a dirty log, Hotplug or the Reclaimer; then dirtyLogs, then slotList; then a chunk; then a Movable, the loadSet, the recordStore, or the locks of a
+// Lock order: a dirty log, Hotplug or the Reclaimer; then dirtyLogs, then slotList; then a chunk; then a Movable, an eviction, the loadSet, the recordStore, or the locks of a
 // Backing; then Table.change, then Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.
 //
 // Sources: AMD APM volume 2 section 15.25 "Nested Paging"; Intel SDM volume

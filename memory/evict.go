@@ -3,51 +3,8 @@ package memory
 import (
 	"bytes"
 	"errors"
-
-	"ringo/internal/oplock"
+	"sync"
 )
-
-// Tier is a way to free memory.
-type Tier uint8
-
-// Every tier that evicts resident pages drops those that hold only zeros.
-const (
-	DropZeros          Tier = iota
-	Compress                // into the Store
-	SwapIncompressible      // resident pages that the Store has refused
-	SwapCompressed          // from the Store to swap
-	SwapResident
-)
-
-// evictBatch is the most pages that share one TLB flush.
-const evictBatch = 512
-
-// An eviction stops after this many incompressible pages, or pages that are not zero: the node has one
-// reclaimer, and other VMs wait. The next one skips those pages.
-const (
-	maxIncompressible = 16 * entryCount
-	maxNonzero        = 64 * entryCount
-)
-
-// Reclaimer ages and evicts the pages of a Space, and collapses them into large frames.
-type Reclaimer struct {
-	space   *Space
-	tracker AccessTracker // the stage-2 table, if the Space is dynamic and the processor sets accessed bits
-
-	mu     oplock.Mutex // held by Scan, Evict and Collapse; guards what follows
-	cursor GPA          // where the next eviction begins
-	scans  uint64
-	held   bool
-	page   []byte // a copy that the guest cannot change while it is compressed or sealed
-}
-
-// Hold makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
-// They flush the stage-2 table, which must not happen while its vCPUs are made or closed.
-func (rc *Reclaimer) Hold(hold bool) {
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	rc.held = hold
-}
 
 // victim is the pages of one chunk that are being evicted.
 type victim struct {
@@ -57,102 +14,56 @@ type victim struct {
 	write SwapWrite // nil unless they go to swap
 }
 
-// Evict takes up to n pages of at least that age out of RAM, and returns how many it has taken.
-// It does not wait for swap: those frames are freed when their write completes. Pages that are
-// pinned or were just faulted in stay. The caller holds no lock that an exit needs.
-func (rc *Reclaimer) Evict(to Tier, age Age, n int) (taken int) {
-	s := rc.space
-	if s.pager.backing == nil || to >= SwapIncompressible && s.pager.backing.Swap == nil || to == Compress && s.pager.backing.Store == nil {
-		return 0
-	}
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	if rc.held {
-		return 0
-	}
-	if rc.page == nil {
-		rc.page = make([]byte, Page4K)
-	}
-	e := eviction{space: s, to: to, age: age}
-	start := rc.cursor
-	rc.eachChunkFrom(start, func(sl *slot, c *chunk, base GPA) bool {
-		e.pick(sl, c, base, n-e.taken-e.picked)
-		rc.cursor = base + GPA(Page2M)
-		if e.picked >= min(evictBatch, n-e.taken) {
-			e.finish()
-		}
-		return e.taken < n && !e.full && e.incompressible < maxIncompressible && e.nonzero < maxNonzero
-	})
-	e.finish()
-	return e.taken
-}
-
-// eachChunkFrom calls f for the touched chunks of pageable slots, once round from start, until it
-// returns false.
-func (rc *Reclaimer) eachChunkFrom(start GPA, f func(sl *slot, c *chunk, base GPA) bool) {
-	s := rc.space
-	for _, wrapped := range []bool{false, true} {
-		for _, sl := range s.slots.all() {
-			if !s.pager.pageable(sl) {
-				continue
-			}
-			n := uint64(len(sl.chunks))
-			i, end := min(max(uint64(start)>>largeShift, sl.first)-sl.first, n), n
-			if wrapped {
-				i, end = 0, i
-			}
-			for ; i < end; i++ {
-				if c := &sl.chunks[i]; c.pages.Load() != nil && !f(sl, c, GPA(sl.first+i)<<largeShift) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// eviction is one call of Evict.
-type eviction struct {
-	space   *Space
-	to      Tier
-	age     Age
+// evictor is one worker of an eviction.
+type evictor struct {
+	*eviction
 	victims []victim
-	picked  int  // pages of victims
-	taken   int  // of earlier batches
-	full    bool // the Store or swap takes no more now
-
-	incompressible, nonzero int // pages that were looked at in vain
+	picked  int          // pages of victims
+	page    [Page4K]byte // a copy that the guest cannot change while it is compressed or sealed
 }
 
-// pick marks up to n pages of a chunk as Evicting, and unmaps them.
-func (e *eviction) pick(sl *slot, c *chunk, base GPA, n int) {
-	s := e.space
+var evictors = sync.Pool{New: func() any { return new(evictor) }}
+
+// pick marks the pages of a chunk that the eviction may take as Evicting, and unmaps them.
+func (e *evictor) pick(sl *slot, c *chunk, base GPA) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.paging
-	if p == nil || p.busy {
+	// The extent of a chunk that is not all in the slot could be that of a neighbouring slot too.
+	if p := c.paging; p == nil || p.busy || e.to >= SwapIncompressible && !sl.holds2M(base) {
 		return
 	}
 	v := victim{chunk: c, base: base, pages: e.candidates(c, base)}
 	if v.pages.empty() {
 		return
 	}
+	claimed := e.claim(v.pages.count())
+	if claimed > 0 && e.own(sl, &v, claimed) {
+		n := v.pages.count()
+		e.victims, e.picked, claimed = append(e.victims, v), e.picked+n, claimed-n
+	}
+	e.unclaim(claimed)
+}
+
+// own makes the evictor the owner of a locked chunk, for up to n of the victim's pages. It is false if
+// swap takes none.
+func (e *evictor) own(sl *slot, v *victim, n int) bool {
+	s, p := e.space, v.chunk.paging
 	if e.to >= SwapIncompressible {
-		if !sl.holds2M(base) { // the chunk's extent could be that of a neighbouring slot too
-			return
-		}
 		var err error
-		if v.write, err = s.pager.backing.Swap.Begin(base, min(n, v.pages.count())); err != nil {
-			e.full = !errors.Is(err, ErrNoExtent)
-			return
+		if v.write, err = s.pager.backing.Swap.Begin(v.base, n); err != nil {
+			if !errors.Is(err, ErrNoExtent) {
+				e.full.Store(true)
+			}
+			return false
 		}
 		n, p.extent, p.version = min(n, v.write.Room()), true, s.pager.versions.Add(1)
 	}
 	v.pages = v.pages.first(n)
 	if e.to != SwapCompressed {
-		v.pages = s.reclaimer.unmapForEviction(sl, c, base, v.pages)
+		v.pages = s.reclaimer.unmapForEviction(sl, v.chunk, v.base, v.pages)
 	}
 	p.busy = true
-	e.victims, e.picked = append(e.victims, v), e.picked+v.pages.count()
+	return true
 }
 
 // candidates returns the pages of a locked chunk that the eviction may take.
@@ -179,7 +90,7 @@ func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 	}
 	fresh := s.pager.freshIn(p)
 	pages = pages.without(fresh[0]).without(fresh[1])
-	cells := c.pages.Load()
+	cells, nonzero := c.pages.Load(), int64(0)
 	for i := range pages.all() {
 		switch r := cells[i].load(); {
 		case r.pins() > 0:
@@ -187,9 +98,10 @@ func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 		case e.to == DropZeros && !isZero(s.frames.bytes(r.frame(), uint64(Page4K))):
 			pages.remove(i)
 			p.nonzero.add(i)
-			e.nonzero++
+			nonzero++
 		}
 	}
+	e.nonzero.Add(nonzero)
 	return pages
 }
 
@@ -210,7 +122,7 @@ func (rc *Reclaimer) unmapForEviction(sl *slot, c *chunk, base GPA, pages PageSe
 }
 
 // finish waits until nobody can write to the victims any more, and stores them.
-func (e *eviction) finish() {
+func (e *evictor) finish() {
 	if len(e.victims) == 0 {
 		return
 	}
@@ -219,29 +131,31 @@ func (e *eviction) finish() {
 	if e.to != SwapCompressed {
 		s.frames.quiesce()
 	}
-	for i := range e.victims {
-		switch v := e.victims[i]; {
+	for _, v := range e.victims {
+		switch {
 		case e.to == SwapCompressed:
-			e.taken += s.reclaimer.demote(v)
+			e.picked -= e.demote(v)
 		case v.write != nil:
-			e.taken += s.reclaimer.swapOut(v)
+			e.picked -= e.swapOut(v)
 		default:
-			e.compress(v)
+			e.picked -= e.compress(v)
 		}
 	}
+	e.unclaim(e.picked)
+	clear(e.victims)
 	e.victims, e.picked = e.victims[:0], 0
 }
 
-// copyEvicting copies page i to the reclaimer's buffer; nil if the page is not Evicting any more.
-func (rc *Reclaimer) copyEvicting(c *chunk, i uint64) []byte {
-	s := rc.space
+// copyEvicting copies page i to the evictor's buffer; nil if the page is not Evicting any more.
+func (e *evictor) copyEvicting(c *chunk, i uint64) []byte {
+	s := e.space
 	defer s.Leave(s.Enter()) // a Discard may take the frame
 	r := c.pages.Load()[i].load()
 	if r.state() != Evicting {
 		return nil
 	}
-	copy(rc.page, s.frames.bytes(r.frame(), uint64(Page4K)))
-	return rc.page
+	copy(e.page[:], s.frames.bytes(r.frame(), uint64(Page4K)))
+	return e.page[:]
 }
 
 // commit changes an Evicting page's state, and frees its frame unless the new state is Present. It is
@@ -263,38 +177,40 @@ func (rc *Reclaimer) commit(c *chunk, i uint64, to record) bool {
 }
 
 // compress serves the tiers DropZeros and Compress.
-func (e *eviction) compress(v victim) {
+func (e *evictor) compress(v victim) (taken int) {
 	s, c := e.space, v.chunk
 	for i := range v.pages.all() {
-		page := s.reclaimer.copyEvicting(c, i)
+		page := e.copyEvicting(c, i)
 		if page == nil {
 			continue
 		}
 		to, err := record(Present), error(nil)
 		if isZero(page) {
 			to = record(Zero)
-		} else if e.to == Compress && !e.full {
+		} else if e.to == Compress && !e.full.Load() {
 			var h Handle
 			if h, err = s.pager.backing.Store.Put(page); err == nil {
 				to = handleRecord(h)
+			} else if errors.Is(err, ErrNoFrames) {
+				e.full.Store(true)
 			}
-			e.full = errors.Is(err, ErrNoFrames)
 		}
 		s.pager.gap(gapCopied)
 		c.mu.Lock()
 		if s.reclaimer.commit(c, i, to) {
-			e.taken++
+			taken++
 		} else if to.state() == Compressed {
 			s.pager.backing.Store.Free(to.handle())
 		} else if errors.Is(err, ErrIncompressible) {
 			c.paging.incompressible.add(i)
-			e.incompressible++
+			e.incompressible.Add(1)
 		}
 		c.mu.Unlock()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.reclaimer.disown(v)
+	return taken
 }
 
 // disown ends an eviction's ownership of its chunk, which is locked.

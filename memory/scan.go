@@ -20,12 +20,12 @@ func (rc *Reclaimer) Scan(pressure bool) {
 	}
 	rc.scans++
 	var active, large int
-	rc.eachChunkFrom(0, func(sl *slot, c *chunk, base GPA) bool {
+	scan := func(sl *slot, c *chunk, base GPA) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		p := c.paging
 		if p == nil {
-			return true
+			return
 		}
 		rc.age(sl, p, base)
 		if p.probe > 0 {
@@ -43,8 +43,11 @@ func (rc *Reclaimer) Scan(pressure bool) {
 		if active += n; p.large {
 			large += n
 		}
-		return true
-	})
+	}
+	w := s.sweepFrom(0)
+	for sl, c, base := w.next(); c != nil; sl, c, base = w.next() {
+		scan(sl, c, base)
+	}
 	if s.pager.records.hasRetired() {
 		s.frames.quiesce()
 	} else {

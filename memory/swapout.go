@@ -2,11 +2,11 @@ package memory
 
 // swapOut starts the write of a victim's Evicting pages. An access meanwhile takes its page back
 // without waiting, and the write of that page then counts for nothing.
-func (rc *Reclaimer) swapOut(v victim) (pages int) {
-	c := v.chunk
+func (e *evictor) swapOut(v victim) (pages int) {
+	rc, c := &e.space.reclaimer, v.chunk
 	var written PageSet
 	for i := range v.pages.all() {
-		page := rc.copyEvicting(c, i)
+		page := e.copyEvicting(c, i)
 		if page == nil {
 			continue
 		}
@@ -35,17 +35,17 @@ func (rc *Reclaimer) swapOut(v victim) (pages int) {
 
 // demote starts the write of a victim's Compressed pages, which stay readable meanwhile. A page that
 // is still Compressed at the end has not changed: only the chunk's owner could have compressed it anew.
-func (rc *Reclaimer) demote(v victim) (pages int) {
-	s := rc.space
+func (e *evictor) demote(v victim) (pages int) {
+	s, rc := e.space, &e.space.reclaimer
 	c, store := v.chunk, s.pager.backing.Store
 	var written PageSet
 	for i := range v.pages.all() {
 		c.mu.Lock()
 		r := c.pages.Load()[i].load()
-		ok := r.state() == Compressed && store.Get(r.handle(), rc.page) == nil
+		ok := r.state() == Compressed && store.Get(r.handle(), e.page[:]) == nil
 		c.mu.Unlock()
 		if ok {
-			v.write.Add(pageAt(v.base, i), rc.page)
+			v.write.Add(pageAt(v.base, i), e.page[:])
 			written.add(i)
 		}
 	}

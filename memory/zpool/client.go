@@ -23,9 +23,6 @@ type group struct {
 	clients int
 }
 
-// foundBit marks a handle whose page was in the pool already.
-const foundBit memory.Handle = 1 << 32
-
 // NewClient makes the store of a VM. Its pages are deduplicated with those of its trust group,
 // unless that is "".
 func (p *Pool) NewClient(name string) *Client {
@@ -61,27 +58,29 @@ func (c *Client) Put(page []byte) (memory.Handle, error) {
 	if c.group != nil {
 		group = c.group.id
 	}
-	x, size, found, err := c.pool.put(group, page)
+	h, err := c.pool.put(group, page)
 	if err != nil {
 		return 0, err
 	}
-	if found {
-		c.shared.Add(int64(pageSize))
-		return memory.Handle(x) | foundBit, nil
-	}
-	c.bytes.Add(int64(size))
-	return memory.Handle(x), nil
+	c.count(h, 1)
+	return h, nil
 }
 
 // Get implements memory.Store.
-func (c *Client) Get(h memory.Handle, page []byte) error { return c.pool.get(id(h), page) }
+func (c *Client) Get(h memory.Handle, page []byte) error { return c.pool.get(h, page) }
 
 // Free implements memory.Store.
 func (c *Client) Free(h memory.Handle) {
-	if size := c.pool.free(id(h)); h&foundBit != 0 {
-		c.shared.Add(-int64(pageSize))
+	s, x := c.pool.object(h)
+	s.free(x)
+	c.count(h, -1)
+}
+
+func (c *Client) count(h memory.Handle, pages int) {
+	if s, _ := c.pool.object(h); h&foundBit != 0 {
+		c.shared.Add(int64(pages * pageSize))
 	} else {
-		c.bytes.Add(-int64(size))
+		c.bytes.Add(int64(pages * s.size))
 	}
 }
 

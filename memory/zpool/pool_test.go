@@ -1,10 +1,13 @@
 package zpool
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -32,7 +35,7 @@ func TestAgainstAModel(t *testing.T) {
 		page   []byte
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		p, arena := newPool(t, 16<<20)
+		p, arena := newPool(t, rapid.SampledFrom([]uint64{16 << 20, 3 * stripeBytes}).Draw(t, "limit"))
 		clients := []*Client{p.NewClient(""), p.NewClient("a"), p.NewClient("a"), p.NewClient("b")}
 		var all []stored
 		put := func(t *rapid.T) {
@@ -68,8 +71,10 @@ func TestAgainstAModel(t *testing.T) {
 				seen[k] = true
 			}
 			require.Equal(t, Usage{arena.InUse(), uint64(len(all) * pageSize), uint64(shared * pageSize)}, p.Usage())
-			for _, c := range p.classes {
-				require.Less(t, len(c.frames)*pageSize-c.count*c.size, pageSize, "a class wastes less than a frame")
+			for i := range p.shards {
+				if s := &p.shards[i]; s.frames.len*pageSize-s.count*s.size >= pageSize {
+					t.Fatalf("shard %d wastes a frame", i)
+				}
 			}
 		}
 		t.Repeat(map[string]func(*rapid.T){"put": put, "free": free, "": check})
@@ -83,6 +88,68 @@ func TestAgainstAModel(t *testing.T) {
 		require.Empty(t, p.groups)
 		require.NoError(t, arena.Close())
 	})
+}
+
+// The arrays of a shard go on in frames, and a refusal at any point leaves it whole.
+func TestALargeShard(t *testing.T) {
+	for _, frames := range []int{128, 129, 130, 131, 400, 1000} {
+		p, arena := newPool(t, uint64(frames*pageSize))
+		s, data := &p.shards[15], make([]byte, 16*classStep-headerSize)
+		content := func(i int) (header, []byte) {
+			binary.LittleEndian.PutUint32(data[len(data)-4:], uint32(i))
+			return header{hash: uint32(i) * 2654435761, group: 1, length: uint16(len(data)), refs: 1}, data
+		}
+		var ids []id
+		for {
+			x, found, err := s.put(content(len(ids)))
+			if err != nil {
+				require.ErrorIs(t, err, memory.ErrNoFrames)
+				break
+			}
+			require.False(t, found)
+			ids = append(ids, x)
+		}
+		require.Greater(t, len(ids), frames*7)
+		require.LessOrEqual(t, arena.InUse(), uint64(frames*pageSize))
+		for _, i := range rand.Perm(len(ids)) {
+			h, want := content(i)
+			if got := s.read(ids[i], new([maxData]byte)); !slices.Equal(got, want) || s.findEqual(&h, want) != ids[i] {
+				t.Fatalf("object %d is wrong", i)
+			}
+			s.free(ids[i])
+		}
+		require.Equal(t, Usage{}, p.Usage())
+		require.NoError(t, arena.Close())
+	}
+}
+
+func TestClientsAtOnce(t *testing.T) {
+	p, arena := newPool(t, 2*stripeBytes)
+	var all sync.WaitGroup
+	for _, group := range []string{"a", "a", "a", ""} {
+		c := p.NewClient(group)
+		all.Go(func() {
+			var handles [50]memory.Handle
+			got := make([]byte, pageSize)
+			for step := range 10 * len(handles) {
+				i := step % len(handles)
+				want := page(byte(i), 700+i%2*700)
+				if step >= len(handles) {
+					assert.NoError(t, c.Get(handles[i], got))
+					assert.True(t, slices.Equal(want, got))
+					c.Free(handles[i])
+				}
+				if step < 9*len(handles) {
+					var err error
+					handles[i], err = c.Put(want)
+					assert.NoError(t, err)
+				}
+			}
+		})
+	}
+	all.Wait()
+	require.Equal(t, Usage{}, p.Usage())
+	require.NoError(t, arena.Close())
 }
 
 func TestRefusals(t *testing.T) {
@@ -102,13 +169,14 @@ func TestRefusals(t *testing.T) {
 
 func TestEqualHashesAreNotEqualPages(t *testing.T) {
 	p, _ := newPool(t, 1<<20)
+	s := &p.shards[0]
 	h := header{hash: 7, group: 1, length: 3, refs: 1}
-	x, err := p.add(h, []byte("one"))
+	x, err := s.add(h, []byte("one"))
 	require.NoError(t, err)
-	require.Equal(t, x, p.findEqual(&h, []byte("one")))
-	require.Zero(t, p.findEqual(&h, []byte("two")))
+	require.Equal(t, x, s.findEqual(&h, []byte("one")))
+	require.Zero(t, s.findEqual(&h, []byte("two")))
 	h.group = 2
-	require.Zero(t, p.findEqual(&h, []byte("one")))
+	require.Zero(t, s.findEqual(&h, []byte("one")))
 }
 
 func TestAFaultAllocatesNothing(t *testing.T) {

@@ -50,7 +50,7 @@ type watch struct {
 
 // Backing implements hv.Pager.
 func (g *Guest) Backing() memory.Backing {
-	b := memory.Backing{Frames: &g.account, Records: g.manager.records, Store: g.store, Resize: g.plugged, PinQuota: g.pinQuota()}
+	b := memory.Backing{Frames: &g.account, Records: g.manager.records, Store: g.store, Resize: g.plugged, PinQuota: g.pinQuota(), Workers: g.manager.workers}
 	if g.area != nil {
 		b.Swap = g.area
 	}

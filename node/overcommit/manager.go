@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,6 +54,7 @@ type Manager struct {
 	swap    swapDevice
 	heap    *budget.Account
 	records recordFrames
+	workers int // of an eviction
 
 	reclaiming atomic.Bool // memory was reclaimed since the balancer last looked
 	blind      atomic.Bool // pages of the youngest age were reclaimed since the last scan
@@ -70,7 +72,7 @@ const storeShare = 4
 
 // New makes a manager without VMs.
 func New(env Env) *Manager {
-	m := &Manager{env: env, heap: env.Memory.Account(admission.VMs)}
+	m := &Manager{env: env, heap: env.Memory.Account(admission.VMs), workers: workersFor(runtime.NumCPU())}
 	m.pool = pool{frames: env.Frames, physical: env.FreeFrames, lent: env.Memory.Lent(), short: make(chan struct{}, 1)}
 	m.store = zpool.New(storeFrames{env.Frames, &m.pool}, env.Memory.Total()/storeShare)
 	m.records = recordFrames{env.Frames, cmp.Or(env.OffHeap, &OffHeap{})}

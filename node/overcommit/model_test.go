@@ -62,7 +62,7 @@ func TestPagesStayRightUnderAllPressuresAtOnce(t *testing.T) {
 	}
 }
 
-func (v *testVM) copyUnderLoad(t *testing.T, seed uint64, workers, steps int) {
+func (v *testVM) copyUnderLoad(t testing.TB, seed uint64, workers, steps int) {
 	var working sync.WaitGroup
 	for w := range workers {
 		working.Go(func() {

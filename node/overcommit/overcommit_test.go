@@ -2,6 +2,7 @@ package overcommit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
@@ -34,7 +35,7 @@ const (
 // testNode is a manager with real admission control, store and swap, in simulated time.
 type testNode struct {
 	*Manager
-	t     *testing.T
+	t     testing.TB
 	arena *memorytest.Arena
 	disk  *faulty.Injector
 	total uint64
@@ -46,7 +47,7 @@ func onNode(t *testing.T, total, swap, unbacked uint64, f func(n *testNode)) {
 }
 
 // newNode checks the accounts when the test has ended, and its I/O has had time to drain.
-func newNode(t *testing.T, total, swap, unbacked uint64, drain time.Duration) *testNode {
+func newNode(t testing.TB, total, swap, unbacked uint64, drain time.Duration) *testNode {
 	arena, err := memorytest.NewArena(total + 16*mibs)
 	require.NoError(t, err)
 	n := &testNode{t: t, arena: arena, total: total}
@@ -60,6 +61,7 @@ func newNode(t *testing.T, total, swap, unbacked uint64, drain time.Duration) *t
 		Life: life, Log: log.New(), Memory: admission.New(total, func() uint64 { return 0 }, nil), Frames: arena,
 		Settings: func() Settings { return settings }, Changed: func() {},
 	})
+	n.workers = 3 // whatever the machine has
 	go n.KeepSwap()
 	t.Cleanup(func() {
 		end()
@@ -98,7 +100,10 @@ func spec(size, min uint64) Spec {
 	return Spec{Name: "web", Size: size, Min: min, Max: size, Buffer: 20, Weight: 100}
 }
 
-func (n *testNode) start(s Spec) *testVM {
+func (n *testNode) start(s Spec) *testVM { return n.startWith(s, nil) }
+
+// startWith replaces the VM's store, unless that is nil.
+func (n *testNode) startWith(s Spec, store memory.Store) *testVM {
 	v := &testVM{node: n, stamps: make([]uint32, s.Size/pageSize)}
 	var err error
 	v.Guest, err = n.Admit(s, v)
@@ -106,7 +111,9 @@ func (n *testNode) start(s Spec) *testVM {
 	require.NoError(n.t, n.AwaitReservations())
 	table, err := npt.New(n.arena, npt.Options{MaxPage: memory.Page2M})
 	require.NoError(n.t, err)
-	v.space, err = memory.NewDynamicSpace(v.Backing(), table, []memory.Slot{{Name: "ram", Size: s.Size}})
+	backing := v.Backing()
+	backing.Store = cmp.Or(store, backing.Store)
+	v.space, err = memory.NewDynamicSpace(backing, table, []memory.Slot{{Name: "ram", Size: s.Size}})
 	require.NoError(n.t, err)
 	v.Attach(v.space)
 	v.stop = sync.OnceFunc(func() {

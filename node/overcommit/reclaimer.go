@@ -12,14 +12,27 @@ import (
 )
 
 const (
-	// batchPages are taken from one VM before the next is chosen.
-	batchPages = 512
+	// One worker takes batchPages from a VM before the next is chosen. Several take sharedBatches each,
+	// so that they end at nearly the same time.
+	batchPages, sharedBatches = 512, 8
+	maxWorkers                = 16
 	// After a round without progress the reclaimer rests: briefly while swap is written, longer
 	// while a VM waits for pages that are fresh or pinned, longest while none waits.
 	writeRest  = 2 * time.Millisecond
 	waiterRest = 50 * time.Millisecond
 	idleRest   = 250 * time.Millisecond
 )
+
+// workersFor is a quarter of the CPUs, and two where there are two: a worker displaces a vCPU.
+func workersFor(cpus int) int { return min(max(cpus/4, 2), cpus, maxWorkers) }
+
+// batch is the most pages of one eviction.
+func (m *Manager) batch() int {
+	if m.workers == 1 {
+		return batchPages
+	}
+	return m.workers * sharedBatches * batchPages
+}
 
 // A step evicts pages of at least an age to a tier.
 type step struct {
@@ -200,7 +213,7 @@ func (r *round) evict(g *Guest, s step, most int64) int {
 		return 0
 	}
 	before := r.pool.lent.Load()
-	n := g.space().Reclaimer().Evict(s.to, s.age, min(pages, batchPages))
+	n := g.space().Reclaimer().Evict(s.to, s.age, min(pages, r.batch()))
 	if r.taken += n; n > 0 {
 		r.pool.repay(max(before-r.pool.lent.Load(), int64(n)<<10))
 		if s.age == 0 && s.to != memory.DropZeros {
