@@ -26,7 +26,8 @@ type Guest struct {
 	store   *zpool.Client
 	area    *swap.Area // nil if the node had no swap when it started
 
-	refusedAt time.Time // when hot-add last found no backing; the balancer alone uses it
+	refusedAt   time.Time // when hot-add last found no backing; the balancer alone uses it
+	evictedIdle bool      // its last eviction took no pages in use; the reclaimer alone uses it
 
 	steering sync.Mutex // makes reading the machine and setting its targets one step
 
@@ -88,6 +89,12 @@ func (g *Guest) definition() Spec {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.spec
+}
+
+func (g *Guest) claimsShare() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.plan.ClaimsShare
 }
 
 func (g *Guest) setGrant(s Spec, size uint64, now grant) {

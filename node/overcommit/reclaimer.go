@@ -49,17 +49,24 @@ var coldSteps = []step{
 	{memory.SwapResident, memory.ColdAge},
 }
 
-// warmSteps are taken with one VM after the other. Compressed pages go to swap after resident ones of
+// stepsOf are those for pages of at least an age. Compressed pages go to swap after resident ones of
 // the same age were compressed, since a refault from swap costs most.
-var warmSteps = func() (steps []step) {
-	steps = append(steps, step{memory.DropZeros, 0})
-	for _, age := range []memory.Age{memory.ColdAge / 2, memory.WarmAge, 1, 0} {
+func stepsOf(ages ...memory.Age) (steps []step) {
+	for _, age := range ages {
 		for to := memory.Compress; to <= memory.SwapResident; to++ {
 			steps = append(steps, step{to, age})
 		}
 	}
 	return steps
-}()
+}
+
+// These are taken with one VM after the other. Idle pages were not accessed between the last two scans.
+var (
+	zeroSteps = []step{{memory.DropZeros, 0}}
+	idleSteps = [][]step{stepsOf(memory.ColdAge/2, memory.WarmAge), stepsOf(1)}
+	hotSteps  = stepsOf(0)
+	warmSteps = slices.Concat(zeroSteps, slices.Concat(idleSteps...), hotSteps)
+)
 
 // reclaim keeps the pool's free memory between its marks until ctx ends.
 func (m *Manager) reclaim(ctx context.Context) {
@@ -122,9 +129,12 @@ func (r *round) run() {
 	for _, s := range coldSteps {
 		r.takeFrom(reservation, s)
 	}
-	r.takeFrom(target, warmSteps...)
-	if r.mayUndercut() {
-		r.takeFrom(reservation, warmSteps...)
+	r.takeFrom(target, zeroSteps...)
+	if r.takeIdle() {
+		r.takeFrom(target, hotSteps...)
+		if r.mayUndercut() {
+			r.takeFrom(reservation, warmSteps...)
+		}
 	}
 	// If the pool has nothing to give, a VM with swap makes room within its own reservation.
 	// Swap has buffers for a few at a time, so none comes first.
@@ -136,6 +146,18 @@ func (r *round) run() {
 			r.evictOldest(g)
 		}
 	}
+}
+
+// takeIdle takes idle pages, the older first: beyond targets, and then within those of VMs that do not
+// refault. It is false if more of them are about to come, so that pages in use should stay.
+func (r *round) takeIdle() (exhausted bool) {
+	for _, steps := range idleSteps {
+		if !r.takeFrom(target, steps...) || !r.takeFrom(unclaimed, steps...) {
+			return false
+		}
+	}
+	// A chunk has one write at a time, so it gives its other pages only when that has ended.
+	return !r.swap.moving() || !slices.ContainsFunc(r.guests, func(g *Guest) bool { return g.writesIdle() })
 }
 
 // mayUndercut reports whether VMs may lose warm pages within their targets. They must not for one that is
@@ -168,14 +190,25 @@ func target(g *Guest, s step) int64 {
 	return min(reservation(g, s), g.overTarget())
 }
 
+// unclaimed takes of its share too, unless it has lately needed evicted pages back.
+func unclaimed(g *Guest, s step) int64 {
+	if g.claimsShare() {
+		return 0
+	}
+	return reservation(g, s)
+}
+
+// writesIdle reports whether the guest's last eviction was of idle pages, and writes to swap are under way.
+func (g *Guest) writesIdle() bool { return g.evictedIdle && g.space().Usage().Writing > 0 }
+
 func (g *Guest) overTarget() int64 {
 	u := g.space().Usage()
 	return int64(u.Resident-min(u.Resident, u.Writing)+g.store.Bytes()) - g.account.target.Load()
 }
 
 // takeFrom takes batches from the VM that is furthest above its target for its weight, each by the first
-// step that yields.
-func (r *round) takeFrom(allowed excess, steps ...step) {
+// step that yields. It is false if it has stopped to wait for swap.
+func (r *round) takeFrom(allowed excess, steps ...step) bool {
 	type candidate struct {
 		*Guest
 		steps []step // that are left
@@ -192,7 +225,7 @@ func (r *round) takeFrom(allowed excess, steps ...step) {
 		c := &all[0]
 		for len(c.steps) > 0 && r.evict(c.Guest, c.steps[0], allowed(c.Guest, c.steps[0])) == 0 {
 			if c.steps[0].to >= memory.SwapIncompressible && r.swap.busy() {
-				return // for its buffers, rather than going on to warmer pages
+				return false // for its buffers, rather than going on to warmer pages
 			}
 			c.steps = c.steps[1:]
 		}
@@ -204,6 +237,7 @@ func (r *round) takeFrom(allowed excess, steps ...step) {
 			all[i-1], all[i] = all[i], all[i-1]
 		}
 	}
+	return true
 }
 
 // evict takes one batch of at most so many bytes, and returns the number of pages.
@@ -216,6 +250,7 @@ func (r *round) evict(g *Guest, s step, most int64) int {
 	n := g.space().Reclaimer().Evict(s.to, s.age, min(pages, r.batch()))
 	if r.taken += n; n > 0 {
 		r.pool.repay(max(before-r.pool.lent.Load(), int64(n)<<10))
+		g.evictedIdle = s.age > 0
 		if s.age == 0 && s.to != memory.DropZeros {
 			r.blind.Store(true)
 		}

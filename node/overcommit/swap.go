@@ -148,6 +148,12 @@ func (s *swapDevice) busy() bool {
 	return d != nil && d.Busy()
 }
 
+// moving reports whether the swap's requests are likely to end soon.
+func (s *swapDevice) moving() bool {
+	d := s.get()
+	return d != nil && d.Moving()
+}
+
 func (s *swapDevice) size() uint64 {
 	if d := s.get(); d != nil {
 		return d.Size()

@@ -88,8 +88,17 @@ func (d *Device) Size() uint64 { return uint64(d.total) * ExtentSize }
 func (d *Device) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.writes) == 0 && d.failure == nil && time.Since(d.moved) < busyTime
+	return len(d.writes) == 0 && d.moving()
 }
+
+// Moving reports whether the requests that are under way are likely to end soon.
+func (d *Device) Moving() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.moving()
+}
+
+func (d *Device) moving() bool { return d.failure == nil && time.Since(d.moved) < busyTime }
 
 // Problem says why the disk fails or does not answer.
 func (d *Device) Problem() error {

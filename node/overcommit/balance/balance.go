@@ -43,6 +43,8 @@ type Plan struct {
 	Target  uint64 // its share of RAM
 	Balloon uint64 // what the guest is asked to give
 	Size    uint64 // what the guest is asked to have
+	// ClaimsShare says that it refaults, so that it keeps even its idle pages within its target.
+	ClaimsShare bool
 
 	history history
 }

@@ -13,6 +13,9 @@ const (
 	lastBar   = 16 * time.Minute
 	// distressBytes a second are refaulted, swapped in or taken from the balloon by a VM that is too small.
 	distressBytes = 1 << 20
+	// A VM that refaults claimBytes in a second claims its share for claimTime.
+	claimBytes = 128 << 10
+	claimTime  = 5 * time.Minute
 )
 
 // history keeps the balancer from oscillating.
@@ -25,6 +28,7 @@ type history struct {
 	demandBefore, balloonBefore uint64
 
 	bar, barredUntil time.Duration
+	claimedUntil     time.Duration
 
 	// The VM's figures of the last round.
 	seen                               bool
@@ -46,6 +50,10 @@ func (p *Plan) shrinks(now time.Duration) {
 func (p *Plan) watch(now time.Duration, v *VM) {
 	h := &p.history
 	refaults := less(v.Refaulted, h.refaulted)
+	if refaults >= claimBytes {
+		h.claimedUntil = now + claimTime
+	}
+	p.ClaimsShare = now < h.claimedUntil
 	deflated := less(min(h.given, p.Balloon), v.Balloon) >= distressBytes
 	distress := h.seen && (deflated || refaults >= distressBytes && refaults > h.refaults || v.Fresh && less(v.SwapIn, h.swapIn) >= distressBytes)
 	h.seen, h.refaulted, h.refaults, h.given = true, v.Refaulted, refaults, v.Balloon
