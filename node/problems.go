@@ -21,6 +21,9 @@ func (n *Node) Problems() (all []health.Problem) {
 		if problem := p.Shortage(); problem.Kind != "" {
 			all = append(all, health.Problem{Kind: problem.Kind, Text: "the pool " + p.Name + " is " + problem.Text})
 		}
+		if err := p.MergeError(); err != nil {
+			all = append(all, health.Problem{Kind: health.Snapshot, Text: "the pool " + p.Name + " has failed at " + err.Error()})
+		}
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems())
 	for _, v := range n.VMs.List() {
@@ -44,7 +47,7 @@ func (n *Node) Problems() (all []health.Problem) {
 // the node's watchers when its problems change.
 func (n *Node) watchProblems() {
 	var last []health.Problem
-	pools, memoryShort := map[string]health.Kind{}, false
+	pools, mergeFails, memoryShort := map[string]health.Kind{}, map[string]bool{}, false
 	for wait.Sleep(n.life, checkTime) {
 		switch err := n.Memory.Admit(); {
 		case memoryShort == (err != nil):
@@ -63,6 +66,11 @@ func (n *Node) watchProblems() {
 			n.VMs.Notify()
 		}
 		for _, p := range n.Pools.List() {
+			err := p.MergeError()
+			if err != nil && !mergeFails[p.Name] {
+				n.Log.Warnf("pool %s: %v", p.Name, err)
+			}
+			mergeFails[p.Name] = err != nil
 			switch now := p.Shortage(); now.Kind {
 			case pools[p.Name]:
 			case "":

@@ -15,15 +15,19 @@ import (
 
 const (
 	blockSize = 512
-	// A guest writes to so many places in turn, each under a qcow2 L2 table of its own.
+	// A guest writes to so many places in turn.
 	slots    = 24
 	slotSize = 64 << 10
-	// Before every so many writes it discards the place, so that the disk keeps allocating.
+	// Before every so many writes it discards the extent, so that the disk keeps allocating.
 	discardEvery = 5
 	// writeEvery is a time that no timer of a node shares, so that the guest does not act at
 	// the instant at which its VM is frozen: unlike a virtio device, it would not be waited for.
 	writeEvery = 997*time.Millisecond + 31
 )
+
+// slotOffset puts each slot under a qcow2 L2 table of its own. Two slots share an extent of a pool, so
+// that after a snapshot one is read through the partial extent of the other.
+func slotOffset(slot uint64) uint64 { return slot&^1*slotSize + slot%2*slotSize/2 + slotSize/8 }
 
 // guest is the model of what runs in a VM, and the judge of its first disk. Its memory is the
 // VM's second disk, which lies in RAM and so goes wherever the VM's memory goes.
@@ -156,15 +160,15 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	n, slot := g.last, g.last%slots
 	discards := n%discardEvery == 0
 	if discards {
-		g.content[slot] = nil
+		g.content[slot], g.content[slot^1] = nil, nil
 	} else if g.content[slot] != nil {
 		g.content[slot] = append(g.content[slot], n)
 	}
 	g.mu.Unlock()
-	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot * slotSize, Length: slotSize}) != nil || !i.runs()) {
+	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot &^ 1 * slotSize, Length: slotSize}) != nil || !i.runs()) {
 		return 0, false
 	}
-	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil {
+	if block.WriteAt(disk, g.encode(n), slotOffset(slot)) != nil {
 		return 0, false
 	}
 	if n%2 == 1 && g.flushAfter > 0 {
@@ -204,7 +208,7 @@ func (g *guest) checkMemory(i instance, memory block.Disk) bool {
 // write of an earlier one may land.
 func (g *guest) checkSlot(i instance, disk block.Disk, slot int) bool {
 	data := make([]byte, blockSize)
-	if block.ReadAt(disk, data, uint64(slot)*slotSize) != nil || !i.runs() {
+	if block.ReadAt(disk, data, slotOffset(uint64(slot))) != nil || !i.runs() {
 		return false
 	}
 	g.mu.Lock()

@@ -41,7 +41,7 @@ var knownFaults = []struct {
 		without("cluster/member/fence.go", `vm); other != ""`, `vm); other == "never"`),
 	}},
 	{"a read error counts as the end of a pool's journal", 0, []deterministic.Edit{
-		without("storage/pool/read.go", "\t\t\tc[side].err = a.failed\n", "\t\t\ta.failed = nil\n"),
+		without("storage/pool/read.go", "\t\treturn blockCopy{err: a.failed}\n", "\t\ta.failed = nil\n\t\treturn blockCopy{}\n"),
 	}},
 	{"the memory of an abandoned migration is resumed", 0, []deterministic.Edit{
 		without("node/vm/hastate.go", ` || s.from != from`, ``),
@@ -73,7 +73,13 @@ var knownFaults = []struct {
 	{"local VMs of one name share their snapshots", changeSeeds, []deterministic.Edit{
 		without("node/snapshot/owner.go", `if o.node == "" ||`, `if o.node != "" ||`),
 	}},
-	// These two were never in a release. They show that fencing and clock drift are tested.
+	// These were never in a release. They show that partial extents, fencing and clock drift are tested.
+	{"a merge copies nothing", 0, []deterministic.Edit{
+		without("storage/pool/merge.go", "for mask != 0 && err == nil {", "for mask != 0 && err != nil {"),
+	}},
+	{"a partial extent of a cluster volume forgets its parent", poolSeeds, []deterministic.Edit{
+		without("storage/pool/record.go", "if isMark(x.parent) {", "if x.parent != 0 {"),
+	}},
 	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),
 	}},

@@ -172,7 +172,7 @@ func (w *world) cloneGuest() {
 	g, p, image := w.newGuest(cloneVM), w.machines[0].pool(), make([]byte, slots*slotSize)
 	for g.disk = onPool(cloneVM); g.last < slots; {
 		g.last++
-		copy(image[g.last%slots*slotSize:], g.encode(g.last))
+		copy(image[slotOffset(g.last%slots):], g.encode(g.last))
 		g.content[g.last%slots] = []uint64{g.last}
 	}
 	require.NoError(w.t, p.Import("template", uint64(len(image)), bytes.NewReader(image)))

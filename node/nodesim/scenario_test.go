@@ -220,7 +220,9 @@ func TestLastCurrentCopyLost(t *testing.T) {
 		require.NoError(t, a.pool().Salvage(mirroredVM, "salvaged", nil))
 		g.rest(func(c *content) {
 			*c = then
-			c[(writes-1)%slots], c[(writes-2)%slots] = nil, nil // the write that was under way may be there
+			for n := writes - 2; n < writes; n++ { // the write or discard that was under way may be there
+				c[n%slots], c[n%slots^1] = nil, nil
+			}
 		})
 		w.must(a, http.MethodPut, "/v1/vms/mirrored", definition(mirroredVM, onPool("salvaged"), guestMemory))
 		w.must(a, http.MethodPost, "/v1/vms/mirrored/start", nil)
@@ -346,7 +348,7 @@ func TestCloneOfHAVM(t *testing.T) {
 		w.must(b, http.MethodPost, "/v1/vms/mirrored/start", nil)
 		w.mustWrite(failoverTime, g)
 		got := make([]byte, blockSize)
-		require.NoError(t, block.ReadAt((&guest{w: w, name: "copy"}).await(latency).vm.Backends().Disk(0), got, last%slots*slotSize))
+		require.NoError(t, block.ReadAt((&guest{w: w, name: "copy"}).await(latency).vm.Backends().Disk(0), got, slotOffset(last%slots)))
 		require.Equal(t, g.encode(last), got)
 	})
 }

@@ -105,6 +105,15 @@ func (p *Pool) Unreadable() bool {
 	return p.err != nil && !p.absent
 }
 
+// MergeError is pool.Pool.MergeError; nil if the pool is not open.
+func (p *Pool) MergeError() error {
+	open, err := p.Use()
+	if err != nil {
+		return nil
+	}
+	return open.MergeError()
+}
+
 // almostFull is the percentage of a pool above which its use is a problem.
 const almostFull = 85
 

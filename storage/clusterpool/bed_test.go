@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -33,6 +34,15 @@ type bed struct {
 	luns  pooltest.Storage
 	nodes map[string]*pooltest.Node
 	disks []block.Disk // to be closed
+
+	mu    sync.Mutex
+	lines []string // of the nodes' logs
+}
+
+func (b *bed) logged() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.lines)
 }
 
 // inBed runs a test in simulated time, on model LUNs.
@@ -62,8 +72,15 @@ func inBedWithSectors(t *testing.T, sector uint32, kind pooltest.Kind, copies in
 
 func newBed(t *testing.T, c pooltest.Config, nodes ...string) *bed {
 	began := time.Now()
-	c.Logf = func(format string, args ...any) { t.Logf("%v %s", time.Since(began), fmt.Sprintf(format, args...)) }
-	b := &bed{T: t, Cluster: pooltest.New(c), nodes: map[string]*pooltest.Node{}}
+	b := &bed{T: t, nodes: map[string]*pooltest.Node{}}
+	c.Logf = func(format string, args ...any) {
+		line := fmt.Sprintf(format, args...)
+		t.Logf("%v %s", time.Since(began), line)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.lines = append(b.lines, line)
+	}
+	b.Cluster = pooltest.New(c)
 	b.Cluster.Log.SetFate(prompt)
 	for _, name := range nodes {
 		b.nodes[name] = b.Start(name, "")

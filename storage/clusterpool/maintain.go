@@ -77,7 +77,7 @@ func (o *owned) keepSpace(ctx context.Context) {
 	defer review.Stop()
 	defer sweep.Stop()
 	defer report.Stop()
-	for {
+	for mergeFails := false; ; {
 		select {
 		case <-o.space.due:
 			o.space.refill()
@@ -86,6 +86,11 @@ func (o *owned) keepSpace(ctx context.Context) {
 			review.Reset(time.Second) // others get their turn after one that has timed out
 		case <-sweep.C:
 			_ = o.sweep() // the bits stay for now
+			err := o.content.pool.MergeError()
+			if err != nil && !mergeFails {
+				o.manager.env.Warnf("volume %s: %v", o.legs.name, err)
+			}
+			mergeFails = err != nil
 		case <-report.C:
 			if _, v, err := o.legs.owner(); err == nil && !v.Incomplete {
 				_ = o.report(catalog.Update{}) // it is repeated

@@ -82,7 +82,7 @@ func (al *allocator) allocExtent() (uint32, error) {
 		if al.meta.locked(func() { ok = al.free() > 0 }); ok {
 			continue
 		}
-		merged, err := al.merger.mergeNext()
+		merged, err := al.merger.mergeForSpace()
 		if err != nil {
 			return 0, err
 		}

@@ -17,14 +17,14 @@ func (r *records) each(f func([]byte)) {
 	}
 }
 
-// stream is a change that may be too large to be held in memory. It is encoded twice: each block
-// says how many there are.
+// stream is a change that may be too large to be held in memory.
 type stream struct {
 	encode func(*records) // gives records of the same sizes each time
 	blocks int
 	packed bool
 }
 
+// newStream encodes a change once, for its length: each block says how many there are.
 func newStream(encode func(*records)) *stream {
 	s := &stream{encode: encode}
 	s.packed = s.run(func([]byte) { s.blocks++ }).packed
@@ -46,6 +46,10 @@ func (s *stream) run(f func([]byte)) *records {
 type pendingChanges struct {
 	records
 	shares []sharedMap
+}
+
+func newPendingChanges() *pendingChanges {
+	return &pendingChanges{records: records{initial: make([]byte, 0, 7*mapSize)}}
 }
 
 // sharedMap stands for a recordShare for each run of frozen leaves.

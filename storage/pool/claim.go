@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"encoding/binary"
 	"fmt"
 )
 
@@ -12,8 +13,11 @@ import (
 type staging struct {
 	volume *volume
 	index  uint32
-	slots  *[leafSize]uint32
+	slots  *[leafSize]word
 	used   int32
+	end    uint32  // no slot from here on is used
+	limit  uint32  // of the slots: the end of the leaf or of the volume
+	pool   uint32  // extents that the bitmaps have
 	known  bool    // its first extent is a mark or has a reference, so that it may have a twin
 	twin   *volume // where the last one was found
 }
@@ -54,8 +58,9 @@ func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) e
 		}
 		if mayShare && v.leaf(first) == nil {
 			st.volume, st.index, st.known = v, first/leafSize, isMark(extent) || s.all.has(extent)
+			st.limit, st.pool = min(leafSize, v.extents(s.extent)-st.index*leafSize), min(s.count, uint32(len(s.all.taken))*64)
 			if st.slots == nil {
-				st.slots = new([leafSize]uint32)
+				st.slots = new([leafSize]word)
 			}
 		}
 	}
@@ -67,8 +72,8 @@ func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) e
 			return givenTwice(v, first+i, extent+i)
 		}
 	}
-	for i := uint32(0); i < count && !isMark(extent); i++ {
-		s.referShared(extent + i)
+	if !isMark(extent) {
+		s.referRun(extent, count)
 	}
 	s.assign(v, first, extent, count, nil)
 	return s.chargeFor(0)
@@ -78,9 +83,10 @@ func givenTwice(v *volume, n, extent uint32) error {
 	return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", n, v.name, extent)
 }
 
-func (s *state) referShared(e uint32) {
-	s.sharing = s.sharing || s.all.has(e)
-	s.refer(e)
+// referRun is refer for a run, which other leaves may have too.
+func (s *state) referRun(first, count uint32) {
+	s.kept.addRun(first, count)
+	s.sharing = s.all.addRun(first, count) || s.sharing
 }
 
 func (st *staging) add(first, extent, count uint32) error {
@@ -90,9 +96,9 @@ func (st *staging) add(first, extent, count uint32) error {
 		if run[i] != 0 {
 			return givenTwice(v, first+uint32(i), extent+uint32(i))
 		}
-		run[i] = extent + uint32(i) + 1
+		run[i] = word(extent + uint32(i) + 1)
 	}
-	st.used += int32(count)
+	st.used, st.end = st.used+int32(count), max(st.end, at+count)
 	v.used += int(count)
 	v.joins += int(count) - 1
 	if isMark(extent) {
@@ -107,9 +113,36 @@ func (st *staging) add(first, extent, count uint32) error {
 	return nil
 }
 
+// addRecords is the fast path of a replay. It takes the recordShares that continue the staged leaf in
+// order and end before its last slot, and returns the records after them.
+func (st *staging) addRecords(b []byte) []byte {
+	v := st.volume
+	if v == nil {
+		return b
+	}
+	end, used, joins := st.end, uint32(0), uint32(0)
+	for ; len(b) >= mapSize && b[0] == recordShare && binary.LittleEndian.Uint32(b[1:]) == v.id; b = b[mapSize:] {
+		at := binary.LittleEndian.Uint32(b[5:]) - st.index*leafSize
+		extent, count := binary.LittleEndian.Uint32(b[9:]), binary.LittleEndian.Uint32(b[13:])
+		if at < end || count == 0 || uint64(at)+uint64(count) >= uint64(st.limit) || uint64(extent)+uint64(count) > uint64(st.pool) {
+			break
+		}
+		if extent > 0 && st.slots[at-1] == word(extent) {
+			joins++
+		}
+		run := st.slots[at:][:count]
+		for i := range run {
+			run[i] = word(extent + uint32(i) + 1)
+		}
+		end, used, joins = at+count, used+count, joins+count-1
+	}
+	st.end, st.used, v.used, v.joins = end, st.used+int32(used), v.used+int(used), v.joins+int(joins)
+	return b
+}
+
 func (st *staging) slot(n uint32) uint32 {
 	if i := n - st.index*leafSize; i < leafSize {
-		return st.slots[i]
+		return uint32(st.slots[i])
 	}
 	return st.volume.slot(n)
 }
@@ -128,16 +161,18 @@ func (s *state) seal() {
 		st.twin, s.sharing = twin, true
 	} else {
 		l := s.own(v, st.index)
-		for i, slot := range st.slots {
-			if slot != 0 {
-				l.slots[i].Store(slot)
+		l.slots, l.used = *st.slots, st.used
+		for rest := l.slots[:]; len(rest) > 0; {
+			n := 1
+			if slot := uint32(rest[0]); hasExtent(slot) {
+				n = consecutive(rest)
+				s.referRun(slot-1, uint32(n))
 			}
+			rest = rest[n:]
 		}
-		l.used = st.used
-		l.each(s.referShared)
 	}
 	clear(st.slots[:])
-	st.volume, st.used = nil, 0
+	st.volume, st.used, st.end = nil, 0, 0
 }
 
 // findTwin finds a volume that has a leaf like the staged one.
@@ -148,15 +183,7 @@ func (s *state) findTwin() *volume {
 	}
 	has := func(v *volume) bool {
 		other := v.leaf(st.index * leafSize)
-		if other == nil || other.used != st.used {
-			return false
-		}
-		for i, slot := range st.slots {
-			if other.slots[i].Load() != slot {
-				return false
-			}
-		}
-		return true
+		return other != nil && other.used == st.used && other.slots == *st.slots
 	}
 	if v := st.twin; v != nil && s.volumes[v.id] == v && has(v) {
 		return v

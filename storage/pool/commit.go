@@ -103,7 +103,7 @@ func (cm *committer) takeChange(freed *pendingFree) (c change, due *view, number
 			return
 		}
 		n, number = cm.meta.pending, cm.meta.commitNumber
-		cm.meta.pending = new(pendingChanges)
+		cm.meta.pending = newPendingChanges()
 		cm.meta.commitNumber++
 		freed.add(cm.meta.pendingFree)
 		cm.meta.pendingFree = pendingFree{}
@@ -140,10 +140,8 @@ func (cm *committer) takeChange(freed *pendingFree) (c change, due *view, number
 func (cm *committer) stateEncoder(w *view) func() change {
 	most, mayPack := cm.stateBlocks(), cm.version >= versionSnapshots || w.partials != nil
 	return func() change {
-		if cm.elastic == nil {
-			if c := newStream(w.plain); c.length() <= most || !mayPack {
-				return c
-			}
+		if blocks := w.plainBlocks(); cm.elastic == nil && (blocks <= most || !mayPack) {
+			return &stream{encode: w.plain, blocks: blocks}
 		}
 		return newStream(w.packed)
 	}
@@ -174,7 +172,8 @@ func (cm *committer) commitIfBacklogged() {
 	}
 }
 
-// unstable reports whether the journal lacks a change of a volume.
-func (cm *committer) unstable(v *volume) bool {
-	return max(v.changed.Load(), cm.meta.merged.Load()) > cm.stable.Load()
+// unstable reports whether the journal lacks a change of a volume. A thick one has no partial extents.
+func (cm *committer) unstable(d *Disk) bool {
+	stable := cm.stable.Load()
+	return d.volume.changed.Load() > stable || cm.meta.merged.Load() > stable && !d.thick.Load()
 }

@@ -167,14 +167,14 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	case d.closed.Load() || r.Op > block.Flush || d.pool.elastic != nil && !d.pool.elastic.flow.passes(r.Op):
 		return false
 	case r.Op == block.Flush:
-		if d.pool.commits.unstable(d.volume) {
+		if d.pool.commits.unstable(d) {
 			return false
 		}
 		j.To(d.pool.below, 0, 0)
 		return true
 	}
 	// A FUA write needs a stable map.
-	return d.mapTransfer(j, r) && (r.Op == block.Read || !r.FUA || !d.pool.commits.unstable(d.volume))
+	return d.mapTransfer(j, r) && (r.Op == block.Read || !r.FUA || !d.pool.commits.unstable(d))
 }
 
 // mapTransfer maps a read, or a write if all of it can be written in place.

@@ -3,7 +3,6 @@ package pool
 import (
 	"cmp"
 	"sync"
-	"sync/atomic"
 )
 
 // view is the state at one moment, to be written to the journal while volumes keep changing. It has
@@ -12,6 +11,7 @@ type view struct {
 	lock    sync.Locker // of the state
 	volumes []volumeView
 	sharing bool
+	records int // runs and partial extents
 	saved   map[*leaf]*leaf
 	bytes   int64
 	scratch leaf
@@ -27,10 +27,11 @@ type volumeView struct {
 
 // openView begins a view. The caller holds lock, and there is one view at a time.
 func (s *state) openView(lock sync.Locker) *view {
-	w := &view{lock: lock, sharing: s.sharing, saved: map[*leaf]*leaf{}}
+	w := &view{lock: lock, sharing: s.sharing, records: s.partials.count, saved: map[*leaf]*leaf{}}
 	for _, v := range append(s.sorted(), s.trash...) {
 		w.volumes = append(w.volumes, volumeView{&volume{id: v.id, name: v.name, size: v.size, flags: v.flags}, v.leafList()})
 		w.bytes += volumeBytes + tableBytes(len(v.leaves()))
+		w.records += v.runs()
 	}
 	if pages := s.partials.pages(); s.partials.count > 0 {
 		w.partials, w.savedPartials = make([]*partialPage, len(pages)), map[*partialPage]*partialPage{}
@@ -107,6 +108,19 @@ func (w *view) plain(r *records) {
 	})
 }
 
+// plainBlocks returns the length of plain, without reading the maps.
+func (w *view) plainBlocks() int {
+	var r records
+	for _, v := range w.volumes {
+		r.volume(v.head)
+	}
+	left := w.records
+	if len(r.blocks) > 0 {
+		left -= min(left, (payload-len(r.blocks[len(r.blocks)-1]))/mapSize)
+	}
+	return len(r.blocks) + (left+mapsPerBlock-1)/mapsPerBlock
+}
+
 // packed is plain in less than half of the room, for version 3.
 func (w *view) packed(r *records) {
 	w.encode(r, func(id uint32, x run) { r.run(id, x.first, x.extent, x.count) })
@@ -168,7 +182,7 @@ func eachRun(leaves []*leaf, read func(*leaf) *leaf, f func(run)) {
 }
 
 // consecutive returns how many slots count up from the first one.
-func consecutive(slots []atomic.Uint32) int {
+func consecutive(slots []word) int {
 	first := slots[0].Load()
 	for i := range slots {
 		if slots[i].Load() != first+uint32(i) {

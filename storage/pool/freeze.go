@@ -185,6 +185,9 @@ func (p *Pool) resume() {
 	p.meta.locked(func() {
 		p.trimmer.paused = p.elastic.flow.mode.Load() == abandoned
 		p.trimmer.start()
+		if p.elastic.flow.settled.Load() {
+			p.merger.start()
+		}
 	})
 }
 

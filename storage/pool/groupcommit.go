@@ -4,9 +4,9 @@ import "sync"
 
 // commitVolume makes a volume's changes and its earlier writes stable. Callers that wait for the same
 // commit share it.
-func (cm *committer) commitVolume(v *volume) error {
+func (cm *committer) commitVolume(d *Disk) error {
 	if cm.elastic != nil {
-		return cm.commitElastic(func() bool { return cm.unstable(v) })
+		return cm.commitElastic(func() bool { return cm.unstable(d) })
 	}
 	// Only a commit that begins after the call has flushed the writes before it.
 	var next uint64

@@ -160,7 +160,7 @@ func (t *task) allocLowest() (uint32, error) {
 			err = t.grow(p.at(e) + p.extent)
 		}
 		if errors.Is(err, block.ErrNoSpace) && t.entered {
-			merged, err := p.merger.mergeNext()
+			merged, err := p.merger.mergeForSpace()
 			if err != nil {
 				return 0, err
 			}

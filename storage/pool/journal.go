@@ -10,6 +10,7 @@ import (
 
 	"ringo/memory/budget"
 	"ringo/storage/block"
+	"ringo/storage/layer"
 )
 
 const (
@@ -81,9 +82,10 @@ func (j *journal) append(c change) (err error) {
 	if j.group != 0 {
 		batch = elasticBatch
 	}
-	data := make([]byte, 0, min(c.length(), batch)*unit)
-	j.account.Force(uint64(cap(data)))
-	defer j.account.Give(uint64(cap(data)))
+	buffer := layer.NewBuffer(uint64(min(c.length(), batch) * unit))
+	data := buffer.Bytes[:0:len(buffer.Bytes)]
+	j.account.Force(uint64(cap(buffer.Bytes)))
+	defer j.account.Give(uint64(cap(buffer.Bytes)))
 	next, end := j.next, j.next+uint32(c.length())
 	c.each(func(records []byte) {
 		if next++; err != nil || next > end {
@@ -95,6 +97,7 @@ func (j *journal) append(c change) (err error) {
 		err = j.write(next-uint32(len(data)/unit), data)
 		data = data[:0]
 	})
+	buffer.Free() // not after a panic, when the disk may still have it
 	if err == nil && next != end {
 		err = fmt.Errorf("a change of %d blocks has become one of %d", c.length(), next-j.next)
 	}

@@ -31,8 +31,15 @@ type leaf struct {
 	keepers int32 // the users that are not in the trash
 	used    int32 // slots
 	// slots are numbers of extents of the pool plus one, some with the bit shared; 0 is none.
-	slots [leafSize]atomic.Uint32
+	slots [leafSize]word
 }
+
+// word is an atomic.Uint32 that can also be used plainly, while nobody else changes or sees it.
+type word uint32
+
+func (w *word) Load() uint32         { return atomic.LoadUint32((*uint32)(w)) }
+func (w *word) Store(v uint32)       { atomic.StoreUint32((*uint32)(w), v) }
+func (w *word) Swap(v uint32) uint32 { return atomic.SwapUint32((*uint32)(w), v) }
 
 // each goes through the extents that a leaf names.
 func (l *leaf) each(f func(extent uint32)) {

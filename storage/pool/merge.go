@@ -1,8 +1,11 @@
 package pool
 
 import (
+	"errors"
+	"fmt"
 	"math/bits"
 	"sync"
+	"time"
 
 	"ringo/internal/oplock"
 	"ringo/storage/block"
@@ -28,20 +31,49 @@ type merger struct {
 	running bool
 	stopped bool
 	done    sync.Cond // running has ended
+
+	failure  error // the last one, until a pass has none
+	failedAt time.Time
+	skipped  bool // the last pass has left out an extent after a failure
+}
+
+const (
+	// mergeRetry is the least time after a failure until the background tries that extent again.
+	mergeRetry = time.Minute
+	// maxMergeFailures is how many merges may fail before a request gives up looking for space.
+	maxMergeFailures = 16
+)
+
+// MergeError says why the space of a deleted snapshot could not be freed, until it is.
+func (p *Pool) MergeError() error {
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return p.merger.failure
+}
+
+// Merging reports whether partial extents are being merged in the background.
+func (p *Pool) Merging() bool {
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return p.merger.running
 }
 
 // start begins the work in the background, if there is any. The caller holds metadata.mu.
 func (mg *merger) start() {
+	if mg.skipped && time.Since(mg.failedAt) >= mergeRetry {
+		mg.meta.state.partials.unmerged = true
+	}
 	if (mg.passing || mg.meta.state.partials.unmerged) && !mg.running && !mg.stopped {
 		mg.running = true
 		go mg.run()
 	}
 }
 
-// run ends at an error, or when an elastic pool is frozen. The next commit starts it again.
+// run ends at an error, or when an elastic pool is frozen. The next commit or Thaw starts it again.
 func (mg *merger) run() {
-	for more := true; ; {
+	for err := error(nil); ; {
 		mg.meta.mu.Lock()
+		more := err == nil || err == errFrozen && mg.elastic.flow.mode.Load() == running // thawed meanwhile
 		if mg.stopped || !more || !mg.passing && !mg.meta.state.partials.unmerged {
 			mg.running = false
 			mg.done.Broadcast()
@@ -49,14 +81,24 @@ func (mg *merger) run() {
 			return
 		}
 		mg.meta.mu.Unlock()
-		more = contain(mg.step) == nil
+		if err = contain(mg.step); errors.Is(err, errPanic) {
+			mg.fail(err)
+		}
 	}
+}
+
+var errFrozen = errors.New("the storage pool is frozen")
+
+func (mg *merger) fail(err error) {
+	mg.meta.locked(func() {
+		mg.failure, mg.failedAt, mg.skipped = fmt.Errorf("freeing the space of a deleted snapshot: %w", err), time.Now(), true
+	})
 }
 
 func (mg *merger) step() error {
 	if e := mg.elastic; e != nil {
 		if !e.flow.tryEnter() {
-			return block.ErrAborted
+			return errFrozen
 		}
 		defer e.flow.leave()
 	}
@@ -78,6 +120,24 @@ func (mg *merger) stop() {
 	}
 }
 
+// mergeForSpace is mergeNext for a request that finds the pool full. It passes over extents with medium
+// errors, and tries those again that have failed before.
+func (mg *merger) mergeForSpace() (bool, error) {
+	retried := false
+	for failures := 0; failures < maxMergeFailures; {
+		switch merged, err := mg.mergeNext(); {
+		case errors.Is(err, block.ErrMedium):
+			failures++
+		case merged || retried:
+			return merged, err
+		default:
+			retried = true
+			mg.meta.locked(func() { mg.meta.state.partials.unmerged = mg.meta.state.partials.unmerged || mg.skipped })
+		}
+	}
+	return false, nil
+}
+
 // mergeNext merges one extent with the parents that nobody keeps, and reports whether there was one. The
 // next commit frees them.
 func (mg *merger) mergeNext() (bool, error) {
@@ -89,7 +149,11 @@ func (mg *merger) mergeNext() (bool, error) {
 		var extent uint32
 		var found bool
 		if mg.meta.locked(func() { extent, found, more = mg.scan(needed) }); found {
-			return true, mg.merge(extent, needed)
+			err := mg.merge(extent, needed)
+			if err != nil {
+				mg.fail(err)
+			}
+			return true, err
 		}
 	}
 	return false, nil
@@ -98,11 +162,13 @@ func (mg *merger) mergeNext() (bool, error) {
 // scan goes on with the pass, to the end of a page at most. The caller holds metadata.mu.
 func (mg *merger) scan(needed func(uint32, partial) bool) (extent uint32, found, more bool) {
 	t := &mg.meta.state.partials
-	if !mg.passing {
-		mg.passing, mg.cursor, t.unmerged = t.unmerged, 0, false
+	if !mg.passing && t.unmerged {
+		mg.passing, mg.cursor, mg.skipped, t.unmerged = true, 0, false, false
 	}
 	if !mg.passing || int(mg.cursor/partialsPerPage) >= len(t.pages()) {
-		mg.passing = false
+		if mg.passing = false; !mg.skipped {
+			mg.failure = nil
+		}
 		return 0, false, t.unmerged
 	}
 	page, end := t.page(mg.cursor), (mg.cursor/partialsPerPage+1)*partialsPerPage

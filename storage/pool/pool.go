@@ -127,7 +127,7 @@ func newPool(j journal, s *state) *Pool {
 	p := &Pool{device: device{layout: j.layout, below: j.below, account: s.account}}
 	p.longPadded, p.shortPadded = make(chan struct{}, maxLongPadded), make(chan struct{}, maxShortPadded)
 	dv, m := &p.device, &p.meta
-	p.meta = metadata{device: dv, state: s, pending: new(pendingChanges), commitNumber: 1}
+	p.meta = metadata{device: dv, state: s, pending: newPendingChanges(), commitNumber: 1}
 	p.trimmer = trimmer{device: dv, meta: m, done: sync.Cond{L: &m.mu}}
 	p.grower = grower{device: dv, meta: m}
 	p.commits = committer{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, merger: &p.merger, journal: j, rewriteJournal: true}

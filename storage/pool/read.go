@@ -38,20 +38,26 @@ type blockCopy struct {
 
 // copies reads both copies of a block. It fails if one is unreadable and the other one is
 // unreadable or damaged.
-func (a *areaReader) copies(n uint32) (c [2]blockCopy, err error) {
-	for side := range c {
-		b, err := a.read(side, n)
-		if err != nil {
-			a.failed = fmt.Errorf("block %d of the storage pool's journal: %w", n, err)
-			c[side].err = a.failed
-			continue
-		}
-		if h, whole := a.parseBlock(b, n); whole {
-			c[side] = blockCopy{head: h, records: b[journalHead:][:h.used], whole: true}
-		} else {
-			c[side].damaged = [16]byte(b[36:52]) == a.id || a.generation != 0 && h.generation == a.generation
-		}
+func (a *areaReader) copies(n uint32) ([2]blockCopy, error) {
+	return a.withSecond(a.copyOf(0, n), n)
+}
+
+func (a *areaReader) copyOf(side int, n uint32) blockCopy {
+	b, err := a.read(side, n)
+	if err != nil {
+		a.failed = fmt.Errorf("block %d of the storage pool's journal: %w", n, err)
+		return blockCopy{err: a.failed}
 	}
+	h, whole := a.parseBlock(b, n)
+	if !whole {
+		return blockCopy{damaged: [16]byte(b[36:52]) == a.id || a.generation != 0 && h.generation == a.generation}
+	}
+	return blockCopy{head: h, records: b[journalHead:][:h.used], whole: true}
+}
+
+// withSecond is copies for a caller that has the first one.
+func (a *areaReader) withSecond(first blockCopy, n uint32) ([2]blockCopy, error) {
+	c := [2]blockCopy{first, a.copyOf(1, n)}
 	for side := range c {
 		if other := &c[1-side]; c[side].err != nil && (other.err != nil || other.damaged) {
 			return c, c[side].err
@@ -77,7 +83,11 @@ func (a *areaReader) begin() (bool, error) {
 // block gives a block of the area's generation, or nil if it is known not to be there. A
 // stable change is in both copies, so one that is current can tell that alone.
 func (a *areaReader) block(n uint32) (*blockCopy, error) {
-	c, err := a.copies(n)
+	first := a.copyOf(0, n)
+	if first.whole && first.head.generation == a.generation {
+		return &first, nil
+	}
+	c, err := a.withSecond(first, n)
 	if err != nil {
 		return nil, err
 	}

@@ -60,6 +60,8 @@ type records struct {
 	packed   bool   // there is a recordRuns
 	head     []byte // of the last one
 	partials bool   // there is a recordPartial
+	// initial, if not nil, holds the first records, none of them packed. Most commits have few.
+	initial []byte
 	// full, if not nil, gets each block but the last, and only that one is kept.
 	full func([]byte)
 }
@@ -68,7 +70,11 @@ type records struct {
 func (r *records) add(n int) []byte {
 	last := len(r.blocks) - 1
 	switch {
+	case last >= 0 && len(r.blocks[last])+n <= cap(r.blocks[last]):
 	case last >= 0 && len(r.blocks[last])+n <= payload:
+		r.blocks[last] = append(make([]byte, 0, payload), r.blocks[last]...)
+	case last < 0 && n <= cap(r.initial):
+		r.blocks, last = append(r.blocks, r.initial), 0
 	case last >= 0 && r.full != nil:
 		r.full(r.blocks[last])
 		r.blocks[last] = r.blocks[last][:0]
@@ -102,7 +108,14 @@ func (r *records) deleted(id uint32) {
 
 // mapped is a record of the kind recordMap or recordShare.
 func (r *records) mapped(kind byte, id, first, extent, count uint32) {
-	b := r.add(mapSize)
+	var b []byte
+	if last := len(r.blocks) - 1; last >= 0 && len(r.blocks[last])+mapSize <= cap(r.blocks[last]) { // add, inlined
+		block := &r.blocks[last]
+		*block, r.count = (*block)[:len(*block)+mapSize], r.count+1
+		b = (*block)[len(*block)-mapSize:]
+	} else {
+		b = r.add(mapSize)
+	}
 	b[0] = kind
 	binary.LittleEndian.PutUint64(b[1:], uint64(id)|uint64(first)<<32)
 	binary.LittleEndian.PutUint64(b[9:], uint64(stored(extent))|uint64(count)<<32)
@@ -152,6 +165,9 @@ func (r *records) partial(extent uint32, x partial) {
 // replay applies the records of one block. They are untrusted, even with a right checksum.
 func (s *state) replay(b []byte) error {
 	for len(b) > 0 {
+		if b = s.staged.addRecords(b); len(b) == 0 {
+			break
+		}
 		kind, size := b[0], recordSize(b)
 		if size == 0 || size > len(b) {
 			return fmt.Errorf("a record of kind %d is cut short or unknown", kind)

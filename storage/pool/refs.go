@@ -79,6 +79,23 @@ func (r *refs) add(e uint32) {
 	*n = min(*n, math.MaxUint16-1) + 1
 }
 
+// addRun is add for consecutive extents. It reports whether one of them had a reference.
+func (r *refs) addRun(first, count uint32) (had bool) {
+	for end := first + count; first < end; {
+		n := min(end-first, 64-first%64)
+		mask := ^uint64(0) >> (64 - n) << (first % 64)
+		taken := r.taken[first/64] & mask
+		r.taken[first/64] |= mask
+		r.used += n - uint32(bits.OnesCount64(taken))
+		for ; taken != 0; taken &= taken - 1 {
+			had = true
+			r.add(first/64*64 + uint32(bits.TrailingZeros64(taken)))
+		}
+		first += n
+	}
+	return had
+}
+
 // drop reports whether that was the last reference.
 func (r *refs) drop(e uint32) bool {
 	if !r.shared(e) {

@@ -61,7 +61,23 @@ func (ts *tasks) add(queue int, r *block.Request) {
 	go ts.run(t, r)
 }
 
+// growStack gives a new goroutine the stack for a write or a commit at once. Otherwise it is copied
+// several times with all its frames, which is more work than the request.
+//
+//go:noinline
+func growStack(index int) byte {
+	if index == 0 { // always, so the frame is never cleared
+		return 0
+	}
+	var frame [stackBytes]byte
+	frame[index] = 1
+	return frame[index/2]
+}
+
+const stackBytes = 6 << 10 // so that it has 8 KiB
+
 func (ts *tasks) run(t *task, r *block.Request) {
+	growStack(0)
 	err := contain(func() error { return t.serve(r) })
 	if errors.Is(err, errPanic) {
 		ts.disk.closed.Store(true)
@@ -183,7 +199,7 @@ func (t *task) serve(r *block.Request) error {
 	if r.FUA && p.elastic == nil {
 		return t.flush()
 	}
-	if r.FUA && p.commits.unstable(d.volume) {
+	if r.FUA && p.commits.unstable(d) {
 		return t.await(background(d.commit))
 	}
 	p.commits.commitIfBacklogged()
@@ -205,7 +221,7 @@ func (t *task) settle() error {
 }
 
 // commit writes the journal, which lacks a change of the volume.
-func (d *Disk) commit() error { return d.pool.commits.commitVolume(d.volume) }
+func (d *Disk) commit() error { return d.pool.commits.commitVolume(d) }
 
 // flush flushes the disk and commits the map; an elastic pool does both in one round trip.
 func (t *task) flush() error {
@@ -213,11 +229,11 @@ func (t *task) flush() error {
 	if err := t.enter(); err != nil {
 		return err
 	}
-	if d.pool.elastic == nil && d.pool.commits.unstable(d.volume) {
+	if d.pool.elastic == nil && d.pool.commits.unstable(d) {
 		return t.await(background(d.commit))
 	}
 	committed := background(func() error {
-		if d.pool.elastic == nil || !d.pool.commits.unstable(d.volume) {
+		if d.pool.elastic == nil || !d.pool.commits.unstable(d) {
 			return nil
 		}
 		return d.commit()
@@ -229,7 +245,10 @@ func (t *task) flush() error {
 // background runs a commit, which serves other requests too and is never aborted.
 func background(f func() error) <-chan error {
 	done := make(chan error, 1)
-	go func() { done <- contain(f) }()
+	go func() {
+		growStack(0)
+		done <- contain(f)
+	}()
 	return done
 }
 

@@ -3,7 +3,6 @@ package pool
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"ringo/storage/block"
 	"ringo/storage/layer"
@@ -58,13 +57,26 @@ func (x *placement) inFirst() uint64 {
 	return min(x.end, uint64(x.first+1)*x.disk.pool.extent) - x.start
 }
 
-// reservePartial reports whether the first extent becomes a partial one. A write from the start of an
-// extent is likely to be sequential, and makes the extent whole.
+// isSequential reports whether the write begins an extent that the next ones are likely to fill: it is
+// long, or follows data that was written since the last snapshot.
+func (x *placement) isSequential() bool {
+	p := x.disk.pool
+	if x.start%p.extent != 0 {
+		return false
+	}
+	if x.start == 0 || x.end-x.start > p.granule() {
+		return true
+	}
+	_, follows := x.disk.writable(x.start-1, 1)
+	return follows
+}
+
+// reservePartial reports whether the first extent becomes a partial one.
 func (x *placement) reservePartial() (ok bool) {
 	d, p := x.disk, x.disk.pool
 	parent, allowed := d.volume.slot(x.first), p.allowPartial.Load()
 	switch {
-	case allowed == nil || x.start%p.extent == 0 || x.inFirst() > p.extent/2 || p.granuleMask(x.start, x.inFirst()) == p.allGranules():
+	case allowed == nil || x.isSequential() || x.inFirst() > p.extent/2 || p.granuleMask(x.start, x.inFirst()) == p.allGranules():
 		return false
 	case parent == 0 && p.elastic == nil && p.below.Info().Zeroes: // clearing the rest moves no data
 		return false
@@ -152,24 +164,41 @@ func (x *placement) writePadded(t *task, w *block.Request) error {
 	p := x.disk.pool
 	head, tail := x.unit(x.start), x.unit(x.end-1)
 	before, after := x.start%head, -x.end%tail
-	steps := []func() error{func() error { return t.padAndWrite(w, before, after, x.mapWrite) }}
 	// In a pool of a fixed size, a new whole extent that is written in part was a hole.
-	clearAt := func(i int, offset uint64, n *uint64) {
-		at, length := p.at(x.fresh[i]-1)+offset, *n
-		*n, steps = 0, append(steps, func() error { return layer.Clear(p.below, at, length) })
-	}
+	var clearHead, clearTail clearing
 	if p.elastic == nil && head == p.extent && before > 0 && x.fresh[0] != 0 && x.disk.isBlank(x.start) {
-		clearAt(0, 0, &before)
+		clearHead, before = p.startClear(p.at(x.fresh[0]-1), before), 0
 	}
 	if last := len(x.fresh) - 1; p.elastic == nil && tail == p.extent && after > 0 && x.fresh[last] != 0 && x.disk.isBlank(x.end) {
-		clearAt(last, p.extent-after, &after)
+		clearTail, after = p.startClear(p.at(x.fresh[last]-1)+p.extent-after, after), 0
 	}
 	w.FUA = p.elastic != nil
-	errs := layer.Parallel(len(steps), func(i int) error { return contain(steps[i]) })
-	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, errPanic) }); i >= 0 {
-		return errs[i]
+	err := t.padAndWrite(w, before, after, x.mapWrite)
+	return cmp.Or(err, p.endClear(clearHead), p.endClear(clearTail))
+}
+
+// clearing is a range of the disk that is zeroed beside a write. The zero value is none.
+type clearing struct {
+	at, length uint64
+	done       completions // nil if the disk has no WriteZeroes
+}
+
+func (dv *device) startClear(at, length uint64) clearing {
+	c := clearing{at: at, length: length}
+	if dv.below.Info().Zeroes {
+		c.done = make(completions, 1)
+		dv.below.Submit(0, []*block.Request{{Op: block.WriteZeroes, Offset: at, Length: length, Done: c.done}})
 	}
-	return cmp.Or(errs...)
+	return c
+}
+
+func (dv *device) endClear(c clearing) error {
+	if c.done != nil {
+		if err := c.done.wait(1); !errors.Is(err, block.ErrUnsupported) {
+			return err
+		}
+	}
+	return layer.Clear(dv.below, c.at, c.length)
 }
 
 // mapWrite sends the data to old and new extents.
