@@ -87,7 +87,7 @@ test-all: build/bin/testrun ## the same with more seeds, and every case in emula
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages need-generic need-tgt need-restic release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-generic need-tgt need-restic release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
@@ -218,6 +218,9 @@ $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/s
 
 $(CACHE)/initramfs-path.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-initiators tools
 	build/bin/mkdemo -o $(CACHE) path
+
+$(CACHE)/initramfs-thin.cpio: $(INITRAMFS) $(wildcard qemu-tests/linuxio/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-drivers need-thin tools
+	build/bin/mkdemo -o $(CACHE) thin
 
 build/demo.bundle: demo/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo

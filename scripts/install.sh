@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, restic, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, restic, thin, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -15,6 +15,7 @@
 #   packages     all of these, UEFI firmware, boot loaders, the tools that the storage
 #                tests compare with, and the browser that tests the page
 #   qemu-iscsi   QEMU's iSCSI initiator, behind the SAS adapters of a test
+#   thin         dmsetup and qemu-img, the benchmark's peers for thin volumes
 #   debian       what scripts/debian.sh needs to make a Debian for a VM
 #   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
 #
@@ -126,6 +127,7 @@ packages_of() {
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;
+	thin) echo dmsetup qemu-utils ;;
 	qemu-iscsi) echo qemu-block-extra ;;
 	initiators) echo iproute2 libkmod2 libssl3 ;;
 	agent) echo e2fsprogs libglib2.0-0 libnuma1 libudev1 liburing2 ;;

@@ -148,6 +148,7 @@ var parts = []part{
 	{"nvme-tcp", withTaps, overNVMe.measure},
 	{"pools", withTaps, (*lab).pools},
 	{"transfers", withTaps, (*lab).transfers},
+	{thinRows, unlessQuickSVM, (*lab).thin},
 	{driverVMRows, unlessQuickSVM, (*lab).driverVM},
 	{driverPortRows, withTaps, (*lab).driverPorts},
 	{"footprint", always, (*lab).footprint},

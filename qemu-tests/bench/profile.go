@@ -65,6 +65,7 @@ func profiles(disk swapFile) map[string]profiled {
 	overISCSI.profiles(all)
 	overNVMe.profiles(all)
 	poolProfiles(all)
+	thinProfiles(all)
 	driverVMProfiles(all)
 	driverPortProfiles(all)
 	transferProfiles(all)

@@ -10,7 +10,7 @@ import (
 
 // Image is one kind of initial RAM disk.
 type Image struct {
-	Name  string // demo, test, test32, stack, path, kexec, lio, nvmet, bond, agent or bench
+	Name  string // demo, test, test32, stack, path, thin, kexec, lio, nvmet, bond, agent or bench
 	about string
 	files func(ctx context.Context, root string) ([]cpio.Record, error)
 }
@@ -23,6 +23,7 @@ func Images() []Image {
 		{"test32", "the same for a 32-bit kernel", test32Files},
 		{"stack", "measures the node's own TCP/IP on Linux", stackFiles},
 		{"path", "measures Linux's initiators and TCP", pathFiles},
+		{"thin", "measures dm-thin and qcow2", thinFiles},
 		{"kexec", "starts Ringo by kexec", kexecFiles},
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},

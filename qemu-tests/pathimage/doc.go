@@ -6,5 +6,6 @@
 //	job=nvme-tcp target=NQN loads=...
 //	job=driver-vm loads=... [restart]
 //	job=tcp loads=send-mib,receive-mib [nics=driver-vm]
+//	job=thin loads=4k-1,4k-32
 //	job=pools target=IQN direct=LOADS redirected=LOADS ...   on two machines
 package main

@@ -28,6 +28,7 @@ var jobs = map[string]func(*machine) error{
 	"nvme-tcp":  (*machine).measureNVMe,
 	"pools":     (*machine).measurePools,
 	"tcp":       (*machine).measureTCP,
+	"thin":      (*machine).measureThin,
 }
 
 // machine is this emulated machine.

@@ -49,6 +49,9 @@ func run() error {
 		}
 		return measureDisk("sda", o)
 	}
+	if o["job"] == "thin" {
+		return measureThin(o)
+	}
 	if err := loadModules(o["driver"]); err != nil {
 		return err
 	}
