@@ -93,6 +93,9 @@ func (d teardown) hold() {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	if !b.freed {
+		if vm.host.OnHold != nil {
+			vm.host.OnHold()
+		}
 		b.held = true
 		vm.held += vm.cfg.heldMemory()
 	}

@@ -70,8 +70,10 @@ func TestStuck(t *testing.T) {
 	require.NoError(t, v.Start())
 	<-inside
 	require.Zero(t, v.Held(), "it is on, which State tells")
-	used := v.board.space.Used()
+	used, holds := v.board.space.Used(), 0
+	v.VM.host.OnHold = func() { holds++ }
 	require.ErrorIs(t, v.Stop(), ErrTimeout)
+	require.Equal(t, 1, holds)
 	require.Equal(t, StateStopped, v.State())
 	require.Equal(t, v.Config().Memory, v.Held())
 	require.GreaterOrEqual(t, v.host.arena.InUse(), used)

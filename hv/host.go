@@ -35,6 +35,8 @@ type Host struct {
 	Firmware func(name string) (io.Reader, error)
 	// NewTPM makes the engine of a TPM. Nil means that VMs cannot have one.
 	NewTPM func() tpm.Engine
+	// OnHold, if not nil, is called before the Held of any VM grows. It must not call the VM.
+	OnHold func()
 	// Log writes one line to the node's log.
 	Log func(format string, args ...any)
 }

@@ -17,7 +17,7 @@ import (
 type Editor struct {
 	VMs *Manager
 	// Check validates the settings other than VMs, and Extend applies them before the VMs are changed.
-	// Applied is called last.
+	// Applied is called last, unless the change cannot concern the host's devices.
 	Check   func(tx store.Tx, next *bundle.Bundle) error
 	Extend  func(last, next *store.Draft)
 	Applied func(store.Tx)
@@ -289,8 +289,17 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 	}
 	e.Extend(last, d)
 	p.apply()
-	e.Applied(tx)
+	if !addsOneWithoutDevices(last.Bundle, d) {
+		e.Applied(tx)
+	}
 	return nil
+}
+
+// addsOneWithoutDevices reports whether a draft only adds a VM that names no disk of the host.
+func addsOneWithoutDevices(last *bundle.Bundle, d *store.Draft) bool {
+	vms := d.Bundle.VMs
+	return d.OnlyVM != "" && len(vms) > len(last.VMs) &&
+		!slices.ContainsFunc(vms[len(vms)-1].DisksAndMedia(), func(k bundle.Disk) bool { return k.Device != "" })
 }
 
 // checkTransfers refuses a change of a VM whose protection is being changed.

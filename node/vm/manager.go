@@ -47,6 +47,7 @@ type Manager struct {
 	env     Env
 	ha      HA
 	changed wait.Signal
+	anyHeld atomic.Bool // some VM has failed to stop in time
 	remote  atomic.Pointer[RemoteUsers]
 	closing atomic.Bool
 
@@ -60,6 +61,7 @@ type Manager struct {
 func NewManager(env Env) *Manager {
 	m := &Manager{env: env}
 	m.ha.manager = m
+	m.env.HV.OnHold = func() { m.anyHeld.Store(true) }
 	return m
 }
 

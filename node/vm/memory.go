@@ -112,6 +112,9 @@ func (m *Manager) Fits(d *bundle.VM) error {
 
 // Held returns the memory of all VMs that did not stop in time.
 func (m *Manager) Held() (sum uint64) {
+	if !m.anyHeld.Load() {
+		return 0
+	}
 	for _, v := range m.List() {
 		sum += v.instances.held()
 	}

@@ -28,6 +28,7 @@ type fakeMachine struct {
 	starts int
 	held   uint64 // what Held tells, and what the next Stop adds to it
 	keeps  uint64
+	onHold func()
 }
 
 func (m *fakeMachine) do(s hv.State) error {
@@ -39,6 +40,14 @@ func (m *fakeMachine) do(s hv.State) error {
 	return nil
 }
 
+func (m *fakeMachine) Stop() error {
+	if m.keeps > 0 {
+		m.onHold()
+		m.held += m.keeps
+	}
+	return m.do(hv.StateStopped)
+}
+
 func (m *fakeMachine) State() hv.State                        { return m.state }
 func (m *fakeMachine) Memory() hv.MemoryStatus                { return hv.MemoryStatus{} }
 func (m *fakeMachine) SetMemoryTargets(hv.MemoryTargets) bool { return false }
@@ -47,7 +56,6 @@ func (m *fakeMachine) Uptime() time.Duration                  { return 0 }
 func (m *fakeMachine) Stats() hv.Stats                        { return hv.Stats{} }
 func (m *fakeMachine) CPUStats() []hv.Stats                   { return nil }
 func (m *fakeMachine) Start() error                           { m.starts++; return m.do(hv.StateRunning) }
-func (m *fakeMachine) Stop() error                            { m.held += m.keeps; return m.do(hv.StateStopped) }
 func (m *fakeMachine) Reset() error                           { return m.do(hv.StateRunning) }
 func (m *fakeMachine) Pause(context.Context) error            { return m.do(hv.StatePaused) }
 func (m *fakeMachine) Resume() error                          { return m.do(hv.StateRunning) }
@@ -79,7 +87,7 @@ func newFake(t *testing.T, crash bundle.CrashPolicy) (*VM, *fakeMachine) {
 	vms := NewManager(Env{Log: log.New()})
 	vms.env.Memory = admission.New(100, vms.Held, nil)
 	vms.env.Overcommit = overcommit.New(overcommit.Env{Memory: vms.env.Memory})
-	m := &fakeMachine{}
+	m := &fakeMachine{onHold: vms.env.HV.OnHold}
 	v := &VM{manager: vms, log: vms.env.Log.Source(), terminal: terminal.New(mutePort{}, 10, nil)}
 	v.instances.current.Store(&instance{def: &bundle.VM{Name: "a", Memory: 60, OnCrash: crash}, machine: m})
 	v.linkParts()
