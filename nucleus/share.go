@@ -6,7 +6,7 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// Shares between CPUs. Run times are compared over all of them: what each
+// Shares between CPUs. Run times are compared between them: what each
 // CPU's first waiting guest and its running one have had is published, so that
 // a CPU whose guest has had its turn takes the one that has had least.
 
@@ -48,10 +48,26 @@ func (c *CPU) publishHead() {
 	headTime[c.number].Store(v)
 }
 
-// leastTime is the least virtual time of all guests that run or wait.
-func leastTime() (least uint64, any bool) {
+// sampleCPUs bounds the CPUs that one decision looks at, so that waking a guest costs no more on a large
+// machine. Each decision takes another sample, and there are more decisions with more CPUs.
+const sampleCPUs = 8
+
+// sample returns a range of CPUs, chosen by the time.
+func sample(now uint64) (from, to uint32) {
+	n := nCPU.Load()
+	if n <= sampleCPUs {
+		return 0, n
+	}
+	random := now * 0x9E3779B97F4A7C15 >> 32
+	from = uint32(random*uint64((n+sampleCPUs-1)/sampleCPUs)>>32) * sampleCPUs
+	from = min(from, n-sampleCPUs)
+	return from, from + sampleCPUs
+}
+
+// leastTime is the least virtual time of the guests that run or wait on a sample of the CPUs.
+func leastTime(now uint64) (least uint64, any bool) {
 	least = 1<<64 - 1
-	for i := uint32(0); i < nCPU.Load(); i++ {
+	for i, to := sample(now); i < to; i++ {
 		if v := headTime[i].Load(); v != 0 && v-1 < least {
 			least, any = v-1, true
 		}
@@ -62,14 +78,14 @@ func leastTime() (least uint64, any bool) {
 	return least, any
 }
 
-// clampTime keeps a guest that begins to wait or run near the others. It looks at all
+// clampTime keeps a guest that begins to wait or run near the others. It looks at other
 // CPUs, so it does not do that for each of many short sleeps.
 func (g *Guest) clampTime(now uint64) {
 	if now-g.clamped < preferMicros*ticksPerUs {
 		return
 	}
 	g.clamped = now
-	least, any := leastTime()
+	least, any := leastTime(now)
 	if !any {
 		return
 	}
@@ -94,20 +110,32 @@ func (c *CPU) nextGuest() *Guest {
 	return c.nextLeast()
 }
 
-// nextLeast takes the guest that has had least: c's own unless another CPU's has had
-// clearly less.
+// nextLeast takes the guest that has had least: c's own unless another CPU's has had clearly less. Only a
+// CPU that would idle otherwise looks beyond a sample.
 func (c *CPU) nextLeast() *Guest {
-	best, from := headTime[c.number].Load(), c
-	for i := uint32(0); i < nCPU.Load(); i++ {
-		h := headTime[i].Load()
-		if h != 0 && (best == 0 || h+preferMicros*ticksPerUs < best) {
-			best, from = h, &cpus[i]
-		}
+	best := c.leastHead(sample(c.chosen))
+	if best == nil {
+		best = c.leastHead(0, nCPU.Load())
 	}
-	if best == 0 {
+	if best == nil {
 		return nil
 	}
-	return from.popGuest()
+	return best.popGuest()
+}
+
+// leastHead returns c or that CPU of a range whose first waiting guest should run next on c, or nil.
+func (c *CPU) leastHead(from, to uint32) *CPU {
+	least, best := headTime[c.number].Load(), c
+	for i := from; i < to; i++ {
+		h := headTime[i].Load()
+		if h != 0 && (least == 0 || h+preferMicros*ticksPerUs < least) {
+			least, best = h, &cpus[i]
+		}
+	}
+	if least == 0 {
+		return nil
+	}
+	return best
 }
 
 // passOver makes the guests that c, the calling CPU, was expected to take at once

@@ -45,7 +45,7 @@ func TestGuestQueues(t *testing.T) {
 		}
 		require.EqualValues(t, 1+len(guests), guestsWaiting.Load())
 		for range guests {
-			least, any := leastTime()
+			least, any := leastTime(0)
 			require.True(t, any)
 			c := &cpus[rapid.Uint32Range(0, n-1).Draw(t, "taker")]
 			own := headTime[c.number].Load()
@@ -58,7 +58,7 @@ func TestGuestQueues(t *testing.T) {
 		}
 		require.Nil(t, cpus[0].nextGuest())
 		require.EqualValues(t, 1, guestsWaiting.Load())
-		_, any := leastTime()
+		_, any := leastTime(0)
 		require.False(t, any)
 	})
 }

@@ -45,28 +45,10 @@ func nextPage(from, to uintptr) (uintptr, *uint64) {
 // dropPages unmaps what is present in [from, to) and frees the frames after
 // every CPU has forgotten them. spaceLock is held.
 func dropPages(from, to uintptr) {
-	var batch [64]phys
-	for from < to {
-		n := 0
-		for n < len(batch) {
-			v, e := nextPage(from, to)
-			from = v
-			if e == nil {
-				break
-			}
-			batch[n] = phys(*e & pteAddr)
-			atomic.StoreUint64(e, 0)
-			n++
-			from += pageSize
-		}
-		if n == 0 {
-			return
-		}
-		shootdown()
-		spaceRSS.Add(-int64(n))
-		for i := 0; i < n; i++ {
-			freeBlock(batch[i], 0)
-		}
+	hidePages(from, to)
+	for v, e := nextPage(from, to); e != nil; v, e = nextPage(v+pageSize, to) {
+		freeBlock(phys(atomic.SwapUint64(e, 0)&pteAddr), 0)
+		spaceRSS.Add(-1)
 	}
 }
 
@@ -94,15 +76,14 @@ func protectPages(from, to uintptr, prot uint32) {
 const pteHidden = 1 << 9
 
 func hidePages(from, to uintptr) {
-	for {
-		v, e := nextPage(from, to)
-		if e == nil {
-			break
-		}
+	any := false
+	for v, e := nextPage(from, to); e != nil; v, e = nextPage(v+pageSize, to) {
 		atomic.StoreUint64(e, *e&^uint64(pteP)|pteHidden)
-		from = v + pageSize
+		any = true
 	}
-	shootdown()
+	if any {
+		shootdown()
+	}
 }
 
 func showPages(from, to uintptr) {

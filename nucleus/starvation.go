@@ -44,20 +44,28 @@ func (g *Guest) endWait() {
 	}
 }
 
-// nextOwed takes a guest that has waited for too long, wherever it waits, or
-// returns nil.
+// nextOwed takes a guest that has waited for too long, on c or a sample of the CPUs, or returns nil.
 func (c *CPU) nextOwed(now uint64) *Guest {
 	limit := now - min(now, starvationLimit())
-	n := nCPU.Load()
-	for i := uint32(0); i < n; i++ {
-		v := &cpus[(c.number+i)%n]
-		if since := waitSince[v.number].Load(); since != 0 && since < limit {
+	if c.owes(limit) {
+		if g := c.popOwed(limit); g != nil {
+			return g
+		}
+	}
+	for i, to := sample(now); i < to; i++ {
+		if v := &cpus[i]; v != c && v.owes(limit) {
 			if g := v.popOwed(limit); g != nil {
 				return g
 			}
 		}
 	}
 	return nil
+}
+
+// owes reports whether a guest may have waited in c's queue since before limit.
+func (c *CPU) owes(limit uint64) bool {
+	since := waitSince[c.number].Load()
+	return since != 0 && since < limit
 }
 
 // popOwed takes the guest from c's queue that has waited longest, if that was before

@@ -141,6 +141,26 @@ func TestSharesDespiteStarvationLimit(t *testing.T) {
 	}
 }
 
+// TestSharesOnManyCPUs: samples are enough for shares and for the limit, although all guests begin on a few
+// CPUs, and the heavy ones on the same.
+func TestSharesOnManyCPUs(t *testing.T) {
+	const n, steps = 60, 8000 // 2 s
+	weights := slices.Concat(slices.Repeat([]uint32{200}, 20), slices.Repeat([]uint32{100}, 110))
+	r := newRace(n, weights...)
+	for i := range n {
+		for cpus[i].popGuest() != nil {
+		}
+	}
+	for i := range r.guests {
+		cpus[i/10].pushGuest(&r.guests[i])
+	}
+	r.steps(steps)
+	for i, w := range weights {
+		require.InEpsilon(t, n*float64(w)/15_000, float64(r.had[&r.guests[i]])/steps, 0.05, "guest %d", i)
+	}
+	require.Less(t, r.longest*owedMicros, starvationMicros)
+}
+
 // TestWantedGoesFirst: a guest that waits for a CPU does not wait when the host wants
 // its vCPU back.
 func TestWantedGoesFirst(t *testing.T) {
