@@ -237,6 +237,7 @@ func sysEpollWait(t *Thread, epfd uint64, buf uintptr, n uint64, timeoutMs int32
 	if epfd >= maxFDs || fdTable[epfd].kind != fdPoll {
 		return t.ret(errno(syscall.EBADF))
 	}
+	limitMarkWorkers()
 	if got := collect(buf, n); got != 0 || timeoutMs == 0 {
 		return t.ret(got)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -39,7 +40,9 @@ func makeImage(out, in string, pack func(*entry.Payload) error) error {
 	}
 	defer f.Close()
 	payload, err := readPayload(f)
-	if err != nil {
+	if errors.Is(err, errRuntime) {
+		fmt.Fprintf(os.Stderr, "mkimage: warning: %s: %v\n", in, err)
+	} else if err != nil {
 		return fmt.Errorf("%s: %w", in, err)
 	}
 	if err := pack(&payload); err != nil {

@@ -27,11 +27,14 @@ func readPayload(r io.ReaderAt) (entry.Payload, error) {
 	if err != nil {
 		return entry.Payload{}, err
 	}
-	if symbols, err := f.Symbols(); err == nil { // a stripped file has none
-		last := loads[len(loads)-1]
-		last.Memsz = max(trim(symbols, last.Vaddr+last.Memsz)-last.Vaddr, last.Filesz)
+	symbols, _ := f.Symbols() // a stripped file has none
+	last := loads[len(loads)-1]
+	last.Memsz = max(trim(symbols, last.Vaddr+last.Memsz)-last.Vaddr, last.Filesz)
+	p, err := flatten(loads, f.Entry)
+	if err != nil {
+		return p, err
 	}
-	return flatten(loads, f.Entry)
+	return p, fillCollector(f, symbols, &p)
 }
 
 func checkHeader(f *elf.File) error {

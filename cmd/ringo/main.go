@@ -132,7 +132,7 @@ func newNode(r *report, opt options) (*node.Node, error) {
 			TimerCost: alarm.DispatchCost,
 		},
 		Memory:     admission.Allocatable(nucleus.Memory().Free),
-		Runtime:    admission.GoRuntime(),
+		Runtime:    admission.GoRuntime(nucleus.Memory().Total),
 		FreeFrames: func() uint64 { return nucleus.Memory().Free },
 		Slot:       opt.slot, RandomEviction: opt.evict,
 		BootBundle:    bootBundle(),

@@ -32,7 +32,7 @@ func TestHostMemoryIsShown(t *testing.T) {
 
 	b, _ := s.login("ann", s.Passwords["ann"])
 	_, text, _ := s.ask(b, http.MethodGet, "/metrics", "")
-	for _, row := range []string{`ringo_host_memory_limit_bytes`, `ringo_host_memory_bytes\{owner="api"\}`, `ringo_vm_host_memory_bytes\{vm="demo"\}`, `ringo_pool_host_memory_bytes\{pool="main"\}`} {
+	for _, row := range []string{`ringo_host_memory_limit_bytes`, `ringo_gc_cycles_total`, `ringo_host_memory_bytes\{owner="api"\}`, `ringo_vm_host_memory_bytes\{vm="demo"\}`, `ringo_pool_host_memory_bytes\{pool="main"\}`} {
 		require.Regexp(t, `(?m)^`+row+` [1-9]`, text)
 	}
 	eventually(t, "the upload's memory is back", func() bool { return show().HostMemory.API < mib })

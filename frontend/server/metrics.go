@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"net/http"
+	"runtime/metrics"
 	"strings"
 
 	"ringo/api/v1"
@@ -145,6 +146,10 @@ func (s *Server) hostMemoryMetrics(e *exposition, h v1.HostMemory) {
 	}{{"vms", h.VMs}, {"pools", h.Pools}, {"network", h.Network}, {"api", h.API}, {"other", h.Other}} {
 		e.value("ringo_host_memory_bytes", float64(o.bytes), "owner", o.name)
 	}
+	cycles := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+	metrics.Read(cycles)
+	e.metric("ringo_gc_cycles_total", "counter", "Garbage collections of the node's heap.")
+	e.value("ringo_gc_cycles_total", float64(cycles[0].Value.Uint64()))
 	e.metric("ringo_vm_host_memory_bytes", "gauge", "Host memory that is charged to a VM.")
 	for _, v := range s.cfg.Node.VMs.List() {
 		e.value("ringo_vm_host_memory_bytes", float64(v.HostMemory().Used()), "vm", v.Name())

@@ -137,7 +137,7 @@ func TestNeverMoreThanTheMachine(t *testing.T) {
 
 func TestGoRuntime(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(8 * gb))
-	r := GoRuntime()
+	r := goRuntime{newPacer(0)}
 	r.SetLimit(16 * gb)
 	require.EqualValues(t, 8*gb, debug.SetMemoryLimit(-1), "as by GOMEMLIMIT")
 	c := New(gb, noneHeld, r)

@@ -1,10 +1,7 @@
 package admission
 
 import (
-	"math"
 	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,20 +17,24 @@ type Runtime interface {
 	SetLimit(n uint64)
 }
 
-// GoRuntime is the Runtime of this program. A limit from GOMEMLIMIT is never raised.
-func GoRuntime() Runtime { return goRuntime{uint64(debug.SetMemoryLimit(-1))} }
+// GoRuntime is the Runtime of this program, whose collections it paces from now on for a node with that much
+// memory. A limit from GOMEMLIMIT is never raised.
+func GoRuntime(memory uint64) Runtime {
+	p := newPacer(memory)
+	go p.run(quietTime, nil)
+	return goRuntime{p}
+}
 
-type goRuntime struct{ given uint64 }
+type goRuntime struct{ pacer *pacer }
 
 func (goRuntime) Live() (bytes, cycle uint64) {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}
-	metrics.Read(s)
-	return s[0].Value.Uint64() + s[1].Value.Uint64(), s[2].Value.Uint64()
+	m := readMetrics("/gc/heap/live:bytes", "/memory/classes/heap/stacks:bytes", "/gc/cycles/total:gc-cycles")
+	return m[0] + m[1], m[2]
 }
 
 func (goRuntime) Collect() { runtime.GC() }
 
-func (r goRuntime) SetLimit(n uint64) { debug.SetMemoryLimit(int64(min(n, r.given, math.MaxInt64))) }
+func (r goRuntime) SetLimit(n uint64) { r.pacer.set(&r.pacer.limit, n) }
 
 // ownHeap is the least that counts for what has no account: definitions, the log, the cluster's
 // state, goroutine stacks. More of it counts in steps of this size, so that the free memory

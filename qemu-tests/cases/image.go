@@ -30,6 +30,7 @@ func imageGuests() []qt.Case {
 		run("devices", "a device that panics ends its VM alone; CPUs interrupt each other beside guests that exit; guests that load x87 state do not disturb others", "broken,pokes,fpu", 2, false),
 		run("bystander", "a guest that wakes up all the time leaves one that computes alone", "bystander", 2, false),
 		run("wander", "vCPUs change CPUs all the time", "wander", 2, false),
+		run("collector", "beside guests on all CPUs, the garbage collector has one worker", "collector", 3, false),
 	}
 	check := run("machine-check", "bad memory fails who has used it, and the machine runs on", "machine-check,gc", 1, false)
 	check.CPU = "Skylake-Client-v4" // AMD's have no recovery in QEMU

@@ -83,7 +83,7 @@ func (m *machine) start() (err error) {
 		return err
 	}
 	m.disks = drives.All()
-	m.memory = admission.New(admission.Allocatable(nucleus.Memory().Free), func() uint64 { return 0 }, admission.GoRuntime())
+	m.memory = admission.New(admission.Allocatable(nucleus.Memory().Free), func() uint64 { return 0 }, admission.GoRuntime(nucleus.Memory().Total))
 	env := network.Env{Life: context.Background(), Log: log.New(), Memory: m.memory, Node: func() bundle.Node { return m.bundle.Node }}
 	for _, c := range cards.All() {
 		env.NICs = append(env.NICs, network.NIC{Name: c.Name, Driver: c.Driver, MAC: c.MAC, Link: c.Link})

@@ -1,0 +1,68 @@
+package nucleus
+
+import (
+	"sync/atomic"
+	"unsafe"
+
+	"ringo/nucleus/reg"
+)
+
+// The garbage collector's mark workers. A running guest leaves its P idle, and the runtime starts a worker
+// on every idle P; as host threads they would displace the guests, and their Ps would be missing at the next
+// exit. The runtime has no setting for this. It counts the workers that it may start in two words, which it
+// sets with the world stopped, and then polls for events before it starts any. In that poll the nucleus lowers
+// both counts to the CPUs that guests do not need. The pacer measures how fast marking is, and goroutines
+// that allocate assist, so fewer workers are safe.
+
+// collector has addresses in the runtime. cmd/mkimage fills them in from the debug information.
+var collector = struct {
+	marking   uintptr // gcBlackenEnabled, a uint32
+	dedicated uintptr // gcController.dedicatedMarkWorkersNeeded, an int64
+	idle      uintptr // gcController.idleMarkWorkers: the maximum in the upper half, those that run in the lower
+}{unknownAddress, unknownAddress, unknownAddress}
+
+// unknownAddress is not 0, so that the variable is in the image's file.
+const unknownAddress = 1
+
+// wasMarking is collector.marking at the last poll.
+var wasMarking atomic.Uint32
+
+// recentMicros is how long a CPU counts as a guest's after a turn has begun there. It covers vCPUs that wait
+// for a disk, and those whose threads the runtime has just stopped.
+const recentMicros = 10_000
+
+// limitMarkWorkers acts at the first poll of each collection.
+func limitMarkWorkers() {
+	if collector.marking == unknownAddress {
+		return
+	}
+	marking := atomic.LoadUint32((*uint32)(unsafe.Pointer(collector.marking)))
+	if marking == wasMarking.Load() || wasMarking.Swap(marking) == marking || marking == 0 {
+		return
+	}
+	allowed := max(spareCPUs(), 1) // without a worker, a collection on a quiet node would never end
+	dedicated := (*atomic.Int64)(unsafe.Pointer(collector.dedicated))
+	for n := dedicated.Load(); n > allowed && !dedicated.CompareAndSwap(n, allowed); {
+		n = dedicated.Load()
+	}
+	most := uint64(max(allowed-dedicated.Load(), 0))
+	idle := (*atomic.Uint64)(unsafe.Pointer(collector.idle))
+	for w := idle.Load(); w>>32 > most && !idle.CompareAndSwap(w, most<<32|uint64(uint32(w))); {
+		w = idle.Load()
+	}
+}
+
+// spareCPUs counts the CPUs that no guest needs.
+func spareCPUs() int64 {
+	recent := reg.ReadTSC()
+	recent -= min(recent, recentMicros*ticksPerUs)
+	spare := int64(nCPU.Load())
+	for i := uint32(0); i < nCPU.Load(); i++ {
+		c := &cpus[i]
+		spare -= int64(c.guestCount.Load())
+		if atomic.LoadUintptr(&c.guest) != 0 || atomic.LoadUint64(&c.guestStart) > recent {
+			spare--
+		}
+	}
+	return spare
+}
