@@ -43,6 +43,7 @@ type Case struct {
 	// as they do on a busy machine at bad moments. Several that count
 	// instructions need it: QEMU 7.2 lets one run until the next timer is due and
 	// leaves nothing to the one after it, which starves beside one that spins.
+	// NewerQEMU shares that time out.
 	Disturbed bool
 	CD        bool     // GRUB loads the image from a CD; always so in Bochs
 	Stick     bool     // GRUB loads it from a USB stick, which has what the CD has
@@ -213,7 +214,7 @@ func (s Case) WithDefaults(seed uint64) Case {
 	if s.Timeout == 0 {
 		s.Timeout = 2 * time.Minute
 	}
-	s.Disturbed = s.Disturbed || s.Icount && s.SMP > 1 && !s.isBochs()
+	s.Disturbed = s.Disturbed || s.Icount && s.SMP > 1 && !s.isBochs() && !strings.HasSuffix(s.Emulator, NewerQEMU)
 	fill := strings.NewReplacer("{seed}", fmt.Sprint(seed)).Replace
 	s.Config, s.Append = fill(s.Config), fill(s.Append)
 	script := make([]Step, len(s.Script))

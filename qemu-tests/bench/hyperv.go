@@ -13,7 +13,7 @@ import (
 	"ringo/qemu-tests/peer"
 )
 
-const smpCmdline = guestCmdline + " cryptomgr.notests mitigations=off ringo.test=smp-speed"
+const smpCmdline = guestCmdline + " cryptomgr.notests tsc=reliable mitigations=off ringo.test=smp-speed"
 
 // smpRows are what the guest's check smp-speed reports.
 var smpRows = []struct {
@@ -35,25 +35,15 @@ var hyperVGuests = []struct{ name, machine, peerCPU string }{
 
 // hyperV measures what two vCPUs on two CPUs take to interrupt each other. The ticks are those of all CPUs.
 func (l *lab) hyperV(ctx context.Context) (rows []Row) {
-	kernel, kernelErr := os.ReadFile(filepath.Join(l.Build, kernelFile))
-	initrd, initrdErr := os.ReadFile(filepath.Join(l.Build, guestInitrd))
-	var jobs []peer.Job
-	for _, g := range hyperVGuests {
-		jobs = append(jobs, peer.Job{Name: g.name, NoHaltPolling: true, Until: smpRows[1].line.String(), Args: []string{
-			"-m", "192M", "-smp", "2", "-cpu", g.peerCPU, "-kernel", "/vmlinuz", "-initrd", "/initrd", "-append", smpCmdline,
-		}})
-	}
-	run := l.peerRun("bench-peer-hyper-v")
-	run.SMP, run.Timeout = 2, 8*time.Minute
-	parts, peerErr := l.bootPeer(ctx, run, jobs, map[string][]byte{"vmlinuz": kernel, "initrd": initrd})
 	for _, g := range hyperVGuests {
 		console, failure := l.run(ctx, hyperVRun(g.name, g.machine))
+		peerConsole, peerFailure := l.hyperVPeer(ctx, g.name, g.peerCPU)
 		for _, row := range smpRows {
 			name := fmt.Sprintf("hyper-v-%s-%s", row.name, g.name)
 			ticks, err := counter(console, row.line)
-			ofPeer, ofPeerErr := counter(parts[g.name].Console, row.line)
-			if err := errors.Join(err, ofPeerErr); err != nil {
-				rows = append(rows, failed(errors.Join(err, failure, peerErr, kernelErr, initrdErr), name)...)
+			ofPeer, peerErr := counter(peerConsole, row.line)
+			if err := errors.Join(err, peerErr); err != nil {
+				rows = append(rows, failed(errors.Join(err, failure, peerFailure), name)...)
 				continue
 			}
 			r := newRow(name, unitTicks, float64(ticks))
@@ -64,10 +54,32 @@ func (l *lab) hyperV(ctx context.Context) (rows []Row) {
 	return rows
 }
 
+// hyperVPeer returns the console of the guest under KVM. The emulator sometimes delivers twice what KVM injects
+// (docs/internals/decisions/0004), and the guest then crashes or hangs; so it has several attempts.
+func (l *lab) hyperVPeer(ctx context.Context, name, cpu string) (console []byte, err error) {
+	kernel, kernelErr := os.ReadFile(filepath.Join(l.Build, kernelFile))
+	initrd, initrdErr := os.ReadFile(filepath.Join(l.Build, guestInitrd))
+	if err := errors.Join(kernelErr, initrdErr); err != nil {
+		return nil, err
+	}
+	job := peer.Job{Name: name, Pinned: 2, Until: smpRows[1].line.String(), Args: []string{
+		"-m", "192M", "-smp", "2", "-cpu", cpu, "-kernel", "/vmlinuz", "-initrd", "/initrd", "-append", smpCmdline,
+	}}
+	run := l.peerRun("bench-peer-hyper-v-" + name)
+	run.Emulator, run.SMP, run.Timeout = qemutests.NewerQEMU, qemutests.ForGuests(qemutests.QEMU, 2), 2*time.Minute
+	for range 8 {
+		var parts map[string]peer.Part
+		if parts, err = l.bootPeer(ctx, run, []peer.Job{job}, map[string][]byte{"vmlinuz": kernel, "initrd": initrd}); err == nil {
+			return parts[name].Console, nil
+		}
+	}
+	return nil, err
+}
+
 func hyperVRun(name, machine string) qemutests.Case {
 	return qemutests.Case{
 		Name: "bench-hyper-v-" + name, About: "ticks of IPIs and TLB shootdowns", SMP: qemutests.ForGuests(qemutests.QEMU, 2),
-		Timeout: 8 * time.Minute,
+		Emulator: qemutests.NewerQEMU, Timeout: 8 * time.Minute,
 		Config: fmt.Sprintf("vms: [{name: linux, machine: %s, memory: 192M, vcpus: 2, hyper-v: true, cpuid: {hide: [kvm]},\n"+
 			"  kernel: vmlinuz, initrd: initramfs, cmdline: %q}]\n", machine, smpCmdline),
 		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},

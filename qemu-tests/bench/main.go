@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -135,6 +136,8 @@ var parts = []part{
 	{"linux", unlessQuick, (*lab).linux},
 	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
 	{"hyper-v", unlessQuickSVM, (*lab).hyperV},
+	{"many-cpus", unlessQuickSVM, (*lab).manyCPUs},
+	{"latency", unlessQuickSVM, (*lab).latency},
 	{"disks", unlessQuickSVM, (*lab).disks},
 	{"assigned", unlessQuickSVM, (*lab).assigned},
 	{"controllers", unlessQuickSVM, (*lab).controllers},
@@ -216,7 +219,7 @@ func (l *lab) run(ctx context.Context, s qemutests.Case) ([]byte, error) {
 
 // runAsItIs is run in real time, unless the test case counts instructions.
 func (l *lab) runAsItIs(ctx context.Context, s qemutests.Case) ([]byte, error) {
-	s.Emulator = l.program
+	s.Emulator = cmp.Or(s.Emulator, l.program)
 	s.Timeout *= time.Duration(l.patience)
 	if s.Kernel == "" && s.Image == "" {
 		s.Image = l.image

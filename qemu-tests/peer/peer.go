@@ -21,8 +21,9 @@ type Job struct {
 	Command []string `json:",omitempty"`
 	// Busy keeps the CPU from halting meanwhile.
 	Busy bool `json:",omitempty"`
-	// NoHaltPolling has KVM put a halted vCPU to sleep at once, from this job on.
-	NoHaltPolling bool `json:",omitempty"`
+	// Pinned is the number of vCPUs, each of which gets a CPU of its own after the first. From this job on,
+	// KVM puts a halted vCPU to sleep at once.
+	Pinned int `json:",omitempty"`
 	// Until is a regular expression for the guest's console. When it comes, the VM
 	// is measured and ended. A guest without one ends by itself.
 	Until string

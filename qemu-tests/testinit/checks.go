@@ -50,6 +50,7 @@ var checks = []check{
 	{"disk", "the first disk holds what is written to it", checkDisk},
 	{"nvme", "the same for the first NVMe namespace", checkNVMe},
 	{"disk-speed", "what a read of the first disk takes", checkDiskSpeed},
+	{"disk-latency", "how long the slowest reads of the first disk take", checkDiskLatency},
 	{"serial", "the first disk has the serial number RINGO-1", checkSerial},
 	{"cloud-init", "the second disk tells cloud-init what the bundle says", checkCloudInit},
 	{"igbvf", "the driver of an 82576's virtual function loads", loadVFDriver},

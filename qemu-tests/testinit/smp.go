@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -76,58 +77,62 @@ func checkShootdown() error {
 	return errors.Join(err, wakeErr)
 }
 
+// medianTicks returns what a round takes. A mean would count the emulator's turns: it may stay with one CPU
+// for milliseconds.
+func medianTicks(rounds int, round func() error) (uint64, error) {
+	ticks := make([]uint64, rounds)
+	for i := range ticks {
+		start := tsc()
+		if err := round(); err != nil {
+			return 0, err
+		}
+		ticks[i] = tsc() - start
+	}
+	slices.Sort(ticks)
+	return ticks[rounds/2], nil
+}
+
 // wakeUps returns the ticks of a round trip between two threads that sleep on different CPUs.
-func wakeUps(rounds uint64) (ticks uint64, err error) {
+func wakeUps(rounds int) (ticks uint64, err error) {
 	var there, back [2]int
 	if err := errors.Join(unix.Pipe(there[:]), unix.Pipe(back[:])); err != nil {
 		return 0, err
 	}
-	pass := func(out, in int, first bool) error {
-		defer unix.Close(out)
-		b := []byte{0}
-		start := tsc()
-		for i := range 2 * rounds {
-			var err error = unix.EINTR
-			for err == unix.EINTR {
-				if (i%2 == 0) == first {
-					_, err = unix.Write(out, b)
-				} else {
-					_, err = unix.Read(in, b)
-				}
-			}
-			if err != nil {
-				return err
-			}
+	b := [2][]byte{{0}, {0}}
+	pass := func(call func(int, []byte) (int, error), fd, side int) (err error) {
+		for err = unix.EINTR; err == unix.EINTR; {
+			_, err = call(fd, b[side])
 		}
-		if first {
-			ticks = (tsc() - start) / rounds
-		}
-		return nil
+		return err
 	}
-	err = onTwoCPUs(func() error { return pass(there[1], back[0], true) }, func(*atomic.Bool) error { return pass(back[1], there[0], false) })
+	err = onTwoCPUs(func() (err error) {
+		defer unix.Close(there[1])
+		ticks, err = medianTicks(rounds, func() error { return errors.Join(pass(unix.Write, there[1], 0), pass(unix.Read, back[0], 0)) })
+		return err
+	}, func(*atomic.Bool) error {
+		defer unix.Close(back[1])
+		_, err := medianTicks(rounds, func() error { return errors.Join(pass(unix.Read, there[0], 1), pass(unix.Write, back[1], 1)) })
+		return err
+	})
 	return ticks, err
 }
 
 // shootdowns returns the ticks of a change of a page's protection while the other CPU computes.
-func shootdowns(rounds uint64) (ticks uint64, err error) {
+func shootdowns(rounds int) (ticks uint64, err error) {
 	page, err := unix.Mmap(-1, 0, 4096, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {
 		return 0, err
 	}
 	var busy atomic.Bool
-	err = onTwoCPUs(func() error {
+	err = onTwoCPUs(func() (err error) {
 		for !busy.Load() {
 			pause()
 		}
-		start := tsc()
-		for range rounds {
+		ticks, err = medianTicks(rounds, func() error {
 			page[0]++
-			if err := errors.Join(unix.Mprotect(page, unix.PROT_READ), unix.Mprotect(page, unix.PROT_READ|unix.PROT_WRITE)); err != nil {
-				return err
-			}
-		}
-		ticks = (tsc() - start) / rounds
-		return nil
+			return errors.Join(unix.Mprotect(page, unix.PROT_READ), unix.Mprotect(page, unix.PROT_READ|unix.PROT_WRITE))
+		})
+		return err
 	}, func(done *atomic.Bool) error {
 		for busy.Store(true); !done.Load(); {
 			pause()
@@ -141,9 +146,9 @@ func shootdowns(rounds uint64) (ticks uint64, err error) {
 func pause()
 
 func checkSMPSpeed() error {
-	wake, wakeErr := wakeUps(100)
+	wake, wakeErr := wakeUps(41)
 	fmt.Printf("bench smp wake-up %x.\n", wake)
-	flush, flushErr := shootdowns(100)
+	flush, flushErr := shootdowns(41)
 	fmt.Printf("bench smp shootdown %x.\n", flush)
 	return errors.Join(wakeErr, flushErr)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"syscall"
 
 	"ringo/qemu-tests/linuxio"
@@ -13,9 +14,9 @@ import (
 // nothing to copy where nobody has written.
 const speedBlocks = 1024
 
-// checkDiskSpeed reads blocks at random past the kernel's cache.
+// randomReads prepares reads of random blocks past the kernel's cache, and has measure make them.
 // ringo.speed=DEPTH,READS says how many at once, and how many in all.
-func checkDiskSpeed() error {
+func randomReads(measure func(q *linuxio.Queue, reads, depth int, offset func() int64) error) error {
 	depth, reads, err := speedOption()
 	if err != nil {
 		return err
@@ -49,6 +50,32 @@ func checkDiskSpeed() error {
 	if err := q.Run(500, 1, offset); err != nil {
 		return err
 	}
+	return measure(q, reads, depth, offset)
+}
+
+func checkDiskSpeed() error { return randomReads(meanRead) }
+
+func checkDiskLatency() error { return randomReads(readLatencies) }
+
+// readLatencies prints the median, the 99.9th percentile and the longest of one batch after another.
+func readLatencies(q *linuxio.Queue, reads, depth int, offset func() int64) error {
+	took := make([]uint64, 0, reads)
+	for batch := 0; ; batch++ {
+		took = took[:0]
+		last := tsc()
+		if err := q.Run(reads, depth, func() int64 {
+			now := tsc()
+			took, last = append(took, now-last), now
+			return offset()
+		}); err != nil {
+			return err
+		}
+		slices.Sort(took)
+		fmt.Printf("latency %d: %d %d %d.\n", batch, took[reads/2], took[reads*999/1000], took[reads-1])
+	}
+}
+
+func meanRead(q *linuxio.Queue, reads, depth int, offset func() int64) error {
 	idle, err := linuxio.IdleTime()
 	if err != nil {
 		return err

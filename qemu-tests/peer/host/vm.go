@@ -41,8 +41,9 @@ func run(j peer.Job) (peer.Result, error) {
 		return r, onConsole(j.Command)
 	}
 	until, err := regexp.Compile(j.Until)
-	if err == nil && j.NoHaltPolling {
-		err = os.WriteFile("/sys/module/kvm/parameters/halt_poll_ns", []byte("0"), 0)
+	if err == nil && j.Pinned > 0 {
+		err = set("/sys/module/kvm/parameters/halt_poll_ns", 0)
+		j.Args = append(j.Args, "-name", "guest,debug-threads=on")
 	}
 	if err == nil && (j.Paging != nil || j.Servers > 0) {
 		err = startSwap()
@@ -61,6 +62,10 @@ func run(j peer.Job) (peer.Result, error) {
 	}
 	if err := cmd.Start(); err != nil {
 		return r, err
+	}
+	if err := pin(cmd.Process.Pid, j.Pinned); err != nil {
+		_ = cmd.Process.Kill()
+		return r, errors.Join(err, cmd.Wait())
 	}
 	if j.Paging != nil {
 		if r.Out, r.In, err = page(j.Paging, cmd.Process.Pid, console); err != nil {
