@@ -28,6 +28,7 @@ type SAN struct {
 	User, Secret             string
 	TargetUser, TargetSecret string
 	Digests                  bool // CRC32C digests
+	Sessions                 int  // of iSCSI, for each LUN and portal; 0: one
 }
 
 // NVMe reports whether the SAN speaks NVMe/TCP.
@@ -57,6 +58,8 @@ const (
 	MaxWWPNs   = 16
 	MaxUnit    = 16383
 	maxSecret  = 255
+	// The sessions of a LUN: by one portal, and by all.
+	maxSessions, maxLUNSessions = 4, 16
 )
 
 var sanKeys = []key[SAN]{
@@ -79,6 +82,7 @@ var sanKeys = []key[SAN]{
 	{"target-user", func(f field, s *SAN) { s.TargetUser = f.secret(false) }},
 	{"target-secret", func(f field, s *SAN) { s.TargetSecret = f.secret(true) }},
 	{"digests", func(f field, s *SAN) { s.Digests = f.boolean() }},
+	{"sessions", func(f field, s *SAN) { s.Sessions = f.integer(1, maxSessions) }},
 }
 
 func (f field) sans() []SAN {
@@ -134,6 +138,10 @@ func (f field) checkSAN(s *SAN, lines map[string]int) {
 	switch {
 	case s.NVMe() && len(chap) > 0:
 		say(chap[0], "CHAP is for iSCSI, and Ringo has no authentication for NVMe/TCP; remove "+strings.Join(chap, ", "))
+	case s.NVMe() && has("sessions"):
+		say("sessions", "it is for iSCSI, and NVMe/TCP opens further connections under load; remove it")
+	case s.Sessions*len(s.Portals) > maxLUNSessions:
+		say("sessions", fmt.Sprintf("%d by each of %d portals are more than %d", s.Sessions, len(s.Portals), maxLUNSessions))
 	case s.Target != "" && s.Initiator != "" && s.NVMe() != isNQN(s.Initiator):
 		say("initiator", "target and initiator are both NQNs, for NVMe/TCP, or both iSCSI names")
 	case has("user") != has("secret"):

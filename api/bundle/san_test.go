@@ -31,7 +31,7 @@ san:
     target: IQN.2026-01.org.example:Disks
     user: node1
     secret: 012345678901
-  - {name: tape, portals: [10.0.0.3], target: naa.52004567ba64678d, digests: no}
+  - {name: tape, portals: [10.0.0.3], target: naa.52004567ba64678d, digests: no, sessions: 4}
 vms:
   - {name: web, memory: 8M, kernel: x, disks: [{san: array/007}]}
 `))
@@ -40,7 +40,7 @@ vms:
 		Name: "array", Portals: []string{"10.0.0.2:3260", "san.example.org:3261", "[fd00::3]:3260"},
 		Target: "iqn.2026-01.org.example:disks", TargetAsWritten: "IQN.2026-01.org.example:Disks",
 		User: "node1", Secret: "012345678901", Digests: true,
-	}, {Name: "tape", Portals: []string{"10.0.0.3:3260"}, Target: "naa.52004567ba64678d"}}, b.SANs)
+	}, {Name: "tape", Portals: []string{"10.0.0.3:3260"}, Target: "naa.52004567ba64678d", Sessions: 4}}, b.SANs)
 	require.Equal(t, "array/7", b.VMs[0].Disks[0].SAN)
 	s, n, ok := b.Unit("array/7")
 	require.True(t, ok)
@@ -70,6 +70,9 @@ func TestSANProblems(t *testing.T) {
 		"{" + good + ", secret: [hush], user: u}":                                               "san[0].secret: wrong type: expected a text",
 		"{" + good + ", secret: \"hush\\n\", user: u}":                                          "san[0].secret: bad value: found 5 characters",
 		"{" + good + ", secret: (hidden), user: u}":                                             "san[0].secret: bad value: (hidden) is the placeholder",
+		"{" + good + ", sessions: 5}":                                                           "san[0].sessions: ",
+		"{name: a, portals: 10.0.0.2, target: nqn.a, sessions: 2}":                              "san[0].sessions: bad value: it is for iSCSI",
+		"{name: a, portals: [a, b, c, d, e], target: iqn.a, sessions: 4}":                       "san[0].sessions: bad value: 4 by each of 5 portals",
 		"{" + good + ", site: a b}":                                                             "san[0].site: bad value",
 		"{" + good + ", target-user: u, target-secret: hush}":                                   "san[0].target-user: bad value: a target proves itself only",
 		"{" + good + ", user: u, secret: hush, target-user: u, target-secret: hush}":            "san[0].target-secret: bad value: it is the same as secret",

@@ -67,6 +67,7 @@ san:
     site: west
     target-secret: its own
     digests: no
+    sessions: 2
   - name: fabric
     wwpns: [50:06:01:60:3e:a0:12:34, 5006016800000001]
 

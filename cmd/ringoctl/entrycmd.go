@@ -42,6 +42,7 @@ var (
 		{"wwpn", "wwpns", "the ports of a Fibre Channel or SAS array, in the place of portals and target", true, false},
 		{"target", "target", "its iSCSI name, or its NQN", false, false},
 		{"initiator", "initiator", "the node's name there, as NODE=NAME", false, true},
+		{"sessions", "sessions", "iSCSI sessions for each LUN and portal, 1 to 4", false, false},
 		{"site", "site", "where the array stands", false, false},
 		{"user", "user", "the CHAP name of the nodes", false, false},
 		{"secret-file", "secret", "a file with their CHAP secret; - is the standard input", false, false},

@@ -22,6 +22,8 @@ type Config struct {
 	Target    string   // its iSCSI name
 	LUN       uint16
 	Auth      Auth
+	// Sessions is how many each portal gets, each with one connection and an ISID of its own; 0 means 1.
+	Sessions int
 	// WithoutDigests turns the CRC32C header and data digests off.
 	WithoutDigests bool
 	// Instance selects a set of ISIDs. Disks of one initiator with different instances have

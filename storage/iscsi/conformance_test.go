@@ -12,12 +12,15 @@ import (
 )
 
 func TestFencingConformance(t *testing.T) {
-	for name, plain := range map[string]bool{"with PREEMPT AND ABORT": false, "without it": true} {
+	for name, v := range map[string]struct {
+		plain    bool
+		sessions int
+	}{"with PREEMPT AND ABORT": {}, "without it": {plain: true}, "with two sessions": {sessions: 2}} {
 		array := func(t *testing.T, limit time.Duration) (*memtarget.Target, Config) {
 			target, c := newTarget(t, 2, func(f *memtarget.Target) {
-				f.Unit, f.AbortLimit, f.WithoutPreemptAbort = memtarget.NewUnit(64<<10), limit, plain
+				f.Unit, f.AbortLimit, f.WithoutPreemptAbort = memtarget.NewUnit(64<<10), limit, v.plain
 			})
-			c.timeouts = scsi.Timeouts{}
+			c.timeouts, c.Sessions = scsi.Timeouts{}, v.sessions
 			return target, c
 		}
 		t.Run("Disk "+name, func(t *testing.T) {

@@ -40,8 +40,9 @@ func groups(t *memtarget.Target) { t.Groups = true }
 // TestFaultsOfPaths has several paths fail in all ways while they are in use.
 func TestFaultsOfPaths(t *testing.T) {
 	for name, fault := range map[string]memtarget.Fault{"cut": memtarget.Cut, "stall": memtarget.Stall, "late": memtarget.Late} {
-		for _, apart := range []bool{false, true} {
-			simulate(t, name+map[bool]string{true: " groups"}[apart], func(t *testing.T) {
+		for _, shape := range []string{"", " groups", " sessions"} {
+			simulate(t, name+shape, func(t *testing.T) {
+				apart := shape != ""
 				var count atomic.Int64
 				target, c := newTarget(t, 3, func(target *memtarget.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) memtarget.Fault {
 					if n := count.Add(1); n < 150 || n%331 != 0 || h.Op() != pdu.Command {
@@ -49,7 +50,9 @@ func TestFaultsOfPaths(t *testing.T) {
 					}
 					return fault
 				}))
-				c.Log = nil
+				if c.Log = nil; shape == " sessions" {
+					c.Portals, c.Sessions = c.Portals[:2], 3
+				}
 				d := open(t, c)
 				end := make(chan struct{})
 				go func() {

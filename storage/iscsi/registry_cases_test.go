@@ -21,6 +21,8 @@ var anyTargetCases = []arrayCase{
 	{"withheld writes", 1, withheldWrites},
 	{"fencing probe", 1, fencingProbe},
 	{"lost path", 1, lostPath},
+	{"sessions of a disk", 1, sessionsOfADisk},
+	{"sessions of a registry", 1, sessionsOfARegistry},
 }
 
 // registryCases use a Registry on an array.

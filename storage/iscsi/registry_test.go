@@ -29,7 +29,7 @@ func openNode(t testing.TB, c Config, n int) *Registry {
 	r, err := OpenRegistry(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Close() })
-	awaitState(t, r, len(c.Portals), 0)
+	awaitState(t, r, len(c.Portals)*max(c.Sessions, 1), 0)
 	return r
 }
 

@@ -95,7 +95,8 @@ func newTransport(c Config, defaults scsi.Timeouts) (*transport, error) {
 func (t *transport) lun() scsi.Config {
 	c := &t.config
 	return scsi.Config{
-		Name: "iSCSI: " + c.Target, Transport: t, Portals: c.Portals, LUN: c.LUN, Log: c.Log, Aborts: c.Aborts, Timeouts: c.timeouts,
+		Name: "iSCSI: " + c.Target, Transport: t, Portals: c.Portals, Sessions: c.Sessions, LUN: c.LUN,
+		Log: c.Log, Aborts: c.Aborts, Timeouts: c.timeouts,
 	}
 }
 
@@ -136,7 +137,7 @@ func (t *transport) Connect(ctx context.Context, path int, portal string) (scsi.
 // that of another Reinstate. Each path causes at most one such login.
 func (t *transport) Reinstate(ctx context.Context, path int, portal string) (int, error) {
 	l, err := t.login(ctx, path, portal)
-	for range t.config.Portals {
+	for range len(t.config.Portals) * max(t.config.Sessions, 1) {
 		if !errors.As(err, new(loginCut)) {
 			break
 		}
@@ -163,5 +164,5 @@ func newISID(c *Config, path int) (id [6]byte) {
 		fmt.Fprintf(h, " %d", c.Instance) // LIO compares only the first four bytes with the holder's
 	}
 	sum := h.Sum(nil)
-	return [6]byte{random, sum[0], sum[1], sum[2], sum[3], byte(path)}
+	return [6]byte{random, sum[0], sum[1], sum[2], sum[3] ^ byte(path/scsi.MaxPortals), byte(path)}
 }

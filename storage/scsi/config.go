@@ -11,6 +11,8 @@ type Config struct {
 	Name      string // begins each message
 	Transport Transport
 	Portals   []string // one for each path, in the transport's notation
+	// Sessions is the number of paths by each portal; 0 means 1. Each is an I_T nexus of its own.
+	Sessions int
 	// Stale are the portals on which an earlier opening may have left writes. A Disk ends those first.
 	Stale []string
 	LUN   uint16

@@ -23,6 +23,7 @@ type Disk struct {
 
 	mu      sync.Mutex // protects the fields before fencing, ownership, the paths and their sessions
 	paths   []*path    // only appended to
+	portals int        // that the paths have
 	lun     lunInfo
 	waiting list // requests that no session has
 	unused  list // free list
@@ -73,6 +74,7 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 func newDisk(c Config) (*Disk, error) {
 	c.Timeouts = cmp.Or(c.Timeouts, DiskTimeouts)
 	c.Aborts = cmp.Or(c.Aborts, new(block.AbortRecord))
+	c.Sessions = cmp.Or(c.Sessions, 1)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}
@@ -82,16 +84,18 @@ func newDisk(c Config) (*Disk, error) {
 	case len(c.Portals) == 0:
 		return nil, fmt.Errorf("%s: %w", c.Name, ErrNoPath)
 	}
+	if err := c.checkSessions(len(c.Portals)); err != nil {
+		return nil, err
+	}
 	d := &Disk{config: c, fencing: newLongMutex(), audits: make(chan struct{}, 1)}
 	d.idle.L = &d.mu
-	for i, portal := range c.Portals {
-		d.paths = append(d.paths, &path{d: d, portal: portal, number: i})
-	}
+	d.paths = d.newPaths(c.Portals)
 	return d, nil
 }
 
 // start opens all paths and returns when one is up. They start in order, each when the one before
-// has failed or is slow, so that the first working path determines the LUN's identity.
+// has failed or is slow, so that the first working path determines the LUN's identity. Further
+// sessions of the portals follow when that is known.
 func (d *Disk) start(ctx context.Context) error {
 	always, stop := context.WithCancel(context.Background())
 	d.life, d.stop = always, stop
@@ -99,9 +103,10 @@ func (d *Disk) start(ctx context.Context) error {
 	context.AfterFunc(always, cancel)
 	found, tell := context.WithCancel(ctx)
 	d.work.Go(func() { d.policy.auditor(always) })
-	results := make(chan error, len(d.paths))
+	firsts, further := d.paths[:d.portals], d.paths[d.portals:]
+	results := make(chan error, len(firsts))
 	d.work.Go(func() {
-		for _, p := range d.paths {
+		for _, p := range firsts {
 			tried := make(chan struct{})
 			d.work.Go(func() {
 				s, err := p.open(ctx)
@@ -122,9 +127,12 @@ func (d *Disk) start(ctx context.Context) error {
 		}
 	})
 	var all []error
-	for range d.paths {
+	for range firsts {
 		err := <-results
 		if err == nil {
+			for _, p := range further {
+				d.work.Go(func() { p.maintain(always, nil) })
+			}
 			return nil
 		}
 		all = append(all, err)
@@ -304,7 +312,7 @@ func (d *Disk) checkIdentity(u *lunInfo) error {
 		return nil
 	case u.id != old.id || u.info.Sector != 0 && u.info.Sector != old.info.Sector:
 		return errOtherLUN
-	case u.id == "" && len(d.paths) > 1:
+	case u.id == "" && d.portals > 1:
 		return errNoDesignator
 	}
 	return nil

@@ -3,6 +3,7 @@ package scsi
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/storage/block"
@@ -36,13 +37,31 @@ func (s *Session) leaveToOthers(writes func(*Session) bool) bool {
 		return false
 	}
 	for _, p := range s.d.paths {
-		if o := p.session; o != nil && o.load+imbalance <= s.load && o.resting && o.open && !o.pause && o.rank == s.rank &&
-			!o.full(spareSlots) && o.link.Ready() && writes(o) {
+		if o := p.session; s.canLeaveTo(o) && o.load+imbalance <= s.load && writes(o) {
 			o.more.Signal()
 			return true
 		}
 	}
 	return false
+}
+
+// canLeaveTo reports whether o, which may be nil, is an equal path that rests and has room.
+func (s *Session) canLeaveTo(o *Session) bool {
+	return o != nil && o.resting && o.open && !o.pause && o.rank == s.rank && o.hasRoom()
+}
+
+func (s *Session) hasRoom() bool { return !s.full(spareSlots) && s.link.Ready() }
+
+// passOn has a full session wake the paths that may have left the waiting tasks to it.
+func (s *Session) passOn() {
+	if s.d.waiting.first == nil || s.hasRoom() {
+		return
+	}
+	for _, p := range s.d.paths {
+		if s.canLeaveTo(p.session) {
+			p.session.more.Signal()
+		}
+	}
 }
 
 // pathsChanged starts or stops the no-path timer.
@@ -86,16 +105,17 @@ func (d *Disk) noPath() error {
 // Path is the status of one path to a LUN.
 type Path = block.Path
 
-// Paths returns the multipath status.
+// Paths returns the multipath status. A portal is up while one of its sessions is.
 func (d *Disk) Paths() (all []Path) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.paths {
-		if p.retired {
+		if p.retired || !p.isFirst() {
 			continue
 		}
 		x := Path{Portal: p.portal, State: "down"}
-		if s := p.session; s != nil && s.open {
+		if i := slices.IndexFunc(d.paths, func(o *path) bool { return o.samePortal(p) && o.session != nil && o.session.open }); i >= 0 {
+			s := d.paths[i].session
 			x.State = [...]string{"active", "slower", "standby"}[s.rank]
 		} else if p.lastErr != nil {
 			x.Why = p.lastErr.Error()

@@ -9,16 +9,17 @@ import (
 	"ringo/storage/block"
 )
 
-// path is the connection to the LUN through one portal.
+// path is one connection to the LUN through a portal.
 type path struct {
-	d      *Disk
-	portal string
-	number int // among the disk's paths
+	d *Disk
+	*portalState
+	number int // as for the Transport
 
 	// The disk's lock protects the remaining fields.
 	session      *Session   // nil while there is none
 	staleWrites  bool       // a lost session had writes in flight, which the target may still execute
 	stalePort    targetPort // where that session was
+	staleLoss    int        // the portal's count of losses when staleWrites was last set
 	lastErr      error      // why there is no session
 	reconnectNow context.CancelFunc
 	stalls       int           // sessions in a row that fell silent with requests, soon after their login
@@ -214,7 +215,7 @@ func (p *path) maintain(ctx context.Context, s *Session) {
 			if ctx.Err() != nil {
 				return
 			}
-			p.log("lost the path by %s: %v", p.portal, s.err)
+			p.log("lost the path by %s: %v", p, s.err)
 			if logged = ""; time.Since(began) > limits.Retry {
 				wait = 0 // otherwise the path is flapping, and the backoff stays
 			}
@@ -228,10 +229,10 @@ func (p *path) maintain(ctx context.Context, s *Session) {
 		case ctx.Err() != nil && s == nil:
 			return
 		case err == nil && lost.IsZero():
-			p.log("there is a path by %s too", p.portal)
+			p.log("there is a path by %s too", p)
 			continue
 		case err == nil:
-			p.log("the path by %s is there again after %v", p.portal, time.Since(lost).Round(time.Millisecond))
+			p.log("the path by %s is there again after %v", p, time.Since(lost).Round(time.Millisecond))
 			continue
 		case errors.Is(err, context.Canceled):
 			wait = 0
@@ -241,7 +242,7 @@ func (p *path) maintain(ctx context.Context, s *Session) {
 		p.lastErr = err
 		p.d.mu.Unlock()
 		if text := err.Error(); text != logged {
-			p.log("no path by %s: %v", p.portal, err)
+			p.log("no path by %s: %v", p, err)
 			logged = text
 		}
 		wait = min(max(2*wait, 10*time.Millisecond), limits.Retry)

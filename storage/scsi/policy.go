@@ -106,9 +106,9 @@ func (d failover) loggedIn(ctx context.Context, p *path, s *Session) error {
 	if err := s.admit(); err != nil {
 		return err
 	}
-	for _, p := range d.paths {
-		if p.session == nil && p.staleWrites && p.reconnectNow != nil {
-			p.reconnectNow() // this session can end that path's old one
+	for _, o := range d.paths {
+		if o.session == nil && o.staleWrites && o.reconnectNow != nil && !o.samePortal(p) {
+			o.reconnectNow() // this session can end that path's old one
 		}
 	}
 	return nil

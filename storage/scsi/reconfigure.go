@@ -7,12 +7,8 @@ import (
 	"time"
 )
 
-const (
-	// maxPaths is how many numbers of paths a disk has.
-	maxPaths = 256
-	// A path that is to go is looked at retireTries times for a moment without requests.
-	retirePause, retireTries = 50 * time.Millisecond, 100
-)
+// A path that is to go is looked at retireTries times for a moment without requests.
+const retirePause, retireTries = 50 * time.Millisecond, 100
 
 var errRetired = errors.New("the portal was removed")
 
@@ -36,8 +32,11 @@ func (d *Disk) setPortals(portals []string, prepare func(*path)) error {
 		return nil
 	case len(added) > 0 && d.lun.id == "":
 		return errNoDesignator
-	case len(d.paths)+len(added) > maxPaths:
-		return fmt.Errorf("the LUN has had %d portals since it was opened", len(d.paths))
+	case d.portals+len(added) > MaxPortals:
+		return fmt.Errorf("the LUN has had %d portals since it was opened", d.portals)
+	}
+	if err := d.config.checkSessions(len(portals)); err != nil {
+		return err
 	}
 	for _, p := range d.paths {
 		if slices.Contains(portals, p.portal) {
@@ -47,8 +46,7 @@ func (d *Disk) setPortals(portals []string, prepare func(*path)) error {
 			d.work.Go(p.retire)
 		}
 	}
-	for _, portal := range added {
-		p := &path{d: d, portal: portal, number: len(d.paths)}
+	for _, p := range d.newPaths(added) {
 		prepare(p)
 		d.paths = append(slices.Clip(d.paths), p)
 		d.work.Go(func() { p.maintain(d.life, nil) })

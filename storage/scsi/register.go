@@ -109,7 +109,7 @@ func (r *Registry) supersede(ctx context.Context, s *Session) error {
 			continue
 		}
 		if _, err := d.config.Transport.Reinstate(ctx, p.number, paths[by].portal); err != nil {
-			return fmt.Errorf("the lost session by %s may still write: %w", p.portal, err)
+			return fmt.Errorf("the lost session by %s may still write: %w", p, err)
 		}
 	}
 	return nil

@@ -106,6 +106,7 @@ func (s *Session) Address() uint16 { return s.lun }
 
 // Wait unlocks the session until Next may have a command, Wake is called, or the session has ended.
 func (s *Session) Wait() {
+	s.passOn()
 	s.resting = true
 	s.more.Wait()
 	s.resting = false

@@ -26,7 +26,8 @@ func (p *path) markStale(at targetPort) {
 	if p.staleWrites && p.stalePort != at {
 		at = unknownPort
 	}
-	p.staleWrites, p.stalePort = true, at
+	p.losses++
+	p.staleWrites, p.stalePort, p.staleLoss = true, at, p.losses
 }
 
 // clearStale records that the path's old session has ended.
@@ -44,7 +45,7 @@ func (p *path) endStaleByNewSession(ctx context.Context, s *Session) error {
 	moved := p.staleWrites && p.stalePort != s.port
 	p.d.mu.Unlock()
 	if moved {
-		if err := s.Reset(ctx); err != nil {
+		if err := p.resetBy(ctx, s); err != nil {
 			return fmt.Errorf("an old session at another port may still write: %w", err)
 		}
 	}
@@ -68,12 +69,12 @@ func (p *path) endStaleByOtherPath(ctx context.Context) {
 		err = p.reinstate(ctx, portal)
 	}
 	if match < samePort || errors.Is(err, errPortalGroup) {
-		err = by.Reset(ctx)
+		err = p.resetBy(ctx, by)
 	}
 	if err == nil {
 		p.clearStale()
 	} else if ctx.Err() == nil {
-		p.log("writes wait until the target has ended the session by %s: %v", p.portal, err)
+		p.log("writes wait until the target has ended the session by %s: %v", p, err)
 	}
 }
 
@@ -97,12 +98,13 @@ func (a targetPort) match(b targetPort) portMatch {
 }
 
 // bestOtherSession returns the best session through which the target can be asked to end the path's
-// old one. It is nil if there is none, or no need.
+// old one. It is nil if there is none, or no need. At the path's own portal its next login does that,
+// without a reset.
 func (p *path) bestOtherSession() (by *Session, portal string, match portMatch) {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	for _, q := range p.d.paths {
-		if s := q.session; p.staleWrites && s != nil && s.open && (by == nil || p.stalePort.match(s.port) > match) {
+		if s := q.session; p.staleWrites && s != nil && s.open && !q.samePortal(p) && (by == nil || p.stalePort.match(s.port) > match) {
 			by, portal, match = s, q.portal, p.stalePort.match(s.port)
 		}
 	}

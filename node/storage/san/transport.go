@@ -58,7 +58,7 @@ func (m *Manager) iscsiConfig(u *lun, instance int) iscsi.Config {
 		Dial:      m.env.Dial,
 		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
 		Portals: s.Portals, LUN: u.number, Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Auth: chap(s), Aborts: m.abortsOf(u, instance),
+		Sessions: s.Sessions, Auth: chap(s), Aborts: m.abortsOf(u, instance),
 	}
 }
 
