@@ -23,6 +23,7 @@ var arrayCases = []struct {
 }{
 	{"data", testData},
 	{"data without digests", func(t *testing.T, a *array) { a.config.WithoutDigests = true; testData(t, a) }},
+	{"several queues", testSeveralQueues},
 	{"refusals", testRefusals},
 	{"ANA", testANA},
 	{"growth", testGrowth},

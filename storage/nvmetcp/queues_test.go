@@ -1,7 +1,9 @@
 package nvmetcp
 
 import (
+	"bytes"
 	"context"
+	"math/rand/v2"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -77,6 +79,64 @@ func TestQueuesOpenUnderLoad(t *testing.T) {
 			done.succeed(t)
 		})
 	}
+}
+
+// testSeveralQueues fills all queues of one path: first with writes that arrive, then with writes of a node
+// that is evicted meanwhile.
+func testSeveralQueues(t *testing.T, a *array) {
+	if a.fake != nil {
+		a.fake.Entries, a.fake.Queues = 128, 64
+	}
+	next, _ := a.registry(t, 2, 2)
+	c, w := a.node(t, 1)
+	c.Portals = c.Portals[:1]
+	g, err := OpenRegistry(t.Context(), c)
+	require.NoError(t, err)
+	defer g.Close()
+	require.NoError(t, g.Register(t.Context(), 1))
+	path, sector := g.current(g.paths[0]), int(g.Info().Sector)
+	fill := func(content []byte) result {
+		w.hold(ioQueues)
+		done := make(result, len(content)/sector)
+		for at := 0; at < len(content); at += sector {
+			g.Submit(0, []*block.Request{{Op: block.Write, Offset: uint64(at), Length: uint64(sector), Pieces: [][]byte{content[at:][:sector]}, Done: done}})
+		}
+		return done
+	}
+	want := make([]byte, pathDepth*sector)
+	a.await(t, "queues for all commands", func() bool {
+		done := fill(want[:sector*(crowd*len(inFlight(path))+1)])
+		w.deliver()
+		done.succeed(t)
+		return len(inFlight(path))*path.depth >= pathDepth
+	})
+	allInFlight := func() bool {
+		sum := 0
+		for _, n := range inFlight(path) {
+			sum += n
+		}
+		return sum == pathDepth
+	}
+
+	_, _ = rand.NewChaCha8([32]byte{}).Read(want)
+	done := fill(want)
+	a.await(t, "all commands in flight", allInFlight)
+	t.Log("in flight:", inFlight(path))
+	require.Greater(t, len(inFlight(path)), 1)
+	require.NotContains(t, inFlight(path), 0)
+	w.deliver()
+	done.succeed(t)
+
+	late := fill(make([]byte, len(want)))
+	a.await(t, "all late commands in flight", allInFlight)
+	require.NoError(t, next.Evict(t.Context(), 1))
+	w.deliver()
+	for range cap(late) {
+		require.Error(t, <-late)
+	}
+	got := make([]byte, len(want))
+	require.NoError(t, block.ReadAt(next, got, 0))
+	require.True(t, bytes.Equal(want, got))
 }
 
 func TestPathOutlivesARefusedQueue(t *testing.T) {
