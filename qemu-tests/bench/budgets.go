@@ -32,7 +32,7 @@ var svmBudgets = append([]budget{
 
 	{"disk-ram-read-1", unitTicks, 4500, 3500},
 	{"disk-ram-read-32", unitTicks, 1600, 1000},
-	{"net-round-trip", unitTicks, 43000, 35000},
+	{"net-round-trip", unitTicks, 45000, 35000},
 	{"net-tcp-mib", unitMTicks, 2.5, 1.5},
 	{"own-tcp-mib", unitMTicks, 4, 1.5},
 

@@ -23,12 +23,14 @@ func TestBesideLinux(t *testing.T) {
 func TestPoolRowsAreHeldAgainstDirectOnes(t *testing.T) {
 	loads := poolLoadsOf(links[0], regexp.MustCompile(`(redirected|mirror-nodes)-.*-1m`).MatchString)
 	require.Equal(t, poolLoads{"direct": {"read-1m", "write-1m"}, "redirected": {"read-1m", "write-1m"}, "mirror-nodes": {"write-1m"}}, loads)
-	rows := poolRows("pool", loads, figuresIn([]byte(
-		"bench direct-read-1m 10\nbench direct-write-1m 20\nbench redirected-read-1m 31\nbench redirected-write-1m 60\n"), nil))
-	require.Equal(t, "pool-redirected-read-1m", rows[2].Name)
-	require.True(t, rows[2].Missed)
-	require.False(t, rows[3].Missed)
-	require.NotEmpty(t, rows[4].Problem)
+	const figures = "bench direct-read-1m 10\nbench direct-write-1m 20\nbench redirected-read-1m 38\nbench redirected-write-1m 67\n"
+	rows := poolRows("pool", loads, figuresIn([]byte("bench cipher-1024k 7\n"+figures), nil))
+	require.Equal(t, "pool-redirected-read-1m", rows[3].Name)
+	require.True(t, rows[3].Missed)
+	require.False(t, rows[4].Missed)
+	require.NotEmpty(t, rows[5].Problem)
+	require.NotEmpty(t, poolRows("pool", loads, figuresIn([]byte(figures), nil))[3].Problem, "the cipher was not measured")
+	require.Empty(t, cipherOf("mirror-arrays", "write-1m"))
 }
 
 // writes records the size of each write.

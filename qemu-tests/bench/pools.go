@@ -11,7 +11,8 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// What a redirected or mirrored request may take, on all nodes together, in direct ones.
+// What a redirected or mirrored request may take, on all nodes together, in direct ones. One that
+// goes to another node may take the cost of the cipher on both sides as well.
 const (
 	detourMust = 3
 	detourAim  = 2.2
@@ -58,20 +59,38 @@ func (l *lab) pools(ctx context.Context) (rows []Row) {
 	return rows
 }
 
+// cipherOf returns the name of the cipher's row for a load on a volume; "" if its data stays on one node.
+func cipherOf(volume, load string) string {
+	if volume != pathspeed.Redirected && volume != pathspeed.OnNodes {
+		return ""
+	}
+	i := slices.IndexFunc(pathspeed.Loads, func(l pathspeed.Load) bool { return l.Name == load })
+	return pathspeed.CipherRow(pathspeed.Loads[i].Size)
+}
+
 func poolRows(prefix string, loads poolLoads, f figures) (rows []Row) {
+	for _, size := range []int{pathspeed.Page, pathspeed.MiB} {
+		if ticks, err := f.of(pathspeed.CipherRow(size)); err == nil { // else the rows that need it fail
+			rows = append(rows, newRow(prefix+"-"+pathspeed.CipherRow(size), unitTicks, ticks))
+		}
+	}
 	for _, volume := range pathspeed.Volumes {
 		for _, load := range loads[volume] {
 			name := prefix + "-" + volume + "-" + load
 			ticks, err := f.of(volume + "-" + load)
 			direct, directErr := f.of(pathspeed.Direct + "-" + load)
+			var cipher float64
+			if row := cipherOf(volume, load); row != "" && err == nil {
+				cipher, err = f.of(row)
+			}
 			if err != nil || directErr != nil {
 				rows = append(rows, failed(errors.Join(ErrSilent, f.err), name)...)
 				continue
 			}
 			r := newRow(name, unitTicks, ticks)
 			if volume != pathspeed.Direct {
-				r.hold(budget{must: detourMust * direct, aim: detourAim * direct})
-				r.Ratio = new(ticks / direct)
+				r.hold(budget{must: detourMust*direct + cipher, aim: detourAim*direct + cipher})
+				r.Ratio = new((ticks - cipher) / direct)
 			}
 			rows = append(rows, r)
 		}

@@ -66,6 +66,9 @@ func (m *machine) measurePools() error {
 	if !m.isFirst() {
 		return serveMeter(meter)
 	}
+	if err := pathspeed.MeasureCipher(busyTicks); err != nil {
+		return err
+	}
 	for _, name := range chosen {
 		if err := m.measureVolume(pools, name, bothMeters(meter)); err != nil {
 			return fmt.Errorf("pool %s: %w", name, err)
