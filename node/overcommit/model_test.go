@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/wait"
 	"ringo/memory"
 	"ringo/storage/block"
 	"ringo/testkit/tier"
@@ -38,12 +39,13 @@ func (d unreliableDisk) Submit(_ int, batch []*block.Request) {
 
 // Three VMs, two of them in one group and with equal pages, are short of memory. Each has writers, slow
 // DMA and a balloon, and is copied by its dirty log meanwhile. The VM and its copy must equal the model.
+// Several workers evict from them, and further VMs are deleted while they are evicted and read.
 func TestPagesStayRightUnderAllPressuresAtOnce(t *testing.T) {
 	tier.Long(t)
 	const size, workers, steps = 16 * mibs, 4, 2500
 	for seed := range tier.Pick[uint64](1, 2, 50) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			onNode(t, 20*mibs, 64*mibs, 0, func(n *testNode) {
+			onNode(t, 22*mibs, 80*mibs, 0, func(n *testNode) {
 				time.Sleep(time.Second)
 				n.disk.Disk = unreliableDisk{n.disk.Disk}
 				ctx, stop := context.WithCancel(n.t.Context())
@@ -54,12 +56,65 @@ func TestPagesStayRightUnderAllPressuresAtOnce(t *testing.T) {
 					s := spec(size, 4*mibs)
 					s.Group = group
 					v := n.start(s)
+					go v.evictMuch(ctx)
 					all.Go(func() { v.copyUnderLoad(n.t, seed<<8|uint64(i), workers, steps) })
 				}
+				all.Go(func() {
+					for range 8 {
+						n.deleteUnderLoad()
+					}
+				})
 				all.Wait()
 			})
 		})
 	}
+}
+
+// evictMuch asks for enough pages at a time to need all workers.
+func (v *testVM) evictMuch(ctx context.Context) {
+	for wait.Sleep(ctx, rand.N(4*time.Second)) {
+		v.space.Reclaimer().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 4096)
+	}
+}
+
+// deleteUnderLoad stops a VM during an eviction, a snapshot's read and faults. Each read is right or fails.
+func (n *testNode) deleteUnderLoad() {
+	const size = 8 * mibs
+	s := spec(size, 2*mibs)
+	s.Group = "g"
+	v := n.start(s)
+	v.use(size)
+	sleepUntilStale()
+	var all sync.WaitGroup
+	all.Go(func() {
+		for _, to := range []memory.Tier{memory.Compress, memory.SwapResident, memory.SwapCompressed} {
+			v.space.Reclaimer().Evict(to, 0, size/pageSize)
+		}
+	})
+	for _, fault := range []bool{false, true} {
+		all.Go(func() {
+			got := make([]byte, pageSize)
+			for _, page := range rand.Perm(len(v.stamps)) {
+				g := memory.GPA(page * pageSize)
+				if fault {
+					_ = v.space.Fault(g, memory.Read)
+				}
+				if err := v.space.ReadAt(got, g); errors.Is(err, memory.ErrClosed) {
+					return
+				} else if err != nil || !bytes.Equal(got, content(page, v.stamps[page])) {
+					n.t.Errorf("page %d of a VM that is being deleted is wrong: %v", page, err)
+					return
+				}
+			}
+		})
+	}
+	if rand.N(2) == 0 {
+		time.Sleep(rand.N(30 * time.Millisecond))
+	} else {
+		_ = v.space.ReadAt(make([]byte, rand.N(size)), 0) // takes real time, which the others have too
+	}
+	v.stop()
+	all.Wait()
 }
 
 func (v *testVM) copyUnderLoad(t testing.TB, seed uint64, workers, steps int) {

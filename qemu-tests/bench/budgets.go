@@ -43,6 +43,7 @@ var svmBudgets = append([]budget{
 	{rowScanLarge, unitPercent, 1, 0.5},
 	{rowScanSmall, unitPercent, 1, 0.5},
 	{rowLoss, unitPercent, 10, 3},
+	{rowLossEarly, unitPercent, 10, 3},
 }, commonBudgets...)
 
 // vmxBudgets are the rows in Bochs, on VT-x.

@@ -15,6 +15,7 @@ const (
 	rowScanLarge = "scan-large"
 	rowScanSmall = "scan-small"
 	rowLoss      = "busy-guest-loss"
+	rowLossEarly = "busy-guest-loss-early"
 
 	perGiB = ": one scan of a GiB"
 	// scanSeconds pass from one scan to the next. A window has three of them.
@@ -72,8 +73,9 @@ func scanOf(name string, window []metrics, large float64) []Row {
 const (
 	// idlers and the busy guest hold more than their node has RAM.
 	idlers, neighboursRAM = 4, 320 << 20
-	// The busy guest begins after coldSeconds, when their pages are cold.
-	coldSeconds = 130
+	// The busy guest begins after coldSeconds, when their pages are cold, or after earlySeconds, when they
+	// still count as active.
+	coldSeconds, earlySeconds = 130, 25
 	// A pass takes 0.16 s.
 	warmPasses, timedPasses = 32, 128
 )
@@ -82,27 +84,26 @@ const (
 func (l *lab) neighbours(ctx context.Context) []Row {
 	disk, err := newSwapFile(swapBytes)
 	if err != nil {
-		return failed(err, rowLoss)
+		return failed(err, rowLoss, rowLossEarly)
 	}
 	defer disk.remove()
-	alone, err := passOf(0)(l.run(ctx, neighboursRun(disk, 0)))
-	beside, failure := passOf(idlers)(l.run(ctx, neighboursRun(disk, idlers)))
-	if err := errors.Join(err, failure); err != nil {
-		return failed(err, rowLoss)
+	alone, err := passOf(0)(l.run(ctx, neighboursRun(disk, 0, 1)))
+	if err != nil {
+		return failed(err, rowLoss, rowLossEarly)
 	}
-	return []Row{
-		newRow(rowLoss, unitPercent, 100*(1-alone/beside)),
-		newRow(rowLoss+": a pass alone", unitTicks, alone), newRow(rowLoss+": beside them", unitTicks, beside),
+	loss := func(name string, wait int) []Row {
+		beside, err := passOf(idlers)(l.run(ctx, neighboursRun(disk, idlers, wait)))
+		if err != nil {
+			return failed(err, name)
+		}
+		return []Row{newRow(name, unitPercent, 100*(1-alone/beside)), newRow(name+": beside them", unitTicks, beside)}
 	}
+	return slices.Concat(loss(rowLoss, coldSeconds), []Row{newRow(rowLoss+": a pass alone", unitTicks, alone)}, loss(rowLossEarly, earlySeconds))
 }
 
-func neighboursRun(disk swapFile, idlers int) qemutests.Case {
-	wait := 1
-	if idlers > 0 {
-		wait = coldSeconds
-	}
+func neighboursRun(disk swapFile, idlers, wait int) qemutests.Case {
 	c := qemutests.Case{
-		Name: fmt.Sprint("bench-neighbours-", idlers), About: "a busy guest beside idle ones", Timeout: 10 * time.Minute,
+		Name: fmt.Sprint("bench-neighbours-", wait), About: "a busy guest beside idle ones", Timeout: 10 * time.Minute,
 		Memory: fmt.Sprint(neighboursRAM>>20, "M"), Append: "metrics", Args: disk.countedArgs(),
 		Config: "node: {swap: {device: nvme0n1}}\nvms:\n" + dynamicTiny("busy", tiny.PagingRAM>>20, "0s"),
 		Files:  map[string]qemutests.Source{"busy": {Bytes: func() []byte { return tiny.Worker(programPages(), wait, warmPasses, timedPasses) }}},
