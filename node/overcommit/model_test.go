@@ -46,7 +46,7 @@ func TestPagesStayRightUnderAllPressuresAtOnce(t *testing.T) {
 	for seed := range tier.Pick[uint64](1, 2, 50) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			onNode(t, 22*mibs, 80*mibs, 0, func(n *testNode) {
-				time.Sleep(time.Second)
+				n.swap.await()
 				n.disk.Disk = unreliableDisk{n.disk.Disk}
 				ctx, stop := context.WithCancel(n.t.Context())
 				defer stop()

@@ -126,7 +126,7 @@ func dynamicTiny(name string, mib int, delay string) string {
 	return fmt.Sprintf("- {name: %s, memory: %dM, memory-min: 32M, kernel: %[1]s, boot-protocol: pvh, debug-exit: true, start-delay: %[3]s}\n", name, mib, delay)
 }
 
-// run has a node with 167 MiB for VMs. When the guest has filled its pages, a second VM reserves
+// run has a node with 158 MiB for VMs. When the guest has filled its pages, a second VM reserves
 // most of the pool, and ends at once.
 func (t tier) run(disk swapFile) qemutests.Case {
 	c := qemutests.Case{
@@ -142,7 +142,7 @@ func (t tier) run(disk swapFile) qemutests.Case {
 		c.Config, c.Args = "node: {swap: {device: nvme0n1}}\n", disk.countedArgs()
 	}
 	c.Config += "vms:\n" + dynamicTiny("tiny", tiny.PagingRAM>>20, "0s") +
-		"- {name: hog, memory: 110M, kernel: hog, boot-protocol: pvh, debug-exit: true, start-delay: 3s}\n"
+		"- {name: hog, memory: 100M, kernel: hog, boot-protocol: pvh, debug-exit: true, start-delay: 3s}\n"
 	return c
 }
 
@@ -156,6 +156,9 @@ func (t tier) ofRingo(console []byte) (peerFigures, error) {
 	out := workOf(samples, func(m metrics) uint64 { return m.Paging.Compressed + m.Paging.Swapped })
 	_, touches, _ := bytes.Cut(console, []byte(tiny.PagingTouches))
 	later, _ := metricsOf(touches)
+	if l := events(later, eventPaging); len(l) > 0 && l[len(l)-1].Paging.Evicted > l[0].Paging.Evicted {
+		return nil, errors.New("pages were evicted while the faults were timed: the node is too small for the second VM")
+	}
 	first := max(len(samples)-len(events(later, eventPaging))-3, 0) // with quiet seconds before
 	in := workOf(samples[first:], func(m metrics) uint64 { return m.Paging.Refaulted })
 	for _, m := range samples {
