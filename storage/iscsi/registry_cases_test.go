@@ -2,6 +2,7 @@ package iscsi
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"testing"
@@ -56,6 +57,20 @@ func requireFences(t *testing.T, r *Registry, owner uint64, keys ...uint64) {
 	require.Equal(t, block.Fences{Owner: owner, Keys: keys}, f)
 }
 
+// evictUntilProven repeats an Evict whose reset gets no answer, as a node does. tgt keeps one task
+// management request for each command, so an ABORT TASK of another writer can displace the reset.
+func evictUntilProven(t *testing.T, r *Registry, key uint64) (err error) {
+	for limit := 2 * time.Second; limit < time.Minute; limit *= 2 {
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		err = r.Evict(ctx, key)
+		if cancel(); !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+		t.Log("again:", err)
+	}
+	return err
+}
+
 // threeWriters evicts the holder and a missing key while all write. The others notice nothing.
 func threeWriters(t *testing.T, a *array) {
 	const streams, rounds = 4, 60
@@ -84,11 +99,11 @@ func threeWriters(t *testing.T, a *array) {
 		})
 	}
 	begun.Wait()
-	assert.NoError(t, nodes[1].Evict(t.Context(), 1))
+	assert.NoError(t, evictUntilProven(t, nodes[1], 1))
 	for sector := range streams {
 		assert.NoError(t, putSector(nodes[1], sector, 0xff))
 	}
-	assert.NoError(t, nodes[2].Evict(t.Context(), 9))
+	assert.NoError(t, evictUntilProven(t, nodes[2], 9))
 	close(evicted)
 	work.Wait()
 	requireFences(t, nodes[2], 2, 2, 3)
