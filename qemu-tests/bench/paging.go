@@ -138,11 +138,12 @@ func (t tier) run(disk swapFile) qemutests.Case {
 		Script: qemutests.Expect(tiny.PagingTouched, metricsPattern(`"event":"end"`)),
 		Exit:   qemutests.Killed,
 	}
+	hog := 100 // leaves room for the compressed pages
 	if t.swap {
-		c.Config, c.Args = "node: {swap: {device: nvme0n1}}\n", disk.countedArgs()
+		c.Config, c.Args, hog = "node: {swap: {device: nvme0n1}}\n", disk.countedArgs(), 110
 	}
 	c.Config += "vms:\n" + dynamicTiny("tiny", tiny.PagingRAM>>20, "0s") +
-		"- {name: hog, memory: 100M, kernel: hog, boot-protocol: pvh, debug-exit: true, start-delay: 3s}\n"
+		fmt.Sprintf("- {name: hog, memory: %dM, kernel: hog, boot-protocol: pvh, debug-exit: true, start-delay: 3s}\n", hog)
 	return c
 }
 
