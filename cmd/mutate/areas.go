@@ -91,13 +91,17 @@ var areas = []area{
 		"storage/pool/commit.go",
 		"storage/pool/metadata.go locked record recordVolume freeExtents",
 		"storage/pool/journal.go",
+		"storage/pool/pendingfree.go",
+		"storage/pool/read.go",
+		"storage/pool/claim.go addRecords",
+	}, []string{"storage/pool"}},
+
+	{"partial", []string{
 		"storage/pool/groupcommit.go",
 		"storage/pool/rewrite.go",
 		"storage/pool/partial.go",
 		"storage/pool/merge.go",
 		"storage/pool/write.go",
-		"storage/pool/pendingfree.go",
-		"storage/pool/read.go",
 	}, []string{"storage/pool"}},
 
 	{"catalog", []string{

@@ -41,8 +41,6 @@ func measureThin(o pathspeed.Options) error {
 	if err := partition(f, buf[:512]); err != nil {
 		return err
 	}
-	zeroes, _ := os.ReadFile("/sys/block/nvme0n1/queue/write_zeroes_max_bytes") // only for the log
-	fmt.Printf("write_zeroes_max_bytes: %s", zeroes)
 	b := pathspeed.ThinBench{Meter: busyTicks, Mark: func() error {
 		_, err := f.ReadAt(buf[len(buf)-pathspeed.Page:][:pathspeed.MarkBytes], pathspeed.MarkOffset)
 		return err
