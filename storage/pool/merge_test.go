@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
@@ -144,4 +145,66 @@ func TestPartialErrors(t *testing.T) {
 			require.Equal(t, now, afterCut(), "request %d", n)
 		}
 	})
+}
+
+// A write to a full pool waits for one merge, not for all.
+func TestFullPoolMergesWhatItNeeds(t *testing.T) {
+	eachKind(t, func(t *testing.T, k poolKind) {
+		p, c, bad := k.badParent(t)
+		bad.Store(false)
+		p.merger.stop()
+		c.apply(t, p, remove("a@1"))
+		_, free := p.Space()
+		c.apply(t, p, fresh("b", int(free)), write("b", 4, 0, int(free)-3*wide), settled(3))
+	})
+}
+
+// Close waits for the merge under way, and for no other. The next user goes on with them.
+func TestCloseEndsMerges(t *testing.T) {
+	eachKind(t, func(t *testing.T, k poolKind) {
+		synctest.Test(t, func(t *testing.T) {
+			var closed atomic.Bool
+			below := faulty.New(k.empty(t, small), faulty.Options{Fail: func(r *block.Request) error {
+				assert.False(t, closed.Load(), "%s after Close", r.Op)
+				return nil
+			}})
+			p, c := k.mustOpen(t, slowReads{below}), content{}
+			c.apply(t, p, withParents...)
+			c.apply(t, p, remove("a@1"), fresh("b", wide), fresh("c", wide))
+			synctest.Wait()
+			require.NoError(t, p.Close())
+			closed.Store(true)
+			time.Sleep(time.Minute)
+			closed.Store(false)
+			require.Equal(t, 3, p.PartialExtents())
+			p = k.mustOpen(t, below)
+			c.apply(t, p, settled(0))
+			require.Equal(t, c, read(t, p))
+		})
+	})
+}
+
+// slowReads takes a second for each read.
+type slowReads struct{ block.Disk }
+
+func (d slowReads) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		if submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }; r.Op == block.Read {
+			time.AfterFunc(time.Second, submit)
+		} else {
+			submit()
+		}
+	}
+}
+
+// The journal of an elastic pool names a parent beyond all extents that are mapped.
+func TestParentAtTheEnd(t *testing.T) {
+	below := ram.NewBytes(elasticKind.empty(t, 2*small), false)
+	p, c := elasticKind.mustOpen(t, below), content{}
+	p.merger.stop()
+	c.apply(t, p, fresh("b", 70*wide), write("b", 1, 0, 70*wide), fresh("a", wide), write("a", 2, 0, wide), remove("b"),
+		snapshot("a"), write("a", 3, 512, 512), remove("a@1"), newJournal)
+	again := elasticKind.mustOpen(t, below)
+	require.Equal(t, p.Needs(), again.Needs())
+	require.Equal(t, c, read(t, again))
 }

@@ -298,3 +298,39 @@ func TestPartialGolden(t *testing.T) {
 		require.GreaterOrEqual(t, p.PartialExtents(), 2)
 	})
 }
+
+// Which writes to the second extent make it partial, after a snapshot.
+func TestWhichWritesArePartial(t *testing.T) {
+	const g = minGranule
+	for name, x := range map[string]struct {
+		steps   []step
+		partial int
+	}{
+		"a granule at its start":   {[]step{write("a", 2, wide, g)}, 1},
+		"two at its start":         {[]step{write("a", 2, wide, 2*g)}, 0},
+		"one after the first":      {[]step{write("a", 2, 0, wide), write("a", 2, wide, g)}, 0},
+		"the start of the volume":  {[]step{write("a", 2, 0, g)}, 0},
+		"its second half":          {[]step{write("a", 2, wide+2*g, 2*g)}, 1},
+		"more than half":           {[]step{write("a", 2, wide+g, 2*g+512)}, 0},
+		"one that it owns already": {[]step{remove("a@1"), write("a", 2, wide+g, g)}, 0},
+	} {
+		p, c := fixedKind.mustOpen(t, ram.NewBytes(fixedKind.empty(t, small), false)), content{}
+		p.merger.stop()
+		c.apply(t, p, fresh("a", 2*wide), write("a", 1, 0, 2*wide), snapshot("a"))
+		c.apply(t, p, x.steps...)
+		require.Equal(t, x.partial, p.PartialExtents(), name)
+		require.Equal(t, c, read(t, p), name)
+	}
+}
+
+// First writes leave half of the limit to those after a snapshot.
+func TestLimitOfFirstWrites(t *testing.T) {
+	p, c := fixedKind.mustOpen(t, faulty.New(fixedKind.empty(t, small), faulty.Options{Plain: true})), content{}
+	limit := p.meta.state.partials.limit
+	c.apply(t, p, fresh("a", limit*wide))
+	for i := range limit {
+		c.apply(t, p, write("a", 1, i*wide+512, 512))
+	}
+	require.Equal(t, limit/2, p.PartialExtents())
+	require.Equal(t, c, read(t, p))
+}

@@ -19,7 +19,8 @@ const (
 
 // rewrite is one such rewrite. The state's view stays open until it ends.
 type rewrite struct {
-	tail records // under committer.mu
+	tail    records // under committer.mu
+	maxTail int     // maxTailBlocks, but for tests
 
 	written chan struct{} // closed when the fields below are set
 	next    journal
@@ -36,7 +37,7 @@ func (cm *committer) rewriteIsDue() bool {
 
 // startRewrite begins with a view of what has just been committed.
 func (cm *committer) startRewrite(w *view) {
-	rw := &rewrite{written: make(chan struct{}), next: cm.journal.other()}
+	rw := &rewrite{maxTail: maxTailBlocks, written: make(chan struct{}), next: cm.journal.other()}
 	rw.next.holdsFirst = true
 	cm.rewrite = rw
 	encode := cm.stateEncoder(w)
@@ -61,7 +62,7 @@ func (cm *committer) followRewrite(c change) {
 	if rw == nil || cm.rewriteFailed {
 		return
 	}
-	if cm.rewriteFailed = rw.tail.length()+c.length() > maxTailBlocks; cm.rewriteFailed {
+	if cm.rewriteFailed = rw.tail.length()+c.length() > rw.maxTail; cm.rewriteFailed {
 		return
 	}
 	c.each(func(b []byte) {

@@ -1,8 +1,12 @@
 package pool
 
 import (
+	"fmt"
+	"maps"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,52 +50,165 @@ func (d *slowArea) Submit(queue int, batch []*block.Request) {
 	d.Disk.Submit(queue, batch)
 }
 
-// Flushes go on during a rewrite, and the new area has their changes.
+// heldRewrite is a pool whose background rewrite waits for its disk, and whose volume a has room for
+// more first writes.
+type heldRewrite struct {
+	*testing.T
+	*Pool
+	content
+	below   *faulty.Disk
+	slow    *slowArea
+	failIn  atomic.Int32 // the request that fails, from 1 on
+	other   int          // the area that is written
+	written int          // extents of a
+}
+
+func holdRewrite(t *testing.T, f func(*heldRewrite)) {
+	synctest.Test(t, func(t *testing.T) {
+		data := fill(0xee, small)
+		require.NoError(t, Create(ram.NewBytes(data, false), minExtent))
+		h := &heldRewrite{T: t, content: content{}}
+		h.below = faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
+			if h.failIn.Add(-1) == 0 {
+				return block.ErrMedium
+			}
+			return nil
+		}})
+		h.slow = &slowArea{Disk: h.below, released: make(chan struct{})}
+		var err error
+		h.Pool, err = Open(h.slow)
+		require.NoError(t, err)
+		for i := range 60 { // a state of more than its first block
+			h.content.apply(t, h.Pool, fresh(fmt.Sprintf("%062d", i), 512))
+		}
+		h.content.apply(t, h.Pool, fresh("a", 100*minExtent), newJournal)
+		h.commits.backgroundFrom, h.other = 0, 1-h.commits.journal.area
+		h.slow.from, h.slow.to = h.areaOffset(h.other, 0), h.areaOffset(h.other, 0)+uint64(h.area)*unit
+		for h.commits.rewrite == nil {
+			h.firstWrite()
+		}
+		h.firstWrite()
+		f(h)
+	})
+}
+
+func (h *heldRewrite) firstWrite() {
+	h.content.apply(h.T, h.Pool, write("a", 1, h.written*minExtent, 512))
+	h.written++
+}
+
+func (h *heldRewrite) release() {
+	close(h.slow.released)
+	synctest.Wait()
+}
+
+func (h *heldRewrite) switched() bool { return h.commits.journal.area == h.other }
+
+// survives checks what a power cut leaves.
+func (h *heldRewrite) survives() {
+	again, err := Open(ram.NewBytes(h.below.AfterCut(), false))
+	require.NoError(h.T, err)
+	require.Equal(h.T, h.content, read(h.T, again))
+}
+
+// Flushes go on during a rewrite, and the new area has their changes. The next rewrite is like it.
 func TestFlushesPassARewrite(t *testing.T) {
-	for _, fails := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			data := fill(0xee, 2*small)
-			require.NoError(t, Create(ram.NewBytes(data, false), minExtent))
-			slow := &slowArea{released: make(chan struct{})}
-			failing := false
-			below := faulty.New(data, faulty.Options{Fail: func(r *block.Request) error {
-				if failing && r.Op == block.Write && r.Offset == slow.from {
-					return block.ErrMedium
+	holdRewrite(t, func(h *heldRewrite) {
+		h.content.apply(t, h.Pool, snapshot("a"), write("a", 3, 0, 512))
+		h.survives()
+		h.release()
+		require.True(t, h.switched())
+		h.survives()
+		for ; h.switched(); synctest.Wait() {
+			require.Less(t, h.commits.journal.next, h.area-1, "a flush will have to write the state")
+			h.firstWrite()
+		}
+		h.survives()
+		h.check(t)
+	})
+}
+
+// Each request of a rewrite fails in turn, and then each of the commit after it.
+func TestFailedRewrite(t *testing.T) {
+	for n, more := int32(1), true; more; n++ {
+		for m, again := int32(1), true; again && more; m++ {
+			holdRewrite(t, func(h *heldRewrite) {
+				h.failIn.Store(n)
+				h.release()
+				more = h.failIn.Swap(m) <= 0
+				before := maps.Clone(h.content)
+				err := fresh("b", 512)(h.Pool, h.content)
+				// Only after a failure at the first block does that commit write the state.
+				again = h.failIn.Swap(0) <= 0 && h.commits.journal.otherCounts
+				if err != nil {
+					cut, err := Open(ram.NewBytes(h.below.AfterCut(), false))
+					require.NoError(t, err, "requests %d and %d", n, m)
+					require.NoError(t, between(read(t, cut), before, h.content), "requests %d and %d", n, m)
 				}
-				return nil
-			}})
-			slow.Disk = below
-			p, err := openRewriting(slow)
-			require.NoError(t, err)
-			c := content{}
-			for i := range 60 { // a state of more than its first block
-				c.apply(t, p, fresh(string(fill('v', 60))+string(rune('a'+i/10))+string(rune('a'+i%10)), 512))
-				synctest.Wait()
-			}
-			c.apply(t, p, fresh("a", 40*minExtent), newJournal)
-			other := 1 - p.commits.journal.area
-			slow.from, slow.to = p.areaOffset(other, 0), p.areaOffset(other, 0)+uint64(p.area)*unit
-			n := 0
-			for ; p.commits.rewrite == nil; n++ {
-				c.apply(t, p, write("a", 1, n*minExtent, 512))
-			}
-			c.apply(t, p, write("a", 2, n*minExtent, 512), snapshot("a"), write("a", 3, 0, 512))
-			survives := func() {
-				again, err := Open(ram.NewBytes(below.AfterCut(), false))
-				require.NoError(t, err)
-				require.Equal(t, c, read(t, again))
-			}
-			survives()
-			failing = fails
-			close(slow.released)
-			synctest.Wait()
-			require.Equal(t, !fails, p.commits.journal.area == other)
-			survives()
-			failing = false
-			c.apply(t, p, write("a", 4, minExtent, 512))
-			require.Equal(t, other, p.commits.journal.area)
-			survives()
-			p.check(t)
-		})
+				h.firstWrite()
+				h.survives()
+				for ; !h.switched(); synctest.Wait() {
+					h.firstWrite()
+				}
+				h.survives()
+			})
+		}
 	}
+}
+
+// A commit that finds the area full waits for the rewrite, and follows it.
+func TestFullAreaWaitsForARewrite(t *testing.T) {
+	holdRewrite(t, func(h *heldRewrite) {
+		for h.commits.journal.next < h.area {
+			h.firstWrite()
+		}
+		time.AfterFunc(time.Second, func() { close(h.slow.released) })
+		h.firstWrite()
+		require.True(t, h.switched())
+		h.survives()
+	})
+}
+
+// A rewrite that has missed a change is never used.
+func TestRewriteWithTooLongATail(t *testing.T) {
+	holdRewrite(t, func(h *heldRewrite) {
+		h.commits.rewrite.maxTail = 1
+		h.firstWrite()
+		h.firstWrite()
+		h.release()
+		require.False(t, h.switched())
+		h.survives()
+		h.firstWrite()
+		synctest.Wait()
+		require.True(t, h.switched())
+		h.survives()
+	})
+}
+
+// A state that has outgrown plain records raises the version, also in the background.
+func TestPackedRewrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		below := ram.NewBytes(make([]byte, 4*small), false)
+		require.NoError(t, Create(below, minExtent))
+		p, err := openRewriting(below)
+		require.NoError(t, err)
+		require.NoError(t, p.Create("a", 8*small))
+		d, next := use(t, p, "a"), uint64(0)
+		scatter := func(extents int) {
+			for range extents {
+				require.NoError(t, block.WriteAt(d, fill(1, minExtent), next))
+				next += 2 * minExtent
+			}
+			require.NoError(t, block.Sync(d))
+			synctest.Wait()
+		}
+		scatter(100)
+		for i := 0; p.Snapshot(Pair{"a", fmt.Sprint("a@", i)}) == nil; i++ {
+			synctest.Wait()
+		}
+		for plain := p.commits.journal.base; p.commits.journal.base > plain*2/3; scatter(20) {
+			require.EqualValues(t, versionSnapshots, p.version)
+		}
+		require.EqualValues(t, versionPacked, p.version)
+	})
 }
