@@ -60,12 +60,19 @@ func (p *Pool) Merging() bool {
 
 // start begins the work in the background, if there is any. The caller holds metadata.mu.
 func (mg *merger) start() {
-	if mg.skipped && time.Since(mg.failedAt) >= mergeRetry {
-		mg.meta.state.partials.unmerged = true
+	if time.Since(mg.failedAt) >= mergeRetry {
+		mg.retry()
 	}
 	if (mg.passing || mg.meta.state.partials.unmerged) && !mg.running && !mg.stopped {
 		mg.running = true
 		go mg.run()
+	}
+}
+
+// retry asks for another pass if the last one has left out an extent. The caller holds metadata.mu.
+func (mg *merger) retry() {
+	if mg.skipped {
+		mg.meta.state.partials.unmerged = true
 	}
 }
 
@@ -132,7 +139,7 @@ func (mg *merger) mergeForSpace() (bool, error) {
 			return merged, err
 		default:
 			retried = true
-			mg.meta.locked(func() { mg.meta.state.partials.unmerged = mg.meta.state.partials.unmerged || mg.skipped })
+			mg.meta.locked(mg.retry)
 		}
 	}
 	return false, nil

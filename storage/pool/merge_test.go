@@ -19,14 +19,14 @@ import (
 // withParents gives a volume four partial extents, whose parents are the pool's first four.
 var withParents = []step{
 	fresh("a", 4*wide), write("a", 1, 0, 4*wide), snapshot("a"),
-	write("a", 2, 512, 512), write("a", 2, wide+512, 512), write("a", 2, 2*wide+512, 512), write("a", 2, 3*wide+512, 512),
+	write("a", 2, minGranule, 512), write("a", 2, wide+512, 512), write("a", 2, 2*wide+512, 512), write("a", 2, 3*wide+512, 512),
 }
 
-// badParent returns a pool after withParents, whose first extent is unreadable while bad is set.
+// badParent returns a pool after withParents, whose first granule is unreadable while bad is set.
 func (k poolKind) badParent(t *testing.T) (p *Pool, c content, bad *atomic.Bool) {
 	bad, c = new(atomic.Bool), content{}
 	p = k.mustOpen(t, faulty.New(k.empty(t, small), faulty.Options{Fail: func(r *block.Request) error {
-		if bad.Load() && r.Op == block.Read && r.Offset/wide == p.at(0)/wide {
+		if bad.Load() && r.Op == block.Read && r.Offset == p.at(0) {
 			return block.ErrMedium
 		}
 		return nil
@@ -207,4 +207,12 @@ func TestParentAtTheEnd(t *testing.T) {
 	again := elasticKind.mustOpen(t, below)
 	require.Equal(t, p.Needs(), again.Needs())
 	require.Equal(t, c, read(t, again))
+}
+
+// After a revert, the volume is the last to map the parent of a snapshot's extent.
+func TestWriteLeavesAParentToTheMerger(t *testing.T) {
+	p, c := fixedKind.mustOpen(t, ram.NewBytes(fixedKind.empty(t, small), false)), content{}
+	c.apply(t, p, fresh("a", wide), write("a", 1, 0, wide), snapshot("a"), write("a", 2, 512, 512), snapshot("a"),
+		revert("a"), remove("a@1"), settled(1), write("a", 3, 1024, 512), settled(0))
+	require.Equal(t, c, read(t, p))
 }

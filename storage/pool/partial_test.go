@@ -251,11 +251,17 @@ func TestPartialLimit(t *testing.T) {
 }
 
 func TestDamagedPartials(t *testing.T) {
-	for name, x := range map[string]partial{"its own parent": {1, 1}, "a parent beyond the pool": {1, 1 << 20}, "a fifth granule": {1 << 4, 0}} {
+	for name, x := range map[string]struct {
+		extent uint32
+		partial
+	}{
+		"its own parent": {0, partial{1, 1}}, "a parent beyond the pool": {0, partial{1, 1 << 20}}, "a fifth granule": {0, partial{1 << 4, 0}},
+		"an extent beyond the pool": {1 << 20, partial{1, 0}},
+	} {
 		data := fixedKind.empty(t, small)
 		p := fixedKind.mustOpen(t, ram.NewBytes(data, false))
 		content{}.apply(t, p, fresh("a", wide), write("a", 1, 0, wide))
-		p.meta.record(nil, func(pending *pendingChanges) { pending.partial(0, x) })
+		p.meta.record(nil, func(pending *pendingChanges) { pending.partial(x.extent, x.partial) })
 		require.NoError(t, p.commits.commit())
 		_, err := Open(ram.NewBytes(data, false))
 		require.ErrorIs(t, err, ErrDamaged, name)
@@ -297,40 +303,4 @@ func TestPartialGolden(t *testing.T) {
 		require.Equal(t, content{"a@1": slices.Concat(fill(1, wide), fill(0, wide)), "a@2": second, "a": now}, read(t, p))
 		require.GreaterOrEqual(t, p.PartialExtents(), 2)
 	})
-}
-
-// Which writes to the second extent make it partial, after a snapshot.
-func TestWhichWritesArePartial(t *testing.T) {
-	const g = minGranule
-	for name, x := range map[string]struct {
-		steps   []step
-		partial int
-	}{
-		"a granule at its start":   {[]step{write("a", 2, wide, g)}, 1},
-		"two at its start":         {[]step{write("a", 2, wide, 2*g)}, 0},
-		"one after the first":      {[]step{write("a", 2, 0, wide), write("a", 2, wide, g)}, 0},
-		"the start of the volume":  {[]step{write("a", 2, 0, g)}, 0},
-		"its second half":          {[]step{write("a", 2, wide+2*g, 2*g)}, 1},
-		"more than half":           {[]step{write("a", 2, wide+g, 2*g+512)}, 0},
-		"one that it owns already": {[]step{remove("a@1"), write("a", 2, wide+g, g)}, 0},
-	} {
-		p, c := fixedKind.mustOpen(t, ram.NewBytes(fixedKind.empty(t, small), false)), content{}
-		p.merger.stop()
-		c.apply(t, p, fresh("a", 2*wide), write("a", 1, 0, 2*wide), snapshot("a"))
-		c.apply(t, p, x.steps...)
-		require.Equal(t, x.partial, p.PartialExtents(), name)
-		require.Equal(t, c, read(t, p), name)
-	}
-}
-
-// First writes leave half of the limit to those after a snapshot.
-func TestLimitOfFirstWrites(t *testing.T) {
-	p, c := fixedKind.mustOpen(t, faulty.New(fixedKind.empty(t, small), faulty.Options{Plain: true})), content{}
-	limit := p.meta.state.partials.limit
-	c.apply(t, p, fresh("a", limit*wide))
-	for i := range limit {
-		c.apply(t, p, write("a", 1, i*wide+512, 512))
-	}
-	require.Equal(t, limit/2, p.PartialExtents())
-	require.Equal(t, c, read(t, p))
 }

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"sync/atomic"
@@ -27,13 +28,11 @@ func openRewriting(d block.Disk) (*Pool, error) {
 
 func TestPowerCutInABackgroundRewrite(t *testing.T) {
 	tier.Long(t)
-	empty := fill(0xee, small)
-	require.NoError(t, Create(ram.NewBytes(empty, false), minExtent))
 	list := []step{fresh("a", 20*minExtent), newJournal}
 	for i := range 32 {
 		list = append(list, write("a", byte(i+1), i%20*minExtent, 512), put("a", 0, (i+10)%20*minExtent, minExtent, block.WriteZeroes))
 	}
-	cutAtEachWrite(t, empty, openRewriting, list)
+	cutAtEachWrite(t, emptyPool(t, small), openRewriting, list)
 }
 
 // slowArea holds back the writes to a range until it is released.
@@ -65,10 +64,8 @@ type heldRewrite struct {
 
 func holdRewrite(t *testing.T, f func(*heldRewrite)) {
 	synctest.Test(t, func(t *testing.T) {
-		data := fill(0xee, small)
-		require.NoError(t, Create(ram.NewBytes(data, false), minExtent))
 		h := &heldRewrite{T: t, content: content{}}
-		h.below = faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
+		h.below = faulty.New(emptyPool(t, small), faulty.Options{Fail: func(*block.Request) error {
 			if h.failIn.Add(-1) == 0 {
 				return block.ErrMedium
 			}
@@ -128,10 +125,10 @@ func TestFlushesPassARewrite(t *testing.T) {
 	})
 }
 
-// Each request of a rewrite fails in turn, and then each of the commit after it.
+// Each request of a rewrite fails in turn, and then none or one of the commit after it.
 func TestFailedRewrite(t *testing.T) {
 	for n, more := int32(1), true; more; n++ {
-		for m, again := int32(1), true; again && more; m++ {
+		for m, again := int32(0), true; again && more; m++ {
 			holdRewrite(t, func(h *heldRewrite) {
 				h.failIn.Store(n)
 				h.release()
@@ -139,7 +136,7 @@ func TestFailedRewrite(t *testing.T) {
 				before := maps.Clone(h.content)
 				err := fresh("b", 512)(h.Pool, h.content)
 				// Only after a failure at the first block does that commit write the state.
-				again = h.failIn.Swap(0) <= 0 && h.commits.journal.otherCounts
+				again = h.failIn.Swap(0) <= 0 && (m == 0 || h.commits.journal.otherCounts)
 				if err != nil {
 					cut, err := Open(ram.NewBytes(h.below.AfterCut(), false))
 					require.NoError(t, err, "requests %d and %d", n, m)
@@ -174,6 +171,7 @@ func TestRewriteWithTooLongATail(t *testing.T) {
 	holdRewrite(t, func(h *heldRewrite) {
 		h.commits.rewrite.maxTail = 1
 		h.firstWrite()
+		h.commits.rewrite.maxTail = maxTailBlocks
 		h.firstWrite()
 		h.release()
 		require.False(t, h.switched())
@@ -185,12 +183,29 @@ func TestRewriteWithTooLongATail(t *testing.T) {
 	})
 }
 
-// A state that has outgrown plain records raises the version, also in the background.
+// Nor is one whose state leaves no room for the changes since.
+func TestRewriteWithoutRoomForItsTail(t *testing.T) {
+	holdRewrite(t, func(h *heldRewrite) {
+		h.commits.mu.Lock()
+		h.release()
+		h.commits.rewrite.next.next = h.area
+		h.commits.mu.Unlock()
+		synctest.Wait()
+		require.False(t, h.switched())
+		h.survives()
+	})
+}
+
+// A state that has outgrown plain records raises the version before it counts.
 func TestPackedRewrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		below := ram.NewBytes(make([]byte, 4*small), false)
-		require.NoError(t, Create(below, minExtent))
-		p, err := openRewriting(below)
+		var layoutFails bool
+		p, err := Open(faulty.New(emptyPool(t, 4*small), faulty.Options{Fail: func(r *block.Request) error {
+			if layoutFails && r.Op == block.Write && r.Offset == 0 {
+				return block.ErrMedium
+			}
+			return nil
+		}}))
 		require.NoError(t, err)
 		require.NoError(t, p.Create("a", 8*small))
 		d, next := use(t, p, "a"), uint64(0)
@@ -200,15 +215,59 @@ func TestPackedRewrite(t *testing.T) {
 				next += 2 * minExtent
 			}
 			require.NoError(t, block.Sync(d))
-			synctest.Wait()
 		}
 		scatter(100)
-		for i := 0; p.Snapshot(Pair{"a", fmt.Sprint("a@", i)}) == nil; i++ {
+		for i := 0; err == nil; i++ {
+			err = p.Snapshot(Pair{"a", fmt.Sprint("a@", i)})
+		}
+		require.NoError(t, newJournal(p, nil))
+		scatter(700)
+		area := p.commits.journal.area
+		for _, layoutFails = range []bool{true, false} {
+			require.Equal(t, []int{versionSnapshots, area}, []int{int(p.version), p.commits.journal.area})
+			p.commits.mu.Lock()
+			p.commits.rewriteFailed = false
+			p.commits.startRewrite(p.meta.state.openView(&p.meta.mu))
+			p.commits.mu.Unlock()
 			synctest.Wait()
 		}
-		for plain := p.commits.journal.base; p.commits.journal.base > plain*2/3; scatter(20) {
-			require.EqualValues(t, versionSnapshots, p.version)
+		require.Equal(t, []int{versionPacked, 1 - area}, []int{int(p.version), p.commits.journal.area})
+	})
+}
+
+func emptyPool(t *testing.T, size int) []byte {
+	data := fill(0xee, size)
+	require.NoError(t, Create(ram.NewBytes(data, false), minExtent))
+	return data
+}
+
+// Its journal cannot hold back an area's first block.
+func TestElasticPoolNeverRewritesInTheBackground(t *testing.T) {
+	p := elasticKind.mustOpen(t, ram.NewBytes(elasticKind.empty(t, small), false))
+	require.NoError(t, p.Create("a", wide))
+	p.commits.backgroundFrom, p.commits.journal.next = 0, p.commits.journal.layout.area
+	require.False(t, p.commits.rewriteIsDue())
+}
+
+// A flush that arrives during another volume's commit needs the next one.
+func TestFlushDuringACommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		below := faulty.New(emptyPool(t, small), faulty.Options{})
+		slow := &slowArea{Disk: below, released: make(chan struct{})}
+		p, err := Open(slow)
+		require.NoError(t, err)
+		c := content{}
+		c.apply(t, p, fresh("a", 512), fresh("b", 512))
+		slow.from, slow.to = unit, p.first
+		var flushed []<-chan error
+		for _, name := range []string{"a", "b"} {
+			flushed = append(flushed, background(func() error { return write(name, 1, 0, 512)(p, c) }))
+			synctest.Wait()
 		}
-		require.EqualValues(t, versionPacked, p.version)
+		close(slow.released)
+		require.NoError(t, errors.Join(<-flushed[0], <-flushed[1]))
+		again, err := Open(ram.NewBytes(below.AfterCut(), false))
+		require.NoError(t, err)
+		require.Equal(t, c, read(t, again))
 	})
 }

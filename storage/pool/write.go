@@ -28,8 +28,8 @@ func (t *task) write(r *block.Request, release func()) error {
 	defer x.release()
 	x.partial = x.reservePartial()
 	err := x.allocate(t)
-	if err == nil && !t.entered { // its wait for space was ended, and then proved needless
-		err = t.enter()
+	if !t.entered { // its wait for space was ended, which is no error if it has proved needless
+		err = cmp.Or(err, t.enter())
 	}
 	// In a pool of a fixed size the commit after the write flushes the disk.
 	w := &block.Request{Op: block.Write, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, FUA: r.FUA && p.elastic != nil, Priority: r.Priority}
