@@ -85,6 +85,9 @@ func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
 	if err != nil {
 		return err
 	}
+	if def.TPM && d.records.Device() == "" {
+		return fmt.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", h.VM, d.Name())
+	}
 	r := store.Migration{ID: h.ID, VM: h.VM, Stage: store.Receiving, Node: h.From}
 	for i := range def.Disks {
 		if name := def.Disks[i].Volume; name != "" && !d.VMs.InClusterPool(def.Disks[i]) {

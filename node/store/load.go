@@ -9,7 +9,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/node/inventory"
-	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/qos"
@@ -35,7 +34,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	if old == nil || err != nil {
 		return s.fail(err)
 	}
-	tree, err := merge(old, b, s.log)
+	tree, err := s.merge(old, b)
 	if err != nil {
 		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
@@ -48,7 +47,6 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
 	s.text, c.tree, c.invalid, merged = text, tree, invalid, valid
-	s.warnOfLostTPMs(tree)
 	if old.Seal != s.seal {
 		s.saveInventory(inv.Get())
 	}
@@ -114,7 +112,7 @@ func openOrCreate(d block.Disk) (*state.Store, error) {
 }
 
 // merge applies the node's stored changes to a bundle, and logs them.
-func merge(old *record, b *bundle.Bundle, l *log.Log) (*settings.Tree, error) {
+func (s *Store) merge(old *record, b *bundle.Bundle) (*settings.Tree, error) {
 	base, err1 := settings.Read([]byte(old.Bundle))
 	node, err2 := settings.Read([]byte(old.Node))
 	now, err3 := settings.Read(b.Config())
@@ -129,12 +127,12 @@ func merge(old *record, b *bundle.Bundle, l *log.Log) (*settings.Tree, error) {
 		}
 	}
 	if len(own) > 0 {
-		l.Infof("changed on this node, and so not as in its bundle: %s", strings.Join(own, ", "))
+		s.log.Infof("changed on this node, and so not as in its bundle: %s", strings.Join(own, ", "))
 	}
 	if len(both) > 0 {
-		l.Warnf("the bundle has changed this too, and what was changed on the node counts: %s", strings.Join(both, ", "))
+		s.log.Warnf("the bundle has changed this too, and what was changed on the node counts: %s", strings.Join(both, ", "))
 	}
-	return merged, nil
+	return merged, s.keepVMsWithTPM(node, merged)
 }
 
 // parseValid parses a tree's text without the VMs that are not valid with the files of a bundle.

@@ -42,14 +42,25 @@ func (s *Store) NVRAM(vm string) []byte {
 	return content
 }
 
-// warnOfLostTPMs logs the VMs with a TPM that a new bundle has removed from the settings.
-func (s *Store) warnOfLostTPMs(now *settings.Tree) {
+// keepVMsWithTPM puts those VMs back that a new bundle has removed from the stored settings and that have a TPM,
+// since nobody can be asked at boot.
+func (s *Store) keepVMsWithTPM(stored, now *settings.Tree) error {
 	for _, vm := range slices.Sorted(maps.Keys(s.nvram)) {
-		migrated := slices.ContainsFunc(s.migrations, func(m Migration) bool { return m.VM == vm })
-		if text, _ := now.Get("vms", vm); text == nil && !migrated && nvram.HasTPM(s.NVRAM(vm)) {
-			s.log.Warnf("VM %s: the bundle lacks it, so the next change of the settings discards its TPM; to keep that, start the node with a bundle that has the VM", vm)
+		is, _ := now.Get("vms", vm)
+		was, _ := stored.Get("vms", vm)
+		if is != nil || was == nil || !nvram.HasTPM(s.NVRAM(vm)) {
+			continue
 		}
+		text, err := settings.SetKeys(was, [][2]string{{"autostart", "false"}})
+		if err == nil {
+			err = now.Put("vms", vm, text)
+		}
+		if err != nil {
+			return fmt.Errorf("VM %s: %w", vm, err)
+		}
+		s.log.Warnf("VM %s: the bundle lacks it, but it has a TPM, so it stays defined and off; to remove it: ringoctl vm delete %s --discard-tpm", vm, vm)
 	}
+	return nil
 }
 
 // nvramChange is a call of SetNVRAM.

@@ -154,6 +154,17 @@ func TestTPMStaysUnlessTheDestinationStoresIt(t *testing.T) {
 	})
 }
 
+func TestTPMDoesNotMigrateToANodeWithoutAStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, nodetest.Source, "web")
+		other := nodetest.WithPool(t, strings.Replace(nodetest.Destination, ", state: sdb", "", 1))
+		startWithTPM(t, n, "key")
+		err := n.Migrations.Migrate(t.Context(), "desk", nodetest.Dialer(other, nil), migration.Options{To: "second"})
+		require.ErrorContains(t, err, "node.state")
+		require.Equal(t, "key", storedTPM(t, n, "desk"))
+	})
+}
+
 func TestCloneAndRevertFailUnlessTheTPMIsStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.WithPool(t, nodetest.Source, "web")
@@ -227,7 +238,7 @@ func TestTPMOfAVMThatTheNodeCouldNotLoad(t *testing.T) {
 	})
 }
 
-func TestBundleWithoutTheVMWarnsOfItsTPM(t *testing.T) {
+func TestBundleWithoutTheVMKeepsItsTPM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const without = "node: {state: sda}\n"
 		const with = without + "vms: [" + withTPM + "]"
@@ -237,6 +248,8 @@ func TestBundleWithoutTheVMWarnsOfItsTPM(t *testing.T) {
 		n, err := nodetest.Restart(t, m, n, without)
 		require.NoError(t, err)
 		require.Contains(t, strings.Join(nodetest.Logged(n), "\n"), "VM desk: the bundle lacks it")
+		require.False(t, find(t, n, "desk").Definition().Autostart)
+		require.NoError(t, n.Editor.Define("other", []byte("{name: other, memory: 8M, firmware: uefi}"), ""))
 		n, err = nodetest.Restart(t, m, n, with)
 		require.NoError(t, err)
 		require.Equal(t, "key", storedTPM(t, n, "desk"))
