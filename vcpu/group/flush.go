@@ -56,12 +56,17 @@ func (g *Group[V]) FlushTLBs(set uint64) {
 	g.Each(func(v V) {
 		a := v.Area()
 		for spins := 0; set>>a.ID&1 != 0 && a.Request.Load()&vcpu.RequestFlush != 0 && v.Behind(inside); spins++ {
-			if spins >= busySpins {
+			if spins < busySpins {
+				pause()
+			} else {
 				backOff(spins - busySpins)
 			}
 		}
 	})
 }
+
+// pause leaves the core to its other thread, which may run the awaited vCPU.
+func pause()
 
 // raiseTo sets a to v unless it is higher.
 func raiseTo(a *atomic.Uint64, v uint64) {
