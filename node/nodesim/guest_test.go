@@ -25,9 +25,14 @@ const (
 	writeEvery = 997*time.Millisecond + 31
 )
 
-// slotOffset puts each slot under a qcow2 L2 table of its own. Two slots share an extent of a pool, so
-// that after a snapshot one is read through the partial extent of the other.
-func slotOffset(slot uint64) uint64 { return slot&^1*slotSize + slot%2*slotSize/2 + slotSize/8 }
+// slotOffset puts each slot under a qcow2 L2 table of its own. It shares an extent of a pool with its
+// opposite, so that after a snapshot one is read through the partial extent of the other.
+func slotOffset(slot uint64) uint64 {
+	return slot%(slots/2)*2*slotSize + slot/(slots/2)*slotSize/2 + slotSize/8
+}
+
+// opposite returns the slot that is written half a round later.
+func opposite(slot uint64) uint64 { return (slot + slots/2) % slots }
 
 // guest is the model of what runs in a VM, and the judge of its first disk. Its memory is the
 // VM's second disk, which lies in RAM and so goes wherever the VM's memory goes.
@@ -160,12 +165,12 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	n, slot := g.last, g.last%slots
 	discards := n%discardEvery == 0
 	if discards {
-		g.content[slot], g.content[slot^1] = nil, nil
+		g.content[slot], g.content[opposite(slot)] = nil, nil
 	} else if g.content[slot] != nil {
 		g.content[slot] = append(g.content[slot], n)
 	}
 	g.mu.Unlock()
-	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot &^ 1 * slotSize, Length: slotSize}) != nil || !i.runs()) {
+	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slotOffset(slot) / slotSize * slotSize, Length: slotSize}) != nil || !i.runs()) {
 		return 0, false
 	}
 	if block.WriteAt(disk, g.encode(n), slotOffset(slot)) != nil {

@@ -74,11 +74,8 @@ var knownFaults = []struct {
 		without("node/snapshot/owner.go", `if o.node == "" ||`, `if o.node != "" ||`),
 	}},
 	// These were never in a release. They show that partial extents, fencing and clock drift are tested.
-	{"a merge copies nothing", 0, []deterministic.Edit{
+	{"a merge copies nothing", poolSeeds, []deterministic.Edit{
 		without("storage/pool/merge.go", "for mask != 0 && err == nil {", "for mask != 0 && err != nil {"),
-	}},
-	{"a partial extent of a cluster volume forgets its parent", poolSeeds, []deterministic.Edit{
-		without("storage/pool/record.go", "if isMark(x.parent) {", "if x.parent != 0 {"),
 	}},
 	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),

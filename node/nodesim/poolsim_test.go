@@ -60,18 +60,18 @@ func (a *poolAdmin) act() []*machine {
 	return []*machine{a.place(g), through}
 }
 
-// snapshotAction takes a snapshot of the protected VM, or reverts to it and may delete it. Half of the
-// times the VM is stopped for that.
+// snapshotAction takes a snapshot of the protected VM, or reverts to it, or deletes it, which merges its
+// extents, or both. Half of the times the VM is stopped for that.
 func (a *poolAdmin) snapshotAction(through *machine) func() {
 	s, stopped, deletes := a.snapshots, a.rand.IntN(2) == 0, a.rand.IntN(3) == 0
-	path, name := "/v1/vms/"+s.guest.name, fmt.Sprint("s", a.count)
+	path, name, next := "/v1/vms/"+s.guest.name, fmt.Sprint("s", a.count), pick(a.world, []int{revertSnapshot, revertSnapshot, deleteSnapshot})
 	return s.alone(func() {
 		if stopped {
 			_ = a.ask(through, http.MethodPost, path+"/stop", nil)
 		}
 		kind := takeSnapshot
 		for name = range s.taken { // there is one at most
-			kind = revertSnapshot
+			kind = next
 		}
 		if _ = s.act(kind, through, name); kind == revertSnapshot && deletes {
 			_ = s.act(deleteSnapshot, through, name)
@@ -109,7 +109,7 @@ func (a *poolAdmin) maintain() {
 		from := a.place(s.guest)
 		must(a.ask(from, http.MethodPost, path+"/move", v1.Move{To: a.another(from).name}))
 		a.mustWrite(failoverTime, s.guest)
-		must(s.act(revertSnapshot, through, "live"))
+		must(s.act(pick(a.world, []int{revertSnapshot, deleteSnapshot}), through, "live"))
 	case 2:
 		must(a.ask(through, http.MethodPost, path+"/stop", nil))
 		must(s.act(takeSnapshot, through, "off"))

@@ -221,7 +221,7 @@ func TestLastCurrentCopyLost(t *testing.T) {
 		g.rest(func(c *content) {
 			*c = then
 			for n := writes - 2; n < writes; n++ { // the write or discard that was under way may be there
-				c[n%slots], c[n%slots^1] = nil, nil
+				c[n%slots], c[opposite(n)] = nil, nil
 			}
 		})
 		w.must(a, http.MethodPut, "/v1/vms/mirrored", definition(mirroredVM, onPool("salvaged"), guestMemory))
