@@ -157,8 +157,13 @@ func (f *fanIn) await(body []byte) error {
 		if all[i] == nil {
 			return fmt.Errorf("%w: connection %d has not joined", ErrProtocol, i)
 		}
-		if err := <-all[i].barrier; err != nil {
-			return err
+		select {
+		case err := <-all[i].barrier:
+			if err != nil {
+				return err
+			}
+		case <-f.ended:
+			return errEnded
 		}
 	}
 	for i := 1; i < int(body[0]); i++ {

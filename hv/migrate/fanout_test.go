@@ -201,3 +201,21 @@ func TestCauseOnAFurtherConnection(t *testing.T) {
 		})
 	}
 }
+
+// A connection that has left at a barrier sends no further one.
+func TestBarrierAfterTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, target := newFanIn(&copied{}, false), &Destination{}
+		defer target.offer("one", in)()
+		a, b := net.Pipe()
+		go func() { _ = target.serveJoin(newStream(b), question{ID: "one", Connection: 1}) }()
+		source := newStream(a)
+		_, err := source.expectOK()
+		require.NoError(t, err)
+		require.NoError(t, source.sendNow(kindBarrier, []byte{2}))
+		in.end() // as when a heartbeat has failed
+		synctest.Wait()
+		_ = in.await([]byte{2})
+		require.ErrorIs(t, in.await([]byte{2}), errEnded)
+	})
+}
