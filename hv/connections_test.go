@@ -3,6 +3,7 @@ package hv_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -294,4 +295,48 @@ func TestConnectionsAndStalledSwap(t *testing.T) {
 			}
 		})
 	}
+}
+
+// queued is a round whose memory the test reads.
+type queued struct {
+	hv.Content
+	reader *hv.RoundReader
+}
+
+func (q *queued) QueueMemory(_ memory.Range, from *hv.RoundReader) error {
+	q.reader = from
+	return nil
+}
+
+func (*queued) Memory(memory.GPA, []byte) error     { return nil }
+func (*queued) ZeroMemory(memory.GPA, uint64) error { return nil }
+
+func TestConnectionsThatWaitForSwapTogetherCountOnce(t *testing.T) {
+	inDynamicPair(t, func(t *testing.T, p *dynamicPair) {
+		d, err := p.from.Depart(nil)
+		require.NoError(t, err)
+		p.evict(memory.SwapResident, 1<<20)
+		require.NoError(t, d.Freeze(t.Context()))
+		var round queued
+		_, err = d.Copy(&round)
+		require.NoError(t, err)
+		read := func(at memory.GPA, stall time.Duration) error {
+			p.from.Paging.Swap.Hold(true)
+			var errs [4]error
+			var reading sync.WaitGroup
+			for i := range errs {
+				one := memory.Range{GPA: at + memory.GPA(i)<<19, Size: uint64(page)}
+				reading.Go(func() { errs[i] = round.reader.Copy(&round, one, make([]byte, page), func() error { return nil }) })
+			}
+			time.Sleep(stall)
+			p.from.Paging.Swap.Hold(false)
+			reading.Wait()
+			return errors.Join(errs[:]...)
+		}
+		require.NoError(t, read(4<<20, 4*time.Second))
+		time.Sleep(time.Minute) // for the link
+		require.NoError(t, read(6<<20, 4*time.Second))
+		require.ErrorIs(t, read(8<<20, 4*time.Second), hv.ErrSwapStalled)
+		require.NoError(t, d.Stay())
+	})
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"ringo/hv/state"
@@ -39,7 +39,27 @@ type RoundReader struct {
 	space   *memory.Space
 	again   bool // it is not the first round
 	frozen  bool
-	reading atomic.Int64 // nanoseconds spent on reads so far
+	reading busyTime // of a frozen VM's reads
+}
+
+// busyTime is the time during which at least one of several goroutines was busy.
+type busyTime struct {
+	mu    sync.Mutex // guards what follows
+	busy  int
+	since time.Time     // when busy last changed
+	total time.Duration // until then
+}
+
+// add changes the number of busy goroutines, and returns the time so far.
+func (b *busyTime) add(goroutines int) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if b.busy > 0 {
+		b.total += now.Sub(b.since)
+	}
+	b.busy, b.since = b.busy+goroutines, now
+	return b.total
 }
 
 // all sends every populated page.
@@ -104,15 +124,16 @@ func (r *RoundReader) read(p []byte, g memory.GPA, waiting func() error) error {
 	if err := r.ctx.Err(); err != nil {
 		return err
 	}
-	began := time.Now()
-	err := r.space.ReadAtUnless(p, g, func() error {
-		if r.frozen && time.Duration(r.reading.Load())+time.Since(began) > maxFrozenWait {
+	if r.frozen {
+		r.reading.add(1)
+		defer r.reading.add(-1)
+	}
+	return r.space.ReadAtUnless(p, g, func() error {
+		if r.frozen && r.reading.add(0) > maxFrozenWait {
 			return ErrSwapStalled
 		}
 		return cmp.Or(r.ctx.Err(), waiting())
 	})
-	r.reading.Add(int64(time.Since(began)))
-	return err
 }
 
 // pieces splits p into runs of nonzero pages, for data, and runs of zero pages, for zeros.
