@@ -19,7 +19,8 @@ func (m *Member) Settings() (text string, err error) {
 	return text, err
 }
 
-var hasWWPNs = regexp.MustCompile(`\bwwpns["']?\s*:`)
+// sanKeys are the keys of a SAN for which a member of an earlier version would refuse the whole text.
+var sanKeys = []struct{ key, feature string }{{"wwpns", state.FeatureWWPNs}, {"sessions", state.FeatureSANSessions}}
 
 // SetSettings replaces that text, if it is still last.
 func (m *Member) SetSettings(ctx context.Context, last, next string) error {
@@ -30,9 +31,11 @@ func (m *Member) SetSettings(ctx context.Context, last, next string) error {
 	if err := s.require(state.FeatureSettings, "cannot take networks, SANs and pools from the cluster"); err != nil {
 		return err
 	}
-	if hasWWPNs.MatchString(next) && !hasWWPNs.MatchString(last) {
-		if err := s.require(state.FeatureWWPNs, "cannot take a SAN with wwpns"); err != nil {
-			return err
+	for _, k := range sanKeys {
+		if has := regexp.MustCompile(`\b` + k.key + `["']?\s*:`).MatchString; has(next) && !has(last) {
+			if err := s.require(k.feature, "cannot take a SAN with "+k.key); err != nil {
+				return err
+			}
 		}
 	}
 	var p state.Policy

@@ -56,12 +56,15 @@ const FeatureNVRAMVolumes = "nvram-volumes"
 // FeaturePartialExtents is known to members that open volumes with partial extents.
 const FeaturePartialExtents = "partial-extents"
 
+// FeatureSANSessions is known to members that take a SAN with sessions in Policy.Settings.
+const FeatureSANSessions = "san-sessions"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents,
+		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions,
 	}
 }
 

@@ -1,0 +1,29 @@
+package member_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+)
+
+// A member of an earlier version would refuse these settings and all later ones.
+func TestEarlierVersionGetsNoUnknownKeyOfASAN(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		require.NoError(t, a.View(func(v agent.View) { v.Members["c"].Features = []string{state.FeatureSettings} }))
+		const iSCSI = "san: [{name: array, portals: [10.0.0.9], target: iqn.2026-01.org.example:disks"
+		for key, text := range map[string]string{
+			"wwpns":    "san: [{name: array, wwpns: [5006016000000000]}]",
+			"sessions": iSCSI + ", sessions: 1}]",
+		} {
+			err := a.SetSettings(t.Context(), "", text)
+			require.ErrorIs(t, err, member.ErrEarlierVersion, key)
+			require.ErrorContains(t, err, key)
+		}
+		require.NoError(t, a.SetSettings(t.Context(), "", iSCSI+"}]"))
+	})
+}
