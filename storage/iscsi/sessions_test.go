@@ -190,3 +190,27 @@ func TestSessionsFollowThePortals(t *testing.T) {
 		require.Equal(t, 8, target.Sessions())
 	})
 }
+
+// The logins that end the sessions of a portal that is down cut each other off. A session that stays
+// unregistered would make the node change its route every few seconds.
+func TestAllSessionsRegisterWhileAPortalIsDown(t *testing.T) {
+	for _, shape := range []struct{ portals, sessions int }{{8, 1}, {4, 4}} {
+		synctest.Test(t, func(t *testing.T) {
+			target, c := newTarget(t, shape.portals)
+			c.Sessions, c.Log, c.timeouts = shape.sessions, nil, scsi.Timeouts{}
+			target.Shut(shape.portals - 1)
+			r, err := OpenRegistry(t.Context(), c)
+			require.NoError(t, err)
+			defer r.Close()
+			up := (shape.portals - 1) * shape.sessions
+			awaitState(t, r, up, 0)
+			for key := range uint64(10) {
+				logins := target.Logins()
+				require.NoError(t, r.Register(t.Context(), 1+key))
+				require.Equal(t, block.RegistryState{Up: up, Registered: up}, r.State(), "%+v", shape)
+				require.GreaterOrEqual(t, target.Logins()-logins, up, "each lost session is ended at each portal")
+				require.LessOrEqual(t, target.Logins()-logins, 3*up)
+			}
+		})
+	}
+}

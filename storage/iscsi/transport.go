@@ -77,6 +77,8 @@ func (r *Registry) SetPortals(portals []string) error {
 type transport struct {
 	config Config
 	auth   atomic.Pointer[Auth] // in the place of that of config
+	// repeating is held while Reinstate repeats a login, so that repetitions do not overtake each other.
+	repeating chan struct{}
 }
 
 func newTransport(c Config, defaults scsi.Timeouts) (*transport, error) {
@@ -87,7 +89,7 @@ func newTransport(c Config, defaults scsi.Timeouts) (*transport, error) {
 	if err := checkName("target", c.Target); err != nil {
 		return nil, err
 	}
-	t := &transport{config: c}
+	t := &transport{config: c, repeating: make(chan struct{}, 1)}
 	t.auth.Store(&c.Auth)
 	return t, nil
 }
@@ -134,14 +136,20 @@ func (t *transport) Connect(ctx context.Context, path int, portal string) (scsi.
 
 // Reinstate logs in, which makes the target end the old session, and then closes the connection.
 // The target also ends this login when another one with the path's ISID overtakes it: the path's own, or
-// that of another Reinstate. Each path causes at most one such login.
+// the first of another Reinstate. Each path causes at most one such login.
 func (t *transport) Reinstate(ctx context.Context, path int, portal string) (int, error) {
 	l, err := t.login(ctx, path, portal)
-	for range len(t.config.Portals) * max(t.config.Sessions, 1) {
+	for range scsi.MaxSessions {
 		if !errors.As(err, new(loginCut)) {
 			break
 		}
+		select {
+		case t.repeating <- struct{}{}:
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
 		l, err = t.login(ctx, path, portal)
+		<-t.repeating
 	}
 	if err != nil {
 		return 0, err

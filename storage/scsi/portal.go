@@ -8,9 +8,9 @@ import (
 const (
 	// MaxPortals is how many portals a disk can have had since it was opened.
 	MaxPortals = 256
-	// maxSessions bounds the paths of a disk with several sessions for each portal. Some targets preempt
+	// MaxSessions bounds the paths of a disk with several sessions for each portal. Some targets preempt
 	// one registration at a time, and keep those of lost sessions.
-	maxSessions = 16
+	MaxSessions = 16
 )
 
 // portalState is what the paths by one portal share.
@@ -25,8 +25,8 @@ type portalState struct {
 
 // checkSessions checks the number of paths that so many portals would give.
 func (c *Config) checkSessions(portals int) error {
-	if c.Sessions < 1 || c.Sessions > 1 && c.Sessions*portals > maxSessions {
-		return fmt.Errorf("%s: %d sessions by each of %d portals, want at most %d in all", c.Name, c.Sessions, portals, maxSessions)
+	if c.Sessions < 1 || c.Sessions > 1 && c.Sessions*portals > MaxSessions {
+		return fmt.Errorf("%s: %d sessions by each of %d portals, want at most %d in all", c.Name, c.Sessions, portals, MaxSessions)
 	}
 	return nil
 }

@@ -43,9 +43,10 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 	all := r.sessions((*Session).up)
 	errs := make([]error, len(all))
 	var work sync.WaitGroup
-	for i, s := range all {
+	for i, supersede := range r.superseders(ctx, all) {
+		s := all[i]
 		work.Go(func() {
-			if errs[i] = r.supersede(ctx, s); errs[i] == nil {
+			if errs[i] = supersede(); errs[i] == nil {
 				errs[i] = s.repeatAborted(ctx, func(s *Session) error { return s.register(key) })
 			}
 		})
@@ -89,26 +90,45 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 	return nil
 }
 
+// superseders returns the call of supersede for each session. Those at one portal and port share it.
+func (r *Registry) superseders(ctx context.Context, sessions []*Session) (calls []func() error) {
+	type place struct {
+		portal string
+		port   targetPort
+	}
+	shared := map[place]func() error{}
+	r.d.mu.Lock()
+	defer r.d.mu.Unlock()
+	for _, s := range sessions {
+		call := func() error { return block.ErrNotSent }
+		if i := slices.IndexFunc(r.d.paths, func(p *path) bool { return p.session == s }); i >= 0 {
+			at := place{r.d.paths[i].portal, s.port}
+			if shared[at] == nil {
+				shared[at] = sync.OnceValue(func() error { return r.supersede(ctx, at.portal, s.group) })
+			}
+			call = shared[at]
+		}
+		calls = append(calls, call)
+	}
+	return calls
+}
+
 // supersede ends the lost connections that may still carry writes, before a session registers: LIO
 // extends a registration to all connections of the initiator in the portal group. It reinstates
 // them at the session's portal.
-func (r *Registry) supersede(ctx context.Context, s *Session) error {
+func (r *Registry) supersede(ctx context.Context, portal string, group int) error {
 	d := r.d
 	d.mu.Lock()
 	paths := d.paths
 	d.mu.Unlock()
 	for _, p := range paths {
 		d.mu.Lock()
-		due := p.staleWrites && p.session == nil && (p.stalePort.tag <= 0 || p.stalePort.tag == s.group)
-		by := slices.IndexFunc(paths, func(p *path) bool { return p.session == s })
+		due := p.staleWrites && p.session == nil && (p.stalePort.tag <= 0 || p.stalePort.tag == group)
 		d.mu.Unlock()
-		if by < 0 {
-			return block.ErrNotSent
-		}
 		if !due {
 			continue
 		}
-		if _, err := d.config.Transport.Reinstate(ctx, p.number, paths[by].portal); err != nil {
+		if _, err := d.config.Transport.Reinstate(ctx, p.number, portal); err != nil {
 			return fmt.Errorf("the lost session by %s may still write: %w", p, err)
 		}
 	}
