@@ -71,5 +71,15 @@ func (a *ages) atLeast(age Age) (pages PageSet) {
 	return pages
 }
 
+// oldestOf is the highest age among the pages; 0 if there are none.
+func (a *ages) oldestOf(pages PageSet) (age Age) {
+	for b := ageBits - 1; b >= 0; b-- {
+		if older := pages.and(a[b]); !older.empty() {
+			pages, age = older, age|1<<b
+		}
+	}
+	return age
+}
+
 // below counts the pages that are younger.
 func (a *ages) below(age Age) int { return entryCount - a.atLeast(age).count() }

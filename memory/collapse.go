@@ -105,6 +105,7 @@ func (rc *Reclaimer) endCollapse(c *chunk, base GPA, h HPA) {
 		s.pager.set(c, i, to)
 	}
 	p.busy, p.collapsing, p.large = false, false, p.resident == allPages
+	s.pager.oldArrived.Store(true)
 	s.pager.releaseExtent(p, base)
 	if s.pager.backing == nil {
 		c.whole.store(presentRecord(h))

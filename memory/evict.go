@@ -17,9 +17,10 @@ type victim struct {
 // evictor is one worker of an eviction.
 type evictor struct {
 	*eviction
-	victims []victim
-	picked  int          // pages of victims
-	page    [Page4K]byte // a copy that the guest cannot change while it is compressed or sealed
+	victims    []victim
+	picked     int // pages of victims
+	oldestSeen Age
+	page       [Page4K]byte // a copy that the guest cannot change while it is compressed or sealed
 }
 
 var evictors = sync.Pool{New: func() any { return new(evictor) }}
@@ -29,10 +30,16 @@ func (e *evictor) pick(sl *slot, c *chunk, base GPA) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The extent of a chunk that is not all in the slot could be that of a neighbouring slot too.
-	if p := c.paging; p == nil || p.busy || e.to >= SwapIncompressible && !sl.holds2M(base) {
+	p := c.paging
+	if p == nil || e.to >= SwapIncompressible && !sl.holds2M(base) {
 		return
 	}
-	v := victim{chunk: c, base: base, pages: e.candidates(c, base)}
+	pages := p.pagesFor(e.to)
+	oldest := p.ages.oldestOf(pages)
+	if e.oldestSeen = max(e.oldestSeen, oldest); p.busy || oldest < e.age {
+		return
+	}
+	v := victim{chunk: c, base: base, pages: e.candidates(c, base, pages)}
 	if v.pages.empty() {
 		return
 	}
@@ -66,21 +73,25 @@ func (e *evictor) own(sl *slot, v *victim, n int) bool {
 	return true
 }
 
-// candidates returns the pages of a locked chunk that the eviction may take.
-func (e *eviction) candidates(c *chunk, base GPA) PageSet {
-	s, p := e.space, c.paging
-	pages := p.resident
-	switch e.to {
-	case SwapCompressed:
-		return p.compressed.and(p.ages.atLeast(e.age))
+// pagesFor returns the pages, of any age, that are worth a tier's try.
+func (p *paging) pagesFor(to Tier) PageSet {
+	switch to {
 	case DropZeros:
-		pages = pages.without(p.nonzero)
+		return p.resident.without(p.nonzero)
 	case Compress:
-		pages = pages.without(p.incompressible)
+		return p.resident.without(p.incompressible)
 	case SwapIncompressible:
-		pages = pages.and(p.incompressible)
+		return p.resident.and(p.incompressible)
+	case SwapCompressed:
+		return p.compressed
 	}
-	if pages = pages.and(p.ages.atLeast(e.age)); pages.empty() {
+	return p.resident
+}
+
+// candidates returns those of the tier's pages in a locked chunk that the eviction may take.
+func (e *eviction) candidates(c *chunk, base GPA, pages PageSet) PageSet {
+	s, p := e.space, c.paging
+	if pages = pages.and(p.ages.atLeast(e.age)); pages.empty() || e.to == SwapCompressed {
 		return pages
 	}
 	if s.reclaimer.tracker != nil && e.age > 0 {

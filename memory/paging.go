@@ -53,8 +53,10 @@ type pager struct {
 	records  recordStore
 	loads    loadSet
 	versions atomic.Uint64 // the last paging.version
-	counters counters
-	loss     lossReporter
+	// oldArrived is set after pages became resident without an access; see Reclaimer.oldest.
+	oldArrived atomic.Bool
+	counters   counters
+	loss       lossReporter
 }
 
 // counters are the figures of a Space's paging.

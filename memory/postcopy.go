@@ -149,6 +149,7 @@ func (pc *PostCopy) supply(g GPA, page []byte) error {
 		s.pager.arrive(c, pageIndex(g), h)
 	} else {
 		s.pager.set(c, pageIndex(g), presentRecord(h))
+		s.pager.oldArrived.Store(true)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ const (
 	SwapIncompressible      // resident pages that the Store has refused
 	SwapCompressed          // from the Store to swap
 	SwapResident
+	numTiers
 )
 
 // evictBatch is how many pages a worker collects for one TLB flush.
@@ -38,6 +39,9 @@ type Reclaimer struct {
 	cursor GPA          // where the next eviction begins
 	scans  uint64
 	held   bool
+	// oldest is for each tier an age that none of its pages exceeds. It spares most evictions that would
+	// find nothing their sweep, which takes 0.1 s for 512 GiB.
+	oldest [numTiers]Age
 }
 
 // Hold makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
@@ -59,14 +63,32 @@ func (rc *Reclaimer) Evict(to Tier, age Age, n int) (taken int) {
 	}
 	rc.mu.Lock()
 	defer rc.mu.Unlock()
-	if rc.held {
+	if s.pager.oldArrived.Swap(false) {
+		rc.raiseOldest(MaxAge)
+	}
+	if rc.held || age > rc.oldest[to] {
 		return 0
 	}
 	e := &eviction{space: s, to: to, age: age, sweep: s.sweepFrom(rc.cursor), cursor: rc.cursor, left: n, workers: 1}
 	e.work()
 	e.helpers.Wait()
 	rc.cursor = e.cursor
+	if e.swept {
+		rc.oldest[to] = e.oldest
+	}
+	if to == Compress { // which passes its pages on to these
+		for _, next := range []Tier{SwapIncompressible, SwapCompressed} {
+			rc.oldest[next] = max(rc.oldest[next], e.oldest)
+		}
+	}
 	return n - e.left
+}
+
+// raiseOldest allows for pages that are older by so much. mu is held.
+func (rc *Reclaimer) raiseOldest(by Age) {
+	for to, age := range rc.oldest {
+		rc.oldest[to] = min(age+by, MaxAge)
+	}
 }
 
 // eviction is one call of Evict. Its workers share nothing but the sweep and the count of pages.
@@ -84,12 +106,14 @@ type eviction struct {
 	cursor  GPA
 	left    int // pages that are neither taken nor claimed by a worker
 	workers int
+	swept   bool // each chunk was given to a worker
+	oldest  Age  // of the tier's pages that ended workers have seen
 }
 
 // work evicts batches until there is nothing more to do.
 func (e *eviction) work() {
 	w := evictors.Get().(*evictor)
-	w.eviction = e
+	w.eviction, w.oldestSeen = e, 0
 	for sl, c, base := e.next(); c != nil; sl, c, base = e.next() {
 		if w.pick(sl, c, base); w.picked >= evictBatch {
 			e.addWorker()
@@ -99,6 +123,9 @@ func (e *eviction) work() {
 		}
 	}
 	w.finish()
+	e.mu.Lock()
+	e.oldest = max(e.oldest, w.oldestSeen)
+	e.mu.Unlock()
 	w.eviction = nil
 	evictors.Put(w)
 }
@@ -113,6 +140,7 @@ func (e *eviction) next() (sl *slot, c *chunk, base GPA) {
 	if sl, c, base = e.sweep.next(); c != nil {
 		e.cursor = base + GPA(Page2M)
 	}
+	e.swept = c == nil
 	return sl, c, base
 }
 

@@ -19,6 +19,7 @@ func (rc *Reclaimer) Scan(pressure bool) {
 		return
 	}
 	rc.scans++
+	rc.raiseOldest(1)
 	var active, large int
 	scan := func(sl *slot, c *chunk, base GPA) {
 		c.mu.Lock()

@@ -29,6 +29,9 @@ func (e *evictor) swapOut(v victim) (pages int) {
 		for i := range written.all() {
 			rc.commit(c, i, to)
 		}
+		if err != nil {
+			rc.space.pager.oldArrived.Store(true)
+		}
 	})
 	return pages
 }
