@@ -58,7 +58,7 @@ func (g *Guest) observe(now time.Time, elapsed time.Duration) balance.VM {
 	stats := s.Balloon.Stats
 	return balance.VM{
 		Reserved: g.grant.ram - min(g.grant.ram, g.spec.Device), Size: s.Size, Max: g.spec.Max, Buffer: g.spec.Buffer, Weight: g.spec.Weight,
-		Resident: s.Resident, Active: s.Active, Swapped: s.Swapped, Refaulted: s.Refaulted,
+		Resident: s.Resident, Active: s.Active, Swapped: s.Swapped, Refaulted: s.Refaulted, Stalled: s.Stalled,
 		Fresh: stats.Total != 0 && now.Sub(w.reportedAt) < statsLife, Available: max(stats.Available, stats.Free), SwapIn: stats.SwapIn,
 		Balloon: s.Balloon.Actual, Deflates: s.Balloon.Deflates, CanHotAdd: s.CanHotAdd, Requested: s.Requested,
 		Last: g.lastPlan(s),

@@ -1,6 +1,7 @@
 package overcommit
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -86,5 +87,57 @@ func TestStalledSwapDoesNotHoldBackCompression(t *testing.T) {
 		require.NotZero(t, busy.Status().Compressed)
 		n.disk.Release()
 		<-done
+	})
+}
+
+// fill writes pages that it has never used.
+func (v *testVM) fill(from, n uint64) {
+	for page := int(from / pageSize); page < int((from+n)/pageSize); page++ {
+		v.stamps[page]++
+		require.NoError(v.node.t, v.space.WriteAt(content(page, v.stamps[page]), memory.GPA(page*pageSize)))
+	}
+}
+
+func TestGrowthThatFitsCompressedIsNotSwapped(t *testing.T) {
+	onNode(t, 16*mibs, 32*mibs, 0, func(n *testNode) {
+		v := n.start(spec(18*mibs, 2*mibs))
+		for at := uint64(0); at < 18*mibs; at += mibs / 2 {
+			v.fill(at, mibs/2)
+			time.Sleep(time.Second)
+		}
+		s := v.Status()
+		require.NotZero(t, s.Compressed)
+		require.Zero(t, s.Swapped)
+	})
+}
+
+func TestSlowSwapDoesNotHoldBackIdlePagesThatCompress(t *testing.T) {
+	onNode(t, 56*mibs, 64*mibs, 0, func(n *testNode) {
+		n.disk.Delay, n.disk.Serial = 150*time.Millisecond, true
+		random, text := n.start(spec(40*mibs, mibs)), n.start(spec(12*mibs, mibs)) // more chunks than swap has buffers
+		require.NoError(t, random.space.WriteAt(bytes.Repeat(content(0, 1), 40*mibs/pageSize), 0))
+		require.NoError(t, text.space.WriteAt(bytes.Repeat([]byte{1}, 12*mibs), 0))
+		busy := n.start(spec(10*mibs, mibs))
+		busy.full.Store(true) // which puts the first VM furthest beyond its target
+		time.Sleep(45 * time.Second)
+		busy.use(10 * mibs)
+		require.Less(t, busy.Status().StalledSeconds, 0.1)
+	})
+}
+
+// One vCPU on a slow disk cannot refault fast, and all the pages that it would use meanwhile look idle.
+func TestAVMThatWaitsForSlowSwapKeepsItsShare(t *testing.T) {
+	onNode(t, 16*mibs, 16*mibs, 0, func(n *testNode) {
+		n.disk.Delay = 50 * time.Millisecond
+		v := n.start(spec(4*mibs, mibs))
+		v.use(mibs)
+		sleepUntilStale()
+		v.space.Reclaimer().Evict(memory.SwapResident, 0, 64)
+		sleepUntilStale()
+		require.False(t, v.claimsShare())
+		for page := memory.GPA(63); page > 0; page-- {
+			require.NoError(t, v.space.Demand(page*pageSize, memory.Read))
+		}
+		require.True(t, v.claimsShare())
 	})
 }

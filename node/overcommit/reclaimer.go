@@ -49,11 +49,11 @@ var coldSteps = []step{
 	{memory.SwapResident, memory.ColdAge},
 }
 
-// stepsOf are those for pages of at least an age. Compressed pages go to swap after resident ones of
-// the same age were compressed, since a refault from swap costs most.
-func stepsOf(ages ...memory.Age) (steps []step) {
+// stepsOf are those from one tier to another, for pages of at least each age. Compressed pages go to swap
+// after resident ones of the same age were compressed, since a refault from swap costs most.
+func stepsOf(first, last memory.Tier, ages ...memory.Age) (steps []step) {
 	for _, age := range ages {
-		for to := memory.Compress; to <= memory.SwapResident; to++ {
+		for to := first; to <= last; to++ {
 			steps = append(steps, step{to, age})
 		}
 	}
@@ -63,10 +63,25 @@ func stepsOf(ages ...memory.Age) (steps []step) {
 // These are taken with one VM after the other. Idle pages were not accessed between the last two scans.
 var (
 	zeroSteps = []step{{memory.DropZeros, 0}}
-	idleSteps = [][]step{stepsOf(memory.ColdAge/2, memory.WarmAge), stepsOf(1)}
-	hotSteps  = stepsOf(0)
-	warmSteps = slices.Concat(zeroSteps, slices.Concat(idleSteps...), hotSteps)
+
+	compressOlder = stepsOf(memory.Compress, memory.Compress, memory.ColdAge/2, memory.WarmAge)
+	compressIdle  = stepsOf(memory.Compress, memory.Compress, 1)
+	swapOlder     = stepsOf(memory.SwapIncompressible, memory.SwapResident, memory.ColdAge/2, memory.WarmAge)
+	idleSteps     = stepsOf(memory.Compress, memory.SwapResident, 1)
+	hotSteps      = stepsOf(memory.Compress, memory.SwapResident, 0)
+	warmSteps     = slices.Concat(zeroSteps, compressOlder, swapOlder, idleSteps, hotSteps)
 )
+
+// idlePasses take idle pages, the older first: beyond targets, and then within those of VMs that do not
+// refault. The latter compress all their idle pages before any go to swap, which may be slow.
+var idlePasses = []struct {
+	allowed excess
+	steps   []step
+}{
+	{target, compressOlder}, {unclaimed, compressOlder}, {unclaimed, compressIdle},
+	{target, swapOlder}, {unclaimed, swapOlder},
+	{target, idleSteps}, {unclaimed, idleSteps},
+}
 
 // reclaim keeps the pool's free memory between its marks until ctx ends.
 func (m *Manager) reclaim(ctx context.Context) {
@@ -148,11 +163,10 @@ func (r *round) run() {
 	}
 }
 
-// takeIdle takes idle pages, the older first: beyond targets, and then within those of VMs that do not
-// refault. It is false if more of them are about to come, so that pages in use should stay.
+// takeIdle is false if more idle pages are about to come, so that pages in use should stay.
 func (r *round) takeIdle() (exhausted bool) {
-	for _, steps := range idleSteps {
-		if !r.takeFrom(target, steps...) || !r.takeFrom(unclaimed, steps...) {
+	for _, p := range idlePasses {
+		if !r.takeFrom(p.allowed, p.steps...) {
 			return false
 		}
 	}

@@ -23,8 +23,9 @@ type VM struct {
 	Buffer   uint64 // percent
 	Weight   uint64
 
-	// What the host measures. Refaulted only rises.
+	// What the host measures. Refaulted and Stalled only rise.
 	Resident, Active, Swapped, Refaulted uint64
+	Stalled                              time.Duration
 
 	// What the guest says, and may lie about. Available and SwapIn count only if Fresh.
 	Fresh             bool

@@ -13,8 +13,10 @@ const (
 	lastBar   = 16 * time.Minute
 	// distressBytes a second are refaulted, swapped in or taken from the balloon by a VM that is too small.
 	distressBytes = 1 << 20
-	// A VM that refaults claimBytes in a second claims its share for claimTime.
+	// A VM that refaults claimBytes in a second claims its share for claimTime. So does one that waits for
+	// claimStall in a second of refaults, since slow swap allows only a few.
 	claimBytes = 128 << 10
+	claimStall = 100 * time.Millisecond
 	claimTime  = 5 * time.Minute
 )
 
@@ -33,6 +35,7 @@ type history struct {
 	// The VM's figures of the last round.
 	seen                               bool
 	refaulted, refaults, swapIn, given uint64
+	stalled                            time.Duration
 }
 
 func (h *history) barred(now time.Duration) bool { return now < h.barredUntil }
@@ -50,10 +53,10 @@ func (p *Plan) shrinks(now time.Duration) {
 func (p *Plan) watch(now time.Duration, v *VM) {
 	h := &p.history
 	refaults := less(v.Refaulted, h.refaulted)
-	if refaults >= claimBytes {
+	if refaults >= claimBytes || refaults > 0 && v.Stalled-h.stalled >= claimStall {
 		h.claimedUntil = now + claimTime
 	}
-	p.ClaimsShare = now < h.claimedUntil
+	p.ClaimsShare, h.stalled = now < h.claimedUntil, v.Stalled
 	deflated := less(min(h.given, p.Balloon), v.Balloon) >= distressBytes
 	distress := h.seen && (deflated || refaults >= distressBytes && refaults > h.refaults || v.Fresh && less(v.SwapIn, h.swapIn) >= distressBytes)
 	h.seen, h.refaulted, h.refaults, h.given = true, v.Refaulted, refaults, v.Balloon
