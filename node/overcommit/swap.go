@@ -148,7 +148,7 @@ func (s *swapDevice) busy() bool {
 	return d != nil && d.Busy()
 }
 
-// moving reports whether the swap's requests are likely to end soon.
+// moving reports whether the swap's writes are likely to end soon.
 func (s *swapDevice) moving() bool {
 	d := s.get()
 	return d != nil && d.Moving()

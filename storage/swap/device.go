@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -23,10 +24,6 @@ const (
 	retryTime = time.Second
 	// pauseTime is how long no write begins after one that the disk has refused.
 	pauseTime = 10 * time.Second
-	// busyTime is how long writes may go without a success before nobody should wait for them.
-	busyTime = 200 * time.Millisecond
-	// stallTime is how long requests may go without a success before that is a problem.
-	stallTime = 10 * time.Second
 )
 
 var errBusy = errors.New("swap takes no write now")
@@ -37,16 +34,14 @@ type Device struct {
 	total uint32 // extents
 	fua   bool
 
-	mu      sync.Mutex // guards what follows, and the areas with their extents
-	fresh   uint32     // extents from this one on were never given out
-	free    []uint32
-	writes  []*write  // idle
-	pages   readers   // for reads of one page
-	runs    readers   // for longer ones
-	pending int       // reads and writes that were submitted and have not ended
-	moved   time.Time // when one last succeeded, or the first became pending
-	failure error     // the last, until a request succeeds
-	paused  time.Time // no write begins before
+	mu               sync.Mutex // guards what follows, and the areas with their extents
+	fresh            uint32     // extents from this one on were never given out
+	free             []uint32
+	writes           []*write // idle
+	pages            readers  // for reads of one page
+	runs             readers  // for longer ones
+	reading, writing progress
+	paused           time.Time // no write begins before
 }
 
 // Open takes a disk that is blank or this node's swap. The caller closes the disk after all areas.
@@ -88,26 +83,21 @@ func (d *Device) Size() uint64 { return uint64(d.total) * ExtentSize }
 func (d *Device) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.writes) == 0 && d.moving()
+	return len(d.writes) == 0 && d.writing.moving()
 }
 
-// Moving reports whether the requests that are under way are likely to end soon.
+// Moving reports whether the writes that are under way are likely to end soon.
 func (d *Device) Moving() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.moving()
+	return d.writing.moving()
 }
-
-func (d *Device) moving() bool { return d.failure == nil && time.Since(d.moved) < busyTime }
 
 // Problem says why the disk fails or does not answer.
 func (d *Device) Problem() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.failure == nil && d.pending > 0 && time.Since(d.moved) >= stallTime {
-		return errors.New("it does not answer")
-	}
-	return d.failure
+	return cmp.Or(d.writing.problem(), d.reading.problem())
 }
 
 // takeExtent is false if all are in use. mu is held.
@@ -123,23 +113,10 @@ func (d *Device) takeExtent() (n uint32, ok bool) {
 	return d.fresh - 1, true
 }
 
-// began and ended count a read or write, and noted records the result of one attempt. mu is held.
-func (d *Device) began(e *extent) {
-	if e.users++; d.pending == 0 {
-		d.moved = time.Now()
-	}
-	d.pending++
-}
-
-func (d *Device) ended(e *extent) {
-	d.pending--
+// ended undoes progress.began. mu is held.
+func (d *Device) ended(p *progress, e *extent) {
+	p.pending--
 	d.drop(e)
-}
-
-func (d *Device) noted(err error) {
-	if d.failure = err; err == nil {
-		d.moved = time.Now()
-	}
 }
 
 // drop ends one use of an extent. After the last, no request can reach it and another VM may have it.

@@ -60,7 +60,7 @@ func (a *Area) Read(g memory.GPA, pages int, done func([]byte, error)) {
 		done(nil, errNoPage)
 		return
 	}
-	d.began(x.extent)
+	d.reading.began(x.extent)
 	last := len(pool.idle) - 1
 	if last < 0 {
 		pool.waiting = append(pool.waiting, x)
@@ -87,7 +87,7 @@ func (r *reader) submit() {
 func (r *reader) Complete(request *block.Request, _ bool) {
 	d, err := r.device, request.Err
 	d.mu.Lock()
-	d.noted(err)
+	d.reading.noted(err, &d.writing)
 	wanted := !r.extent.released && !r.area.closed
 	for i := range r.pages {
 		r.seals[i] = r.extent.seals.get(r.gpa + memory.GPA(i*pageSize))
@@ -133,7 +133,7 @@ func (r *reader) next() {
 	d, pool := r.device, r.pool
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.ended(r.extent)
+	d.ended(&d.reading, r.extent)
 	if r.read, r.tries = (read{}), 0; len(pool.waiting) == 0 {
 		pool.idle = append(pool.idle, r)
 		return

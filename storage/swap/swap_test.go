@@ -3,6 +3,7 @@ package swap
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -221,4 +222,50 @@ func TestAnExtentNeedsFramesForItsSeals(t *testing.T) {
 	require.Equal(t, result{filled(0), nil}, <-load(a, memory.GPA(511*pageSize), 1))
 	a.Release(0)
 	require.Zero(t, frames.Len())
+}
+
+func TestReadsAndWritesDoNotHideEachOthersStall(t *testing.T) {
+	for _, result := range []error{faulty.ErrHold, block.ErrGone} {
+		for _, op := range []block.Op{block.Read, block.Write} {
+			synctest.Test(t, func(t *testing.T) {
+				disk, d, a := open(t, 8*mib)
+				require.NoError(t, <-store(t, a, 0, 1, 0))
+				var healed atomic.Bool
+				disk.Before = func(r *block.Request) error {
+					if r.Op == op && !healed.Load() {
+						return result
+					}
+					return nil
+				}
+				store(t, a, 2*mib, 1, 0)
+				load(a, 0, 1)
+				time.Sleep(stallTime + retryTime/2)
+				if op == block.Write {
+					require.NoError(t, (<-load(a, 0, 1)).err)
+					require.False(t, d.Moving(), "the reclaimer would wait for the write")
+				} else {
+					require.NoError(t, <-store(t, a, 2*mib, 1, 0))
+				}
+				require.Error(t, d.Problem())
+				healed.Store(true)
+				disk.Release()
+				time.Sleep(retryTime)
+				require.NoError(t, d.Problem())
+			})
+		}
+	}
+}
+
+// The unanswered request may still reach the disk, so its slots must not be used again yet.
+func TestARefusedRequestDoesNotEndAWriteWithAnUnansweredOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, _, a := open(t, 8*mib)
+		results := []error{block.ErrMedium, block.ErrUnanswered, block.ErrMedium, nil}
+		disk.Before = func(*block.Request) (err error) {
+			err, results = results[0], results[1:]
+			return err
+		}
+		require.ErrorIs(t, <-store(t, a, 0, 1, 0, 2), block.ErrMedium)
+		require.Empty(t, results)
+	})
 }

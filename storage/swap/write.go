@@ -1,7 +1,6 @@
 package swap
 
 import (
-	"cmp"
 	"time"
 
 	"ringo/memory"
@@ -44,7 +43,7 @@ func (a *Area) Begin(chunk memory.GPA, pages int) (memory.SwapWrite, error) {
 	d.writes = d.writes[:last]
 	w.area, w.extent, w.nonce, w.room, w.pages, w.batch = a, e, a.nonce, min(pages, writePages), 0, w.batch[:0]
 	a.nonce += uint64(w.room)
-	d.began(e)
+	d.writing.began(e)
 	return w, nil
 }
 
@@ -98,14 +97,16 @@ func (w *write) Complete(r *block.Request, _ bool) { w.completed(r.Err) }
 func (w *write) completed(err error) {
 	d := w.area.device
 	d.mu.Lock()
-	w.err = cmp.Or(w.err, err)
+	if w.err == nil || transient(err) {
+		w.err = err
+	}
 	if w.left--; w.left > 0 {
 		d.mu.Unlock()
 		return
 	}
 	err, done := w.err, w.done
 	if len(w.batch) > 0 {
-		d.noted(err)
+		d.writing.noted(err, &d.reading)
 	}
 	if transient(err) && !w.area.closed {
 		d.mu.Unlock()
@@ -115,7 +116,7 @@ func (w *write) completed(err error) {
 	if err != nil {
 		d.paused = time.Now().Add(pauseTime)
 	}
-	d.ended(w.extent)
+	d.ended(&d.writing, w.extent)
 	w.area, w.extent, w.done = nil, nil, nil
 	d.writes = append(d.writes, w)
 	d.mu.Unlock()
