@@ -16,6 +16,7 @@ func (c *cpu) main() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer c.board.gate.leave()
+	defer c.space.Unpark(c)
 	defer func() {
 		if p := recover(); p != nil {
 			c.emul.Abandon()

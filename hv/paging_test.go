@@ -92,6 +92,8 @@ func TestStalledSwapHoldsNeitherPauseNorStop(t *testing.T) {
 	p.parts.Swap.Hold(true)
 	require.NoError(t, v.Resume())
 	p.awaitStall(t)
+	area := v.board.cpus[0].area
+	require.Eventually(t, func() bool { return area.Parked.Load() != 0 }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(t.Context()))
 	require.NoError(t, v.Resume())
 

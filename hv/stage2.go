@@ -15,6 +15,9 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 		return true
 	}
 	err := c.space.Fault(e.GPA, accessOf(e))
+	if err == memory.ErrPaging && c.space.Park(e.GPA, c) {
+		return true
+	}
 	if err == memory.ErrPaging || err != nil && errors.Is(err, memory.ErrNoFrames) {
 		err = c.space.Await(e.GPA, accessOf(e), c.board.gate.closing())
 	}
@@ -27,6 +30,16 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 		return c.board.gate.pass() // a vCPU never fails for lack of memory: it faults again
 	}
 	return c.crash(CauseHost, fmt.Sprintf("memory at %#x: %v", uint64(e.GPA), err))
+}
+
+// Park implements memory.Parker. The vCPU halts in the nucleus, where its own thread can serve the
+// disk's interrupt; waking a goroutine would cost more than the rest of the fault.
+func (c *cpu) Park() { c.area.Parked.Store(1) }
+
+// Unpark implements memory.Parker.
+func (c *cpu) Unpark() {
+	c.area.Parked.Store(0)
+	c.v.Kick()
 }
 
 // deviceMemory handles an access to guest-physical memory that is not RAM.

@@ -71,7 +71,7 @@ func (d *Discarder) Finish() {
 		d.space.frames.give(f.hpa, f.size)
 	}
 	d.freed = d.freed[:0]
-	d.space.Wake() // for those who wait for a page that was Loading
+	d.space.Wake() // for those who wait for a frame
 }
 
 // slot takes every frame of a slot.
@@ -161,7 +161,10 @@ func (d *Discarder) pages(sl *slot, c *chunk, g, end GPA) error {
 func (d *Discarder) page(c *chunk, g GPA) {
 	s, i := d.space, pageIndex(g)
 	switch r := c.pages.Load()[i].load(); r.state() {
-	case Present, Evicting, Loading:
+	case Loading:
+		defer s.waiters.loaded(g)
+		fallthrough
+	case Present, Evicting:
 		d.freed = append(d.freed, frame{g, r.frame(), Page4K})
 	case Compressed:
 		s.pager.backing.Store.Free(r.handle())

@@ -29,6 +29,8 @@ func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	f, l, err := s.populate(sl, c, g)
 	if err == nil {
 		err = s.enterFrame(sl, f, g, access)
+	} else if l != nil {
+		l.space, l.slot, l.access = s, sl, access
 	}
 	c.mu.Unlock()
 	if l != nil {

@@ -13,6 +13,10 @@ type load struct {
 	ended   bool    // guarded by the chunk's lock
 	ahead   []*load // of the pages behind it, which share its read
 	unasked bool    // no access waits for it
+	// A fault's load maps its page for that access, which saves a parked vCPU a second exit.
+	space  *Space
+	slot   *slot
+	access Prot
 }
 
 // pageIn makes the page at g Present in a chunk with paging, or returns why that has to wait. c is
@@ -82,6 +86,9 @@ func (l *load) done(p []byte, err error) {
 		copy(pg.frames.bytes(h, uint64(Page4K)), p)
 		pg.arrive(c, i, h)
 		pg.counters.loaded.Add(1)
+		if l.slot != nil {
+			_ = l.space.enterFrame(l.slot, frame{l.gpa, h, Page4K}, l.gpa, l.access) // or the next fault does
+		}
 	} else {
 		pg.set(c, i, record(Lost))
 		pg.frames.give(h, Page4K)
@@ -91,5 +98,5 @@ func (l *load) done(p []byte, err error) {
 	if err != nil && !l.unasked {
 		pg.loss.report(fmt.Errorf("%w: swap: %w", lostAt(l.gpa), err))
 	}
-	pg.waiters.wake()
+	pg.waiters.loaded(l.gpa)
 }

@@ -44,7 +44,7 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 		stage2 = noStage2{}
 	}
 	s := &Space{stage2: stage2, large: true}
-	s.waiters = waitQueue{closed: &s.closed}
+	s.waiters = waitQueue{closed: &s.closed, made: time.Now()}
 	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, records: &s.pager.records, quota: quota}
 	s.pager = pager{frames: &s.frames, waiters: &s.waiters, remote: &s.postCopy.source, made: time.Now()}
 	s.logs.slots = &s.slots

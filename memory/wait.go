@@ -22,17 +22,19 @@ const (
 // waitRound bounds one sleep. A vCPU then takes its interrupts and checks its lease.
 const waitRound = 250 * time.Millisecond
 
-// waitQueue holds the goroutines that wait for a frame or a page of one Space.
+// waitQueue holds the goroutines and the parked vCPUs that wait for a frame or a page of one Space.
 type waitQueue struct {
 	closed  *atomic.Bool // of the Space
 	dynamic bool         // somebody reclaims frames for those who wait
+	made    time.Time
 	mode    atomic.Uint32
 	rounds  atomic.Uint64 // that have ended
 	stalled atomic.Int64  // nanoseconds that accesses have waited
 
-	mu    sync.Mutex    // guards what follows
-	woken chan struct{} // closed by the next Wake; nil while nobody waits
-	timed bool          // the end of the round is due
+	mu     sync.Mutex    // guards what follows
+	woken  chan struct{} // closed by the next Wake; nil while nobody waits
+	timed  bool          // the end of the round is due
+	parked []parked
 }
 
 // join begins a wait. All waits of a round share one timer, so that a fault from swap sets none.
@@ -42,27 +44,45 @@ func (q *waitQueue) join() <-chan struct{} {
 	if q.woken == nil {
 		q.woken = make(chan struct{})
 	}
+	q.timeRound()
+	return q.woken
+}
+
+// timeRound makes sure that the round ends. mu is held.
+func (q *waitQueue) timeRound() {
 	if !q.timed {
 		q.timed = true
 		time.AfterFunc(waitRound, q.endRound)
 	}
-	return q.woken
 }
 
 func (q *waitQueue) endRound() {
 	q.mu.Lock()
 	q.timed = false
 	q.rounds.Add(1)
+	q.unpark(func(*parked) bool { return true })
 	q.mu.Unlock()
 	q.wake()
 }
 
-// Wake makes all accesses that wait try again.
+// Wake makes all accesses that wait try again, except those of parked vCPUs.
 func (s *Space) Wake() { s.waiters.wake() }
 
 func (q *waitQueue) wake() {
 	q.mu.Lock()
-	defer q.mu.Unlock()
+	q.wakeLocked()
+	q.mu.Unlock()
+}
+
+// loaded is wake after the load of a page has ended, which also unparks the vCPUs that wait for it.
+func (q *waitQueue) loaded(page GPA) {
+	q.mu.Lock()
+	q.unpark(func(x *parked) bool { return x.page == page })
+	q.wakeLocked()
+	q.mu.Unlock()
+}
+
+func (q *waitQueue) wakeLocked() {
 	if q.woken != nil {
 		close(q.woken)
 		q.woken = nil

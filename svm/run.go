@@ -203,7 +203,7 @@ func (c *vcpuMem) prepareAll() (nucleus.Verdict, bool) {
 		c.reason = reasonShutdown
 		return nucleus.VerdictExit, true
 	}
-	if a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
+	if a.Parked.Load() != 0 || a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
 		return nucleus.VerdictHalt, true
 	}
 	if c.nmi.pending != 0 {

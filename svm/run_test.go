@@ -24,6 +24,24 @@ func (r *rig) halt(t *testing.T) {
 	require.EqualValues(t, x86.ActivityHalted, r.c.area.Activity)
 }
 
+func TestAParkedVCPULeavesOnlyForRequests(t *testing.T) {
+	r := newRig(t, 0)
+	r.long(0x1000)
+	r.enableAPIC(t)
+	r.c.vmcb.Save.RFLAGS = flagsIF
+	a := &r.c.area
+	a.Parked.Store(1)
+	apic.SetIRR(a, 0x41, false)
+	v, stop := r.c.prepare()
+	require.True(t, stop && v == nucleus.VerdictHalt)
+	a.Request.Or(vcpu.RequestExit)
+	v, stop = r.c.prepare()
+	require.True(t, stop && v == nucleus.VerdictExit)
+	a.Parked.Store(0)
+	r.entered(t)
+	require.EqualValues(t, 0x41, uint8(injected(r)))
+}
+
 func TestHaltAndWake(t *testing.T) {
 	r := newRig(t, 0)
 	r.long(0x1000)

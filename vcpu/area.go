@@ -159,6 +159,10 @@ type Area struct {
 	// AutoEOI has a bit for each vector that never enters ISR. HasAutoEOI is 1 if there is any.
 	HasAutoEOI uint32
 	AutoEOI    [8]uint32
+
+	// Parked is 1 while the vCPU waits for a page of its guest (any CPU; a Kick follows its end). It then
+	// halts whatever is pending, and leaves Run only for requests and the deadline.
+	Parked atomic.Uint32
 }
 
 // Bits of Area.HyperV.

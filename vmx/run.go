@@ -207,7 +207,7 @@ func (c *vcpuMem) prepare() (nucleus.Verdict, bool) {
 	if c.features&featuresAPIC != 0 && c.chooseAPIC() {
 		return nucleus.VerdictExit, true
 	}
-	if a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
+	if a.Parked.Load() != 0 || a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
 		return nucleus.VerdictHalt, true
 	}
 	if c.nmi != 0 {

@@ -58,6 +58,21 @@ func ready(t *testing.T) *rig {
 	return r
 }
 
+func TestAParkedVCPULeavesOnlyForRequests(t *testing.T) {
+	r := ready(t)
+	a := &r.c.area
+	a.Parked.Store(1)
+	apic.SetIRR(a, 0x41, false)
+	v, stop := r.c.prepare()
+	require.True(t, stop && v == nucleus.VerdictHalt)
+	a.Request.Or(vcpu.RequestExit)
+	v, stop = r.c.prepare()
+	require.True(t, stop && v == nucleus.VerdictExit)
+	a.Parked.Store(0)
+	r.entered(t)
+	require.EqualValues(t, 0x41, uint8(r.taken()))
+}
+
 func TestHaltAndWake(t *testing.T) {
 	r := ready(t)
 	r.left(ExitReasonHLT, 1)

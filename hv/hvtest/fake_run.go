@@ -60,7 +60,7 @@ func (v *fakeCPU) turn() bool {
 		return true
 	}
 	apic.TimerDue(v.area, v.vm.fake.TSC())
-	if x86.Activity(v.area.Activity) != x86.ActivityRunning && !v.awake() {
+	if v.area.Parked.Load() != 0 || x86.Activity(v.area.Activity) != x86.ActivityRunning && !v.awake() {
 		v.sleep()
 		return false
 	}
