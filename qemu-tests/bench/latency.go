@@ -25,7 +25,7 @@ const (
 	requestsPerSec = 10
 )
 
-// latencies are those of a batch, in ticks.
+// latencies are those of a batch, in nanoseconds.
 type latencies struct{ median, p999, longest float64 }
 
 // tail is what a guest's reads take without and with an administrator.
@@ -48,9 +48,9 @@ func (l *lab) latency(ctx context.Context) (rows []Row) {
 			rows = append(rows, failed(err, name)...)
 			continue
 		}
-		rows = append(rows, newRow(name, unitMillis, t.loaded.p999/million),
-			newRow(name+": longest", unitMillis, t.loaded.longest/million), newRow(name+": median", unitMillis, t.loaded.median/million),
-			newRow(name+": quiet", unitMillis, t.quiet.p999/million), newRow(name+": collections", unitCount, t.collections))
+		rows = append(rows, newRow(name, unitMicros, t.loaded.p999/1e3),
+			newRow(name+": longest", unitMicros, t.loaded.longest/1e3), newRow(name+": median", unitMicros, t.loaded.median/1e3),
+			newRow(name+": quiet", unitMicros, t.quiet.p999/1e3), newRow(name+": collections", unitCount, t.collections))
 	}
 	return rows
 }

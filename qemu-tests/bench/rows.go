@@ -21,6 +21,7 @@ const (
 	unitCount   = ""
 	unitPercent = "%"
 	unitMillis  = "ms"
+	unitMicros  = "µs"
 	unitMiB     = "MiB"
 	unitKiB     = "KiB"
 )

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"ringo/qemu-tests/linuxio"
 )
@@ -57,14 +58,14 @@ func checkDiskSpeed() error { return randomReads(meanRead) }
 
 func checkDiskLatency() error { return randomReads(readLatencies) }
 
-// readLatencies prints the median, the 99.9th percentile and the longest of one batch after another.
+// readLatencies prints the median, the 99.9th percentile and the longest of one batch after another, in nanoseconds.
 func readLatencies(q *linuxio.Queue, reads, depth int, offset func() int64) error {
-	took := make([]uint64, 0, reads)
+	took, start := make([]time.Duration, 0, reads), time.Now()
 	for batch := 0; ; batch++ {
 		took = took[:0]
-		last := tsc()
+		last := time.Since(start)
 		if err := q.Run(reads, depth, func() int64 {
-			now := tsc()
+			now := time.Since(start)
 			took, last = append(took, now-last), now
 			return offset()
 		}); err != nil {
