@@ -119,6 +119,9 @@ func (d *Departure) watch(disks []int) error {
 	})
 }
 
+// copyBuffers saves the last round an allocation, whose page faults or collection would add to the downtime.
+var copyBuffers = sync.Pool{New: func() any { return new([state.Piece]byte) }}
+
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
 // the last call. It returns the number of bytes read.
 func (d *Departure) Copy(to Content) (uint64, error) { return d.CopyContext(context.Background(), to) }
@@ -131,7 +134,9 @@ func (d *Departure) CopyContext(ctx context.Context, to Content) (n uint64, err 
 	}
 	c := &copier{to: to, RoundReader: &RoundReader{ctx: ctx, space: d.board.space, again: d.again, frozen: d.frozen}}
 	if _, parallel := to.(ParallelContent); !parallel || len(d.disks) > 0 {
-		c.buf = make([]byte, state.Piece)
+		buf := copyBuffers.Get().(*[state.Piece]byte)
+		defer copyBuffers.Put(buf)
+		c.buf = buf[:]
 	}
 	if d.again {
 		err = d.changed(c)

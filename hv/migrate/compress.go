@@ -44,6 +44,9 @@ func (k *compressor) compress(p []byte) []byte {
 	return nil
 }
 
+// beginRound discards the trial under way: the time between two rounds says nothing about its mode.
+func (k *compressor) beginRound() { k.since, k.bytes = time.Time{}, 0 }
+
 // choose decides whether the next n bytes are compressed.
 func (k *compressor) choose(n int, now time.Time) {
 	if k.since.IsZero() {

@@ -2,7 +2,12 @@ package migrate
 
 import (
 	"bytes"
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -75,4 +80,36 @@ func TestPackedContent(t *testing.T) {
 		require.ErrorIs(t, applyContent(got, k, []byte{'z', 1}, nil), ErrProtocol)
 		require.ErrorIs(t, applyContent(got, k, nil, nil), ErrProtocol)
 	}
+}
+
+// compressible is a guest whose rounds have content for a trial and a half.
+type compressible struct{ guest }
+
+func (g *compressible) CopyContext(_ context.Context, to hv.Content) (uint64, error) {
+	const n = trialBytes * 3 / 2
+	chunk := make([]byte, 1<<20)
+	for range n / len(chunk) {
+		if err := to.Memory(0, chunk); err != nil {
+			return 0, err
+		}
+	}
+	return n, nil
+}
+
+// TestTimeBetweenRoundsIsNoTrial: a wait before the VM is frozen does not make a fast link look slow.
+func TestTimeBetweenRoundsIsNoTrial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := net.Pipe()
+		defer b.Close()
+		defer a.Close()
+		var written atomic.Int64
+		go func() { _, _ = io.Copy(io.Discard, b) }()
+		l, vm := newStream(slow{a, time.Millisecond, &written, time.Minute}), &compressible{}
+		l.compressor.speed[index(true)] = trialBytes // in a second
+		_, err := vm.CopyContext(t.Context(), l)
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		require.Error(t, stopAndCopy(t.Context(), l, vm, &Options{}), "nobody answers")
+		require.Greater(t, written.Load(), int64(3*trialBytes), "nothing is compressed")
+	})
 }

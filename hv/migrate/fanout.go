@@ -142,6 +142,7 @@ func (f *fanOut) drain() error {
 
 // send serves one connection for a round. One that gets nothing to do keeps the destination waiting.
 func (f *fanOut) send(l *stream, buf []byte) error {
+	l.compressor.beginRound()
 	idle := time.NewTicker(heartbeatInterval)
 	defer idle.Stop()
 	waiting := func() error { // for swap

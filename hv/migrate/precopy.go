@@ -34,6 +34,7 @@ func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options, postpone f
 	defer func() { l.throttle = nil }()
 	for round := range maxRounds {
 		begun, rested := time.Now(), l.throttle.slept
+		l.compressor.beginRound()
 		n, err := vm.CopyContext(ctx, l)
 		if err == nil {
 			err = l.sendNow(kindRound)

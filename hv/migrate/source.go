@@ -264,6 +264,7 @@ func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error 
 	if l.listener != nil {
 		l.listener.deadline.Store(new(time.Now().Add(max(freezeTimeout, o.Downtime))))
 	}
+	l.compressor.beginRound()
 	_, err := vm.CopyContext(ctx, l)
 	if err == nil && o.PostCopy.Remainder() != nil {
 		err = o.PostCopy.announce(l, o.Progress)
