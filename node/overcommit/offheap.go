@@ -17,7 +17,6 @@ type OffHeap struct {
 
 	mu      sync.Mutex // guards what follows
 	limit   uint64     // for the heap and these frames together
-	counted uint64     // of the frames, in whole steps
 	applied uint64     // what the runtime was given last
 }
 
@@ -43,18 +42,15 @@ func (o *OffHeap) SetLimit(n uint64) {
 	o.follow()
 }
 
-// offHeapStep is the unit in which the frames lower the runtime's limit. Each change stops the world,
-// so a step is taken back only when half of it is free.
+// offHeapStep is the unit in which the frames lower the runtime's limit.
 const offHeapStep = 4 << 20
 
 // follow leaves the heap what the frames do not take of the limit.
 func (o *OffHeap) follow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if frames := uint64(o.bytes.Load()); frames >= o.counted || frames+offHeapStep/2 <= o.counted {
-		o.counted = frames &^ (offHeapStep - 1)
-	}
-	if n := o.limit - min(o.limit, o.counted); o.Runtime != nil && n != o.applied {
+	frames := uint64(o.bytes.Load()) &^ (offHeapStep - 1)
+	if n := o.limit - min(o.limit, frames); o.Runtime != nil && n != o.applied {
 		o.applied = n
 		o.Runtime.SetLimit(n)
 	}

@@ -41,15 +41,3 @@ func TestRecordsCountAgainstTheHeap(t *testing.T) {
 		require.EqualValues(t, 92*mibs, r.limit)
 	})
 }
-
-// The balancer looks every second, and each change of the limit stops the world.
-func TestRecordsThatComeAndGoDoNotMoveTheLimit(t *testing.T) {
-	var r fakeRuntime
-	var o OffHeap
-	o.Wrap(&r).SetLimit(100 * mibs)
-	for _, c := range [][2]int64{{8 * mibs, 92}, {8*mibs - pageSize, 92}, {8 * mibs, 92}, {5 * mibs, 96}, {0, 100}} {
-		o.bytes.Store(c[0])
-		o.follow()
-		require.EqualValues(t, c[1]*mibs, r.limit, "with %d bytes", c[0])
-	}
-}
