@@ -26,6 +26,8 @@ type profiled struct {
 	ready string        // what it prints before it begins
 	rest  time.Duration // how long it still takes then
 	bytes int64         // of log; 0: profileBytes
+	// blocks records translation blocks, for a machine whose peers give it up if it is too slow.
+	blocks bool
 	// start makes the network, targets and peers of a row of the cluster's data path, and gives run.
 	start func(context.Context, *lab) (run qemutests.Case, stop func(), err error)
 	node  int    // the one that is recorded, from 0, if run has several
@@ -34,9 +36,9 @@ type profiled struct {
 
 // pathProfile is one of pathspeed.Loads.
 func pathProfile(load string, start func(context.Context, *lab) (qemutests.Case, func(), error)) profiled {
-	p := profiled{ready: pathspeed.Endless, start: start}
+	p := profiled{ready: pathspeed.Endless, start: start, blocks: true, bytes: profileBytes / 4}
 	if strings.HasSuffix(load, "-1m") {
-		p.bytes = longProfile
+		p.bytes = profileBytes
 	}
 	return p
 }
@@ -122,7 +124,11 @@ func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
 		return err
 	}
 	return l.record(ctx, p, func(log io.Reader) error {
-		found, err := trace.ProfileQEMU(log, names)
+		count := trace.ProfileQEMU
+		if p.blocks {
+			count = trace.ProfileBlocks
+		}
+		found, err := count(log, names)
 		if err != nil {
 			return err
 		}
@@ -168,7 +174,7 @@ func (l *lab) record(ctx context.Context, p profiled, read func(log io.Reader) e
 	defer cancel()
 	recorded := make(chan error, 1)
 	go func() {
-		recorded <- trace.Recording{Monitor: monitor, Log: log, Bytes: cmp.Or(p.bytes, profileBytes), Ready: func() (bool, error) {
+		recorded <- trace.Recording{Monitor: monitor, Log: log, Blocks: p.blocks, Bytes: cmp.Or(p.bytes, profileBytes), Ready: func() (bool, error) {
 			ok, err := contains(console, p.ready)
 			if ok {
 				time.Sleep(p.rest)

@@ -73,7 +73,7 @@ func (m *Monitor) Close() error { return m.conn.Close() }
 func (m *Monitor) LogOn() error {
 	// The log first: an instruction that is translated without it would later be
 	// executed without its bytes being known.
-	if err := m.human("log in_asm,exec,nochain"); err != nil {
+	if err := m.logBlocks(); err != nil {
 		return err
 	}
 	// The command was renamed in QEMU 8.1.
@@ -82,6 +82,9 @@ func (m *Monitor) LogOn() error {
 	}
 	return m.human("singlestep on")
 }
+
+// logBlocks makes QEMU log each translation block that it executes.
+func (m *Monitor) logBlocks() error { return m.human("log in_asm,exec,nochain") }
 
 // LogOff ends what LogOn began.
 func (m *Monitor) LogOff() error { return m.human("log none") }

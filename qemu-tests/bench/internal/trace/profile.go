@@ -23,31 +23,46 @@ type Function struct {
 
 // ProfileQEMU counts the instructions of a log of QEMU by function.
 func ProfileQEMU(log io.Reader, name func(pc uint64) string) (Profile, error) {
-	p := Profile{}
-	at := map[uint64]int{}
-	inGuest := false
-	err := readQEMU(log, func(s step) {
-		switch {
-		case s.guest:
-			p.Guest++
-		default:
-			p.Host++
-			at[s.pc]++
-			if inGuest {
-				p.Exits++
-			}
+	var c profiler
+	err := readQEMU(log, func(s step) { c.add(s, 1) })
+	return c.byFunction(name), err
+}
+
+// profiler adds up executed instructions.
+type profiler struct {
+	totals  Profile
+	at      map[uint64]int // of the host
+	inGuest bool
+}
+
+// add counts n instructions at the address of s.
+func (c *profiler) add(s step, n int) {
+	if c.at == nil {
+		c.at = map[uint64]int{}
+	}
+	if s.guest {
+		c.totals.Guest += n
+	} else {
+		c.totals.Host += n
+		c.at[s.pc] += n
+		if c.inGuest {
+			c.totals.Exits++
 		}
-		inGuest = s.guest
-	})
+	}
+	c.inGuest = s.guest
+}
+
+func (c *profiler) byFunction(name func(pc uint64) string) Profile {
+	p := c.totals
 	all := map[string]int{}
-	for pc, n := range at {
+	for pc, n := range c.at {
 		all[name(pc)] += n
 	}
 	for f, n := range all {
 		p.Functions = append(p.Functions, Function{f, n})
 	}
 	slices.SortFunc(p.Functions, func(a, b Function) int { return b.Instructions - a.Instructions })
-	return p, err
+	return p
 }
 
 // Names reads the functions of a program, and gives what names that of an address.

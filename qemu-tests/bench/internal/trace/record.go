@@ -12,6 +12,8 @@ type Recording struct {
 	Log     string               // file of -D
 	Ready   func() (bool, error) // whether the guest has come to what is to be measured
 	Bytes   int64                // how long the log must be
+	// Blocks logs translation blocks instead of instructions. That slows the machine much less.
+	Blocks bool
 }
 
 // Record waits until the guest is ready, logs as much as is asked for, and ends
@@ -25,7 +27,11 @@ func (r Recording) Record(ctx context.Context) error {
 	if err := until(ctx, r.Ready); err != nil {
 		return fmt.Errorf("waiting for the guest: %w", err)
 	}
-	if err := m.LogOn(); err != nil {
+	start := m.LogOn
+	if r.Blocks {
+		start = m.logBlocks
+	}
+	if err := start(); err != nil {
 		return err
 	}
 	if err := until(ctx, r.full); err != nil {
