@@ -21,6 +21,8 @@ const (
 	clusterID = 1
 	// farLUN is the one to which the first node has no path.
 	farLUN = "b/2"
+	// poolPasses keep the growth of a TCP buffer out of the figures. It happens once, at any time.
+	poolPasses = 3
 )
 
 var nodeNumbers = map[string]int{pathspeed.Node(1): 1, pathspeed.Node(2): 2}
@@ -164,7 +166,7 @@ func (m *machine) measureVolume(pools *clusterpool.Manager, name string, meter p
 		return err
 	}
 	b := diskBench(d)
-	b.Meter, b.Prefix = meter, name+"-"
+	b.Meter, b.Prefix, b.Passes = meter, name+"-", poolPasses
 	m.options["loads"] = m.options[name]
 	if err := b.Run(m.options); err != nil {
 		return err

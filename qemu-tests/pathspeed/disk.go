@@ -54,6 +54,7 @@ type DiskBench struct {
 	Buffer []byte // a MiB
 	Meter  Meter
 	Prefix string // of its rows
+	Passes int    // over each load, of which the median counts; 0 is one
 }
 
 // content is in each page of the region.
@@ -121,11 +122,15 @@ func (b DiskBench) measure(l Load, endless bool) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	ticks, err := b.Meter.Ticks(func() error { return q.Run(l.Count, l.Depth, offset) })
+	passes := make([]uint64, max(b.Passes, 1))
+	for i := 0; i < len(passes) && err == nil; i++ {
+		passes[i], err = b.Meter.Ticks(func() error { return q.Run(l.Count, l.Depth, offset) })
+	}
+	slices.Sort(passes)
 	for page := range slices.Chunk(b.Buffer[:l.Size*l.Depth], Page) {
 		if err == nil && !bytes.Equal(page, content) {
 			err = errors.New("a page differs from what was written")
 		}
 	}
-	return ticks, err
+	return passes[len(passes)/2], err
 }

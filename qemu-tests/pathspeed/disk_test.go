@@ -58,3 +58,28 @@ func TestOnlyTheMeasuredRequestsCount(t *testing.T) {
 func TestReadsWithoutDataFail(t *testing.T) {
 	require.ErrorContains(t, (&fake{readsStale: true}).bench().Run(Options{"loads": "read-4k-32"}), "differs")
 }
+
+// costly adds ticks to each run.
+type costly struct {
+	*fake
+	extra []uint64
+}
+
+func (c *costly) Prepare(l Load, buf []byte) (Queue, error) {
+	_, err := c.fake.Prepare(l, buf)
+	return c, err
+}
+
+func (c *costly) Run(n, depth int, offset func() int64) error {
+	c.ticks, c.extra = c.ticks+c.extra[0], c.extra[1:]
+	return c.fake.Run(n, depth, offset)
+}
+
+func TestMedianOfPasses(t *testing.T) {
+	f, l := new(fake), Loads[1]
+	b := f.bench()
+	b.Disk, b.Passes = &costly{f, []uint64{0, 20, 9000, 10}}, 3
+	ticks, err := b.measure(l, false)
+	require.NoError(t, err)
+	require.EqualValues(t, 100*l.Count+20, ticks)
+}
