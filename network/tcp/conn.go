@@ -178,8 +178,9 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 	}
 }
 
-// corkedBytes are worth a frame: three TLS records.
-const corkedBytes = 48 << 10
+// corkedBytes are eleven TLS records, which nearly fill three frames. Those cost one call of the link,
+// and mostly one interrupt and one acknowledgement at the peer.
+const corkedBytes = 176 << 10
 
 // Cork lets Write wait for more data before it sends, until it is called with false.
 func (c *Conn) Cork(on bool) {

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net"
 	"strings"
-
-	"ringo/internal/cork"
 )
 
 // ALPN protocols of the connections that carry no messages.
@@ -112,9 +110,4 @@ type stream struct {
 func (s stream) Close() error {
 	s.trust.remove(s.Conn)
 	return s.NetConn().Close()
-}
-
-func (s stream) Write(p []byte) (int, error) {
-	defer cork.For(s.Conn, len(p))()
-	return s.Conn.Write(p)
 }

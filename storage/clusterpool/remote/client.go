@@ -1,11 +1,9 @@
 package remote
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -211,12 +209,12 @@ func (c *Client) next() (f frame, p part, ok bool) {
 }
 
 func (c *Client) send() error {
-	w := bufio.NewWriterSize(c.conn, writeBuffer)
+	w := newWriter(c.conn)
 	var pieces [][]byte
 	for {
 		c.mu.Lock()
 		f, p, ok := c.next()
-		for ; !ok && c.err == nil && w.Buffered() == 0; f, p, ok = c.next() {
+		for ; !ok && c.err == nil && !w.pending(); f, p, ok = c.next() {
 			c.work.Wait()
 		}
 		err := c.err
@@ -229,7 +227,7 @@ func (c *Client) send() error {
 		case !ok:
 			err = w.Flush()
 		default:
-			err = f.write(w)
+			err = f.write(w.Writer)
 			for _, data := range pieces {
 				_, err = w.Write(data) // the writer keeps its first error
 			}
@@ -260,10 +258,8 @@ func (c *Client) receive() error {
 		}
 		if f.op == block.Read && f.status == 0 {
 			pieces = layer.Slice(pieces[:0], p.call.request.Pieces, p.from, p.length)
-			for _, data := range pieces {
-				if _, err := io.ReadFull(r, data); err != nil {
-					return err
-				}
+			if err := r.fill(pieces...); err != nil {
+				return err
 			}
 		}
 		c.complete(f.tag, statuses[f.status])

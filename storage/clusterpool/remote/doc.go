@@ -8,5 +8,5 @@
 // the heartbeats on the same network do not queue behind data. docs/internals/cluster-pools.md has
 // the frames.
 //
-// Imports allowed: storage/block, storage/layer.
+// Imports allowed: internal/cork, storage/block, storage/layer.
 package remote

@@ -21,8 +21,6 @@ const (
 	maxParts  = 256
 	// maxGreeting bounds the JSON with which each side begins.
 	maxGreeting = 4096
-	// The buffers hold one TLS record that is read, and as many as TCP sends in one frame.
-	readBuffer, writeBuffer = 16 << 10, 48 << 10
 )
 
 // ping is the operation of a frame that only asks for an answer, which has the size of the disk.
@@ -65,16 +63,15 @@ func flag(on bool) byte {
 	return 0
 }
 
-func readFrame(r *bufio.Reader) (frame, error) {
-	b, err := r.Peek(headerSize)
-	if err != nil {
+func readFrame(r *reader) (frame, error) {
+	b := r.header[:]
+	if err := r.fill(b); err != nil {
 		return frame{}, err
 	}
 	f := frame{
 		op: block.Op(b[0]), fua: b[1] != 0, unmap: b[2] != 0, status: b[3], tag: binary.LittleEndian.Uint32(b[4:]),
 		offset: binary.LittleEndian.Uint64(b[8:]), length: binary.LittleEndian.Uint64(b[16:]),
 	}
-	_, _ = r.Discard(headerSize) // they are buffered
 	if int(f.status) >= len(statuses) || f.op > block.WriteZeroes && f.op != ping || f.dataBytes() > maxPart {
 		return f, errProtocol
 	}

@@ -1,33 +1,52 @@
 package remote
 
 import (
-	"bufio"
+	"io"
 	"net"
 	"time"
+
+	"ringo/internal/cork"
 )
 
-// newReader returns a reader that fails after a time without data.
-func newReader(conn net.Conn, silence time.Duration) *bufio.Reader {
-	w := &watchedConn{conn: conn, silence: silence}
-	w.arm()
-	return bufio.NewReaderSize(w, readBuffer)
-}
-
-// watchedConn keeps a connection's read deadline ahead of its reads.
-type watchedConn struct {
+// reader reads a connection, and fails after a time without data. It has no buffer: TLS keeps the
+// decrypted record, and another buffer would cost a copy.
+type reader struct {
 	conn    net.Conn
 	silence time.Duration
 	armed   time.Time
+	header  [headerSize]byte
 }
 
-func (w *watchedConn) Read(p []byte) (int, error) {
-	if time.Since(w.armed) > w.silence/16 { // a deadline costs a timer
-		w.arm()
+func newReader(conn net.Conn, silence time.Duration) *reader {
+	return &reader{conn: conn, silence: silence}
+}
+
+func (r *reader) Read(p []byte) (int, error) {
+	r.extendDeadline()
+	return r.conn.Read(p)
+}
+
+// fill reads until all pieces are full. It reads the clock only once for a TLS record's worth of data.
+func (r *reader) fill(pieces ...[]byte) error {
+	unchecked := cork.RecordSize
+	for _, p := range pieces {
+		for len(p) > 0 {
+			if unchecked >= cork.RecordSize {
+				r.extendDeadline()
+				unchecked = 0
+			}
+			n, err := r.conn.Read(p)
+			if p, unchecked = p[n:], unchecked+n; err != nil && (len(p) > 0 || err != io.EOF) {
+				return err
+			}
+		}
 	}
-	return w.conn.Read(p)
+	return nil
 }
 
-func (w *watchedConn) arm() {
-	w.armed = time.Now()
-	_ = w.conn.SetReadDeadline(w.armed.Add(w.silence)) // the read reports a closed connection
+func (r *reader) extendDeadline() {
+	if time.Since(r.armed) > r.silence/16 { // a deadline costs a timer
+		r.armed = time.Now()
+		_ = r.conn.SetReadDeadline(r.armed.Add(r.silence)) // the read reports a closed connection
+	}
 }

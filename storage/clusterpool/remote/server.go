@@ -1,9 +1,7 @@
 package remote
 
 import (
-	"bufio"
 	"context"
-	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -91,7 +89,7 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error))
 	return s.receive(ctx, r)
 }
 
-func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
+func (s *server) receive(ctx context.Context, r *reader) error {
 	var disk block.Disk
 	batch := make([]*block.Request, 1)
 	for {
@@ -121,7 +119,7 @@ func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 			w.Pieces = w.piece[:]
 		}
 		if f.op == block.Write {
-			if _, err := io.ReadFull(r, w.piece[0]); err != nil {
+			if err := r.fill(w.piece[0]); err != nil {
 				return err
 			}
 		}
@@ -132,7 +130,7 @@ func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 
 // answer sends the results, until one cannot be told or sent, or the connection ends.
 func (s *server) answer() {
-	w := bufio.NewWriterSize(s.conn, writeBuffer)
+	w := newWriter(s.conn)
 	for f := <-s.answers; f != nil; f = <-s.answers {
 		s.parts.Add(-1)
 		s.bytes.Add(-int64(f.frame.dataBytes()))
@@ -143,7 +141,7 @@ func (s *server) answer() {
 		if f.frame.op == ping {
 			f.frame.offset = s.export.Info().Size
 		}
-		err := f.frame.write(w)
+		err := f.frame.write(w.Writer)
 		if f.frame.op == block.Read && f.Err == nil {
 			_, err = w.Write(f.piece[0])
 		}
