@@ -15,6 +15,7 @@ import (
 	"ringo/control/load"
 	"ringo/control/users"
 	"ringo/node"
+	"ringo/node/ups"
 )
 
 // commitTimeout bounds the wait for the cluster to commit a change.
@@ -28,6 +29,8 @@ type Config struct {
 	// Member is the node's part in its cluster; nil if it cannot be in one.
 	Member *member.Member
 	Peers  Peers
+	// Dial reaches the servers that ringo.yaml names, such as that of the UPS.
+	Dial ups.Dialer
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
 	Machine  v1.Machine
@@ -48,6 +51,7 @@ type Control struct {
 	Balancer    *Balancer
 	Maintenance *Maintenance
 	Updater     *Updater
+	Shutdown    *Shutdown
 	Users       *users.Manager
 	Keys        *Keys
 	Audit       *Audit
@@ -81,6 +85,8 @@ func New(c Config) *Control {
 	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
 	x.Host.updater, x.Maintenance.updater = x.Updater, x.Updater
 	e.node.OnClose(x.Updater.cancel)
+	x.Shutdown = &Shutdown{env: e, overview: x.Overview, maintenance: x.Maintenance, ups: &ups.Monitor{Dial: c.Dial, Node: e.node.Config.Node, Log: e.node.Log}}
+	x.Host.shutdown = x.Shutdown
 	x.Exports = &Exports{env: e}
 	e.node.OnClose(x.Exports.closeAll)
 	x.Restores = &Restores{settings: x.Settings}
@@ -96,6 +102,8 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Volumes.Watch(ctx) })
 	running.Go(func() { c.Users.Run(ctx) })
 	running.Go(func() { c.Shared.Run(ctx) })
+	running.Go(func() { c.Shutdown.watchUPS(ctx) })
+	running.Go(func() { c.Shutdown.follow(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
 	return running.Wait
 }

@@ -27,6 +27,7 @@ type Host struct {
 	migrations *Migrations
 	updater    *Updater
 	shared     *Shared
+	shutdown   *Shutdown
 	software   string
 	machine    v1.Machine
 }
@@ -44,7 +45,7 @@ func (h *Host) Status() v1.Node {
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
-		NewVMMachine: h.newVMMachine(),
+		NewVMMachine: h.newVMMachine(), UPS: log.Printable(h.shutdown.ups.Status()),
 	}
 }
 
@@ -113,7 +114,7 @@ func (h *Host) notReady() bool {
 
 // Problems returns the problems of memory, storage, bonds and cluster.
 func (h *Host) Problems() []health.Problem {
-	all := h.node.Problems()
+	all := append(h.node.Problems(), h.shutdown.Problems()...)
 	if m := h.member; m != nil {
 		all = append(all, m.Problems()...)
 		if own := h.node.HeartbeatProblems(); own != nil && !errors.Is(m.View(func(agent.View) {}), member.ErrNoCluster) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/client"
@@ -60,12 +61,17 @@ func (n *Managed) PressPowerButton(ctx context.Context) error {
 	if err := n.Tell("system_powerdown"); err != nil {
 		return err
 	}
-	for ctx.Err() == nil {
+	return n.AwaitPowerOff(ctx)
+}
+
+// AwaitPowerOff waits until the machine is off. QEMU needs the argument -no-shutdown.
+func (n *Managed) AwaitPowerOff(ctx context.Context) error {
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		if said, err := n.Machine.monitor.Load().Ask("info status"); err != nil || strings.Contains(said, "(shutdown)") {
 			return err
 		}
 	}
-	return fmt.Errorf("%s stays on after its power button was pressed", n.Name)
+	return fmt.Errorf("%s stays on", n.Name)
 }
 
 // Tell gives QEMU commands.

@@ -52,6 +52,7 @@
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
+#   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
@@ -136,6 +137,7 @@ packages_of() {
 	drivers) echo kmod xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
+	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
@@ -478,6 +480,12 @@ step_restic() {
 	[ ! -s build/cache/restic/usr/bin/restic ] || return 0
 	is_debian || die "this is not Debian; unpack its package restic into build/cache/restic"
 	unpack_debian restic restic
+}
+
+step_nut() {
+	[ ! -s build/cache/nut/lib/nut/upsd ] || return 0
+	is_debian || die "this is not Debian; unpack its package nut-server into build/cache/nut"
+	unpack_debian nut "nut-server libupsclient6"
 }
 
 step_ceph() {

@@ -21,11 +21,12 @@ func listed[T any](prefix string, keys []key[T]) []string {
 func TestDocsNameEveryKey(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/bundle.md")
 	require.NoError(t, err)
-	nested := map[string]bool{"console": true, "cpuid": true, "cloud-init": true, "disks": true, "cdroms": true, "nics": true, "modules": true, "swap": true, "pci": true}
+	nested := map[string]bool{"console": true, "cpuid": true, "cloud-init": true, "disks": true, "cdroms": true, "nics": true, "modules": true, "swap": true, "ups": true, "pci": true}
 	all := append(listed("", nodeKeys), listed("", vmKeys)...)
 	all = append(all, listed("console.", nodeConsoleKeys)...)
 	all = append(all, listed("console.", vmConsoleKeys)...)
 	all = append(all, listed("swap.", swapKeys)...)
+	all = append(all, listed("ups.", upsKeys)...)
 	all = append(all, listed("cpuid.", cpuidKeys)...)
 	all = append(all, listed("cloud-init.", cloudInitKeys)...)
 	all = append(all, listed("modules[].", moduleKeys)...)
@@ -43,7 +44,7 @@ func TestDocsNameEveryKey(t *testing.T) {
 		}
 	}
 	rows := strings.Count(string(page), "\n| `")
-	require.Equal(t, len(all)-len([]string{"node.console", "node.swap", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.cdroms", "vm.nics", "vm.modules", "node.pci", "vm.pci"}), rows, "docs/reference/bundle.md has a row of a key that is not there")
+	require.Equal(t, len(all)-len([]string{"node.console", "node.swap", "node.ups", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.cdroms", "vm.nics", "vm.modules", "node.pci", "vm.pci"}), rows, "docs/reference/bundle.md has a row of a key that is not there")
 }
 
 func TestTheDemonstrationsAreSound(t *testing.T) {

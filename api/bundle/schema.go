@@ -30,6 +30,7 @@ var nodeKeys = []key[Node]{
 	{"state", func(f field, n *Node) { n.State = f.device() }},
 	{"ntp", func(f field, n *Node) { n.NTP = f.hosts() }},
 	{"syslog", func(f field, n *Node) { n.Syslog = f.syslog() }},
+	{"ups", func(f field, n *Node) { n.UPS = f.ups() }},
 	{"lldp", func(f field, n *Node) { n.LLDP = f.boolean() }},
 	{"resync-rate", func(f field, n *Node) { n.ResyncRate = f.size(1<<20, MaxMemory, 1) }},
 	{"drivers", func(f field, n *Node) { n.Drivers = f.volume() }},

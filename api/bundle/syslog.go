@@ -29,18 +29,21 @@ func (f field) syslog() Syslog {
 	if scheme, after, found := strings.Cut(s, "://"); found {
 		server.Network, rest = strings.ToLower(scheme), strings.TrimSuffix(after, "/")
 	}
-	host, port, err := net.SplitHostPort(rest)
-	if err != nil { // there is no port
-		host, port = strings.TrimSuffix(strings.TrimPrefix(rest, "["), "]"), syslogPort
-	}
-	a, err := netip.ParseAddr(host)
-	n, portErr := strconv.ParseUint(port, 10, 16)
-	switch {
-	case server.Network != "udp" && server.Network != "tcp", portErr != nil, n == 0,
-		err == nil && !isUnicast(a), err != nil && (len(host) > 253 || !isWord(host)):
+	if server.Address, ok = hostPort(rest, syslogPort); !ok || server.Network != "udp" && server.Network != "tcp" {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return Syslog{}
 	}
-	server.Address = net.JoinHostPort(host, port)
 	return server
+}
+
+// hostPort checks HOST or HOST:PORT, and returns the latter.
+func hostPort(s, usualPort string) (string, bool) {
+	host, port, err := net.SplitHostPort(s)
+	if err != nil { // there is no port
+		host, port = strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"), usualPort
+	}
+	a, err := netip.ParseAddr(host)
+	n, portErr := strconv.ParseUint(port, 10, 16)
+	known := err == nil && isUnicast(a) || err != nil && len(host) <= 253 && isWord(host)
+	return net.JoinHostPort(host, port), known && portErr == nil && n != 0
 }

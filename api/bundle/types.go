@@ -24,6 +24,7 @@ type Node struct {
 	ResyncRate uint64   // bytes a second for the resync of mirrors; 0: DefaultResyncRate
 
 	PCI []PCIDevice
+	UPS *UPS // nil: none
 
 	Swap           *Swap  // nil: none
 	MemoryUnbacked uint64 // bytes of dynamic VMs that may be admitted with neither RAM nor swap behind them

@@ -25,6 +25,11 @@ node:
     escape: "^A"
   ntp: [pool.ntp.org, 192.168.1.1]
   syslog: tcp://192.168.1.9
+  ups:
+    server: 192.168.1.9
+    name: rack
+    below: 8m
+    scope: node
   lldp: false
   resync-rate: 200M
   drivers: main/drivers

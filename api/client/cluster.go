@@ -65,6 +65,11 @@ func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/drain", "", d)
 }
 
+// Shutdown begins to shut all guests down and to power all nodes off. It also works on a node without a cluster.
+func (x Cluster) Shutdown(ctx context.Context, s v1.Shutdown) (v1.ShutdownPlan, error) {
+	return call[v1.ShutdownPlan](ctx, x.c, http.MethodPost, "/v1/cluster/shutdown", "", s)
+}
+
 // Resume ends the node's maintenance mode.
 func (x Cluster) Resume(ctx context.Context) error {
 	return x.c.Do(ctx, http.MethodPost, "/v1/cluster/resume", "", nil, nil)

@@ -177,3 +177,15 @@ type BalanceNode struct {
 	CPUBefore    float64 `json:"cpu-before" doc:"percent of one CPU that its VMs used over the last ten minutes"`
 	CPUAfter     float64 `json:"cpu-after"`
 }
+
+// Shutdown asks for an orderly shutdown of the cluster.
+type Shutdown struct {
+	Within int `json:"within,omitempty" doc:"seconds until the nodes are off, from 30 to 7200; 300 if absent"`
+}
+
+// ShutdownPlan is a shutdown that has begun.
+type ShutdownPlan struct {
+	Within    int      `json:"within" doc:"seconds until the nodes are off"`
+	Nodes     []string `json:"nodes" doc:"the nodes that shut down"`
+	Unreached []string `json:"unreached,omitempty" doc:"the nodes that do not answer, and are left as they are"`
+}

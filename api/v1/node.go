@@ -26,6 +26,8 @@ type Node struct {
 
 	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
 
+	UPS string `json:"ups,omitempty" doc:"the state of its UPS, in words"`
+
 	Stateless bool `json:"stateless,omitempty" doc:"the node has no node.state: changes last until it restarts, and it can be installed"`
 	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
 }

@@ -43,6 +43,7 @@ var ErrStopped = errors.New("this node takes no part in the cluster")
 
 // Agent runs the core of one node. Any goroutine may use it.
 type Agent struct {
+	boot   uint64
 	c      Config
 	start  time.Time
 	ctx    context.Context
@@ -76,6 +77,7 @@ func New(c Config) *Agent {
 	o := c.Core
 	o.Boot = binary.LittleEndian.Uint64(seed[:]) | 1
 	o.Rand = rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[8:]), binary.LittleEndian.Uint64(seed[16:])))
+	a.boot = o.Boot
 	a.storage.init(a, o.Boot)
 	stored := *c.Journal.Stored()
 	a.core = core.New(a.now(), o, &stored)
@@ -129,6 +131,9 @@ type View struct {
 	// alone now.
 	Disarmed bool
 }
+
+// Boot identifies this start of the member.
+func (a *Agent) Boot() uint64 { return a.boot }
 
 // View calls f with the current view, which f must not keep or change.
 func (a *Agent) View(f func(View)) error {

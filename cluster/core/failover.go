@@ -20,6 +20,7 @@ func (l *leaderState) assignVMs(c *Core) {
 	for _, v := range c.state.VMs {
 		lost := v.Owner != "" && l.peers[v.Owner] != nil && l.peers[v.Owner].lost
 		switch {
+		case v.On && c.state.Policy.Shutdown != nil:
 		case v.On && (v.Owner == "" || lost):
 			unplaced = append(unplaced, v)
 		case lost:

@@ -61,6 +61,12 @@ func (c *Core) command(d Command) { c.out.Commands = append(c.out.Commands, d) }
 // shouldRun reports whether this node should run a VM.
 func (c *Core) shouldRun(v *state.VM) bool { return v != nil && v.On && v.Owner == c.o.Name }
 
+// awaitsReturn reports whether this node is back from a shutdown of the cluster, which has not ended yet.
+func (c *Core) awaitsReturn() bool {
+	s := c.state.Policy.Shutdown
+	return s != nil && !s.Stops(c.o.Name, c.o.Boot)
+}
+
 // reconcile brings a VM on this node in line with the cluster state.
 func (l *localVMs) reconcile(c *Core, name string) {
 	if c.state == nil {
@@ -69,7 +75,7 @@ func (l *localVMs) reconcile(c *Core, name string) {
 	v, g := c.state.VMs[name], l.byName[name]
 	switch {
 	case g == nil && c.shouldRun(v):
-		if !c.Leased() || l.haltedEpoch[name] == v.Epoch {
+		if !c.Leased() || l.haltedEpoch[name] == v.Epoch || c.awaitsReturn() {
 			l.due[name] = true
 			return
 		}
@@ -169,11 +175,12 @@ func (c *Core) Halted(now Time, vm string) {
 	c.advance()
 }
 
-// Ended reports that a guest has powered off. The VM then stays off.
+// Ended reports that a guest has powered off. The VM then stays off, unless the cluster is shutting down.
 func (c *Core) Ended(now Time, vm string, epoch uint64) {
 	c.now = now
 	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == running {
-		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: true}})
+		off := c.state == nil || c.state.Policy.Shutdown == nil
+		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: off}})
 	}
 	c.advance()
 }

@@ -188,6 +188,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 	var reported bootIDs
 	var allocatable allocatableReports
 	var watched time.Time
+	var returns returnWatch
 	for {
 		select {
 		case <-tick.C:
@@ -232,6 +233,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		}
 		s.syncDefinitions()
 		s.cancelStaleIncoming()
+		s.endShutdown(sessionCtx, &returns)
 		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
 			ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Endpoints: at}}) // retried on the next tick

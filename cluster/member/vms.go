@@ -310,6 +310,9 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if err != nil {
 			return err
 		}
+		if plan, _ := m.Shutdown(); plan != nil && on {
+			return ErrShuttingDown
+		}
 		if v.On == on {
 			return m.waitStopped(ctx, name, on)
 		}

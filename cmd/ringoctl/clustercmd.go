@@ -59,7 +59,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		}),
 	}
 	return group("cluster", "manage the failover cluster", create, r.clusterExportCommand(), r.clusterApplyCommand(),
-		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), r.preferSiteCommand(), r.clusterSetCommand(), remove, addDriversFlag(update),
+		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), r.preferSiteCommand(), r.clusterSetCommand(), r.clusterShutdownCommand(), remove, addDriversFlag(update),
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",

@@ -147,6 +147,9 @@ func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) erro
 				human(h.Used), human(h.Limit), human(h.VMs), human(h.Pools), human(h.Network), human(h.API), human(h.Other)))
 		}
 		factRows(row).Overcommit(n.Memory, n.Load.Dynamic)
+		if n.UPS != "" {
+			row("UPS", n.UPS)
+		}
 		row("uptime", span(n.Uptime))
 		row("clock", n.Time.Local().Format(time.DateTime))
 		row("load", fmt.Sprintf("%.0f%% of one CPU", n.Load.CPU))

@@ -50,6 +50,11 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/shutdown", "shut-down-cluster", "Shut all guests down in order and power all nodes off; what ran starts again with them"),
+		func(ctx context.Context, in *struct{ Body v1.Shutdown }) (*body[v1.ShutdownPlan], error) {
+			plan, err := c.Shutdown.Begin(ctx, userOf(ctx), in.Body)
+			return &body[v1.ShutdownPlan]{Body: plan}, err
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "Leave maintenance mode"),
 		func(ctx context.Context, _ *nothing) (*nothing, error) {
 			return nil, c.Maintenance.Resume(ctx)

@@ -103,7 +103,7 @@ func New(c Config) *Server {
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{
-		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine,
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, Software: c.Software, Machine: c.Machine,
 	})
 	s.api = sync.OnceValue(s.newRoutes)
 	return s

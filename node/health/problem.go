@@ -34,12 +34,14 @@ const (
 	Autostart       Kind = "autostart"
 	Twin            Kind = "twin"
 	DriverVM        Kind = "driver-vm"
+	UPS             Kind = "ups"
+	Shutdown        Kind = "shutdown"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, FenceUnproven, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart, Twin, DriverVM,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart, Twin, DriverVM, UPS, Shutdown,
 	}
 }

@@ -41,6 +41,7 @@ type record struct {
 	RotatedSeal string              `yaml:"rotated-seal,omitempty"` // the seal for a bundle with those keys
 	Trial       *Trial              `yaml:"trial,omitempty"`
 	Transfers   []Transfer          `yaml:"transfers,omitempty"`
+	Running     []string            `yaml:"running,omitempty"`
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -69,6 +70,7 @@ type Store struct {
 	text       []byte       // ringo.yaml as it was stored last
 	migrations []Migration
 	trial      *Trial
+	running    []string
 	inventory  inventory.Inventory
 	identities Identities // replaced only within a Tx
 	nvram      nvrams     // replaced, never changed
@@ -119,7 +121,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	data, err := record{
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
-		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(),
+		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running,
 	}.encode(s.bundle.Config(), text)
 	if err != nil {
 		return err
@@ -176,6 +178,7 @@ func (s *Store) read() (*record, error) {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
 	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
+	s.running = r.Running
 	s.access.Store(&r.Access)
 	s.transfers.Store(&r.Transfers)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})

@@ -44,12 +44,13 @@ type Env struct {
 
 // Manager holds the VMs of a node. It is safe for concurrent use.
 type Manager struct {
-	env     Env
-	ha      HA
-	changed wait.Signal
-	anyHeld atomic.Bool // some VM has failed to stop in time
-	remote  atomic.Pointer[RemoteUsers]
-	closing atomic.Bool
+	env      Env
+	ha       HA
+	changed  wait.Signal
+	recorded atomic.Bool // by RecordRunning
+	anyHeld  atomic.Bool // some VM has failed to stop in time
+	remote   atomic.Pointer[RemoteUsers]
+	closing  atomic.Bool
 
 	mu        sync.Mutex // guards the lists, which are replaced and never changed in place
 	local     []*VM      // in the order of ringo.yaml
@@ -71,20 +72,17 @@ func (m *Manager) HA() *HA { return &m.ha }
 // Load makes the VMs of a bundle, once. It leaves out those that this machine cannot run, and the
 // error returns why.
 func (m *Manager) Load(b *bundle.Bundle) (err error) {
-	byIndex := map[int]*VM{}
-	var all, order []*VM
+	var all []*VM
 	for i := range b.VMs {
 		v, failed := newVM(m, b, &b.VMs[i], nil)
 		if err = errors.Join(err, failed); failed == nil {
 			v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
-			byIndex[i], all = v, append(all, v)
+			all = append(all, v)
 		}
 	}
-	for _, i := range b.StartOrder() {
-		if v := byIndex[i]; v != nil {
-			order = append(order, v)
-		}
-	}
+	ran := m.env.Config.Store().Running()
+	order := slices.DeleteFunc(slices.Clone(all), func(v *VM) bool { return !v.Definition().Autostart && !slices.Contains(ran, v.Name()) })
+	slices.SortStableFunc(order, func(a, b *VM) int { return a.Definition().StartOrder - b.Definition().StartOrder })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.local, m.autostart = all, order
@@ -185,6 +183,9 @@ func (m *Manager) Autostart() {
 			m.changed.Notify()
 			v.log.Logf(log.LevelError, "%v", err)
 		}
+	}
+	if !m.recorded.Load() {
+		_ = m.env.Config.Store().SetRunning(nil) // else they start once more
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringo/hv"
@@ -40,34 +41,83 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 		return err
 	}
 	m.beginClosing()
-	w := m.Watch()
-	defer w.Close()
-	askAll(m.List())
-	timeout := time.NewTimer(ShutdownTimeout)
-	defer timeout.Stop()
-	for waiting := true; waiting && len(m.namesOn()) > 0; {
-		select {
-		case <-w.C: // a live migration that began earlier may have brought a VM
-			askAll(slices.DeleteFunc(slices.Clone(m.List()), func(v *VM) bool {
-				return v.state().phase != running || v.machine().State() != hv.StateRunning
-			}))
-		case <-timeout.C:
-			waiting = false
-		case <-ctx.Done():
-			m.closing.Store(false)
-			return ctx.Err()
-		}
+	all := func(*VM) bool { return true }
+	if err := m.askAndWait(ctx, time.Now().Add(ShutdownTimeout), all); err != nil {
+		m.closing.Store(false)
+		return err
 	}
 	if err := m.AwaitPostCopy(ctx); err != nil { // one may have switched over meanwhile
 		m.closing.Store(false)
 		return err
 	}
-	if left := m.namesOn(); len(left) > 0 {
+	if left := m.namesOn(all); len(left) > 0 {
 		m.env.Log.Warnf("turned off, since they did not shut down in %s: %s", ShutdownTimeout, strings.Join(left, ", "))
 	}
 	for _, v := range m.List() {
 		if err := v.close(); err != nil {
 			v.log.Logf(log.LevelError, "%v", err)
+		}
+	}
+	return nil
+}
+
+// RecordRunning stores which local VMs are on, so that they start with the node. It returns their start orders,
+// the highest first.
+func (m *Manager) RecordRunning() (orders []int) {
+	m.recorded.Store(true)
+	names := slices.Clone(m.env.Config.Store().Running()) // of a start that is not through
+	for _, v := range m.Local() {
+		if IsOn(v.machine().State()) || v.state().phase == restarting {
+			names, orders = append(names, v.Name()), append(orders, v.Definition().StartOrder)
+		}
+	}
+	slices.Sort(names)
+	if err := m.env.Config.Store().SetRunning(slices.Compact(names)); err != nil {
+		m.env.Log.Errorf("only the VMs with autostart will start with the node: %v", err)
+	}
+	slices.Sort(orders)
+	slices.Reverse(orders)
+	return slices.Compact(orders)
+}
+
+// StopGuests asks some guests to shut down, and powers off those that have not by a time.
+func (m *Manager) StopGuests(ctx context.Context, end time.Time, which func(*VM) bool) {
+	if m.askAndWait(ctx, end, which) != nil {
+		return
+	}
+	if left := m.namesOn(which); len(left) > 0 {
+		m.env.Log.Warnf("turned off, since they did not shut down in time: %s", strings.Join(left, ", "))
+	}
+	var all sync.WaitGroup
+	for _, v := range m.List() {
+		if which(v) && (IsOn(v.machine().State()) || v.state().phase == restarting) {
+			all.Go(func() {
+				if err := v.Stop(); err != nil && !errors.Is(err, hv.ErrState) {
+					v.log.Logf(log.LevelError, "%v", err)
+				}
+			})
+		}
+	}
+	all.Wait()
+}
+
+// askAndWait asks some guests to shut down, and returns when they are off, or at a time.
+func (m *Manager) askAndWait(ctx context.Context, end time.Time, which func(*VM) bool) error {
+	w := m.Watch()
+	defer w.Close()
+	askAll(slices.DeleteFunc(m.List(), func(v *VM) bool { return !which(v) }))
+	timeout := time.NewTimer(time.Until(end))
+	defer timeout.Stop()
+	for len(m.namesOn(which)) > 0 {
+		select {
+		case <-w.C: // a live migration that began earlier may have brought a VM
+			askAll(slices.DeleteFunc(m.List(), func(v *VM) bool {
+				return !which(v) || v.state().phase != running || v.machine().State() != hv.StateRunning
+			}))
+		case <-timeout.C:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 	return nil
@@ -101,9 +151,9 @@ func (m *Manager) Close() (err error) {
 	return err
 }
 
-func (m *Manager) namesOn() (names []string) {
+func (m *Manager) namesOn(which func(*VM) bool) (names []string) {
 	for _, v := range m.List() {
-		if IsOn(v.machine().State()) {
+		if which(v) && IsOn(v.machine().State()) {
 			names = append(names, v.Name())
 		}
 	}

@@ -59,12 +59,15 @@ const FeaturePartialExtents = "partial-extents"
 // FeatureSANSessions is known to members that take a SAN with sessions in Policy.Settings.
 const FeatureSANSessions = "san-sessions"
 
+// FeatureShutdown is known to members that keep Policy.Shutdown, and follow it.
+const FeatureShutdown = "shutdown"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions,
+		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown,
 	}
 }
 

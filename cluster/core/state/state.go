@@ -44,6 +44,8 @@ type Policy struct {
 	Failover int `json:"failover,omitempty"`
 	// Settings are the networks, SANs and pools of all nodes, opaque to this package. It needs FeatureSettings.
 	Settings string `json:"settings,omitempty"`
+	// Shutdown is nil while the cluster runs. It needs FeatureShutdown.
+	Shutdown *Shutdown `json:"shutdown,omitempty"`
 }
 
 // Member is a node of the cluster, or a witness.

@@ -26,6 +26,18 @@ export const leave = () => dialog({
 	body: f => f.check("force", "Also if the cluster does not answer"), submit: body => api("POST /v1/cluster/leave", {body}),
 })
 
+export const shutDown = () => dialog({
+	title: "Shut the cluster down?", yes: "Shut down", danger: true, values: {within: "300"},
+	body: f => <>
+		<p>All guests shut down in order, and all nodes power off. This cannot be canceled. The VMs that run now start again with the nodes.</p>
+		{f.select("within", "Off within", [["60", "1 minute"], ["300", "5 minutes"], ["900", "15 minutes"], ["3600", "1 hour"]])}
+	</>,
+	submit: async v => {
+		const {nodes, unreached} = await api("POST /v1/cluster/shutdown", {body: {within: Number(v.within)}})
+		say(`Shutting down: ${nodes.join(", ")}.${unreached ? ` Not reached: ${unreached.join(", ")}.` : ""}`)
+	},
+})
+
 export const remove = ({name}: Member) => warn(`Remove ${name}?`, "It cannot rejoin as the same member. Do not remove a node that is only down for a while.", "Remove",
 	() => api("DELETE /v1/cluster/members/{name}", {name}))
 

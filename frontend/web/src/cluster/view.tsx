@@ -10,7 +10,7 @@ import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table}
 import {migrate, protect, unprotect} from "../vm/actions"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
-import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, update} from "./actions"
+import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, shutDown, update} from "./actions"
 import {addNode} from "./add"
 import {clusterMap} from "./map"
 import {condition, wires} from "./wires"
@@ -99,7 +99,7 @@ export function ClusterView() {
 			<Menu label="More">
 				<Admin run={editSharedSettings}>Edit the shared settings</Admin>
 				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}
-				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={leave}>Leave the cluster</Change>
+				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={shutDown}>Shut down</Change><Change run={leave}>Leave the cluster</Change>
 			</Menu>
 		</Buttons>}</Head>
 		{several && <ClusterMap c={c}/>}<Nodes c={c}/>{several && <Links c={c}/>}<VMs c={c}/>

@@ -62,7 +62,7 @@ export function NodeView() {
 			<Section title="Machine"><Facts list={[
 				["Processor", `${n.machine.cpus} × ${n.machine.processor}`], ["Memory", size(n.machine.memory)],
 				["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`], ["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
-				["Uptime", span(n.uptime)], ["Clock", clock(n.time)], ["Ringo", n.software],
+				["Uptime", span(n.uptime)], ["Clock", clock(n.time)], ["Ringo", n.software], ["UPS", n.ups],
 			]}/></Section>
 			<Health health={n.health}/>
 		</div>

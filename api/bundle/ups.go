@@ -1,0 +1,56 @@
+package bundle
+
+import (
+	"crypto/x509"
+	"time"
+)
+
+// UPS is the uninterruptible power supply of a node, as a server of Network UPS Tools knows it.
+type UPS struct {
+	Server string        // HOST:PORT
+	Name   string        // on the server
+	CA     string        // the certificates in PEM format by which TLS verifies the server; "": no TLS
+	Below  time.Duration // the battery runtime below which the shutdown begins
+	Scope  UPSScope
+}
+
+// UPSScope is what shuts down when a battery runs low.
+type UPSScope string
+
+// The scopes.
+const (
+	UPSCluster UPSScope = "cluster"
+	UPSNode    UPSScope = "node"
+)
+
+var upsKeys = []key[UPS]{
+	{"server", func(f field, u *UPS) {
+		const what = "the name or IP address of a NUT server, such as 192.168.1.9 or nas.example.org:3493"
+		if s, ok := f.scalar(what); ok {
+			if u.Server, ok = hostPort(s, "3493"); !ok {
+				f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+			}
+		}
+	}},
+	{"name", func(f field, u *UPS) { u.Name = f.word(63) }},
+	{"ca", func(f field, u *UPS) {
+		const what = "certificates in PEM format, from -----BEGIN CERTIFICATE----- on"
+		if u.CA = f.text(what); !x509.NewCertPool().AppendCertsFromPEM([]byte(u.CA)) {
+			f.problem(ErrValue, "expected %s", what)
+		}
+	}},
+	{"below", func(f field, u *UPS) { u.Below = f.duration(24 * time.Hour) }},
+	{"scope", func(f field, u *UPS) { u.Scope = choice(f, UPSCluster, UPSNode) }},
+}
+
+// ups reads node.ups; nil if it is empty.
+func (f field) ups() *UPS {
+	if f.absent() {
+		return nil
+	}
+	u := &UPS{Below: 10 * time.Minute, Scope: UPSCluster}
+	if lines := mapping(f, upsKeys, u); lines != nil && (lines["server"] == 0 || lines["name"] == 0) {
+		f.problem(ErrMissing, "it needs server and name, as in upsc NAME@SERVER")
+	}
+	return u
+}

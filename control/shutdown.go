@@ -1,0 +1,154 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/internal/wait"
+	"ringo/node/health"
+	"ringo/node/log"
+	"ringo/node/ups"
+)
+
+// The time from the beginning of a shutdown to the power-off.
+const (
+	defaultWithin = 5 * time.Minute
+	minWithin     = 30 * time.Second
+	maxWithin     = 2 * time.Hour
+	// closeTime is the part of it in which guests are powered off and storage is closed.
+	closeTime = 10 * time.Second
+)
+
+// Shutdown powers a whole cluster or a single node off in order, on request or when its UPS runs low.
+type Shutdown struct {
+	*env
+	overview    *Overview
+	maintenance *Maintenance
+	ups         *ups.Monitor
+	alone       atomic.Pointer[state.Shutdown] // of this node, without a cluster
+}
+
+// Begin starts the shutdown of all nodes that answer, or of a node without a cluster. It cannot be canceled.
+func (s *Shutdown) Begin(ctx context.Context, u User, b v1.Shutdown) (v1.ShutdownPlan, error) {
+	within := time.Duration(min(max(b.Within, -1), 1<<30)) * time.Second
+	if b.Within == 0 {
+		within = defaultWithin
+	}
+	if within < minWithin || within > maxWithin {
+		return v1.ShutdownPlan{}, fault.New(fault.Invalid, fmt.Sprintf("within: found %d seconds, expected %v to %v", b.Within, minWithin, maxWithin), "")
+	}
+	return s.begin(ctx, state.Shutdown{Reason: "asked for by " + u.Name, Within: within})
+}
+
+func (s *Shutdown) begin(ctx context.Context, plan state.Shutdown) (done v1.ShutdownPlan, err error) {
+	done.Within = int(plan.Within / time.Second)
+	if s.member == nil || errors.Is(s.member.View(func(agent.View) {}), member.ErrNoCluster) {
+		s.alone.CompareAndSwap(nil, &plan)
+		done.Nodes = []string{s.keys.Name}
+		return done, nil
+	}
+	if !s.leased() {
+		return done, fault.New(fault.Conflict, "this node is cut off, or the cluster has no quorum", "power each node off with ringoctl node poweroff")
+	}
+	s.overview.Invalidate()
+	c, err := s.overview.Get(ctx, s.systemUser())
+	if err != nil {
+		return done, err
+	}
+	for _, m := range c.Members {
+		switch {
+		case m.Witness:
+		case m.Problem != "" && !s.heard(m.Name):
+			done.Unreached = append(done.Unreached, m.Name)
+		default:
+			done.Nodes = append(done.Nodes, m.Name)
+		}
+	}
+	return done, s.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.BeginShutdown(ctx, plan, done.Nodes) })
+}
+
+// heard reports whether a node answers heartbeats. A power cut may have taken the management network only.
+func (s *Shutdown) heard(node string) bool {
+	return slices.ContainsFunc(s.member.Links(), func(l member.Link) bool { return l.Peer == node && l.State.String() == v1.LinkUp })
+}
+
+// batteryLow begins a shutdown: of this node alone if the cluster cannot decide on one.
+func (s *Shutdown) batteryLow(ctx context.Context, u bundle.UPS, r ups.Reading) {
+	if plan, _ := s.current(); plan != nil {
+		return
+	}
+	plan := state.Shutdown{Reason: fmt.Sprintf("the UPS %s of %s is %v", u.Name, s.keys.Name, r), Within: 2 * time.Minute, UPS: true}
+	if r.Runtime >= 0 {
+		plan.Within = min(max(r.Runtime/2, minWithin), defaultWithin)
+	}
+	if u.Scope == bundle.UPSNode {
+		s.local.Log.Logf(log.LevelWarn, "the node migrates its HA VMs away: %s", plan.Reason)
+		plan.Within /= 2
+		draining, cancel := context.WithTimeout(ctx, plan.Within)
+		s.maintenance.evacuate(draining, s.systemUser(), func(_, _ uint64) {})
+		cancel()
+	} else if _, err := s.begin(ctx, plan); err == nil || errors.Is(err, member.ErrShuttingDown) {
+		return
+	} else {
+		s.local.Log.Logf(log.LevelError, "the cluster cannot shut down, so this node does that alone: %s", fault.Summary(err))
+	}
+	s.alone.CompareAndSwap(nil, &plan)
+}
+
+// current returns the shutdown that this node has to follow, or nil, and whether it is the cluster's.
+func (s *Shutdown) current() (plan *state.Shutdown, together bool) {
+	if s.member != nil {
+		if plan, stops := s.member.Shutdown(); stops {
+			return plan, true
+		}
+	}
+	return s.alone.Load(), false
+}
+
+// Problems are those of the UPS, and a shutdown that is under way.
+func (s *Shutdown) Problems() []health.Problem {
+	all := s.ups.Problems()
+	if plan, _ := s.current(); plan != nil {
+		return append(all, health.Problem{Kind: health.Shutdown, Text: "the node is shutting down: " + plan.Reason})
+	}
+	if s.member != nil {
+		if plan, _ := s.member.Shutdown(); plan != nil {
+			all = append(all, health.Problem{Kind: health.Shutdown, Text: "the cluster was shut down, and starts its VMs when all nodes are back, or two minutes after it has quorum"})
+		}
+	}
+	return all
+}
+
+// watchUPS polls the UPS until ctx ends.
+func (s *Shutdown) watchUPS(ctx context.Context) {
+	s.ups.Run(ctx, func(u bundle.UPS, r ups.Reading) { s.batteryLow(ctx, u, r) })
+}
+
+// follow waits for a shutdown, and carries out this node's part.
+func (s *Shutdown) follow(ctx context.Context) {
+	for wait.Sleep(ctx, replyDelay) {
+		if plan, together := s.current(); plan != nil {
+			s.local.Log.Logf(log.LevelWarn, "the node shuts down within %v: %s", plan.Within, plan.Reason)
+			s.maintenance.updater.cancel()
+			(&stopping{env: s.env, plan: plan, together: together, end: time.Now().Add(plan.Within - closeTime)}).run(ctx)
+			last := s.node.PowerOff
+			if plan.UPS && s.ups.OnMains(ctx) {
+				last = s.node.Restart // the power will not drop, so nothing else would turn the machine on
+			}
+			if wait.Sleep(ctx, replyDelay) {
+				s.local.Log.Logf(log.LevelError, "%v", last(ctx))
+			}
+			return
+		}
+	}
+}
