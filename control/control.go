@@ -85,7 +85,10 @@ func New(c Config) *Control {
 	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
 	x.Host.updater, x.Maintenance.updater = x.Updater, x.Updater
 	e.node.OnClose(x.Updater.cancel)
-	x.Shutdown = &Shutdown{env: e, overview: x.Overview, maintenance: x.Maintenance, ups: &ups.Monitor{Dial: c.Dial, Node: e.node.Config.Node, Log: e.node.Log}}
+	x.Shutdown = &Shutdown{
+		env: e, overview: x.Overview, maintenance: x.Maintenance, batteryEnd: make(chan time.Time, 1),
+		ups: &ups.Monitor{Dial: c.Dial, Node: e.node.Config.Node, Log: e.node.Log},
+	}
 	x.Host.shutdown = x.Shutdown
 	x.Exports = &Exports{env: e}
 	e.node.OnClose(x.Exports.closeAll)

@@ -36,6 +36,7 @@ type Shutdown struct {
 	maintenance *Maintenance
 	ups         *ups.Monitor
 	alone       atomic.Pointer[state.Shutdown] // of this node, without a cluster
+	batteryEnd  chan time.Time                 // by when a shutdown that is under way has to end instead
 }
 
 // Begin starts the shutdown of all nodes that answer, or of a node without a cluster. It cannot be canceled.
@@ -84,12 +85,18 @@ func (s *Shutdown) heard(node string) bool {
 
 // batteryLow begins a shutdown: of this node alone if the cluster cannot decide on one.
 func (s *Shutdown) batteryLow(ctx context.Context, u bundle.UPS, r ups.Reading) {
-	if plan, _ := s.current(); plan != nil {
-		return
-	}
 	plan := state.Shutdown{Reason: fmt.Sprintf("the UPS %s of %s is %v", u.Name, s.keys.Name, r), Within: 2 * time.Minute, UPS: true}
 	if r.Runtime >= 0 {
 		plan.Within = min(max(r.Runtime/2, minWithin), defaultWithin)
+	}
+	if current, _ := s.current(); current != nil {
+		if !current.UPS {
+			select {
+			case s.batteryEnd <- time.Now().Add(plan.Within):
+			default:
+			}
+		}
+		return
 	}
 	if u.Scope == bundle.UPSNode {
 		s.local.Log.Logf(log.LevelWarn, "the node migrates its HA VMs away: %s", plan.Reason)
@@ -140,15 +147,37 @@ func (s *Shutdown) follow(ctx context.Context) {
 		if plan, together := s.current(); plan != nil {
 			s.local.Log.Logf(log.LevelWarn, "the node shuts down within %v: %s", plan.Within, plan.Reason)
 			s.maintenance.updater.cancel()
-			(&stopping{env: s.env, plan: plan, together: together, end: time.Now().Add(plan.Within - closeTime)}).run(ctx)
-			last := s.node.PowerOff
-			if plan.UPS && s.ups.OnMains(ctx) {
-				last = s.node.Restart // the power will not drop, so nothing else would turn the machine on
-			}
+			x := &stopping{env: s.env, plan: plan, together: together, off: time.Now().Add(plan.Within - replyDelay)}
+			s.stopGuests(ctx, x)
+			// On mains the power will not drop, so nothing would turn the machine on.
+			asking, cancel := context.WithDeadline(ctx, x.off.Add(-closeTime/4))
+			restart := plan.UPS && s.ups.OnMains(asking)
+			cancel()
 			if wait.Sleep(ctx, replyDelay) {
-				s.local.Log.Logf(log.LevelError, "%v", last(ctx))
+				s.local.Log.Logf(log.LevelError, "%v", s.node.EndBy(ctx, x.off, restart))
 			}
 			return
 		}
+	}
+}
+
+// stopGuests runs the stages, and begins them anew with less time if the battery runs low meanwhile.
+func (s *Shutdown) stopGuests(ctx context.Context, x *stopping) {
+	first, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan struct{})
+	go func() { x.run(first); close(done) }()
+	select {
+	case <-done:
+	case end := <-s.batteryEnd:
+		if !end.Before(x.off) {
+			<-done
+			return
+		}
+		cancel()
+		<-done
+		s.local.Log.Logf(log.LevelWarn, "the battery of the UPS is low, so the node shuts down within %v", time.Until(end).Round(time.Second))
+		x.off = end
+		x.run(ctx)
 	}
 }

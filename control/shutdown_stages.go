@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -18,51 +19,71 @@ type stopping struct {
 	*env
 	plan     *state.Shutdown
 	together bool
-	end      time.Time
-	left     int // stages
+	off      time.Time // when the machine has to be off
+	left     int       // stages
 	reported int
 }
 
 func (x *stopping) run(ctx context.Context) {
-	orders := x.node.VMs.RecordRunning()
-	var priorities []int
-	if x.together {
-		priorities = x.plan.Priorities
-	}
+	orders, priorities := x.node.VMs.BeginStopping(!x.together), x.priorities()
 	x.left = len(priorities) + max(len(orders), 1)
 	for i, p := range priorities {
 		known, _ := x.haVMs()
 		upTo := func(p int) func(*vm.VM) bool {
 			return func(v *vm.VM) bool { return v.IsHA() && known[v.Name()].Priority <= p }
 		}
-		end := x.nextStage()
-		x.node.VMs.StopGuests(ctx, end, upTo(p))
-		done := i + 1
-		for done < len(priorities) && !slices.ContainsFunc(x.node.VMs.List(), upTo(priorities[done])) {
-			done++
-		}
-		x.keepStep(ctx, done, i+1, end)
+		x.stage(ctx, upTo(p), func(ctx context.Context) {
+			done := i + 1
+			for done < len(priorities) && !slices.ContainsFunc(x.node.VMs.List(), upTo(priorities[done])) {
+				done++
+			}
+			x.keepStep(ctx, done, i+1)
+		})
 	}
 	for _, order := range orders {
-		x.node.VMs.StopGuests(ctx, x.nextStage(), func(v *vm.VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order })
+		x.stage(ctx, func(v *vm.VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order }, func(context.Context) {})
 	}
-	// Without the cluster's shutdown, an HA VM that stopped now would count as turned off.
-	x.node.VMs.StopGuests(ctx, x.end, func(v *vm.VM) bool { return x.together || !v.IsHA() })
-	if x.together { // the VMs of others may write to this node's disks, or through it
-		x.keepStep(ctx, len(priorities)+1, len(priorities)+1, x.end)
-	}
+	// The VMs of others may write to this node's disks, or through it.
+	x.stage(ctx, func(*vm.VM) bool { return true }, func(ctx context.Context) { x.keepStep(ctx, len(priorities)+1, len(priorities)+1) })
 }
 
-func (x *stopping) nextStage() time.Time {
-	x.left--
-	return time.Now().Add(time.Until(x.end) / time.Duration(x.left+1))
+// priorities are the cluster's, or else those of the HA VMs on this node.
+func (x *stopping) priorities() (all []int) {
+	if x.together {
+		return x.plan.Priorities
+	}
+	for _, v := range x.node.VMs.List() {
+		if v.IsHA() {
+			if k := x.member.VM(v.Name()); k != nil {
+				all = append(all, k.Priority)
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
-// keepStep reports the stages that this node has done, and waits until all nodes have done some. It waits a
-// little beyond end, when the others power their guests off.
-func (x *stopping) keepStep(ctx context.Context, done, awaited int, end time.Time) {
-	ctx, cancel := context.WithDeadline(ctx, end.Add(closeTime/2))
+// stage stops some guests within their share of the time, and then calls after. Both may take a little longer,
+// since guests are powered off only then, but not so long that later stages get no time.
+func (x *stopping) stage(ctx context.Context, which func(*vm.VM) bool, after func(context.Context)) {
+	if ctx.Err() != nil {
+		return
+	}
+	share := max(time.Until(x.off)-closeTime, 0) / time.Duration(max(x.left, 1))
+	end, limit := time.Now().Add(share), x.off.Add(-closeTime/2)
+	if x.left--; x.left > 0 {
+		limit = end.Add(min(share/2, closeTime/2))
+	}
+	ctx, cancel := context.WithDeadline(ctx, limit)
 	defer cancel()
+	x.node.VMs.StopGuests(ctx, end, which)
+	if x.together && !errors.Is(ctx.Err(), context.Canceled) {
+		after(ctx)
+	}
+}
+
+// keepStep reports the stages that this node has done, and waits until all nodes have done some, or ctx ends.
+func (x *stopping) keepStep(ctx context.Context, done, awaited int) {
 	var behind []string
 	for ok := true; ok; ok = wait.Sleep(ctx, 100*time.Millisecond) {
 		if !x.leased() {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 )
 
 // ErrStillOn says that the machine did not power off when told to.
@@ -21,6 +23,20 @@ func (n *Node) Restart(ctx context.Context) error {
 		return fmt.Errorf("%w: it has no way to restart the machine", ErrHost)
 	}
 	return n.shutDown(ctx, "restarting", n.host.Restart)
+}
+
+// EndBy is PowerOff, or Restart if the machine can, that does not wait for VMs and storage beyond a time.
+func (n *Node) EndBy(ctx context.Context, end time.Time, restart bool) error {
+	what, last := "powering off", n.host.PowerOff
+	if restart && n.host.Restart != nil {
+		what, last = "restarting", n.host.Restart
+	}
+	last = sync.OnceFunc(last)
+	defer time.AfterFunc(time.Until(end), func() {
+		n.Log.Errorf("%s although VMs or storage are not closed: the time is over", what)
+		last()
+	}).Stop()
+	return n.shutDown(ctx, what, last)
 }
 
 func (n *Node) shutDown(ctx context.Context, what string, last func()) error {

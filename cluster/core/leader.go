@@ -31,6 +31,7 @@ type leaderState struct {
 	disarmed       bool // so the voters may change
 	unschedulable  map[string]bool
 	refusals       map[string]*refusals
+	returns        returnWatch
 }
 
 // refusals records the nodes that refused one VM.
@@ -62,7 +63,7 @@ type renewal struct {
 }
 
 func newLeaderState(c *Core) *leaderState {
-	return &leaderState{term: c.term, since: c.now, peers: map[string]*peer{}, losingVMs: map[string]bool{}, unschedulable: map[string]bool{}, refusals: map[string]*refusals{}}
+	return &leaderState{term: c.term, since: c.now, returns: returnWatch{lastOn: c.now, lastMissing: c.now}, peers: map[string]*peer{}, losingVMs: map[string]bool{}, unschedulable: map[string]bool{}, refusals: map[string]*refusals{}}
 }
 
 func (l *leaderState) peer(name string) *peer {
@@ -207,6 +208,7 @@ func (l *leaderState) reconcile(c *Core) {
 	for _, name := range c.state.Names() {
 		l.checkLiveness(c, name)
 	}
+	l.returns.check(c)
 	l.assignVMs(c)
 	l.reconcileVoters(c)
 	l.transferLeadership(c)

@@ -171,7 +171,7 @@ func (s *session) logNotice(n core.Notice) {
 		s.refused = n.Text
 		s.mu.Unlock()
 		log.Warnf(format, n)
-	case core.Recovered, core.Rejoining, core.WonTieBreak:
+	case core.Recovered, core.Rejoining, core.WonTieBreak, core.Restarted:
 		log.Infof(format, n)
 	case core.Lost, core.Halted:
 		log.Errorf(format, n)
@@ -188,7 +188,6 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 	var reported bootIDs
 	var allocatable allocatableReports
 	var watched time.Time
-	var returns returnWatch
 	for {
 		select {
 		case <-tick.C:
@@ -233,7 +232,6 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		}
 		s.syncDefinitions()
 		s.cancelStaleIncoming()
-		s.endShutdown(sessionCtx, &returns)
 		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
 			ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Endpoints: at}}) // retried on the next tick

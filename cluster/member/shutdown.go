@@ -4,19 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
-	"time"
 
-	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
-)
-
-const (
-	// returnTime is how long a cluster with quorum waits for the other nodes after a shutdown. VMs that started
-	// without them would make the mirror legs on their disks stale.
-	returnTime = 2 * time.Minute
-	// settleTime lets the last node open its LUNs.
-	settleTime = 5 * time.Second
 )
 
 // ErrShuttingDown refuses what cannot be done between a shutdown of the cluster and the return of its nodes.
@@ -38,6 +29,11 @@ func (m *Member) BeginShutdown(ctx context.Context, plan state.Shutdown, nodes [
 		}
 		next := plan
 		next.Nodes = map[string]state.Stopping{}
+		if last := st.Policy.Shutdown; last != nil { // its nodes are still awaited afterwards
+			for name, n := range last.Nodes {
+				next.Nodes[name] = state.Stopping{Boot: n.Boot, Stages: math.MaxInt32}
+			}
+		}
 		for _, name := range nodes {
 			if x := st.Members[name]; x != nil {
 				next.Nodes[name] = state.Stopping{Boot: x.Boot}
@@ -95,44 +91,8 @@ func (s *session) changeShutdown(ctx context.Context, change func(*state.State) 
 	}
 }
 
-// returnWatch tells the leader when a shutdown is over.
-type returnWatch struct {
-	lastOn, lastMissing time.Time // when a node had not powered off yet; when one was not back
-}
-
-// over is asked regularly on every member.
-func (w *returnWatch) over(v agent.View, self string, now time.Time) bool {
-	plan := v.Policy.Shutdown
-	if plan == nil || v.Leader != self || w.lastOn.IsZero() {
-		w.lastOn, w.lastMissing = now, now
-		return false
-	}
-	for name := range plan.Nodes {
-		switch m, lost := v.Members[name], slices.Contains(v.Lost, name); {
-		case m == nil:
-		case lost:
-			w.lastMissing = now
-		case plan.Stops(name, m.Boot):
-			w.lastOn, w.lastMissing = now, now
-		}
-	}
-	return now.Sub(w.lastMissing) >= settleTime || now.Sub(w.lastOn) >= returnTime
-}
-
-// endShutdown lets the VMs start again, if the time has come.
-func (s *session) endShutdown(ctx context.Context, w *returnWatch) {
-	var p *state.Policy
-	_ = s.agent.View(func(v agent.View) {
-		if v.State != nil && w.over(v, s.m.Self(), time.Now()) {
-			p = new(v.Policy)
-		}
-	})
-	if p == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if p.Shutdown = nil; s.agent.Propose(ctx, state.Change{Policy: p}) == nil { // else at the next call
-		s.m.c.Node.Log.Infof("cluster %s: is back after its shutdown, and starts the VMs that were on", s.name())
-	}
+// AwaitsNodes implements vm.Cluster.
+func (s *session) AwaitsNodes() (yes bool) {
+	s.host.view(func(st *state.State) { yes = st.Policy.Shutdown != nil })
+	return yes
 }

@@ -37,6 +37,8 @@ type Cluster interface {
 	Check(vm string, definition []byte) error
 	// CheckDiskMove returns an error if HA VMs cannot move disks.
 	CheckDiskMove() error
+	// AwaitsNodes reports whether the cluster has shut down, and its nodes are not back yet.
+	AwaitsNodes() bool
 	// WriterOf returns the cluster's configured writer of a LUN; empty if there is none.
 	WriterOf(lun string) string
 	// VolumeUsers returns the VMs whose definitions name each volume of a cluster pool.

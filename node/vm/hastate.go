@@ -129,7 +129,7 @@ func (s *haState) reportOff() { s.report(true) }
 
 func (s *haState) report(always bool) {
 	v := s.vm
-	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.Open() != nil || v.manager.ha.isPinned(v.Name()) {
+	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.hidesStops() || v.manager.ha.isPinned(v.Name()) {
 		return
 	}
 	v.mu.Lock()

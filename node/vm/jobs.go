@@ -112,7 +112,7 @@ func (o *Outgoing) Stay() error { return o.vm.operate(o.stay) }
 
 // ShutDownIfClosing is called after Stay, because the node's shutdown request does not reach a frozen VM.
 func (o *Outgoing) ShutDownIfClosing() error {
-	if o.vm.manager.Open() == nil {
+	if !o.vm.manager.closing.Load() {
 		return nil
 	}
 	return askToShutDown(o.vm)

@@ -47,7 +47,8 @@ type Manager struct {
 	env      Env
 	ha       HA
 	changed  wait.Signal
-	recorded atomic.Bool // by RecordRunning
+	stopping atomic.Bool // since BeginStopping
+	keepsHA  atomic.Bool // the cluster is not told of HA VMs that stop
 	anyHeld  atomic.Bool // some VM has failed to stop in time
 	remote   atomic.Pointer[RemoteUsers]
 	closing  atomic.Bool
@@ -184,7 +185,7 @@ func (m *Manager) Autostart() {
 			v.log.Logf(log.LevelError, "%v", err)
 		}
 	}
-	if !m.recorded.Load() {
+	if !m.stopping.Load() {
 		_ = m.env.Config.Store().SetRunning(nil) // else they start once more
 	}
 }

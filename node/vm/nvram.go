@@ -179,7 +179,7 @@ func (n *NVRAM) Sync() error {
 	} else {
 		n.report("UEFI variables", err)
 	}
-	if n.vm.manager.Open() == nil {
+	if !n.vm.manager.closing.Load() {
 		n.changed()
 	}
 	return err

@@ -40,7 +40,7 @@ func (v *VM) start() error {
 	if l.deleted {
 		return errDeleted(v)
 	}
-	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v)); err != nil {
+	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v), v.manager.ha.checkReturned(v)); err != nil {
 		return err
 	}
 	v.memory.discardCrash()

@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,14 +12,26 @@ import (
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/storage/clusterpool"
 )
 
 // Open returns errdefs.ErrClosing while the node powers off, and nil otherwise.
 func (m *Manager) Open() error {
-	if m.closing.Load() {
+	if m.closing.Load() || m.stopping.Load() {
 		return errdefs.ErrClosing
 	}
 	return nil
+}
+
+// hidesStops reports whether an HA VM that stops now has to stay on for the cluster.
+func (m *Manager) hidesStops() bool { return m.closing.Load() || m.keepsHA.Load() }
+
+// checkReturned keeps a local VM from a cluster volume while nodes that may have its mirror legs are awaited.
+func (h *HA) checkReturned(v *VM) error {
+	if c := h.member(); c == nil || v.IsHA() || !slices.ContainsFunc(v.Definition().Disks, h.manager.InClusterPool) || !c.AwaitsNodes() {
+		return nil
+	}
+	return fmt.Errorf("VM %s: its cluster volumes are %w: the cluster waits for its nodes to return", v.Name(), clusterpool.ErrUnavailable)
 }
 
 // beginClosing prevents further starts of VMs.
@@ -61,28 +74,44 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 	return nil
 }
 
-// RecordRunning stores which local VMs are on, so that they start with the node. It returns their start orders,
-// the highest first.
-func (m *Manager) RecordRunning() (orders []int) {
-	m.recorded.Store(true)
-	names := slices.Clone(m.env.Config.Store().Running()) // of a start that is not through
+// recordTime is how long the guests' shutdown waits for the disk of the settings.
+const recordTime = 2 * time.Second
+
+// BeginStopping prevents all further starts and incoming migrations, and stores which local VMs are on, so that
+// they start with the node. It returns their start orders, the highest first. alone says that the cluster goes on,
+// for which an HA VM that stops would count as turned off.
+func (m *Manager) BeginStopping(alone bool) (orders []int) {
+	m.keepsHA.Store(alone)
+	m.stopping.Store(true)
+	var names []string
 	for _, v := range m.Local() {
 		if IsOn(v.machine().State()) || v.state().phase == restarting {
 			names, orders = append(names, v.Name()), append(orders, v.Definition().StartOrder)
 		}
 	}
-	slices.Sort(names)
-	if err := m.env.Config.Store().SetRunning(slices.Compact(names)); err != nil {
-		m.env.Log.Errorf("only the VMs with autostart will start with the node: %v", err)
+	stored := make(chan struct{})
+	go func() {
+		defer close(stored)
+		all := slices.Concat(names, m.env.Config.Store().Running()) // of a start that is not through
+		slices.Sort(all)
+		if err := m.env.Config.Store().SetRunning(slices.Compact(all)); err != nil {
+			m.env.Log.Errorf("only the VMs with autostart will start with the node: %v", err)
+		}
+	}()
+	select {
+	case <-stored:
+	case <-time.After(recordTime):
+		m.env.Log.Warnf("the list of running VMs is not stored yet, so only those with autostart may start with the node")
 	}
 	slices.Sort(orders)
 	slices.Reverse(orders)
 	return slices.Compact(orders)
 }
 
-// StopGuests asks some guests to shut down, and powers off those that have not by a time.
+// StopGuests asks some guests to shut down, and powers off those that have not by a time. It waits for that until
+// the deadline of ctx. If ctx is canceled, the guests stay on.
 func (m *Manager) StopGuests(ctx context.Context, end time.Time, which func(*VM) bool) {
-	if m.askAndWait(ctx, end, which) != nil {
+	if errors.Is(m.askAndWait(ctx, end, which), context.Canceled) {
 		return
 	}
 	if left := m.namesOn(which); len(left) > 0 {
@@ -98,20 +127,25 @@ func (m *Manager) StopGuests(ctx context.Context, end time.Time, which func(*VM)
 			})
 		}
 	}
-	all.Wait()
+	off := make(chan struct{})
+	go func() { all.Wait(); close(off) }()
+	select {
+	case <-off:
+	case <-ctx.Done():
+	}
 }
 
 // askAndWait asks some guests to shut down, and returns when they are off, or at a time.
 func (m *Manager) askAndWait(ctx context.Context, end time.Time, which func(*VM) bool) error {
 	w := m.Watch()
 	defer w.Close()
-	askAll(slices.DeleteFunc(m.List(), func(v *VM) bool { return !which(v) }))
+	askAll(ctx, slices.DeleteFunc(m.List(), func(v *VM) bool { return !which(v) }))
 	timeout := time.NewTimer(time.Until(end))
 	defer timeout.Stop()
 	for len(m.namesOn(which)) > 0 {
 		select {
 		case <-w.C: // a live migration that began earlier may have brought a VM
-			askAll(slices.DeleteFunc(m.List(), func(v *VM) bool {
+			askAll(ctx, slices.DeleteFunc(m.List(), func(v *VM) bool {
 				return !which(v) || v.state().phase != running || v.machine().State() != hv.StateRunning
 			}))
 		case <-timeout.C:
@@ -124,7 +158,7 @@ func (m *Manager) askAndWait(ctx context.Context, end time.Time, which func(*VM)
 }
 
 // askAll asks one guest after the other to shut down.
-func askAll(vms []*VM) {
+func askAll(ctx context.Context, vms []*VM) {
 	for _, v := range vms {
 		asked := make(chan struct{})
 		go func() {
@@ -136,6 +170,7 @@ func askAll(vms []*VM) {
 		}()
 		select {
 		case <-asked:
+		case <-ctx.Done():
 		case <-time.After(powerOffGrace): // its guest has reset itself, and waits for memory
 		}
 	}
