@@ -48,6 +48,9 @@ func (s *session) SetIdentity(name, id string) error {
 
 // Claim implements vm.Cluster.
 func (s *session) Claim(name string, epoch uint64) error {
+	if s.AwaitsNodes() {
+		return ErrShuttingDown
+	}
 	if err := s.require(state.FeatureClusterPools, "cannot revert an HA VM that is off; start it first"); err != nil {
 		return err
 	}

@@ -33,7 +33,11 @@ func runWithPool(w *world, seed uint64) {
 	w.installOnPool()
 	a := &poolAdmin{w.newAdmin(), newSnapshots(w.guests[w.rand.IntN(3)])}
 	a.disturb(seed, a.act, a.randomPoolFault)
-	w.inTurn(a.recover, a.awaitWhole, a.maintain, a.awaitWhole, a.loseOne, a.recover, a.awaitWhole, a.check)
+	w.inTurn(a.recover, a.awaitWhole, a.maintain, a.awaitWhole, a.loseOne, a.recover, a.awaitWhole)
+	if seed%3 == 0 { // last, so that it changes nothing before it
+		w.inTurn(a.shutDownCluster, a.recover, a.awaitWhole)
+	}
+	w.inTurn(a.check)
 }
 
 // act begins an action on the pool's volumes, or any other.

@@ -193,3 +193,41 @@ func TestWitnessEndsShutdown(t *testing.T) {
 		w.mustWrite(40*time.Second, g)
 	})
 }
+
+// TestRevertAfterShutdown: a revert turns an HA VM on for a moment, which a power cut must not make last.
+func TestRevertAfterShutdown(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a := w.machines[0]
+		g := w.protectedGuest(a, mirroredVM, 2)
+		path := "/v1/vms/" + g.name
+		w.must(a, http.MethodPost, path+"/snapshots", v1.NewSnapshot{Name: "s"})
+		w.must(a, http.MethodPost, path+"/stop", nil)
+		w.shutDown(a, 30)
+		w.awaitPowerOff(30*time.Second, w.machines)
+		startAll(w.machines[:2]...)
+		time.Sleep(20 * time.Second)
+		require.ErrorContains(t, w.ask(a, http.MethodPost, path+"/snapshots/s/revert", nil), "waits for its nodes")
+		require.False(t, a.up.Load().member.VM(g.name).On)
+	})
+}
+
+func TestShutdownWithoutCluster(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a := w.machines[2]
+		w.addDeafKernel()
+		w.must(a, http.MethodPost, "/v1/cluster/leave", v1.LeaveCluster{})
+		for name, kernel := range map[string]string{"hung": "deaf", "paused": "talk", "off": "talk"} {
+			w.startLocal(a, name, kernel, 0)
+		}
+		w.must(a, http.MethodPost, "/v1/vms/paused/pause", nil)
+		w.must(a, http.MethodPost, "/v1/vms/off/stop", nil)
+		w.shutDown(a, 30)
+		w.awaitPowerOff(30*time.Second, []*machine{a})
+		a.start()
+		time.Sleep(time.Minute)
+		require.True(t, w.runsOn("hung") == a && w.runsOn("paused") == a && w.runsOn("off") == nil)
+		require.EqualValues(t, 1, a.hardware.PowerOffs.Load())
+	})
+}
