@@ -215,7 +215,7 @@ func TestBarrierAfterTheEnd(t *testing.T) {
 		require.NoError(t, source.sendNow(kindBarrier, []byte{2}))
 		in.end() // as when a heartbeat has failed
 		synctest.Wait()
-		_ = in.await([]byte{2})
-		require.ErrorIs(t, in.await([]byte{2}), errEnded)
+		// Either wait may take the one barrier that has come.
+		require.ErrorIs(t, errors.Join(in.await([]byte{2}), in.await([]byte{2})), errEnded)
 	})
 }

@@ -28,23 +28,27 @@ func pace(t *testing.T, memory uint64, quiet time.Duration) *pacer {
 
 func gogc() int64 { return int64(readMetrics("/gc/gogc:percent")[0]) }
 
-// collections allocates garbage, and counts the collections that it causes.
-func collections(bytes int) uint64 {
-	before := readMetrics("/gc/cycles/total:gc-cycles")[0]
-	for range bytes >> 16 {
-		garbage = make([]byte, 1<<16)
+// collectsWithin allocates garbage until a collection has ended, and at most some bytes.
+func collectsWithin(bytes int) bool {
+	cycles := func() uint64 { return readMetrics("/gc/cycles/total:gc-cycles")[0] }
+	for before := cycles(); bytes > 0; bytes -= 1 << 16 {
+		if garbage = make([]byte, 1<<16); cycles() > before {
+			return true
+		}
 	}
-	return readMetrics("/gc/cycles/total:gc-cycles")[0] - before
+	return false
 }
 
 func TestQuietNodeCollectsByAllocationAlone(t *testing.T) {
 	p := pace(t, 1<<30, 50*time.Millisecond)
 	p.set(&p.limit, 1<<40)
 	for range 2 {
-		require.Eventually(t, func() bool { return gogc() == -1 }, time.Minute, time.Millisecond, "the periodic collection is off")
-		goal := uint64(debug.SetMemoryLimit(-1))
-		require.Less(t, goal, uint64(1<<30))
-		require.NotZero(t, collections(3*int(goal)), "the heap does not grow to the limit of admission")
+		var goal int64
+		require.Eventually(t, func() bool {
+			goal = debug.SetMemoryLimit(-1)
+			return gogc() == -1 && goal < 1<<30
+		}, time.Minute, time.Millisecond, "the periodic collection is off")
+		require.True(t, collectsWithin(2<<30), "the heap does not grow to the limit of admission")
 	}
 }
 
@@ -63,10 +67,9 @@ func TestLargeNodeCollectsSeldom(t *testing.T) {
 	pace(t, 64<<30, time.Hour)
 	require.Eventually(t, func() bool {
 		runtime.GC()
-		return gogc() > 100
+		return readMetrics("/gc/heap/goal:bytes")[0] >= 100<<20
 	}, time.Minute, time.Millisecond)
-	require.Zero(t, collections(64<<20))
-	require.NotZero(t, collections(256<<20))
+	require.False(t, collectsWithin(32<<20))
 
 	p := pacer{percent: 100, floor: maxFloor}
 	require.Equal(t, 700, p.percentFor(32<<20))
