@@ -2,7 +2,7 @@ package control
 
 import (
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"ringo/api/bundle"
@@ -12,9 +12,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/load"
 	"ringo/control/volume"
-	"ringo/hv"
 	"ringo/node/admission"
-	"ringo/node/audit"
 	"ringo/node/health"
 	"ringo/node/install"
 	"ringo/node/log"
@@ -59,41 +57,9 @@ func describeHostMemory(h admission.HeapUsage) v1.HostMemory {
 // health lists what an administrator should look at.
 func (h *Host) health() v1.Health {
 	problems := []string{}
-	say := func(format string, args ...any) {
-		problems = append(problems, log.Printable(fmt.Sprintf(format, args...)))
-	}
-	if err := h.node.NoBackend(); err != nil {
-		say("VMs cannot run on this machine: %v", err)
-	}
-	for _, v := range h.node.VMs.List() {
-		st := v.Status()
-		if st.State == hv.StateCrashed {
-			say("the VM %s has crashed: %s", v.Name(), st.Reason)
-		}
-		if st.Held > 0 {
-			say("the VM %s holds %s of a run that did not stop in time", v.Name(), bundle.FormatSize(st.Held))
-		}
-	}
-	for _, p := range h.node.Pools.List() {
-		if _, err := p.Use(); err != nil {
-			say("%v", err)
-		}
-	}
-	for _, name := range h.node.Networks.Linkless() {
-		say("no uplink of the network %s has a link", name)
-	}
-	if err := h.node.Audit.Err(); err != nil && !errors.Is(err, audit.ErrNotStored) {
-		say("the audit log is not stored on node.state: %v", err)
-	}
-	if why := h.shared.problem.Load(); why != nil {
-		say("%s", *why)
-	}
-	for _, warning := range h.users.Keys().Expiring(time.Now()) {
-		say("%s", warning)
-	}
 	var cluster []string
 	for _, p := range h.Problems() {
-		say("%s", p.Text)
+		problems = append(problems, log.Printable(p.Text))
 		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
 			cluster = append(cluster, log.Printable(p.Text))
 		}
@@ -112,9 +78,9 @@ func (h *Host) notReady() bool {
 	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
 }
 
-// Problems returns the problems of memory, storage, bonds and cluster.
+// Problems returns all problems of the node.
 func (h *Host) Problems() []health.Problem {
-	all := append(h.node.Problems(), h.shutdown.Problems()...)
+	all := slices.Concat(h.faults(), h.certificateProblems(time.Now()), h.node.Problems(), h.shutdown.Problems())
 	if m := h.member; m != nil {
 		all = append(all, m.Problems()...)
 		if own := h.node.HeartbeatProblems(); own != nil && !errors.Is(m.View(func(agent.View) {}), member.ErrNoCluster) {

@@ -125,12 +125,14 @@ func (s *Shutdown) current() (plan *state.Shutdown, together bool) {
 // Problems are those of the UPS, and a shutdown that is under way.
 func (s *Shutdown) Problems() []health.Problem {
 	all := s.ups.Problems()
-	if plan, _ := s.current(); plan != nil {
-		return append(all, health.Problem{Kind: health.Shutdown, Text: "the node is shutting down: " + plan.Reason})
+	if plan, together := s.current(); together {
+		return append(all, health.Warningf(health.Shutdown, "cluster", "the node is shutting down: %s", plan.Reason).OfCluster())
+	} else if plan != nil {
+		return append(all, health.Warningf(health.Shutdown, "", "the node is shutting down: %s", plan.Reason))
 	}
 	if s.member != nil {
 		if plan, _ := s.member.Shutdown(); plan != nil {
-			all = append(all, health.Problem{Kind: health.Shutdown, Text: "the cluster was shut down, and starts its VMs when all nodes are back, or two minutes after it has quorum"})
+			all = append(all, health.Warningf(health.Shutdown, "cluster", "the cluster was shut down, and starts its VMs when all nodes are back, or two minutes after it has quorum").OfCluster())
 		}
 	}
 	return all

@@ -264,7 +264,7 @@ func (n *Node) HeartbeatProblems() []health.Problem {
 	if only == nil {
 		return nil
 	}
-	return []health.Problem{{Kind: health.DriverVM, Text: "all heartbeats cross " + only.Name + ", so its restart would fail this node's HA VMs over; add an uplink on another card"}}
+	return []health.Problem{health.Warningf(health.DriverVM, "", "all heartbeats cross %s, so its restart would fail this node's HA VMs over; add an uplink on another card", only.Name)}
 }
 
 func (n *Node) stopDriverVMs() {

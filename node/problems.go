@@ -7,6 +7,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/internal/wait"
 	"ringo/node/health"
+	"ringo/node/storage"
 )
 
 // checkTime is between two looks for problems.
@@ -15,29 +16,29 @@ const checkTime = 5 * time.Second
 // Problems lists what is wrong with memory, pools, LUNs and the disks of VMs now.
 func (n *Node) Problems() (all []health.Problem) {
 	if n.Memory.Usage().Shortage() != nil {
-		all = append(all, health.Problem{Kind: health.HostMemory, Text: "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away"})
+		all = append(all, health.Warningf(health.HostMemory, "", "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away"))
 	}
 	for _, p := range n.Pools.List() {
 		if problem := p.Shortage(); problem.Kind != "" {
-			all = append(all, health.Problem{Kind: problem.Kind, Text: "the pool " + p.Name + " is " + problem.Text})
+			all = append(all, storage.OfPool(p.Name, problem))
 		}
 		if err := p.MergeError(); err != nil {
-			all = append(all, health.Problem{Kind: health.Snapshot, Text: "the pool " + p.Name + " has failed at " + err.Error()})
+			all = append(all, health.Warningf(health.Snapshot, "pool "+p.Name, "the pool %s has failed at %v", p.Name, err))
 		}
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems())
 	for _, v := range n.VMs.List() {
 		if why := v.Backends().Waiting(); why != "" {
-			all = append(all, health.Problem{Kind: health.DiskWait, Text: "the VM " + v.Name() + " " + why})
+			all = append(all, health.Criticalf(health.DiskWait, "vm "+v.Name(), "the VM %s %s", v.Name(), why))
 		}
 		if why := v.AutostartFailure(); why != nil {
-			all = append(all, health.Problem{Kind: health.Autostart, Text: "the VM " + v.Name() + " " + why.Error()})
+			all = append(all, health.Criticalf(health.Autostart, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
 		if v.IsTwin() {
-			all = append(all, health.Problem{Kind: health.Twin, Text: "the local VM " + v.Name() + " has the name of a protected VM, and may be a second copy of it; delete or rename it"})
+			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the local VM %s has the name of a protected VM, and may be a second copy of it; delete or rename it", v.Name()))
 		}
 		if why := v.NVRAM().Problem(); why != nil {
-			all = append(all, health.Problem{Kind: health.NVRAM, Text: "the VM " + v.Name() + " " + why.Error()})
+			all = append(all, health.Warningf(health.NVRAM, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
 	}
 	return all

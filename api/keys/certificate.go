@@ -2,6 +2,8 @@ package keys
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"strings"
@@ -27,6 +29,16 @@ func (c Certificate) merge(o Certificate) Certificate {
 // Load parses the certificate.
 func (c *Certificate) Load() (tls.Certificate, error) {
 	return tls.X509KeyPair([]byte(c.PEM), []byte(c.PEM))
+}
+
+// End returns when the certificate expires, without the cost of parsing its key; false after the removal.
+func (c *Certificate) End() (time.Time, bool) {
+	for block, rest := pem.Decode([]byte(c.PEM)); block != nil; block, rest = pem.Decode(rest) {
+		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return leaf.NotAfter, true
+		}
+	}
+	return time.Time{}, false
 }
 
 // HostsOf lists the host names and addresses that a certificate is valid for.

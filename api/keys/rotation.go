@@ -90,9 +90,16 @@ func (n *Node) Describe() v1.NodeKeys {
 // ExpiryWarning is how long before their end a node warns of its certificate and the CA.
 const ExpiryWarning = 90 * 24 * time.Hour
 
-// Expiring has a sentence for each of them that ends so soon, or has ended.
-func (n *Node) Expiring(now time.Time) (warnings []string) {
-	for _, c := range []struct {
+// Expiry is a certificate that ends within ExpiryWarning, or has ended.
+type Expiry struct {
+	CA   bool // the installation's, and not the node's
+	End  time.Time
+	Text string // one sentence
+}
+
+// Expiring lists those of them that end so soon.
+func (n *Node) Expiring(now time.Time) (all []Expiry) {
+	for i, c := range []struct {
 		what, command string
 		end           time.Time
 	}{
@@ -101,12 +108,12 @@ func (n *Node) Expiring(now time.Time) (warnings []string) {
 	} {
 		switch date := c.end.UTC().Format(time.DateOnly); {
 		case now.After(c.end):
-			warnings = append(warnings, fmt.Sprintf("%s has expired on %s, or the node's clock is wrong", c.what, date))
+			all = append(all, Expiry{i == 0, c.end, fmt.Sprintf("%s has expired on %s, or the node's clock is wrong", c.what, date)})
 		case c.end.Sub(now) < ExpiryWarning:
-			warnings = append(warnings, fmt.Sprintf("%s expires on %s; replace it before with: ringoctl key %s", c.what, date, c.command))
+			all = append(all, Expiry{i == 0, c.end, fmt.Sprintf("%s expires on %s; replace it before with: ringoctl key %s", c.what, date, c.command)})
 		}
 	}
-	return warnings
+	return all
 }
 
 var (

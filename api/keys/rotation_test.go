@@ -153,6 +153,6 @@ func TestExpiring(t *testing.T) {
 	n, _ := booted(t, golden(t))
 	end := n.Pair.Certificate.NotAfter
 	require.Empty(t, n.Expiring(end.Add(-ExpiryWarning-time.Hour)))
-	require.Contains(t, n.Expiring(end.Add(-time.Hour))[1], "replace it before with: ringoctl key rotate web")
-	require.Contains(t, n.Expiring(end.Add(time.Hour))[1], "has expired")
+	require.Contains(t, n.Expiring(end.Add(-time.Hour))[1].Text, "replace it before with: ringoctl key rotate web")
+	require.Contains(t, n.Expiring(end.Add(time.Hour))[1].Text, "has expired")
 }

@@ -19,25 +19,25 @@ func (m *Member) Problems() (all []health.Problem) {
 	m.mu.Unlock()
 	switch {
 	case s == nil && failed != nil:
-		return []health.Problem{{Kind: health.Membership, Text: "this node takes no part in its cluster: " + failed.Error()}}
+		return []health.Problem{health.Criticalf(health.Membership, "", "this node takes no part in its cluster: %v", failed)}
 	case s == nil:
 		return nil
 	case s.agent.LogFails():
-		all = append(all, health.Problem{Kind: health.Membership, Text: "the cluster's log cannot be written on this node, which takes no part until it can"})
+		all = append(all, health.Criticalf(health.Membership, "", "the cluster's log cannot be written on this node, which takes no part until it can"))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, text := range s.siteProblems {
-		all = append(all, health.Problem{Kind: health.Sites, Text: text})
+		all = append(all, health.Warningf(health.Sites, "cluster", "%s", text).OfCluster())
 	}
 	if s.lostCapacity != "" {
-		all = append(all, health.Problem{Kind: health.Failover, Text: "the cluster lacks failover capacity: " + s.lostCapacity})
+		all = append(all, health.Warningf(health.Failover, "cluster", "the cluster lacks failover capacity: %s", s.lostCapacity).OfCluster())
 	}
 	if time.Since(s.leasedAt) >= graceTime {
-		all = append(all, health.Problem{Kind: health.Membership, Text: "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"})
+		all = append(all, health.Criticalf(health.Membership, "", "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"))
 	}
 	if s.disarmed != "" {
-		all = append(all, health.Problem{Kind: health.QuorumDisk, Text: s.disarmed})
+		all = append(all, health.Warningf(health.QuorumDisk, "cluster", "%s", s.disarmed).OfCluster())
 	}
 	return all
 }

@@ -63,7 +63,7 @@ func losePaths(t *testing.T, content []byte, definition string) {
 		problems := x.a.Node.Problems()
 		require.Len(t, problems, 2)
 		require.Contains(t, problems[0].Text, "the path to LUN array/1 by 10.1.0.2:3260 is down, and 0 of 1 are usable")
-		require.Equal(t, health.Problem{Kind: health.DiskWait, Text: "the VM web waits for its disk array/1: there is no path to the LUN"}, problems[1])
+		require.Equal(t, health.Criticalf(health.DiskWait, "vm web", "the VM web waits for its disk array/1: there is no path to the LUN"), problems[1])
 		x.connect(0)
 		time.Sleep(time.Minute)
 		require.Same(t, x.a, x.owner("web"), "a short outage is waited for")

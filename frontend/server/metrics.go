@@ -42,7 +42,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_uptime_seconds", n.Uptime)
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
-	e.metric("ringo_problems", "gauge", "Problems of memory, storage, bonds and cluster, by kind.")
+	e.metric("ringo_problems", "gauge", "Problems of the node, by kind.")
 	count := map[health.Kind]float64{}
 	for _, p := range s.control.Host.Problems() {
 		count[p.Kind]++

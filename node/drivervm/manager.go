@@ -224,11 +224,11 @@ func (m *Manager) Problems() (all []health.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, text := range m.unused {
-		all = append(all, health.Problem{Kind: health.DriverVM, Text: text})
+		all = append(all, health.Warningf(health.DriverVM, "", "%s", text))
 	}
 	for _, v := range m.vms {
 		if s := v.Status(); !s.Ready && s.Failure != nil {
-			all = append(all, health.Problem{Kind: health.DriverVM, Text: fmt.Sprintf("the driver VM of the %s has failed: %v", describe(v.Devices[0]), s.Failure)})
+			all = append(all, health.Criticalf(health.DriverVM, "vm "+v.Name, "the driver VM of the %s has failed: %v", describe(v.Devices[0]), s.Failure))
 		}
 	}
 	return all

@@ -33,7 +33,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 	for _, w := range m.List() {
 		if texts := w.problems.Load(); texts != nil {
 			for _, text := range *texts {
-				all = append(all, health.Problem{Kind: health.Bond, Text: "the network " + w.Name + " " + text})
+				all = append(all, health.Warningf(health.Bond, "network "+w.Name, "the network %s %s", w.Name, text))
 			}
 		}
 	}

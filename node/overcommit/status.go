@@ -1,10 +1,6 @@
 package overcommit
 
-import (
-	"fmt"
-
-	"ringo/node/health"
-)
+import "ringo/node/health"
 
 // Status is the memory of a dynamic VM, in bytes.
 type Status struct {
@@ -92,7 +88,7 @@ const warnPercent = 90
 // Problems lists what an administrator should know.
 func (m *Manager) Problems() (all []health.Problem) {
 	if err := m.swap.problem(); err != nil {
-		all = append(all, health.Problem{Kind: health.Swap, Text: err.Error()})
+		all = append(all, health.Warningf(health.Swap, "", "%v", err))
 	}
 	if len(m.list()) == 0 {
 		return all
@@ -100,13 +96,13 @@ func (m *Manager) Problems() (all []health.Problem) {
 	const advice = "; migrate a VM away, or stop one"
 	switch n := m.Status(); {
 	case n.needed > n.Pool:
-		all = append(all, health.Problem{Kind: health.MemoryShort, Text: "dynamic VMs need more memory than the node has, and are slowed" + advice})
+		all = append(all, health.Criticalf(health.MemoryShort, "", "dynamic VMs need more memory than the node has, and are slowed%s", advice))
 	case n.needed > n.Pool/100*warnPercent:
-		all = append(all, health.Problem{Kind: health.MemoryShort, Text: fmt.Sprintf("dynamic VMs need over %d %% of the memory that they share", warnPercent) + advice})
+		all = append(all, health.Warningf(health.MemoryShort, "", "dynamic VMs need over %d %% of the memory that they share%s", warnPercent, advice))
 	}
 	for _, g := range m.list() {
 		if g.Status().Waiting {
-			all = append(all, health.Problem{Kind: health.MemoryWait, Text: "the VM " + g.definition().Name + " is waiting for memory"})
+			all = append(all, health.Criticalf(health.MemoryWait, "vm "+g.definition().Name, "the VM %s is waiting for memory", g.definition().Name))
 		}
 	}
 	return all

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -28,8 +27,8 @@ func (m *Manager) Run(ctx context.Context) {
 		var problems []health.Problem
 		for _, v := range m.env.VMs.List() {
 			if err := m.followSchedule(ctx, v); err != nil {
-				p := health.Problem{Kind: health.Snapshot, Text: fmt.Sprintf("the snapshot schedule of VM %s fails: %v", v.Name(), err)}
-				if !slices.ContainsFunc(m.Problems(), func(old health.Problem) bool { return strings.HasPrefix(p.Text, subject(old)) }) {
+				p := health.Warningf(health.Snapshot, "vm "+v.Name(), "the snapshot schedule of VM %s fails: %v", v.Name(), err)
+				if !slices.ContainsFunc(m.Problems(), func(old health.Problem) bool { return old.Object == p.Object }) {
 					v.Log().Logf(log.LevelWarn, "%s", p.Text)
 				}
 				problems = append(problems, p)
@@ -37,12 +36,6 @@ func (m *Manager) Run(ctx context.Context) {
 		}
 		m.problems.Store(&problems)
 	}
-}
-
-// subject is the beginning of a problem's text, up to its reason.
-func subject(p health.Problem) string {
-	text, _, _ := strings.Cut(p.Text, ":")
-	return text
 }
 
 // Problems lists the schedules whose last turn has failed.

@@ -91,39 +91,37 @@ func (s *Pools) ClusterProblems() (all []health.Problem) {
 	if m == nil {
 		return nil
 	}
-	add := func(kind health.Kind, format string, args ...any) {
-		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
-	}
+	add := func(p health.Problem) { all = append(all, p) }
 	state := m.State()
 	for _, name := range s.clusterPools() {
 		p := s.ClusterPool(name)
 		if p == nil {
-			add(health.PoolUnreachable, "the cluster pool %s is hidden by a pool of that name in this node's ringo.yaml", name)
+			add(health.Criticalf(health.PoolUnreachable, "pool "+name, "the cluster pool %s is hidden by a pool of that name in this node's ringo.yaml", name))
 			continue
 		}
 		if state.Pools[name].Adopting {
-			add(health.PoolUnreachable, "the adoption of the cluster pool %s is not complete", name)
+			add(health.Warningf(health.PoolUnreachable, "pool "+name, "the adoption of the cluster pool %s is not complete", name).OfCluster())
 		} else if size, free := p.Space(); size > 0 {
 			if problem := Shortage(size, free); problem.Kind != "" {
-				add(problem.Kind, "the pool %s is %s", name, problem.Text)
+				add(OfPool(name, problem).OfCluster())
 			}
 		}
 		for _, l := range state.LUNsOf(name) {
 			switch r := m.Route(l.ID); {
 			case r.Failed && l.Node != "":
-				add(health.PoolUnreachable, "the disk %s of pool %s is unreachable", l, name)
+				add(health.Criticalf(health.PoolUnreachable, "disk "+l.String(), "the disk %s of pool %s is unreachable", l, name).OfCluster())
 			case r.Failed:
-				add(health.PoolUnreachable, "the LUN %s of pool %s is unreachable, also through other nodes: %v", l, name, cmp.Or(r.Why, errSilent))
+				add(health.Criticalf(health.PoolUnreachable, "lun "+l.String(), "the LUN %s of pool %s is unreachable, also through other nodes: %v", l, name, cmp.Or(r.Why, errSilent)))
 			case r.Ready && r.Via != "" && l.Node == "":
-				add(health.Redirected, "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why)
+				add(health.Warningf(health.Redirected, "lun "+l.String(), "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why))
 			}
 		}
 		if degraded := Degraded(m, name); len(degraded) > 0 {
-			add(health.MirrorDegraded, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name)
+			add(health.Criticalf(health.MirrorDegraded, "pool "+name, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name).OfCluster())
 		}
 		for _, v := range state.VolumesOf(name) {
 			if len(v.Unreadable) > 0 && v.Listed() {
-				add(health.MirrorDegraded, "the volume %s has sectors that could not be read for its copies; restore the files that fail, or the disk", v.FullName())
+				add(health.Criticalf(health.MirrorDegraded, "volume "+v.FullName(), "the volume %s has sectors that could not be read for its copies; restore the files that fail, or the disk", v.FullName()).OfCluster())
 			}
 		}
 	}

@@ -130,9 +130,15 @@ func (p *Pool) Shortage() health.Problem {
 func Shortage(size, free uint64) health.Problem {
 	switch {
 	case free == 0:
-		return health.Problem{Kind: health.PoolFull, Text: "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots"}
+		return health.Criticalf(health.PoolFull, "", "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots")
 	case (size-free)*100 > size*almostFull:
-		return health.Problem{Kind: health.PoolAlmostFull, Text: fmt.Sprintf("more than %d %% full", almostFull)}
+		return health.Warningf(health.PoolAlmostFull, "", "more than %d %% full", almostFull)
 	}
 	return health.Problem{}
+}
+
+// OfPool completes a result of Shortage with the name of its pool.
+func OfPool(name string, shortage health.Problem) health.Problem {
+	shortage.Object, shortage.Text = "pool "+name, "the pool "+name+" is "+shortage.Text
+	return shortage
 }

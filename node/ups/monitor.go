@@ -135,8 +135,17 @@ func (m *Monitor) Status() string {
 
 // Problems has an entry unless all is well.
 func (m *Monitor) Problems() []health.Problem {
-	if m.state() == fine {
+	state := m.state()
+	if state == fine {
 		return nil
 	}
-	return []health.Problem{{Kind: health.UPS, Text: "the UPS " + m.Status()}}
+	m.mu.Lock()
+	object := "ups " + m.ups.Name + "@" + m.ups.Server
+	m.mu.Unlock()
+	p := health.Warningf(health.UPS, object, "the UPS %s", m.Status())
+	if state == onBattery {
+		p.Severity = health.Critical
+	}
+	p.Cluster = state != unreachable // the way to the server is each node's own
+	return []health.Problem{p}
 }

@@ -273,19 +273,21 @@ func (m *Manager) Devices() (all []hostdisk.Device) {
 
 // Problems lists the paths that are down or avoided, the reservations that are lost, and unproven fences.
 func (m *Manager) Problems() (all []health.Problem) {
-	add := func(kind health.Kind, format string, args ...any) {
-		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
-	}
 	for _, s := range m.List() {
+		lun := "lun " + s.Name
 		for _, p := range s.Paths {
 			if p.State == "down" {
-				add(health.PathLost, "the path to LUN %s by %s is down, and %d of %d are usable: %s", s.Name, p.Portal, s.Usable, len(s.Paths), p.Why)
+				lost := health.Warningf(health.PathLost, lun, "the path to LUN %s by %s is down, and %d of %d are usable: %s", s.Name, p.Portal, s.Usable, len(s.Paths), p.Why)
+				if s.Usable == 0 {
+					lost.Severity = health.Critical
+				}
+				all = append(all, lost)
 			} else if p.Why != "" {
-				add(health.PathLost, "the path to LUN %s by %s is avoided for now: %s", s.Name, p.Portal, p.Why)
+				all = append(all, health.Warningf(health.PathLost, lun, "the path to LUN %s by %s is avoided for now: %s", s.Name, p.Portal, p.Why))
 			}
 		}
 		if s.Lost != nil {
-			add(health.ReservationLost, "the %s has lost its reservation on LUN %s: %v", s.User, s.Name, s.Lost)
+			all = append(all, health.Criticalf(health.ReservationLost, lun, "the %s has lost its reservation on LUN %s: %v", s.User, s.Name, s.Lost))
 		}
 	}
 	return append(all, m.unprovenFences()...)

@@ -65,7 +65,7 @@ func (m *Manager) unprovenFences() (all []health.Problem) {
 	defer m.mu.Unlock()
 	for _, a := range m.aborts {
 		if err := a.Err(); err != nil {
-			all = append(all, health.Problem{Kind: health.FenceUnproven, Text: fmt.Sprintf("the users of LUN %s wait: %v", a.name, withRemedy(err, a.name))})
+			all = append(all, health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v", a.name, withRemedy(err, a.name)))
 		}
 	}
 	slices.SortFunc(all, func(a, b health.Problem) int { return strings.Compare(a.Text, b.Text) })
