@@ -13,6 +13,8 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/load"
+	"ringo/control/outbound"
+	"ringo/control/replicated"
 	"ringo/control/users"
 	"ringo/node"
 	"ringo/node/ups"
@@ -30,7 +32,7 @@ type Config struct {
 	Member *member.Member
 	Peers  Peers
 	// Dial reaches the servers that ringo.yaml names, such as that of the UPS.
-	Dial ups.Dialer
+	Dial outbound.Dialer
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
 	Machine  v1.Machine
@@ -58,6 +60,9 @@ type Control struct {
 	Shared      *Shared
 	Exports     *Exports
 	Restores    *Restores
+	Tables      *replicated.Tables
+	Secrets     *Secrets
+	Definitions *Definitions
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -93,6 +98,8 @@ func New(c Config) *Control {
 	x.Exports = &Exports{env: e}
 	e.node.OnClose(x.Exports.closeAll)
 	x.Restores = &Restores{settings: x.Settings}
+	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
+	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
 	return x
 }
 
@@ -104,6 +111,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.VMs.watch(ctx) })
 	running.Go(func() { c.Volumes.Watch(ctx) })
 	running.Go(func() { c.Users.Run(ctx) })
+	running.Go(func() { c.Tables.Run(ctx) })
 	running.Go(func() { c.Shared.Run(ctx) })
 	running.Go(func() { c.Shutdown.watchUPS(ctx) })
 	running.Go(func() { c.Shutdown.follow(ctx) })

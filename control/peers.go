@@ -11,6 +11,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
+	"ringo/control/replicated"
 	"ringo/node/migration"
 )
 
@@ -36,6 +37,8 @@ type Peers interface {
 	MigrationDialer(u User, node string) migration.Dialer
 	// Exchange merges this node's changes of users with those of a member.
 	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
+	// ExchangeTables does the same for the replicated tables.
+	ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (replicated.Exchange, error)
 	// Adopt gives keys to the blank machine at an address that shows a code.
 	Adopt(ctx context.Context, address, code string, k *keys.Node) error
 	// CloseUntrusted ends the connections to nodes whose certificates the present keys refuse.

@@ -201,7 +201,7 @@ func (s *Shared) render(shared settings.Shared) (r rendering, err error) {
 	return r, err
 }
 
-var problemKey = regexp.MustCompile(`^([a-z]+)\[(\d+)\]\.?([a-z-]*)`)
+var problemKey = regexp.MustCompile(`^([a-z-]+)\[(\d+)\]\.?([a-z-]*)`)
 
 // explain returns what is wrong with the rendered ringo.yaml t, by the lines of the cluster's text.
 func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) string {

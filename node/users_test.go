@@ -27,7 +27,7 @@ func TestUsersAndAuditLogOutlastAPowerCut(t *testing.T) {
 	require.NoError(t, err)
 	k, removal := newKeys(t), keys.Directory{Users: []keys.User{{Name: "otto", Removed: true}}}
 	n.Config.Store().SetAccess(k, removal)
-	require.NoError(t, n.Config.Store().SaveAccess())
+	require.NoError(t, n.Config.Store().Flush())
 	n.Audit.Record(v1.AuditEntry{Action: "delete-user", Object: "otto"})
 	n.Audit.Flush()
 	m.CutPower()

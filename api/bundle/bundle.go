@@ -20,6 +20,10 @@ type Bundle struct {
 	Pools    []Pool
 	SANs     []SAN
 	VMs      []VM // in the order of ringo.yaml
+
+	BackupTargets []BackupTarget
+	BackupJobs    []BackupJob
+
 	// Notes are warnings: values of ringo.yaml that were adjusted, or will probably not work as
 	// meant.
 	Notes Problems

@@ -17,6 +17,7 @@ type decoder struct {
 	omitted  int      // problems beyond keptProblems
 	notes    Problems // warnings
 	swapAt   Problem  // the line and key that name the backend of node.swap
+	later    []func() // checks that need the whole text
 }
 
 // field is a YAML node and the key that leads to it.

@@ -38,6 +38,8 @@ func TestDocsNameEveryKey(t *testing.T) {
 	all = append(all, listed("networks[].", networkKeys)...)
 	all = append(all, listed("pools[].", poolKeys)...)
 	all = append(all, listed("san[].", sanKeys)...)
+	all = append(all, listed("backup-targets[].", backupTargetKeys)...)
+	all = append(all, listed("backup-jobs[].", backupJobKeys)...)
 	for _, k := range all {
 		if !nested[k] {
 			require.Contains(t, string(page), "\n| `"+k+"` |", "docs/reference/bundle.md has no row for it")

@@ -18,6 +18,8 @@ var topKeys = []key[Bundle]{
 	{"pools", func(f field, b *Bundle) { b.Pools = f.pools() }},
 	{"san", func(f field, b *Bundle) { b.SANs = f.sans() }},
 	{"vms", func(f field, b *Bundle) { b.VMs = f.vms() }},
+	{"backup-targets", func(f field, b *Bundle) { b.BackupTargets = f.backupTargets() }},
+	{"backup-jobs", func(f field, b *Bundle) { b.BackupJobs = f.backupJobs(b) }},
 }
 
 var nodeKeys = []key[Node]{
@@ -46,11 +48,7 @@ var nodeConsoleKeys = []key[NodeConsole]{
 
 var vmKeys = []key[VM]{
 	{"name", func(f field, v *VM) { v.Name = f.word(63) }},
-	{"tags", func(f field, v *VM) {
-		for _, e := range f.words(MaxTags) {
-			v.Tags = append(v.Tags, e.word(63))
-		}
-	}},
+	{"tags", func(f field, v *VM) { v.Tags = f.names(MaxTags) }},
 	{"notes", func(f field, v *VM) { v.Notes = f.notes() }},
 	{"machine", func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},
 	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
@@ -133,6 +131,9 @@ func (d *decoder) bundle(text []byte) *Bundle {
 		mapping(field{d, "", top}, topKeys, b)
 		d.join(b)
 		d.joinSwap(b)
+		for _, check := range d.later {
+			check()
+		}
 	}
 	return b
 }

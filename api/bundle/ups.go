@@ -1,9 +1,6 @@
 package bundle
 
-import (
-	"crypto/x509"
-	"time"
-)
+import "time"
 
 // UPS is the uninterruptible power supply of a node, as a server of Network UPS Tools knows it.
 type UPS struct {
@@ -33,12 +30,7 @@ var upsKeys = []key[UPS]{
 		}
 	}},
 	{"name", func(f field, u *UPS) { u.Name = f.word(63) }},
-	{"ca", func(f field, u *UPS) {
-		const what = "certificates in PEM format, from -----BEGIN CERTIFICATE----- on"
-		if u.CA = f.text(what); !x509.NewCertPool().AppendCertsFromPEM([]byte(u.CA)) {
-			f.problem(ErrValue, "expected %s", what)
-		}
-	}},
+	{"ca", func(f field, u *UPS) { u.CA = f.certificates() }},
 	{"below", func(f field, u *UPS) { u.Below = f.duration(24 * time.Hour) }},
 	{"scope", func(f field, u *UPS) { u.Scope = choice(f, UPSCluster, UPSNode) }},
 }

@@ -76,6 +76,17 @@ san:
   - name: fabric
     wwpns: [50:06:01:60:3e:a0:12:34, 5006016800000001]
 
+backup-targets:
+  - name: offsite
+    url: s3://s3.example.org/backups
+    secret: s3
+    lock: 30d
+
+backup-jobs:
+  - target: offsite
+    at: "02:00"
+    keep-daily: 7
+
 vms:
   - name: web
     machine: ringo-2

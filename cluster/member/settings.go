@@ -19,8 +19,11 @@ func (m *Member) Settings() (text string, err error) {
 	return text, err
 }
 
-// sanKeys are the keys of a SAN for which a member of an earlier version would refuse the whole text.
-var sanKeys = []struct{ key, feature string }{{"wwpns", state.FeatureWWPNs}, {"sessions", state.FeatureSANSessions}}
+// laterKeys are the keys of that text that not all versions know.
+var laterKeys = []struct{ what, key, feature string }{
+	{"a SAN with ", "wwpns", state.FeatureWWPNs}, {"a SAN with ", "sessions", state.FeatureSANSessions},
+	{"", "backup-targets", state.FeatureBackupJobs}, {"", "backup-jobs", state.FeatureBackupJobs}, {"", "alerts", state.FeatureBackupJobs},
+}
 
 // SetSettings replaces that text, if it is still last.
 func (m *Member) SetSettings(ctx context.Context, last, next string) error {
@@ -31,9 +34,9 @@ func (m *Member) SetSettings(ctx context.Context, last, next string) error {
 	if err := s.require(state.FeatureSettings, "cannot take networks, SANs and pools from the cluster"); err != nil {
 		return err
 	}
-	for _, k := range sanKeys {
+	for _, k := range laterKeys {
 		if has := regexp.MustCompile(`\b` + k.key + `["']?\s*:`).MatchString; has(next) && !has(last) {
-			if err := s.require(k.feature, "cannot take a SAN with "+k.key); err != nil {
+			if err := s.require(k.feature, "cannot take "+k.what+k.key); err != nil {
 				return err
 			}
 		}

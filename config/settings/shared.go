@@ -16,7 +16,14 @@ var sharedLists = map[string][]string{
 	"networks": {"uplinks", "bond", "lacp-rate", "bond-hash", "addresses", "gateway", "dns"},
 	"san":      {"initiator"},
 	"pools":    {"device"},
+
+	"backup-targets": {},
+	"backup-jobs":    {},
+	"alerts":         {},
 }
+
+// sharedOrder has the names of those lists.
+var sharedOrder = []string{"networks", "pools", "san", "backup-targets", "backup-jobs", "alerts"}
 
 const (
 	// perNode is the key of a shared definition that has such keys by the names of nodes.
@@ -25,7 +32,7 @@ const (
 	sharedMark = "# defined by the cluster"
 )
 
-// Shared are the networks, SANs and pools of a cluster: those lists of a ringo.yaml, in which a
+// Shared are the definitions of a cluster for all its nodes: those lists of a ringo.yaml, in which a
 // definition may have the key nodes.
 type Shared struct{ *Tree }
 
@@ -42,7 +49,7 @@ func ReadShared(text []byte) (Shared, error) {
 		all := nonEmpty(value(t.top, list.Value))
 		switch {
 		case sharedLists[list.Value] == nil:
-			return Shared{}, lineError(list, "found the key %s; a cluster defines networks, san and pools", limits.Quote(list.Value))
+			return Shared{}, lineError(list, "found the key %s; a cluster defines networks, san, pools, backup-targets, backup-jobs and alerts", limits.Quote(list.Value))
 		case all != nil && all.Kind != yaml.SequenceNode:
 			return Shared{}, lineError(all, "%s: expected a list", list.Value)
 		case len(content(all)) > limits.SharedEntries:
@@ -85,6 +92,9 @@ func checkShared(list string, all, d *yaml.Node) error {
 		return lineError(d, "%s: %s is there twice", list, nameOf(d))
 	}
 	nodes := nonEmpty(value(d, perNode))
+	if nodes != nil && len(sharedLists[list]) == 0 {
+		return lineError(nodes, "%s: %s is the same on all nodes", list, nameOf(d))
+	}
 	if nodes != nil && !isMapping(nodes) {
 		return lineError(nodes, "%s: expected the names of nodes, each with its keys", perNode)
 	}
@@ -127,7 +137,7 @@ func (s Shared) nodes() (all []*yaml.Node) {
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
 // cluster gives them; an empty value removes one. A pool without a device for the node is none of that node's.
 func (s Shared) Render(t *Tree, node string) {
-	for _, list := range []string{"networks", "pools", "san"} {
+	for _, list := range sharedOrder {
 		var defined []string
 		for _, d := range content(value(s.top, list)) {
 			_, had := findByName(value(t.top, list), nameOf(d))

@@ -10,18 +10,13 @@ import (
 
 	"ringo/api/keys"
 	"ringo/control/event"
-	"ringo/internal/oplock"
 	"ringo/internal/wait"
 	"ringo/node/log"
 	"ringo/node/store"
 )
 
-const (
-	// maxBytes bounds the changes, in JSON. Only removals and revocations go beyond it.
-	maxBytes = 512 << 10
-	// storeTimeout is how long a change waits for the disk.
-	storeTimeout = 5 * time.Second
-)
+// maxBytes bounds the changes, in JSON. Only removals and revocations go beyond it.
+const maxBytes = 512 << 10
 
 // Registry has the directory that is in effect. Any goroutine may use it.
 type Registry struct {
@@ -30,16 +25,8 @@ type Registry struct {
 	current atomic.Pointer[state]
 	changed wait.Signal
 
-	merging sync.Mutex   // held while current is replaced; guards base and next
-	base    *keys.Node   // with the users of the bundle
-	storing oplock.Mutex // held while it is written
-	next    *write       // the one that has not begun; nil if there is none
-}
-
-// write stores all changes from before it begins.
-type write struct {
-	done chan struct{} // closed when err is set
-	err  error
+	merging sync.Mutex // held while current is replaced; guards base
+	base    *keys.Node // with the users of the bundle
 }
 
 // state is one version of the directory.
@@ -99,46 +86,12 @@ func (r *Registry) merge(d keys.Directory) bool {
 	return true
 }
 
-// nextWrite is shared by all waiters, so that a hung disk accumulates no goroutines.
-func (r *Registry) nextWrite() *write {
-	r.merging.Lock()
-	defer r.merging.Unlock()
-	if r.next == nil {
-		r.next = &write{done: make(chan struct{})}
-		go r.run(r.next)
-	}
-	return r.next
-}
-
-func (r *Registry) run(w *write) {
-	r.storing.Lock()
-	defer r.storing.Unlock()
-	r.merging.Lock()
-	r.next = nil
-	r.merging.Unlock()
-	w.err = r.store.SaveAccess()
-	close(w.done)
-}
-
 // save stores the changes. The result is a warning if they will not outlast a restart.
 func (r *Registry) save() (warning string) {
-	w := r.nextWrite()
-	timeout := time.NewTimer(storeTimeout)
-	defer timeout.Stop()
-	why := "node.state does not answer"
-	select {
-	case <-timeout.C:
-	case <-w.done:
-		switch {
-		case w.err != nil:
-			why = w.err.Error()
-		case r.store.Device() == "":
-			why = "it has no node.state"
-		default:
-			return ""
-		}
+	if err := r.store.Flush(); err != nil {
+		return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %v", r.Keys().Name, err)
 	}
-	return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %s", r.Keys().Name, why)
+	return ""
 }
 
 // fits reports whether more entries can be added. They get at most a quarter of the store, so that the

@@ -13,11 +13,12 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/wait"
+	"ringo/node/store"
 )
 
 const (
 	// exchangeTimeout is how long another node may take.
-	exchangeTimeout = storeTimeout + 2*time.Second
+	exchangeTimeout = store.FlushTimeout + 2*time.Second
 	// retryTime is between two attempts to reach the nodes that lack a change, and refusedTime the
 	// same for a node whose version cannot take it.
 	retryTime   = 2 * time.Second

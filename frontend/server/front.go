@@ -62,6 +62,8 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 		s.login(a, r)
 	case path == directoryPath:
 		s.exchange(a, r)
+	case path == tablesPath:
+		s.exchangeTables(a, r)
 	case strings.HasPrefix(path, "/v1/") || path == "/metrics":
 		s.authenticated(a, r)
 	default:
@@ -76,7 +78,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
-	if path := proxy.LocalPath(r.URL.Path); !hasFile(path) && r.URL.Path != directoryPath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !hasFile(path) && r.URL.Path != directoryPath && r.URL.Path != tablesPath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, bodyLimit(r))
 	}

@@ -103,34 +103,36 @@ const directoryPath = "/v1/directory"
 // systemRole stands for nodes and the key folder in the gate.
 const systemRole = "system"
 
-// readExchange decodes the body of POST /v1/directory. The caller releases the share, also after an error.
-func (s *Server) readExchange(r *http.Request, sender string) (in keys.Exchange, share *quota.Share, err error) {
+// readExchange decodes the body of a request from a node or the key folder. The caller releases the share,
+// also after an error.
+func (s *Server) readExchange(r *http.Request, sender string, in any) (share *quota.Share, err error) {
 	body, reading, err := s.readBody(r, systemRole, sender, limits.DirectoryBytes)
 	if err != nil {
-		return in, nil, err
+		return nil, err
 	}
 	defer reading.Release()
 	values, err := jsonscan.Check(body, limits.DirectoryValues, nil)
 	if err == nil {
 		if share, err = s.gate.Acquire(r.Context(), systemRole, sender, quota.Large, uint64(baseCost+2*len(body)+directoryValueCost*values)); err != nil {
-			return in, nil, err
+			return nil, err
 		}
-		err = json.Unmarshal(body, &in)
+		err = json.Unmarshal(body, in)
 	}
 	if err != nil {
 		err = fault.New(http.StatusBadRequest, "this is no directory: "+err.Error(), "")
 	}
-	return in, share, err
+	return share, err
 }
 
-// exchange answers POST /v1/directory. Nothing of the body is read before the sender is known.
-func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
+// fromSystem decodes a POST with a system token into in, and calls answer. Nothing of the body is read before
+// the sender is known.
+func (s *Server) fromSystem(w http.ResponseWriter, r *http.Request, in any, answer func(sender string)) {
 	token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	began := time.Now()
 	sender, ok := s.control.Users.Keys().CheckSystemToken(token, began)
 	if !ok || r.Method != http.MethodPost {
 		r.Body = http.MaxBytesReader(w, r.Body, limits.RequestBytes)
-		s.audit.refused(s.entryOf(r, nil), r.Method, directoryPath, keys.ErrToken)
+		s.audit.refused(s.entryOf(r, nil), r.Method, r.URL.Path, keys.ErrToken)
 		status := http.StatusUnauthorized
 		if _, err := s.auth.Authenticate(r); err == nil {
 			status = http.StatusForbidden
@@ -138,7 +140,7 @@ func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, status, "this is a POST for nodes and the key folder", "/v1/users changes users")
 		return
 	}
-	in, share, err := s.readExchange(r, sender)
+	share, err := s.readExchange(r, sender, in)
 	defer share.Release()
 	if err != nil {
 		fail(w, r, err)
@@ -148,16 +150,24 @@ func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 		fail(w, r, errAccessEnded)
 		return
 	}
-	user, fromFolder := strings.CutPrefix(sender, keys.FolderSender)
-	if !fromFolder {
-		reply(w, http.StatusOK, s.control.Users.Receive(in.Changes))
-		return
-	}
-	out, news := s.control.Users.Import(r.Context(), in.Changes)
-	for _, e := range news {
-		from := s.entryOf(r, nil)
-		e.User, e.By, e.From = user, "key-folder", from.From
-		s.audit.record(e, v1.RoleAdminister)
-	}
-	reply(w, http.StatusOK, out)
+	answer(sender)
+}
+
+// exchange answers POST /v1/directory.
+func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
+	var in keys.Exchange
+	s.fromSystem(w, r, &in, func(sender string) {
+		user, fromFolder := strings.CutPrefix(sender, keys.FolderSender)
+		if !fromFolder {
+			reply(w, http.StatusOK, s.control.Users.Receive(in.Changes))
+			return
+		}
+		out, news := s.control.Users.Import(r.Context(), in.Changes)
+		for _, e := range news {
+			from := s.entryOf(r, nil)
+			e.User, e.By, e.From = user, "key-folder", from.From
+			s.audit.record(e, v1.RoleAdminister)
+		}
+		reply(w, http.StatusOK, out)
+	})
 }

@@ -38,16 +38,6 @@ func (s *Store) SetAccess(k *keys.Node, d keys.Directory) {
 	s.access.Store(new(string(text)))
 }
 
-// SaveAccess stores them.
-func (s *Store) SaveAccess() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
-		return s.err
-	}
-	return s.write(s.text, s.migrations)
-}
-
 // accessText is the accessRecord in JSON, or empty.
 func (s *Store) accessText() string {
 	if text := s.access.Load(); text != nil {

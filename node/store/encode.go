@@ -10,13 +10,13 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// encode serializes a record with the texts for Bundle and Node. The long values do not go through the YAML
+// encode serializes a record with the texts for Bundle, Node and Tables. The long values do not go through the YAML
 // library, which is slow for them: each change of a VM, and each TPM command that changes NV memory, rewrites
 // the record.
-func (r record) encode(bundle, node []byte) ([]byte, error) {
+func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 	const line = 80 // of nvram, without the base64
 	texts := len(bundle) + len(node)
-	out := make([]byte, 0, int(r.NVRAM.size())+line*len(r.NVRAM)+texts+texts/4+4096)
+	out := make([]byte, 0, int(r.NVRAM.size())+line*len(r.NVRAM)+texts+texts/4+len(tables)+4096)
 	if len(r.NVRAM) > 0 {
 		out = append(out, "nvram:\n"...)
 	}
@@ -27,6 +27,7 @@ func (r record) encode(bundle, node []byte) ([]byte, error) {
 	r.NVRAM = nil
 	out, r.Bundle = appendLiteral(out, "bundle", bundle)
 	out, r.Node = appendLiteral(out, "node", node)
+	out, r.Tables = appendLiteral(out, "tables", tables)
 	rest, err := yaml.Dump(r, yaml.WithLineWidth(-1))
 	return append(out, rest...), err
 }

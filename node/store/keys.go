@@ -48,8 +48,11 @@ func (s *Store) SaveKeys(k *keys.Node) error {
 		return s.err
 	}
 	last := s.keys.Swap(&storedKeys{string(text), sealWith(k.Secret, s.bundle)})
+	lastSecret := s.tables.secret
+	s.tables.secret = k.Secret
 	if err = s.write(s.text, s.migrations); err != nil {
 		s.keys.Store(last)
+		s.tables.secret = lastSecret
 	}
 	return err
 }

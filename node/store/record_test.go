@@ -41,7 +41,7 @@ func FuzzRecordHoldsAnyText(f *testing.F) {
 			return // no ringo.yaml
 		}
 		want := record{Format: formatVersion, NVRAM: nvrams{"true": "AAAA", "1": "1234"}, Seal: "sda/x"}
-		data, err := want.encode([]byte(text), []byte("vms: []\n"+text))
+		data, err := want.encode([]byte(text), []byte("vms: []\n"+text), nil)
 		require.NoError(t, err)
 		var got record
 		require.NoError(t, got.decode(data), "%s", data)

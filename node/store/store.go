@@ -42,6 +42,7 @@ type record struct {
 	Trial       *Trial              `yaml:"trial,omitempty"`
 	Transfers   []Transfer          `yaml:"transfers,omitempty"`
 	Running     []string            `yaml:"running,omitempty"`
+	Tables      string              `yaml:"tables,omitempty"` // see sealedTables
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -58,6 +59,8 @@ type Store struct {
 	device block.Disk   // under disk
 
 	nvramQueue nvramQueue
+	flusher    flusher
+	tables     sealedTables
 	// These are read without mu, so that a disk that hangs does not hold logins up.
 	access    atomic.Pointer[string]
 	keys      atomic.Pointer[storedKeys]  // replaced under mu
@@ -122,7 +125,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running,
-	}.encode(s.bundle.Config(), text)
+	}.encode(s.bundle.Config(), text, s.tables.text())
 	if err != nil {
 		return err
 	}
@@ -178,7 +181,7 @@ func (s *Store) read() (*record, error) {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
 	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
-	s.running = r.Running
+	s.running, s.tables.sealed = r.Running, []byte(r.Tables)
 	s.access.Store(&r.Access)
 	s.transfers.Store(&r.Transfers)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})

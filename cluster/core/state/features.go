@@ -62,12 +62,15 @@ const FeatureSANSessions = "san-sessions"
 // FeatureShutdown is known to members that keep Policy.Shutdown, and follow it.
 const FeatureShutdown = "shutdown"
 
+// FeatureBackupJobs is known to members that take backup-targets, backup-jobs and alerts in Policy.Settings.
+const FeatureBackupJobs = "backup-jobs"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown,
+		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/replicated"
 )
 
 // peer is the API of one node, used on behalf of a user.
@@ -147,15 +148,26 @@ func (p peer) send(ctx context.Context, method, path string, header http.Header,
 	return p.roundTrip(ctx, method, path, header, body, out)
 }
 
-// Exchange implements control.Peers. It is in no user's name.
+// Exchange implements control.Peers.
 func (p *Proxy) Exchange(ctx context.Context, node string, x keys.Exchange) (answer keys.Exchange, err error) {
-	text, err := json.Marshal(x)
+	err = p.postAsSystem(ctx, node, "/v1/directory", x, &answer)
+	return answer, err
+}
+
+// ExchangeTables implements control.Peers.
+func (p *Proxy) ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (answer replicated.Exchange, err error) {
+	err = p.postAsSystem(ctx, node, "/v1/directory/tables", x, &answer)
+	return answer, err
+}
+
+// postAsSystem makes a request that is in no user's name.
+func (p *Proxy) postAsSystem(ctx context.Context, node, path string, in, out any) error {
+	text, err := json.Marshal(in)
 	if err != nil {
-		return answer, err
+		return err
 	}
 	header := http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + p.cfg.Keys().SystemToken()}}
-	err = peer{proxy: p, node: node}.roundTrip(ctx, http.MethodPost, "/v1/directory", header, text, &answer)
-	return answer, err
+	return peer{proxy: p, node: node}.roundTrip(ctx, http.MethodPost, path, header, text, out)
 }
 
 func (p peer) roundTrip(ctx context.Context, method, path string, header http.Header, body []byte, out any) error {

@@ -6,6 +6,7 @@ import {asName, type Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Buttons, Head, Table, Tags} from "../ui/parts"
 import {reportChange} from "./change"
+import {Secrets} from "./secrets"
 import {roleChoices, Tokens} from "./tokens"
 
 type User = Schema["User"]
@@ -48,5 +49,6 @@ export function UsersView() {
 			</Buttons>,
 		])}/>}</Await></section>
 		<Tokens changes={users.data}/>
+		<Secrets/>
 	</>
 }

@@ -1,0 +1,248 @@
+package bundle
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	_ "time/tzdata" // a node has no files with time zones, and Windows has others
+)
+
+// Limits of backup targets and jobs.
+const (
+	MaxBackupTargets = 16
+	MaxBackupJobs    = 64
+	MinBackupEvery   = 5 * time.Minute
+	maxBackupTime    = 3650 * day
+	day              = 24 * time.Hour
+)
+
+// DefaultRecoveryKey is the name of the secret that has a target's recovery key, unless the target names another.
+const DefaultRecoveryKey = "recovery-key"
+
+// BackupTarget is a place for backups on an S3 or SFTP server.
+type BackupTarget struct {
+	Name    string
+	URL     string
+	Secret  string // the name of the secret with the credentials
+	Key     string // the name of the secret with the recovery key
+	Region  string // S3
+	HostKey string // SFTP: the server's public key or its fingerprint
+	CA      string // S3: certificates in PEM format; "": the public CAs
+	Proxy   string
+	Lock    time.Duration // S3: how long nobody can delete a backup; 0: no object lock
+}
+
+// BackupJob backs up VMs on a schedule.
+type BackupJob struct {
+	Name   string
+	Target string
+	// It selects the VMs that are among VMs or have one of Tags; all if both are empty.
+	VMs, Tags, ExceptTags []string
+	SkipDisks             []SkippedDisk
+	Settings              bool // it backs up the settings too
+
+	// It runs on Days at each of At, or else every Every.
+	At    []time.Duration // on the clock of Zone, in ascending order
+	Days  []time.Weekday  // none: all
+	Every time.Duration
+	Zone  *time.Location
+
+	Keep      BackupRetention
+	Rate      uint64        // bytes per second and node; 0: no limit
+	WarnAfter time.Duration // how long a backup may be overdue before that is a problem
+}
+
+// SkippedDisk is a disk that a backup job leaves out.
+type SkippedDisk struct {
+	VM   string
+	Disk int // counted from 0
+}
+
+// BackupRetention says how many backups of a VM stay. All do if it is zero.
+type BackupRetention struct{ Last, Daily, Weekly, Monthly, Yearly int }
+
+// Selects reports whether a job backs up a VM.
+func (j *BackupJob) Selects(vm string, tags []string) bool {
+	has := func(tag string) bool { return slices.Contains(tags, tag) }
+	return slices.Contains(j.VMs, vm) ||
+		(len(j.VMs)+len(j.Tags) == 0 || slices.ContainsFunc(j.Tags, has)) && !slices.ContainsFunc(j.ExceptTags, has)
+}
+
+// BackupTarget returns the target of a name, or nil.
+func (b *Bundle) BackupTarget(name string) *BackupTarget {
+	if i := slices.IndexFunc(b.BackupTargets, func(t BackupTarget) bool { return t.Name == name }); i >= 0 {
+		return &b.BackupTargets[i]
+	}
+	return nil
+}
+
+var backupTargetKeys = []key[BackupTarget]{
+	{"name", func(f field, t *BackupTarget) { t.Name = f.word(63) }},
+	{"url", func(f field, t *BackupTarget) { t.URL = f.targetURL() }},
+	{"secret", func(f field, t *BackupTarget) { t.Secret = f.secretName() }},
+	{"key", func(f field, t *BackupTarget) { t.Key = f.secretName() }},
+	{"region", func(f field, t *BackupTarget) { t.Region = f.word(63) }},
+	{"host-key", func(f field, t *BackupTarget) {
+		t.HostKey, _ = f.scalar("the server's public key, or its fingerprint SHA256:...")
+	}},
+	{"ca", func(f field, t *BackupTarget) { t.CA = f.certificates() }},
+	{"proxy", func(f field, t *BackupTarget) { t.Proxy = f.proxy() }},
+	{"lock", func(f field, t *BackupTarget) { t.Lock = f.days(day, maxBackupTime) }},
+}
+
+var backupJobKeys = []key[BackupJob]{
+	{"name", func(f field, j *BackupJob) { j.Name = f.word(63) }},
+	{"target", func(f field, j *BackupJob) { j.Target = f.word(63) }},
+	{"vms", func(f field, j *BackupJob) { j.VMs = f.names(MaxVMs) }},
+	{"tags", func(f field, j *BackupJob) { j.Tags = f.names(MaxTags) }},
+	{"except-tags", func(f field, j *BackupJob) { j.ExceptTags = f.names(MaxTags) }},
+	{"skip-disks", func(f field, j *BackupJob) { j.SkipDisks = f.skippedDisks() }},
+	{"settings", func(f field, j *BackupJob) { j.Settings = f.boolean() }},
+	{"at", func(f field, j *BackupJob) { j.At = f.timesOfDay() }},
+	{"days", func(f field, j *BackupJob) { j.Days = f.weekdays() }},
+	{"every", func(f field, j *BackupJob) { j.Every = f.days(MinBackupEvery, day) }},
+	{"zone", func(f field, j *BackupJob) { j.Zone = f.zone() }},
+	{"keep-last", func(f field, j *BackupJob) { j.Keep.Last = f.integer(0, 1000) }},
+	{"keep-daily", func(f field, j *BackupJob) { j.Keep.Daily = f.integer(0, 1000) }},
+	{"keep-weekly", func(f field, j *BackupJob) { j.Keep.Weekly = f.integer(0, 1000) }},
+	{"keep-monthly", func(f field, j *BackupJob) { j.Keep.Monthly = f.integer(0, 1000) }},
+	{"keep-yearly", func(f field, j *BackupJob) { j.Keep.Yearly = f.integer(0, 1000) }},
+	{"rate", func(f field, j *BackupJob) { j.Rate = f.size(64<<10, MaxMemory, 1) }},
+	{"warn-after", func(f field, j *BackupJob) { j.WarnAfter = f.days(time.Minute, maxBackupTime) }},
+}
+
+func (f field) backupTargets() (all []BackupTarget) {
+	for _, e := range f.entries(MaxBackupTargets) {
+		t := BackupTarget{Key: DefaultRecoveryKey}
+		lines := mapping(e, backupTargetKeys, &t)
+		if lines == nil {
+			continue
+		}
+		e.require(lines, "every backup target needs it", "name", "url", "secret")
+		switch {
+		case strings.HasPrefix(t.URL, "sftp:"):
+			e.refuse(lines, "an SFTP target does not have it", "region", "ca", "lock")
+		case t.URL != "":
+			e.refuse(lines, "only an SFTP target has it", "host-key")
+		}
+		if t.Secret == t.Key {
+			e.refuse(lines, "it names the recovery key, which no server may get", "secret")
+		}
+		for _, o := range all {
+			if o.Name == t.Name {
+				e.refuse(lines, "another backup target has this name", "name")
+			} else if strings.TrimRight(o.URL, "/") == strings.TrimRight(t.URL, "/") && t.URL != "" {
+				e.refuse(lines, "the backup target "+o.Name+" has it too", "url")
+			}
+		}
+		all = append(all, t)
+	}
+	return all
+}
+
+func (f field) backupJobs(b *Bundle) (all []BackupJob) {
+	for _, e := range f.entries(MaxBackupJobs) {
+		j := BackupJob{Zone: time.UTC, Settings: true, WarnAfter: 12 * time.Hour}
+		lines := mapping(e, backupJobKeys, &j)
+		if lines == nil {
+			continue
+		}
+		e.require(lines, "every backup job needs it", "target")
+		if lines["every"] == 0 {
+			e.require(lines, `say when the job runs, such as with at: "02:00" or every: 4h`, "at")
+		} else {
+			e.refuse(lines, "a job has either at or every", "at", "days")
+		}
+		if lines["name"] == 0 {
+			j.Name, lines["name"] = j.Target, e.node.Line
+		}
+		if slices.ContainsFunc(all, func(o BackupJob) bool { return o.Name == j.Name }) {
+			e.refuse(lines, "another backup job has the name "+j.Name, "name")
+		}
+		f.d.later = append(f.d.later, func() {
+			if j.Target != "" && b.BackupTarget(j.Target) == nil {
+				e.refuse(lines, "the job "+j.Name+" needs the backup target "+j.Target+", which is not defined", "target")
+			}
+		})
+		all = append(all, j)
+	}
+	return all
+}
+
+// targetURL does not quote what it refuses, which may have a password.
+func (f field) targetURL() string {
+	const what = "s3://HOST/BUCKET, s3+http://HOST/BUCKET or sftp://USER@HOST/PATH"
+	s, ok := f.scalar(what)
+	if !ok {
+		return ""
+	}
+	u, err := url.Parse(s)
+	if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") == "" || u.RawQuery+u.Fragment != "" ||
+		!slices.Contains([]string{"s3", "s3+http", "sftp"}, u.Scheme) || u.Scheme == "sftp" && u.User.Username() == "" {
+		f.problem(ErrValue, "expected %s", what)
+		return ""
+	}
+	if _, password := u.User.Password(); password || u.Scheme != "sftp" && u.User != nil {
+		f.problem(ErrValue, "credentials do not belong into the URL; set them with ringoctl secret set, and name that secret")
+		return ""
+	}
+	return u.String()
+}
+
+func (f field) skippedDisks() (all []SkippedDisk) {
+	const what = "a VM and the number of its disk, such as db:1"
+	for _, e := range f.words(MaxVMs) {
+		if s, ok := e.scalar(what); ok {
+			vm, number, _ := strings.Cut(s, ":")
+			n, err := strconv.Atoi(number)
+			if err != nil || n < 0 || n >= MaxDisks || !IsName(vm) {
+				e.problem(ErrValue, "found %s, expected %s", quote(s), what)
+			}
+			all = append(all, SkippedDisk{vm, n})
+		}
+	}
+	return all
+}
+
+func (f field) timesOfDay() (all []time.Duration) {
+	const what = "a time of day from 00:00 to 23:59"
+	before := len(f.d.problems)
+	for _, e := range f.words(48) {
+		if s, ok := e.scalar(what); ok {
+			t, err := time.Parse("15:04", s)
+			if err != nil {
+				e.problem(ErrValue, "found %s, expected %s", quote(s), what)
+			}
+			all = append(all, time.Duration(t.Hour())*time.Hour+time.Duration(t.Minute())*time.Minute)
+		}
+	}
+	if len(all) == 0 && len(f.d.problems) == before {
+		f.problem(ErrValue, "expected %s", what)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (f field) weekdays() (all []time.Weekday) {
+	names := []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
+	for _, e := range f.words(len(names)) {
+		all = append(all, time.Weekday(slices.Index(names, choice(e, names...))))
+	}
+	return all
+}
+
+func (f field) zone() *time.Location {
+	const what = "a time zone such as Europe/Berlin or UTC"
+	s, ok := f.scalar(what)
+	if !ok {
+		return time.UTC
+	}
+	zone, err := time.LoadLocation(s)
+	if err != nil || s == "" || s == "Local" {
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+		return time.UTC
+	}
+	return zone
+}

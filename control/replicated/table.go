@@ -1,0 +1,72 @@
+package replicated
+
+import (
+	"context"
+	"encoding/json"
+)
+
+// Table maps names to values. The caller does not change a value that it is given.
+type Table struct {
+	tables *Tables
+	name   string
+}
+
+// Table returns the table of a name. Names are stored, and nodes keep the tables that they do not know.
+func (t *Tables) Table(name string) Table { return Table{t, name} }
+
+// Get returns a value.
+func (t Table) Get(name string) (value []byte, ok bool) {
+	t.tables.mu.Lock()
+	defer t.tables.mu.Unlock()
+	if e := t.tables.entries[key{t.name, name}]; e != nil {
+		value = e.Value
+	}
+	return value, value != nil
+}
+
+// All returns the values by their names.
+func (t Table) All() map[string][]byte {
+	t.tables.mu.Lock()
+	defer t.tables.mu.Unlock()
+	all := map[string][]byte{}
+	for k, e := range t.tables.entries {
+		if k.table == t.name && e.Value != nil {
+			all[k.name] = e.Value
+		}
+	}
+	return all
+}
+
+// Set changes a value, and waits some seconds at most until it is stored and the other nodes have it.
+// The warnings name those that have not stored it. With an error nothing is changed.
+func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []string, err error) {
+	if err := t.SetLater(name, value); err != nil {
+		return nil, err
+	}
+	return t.tables.publish(ctx), nil
+}
+
+// SetLater is Set without the wait: the value is stored and sent within seconds.
+func (t Table) SetLater(name string, value []byte) error {
+	if value == nil {
+		value = []byte{}
+	}
+	return t.tables.change(key{t.name, name}, value)
+}
+
+// Delete removes a value, and waits as Set does.
+func (t Table) Delete(ctx context.Context, name string) (warnings []string) {
+	t.DeleteLater(name)
+	return t.tables.publish(ctx)
+}
+
+// DeleteLater is Delete without the wait.
+func (t Table) DeleteLater(name string) {
+	_ = t.tables.change(key{t.name, name}, nil) // a deletion always fits
+}
+
+// Decode returns a value that is in JSON.
+func Decode[T any](t Table, name string) (v T, ok bool) {
+	text, ok := t.Get(name)
+	return v, ok && json.Unmarshal(text, &v) == nil
+}
