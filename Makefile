@@ -95,6 +95,7 @@ bench: need-packages need-qemu need-generic need-tgt need-restic release test-im
 	$(if $(ARGS),,go test -count 1 -v -run TestRates ./storage/pool)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -run '^$$' -bench 'BesideRestic|BesideQEMU' -benchtime 5x -p 1 ./control/backup ./storage/diskimage)
+	$(if $(ARGS),,go test -run '^$$' -bench ScatteredChanges -benchtime 3x ./storage/pool)
 	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
 
 soak: build/bin/testrun ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape; BUDGET=2h limits the time; PART, LIST and FRESH as for test-all

@@ -24,7 +24,7 @@ const (
 	// exportIdle is how long an export waits for its client to come back.
 	exportIdle = 2 * time.Minute
 	// exportHeap is the host memory of an export and its download.
-	exportHeap = 1 << 20
+	exportHeap = 2 << 20
 	// abortInterval is how often reads are aborted until a download has ended: the next may just be on its way.
 	abortInterval = 100 * time.Millisecond
 )

@@ -24,6 +24,8 @@ type Writer struct {
 	page     page // nil: none is loaded
 	pageAt   uint64
 	chunk    []byte // the one that at lies in, up to at; nil if nothing of it was written
+	old      []byte // the earlier content of a chunk, which may have several changed ranges
+	oldSum   Sum
 	slots    chan struct{}
 	running  sync.WaitGroup
 	received uint64
@@ -98,12 +100,15 @@ func (w *Writer) skip(to uint64) error {
 		if err := w.load(); err != nil {
 			return err
 		}
-		old, err := w.chunks.get(*w.entry(), chunkSize)
-		if err != nil {
-			return err
+		if sum := *w.entry(); w.old == nil || w.oldSum != sum {
+			var err error
+			if w.old, err = w.chunks.get(sum, chunkSize); err != nil {
+				return err
+			}
+			w.oldSum = sum
 		}
 		from := w.at % chunkSize
-		if err := w.add(old[from:min(chunkSize, from+to-w.at)]); err != nil {
+		if err := w.add(w.old[from:min(chunkSize, from+to-w.at)]); err != nil {
 			return err
 		}
 	}

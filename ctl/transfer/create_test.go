@@ -211,7 +211,7 @@ func TestBaseIsNeverTrustedBlindly(t *testing.T) {
 	require.NoError(t, b.site.Control.Snapshots.Take(ctx, "demo", v1.NewSnapshot{Name: "mine", DisksOnly: true}, nil))
 	b.write(1<<20, page, 2)
 	b.write(5<<19, page, 3)
-	require.EqualValues(t, 64<<10+page, b.check(true).Received)
+	require.EqualValues(t, 2*page, b.check(true).Received)
 	require.ErrorContains(t, b.site.Control.Snapshots.Revert(ctx, "demo", b.snapshots()[1], nil), "restore that backup instead")
 	require.NoError(t, b.site.Control.Snapshots.Revert(ctx, "demo", "mine", nil))
 	b.act(v1.ActionStart)

@@ -19,6 +19,7 @@ import (
 	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
 	"ringo/storage/sparse"
 )
 
@@ -251,8 +252,10 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	case d.Format == bundle.FormatQcow2:
 		x.NoChanges = "it is a qcow2 image"
 	default:
-		if disk.changes, x.Extent, err = m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
+		if c, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
 			x.NoChanges = err.Error()
+		} else {
+			disk.changes, x.Extent, e.closers = c.Next, c.Granule(), append(e.closers, c.Close)
 		}
 	}
 	e.disks[i], e.Disks = disk, append(e.Disks, x)
@@ -272,24 +275,20 @@ func (m *Manager) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk
 }
 
 // changes compares a snapshot of a volume with the one in a base.
-func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (_ sparse.Ranges, extent uint64, err error) {
+func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (*pool.Changes, error) {
 	about, err := m.referred(vmName, base)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	_, from, ok := strings.Cut(about.Volumes[volume], "/")
 	if !ok {
-		return nil, 0, fmt.Errorf("the snapshot %s does not have it", base.Name)
+		return nil, fmt.Errorf("the snapshot %s does not have it", base.Name)
 	}
 	p, to, err := m.env.Pools.Volume(snapshot)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	c, err := p.Compare(from, to)
-	if err != nil {
-		return nil, 0, err
-	}
-	return c.Next, c.Extent(), nil
+	return p.Compare(from, to)
 }
 
 func (e *Export) omit(format string, args ...any) {

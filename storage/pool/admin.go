@@ -51,6 +51,7 @@ func (p *Pool) Delete(name string) error {
 		return err
 	}
 	p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
+	p.meta.pruneEpochs()
 	p.admission.limitPartials()
 	return p.commits.commit()
 }
@@ -129,6 +130,7 @@ func (d *Disk) resize(size uint64) (err error) {
 	if size >= v.size {
 		// An earlier, larger size may have left data in the last extent.
 		d.gate.Wait()
+		d.note(block.WriteZeroes, v.size, min(size, uint64(before)*p.extent))
 		clearRest := func() error { return d.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent)) }
 		if p.elastic != nil {
 			err = d.prepareGrowth(size)
@@ -142,6 +144,7 @@ func (d *Disk) resize(size uint64) (err error) {
 		d.size.Store(size)
 	}
 	var gone pendingFree
+	shrinks := size < v.size
 	p.meta.record(v, func(*pendingChanges) {
 		if size > v.size {
 			if err = p.meta.state.chargeFor(p.meta.state.growth(v, p.meta.state.tableLength(size), v.private)); err != nil {
@@ -151,7 +154,14 @@ func (d *Disk) resize(size uint64) (err error) {
 		p.meta.state.resize(v, size, &gone)
 		p.meta.recordVolume(v)
 		p.meta.hideBase(v, before)
+		if shrinks && v.epoch.Load() != nil {
+			p.meta.state.untrack(v)
+			p.meta.state.track(v)
+		}
 	})
+	if shrinks {
+		d.gate.Wait() // for writes that know the old epoch
+	}
 	d.size.Store(v.size)
 	d.deferFree(gone)
 	return err

@@ -75,6 +75,9 @@ func (p *Pool) attach(v *volume, writer bool) *Disk {
 	v.disk, v.writer = d, writer
 	p.meta.state.heap += d.bytes
 	p.meta.state.reserve(v)
+	if writer {
+		p.meta.state.track(v)
+	}
 	return d
 }
 
@@ -180,12 +183,13 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 // mapTransfer maps a read, or a write if all of it can be written in place.
 func (d *Disk) mapTransfer(j *layer.Job, r *block.Request) bool {
 	shift, mask := bits.TrailingZeros64(d.pool.extent), d.pool.extent-1
+	tracked := d.volume.epoch.Load()
 	for j.Done() < r.Length {
 		at := r.Offset + j.Done()
 		n := min(r.Length-j.Done(), d.pool.extent-at&mask)
 		if r.Op == block.Read {
 			d.mapChain(j, d.volume.slot(uint32(at>>shift)), at, n)
-		} else if e, ok := d.writable(at, n); ok {
+		} else if e, ok := d.writable(at, n); ok && (tracked == nil || tracked.noteInPlace(uint32(at>>shift), d.pool.granuleMask(at, n))) {
 			j.To(d.pool.below, d.pool.at(e)+at&mask, n)
 		} else {
 			return false

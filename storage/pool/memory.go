@@ -37,12 +37,12 @@ func (l *layout) fixedBytes() int64 {
 // charge is the heap of a pool, and the amount charged to its account.
 type charge struct {
 	account *budget.Account
-	heap    int64 // without the pages of reference counts and the table of partial extents
+	heap    int64 // without the pages of reference counts, the table of partial extents, and the epochs
 	charged int64
 }
 
 func (s *state) needs() int64 {
-	return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) + s.partials.bytes
+	return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) + s.partials.bytes + s.tracking
 }
 
 // chargeFor charges for n more bytes of heap, which the caller takes before it lets go of metadata.mu.

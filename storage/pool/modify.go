@@ -22,6 +22,7 @@ func (t *task) change(r *block.Request) error {
 	if err := info.Check(r); err != nil {
 		return err
 	}
+	d.note(r.Op, r.Offset, r.Offset+r.Length)
 	switch p := d.pool; {
 	case p.elastic == nil && d.closed.Load():
 		return block.ErrGone

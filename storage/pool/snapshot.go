@@ -2,6 +2,8 @@ package pool
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"ringo/storage/block"
 )
@@ -9,6 +11,8 @@ import (
 // Pair is a volume and a snapshot of it. A snapshot is a read-only volume that shares each extent
 // with its origin until the origin writes there.
 type Pair struct{ Volume, Snapshot string }
+
+func (x Pair) isTracked() bool { return strings.Contains(x.Snapshot, TrackedMark) }
 
 // Snapshot makes snapshots of volumes, all or none. The volumes may be in use, but must not be
 // written until it returns.
@@ -33,7 +37,7 @@ type Capture struct {
 func (p *Pool) Capture(list ...Pair) (*Capture, error) {
 	c := &Capture{pool: p, list: list}
 	for _, x := range list {
-		s, err := p.capture(x.Volume)
+		s, err := p.capture(x.Volume, x.isTracked())
 		if err != nil {
 			c.Drop()
 			return nil, fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
@@ -44,7 +48,7 @@ func (p *Pool) Capture(list ...Pair) (*Capture, error) {
 }
 
 // capture gives a copy of a volume.
-func (p *Pool) capture(name string) (s *volume, err error) {
+func (p *Pool) capture(name string, tracked bool) (s *volume, err error) {
 	var held, d *Disk
 	for s == nil && err == nil { // until it has the lock of the volume's present user
 		if held = d; held != nil {
@@ -56,7 +60,10 @@ func (p *Pool) capture(name string) (s *volume, err error) {
 			} else if d = v.disk; d != nil && d.thick.Load() {
 				err = ErrInUse
 			} else if d == held {
-				s, err = p.meta.state.copyOf(v)
+				if s, err = p.meta.state.copyOf(v); err == nil && tracked {
+					p.meta.state.track(v)
+					p.meta.state.beginEpoch(v, s)
+				}
 			}
 		})
 		if held != nil {
@@ -136,6 +143,11 @@ func (c *Capture) Drop() {
 		}
 	})
 	c.volumes = nil
+	if slices.ContainsFunc(c.list, Pair.isTracked) {
+		c.pool.admin.Lock()
+		c.pool.meta.pruneEpochs()
+		c.pool.admin.Unlock()
+	}
 	_ = c.pool.commits.commit() // if it fails, the next one frees the space
 }
 
@@ -177,6 +189,7 @@ func (p *Pool) Revert(list ...Pair) error {
 		p.meta.state.sharing = true
 		for i, v := range to {
 			pending.unmapped(v.id, 0, v.extents(p.extent))
+			p.meta.state.untrack(v)
 			p.meta.state.retire(v, &p.meta.pendingFree)
 			p.meta.state.share(v, from[i])
 			p.meta.recordVolume(v)

@@ -26,6 +26,7 @@ type state struct {
 	stales int
 
 	partials partials
+	tracking int64 // heap of the epochs
 
 	replaying    bool // until endReplay
 	sharing      bool // the journal may have recordShares
@@ -118,7 +119,9 @@ func (s *state) freeID() uint32 {
 // forget releases a volume that is in no list any more. Its leaves go to gone.
 func (s *state) forget(v *volume, gone *pendingFree) {
 	s.retire(v, gone)
+	s.untrack(v)
 	s.heap -= volumeBytes
+	v.forgotten = true
 }
 
 // isLargest reports whether a volume has a size that versions 1 and 2 do not allow.

@@ -65,6 +65,7 @@ func (p *Pool) MoveToTrash(name string) error {
 	p.expire()
 	if v.flags&flagSnapshot != 0 {
 		p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
+		p.meta.pruneEpochs()
 		p.admission.limitPartials()
 		return p.commits.commit()
 	}
@@ -96,7 +97,7 @@ func (p *Pool) trashCopy(d *Disk) error {
 	if len(p.meta.state.volumes) == maxVolumes {
 		return nil
 	}
-	s, err := p.capture(v.name)
+	s, err := p.capture(v.name, false)
 	if err != nil {
 		return err
 	}
@@ -231,6 +232,7 @@ func (s *state) inTrash(name string) *volume {
 // toTrash moves a volume to the trash, after keepLeaves.
 func (s *state) toTrash(v *volume) {
 	delete(s.volumes, v.id)
+	s.untrack(v)
 	s.trash = append(s.trash, v)
 	v.trashed = true
 }

@@ -20,16 +20,18 @@ type volume struct {
 	table atomic.Pointer[table]
 	disk  *Disk // while it is in use; changed under both Pool.admin and Pool.mu
 
-	changed atomic.Uint64 // the number of the commit that has its last change
+	changed atomic.Uint64         // the number of the commit that has its last change
+	epoch   atomic.Pointer[epoch] // the current one; nil if its changes are not tracked
 
 	// Under metadata.mu.
-	used     int   // extents
-	zeroes   int   // those of them that are zero marks
-	joins    int   // extents that are contiguous with the one before them
-	private  int   // leaves that are not frozen
-	writer   bool  // its disk may be written
-	reserved int64 // bytes charged for the leaves that its disk may add
-	trashed  bool  // it is no keeper of its leaves
+	used      int   // extents
+	zeroes    int   // those of them that are zero marks
+	joins     int   // extents that are contiguous with the one before them
+	private   int   // leaves that are not frozen
+	writer    bool  // its disk may be written
+	reserved  int64 // bytes charged for the leaves that its disk may add
+	trashed   bool  // it is no keeper of its leaves
+	forgotten bool  // it was deleted, or its capture dropped
 }
 
 // names matches VOLUME and VOLUME@SNAPSHOT.

@@ -19,47 +19,6 @@ func All(size uint64) Ranges {
 	return func(at uint64) (uint64, uint64) { return at, size - min(at, size) }
 }
 
-// WriteDelta writes the ranges of a disk from an offset on. It does not read the holes of a Mapped.
-func WriteDelta(w io.Writer, disk io.ReaderAt, from, size uint64, next Ranges) error {
-	record := func(at, zeroes uint64, data []byte) error {
-		header := binary.BigEndian.AppendUint64(make([]byte, 0, deltaHeaderSize), at)
-		header = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(header, zeroes), uint32(len(data)))
-		_, err := w.Write(header)
-		if err == nil && len(data) > 0 {
-			_, err = w.Write(data)
-		}
-		return err
-	}
-	buf := make([]byte, readSize)
-	for at, length := next(from); length > 0; at, length = next(at) {
-		e := Encoder{file: disk, at: at, end: at + length}
-		for e.at < e.end {
-			if e.at >= e.dataEnd {
-				if hole := e.findData(); hole > 0 {
-					if err := record(e.at, hole, nil); err != nil {
-						return err
-					}
-					e.at += hole
-					continue
-				}
-			}
-			p := buf[:min(readSize, e.dataEnd-e.at)]
-			if n, err := disk.ReadAt(p, int64(e.at)); n < len(p) {
-				return fmt.Errorf("read at %d: %w", e.at, err)
-			}
-			for len(p) > 0 {
-				zeroes, data := NextRun(p, e.at)
-				if err := record(e.at, uint64(zeroes), data); err != nil {
-					return err
-				}
-				p, e.at = p[zeroes+len(data):], e.at+uint64(zeroes+len(data))
-			}
-		}
-		at = e.end
-	}
-	return record(size, 0, nil)
-}
-
 // ReadDelta passes each record of a delta stream to write: zeroes from an offset on, and then data.
 // A stream without its end gives io.ErrUnexpectedEOF.
 func ReadDelta(r io.Reader, from, size uint64, write func(at, zeroes uint64, data []byte) error) error {

@@ -3,7 +3,11 @@ package sparse
 import (
 	"bytes"
 	"io"
+	"math/rand/v2"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,4 +39,49 @@ func TestDeltaHasItsRangesAndItsEnd(t *testing.T) {
 	require.ErrorIs(t, read(stream.Bytes(), 2*blockSize, size), ErrRecord)
 	require.ErrorIs(t, read(stream.Bytes(), 0, 2*blockSize), ErrRecord)
 	require.ErrorIs(t, read(stream.Bytes(), 0, 2*size), ErrRecord)
+}
+
+// slowDisk takes a second for each read, and fails those from an offset on.
+type slowDisk struct {
+	*bytes.Reader
+	bad      int64
+	inFlight atomic.Int32
+}
+
+func (d *slowDisk) ReadAt(p []byte, at int64) (int, error) {
+	d.inFlight.Add(1)
+	defer d.inFlight.Add(-1)
+	if at >= d.bad && at < d.bad+2*blockSize {
+		return 0, io.ErrNoProgress
+	}
+	time.Sleep(time.Second)
+	return d.Reader.ReadAt(p, at)
+}
+
+func TestSmallRangesAreReadInParallel(t *testing.T) {
+	const ranges, size = 960, 960 * 2 * blockSize
+	content, want := make([]byte, size), make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(content)
+	everyOther := func(at uint64) (uint64, uint64) {
+		at = (at + 2*blockSize - 1) / (2 * blockSize) * (2 * blockSize)
+		return at, min(blockSize, size-at)
+	}
+	for at, n := everyOther(0); n > 0; at, n = everyOther(at + n) {
+		copy(want[at:at+n], content[at:])
+	}
+	synctest.Test(t, func(t *testing.T) {
+		var stream bytes.Buffer
+		disk, begin, got := &slowDisk{Reader: bytes.NewReader(content), bad: size}, time.Now(), make([]byte, size)
+		require.NoError(t, WriteDelta(&stream, disk, 0, size, everyOther))
+		require.LessOrEqual(t, time.Since(begin), ranges/64*time.Second)
+		require.NoError(t, ReadDelta(&stream, 0, size, func(at, zeroes uint64, data []byte) error {
+			copy(got[at+zeroes:], data)
+			return nil
+		}))
+		require.True(t, bytes.Equal(want, got))
+
+		disk.bad = size / 2
+		require.ErrorIs(t, WriteDelta(io.Discard, disk, 0, size, everyOther), io.ErrNoProgress)
+		require.Zero(t, disk.inFlight.Load())
+	})
 }
