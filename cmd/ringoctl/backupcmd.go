@@ -113,7 +113,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		failed = o.saveSettings(cmd, c, site, f)
 	}
 	for _, vm := range vms {
-		j := &transfer.Job{Folder: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
+		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
 		if err := o.saveVM(cmd, c, j); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", vm, err))
 		}
@@ -143,11 +143,11 @@ func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site 
 	return failed
 }
 
-func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j *transfer.Job) error {
+func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j backup.Engine) error {
 	site, err := transfer.Survey(cmd.Context(), c) // the VM may have moved while others were copied
 	if err == nil {
 		j.Origin = site.Name
-		j.Client, err = site.Locate(j.VM, o.via != "")
+		c, err = site.Locate(j.VM, o.via != "")
 	}
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j *transfer
 		}
 		p.show(done, total)
 	}
-	b, err := j.Run(cmd.Context())
+	b, err := transfer.Run(cmd.Context(), c, j)
 	if p.end(); err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 
 	"ringo/api/v1"
 	"ringo/internal/limits"
-	"ringo/internal/shell"
 )
 
 // SettingsName replaces the VM's name in backups of the configuration.
@@ -35,6 +34,8 @@ type Backup struct {
 	Name   string    `json:"name"`
 	Origin string    `json:"origin"` // the cluster, or the node
 	Made   time.Time `json:"made"`
+	// LockedUntil is when the object locks of a backup in format 2 end.
+	LockedUntil time.Time `json:"locked-until,omitzero"`
 
 	VM       *VM       `json:"vm,omitempty"`
 	Settings *Settings `json:"settings,omitempty"`
@@ -91,6 +92,14 @@ func (b *Backup) Disks() []Disk {
 	return b.VM.Disks
 }
 
+// DiskOf returns the disk with a source, or nil.
+func (b *Backup) DiskOf(source string) *Disk {
+	if i := slices.IndexFunc(b.Disks(), func(d Disk) bool { return d.Source == source }); i >= 0 {
+		return &b.VM.Disks[i]
+	}
+	return nil
+}
+
 // New describes an exported VM, without its disks and its snapshot.
 func New(x *v1.Export) *Backup {
 	b := &Backup{Name: x.Definition.Name, Origin: x.Origin, Made: x.Made.UTC(), VM: &VM{
@@ -118,13 +127,16 @@ func pages(size uint64) int { return int((size + pageSpan - 1) / pageSpan) }
 
 var nameText = regexp.MustCompile(`^\w[\w.-]*$`)
 
-// dirOf is the directory with the backups of a name.
-func dirOf(name string) (string, error) {
+// CheckName fails for what cannot be the name of a backup.
+func CheckName(name string) error {
 	if !nameText.MatchString(name) {
-		return "", fmt.Errorf("%s is not the name of a VM", limits.Quote(name))
+		return fmt.Errorf("%s is not the name of a VM", limits.Quote(name))
 	}
-	return path.Join(backupsDir, name), nil
+	return nil
 }
+
+// dirOf is the directory with the backups of a name.
+func dirOf(name string) (string, error) { return path.Join(backupsDir, name), CheckName(name) }
 
 // envelope is the file of a manifest. The checksum is that of the bytes of Backup as they stand there.
 type envelope struct {
@@ -159,14 +171,36 @@ func Parse(name string, text []byte) (*Backup, error) {
 		return nil, fmt.Errorf("%s has format %d, and this version of Ringo knows %d; take a newer one", name, e.Version, Version)
 	case err != nil || sha256.Sum256(e.Backup) != e.SHA256:
 		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, name)
-	case json.Unmarshal(e.Backup, b) != nil || (b.VM == nil) == (b.Settings == nil) || slices.ContainsFunc(b.Disks(), func(d Disk) bool {
-		return d.Size > maxDiskSize || len(d.Index) != pages(d.Size) || d.Done != d.Size && (path.Base(name) != partialFile || d.Done > d.Size || d.Done%chunkSize != 0)
-	}):
+	case !b.decode(idOf(name), e.Backup):
 		return nil, fmt.Errorf("%w: %s is not a manifest", ErrDamaged, name)
 	}
-	slices.SortStableFunc(b.Disks(), func(x, y Disk) int { return cmp.Compare(x.Number, y.Number) })
-	b.ID = idOf(name)
 	return b, nil
+}
+
+// Decode reads the JSON object of the backup with an ID, as format 2 stores it.
+func Decode(id string, object []byte) (*Backup, error) {
+	b := new(Backup)
+	if checkManifestLimits(object) != nil || !b.decode(id, object) {
+		return nil, fmt.Errorf("%w: %s is not a manifest", ErrDamaged, id)
+	}
+	return b, nil
+}
+
+// Encode is the reverse.
+func (b *Backup) Encode() ([]byte, error) {
+	text, err := json.Marshal(b)
+	return text, cmp.Or(err, checkManifestLimits(text))
+}
+
+func (b *Backup) decode(id string, object []byte) (valid bool) {
+	b.ID = id
+	if json.Unmarshal(object, b) != nil || (b.VM == nil) == (b.Settings == nil) {
+		return false
+	}
+	slices.SortStableFunc(b.Disks(), func(x, y Disk) int { return cmp.Compare(x.Number, y.Number) })
+	return !slices.ContainsFunc(b.Disks(), func(d Disk) bool {
+		return d.Size > maxDiskSize || len(d.Index) != pages(d.Size) || d.Done != d.Size && (!b.IsPartial() || d.Done > d.Size || d.Done%chunkSize != 0)
+	})
 }
 
 func idOf(file string) string {
@@ -281,69 +315,4 @@ func (f *Folder) DropPartial(name string) error {
 		return err
 	}
 	return nil
-}
-
-// Unreadable is a manifest that cannot be read.
-type Unreadable struct {
-	ID  string
-	Err error
-}
-
-// List returns the complete backups of some names, or of all, by name and then the oldest first.
-func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
-	if len(names) == 0 {
-		if names, err = f.list(backupsDir); err != nil {
-			return nil, nil, err
-		}
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		dir, err := dirOf(name)
-		if err != nil {
-			return nil, nil, err
-		}
-		files, err := f.list(dir)
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, file := range files {
-			if file = path.Join(dir, file); !strings.HasSuffix(file, manifestSuffix) {
-				continue
-			}
-			if b, err := f.read(file); err != nil {
-				bad = append(bad, Unreadable{idOf(file), err})
-			} else {
-				all = append(all, b)
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b *Backup) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), a.Made.Compare(b.Made), cmp.Compare(a.ID, b.ID))
-	})
-	return all, bad, nil
-}
-
-// Find returns the backup with an ID, or the newest one of a name.
-func (f *Folder) Find(id string) (*Backup, error) {
-	name, _, exact := strings.Cut(id, "/")
-	all, bad, err := f.List(name)
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {
-		return all[i], nil
-	}
-	all = slices.DeleteFunc(all, func(b *Backup) bool { return !b.IsOf(name) })
-	for _, u := range bad {
-		if u.ID == id || !exact && (len(all) == 0 || u.ID > all[len(all)-1].ID) {
-			return nil, fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)
-		}
-	}
-	if exact || len(all) == 0 {
-		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, shell.Quote(f.path))
-	}
-	last := all[len(all)-1]
-	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {
-		return nil, fmt.Errorf("there are backups of %s from %s and from %s; name one, such as %s", name, all[i].Origin, last.Origin, last.ID)
-	}
-	return last, nil
 }

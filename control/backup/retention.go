@@ -51,15 +51,22 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 	return expired
 }
 
-// Expired is Retention.Expired that counts what can be restored. Beside what the rules keep of all backups, they
-// keep as many of the good ones, and for each part that some backups lack, as many of those that do not.
-// A backup is good if it passes Check, and if what it has beyond a backup that it replaces can be read.
-// damaged has the errors of the backups that stay and are not good.
+// Expired is Retention.Choose for a folder. A backup is good if it passes Check, and if what it has beyond
+// a backup that it replaces can be read.
 func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *time.Location) (expired []*Backup, damaged []error, err error) {
-	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verifier: f.Verifier()}
 	checked := map[Sum]bool{}
+	return r.Choose(ctx, all, zone, func(b *Backup) error { return f.check(ctx, b, checked) }, f.Verifier().verifyChanges)
+}
+
+// Choose is Expired that counts what can be restored. Beside what the rules keep of all backups, they
+// keep as many of the good ones, and for each part that some backups lack, as many of those that do not.
+// A backup is not good if check fails with ErrDamaged, or if verify fails for it and a backup that it replaces.
+// damaged has the errors of the backups that stay and are not good.
+func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Location,
+	check func(*Backup) error, verify func(ctx context.Context, old, b *Backup) error) (expired []*Backup, damaged []error, err error) {
+	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verify: verify}
 	for _, b := range all {
-		switch err := f.check(ctx, b, checked); {
+		switch err := check(b); {
 		case errors.Is(err, ErrDamaged):
 			p.failed[b] = err
 		case err != nil:
@@ -87,11 +94,11 @@ func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *
 
 // pruning chooses the backups that stay.
 type pruning struct {
-	all      []*Backup // in the order of List
-	lacks    map[*Backup][]string
-	failed   map[*Backup]error
-	stays    map[*Backup]bool
-	verifier *Verifier
+	all    []*Backup // in the order of List
+	lacks  map[*Backup][]string
+	failed map[*Backup]error
+	stays  map[*Backup]bool
+	verify func(ctx context.Context, old, b *Backup) error
 }
 
 // choose applies the rules, by what is known of the backups so far.
@@ -126,7 +133,7 @@ func (p *pruning) verifySuccessors(ctx context.Context) {
 			if !p.stays[b] || p.failed[b] != nil || b.series() != old.series() {
 				continue
 			}
-			if err := p.verifier.verifyChanges(ctx, old, b); err != nil {
+			if err := p.verify(ctx, old, b); err != nil {
 				p.failed[b] = fmt.Errorf("backup %s: %w", b.ID, err)
 			} else if !slices.ContainsFunc(p.lacks[b], func(part string) bool { return !slices.Contains(p.lacks[old], part) }) {
 				break

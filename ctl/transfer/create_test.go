@@ -93,7 +93,8 @@ type bed struct {
 	client *client.Client
 	disk   *thin
 	dir    string
-	job    transfer.Job
+	folder *backup.Folder
+	job    backup.Engine
 	notes  string
 }
 
@@ -105,7 +106,7 @@ func newBed(t *testing.T, size uint64) *bed {
 	b.client = b.site.As("ann")
 	require.NoError(t, b.client.Volumes().Create(t.Context(), "main/data", size))
 	b.act(v1.ActionStart)
-	b.job = transfer.Job{Client: b.client, VM: "demo", Origin: "a", Progress: func(int, uint64, uint64) {}}
+	b.job = backup.Engine{VM: "demo", Origin: "a"}
 	b.job.Note = func(format string, args ...any) { b.notes += fmt.Sprintf(format+"\n", args...) }
 	b.newFolder()
 	return b
@@ -114,9 +115,10 @@ func newBed(t *testing.T, size uint64) *bed {
 func (b *bed) newFolder() {
 	var err error
 	b.dir = b.TempDir()
-	b.job.Folder, err = backup.Open(b.Context(), b.dir, backup.Add, nil)
+	b.folder, err = backup.Open(b.Context(), b.dir, backup.Add, nil)
 	require.NoError(b, err)
-	b.Cleanup(b.job.Folder.Close)
+	b.Cleanup(b.folder.Close)
+	b.job.To = b.folder
 }
 
 func (b *bed) act(action string) { require.NoError(b, b.site.Control.Act("demo", action)) }
@@ -135,7 +137,7 @@ func (b *bed) write(at, n, value uint64) {
 func (b *bed) run() *backup.Disk {
 	b.Helper()
 	b.notes = ""
-	made, err := b.job.Run(b.Context())
+	made, err := transfer.Run(b.Context(), b.client, b.job)
 	require.NoError(b, err)
 	return &made.VM.Disks[0]
 }
@@ -145,7 +147,7 @@ func (b *bed) requireSame(d *backup.Disk, at, n uint64) {
 	b.Helper()
 	want, got := make([]byte, n), make([]byte, n)
 	require.NoError(b, block.ReadAt(b.guest(), want, at))
-	_, err := io.ReadFull(io.NewSectionReader(b.job.Folder.Reader(d), int64(at), int64(n)), got)
+	_, err := io.ReadFull(io.NewSectionReader(b.folder.Reader(d), int64(at), int64(n)), got)
 	require.NoError(b, err)
 	require.True(b, bytes.Equal(want, got), "%d bytes at %d", n, at)
 }
@@ -240,11 +242,11 @@ func TestBaseIsNeverTrustedBlindly(t *testing.T) {
 	b.check(false)
 	require.Contains(t, b.notes, "is read in full: there is no such snapshot")
 
-	first := b.job.Folder
+	first := b.folder
 	b.newFolder()
 	b.write(0, page, 6)
 	b.check(false)
-	b.job.Folder, b.job.NoBase = first, true
+	b.folder, b.job.To, b.job.NoBase = first, first, true
 	b.check(true)
 	require.Len(t, b.snapshots(), 2, "mine, and that of the other folder")
 
@@ -282,7 +284,7 @@ func TestInterruptedBackupGoesOn(t *testing.T) {
 				cancel()
 			}
 		}
-		_, err := j.Run(ctx)
+		_, err := transfer.Run(ctx, b.client, j)
 		require.ErrorContains(t, err, "the same command goes on")
 		b.write(0, page, 9)
 	}

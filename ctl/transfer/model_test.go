@@ -13,6 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/control/backup"
+	"ringo/ctl/transfer"
 	"ringo/storage/block"
 	"ringo/testkit/tier"
 )
@@ -51,7 +52,7 @@ func TestEachBackupHasTheDiskOfItsInstant(t *testing.T) {
 					instants[sum()] = true
 					_ = b.runUntil(at)
 				case 8, 9, 10:
-					made, err := b.job.Run(ctx)
+					made, err := transfer.Run(ctx, b.client, b.job)
 					require.NoError(t, err)
 					if want[made.ID] = sum(); made.VM.Disks[0].Incremental {
 						incremental++
@@ -59,18 +60,18 @@ func TestEachBackupHasTheDiskOfItsInstant(t *testing.T) {
 				default:
 					b.write(at, n, uint64(step)+1)
 				}
-				if all, _, _ := b.job.Folder.List(); r.IntN(20) == 0 && len(all) > 0 {
+				if all, _, _ := b.folder.List(); r.IntN(20) == 0 && len(all) > 0 {
 					gone := all[r.IntN(len(all))].ID
-					_, err := b.job.Folder.Prune(ctx, []string{gone})
+					_, err := b.folder.Prune(ctx, []string{gone})
 					require.NoError(t, err)
 					delete(want, gone)
 				}
 			}
-			all, bad, err := b.job.Folder.List()
+			all, bad, err := b.folder.List()
 			require.NoError(t, err)
 			require.Empty(t, bad)
 			for _, x := range all {
-				got := sha256.Sum256(readDisk(t, b.job.Folder, &x.VM.Disks[0]))
+				got := sha256.Sum256(readDisk(t, b.folder, &x.VM.Disks[0]))
 				if w, ok := want[x.ID]; ok {
 					require.Equal(t, w, got, x.ID)
 				} else {

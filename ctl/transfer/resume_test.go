@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/ctl/transfer"
 )
 
 // runUntil makes a backup that is interrupted once it has passed an offset.
@@ -21,7 +22,7 @@ func (b *bed) runUntil(offset uint64) error {
 			cancel()
 		}
 	}
-	_, err := j.Run(ctx)
+	_, err := transfer.Run(ctx, b.client, j)
 	return err
 }
 

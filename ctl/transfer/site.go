@@ -86,7 +86,7 @@ func (s *Site) on(node string) *client.Client {
 
 // SaveSettings adds a backup of the configuration. A node that does not answer is noted in it. users may
 // be nil.
-func (s *Site) SaveSettings(ctx context.Context, f *backup.Folder, users json.RawMessage) (*backup.Backup, error) {
+func (s *Site) SaveSettings(ctx context.Context, to backup.Destination, users json.RawMessage) (*backup.Backup, error) {
 	x := &backup.Settings{Nodes: map[string]string{}, Users: users}
 	if s.Cluster == nil {
 		own, err := s.client.Settings().Get(ctx)
@@ -97,13 +97,8 @@ func (s *Site) SaveSettings(ctx context.Context, f *backup.Folder, users json.Ra
 	} else if err := s.readCluster(ctx, x); err != nil {
 		return nil, err
 	}
-	unlock, err := f.Lock(ctx, backup.SettingsName)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
 	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Name, Made: time.Now().UTC(), Settings: x}
-	return b, f.Commit(b)
+	return b, backup.AddSettings(ctx, to, b)
 }
 
 func (s *Site) readCluster(ctx context.Context, x *backup.Settings) error {

@@ -128,8 +128,7 @@ func TestRestoreOfAnHAVM(t *testing.T) {
 	f, err := backup.Open(ctx, dir, backup.Add, nil)
 	require.NoError(t, err)
 	defer f.Close()
-	job := transfer.Job{Folder: f, Client: c, VM: "db", Origin: "a-cluster", Note: t.Logf, Progress: func(int, uint64, uint64) {}}
-	_, err = job.Run(ctx)
+	_, err = transfer.Run(ctx, c, backup.Engine{To: f, VM: "db", Origin: "a-cluster", Note: t.Logf})
 	require.NoError(t, err)
 	_, err = c.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
 	require.NoError(t, err)

@@ -38,8 +38,8 @@ func warmCompressor(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func (w *world) backupJob(f *backup.Folder, m *machine, name string) *transfer.Job {
-	return &transfer.Job{Folder: f, Client: m.api, VM: name, Origin: "office", Note: w.logf, Progress: func(int, uint64, uint64) {}}
+func (w *world) backupJob(f *backup.Folder, name string) backup.Engine {
+	return backup.Engine{To: f, VM: name, Origin: "office", Note: w.logf}
 }
 
 // TestBackupsThroughEverything mixes operations on an HA VM, and compares each backup, and the disk
@@ -72,7 +72,7 @@ func mixOperations(t *testing.T, w *world, seed int) {
 		require.True(t, bytes.Equal(model, got), "%s: %v, not %v", what, countKiB(got), countKiB(model))
 	}
 	backUp := func(through *machine) {
-		made, err := w.backupJob(f, through, "web").Run(t.Context())
+		made, err := transfer.Run(t.Context(), through.api, w.backupJob(f, "web"))
 		require.NoError(t, err)
 		d := &made.VM.Disks[0]
 		got, err := io.ReadAll(io.NewSectionReader(f.Reader(d), 0, int64(d.Size)))
@@ -138,7 +138,7 @@ func mixOperations(t *testing.T, w *world, seed int) {
 			backUp(w.another(m))
 			w.must(m, http.MethodPost, path+"/start", nil)
 		case 7: // a backup that a migration interrupts
-			j, moved := w.backupJob(f, m, "web"), false
+			j, moved := w.backupJob(f, "web"), false
 			ctx, cancel := context.WithCancel(t.Context())
 			j.Progress = func(int, uint64, uint64) {
 				if !moved {
@@ -147,7 +147,7 @@ func mixOperations(t *testing.T, w *world, seed int) {
 					cancel()
 				}
 			}
-			_, err := j.Run(ctx)
+			_, err := transfer.Run(ctx, m.api, j)
 			cancel()
 			w.logf("the backup ends: %v", err)
 		case 8:

@@ -1,0 +1,2 @@
+// Package backuptest has a VM in memory for tests of backups.
+package backuptest

@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"ringo/internal/shell"
+)
+
+// Unreadable is a manifest that cannot be read.
+type Unreadable struct {
+	ID  string
+	Err error
+}
+
+// List returns the complete backups of some names, or of all, by name and then the oldest first.
+func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
+	if len(names) == 0 {
+		if names, err = f.list(backupsDir); err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		dir, err := dirOf(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		files, err := f.list(dir)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, file := range files {
+			if file = path.Join(dir, file); !strings.HasSuffix(file, manifestSuffix) {
+				continue
+			}
+			if b, err := f.read(file); err != nil {
+				bad = append(bad, Unreadable{idOf(file), err})
+			} else {
+				all = append(all, b)
+			}
+		}
+	}
+	Sort(all)
+	return all, bad, nil
+}
+
+// Sort orders backups by name, and then the oldest first.
+func Sort(all []*Backup) {
+	slices.SortStableFunc(all, func(a, b *Backup) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), a.Made.Compare(b.Made), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// Find returns the backup with an ID, or the newest one of a name.
+func (f *Folder) Find(id string) (*Backup, error) {
+	name, _, _ := strings.Cut(id, "/")
+	all, bad, err := f.List(name)
+	if err != nil {
+		return nil, err
+	}
+	return Pick(id, all, bad, f.path)
+}
+
+// Pick is Find in the list of a name. place is the folder or the URL.
+func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, error) {
+	name, _, exact := strings.Cut(id, "/")
+	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {
+		return all[i], nil
+	}
+	all = slices.DeleteFunc(all, func(b *Backup) bool { return !b.IsOf(name) })
+	for _, u := range bad {
+		if u.ID == id || !exact && (len(all) == 0 || u.ID > all[len(all)-1].ID) {
+			return nil, fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)
+		}
+	}
+	if exact || len(all) == 0 {
+		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, shell.Quote(place))
+	}
+	last := all[len(all)-1]
+	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {
+		return nil, fmt.Errorf("there are backups of %s from %s and from %s; name one, such as %s", name, all[i].Origin, last.Origin, last.ID)
+	}
+	return last, nil
+}

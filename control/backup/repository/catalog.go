@@ -1,0 +1,291 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/control/backup"
+	"ringo/control/backup/target"
+)
+
+// The suffixes of the objects in a VM's directory of backups.
+const (
+	manifestSuffix  = ".manifest"
+	committedSuffix = ".committed"
+	partialSuffix   = ".partial"
+	condemnedSuffix = ".condemned"
+)
+
+const (
+	timeFormat = "20060102T150405Z"
+	partialID  = "partial"
+	// maxDocument bounds a manifest, and a list of condemned packs.
+	maxDocument = 16 << 20
+	// maxDocuments bounds the objects in a VM's directory, and maxCatalog those of all VMs.
+	maxDocuments = 1 << 14
+	maxCatalog   = 1 << 18
+)
+
+var documentName = regexp.MustCompile(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
+
+// namespace is the part of a repository that belongs to one name.
+type namespace struct {
+	*Repository
+	name           string
+	backups, packs string // directories
+}
+
+func (r *Repository) namespace(name string) (*namespace, error) {
+	hidden := r.key.hideName(name)
+	return &namespace{r, name, backupsDir + "/" + hidden, packsDir + "/" + hidden}, backup.CheckName(name)
+}
+
+// documents are the sizes of the objects in a VM's directory of backups, by their last names.
+type documents map[string]int64
+
+// with returns the sorted names that have a suffix.
+func (d documents) with(suffix string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d)), func(name string) bool { return !strings.HasSuffix(name, suffix) })
+}
+
+func (d documents) has(name string) bool {
+	_, ok := d[name]
+	return ok
+}
+
+// committed returns the manifests of complete backups, the oldest first.
+func (d documents) committed() []string {
+	return slices.DeleteFunc(d.with(manifestSuffix), func(name string) bool { return !d.has(markerOf(name)) })
+}
+
+func markerOf(manifest string) string {
+	return strings.TrimSuffix(manifest, manifestSuffix) + committedSuffix
+}
+
+func (n *namespace) documents(ctx context.Context) (documents, error) {
+	d := documents{}
+	return d, n.store.List(ctx, n.backups, func(o target.Object) error {
+		if name := strings.TrimPrefix(o.Name, n.backups+"/"); documentName.MatchString(name) {
+			d[name] = o.Size
+		}
+		if len(d) > maxDocuments {
+			return fmt.Errorf("%s has more than %d objects that describe backups", n.name, maxDocuments)
+		}
+		return nil
+	})
+}
+
+func (n *namespace) readDocument(ctx context.Context, name string, size int64) (text []byte, err error) {
+	object := n.backups + "/" + name
+	if size < 0 || size > maxDocument {
+		return nil, forged(object)
+	}
+	err = n.read(ctx, object, 0, make([]byte, size), func(sealed []byte) error {
+		var ok bool
+		if text, ok = n.key.open(object, sealed); !ok {
+			return forged(object)
+		}
+		return nil
+	})
+	return text, err
+}
+
+func (n *namespace) putDocument(ctx context.Context, name string, text []byte, lock time.Time) error {
+	object := n.backups + "/" + name
+	sealed := n.key.seal(object, text)
+	if len(sealed) > maxDocument {
+		return fmt.Errorf("the manifest has %d bytes, and the limit is %d", len(sealed), maxDocument)
+	}
+	return n.store.Put(ctx, object, sealed, target.PutOptions{LockUntil: lock})
+}
+
+// dropDocument deletes a document that does no harm if a bucket's default retention keeps it.
+func (n *namespace) dropDocument(ctx context.Context, name string) error {
+	if err := n.store.Delete(ctx, n.backups+"/"+name); !errors.Is(err, target.ErrLocked) {
+		return err
+	}
+	return nil
+}
+
+// idOf returns the ID of the backup in a manifest or a partial one.
+func (n *namespace) idOf(document string) string {
+	if strings.HasSuffix(document, partialSuffix) {
+		return n.name + "/" + partialID
+	}
+	return n.name + "/" + strings.TrimSuffix(document, manifestSuffix)
+}
+
+func (n *namespace) manifest(ctx context.Context, d documents, name string) (*backup.Backup, error) {
+	text, err := n.readDocument(ctx, name, d[name])
+	if err != nil {
+		return nil, err
+	}
+	return backup.Decode(n.idOf(name), text)
+}
+
+// list reads the committed manifests. It leaves out those that a prune has just removed.
+func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
+	for _, name := range d.committed() {
+		switch b, err := n.manifest(ctx, d, name); {
+		case err == nil:
+			all = append(all, b)
+		case errors.Is(err, errMissing):
+		case errors.Is(err, backup.ErrDamaged):
+			bad = append(bad, backup.Unreadable{ID: n.idOf(name), Err: err})
+		default:
+			return nil, nil, err
+		}
+	}
+	backup.Sort(all)
+	return all, bad, nil
+}
+
+// partials reads the partial backups that can be read, by their documents.
+func (n *namespace) partials(ctx context.Context, d documents) (map[string]*backup.Backup, error) {
+	all := map[string]*backup.Backup{}
+	for _, name := range d.with(partialSuffix) {
+		if b, err := n.manifest(ctx, d, name); err == nil && b.VM != nil {
+			all[name] = b
+		} else if err != nil && !errors.Is(err, backup.ErrDamaged) {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// latest returns the newest of some partial backups, and of its checkpoints the furthest; or nil.
+func latest(partials map[string]*backup.Backup) *backup.Backup {
+	if len(partials) == 0 {
+		return nil
+	}
+	done := func(b *backup.Backup) (n uint64) {
+		for _, d := range b.Disks() {
+			n += d.Done
+		}
+		return n
+	}
+	return slices.MaxFunc(slices.Collect(maps.Values(partials)), func(a, b *backup.Backup) int {
+		return cmp.Or(a.Made.Compare(b.Made), cmp.Compare(done(a), done(b)))
+	})
+}
+
+// Summary is what a listing tells about the backups of a name.
+type Summary struct {
+	Name    string
+	Backups int       // complete ones
+	Newest  string    // the ID of the newest; "" if there is none
+	Made    time.Time // of that one, to the second
+	Partial bool      // a backup is being made, or was interrupted
+}
+
+// Catalog summarizes each name, in sorted order, from one listing. It reads no manifest, so only the
+// names are authenticated.
+func (r *Repository) Catalog(ctx context.Context) (all []Summary, err error) {
+	dirs, count := map[string]documents{}, 0
+	err = r.store.List(ctx, backupsDir, func(o target.Object) error {
+		hidden, name, _ := strings.Cut(strings.TrimPrefix(o.Name, backupsDir+"/"), "/")
+		if !documentName.MatchString(name) || dirs[hidden] == nil && r.key.revealName(hidden) == "" {
+			return nil
+		}
+		if dirs[hidden] == nil {
+			dirs[strings.Clone(hidden)] = documents{}
+		}
+		if count++; count > maxCatalog {
+			return fmt.Errorf("more than %d objects describe backups", maxCatalog)
+		}
+		dirs[hidden][strings.Clone(name)] = o.Size
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for hidden, d := range dirs {
+		committed := d.committed()
+		s := Summary{Name: r.key.revealName(hidden), Backups: len(committed), Partial: len(d.with(partialSuffix)) > 0}
+		if s.Backups > 0 {
+			last := committed[s.Backups-1]
+			s.Newest = path.Join(s.Name, strings.TrimSuffix(last, manifestSuffix))
+			s.Made, _ = time.Parse(timeFormat, last[:len(timeFormat)]) // else it stays zero
+		}
+		all = append(all, s)
+	}
+	slices.SortFunc(all, func(a, b Summary) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// Names returns the names of the Catalog.
+func (r *Repository) Names(ctx context.Context) (names []string, err error) {
+	all, err := r.Catalog(ctx)
+	for _, s := range all {
+		names = append(names, s.Name)
+	}
+	return names, err
+}
+
+// each calls f for some names, or for all.
+func (r *Repository) each(ctx context.Context, names []string, f func(*namespace, documents) error) (err error) {
+	if len(names) == 0 {
+		if names, err = r.Names(ctx); err != nil {
+			return err
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		n, err := r.namespace(name)
+		if err != nil {
+			return err
+		}
+		d, err := n.documents(ctx)
+		if err == nil {
+			err = f(n, d)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// List returns the complete backups of some names, or of all, by name and then the oldest first. It costs
+// a listing for each name, and a read for each backup.
+func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.Backup, bad []backup.Unreadable, err error) {
+	err = r.each(ctx, names, func(n *namespace, d documents) error {
+		good, unreadable, err := n.list(ctx, d)
+		all, bad = append(all, good...), append(bad, unreadable...)
+		return err
+	})
+	return all, bad, err
+}
+
+// Partials returns the newest partial backup of some names, or of all. Their IDs are NAME/partial.
+func (r *Repository) Partials(ctx context.Context, names ...string) (all []*backup.Backup, err error) {
+	err = r.each(ctx, names, func(n *namespace, d documents) error {
+		partials, err := n.partials(ctx, d)
+		if b := latest(partials); b != nil {
+			all = append(all, b)
+		}
+		return err
+	})
+	return all, err
+}
+
+// Find returns the backup with an ID, or the newest one of a name.
+func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err error) {
+	name, rest, exact := strings.Cut(id, "/")
+	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
+		maps.DeleteFunc(d, func(document string, _ int64) bool { return exact && !strings.HasPrefix(document, rest+".") })
+		all, bad, err := n.list(ctx, d)
+		if err == nil {
+			b, err = backup.Pick(id, all, bad, r.store.String())
+		}
+		return err
+	})
+	return b, err
+}

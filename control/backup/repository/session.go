@@ -1,0 +1,180 @@
+package repository
+
+import (
+	"context"
+	"crypto/cipher"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/control/backup"
+	"ringo/internal/wait"
+)
+
+// graceTime is how long a canceled session may still write, to save how far it is.
+const graceTime = 10 * time.Second
+
+// unusable are the flags of the packs that a new backup must not use.
+const unusable = packDamaged | packCondemned
+
+// session implements backup.Session. Each Start begins a run.
+type session struct {
+	*namespace
+	ctx     context.Context
+	writing context.Context // it outlasts ctx by graceTime
+	stop    func()
+	note    func(format string, args ...any)
+	sums    cipher.AEAD // GMAC as a keyed hash of chunks; its values are never stored unencrypted
+
+	newest, partial *backup.Backup // as last returned, or started
+	partialNames    []string       // the documents that the next Save or Commit replaces
+
+	packer    *packer
+	usable    *inventory
+	resumable bool
+	inherited time.Time // until when the packs of earlier runs that it uses are known to be locked
+	saves     uint32
+	saved     time.Time
+	noted     bool
+}
+
+// Begin implements backup.Destination.
+func (r *Repository) Begin(ctx context.Context, name string, note func(string, ...any)) (backup.Session, error) {
+	n, err := r.namespace(name)
+	if err == nil {
+		err = r.checkLabel(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	unwatch := context.AfterFunc(ctx, func() {
+		wait.Sleep(writing, graceTime)
+		cancel()
+	})
+	return &session{namespace: n, ctx: ctx, writing: writing, stop: func() { unwatch(); cancel() }, note: note, sums: r.key.gcm(nil, "sum "+name)}, nil
+}
+
+func (s *session) Close() {
+	if s.stop(); s.packer != nil {
+		_ = s.packer.wait()
+	}
+}
+
+// Newest reads the manifests from the last one back.
+func (s *session) Newest(origin string) (*backup.Backup, error) {
+	d, err := s.documents(s.ctx)
+	if err != nil {
+		return nil, err
+	}
+	var newest *backup.Backup
+	for _, name := range slices.Backward(d.committed()) {
+		if newest != nil && name < newest.Made.UTC().Format(timeFormat) {
+			break
+		}
+		switch b, err := s.manifest(s.ctx, d, name); {
+		case errors.Is(err, backup.ErrDamaged):
+		case err != nil:
+			return nil, err
+		case b.VM != nil && b.Origin == origin && (newest == nil || b.Made.After(newest.Made)):
+			newest = b
+		}
+	}
+	s.newest = newest
+	return newest, nil
+}
+
+func (s *session) Partial(origin string) (*backup.Backup, error) {
+	d, err := s.documents(s.ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.partials(s.ctx, d)
+	maps.DeleteFunc(all, func(_ string, b *backup.Backup) bool { return b.Origin != origin })
+	s.partial, s.partialNames = latest(all), slices.Sorted(maps.Keys(all))
+	return s.partial, err
+}
+
+func (s *session) DropPartial() error {
+	for ; len(s.partialNames) > 0; s.partialNames = s.partialNames[1:] {
+		if err := s.dropDocument(s.writing, s.partialNames[0]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Check accepts any base, since a backup reads again just the regions whose packs it cannot use.
+func (s *session) Check(b *backup.Backup) error {
+	if !b.IsPartial() {
+		return nil
+	}
+	v, err := s.survey(s.ctx)
+	if err != nil {
+		return err
+	}
+	return s.check(s.ctx, v, b, unusable, nil)
+}
+
+// Start saves the partial backup before it looks at the packs, and before it writes any: from then on a
+// prune spares the run's packs, and those that it has found usable.
+func (s *session) Start(b *backup.Backup, o backup.StartOptions) (err error) {
+	if s.packer != nil {
+		_ = s.packer.wait()
+	}
+	s.inherited = time.Time{}
+	if b != s.partial {
+		s.inherit(b, o.Reuse)
+	}
+	s.packer, s.usable = newPacker(s.writing, s.namespace, lockEnd(s.store)), nil
+	s.partial, s.resumable, s.noted = b, o.Resumable, false
+	if err = s.Save(); err == nil {
+		s.usable, err = s.survey(s.ctx)
+	}
+	return err
+}
+
+// inherit gives each disk that is read in full the index of an earlier backup, to share chunks with it. That
+// may be one that was interrupted and cannot be completed.
+func (s *session) inherit(b *backup.Backup, reuse bool) {
+	from := s.newest
+	if from != nil {
+		s.inherited = from.LockedUntil
+	}
+	if s.partial != nil && (from == nil || s.partial.Made.After(from.Made)) {
+		from, s.inherited = s.partial, time.Time{}
+	}
+	for i := range b.VM.Disks {
+		if d := &b.VM.Disks[i]; reuse && !d.Incremental && from != nil && from.DiskOf(d.Source) != nil {
+			copy(d.Index, from.DiskOf(d.Source).Index)
+		}
+	}
+}
+
+func (s *session) Save() error {
+	b, vm := *s.partial, *s.partial.VM
+	if b.VM = &vm; !s.resumable {
+		vm.Snapshot.Name = ""
+	}
+	text, err := b.Encode()
+	if err != nil {
+		return err
+	}
+	s.saves++
+	name := fmt.Sprintf("%x-%08x%s", s.packer.next.run, s.saves, partialSuffix)
+	if err = s.putDocument(s.writing, name, text, time.Time{}); err == nil {
+		err = s.DropPartial()
+	}
+	s.partialNames, s.saved = append(s.partialNames, name), time.Now()
+	return err
+}
+
+// noteDamage tells the user of the first pack that a run cannot use.
+func (s *session) noteDamage(err error) {
+	if !s.noted {
+		s.note("%v; what is affected is read again", err)
+	}
+	s.noted = true
+}

@@ -1,0 +1,216 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/url"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/pkg/sftp"
+	"golang.org/x/crypto/ssh"
+
+	"ringo/control/outbound"
+	"ringo/internal/limits"
+)
+
+const (
+	// maxSessions is how many connections a store has to its SFTP server.
+	maxSessions = 4
+	// sessionAllowance is what a server may send during an operation beside the data that was asked for. It
+	// is enough for a directory of 12,000 objects.
+	sessionAllowance = 2 << 20
+)
+
+// sessionPool gives each operation an SSH connection of its own. Closing that cancels the operation, and
+// counting its bytes bounds the answer; the SFTP library can do neither.
+type sessionPool struct {
+	address, root, hostKey string
+	user                   string
+	auth                   []ssh.AuthMethod
+	outbound               outbound.Config
+	slots                  chan struct{}
+
+	mu     sync.Mutex // guards what follows
+	idle   []*session
+	closed bool
+}
+
+func openSFTP(c Config, u *url.URL) (Store, error) {
+	p := &sessionPool{
+		address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "22")), root: path.Clean(strings.TrimPrefix(u.Path, "/~/")),
+		hostKey: strings.TrimSpace(c.HostKey), user: u.User.Username(), outbound: c.Outbound, slots: make(chan struct{}, maxSessions),
+	}
+	switch password := strings.TrimRight(c.Secret, "\r\n"); {
+	case password == "":
+		return nil, errors.New("an SFTP target needs a password or a private key as its secret")
+	case strings.Contains(password, "-----BEGIN"):
+		key, err := ssh.ParsePrivateKey([]byte(c.Secret))
+		if err != nil {
+			return nil, errors.New("the secret is not a private key in PEM format without a passphrase")
+		}
+		p.auth = []ssh.AuthMethod{ssh.PublicKeys(key)}
+	default:
+		p.auth = []ssh.AuthMethod{ssh.Password(password), ssh.KeyboardInteractive(func(_, _ string, questions []string, _ []bool) ([]string, error) {
+			if len(questions) > 1 {
+				return nil, errors.New("the server asks for more than a password")
+			}
+			return []string{password}[:len(questions)], nil
+		})}
+	}
+	return &fileStore{name: c.URL, use: p.use, close: p.close}, nil
+}
+
+func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSystem) error) error {
+	select {
+	case p.slots <- struct{}{}:
+		defer func() { <-p.slots }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return retry(ctx, timeFor(bytes), func(ctx context.Context) error {
+		s, err := p.take(ctx)
+		if err != nil {
+			return err
+		}
+		s.conn.left.Store(int64(sessionAllowance + bytes + bytes/8))
+		stop := context.AfterFunc(ctx, s.close)
+		err = guarded(func() error { return operation(s) })
+		_, refused := errors.AsType[*sftp.StatusError](err)
+		answered := err == nil || refused || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists)
+		if stop() && answered {
+			p.give(s)
+			if refused {
+				return fmt.Errorf("the server refuses, and may be full: %s", limits.Quote(err.Error()))
+			}
+			return err
+		}
+		if s.close(); err == nil {
+			return nil
+		} else if s.conn.left.Load() <= 0 {
+			return errTooLong
+		}
+		p.closeIdle() // they have probably broken too
+		return transient{err}
+	})
+}
+
+// guarded turns a panic into an error: the SFTP library trusts the lengths in some answers.
+func guarded(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the server's answer is malformed: %v", p)
+		}
+	}()
+	return f()
+}
+
+func (p *sessionPool) take(ctx context.Context) (*session, error) {
+	p.mu.Lock()
+	if n := len(p.idle) - 1; n >= 0 {
+		defer p.mu.Unlock()
+		s := p.idle[n]
+		p.idle = p.idle[:n]
+		return s, nil
+	}
+	p.mu.Unlock()
+	return p.connect(ctx)
+}
+
+func (p *sessionPool) give(s *session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		s.close()
+	} else {
+		p.idle = append(p.idle, s)
+	}
+}
+
+func (p *sessionPool) closeIdle() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.idle {
+		s.close()
+	}
+	p.idle = nil
+}
+
+func (p *sessionPool) close() {
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	p.closeIdle()
+}
+
+func (p *sessionPool) connect(ctx context.Context) (*session, error) {
+	conn, err := p.outbound.Connect(ctx, p.address)
+	if err != nil {
+		return nil, transient{err}
+	}
+	s := &session{conn: &meteredConn{Conn: conn}, root: p.root}
+	s.conn.left.Store(sessionAllowance)
+	defer context.AfterFunc(ctx, s.close)()
+	config := &ssh.ClientConfig{User: p.user, Auth: p.auth, HostKeyCallback: p.checkHostKey, HostKeyAlgorithms: hostKeyAlgorithms(p.hostKey)}
+	c, channels, requests, err := ssh.NewClientConn(s.conn, p.address, config)
+	if err == nil {
+		s.client, err = sftp.NewClient(ssh.NewClient(c, channels, requests), sftp.UseConcurrentWrites(true))
+	}
+	if err == nil {
+		return s, nil
+	}
+	s.close()
+	if _, broken := errors.AsType[net.Error](err); broken || errors.Is(err, io.EOF) {
+		return nil, transient{err}
+	}
+	return nil, errors.New(limits.Cut(err.Error(), 400)) // a wrong password is not tried again
+}
+
+// hostKeyAlgorithms asks for the type of a configured public key. For a fingerprint, the order is OpenSSH's,
+// so that the server shows the key that ssh shows.
+func hostKeyAlgorithms(hostKey string) []string {
+	rsa := []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
+	switch key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(hostKey)); {
+	case err != nil:
+		return append([]string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521}, rsa...)
+	case key.Type() == ssh.KeyAlgoRSA:
+		return rsa
+	default:
+		return []string{key.Type()}
+	}
+}
+
+func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) error {
+	found, expected := ssh.FingerprintSHA256(key), p.hostKey
+	if k, _, _, _, err := ssh.ParseAuthorizedKey([]byte(expected)); err == nil {
+		expected = ssh.FingerprintSHA256(k)
+	}
+	switch expected {
+	case found:
+		return nil
+	case "":
+		return fmt.Errorf("no host key is configured; the server's is %s: compare it with ssh-keygen -l on the server, and configure it", found)
+	}
+	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
+}
+
+// meteredConn fails once it has read what is left.
+type meteredConn struct {
+	net.Conn
+	left atomic.Int64
+}
+
+func (c *meteredConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.left.Add(int64(-n)) <= 0 {
+		return 0, errTooLong
+	}
+	return n, err
+}
