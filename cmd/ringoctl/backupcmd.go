@@ -13,25 +13,22 @@ import (
 
 	"ringo/api/client"
 	"ringo/control/backup"
+	"ringo/control/backup/target"
 	"ringo/ctl/transfer"
 )
 
 // backupCommands are the commands about backups.
 func (r *remote) backupCommands() *cobra.Command {
-	return group("backup", "back up VMs and settings into a folder on this PC, and restore them",
-		r.backupCreateCommand(), r.backupListCommand(), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand())
+	return group("backup", "back up VMs and settings into a folder, an S3 bucket or an SFTP server, and restore them",
+		r.backupCreateCommand(), r.backupListCommand(), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand(), backupKeyCommand())
 }
 
-// folderAnd is for a command that takes a folder and any number of names.
+// folderAnd is for a command that takes a folder or a URL, and any number of names.
 func folderAnd(_ *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("%w: name the backup folder", errUsage)
+		return fmt.Errorf("%w: name the backup folder, or a URL", errUsage)
 	}
 	return nil
-}
-
-func openBackups(cmd *cobra.Command, path string, a backup.Access) (*backup.Folder, error) {
-	return backup.Open(cmd.Context(), path, a, func() { note(cmd, path)("waiting for another command to end") })
 }
 
 // note returns a function that prints remarks about something.
@@ -44,6 +41,7 @@ func note(cmd *cobra.Command, about string) func(format string, args ...any) {
 // backupOptions are the flags of backup create.
 type backupOptions struct {
 	*remote
+	location                   locationOptions
 	skip                       []string
 	full, noBase, onlySettings bool
 	secrets                    bool
@@ -52,18 +50,21 @@ type backupOptions struct {
 func (r *remote) backupCreateCommand() *cobra.Command {
 	o := backupOptions{remote: r}
 	c := &cobra.Command{
-		Use: "create FOLDER [VM...]", Args: folderAnd, RunE: r.on(o.run),
+		Use: "create FOLDER|URL [VM...]", Args: folderAnd, RunE: r.on(o.run),
 		Short: "back up some VMs, or all with the settings of all nodes",
 		Long: "Backs up each VM at one instant, also while it runs. Its snapshot stays on the node, so that the next\n" +
-			"backup into this folder reads only what has changed. An interrupted backup is completed first.",
-		Example: "  ringoctl backup create /mnt/backup\n  ringoctl backup create /mnt/backup db --skip-disk db:1",
+			"backup into this folder reads only what has changed. An interrupted backup is completed first.\n" +
+			"With a recovery key the backups are encrypted. A URL needs one: s3://HOST/BUCKET or sftp://USER@HOST/PATH.",
+		Example: "  ringoctl backup create /mnt/backup\n  ringoctl backup create /mnt/backup db --skip-disk db:1\n" +
+			"  ringoctl backup create s3://s3.example.com/backups --key-file recovery.key --secret-file s3.txt",
 	}
 	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, "VM:N leaves out a disk, by its number from 0")
 	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")
 	c.Flags().BoolVar(&o.noBase, "no-base", false, "leave no snapshot on the node; the next backup reads all data")
 	c.Flags().BoolVar(&o.onlySettings, "settings-only", false, "back up the settings, and no VM")
-	c.Flags().BoolVar(&o.secrets, "with-secrets", false, "put the users' password hashes and TOTP secrets into the folder too, unencrypted")
-	return c
+	c.Flags().BoolVar(&o.secrets, "with-secrets", false, "put the users' password hashes and TOTP secrets into the backup too; without a recovery key, unencrypted")
+	c.Flags().Uint16Var(&o.location.lockDays, "lock-days", 0, "for S3: lock the backups against deletion for this many days")
+	return o.location.addFlags(c)
 }
 
 // parseSkipped takes the values of --skip-disk for some VMs. The name may be left out if there is one.
@@ -103,7 +104,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	f, err := openBackups(cmd, args[0], backup.Add)
+	f, err := o.location.open(cmd, args[0], backup.Add)
 	if err != nil {
 		return err
 	}
@@ -112,9 +113,13 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if whole {
 		failed = o.saveSettings(cmd, c, site, f)
 	}
+	place := "folder"
+	if target.IsURL(args[0]) {
+		place = "target"
+	}
 	for _, vm := range vms {
 		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
-		if err := o.saveVM(cmd, c, j); err != nil {
+		if err := o.saveVM(cmd, c, j, place); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", vm, err))
 		}
 		if ctx.Err() != nil {
@@ -124,7 +129,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	return failed
 }
 
-func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site *transfer.Site, f *backup.Folder) (failed error) {
+func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site *transfer.Site, f backup.Destination) (failed error) {
 	for _, m := range site.Silent() {
 		failed = errors.Join(failed, fmt.Errorf("node %s does not answer, so its local VMs are not backed up: %s", m.Name, oneLine(m.Problem)))
 	}
@@ -143,7 +148,7 @@ func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site 
 	return failed
 }
 
-func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j backup.Engine) error {
+func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j backup.Engine, place string) error {
 	site, err := transfer.Survey(cmd.Context(), c) // the VM may have moved while others were copied
 	if err == nil {
 		j.Origin = site.Name
@@ -165,7 +170,7 @@ func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j backup.En
 		return err
 	}
 	s := summarize(b)
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s; disks of %s, %s received, %s added to the folder\n", b.ID, s.Kind, human(s.Size), human(s.Received), human(s.Stored))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s; disks of %s, %s received, %s added to the %s\n", b.ID, s.Kind, human(s.Size), human(s.Received), human(s.Stored), place)
 	for _, what := range s.Omitted {
 		j.Note("not in the backup: %s", what)
 	}

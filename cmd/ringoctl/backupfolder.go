@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path"
@@ -11,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/ctl/transfer"
 	"ringo/internal/shell"
 )
 
@@ -49,13 +52,8 @@ func summarize(b *backup.Backup) backupSummary {
 
 // chosenBackups lists the backups of some names or IDs, or all, and the partial ones last. unreadable has an
 // error for each bad manifest among them.
-func chosenBackups(f *backup.Folder, chosen []string, withPartial bool) (all []*backup.Backup, unreadable, err error) {
-	all, bad, err := f.List()
-	if err == nil && withPartial {
-		var partial []*backup.Backup
-		partial, err = f.Partials()
-		all = append(all, partial...)
-	}
+func chosenBackups(ctx context.Context, l transfer.Location, chosen []string, withPartial bool) (all []*backup.Backup, unreadable, err error) {
+	all, bad, err := l.List(ctx, transfer.NamesOf(chosen), withPartial)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -77,28 +75,10 @@ func chosenBackups(f *backup.Folder, chosen []string, withPartial bool) (all []*
 	return all, unreadable, nil
 }
 
-// inBackups makes the function of a command that needs no node. Its first argument is the folder.
-func inBackups(a func() (backup.Access, error), run func(*cobra.Command, *backup.Folder, []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		access, err := a()
-		if err != nil {
-			return err
-		}
-		f, err := openBackups(cmd, args[0], access)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		return run(cmd, f, args[1:])
-	}
-}
-
-func toRead() (backup.Access, error) { return backup.Read, nil }
-
 func (r *remote) backupListCommand() *cobra.Command {
-	return &cobra.Command{Use: "list FOLDER [VM...]", Args: folderAnd, Short: "list the backups in a folder",
-		RunE: inBackups(toRead, func(cmd *cobra.Command, f *backup.Folder, chosen []string) error {
-			all, unreadable, err := chosenBackups(f, chosen, true)
+	return inBackups(&cobra.Command{Use: "list FOLDER|URL [VM...]", Args: folderAnd, Short: "list the backups in a folder or on a target"},
+		toRead, func(cmd *cobra.Command, l transfer.Location, chosen []string) error {
+			all, unreadable, err := chosenBackups(cmd.Context(), l, chosen, true)
 			if err != nil {
 				return err
 			}
@@ -112,32 +92,31 @@ func (r *remote) backupListCommand() *cobra.Command {
 					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, human(s.Size), human(s.Received), human(s.Stored), strings.Join(s.Omitted, "; "))
 				}
 			}))
-		})}
+		})
 }
 
 func backupVerifyCommand() *cobra.Command {
-	return &cobra.Command{Use: "verify FOLDER [VM|ID...]", Args: folderAnd, Short: "read backups whole, and compare them with their checksums",
-		RunE: inBackups(toRead, func(cmd *cobra.Command, f *backup.Folder, chosen []string) error {
-			all, failed, err := chosenBackups(f, chosen, false)
+	return inBackups(&cobra.Command{Use: "verify FOLDER|URL [VM|ID...]", Args: folderAnd, Short: "read backups whole, and compare them with their checksums"},
+		toRead, func(cmd *cobra.Command, l transfer.Location, chosen []string) error {
+			all, failed, err := chosenBackups(cmd.Context(), l, chosen, false)
 			if err != nil {
 				return err
 			}
-			v := f.Verifier()
-			for _, b := range all {
-				switch err := v.Verify(cmd.Context(), b); {
-				case cmd.Context().Err() != nil:
-					return cmd.Context().Err()
-				case err != nil:
-					failed = errors.Join(failed, fmt.Errorf("backup %s: %w", b.ID, err))
-				default:
+			err = l.Verify(cmd.Context(), all, func(b *backup.Backup, damage error) {
+				if damage != nil {
+					failed = errors.Join(failed, fmt.Errorf("backup %s: %w", b.ID, damage))
+				} else {
 					fmt.Fprintf(cmd.OutOrStdout(), "%s: good\n", oneLine(b.ID))
 				}
+			})
+			if err != nil {
+				return err
 			}
 			if failed != nil {
-				return fmt.Errorf("%w\nthe next backup of each such VM reads all again, and replaces the chunks whose data the VM still has", failed)
+				return fmt.Errorf("%w\nthe next backup of each such VM reads the affected data again", failed)
 			}
 			return nil
-		})}
+		})
 }
 
 // pruneOptions are the flags of backup prune.
@@ -150,7 +129,7 @@ type pruneOptions struct {
 func backupPruneCommand() *cobra.Command {
 	var o pruneOptions
 	c := &cobra.Command{
-		Use: "prune FOLDER [VM...]", Args: folderAnd, RunE: inBackups(o.access, o.run),
+		Use: "prune FOLDER|URL [VM...]", Args: folderAnd,
 		Short: "remove old backups, and free the space that no other one needs",
 		Long: "A backup stays if any of the --keep flags keeps it. Each counts only the days, weeks, months or years\n" +
 			"in which the VM has a backup. Any backup can be removed without harm to later ones.",
@@ -163,7 +142,7 @@ func backupPruneCommand() *cobra.Command {
 	c.Flags().IntVar(&o.keep.Yearly, "keep-yearly", 0, "the same for years")
 	c.Flags().StringArrayVar(&o.delete, "delete", nil, "remove the backup with this ID, instead of going by --keep flags")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only print what would be removed")
-	return c
+	return inBackups(c, o.access, o.run)
 }
 
 func (o *pruneOptions) access() (backup.Access, error) {
@@ -178,44 +157,37 @@ func (o *pruneOptions) access() (backup.Access, error) {
 	return backup.Remove, nil
 }
 
-func (o *pruneOptions) run(cmd *cobra.Command, f *backup.Folder, vms []string) error {
+func (o *pruneOptions) run(cmd *cobra.Command, l transfer.Location, vms []string) error {
 	ids := slices.Compact(slices.Sorted(slices.Values(o.delete)))
-	all, _, err := chosenBackups(f, append(vms, ids...), true) // Prune reports unreadable ones
+	all, _, err := chosenBackups(cmd.Context(), l, append(vms, ids...), true) // Prune reports unreadable ones
 	if err != nil {
 		return err
 	}
-	if len(ids) == 0 {
-		if ids, err = o.expired(cmd, f, all); err != nil {
-			return err
-		}
-	}
-	freed, verb := uint64(0), "would be removed"
-	if !o.dryRun {
-		if freed, err = f.Prune(cmd.Context(), ids); err != nil {
-			return err
-		}
-		verb = "removed"
-		defer fmt.Fprintf(cmd.OutOrStdout(), "%s freed\n", human(freed))
-	}
-	for _, id := range ids {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", oneLine(id), verb)
-	}
-	return nil
-}
-
-// expired returns the IDs that the --keep flags do not keep, and notes what stays although it cannot be restored.
-func (o *pruneOptions) expired(cmd *cobra.Command, f *backup.Folder, all []*backup.Backup) (ids []string, err error) {
 	for _, b := range all {
-		if b.IsPartial() {
+		if len(ids) == 0 && b.IsPartial() {
 			note(cmd, b.ID)("it stays for the VM's next backup to complete; --delete %s removes it", shell.Quote(b.ID))
 		}
 	}
-	expired, damaged, err := f.Expired(cmd.Context(), o.keep, slices.DeleteFunc(all, (*backup.Backup).IsPartial), time.Local)
-	for _, err := range damaged {
-		note(cmd, "warning")("%v; it takes the place of no good backup", err)
+	result, err := l.Prune(cmd.Context(), all, repository.PruneOptions{Keep: o.keep, Zone: time.Local, Delete: ids, DryRun: o.dryRun})
+	for _, damage := range result.Damaged {
+		note(cmd, "warning")("%v; it takes the place of no good backup", damage)
 	}
-	for _, b := range expired {
-		ids = append(ids, b.ID)
+	for _, id := range result.Locked {
+		if len(ids) > 0 {
+			err = errors.Join(err, fmt.Errorf("backup %s is locked", id))
+		} else {
+			note(cmd, id)("it stays until its lock ends")
+		}
 	}
-	return ids, err
+	verb := "removed"
+	if o.dryRun {
+		verb = "would be removed"
+	}
+	for _, id := range result.Removed {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", oneLine(id), verb)
+	}
+	if err == nil && !o.dryRun {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s freed\n", human(result.Freed))
+	}
+	return err
 }

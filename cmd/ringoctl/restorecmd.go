@@ -20,7 +20,7 @@ import (
 // restoreOptions are the flags of backup restore.
 type restoreOptions struct {
 	*remote
-	pool, into                               string
+	pool, into, format                       string
 	networks                                 []string
 	keepIdentity, newIdentity, local, dryRun bool
 }
@@ -28,12 +28,14 @@ type restoreOptions struct {
 func (r *remote) backupRestoreCommand() *cobra.Command {
 	o := restoreOptions{remote: r}
 	c := &cobra.Command{
-		Use: "restore FOLDER VM|ID [NAME]", Args: atMost(2, 3), RunE: inBackups(toRead, o.run),
-		Short: "restore a VM from a backup, or write out the settings",
+		Use: "restore FOLDER|URL VM|ID [NAME]", Args: atMost(2, 3),
+		Short: "restore a VM from a backup, or write out its disks or the settings",
 		Long: "Makes new volumes and a new VM, which is not started; nothing is overwritten. With a VM's name it takes\n" +
-			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.",
+			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.\n" +
+			"With --into it needs no node, and writes disk images on this PC.",
 		Example: "  ringoctl backup restore /mnt/backup web\n" +
 			"  ringoctl backup restore /mnt/backup web/20260301T020000Z web-march --pool tank\n" +
+			"  ringoctl backup restore /mnt/backup web --key-file recovery.key --into web-disks\n" +
 			"  ringoctl backup restore /mnt/backup _settings --into settings",
 	}
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
@@ -42,25 +44,32 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	c.Flags().BoolVar(&o.newIdentity, "new-identity", false, "take a new UUID and new MAC addresses under the same name too")
 	c.Flags().BoolVar(&o.local, "local", false, "make an HA VM a local one")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
-	c.Flags().StringVar(&o.into, "into", "", "for _settings: the new folder that gets their files")
-	return c
+	c.Flags().StringVar(&o.into, "into", "", "the new folder on this PC that gets the VM's disk images, or the files of _settings")
+	c.Flags().StringVar(&o.format, "format", imageRaw, "with --into: the format of the images, raw or qcow2")
+	return inBackups(c, toRead, o.run)
 }
 
-func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string) error {
+func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []string) error {
 	if o.keepIdentity && o.newIdentity {
 		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
 	}
-	b, err := f.Find(args[0])
+	if err := o.checkInto(cmd, args); err != nil {
+		return err
+	}
+	b, err := f.Find(cmd.Context(), args[0])
 	switch {
 	case err != nil:
 		return err
-	case (b.Settings != nil) != (o.into != ""):
-		return fmt.Errorf("%w: --into FOLDER is needed for %s, and only for these", errUsage, backup.SettingsName)
+	case b.Settings != nil && o.into == "":
+		return fmt.Errorf("%w: --into FOLDER is needed for %s", errUsage, backup.SettingsName)
 	case b.Settings != nil:
 		return writeSettings(cmd.OutOrStdout(), b.Settings, o.into)
 	}
 	if err := f.Check(cmd.Context(), b); err != nil {
 		return err
+	}
+	if o.into != "" {
+		return writeImages(cmd, f, b, o.into, o.format)
 	}
 	return o.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		p, err := o.plan(cmd.Context(), c, b, cmp.Or(append(args, "")[1], b.Name))
@@ -80,6 +89,26 @@ func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string
 		defer noteAutostart(cmd, c, p.Name)
 		return o.protect(cmd, c, b, p.Name)
 	})(cmd, nil)
+}
+
+// checkInto refuses what does not go with --into, or needs it.
+func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
+	switch {
+	case o.format != imageRaw && o.format != imageQcow2:
+		return fmt.Errorf("%w: --format: found %q, expected raw or qcow2", errUsage, o.format)
+	case o.into == "" && cmd.Flags().Changed("format"):
+		return fmt.Errorf("%w: --format needs --into", errUsage)
+	case o.into == "" || transfer.NamesOf(args)[0] == backup.SettingsName:
+		return nil
+	case len(args) > 1:
+		return fmt.Errorf("%w: --into makes no VM, so it takes no NAME", errUsage)
+	}
+	for _, flag := range []string{"pool", "network", "keep-identity", "new-identity", "local", "dry-run", "replace"} {
+		if cmd.Flags().Changed(flag) {
+			return fmt.Errorf("%w: --into makes no VM, so it takes no --%s", errUsage, flag)
+		}
+	}
+	return nil
 }
 
 // plan has the node judge the definition and the volumes, before anything is sent.
@@ -124,10 +153,10 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 }
 
 // restoreVM makes the volumes and then the VM, or nothing.
-func restoreVM(cmd *cobra.Command, c *client.Client, f *backup.Folder, b *backup.Backup, p *backup.Plan) error {
+func restoreVM(cmd *cobra.Command, c *client.Client, f transfer.Location, b *backup.Backup, p *backup.Plan) error {
 	var made []string
 	for i, v := range p.Volumes {
-		err := uploadBackedUp(cmd, c, v.Name, f.Reader(&b.VM.Disks[i]), b.VM.Disks[i].Size)
+		err := uploadBackedUp(cmd, c, v.Name, f.Reader(cmd.Context(), b, &b.VM.Disks[i]), b.VM.Disks[i].Size)
 		if exitCode(err) != exitConflict { // else it is another user's
 			made = append(made, v.Name)
 		}
@@ -141,7 +170,7 @@ func restoreVM(cmd *cobra.Command, c *client.Client, f *backup.Folder, b *backup
 	return nil
 }
 
-func uploadBackedUp(cmd *cobra.Command, c *client.Client, volume string, disk *backup.Reader, size uint64) error {
+func uploadBackedUp(cmd *cobra.Command, c *client.Client, volume string, disk transfer.DiskReader, size uint64) error {
 	ctx, fail := context.WithCancelCause(cmd.Context())
 	defer fail(nil)
 	p := newProgress(cmd.ErrOrStderr(), volume)
@@ -154,12 +183,12 @@ func uploadBackedUp(cmd *cobra.Command, c *client.Client, volume string, disk *b
 
 // failingReader ends an upload at the first error, which would else be tried again.
 type failingReader struct {
-	*backup.Reader
+	transfer.DiskReader
 	fail func(error)
 }
 
 func (r failingReader) ReadAt(p []byte, off int64) (int, error) {
-	n, err := r.Reader.ReadAt(p, off)
+	n, err := r.DiskReader.ReadAt(p, off)
 	if err != nil && err != io.EOF {
 		r.fail(err)
 	}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/control/backup"
+	"ringo/ctl/transfer"
+	"ringo/ctl/vmexport"
+)
+
+const imageRaw, imageQcow2 = "raw", "qcow2"
+
+// imageWriter takes the data of a disk in ascending order.
+type imageWriter interface {
+	Write(at, zeroes uint64, data []byte) error
+	Finish() error
+}
+
+// rawImage is a sparse file.
+type rawImage struct {
+	file *os.File
+	size uint64
+}
+
+func (r rawImage) Write(at, zeroes uint64, data []byte) error {
+	_, err := r.file.WriteAt(data, int64(at+zeroes))
+	return err
+}
+
+func (r rawImage) Finish() error { return r.file.Truncate(int64(r.size)) }
+
+// writeImages makes a folder with the disks and the definition of a VM. After a failure there is none.
+func writeImages(cmd *cobra.Command, l transfer.Location, b *backup.Backup, dir, format string) (err error) {
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return fmt.Errorf("--into: %w", err)
+	}
+	var names []string
+	defer func() {
+		if err != nil {
+			for _, name := range append(names, dir) {
+				_ = os.Remove(name)
+			}
+		}
+	}()
+	// A file gets its name when it is whole, so that not even a killed command leaves a short image.
+	write := func(name string, fill func(*os.File) error) error {
+		name = filepath.Join(dir, name)
+		f, err := os.OpenFile(name+".tmp", os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+		if err != nil {
+			return err
+		}
+		if err = cmp.Or(fill(f), f.Sync(), f.Close()); err != nil {
+			return errors.Join(err, os.Remove(f.Name()))
+		}
+		names = append(names, name)
+		return os.Rename(f.Name(), name)
+	}
+	for i := range b.VM.Disks {
+		d := &b.VM.Disks[i]
+		err := write(fmt.Sprintf("disk%d.%s", d.Number, format), func(f *os.File) error {
+			var image imageWriter = rawImage{f, d.Size}
+			if format == imageQcow2 {
+				image = vmexport.NewQcow2(f, d.Size)
+			}
+			return copyImage(cmd, image, l.Reader(cmd.Context(), b, d), d)
+		})
+		if err != nil {
+			return fmt.Errorf("disk %d: %w", d.Number, err)
+		}
+	}
+	err = write("vm.yaml", func(f *os.File) error {
+		_, err := f.WriteString(b.VM.Definition)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), strings.Join(names, "\n"))
+	for _, what := range b.VM.Omitted {
+		note(cmd, b.Name)("not in the backup: %s", what)
+	}
+	if len(b.VM.NVRAM) > 0 {
+		note(cmd, b.Name)("its UEFI variables and its TPM come back only with a restore to a node")
+	}
+	return nil
+}
+
+// copyImage leaves out what is zeroes.
+func copyImage(cmd *cobra.Command, to imageWriter, from transfer.DiskReader, d *backup.Disk) error {
+	p := newProgress(cmd.ErrOrStderr(), oneLine(d.Source))
+	defer p.end()
+	buffer, zeroes := make([]byte, 256<<10), make([]byte, 256<<10)
+	for at, length := from.NextData(0); length > 0; at, length = from.NextData(at) {
+		for end := min(at+length, d.Size); at < end; {
+			data := buffer[:min(uint64(len(buffer)), end-at)]
+			if n, err := from.ReadAt(data, int64(at)); n < len(data) {
+				return cmp.Or(err, io.ErrUnexpectedEOF)
+			}
+			if !bytes.Equal(data, zeroes[:len(data)]) {
+				if err := to.Write(at, 0, data); err != nil {
+					return err
+				}
+			}
+			at += uint64(len(data))
+			if p.show(at, d.Size); cmd.Context().Err() != nil {
+				return cmd.Context().Err()
+			}
+		}
+	}
+	return to.Finish()
+}
