@@ -87,7 +87,7 @@ test-all: build/bin/testrun ## the same with more seeds, and every case in emula
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages need-qemu need-generic need-tgt need-restic release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)

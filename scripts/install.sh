@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, restic, thin, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, seaweedfs, restic, thin, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -51,6 +51,8 @@
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
+#   openssh      OpenSSH's server, unpacked into build/cache: the SFTP server of the tests of backups
+#   seaweedfs    their S3 server, into build/cache; Debian lacks it, so micromamba takes it from conda-forge
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
@@ -69,6 +71,7 @@ ROOT=$(pwd)
 TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
+SEAWEEDFS=4.18
 WASM2GO=v0.4.22
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
@@ -138,6 +141,8 @@ packages_of() {
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
+	seaweedfs) ;;
+	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
@@ -474,6 +479,21 @@ step_keepalived() {
 	[ ! -s build/cache/keepalived/usr/sbin/keepalived ] || return 0
 	is_debian || die "this is not Debian; unpack its package keepalived into build/cache/keepalived"
 	unpack_debian keepalived keepalived
+}
+
+step_openssh() {
+	[ ! -s build/cache/openssh/usr/sbin/sshd ] || return 0
+	is_debian || die "this is not Debian; unpack its package openssh-server into build/cache/openssh"
+	unpack_debian openssh openssh-server
+}
+
+step_seaweedfs() {
+	[ ! -s build/cache/seaweedfs/bin/weed ] || return 0
+	command -v micromamba >/dev/null ||
+		die "SeaweedFS comes from conda-forge; install micromamba, or put weed $SEAWEEDFS into build/cache/seaweedfs/bin"
+	say "fetching SeaweedFS $SEAWEEDFS from conda-forge"
+	rm -rf build/cache/seaweedfs
+	micromamba create -q -y -p "$ROOT/build/cache/seaweedfs" --override-channels -c conda-forge "seaweedfs=$SEAWEEDFS"
 }
 
 step_restic() {

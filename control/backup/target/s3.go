@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/md5"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -99,7 +100,11 @@ func (s *s3Store) translate(err error) error {
 		if inner, ok := errors.AsType[*url.Error](err); ok {
 			err = inner.Err
 		}
-		return transient{errors.New(limits.Cut(s.redact.Replace(err.Error()), 300))}
+		plain := errors.New(limits.Cut(s.redact.Replace(err.Error()), 300))
+		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+			return plain
+		}
+		return transient{plain}
 	}
 	r := refusal{e.StatusCode, s.redact.Replace(e.Code), s.redact.Replace(e.Message)}
 	switch {

@@ -1,0 +1,4 @@
+// Package s3test runs SeaweedFS on loopback, as an S3 server with TLS and object locks.
+//
+// Imports allowed: testkit/tier.
+package s3test
