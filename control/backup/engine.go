@@ -188,6 +188,9 @@ func (a *attempt) copy(ctx context.Context, x *export, b *Backup, reuse bool) er
 		err = a.copyDisk(ctx, x, x.Disks[i], &b.VM.Disks[i])
 	}
 	stop()
+	if errors.Is(err, context.Canceled) { // the session's writes are canceled when ctx ends; report its deadline as such
+		err = cmp.Or(ctx.Err(), err)
+	}
 	if closed := x.close(ctx); err == nil && closed == nil {
 		return a.session.Commit(b)
 	} else if err = cmp.Or(err, closed); a.session.Save() == nil && x.Resumable {
