@@ -14,6 +14,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/outbound"
+	"ringo/control/replica"
 	"ringo/control/replicated"
 	"ringo/control/users"
 	"ringo/node"
@@ -63,6 +64,7 @@ type Control struct {
 	Tables      *replicated.Tables
 	Secrets     *Secrets
 	Definitions *Definitions
+	Replicas    *replica.Manager
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -100,6 +102,7 @@ func New(c Config) *Control {
 	x.Restores = &Restores{settings: x.Settings}
 	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
 	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
+	x.Replicas = x.newReplicas(e, c.Dial)
 	return x
 }
 
@@ -113,6 +116,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Users.Run(ctx) })
 	running.Go(func() { c.Tables.Run(ctx) })
 	running.Go(func() { c.Shared.Run(ctx) })
+	running.Go(func() { c.Replicas.Run(ctx) })
 	running.Go(func() { c.Shutdown.watchUPS(ctx) })
 	running.Go(func() { c.Shutdown.follow(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)

@@ -129,6 +129,8 @@ func (s *Settings) whyNotVolume(name string, k *bundle.Disk) string {
 	switch {
 	case err != nil:
 		return fault.Summary(err)
+	case s.replicas.Owner(k.Volume) != "":
+		return k.Volume + " belongs to the replica " + s.replicas.Owner(k.Volume)
 	case k.ReadOnly:
 	case v.Swap:
 		return k.Volume + " is the node's swap"

@@ -51,8 +51,16 @@ type export struct {
 // Open takes a snapshot of a VM, or finds an earlier one, and opens the disks.
 func (s *Exports) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.Export, error) {
 	defer s.local.locks.Lock("export " + vmName)()
+	if n.Key != "" {
+		n.Owner = snapshot.OwnerOf(n.Key)
+	}
 	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.VM.Name == vmName }); old != nil {
 		_ = s.end(old) // its client has given it up
+	}
+	if n.Key != "" {
+		if err := s.makeRoom(vmName, n); err != nil {
+			return v1.Export{}, err
+		}
 	}
 	s.mu.Lock()
 	full := len(s.all) >= maxExports

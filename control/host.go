@@ -11,6 +11,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
 	"ringo/control/load"
+	"ringo/control/replica"
 	"ringo/control/volume"
 	"ringo/node/admission"
 	"ringo/node/health"
@@ -21,6 +22,7 @@ import (
 // Host describes the node itself: its status, health and hardware.
 type Host struct {
 	*env
+	replicas   *replica.Manager
 	meter      *load.Meter
 	migrations *Migrations
 	updater    *Updater
@@ -81,6 +83,7 @@ func (h *Host) notReady() bool {
 // Problems returns all problems of the node.
 func (h *Host) Problems() []health.Problem {
 	all := slices.Concat(h.faults(), h.certificateProblems(time.Now()), h.node.Problems(), h.shutdown.Problems())
+	all = append(all, h.replicas.Problems()...)
 	if m := h.member; m != nil {
 		all = append(all, m.Problems()...)
 		if own := h.node.HeartbeatProblems(); own != nil && !errors.Is(m.View(func(agent.View) {}), member.ErrNoCluster) {

@@ -61,6 +61,7 @@ type Peer interface {
 	NetworkChange(ctx context.Context) (v1.NetworkChange, error)
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
 	Keys(ctx context.Context) (v1.NodeKeys, error)
+	Replicas(ctx context.Context) ([]v1.Replica, error)
 }
 
 // peerTimeout bounds the wait for another node's status.

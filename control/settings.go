@@ -10,6 +10,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/config/settings"
+	"ringo/control/replica"
 	"ringo/control/version"
 	"ringo/node/store"
 )
@@ -17,6 +18,7 @@ import (
 // Settings edits ringo.yaml and the definitions of VMs. Those of HA VMs are in the cluster's state.
 type Settings struct {
 	*env
+	replicas  *replica.Manager
 	vms       *VMs
 	guestCPUs int // of the machine
 }

@@ -26,6 +26,11 @@ func (x Exports) Close(ctx context.Context, vm, id string) error {
 	return x.c.Do(ctx, http.MethodDelete, vmPath(vm)+"/exports/"+url.PathEscape(id), "", nil, nil)
 }
 
+// Bases lists the snapshots that exports with a key have left, or deletes some.
+func (x Exports) Bases(ctx context.Context, vm string, b v1.ExportBases) (v1.ExportSource, error) {
+	return call[v1.ExportSource](ctx, x.c, http.MethodPost, vmPath(vm)+"/export-bases", "", b)
+}
+
 // Download passes a disk of an export to write from an offset on, in ascending order: all of it, or its
 // changes since the base. Each call has zeroes at an offset, and data behind them. It goes on after breaks.
 func (x Exports) Download(ctx context.Context, vm, id string, d v1.ExportDisk, from uint64, changes bool, write func(at, zeroes uint64, data []byte) error) error {

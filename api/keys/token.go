@@ -18,7 +18,7 @@ import (
 //
 //	8 bytes   when it expires, seconds since 1970
 //	1 byte    role, as the index in tokenRoles
-//	the rest  name of the user
+//	the rest  name of the user; for the role export then a colon and its tags, with commas between them
 //	32 bytes  HMAC-SHA256 of the claims and the hash of the user's password
 //
 // So every node of the installation accepts it without having heard of it, and a new password ends
@@ -26,11 +26,29 @@ import (
 const (
 	tokenPrefix = "ringo_"
 	tokenHead   = 9
-	maxToken    = 200
+	maxToken    = 1600
 )
 
 // tokenRoles never change their places.
-var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor}
+var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor, v1.RoleExport}
+
+// LimitedRole is the role of a token with the tags that limit it, as NewToken takes it. Only the role
+// export has tags of its own. They are part of the role's text, which earlier versions keep in a Token.
+func LimitedRole(role string, tags []string) string {
+	if role != v1.RoleExport || len(tags) == 0 {
+		return role
+	}
+	return role + ":" + strings.Join(tags, ",")
+}
+
+// SplitRole undoes LimitedRole.
+func SplitRole(limited string) (role string, tags []string) {
+	role, list, ok := strings.Cut(limited, ":")
+	if ok {
+		tags = strings.Split(list, ",")
+	}
+	return role, tags
+}
 
 var (
 	// ErrToken says that a token is not good, for whatever reason.
@@ -90,8 +108,9 @@ func (n *Node) NewToken(u *User, role string, end time.Time) string {
 
 func newToken(secret []byte, u *User, role string, end time.Time) string {
 	claims := binary.BigEndian.AppendUint64(nil, uint64(end.Unix()))
-	claims = append(claims, byte(slices.Index(tokenRoles, role)))
-	claims = append(claims, u.Name...)
+	plain, _ := SplitRole(role)
+	claims = append(claims, byte(slices.Index(tokenRoles, plain)))
+	claims = append(claims, u.Name+role[len(plain):]...)
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(claims, seal(secret, claims, u)...))
 }
 
@@ -100,7 +119,7 @@ func seal(secret, claims []byte, u *User) []byte {
 	h.Write(claims)
 	h.Write([]byte{0})
 	h.Write([]byte(u.Password))
-	if claims[tokenHead-1] == byte(slices.Index(tokenRoles, v1.RoleMonitor)) {
+	if claims[tokenHead-1] >= byte(slices.Index(tokenRoles, v1.RoleMonitor)) {
 		h.Write([]byte{0}) // versions without that role refuse the token
 	}
 	return h.Sum(nil)
@@ -120,14 +139,15 @@ func splitToken(token, prefix string, least int) (claims, sum []byte, ok bool) {
 	return all[:len(all)-sha256.Size], all[len(all)-sha256.Size:], true
 }
 
-// CheckToken gives the user and the role of a token. It may come from anybody. With ErrRevoked it
+// CheckToken gives the user and the LimitedRole of a token. It may come from anybody. With ErrRevoked it
 // gives the user too.
 func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, end time.Time, err error) {
 	claims, sum, ok := splitToken(token, tokenPrefix, tokenHead)
 	if !ok {
 		return nil, "", end, ErrToken
 	}
-	u = n.User(string(claims[tokenHead:]))
+	name, tags := SplitRole(string(claims[tokenHead:]))
+	u = n.User(name)
 	sealedBy := func(secret []byte) bool { return hmac.Equal(sum, seal(secret, claims, u)) }
 	if u == nil || !slices.ContainsFunc(n.secrets(), sealedBy) || int(claims[tokenHead-1]) >= len(tokenRoles) {
 		return nil, "", end, ErrToken
@@ -140,8 +160,12 @@ func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, en
 	if t := n.Token(TokenID(token)); t != nil && t.Revoked {
 		return u, "", end, ErrRevoked
 	}
-	if !Allows(u.Role, role) {
+	switch {
+	case Allows(u.Role, role):
+	case role == v1.RoleExport: // no lower role is a part of it
+		return nil, "", end, ErrToken
+	default:
 		role = u.Role // it was taken from the user since
 	}
-	return u, role, end, nil
+	return u, LimitedRole(role, tags), end, nil
 }

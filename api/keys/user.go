@@ -129,6 +129,9 @@ func Roles() []string {
 
 // Allows says whether a role may do what needs another.
 func Allows(role, needed string) bool {
+	if needed == v1.RoleExport {
+		return role == v1.RoleExport || role == v1.RoleAdminister
+	}
 	have := slices.Index(Roles(), role)
 	return have >= 0 && have >= slices.Index(Roles(), needed)
 }
@@ -176,13 +179,18 @@ func (u *User) Check() error {
 // checkTags refuses a limit that would not hold: an administrator could give a VM the disks of any
 // other, and the metrics name all VMs.
 func (u *User) checkTags() error {
-	switch {
-	case len(u.Tags) > maxTags:
-		return fmt.Errorf("found %d, at most %d are possible", len(u.Tags), maxTags)
-	case len(u.Tags) > 0 && u.Role != v1.RoleView && u.Role != v1.RoleOperate:
+	if len(u.Tags) > 0 && u.Role != v1.RoleView && u.Role != v1.RoleOperate {
 		return fmt.Errorf("the role %s cannot be limited to some VMs; %s and %s can", u.Role, v1.RoleView, v1.RoleOperate)
 	}
-	for _, tag := range u.Tags {
+	return CheckTags(u.Tags)
+}
+
+// CheckTags says why some tags cannot limit a role.
+func CheckTags(tags []string) error {
+	if len(tags) > maxTags {
+		return fmt.Errorf("found %d, at most %d are possible", len(tags), maxTags)
+	}
+	for _, tag := range tags {
 		if err := CheckName(tag); err != nil {
 			return err
 		}

@@ -10,6 +10,10 @@ const (
 	RoleAdminister = "administer" // all else
 )
 
+// RoleExport is a role of tokens alone, which administrators make. It opens and reads exports of VMs, and
+// may do nothing else.
+const RoleExport = "export"
+
 // Login is the body of POST /v1/login.
 type Login struct {
 	User     string `json:"user" maxLength:"63"`
@@ -23,7 +27,7 @@ const CodeHeader = "Ringo-Code-Needed"
 // Session describes the authenticated user, and when the session expires.
 type Session struct {
 	User    string     `json:"user"`
-	Role    string     `json:"role" enum:"monitor,view,operate,administer"`
+	Role    string     `json:"role" enum:"monitor,view,operate,administer,export"`
 	By      string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
 	Tags    Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
@@ -32,9 +36,10 @@ type Session struct {
 
 // NewToken is the body of POST /v1/tokens.
 type NewToken struct {
-	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer" doc:"at most the user's role. Default: the user's role"`
+	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer,export" doc:"at most the user's role. Default: the user's role"`
 	Days int    `json:"days,omitempty" minimum:"1" maximum:"3650" doc:"lifetime in days. Default: 90"`
 	Name string `json:"name,omitempty" maxLength:"63" doc:"for lists and the audit log"`
+	Tags Names  `json:"tags,omitempty" doc:"limit the role export to VMs with one of these tags"`
 }
 
 // Token is a token for programs, sent as "Authorization: Bearer TOKEN". It is shown
@@ -42,7 +47,7 @@ type NewToken struct {
 type Token struct {
 	Token   string    `json:"token"`
 	User    string    `json:"user"`
-	Role    string    `json:"role" enum:"monitor,view,operate,administer"`
+	Role    string    `json:"role" enum:"monitor,view,operate,administer,export"`
 	Expires time.Time `json:"expires"`
 	ID      string    `json:"id,omitempty"`
 	Name    string    `json:"name,omitempty"`
@@ -53,9 +58,10 @@ type ListedToken struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name,omitempty"`
 	User    string    `json:"user"`
-	Role    string    `json:"role" enum:"monitor,view,operate,administer"`
+	Role    string    `json:"role" enum:"monitor,view,operate,administer,export"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
+	Tags    Names     `json:"tags,omitempty" doc:"the role export is limited to VMs with one of these tags"`
 }
 
 // User is an account.

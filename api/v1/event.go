@@ -28,5 +28,5 @@ type Loads struct {
 
 // Changed is the event for a list that should be fetched again.
 type Changed struct {
-	What string `json:"what" enum:"volumes,pools,users" doc:"the path below /v1"`
+	What string `json:"what" enum:"volumes,pools,users,replicas" doc:"the path below /v1"`
 }

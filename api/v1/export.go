@@ -11,9 +11,23 @@ const BackupSnapshot = "backup+"
 // NewExport is the body of POST /v1/vms/NAME/exports.
 type NewExport struct {
 	Owner  string      `json:"owner,omitempty" pattern:"^[a-z0-9]{4}$" doc:"the owner that keeps the snapshot as the base of the next backup; earlier exports of this owner and VM end. Default: the snapshot is deleted with the export"`
+	Key    string      `json:"key,omitempty" maxLength:"128" doc:"a secret that stands for an owner, and whose snapshots no other client can name; the node deletes those that are neither base nor resume. The role export needs it instead of owner"`
 	Resume SnapshotRef `json:"resume,omitzero" doc:"export this snapshot of the owner instead of a new one"`
 	Base   SnapshotRef `json:"base,omitzero" doc:"an earlier snapshot of the owner, to compare with"`
 	Skip   []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
+}
+
+// ExportBases is the body of POST /v1/vms/NAME/export-bases.
+type ExportBases struct {
+	Key   string   `json:"key" minLength:"1" maxLength:"128" doc:"as for an export"`
+	Prune bool     `json:"prune,omitempty" doc:"delete the key's snapshots, except those in keep"`
+	Keep  []string `json:"keep,omitempty" maxItems:"8" doc:"names of snapshots"`
+}
+
+// ExportSource is the answer to ExportBases.
+type ExportSource struct {
+	Snapshots []SnapshotRef `json:"snapshots" doc:"those of the key, the oldest first"`
+	Running   bool          `json:"running" doc:"the VM is on, or its cluster is about to start it"`
 }
 
 // SnapshotRef names a snapshot of an Export.
@@ -44,6 +58,7 @@ type ExportDisk struct {
 	Size      uint64 `json:"size" doc:"bytes"`
 	Sector    uint32 `json:"sector" doc:"bytes"`
 	Extent    uint64 `json:"extent,omitempty" doc:"granularity of the changes since the base, in bytes; absent if they are unknown"`
+	Was       *int   `json:"was,omitempty" doc:"with extent: the disk's number in the base"`
 	NoChanges string `json:"no-changes,omitempty" doc:"why the changes are unknown, if a base was named"`
 }
 

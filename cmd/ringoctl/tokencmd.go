@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/keys"
 	"ringo/api/v1"
 )
 
@@ -21,7 +22,7 @@ func (r *remote) tokenCommands() *cobra.Command {
 		r.createTokenCommand("create NAME", "make a token, and show it once", 1),
 		listOf(r, (*client.Client).Access, client.Access.Tokens, "list your valid tokens; for an administrator, those of all users",
 			[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {
-				return []any{t.ID, t.Name, t.User, t.Role, t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
+				return []any{t.ID, t.Name, t.User, keys.LimitedRole(t.Role, t.Tags.List()), t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
 			}),
 		&cobra.Command{Use: "revoke NAME|USER/NAME|ID", Short: "revoke a token on all nodes of the cluster", Args: exactly(1), RunE: r.on(revokeToken)},
 	)
@@ -32,9 +33,11 @@ func (r *remote) createTokenCommand(use, about string, names int) *cobra.Command
 	var n v1.NewToken
 	c := &cobra.Command{Use: use, Short: about, Args: exactly(names)}
 	roleFlag(c, &n.Role, v1.RoleView)
+	c.Flags().Lookup("role").Usage += "; or export, which only reads exports of VMs, as a replica does"
+	tags := c.Flags().StringSlice("tag", nil, "limit the role export to the VMs with this tag; may be repeated")
 	c.Flags().IntVar(&n.Days, "days", 90, "how long it is good")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		n.Name = cmp.Or(args...)
+		n.Name, n.Tags = cmp.Or(args...), v1.NamesOf(*tags...)
 		t, err := c.Node().NewToken(cmd.Context(), n)
 		if n.Name != "" && explainVersion(err) != err {
 			return errors.New("the node runs an earlier version of Ringo, whose tokens have no names; update it, or use ringoctl token")

@@ -20,7 +20,13 @@ const (
 
 // NewToken issues a token. The caller has checked that the user has its role.
 func (m *Manager) NewToken(ctx context.Context, user string, n v1.NewToken) (t v1.Token, err error) {
-	now := time.Now().UTC().Truncate(time.Second)
+	if n.Tags != "" && n.Role != v1.RoleExport {
+		return t, fault.Field("tags", "only a token with the role export has tags of its own; others have those of their user")
+	}
+	if err := keys.CheckTags(n.Tags.List()); err != nil {
+		return t, fault.Field("tags", "%v", err)
+	}
+	now, role := time.Now().UTC().Truncate(time.Second), keys.LimitedRole(n.Role, n.Tags.List())
 	_, err = m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
 		u := k.User(user)
 		if u == nil {
@@ -28,13 +34,13 @@ func (m *Manager) NewToken(ctx context.Context, user string, n v1.NewToken) (t v
 		}
 		t = v1.Token{User: user, Role: n.Role, Name: n.Name, Expires: now.AddDate(0, 0, cmp.Or(n.Days, defaultTokenDays))}
 		for ; ; t.Expires = t.Expires.Add(time.Second) { // tokens differ only by what they claim
-			t.Token = k.NewToken(u, t.Role, t.Expires)
+			t.Token = k.NewToken(u, role, t.Expires)
 			if t.ID = keys.TokenID(t.Token); k.Token(t.ID) == nil {
 				break
 			}
 		}
 		change := keys.Directory{Tokens: []keys.Token{{
-			ID: t.ID, Name: t.Name, User: user, Role: t.Role, Created: time.Now().UTC().Round(0), Expires: t.Expires,
+			ID: t.ID, Name: t.Name, User: user, Role: role, Created: time.Now().UTC().Round(0), Expires: t.Expires,
 			UserID: u.ID, Password: u.Changed.Password,
 		}}}
 		err := m.admit(k, change)
@@ -105,7 +111,8 @@ func valid(k *keys.Node, user string) (all []keys.Token) {
 // Tokens lists the valid tokens of a user, or of all for "", the newest first.
 func (m *Manager) Tokens(user string) (all []v1.ListedToken) {
 	for _, t := range valid(m.Keys(), user) {
-		all = append(all, v1.ListedToken{ID: t.ID, Name: t.Name, User: t.User, Role: t.Role, Created: t.Created, Expires: t.Expires})
+		role, tags := keys.SplitRole(t.Role)
+		all = append(all, v1.ListedToken{ID: t.ID, Name: t.Name, User: t.User, Role: role, Tags: v1.NamesOf(tags...), Created: t.Created, Expires: t.Expires})
 	}
 	slices.SortStableFunc(all, func(a, b v1.ListedToken) int { return b.Created.Compare(a.Created) })
 	return all

@@ -25,9 +25,10 @@ type Manager struct {
 	tasks  *task.Manager
 	locks  version.Locks // by full name
 
-	mu          sync.Mutex        // guards what follows
-	cluster     Cluster           // nil if the node cannot be in one
-	generations map[string]uint64 // how often each volume was created or changed
+	mu          sync.Mutex               // guards what follows
+	cluster     Cluster                  // nil if the node cannot be in one
+	replicaOf   func(full string) string // nil if the node has no replicas
+	generations map[string]uint64        // how often each volume was created or changed
 }
 
 // NewManager makes a manager. boot identifies this run of the node in versions.
@@ -63,8 +64,21 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 	return m.change(full, pre, func(p storage.Store, name string) error { return p.ResizeKeeping(name, size) })
 }
 
+// SetReplicas sets the function that names the replica to which a volume belongs, or returns "".
+func (m *Manager) SetReplicas(replicaOf func(full string) string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.replicaOf = replicaOf
+}
+
 // Delete moves a volume to the trash.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
+	m.mu.Lock()
+	replicaOf := m.replicaOf
+	m.mu.Unlock()
+	if replicaOf != nil && replicaOf(full) != "" {
+		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replicaOf(full), "ringoctl replica remove deletes all of that")
+	}
 	if err := m.node.Snapshots.CheckDeleteVolume(full); err != nil {
 		return err
 	}

@@ -134,6 +134,9 @@ func (s *site) description() (d description) {
 	return d
 }
 
+// allRoles are those of users, and the one that only tokens have.
+var allRoles = append(keys.Roles(), v1.RoleExport)
+
 // TestEveryOperationHasItsRole goes through the description: strangers get nothing,
 // and who has less than the role that it names is refused.
 func TestEveryOperationHasItsRole(t *testing.T) {
@@ -154,7 +157,7 @@ func TestEveryOperationHasItsRole(t *testing.T) {
 			count++
 			target := strings.NewReplacer("{name}", "demo", "{pool}", "main", "{volume}", "x", "{id}", "x").Replace(path)
 			method = strings.ToUpper(method)
-			require.Contains(t, keys.Roles(), op.Role, target)
+			require.Contains(t, allRoles, op.Role, target)
 			status, _, _ := s.ask(stranger, method, target, "")
 			require.Equal(t, http.StatusUnauthorized, status, "%s %s", method, target)
 			for user, role := range map[string]string{"vic": v1.RoleView, "oli": v1.RoleOperate} {

@@ -17,14 +17,24 @@ import (
 func (s *Server) exportRoutes(r *routes) {
 	const all = "/v1/vms/{name}/exports"
 	c := s.control
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, all, "open-export", "Begin a point-in-time export of a VM")),
+	add(r, v1.RoleExport, created(operation(http.MethodPost, all, "open-export", "Begin a point-in-time export of a VM")),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.NewExport
 		}) (*body[v1.Export], error) {
+			if err := control.CheckExport(userOf(ctx), in.Body); err != nil {
+				return nil, err
+			}
 			return bodyOf(c.Exports.Open(ctx, in.Name, in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, all+"/{id}", "close-export", "End an export; an error means that its disks may be inconsistent"),
+	add(r, v1.RoleExport, operation(http.MethodPost, "/v1/vms/{name}/export-bases", "list-export-bases", "List or delete the snapshots that exports with a key have left"),
+		func(_ context.Context, in *struct {
+			Named
+			Body v1.ExportBases
+		}) (*body[v1.ExportSource], error) {
+			return bodyOf(c.Exports.Bases(in.Name, in.Body))
+		})
+	add(r, v1.RoleExport, operation(http.MethodDelete, all+"/{id}", "close-export", "End an export; an error means that its disks may be inconsistent"),
 		func(_ context.Context, in *struct {
 			Named
 			ID string `path:"id" maxLength:"63"`
@@ -40,7 +50,7 @@ func (s *Server) exportRoutes(r *routes) {
 		Type: huma.TypeString, Format: "binary",
 		Description: "records: an offset in 8 bytes, a number of zeroes in 8, the length of the data after them in 4, all big-endian, and that data; the last is empty, at the size of the disk",
 	}}}}}
-	r.stream(v1.RoleAdminister, disk, s.downloadExport)
+	r.stream(v1.RoleExport, disk, s.downloadExport)
 	restoreRoutes(r, c)
 }
 

@@ -46,6 +46,7 @@ func testDashboard(t *testing.T) {
 	require.NoError(t, v.Start())
 	dynamic, _ := dynamicSite(t)
 	page := s.metricsPage() + dynamic.metricsPage() + bondedSite(t).metricsPage() + queuedSite(t).metricsPage() + droppingSite(t).metricsPage()
+	page += standbySite(t).metricsPage()
 
 	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)

@@ -139,7 +139,7 @@ func (d *apiDiff) keywords(at string, old, now object, request bool) {
 		at, is := at+" "+key, now[key]
 		switch {
 		case key == "description" || key == "summary" || key == "required" || key == "parameters":
-		case key == "x-ringo-role" && keys.Allows(fmt.Sprint(was), fmt.Sprint(is)) && slices.Contains(keys.Roles(), fmt.Sprint(is)): // a lesser role is enough now
+		case key == "x-ringo-role" && keys.Allows(fmt.Sprint(was), fmt.Sprint(is)) && slices.Contains(allRoles, fmt.Sprint(is)): // a lesser role is enough now
 		case key == "properties":
 			d.members(at, was, is, request)
 		case key == "$ref" && was == is:

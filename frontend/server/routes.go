@@ -68,7 +68,7 @@ func (s *Server) newRoutes() *routes {
 	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.nodeRoutes, s.pciRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
 		add(r)
 	}
-	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute,
+	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, replicaRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute,
 		secretRoutes,
 	} {
 		add(r, s.control)

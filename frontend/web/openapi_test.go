@@ -51,6 +51,7 @@ var notOnThePage = map[string]string{
 	"download-export-disk":     "download-backup has all disks",
 	"get-saved-users":          "a backup of the settings is ringoctl's",
 	"close-export":             "download-backup ends it",
+	"list-export-bases":        "only a standby calls it",
 	"restore-vm":               "restore-backup does the same, and makes the volumes",
 	"list-vms":                 "the event stream has them",
 	"list-log":                 "the event stream has it",

@@ -252,10 +252,10 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	case d.Format == bundle.FormatQcow2:
 		x.NoChanges = "it is a qcow2 image"
 	default:
-		if c, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
+		if c, was, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
 			x.NoChanges = err.Error()
 		} else {
-			disk.changes, x.Extent, e.closers = c.Next, c.Granule(), append(e.closers, c.Close)
+			disk.changes, x.Extent, x.Was, e.closers = c.Next, c.Granule(), was, append(e.closers, c.Close)
 		}
 	}
 	e.disks[i], e.Disks = disk, append(e.Disks, x)
@@ -274,21 +274,25 @@ func (m *Manager) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk
 	return v.Backends().OpenImage(d, disk)
 }
 
-// changes compares a snapshot of a volume with the one in a base.
-func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (*pool.Changes, error) {
+// changes compares a snapshot of a volume with the one in a base, and finds its disk's number there.
+func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (c *pool.Changes, was *int, err error) {
 	about, err := m.referred(vmName, base)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	_, from, ok := strings.Cut(about.Volumes[volume], "/")
 	if !ok {
-		return nil, fmt.Errorf("the snapshot %s does not have it", base.Name)
+		return nil, nil, fmt.Errorf("the snapshot %s does not have it", base.Name)
 	}
 	p, to, err := m.env.Pools.Volume(snapshot)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return p.Compare(from, to)
+	if i := slices.Index(DiskVolumes(about), volume); i >= 0 {
+		was = &i
+	}
+	c, err = p.Compare(from, to)
+	return c, was, err
 }
 
 func (e *Export) omit(format string, args ...any) {

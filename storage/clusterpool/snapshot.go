@@ -21,16 +21,17 @@ type captured struct {
 
 // holdPair returns the volume of a pair as its owner, and the pair as the private pool names it.
 func (p *Pool) holdPair(x pool.Pair) (*owned, pool.Pair, error) {
-	snapshot, ok := strings.CutPrefix(x.Snapshot, x.Volume+"@")
+	volume, from, _ := strings.Cut(x.Volume, "@")
+	snapshot, ok := strings.CutPrefix(x.Snapshot, volume+"@")
 	if err := pool.CheckName(innerName(snapshot)); err != nil || !ok {
 		return nil, x, errors.Join(err, fmt.Errorf("%w: %q cannot name a snapshot of volume %q", catalog.ErrInvalid, x.Snapshot, x.Volume))
 	}
-	v, err := p.findWritable(x.Volume)
+	v, err := p.findWritable(volume)
 	if err != nil {
 		return nil, x, err
 	}
 	o, err := p.manager.holdToWrite(v.ID)
-	return o, pool.Pair{Volume: mainName, Snapshot: innerName(snapshot)}, err
+	return o, pool.Pair{Volume: innerName(from), Snapshot: innerName(snapshot)}, err
 }
 
 // Capture is pool.Pool.Capture. It takes no time for the volumes of a VM that runs on this node.

@@ -141,6 +141,9 @@ func (a *Authenticator) byToken(text string) (*Identity, error) {
 	}
 	who := identify(u, ByToken)
 	who.Role, who.Expires, who.token = role, end, text
+	if plain, tags := keys.SplitRole(role); tags != nil { // its user is an administrator, who has none
+		who.Role, who.Tags = plain, tags
+	}
 	id := keys.TokenID(text)
 	if t := k.Token(id); t != nil {
 		who.Token = t.Name

@@ -40,6 +40,9 @@ func (p *Proxy) Route(r *http.Request) (to, path string) {
 	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/tasks/"); ok {
 		return p.taskNode(id), r.URL.Path
 	}
+	if node := p.cfg.ReplicaNode(r); node != "" && node != p.cfg.Keys().Name {
+		return node, r.URL.Path
+	}
 	rest, ok := strings.CutPrefix(r.URL.Path, "/v1/vms/")
 	if !ok {
 		return "", ""

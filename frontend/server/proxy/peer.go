@@ -105,6 +105,11 @@ func (p peer) NetworkChange(ctx context.Context) (v1.NetworkChange, error) {
 	return call[v1.NetworkChange](ctx, p, http.MethodGet, "/v1/networks/change", nil)
 }
 
+// Replicas implements control.Peer.
+func (p peer) Replicas(ctx context.Context) ([]v1.Replica, error) {
+	return call[[]v1.Replica](ctx, p, http.MethodGet, "/v1/replicas", nil)
+}
+
 // Audit implements control.Peer.
 func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)

@@ -36,6 +36,8 @@ type Config struct {
 	Keys   func() *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
 	VMs    *vm.Manager
+	// ReplicaNode names the node that has to answer a request about a replica, or is "".
+	ReplicaNode func(*http.Request) string
 	// DialAPI connects to other nodes. For a migration, DialMigration connects over the migration
 	// networks, and DialMember to a member's API.
 	DialAPI, DialMember, DialMigration dialer
@@ -155,5 +157,5 @@ func (p *Proxy) token(who control.User) (string, error) {
 	if end.IsZero() {
 		end = time.Now().Add(tokenLifetime)
 	}
-	return p.cfg.Keys().NewToken(u, who.Role, end), nil
+	return p.cfg.Keys().NewToken(u, keys.LimitedRole(who.Role, who.Tags), end), nil
 }

@@ -10,6 +10,7 @@ import {installShown} from "../node/install"
 import {LogView} from "../node/log"
 import {NetworkView} from "../node/network"
 import {HealthView, NodeView} from "../node/view"
+import {ReplicasView} from "../replica/view"
 import {may, poll, seesNode, state} from "../state"
 import {StorageView} from "../storage/view"
 import {closeDialogs} from "../ui/dialog"
@@ -28,6 +29,7 @@ const views: {id: string, label: string, View: FunctionComponent, allowed(): boo
 	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
+	{id: "replicas", label: "Replicas", View: ReplicasView, allowed: seesNode},
 	{id: "tasks", label: "Tasks", View: TasksView, allowed: () => may("view")},
 	{id: "log", label: "Log", View: LogView, allowed: seesNode},
 	{id: "users", label: "Users", View: UsersView, allowed: () => may("administer")},

@@ -1,0 +1,205 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/internal/limits"
+)
+
+func (r *remote) replicaCommands() *cobra.Command {
+	sync := &cobra.Command{Use: "sync NAME", Short: "bring a replica up to date now", Args: exactly(1),
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return followStarted(cmd, c)(c.Replicas().Sync(cmd.Context(), args[0]))
+		})}
+	remove := &cobra.Command{Use: "remove NAME", Short: "remove a replica; its volumes go to the trash", Args: exactly(1),
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return applied(cmd)(c.Replicas().Remove(cmd.Context(), args[0]))
+		})}
+	return group("replica", "keep copies of another installation's VMs, and take them over",
+		r.setReplicaCommand("add", "begin to pull a VM from another installation"), r.setReplicaCommand("set", "change the settings of a replica"),
+		r.listReplicasCommand(), sync, r.testReplicaCommand(), r.promoteReplicaCommand(), r.reverseReplicaCommand(), remove)
+}
+
+// followStarted follows a task that a request has begun, and prints its result.
+func followStarted(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
+	return func(task v1.Task, err error) error {
+		if err != nil {
+			return err
+		}
+		return followResult(cmd, c, &task)
+	}
+}
+
+// replicaFlags adds the flags for a replica's settings. The result changes some settings by those that were given.
+func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
+	var s v1.ReplicaSettings
+	f := c.Flags()
+	f.StringSliceVar(&s.From, "from", nil, "a node of the source, as HOST, HOST:PORT or https://HOST:PORT; may be repeated")
+	f.StringVar(&s.VM, "source-vm", "", "the VM's name at the source (default NAME)")
+	ca := f.String("ca", "", "the file with the certificate of the source's CA: authority.pem in its key folder")
+	f.StringVar(&s.Secret, "secret", "", "the secret that holds a token of the source with the role export")
+	f.StringVar(&s.Proxy, "proxy", "", "http://HOST:PORT of a proxy to the source")
+	f.StringVar(&s.Pool, "pool", "", "the pool for the replica (default: the only one)")
+	networks := f.StringArray("network", nil, "THEIRS=NETWORK maps a network of the source, NETWORK alone all others; NICs of other networks are disconnected")
+	every := f.Duration("every", 15*time.Minute, "from one sync to the next")
+	maxAge := f.Duration("max-age", 0, "an older replica is a problem (default: three intervals, and 10m at least)")
+	f.Var((*sizeFlag)(&s.Rate), "rate", "bytes a second, such as 20M; 0: no limit")
+	f.BoolVar(&s.AllowFiles, "allow-files", false, "let the source's definition name files of this node's bundle, such as a kernel")
+	return func(to *v1.ReplicaSettings) error {
+		if f.Changed("ca") {
+			text, err := readInput(c, *ca, limits.KeysFile)
+			if err != nil {
+				return err
+			}
+			if to.CA = string(text); strings.Contains(to.CA, "PRIVATE KEY") {
+				return errors.New("--ca: the file has a private key; give the certificate alone")
+			}
+		}
+		for name, change := range map[string]func(){
+			"from": func() { to.From = s.From }, "source-vm": func() { to.VM = s.VM }, "secret": func() { to.Secret = s.Secret },
+			"proxy": func() { to.Proxy = s.Proxy }, "pool": func() { to.Pool = s.Pool }, "rate": func() { to.Rate = s.Rate },
+			"every": func() { to.Every = int(every.Seconds()) }, "max-age": func() { to.MaxAge = int(maxAge.Seconds()) },
+			"allow-files": func() { to.AllowFiles = s.AllowFiles }, "network": func() { to.Networks = mappedNetworks(*networks) },
+		} {
+			if f.Changed(name) {
+				change()
+			}
+		}
+		switch {
+		case len(to.From) == 0 || to.CA == "" || to.Secret == "":
+			return errors.New("a replica needs --from, --ca and --secret")
+		case *every < time.Minute || *maxAge != 0 && *maxAge < time.Minute:
+			return errors.New("--every and --max-age are 1m at least")
+		}
+		return nil
+	}
+}
+
+func mappedNetworks(flags []string) map[string]string {
+	all := map[string]string{}
+	for _, text := range flags {
+		if from, to, ok := strings.Cut(text, "="); ok {
+			all[from] = to
+		} else {
+			all[""] = text
+		}
+	}
+	return all
+}
+
+func (r *remote) setReplicaCommand(verb, about string) *cobra.Command {
+	c := &cobra.Command{Use: verb + " NAME", Short: about, Args: exactly(1)}
+	change := replicaFlags(c)
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		all, err := c.Replicas().List(cmd.Context())
+		if err != nil {
+			return explainVersion(err)
+		}
+		var s v1.ReplicaSettings
+		switch i := slices.IndexFunc(all, func(x v1.Replica) bool { return x.Name == args[0] }); {
+		case i >= 0 && verb == "add":
+			return fmt.Errorf("there is a replica %s already; ringoctl replica set changes it", args[0])
+		case i >= 0:
+			s = all[i].Settings
+		case verb != "add":
+			return fmt.Errorf("there is no replica %s", args[0])
+		}
+		if err := change(&s); err != nil {
+			return err
+		}
+		return applied(cmd)(c.Replicas().Set(cmd.Context(), args[0], s))
+	})
+	return c
+}
+
+func (r *remote) listReplicasCommand() *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "list the replicas, with their ages", Args: exactly(0),
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			all, err := c.Replicas().List(cmd.Context())
+			if err != nil {
+				return explainVersion(err)
+			}
+			err = r.show(cmd, all, func(row func(...any)) {
+				row("NAME", "FROM", "NODE", "EVERY", "AGE", "SIZE", "RECEIVED", "FULL COPIES", "STATE")
+				for _, x := range all {
+					age := "-"
+					if x.Age != nil {
+						age = (time.Duration(*x.Age) * time.Second).String()
+					}
+					row(x.Name, x.Settings.From[0], x.Node, time.Duration(x.Settings.Every)*time.Second, age, size(x.Size), size(x.Received), x.FullCopies, replicaState(&x))
+				}
+			})
+			for _, x := range all {
+				for _, text := range append([]string{x.Error, x.Obstacle}, x.Notes...) {
+					if text != "" {
+						fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", x.Name, oneLine(text))
+					}
+				}
+			}
+			return err
+		})}
+}
+
+func replicaState(x *v1.Replica) string {
+	var all []string
+	for _, s := range []struct {
+		is   bool
+		text string
+	}{
+		{x.Age == nil, "no copy yet"}, {x.TooOld, "too old"}, {x.Error != "", "last sync failed"}, {x.Obstacle != "", "cannot be promoted"}, {x.TestNode != "", "in a test"},
+	} {
+		if s.is {
+			all = append(all, s.text)
+		}
+	}
+	return cmp.Or(strings.Join(all, ", "), "ok")
+}
+
+func (r *remote) testReplicaCommand() *cobra.Command {
+	var t v1.TestReplica
+	c := &cobra.Command{Use: "test NAME", Short: "start the VM NAME-test on copies of a replica's volumes", Args: exactly(1)}
+	c.Flags().StringVar(&t.Network, "network", "", "connect all NICs to this network, with the source's MAC addresses (default: they are disconnected)")
+	end := c.Flags().Bool("end", false, "stop and delete that VM, with its volumes")
+	c.MarkFlagsMutuallyExclusive("network", "end")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if *end {
+			return c.Replicas().EndTest(cmd.Context(), args[0])
+		}
+		return followStarted(cmd, c)(c.Replicas().Test(cmd.Context(), args[0], t))
+	})
+	return c
+}
+
+func (r *remote) promoteReplicaCommand() *cobra.Command {
+	var p v1.PromoteReplica
+	c := &cobra.Command{Use: "promote NAME", Short: "make a replica a stopped VM, after a last sync of the source's VM, which must be off", Args: exactly(1)}
+	c.Flags().BoolVar(&p.Unplanned, "unplanned", false, "the source is lost: take the replica as it is")
+	c.Flags().BoolVar(&p.Force, "force", false, "with --unplanned: also if the source says that the VM is running")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		return followStarted(cmd, c)(c.Replicas().Promote(cmd.Context(), args[0], p))
+	})
+	return c
+}
+
+func (r *remote) reverseReplicaCommand() *cobra.Command {
+	var x v1.ReverseReplica
+	c := &cobra.Command{Use: "reverse VM", Short: "on the former source: make a stopped VM a replica of the VM that was promoted from it", Args: exactly(1), ValidArgsFunction: r.vmNames()}
+	change := replicaFlags(c)
+	c.Flags().BoolVar(&x.Force, "force", false, "also if the two have no common snapshot: delete this VM with its TPM, and copy all")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := change(&x.Settings); err != nil {
+			return err
+		}
+		return applied(cmd)(c.Replicas().Reverse(cmd.Context(), args[0], x))
+	})
+	return c
+}

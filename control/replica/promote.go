@@ -1,0 +1,232 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/node/snapshot"
+	"ringo/storage/checkpoint"
+)
+
+// Promote begins a task that makes a replica a stopped VM of this node. Repeating it completes one that
+// was interrupted.
+func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, error) {
+	if p.Force && !p.Unplanned {
+		return nil, fault.Field("force", "it is only for an unplanned promotion")
+	}
+	return m.start(user, name, "promote", interrupting, func(ctx context.Context, d *definition, t *task.Task) error {
+		if err := m.checkNoTest(name); err != nil {
+			return err
+		}
+		h, err := m.hold(d)
+		if absent(err) && m.hasVM(name) {
+			if _, err = m.discard(d); err == nil {
+				t.SetResult(m.forget(ctx, name)...)
+			}
+			return err
+		} else if err != nil {
+			return err
+		}
+		defer h.unlock()
+		notes, err := h.promote(ctx, p, t.Progress)
+		t.SetResult(notes...)
+		return err
+	})
+}
+
+func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(done, total uint64)) (notes []string, err error) {
+	begun := h.complete != nil && h.complete.Promoting != ""
+	switch {
+	case begun && h.complete.Promoting != h.env.Self && !o.Force:
+		return nil, fault.New(fault.Conflict, "its promotion has begun on node "+h.complete.Promoting+", which may have the VM", "repeat it when that node is back, or here with --unplanned --force")
+	case begun:
+	case h.hasVM(h.Name):
+		return nil, fault.New(fault.Conflict, "there is a VM "+h.Name+" already", "rename or delete it")
+	case o.Unplanned:
+		notes, err = h.checkSourceGone(ctx, o.Force)
+	default:
+		err = h.lastSync(ctx, progress)
+	}
+	if err = cmp.Or(err, h.checkWhole()); err != nil {
+		return nil, err
+	}
+	x := *h.complete
+	p, err := h.plan(&x, h.Name, x.volumes(), h.Networks)
+	if err == nil && begun && h.hasVM(h.Name) {
+		err = h.completeVM(p, &x)
+	} else if err == nil {
+		err = h.makeVM(ctx, p, x)
+	}
+	if err != nil {
+		return nil, err
+	}
+	notes = append(append(notes, fmt.Sprintf("the VM %s is the source's as of %s UTC; it is stopped, and has autostart off", h.Name, x.Taken.UTC().Format(time.DateTime))), p.notes...)
+	if err := h.keepBase(ctx, &x); errors.Is(err, errChanged) {
+		notes = append(notes, "the way back will copy all: "+fault.Summary(err))
+	} else if err != nil {
+		return notes, fault.New(fault.Conflict, "the VM is complete, but has no snapshot for the way back yet: "+fault.Summary(err),
+			"repeat the promotion before you start it; or do without, by: ringoctl replica remove "+h.Name)
+	}
+	if err := h.dissolve(); err != nil {
+		return notes, fmt.Errorf("the VM is complete, but the replica is not removed yet: %w", err)
+	}
+	notes = append(notes, "the source still has its VM, and may start it; make that a replica with ringoctl replica reverse")
+	return append(notes, h.forget(ctx, h.Name)...), nil
+}
+
+// checkWhole fails unless the replica has a complete instant.
+func (h *held) checkWhole() error {
+	if h.complete == nil || h.complete.BaseOnly {
+		return fault.New(fault.Conflict, "the replica "+h.Name+" has no complete copy yet", "")
+	}
+	if k := h.complete.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
+		return fault.New(fault.Conflict, "the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica")
+	}
+	return nil
+}
+
+func errRunning(do string) error {
+	return fault.New(fault.Conflict, "the VM is running at the source", do)
+}
+
+// askRunning reports whether any node of the source has the VM on.
+func (m *Manager) askRunning(ctx context.Context, d *definition) (bool, error) {
+	_, state, err := m.reach(ctx, d)
+	return state.Running, err
+}
+
+func (h *held) checkSourceGone(ctx context.Context, force bool) (notes []string, err error) {
+	switch running, err := h.askRunning(ctx, h.definition); {
+	case err != nil:
+		return []string{"the source cannot be asked whether the VM is running; make sure that it is not before you start this one"}, ctx.Err()
+	case running && !force:
+		return nil, errRunning("shut it down and promote without --unplanned; or add --force, and have two of it")
+	case running:
+		return []string{"the VM is running at the source, with the same MAC addresses"}, nil
+	}
+	return []string{"the source answers, and keeps what the VM has written since the last sync"}, nil
+}
+
+// lastSync copies a VM that is off, and stays off.
+func (h *held) lastSync(ctx context.Context, progress func(done, total uint64)) error {
+	checkOff := func() error {
+		running, err := h.askRunning(ctx, h.definition)
+		if err != nil {
+			return fault.New(fault.Conflict, fault.Summary(err), "if the source is lost, promote with --unplanned")
+		} else if running {
+			return errRunning("shut it down first")
+		}
+		return nil
+	}
+	// The second sync is short, and has what a start and a stop during a long one have written.
+	for range 2 {
+		if err := checkOff(); err != nil {
+			return err
+		}
+		if _, err := h.sync(ctx, progress); err != nil {
+			return err
+		}
+	}
+	return checkOff()
+}
+
+// makeVM gives the volumes the content of an instant, and defines its VM.
+func (h *held) makeVM(ctx context.Context, p *plan, x instant) error {
+	check := p.RestoreVM
+	check.Check = true
+	if err := cmp.Or(h.env.DefineVM(check), h.checkUnused(ctx, x.volumes()...), ctx.Err()); err != nil {
+		return err
+	}
+	for i := range x.Disks {
+		if err := h.revert(&x.Disks[i]); err != nil {
+			return err
+		}
+	}
+	x.Promoting = h.env.Self
+	if err := h.commit(x); err != nil {
+		return err
+	}
+	err := h.tidy(true, h.complete) // the new disks of a partial instant
+	if err == nil {
+		err = h.env.DefineVM(p.RestoreVM)
+	}
+	if err != nil && !h.hasVM(h.Name) {
+		x.Promoting = ""
+		err = errors.Join(err, h.commit(x))
+	}
+	return err
+}
+
+// completeVM is makeVM after a restart between the VM's definition and its NVRAM.
+func (h *held) completeVM(p *plan, x *instant) error {
+	v, err := h.env.Node.VMs.Find(h.Name)
+	if err != nil || v.IsHA() {
+		return nil // it was protected since
+	}
+	if slices.ContainsFunc(x.volumes(), func(volume string) bool { return !slices.Contains(v.Latest().Volumes(), volume) }) {
+		return fault.New(fault.Conflict, "there is a VM "+h.Name+" that lacks the replica's volumes", "rename it; or, if it is the promoted one, remove the replica")
+	}
+	if content, err := v.NVRAM().Get(); err != nil || len(content) > 0 || len(p.NVRAM) == 0 {
+		return err
+	}
+	return v.NVRAM().SetCopy(p.NVRAM)
+}
+
+// reverseKey is the key of the exports by which a former source follows the VM that was promoted from
+// one of its snapshots.
+func reverseKey(r v1.SnapshotRef) string { return r.Name + " " + r.ID }
+
+// keepBase gives the new VM a snapshot that is equal to the source's, as the base of the way back.
+func (h *held) keepBase(ctx context.Context, x *instant) error {
+	if x.Snapshot.Name == "" {
+		return nil // it has no volumes
+	}
+	snapshots, key := h.env.Node.Snapshots, reverseKey(x.Snapshot)
+	isEqual := func(about *checkpoint.About) bool {
+		return about != nil && x.findDisk(func(k disk) bool {
+			taken := about.Volumes[k.Volume]
+			return taken != "" && (h.differ(k.Snapshot, taken) || slices.Index(snapshot.DiskVolumes(about), k.Volume) != k.Number)
+		}) == nil
+	}
+	earlier, err := snapshots.Bases(h.Name) // of an interrupted promotion
+	if err != nil || slices.ContainsFunc(earlier, func(b snapshot.Base) bool { return snapshot.BelongsTo(b.Name, key) && isEqual(b.About) }) {
+		return err
+	}
+	if err := snapshots.PruneBases(h.Name, key); err != nil {
+		return err
+	}
+	about, err := snapshots.TakeFirstBase(ctx, h.Name, key)
+	if err == nil && !isEqual(about) {
+		// One that stayed would make the way back wrong.
+		err = cmp.Or(snapshots.PruneBases(h.Name, key), errChanged)
+	}
+	return err
+}
+
+var errChanged = errors.New("the VM was started or changed during its promotion")
+
+// differ reports whether two snapshots of a volume may have different contents.
+func (m *Manager) differ(a, b string) bool {
+	p, name, err := m.env.Node.Pools.Volume(a)
+	if err != nil {
+		return true
+	}
+	for _, pair := range [][2]string{{name, nameOf(b)}, {nameOf(b), name}} { // either may be the larger one
+		c, err := p.Compare(pair[0], pair[1])
+		if err != nil {
+			return true
+		}
+		_, n := c.Next(0)
+		if _ = c.Close(); n > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,253 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/internal/wait"
+	"ringo/node/health"
+)
+
+const (
+	tick = 5 * time.Second
+	// retryTime is from the beginning of a sync that has failed to the next one.
+	retryTime = time.Minute
+	// maxScheduled is how many scheduled syncs run at once on a node.
+	maxScheduled = 4
+)
+
+// slot serializes this node's operations on a replica.
+type slot struct {
+	busy      chan struct{} // holds a token during one
+	users     int
+	urgent    int                // the users that interrupt syncs
+	interrupt context.CancelFunc // ends the sync that is running; else nil
+
+	// failure is that of a sync that could not lock the replica. Other nodes do not learn of it: this
+	// one may be cut off, and its status out of date.
+	failure string
+	failed  time.Time
+}
+
+// turn says how an operation gets its slot.
+type turn int
+
+const (
+	waiting      turn = iota // a sync, which others may interrupt
+	interrupting             // ends a sync, which goes on later from where it was
+)
+
+// begin waits for the slot of a replica.
+func (m *Manager) begin(ctx context.Context, name string, how turn) (end func(), err error) {
+	m.mu.Lock()
+	s := m.slots[name]
+	if s == nil {
+		s = &slot{busy: make(chan struct{}, 1)}
+		m.slots[name] = s
+	}
+	s.users++
+	if how == interrupting {
+		if s.urgent++; s.interrupt != nil {
+			s.interrupt()
+		}
+	}
+	m.mu.Unlock()
+	leave := func(had bool) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if how == interrupting {
+			s.urgent--
+		}
+		if had {
+			s.interrupt = nil
+			<-s.busy
+		}
+		if s.users--; s.users == 0 && s.failure == "" {
+			delete(m.slots, name)
+		}
+	}
+	select {
+	case s.busy <- struct{}{}:
+		return func() { leave(true) }, nil
+	case <-ctx.Done():
+		leave(false)
+		return nil, ctx.Err()
+	}
+}
+
+// interruptBy lets others end the sync that has a slot.
+func (m *Manager) interruptBy(name string, cancel context.CancelFunc) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.slots[name]
+	if s.interrupt = cancel; s.urgent > 0 {
+		cancel()
+	}
+}
+
+// noteLock records whether the holder of a slot could lock its replica.
+func (m *Manager) noteLock(name string, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.slots[name].failure, m.slots[name].failed = fault.Summary(err), time.Now()
+}
+
+func (m *Manager) lockFailure(name string) (when time.Time, text string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s := m.slots[name]; s != nil && s.failure != "" {
+		return s.failed, s.failure
+	}
+	return when, ""
+}
+
+// Run syncs the replicas of this node when they are due, until ctx ends.
+func (m *Manager) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	places := make(chan struct{}, maxScheduled)
+	for wait.Sleep(ctx, tick) {
+		m.askMembers(ctx)
+		list := m.List()
+		slices.SortStableFunc(list, func(a, b v1.Replica) int { return a.Tried.Compare(b.Tried) })
+		for _, r := range list {
+			if r.Node != m.env.Self || !isDue(&r) || m.isBusy(r.Name) || len(places) == maxScheduled {
+				continue
+			}
+			end, err := m.begin(ctx, r.Name, waiting)
+			if err != nil {
+				return
+			}
+			places <- struct{}{}
+			running.Go(func() {
+				defer func() { <-places }()
+				defer end()
+				m.syncScheduled(ctx, r.Name)
+			})
+		}
+	}
+}
+
+func isDue(r *v1.Replica) bool {
+	since := time.Since(r.Tried)
+	return since < -time.Minute || since >= time.Duration(r.Settings.Every)*time.Second || r.Error != "" && since >= retryTime
+}
+
+func (m *Manager) isBusy(name string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.slots[name] != nil && m.slots[name].users > 0
+}
+
+func (m *Manager) syncScheduled(ctx context.Context, name string) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			m.noteLock(name, fmt.Errorf("it failed inside Ringo: %v", cause))
+		}
+	}()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m.interruptBy(name, cancel)
+	if d, err := m.find(name); err == nil {
+		_, _ = m.lockAndSync(ctx, d, func(uint64, uint64) {}) // its status has the error
+	}
+}
+
+// askMembers finds the members that cannot sync replicas now. It asks only as far as runner needs to know.
+func (m *Manager) askMembers(ctx context.Context) {
+	absent := map[string]bool{}
+	for _, d := range m.all() {
+		for _, node := range m.candidates(d) {
+			if _, asked := absent[node]; !asked {
+				absent[node] = node != m.env.Self && !m.env.Answers(ctx, node)
+			}
+			if !absent[node] {
+				break
+			}
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.absent = absent
+}
+
+// candidates are the members in the order in which they look after a replica.
+func (m *Manager) candidates(d *definition) []string {
+	all := append(m.env.Members(), m.env.Self)
+	slices.Sort(all)
+	if i := slices.Index(all, d.Node); i >= 0 {
+		return append([]string{d.Node}, slices.Delete(all, i, i+1)...)
+	}
+	return all
+}
+
+// reporter is the first candidate that answers. Two nodes may disagree for a while; the lock volume
+// keeps them apart.
+func (m *Manager) reporter(d *definition) string {
+	all := m.candidates(d)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return all[slices.IndexFunc(all, func(node string) bool { return !m.absent[node] })]
+}
+
+// runner is the node that syncs a replica.
+func (m *Manager) runner(d *definition) string {
+	if d.Shared {
+		return m.reporter(d)
+	}
+	return d.Node
+}
+
+// NodeFor is the node that has to answer a request about a replica; "" if any can.
+func (m *Manager) NodeFor(name string, test, removal bool) string {
+	d, err := m.find(name)
+	switch node := m.TestNode(name); {
+	case err != nil:
+		return ""
+	case test && node != "" && slices.Contains(m.candidates(d), node):
+		return node
+	case test && node != "":
+		return ""
+	case removal: // also if its node is lost
+		return m.reporter(d)
+	}
+	return m.runner(d)
+}
+
+// Own lists the replicas for which this node has the metrics and the problems.
+func (m *Manager) Own() []v1.Replica {
+	return slices.DeleteFunc(m.List(), func(r v1.Replica) bool {
+		d, err := m.find(r.Name)
+		return err != nil || m.reporter(d) != m.env.Self
+	})
+}
+
+// Problems names the replicas that are too old, or could not be promoted.
+func (m *Manager) Problems() (all []health.Problem) {
+	for _, r := range m.Own() {
+		var text string
+		switch {
+		case r.TooOld && r.Age == nil:
+			text = "has no complete copy yet"
+		case r.TooOld:
+			text = fmt.Sprintf("is too old: it has the VM as of %s UTC", r.Taken.UTC().Format(time.DateTime))
+		case r.Obstacle != "":
+			text, r.Error = "could not be promoted", r.Obstacle
+		default:
+			continue
+		}
+		if r.Node != m.env.Self {
+			r.Error = "its node " + r.Node + " does not answer"
+		}
+		if r.Error != "" {
+			text += ": " + r.Error
+		}
+		all = append(all, health.Warningf(health.Replica, "replica "+r.Name, "the replica %s %s", r.Name, text).OfCluster())
+	}
+	return all
+}

@@ -1,0 +1,219 @@
+package replica
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/outbound"
+	"ringo/internal/limits"
+	"ringo/node/log"
+	"ringo/storage/sparse"
+)
+
+const (
+	// reachTimeout is how long a node of the source may take for its first answer.
+	reachTimeout = 15 * time.Second
+	// callTimeout bounds any other request but a download. A snapshot waits for the guest's freeze.
+	callTimeout = 3 * time.Minute
+	// maxAnswer bounds an answer in JSON, and maxHeader the head of any, in bytes.
+	maxAnswer = 1 << 20
+	maxHeader = 16 << 10
+	// maxQuoted is how much of a text of the source is shown.
+	maxQuoted = 300
+)
+
+// source is a node of the source, as far as one VM goes.
+type source struct {
+	address, vm, token string
+	transport          *http.Transport
+}
+
+// refusal is an answer of the source that is no success.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("the source answers %d: %s", r.status, r.text) }
+
+func hasStatus(err error, status int) bool {
+	r, ok := errors.AsType[*refusal](err)
+	return ok && r.status == status
+}
+
+// addressOf returns HOST:PORT, or "" if a text names no node.
+func addressOf(from string) string {
+	u, err := url.Parse("https://" + strings.TrimPrefix(from, "https://"))
+	if err != nil || u.Hostname() == "" || u.User != nil || u.Path != "" && u.Path != "/" || u.RawQuery+u.Fragment != "" || len(from) > 255 {
+		return ""
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
+}
+
+// reach finds a node that answers for the VM. The nodes of a cluster forward the requests for an HA VM;
+// a local VM is only on its own node. One that has snapshots of the replica is preferred.
+func (m *Manager) reach(ctx context.Context, d *definition) (found *source, state v1.ExportSource, err error) {
+	token, err := m.env.Secret(d.Secret)
+	if err != nil {
+		return nil, state, err
+	}
+	var failures []string
+	for _, address := range d.From {
+		s := m.newSource(d, address, strings.TrimSpace(token))
+		asking, cancel := context.WithTimeout(ctx, reachTimeout)
+		x, err := s.bases(asking, v1.ExportBases{Key: d.Key})
+		switch cancel(); {
+		case err != nil:
+			failures = append(failures, address+": "+s.quote(err.Error()))
+		case len(x.Snapshots) > 0:
+			return s, x, nil
+		case found == nil:
+			found, state = s, x
+		}
+	}
+	if found == nil {
+		err = cmp.Or(ctx.Err(), fault.New(http.StatusBadGateway, fmt.Sprintf("no node of the source answers for the VM %s: %s", d.VM, strings.Join(failures, "; ")), ""))
+	}
+	return found, state, err
+}
+
+func (m *Manager) newSource(d *definition, address, token string) *source {
+	out := outbound.Config{Dial: m.env.Dial, Proxy: d.Proxy, Idle: callTimeout}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(d.CA))
+	// Any node of the installation may answer, and its certificate need not have an address that is forwarded.
+	config := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: func(c tls.ConnectionState) error {
+		intermediates := x509.NewCertPool()
+		for _, shown := range c.PeerCertificates[1:] {
+			intermediates.AddCert(shown)
+		}
+		_, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
+		return err
+	}}
+	return &source{address, d.VM, token, &http.Transport{
+		DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeader,
+		DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := out.Connect(ctx, address)
+			if err != nil {
+				return nil, err
+			}
+			ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+			defer cancel()
+			c := tls.Client(conn, config)
+			if err := c.HandshakeContext(ctx); err != nil {
+				_ = conn.Close()
+				return nil, err
+			}
+			return c, nil
+		},
+	}}
+}
+
+// quote makes a text of the source fit for logs and errors.
+func (s *source) quote(text string) string {
+	if s.token != "" {
+		text = strings.ReplaceAll(text, s.token, "(hidden)")
+	}
+	return log.Printable(limits.Cut(text, maxQuoted))
+}
+
+// send makes a request below the VM's path. The caller closes the body. A redirect is a refusal.
+func (s *source) send(ctx context.Context, method, path string, in any) (io.ReadCloser, error) {
+	var body io.Reader
+	if in != nil {
+		body = bytes.NewReader(encoded(in))
+	}
+	q, err := http.NewRequestWithContext(ctx, method, "https://"+s.address+"/v1/vms/"+url.PathEscape(s.vm)+path, body)
+	if err != nil {
+		return nil, errors.New(s.quote(err.Error()))
+	}
+	q.Header.Set("Authorization", "Bearer "+s.token)
+	q.Header.Set("Content-Type", "application/json")
+	a, err := s.transport.RoundTrip(q)
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), errors.New(s.quote(err.Error())))
+	}
+	if a.StatusCode/100 == 2 {
+		return a.Body, nil
+	}
+	defer a.Body.Close()
+	var e v1.Error
+	_ = json.NewDecoder(io.LimitReader(a.Body, maxAnswer)).Decode(&e) // the status is enough
+	if strings.Contains(e.Found, "nothing at this path") {
+		e.Found = "it runs a version of Ringo without replication"
+	}
+	return nil, &refusal{a.StatusCode, s.quote(cmp.Or(e.Found, http.StatusText(a.StatusCode)))}
+}
+
+func (s *source) call(ctx context.Context, method, path string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	body, err := s.send(ctx, method, path, in)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if out == nil {
+		return nil
+	}
+	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(out); err != nil {
+		return errors.New("the source's answer cannot be read: " + s.quote(err.Error()))
+	}
+	return nil
+}
+
+func (s *source) bases(ctx context.Context, b v1.ExportBases) (x v1.ExportSource, err error) {
+	err = s.call(ctx, http.MethodPost, "/export-bases", b, &x)
+	return x, err
+}
+
+func (s *source) open(ctx context.Context, n v1.NewExport) (*v1.Export, error) {
+	x := new(v1.Export)
+	return x, s.call(ctx, http.MethodPost, "/exports", n, x)
+}
+
+// close ends an export, also after ctx has. After an error, what was read may not be of one instant.
+func (s *source) close(ctx context.Context, x *v1.Export) error {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+		defer cancel()
+	}
+	return s.call(ctx, http.MethodDelete, "/exports/"+url.PathEscape(x.ID), nil, nil)
+}
+
+// download passes a disk, or its changes, to write, from where it is done on.
+func (s *source) download(ctx context.Context, x *v1.Export, k *disk, write func(at, zeroes uint64, data []byte) error) error {
+	// Each record has a time limit, so that a source cannot hold a sync by a byte now and then.
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stalled := time.AfterFunc(callTimeout, cancel)
+	defer stalled.Stop()
+	body, err := s.send(limited, http.MethodGet, fmt.Sprintf("/exports/%s/content?disk=%d&offset=%d&changes=%t", url.PathEscape(x.ID), k.Number, k.Done, k.Incremental), nil)
+	if err == nil {
+		defer body.Close()
+		err = sparse.ReadDelta(body, k.Done, k.Size, func(at, zeroes uint64, data []byte) error {
+			stalled.Stop()
+			defer stalled.Reset(callTimeout)
+			return write(at, zeroes, data)
+		})
+	}
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return fmt.Errorf("the source has sent no complete record for %v", callTimeout)
+	}
+	return err
+}

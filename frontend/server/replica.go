@@ -1,0 +1,81 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+const replicasPath = "/v1/replicas"
+
+func replicaRoutes(r *routes, c *control.Control) {
+	const one = replicasPath + "/{name}"
+	add(r, v1.RoleView, operation(http.MethodGet, replicasPath, "list-replicas", "List the replicas of other installations' VMs, with their ages"),
+		func(context.Context, *nothing) (*body[[]v1.Replica], error) { return list(c.Replicas.List()), nil })
+	add(r, v1.RoleAdminister, operation(http.MethodPut, one, "set-replica", "Add a replica, or change its settings"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.ReplicaSettings
+		}) (*body[v1.Applied], error) {
+			return bodyOf(c.Replicas.Put(ctx, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "remove-replica", "Remove a replica; its volumes go to the trash"),
+		func(ctx context.Context, in *Named) (*body[v1.Applied], error) {
+			return bodyOf(c.Replicas.Remove(ctx, in.Name))
+		})
+	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, one+"/sync", "sync-replica", "Bring a replica up to date now")),
+		func(ctx context.Context, in *Named) (*body[v1.Task], error) {
+			return taskBody(c.Replicas.Sync(userOf(ctx).Name, in.Name))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/test", "test-replica", "Start the VM NAME-test on copies of a replica's volumes")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.TestReplica
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Replicas.Test(userOf(ctx).Name, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, one+"/test", "end-replica-test", "Stop and delete the VM of a failover test, with its volumes"),
+		func(ctx context.Context, in *Named) (*nothing, error) { return nil, c.Replicas.EndTest(ctx, in.Name) })
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/promote", "promote-replica", "Make a replica a stopped VM")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.PromoteReplica
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Replicas.Promote(userOf(ctx).Name, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, one+"/reverse", "reverse-replica", "Make a stopped VM a replica of the VM that was promoted from it"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.ReverseReplica
+		}) (*body[v1.Applied], error) {
+			return bodyOf(c.Replicas.Reverse(ctx, in.Name, in.Body))
+		})
+}
+
+// replicaNode is the node that has to answer a request about a replica; "" if any can.
+func (s *Server) replicaNode(r *http.Request) string {
+	rest, ok := strings.CutPrefix(r.URL.Path, replicasPath+"/")
+	if !ok {
+		return ""
+	}
+	name, action, _ := strings.Cut(rest, "/")
+	return s.control.Replicas.NodeFor(name, action == "test", action == "" && r.Method == http.MethodDelete)
+}
+
+// replicaMetrics adds the replicas that this node looks after.
+func (s *Server) replicaMetrics(e *exposition) {
+	all := s.control.Replicas.Own()
+	e.metric("ringo_replica_age_seconds", "gauge", "Time since the instant that a replica holds; absent until its first sync is complete.")
+	for _, r := range all {
+		if r.Age != nil {
+			e.value("ringo_replica_age_seconds", *r.Age, "replica", r.Name)
+		}
+	}
+	e.metric("ringo_replica_full_copies_total", "counter", "Disks that were copied in full although the replica had them.")
+	for _, r := range all {
+		e.value("ringo_replica_full_copies_total", float64(r.FullCopies), "replica", r.Name)
+	}
+}

@@ -1,0 +1,74 @@
+// The replicas of other installations' VMs, with their ages.
+import {api, finished, type Schema} from "../api"
+import {join, moment, size, span} from "../format"
+import {may} from "../state"
+import {dialog, warn} from "../ui/dialog"
+import {useEvents, useLoad} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Admin, Await, Button, Buttons, Head, Hint, Table} from "../ui/parts"
+import {editReplica, reverse, showNotes} from "./settings"
+
+type Replica = Schema["Replica"]
+
+async function sync({name}: Replica): Promise<void> {
+	await finished((await api("POST /v1/replicas/{name}/sync", {name})).id)
+	say(`The replica ${name} is up to date.`)
+}
+
+const test = ({name}: Replica) => dialog({
+	title: `Test the failover of ${name}`, yes: "Start", values: {network: ""},
+	body: f => <>
+		<p>The VM {name}-test starts on copies of the replica's disks. The syncs go on.</p>
+		{f.text("network", "Network", {placeholder: "none", help: "Its NICs keep the source's MAC addresses, so name only an isolated network."})}
+	</>,
+	async submit({network}) {
+		await finished((await api("POST /v1/replicas/{name}/test", {name, body: {network: network || undefined}})).id)
+		say(`${name}-test is started.`)
+	},
+})
+
+const endTest = ({name}: Replica) => warn(`End the test of ${name}?`, `The VM ${name}-test is stopped, and deleted with its disks.`, "End the test",
+	() => api("DELETE /v1/replicas/{name}/test", {name}))
+
+const promote = ({name, taken}: Replica) => dialog({
+	title: `Promote ${name}?`, yes: "Promote", danger: true, values: {unplanned: false, force: false},
+	body: f => <>
+		<p>The replica becomes a stopped VM, and the syncs end. Shut the VM down at the source first: a last sync brings all that it has written.</p>
+		{f.check("unplanned", `The source is lost: take the replica as of ${moment(taken ?? 0)}`)}
+		{f.values.unplanned && f.check("force", "Also if the source says that the VM is running")}
+	</>,
+	async submit({unplanned, force}) {
+		const task = await api("POST /v1/replicas/{name}/promote", {name, body: {unplanned, force: unplanned && force}})
+		showNotes(`${name} is promoted`, (await finished(task.id)).result?.split("\n"))
+	},
+})
+
+const remove = ({name}: Replica) => warn(`Remove the replica ${name}?`, "Its volumes go to the trash. The source's VM stays as it is.", "Remove",
+	async () => showNotes(`The replica ${name} is removed`, (await api("DELETE /v1/replicas/{name}", {name})).warnings))
+
+function State({r}: {r: Replica}) {
+	const wrong = join(r["too-old"] && "too old", r.error && "last sync failed", r.obstacle && "cannot be promoted")
+	return <>
+		<span class={wrong ? "wrong" : r.taken && "good"}>{join(wrong || (r.taken ? "ok" : "no copy yet"), r["test-node"] && "in a test")}</span>
+		{[r.error, r.obstacle, ...r.notes ?? []].map(text => text && <Hint>{text}</Hint>)}
+	</>
+}
+
+export function ReplicasView() {
+	const all = useLoad(() => api("GET /v1/replicas"), [useEvents("changed")], 5000)
+	const action = (r: Replica, text: string, run: (r: Replica) => Promise<unknown>, Kind = Admin) =>
+		<Kind label={`${text} ${r.name}`} run={() => run(r).finally(all.reload)}>{text}</Kind>
+	return <>
+		<Head title="Replicas"><Buttons><Admin run={() => editReplica().then(all.reload)}>New replica</Admin><Admin run={() => reverse().then(all.reload)}>Reverse</Admin></Buttons></Head>
+		<section class="replicas"><Await from={all}>{list => <Table head={["Name", "From", "Every", "Age", "Size", "Received", "Full copies", "State", ""]}
+			none="A replica is a copy of a VM of another installation, which this one brings up to date every few minutes." rows={list.map(r => [
+				r.name, r.settings.from[0], span(r.settings.every ?? 0), r.taken && <time dateTime={r.taken} title={moment(r.taken)}>{span(r.age ?? 0)}</time>,
+				size(r.size), size(r.received), r["full-copies"], <State r={r}/>,
+				<Buttons>
+					{may("operate") && action(r, "Sync", sync, Button)}
+					{r["test-node"] ? action(r, "End the test", endTest) : r.taken && <>{action(r, "Test", test)}{action(r, "Promote", promote)}</>}
+					{action(r, "Change", editReplica)}{action(r, "Remove", remove)}
+				</Buttons>,
+			])}/>}</Await></section>
+	</>
+}
