@@ -65,6 +65,7 @@ type Control struct {
 	Secrets     *Secrets
 	Definitions *Definitions
 	Replicas    *replica.Manager
+	Alerts      *Alerts
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -103,6 +104,7 @@ func New(c Config) *Control {
 	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
 	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
 	x.Replicas = x.newReplicas(e, c.Dial)
+	x.Alerts = newAlerts(e, x, c.Dial)
 	return x
 }
 
@@ -117,6 +119,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Tables.Run(ctx) })
 	running.Go(func() { c.Shared.Run(ctx) })
 	running.Go(func() { c.Replicas.Run(ctx) })
+	running.Go(func() { c.Alerts.Run(ctx) })
 	running.Go(func() { c.Shutdown.watchUPS(ctx) })
 	running.Go(func() { c.Shutdown.follow(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)

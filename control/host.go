@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -28,6 +29,7 @@ type Host struct {
 	updater    *Updater
 	shared     *Shared
 	shutdown   *Shutdown
+	alerts     *Alerts
 	software   string
 	machine    v1.Machine
 }
@@ -60,13 +62,17 @@ func describeHostMemory(h admission.HeapUsage) v1.HostMemory {
 func (h *Host) health() v1.Health {
 	problems := []string{}
 	var cluster []string
+	var details []v1.HealthProblem
 	for _, p := range h.Problems() {
 		problems = append(problems, log.Printable(p.Text))
+		details = append(details, v1.HealthProblem{
+			Kind: string(p.Kind), Object: log.Printable(p.Object), Severity: string(cmp.Or(p.Severity, health.Warning)), Cluster: p.Cluster, Text: log.Printable(p.Text),
+		})
 		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
 			cluster = append(cluster, log.Printable(p.Text))
 		}
 	}
-	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady(), Resync: h.local.Volumes.Resync(h.keys.Name)}
+	return v1.Health{OK: len(problems) == 0, Problems: problems, Details: details, Cluster: cluster, NotReady: h.notReady(), Resync: h.local.Volumes.Resync(h.keys.Name)}
 }
 
 // notReady reports whether the node is a member that cannot run HA VMs now. Unlike Problems it
@@ -82,7 +88,7 @@ func (h *Host) notReady() bool {
 
 // Problems returns all problems of the node.
 func (h *Host) Problems() []health.Problem {
-	all := slices.Concat(h.faults(), h.certificateProblems(time.Now()), h.node.Problems(), h.shutdown.Problems())
+	all := slices.Concat(h.faults(), h.certificateProblems(time.Now()), h.node.Problems(), h.shutdown.Problems(), h.alerts.Problems())
 	all = append(all, h.replicas.Problems()...)
 	if m := h.member; m != nil {
 		all = append(all, m.Problems()...)

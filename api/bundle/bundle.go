@@ -23,6 +23,7 @@ type Bundle struct {
 
 	BackupTargets []BackupTarget
 	BackupJobs    []BackupJob
+	Receivers     []Receiver // of alerts
 
 	// Notes are warnings: values of ringo.yaml that were adjusted, or will probably not work as
 	// meant.

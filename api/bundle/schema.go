@@ -20,6 +20,7 @@ var topKeys = []key[Bundle]{
 	{"vms", func(f field, b *Bundle) { b.VMs = f.vms() }},
 	{"backup-targets", func(f field, b *Bundle) { b.BackupTargets = f.backupTargets() }},
 	{"backup-jobs", func(f field, b *Bundle) { b.BackupJobs = f.backupJobs(b) }},
+	{"alerts", func(f field, b *Bundle) { b.Receivers = f.receivers(b) }},
 }
 
 var nodeKeys = []key[Node]{

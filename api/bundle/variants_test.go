@@ -87,6 +87,12 @@ backup-jobs:
     at: "02:00"
     keep-daily: 7
 
+alerts:
+  - name: ops
+    mail: smtp.example.org
+    from: ringo@example.org
+    to: [ops@example.org]
+
 vms:
   - name: web
     machine: ringo-2

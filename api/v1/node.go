@@ -90,6 +90,8 @@ type Health struct {
 	Cluster  []string `json:"cluster,omitempty" doc:"the problems that concern the node's lease, vote or quorum disk"`
 	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
 	Resync   *Resync  `json:"resync,omitempty" doc:"the node's disks have copies of volumes that are not current again yet"`
+
+	Details []HealthProblem `json:"details,omitempty" doc:"the problems with their kinds, objects and severities"`
 }
 
 // Resync is the remaining work until the copies on a node's disks are current.

@@ -129,7 +129,8 @@ type View struct {
 	Leased       bool     // this node may run VMs now
 	// Disarmed says that the node is one of a pair whose quorum disk would let neither continue
 	// alone now.
-	Disarmed bool
+	Disarmed  bool
+	Failovers []core.Failover // the latest ones
 }
 
 // Boot identifies this start of the member.
@@ -155,7 +156,7 @@ func (a *Agent) view() View {
 		return v
 	}
 	ids, _ := a.core.Voters()
-	v.Index, v.Lost = a.core.Applied(), a.core.Lost()
+	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	for _, id := range ids {
 		if m := v.Member(id); m != nil {

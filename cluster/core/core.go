@@ -67,6 +67,7 @@ type Core struct {
 	join       joinState
 	lead       *leaderState // nil unless this node leads
 	quorumDisk quorumDiskState
+	failovers  []Failover // the latest ones, the oldest first
 }
 
 // Output is the work for the caller of a Core, in this order: persist Writes and report them by

@@ -102,3 +102,40 @@ func (c *Core) Lost() []string {
 	}
 	return slices.DeleteFunc(c.state.Names(), func(name string) bool { return c.lead.peers[name] == nil || !c.lead.peers[name].lost })
 }
+
+// Failover is the move of a VM away from a lost node, in an epoch.
+type Failover struct {
+	VM, From, To string
+	Epoch        uint64
+}
+
+// keptFailovers is how many a node remembers.
+const keptFailovers = 2048
+
+// Failovers returns the latest ones of the log entries that this node has applied since its start. The
+// caller must not keep or change the result.
+func (c *Core) Failovers() []Failover { return c.failovers }
+
+// ownersBefore returns the owners of the VMs that an assignment moves. a may be nil.
+func (c *Core) ownersBefore(a *state.Assign) map[string]string {
+	if a == nil {
+		return nil
+	}
+	owners := map[string]string{}
+	for _, m := range a.Moves {
+		if v := c.state.VMs[m.VM]; v != nil {
+			owners[m.VM] = v.Owner
+		}
+	}
+	return owners
+}
+
+// noteFailovers records the VMs that an assignment has moved from one node to another: only a lost owner causes that.
+func (c *Core) noteFailovers(before map[string]string, moved []string) {
+	for _, name := range moved {
+		if v, from := c.state.VMs[name], before[name]; from != "" && v.Owner != "" && v.Owner != from {
+			c.failovers = append(c.failovers, Failover{VM: name, From: from, To: v.Owner, Epoch: v.Epoch})
+		}
+	}
+	c.failovers = c.failovers[max(len(c.failovers)-keptFailovers, 0):]
+}

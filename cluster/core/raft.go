@@ -302,7 +302,9 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	if change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
 		c.nvramLogged += len(e.GetData())
 	}
+	owners := c.ownersBefore(change.Assign)
 	names, err := c.state.Apply(change, e.GetTerm())
+	c.noteFailovers(owners, names)
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
 		c.vms.resumeAfterAbort(c, h)
 	}

@@ -44,6 +44,8 @@ func testDashboard(t *testing.T) {
 	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.NoError(t, v.Start())
+	_, err = s.As("ann").Alerts().SetReceiver(t.Context(), "chat", v1.Receiver{Webhook: "{{secret}}", Secret: "chat"})
+	require.NoError(t, err)
 	dynamic, _ := dynamicSite(t)
 	page := s.metricsPage() + dynamic.metricsPage() + bondedSite(t).metricsPage() + queuedSite(t).metricsPage() + droppingSite(t).metricsPage()
 	page += standbySite(t).metricsPage()

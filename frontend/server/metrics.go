@@ -54,6 +54,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_memory_bytes", float64(n.Memory.Total), "kind", "total")
 	e.value("ringo_memory_bytes", float64(n.Memory.Free), "kind", "free")
 	e.value("ringo_memory_bytes", float64(n.Memory.Held), "kind", "held")
+	s.alertMetrics(&e)
 	overcommitMetrics(&e, &n)
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)

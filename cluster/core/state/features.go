@@ -65,12 +65,16 @@ const FeatureShutdown = "shutdown"
 // FeatureBackupJobs is known to members that take backup-targets, backup-jobs and alerts in Policy.Settings.
 const FeatureBackupJobs = "backup-jobs"
 
+// FeatureAlerts is known to members that can coordinate the cluster's alerts.
+const FeatureAlerts = "alerts"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
+		FeatureAlerts,
 	}
 }
 

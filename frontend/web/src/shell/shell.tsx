@@ -4,6 +4,7 @@ import {useLayoutEffect, useState} from "preact/hooks"
 import {AccountView} from "../access/account"
 import {AuditView} from "../access/audit"
 import {UsersView} from "../access/users"
+import {AlertsView} from "../alert/view"
 import {ClusterView} from "../cluster/view"
 import {percent, size, to} from "../format"
 import {installShown} from "../node/install"
@@ -30,6 +31,7 @@ const views: {id: string, label: string, View: FunctionComponent, allowed(): boo
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
 	{id: "replicas", label: "Replicas", View: ReplicasView, allowed: seesNode},
+	{id: "alerts", label: "Alerts", View: AlertsView, allowed: seesNode},
 	{id: "tasks", label: "Tasks", View: TasksView, allowed: () => may("view")},
 	{id: "log", label: "Log", View: LogView, allowed: seesNode},
 	{id: "users", label: "Users", View: UsersView, allowed: () => may("administer")},

@@ -1,0 +1,119 @@
+package v1
+
+import "time"
+
+// HealthProblem is a problem of a node, with what makes it one alert whatever its text.
+type HealthProblem struct {
+	Kind     string `json:"kind"`
+	Object   string `json:"object,omitempty" doc:"a type and a name, such as vm web; none: the node"`
+	Severity string `json:"severity" enum:"warning,critical"`
+	Cluster  bool   `json:"cluster,omitempty" doc:"the object is the cluster's, so other nodes may report the same"`
+	Text     string `json:"text"`
+}
+
+// Alert is a problem that has lasted.
+type Alert struct {
+	ID       string    `json:"id" doc:"the same from the raise to the clear"`
+	Kind     string    `json:"kind"`
+	Object   string    `json:"object" doc:"a type and a name, such as vm web"`
+	Node     string    `json:"node,omitempty" doc:"the node that has the problem; none: the cluster"`
+	Severity string    `json:"severity" enum:"warning,critical"`
+	Text     string    `json:"text"`
+	Since    time.Time `json:"since"`
+	Silenced bool      `json:"silenced,omitempty" doc:"a silence keeps it from the receivers"`
+}
+
+// The values of AlertEvent.Event.
+const (
+	AlertRaised    = "raised"
+	AlertEscalated = "escalated" // from warning to critical
+	AlertCleared   = "cleared"
+	AlertOccurred  = "occurred" // it has no duration, and is never cleared
+)
+
+// AlertEvent is a change of an alert.
+type AlertEvent struct {
+	Alert
+	Event string         `json:"event" enum:"raised,escalated,cleared,occurred"`
+	Time  time.Time      `json:"time"`
+	VMs   []FailedOverVM `json:"vms,omitempty" doc:"of a failover; at most 200"`
+}
+
+// FailedOverVM is an HA VM that has got another node because its own was lost.
+type FailedOverVM struct {
+	Name string `json:"name"`
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// Alerts are those of the cluster, or of a node without one.
+type Alerts struct {
+	Open    []Alert      `json:"open" doc:"the critical ones first"`
+	History []AlertEvent `json:"history" doc:"the newest first"`
+}
+
+// AlertMessage is the body of a webhook without a template.
+type AlertMessage struct {
+	Source   string       `json:"source"` // the name of the cluster, or of a node that sends by itself
+	Severity string       `json:"severity"`
+	Title    string       `json:"title"`
+	Text     string       `json:"text"`
+	Dropped  bool         `json:"dropped,omitempty"` // earlier events did not fit the queue
+	Events   []AlertEvent `json:"events"`
+}
+
+// Receiver is an entry of alerts in ringo.yaml. It has one of mail, webhook and heartbeat.
+type Receiver struct {
+	Mail      string   `json:"mail,omitempty" doc:"HOST[:PORT] of an SMTP server"`
+	Webhook   string   `json:"webhook,omitempty" doc:"a URL, in which {{secret}} stands for the secret"`
+	Heartbeat string   `json:"heartbeat,omitempty" doc:"a URL, in which {{secret}} stands for the secret"`
+	TLS       string   `json:"tls,omitempty" doc:"starttls, implicit or none"`
+	From      string   `json:"from,omitempty"`
+	To        []string `json:"to,omitempty"`
+	User      string   `json:"user,omitempty"`
+	TokenURL  string   `json:"token-url,omitempty" doc:"an OAuth token endpoint: the login is by XOAUTH2, and the secret is the client's"`
+	Client    string   `json:"client,omitempty" doc:"the ID of the OAuth client"`
+	Scope     string   `json:"scope,omitempty"`
+	Template  string   `json:"template,omitempty" doc:"JSON with placeholders in its strings"`
+	Every     string   `json:"every,omitempty" doc:"the interval of a heartbeat, such as 1m"`
+	Severity  string   `json:"severity,omitempty" doc:"the least that it gets: warning or critical"`
+	Secret    string   `json:"secret,omitempty" doc:"the name of a secret"`
+	CA        string   `json:"ca,omitempty" doc:"certificates in PEM format"`
+	Proxy     string   `json:"proxy,omitempty"`
+}
+
+// ReceiverStatus is a receiver of alerts, and how it is doing.
+type ReceiverStatus struct {
+	Name    string `json:"name"`
+	Type    string `json:"type" enum:"mail,webhook,heartbeat"`
+	Target  string `json:"target" doc:"the recipients, or the host of the URL"`
+	Least   string `json:"severity,omitempty" doc:"the least that it gets"`
+	Queued  int    `json:"queued" doc:"events that it has yet to get"`
+	Problem string `json:"problem,omitempty" doc:"why it gets none"`
+}
+
+// NewSilence keeps alerts from the receivers for a time. It matches those that have all of its kind, object and node.
+type NewSilence struct {
+	Kind    string `json:"kind,omitempty"`
+	Object  string `json:"object,omitempty" doc:"a * at the end matches any rest"`
+	Node    string `json:"node,omitempty"`
+	For     int    `json:"for" doc:"seconds"`
+	Comment string `json:"comment,omitempty"`
+}
+
+// Silence is a NewSilence that is in force.
+type Silence struct {
+	ID      string    `json:"id"`
+	Kind    string    `json:"kind,omitempty"`
+	Object  string    `json:"object,omitempty"`
+	Node    string    `json:"node,omitempty"`
+	Until   time.Time `json:"until"`
+	Comment string    `json:"comment,omitempty"`
+	User    string    `json:"user"`
+}
+
+// Silenced is the answer to a NewSilence.
+type Silenced struct {
+	Silence
+	Warnings []string `json:"warnings,omitempty" doc:"about nodes that do not have the silence yet"`
+}

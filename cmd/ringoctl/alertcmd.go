@@ -1,0 +1,180 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+func (r *remote) alertCommands() *cobra.Command {
+	silences := listOf(r, (*client.Client).Alerts, client.Alerts.Silences, "list the silences that are in force",
+		[]any{"ID", "KIND", "OBJECT", "NODE", "UNTIL", "BY", "COMMENT"}, func(s *v1.Silence) []any {
+			return []any{s.ID, cmp.Or(s.Kind, "*"), cmp.Or(s.Object, "*"), cmp.Or(s.Node, "*"), s.Until.Local().Format(time.DateTime), s.User, s.Comment}
+		})
+	silences.Use = "silences"
+	return group("alert", "alerts by mail and webhook",
+		&cobra.Command{Use: "list", Short: "list the open alerts", Args: exactly(0), RunE: r.on(r.listAlerts)},
+		&cobra.Command{Use: "history", Short: "list the recent events of alerts, the newest first", Args: exactly(0), RunE: r.on(r.alertHistory)},
+		&cobra.Command{Use: "test [RECEIVER...]", Short: "send a test message from this node; by default to all receivers", RunE: r.on(testReceivers)},
+		r.silenceCommand(), silences,
+		&cobra.Command{
+			Use: "unsilence ID", Short: "end a silence", Args: exactly(1),
+			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return applied(cmd)(c.Alerts().EndSilence(cmd.Context(), args[0]))
+			}),
+		},
+		group("receiver", "where alerts go",
+			listOf(r, (*client.Client).Alerts, client.Alerts.Receivers, "list the receivers",
+				[]any{"NAME", "TYPE", "TARGET", "SEVERITY", "QUEUED", "PROBLEM"},
+				func(x *v1.ReceiverStatus) []any { return []any{x.Name, x.Type, x.Target, x.Least, x.Queued, x.Problem} }),
+			r.addReceiverCommand(),
+			&cobra.Command{
+				Use: "remove NAME", Short: "remove a receiver", Args: exactly(1),
+				RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+					return applied(cmd)(c.Alerts().DeleteReceiver(cmd.Context(), args[0]))
+				}),
+			}))
+}
+
+func severityOf(a v1.Alert) string {
+	if a.Silenced {
+		return a.Severity + " (silenced)"
+	}
+	return a.Severity
+}
+
+func (r *remote) listAlerts(cmd *cobra.Command, c *client.Client, _ []string) error {
+	all, err := c.Alerts().List(cmd.Context())
+	if err != nil {
+		return err
+	}
+	return r.show(cmd, all.Open, func(row func(...any)) {
+		row("SEVERITY", "KIND", "OBJECT", "NODE", "SINCE", "PROBLEM")
+		for _, a := range all.Open {
+			row(severityOf(a), a.Kind, a.Object, a.Node, a.Since.Local().Format(time.DateTime), a.Text)
+		}
+	})
+}
+
+func (r *remote) alertHistory(cmd *cobra.Command, c *client.Client, _ []string) error {
+	all, err := c.Alerts().List(cmd.Context())
+	if err != nil {
+		return err
+	}
+	return r.show(cmd, all.History, func(row func(...any)) {
+		row("TIME", "EVENT", "SEVERITY", "KIND", "OBJECT", "NODE", "PROBLEM")
+		for _, e := range all.History {
+			row(e.Time.Local().Format(time.DateTime), e.Event, severityOf(e.Alert), e.Kind, e.Object, e.Node, e.Text)
+		}
+	})
+}
+
+func testReceivers(cmd *cobra.Command, c *client.Client, names []string) (failed error) {
+	if len(names) == 0 {
+		all, err := c.Alerts().Receivers(cmd.Context())
+		if err != nil {
+			return err
+		}
+		for _, x := range all {
+			names = append(names, x.Name)
+		}
+	}
+	if len(names) == 0 {
+		return errors.New("there is no receiver; add one with ringoctl alert receiver add")
+	}
+	for _, name := range names {
+		if err := c.Alerts().Test(cmd.Context(), name); err != nil {
+			failed = errors.Join(failed, err)
+		} else {
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: delivered\n", name)
+		}
+	}
+	return failed
+}
+
+func (r *remote) silenceCommand() *cobra.Command {
+	var s v1.NewSilence
+	var length string
+	var all bool
+	silence := &cobra.Command{
+		Use: "silence", Short: "keep alerts from the receivers for a time", Args: exactly(0),
+		Example: `  ringoctl alert silence --kind path-lost --object "lun array/*" --for 4h --comment "firmware update"`,
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if all == (s.Kind+s.Object+s.Node != "") {
+				return errors.New("give some of --kind, --object and --of-node, or else --all")
+			}
+			d, err := time.ParseDuration(length)
+			if days, wrong := strconv.ParseUint(strings.TrimSuffix(length, "d"), 10, 16); wrong == nil && strings.HasSuffix(length, "d") {
+				d, err = time.Duration(days)*24*time.Hour, nil
+			}
+			if err != nil {
+				return fmt.Errorf("--for: found %q, expected a time such as 30m, 4h or 7d", length)
+			}
+			s.For = int(d / time.Second)
+			done, err := c.Alerts().Silence(cmd.Context(), s)
+			if err != nil {
+				return err
+			}
+			warn(cmd, done.Warnings)
+			return r.show(cmd, done.Silence, func(row func(...any)) {
+				row("silence", done.ID)
+				row("until", done.Until.Local().Format(time.DateTime))
+			})
+		}),
+	}
+	f := silence.Flags()
+	f.StringVar(&s.Kind, "kind", "", "only alerts of this kind")
+	f.StringVar(&s.Object, "object", "", `only those of this object, such as "vm web"; a * at the end matches any rest`)
+	f.StringVar(&s.Node, "of-node", "", "only those of this node")
+	f.BoolVar(&all, "all", false, "all alerts")
+	f.StringVar(&length, "for", "2h", "how long, such as 30m or 7d")
+	f.StringVar(&s.Comment, "comment", "", "why")
+	return silence
+}
+
+func (r *remote) addReceiverCommand() *cobra.Command {
+	var x v1.Receiver
+	var ca string
+	add := &cobra.Command{
+		Use: "add NAME", Short: "add a receiver to all nodes, or replace the one of this name", Args: exactly(1),
+		Example: "  ringoctl alert receiver add ops --mail smtp.example.org --from ringo@example.org --to ops@example.org --login ringo --secret smtp\n" +
+			`  ringoctl alert receiver add chat --webhook '{{secret}}' --secret chat-url --template '{"text": "{{text}}"}'`,
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if ca != "" {
+				text, err := readInput(cmd, ca, 64<<10)
+				if err != nil {
+					return err
+				}
+				x.CA = string(bundle.ToUTF8(text))
+			}
+			return applied(cmd)(c.Alerts().SetReceiver(cmd.Context(), args[0], x))
+		}),
+	}
+	f := add.Flags()
+	f.StringVar(&x.Mail, "mail", "", "send mail by the SMTP server at `HOST[:PORT]`")
+	f.StringVar(&x.TLS, "tls", "", "starttls, implicit or none; by default starttls, and implicit on port 465")
+	f.StringVar(&x.From, "from", "", "the sender's address")
+	f.StringSliceVar(&x.To, "to", nil, "the recipients' addresses")
+	f.StringVar(&x.User, "login", "", "the user on the SMTP server, whose password is in --secret")
+	f.StringVar(&x.TokenURL, "token-url", "", "log in by XOAUTH2, with a token from this `URL`; --secret is then the client's")
+	f.StringVar(&x.Client, "client", "", "the `ID` of the OAuth client")
+	f.StringVar(&x.Scope, "scope", "", "the OAuth scope")
+	f.StringVar(&x.Webhook, "webhook", "", "post JSON to this `URL`, in which {{secret}} stands for the secret")
+	f.StringVar(&x.Template, "template", "", "the webhook's `JSON`, with {{title}}, {{text}}, {{severity}}, {{source}} or {{secret}} in its strings")
+	f.StringVar(&x.Heartbeat, "heartbeat", "", "get this `URL` regularly while the cluster has quorum")
+	f.StringVar(&x.Every, "every", "", "the heartbeat's interval; by default 1m")
+	f.StringVar(&x.Severity, "severity", "", "the least that it gets: warning, which is the default, or critical")
+	f.StringVar(&x.Secret, "secret", "", "the `NAME` of the secret with the password, the URL or a bearer token")
+	f.StringVar(&ca, "ca", "", "the `FILE` with the server's CA, if that is no public one")
+	f.StringVar(&x.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
+	return add
+}

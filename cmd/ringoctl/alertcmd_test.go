@@ -1,0 +1,47 @@
+package main
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/frontend/server/servertest"
+	"ringo/testkit/smtptest"
+)
+
+func TestAlertCommands(t *testing.T) {
+	i := servertest.Install(t)
+	a := i.AddMember("a")
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	fails := func(want string, args ...string) {
+		t.Helper()
+		code, _, errOut := call(args...)
+		require.NotEqual(t, exitOK, code)
+		require.Contains(t, errOut, want)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	smtp := new(smtptest.Model)
+	go smtp.Serve(l)
+
+	fails("there is no receiver", "alert", "test")
+	add := []string{"alert", "receiver", "add", "ops", "--mail", l.Addr().String(), "--tls", "none", "--from", "ringo@example.org"}
+	fails("mail needs it", add...)
+	ok(t, append(add, "--to", "ann@example.org,bob@example.org")...)
+	require.Contains(t, ok(t, "alert", "receiver", "list"), "ann@example.org, bob@example.org by 127.0.0.1")
+	require.Equal(t, "ops: delivered\n", ok(t, "alert", "test"))
+	require.Contains(t, smtp.Mails()[0], "ann is testing this receiver")
+	ok(t, "alert", "receiver", "remove", "ops")
+
+	fails("or else --all", "alert", "silence")
+	id := strings.Fields(ok(t, "alert", "silence", "--kind", "path-lost", "--for", "2d", "--comment", "new switch"))[1]
+	require.Regexp(t, id+` +path-lost .* ann +new switch`, ok(t, "alert", "silences"))
+	ok(t, "alert", "unsilence", id)
+	require.NotContains(t, ok(t, "alert", "silences"), id)
+	require.Contains(t, ok(t, "alert", "list"), "SEVERITY")
+}

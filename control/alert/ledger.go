@@ -1,0 +1,88 @@
+package alert
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// maxEvents bounds a ledger's history, and with it each receiver's queue.
+const maxEvents = 500
+
+// ledger has the alerts that one writer has raised. It is stored as JSON. One that was loaded is not changed.
+type ledger struct {
+	Open   []openAlert `json:"open,omitempty"`
+	Events []event     `json:"events,omitempty"` // the oldest first
+	// Last is the Seq of the newest event, and Dropped that of the newest one that is gone.
+	Last    int64 `json:"last,omitempty"`
+	Dropped int64 `json:"dropped,omitempty"`
+
+	// Epoch is the cluster's epoch up to which its ledger has the failovers.
+	Epoch uint64 `json:"epoch,omitempty"`
+	// Receivers are the names of those that a node has, in its own ledger.
+	Receivers []string `json:"receivers,omitempty"`
+}
+
+// openAlert is an alert that is raised, and not cleared.
+type openAlert struct {
+	v1.Alert
+	// Told is the highest severity that was queued for the receivers, and Seq is that event's. A silence leaves it empty.
+	Told    string    `json:"told,omitempty"`
+	Seq     int64     `json:"seq,omitempty"`
+	Written time.Time `json:"written"` // of its text
+}
+
+type event struct {
+	// Seq ascends. It follows the clock, so that a cursor stays valid if a ledger is lost.
+	Seq int64 `json:"seq"`
+	v1.AlertEvent
+}
+
+// key identifies an alert.
+type key struct{ kind, object, node string }
+
+func keyOf(a v1.Alert) key { return key{a.Kind, a.Object, a.Node} }
+
+func (l *ledger) clone() *ledger {
+	next := *l
+	next.Open, next.Events = slices.Clone(l.Open), slices.Clone(l.Events)
+	return &next
+}
+
+func (l *ledger) has(k key) bool {
+	return slices.ContainsFunc(l.Open, func(a openAlert) bool { return keyOf(a.Alert) == k })
+}
+
+// record appends an event, and returns it.
+func (l *ledger) record(what string, a v1.Alert, now time.Time) *event {
+	l.Last = max(l.Last+1, now.UnixMilli())
+	if a.ID == "" {
+		sum := sha256.Sum256(fmt.Append(nil, keyOf(a), l.Last))
+		a.ID = fmt.Sprintf("%x", sum[:8])
+	}
+	l.keep(maxEvents - 1)
+	l.Events = append(l.Events, event{l.Last, v1.AlertEvent{Alert: a, Event: what, Time: stamp(now)}})
+	return &l.Events[len(l.Events)-1]
+}
+
+// keep drops all but the newest n events.
+func (l *ledger) keep(n int) {
+	if gone := len(l.Events) - n; gone > 0 {
+		l.Dropped, l.Events = l.Events[gone-1].Seq, l.Events[gone:]
+	}
+}
+
+// clears counts how often an alert was cleared since a time.
+func (l *ledger) clears(k key, since time.Time) (n int) {
+	for _, e := range l.Events {
+		if e.Event == v1.AlertCleared && e.Time.After(since) && keyOf(e.Alert) == k {
+			n++
+		}
+	}
+	return n
+}
+
+func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }

@@ -1,0 +1,104 @@
+package alert
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/alert/notify"
+	"ringo/control/fault"
+	"ringo/control/replicated"
+	"ringo/internal/limits"
+	"ringo/node/health"
+)
+
+const (
+	maxSilences    = 100
+	maxSilenceTime = 366 * 24 * time.Hour
+	maxComment     = 200
+)
+
+// Silences keep alerts from the receivers for a time. Any goroutine may use them.
+type Silences struct{ table replicated.Table }
+
+// Kinds lists the kinds of alerts.
+func Kinds() []string {
+	all := []string{FailoverKind}
+	for _, k := range health.Kinds() {
+		all = append(all, string(k))
+	}
+	slices.Sort(all)
+	return all
+}
+
+// List returns those in force, by their ends.
+func (s Silences) List() (all []v1.Silence) {
+	for id := range s.table.All() {
+		if x, ok := replicated.Decode[v1.Silence](s.table, id); ok && time.Now().Before(x.Until) {
+			all = append(all, x)
+		}
+	}
+	slices.SortFunc(all, func(a, b v1.Silence) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.ID, b.ID)) })
+	return all
+}
+
+// Add begins one.
+func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v1.Silenced, err error) {
+	invalid := func(format string, args ...any) error {
+		return fault.New(fault.Invalid, fmt.Sprintf(format, args...), "")
+	}
+	switch {
+	case n.Kind != "" && !slices.Contains(Kinds(), n.Kind):
+		return done, invalid("kind: found %s, expected one of %s", limits.Quote(n.Kind), strings.Join(Kinds(), ", "))
+	case n.For < 1 || n.For > int(maxSilenceTime/time.Second):
+		return done, invalid("for: found %d seconds, expected 1 second to 366 days", n.For)
+	case n.Object != notify.Line(n.Object, maxObject) || n.Node != notify.Line(n.Node, maxObject) || n.Comment != notify.Line(n.Comment, maxComment):
+		return done, invalid("object, node and comment are each one line of at most %d bytes", maxComment)
+	case n.Object != "" && !strings.ContainsAny(n.Object, " *") && !slices.Contains([]string{"cluster", "ca", others}, n.Object):
+		return done, invalid(`object: found %s, expected a type and a name as ringoctl alert list shows them, such as "vm web"`, limits.Quote(n.Object))
+	case len(s.List()) >= maxSilences:
+		return done, fault.New(fault.Conflict, fmt.Sprintf("there are %d silences already", maxSilences), "end some")
+	}
+	done.Silence = v1.Silence{
+		ID: strings.ToLower(rand.Text()[:8]), Kind: n.Kind, Object: n.Object, Node: n.Node,
+		Until: stamp(time.Now().Add(time.Duration(n.For) * time.Second)), Comment: n.Comment, User: user,
+	}
+	text, _ := json.Marshal(done.Silence) // it cannot fail
+	done.Warnings, err = s.table.Set(context.WithoutCancel(ctx), done.ID, text)
+	return done, err
+}
+
+// End ends one early.
+func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
+	if _, ok := s.table.Get(id); !ok {
+		return v1.Applied{}, fault.New(fault.NotFound, "there is no silence "+limits.Quote(id), "ringoctl alert silences lists them")
+	}
+	return v1.Applied{Warnings: s.table.Delete(context.WithoutCancel(ctx), id)}, nil
+}
+
+// matcher returns whether one of the present silences matches an alert.
+func (s Silences) matcher() func(v1.Alert) bool {
+	all := s.List()
+	return func(a v1.Alert) bool {
+		return slices.ContainsFunc(all, func(x v1.Silence) bool {
+			prefix, open := strings.CutSuffix(x.Object, "*")
+			object := x.Object == "" || x.Object == a.Object || open && strings.HasPrefix(a.Object, prefix)
+			return object && (x.Kind == "" || x.Kind == a.Kind) && (x.Node == "" || x.Node == a.Node)
+		})
+	}
+}
+
+// expire deletes those that have ended.
+func (s Silences) expire() {
+	for id := range s.table.All() {
+		if x, ok := replicated.Decode[v1.Silence](s.table, id); ok && time.Now().After(x.Until) {
+			s.table.DeleteLater(id)
+		}
+	}
+}

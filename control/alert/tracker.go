@@ -1,0 +1,213 @@
+package alert
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/alert/notify"
+	"ringo/node/health"
+)
+
+const (
+	// raiseDelay is how long after a problem was first seen it must be there to raise an alert.
+	raiseDelay = 20 * time.Second
+	// clearDelay is how long it must be gone to clear that. Each clear within flapWindow makes the next delay
+	// four times as long, up to maxClearDelay.
+	clearDelay    = time.Minute
+	flapWindow    = 6 * time.Hour
+	maxClearDelay = time.Hour
+	// textInterval is how often a changed text of an open alert is stored.
+	textInterval = time.Hour
+
+	// maxPerKind is how many alerts of a kind may be open. One with the object others stands for the rest.
+	maxPerKind = 50
+	others     = "others"
+	maxText    = 600
+	maxObject  = 200
+)
+
+const critical = string(health.Critical)
+
+// finding is a problem that is there now.
+type finding struct {
+	v1.Alert
+	delay time.Duration // before it is raised
+	held  bool          // this ledger must not raise it now
+}
+
+// findings merges the problems that are one alert.
+type findings map[key]*finding
+
+// add takes a problem of a node.
+func (all findings) add(node string, p health.Problem, delay time.Duration, held bool) {
+	a := v1.Alert{
+		Kind: notify.Line(string(p.Kind), maxObject), Object: notify.Line(cmp.Or(p.Object, "node "+node), maxObject), Node: node,
+		Severity: string(health.Warning), Text: notify.Line(p.Text, maxText),
+	}
+	if p.Cluster {
+		a.Node = ""
+	}
+	if p.Severity == health.Critical {
+		a.Severity = critical
+	}
+	f := all[keyOf(a)]
+	if f == nil {
+		all[keyOf(a)] = &finding{a, delay, held}
+		return
+	}
+	f.delay, f.held = min(f.delay, delay), f.held && held
+	switch {
+	case a.Severity == critical && f.Severity != critical:
+		f.Alert = a
+	case !p.Cluster && !strings.Contains(f.Text, a.Text) && len(f.Text)+len(a.Text) < maxText:
+		f.Text += "; " + a.Text
+	}
+}
+
+// round is what a tracker needs to know of the present.
+type round struct {
+	now      time.Time
+	found    findings
+	silenced func(v1.Alert) bool
+	// doubt returns how much longer a problem must be gone, because a node may not know of it yet; never if it cannot be cleared.
+	doubt func(v1.Alert) time.Duration
+	// node is that of the alerts for others.
+	node string
+}
+
+const never = time.Duration(1 << 62)
+
+// tracker debounces the problems of one ledger.
+type tracker struct {
+	pending map[key]*candidate // seen, and not raised
+	gone    map[key]time.Time  // open, and not seen since then
+	changed bool
+}
+
+type candidate struct{ first, due, last time.Time }
+
+func newTracker() *tracker {
+	return &tracker{pending: map[key]*candidate{}, gone: map[key]time.Time{}}
+}
+
+// step brings a ledger up to date, and reports whether it has changed.
+func (t *tracker) step(l *ledger, r round) bool {
+	t.changed = false
+	t.raise(l, r, t.due(l, r))
+	l.Open = slices.DeleteFunc(l.Open, func(a openAlert) bool { return t.clear(l, r, a) })
+	for i := range l.Open {
+		if f := r.found[keyOf(l.Open[i].Alert)]; f != nil {
+			t.update(l, r, &l.Open[i], f)
+		}
+	}
+	return t.changed
+}
+
+// due returns the findings that have lasted, the critical ones first.
+func (t *tracker) due(l *ledger, r round) (all []v1.Alert) {
+	maps.DeleteFunc(t.pending, func(k key, c *candidate) bool {
+		return r.now.Sub(c.last) >= clearDelay || r.found[k] == nil && r.doubt(v1.Alert{Node: k.node}) == never
+	})
+	for k, f := range r.found {
+		if f.held || l.has(k) {
+			delete(t.pending, k)
+			continue
+		}
+		c := t.pending[k]
+		if c == nil {
+			c = &candidate{first: r.now, due: r.now.Add(f.delay)}
+			t.pending[k] = c
+		}
+		if c.last = r.now; f.delay == 0 || !r.now.Before(c.due) {
+			f.Since = stamp(c.first)
+			all = append(all, f.Alert)
+		}
+	}
+	slices.SortFunc(all, compare)
+	return all
+}
+
+// compare puts critical alerts first.
+func compare(a, b v1.Alert) int {
+	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Object, b.Object), cmp.Compare(a.Node, b.Node))
+}
+
+// raise opens alerts, and sums up those beyond maxPerKind.
+func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
+	count, rest := map[string]int{}, map[string][]v1.Alert{}
+	for _, a := range l.Open {
+		count[a.Kind]++
+	}
+	for _, a := range due {
+		if count[a.Kind]++; count[a.Kind] <= maxPerKind {
+			t.open(l, r, a)
+		} else if !r.silenced(a) {
+			rest[a.Kind] = append(rest[a.Kind], a)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(rest)) {
+		a := rest[kind][0]
+		a.Object, a.Node, a.Text = others, r.node, fmt.Sprintf("%d more of this kind, such as: %s", len(rest[kind]), a.Text)
+		if r.found[keyOf(a)] = (&finding{Alert: a}); !l.has(keyOf(a)) {
+			t.open(l, r, a)
+		}
+	}
+}
+
+func (t *tracker) open(l *ledger, r round, a v1.Alert) {
+	a.Silenced = r.silenced(a)
+	e := l.record(v1.AlertRaised, a, r.now)
+	o := openAlert{Alert: e.Alert, Written: stamp(r.now)}
+	if !a.Silenced {
+		o.Told, o.Seq = a.Severity, e.Seq
+	}
+	l.Open, t.changed = append(l.Open, o), true
+	delete(t.pending, keyOf(a))
+}
+
+// update follows a problem that is still there. Its severity only rises.
+func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
+	rises := f.Severity == critical && a.Severity != critical
+	if rises {
+		a.Severity = critical
+	}
+	tell := a.Told != a.Severity && !r.silenced(a.Alert)
+	if rises || tell || a.Text != f.Text && r.now.Sub(a.Written) >= textInterval {
+		a.Text, a.Written, t.changed = f.Text, stamp(r.now), true
+	}
+	if tell {
+		what := v1.AlertEscalated
+		if a.Told == "" {
+			what = v1.AlertRaised
+		}
+		a.Silenced = false
+		a.Told, a.Seq = a.Severity, l.record(what, a.Alert, r.now).Seq
+	}
+}
+
+// clear reports whether an alert's problem has been gone for long enough, and records that. Exactly the
+// receivers that were told of the alert get the event, whatever the silences are now.
+func (t *tracker) clear(l *ledger, r round, a openAlert) bool {
+	k, doubt := keyOf(a.Alert), r.doubt(a.Alert)
+	if r.found[k] != nil || doubt == never {
+		delete(t.gone, k)
+		return false
+	}
+	if t.gone[k].IsZero() {
+		t.gone[k] = r.now
+	}
+	flaps := min(l.clears(k, r.now.Add(-flapWindow)), 3)
+	if r.now.Sub(t.gone[k]) < min(clearDelay<<(2*flaps), maxClearDelay)+doubt {
+		return false
+	}
+	a.Silenced, a.Severity = a.Told == "", cmp.Or(a.Told, a.Severity)
+	l.record(v1.AlertCleared, a.Alert, r.now)
+	delete(t.gone, k)
+	t.changed = true
+	return true
+}

@@ -1,0 +1,39 @@
+// The alerts of the cluster, with their silences and receivers.
+import {api, type Schema} from "../api"
+import {moment} from "../format"
+import {may} from "../state"
+import {useLoad} from "../ui/hooks"
+import {Await, Button, Head, Section, Table} from "../ui/parts"
+import {Receivers} from "./receivers"
+import {silence, Silences} from "./silences"
+
+const every = 5000 // ms
+
+const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced">}) => <>
+	<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>{of.silenced && <span class="tag">silenced</span>}
+</>
+
+export function AlertsView() {
+	const alerts = useLoad(() => api("GET /v1/alerts"), [], every)
+	const silences = useLoad(() => api("GET /v1/alerts/silences"), [], every)
+	const reload = () => {
+		alerts.reload()
+		silences.reload()
+	}
+	return <>
+		<Head title="Alerts"/>
+		<Section title="Open">
+			<Await from={alerts}>{({open}) => <Table head={["Severity", "Kind", "Object", "Node", "Since", "Problem", ""]} none="There are no open alerts." rows={open.map(a => [
+				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, a.text,
+				may("operate") && !a.silenced && <Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>Silence</Button>,
+			])}/>}</Await>
+		</Section>
+		<Silences from={silences} changed={reload}/>
+		<Receivers every={every}/>
+		<Section title="History">
+			{alerts.data && <Table head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]} none="No alert was raised so far." rows={alerts.data.history.map(e => [
+				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, e.text,
+			])}/>}
+		</Section>
+	</>
+}
