@@ -55,6 +55,7 @@
 #   seaweedfs    their S3 server, into build/cache; Debian lacks it, so micromamba takes it from conda-forge
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
+#   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
@@ -143,6 +144,7 @@ packages_of() {
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	seaweedfs) ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
+	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
@@ -506,6 +508,20 @@ step_nut() {
 	[ ! -s build/cache/nut/lib/nut/upsd ] || return 0
 	is_debian || die "this is not Debian; unpack its package nut-server into build/cache/nut"
 	unpack_debian nut "nut-server libupsclient6"
+}
+
+# Debian 12's own OpenSMTPD, 6.8, fails every TLS handshake with OpenSSL 3.
+step_opensmtpd() {
+	[ ! -s build/cache/opensmtpd/usr/sbin/smtpd ] || return 0
+	is_debian || die "this is not Debian; unpack OpenSMTPD 7 into build/cache/opensmtpd"
+	say "fetching OpenSMTPD from Debian's backports (it is unpacked, not installed)"
+	{ write_sources apt-backports bookworm bookworm-backports && apt_newer --error-on=any update; } || die "the backports of Debian 12 cannot be reached"
+	mkdir -p build/cache
+	tmp=$(mktemp -d "$ROOT/build/cache/opensmtpd.XXXXXX")
+	(cd "$tmp" && apt_newer download opensmtpd && dpkg -x ./*.deb unpacked) || { rm -r "$tmp"; die "could not download opensmtpd"; }
+	rm -rf build/cache/opensmtpd
+	mv "$tmp/unpacked" build/cache/opensmtpd
+	rm -r "$tmp"
 }
 
 step_ceph() {

@@ -26,14 +26,15 @@ func TestAlertCommands(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
 	smtp := new(smtptest.Model)
 	go smtp.Serve(l)
 
 	fails("there is no receiver", "alert", "test")
-	add := []string{"alert", "receiver", "add", "ops", "--mail", l.Addr().String(), "--tls", "none", "--from", "ringo@example.org"}
+	add := []string{"alert", "receiver", "add", "ops", "--mail", net.JoinHostPort("localhost", port), "--tls", "none", "--from", "ringo@example.org"}
 	fails("mail needs it", add...)
 	ok(t, append(add, "--to", "ann@example.org,bob@example.org")...)
-	require.Contains(t, ok(t, "alert", "receiver", "list"), "ann@example.org, bob@example.org by 127.0.0.1")
+	require.Contains(t, ok(t, "alert", "receiver", "list"), "ann@example.org, bob@example.org by localhost")
 	require.Equal(t, "ops: delivered\n", ok(t, "alert", "test"))
 	require.Contains(t, smtp.Mails()[0], "ann is testing this receiver")
 	ok(t, "alert", "receiver", "remove", "ops")

@@ -66,20 +66,20 @@ func TestForwardingNodeEndsWhatARemovedUserHasBegun(t *testing.T) {
 			onFakeClock(t, func(t *testing.T) {
 				var cut atomic.Bool
 				all := threeMembers(t, install(t), failDials(&cut))
-				a, c := all["a"], all["c"]
-				browser, _ := a.login("oli", a.Passwords["oli"])
+				b, c := all["b"], all["c"] // not the leader, which keeps connections for alerts
+				browser, _ := b.login("oli", b.Passwords["oli"])
 				time.Sleep(100 * time.Second) // the idle connections are closed
 				remove := func() {
 					cut.Store(true)
-					done, err := a.As("ann").Access().RemoveUser(t.Context(), "oli")
+					done, err := b.As("ann").Access().RemoveUser(t.Context(), "oli")
 					require.NoError(t, err)
 					require.Len(t, done.Warnings, 2)
 				}
 				if what == "console" {
-					ends(t, a.As("oli").On("c"), "other", remove)
+					ends(t, b.As("oli").On("c"), "other", remove)
 					return
 				}
-				a.withLateBody(browser, http.MethodPost, "/v1/nodes/c/vms/other/snapshots", v1.NewSnapshot{Name: "late"}, remove)
+				b.withLateBody(browser, http.MethodPost, "/v1/nodes/c/vms/other/snapshots", v1.NewSnapshot{Name: "late"}, remove)
 				time.Sleep(time.Second)
 				taken, err := c.Control.Snapshots.List("other")
 				require.NoError(t, err)

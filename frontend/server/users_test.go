@@ -91,7 +91,8 @@ func TestRemovedUserIsOutOnAllNodes(t *testing.T) {
 	})
 }
 
-// failDials lets no node open a connection to another's API while cut is set.
+// failDials lets no node open a connection to another's API while cut is set. The leader a keeps its
+// connections, by which it asks for problems.
 func failDials(cut *atomic.Bool) func(*server.Config) {
 	return func(c *server.Config) {
 		dial := c.Dial
@@ -111,11 +112,11 @@ func TestNodeThatWasCutOffCatchesUp(t *testing.T) {
 		token := all["c"].token("oli", v1.NewToken{})
 		time.Sleep(time.Minute) // the idle connections are closed
 		cut.Store(true)
-		done, err := all["a"].As("ann").Access().RemoveUser(t.Context(), "oli")
+		done, err := all["b"].As("ann").Access().RemoveUser(t.Context(), "oli")
 		require.NoError(t, err)
 		require.Len(t, done.Warnings, 2)
 		require.Contains(t, done.Warnings[1], "node c gets the change as soon as it answers")
-		require.Equal(t, http.StatusUnauthorized, all["a"].status(token.Token, "/v1/vms"))
+		require.Equal(t, http.StatusUnauthorized, all["b"].status(token.Token, "/v1/vms"))
 		// A change on the other side of the cut does not bring the user back.
 		_, err = all["c"].As("ann").Access().ChangeUser(t.Context(), "oli", v1.UserChange{Role: v1.RoleAdminister})
 		require.NoError(t, err)
@@ -133,9 +134,9 @@ func TestForwardedConsoleOfRemovedUserEnds(t *testing.T) {
 		var cut atomic.Bool
 		all := threeMembers(t, install(t), failDials(&cut))
 		time.Sleep(time.Minute) // the idle connections are closed
-		ends(t, all["a"].As("oli").On("c"), "other", func() {
+		ends(t, all["b"].As("oli").On("c"), "other", func() {
 			cut.Store(true)
-			_, err := all["a"].As("ann").Access().RemoveUser(t.Context(), "oli")
+			_, err := all["b"].As("ann").Access().RemoveUser(t.Context(), "oli")
 			require.NoError(t, err)
 		})
 	})

@@ -246,7 +246,11 @@ func TestEndlessServersCostLittle(t *testing.T) {
 							if _, err := io.WriteString(conn, text); err != nil {
 								return
 							}
-							time.Sleep(max(c.pause, time.Millisecond))
+							select {
+							case <-conn.(*memnet.Conn).PeerClosed():
+								return
+							case <-time.After(max(c.pause, time.Millisecond)):
+							}
 						}
 					}()
 				}
