@@ -11,6 +11,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control/backup/target"
 	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/outbound"
@@ -34,6 +35,8 @@ type Config struct {
 	Peers  Peers
 	// Dial reaches the servers that ringo.yaml names, such as that of the UPS.
 	Dial outbound.Dialer
+	// OpenTarget opens a backup target; nil is target.Open.
+	OpenTarget func(target.Config) (target.Store, error)
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
 	Machine  v1.Machine
@@ -66,6 +69,11 @@ type Control struct {
 	Definitions *Definitions
 	Replicas    *replica.Manager
 	Alerts      *Alerts
+
+	BackupTargets *BackupTargets
+	BackupJobs    *BackupJobs
+	BackupTests   *BackupTests
+	BackupDisks   *BackupDisks
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -105,6 +113,7 @@ func New(c Config) *Control {
 	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
 	x.Replicas = x.newReplicas(e, c.Dial)
 	x.Alerts = newAlerts(e, x, c.Dial)
+	x.addBackups(e, c)
 	return x
 }
 
@@ -120,6 +129,8 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Shared.Run(ctx) })
 	running.Go(func() { c.Replicas.Run(ctx) })
 	running.Go(func() { c.Alerts.Run(ctx) })
+	running.Go(func() { c.BackupJobs.Run(ctx) })
+	running.Go(func() { c.BackupTests.sweep(ctx) })
 	running.Go(func() { c.Shutdown.watchUPS(ctx) })
 	running.Go(func() { c.Shutdown.follow(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)

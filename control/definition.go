@@ -61,7 +61,7 @@ func definition(d *bundle.VM) v1.Definition {
 	}
 	for _, k := range d.Disks {
 		disk := v1.DefinedDisk{
-			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
+			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM, Backup: k.Backup, Size: k.Size, Sector: k.Sector,
 			Bus: string(k.Bus), Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
 			Slot: k.Slot, MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
 		}

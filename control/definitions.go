@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
@@ -23,12 +24,36 @@ type Definitions struct {
 
 // Put adds or replaces an entry. value is a struct whose JSON has the keys of ringo.yaml.
 func (d *Definitions) Put(ctx context.Context, u User, list, name string, value any) (v1.Applied, error) {
+	defer d.local.locks.Lock("definitions")()
+	return d.edit(ctx, u, list, d.inCluster(), func(t *settings.Tree) error { return putValue(t, list, name, value) })
+}
+
+func putValue(t *settings.Tree, list, name string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return v1.Applied{}, err
+		return err
 	}
-	defer d.local.locks.Lock("definitions")()
-	return d.edit(ctx, u, list, d.inCluster(), func(t *settings.Tree) error { return t.PutJSON(list, name, text) })
+	return t.PutJSON(list, name, text)
+}
+
+// preview returns what this node's ringo.yaml would be after a change.
+func (d *Definitions) preview(change func(*settings.Tree) error) (*bundle.Bundle, error) {
+	text, _, err := d.node.Config.Text()
+	if err != nil {
+		return nil, err
+	}
+	t, err := settings.Read(text)
+	if err == nil {
+		err = change(t)
+	}
+	if err == nil {
+		text, err = t.Text()
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, err := d.node.Config.Bundle().With(text)
+	return b, byFields(err)
 }
 
 // Delete removes an entry, from where it is defined.

@@ -11,6 +11,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
+	"ringo/control/backupjob"
 	"ringo/control/load"
 	"ringo/control/replica"
 	"ringo/control/volume"
@@ -30,6 +31,7 @@ type Host struct {
 	shared     *Shared
 	shutdown   *Shutdown
 	alerts     *Alerts
+	backups    *backupjob.Scheduler
 	software   string
 	machine    v1.Machine
 }
@@ -89,7 +91,7 @@ func (h *Host) notReady() bool {
 // Problems returns all problems of the node.
 func (h *Host) Problems() []health.Problem {
 	all := slices.Concat(h.faults(), h.certificateProblems(time.Now()), h.node.Problems(), h.shutdown.Problems(), h.alerts.Problems())
-	all = append(all, h.replicas.Problems()...)
+	all = append(all, slices.Concat(h.replicas.Problems(), h.backups.Problems())...)
 	if m := h.member; m != nil {
 		all = append(all, m.Problems()...)
 		if own := h.node.HeartbeatProblems(); own != nil && !errors.Is(m.View(func(agent.View) {}), member.ErrNoCluster) {

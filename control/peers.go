@@ -57,6 +57,7 @@ type Peer interface {
 	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
 	Task(ctx context.Context, id string) (v1.Task, error)
 	CancelTask(ctx context.Context, id string) error
+	Settings(ctx context.Context) (v1.Settings, error)
 	CheckShared(ctx context.Context, text string) (v1.SharedChanges, error)
 	NetworkChange(ctx context.Context) (v1.NetworkChange, error)
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 
+	v1 "ringo/api/v1"
 	"ringo/control/outbound"
 	"ringo/control/replica"
 )
@@ -11,7 +12,11 @@ import (
 func (c *Control) newReplicas(e *env, dial outbound.Dialer) *replica.Manager {
 	m := replica.New(replica.Env{
 		Self: e.keys.Name, Node: e.node, Tables: c.Tables, Tasks: e.local.Tasks, Events: e.local.Events, Heap: e.local.Heap, Dial: dial,
-		Secret: c.Secrets.Value, Members: e.otherNodes, DefineVM: c.Settings.RestoreVM, IsRunning: e.isRunning,
+		Secret: c.Secrets.Value, Members: e.otherNodes, IsRunning: e.isRunning,
+		DefineVM: func(r v1.RestoreVM) error {
+			_, err := c.Settings.RestoreVM(context.Background(), r) // only a replacement waits, or has notes
+			return err
+		},
 		Answers: func(ctx context.Context, node string) bool {
 			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 			defer cancel()

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,36 +19,33 @@ import (
 	"ringo/storage/pool"
 )
 
-// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing. UEFI variables that
-// are too large to be stored are a problem of the VM, as they were of the original.
-func (s *Settings) RestoreVM(r v1.RestoreVM) error {
+// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing. The notes say what has become
+// of the volumes of a VM that it replaces.
+func (s *Settings) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string, err error) {
 	defer s.local.lockVM(r.Name)()
-	if _, err := s.node.VMs.Identity(r.Name); err == nil {
-		return fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
+	if _, err := s.node.VMs.Identity(r.Name); err == nil && !r.Replace {
+		return nil, fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
 	}
 	content, err := nvram.NewGeneration(r.NVRAM)
-	if err != nil {
-		return fault.New(fault.Invalid, "nvram: "+err.Error(), "")
-	}
-	if r.Check {
-		return s.checkRestore(r)
+	switch {
+	case err != nil:
+		return nil, fault.New(fault.Invalid, "nvram: "+err.Error(), "")
+	case r.Replace:
+		return s.replaceVM(ctx, r, content)
+	case r.Check:
+		return nil, s.checkRestore(r)
 	}
 	if err := s.node.Editor.Define(r.Name, []byte(r.Text), ""); err != nil {
-		return err
+		return nil, err
 	}
 	v, err := s.node.VMs.Find(r.Name)
 	if err == nil {
-		err = v.NVRAM().Set(content)
-	}
-	if err == nil {
-		if p := v.NVRAM().Problem(); p != nil && !errors.Is(p, vm.ErrNVRAMSize) {
-			err = fmt.Errorf("VM %s %w", r.Name, p)
-		}
+		err = setNVRAM(v, content)
 	}
 	if err != nil {
-		return errors.Join(err, s.node.Editor.Delete(r.Name, store.Any))
+		return nil, errors.Join(err, s.node.Editor.Delete(r.Name, store.Any))
 	}
-	return nil
+	return nil, nil
 }
 
 func (s *Settings) checkRestore(r v1.RestoreVM) error {

@@ -17,9 +17,10 @@ import (
 	"ringo/storage/sparse"
 )
 
-// Restores make VMs of backups whose folder a client has. The node asks for the files that it needs.
+// Restores make VMs of backups: from a target, or from a folder that a client has.
 type Restores struct {
 	settings *Settings
+	targets  *BackupTargets
 	feeds    sync.Map // *fileFeed, by the ID of the task
 }
 
@@ -29,38 +30,37 @@ type restoring struct {
 	backup  *backup.Backup
 	plan    *backup.Plan
 	protect *v1.Protect // nil for a local VM
-	feed    *fileFeed
 }
 
-// Start checks a restore, and begins its task. After a failure nothing is left, unless the VM is complete
-// and merely is not protected.
+// diskCopier passes the data of a backup's disk to write, in ascending order.
+type diskCopier func(d *backup.Disk, write func(at uint64, data []byte) error) error
+
+// Start checks the restore from a client's folder, and begins its task, which asks for the files that it needs.
 func (s *Restores) Start(ctx context.Context, u User, q v1.RestoreBackup) (*task.Task, error) {
-	r := &restoring{Settings: s.settings, feed: newFileFeed()}
-	if err := r.prepare(ctx, u, q); err != nil {
+	b, err := backup.Parse(q.File, []byte(q.Manifest))
+	if err != nil {
+		return nil, fault.Field("manifest", "%v", err)
+	}
+	if b.VM == nil || slices.ContainsFunc(b.Disks(), func(d backup.Disk) bool { return d.Done != d.Size }) {
+		return nil, fault.Field("manifest", "%s is not a complete backup of a VM", q.File)
+	}
+	r := &restoring{Settings: s.settings, backup: b}
+	if err := r.prepare(ctx, u, backup.Target{Name: q.Name, Pool: q.Pool, Networks: q.Networks, NewIdentity: q.NewIdentity}, q.Protect); err != nil {
 		return nil, err
 	}
-	var total uint64
-	for _, d := range r.backup.Disks() {
-		total += d.Size
-	}
-	heap, listed := r.local.Heap, make(chan struct{})
-	if err := fault.Reserve(heap, backup.RemoteHeap, "a restore"); err != nil {
-		return nil, err
-	}
-	t, err := r.local.Tasks.Start(u.Name, "restore VM "+q.Name, total, func(ctx context.Context, t *task.Task) error {
+	feed, listed := newFileFeed(), make(chan struct{})
+	defer close(listed)
+	t, err := r.startTask(u, "restore VM "+q.Name, backup.RemoteHeap, func(ctx context.Context, t *task.Task) error {
 		<-listed
 		defer s.feeds.Delete(t.ID())
-		defer r.feed.close()
-		defer heap.Give(backup.RemoteHeap)
-		return r.run(ctx, t)
+		defer feed.close()
+		return r.run(ctx, t, backup.NewRemote(func(names []string, got func(int, io.Reader) error) error { return feed.fetch(ctx, names, got) }).Copy)
 	})
-	if err != nil {
-		heap.Give(backup.RemoteHeap)
-		return nil, err
+	if err == nil {
+		t.Progress(0, r.size())
+		s.feeds.Store(t.ID(), feed)
 	}
-	s.feeds.Store(t.ID(), r.feed)
-	close(listed)
-	return t, nil
+	return t, err
 }
 
 // Send passes one batch of files to a restore's task as a tar stream, and waits for its next request.
@@ -74,20 +74,20 @@ func (s *Restores) Send(ctx context.Context, id string, turn uint64, files io.Re
 }
 
 // prepare makes the plan, and has it checked.
-func (r *restoring) prepare(ctx context.Context, u User, q v1.RestoreBackup) (err error) {
-	if r.backup, err = backup.Parse(q.File, []byte(q.Manifest)); err != nil {
-		return fault.Field("manifest", "%v", err)
-	}
-	if r.backup.VM == nil || slices.ContainsFunc(r.backup.Disks(), func(d backup.Disk) bool { return d.Done != d.Size }) {
-		return fault.Field("manifest", "%s is not a complete backup of a VM", q.File)
-	}
+func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, protect bool) (err error) {
 	cluster, _ := r.vms.ha.overview.Get(ctx, u) // it is empty outside a cluster
-	if r.checkNameFree(q.Name) != nil || slices.ContainsFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == q.Name }) {
-		return fault.Field("name", "there is a VM %s already; choose another name, or delete that one first", q.Name)
+	i := slices.IndexFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == to.Name })
+	switch here := r.checkNameFree(to.Name) != nil || r.haVM(to.Name) != nil; {
+	case !to.Replace && (here || i >= 0):
+		return fault.Field("name", "there is a VM %s already; choose another name, or replace that one", to.Name)
+	case !here && i >= 0:
+		return fault.Field("replace", "the VM %s is on the node %s; ask that one", to.Name, cluster.VMs[i].Node)
+	case !here && to.Replace:
+		return fault.Field("replace", "there is no VM %s to replace", to.Name)
 	}
-	target := r.target(q)
-	target.Site = cmp.Or(cluster.Name, r.keys.Name)
-	r.plan, err = backup.NewPlan(r.backup, target)
+	r.describeNode(&to)
+	to.Site = cmp.Or(cluster.Name, r.keys.Name)
+	r.plan, err = backup.NewPlan(r.backup, to)
 	if e, ok := errors.AsType[*backup.TargetError](err); ok {
 		return fault.Field(e.Field, "%s", e.Problem)
 	} else if err != nil {
@@ -95,13 +95,13 @@ func (r *restoring) prepare(ctx context.Context, u User, q v1.RestoreBackup) (er
 	}
 	check := r.plan.RestoreVM
 	check.Check = true
-	if err := r.RestoreVM(check); err != nil || !q.Protect {
+	if _, err := r.RestoreVM(ctx, check); err != nil || !protect || to.Replace {
 		return err
 	}
 	if cluster.Name == "" {
 		return fault.Field("protect", "the node is in no cluster")
 	}
-	if err := r.member.CheckDefinition(q.Name, []byte(r.plan.Text)); err != nil {
+	if err := r.member.CheckDefinition(to.Name, []byte(r.plan.Text)); err != nil {
 		return fault.Field("protect", "%v", err)
 	}
 	p := *cmp.Or(r.backup.VM.Protection, new(v1.Protect))
@@ -112,8 +112,8 @@ func (r *restoring) prepare(ctx context.Context, u User, q v1.RestoreBackup) (er
 	return nil
 }
 
-func (r *restoring) target(q v1.RestoreBackup) backup.Target {
-	t := backup.Target{Name: q.Name, Pool: q.Pool, Networks: q.Networks, NewIdentity: q.NewIdentity}
+// describeNode adds the node's pools, volumes and networks to a target.
+func (r *restoring) describeNode(t *backup.Target) {
 	for _, p := range r.local.Volumes.Pools() {
 		t.Pools = append(t.Pools, p.Name)
 	}
@@ -123,16 +123,21 @@ func (r *restoring) target(q v1.RestoreBackup) backup.Target {
 	for _, n := range r.node.Config.Bundle().Networks {
 		t.Switches = append(t.Switches, n.Name)
 	}
-	return t
 }
 
-// run makes the volumes and then the VM.
-func (r *restoring) run(ctx context.Context, t *task.Task) error {
+func (r *restoring) size() (total uint64) {
+	for _, d := range r.backup.Disks() {
+		total += d.Size
+	}
+	return total
+}
+
+// run makes the volumes and then the VM. After a failure nothing is left, unless the VM has its disks.
+func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) error {
 	defer r.local.Events.Changed("volumes")
 	var made []string
 	var before uint64
-	total := t.Status().Total
-	from := backup.NewRemote(func(names []string, got func(int, io.Reader) error) error { return r.feed.fetch(ctx, names, got) })
+	total := r.size()
 	for i, v := range r.plan.Volumes {
 		d := &r.backup.VM.Disks[i]
 		err := r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
@@ -144,13 +149,16 @@ func (r *restoring) run(ctx context.Context, t *task.Task) error {
 		}
 		made, before = append(made, v.Name), before+d.Size
 	}
-	err := ctx.Err()
-	if err == nil {
-		err = r.RestoreVM(r.plan.RestoreVM)
-	}
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return errors.Join(err, r.discard(made))
 	}
+	notes, err := r.RestoreVM(context.WithoutCancel(ctx), r.plan.RestoreVM)
+	if errors.Is(err, errReplaced) {
+		return err
+	} else if err != nil {
+		return errors.Join(err, r.discard(made))
+	}
+	r.plan.Notes = append(r.plan.Notes, notes...)
 	if r.plan.IsCopy && r.protect == nil {
 		r.plan.Notes = append(r.plan.Notes, noAutostart)
 	}
@@ -165,7 +173,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task) error {
 }
 
 // restoreDisk makes a volume, which appears when it is whole.
-func (r *restoring) restoreDisk(from *backup.Remote, d *backup.Disk, volume string, progress func(at uint64)) error {
+func (r *restoring) restoreDisk(from diskCopier, d *backup.Disk, volume string, progress func(at uint64)) error {
 	p, name, err := r.node.Pools.Volume(volume)
 	if err != nil {
 		return err
@@ -173,7 +181,7 @@ func (r *restoring) restoreDisk(from *backup.Remote, d *backup.Disk, volume stri
 	var failed error // without the pool's words around it
 	err = piped(func(to io.Writer) error {
 		var end uint64
-		failed = from.Copy(d, func(at uint64, data []byte) error {
+		failed = from(d, func(at uint64, data []byte) error {
 			zeroes := at - end
 			end = at + uint64(len(data))
 			progress(end)
@@ -186,7 +194,7 @@ func (r *restoring) restoreDisk(from *backup.Remote, d *backup.Disk, volume stri
 	}, func(stream io.Reader) error {
 		return p.Import(name, d.Size, pool.Foreign{Reader: sparse.NewDecoder(stream, d.Size)})
 	})
-	if errors.Is(failed, backup.ErrDamaged) {
+	if _, explained := errors.AsType[*v1.Error](failed); explained || errors.Is(failed, backup.ErrDamaged) {
 		return failed
 	}
 	return err

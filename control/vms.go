@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	v1 "ringo/api/v1"
+	"ringo/control/backupjob"
 	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/task"
@@ -16,8 +17,9 @@ import (
 // VMs describes the node's VMs, and applies actions to them.
 type VMs struct {
 	*env
-	meter *load.Meter
-	ha    *HA
+	meter   *load.Meter
+	ha      *HA
+	backups *backupjob.Scheduler
 }
 
 // List returns the VMs on this node.
@@ -154,7 +156,7 @@ func (s *VMs) fromClusterState(name string, notFound error) (v1.VM, error) {
 	if v.On {
 		x.Reason = cmp.Or(s.whyUnplaced(name, nil), "about to start")
 	}
-	x.Version = s.keyed(version.Of("cluster", x.Definition, v.On, v.Version))
+	x.Version, x.LastBackup = s.keyed(version.Of("cluster", x.Definition, v.On, v.Version)), s.backups.LastBackup(name)
 	return x, nil
 }
 

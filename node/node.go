@@ -37,6 +37,7 @@ type Node struct {
 	Disks      *hostdisk.Disks
 	Pools      *storage.Pools
 	Images     *storage.Images
+	Backends   *storage.Backends
 	SAN        *san.Manager
 	Networks   *network.Manager
 	Rollback   *rollback.Guard
@@ -82,7 +83,7 @@ func New(h Host) (*Node, error) {
 	n.Pools = storage.NewPools(n.Disks, n.Memory)
 	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
-	backends := storage.NewBackends(n.Pools, h.HV.Frames)
+	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames)
 	dial := h.DialSAN
 	if dial == nil {
 		dial = n.dialer(bundle.RoleStorage)
@@ -93,7 +94,7 @@ func New(h Host) (*Node, error) {
 		Changed: func() { n.VMs.Notify() }, RandomEviction: h.RandomEviction, OffHeap: offHeap,
 	})
 	n.VMs = vm.NewManager(vm.Env{
-		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},
+		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: n.Backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},
 		Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
@@ -102,7 +103,7 @@ func New(h Host) (*Node, error) {
 	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Heap: n.Memory.Account(admission.VMs)})
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
-		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: backends,
+		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: n.Backends,
 		Snapshots: n.Snapshots.Count, Heap: n.Memory.Account(admission.VMs),
 	})
 	n.DiskMoves = &diskmove.Manager{

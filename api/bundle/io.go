@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -16,6 +17,10 @@ type Disk struct {
 	Volume string // a volume, as POOL/NAME
 	SAN    string // a LUN, as SAN/NUMBER
 	RAM    uint64 // bytes of an empty disk in RAM
+	// Backup is a disk of a backup, as TARGET/VM/TIME/NUMBER. It is read-only, and has Size bytes in sectors of Sector.
+	Backup string
+	Size   uint64
+	Sector int
 
 	Slot     int // on the PCI bus; 0: that of its position, see VM.DiskSlot
 	Bus      DiskBus
@@ -44,6 +49,8 @@ func (d *Disk) Source() string {
 		return "volume " + d.Volume
 	case d.SAN != "":
 		return "unit " + d.SAN
+	case d.Backup != "":
+		return "backup " + d.Backup
 	}
 	return FormatSize(d.RAM) + " in RAM"
 }
@@ -112,6 +119,9 @@ var diskKeys = []key[Disk]{
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
 	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
+	{"backup", func(f field, d *Disk) { d.Backup = f.backupDisk() }},
+	{"size", func(f field, d *Disk) { d.Size = f.size(512, 1<<56, 512) }},
+	{"sector", func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) }},
 	{"slot", func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
 	{"bus", func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) }},
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
@@ -125,7 +135,7 @@ var diskKeys = []key[Disk]{
 }
 
 // diskSources are the keys that name a disk's backend.
-var diskSources = []string{"image", "device", "volume", "san", "ram"}
+var diskSources = []string{"image", "device", "volume", "san", "ram", "backup"}
 
 var networkKeys = slices.Concat([]key[Network]{
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
@@ -167,6 +177,7 @@ func (f field) disk() Disk {
 	default:
 		f.problem(ErrValue, "found %s; a disk has only one of them", strings.Join(given, " and "))
 	}
+	f.checkBackupDisk(&d, lines)
 	if d.MultiWriter && (lines["san"] == 0 || d.Format == FormatQcow2) {
 		f.problem(ErrValue, "multi-writer is only for a raw disk on a SAN")
 	}

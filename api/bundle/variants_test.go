@@ -143,6 +143,9 @@ vms:
       - san: array/1
         multi-writer: true
       - ram: 1G
+      - backup: offsite/web/20260301T020000Z/0
+        size: 8G
+        sector: 4096
     nics:
       - network: lan
         mac: 52:54:00:12:34:56

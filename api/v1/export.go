@@ -68,6 +68,7 @@ type RestoreVM struct {
 	Text    string          `json:"text" doc:"the definition, as in ringo.yaml"`
 	NVRAM   []byte          `json:"nvram,omitempty" doc:"the NVRAM of an export"`
 	Check   bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
+	Replace bool            `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
 	Volumes []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
 }
 

@@ -40,6 +40,7 @@ type VM struct {
 	Load       Load            `json:"load"`
 	Protected  bool            `json:"protected,omitempty" doc:"an HA VM, which the cluster places"`
 	Usual      float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
+	LastBackup time.Time       `json:"last-backup,omitzero" doc:"when its last good backup by a job began"`
 	Barred     []string        `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
 
@@ -220,6 +221,9 @@ type DefinedDisk struct {
 	Volume   string `json:"volume,omitempty" doc:"POOL/NAME"`
 	SAN      string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty RAM disk"`
+	Backup   string `json:"backup,omitempty" doc:"a read-only disk of a backup, as TARGET/VM/TIME/NUMBER"`
+	Size     uint64 `json:"size,omitempty" doc:"with backup: bytes of the disk"`
+	Sector   int    `json:"sector,omitempty" doc:"with backup: bytes of a sector"`
 	Slot     int    `json:"slot,omitempty" doc:"PCI slot, 1 to 16. Default: by its position in the list"`
 	Bus      string `json:"bus,omitempty" enum:"virtio,sata,nvme"`
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`

@@ -1,7 +1,9 @@
 package member
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,6 +57,14 @@ func (s *session) requireTPM(name, definition string, content []byte) error {
 		return fmt.Errorf("VM %s: %w", name, err)
 	}
 	return nil
+}
+
+// requireBackupDisks is require for a VM that has a disk of a backup.
+func (s *session) requireBackupDisks(d *bundle.VM) error {
+	if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Backup != "" }) {
+		return nil
+	}
+	return s.require(state.FeatureBackupJobs, "cannot give VM "+d.Name+" a disk of a backup")
 }
 
 // requireMachine is require for a machine version. The feature has its name.
@@ -124,7 +134,7 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 	if err := s.requireTPM(name, string(definition), nil); err != nil {
 		return err
 	}
-	if err := s.requireNICModes(d, definition); err != nil {
+	if err := cmp.Or(s.requireNICModes(d, definition), s.requireBackupDisks(d)); err != nil {
 		return err
 	}
 	return s.requireLabels(d)

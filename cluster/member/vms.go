@@ -113,6 +113,9 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 		if err := s.requireNICModes(d, []byte(v.Definition)); err != nil {
 			return err
 		}
+		if err := s.requireBackupDisks(d); err != nil {
+			return err
+		}
 		if err := s.requireMachine(d); err != nil {
 			return err
 		}

@@ -20,7 +20,9 @@ import (
 // backupCommands are the commands about backups.
 func (r *remote) backupCommands() *cobra.Command {
 	return group("backup", "back up VMs and settings into a folder, an S3 bucket or an SFTP server, and restore them",
-		r.backupCreateCommand(), r.backupListCommand(), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand(), backupKeyCommand())
+		r.backupCreateCommand(), r.orOnTarget(r.backupListCommand(), cobra.ArbitraryArgs, r.listOnTarget), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand(), backupKeyCommand(),
+		r.backupTargetCommands(), r.backupJobCommands(), r.backupRunCommand(), r.backupStatusCommand(),
+		r.backupTestCommand(), r.backupAttachCommand(), r.backupDetachCommand(), r.backupDeleteCommand())
 }
 
 // folderAnd is for a command that takes a folder or a URL, and any number of names.

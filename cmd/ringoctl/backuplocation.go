@@ -129,23 +129,25 @@ func backupKeyCommand() *cobra.Command {
 		Use: "key FILE", Args: exactly(1), Short: "make a recovery key for encrypted backups",
 		Long: "Writes a new key into a new file. Without it nobody can restore the backups, so keep a copy outside\n" +
 			"the cluster and outside the target.",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := repository.NewKey()
-			if err != nil {
-				return err
-			}
-			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-			if errors.Is(err, fs.ErrExist) {
-				return errFileExists(args[0])
-			} else if err != nil {
-				return err
-			}
-			_, err = f.WriteString(key)
-			if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
-				return errors.Join(err, os.Remove(args[0]))
-			}
-			note(cmd, args[0])("keep a copy outside the cluster; without it the backups cannot be restored")
-			return nil
-		},
+		RunE: func(cmd *cobra.Command, args []string) error { return writeRecoveryKey(cmd, args[0]) },
 	}
+}
+
+func writeRecoveryKey(cmd *cobra.Command, file string) error {
+	key, err := repository.NewKey()
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return errFileExists(file)
+	} else if err != nil {
+		return err
+	}
+	_, err = f.WriteString(key)
+	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(file))
+	}
+	note(cmd, file)("keep a copy outside the cluster; without it the backups cannot be restored")
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,7 @@ type restoreOptions struct {
 	pool, into, format                       string
 	networks                                 []string
 	keepIdentity, newIdentity, local, dryRun bool
+	replace                                  bool
 }
 
 func (r *remote) backupRestoreCommand() *cobra.Command {
@@ -30,12 +32,13 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore FOLDER|URL VM|ID [NAME]", Args: atMost(2, 3),
 		Short: "restore a VM from a backup, or write out its disks or the settings",
-		Long: "Makes new volumes and a new VM, which is not started; nothing is overwritten. With a VM's name it takes\n" +
+		Long: "Makes new volumes and a new VM, which is not started, or replaces one with --replace. With a VM's name it takes\n" +
 			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.\n" +
 			"With --into it needs no node, and writes disk images on this PC.",
 		Example: "  ringoctl backup restore /mnt/backup web\n" +
 			"  ringoctl backup restore /mnt/backup web/20260301T020000Z web-march --pool tank\n" +
 			"  ringoctl backup restore /mnt/backup web --key-file recovery.key --into web-disks\n" +
+			"  ringoctl backup restore --target offsite web --replace\n" +
 			"  ringoctl backup restore /mnt/backup _settings --into settings",
 	}
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
@@ -46,7 +49,8 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder on this PC that gets the VM's disk images, or the files of _settings")
 	c.Flags().StringVar(&o.format, "format", imageRaw, "with --into: the format of the images, raw or qcow2")
-	return inBackups(c, toRead, o.run)
+	c.Flags().BoolVar(&o.replace, "replace", false, "replace the stopped VM of that name; its volumes go to the trash")
+	return r.orOnTarget(inBackups(c, toRead, o.run), atMost(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace")
 }
 
 func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []string) error {
@@ -72,7 +76,12 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 		return writeImages(cmd, f, b, o.into, o.format)
 	}
 	return o.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		p, err := o.plan(cmd.Context(), c, b, cmp.Or(append(args, "")[1], b.Name))
+		name := cmp.Or(append(args, "")[1], b.Name)
+		c, err := o.nodeFor(cmd, c, name)
+		if err != nil {
+			return err
+		}
+		p, err := o.plan(cmd.Context(), c, b, name)
 		if err != nil {
 			return err
 		}
@@ -113,7 +122,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 
 // plan has the node judge the definition and the volumes, before anything is sent.
 func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
-	t := backup.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity}
+	t := backup.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace}
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err
@@ -144,8 +153,8 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(site.VMs(), name) { // on any node of the cluster
-		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or delete that one first"}
+	if slices.Contains(site.VMs(), name) && !o.replace { // on any node of the cluster
+		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or --replace that one"}
 	}
 	check := p.RestoreVM
 	check.Check = true
@@ -164,7 +173,9 @@ func restoreVM(cmd *cobra.Command, c *client.Client, f transfer.Location, b *bac
 			return errors.Join(fmt.Errorf("volume %s: %w", v.Name, err), undoImport(cmd.Context(), c, made))
 		}
 	}
-	if err := c.Exports().Restore(cmd.Context(), p.RestoreVM); err != nil {
+	if err := c.Exports().Restore(cmd.Context(), p.RestoreVM); err != nil && p.Replace {
+		return fmt.Errorf("%w; the restored volumes stay, since the VM may have them now: %s", err, strings.Join(made, ", "))
+	} else if err != nil {
 		return errors.Join(err, undoImport(cmd.Context(), c, made))
 	}
 	return nil
@@ -197,7 +208,7 @@ func (r failingReader) ReadAt(p []byte, off int64) (int, error) {
 
 // protect makes a restored VM an HA VM if it was one.
 func (o *restoreOptions) protect(cmd *cobra.Command, c *client.Client, b *backup.Backup, name string) error {
-	if b.VM.Protection == nil || o.local {
+	if b.VM.Protection == nil || o.local || o.replace { // a replaced VM stays what it is
 		return nil
 	}
 	site, err := transfer.Survey(cmd.Context(), c)

@@ -84,6 +84,16 @@ type Pool struct {
 	Copies int      `json:"copies"`
 }
 
+// ClusterPools returns those among the pools of a node.
+func ClusterPools(all []v1.Pool) (pools []Pool) {
+	for _, p := range all {
+		if p.Cluster {
+			pools = append(pools, Pool{Name: p.Name, LUNs: strings.Split(p.Device, ","), Copies: p.Copies})
+		}
+	}
+	return pools
+}
+
 // Disks returns the VM's disks; none for a backup of settings.
 func (b *Backup) Disks() []Disk {
 	if b.VM == nil {

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/internal/shell"
@@ -27,6 +28,8 @@ type Target struct {
 	Pool        string            // "": that of each volume
 	Networks    map[string]string // by the backup's names; "" is the key for all others
 	NewIdentity bool              // a new UUID and new MAC addresses
+	Replace     bool              // it takes the place of the VM of its name, and keeps the disks that the backup has skipped
+	Isolated    bool              // it is a copy for a test: see isolate
 
 	Site     string   // the name of the cluster, or of the node
 	Pools    []string // of the node
@@ -56,7 +59,10 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
-	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM}}
+	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace}}
+	if t.Isolated {
+		isolate(top)
+	}
 	set(top, "name", t.Name)
 	if set(top, "uuid", b.VM.UUID); t.NewIdentity {
 		set(top, "uuid", randomUUID())
@@ -84,6 +90,22 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	return p, err
 }
 
+// isolate removes what would let a copy reach a network or a device, restart, or be taken for its original.
+func isolate(top *yaml.Node) {
+	for _, key := range []string{"nics", "pci", "tags", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep"} {
+		set(top, key, "")
+	}
+	for _, key := range []string{"address", "gateway", "dns"} {
+		set(get(top, "cloud-init"), key, "")
+		set(top, "cloud-init."+key, "")
+	}
+	nics := map[string]string{"nic": ""}
+	for i := range bundle.MaxNICs {
+		nics[fmt.Sprint("nic", i)] = ""
+	}
+	renameBootEntries(top, nics)
+}
+
 // fitNVRAM leaves out UEFI variables that a running VM can have, but no node stores.
 func (p *Plan) fitNVRAM() error {
 	if nvram.Size(p.NVRAM) <= nvram.MaxStored {
@@ -107,7 +129,10 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	disks, renamed := get(top, "disks"), map[string]string{}
 	for n, disk := range disks.Content {
 		i := slices.IndexFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n })
-		if source := sourceOf(disk); i < 0 && source != "" {
+		stays := t.Replace && t.Name == b.Name && (word(disk, "volume") == "" || slices.Contains(t.Volumes, word(disk, "volume")))
+		if source := sourceOf(disk); i < 0 && source != "" && stays {
+			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and stays as it is", n, source))
+		} else if source = cmp.Or(source, word(disk, "backup")); i < 0 && source != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and was taken out of the definition", n, source))
 			renamed[fmt.Sprint("disk", n)] = ""
 			continue

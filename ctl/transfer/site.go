@@ -122,10 +122,6 @@ func (s *Site) readCluster(ctx context.Context, x *backup.Settings) error {
 		}
 	}
 	pools, err := s.client.Volumes().Pools(ctx)
-	for _, p := range pools {
-		if p.Cluster {
-			x.Pools = append(x.Pools, backup.Pool{Name: p.Name, LUNs: strings.Split(p.Device, ","), Copies: p.Copies})
-		}
-	}
+	x.Pools = backup.ClusterPools(pools)
 	return err
 }

@@ -79,6 +79,9 @@ func (w vmWriter) state(v *v1.VM) {
 	w.value("uptime", Uptime(v))
 	w.value("last end", end)
 	w.value("starts", v.Starts)
+	if !v.LastBackup.IsZero() {
+		w.value("last backup", v.LastBackup.UTC().Format("2006-01-02 15:04:05 MST"))
+	}
 	for _, change := range v.Pending {
 		w.value("pending", Pending(change))
 	}
@@ -178,7 +181,7 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 func (w vmWriter) disk(d *v1.DefinedDisk) string {
 	text := w.size(d.RAM) + " in RAM"
 	if d.RAM == 0 {
-		text = (&bundle.Disk{Image: d.Image, Device: d.Device, Volume: d.Volume, SAN: d.SAN}).Source()
+		text = (&bundle.Disk{Image: d.Image, Device: d.Device, Volume: d.Volume, SAN: d.SAN, Backup: d.Backup}).Source()
 	}
 	text = join(", ", text, unlessVirtio(d.Bus))
 	if d.ReadOnly {

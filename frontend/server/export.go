@@ -56,8 +56,9 @@ func (s *Server) exportRoutes(r *routes) {
 
 func restoreRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM from a backup, with its UEFI variables, once its volumes are uploaded"),
-		func(_ context.Context, in *struct{ Body v1.RestoreVM }) (*nothing, error) {
-			return nil, c.Settings.RestoreVM(in.Body)
+		func(ctx context.Context, in *struct{ Body v1.RestoreVM }) (*nothing, error) {
+			_, err := c.Settings.RestoreVM(ctx, in.Body)
+			return nil, err
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/configuration", "download-cluster-configuration", "Export the cluster's policy and its HA VMs"),
 		func(context.Context, *nothing) (*body[v1.ClusterConfiguration], error) {

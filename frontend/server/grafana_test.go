@@ -52,6 +52,7 @@ func testDashboard(t *testing.T) {
 
 	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)
+	page += backedUpSite(t).metricsPage()
 	var d dashboard
 	require.NoError(t, json.Unmarshal(text, &d))
 	var asked []string

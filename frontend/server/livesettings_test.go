@@ -91,7 +91,7 @@ var restartSettings = []string{
 	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]",
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",
-	"disks: [{san: east/1, multi-writer: true}]",
+	"disks: [{san: east/1, multi-writer: true}]", "disks: [{backup: offsite/a/20260101T020000Z/0, size: 1M}]",
 	"nics: [{network: near}]", "nics: [{network: lan, model: e1000e}]",
 	"nics: [{network: lan, mac: '02:00:00:00:00:07'}]",
 	"disks: [{ram: 1M, slot: 5}]\nnics: [{network: lan, slot: 20}]", // last, since the node keeps slots

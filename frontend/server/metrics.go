@@ -58,6 +58,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	overcommitMetrics(&e, &n)
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
+	s.backupMetrics(&e)
 	s.poolMetrics(&e)
 	s.replicaMetrics(&e)
 	e.metric("ringo_network_bytes_total", "counter", "Bytes through the uplinks of a network.")

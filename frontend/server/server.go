@@ -16,6 +16,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control"
+	"ringo/control/backup/target"
 	"ringo/control/users"
 	"ringo/frontend/screen"
 	"ringo/frontend/server/auth"
@@ -52,6 +53,8 @@ type Config struct {
 	MigrationAddresses func() []netip.Addr
 	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
 	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
+	// OpenTarget opens the store of a backup target; nil is target.Open.
+	OpenTarget func(target.Config) (target.Store, error)
 	// Cluster is the node's cluster membership; nil if it cannot join one.
 	Cluster *member.Member
 }
@@ -103,7 +106,7 @@ func New(c Config) *Server {
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{
-		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, Software: c.Software, Machine: c.Machine,
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, OpenTarget: c.OpenTarget, Software: c.Software, Machine: c.Machine,
 	})
 	s.api = sync.OnceValue(s.newRoutes)
 	return s

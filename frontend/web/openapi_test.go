@@ -65,6 +65,7 @@ var notOnThePage = map[string]string{
 
 // notInTheClient are those that package client, and so ringoctl, does not call.
 var notInTheClient = map[string]string{
+	"make-recovery-key":        "ringoctl makes it itself",
 	"login":                    "ringoctl has a certificate or a token",
 	"logout":                   "as login",
 	"change-password":          "as login",

@@ -49,6 +49,11 @@ func New(p Port) *Client { return &Client{port: p, turn: make(chan struct{}, 1)}
 // Listens reports whether a program in the guest has the port open.
 func (c *Client) Listens() bool { return c.port.IsOpen() }
 
+// Ping returns nil if the agent answers.
+func (c *Client) Ping(ctx context.Context) error {
+	return c.converse(ctx, func(caller) error { return nil })
+}
+
 // caller sends one command, and decodes what it returns into result, unless that is nil.
 type caller func(command string, arguments, result any, timeout time.Duration) error
 

@@ -205,3 +205,21 @@ func TestHotPlug(t *testing.T) {
 		}
 	})
 }
+
+func TestBackupJobThroughFaults(t *testing.T) {
+	tier.Long(t)
+	for seed := range 9 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			scenario(t, layout{kind: []int{oneArray, twoArrays, ownDisks}[seed%3], nodes: 3, memory: backupMemory}, func(t *testing.T, w *world) {
+				for range seed {
+					w.rand.Uint64()
+				}
+				for i, name := range []string{plainVM, mirroredVM, "third"} {
+					w.protectedGuest(w.machines[i], name, w.layout.copies())
+				}
+				a := &poolAdmin{admin: &admin{world: w}}
+				w.inTurn(a.backUpThroughFaults, a.check)
+			})
+		})
+	}
+}

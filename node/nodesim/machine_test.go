@@ -130,7 +130,7 @@ func (m *machine) start() {
 	})
 	var life context.Context
 	life, b.end = context.WithCancel(context.Background())
-	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.Dial, Machine: v1.Machine{Backend: "fake"}})
+	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.Dial, OpenTarget: w.target.opener(m, b), Machine: v1.Machine{Backend: "fake"}})
 	listener := b.host.Listen(apiPort)
 	w.cleanup.Go(func() { _ = s.Serve(life, listener) })
 	if !first {

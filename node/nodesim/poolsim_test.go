@@ -29,13 +29,20 @@ type poolAdmin struct {
 // runWithPool is run for a world with a cluster pool.
 func runWithPool(w *world, seed uint64) {
 	defer w.end()
-	w.build(w.randomLayout())
+	l, backsUp := w.randomLayout(), seed%6 == 1
+	if backsUp {
+		l.memory = backupMemory
+	}
+	w.build(l)
 	w.installOnPool()
 	a := &poolAdmin{w.newAdmin(), newSnapshots(w.guests[w.rand.IntN(3)])}
 	a.disturb(seed, a.act, a.randomPoolFault)
 	w.inTurn(a.recover, a.awaitWhole, a.maintain, a.awaitWhole, a.loseOne, a.recover, a.awaitWhole)
-	if seed%3 == 0 { // last, so that it changes nothing before it
+	switch { // last, so that they change nothing before them
+	case seed%3 == 0:
 		w.inTurn(a.shutDownCluster, a.recover, a.awaitWhole)
+	case backsUp:
+		w.inTurn(a.backUpThroughFaults, a.recover, a.awaitWhole)
 	}
 	w.inTurn(a.check)
 }

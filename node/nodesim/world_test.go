@@ -18,6 +18,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
+	"ringo/control/backup/target/targettest"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
@@ -64,6 +65,7 @@ type world struct {
 	machines []*machine
 	witness  *witnessPC // nil in most worlds
 	targets  []*memtarget.Target
+	target   backupTarget
 	guests   []*guest
 	image    *guest // in a world with a cluster pool, the one on a mirrored volume
 	own      *guest
@@ -80,6 +82,7 @@ type world struct {
 // newRoom makes a world that has only its administrator.
 func newRoom(t *testing.T, seed uint64, medium []byte) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork(), medium: medium}
+	w.target.bucket = targettest.NewMemory()
 	var err error
 	w.keys, err = keys.Create("keys")
 	require.NoError(t, err)

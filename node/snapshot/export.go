@@ -97,6 +97,8 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 			e.omit("disk %d, %s: it was skipped", i, d.Source())
 		case d.Image != "" || d.RAM != 0:
 			e.omit("disk %d, %s: it lies in the node's memory", i, d.Source())
+		case d.Backup != "":
+			e.omit("disk %d, %s: it is a backup itself", i, d.Source())
 		case d.NeedsPowerOff() && !held:
 			return nil, errNeedsPowerOff(e.VM, i)
 		default:
@@ -140,7 +142,7 @@ func (e *Export) hold(v *vm.VM, skip []int) (held bool, err error) {
 	on := vm.IsOn(v.Machine().State())
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case slices.Contains(skip, i) || x.Image != "" || x.RAM != 0:
+		case slices.Contains(skip, i) || x.Image != "" || x.RAM != 0 || x.Backup != "":
 		case x.MultiWriter:
 			return false, fmt.Errorf("VM %s: disk %d, %s, is multi-writer and may be %w elsewhere; back it up on its array, and leave it out with --skip-disk %[1]s:%[2]d",
 				d.Name, i, x.Source(), errdefs.ErrInUse)

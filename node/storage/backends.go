@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -25,6 +26,8 @@ type Backends struct {
 	frames  memory.PageAllocator
 	kernels kernels
 	media   media
+
+	openBackup atomic.Pointer[BackupOpener]
 
 	mu       sync.Mutex
 	ramDisks map[*bundle.Disk]block.Disk
@@ -46,6 +49,8 @@ func (s *Backends) Open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *bu
 		disk, err = s.pools.disks.OpenForGuest(d.Device, hostdisk.VMUser(v.Name), d.ReadOnly)
 	case d.Volume != "":
 		disk, err = s.volume(d, hostdisk.VMUser(v.Name))
+	case d.Backup != "":
+		return s.backup(d), nil
 	default:
 		return s.inRAM(b, d, heap)
 	}

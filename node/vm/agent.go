@@ -115,6 +115,12 @@ func (g *Agent) Addresses() []netip.Addr {
 	return nil
 }
 
+// Answers reports whether the agent of a running VM answers now.
+func (g *Agent) Answers(ctx context.Context) bool {
+	a := g.run.Load()
+	return a.reachable() && a.client.Ping(ctx) == nil
+}
+
 // SetClock has the agent set the guest's clock as soon as it can, and reports whether the VM has one.
 func (g *Agent) SetClock() bool {
 	a := g.run.Load()

@@ -140,7 +140,7 @@ func (m *DiskMove) plan() error {
 // redefined returns a definition in which the disk has its new backend.
 func (m *DiskMove) redefined(definition []byte) ([]byte, error) {
 	text, ok, err := settings.EditEntry(definition, "disks", m.index, [][2]string{
-		{"volume", m.To.Volume}, {"san", m.To.SAN}, {"device", m.To.Device}, {"image", ""}, {"ram", ""}, {"format", ""}, {"serial", m.To.Serial},
+		{"volume", m.To.Volume}, {"san", m.To.SAN}, {"device", m.To.Device}, {"image", ""}, {"ram", ""}, {"backup", ""}, {"size", ""}, {"sector", ""}, {"format", ""}, {"serial", m.To.Serial},
 	})
 	if err == nil && !ok {
 		err = fmt.Errorf("%w: %d", ErrNoDisk, m.index)

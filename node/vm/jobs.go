@@ -222,5 +222,8 @@ func (in *Incoming) cancel() error {
 // End ends the job.
 func (in *Incoming) End() { in.vm.endJob(incoming) }
 
+// IsArriving reports whether the VM is the destination of a live migration, or of a revert with memory.
+func (v *VM) IsArriving() bool { return v.state().job == incoming }
+
 // Busy returns an error that names the job in progress; nil if there is none.
 func (v *VM) Busy() error { return errBusy(v, v.state().job) }

@@ -62,7 +62,8 @@ const FeatureSANSessions = "san-sessions"
 // FeatureShutdown is known to members that keep Policy.Shutdown, and follow it.
 const FeatureShutdown = "shutdown"
 
-// FeatureBackupJobs is known to members that take backup-targets, backup-jobs and alerts in Policy.Settings.
+// FeatureBackupJobs is known to members that take backup-targets, backup-jobs and alerts in Policy.Settings,
+// and disks of backups in a definition.
 const FeatureBackupJobs = "backup-jobs"
 
 // FeatureAlerts is known to members that can coordinate the cluster's alerts.

@@ -95,6 +95,11 @@ func (p peer) CancelTask(ctx context.Context, id string) error {
 	return p.do(ctx, http.MethodDelete, "/v1/tasks/"+id, nil, nil)
 }
 
+// Settings implements control.Peer.
+func (p peer) Settings(ctx context.Context) (v1.Settings, error) {
+	return call[v1.Settings](ctx, p, http.MethodGet, "/v1/settings", nil)
+}
+
 // CheckShared implements control.Peer.
 func (p peer) CheckShared(ctx context.Context, text string) (v1.SharedChanges, error) {
 	return call[v1.SharedChanges](ctx, p, http.MethodPost, "/v1/cluster/settings/check", v1.NewSettings{Text: text})

@@ -49,6 +49,7 @@ type Installation struct {
 	Passwords map[string]string // by user
 	Customize func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
+	Memory    uint64            // of each node, for VMs; 0: 64 MiB
 	Sites     map[string]string // node.site, by node
 	Settings  string            // more keys of node in their ringo.yaml, with commas between them
 	More      string            // is appended to the ringo.yaml of the nodes that are added
@@ -124,7 +125,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	t.Helper()
 	s := &Site{Installation: i, Name: name}
 	var err error
-	m := nodetest.NewMachine(t, 64<<20)
+	m := nodetest.NewMachine(t, cmp.Or(i.Memory, 64<<20))
 	if i.Customize != nil {
 		i.Customize(&m.Host)
 	}

@@ -5,6 +5,7 @@ import {AccountView} from "../access/account"
 import {AuditView} from "../access/audit"
 import {UsersView} from "../access/users"
 import {AlertsView} from "../alert/view"
+import {BackupsView} from "../backup/view"
 import {ClusterView} from "../cluster/view"
 import {percent, size, to} from "../format"
 import {installShown} from "../node/install"
@@ -24,9 +25,10 @@ import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
 
-const views: {id: string, label: string, View: FunctionComponent, allowed(): boolean}[] = [
+const views: {id: string, label: string, View: FunctionComponent<{path: string[]}>, allowed(): boolean}[] = [
 	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
 	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
+	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
 	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
@@ -87,7 +89,7 @@ export function Shell({logout}: {logout(): void}) {
 			<Warnings/>
 			<Mount make={() => ({element: errors})}/>
 			<main id="main" tabIndex={-1} key={node}>
-				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View/>}
+				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View path={view.id === path[0] ? path.slice(1) : []}/>}
 			</main>
 		</div>
 		<Tray/>

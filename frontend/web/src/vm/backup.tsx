@@ -23,7 +23,7 @@ export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
 		body: f => <>
 			<p>The browser downloads one file with the definition, the UEFI variables and these disks, as they are at this instant. The VM runs on.</p>
 			{disks.map(d => f.check(d.source!, `Disk ${d.number}, ${d.source}`))}
-			<Hint>The file is not encrypted. For incremental and scheduled backups, use ringoctl backup.</Hint>
+			<Hint>The file is not encrypted. The view Backups has encrypted, incremental backups on a schedule.</Hint>
 		</>,
 		async submit(v) {
 			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {name, body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)}})

@@ -16,7 +16,7 @@ type Disk = Schema["DefinedDisk"]
 type NIC = Schema["DefinedNIC"]
 
 export const sourceOf = (d: Disk): string =>
-	d.volume ? `volume ${d.volume}` : d.san ? `LUN ${d.san}` : d.device ? `disk ${d.device}` : d.image ? `image ${d.image}` : d.ram ? `${size(d.ram)} of RAM` : ""
+	d.volume ? `volume ${d.volume}` : d.san ? `LUN ${d.san}` : d.device ? `disk ${d.device}` : d.image ? `image ${d.image}` : d.backup ? `backup ${d.backup}` : d.ram ? `${size(d.ram)} of RAM` : ""
 
 // diskName is what Linux calls a virtio disk; a disk on another bus has its number and the bus.
 export function diskName(disks: Disk[], i: number): string {

@@ -1,4 +1,5 @@
 import type {Schema} from "../api"
+import {age} from "../backup/jobs"
 import {count, dropped, size} from "../format"
 import {isOn, latest} from "../state"
 import {Charts} from "../ui/charts"
@@ -27,7 +28,7 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 			<Section title="Summary"><Facts list={[
 				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "the guest agent has reported none" : "unknown without the guest agent; see Options"))],
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
-				["Starts so far", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
+				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) : "none by a job"], ["Starts so far", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
 			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "There are none."}</p></Section>
 		</div>

@@ -1,6 +1,7 @@
 // One VM: its state, its actions, and its tabs.
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, url, type Schema} from "../api"
+import {VMBackups} from "../backup/view"
 import {span, to} from "../format"
 import {isOn, latest, may, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -15,7 +16,7 @@ import {Power} from "./power"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
-const tabs = {overview: "Overview", screen: "Screen", console: "Console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", yaml: "YAML"}
+const tabs = {overview: "Overview", screen: "Screen", console: "Console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", backups: "Backups", yaml: "YAML"}
 
 function Actions({vm}: {vm: Schema["VM"]}) {
 	const stopped = !isOn(vm), whyNot = stopped ? undefined : "The VM must be stopped."
@@ -64,7 +65,7 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 			: <>
 				<Pending vm={vm}/>
 				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <Options vm={vm}/>
-					: tab === "snapshots" ? <Snapshots vm={vm}/> : tab === "yaml" ? <YAML vm={vm}/> : <Overview vm={vm} details={details.data}/>}
+					: tab === "snapshots" ? <Snapshots vm={vm}/> : tab === "backups" ? <VMBackups vm={vm}/> : tab === "yaml" ? <YAML vm={vm}/> : <Overview vm={vm} details={details.data}/>}
 			</>}
 	</>
 }

@@ -1,0 +1,42 @@
+package bundle
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+)
+
+var backupDiskText = regexp.MustCompile(`^([\w.-]{1,63})/([\w.-]{1,63}/[\w-]{1,40})/(\d{1,2})$`)
+
+// SplitBackup returns the parts of Disk.Backup: the target, the backup's ID, and the number of its disk.
+func (d *Disk) SplitBackup() (target, id string, disk int) {
+	if m := backupDiskText.FindStringSubmatch(d.Backup); m != nil {
+		target, id = m[1], m[2]
+		disk, _ = strconv.Atoi(m[3])
+	}
+	return target, id, disk
+}
+
+func (f field) backupDisk() string {
+	const what = "TARGET/VM/TIME/NUMBER, as ringoctl backup attach writes it"
+	s, ok := f.scalar(what)
+	if ok && !backupDiskText.MatchString(s) {
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+	}
+	return s
+}
+
+// checkBackupDisk completes a disk of a backup. The definition has its size, so that the VM starts without the target.
+func (f field) checkBackupDisk(d *Disk, lines map[string]int) {
+	if lines["backup"] == 0 {
+		f.refuse(lines, "only a disk of a backup has it; a volume has the size and the sectors that it was made with", "size", "sector")
+		return
+	}
+	f.require(lines, "a disk of a backup needs it", "size")
+	if d.Format == FormatQcow2 {
+		f.refuse(lines, "a disk of a backup is always raw", "format")
+	}
+	if d.ReadOnly, d.Sector = true, cmp.Or(d.Sector, 512); d.Size%uint64(d.Sector) != 0 {
+		f.refuse(lines, "it is no multiple of the sector", "size")
+	}
+}

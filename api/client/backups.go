@@ -1,0 +1,100 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"ringo/api/v1"
+)
+
+// Backups are those that the nodes make themselves: their targets and their jobs.
+type Backups struct{ c *Client }
+
+// Backups returns them.
+func (c *Client) Backups() Backups { return Backups{c} }
+
+func targetPath(name string) string { return "/v1/backup-targets/" + url.PathEscape(name) }
+func jobPath(name string) string    { return "/v1/backup-jobs/" + url.PathEscape(name) }
+
+// Targets lists the targets.
+func (b Backups) Targets(ctx context.Context) ([]v1.BackupTarget, error) {
+	return Get[[]v1.BackupTarget](ctx, b.c, "/v1/backup-targets")
+}
+
+// PutTarget adds or replaces a target, whose secrets must be set.
+func (b Backups) PutTarget(ctx context.Context, name string, t v1.BackupTarget) (v1.Applied, error) {
+	return call[v1.Applied](ctx, b.c, http.MethodPut, targetPath(name), "", t)
+}
+
+// DeleteTarget removes a target. Its backups stay.
+func (b Backups) DeleteTarget(ctx context.Context, name string) (v1.Applied, error) {
+	return call[v1.Applied](ctx, b.c, http.MethodDelete, targetPath(name), "", nil)
+}
+
+// Jobs lists the jobs.
+func (b Backups) Jobs(ctx context.Context) ([]v1.BackupJob, error) {
+	return Get[[]v1.BackupJob](ctx, b.c, "/v1/backup-jobs")
+}
+
+// PutJob adds or replaces a job.
+func (b Backups) PutJob(ctx context.Context, name string, j v1.BackupJob) (v1.Applied, error) {
+	return call[v1.Applied](ctx, b.c, http.MethodPut, jobPath(name), "", j)
+}
+
+// DeleteJob removes a job. Its backups stay.
+func (b Backups) DeleteJob(ctx context.Context, name string) (v1.Applied, error) {
+	return call[v1.Applied](ctx, b.c, http.MethodDelete, jobPath(name), "", nil)
+}
+
+// Run has a job back up some of its VMs now, or all. Status shows them as requested until they are done.
+func (b Backups) Run(ctx context.Context, job string, vms []string) (v1.BackupsRequested, error) {
+	return call[v1.BackupsRequested](ctx, b.c, http.MethodPost, jobPath(job)+"/runs", "", v1.BackupRun{VMs: vms})
+}
+
+// Status lists each VM of each job.
+func (b Backups) Status(ctx context.Context) ([]v1.BackupStatus, error) {
+	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status")
+}
+
+// StatusOf lists the jobs of one VM.
+func (b Backups) StatusOf(ctx context.Context, vm string) ([]v1.BackupStatus, error) {
+	return Get[[]v1.BackupStatus](ctx, b.c, vmPath(vm)+"/backup-status")
+}
+
+// Catalog lists the VMs of which a target has backups.
+func (b Backups) Catalog(ctx context.Context, target string) ([]v1.BackedUp, error) {
+	return Get[[]v1.BackedUp](ctx, b.c, targetPath(target)+"/backups")
+}
+
+// List lists a VM's backups on a target.
+func (b Backups) List(ctx context.Context, target, vm string) ([]v1.Backup, error) {
+	return Get[[]v1.Backup](ctx, b.c, targetPath(target)+"/backups/"+url.PathEscape(vm))
+}
+
+// Delete deletes the backup with an ID.
+func (b Backups) Delete(ctx context.Context, target, id string) (v1.Task, error) {
+	vm, time, _ := strings.Cut(id, "/")
+	return call[v1.Task](ctx, b.c, http.MethodDelete, targetPath(target)+"/backups/"+url.PathEscape(vm)+"/"+url.PathEscape(time), "", nil)
+}
+
+// Restore restores a VM on the node that is asked.
+func (b Backups) Restore(ctx context.Context, target string, r v1.TargetRestore) (v1.Task, error) {
+	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/restores", "", r)
+}
+
+// Test boots a restored copy on the node that is asked.
+func (b Backups) Test(ctx context.Context, target string, t v1.BackupTest) (v1.Task, error) {
+	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/tests", "", t)
+}
+
+// Attach gives a VM the disks of a backup, read-only.
+func (b Backups) Attach(ctx context.Context, vm string, a v1.AttachBackup) (v1.Defined, error) {
+	return call[v1.Defined](ctx, b.c, http.MethodPost, vmPath(vm)+"/backup-disks", "", a)
+}
+
+// Detach removes all such disks.
+func (b Backups) Detach(ctx context.Context, vm string) (v1.Defined, error) {
+	return call[v1.Defined](ctx, b.c, http.MethodDelete, vmPath(vm)+"/backup-disks", "", nil)
+}

@@ -1,0 +1,129 @@
+package v1
+
+import "time"
+
+// BackupTarget is an entry of backup-targets in ringo.yaml.
+type BackupTarget struct {
+	Name    string `json:"name,omitempty" doc:"in a request the path has it"`
+	URL     string `json:"url" doc:"s3://HOST/BUCKET, s3+http://HOST/BUCKET or sftp://USER@HOST/PATH"`
+	Secret  string `json:"secret" doc:"the name of the secret with the credentials"`
+	Key     string `json:"key,omitempty" doc:"the name of the secret with the recovery key. Default: recovery-key"`
+	Region  string `json:"region,omitempty"`
+	HostKey string `json:"host-key,omitempty" doc:"the SFTP server's public key or fingerprint"`
+	CA      string `json:"ca,omitempty" doc:"certificates in PEM format. Default: the public CAs"`
+	Proxy   string `json:"proxy,omitempty" doc:"http://HOST:PORT"`
+	Lock    string `json:"lock,omitempty" doc:"how long nobody can delete a backup, such as 30d"`
+}
+
+// BackupJob is an entry of backup-jobs in ringo.yaml.
+type BackupJob struct {
+	Name        string   `json:"name,omitempty" doc:"in a request the path has it"`
+	Target      string   `json:"target"`
+	VMs         []string `json:"vms,omitempty" doc:"without vms and tags the job takes all VMs"`
+	Tags        []string `json:"tags,omitempty"`
+	ExceptTags  []string `json:"except-tags,omitempty"`
+	SkipDisks   []string `json:"skip-disks,omitempty" doc:"each as VM:NUMBER"`
+	Settings    *bool    `json:"settings,omitempty" doc:"back up the settings too. Default: true"`
+	At          []string `json:"at,omitempty" doc:"times of day, as HH:MM"`
+	Days        []string `json:"days,omitempty" doc:"mon to sun. Default: all"`
+	Every       string   `json:"every,omitempty" doc:"in the place of at: an interval such as 4h"`
+	Zone        string   `json:"zone,omitempty" doc:"such as Europe/Berlin. Default: UTC"`
+	KeepLast    int      `json:"keep-last,omitempty"`
+	KeepDaily   int      `json:"keep-daily,omitempty"`
+	KeepWeekly  int      `json:"keep-weekly,omitempty"`
+	KeepMonthly int      `json:"keep-monthly,omitempty"`
+	KeepYearly  int      `json:"keep-yearly,omitempty"`
+	Rate        uint64   `json:"rate,omitempty" doc:"bytes a second that each node sends; 0: no limit"`
+	WarnAfter   string   `json:"warn-after,omitempty" doc:"how long a backup may be overdue. Default: 12h"`
+}
+
+// States of a VM in a backup job.
+const (
+	BackupOK      = "ok"
+	BackupNone    = "none"    // its first backup is not due yet
+	BackupDue     = "due"     // it waits for its turn
+	BackupRunning = "running" // the VM's node has a task for it
+	BackupFailed  = "failed"  // the last attempt has; it is repeated
+	BackupOverdue = "overdue" // for longer than warn-after
+)
+
+// BackupStatus says how far a job is with a VM.
+type BackupStatus struct {
+	Job       string    `json:"job"`
+	Target    string    `json:"target"`
+	VM        string    `json:"vm" doc:"_settings for the settings"`
+	Node      string    `json:"node" doc:"the node that backs it up"`
+	State     string    `json:"state" enum:"ok,none,due,running,failed,overdue"`
+	Requested bool      `json:"requested,omitempty" doc:"a user has asked for a backup, which has not ended yet"`
+	Last      string    `json:"last,omitempty" doc:"the ID of the last good backup"`
+	Made      time.Time `json:"made,omitzero" doc:"when that began"`
+	Next      time.Time `json:"next" doc:"when the next one is or was due"`
+	Error     string    `json:"error,omitempty" doc:"why the last attempt has failed"`
+}
+
+// BackupRun is the body of POST /v1/backup-jobs/NAME/runs.
+type BackupRun struct {
+	VMs []string `json:"vms,omitempty" doc:"Default: all of the job"`
+}
+
+// BackupsRequested is the answer to a BackupRun.
+type BackupsRequested struct {
+	VMs []string `json:"vms" doc:"those that will be backed up, with _settings"`
+}
+
+// RecoveryKey opens the backups on a target.
+type RecoveryKey struct {
+	Text string `json:"text" doc:"an identity of the age tool"`
+}
+
+// BackedUp is a VM of which a target has backups, or _settings.
+type BackedUp struct {
+	Name    string    `json:"name"`
+	Backups int       `json:"backups" doc:"the number of complete ones"`
+	Newest  string    `json:"newest,omitempty" doc:"the ID of the newest"`
+	Made    time.Time `json:"made,omitzero" doc:"when that was made"`
+}
+
+// Backup describes a backup on a target.
+type Backup struct {
+	ID      string       `json:"id" doc:"NAME/TIME"`
+	Origin  string       `json:"origin" doc:"the cluster or node that has made it"`
+	Made    time.Time    `json:"made"`
+	Disks   []BackupDisk `json:"disks"`
+	Omitted []string     `json:"omitted,omitempty" doc:"what the VM uses and the backup lacks"`
+	Error   string       `json:"error,omitempty" doc:"why it cannot be read; then it has only its ID"`
+}
+
+// BackupDisk is a disk in a backup.
+type BackupDisk struct {
+	Number int    `json:"number" doc:"in the VM's definition, from 0"`
+	Source string `json:"source"`
+	Size   uint64 `json:"size" doc:"bytes"`
+	Stored uint64 `json:"stored" doc:"the bytes that this backup has added to the target"`
+}
+
+// TargetRestore is the body of POST /v1/backup-targets/NAME/restores.
+type TargetRestore struct {
+	Backup      string            `json:"backup" maxLength:"127" doc:"an ID, or the name of a VM for its newest backup"`
+	Name        string            `json:"name,omitempty" maxLength:"63" doc:"of the new VM. Default: that in the backup"`
+	Pool        string            `json:"pool,omitempty" maxLength:"63" doc:"pool for all disks. Default: each disk's original pool, or the node's only one"`
+	Networks    map[string]string `json:"networks,omitempty" doc:"maps network names in the backup to networks of the node; the empty name matches all others"`
+	NewIdentity *bool             `json:"new-identity,omitempty" doc:"give the VM a new UUID and new MAC addresses. Default: if it has another name"`
+	Local       bool              `json:"local,omitempty" doc:"make an HA VM a local one"`
+	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
+}
+
+// BackupTest is the body of POST /v1/backup-targets/NAME/tests.
+type BackupTest struct {
+	Backup  string `json:"backup" maxLength:"127" doc:"an ID, or the name of a VM for its newest backup"`
+	Pool    string `json:"pool,omitempty" maxLength:"63" doc:"pool for the copy's disks"`
+	Seconds int    `json:"seconds,omitempty" minimum:"0" maximum:"86400" doc:"how long the guest agent may take to answer; default 300. A guest without one must run for so long; default 60"`
+	Keep    bool   `json:"keep,omitempty" doc:"leave the copy running"`
+}
+
+// AttachBackup is the body of POST /v1/vms/NAME/backup-disks.
+type AttachBackup struct {
+	Target string `json:"target" maxLength:"63"`
+	Backup string `json:"backup" maxLength:"127" doc:"an ID, or the name of a VM for its newest backup"`
+	Disks  []int  `json:"disks,omitempty" maxItems:"16" doc:"their numbers in the backup. Default: all"`
+}

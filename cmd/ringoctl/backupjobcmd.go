@@ -1,0 +1,177 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/internal/wait"
+)
+
+// statusInterval is between two looks at a backup that was asked for.
+const statusInterval = 250 * time.Millisecond
+
+func (r *remote) backupJobCommands() *cobra.Command {
+	return group("job", "the schedules by which the nodes back up",
+		r.addJobCommand(),
+		listOf(r, (*client.Client).Backups, client.Backups.Jobs, "list the jobs", []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS"},
+			func(j *v1.BackupJob) []any {
+				return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j)}
+			}),
+		&cobra.Command{
+			Use: "remove NAME", Short: "remove a job; its backups stay", Args: exactly(1),
+			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return applied(cmd)(c.Backups().DeleteJob(cmd.Context(), args[0]))
+			}),
+		})
+}
+
+func (r *remote) addJobCommand() *cobra.Command {
+	var j v1.BackupJob
+	var noSettings bool
+	c := &cobra.Command{
+		Use: "add NAME --target TARGET", Args: exactly(1),
+		Short: "define a job on all nodes, or replace it",
+		Long:  "Without --vm and --tag a job takes all VMs, also later ones. Without a --keep flag all backups stay.",
+		Example: "  ringoctl backup job add nightly --target offsite --at 02:00 --zone Europe/Berlin --keep-daily 7 --keep-weekly 4\n" +
+			"  ringoctl backup job add hourly --target nas --tag db --every 1h --keep-last 24",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if j.Target == "" || (len(j.At) == 0) == (j.Every == "") {
+				return fmt.Errorf("%w: a job needs --target, and either --at or --every", errUsage)
+			}
+			if j.Name = args[0]; noSettings {
+				j.Settings = new(false)
+			}
+			return applied(cmd)(c.Backups().PutJob(cmd.Context(), j.Name, j))
+		}),
+	}
+	f := c.Flags()
+	f.StringVar(&j.Target, "target", "", "the backup target")
+	f.StringSliceVar(&j.VMs, "vm", nil, "take these VMs")
+	f.StringSliceVar(&j.Tags, "tag", nil, "take the VMs that have one of these tags")
+	f.StringSliceVar(&j.ExceptTags, "except-tag", nil, "leave out the VMs that have one of these tags")
+	f.StringSliceVar(&j.SkipDisks, "skip-disk", nil, "VM:N leaves out a disk, by its number from 0")
+	f.BoolVar(&noSettings, "no-settings", false, "do not back up the settings")
+	f.StringSliceVar(&j.At, "at", nil, "the times of day, as HH:MM")
+	f.StringSliceVar(&j.Days, "days", nil, "the days for --at, from mon to sun (default: all)")
+	f.StringVar(&j.Every, "every", "", "run at this interval, such as 4h")
+	f.StringVar(&j.Zone, "zone", "", "the time zone, such as Europe/Berlin (default: UTC)")
+	f.IntVar(&j.KeepLast, "keep-last", 0, "keep this many of the newest backups of each VM")
+	f.IntVar(&j.KeepDaily, "keep-daily", 0, "keep the newest backup of this many days")
+	f.IntVar(&j.KeepWeekly, "keep-weekly", 0, "the same for weeks")
+	f.IntVar(&j.KeepMonthly, "keep-monthly", 0, "the same for months")
+	f.IntVar(&j.KeepYearly, "keep-yearly", 0, "the same for years")
+	f.Var((*sizeFlag)(&j.Rate), "rate", "the bytes a second that each node sends at most, such as 50M")
+	f.StringVar(&j.WarnAfter, "warn-after", "", "how long a backup may be overdue before that is a problem (default: 12h)")
+	return c
+}
+
+func jobSelection(j *v1.BackupJob) string {
+	chosen := slices.Clone(j.VMs)
+	for _, tag := range j.Tags {
+		chosen = append(chosen, "tag "+tag)
+	}
+	text := cmp.Or(strings.Join(chosen, ", "), "all")
+	if len(j.ExceptTags) > 0 {
+		text += " except tag " + strings.Join(j.ExceptTags, ", ")
+	}
+	return text
+}
+
+func jobSchedule(j *v1.BackupJob) string {
+	if j.Every != "" {
+		return "every " + j.Every
+	}
+	return fmt.Sprintf("%s %s %s", cmp.Or(strings.Join(j.Days, ","), "daily"), strings.Join(j.At, ","), j.Zone)
+}
+
+func jobRetention(j *v1.BackupJob) string {
+	var parts []string
+	for i, n := range []int{j.KeepLast, j.KeepDaily, j.KeepWeekly, j.KeepMonthly, j.KeepYearly} {
+		if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", []string{"last", "daily", "weekly", "monthly", "yearly"}[i]))
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "all")
+}
+
+func localTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Local().Format(time.DateTime)
+}
+
+func (r *remote) backupStatusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "status [VM...]", Short: "show each VM's last good backup by each job",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, vms []string) error {
+			all, err := c.Backups().Status(cmd.Context())
+			if err != nil {
+				return err
+			}
+			for _, vm := range vms {
+				if !slices.ContainsFunc(all, func(s v1.BackupStatus) bool { return s.VM == vm }) {
+					err = errors.Join(err, fmt.Errorf("no job backs up %q", vm))
+				}
+			}
+			all = slices.DeleteFunc(all, func(s v1.BackupStatus) bool { return len(vms) > 0 && !slices.Contains(vms, s.VM) })
+			return errors.Join(err, r.show(cmd, all, func(row func(...any)) {
+				row("VM", "JOB", "STATE", "LAST", "NEXT", "NODE", "ERROR")
+				for _, s := range all {
+					row(s.VM, s.Job, s.State, localTime(s.Made), localTime(s.Next), s.Node, s.Error)
+				}
+			}))
+		}),
+	}
+}
+
+func (r *remote) backupRunCommand() *cobra.Command {
+	var noWait bool
+	c := &cobra.Command{
+		Use: "run JOB [VM...]", Args: atMost(1, 1<<16), Short: "have a job back up its VMs now, or some of them",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			queued, err := c.Backups().Run(cmd.Context(), args[0], args[1:])
+			if err != nil || noWait {
+				return err
+			}
+			return awaitBackups(cmd, c, args[0], queued.VMs)
+		}),
+	}
+	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait; ringoctl backup status shows the outcome")
+	return c
+}
+
+// awaitBackups prints the outcome of each VM of a job once it is no longer requested.
+func awaitBackups(cmd *cobra.Command, c *client.Client, job string, vms []string) (failed error) {
+	for len(vms) > 0 {
+		all, err := c.Backups().Status(cmd.Context())
+		if err != nil {
+			return errors.Join(failed, err)
+		}
+		vms = slices.DeleteFunc(vms, func(vm string) bool {
+			switch i := slices.IndexFunc(all, func(s v1.BackupStatus) bool { return s.Job == job && s.VM == vm }); {
+			case i < 0:
+				failed = errors.Join(failed, fmt.Errorf("%s is no longer in the job", oneLine(vm)))
+			case all[i].Requested:
+				return false
+			case all[i].Error != "" || all[i].Last == "":
+				failed = errors.Join(failed, fmt.Errorf("%s was not backed up: %s", oneLine(vm), oneLine(all[i].Error)))
+			default:
+				fmt.Fprintln(cmd.OutOrStdout(), oneLine(all[i].Last))
+			}
+			return true
+		})
+		if len(vms) > 0 && !wait.Sleep(cmd.Context(), statusInterval) {
+			return errors.Join(failed, errors.New("the backups go on; ringoctl backup status shows them"))
+		}
+	}
+	return failed
+}

@@ -1,0 +1,211 @@
+package main
+
+// The commands about the backups on a target of the nodes.
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/transfer"
+)
+
+// targetFunc is a command about one target.
+type targetFunc func(cmd *cobra.Command, c *client.Client, target string, args []string) error
+
+// orOnTarget gives a command about a folder the flag --target, with which it takes no folder and runs f.
+// Of its own flags, only some go with that.
+func (r *remote) orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targetFunc, flags ...string) *cobra.Command {
+	target := c.Flags().String("target", "", "in the place of the folder: a backup target, which the node reads")
+	folderArgs, inFolder := c.Args, c.RunE
+	c.Args = func(cmd *cobra.Command, given []string) (err error) {
+		if *target == "" {
+			return folderArgs(cmd, given)
+		}
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if f.Changed && f.Name != "target" && !slices.Contains(flags, f.Name) {
+				err = fmt.Errorf("%w: --%s does not go with --target", errUsage, f.Name)
+			}
+		})
+		return cmp.Or(err, args(cmd, given))
+	}
+	c.RunE = func(cmd *cobra.Command, given []string) error {
+		if *target == "" {
+			return inFolder(cmd, given)
+		}
+		return r.on(func(cmd *cobra.Command, c *client.Client, given []string) error { return f(cmd, c, *target, given) })(cmd, given)
+	}
+	return c
+}
+
+// onTarget makes a command that needs --target, unless the nodes have only one.
+func (r *remote) onTarget(c *cobra.Command, f targetFunc) *cobra.Command {
+	target := c.Flags().String("target", "", "the backup target (default: the only one)")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if *target != "" {
+			return f(cmd, c, *target, args)
+		}
+		all, err := c.Backups().Targets(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if len(all) != 1 {
+			return fmt.Errorf("%w: there are %d backup targets; name one with --target", errUsage, len(all))
+		}
+		return f(cmd, c, all[0].Name, args)
+	})
+	return c
+}
+
+// listOnTarget lists the VMs that a target has, or the backups of some.
+func (r *remote) listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []string) error {
+	if len(vms) == 0 {
+		all, err := c.Backups().Catalog(cmd.Context(), target)
+		if err != nil {
+			return err
+		}
+		return r.show(cmd, all, func(row func(...any)) {
+			row("NAME", "BACKUPS", "NEWEST", "MADE")
+			for _, x := range all {
+				row(x.Name, x.Backups, x.Newest, localTime(x.Made))
+			}
+		})
+	}
+	all := []v1.Backup{}
+	for _, vm := range vms {
+		some, err := c.Backups().List(cmd.Context(), target, vm)
+		if err != nil {
+			return err
+		}
+		all = append(all, some...)
+	}
+	var unreadable error
+	for _, b := range all {
+		if b.Error != "" {
+			unreadable = errors.Join(unreadable, fmt.Errorf("backup %s: %s", oneLine(b.ID), oneLine(b.Error)))
+		}
+	}
+	return errors.Join(unreadable, r.show(cmd, all, func(row func(...any)) {
+		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS")
+		for _, b := range all {
+			var size, stored uint64
+			for _, d := range b.Disks {
+				size, stored = size+d.Size, stored+d.Stored
+			}
+			if b.Error == "" {
+				row(b.ID, localTime(b.Made), b.Origin, len(b.Disks), human(size), human(stored), strings.Join(b.Omitted, "; "))
+			}
+		}
+	}))
+}
+
+// fromTarget has a node restore a VM. A VM is replaced on the node that has it.
+func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target string, args []string) (err error) {
+	if o.keepIdentity && o.newIdentity {
+		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
+	}
+	vm, _, _ := strings.Cut(args[0], "/")
+	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: parseNetworks(o.networks), Local: o.local, Replace: o.replace}
+	if o.keepIdentity || o.newIdentity {
+		q.NewIdentity = &o.newIdentity
+	}
+	name := cmp.Or(q.Name, vm)
+	if c, err = o.nodeFor(cmd, c, name); err != nil {
+		return err
+	}
+	task, err := c.Backups().Restore(cmd.Context(), target, q)
+	if err == nil {
+		err = followResult(cmd, c, &task)
+	}
+	if err == nil {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored; start it with: ringoctl vm start %[1]s\n", oneLine(name))
+	}
+	return err
+}
+
+// nodeFor returns the client of the node that restores a VM.
+func (o *restoreOptions) nodeFor(cmd *cobra.Command, c *client.Client, name string) (*client.Client, error) {
+	if !o.replace {
+		return c, nil
+	}
+	site, err := transfer.Survey(cmd.Context(), c)
+	if err != nil {
+		return nil, err
+	}
+	return site.Locate(name, o.via != "")
+}
+
+func (r *remote) backupTestCommand() *cobra.Command {
+	var q v1.BackupTest
+	var limit time.Duration
+	c := r.onTarget(&cobra.Command{
+		Use: "test VM|ID", Args: exactly(1), Short: "restore a copy of a backup, boot it without a network, and delete it",
+		Long: "The test passes when the copy's guest agent answers. A VM without an agent must run for a minute.",
+	}, func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
+		q.Backup, q.Seconds = args[0], int((limit+time.Second-1)/time.Second)
+		task, err := c.Backups().Test(cmd.Context(), target, q)
+		if err != nil {
+			return err
+		}
+		return followResult(cmd, c, &task)
+	})
+	c.Flags().StringVar(&q.Pool, "pool", "", "the pool for the copy's volumes")
+	c.Flags().DurationVar(&limit, "within", 0, "how long the agent may take to answer (default: 5m), or a VM without one must run (default: 1m)")
+	c.Flags().BoolVar(&q.Keep, "keep", false, "leave the copy running")
+	return c
+}
+
+func (r *remote) backupAttachCommand() *cobra.Command {
+	var disks []int
+	c := r.onTarget(&cobra.Command{
+		Use: "attach VM [VM|ID]", Args: atMost(1, 2), Short: "give a VM the disks of a backup, read-only, to copy files from them",
+		Long:    "It takes the VM's own newest backup, unless another is named. The guest sees the serial numbers backup-0, backup-1 and so on.",
+		Example: "  ringoctl backup attach web\n  ringoctl backup attach rescue web/20260301T020000Z --disk 1",
+	}, func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
+		return reportDefined(cmd)(c.Backups().Attach(cmd.Context(), args[0], v1.AttachBackup{Target: target, Backup: args[len(args)-1], Disks: disks}))
+	})
+	c.Flags().IntSliceVar(&disks, "disk", nil, "only these disks, by their numbers from 0")
+	return c
+}
+
+func (r *remote) backupDetachCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "detach VM", Args: exactly(1), Short: "remove all disks of backups from a VM",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return reportDefined(cmd)(c.Backups().Detach(cmd.Context(), args[0]))
+		}),
+	}
+}
+
+func (r *remote) backupDeleteCommand() *cobra.Command {
+	return r.onTarget(&cobra.Command{Use: "delete ID", Args: exactly(1), Short: "delete a backup on a target, and free the space that only it needs"},
+		func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
+			if !strings.Contains(args[0], "/") {
+				return fmt.Errorf("%w: found %q, expected an ID such as web/20260301T020000Z", errUsage, args[0])
+			}
+			task, err := c.Backups().Delete(cmd.Context(), target, args[0])
+			if err != nil {
+				return err
+			}
+			return followResult(cmd, c, &task)
+		})
+}
+
+// reportDefined prints what keeps a changed VM from starting, and whether the change is pending.
+func reportDefined(cmd *cobra.Command) func(v1.Defined, error) error {
+	return func(d v1.Defined, err error) error {
+		if d.Pending {
+			note(cmd, d.Name)("the change is pending until the VM's next start")
+		}
+		warnObstacles(cmd, d, func(p v1.Problem) string { return p.Field })
+		return err
+	}
+}

@@ -1,0 +1,145 @@
+package backupjob
+
+import (
+	"encoding/json"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/control/replicated"
+)
+
+// clockSlack is how far a record's time may lie ahead. Beyond it some clock was wrong, and the VM is due.
+const clockSlack = time.Hour
+
+// subject is a VM in a job.
+type subject struct{ job, vm string }
+
+func (s subject) String() string { return s.job + "/" + s.vm }
+
+func subjectOf(name string) (s subject) {
+	s.job, s.vm, _ = strings.Cut(name, "/")
+	return s
+}
+
+// record is what all nodes know of a subject. Only the node that has the VM writes it. Its keys are short,
+// since the tables have little room. Times are Unix seconds.
+type record struct {
+	Node   string `json:"n"`
+	Target string `json:"t"`
+	Since  int64  `json:"s"` // when the job first selected the VM for that target
+
+	Last  string `json:"l,omitempty"` // the ID of the last good backup
+	Made  int64  `json:"m,omitempty"` // when it began
+	Owner string `json:"o,omitempty"` // of the VM's base snapshot
+
+	Running  bool   `json:"r,omitempty"`
+	Canceled int64  `json:"c,omitempty"` // when a user canceled the job's task
+	Error    string `json:"e,omitempty"` // of the last attempt
+	Failures int    `json:"f,omitempty"` // attempts in a row that have reached the target and failed
+}
+
+// next returns when a backup is or was due, had there been one at the time also.
+func (r record) next(j *bundle.BackupJob, also int64) time.Time {
+	last := time.Unix(max(r.Since, r.Made, also), 0)
+	if time.Until(last) > clockSlack {
+		return time.Now()
+	}
+	return Next(j, last)
+}
+
+func (r record) due(j *bundle.BackupJob) bool { return !r.next(j, r.Canceled).After(time.Now()) }
+
+func (r record) overdue(j *bundle.BackupJob) bool { return time.Since(r.next(j, 0)) > j.WarnAfter }
+
+func (r record) describe(j *bundle.BackupJob, vm string, requested bool) v1.BackupStatus {
+	x := v1.BackupStatus{
+		Job: j.Name, Target: j.Target, VM: vm, Node: r.Node, Requested: requested, Last: r.Last, Next: r.next(j, r.Canceled).UTC(), Error: r.Error,
+	}
+	if r.Last != "" {
+		x.Made = time.Unix(r.Made, 0).UTC()
+	}
+	switch {
+	case r.Running:
+		x.State = v1.BackupRunning
+	case r.overdue(j):
+		x.State = v1.BackupOverdue
+	case r.Error != "":
+		x.State = v1.BackupFailed
+	case requested || r.due(j):
+		x.State = v1.BackupDue
+	case r.Last == "":
+		x.State = v1.BackupNone
+	default:
+		x.State = v1.BackupOK
+	}
+	return x
+}
+
+// records is the table of records. Those that it has no room for are kept in memory, so that the jobs
+// still run when they are due and not more often.
+type records struct {
+	table replicated.Table
+
+	mu       sync.Mutex
+	overflow map[subject]record
+}
+
+func (t *records) get(s subject) (record, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.read(s)
+}
+
+func (t *records) read(s subject) (record, bool) {
+	if r, ok := t.overflow[s]; ok {
+		return r, true
+	}
+	return replicated.Decode[record](t.table, s.String())
+}
+
+func (t *records) all() map[subject]record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := map[subject]record{}
+	for name, text := range t.table.All() {
+		if r := (record{}); json.Unmarshal(text, &r) == nil {
+			all[subjectOf(name)] = r
+		}
+	}
+	for s, r := range t.overflow {
+		all[s] = r
+	}
+	return all
+}
+
+// update changes or adds a record.
+func (t *records) update(s subject, change func(*record)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	before, _ := t.read(s)
+	r := before
+	if change(&r); r == before {
+		return
+	}
+	text, _ := json.Marshal(r) // it cannot fail
+	if delete(t.overflow, s); t.table.SetLater(s.String(), text) != nil {
+		t.overflow[s] = r
+	}
+}
+
+func (t *records) delete(s subject) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.overflow, s)
+	t.table.DeleteLater(s.String())
+}
+
+// unstored counts the records that are only in memory.
+func (t *records) unstored() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.overflow)
+}

@@ -1,0 +1,270 @@
+package backupjob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/internal/limits"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+)
+
+const (
+	firstRetry, lastRetry = time.Minute, time.Hour
+	// maxError is how many bytes of an error a record keeps.
+	maxError = 300
+	// progressUnit is a task's progress for one VM.
+	progressUnit = 1000
+)
+
+var errMoved = errors.New("the VM has left the node, or the job")
+
+// backoff is the wait after failures. nil has none.
+type backoff struct {
+	wait  time.Duration
+	until time.Time
+}
+
+func (b *backoff) over(requested bool) bool { return b == nil || requested || time.Until(b.until) <= 0 }
+
+func (b *backoff) longer(limit time.Duration) *backoff {
+	wait := firstRetry
+	if b != nil {
+		wait = min(2*b.wait, limit)
+	}
+	return &backoff{wait, time.Now().Add(wait)}
+}
+
+// targetState is shared by the jobs of a target. Scheduler.mu guards retry and problem.
+type targetState struct {
+	turn    chan struct{} // holds a token while a VM is backed up
+	retry   *backoff
+	problem string // why it could not be opened twice in a row
+}
+
+func (s *Scheduler) targetOf(j *bundle.BackupJob) *targetState {
+	if s.targets[j.Target] == nil {
+		s.targets[j.Target] = &targetState{turn: make(chan struct{}, 1)}
+	}
+	return s.targets[j.Target]
+}
+
+// run backs up the VMs that are due in a job, one after the other.
+type run struct {
+	*Scheduler
+	job    *bundle.BackupJob
+	target *targetState
+
+	// Scheduler.mu guards these.
+	vm      string // that is being backed up; "" between two
+	abandon context.CancelCauseFunc
+}
+
+// do ends when the run's task has.
+func (r *run) do(ctx context.Context) {
+	defer r.Wake() // a user may have asked for more meanwhile
+	defer r.locked(func() { delete(r.runs, r.job.Name) })
+	session, err := r.connect(ctx)
+	if err != nil {
+		if ctx.Err() == nil {
+			r.unreachable(err)
+		}
+		return
+	}
+	defer session.Close()
+	ended, returned := make(chan struct{}), false
+	t, err := r.cfg.Tasks.Start("", "backup job "+r.job.Name, 0, func(work context.Context, t *task.Task) error {
+		defer close(ended)
+		err := r.all(work, session, t)
+		if returned = true; work.Err() != nil && ctx.Err() == nil {
+			r.canceled()
+		}
+		return err
+	})
+	if err != nil {
+		r.unreachable(err)
+		return
+	}
+	defer context.AfterFunc(ctx, t.Cancel)()
+	if <-ended; !returned { // the task has logged a panic
+		r.unreachable(errdefs.ErrInternal)
+	}
+}
+
+func (r *run) connect(ctx context.Context) (Session, error) {
+	hasBackups := false
+	for _, c := range r.records.all() {
+		hasBackups = hasBackups || c.Target == r.job.Target && c.Last != ""
+	}
+	return r.cfg.Host.Connect(ctx, r.job.Target, hasBackups)
+}
+
+func (s *Scheduler) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// unreachable fails all that is due, for a reason that is not the VMs'.
+func (r *run) unreachable(err error) {
+	why := describe(err)
+	r.cfg.Log.Logf(log.LevelWarn, "backup job %s: target %s: %s", r.job.Name, r.job.Target, why)
+	r.locked(func() {
+		if r.target.retry != nil {
+			r.target.problem = why
+		}
+		r.target.retry = r.target.retry.longer(lastRetry / 4)
+		for _, vm := range r.dueIn(r.job) {
+			x := subject{r.job.Name, vm}
+			r.records.update(x, func(c *record) { c.Error = "target " + r.job.Target + ": " + why })
+			r.dropRequest(x, r.request(x))
+		}
+	})
+}
+
+// canceled leaves what is due to the next scheduled time.
+func (r *run) canceled() {
+	r.locked(func() {
+		for _, vm := range r.dueIn(r.job) {
+			x := subject{r.job.Name, vm}
+			r.records.update(x, func(c *record) { c.Canceled, c.Error = time.Now().Unix(), "its task was canceled" })
+			r.dropRequest(x, r.request(x))
+		}
+	})
+}
+
+func describe(err error) string { return log.Printable(limits.Cut(fault.Summary(err), maxError)) }
+
+func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
+	var vms, lines, failed []string
+	r.locked(func() { vms, r.target.retry, r.target.problem = r.dueIn(r.job), nil, "" })
+	for i, vm := range vms {
+		progress := func(done, total uint64) {
+			t.Progress(uint64(i)*progressUnit+uint64(progressUnit*float64(done)/float64(max(total, 1))), uint64(len(vms))*progressUnit)
+		}
+		progress(0, 0)
+		line, err := r.one(ctx, session, vm, progress)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, errMoved):
+			line = err.Error()
+		case err != nil:
+			line = describe(err)
+			failed = append(failed, vm+": "+line)
+		}
+		lines = append(lines, vm+": "+line)
+		t.SetResult(lines...)
+		if err != nil && !errors.Is(err, errMoved) && !r.stillReachable(ctx) {
+			break
+		}
+	}
+	if len(failed) > 0 {
+		return fault.New(fault.Conflict, fmt.Sprintf("%d of %d backups have failed: %s", len(failed), len(vms), strings.Join(failed[:min(len(failed), 3)], "; ")),
+			"they are repeated; ringoctl backup status shows them")
+	}
+	return nil
+}
+
+// stillReachable keeps a target that has vanished from costing each further VM a snapshot and a timeout.
+func (r *run) stillReachable(ctx context.Context) bool {
+	session, err := r.connect(ctx)
+	if err == nil {
+		session.Close()
+	} else if ctx.Err() == nil {
+		r.unreachable(err)
+	}
+	return err == nil
+}
+
+// one backs up and prunes a VM, when no other job uses the target.
+func (r *run) one(ctx context.Context, session Session, vm string, progress func(done, total uint64)) (summary string, err error) {
+	select {
+	case r.target.turn <- struct{}{}:
+		defer func() { <-r.target.turn }()
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+	ctx, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
+	x, began := subject{r.job.Name, vm}, time.Now()
+	var request []byte
+	var former string       // owner
+	var j *bundle.BackupJob // as it is now
+	r.locked(func() {
+		r.vm, r.abandon, request, j = vm, abandon, r.request(x), r.selected[x]
+		if r.abandonIfDeselected(); ctx.Err() == nil {
+			r.records.update(x, func(c *record) {
+				if c.Owner != "" && c.Owner != session.Owner() { // the target has another repository now
+					former, c.Last = c.Owner, ""
+				}
+				c.Running, c.Owner = true, session.Owner()
+			})
+		}
+	})
+	if former != "" {
+		r.cfg.Host.DropBase(vm, former)
+	}
+	id := ""
+	if err = ctx.Err(); err == nil {
+		id, summary, err = session.Backup(ctx, j, vm, progress)
+	}
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	r.locked(func() { r.conclude(x, id, began, err, err != nil && ctx.Err() != nil) })
+	if ctx.Err() == nil {
+		r.prune(ctx, session, x) // also after a failure, which a full target may have caused
+	}
+	r.locked(func() {
+		if r.vm = ""; r.selected[x] != nil {
+			r.records.update(x, func(c *record) { c.Running = false })
+		}
+		if err == nil || ctx.Err() == nil {
+			r.dropRequest(x, request)
+		}
+	})
+	return summary, err
+}
+
+// conclude records the outcome of an attempt. It is called with mu.
+func (r *run) conclude(x subject, id string, began time.Time, err error, interrupted bool) {
+	switch j := r.selected[x]; {
+	case j == nil || j.Target != r.job.Target || interrupted: // the record may be another node's
+	case err == nil:
+		delete(r.retries, x)
+		r.records.update(x, func(c *record) {
+			c.Last, c.Made, c.Since, c.Canceled, c.Error, c.Failures = id, began.Unix(), min(c.Since, began.Unix()), 0, "", 0
+		})
+	default:
+		r.retries[x] = r.retries[x].longer(lastRetry)
+		r.cfg.Log.Logf(log.LevelWarn, "backup job %s: VM %s: %s", x.job, x.vm, describe(err))
+		r.records.update(x, func(c *record) { c.Error, c.Failures = describe(err), c.Failures+1 })
+	}
+}
+
+func (r *run) prune(ctx context.Context, session Session, x subject) {
+	var jobs []*bundle.BackupJob
+	if r.locked(func() { jobs = r.jobsFor(x.vm, r.job.Target) }); len(jobs) == 0 {
+		return
+	}
+	err := session.Prune(ctx, jobs, x.vm)
+	r.locked(func() {
+		if delete(r.pruning, x); err != nil && ctx.Err() == nil {
+			r.pruning[x] = describe(err)
+		}
+	})
+}
+
+// abandonIfDeselected ends the backup of a VM that is another node's now. It is called with mu.
+func (r *run) abandonIfDeselected() {
+	if j := r.selected[subject{r.job.Name, r.vm}]; r.vm != "" && (j == nil || j.Target != r.job.Target) {
+		r.abandon(errMoved)
+	}
+}

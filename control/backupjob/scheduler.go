@@ -1,0 +1,151 @@
+package backupjob
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/control/replicated"
+	"ringo/control/task"
+	"ringo/node/log"
+)
+
+const (
+	// tick is between two looks at the jobs.
+	tick = 10 * time.Second
+	// startPatience is how long a member waits after its start for the records of the others.
+	startPatience = 2 * time.Minute
+	// departureTime is how long the record of a VM that has left waits for its new node.
+	departureTime = 10 * time.Minute
+)
+
+// VM is what a job selects by.
+type VM struct {
+	Name string
+	Tags []string
+}
+
+// Share is the work of this node.
+type Share struct {
+	// VMs are those that it backs up. They include backup.SettingsName on one node of a cluster.
+	VMs []VM
+	// Unsure says that the node has no lease, and does not know which HA VMs are its own.
+	Unsure bool
+	// Departed reports whether this node answers for the records of another that is no member any more.
+	Departed func(node string) bool
+	// Elsewhere reports whether the cluster has an HA VM of a name.
+	Elsewhere func(vm string) bool
+}
+
+// Host is the node that a Scheduler works for.
+type Host interface {
+	// Jobs returns the present jobs, which are not changed in place.
+	Jobs() []bundle.BackupJob
+	Share() Share
+	// Connect opens a target. hasBackups says that it must not be empty.
+	Connect(ctx context.Context, target string, hasBackups bool) (Session, error)
+	// DropBase deletes the snapshots that a VM has for an owner's incremental backups.
+	DropBase(vm, owner string)
+}
+
+// Session is an open target.
+type Session interface {
+	// Owner is the target's ID in the names of snapshots.
+	Owner() string
+	// Backup backs up a VM, and returns the ID and a line for the task's result.
+	Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error)
+	// Prune deletes the VM's backups that none of some jobs keeps, and what interrupted backups have left.
+	Prune(ctx context.Context, jobs []*bundle.BackupJob, vm string) error
+	Close()
+}
+
+// Config has the dependencies of a Scheduler.
+type Config struct {
+	Node   string
+	Host   Host
+	Tables *replicated.Tables
+	Tasks  *task.Manager
+	Log    *log.Source
+}
+
+// Scheduler runs the jobs of one node. Any goroutine may use it.
+type Scheduler struct {
+	cfg      Config
+	records  records
+	requests replicated.Table // of users, by subject; each value is another
+	wake     chan struct{}
+
+	mu       sync.Mutex
+	selected map[subject]*bundle.BackupJob // on this node, at the last look
+	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not taken their records over
+	runs     map[string]*run               // by job
+	targets  map[string]*targetState       // by name
+	retries  map[subject]*backoff
+	pruning  map[subject]string    // why the last prune has failed
+	missing  map[subject]time.Time // since when a record of this node has had no VM
+}
+
+// New makes a scheduler. It starts no goroutine.
+func New(c Config) *Scheduler {
+	return &Scheduler{
+		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
+		wake: make(chan struct{}, 1), runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
+		selected: map[subject]*bundle.BackupJob{}, pruning: map[subject]string{}, missing: map[subject]time.Time{},
+	}
+}
+
+// Run runs the jobs until ctx ends.
+func (s *Scheduler) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ticker, began := time.NewTicker(tick), time.Now()
+	defer ticker.Stop()
+	for ready := false; ctx.Err() == nil; {
+		if ready = ready || s.cfg.Tables.Current() || time.Since(began) >= startPatience; ready {
+			s.look(ctx, &running)
+		}
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		case <-s.wake:
+		}
+	}
+}
+
+// Wake has the scheduler look at the jobs now.
+func (s *Scheduler) Wake() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// look brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
+func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
+	jobs, known := s.cfg.Host.Jobs(), s.records.all()
+	var share Share
+	if len(jobs)+len(known) > 0 {
+		share = s.cfg.Host.Share()
+	}
+	selected := selection(jobs, share.VMs)
+	s.mu.Lock()
+	s.selected = selected
+	s.forget(jobs)
+	unused := s.adopt(known)
+	unused = append(unused, s.retire(known, jobs, share)...)
+	for i := range jobs {
+		if r := s.runs[jobs[i].Name]; r == nil && s.targetOf(&jobs[i]).retry.over(s.anyRequested(&jobs[i])) && len(s.dueIn(&jobs[i])) > 0 {
+			r = &run{Scheduler: s, job: &jobs[i], target: s.targetOf(&jobs[i])}
+			s.runs[r.job.Name] = r
+			running.Go(func() { r.do(ctx) })
+		}
+	}
+	for _, r := range s.runs {
+		r.abandonIfDeselected()
+	}
+	s.mu.Unlock()
+	for _, b := range unused {
+		running.Go(func() { s.cfg.Host.DropBase(b.vm, b.owner) }) // its pool may hang
+	}
+}

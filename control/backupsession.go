@@ -1,0 +1,158 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/fault"
+	"ringo/node/snapshot"
+	"ringo/storage/sparse"
+)
+
+// remoteVMsTTL is how long a session relies on what it has heard of the other nodes' VMs.
+const remoteVMsTTL = time.Minute
+
+// backupSession backs VMs up to an open target. It implements backupjob.Session.
+type backupSession struct {
+	backupHost
+	*openTarget
+	remote []remoteVM
+	asked  time.Time
+}
+
+// Backup implements backupjob.Session.
+func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error) {
+	if vm == backup.SettingsName {
+		return s.saveSettings(ctx)
+	}
+	if err := s.checkNoNamesake(ctx, vm); err != nil {
+		return "", "", err
+	}
+	if err := fault.Reserve(s.local.Heap, repository.BackupHeap, "a backup"); err != nil {
+		return "", "", err
+	}
+	defer s.local.Heap.Give(repository.BackupHeap)
+	from := &exportSource{exports: s.c.Exports, vm: vm}
+	var notes []string
+	e := backup.Engine{
+		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Rate: j.Rate,
+		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
+		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
+	}
+	for _, d := range j.SkipDisks {
+		if d.VM == vm {
+			e.Skip = append(e.Skip, d.Disk)
+		}
+	}
+	b, err := e.Run(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	var read, stored uint64
+	for _, d := range b.Disks() {
+		read, stored = read+d.Received, stored+d.Stored
+	}
+	summary = fmt.Sprintf("%s, %.1f MiB read, %.1f MiB stored", b.ID, float64(read)/(1<<20), float64(stored)/(1<<20))
+	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
+}
+
+// checkNoNamesake refuses a VM whose backups would be mixed with those of another node's local VM.
+func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
+	if time.Since(s.asked) >= remoteVMsTTL {
+		s.remote, _ = s.remoteVMs(ctx) // a node that does not answer stops no backups
+		s.asked = time.Now()
+	}
+	if i := slices.IndexFunc(s.remote, func(v remoteVM) bool { return v.Name == vm }); i >= 0 {
+		return fmt.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].node)
+	}
+	return nil
+}
+
+// Prune implements backupjob.Session.
+func (s *backupSession) Prune(ctx context.Context, jobs []*bundle.BackupJob, vm string) error {
+	if err := fault.Reserve(s.local.Heap, repository.PruneHeap, "a prune"); err != nil {
+		return err
+	}
+	defer s.local.Heap.Give(repository.PruneHeap)
+	first := slices.MinFunc(jobs, func(a, b *bundle.BackupJob) int { return strings.Compare(a.Name, b.Name) })
+	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: retentionOf(jobs), Zone: first.Zone, Origin: s.origin()})
+	for _, damage := range done.Damaged {
+		s.node.Log.Warnf("backup target %s: %s", s.name, fault.Summary(damage))
+	}
+	return err
+}
+
+// retentionOf keeps what any of some jobs keeps.
+func retentionOf(jobs []*bundle.BackupJob) (r backup.Retention) {
+	for _, j := range jobs {
+		k := j.Keep
+		if k == (bundle.BackupRetention{}) {
+			return backup.Retention{}
+		}
+		r = backup.Retention{
+			Last: max(r.Last, k.Last), Daily: max(r.Daily, k.Daily), Weekly: max(r.Weekly, k.Weekly), Monthly: max(r.Monthly, k.Monthly), Yearly: max(r.Yearly, k.Yearly),
+		}
+	}
+	return r
+}
+
+// exportSource is a VM of this node as a backup.Source.
+type exportSource struct {
+	exports *Exports
+	vm      string
+	disks   []v1.ExportDisk // of the last export
+}
+
+// position converts an offset in a disk to one in all disks.
+func (s *exportSource) position(disk int, offset uint64) (done, total uint64) {
+	for _, d := range s.disks {
+		if d.Number == disk {
+			done = total + offset
+		}
+		total += d.Size
+	}
+	return done, total
+}
+
+func (s *exportSource) Open(ctx context.Context, n v1.NewExport) (v1.Export, error) {
+	x, err := s.exports.Open(ctx, s.vm, n)
+	if s.disks = x.Disks; n.Resume.Name != "" && errors.Is(err, snapshot.ErrNotFound) {
+		err = backup.ErrSnapshotGone
+	}
+	return x, err
+}
+
+func (s *exportSource) Close(_ context.Context, export string) error {
+	return s.exports.Close(s.vm, export)
+}
+
+func (s *exportSource) Read(ctx context.Context, export string, d v1.ExportDisk, from uint64, changes bool, write backup.WriteFunc) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return piped(func(to io.Writer) error { return s.exports.Download(ctx, s.vm, export, d.Number, from, changes, to) },
+		func(delta io.Reader) error {
+			defer cancel() // the download may wait for its storage
+			return sparse.ReadDelta(delta, from, d.Size, write)
+		})
+}
+
+func (s *exportSource) Snapshots(context.Context) (names []string, err error) {
+	all, err := s.exports.node.Snapshots.List(s.vm)
+	for _, x := range all {
+		names = append(names, x.Name)
+	}
+	return names, err
+}
+
+func (s *exportSource) DeleteSnapshot(_ context.Context, name string) error {
+	return s.exports.local.Snapshots.Delete(s.vm, name)
+}

@@ -1,0 +1,147 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/fault"
+	"ringo/control/replicated"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/hv"
+	"ringo/internal/wait"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+const (
+	// agentPatience is how long the agent of a test's copy may take to answer, and runTime how long a copy
+	// without an agent must run.
+	agentPatience, runTime = 5 * time.Minute, time.Minute
+	// sweepInterval is between two attempts to remove the copies that a crash has left.
+	sweepInterval = time.Minute
+)
+
+// BackupTests boot copies of backups, without a network.
+type BackupTests struct {
+	*env
+	restores *Restores
+	copies   replicated.Table // a testCopy by the name of each VM that is still to be removed
+	running  sync.Map         // by those names
+}
+
+type testCopy struct {
+	Node    string   `json:"node"`
+	Volumes []string `json:"volumes"`
+}
+
+func (s *BackupTests) isCopy(name string) bool {
+	_, ok := s.copies.Get(name)
+	return ok
+}
+
+// Start checks a test, and begins its task.
+func (s *BackupTests) Start(ctx context.Context, u User, target string, q v1.BackupTest) (*task.Task, error) {
+	b, err := s.restores.targets.findVM(ctx, target, q.Backup)
+	if err != nil {
+		return nil, err
+	}
+	r := &restoring{Settings: s.restores.settings, backup: b}
+	name := fmt.Sprintf("%.30s-test-%.4s", b.Name, version.NewID())
+	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, NewIdentity: true, Isolated: true}, false); err != nil {
+		return nil, err
+	}
+	return s.startTask(u, "test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+		c := testCopy{Node: s.keys.Name}
+		for _, v := range r.plan.Volumes {
+			c.Volumes = append(c.Volumes, v.Name)
+		}
+		s.running.Store(name, nil)
+		defer s.running.Delete(name)
+		text, _ := json.Marshal(c) // it cannot fail
+		if _, err := s.copies.Set(ctx, name, text); err != nil {
+			return err
+		}
+		if err := s.restores.runFromTarget(ctx, t, r, target); err != nil {
+			return errors.Join(err, s.remove(name, c))
+		}
+		verdict, err := s.boot(ctx, name, time.Duration(q.Seconds)*time.Second)
+		if t.SetResult(verdict); !q.Keep || ctx.Err() != nil {
+			return errors.Join(err, s.remove(name, c))
+		}
+		s.copies.Delete(ctx, name)
+		t.SetResult(strings.TrimSpace(verdict + "\nthe copy stays as the VM " + name))
+		return err
+	})
+}
+
+// boot starts a copy, and waits for its agent.
+func (s *BackupTests) boot(ctx context.Context, name string, limit time.Duration) (verdict string, err error) {
+	v, err := s.node.VMs.Find(name)
+	if err == nil {
+		err = s.local.Act(name, v1.ActionStart)
+	}
+	if err != nil {
+		return "", fmt.Errorf("the backup can be restored, but its copy does not start: %w", err)
+	}
+	agent, began := v.Definition().Agent, time.Now()
+	if !agent {
+		limit = cmp.Or(limit, runTime)
+	}
+	limit = cmp.Or(limit, agentPatience)
+	for wait.Sleep(ctx, time.Second) {
+		switch st := v.Status(); {
+		case st.State != hv.StateRunning:
+			return "", fault.New(fault.Conflict, fmt.Sprintf("the backup can be restored, but its copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), keepAdvice)
+		case agent && v.Agent().Answers(ctx):
+			return fmt.Sprintf("the backup was restored, and its guest agent has answered after %.0f s", time.Since(began).Seconds()), nil
+		case time.Since(began) < limit:
+		case agent:
+			return "", fault.New(fault.Timeout, fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit), keepAdvice)
+		default:
+			return fmt.Sprintf("the backup was restored, and its copy has run for %v; without a guest agent it is unknown whether its system has booted", limit), nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+const keepAdvice = "ringoctl backup test --keep leaves the copy for a look at its console"
+
+// remove deletes a copy with its volumes.
+func (s *BackupTests) remove(name string, c testCopy) error {
+	defer s.local.lockVM(name)()
+	if v, err := s.node.VMs.Find(name); err == nil {
+		if state := v.Status().State; vm.IsOn(state) || state == hv.StateCrashed {
+			_ = v.Stop() // Delete reports a VM that is still on
+		}
+		if err := s.node.Editor.Delete(name, store.Any); err != nil {
+			return fmt.Errorf("the copy %s stays for now: %w", name, err)
+		}
+	}
+	if err := s.restores.settings.discard(c.Volumes); err != nil {
+		return fmt.Errorf("the volumes of the copy %s stay for now: %w", name, err)
+	}
+	s.copies.Delete(context.Background(), name)
+	return nil
+}
+
+// sweep removes the copies of tests that were interrupted, until ctx ends.
+func (s *BackupTests) sweep(ctx context.Context) {
+	for wait.Sleep(ctx, sweepInterval) {
+		for name := range s.copies.All() {
+			_, running := s.running.Load(name)
+			if c, ok := replicated.Decode[testCopy](s.copies, name); ok && c.Node == s.keys.Name && !running {
+				_ = s.remove(name, c) // it is tried again
+			}
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/machine/nvram"
+	"ringo/node/vm"
+)
+
+// errReplaced marks a failure after which the VM may have the restored volumes, so they must stay.
+var errReplaced = errors.New("the restored volumes stay")
+
+// replaceVM gives a stopped VM the definition and the NVRAM of a backup, and moves the volumes that only
+// the old definition writes to into the trash. The definition changes in one step, so after any failure the VM
+// has either all old disks or all new ones. The caller holds the VM's lock.
+func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
+	text, err := s.stoppedText(r.Name, nil)
+	if err != nil {
+		return nil, err
+	}
+	if n := s.node.Snapshots.Count(r.Name); n > 0 {
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %d snapshots, which the trash does not keep", r.Name, n), "delete them, or restore under another name")
+	}
+	if !nvram.HasTPM(content) && s.checkNoTPM(r.Name, false) != nil {
+		return nil, fault.New(fault.Conflict, "the VM "+r.Name+" has a TPM, whose keys would be lost, and the backup has none", "restore under another name")
+	}
+	if r.Check {
+		if err = s.checkRestore(r); err == nil && s.haVM(r.Name) != nil {
+			err = s.member.CheckDefinition(r.Name, []byte(r.Text))
+		}
+		return nil, err
+	}
+	old, err := s.node.VMs.Validate(r.Name, text)
+	if err != nil {
+		return nil, err
+	}
+	next, err := s.node.VMs.Validate(r.Name, []byte(r.Text))
+	if err != nil {
+		return nil, err
+	}
+	bases, _ := s.node.Snapshots.List(r.Name)
+	for _, base := range bases {
+		if err := s.local.Snapshots.Delete(r.Name, base.Name); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := s.changeVM(ctx, r.Name, []byte(r.Text), nil); err != nil {
+		if s.haVM(r.Name) != nil { // the cluster may yet commit it
+			err = fmt.Errorf("%w; %w", err, errReplaced)
+		}
+		return nil, err
+	}
+	if err := s.replaceNVRAM(r.Name, content); err != nil {
+		return nil, fmt.Errorf("the VM %s has the disks of the backup, but not its UEFI variables and TPM: %w; %w", r.Name, err, errReplaced)
+	}
+	for _, volume := range slices.Compact(slices.Sorted(slices.Values(old.Volumes()))) {
+		if slices.Contains(next.Volumes(), volume) {
+			continue
+		}
+		why := s.whyKept(ctx, old, volume)
+		if why == "" {
+			why = fault.Summary(s.local.Volumes.Delete(volume, nil))
+		}
+		if why == "" {
+			notes = append(notes, "the volume "+volume+" is in the trash")
+		} else {
+			notes = append(notes, "the volume "+volume+" stays: "+why)
+		}
+	}
+	return notes, nil
+}
+
+func (s *Settings) replaceNVRAM(name string, content []byte) error {
+	if content == nil && s.haVM(name) != nil {
+		if old, err := s.node.VMs.HA().ReadNVRAM(name); err == nil && len(old) == 0 {
+			return nil
+		}
+	}
+	v, unpin, err := s.node.VMs.Pin(name)
+	if err != nil {
+		return err
+	}
+	defer unpin()
+	return setNVRAM(v, content)
+}
+
+// setNVRAM stores the NVRAM of a stopped VM. UEFI variables that are too large to be stored are a problem
+// of the VM, as they were of the original.
+func setNVRAM(v *vm.VM, content []byte) error {
+	if err := v.NVRAM().Set(content); err != nil {
+		return err
+	}
+	if p := v.NVRAM().Problem(); p != nil && !errors.Is(p, vm.ErrNVRAMSize) {
+		return fmt.Errorf("VM %s %w", v.Name(), p)
+	}
+	return nil
+}

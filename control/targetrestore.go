@@ -1,0 +1,56 @@
+package control
+
+import (
+	"cmp"
+	"context"
+
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/task"
+)
+
+// restoreBuffer is how many bytes of a backup are read in one call.
+const restoreBuffer = 1 << 20
+
+// FromTarget checks the restore of a backup on a target, and begins its task.
+func (s *Restores) FromTarget(ctx context.Context, u User, target string, q v1.TargetRestore) (*task.Task, error) {
+	b, err := s.targets.findVM(ctx, target, q.Backup)
+	if err != nil {
+		return nil, err
+	}
+	to := backup.Target{Name: cmp.Or(q.Name, b.Name), Pool: q.Pool, Networks: q.Networks, Replace: q.Replace}
+	to.NewIdentity = *cmp.Or(q.NewIdentity, new(to.Name != b.Name))
+	r := &restoring{Settings: s.settings, backup: b}
+	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.inCluster()); err != nil {
+		return nil, err
+	}
+	return r.startTask(u, "restore VM "+to.Name, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+		return s.runFromTarget(ctx, t, r, target)
+	})
+}
+
+func (s *Restores) runFromTarget(ctx context.Context, t *task.Task, r *restoring, target string) error {
+	open, err := s.targets.open(ctx, target, repository.Open)
+	if err != nil {
+		return explainTarget(target, err)
+	}
+	defer open.Close()
+	buffer := make([]byte, restoreBuffer)
+	return r.run(ctx, t, func(d *backup.Disk, write func(at uint64, data []byte) error) error {
+		ctx, cancel := context.WithCancel(ctx) // it ends the reading ahead
+		defer cancel()
+		from := open.Reader(ctx, r.backup, d)
+		for at, length := from.NextData(0); length > 0; at, length = from.NextData(at) {
+			part := buffer[:min(length, restoreBuffer)]
+			if _, err := from.ReadAt(part, int64(at)); err != nil {
+				return explainTarget(target, err)
+			}
+			if err := write(at, part); err != nil {
+				return err
+			}
+			at += uint64(len(part))
+		}
+		return ctx.Err()
+	})
+}

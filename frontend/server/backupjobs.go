@@ -1,0 +1,131 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/backup/repository"
+)
+
+func backupTargetRoutes(r *routes, c *control.Control) {
+	const path = "/v1/backup-targets/{name}"
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-targets", "list-backup-targets", "List the backup targets"),
+		func(context.Context, *nothing) (*body[[]v1.BackupTarget], error) {
+			return list(c.BackupTargets.List()), nil
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "put-backup-target", "Check a backup target, make a repository in an empty one, and define it on all nodes"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.BackupTarget
+		}) (*body[v1.Applied], error) {
+			return bodyOf(c.BackupTargets.Put(ctx, userOf(ctx), in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "delete-backup-target", "Remove a backup target; its backups stay"),
+		func(ctx context.Context, in *Named) (*body[v1.Applied], error) {
+			return bodyOf(c.BackupTargets.Delete(ctx, userOf(ctx), in.Name))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/recovery-keys", "make-recovery-key", "Make a recovery key, which the node does not keep"),
+		func(context.Context, *nothing) (*body[v1.RecoveryKey], error) {
+			text, err := repository.NewKey()
+			return bodyOf(v1.RecoveryKey{Text: text}, err)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, path+"/backups", "list-backed-up", "List the VMs of which a target has backups"),
+		func(ctx context.Context, in *Named) (*body[[]v1.BackedUp], error) {
+			all, err := c.BackupTargets.Catalog(ctx, in.Name)
+			return list(all), err
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, path+"/backups/{vm}", "list-backups", "List a VM's backups on a target"),
+		func(ctx context.Context, in *BackedUpVM) (*body[[]v1.Backup], error) {
+			all, err := c.BackupTargets.Backups(ctx, in.Name, in.VM)
+			return list(all), err
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodDelete, path+"/backups/{vm}/{time}", "delete-backup", "Delete a backup, in a task")),
+		func(ctx context.Context, in *struct {
+			BackedUpVM
+			Time string `path:"time" maxLength:"40"`
+		}) (*body[v1.Task], error) {
+			return taskBody(c.BackupTargets.StartDelete(userOf(ctx), in.Name, in.VM, in.Time))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/restores", "restore-from-target", "Restore a VM from a target, in a task")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.TargetRestore
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Restores.FromTarget(ctx, userOf(ctx), in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/tests", "test-backup", "Restore a copy of a VM, boot it without a network, and delete it, in a task")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.BackupTest
+		}) (*body[v1.Task], error) {
+			return taskBody(c.BackupTests.Start(ctx, userOf(ctx), in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, vmPrefix+"/backup-disks", "attach-backup", "Give a VM the disks of a backup, read-only"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.AttachBackup
+		}) (*body[v1.Defined], error) {
+			noteAudit(ctx, in.Name, "backup="+in.Body.Target+"/"+in.Body.Backup)
+			return bodyOf(c.BackupDisks.Attach(ctx, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, vmPrefix+"/backup-disks", "detach-backup", "Remove all disks of backups from a VM"),
+		func(ctx context.Context, in *Named) (*body[v1.Defined], error) {
+			return bodyOf(c.BackupDisks.Detach(ctx, in.Name))
+		})
+}
+
+// BackedUpVM is the input of operations on a VM's backups on a target.
+type BackedUpVM struct {
+	Named
+	VM string `path:"vm" maxLength:"63" pattern:"^\\w[\\w.-]*$"`
+}
+
+func backupJobRoutes(r *routes, c *control.Control) {
+	const path = "/v1/backup-jobs/{name}"
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-jobs", "list-backup-jobs", "List the backup jobs"),
+		func(context.Context, *nothing) (*body[[]v1.BackupJob], error) { return list(c.BackupJobs.List()), nil })
+	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "put-backup-job", "Define a backup job on all nodes"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.BackupJob
+		}) (*body[v1.Applied], error) {
+			return bodyOf(c.BackupJobs.Put(ctx, userOf(ctx), in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "delete-backup-job", "Remove a backup job; its backups stay"),
+		func(ctx context.Context, in *Named) (*body[v1.Applied], error) {
+			return bodyOf(c.BackupJobs.Delete(ctx, userOf(ctx), in.Name))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, path+"/runs", "run-backup-job", "Have a job back up its VMs now; /v1/backup-status shows how far it is"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.BackupRun
+		}) (*body[v1.BackupsRequested], error) {
+			return bodyOf(c.BackupJobs.RunNow(ctx, in.Name, in.Body))
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-status", "list-backup-status", "List each VM of each job, on all nodes, with its last good backup"),
+		func(context.Context, *nothing) (*body[[]v1.BackupStatus], error) {
+			return list(c.BackupJobs.Status()), nil
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, vmPrefix+"/backup-status", "get-backup-status", "List the jobs that back up a VM, with their last good backups"),
+		func(_ context.Context, in *Named) (*body[[]v1.BackupStatus], error) {
+			if _, err := c.VMs.Find(in.Name); err != nil {
+				return nil, err
+			}
+			return list(slices.DeleteFunc(c.BackupJobs.Status(), func(x v1.BackupStatus) bool { return x.VM != in.Name })), nil
+		})
+}
+
+// backupMetrics adds the VMs that this node backs up. One without a backup has no age.
+func (s *Server) backupMetrics(e *exposition) {
+	const name = "ringo_backup_age_seconds"
+	e.metric(name, "gauge", "Time since a job's last good backup of a VM began.")
+	for _, x := range s.control.BackupJobs.Status() {
+		if x.Node == s.cfg.Keys.Name && x.Last != "" {
+			e.value(name, time.Since(x.Made).Seconds(), "vm", x.VM, "backup_job", x.Job)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package web_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/control/backup/repository"
+	"ringo/control/backup/target/targettest"
+	"ringo/frontend/server/servertest"
+)
+
+// TestBackupJobs goes from a new target to a restored VM.
+func TestBackupJobs(t *testing.T) {
+	t.Parallel()
+	s := servertest.InstallForBackups(t).Add(servertest.Name, withPage(t), servertest.WithTarget(targettest.NewMemory()))
+	c := s.As("ann")
+	data := fillVolume(t, c, "main/data")
+	p := logIn(t, s)
+	p.Click("Backups")
+	p.Click("New target")
+	p.Fill("Name", "offsite")
+	p.Fill("URL", "s3://s3.example.com/bucket")
+	p.Fill("Credentials", "wrong:password")
+	key, err := os.ReadFile(p.Download(func() { p.Click("Make a new key") }))
+	require.NoError(t, err)
+	require.NoError(t, repository.CheckKey(string(key)))
+	p.Click("dialog .main")
+	p.See("Store the recovery key first")
+	p.Click("I have stored the recovery key")
+	p.Click("dialog .main")
+	p.See("access denied")
+	secrets, err := c.Secrets().List(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, secrets, "after a refused target")
+	p.Fill("Credentials", servertest.TargetCredentials)
+	submit(p)
+
+	p.Click("New job")
+	p.Fill("Name", "nightly")
+	p.Fill("VMs", "demo")
+	submit(p)
+	p.See("7 daily, 4 weekly")
+	p.Click("Back up demo by nightly now")
+	p.See(" ago")
+	p.Click("Browse")
+	p.Click("main td a[href$=demo]")
+	p.Click("Restore")
+	p.Fill("Name", "copy")
+	p.Click("dialog .main")
+	p.See("copy is restored")
+	requireContent(t, c, "main/copy-data", data)
+}

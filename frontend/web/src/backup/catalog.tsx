@@ -1,0 +1,106 @@
+// The backups on a target, and what can be done with one.
+import {useState} from "preact/hooks"
+import {api, finished, type Schema} from "../api"
+import {join, moment, size, to} from "../format"
+import {changed, state} from "../state"
+import {resources} from "../storage/resources"
+import {dialog, inform, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {useLoad} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Await, Button, Buttons, Head, Hint, Search, Table} from "../ui/parts"
+import {allVMs} from "../vm/inventory"
+import {settings} from "./jobs"
+
+type Backup = Schema["Backup"]
+
+const nameOf = (b: Backup) => b.id.slice(0, b.id.indexOf("/"))
+const titleOf = (b: Backup) => `${nameOf(b)} of ${moment(b.made)}`
+const nodeOf = (vm: string) => allVMs().find(v => v.name === vm)?.node || undefined
+const shownMember = () => state.cluster ? state.node?.name : undefined
+
+// report shows the result of a task that goes on without its dialog. The tray of the shown node shows a failure.
+const report = (title: string, task: Schema["Task"], node?: string) => void finished(task.id, node).then(
+	t => inform(title, <ul>{t.result?.split("\n").map(line => <li>{line}</li>)}</ul>),
+	e => { if (node && node !== state.node?.name) say(e) },
+)
+
+async function restore(target: string, b: Backup): Promise<void> {
+	const r = await resources(), exists = (name: string) => allVMs().some(v => v.name === name)
+	await dialog({
+		title: `Restore ${titleOf(b)}`, yes: "Restore",
+		values: {name: nameOf(b), pool: "", network: "", "new-identity": false, replace: false, local: false},
+		body: f => <>
+			<div onInput={e => f.set({"new-identity": (e.target as HTMLInputElement).value !== nameOf(b), replace: false})}>{f.text("name", "Name", asName)}</div>
+			{exists(f.values.name) ? <>{f.check("replace", `Replace the VM ${f.values.name}`)}<Hint>It must be stopped. Its volumes go to the trash.</Hint></>
+				: <Hint>The VM is made on {state.node?.name}, and is not started.</Hint>}
+			<div class="pair">{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.select("network", "Network", [["", "As in the backup"], ...r.networks])}</div>
+			{f.check("new-identity", "New UUID and MAC addresses")}
+			{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
+		</>,
+		async submit({network, ...v}) {
+			const node = v.replace ? nodeOf(v.name) : shownMember()
+			const task = await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body: {...v, backup: b.id, networks: network ? {"": network} : {}}})
+			report(`${v.name} is restored`, task, node)
+		},
+	})
+}
+
+async function test(target: string, b: Backup): Promise<void> {
+	const r = await resources(), node = shownMember()
+	await dialog({
+		title: `Test ${titleOf(b)}`, yes: "Test", values: {pool: "", keep: false},
+		body: f => <>
+			<p>{state.node?.name} restores a copy, boots it without a network until its guest agent answers, and deletes it.</p>
+			{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.check("keep", "Leave the copy running")}
+		</>,
+		submit: async v => report(`The backup ${titleOf(b)} has passed`, await api("POST /v1/backup-targets/{name}/tests", {name: target, node, body: {...v, backup: b.id}}), node),
+	})
+}
+
+const attach = (target: string, b: Backup) => dialog({
+	title: `Attach the disks of ${titleOf(b)}`, yes: "Attach", values: {vm: allVMs().some(v => v.name === nameOf(b)) ? nameOf(b) : ""},
+	body: f => <>
+		<p>The VM gets them read-only, so that you can copy files from them.</p>
+		{f.select("vm", "To the VM", allVMs().map(v => v.name), {required: true})}
+	</>,
+	async submit({vm}) {
+		const {pending} = await api("POST /v1/vms/{name}/backup-disks", {name: vm, node: nodeOf(vm), body: {target, backup: b.id}})
+		changed("edited")
+		say(`${vm} ${pending ? "gets the disks at its next start" : "has the disks"}.`)
+	},
+})
+
+const remove = (target: string, b: Backup) => warn(`Delete the backup ${b.id}?`, "The other backups stay whole.", "Delete", async () => {
+	const task = await api("DELETE /v1/backup-targets/{name}/backups/{vm}/{time}", {name: target, vm: nameOf(b), time: b.id.slice(nameOf(b).length + 1)})
+	await finished(task.id)
+})
+
+// Backups lists those of a VM on a target, the newest first. It asks again when newest changes.
+export function Backups({target, vm, newest}: {target: string, vm: string, newest?: string}) {
+	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
+	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Lacks", ""]} none="There are none." rows={[...all].reverse().map(b => [
+		b.error ? b.id : <time>{moment(b.made)}</time>, b.origin, join(...b.disks.map(d => size(d.size))), size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
+		<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
+		<Buttons>
+			{!b.error && vm !== settings && <>
+				<Button label={`Restore ${b.id}`} run={() => restore(target, b)}>Restore</Button>
+				<Button label={`Test ${b.id}`} run={() => test(target, b)}>Test</Button>
+				<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>Attach</Button>
+			</>}
+			<Button label={`Delete ${b.id}`} run={() => remove(target, b).then(backups.reload)}>Delete</Button>
+		</Buttons>,
+	])}/>}</Await>
+}
+
+// Catalog lists the VMs of which a target has backups, also those that no longer exist.
+export function Catalog({target}: {target: string}) {
+	const [wanted, setWanted] = useState("")
+	const names = useLoad(() => api("GET /v1/backup-targets/{name}/backups", {name: target}))
+	return <>
+		<Head title={`Backups on ${target}`}><Search label="Find a VM" value={wanted} set={setWanted}/></Head>
+		<section><Await from={names}>{all => <Table head={["VM", "Backups", "Newest"]} none="There are none." rows={all.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase())).map(x => [
+			<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>, x.backups, x.made && <time>{moment(x.made)}</time>,
+		])}/>}</Await></section>
+	</>
+}

@@ -1,0 +1,95 @@
+// The S3 buckets and SFTP directories to which the nodes back up.
+import {api, type Schema} from "../api"
+import {reportChange} from "../access/change"
+import {setSecret} from "../access/secrets"
+import {to} from "../format"
+import {may} from "../state"
+import {dialog, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import type {Loaded} from "../ui/hooks"
+import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
+
+export type Target = Schema["BackupTarget"]
+
+// secretPrefix begins the names of the secrets that the page and ringoctl make for a target.
+const secretPrefix = (target = "") => `backup-${target.slice(0, 36)}-`
+
+// storeSecret stores a value under a free name, so that a refused change leaves a working target as it is.
+async function storeSecret(target: string, kind: string, value: string): Promise<string> {
+	const taken = (await api("GET /v1/secrets")).map(s => s.name)
+	let name = secretPrefix(target) + kind
+	for (let n = 2; taken.includes(name); n++) name = `${secretPrefix(target)}${kind}-${n}`
+	await setSecret(name, value.replace(/[\r\n]+$/, ""))
+	return name
+}
+
+// deleteSecrets deletes those that were made for some definitions, unless a target uses them. One that stays does no harm.
+async function deleteSecrets(...definitions: (Target | undefined)[]): Promise<void> {
+	const used = await api("GET /v1/backup-targets").then(all => all.flatMap(t => [t.secret, t.key]), () => null)
+	for (const t of definitions) for (const name of [t?.secret, t?.key]) {
+		if (used && name?.startsWith(secretPrefix(t?.name)) && !used.includes(name)) await api("DELETE /v1/secrets/{name}", {name}).catch(() => {})
+	}
+}
+
+function download(name: string, text: string): void {
+	const href = URL.createObjectURL(new Blob([text]))
+	Object.assign(document.createElement("a"), {href, download: name}).click()
+	setTimeout(() => URL.revokeObjectURL(href), 60_000)
+}
+
+const edit = (old?: Target) => dialog({
+	title: old ? `Backup target ${old.name}` : "New backup target", yes: old ? "Save" : "Add",
+	values: {name: "", url: "", region: "", lock: "", ca: "", proxy: "", "host-key": "", ...old, credentials: "", recovery: "", made: false, stored: false},
+	body(f) {
+		const sftp = f.values.url.startsWith("sftp:"), keep = old && "Leave it empty to keep the present one."
+		const makeKey = async () => {
+			const {text} = await api("POST /v1/recovery-keys")
+			download("ringo-recovery.key", text)
+			f.set({recovery: text, made: true, stored: false})
+		}
+		return <>
+			{!old && f.text("name", "Name", asName)}
+			{f.text("url", "URL", {required: true, placeholder: "s3://HOST/BUCKET or sftp://USER@HOST/PATH"})}
+			{f.area("credentials", sftp ? "Password or private key" : "Credentials", 2, {required: !old, placeholder: sftp ? "" : "ACCESS-KEY:SECRET-KEY", help: keep, field: "secret"})}
+			{sftp ? f.text("host-key", "Host key", {help: "The server's public key or fingerprint. Without it the node shows the one that it finds."}) : <>
+				<div class="pair">{f.text("region", "Region")}{f.text("lock", "Lock each backup for", {placeholder: "30d", help: "The bucket needs Object Lock."})}</div>
+				{f.area("ca", "CA certificates", 2, {help: "Only if no public CA has signed the server's certificate."})}
+			</>}
+			{f.text("proxy", "Proxy", {placeholder: "http://HOST:PORT"})}
+			{f.area("recovery", "Recovery key", 2, {required: !old, field: "key", help: keep || "A target that has backups needs the key with which it was first added."})}
+			{f.values.made ? <>
+				<Hint>Without this key nobody can restore these backups. Keep the downloaded file outside the cluster.</Hint>
+				{f.check("stored", "I have stored the recovery key")}
+			</> : !old && <Button run={makeKey}>Make a new key</Button>}
+		</>
+	},
+	async submit({credentials, recovery, made, stored, ...v}) {
+		if (made && !stored) throw new Error("Store the recovery key first.")
+		const other = v.url.startsWith("sftp:") ? {region: "", lock: "", ca: ""} : {"host-key": ""}
+		const t: Target = {...v, ...other, secret: old?.secret ?? "", key: old?.key}
+		try {
+			if (credentials) t.secret = await storeSecret(v.name, "credentials", credentials)
+			if (recovery) t.key = await storeSecret(v.name, "key", recovery)
+			reportChange(await api("PUT /v1/backup-targets/{name}", {name: v.name, body: t}))
+		} finally {
+			await deleteSecrets(old, t)
+		}
+	},
+})
+
+const remove = (t: Target) => warn(`Remove the backup target ${t.name}?`, "Its backups stay. To read them again, you need the credentials and the recovery key.", "Remove", async () => {
+	reportChange(await api("DELETE /v1/backup-targets/{name}", {name: t.name!}))
+	await deleteSecrets(t)
+})
+
+export const Targets = ({targets}: {targets: Loaded<Target[]>}) =>
+	<Section title="Targets" actions={<Admin run={() => edit().then(targets.reload)}>New target</Admin>}>
+		<Await from={targets}>{all => <Table head={["Name", "URL", "Lock", ""]} none="The nodes back up to an S3 bucket or by SFTP. Add a target, then a job." rows={all.map(t => [
+			t.name, <span class="long">{t.url}</span>, t.lock,
+			may("administer") && <Buttons>
+				<a class="button" href={to("backups", t.name!)} aria-label={`Backups on ${t.name}`}>Browse</a>
+				<Button label={`Edit the target ${t.name}`} run={() => edit(t).then(targets.reload)}>Edit</Button>
+				<Button label={`Remove the target ${t.name}`} run={() => remove(t).then(targets.reload)}>Remove</Button>
+			</Buttons>,
+		])}/>}</Await>
+	</Section>
