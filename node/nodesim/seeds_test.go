@@ -29,6 +29,7 @@ const mediumFile = "medium"
 const (
 	poolSeeds    = 1_000_000
 	nvramSeeds   = 1_500_000
+	standbySeeds = 1_800_000 // two clusters, of which one has a replica of the other's VM
 	changeSeeds  = 2_000_000
 	releaseSeeds = 3_000_000
 )
@@ -46,6 +47,8 @@ func TestSeeds(t *testing.T) {
 			switch {
 			case seed > changeSeeds:
 				runChanges(newRoom(t, seed, medium), seed)
+			case seed > standbySeeds:
+				runWithStandby(newRoom(t, seed, medium), seed)
 			case seed > nvramSeeds:
 				runWithNVRAM(newRoom(t, seed, medium))
 			case seed > poolSeeds:
@@ -74,6 +77,7 @@ func TestSeeds(t *testing.T) {
 	s.runSeeds(t, 1, withLUNs)
 	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
 	s.runSeeds(t, nvramSeeds+1, nvramSeeds+tier.Pick[uint64](0, 30, 3_000))
+	s.runSeeds(t, standbySeeds+1, standbySeeds+tier.Pick[uint64](0, 4, 300))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
 }
 

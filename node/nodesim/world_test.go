@@ -81,10 +81,14 @@ type world struct {
 
 // newRoom makes a world that has only its administrator.
 func newRoom(t *testing.T, seed uint64, medium []byte) *world {
+	return newRoomWithKeys(t, seed, medium, "keys")
+}
+
+func newRoomWithKeys(t *testing.T, seed uint64, medium []byte, folder string) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork(), medium: medium}
 	w.target.bucket = targettest.NewMemory()
 	var err error
-	w.keys, err = keys.Create("keys")
+	w.keys, err = keys.Create(folder)
 	require.NoError(t, err)
 	_, err = w.keys.AddUser("admin", v1.RoleAdminister)
 	require.NoError(t, err)
