@@ -1,0 +1,214 @@
+package cases
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/backup/repository"
+	qt "ringo/qemu-tests"
+	"ringo/testkit/s3test"
+	"ringo/testkit/sshtest"
+)
+
+// TestBackupJobs: a node backs up a Linux guest to SeaweedFS by TLS, with object locks, and to OpenSSH. From
+// each it restores a full backup of the running guest, and an incremental one of the stopped guest.
+func TestBackupJobs(t *testing.T) {
+	schedule(t)
+	const host = "10.0.2.2" // QEMU leads it to loopback
+	s3, ssh := s3test.Start(t, lab.Build), sshtest.Start(t, lab.Build)
+	s3.Bucket("backups", true)
+	targets := []v1.BackupTarget{
+		{Name: "s3", URL: "s3://" + host + ":" + s3.Port + "/backups", Secret: "s3", CA: s3.CA, Lock: "1d"},
+		{Name: "sftp", URL: ssh.URL(host, "backups"), Secret: "sftp", HostKey: ssh.HostKey},
+	}
+	key, err := repository.NewKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	secrets := map[string]string{"s3": s3test.Secret, "sftp": ssh.Key, "recovery-key": key}
+	s := qt.Case{
+		Name: "backup-jobs", SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: qt.Killed, Files: nodeFiles(), Args: nodeDisks(),
+		Config: `
+node: {name: "{node}", state: nvme0n1}
+networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
+pools: [{name: main, device: nvme1n1}]
+`,
+		Forbid: []string{s3test.SecretKey, "AGE-SECRET-KEY-1", "PRIVATE KEY"},
+		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
+			r := &backupRun{poolRun: poolRun{ctx: ctx, nodes: nodes, at: nodes[0]}}
+			if err := r.prepare(secrets); err != nil {
+				return err
+			}
+			for _, target := range targets {
+				if err := r.useTarget(target); err != nil {
+					return fmt.Errorf("target %s: %w", target.Name, err)
+				}
+			}
+			return nil
+		},
+	}
+	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
+}
+
+// backupRun has a guest that writes numbered blocks to its first disk. Its second disk has random data.
+type backupRun struct {
+	poolRun
+	data []byte
+}
+
+// inOrder runs steps until one fails.
+func inOrder(steps ...func() error) error {
+	for i, step := range steps {
+		if err := step(); err != nil {
+			return fmt.Errorf("step %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func (r *backupRun) prepare(secrets map[string]string) error {
+	ctx, n := r.ctx, r.at
+	r.data = make([]byte, 18<<20) // more than a pack
+	_, _ = rand.NewChaCha8([32]byte{3}).Read(r.data)
+	vm := guestOn(clusterVM, v1.DefinedDisk{Volume: "main/web"}, "durable")
+	vm.Disks = append(vm.Disks, v1.DefinedDisk{Volume: "main/data"})
+	return inOrder(
+		func() error { return n.AwaitAPI(ctx) },
+		func() error { return n.Volumes().CreatePool(ctx, "main", v1.NewPool{}) },
+		func() error { return n.Volumes().Create(ctx, "main/web", 8<<20) },
+		func() error { return n.Upload(ctx, "main/data", bytes.NewReader(r.data), int64(len(r.data)), nil) },
+		func() error { return errorOf(n.VMs().Create(ctx, vm)) },
+		func() (err error) {
+			for name, value := range secrets {
+				err = errors.Join(err, errorOf(n.Secrets().Set(ctx, name, value)))
+			}
+			return err
+		},
+		func() error { return r.start(0) },
+	)
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// useTarget begins and ends with a running guest.
+func (r *backupRun) useTarget(target v1.BackupTarget) error {
+	ctx, n, name := r.ctx, r.at, target.Name
+	job := v1.BackupJob{Name: name, Target: name, VMs: []string{clusterVM}, At: []string{time.Now().UTC().Add(12 * time.Hour).Format("15:04")}, KeepLast: 2}
+	var live, stopped v1.Backup
+	var flushed int
+	var blocks, restored bytes.Buffer
+	return inOrder(
+		func() error { return errorOf(n.Backups().PutTarget(ctx, name, target)) },
+		func() error { return errorOf(n.Backups().PutJob(ctx, name, job)) },
+		func() (err error) {
+			flushed = r.flushed
+			live, err = r.backUp(name)
+			return err
+		},
+		r.works,
+		func() error { return n.Power(ctx, clusterVM, v1.ActionStop) },
+		func() error { return r.download(clusterVM, 0, &blocks) },
+		func() (err error) {
+			if stopped, err = r.backUp(name); err == nil && (stopped.Disks[0].Stored == 0 || stopped.Disks[1].Stored != 0) {
+				err = fmt.Errorf("the second backup has not stored just the changes: %+v", stopped.Disks)
+			}
+			return err
+		},
+		func() error { return r.restore(name, v1.TargetRestore{Backup: stopped.ID, Name: "copy-" + name}) },
+		func() error {
+			return errors.Join(r.compare("copy-"+name, 0, blocks.Bytes()), r.compare("copy-"+name, 1, r.data))
+		},
+		func() error { return r.restore(name, v1.TargetRestore{Backup: live.ID, Replace: true}) },
+		func() error { return r.download(clusterVM, 0, &restored) },
+		func() error {
+			found, later := newestBlock(restored.Bytes()), newestBlock(blocks.Bytes())
+			if found < flushed || found >= later {
+				return fmt.Errorf("the first backup has block %d; the guest had flushed %d before it, and %d after it", found, flushed, later)
+			}
+			return r.start(found)
+		},
+	)
+}
+
+// newestBlock returns the highest number on the guest's first disk.
+func newestBlock(disk []byte) (number int) {
+	const stride = 512 << 10 // of the guest's check
+	for slot := range slices.Chunk(disk, stride) {
+		number = max(number, int(binary.LittleEndian.Uint64(slot)))
+	}
+	return number
+}
+
+// start has the guest verify its disk, and go on from a block. The console still has the lines of earlier starts.
+func (r *backupRun) start(block int) error {
+	r.flushed = block
+	return inOrder(
+		func() error { return r.at.Power(r.ctx, clusterVM, v1.ActionStart) },
+		func() error { return r.at.AwaitOutput(r.ctx, clusterVM, fmt.Sprintf(`RINGO-RESUMED %d\.`, block)) },
+		r.works,
+	)
+}
+
+// backUp runs the job that is named like its target, and returns the new backup.
+func (r *backupRun) backUp(job string) (b v1.Backup, err error) {
+	api := r.at.Backups()
+	if _, err := api.Run(r.ctx, job, nil); err != nil {
+		return b, err
+	}
+	var last string
+	waited := r.until("the job ends", func() bool {
+		var all []v1.BackupStatus
+		all, err = api.Status(r.ctx)
+		for _, s := range all {
+			if s.Job != job {
+				continue
+			} else if s.Error != "" {
+				err = fmt.Errorf("%s: %s", s.VM, s.Error)
+			} else if s.Requested {
+				return false
+			} else if s.VM == clusterVM {
+				last = s.Last
+			}
+		}
+		return true
+	})
+	if err = errors.Join(waited, err); err != nil {
+		return b, err
+	}
+	all, err := api.List(r.ctx, job, clusterVM)
+	for _, b := range all {
+		if b.ID == last && len(b.Disks) == 2 {
+			return b, nil
+		}
+	}
+	return b, errors.Join(err, fmt.Errorf("the target lacks the backup %q with two disks: %+v", last, all))
+}
+
+func (r *backupRun) restore(target string, how v1.TargetRestore) error {
+	return r.await(r.at)(r.at.Backups().Restore(r.ctx, target, how))
+}
+
+func (r *backupRun) download(vm string, disk int, to *bytes.Buffer) error {
+	v, err := r.at.VMs().Get(r.ctx, vm)
+	if err != nil {
+		return err
+	}
+	return r.at.Download(r.ctx, v.Definition.Disks[disk].Volume, to, nil)
+}
+
+func (r *backupRun) compare(vm string, disk int, want []byte) error {
+	var got bytes.Buffer
+	err := r.download(vm, disk, &got)
+	if err == nil && !bytes.Equal(got.Bytes(), want) {
+		err = fmt.Errorf("disk %d of %s differs from what was backed up", disk, vm)
+	}
+	return err
+}
