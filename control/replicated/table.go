@@ -40,18 +40,21 @@ func (t Table) All() map[string][]byte {
 // Set changes a value, and waits some seconds at most until it is stored and the other nodes have it.
 // The warnings name those that have not stored it. With an error nothing is changed.
 func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []string, err error) {
-	if err := t.SetLater(name, value); err != nil {
+	if err := t.set(name, value, false); err != nil {
 		return nil, err
 	}
 	return t.tables.publish(ctx), nil
 }
 
-// SetLater is Set without the wait: the value is stored and sent within seconds.
-func (t Table) SetLater(name string, value []byte) error {
+// SetLater is Set without the wait: the value is stored and sent within seconds. It is for a node's own
+// records, and leaves a quarter of the room to Set: a user must be able to store the secret that ends their errors.
+func (t Table) SetLater(name string, value []byte) error { return t.set(name, value, true) }
+
+func (t Table) set(name string, value []byte, routine bool) error {
 	if value == nil {
 		value = []byte{}
 	}
-	return t.tables.change(key{t.name, name}, value)
+	return t.tables.change(key{t.name, name}, value, routine)
 }
 
 // Delete removes a value, and waits as Set does.
@@ -62,7 +65,7 @@ func (t Table) Delete(ctx context.Context, name string) (warnings []string) {
 
 // DeleteLater is Delete without the wait.
 func (t Table) DeleteLater(name string) {
-	_ = t.tables.change(key{t.name, name}, nil) // a deletion always fits
+	_ = t.tables.change(key{t.name, name}, nil, true) // a deletion always fits
 }
 
 // Decode returns a value that is in JSON.

@@ -119,7 +119,7 @@ func (t *Tables) put(e *Entry) {
 }
 
 // change sets a value in memory, or deletes it if it is nil.
-func (t *Tables) change(k key, value []byte) error {
+func (t *Tables) change(k key, value []byte, routine bool) error {
 	e := &Entry{Table: k.table, Name: k.name, Value: bytes.Clone(value), Stamp: time.Now().UnixMilli(), Node: t.cfg.Node}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,7 +128,11 @@ func (t *Tables) change(k key, value []byte) error {
 		e.Stamp, growth = max(e.Stamp, old.Stamp+1), growth-old.size()
 	}
 	// Half of the room is for what other nodes add meanwhile.
-	if limit := min(MaxBytes, t.room()/2); value != nil && growth > 0 && uint64(t.size+growth) > limit {
+	limit, needed := min(MaxBytes, t.room()/2), uint64(t.size+growth)
+	if routine {
+		needed += limit / 4
+	}
+	if value != nil && growth > 0 && needed > limit {
 		return fault.New(fault.Conflict, fmt.Sprintf("secrets, silences and the records of backups and replicas may take %d KiB on this node", limit>>10),
 			"delete some, or give node.state a larger disk")
 	}

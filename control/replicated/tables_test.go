@@ -166,3 +166,13 @@ func TestLimitsAndWarnings(t *testing.T) {
 		require.True(t, c["b"].tables.Current())
 	})
 }
+
+func TestRecordsLeaveRoomForSecrets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		records := newCluster(t, "a").table("a")
+		for i := 0; records.SetLater(fmt.Sprint(i), make([]byte, 400)) == nil; i++ {
+		}
+		_, err := records.Set(t.Context(), "secret", make([]byte, 16<<10))
+		require.NoError(t, err)
+	})
+}
