@@ -18,5 +18,5 @@ func (x *Control) addBackups(e *env, c Config) {
 	e.node.Backends.SetBackupOpener(x.BackupDisks.open)
 	scheduler := backupjob.New(backupjob.Config{Node: e.keys.Name, Host: backupHost{e, x}, Tables: x.Tables, Tasks: e.local.Tasks, Log: e.local.Log})
 	x.BackupJobs = &BackupJobs{env: e, Scheduler: scheduler, definitions: x.Definitions, overview: x.Overview}
-	x.VMs.backups, x.Host.backups = scheduler, scheduler
+	x.VMs.backups, x.Host.backups, x.BackupTargets.jobs = scheduler, scheduler, scheduler
 }

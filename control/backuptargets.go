@@ -13,6 +13,7 @@ import (
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backup/target"
+	"ringo/control/backupjob"
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/control/task"
@@ -33,6 +34,7 @@ type BackupTargets struct {
 	*env
 	secrets     *Secrets
 	definitions *Definitions
+	jobs        *backupjob.Scheduler
 	dial        outbound.Dialer
 	openStore   func(target.Config) (target.Store, error)
 }
@@ -70,7 +72,11 @@ func (s *BackupTargets) Put(ctx context.Context, u User, name string, t v1.Backu
 		return v1.Applied{}, explainTarget(name, err)
 	}
 	open.Close()
-	return s.definitions.Put(ctx, u, targetsList, name, t)
+	done, err := s.definitions.Put(ctx, u, targetsList, name, t)
+	if err == nil {
+		s.jobs.Opened(context.WithoutCancel(ctx), name, open.Owner())
+	}
+	return done, err
 }
 
 // Delete removes the definition of a target. Its backups stay.
@@ -221,6 +227,9 @@ func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, 
 		}
 		defer t.Close()
 		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}})
+		if slices.Contains(done.Removed, id) {
+			s.jobs.Deleted(name, id)
+		}
 		if err == nil && slices.Contains(done.Locked, id) {
 			return fault.New(fault.Conflict, "the backup "+id+" is locked", "wait for the end of its lock")
 		}

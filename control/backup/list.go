@@ -83,5 +83,8 @@ func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, er
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {
 		return nil, fmt.Errorf("there are backups of %s from %s and from %s; name one, such as %s", name, all[i].Origin, last.Origin, last.ID)
 	}
+	if i := slices.IndexFunc(all, func(b *Backup) bool { return IsAhead(b.Made) }); i > 0 {
+		return nil, fmt.Errorf("by this clock, backup %s is from the future, so it is not known which is the newest; name one, such as %s", last.ID, all[i-1].ID)
+	}
 	return last, nil
 }

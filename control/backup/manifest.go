@@ -94,6 +94,10 @@ func ClusterPools(all []v1.Pool) (pools []Pool) {
 	return pools
 }
 
+// IsAhead reports whether a backup's time lies in the future, so that it says nothing about its age. Some clock
+// is or was wrong then.
+func IsAhead(made time.Time) bool { return time.Until(made) > time.Minute }
+
 // Disks returns the VM's disks; none for a backup of settings.
 func (b *Backup) Disks() []Disk {
 	if b.VM == nil {

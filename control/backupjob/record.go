@@ -24,7 +24,7 @@ func subjectOf(name string) (s subject) {
 	return s
 }
 
-// record is what all nodes know of a subject. Only the node that has the VM writes it. Its keys are short,
+// record is what all nodes know of a subject. The node that has the VM writes it. Its keys are short,
 // since the tables have little room. Times are Unix seconds.
 type record struct {
 	Node   string `json:"n"`
@@ -39,6 +39,8 @@ type record struct {
 	Canceled int64  `json:"c,omitempty"` // when a user canceled the job's task
 	Error    string `json:"e,omitempty"` // of the last attempt
 	Failures int    `json:"f,omitempty"` // attempts in a row that have reached the target and failed
+
+	PruneError string `json:"p,omitempty"` // of the last prune
 }
 
 // next returns when a backup is or was due, had there been one at the time also.

@@ -256,8 +256,8 @@ func (r *run) prune(ctx context.Context, session Session, x subject) {
 	}
 	err := session.Prune(ctx, jobs, x.vm)
 	r.locked(func() {
-		if delete(r.pruning, x); err != nil && ctx.Err() == nil {
-			r.pruning[x] = describe(err)
+		if ctx.Err() == nil { // else the record may be another node's
+			r.records.update(x, func(c *record) { c.PruneError = describe(err) })
 		}
 	})
 }

@@ -18,6 +18,8 @@ const (
 	startPatience = 2 * time.Minute
 	// departureTime is how long the record of a VM that has left waits for its new node.
 	departureTime = 10 * time.Minute
+	// adoptionTime is how long it may take until all nodes have the record of a VM that is new in a job.
+	adoptionTime = 3 * tick
 )
 
 // VM is what a job selects by.
@@ -82,7 +84,7 @@ type Scheduler struct {
 	runs     map[string]*run               // by job
 	targets  map[string]*targetState       // by name
 	retries  map[subject]*backoff
-	pruning  map[subject]string    // why the last prune has failed
+	unserved map[subject]time.Time // since when a VM that a job names has had no record
 	missing  map[subject]time.Time // since when a record of this node has had no VM
 }
 
@@ -91,7 +93,7 @@ func New(c Config) *Scheduler {
 	return &Scheduler{
 		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
 		wake: make(chan struct{}, 1), runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
-		selected: map[subject]*bundle.BackupJob{}, pruning: map[subject]string{}, missing: map[subject]time.Time{},
+		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
 	}
 }
 
@@ -132,6 +134,7 @@ func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
 	s.mu.Lock()
 	s.selected = selected
 	s.forget(jobs)
+	s.noteUnserved(known, jobs, share)
 	unused := s.adopt(known)
 	unused = append(unused, s.retire(known, jobs, share)...)
 	for i := range jobs {

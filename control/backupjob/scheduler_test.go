@@ -116,9 +116,13 @@ func (n *testNode) DropBase(vm, owner string) {
 	n.site.with(func() { n.site.dropped = append(n.site.dropped, vm+" "+owner) })
 }
 
-func (n *testNode) Owner() string                                            { return "abcd" }
-func (n *testNode) Close()                                                   {}
-func (n *testNode) Prune(context.Context, []*bundle.BackupJob, string) error { return nil }
+func (n *testNode) Owner() string { return "abcd" }
+func (n *testNode) Close()        {}
+
+func (n *testNode) Prune(_ context.Context, _ []*bundle.BackupJob, vm string) (err error) {
+	n.site.with(func() { err = n.site.failing["prune "+vm] })
+	return err
+}
 
 func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm string, _ func(uint64, uint64)) (id, summary string, err error) {
 	s, began, takes := n.site, time.Now().UTC().Format("15:04"), time.Duration(0)

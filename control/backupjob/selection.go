@@ -84,6 +84,22 @@ func (s *Scheduler) retire(known map[subject]record, jobs []bundle.BackupJob, sh
 	return unused
 }
 
+// noteUnserved finds the VMs that a job names and no node has a record of. The node with the settings does that.
+func (s *Scheduler) noteUnserved(known map[subject]record, jobs []bundle.BackupJob, share Share) {
+	before := s.unserved
+	s.unserved = map[subject]time.Time{}
+	if !slices.ContainsFunc(share.VMs, func(v VM) bool { return v.Name == backup.SettingsName }) {
+		return
+	}
+	for _, j := range jobs {
+		for _, vm := range j.VMs {
+			if x := (subject{j.Name, vm}); known[x] == (record{}) && s.selected[x] == nil {
+				s.unserved[x] = cmp.Or(before[x], time.Now())
+			}
+		}
+	}
+}
+
 // unusedBase returns the base of a record, unless a job still backs the VM up to its target.
 func (s *Scheduler) unusedBase(x subject, r record) []base {
 	if r.Owner == "" || len(s.jobsFor(x.vm, r.Target)) > 0 {
@@ -95,7 +111,6 @@ func (s *Scheduler) unusedBase(x subject, r record) []base {
 // forget drops what is kept in memory about subjects and targets that this node has no work for.
 func (s *Scheduler) forget(jobs []bundle.BackupJob) {
 	maps.DeleteFunc(s.retries, func(x subject, _ *backoff) bool { return s.selected[x] == nil })
-	maps.DeleteFunc(s.pruning, func(x subject, _ string) bool { return s.selected[x] == nil })
 	used := map[string]bool{}
 	for _, j := range s.selected {
 		used[j.Target] = true

@@ -67,6 +67,31 @@ func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err 
 	return err
 }
 
+// Deleted takes note that a backup is gone from a target.
+func (s *Scheduler) Deleted(target, id string) {
+	s.forgetLast(func(r record) bool { return r.Target == target && r.Last == id })
+}
+
+// Opened takes note of the repository that a target leads to now. The VMs whose backups are in another one
+// are backed up at once.
+func (s *Scheduler) Opened(ctx context.Context, target, owner string) {
+	for job, vms := range s.forgetLast(func(r record) bool { return r.Target == target && r.Last != "" && r.Owner != owner }) {
+		_ = s.Request(ctx, job, vms) // else they wait for their time
+	}
+}
+
+// forgetLast removes the last backup from some records, and returns their VMs by job.
+func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
+	vms := map[string][]string{}
+	for x, r := range s.records.all() {
+		if gone(r) {
+			s.records.update(x, func(r *record) { r.Last = "" })
+			vms[x.job] = append(vms[x.job], x.vm)
+		}
+	}
+	return vms
+}
+
 // Problems returns those of the VMs that this node backs up.
 func (s *Scheduler) Problems() (all []health.Problem) {
 	s.mu.Lock()
@@ -76,11 +101,17 @@ func (s *Scheduler) Problems() (all []health.Problem) {
 			all = append(all, health.Warningf(health.Backup, "backup-target "+name, "the backup target %s cannot be used: %s", name, why).OfCluster())
 		}
 	}
+	byName := func(a, b subject) int { return cmp.Compare(a.String(), b.String()) }
 	watched := maps.Clone(s.selected)
 	maps.Copy(watched, s.stranded)
-	for _, x := range slices.SortedFunc(maps.Keys(watched), func(a, b subject) int { return cmp.Compare(a.String(), b.String()) }) {
+	for _, x := range slices.SortedFunc(maps.Keys(watched), byName) {
 		if p, ok := s.problemOf(x, watched[x]); ok {
 			all = append(all, p.OfCluster())
+		}
+	}
+	for _, x := range slices.SortedFunc(maps.Keys(s.unserved), byName) {
+		if time.Since(s.unserved[x]) >= adoptionTime {
+			all = append(all, health.Warningf(health.Backup, "vm "+x.vm, "the job %s names the VM %s, but no node backs that up; if it was renamed or deleted, change the job", x.job, x.vm).OfCluster())
 		}
 	}
 	if n := s.records.unstored(); n > 0 {
@@ -104,8 +135,8 @@ func (s *Scheduler) problemOf(x subject, j *bundle.BackupJob) (p health.Problem,
 		return health.Criticalf(health.Backup, object, "the last backup of %s by the job %s is from %s%s", what, x.job, made, because(r.Error)), true
 	case r.Failures > 1:
 		return health.Warningf(health.Backup, object, "the job %s cannot back up %s%s", x.job, what, because(r.Error)), true
-	case s.pruning[x] != "" && r.Error == "":
-		return health.Warningf(health.Backup, object, "the job %s cannot delete old backups of %s%s", x.job, what, because(s.pruning[x])), true
+	case r.PruneError != "" && r.Error == "":
+		return health.Warningf(health.Backup, object, "the job %s cannot delete old backups of %s%s", x.job, what, because(r.PruneError)), true
 	}
 	return p, false
 }
