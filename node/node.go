@@ -13,6 +13,7 @@ import (
 	"ringo/node/audit"
 	"ringo/node/diskmove"
 	"ringo/node/drivervm"
+	"ringo/node/health"
 	"ringo/node/inventory"
 	"ringo/node/log"
 	"ringo/node/migration"
@@ -48,12 +49,15 @@ type Node struct {
 	Migrations *migration.Manager
 	DiskMoves  *diskmove.Manager
 	DriverVMs  *drivervm.Manager
+	// HardwareErrors is told of machine checks by whoever runs the node.
+	HardwareErrors health.HardwareErrors
 
 	host      Host
 	started   time.Time
 	life      context.Context // ends when the node begins to power off
 	inventory inventory.Current
 	drivers   drivers
+	smart     hostdisk.Monitor
 	vfErrors  map[string]error // by PCI address, under the configuration's lock
 	syslog    sync.Once
 	updating  sync.Mutex // guards the boot medium
@@ -76,6 +80,7 @@ func New(h Host) (*Node, error) {
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
+	n.smart.Disks, n.smart.Infof, n.smart.Warnf = n.Disks, n.Log.Infof, n.Log.Warnf
 	n.DriverVMs = drivervm.New(drivervm.Config{
 		HV: &h.HV, PCI: h.PCI, Log: n.Log, Memory: n.Memory, CPUs: h.GuestCPUs, Silence: h.DriverSilence, HostTime: h.HostTime,
 		Services: n.driverServices, PortAdded: func() { go n.addLatePorts() },
@@ -148,6 +153,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	}
 	n.startSyslog()
 	go n.watchProblems()
+	go n.smart.Run(n.life)
 	go n.Snapshots.Run(n.life)
 	go n.Overcommit.KeepSwap()
 	n.VMs.Notify()

@@ -26,7 +26,8 @@ func (n *Node) Problems() (all []health.Problem) {
 			all = append(all, health.Warningf(health.Snapshot, "pool "+p.Name, "the pool %s has failed at %v", p.Name, err))
 		}
 	}
-	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems())
+	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
+		n.smart.Problems(), n.HardwareErrors.Problems())
 	for _, v := range n.VMs.List() {
 		if why := v.Backends().Waiting(); why != "" {
 			all = append(all, health.Criticalf(health.DiskWait, "vm "+v.Name(), "the VM %s %s", v.Name(), why))

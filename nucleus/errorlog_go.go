@@ -41,6 +41,11 @@ func (e HardwareError) Corrected() bool {
 	return e.Platform == 0 && e.Status&mcUncorrect == 0 && e.hit == hitNobody
 }
 
+// MayBeButton reports whether the error is an NMI such as the NMI button raises.
+func (e HardwareError) MayBeButton() bool {
+	return e.Platform == errorIOCHK || e.Platform == errorNoReason
+}
+
 func (e HardwareError) String() string {
 	var s string
 	switch e.Platform {

@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/nucleus"
 	"ringo/x86/cper"
@@ -19,7 +20,7 @@ const (
 
 // logBootErrors logs the hardware errors that the firmware has recorded, such as the cause of a
 // reset. It returns the firmware's poll interval; 0 is never.
-func logBootErrors(log *log.Log) time.Duration {
+func logBootErrors(log *log.Log, record *health.HardwareErrors) time.Duration {
 	all, every, err := nucleus.OpenFirmwareErrors()
 	if err != nil {
 		log.Warnf("not all errors of the hardware that the firmware reports can be read: %v", err)
@@ -27,6 +28,7 @@ func logBootErrors(log *log.Log) time.Duration {
 	for _, e := range all[:min(len(all), bootLines)] {
 		if e.Severity <= cper.Fatal {
 			log.Errorf("before this start: %v", e)
+			record.BeforeStart(e.String())
 		} else {
 			log.Warnf("before this start: %v", e)
 		}
@@ -39,14 +41,14 @@ func logBootErrors(log *log.Log) time.Duration {
 
 // watchErrors logs the errors that processors, memory and firmware report, and clock problems. It
 // polls the firmware at the given interval, if any.
-func watchErrors(log *log.Log, every time.Duration) {
+func watchErrors(log *log.Log, record *health.HardwareErrors, every time.Duration) {
 	if every == 0 || every > errorPollInterval {
 		every = errorPollInterval
 	}
 	nucleus.RefineWall()
 	corrected := 0
 	for next := time.Now(); ; time.Sleep(every) {
-		corrected = logErrors(log, nucleus.TakeFirmwareErrors(), corrected)
+		corrected = logErrors(log, recordErrors(record, nucleus.TakeFirmwareErrors()), corrected)
 		if time.Now().Before(next) {
 			continue
 		}
@@ -54,7 +56,7 @@ func watchErrors(log *log.Log, every time.Duration) {
 		if corrected > correctedLines {
 			log.Warnf("%d more corrected hardware errors in the last minute", corrected-correctedLines)
 		}
-		corrected = logErrors(log, nucleus.TakeErrors(), 0)
+		corrected = logErrors(log, recordErrors(record, nucleus.TakeErrors()), 0)
 		for _, f := range nucleus.CheckClock() {
 			if f.Repaired {
 				log.Warnf("%v", f)
@@ -63,6 +65,23 @@ func watchErrors(log *log.Log, every time.Duration) {
 			}
 		}
 	}
+}
+
+// recordErrors passes errors on to the node's problems, and returns them. It leaves out NMIs that may
+// come from a button, and the corrected errors of PCIe links, which are common.
+func recordErrors(record *health.HardwareErrors, all []nucleus.HardwareError) []nucleus.HardwareError {
+	for _, e := range all {
+		switch {
+		case e.MayBeButton(), e.Corrected() && (e.Old || e.Firmware.Part == cper.PCIe):
+		case e.Old:
+			record.BeforeStart(e.String())
+		case e.Corrected():
+			record.Corrected(e.String())
+		default:
+			record.Uncorrected(e.String())
+		}
+	}
+	return all
 }
 
 // logErrors logs errors, up to correctedLines of the corrected ones. It takes and returns the count

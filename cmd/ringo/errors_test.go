@@ -1,13 +1,32 @@
 package main
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/nucleus"
 )
+
+func TestRecordErrors(t *testing.T) {
+	const uncorrected = 1 << 61
+	severity := func(e nucleus.HardwareError) (s health.Severity) {
+		var record health.HardwareErrors
+		recordErrors(&record, slices.Repeat([]nucleus.HardwareError{e}, 20))
+		for _, p := range record.Problems() {
+			s = p.Severity
+		}
+		return s
+	}
+	require.Equal(t, health.Warning, severity(nucleus.HardwareError{}))
+	require.Equal(t, health.Critical, severity(nucleus.HardwareError{Status: uncorrected}))
+	require.Equal(t, health.Warning, severity(nucleus.HardwareError{Status: uncorrected, Old: true}))
+	require.Empty(t, severity(nucleus.HardwareError{Old: true}))
+	require.Empty(t, severity(nucleus.HardwareError{Platform: 3}), "an NMI without a reason")
+}
 
 // TestLogErrors: memory that fails all the time does not fill the log, and hides nothing.
 func TestLogErrors(t *testing.T) {

@@ -45,7 +45,7 @@ func main() {
 		os.Exit(1)
 	}
 	logLastBoot(n.Log, machine.fired())
-	every := logBootErrors(n.Log)
+	every := logBootErrors(n.Log, &n.HardwareErrors)
 	go persistLog(n.Log)
 	machine.startWatchdog(n.Log, opt.watchdog)
 	for _, p := range problems {
@@ -55,7 +55,7 @@ func main() {
 		n.Log.Errorf("VMs cannot run on this machine: %v", why)
 	}
 	machine.report(n.Log, silent)
-	go watchErrors(n.Log, every)
+	go watchErrors(n.Log, &n.HardwareErrors, every)
 	var settings bundle.Node
 	loaded, findKeys := false, keysOfBundle
 	if medium.Blank(bootBundle()) {

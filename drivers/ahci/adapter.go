@@ -36,6 +36,10 @@ type Disk struct {
 	Reset func() error
 
 	parkErr error
+
+	id                         []byte     // as in port
+	reading                    sync.Mutex // held by Health
+	noAttributes, noStatistics bool       // the disk has refused them
 }
 
 // Close implements block.Disk. The disk writes its cache and goes to standby.
@@ -150,7 +154,7 @@ func (a *adapter) start(p *port, name string) (*Disk, error) {
 		return nil, err
 	}
 	p.resume()
-	d := &Disk{Reset: p.io.Reset}
+	d := &Disk{Reset: p.io.Reset, id: p.id}
 	d.Disk = p.io.NewDisk(name, 0, info, func() {
 		d.parkErr = p.io.Shutdown(func() error { return p.park(info.Cache) })
 		a.closed()

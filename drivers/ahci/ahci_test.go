@@ -37,6 +37,8 @@ type fake struct {
 	cable   uint32    // PxSSTS when the port is spun up
 	ready   time.Time // the disk is busy and has no signature until then
 	history []byte    // commands, and comreset
+
+	smart *smartModel // nil: the disk has no SMART
 }
 
 const at = portBase + portBytes // port 1
@@ -179,7 +181,13 @@ func (f *fake) command(slot uint64) byte {
 		source = f.data[first*512 : (first+n)*512]
 	case ataIdentify:
 		source = f.identify()
-	case ataReadLog:
+	case ataSMART, ataReadLog:
+		if fis[2] == ataSMART || fis[4] != logQueuedErrors {
+			if source = f.answerSMART(fis); source == nil {
+				return aborted
+			}
+			break
+		}
 		f.refuses = false
 		source = append([]byte{f.log, 0, 0x51, 0x40}, make([]byte, 508)...)
 	case ataDataset:
@@ -222,6 +230,12 @@ func (f *fake) identify() []byte {
 	put(100, 2048)
 	put(106, 1<<14|1<<13|3)
 	put(169, 1)
+	if f.smart != nil {
+		put(82, 1)
+		put(84, 1<<5)
+		put(85, 1<<5|1)
+		put(217, 1)
+	}
 	if f.queue {
 		put(76, 1<<8)
 	}

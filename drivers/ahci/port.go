@@ -50,6 +50,7 @@ type port struct {
 	failed  uint32 // ended with an error
 	err     error  // that of failed
 	stopped bool
+	status  statusQuery
 }
 
 var (
@@ -91,6 +92,13 @@ func place(fis []byte, first uint64) {
 func (p *port) Fill(slot int, c *diskio.Command) {
 	p.queued &^= 1 << slot
 	p.alone &^= 1 << slot
+	if slot == p.status.slot {
+		p.status.data = nil
+	}
+	if c.Query != 0 {
+		p.fillQuery(slot, c)
+		return
+	}
 	first, count := c.Offset>>c.Shift, uint16(c.Length>>c.Shift)
 	switch c.Op {
 	case block.Flush:
@@ -188,6 +196,9 @@ func (p *port) Next() (slot int, err error, ok bool) {
 	if p.failed&bit != 0 {
 		p.failed &^= bit
 		return slot, p.err, true
+	}
+	if slot == p.status.slot && p.status.data != nil {
+		copy(p.status.data, p.block.Bytes[registerFISAt+5:][:2]) // LBA 23:8
 	}
 	return slot, nil, true
 }

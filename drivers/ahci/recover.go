@@ -86,7 +86,7 @@ func explain(ata, e byte) error {
 		what = block.ErrRange
 	case e&(1<<7) != 0: // interface CRC
 		return fmt.Errorf("%w: ATA error %#02x; %w", what, e, diskio.ErrAgain)
-	case e&(1<<2) != 0 && ata == ataDataset: // aborted
+	case e&(1<<2) != 0 && (ata == ataDataset || ata == ataSMART || ata == ataReadLog): // aborted
 		what = block.ErrUnsupported
 	}
 	return fmt.Errorf("%w: ATA error %#02x", what, e)

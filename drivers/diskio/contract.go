@@ -41,6 +41,9 @@ type Command struct {
 	Offset   uint64 // bytes, multiples of a sector
 	Length   uint64
 	Segments []Segment // of Read and Write; valid during Fill only
+	// Query is the code of Disk.Query, or 0. Its one segment is Data, which is valid until the command has ended.
+	Query uint8
+	Data  []byte
 }
 
 // Ring is one queue of a device. One goroutine at a time calls it, and none between Stop

@@ -106,6 +106,16 @@ func (c *Controller) Reset() error {
 	return c.reset(true)
 }
 
+// BetweenResets calls f while the device is in service and is not being reset.
+func (c *Controller) BetweenResets(f func() error) error {
+	c.resetting.Lock()
+	defer c.resetting.Unlock()
+	if c.dead.Load() || c.dev.Gone() {
+		return block.ErrGone
+	}
+	return f()
+}
+
 // Shutdown takes a controller whose disks are closed out of service. Unless the device has
 // gone, it calls last, which has the device to itself.
 func (c *Controller) Shutdown(last func() error) error {
@@ -202,16 +212,27 @@ func (q *queue) again(count bool) (over []*block.Request) {
 		if count {
 			s.tries++
 		}
+		if count && s.op.queryCode() != 0 {
+			s.tries = maxTries
+		}
 		if s.tries < maxTries && s.op.back == 0 {
 			q.send(i)
 			continue
 		}
-		if r := q.finish(i, fmt.Errorf("%w: no answer to a command that was sent %d times", block.ErrMedium, maxTries)); r != nil {
+		if r := q.finish(i, s.op.unanswered()); r != nil {
 			over = append(over, r)
 		}
 	}
 	q.settle()
 	return over
+}
+
+// unanswered is the error of an operation whose command is not sent again after a reset.
+func (o *operation) unanswered() error {
+	if o.queryCode() != 0 {
+		return fmt.Errorf("%w: no answer to a query", block.ErrMedium)
+	}
+	return fmt.Errorf("%w: no answer to a command that was sent %d times", block.ErrMedium, maxTries)
 }
 
 // die ends everything: the device has gone, or does not come back.

@@ -99,6 +99,9 @@ func (q *queue) issue(o *operation) bool {
 
 // fill makes the next command of an operation.
 func (q *queue) fill(id int, o *operation) bool {
+	if o.queryCode() != 0 {
+		return q.fillQuery(id, o)
+	}
 	r := o.r
 	c := &q.cmd
 	*c = Command{

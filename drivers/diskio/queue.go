@@ -128,13 +128,14 @@ func (q *queue) finish(id int, err error) *block.Request {
 	s := &q.slots[id]
 	o := s.op
 	if err != nil {
-		if errors.Is(err, ErrBusy) && o.back == 0 && q.postpone(s) {
+		repeat := o.back == 0 && (o.queryCode() == 0 || !s.aborted)
+		if errors.Is(err, ErrBusy) && repeat && q.postpone(s) {
 			return nil
 		}
 		if !s.exposed {
 			s.tries++
 		}
-		if errors.Is(err, ErrAgain) && s.tries < maxTries && o.back == 0 {
+		if errors.Is(err, ErrAgain) && s.tries < maxTries && repeat {
 			s.aborted = false
 			q.send(id)
 			return nil

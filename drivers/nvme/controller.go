@@ -29,6 +29,7 @@ type Controller struct {
 	atomic   uint32 // sectors that are written whole or not at all when power fails (AWUPF)
 
 	admin   admin
+	smart   smartReader
 	virtual virtualization
 	rings   []*ring
 	io      *diskio.Controller
@@ -218,6 +219,8 @@ func (c *Controller) closed() {
 	if c.open.Add(-1) != 0 {
 		return
 	}
+	c.smart.Lock()
+	defer c.smart.Unlock()
 	if !c.dev.Gone() {
 		c.regs.Store32(regCC, c.regs.Load32(regCC)|ccShutdown)
 		_ = c.await(cstsMask, cstsStopped)

@@ -14,6 +14,7 @@ import (
 // Disk is a namespace.
 type Disk struct {
 	*diskio.Disk
+	controller *Controller
 }
 
 // Namespace is the disk's number, from 1.
@@ -53,7 +54,7 @@ func (c *Controller) findDisks(all block.Info, last uint32) error {
 			continue
 		}
 		name := fmt.Sprintf("%v namespace %d", c.dev.Address, id)
-		c.disks = append(c.disks, &Disk{c.io.NewDisk(name, id, info, c.closed)})
+		c.disks = append(c.disks, &Disk{c.io.NewDisk(name, id, info, c.closed), c})
 	}
 	return nil
 }

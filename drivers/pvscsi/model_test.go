@@ -163,7 +163,7 @@ func (m *model) kick(readsAndWrites bool) {
 			panic("context, tag, bus or doorbell")
 		}
 		var host uint16
-		if rw && len(m.hostStatus) > 0 {
+		if (rw || r[40] == 0x4d) && len(m.hostStatus) > 0 {
 			host, m.hostStatus = m.hostStatus[0], m.hostStatus[1:]
 		}
 		switch {

@@ -59,6 +59,8 @@ type Disk struct {
 	*diskio.Disk
 	// Reset resets the adapter. Requests notice nothing but time.
 	Reset func() error
+
+	lostWrite atomic.Bool // see Health
 }
 
 // Open scans the adapter and returns its disks, by target and LUN. An error that comes with disks
@@ -79,7 +81,7 @@ func (a *Adapter) Open(irqs []pci.Interrupt, acknowledge func()) ([]*Disk, error
 	var disks []*Disk
 	for _, u := range units {
 		name := fmt.Sprintf("%v %v", a.PCI.Address, u.Address)
-		disks = append(disks, &Disk{a.io.NewDisk(name, uint32(u.Target)<<16|uint32(u.LUN), u.Info, a.closed), a.io.Reset})
+		disks = append(disks, &Disk{Disk: a.io.NewDisk(name, uint32(u.Target)<<16|uint32(u.LUN), u.Info, a.closed), Reset: a.io.Reset})
 	}
 	a.open.Store(int32(len(disks)))
 	a.io.Attend(irqs, acknowledge)
@@ -162,6 +164,11 @@ type ring struct {
 // Fill implements diskio.Ring.
 func (r *ring) Fill(slot int, c *diskio.Command) {
 	unit := Address{uint8(c.Unit >> 16), uint16(c.Unit)}
+	if c.Query != 0 {
+		r.request = Request{Address: unit, CDB: LogSense(c.Query &^ queryLog), Data: c.Segments, In: true}
+		r.Prepare(slot, &r.request)
+		return
+	}
 	c.Unmap = c.Unmap && r.unmappedZero[unit]
 	r.request = Request{Address: unit, CDB: Encode(c), In: c.Op == block.Read}
 	switch c.Op {

@@ -58,6 +58,9 @@ var (
 	ErrStandby       = fmt.Errorf("the target port is in standby or unavailable; %w", diskio.ErrAgain)
 )
 
+// errDeferred is part of the error of a command that learns of an earlier write's failure.
+var errDeferred = errors.New("deferred")
+
 // ErrNoTarget is an adapter's error for a command to an address without a device.
 var ErrNoTarget = fmt.Errorf("%w: no SCSI target at this address", block.ErrGone)
 
@@ -86,7 +89,7 @@ func Result(cdb *CDB, status byte, data []byte) error {
 	case s.deferred && s.key == keyRecovered: // this command was not executed
 		return fmt.Errorf("%w: deferred %v; %w", block.ErrMedium, s, diskio.ErrAgain)
 	case s.deferred: // an earlier write is lost, which a retry would hide
-		return fmt.Errorf("%w: deferred %v", block.ErrMedium, s)
+		return fmt.Errorf("%w: %w %v", block.ErrMedium, errDeferred, s)
 	case s.key == keyRecovered:
 		return nil
 	case cdb[0] == opTestUnitReady && s.key == keyHardwareError:

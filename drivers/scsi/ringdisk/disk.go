@@ -97,7 +97,8 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	d.dispatch()
 }
 
-func (d *Disk) refuse(r *block.Request) error {
+// unavailable says why the disk takes no request, if so.
+func (d *Disk) unavailable() error {
 	switch {
 	case d.closed:
 		return block.ErrGone
@@ -105,7 +106,15 @@ func (d *Disk) refuse(r *block.Request) error {
 		return errClaimed
 	case d.expired:
 		return d.errNoPath()
-	case r.Op == block.Discard && !d.unit.Discard, r.Op == block.WriteZeroes && !d.unit.Zeroes:
+	}
+	return nil
+}
+
+func (d *Disk) refuse(r *block.Request) error {
+	if err := d.unavailable(); err != nil {
+		return err
+	}
+	if r.Op == block.Discard && !d.unit.Discard || r.Op == block.WriteZeroes && !d.unit.Zeroes {
 		return block.ErrUnsupported
 	}
 	return d.unit.Check(r)

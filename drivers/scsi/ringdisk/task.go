@@ -78,6 +78,10 @@ func (t *task) prepare(p *path) {
 	b := diskio.Command{Op: r.Op, FUA: t.forced() && d.unit.FUA, Unmap: r.Unmap && d.unit.UnmappedZero, Shift: d.shift, Offset: r.Offset + t.finished}
 	c.Request = scsiring.Request{Op: scsiring.OpDataOut, Path: p.ID, Timeout: commandTimeout}
 	c.Pieces, c.Skip = t.own[:], 0
+	if t.readsLog() {
+		t.prepareLogSense()
+		return
+	}
 	switch t.flushing = r.Op == block.Flush || t.finished == r.Length; {
 	case t.flushing:
 		b.Op, t.written = block.Flush, d.written
@@ -110,7 +114,7 @@ func (t *task) done() {
 	d, c := t.disk, &t.command
 	err := result((*scsi.CDB)(&c.CDB), &c.Reply)
 	d.mu.Lock()
-	if err == nil && c.Reply.Residual != 0 && t.request.Op <= block.Write {
+	if err == nil && c.Reply.Residual != 0 && t.request.Op <= block.Write && !t.readsLog() {
 		err = fmt.Errorf("%w: %d of %d bytes were not transferred; %w", block.ErrMedium, c.Reply.Residual, c.Length, diskio.ErrAgain)
 	}
 	if d.sent--; d.sent == 0 {
@@ -203,12 +207,14 @@ func (t *task) retry(err error) bool {
 	switch {
 	case e.Changed:
 		t.path.fail(err)
+	case t.readsLog() && errors.Is(err, errAdapter):
+		return false // this must not cost the disk its path
 	case errors.Is(err, errPath), errors.Is(err, block.ErrGone), errors.Is(err, scsi.ErrStopped), errors.Is(err, scsi.ErrStandby):
 		if t.command.Reply.Outcome == scsiring.Lost && t.command.Op == scsiring.OpDataOut {
 			d.lostWith = t.path
 		}
 		t.path.fail(err)
-		return within(&t.lostSince, lossLimit)
+		return !t.readsLog() && within(&t.lostSince, lossLimit)
 	case errors.Is(err, diskio.ErrBusy):
 		return within(&t.busySince, busyLimit)
 	case errors.Is(err, errAdapter):

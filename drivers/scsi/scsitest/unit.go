@@ -37,14 +37,15 @@ type Unit struct {
 	Protected  bool
 	NoCaching  bool // it has no caching mode page
 	NoMedium   bool
-	Stopped    bool      // until START STOP UNIT
-	ReadyAt    time.Time // it is becoming ready until then
-	Rejects    []byte    // operation codes that it does not implement
-	Faults     []Reply   // of the next commands other than INQUIRY and REPORT LUNS
-	Count      [256]int  // commands received, by operation code
-	VPDs       int       // requests for vital product data
-	SameUnmaps int       // WRITE SAME commands that have unmapped sectors
-	Dirty      bool      // its cache has writes
+	Stopped    bool            // until START STOP UNIT
+	ReadyAt    time.Time       // it is becoming ready until then
+	Rejects    []byte          // operation codes that it does not implement
+	Faults     []Reply         // of the next commands other than INQUIRY and REPORT LUNS
+	Count      [256]int        // commands received, by operation code
+	VPDs       int             // requests for vital product data
+	SameUnmaps int             // WRITE SAME commands that have unmapped sectors
+	Dirty      bool            // its cache has writes
+	Logs       map[byte][]byte // the parameters of log pages; nil: it has no LOG SENSE
 
 	mu     sync.Mutex
 	stored map[uint64][]byte
@@ -53,6 +54,11 @@ type Unit struct {
 // NewDisk returns a disk that has just been powered on.
 func NewDisk(sector int, sectors uint64) *Unit {
 	return &Unit{Sector: sector, Sectors: sectors, Faults: []Reply{Check(6, 0x29, 0)}, stored: map[uint64][]byte{}}
+}
+
+// HealthLogs are the Logs of an SSD with an informational exception, and a percentage of its endurance used.
+func HealthLogs(asc, ascq, wear byte) map[byte][]byte {
+	return map[byte][]byte{0: {0, 0x11, 0x2f}, 0x11: {0, 1, 3, 4, 7: wear}, 0x2f: {0, 0, 3, 4, asc, ascq, 35, 60}}
 }
 
 // With calls f while the unit executes no command.
@@ -134,6 +140,10 @@ func (u *Unit) access(cdb, out []byte) Reply {
 		return Reply{}
 	case 0x1a:
 		return u.modeSense(cdb)
+	case 0x4d:
+		if page, ok := u.Logs[cdb[2]&0x3f]; ok && cdb[2]>>6 == 1 {
+			return data(append([]byte{cdb[2] & 0x3f, 3: byte(len(page))}, page...), int(be.Uint16(cdb[7:])))
+		}
 	case 0x25:
 		return Reply{Data: be.AppendUint32(be.AppendUint32(nil, uint32(min(u.Sectors-1, 1<<32-1))), uint32(u.Sector))}
 	case 0x9e:
