@@ -38,6 +38,16 @@ func (m *Manager) checkNoTest(name string) error {
 	return nil
 }
 
+// abandonTest is checkNoTest for a promotion or a removal. A test whose node is lost does not prevent those,
+// since it has copies of the volumes, and cannot be ended.
+func (m *Manager) abandonTest(ctx context.Context, name string) (notes []string, err error) {
+	node := m.TestNode(name)
+	if node == "" || node == m.env.Self || m.env.Answers(ctx, node) {
+		return nil, m.checkNoTest(name)
+	}
+	return []string{fmt.Sprintf("node %s does not answer, and keeps the VM %s%s of the failover test; delete that and its volumes when the node is back", node, name, testSuffix)}, ctx.Err()
+}
+
 // Test begins a task that starts a VM on copies of a replica's volumes. The syncs go on beside that VM.
 func (m *Manager) Test(user, name string, o v1.TestReplica) (*task.Task, error) {
 	if o.Network != "" && !slices.Contains(m.networks(), o.Network) {

@@ -278,14 +278,14 @@ func (m *Manager) Remove(ctx context.Context, name string) (done v1.Applied, err
 	defer end()
 	d, err := m.find(name)
 	if err == nil {
-		err = m.checkNoTest(name)
+		done.Warnings, err = m.abandonTest(ctx, name)
 	}
 	if err != nil {
 		return done, err
 	}
 	promoted := false
 	if m.runner(d) != m.env.Self || !m.hasPool(d.Pool) {
-		done.Warnings = []string{fmt.Sprintf("its volumes, with %s in their names, stay in the pool %s of node %s, which cannot be reached", d.ID, d.Pool, d.Node)}
+		done.Warnings = append(done.Warnings, fmt.Sprintf("its volumes, with %s in their names, stay in the pool %s of node %s, which cannot be reached", d.ID, d.Pool, d.Node))
 	} else if promoted, err = m.discard(d); err != nil {
 		return done, err
 	}
@@ -315,6 +315,9 @@ func (m *Manager) release(ctx context.Context, d *definition) error {
 func (m *Manager) forget(ctx context.Context, name string) (warnings []string) {
 	defer m.env.Events.Changed("replicas")
 	m.statuses.DeleteLater(name)
+	if m.TestNode(name) != "" {
+		m.tests.DeleteLater(name)
+	}
 	return m.definitions.Delete(context.WithoutCancel(ctx), name)
 }
 

@@ -55,6 +55,7 @@ func (h *held) plan(x *instant, name string, volumes []string, networks map[stri
 		remove(disks[k.Number], "image", "device", "san", "ram", "multi-writer", "format")
 		set(disks[k.Number], "volume", volumes[i])
 	}
+	p.dropBackups(get(top, "disks"))
 	allowed := p.connect(top, x.MACs, networks, h.networks())
 	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
 	if err != nil {
@@ -74,6 +75,24 @@ func (p *plan) dropResources(top *yaml.Node) {
 		if len(drive.Content) > 0 {
 			drive.Content = nil
 			p.note("CD drive %d is empty", i)
+		}
+	}
+}
+
+// dropBackups takes out the attached backups, whose names would be looked up in this node's targets. One that
+// other disks follow leaves an empty disk, so that those keep their numbers.
+func (p *plan) dropBackups(disks *yaml.Node) {
+	for i, k := range slices.Backward(disks.Content) {
+		if get(k, "backup").Kind == 0 {
+			continue
+		}
+		if i == len(disks.Content)-1 {
+			disks.Content = disks.Content[:i]
+			p.note("disk %d, a backup, is left out", i)
+		} else {
+			k.Content = nil
+			set(k, "ram", "64K")
+			p.note("disk %d, a backup, is an empty RAM disk", i)
 		}
 	}
 }
@@ -137,7 +156,7 @@ func (h *held) verify(p *plan, x *instant, volumes, networks []string) error {
 	}
 	refuse := func(what string) error { return fault.New(fault.Conflict, "the source's definition "+what, "") }
 	for i, k := range d.Disks {
-		if k.Volume != want[i] || k.SAN != "" || k.Device != "" || k.Volume != "" && k.Format == bundle.FormatQcow2 {
+		if k.Volume != want[i] || k.Volume == "" && k.RAM == 0 && k.Image == "" || k.Volume != "" && k.Format == bundle.FormatQcow2 {
 			return refuse(fmt.Sprintf("has a disk %d that the source has not sent", i))
 		}
 	}

@@ -22,7 +22,8 @@ func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, e
 		return nil, fault.Field("force", "it is only for an unplanned promotion")
 	}
 	return m.start(user, name, "promote", interrupting, func(ctx context.Context, d *definition, t *task.Task) error {
-		if err := m.checkNoTest(name); err != nil {
+		abandoned, err := m.abandonTest(ctx, name)
+		if err != nil {
 			return err
 		}
 		h, err := m.hold(d)
@@ -36,7 +37,7 @@ func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, e
 		}
 		defer h.unlock()
 		notes, err := h.promote(ctx, p, t.Progress)
-		t.SetResult(notes...)
+		t.SetResult(append(notes, abandoned...)...)
 		return err
 	})
 }

@@ -183,12 +183,28 @@ func (m *Manager) demote(ctx context.Context, d *definition, seed *instant) (not
 // replaceVM deletes the VM whose volumes an instant has.
 func (h *held) replaceVM(ctx context.Context, seed *instant) (notes []string, err error) {
 	if notes, err = h.keepDiverged(seed); err == nil {
+		notes = append(notes, h.noteSnapshots()...)
 		err = h.env.DeleteVM(ctx, h.Name)
 	}
 	if err == nil && !seed.BaseOnly {
 		h.setStatus(h.definition, v1.ReplicaStatus{Taken: seed.Taken, Size: seed.size()})
 	}
 	return notes, err
+}
+
+// noteSnapshots names the snapshots that outlive the VM. They take more space with each sync.
+func (h *held) noteSnapshots() []string {
+	all, _ := h.env.Node.Snapshots.List(h.Name) // the note is only advice
+	var names []string
+	for _, s := range all {
+		if !strings.HasPrefix(s.Name, v1.BackupSnapshot) {
+			names = append(names, s.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the snapshots of the VM (%s) stay in the pool; after a promotion here, ringoctl snapshot adopt gives them back", strings.Join(names, ", "))}
 }
 
 // keepDiverged makes a snapshot of each volume that was written after the promoted instant.
@@ -198,7 +214,7 @@ func (h *held) keepDiverged(seed *instant) (notes []string, err error) {
 		if err != nil {
 			return notes, err
 		}
-		suffix := "@diverged-" + time.Now().UTC().Format("20060102") + "-" + random(4)
+		suffix := divergedMark + time.Now().UTC().Format("20060102") + "-" + random(4)
 		kept := name + suffix
 		if !h.isShared(k.Volume) && pool.CheckName(kept) != nil {
 			kept = fmt.Sprintf("%.30s-%d%s", name, k.Number, suffix)

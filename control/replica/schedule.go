@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/v1"
@@ -19,6 +20,8 @@ const (
 	retryTime = time.Minute
 	// maxScheduled is how many scheduled syncs run at once on a node.
 	maxScheduled = 4
+	// maxFirst of them may be first syncs, which can take days. The other replicas must not age meanwhile.
+	maxFirst = 3
 )
 
 // slot serializes this node's operations on a replica.
@@ -108,29 +111,65 @@ func (m *Manager) lockFailure(name string) (when time.Time, text string) {
 
 // Run syncs the replicas of this node when they are due, until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	places := make(chan struct{}, maxScheduled)
-	for wait.Sleep(ctx, tick) {
+	s := &scheduler{Manager: m, places: make(chan struct{}, maxScheduled)}
+	defer s.running.Wait()
+	for wait.Sleep(ctx, tick); ctx.Err() == nil; {
 		m.askMembers(ctx)
-		list := m.List()
-		slices.SortStableFunc(list, func(a, b v1.Replica) int { return a.Tried.Compare(b.Tried) })
-		for _, r := range list {
-			if r.Node != m.env.Self || !isDue(&r) || m.isBusy(r.Name) || len(places) == maxScheduled {
-				continue
-			}
-			end, err := m.begin(ctx, r.Name, waiting)
-			if err != nil {
-				return
-			}
-			places <- struct{}{}
-			running.Go(func() {
-				defer func() { <-places }()
-				defer end()
-				m.syncScheduled(ctx, r.Name)
-			})
+		round, cancel := context.WithTimeout(ctx, tick)
+		s.startDue(ctx, round.Done())
+		<-round.Done()
+		cancel()
+	}
+}
+
+// scheduler is the state of Run.
+type scheduler struct {
+	*Manager
+	places  chan struct{} // has a token for each running sync
+	first   atomic.Int32  // those of them whose replicas have no complete copy
+	running sync.WaitGroup
+}
+
+// startDue starts the syncs that are due as places become free, the longest waiting first, until the round ends.
+func (s *scheduler) startDue(ctx context.Context, round <-chan struct{}) {
+	list := s.List()
+	slices.SortStableFunc(list, func(a, b v1.Replica) int { return a.Tried.Compare(b.Tried) })
+	for _, r := range list {
+		if r.Node != s.env.Self || !isDue(&r) {
+			continue
+		}
+		select {
+		case s.places <- struct{}{}:
+		case <-round:
+			return
+		}
+		if !s.launch(ctx, r.Name, r.Age == nil) {
+			<-s.places
 		}
 	}
+}
+
+// launch begins a sync that has a place, and reports whether it has.
+func (s *scheduler) launch(ctx context.Context, name string, first bool) bool {
+	if s.isBusy(name) || first && s.first.Load() == maxFirst {
+		return false
+	}
+	end, err := s.begin(ctx, name, waiting)
+	if err != nil {
+		return false
+	}
+	if first {
+		s.first.Add(1)
+	}
+	s.running.Go(func() {
+		defer func() { <-s.places }()
+		if first {
+			defer s.first.Add(-1)
+		}
+		defer end()
+		s.syncScheduled(ctx, name)
+	})
+	return true
 }
 
 func isDue(r *v1.Replica) bool {

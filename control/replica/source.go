@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +18,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/outbound"
+	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
 	"ringo/node/log"
 	"ringo/storage/sparse"
@@ -152,7 +152,7 @@ func (s *source) send(ctx context.Context, method, path string, in any) (io.Read
 	}
 	defer a.Body.Close()
 	var e v1.Error
-	_ = json.NewDecoder(io.LimitReader(a.Body, maxAnswer)).Decode(&e) // the status is enough
+	_ = decode(a.Body, &e) // the status is enough
 	if strings.Contains(e.Found, "nothing at this path") {
 		e.Found = "it runs a version of Ringo without replication"
 	}
@@ -170,10 +170,19 @@ func (s *source) call(ctx context.Context, method, path string, in, out any) err
 	if out == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(out); err != nil {
+	if err := decode(body, out); err != nil {
 		return errors.New("the source's answer cannot be read: " + s.quote(err.Error()))
 	}
 	return nil
+}
+
+// decode reads an answer. It bounds the values too, since each costs far more memory than its text.
+func decode(body io.Reader, out any) error {
+	text, err := io.ReadAll(io.LimitReader(body, maxAnswer))
+	if err != nil {
+		return err
+	}
+	return jsonscan.Unmarshal(text, limits.JSONValues, out)
 }
 
 func (s *source) bases(ctx context.Context, b v1.ExportBases) (x v1.ExportSource, err error) {

@@ -23,7 +23,11 @@ import (
 //	DISK@replica+ID.*        their snapshots
 //	NAME-ID-test-N           the disks of its failover test
 
-const lockSize = 4096
+const (
+	lockSize = 4096
+	// divergedMark is in the names of the snapshots with what a VM has written after it was promoted elsewhere.
+	divergedMark = "@diverged-"
+)
 
 func (d *definition) lockName() string     { return "replica-" + d.ID }
 func (d *definition) diskPrefix() string   { return fmt.Sprintf("%.24s-%s-", d.Name, d.ID) }
@@ -275,6 +279,10 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 		if needed[full] || isDisk && h.checkUnused(context.Background(), full) != nil {
 			continue
 		}
+		if isDisk && h.hasDiverged(full) {
+			h.env.Node.Log.Warnf("replica %s: the volume %s is no part of it any more, and stays for its diverged snapshot", h.Name, full)
+			continue
+		}
 		p, name, err := h.env.Node.Pools.Volume(full)
 		if err = cmp.Or(err, h.confirm()); err == nil && isDisk {
 			err = p.MoveToTrash(name)
@@ -286,6 +294,13 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 		}
 	}
 	return nil
+}
+
+// hasDiverged reports whether a snapshot that a reversal has kept would go to the trash with a volume, as
+// those in a cluster pool do.
+func (m *Manager) hasDiverged(full string) bool {
+	p, name, err := m.env.Node.Pools.Volume(full)
+	return err == nil && m.isShared(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return strings.HasPrefix(v.Name, name+divergedMark) })
 }
 
 // dissolve deletes the lock, after which no sync begins, and then the snapshots and manifests.

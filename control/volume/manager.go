@@ -61,6 +61,9 @@ func (m *Manager) Create(full string, size uint64, copies int) error {
 
 // Resize changes a volume's size. A shrink leaves a copy in the trash.
 func (m *Manager) Resize(full string, size uint64, pre version.Precondition) error {
+	if err := m.checkNoReplica(full); err != nil {
+		return err
+	}
 	return m.change(full, pre, func(p storage.Store, name string) error { return p.ResizeKeeping(name, size) })
 }
 
@@ -71,13 +74,21 @@ func (m *Manager) SetReplicas(replicaOf func(full string) string) {
 	m.replicaOf = replicaOf
 }
 
-// Delete moves a volume to the trash.
-func (m *Manager) Delete(full string, pre version.Precondition) error {
+// checkNoReplica refuses a change that would keep a replica from being synced or promoted.
+func (m *Manager) checkNoReplica(full string) error {
 	m.mu.Lock()
 	replicaOf := m.replicaOf
 	m.mu.Unlock()
 	if replicaOf != nil && replicaOf(full) != "" {
 		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replicaOf(full), "ringoctl replica remove deletes all of that")
+	}
+	return nil
+}
+
+// Delete moves a volume to the trash.
+func (m *Manager) Delete(full string, pre version.Precondition) error {
+	if err := m.checkNoReplica(full); err != nil {
+		return err
 	}
 	if err := m.node.Snapshots.CheckDeleteVolume(full); err != nil {
 		return err
@@ -92,6 +103,9 @@ func (m *Manager) SetCopies(full string, copies int, pre version.Precondition) e
 
 // MakeTemplate makes a volume of a cluster pool permanently read-only.
 func (m *Manager) MakeTemplate(full string, pre version.Precondition) error {
+	if err := m.checkNoReplica(full); err != nil {
+		return err
+	}
 	return m.changeShared(full, "templates", pre, (*clusterpool.Pool).Seal)
 }
 

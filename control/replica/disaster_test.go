@@ -1,0 +1,200 @@
+package replica_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/storage/block"
+	"ringo/testkit/tier"
+)
+
+// failOver promotes the replica of a lost source whose VM goes on writing, and stops that VM.
+func failOver(a, b *side) (diverged state) {
+	b.t.Helper()
+	a.write(0, 0, 3*page)
+	a.write(1, 0, page)
+	diverged = a.state("db")
+	a.act(v1.ActionStop)
+	_, err := b.promote(v1.PromoteReplica{Unplanned: true})
+	require.NoError(b.t, err)
+	b.act(v1.ActionStart)
+	return diverged
+}
+
+func (s *side) diverged() (all []string) {
+	for _, volume := range s.volumes() {
+		if strings.Contains(volume, "@diverged-") {
+			all = append(all, volume)
+		}
+	}
+	return all
+}
+
+func TestPromotionDoesNotWaitForALostFailoverTest(t *testing.T) {
+	tier.Long(t)
+	twoSides(t, true, func(t *testing.T, source, standby *side) {
+		standby.add()
+		_, err := standby.finish(standby.c.Replicas().Test(t.Context(), "db", v1.TestReplica{}))
+		require.NoError(t, err)
+		standby.lose(standby.nodeOf("db-test"))
+		standby.link.down.Store(true)
+		time.Sleep(2 * time.Minute)
+		notes, err := standby.promote(v1.PromoteReplica{Unplanned: true})
+		require.NoError(t, err)
+		require.Contains(t, notes, "db-test")
+		standby.act(v1.ActionStart)
+		require.True(t, source.state("db").equal(standby.state("db")))
+	})
+}
+
+func TestDivergedDataOutliveTheirDisk(t *testing.T) {
+	tier.Long(t)
+	eachSize(t, func(t *testing.T, a, b *side) {
+		b.add()
+		failOver(a, b)
+		_, err := a.reverse(false)
+		require.NoError(t, err)
+		kept := a.diverged()
+		require.Len(t, kept, 2)
+		b.act(v1.ActionStop)
+		_, err = b.c.VMs().Patch(t.Context(), "db", client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditRemove, Key: "disks[1]"}}})
+		require.NoError(t, err)
+		b.act(v1.ActionStart)
+		a.requireCurrent()
+		require.Equal(t, kept, a.diverged(), "after the source has dropped a disk")
+		_, err = a.c.Replicas().Remove(t.Context(), "db")
+		require.NoError(t, err)
+		require.Equal(t, kept, a.diverged(), "after the replica's removal")
+	})
+}
+
+func TestReversalOfAVMWithSnapshots(t *testing.T) {
+	tier.Long(t)
+	eachSize(t, func(t *testing.T, a, b *side) {
+		b.add()
+		_, err := a.finish(a.c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "old", DisksOnly: true}))
+		require.NoError(t, err)
+		failOver(a, b)
+		notes, err := a.reverse(false)
+		require.NoError(t, err)
+		require.Contains(t, notes, "snapshots of the VM (old)")
+		b.write(0, 0, page)
+		require.Empty(t, a.requireCurrent())
+		want := b.state("db")
+		b.act(v1.ActionStop)
+		_, err = a.promote(v1.PromoteReplica{})
+		require.NoError(t, err)
+		a.act(v1.ActionStart)
+		require.True(t, want.equal(a.state("db")))
+		require.NoError(t, a.c.Snapshots().Adopt(t.Context(), "db"))
+		require.True(t, slices.ContainsFunc(a.snapshots(), func(s v1.Snapshot) bool { return s.Name == "old" }))
+	})
+}
+
+func TestHistoryOfTheSourceIsRewritten(t *testing.T) {
+	tier.Long(t)
+	eachSize(t, func(t *testing.T, source, standby *side) {
+		ctx := t.Context()
+		_, err := source.finish(source.c.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "old", DisksOnly: true}))
+		require.NoError(t, err)
+		source.write(0, 700<<10, 200<<10)
+		require.NoError(t, source.c.Volumes().Resize(ctx, source.pool+"/db-1", client.Any, 512<<10))
+		time.Sleep(time.Second)
+		source.write(1, 300<<10, 100<<10)
+		standby.add()
+
+		source.act(v1.ActionStop)
+		_, err = source.finish(source.c.Snapshots().Revert(ctx, "db", "old"))
+		require.NoError(t, err)
+		require.NoError(t, source.c.Volumes().Resize(ctx, source.pool+"/db-1", client.Any, 512<<10))
+		source.act(v1.ActionStart)
+		standby.requireCurrent()
+
+		source.act(v1.ActionStop)
+		_, err = source.finish(source.c.Snapshots().Revert(ctx, "db", "old"))
+		require.NoError(t, err)
+		source.act(v1.ActionStart)
+		standby.requireCurrent()
+		require.NoError(t, source.c.Snapshots().Delete(ctx, "db", "old"))
+
+		// Another volume takes the name of a disk's.
+		source.patch(func(text string) string { return strings.Replace(text, "volume: "+source.pool+"/db-1", "ram: 64K", 1) })
+		require.NoError(t, source.c.Volumes().Delete(ctx, source.pool+"/db-1", client.Any))
+		require.NoError(t, source.c.Volumes().Create(ctx, source.pool+"/db-1", 256<<10))
+		source.patch(func(text string) string { return strings.Replace(text, "ram: 64K", "volume: "+source.pool+"/db-1", 1) })
+		source.write(1, 0, page)
+		standby.requireCurrent()
+	})
+}
+
+func TestPromotionInAFullPool(t *testing.T) {
+	tier.Long(t)
+	twoSides(t, false, func(t *testing.T, source, standby *side) {
+		standby.add()
+		want := source.state("db")
+		require.NoError(t, source.c.Volumes().Resize(t.Context(), "main/db-0", client.Any, 64<<20))
+		time.Sleep(time.Second)
+		standby.ballast(8 << 20)
+		source.write(0, 0, 10<<20)
+		_, err := standby.trySync()
+		require.Error(t, err)
+		standby.link.down.Store(true)
+		_, err = standby.promote(v1.PromoteReplica{Unplanned: true})
+		require.NoError(t, err)
+		standby.act(v1.ActionStart)
+		require.True(t, want.equal(standby.state("db")))
+		standby.write(0, 0, 1<<20) // the interrupted sync has given its space back
+	})
+}
+
+// ballast takes space of a single node's pool.
+func (s *side) ballast(n uint64) {
+	p, name, err := s.nodes[0].Node.Pools.Volume("main/ballast")
+	require.NoError(s.t, err)
+	require.NoError(s.t, p.Create(name, n))
+	d, err := p.Volume(name)
+	require.NoError(s.t, err)
+	require.NoError(s.t, block.WriteAt(d, bytes.Repeat([]byte{1}, int(n)), 0))
+	require.NoError(s.t, d.Close())
+}
+
+// A disk of "ringoctl backup attach" would name a backup of the standby.
+func TestAttachedBackupsAreLeftOut(t *testing.T) {
+	twoSides(t, false, func(t *testing.T, a, b *side) {
+		const attached = ", {backup: s3/payroll/20260101T000000Z/0, size: 1M}"
+		b.add()
+		a.act(v1.ActionStop)
+		text := strings.NewReplacer("db-0}", "db-0}"+attached, "db-1}", "db-1}"+attached).Replace(fmt.Sprintf(definition, "main"))
+		require.NoError(t, a.c.VMs().SetText(t.Context(), "db", client.Any, text))
+		notes, err := b.promote(v1.PromoteReplica{})
+		require.NoError(t, err)
+		got, err := b.c.VMs().Text(t.Context(), "db")
+		require.NoError(t, err)
+		require.NotContains(t, got.Text, "payroll")
+		require.Contains(t, notes, "disk 3, a backup, is left out")
+		b.act(v1.ActionStart)
+		require.Len(t, b.state("db").disks, 3)
+		_, err = a.reverse(false)
+		require.NoError(t, err)
+		require.Empty(t, a.requireCurrent(), "the way back is incremental")
+	})
+}
+
+func TestVolumesOfAReplicaCannotBeChanged(t *testing.T) {
+	tier.Long(t)
+	twoSides(t, true, func(t *testing.T, _, standby *side) {
+		standby.add()
+		for _, volume := range standby.volumes() {
+			require.ErrorContains(t, standby.c.Volumes().MakeTemplate(t.Context(), volume, client.Any), "belongs to the replica db")
+			require.ErrorContains(t, standby.c.Volumes().Resize(t.Context(), volume, client.Any, 2<<20), "belongs to the replica db")
+		}
+	})
+}
