@@ -107,6 +107,7 @@ func New(c Config) *Control {
 	}
 	x.Host.shutdown = x.Shutdown
 	x.Exports = &Exports{env: e}
+	x.VMs.exports = x.Exports
 	e.node.OnClose(x.Exports.closeAll)
 	x.Restores = &Restores{settings: x.Settings}
 	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}

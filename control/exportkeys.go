@@ -66,6 +66,17 @@ func (s *Exports) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 	return x, err
 }
 
+// yield ends the exports of standbys that keep a VM from starting. Their syncs fail, and are repeated.
+func (s *Exports) yield(vmName string) {
+	for {
+		e := s.find(func(e *export) bool { return e.keyed && e.Holds && e.VM.Name == vmName })
+		if e == nil {
+			return
+		}
+		_ = s.end(e) // nobody waits for its result
+	}
+}
+
 // isRunning reports whether a VM is on here, or is an HA VM that is on anywhere or should be.
 func (e *env) isRunning(name string) bool {
 	v, err := e.node.VMs.Find(name)

@@ -42,6 +42,7 @@ type Exports struct {
 type export struct {
 	*snapshot.Export
 	owner string
+	keyed bool // it is a standby's
 	idle  *time.Timer
 	// turn holds a token while the disks are read, and for good once the export has ended.
 	turn  chan struct{}
@@ -78,7 +79,7 @@ func (s *Exports) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	s.describe(x)
-	e := &export{Export: x, owner: n.Owner, turn: make(chan struct{}, 1), ended: make(chan struct{})}
+	e := &export{Export: x, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1), ended: make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.idle = time.AfterFunc(exportIdle, func() { _ = s.end(e) })

@@ -17,6 +17,7 @@ import (
 // VMs describes the node's VMs, and applies actions to them.
 type VMs struct {
 	*env
+	exports *Exports
 	meter   *load.Meter
 	ha      *HA
 	backups *backupjob.Scheduler
@@ -79,6 +80,9 @@ func (s *VMs) Act(ctx context.Context, u User, name, action string, pre version.
 	}
 	if err := pre.Check(s.describe(v).Version); err != nil {
 		return v1.VM{}, err
+	}
+	if action == v1.ActionStart {
+		s.exports.yield(name)
 	}
 	if v.IsHA() && action == v1.ActionStop {
 		err = s.ha.setRunning(ctx, u, name, false)

@@ -198,3 +198,22 @@ func TestVolumesOfAReplicaCannotBeChanged(t *testing.T) {
 		}
 	})
 }
+
+// A stopped VM's read-only disk is exported without a snapshot.
+func TestSyncDoesNotKeepTheSourceFromStarting(t *testing.T) {
+	twoSides(t, false, func(t *testing.T, source, standby *side) {
+		source.patch(func(text string) string { return strings.Replace(text, "db-0}", "db-0, read-only: true}", 1) })
+		standby.add()
+		before := source.state("db")
+		source.write(1, 0, page)
+		source.act(v1.ActionStop)
+		standby.addOf("db", "db", 64<<10)
+		task, err := standby.c.Replicas().Sync(t.Context(), "db")
+		time.Sleep(2 * time.Second)
+		source.act(v1.ActionStart)
+		_, err = standby.finish(task, err)
+		require.Error(t, err)
+		require.True(t, before.equal(standby.replicated()))
+		standby.requireCurrent()
+	})
+}

@@ -31,6 +31,8 @@ const temporary = "tmp."
 type Export struct {
 	v1.Export // without ID, Origin, Definition and Protection
 	VM        *bundle.VM
+	// Holds says that the VM is off, and cannot be started on this node before Close.
+	Holds bool
 
 	disks   map[int]exportDisk
 	closers []func() error
@@ -75,7 +77,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	}()
 	v.ApplyPending()
 	held, err := e.hold(v, o.Skip)
-	if held {
+	if e.Holds = held; held {
 		e.closers = append(e.closers, end)
 	} else {
 		defer end() // a snapshot stays whole if the VM is started
