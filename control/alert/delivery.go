@@ -120,15 +120,16 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	return oldest
 }
 
-// batch returns the next events for a receiver, and its cursor after them.
+// batch returns the next events for a receiver, and its cursor after them. They begin with the open alerts
+// that it has not got, because it is new or their events were dropped.
 func (l *ledger) batch(at cursor, r bundle.Receiver) (events []v1.AlertEvent, next cursor) {
 	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
 	for _, a := range l.Open {
-		if at.New && a.Seq <= at.Seq && wants(a.Told) {
+		if missed := a.Seq > at.Seq && a.Seq <= l.Dropped; (missed || at.New && a.Seq <= at.Seq) && wants(a.Told) {
 			events = append(events, v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since})
 		}
 	}
-	next.Seq = at.Seq
+	next.Seq = max(at.Seq, l.Dropped)
 	for _, e := range l.Events {
 		if e.Seq <= at.Seq || len(events) >= maxBatch {
 			continue

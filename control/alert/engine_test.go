@@ -177,7 +177,7 @@ func TestStormIsBounded(t *testing.T) {
 		}
 		e := b.nodes["a"].engine
 		require.LessOrEqual(b, len(e.List().Open), maxPerKind+2)
-		require.LessOrEqual(b, e.Receivers()[0].Queued, maxEvents)
+		require.LessOrEqual(b, e.Receivers()[0].Queued, maxEvents+len(e.List().Open))
 		b.report("a")
 		b.set(func() { b.broken["ops"] = false })
 		time.Sleep(2 * tenMinutes)

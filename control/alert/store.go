@@ -8,6 +8,7 @@ import (
 	"io"
 	"strconv"
 	"sync"
+	"time"
 
 	"ringo/control/replicated"
 )
@@ -19,6 +20,9 @@ const (
 	memberLedgerBytes  = 2 << 10
 	maxUnpacked        = 8 << 20
 )
+
+// deliveryTime is how long a full queue takes to reach a working receiver, with a change of the sender.
+const deliveryTime = 5 * time.Minute
 
 // The names in the table. A cursor's is that of its ledger, a slash, and the receiver's.
 func clusterLedger(id uint64) string { return "cluster:" + strconv.FormatUint(id, 16) }
@@ -91,8 +95,10 @@ func (s *store) ledger(name string) (*ledger, bool) {
 	return l, true
 }
 
-// setLedger drops old events until the ledger has at most so many bytes. Those after the Seq fresh stay.
+// setLedger drops old events until the ledger has at most so many bytes. Those after the Seq fresh stay,
+// and those that a working receiver may not have got yet.
 func (s *store) setLedger(ctx context.Context, name string, l *ledger, most int, fresh int64) {
+	fresh = min(fresh, time.Now().Add(-deliveryTime).UnixMilli())
 	var packed bytes.Buffer
 	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // the level is valid
 	for {
