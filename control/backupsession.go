@@ -32,7 +32,7 @@ type backupSession struct {
 // Backup implements backupjob.Session.
 func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error) {
 	if vm == backup.SettingsName {
-		return s.saveSettings(ctx)
+		return s.saveSettings(ctx, j.Name)
 	}
 	if err := s.checkNoNamesake(ctx, vm); err != nil {
 		return "", "", err
@@ -44,7 +44,7 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm stri
 	from := &exportSource{exports: s.c.Exports, vm: vm}
 	var notes []string
 	e := backup.Engine{
-		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Rate: j.Rate,
+		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Job: j.Name, Rate: j.Rate,
 		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
 		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
 	}
@@ -78,31 +78,16 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 }
 
 // Prune implements backupjob.Session.
-func (s *backupSession) Prune(ctx context.Context, jobs []*bundle.BackupJob, vm string) error {
+func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm string) error {
 	if err := fault.Reserve(s.local.Heap, repository.PruneHeap, "a prune"); err != nil {
 		return err
 	}
 	defer s.local.Heap.Give(repository.PruneHeap)
-	first := slices.MinFunc(jobs, func(a, b *bundle.BackupJob) int { return strings.Compare(a.Name, b.Name) })
-	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: retentionOf(jobs), Zone: first.Zone, Origin: s.origin()})
+	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.origin(), Job: j.Name})
 	for _, damage := range done.Damaged {
 		s.node.Log.Warnf("backup target %s: %s", s.name, fault.Summary(damage))
 	}
 	return err
-}
-
-// retentionOf keeps what any of some jobs keeps.
-func retentionOf(jobs []*bundle.BackupJob) (r backup.Retention) {
-	for _, j := range jobs {
-		k := j.Keep
-		if k == (bundle.BackupRetention{}) {
-			return backup.Retention{}
-		}
-		r = backup.Retention{
-			Last: max(r.Last, k.Last), Daily: max(r.Daily, k.Daily), Weekly: max(r.Weekly, k.Weekly), Monthly: max(r.Monthly, k.Monthly), Yearly: max(r.Yearly, k.Yearly),
-		}
-	}
-	return r
 }
 
 // exportSource is a VM of this node as a backup.Source.

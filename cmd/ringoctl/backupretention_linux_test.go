@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +12,23 @@ import (
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 )
+
+func backupsOfDemo(t *testing.T) []string {
+	return regexp.MustCompile(`demo/\S+`).FindAllString(ok(t, "backup", "list", "--target", "offsite", "demo"), -1)
+}
+
+func TestAJobPrunesOnlyItsOwnBackups(t *testing.T) {
+	backedUpDemo(t)
+	nightly := backupsOfDemo(t)
+	ok(t, "backup", "job", "add", "often", "--target", "offsite", "--at", "03:00", "--keep-last", "1")
+	run := func() string { return strings.TrimSpace(ok(t, "backup", "run", "often", "demo")) }
+	run()
+	last := run()
+	require.ElementsMatch(t, append(nightly, last), backupsOfDemo(t))
+	ok(t, "backup", "job", "remove", "nightly")
+	last = run()
+	require.ElementsMatch(t, append(nightly, last), backupsOfDemo(t))
+}
 
 func TestStatusNamesNoBackupThatIsGone(t *testing.T) {
 	buckets := map[string]*targettest.Memory{bucketURL: targettest.NewMemory(), bucketURL + "2": targettest.NewMemory()}

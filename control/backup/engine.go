@@ -18,6 +18,7 @@ type Engine struct {
 	To     Destination
 	VM     string
 	Origin string // the node's cluster, or the node
+	Job    string // "" for a PC's backup
 	Skip   []int  // disks
 	Full   bool   // read all, although there is a base
 	// NoBase deletes the snapshot afterwards, so that the next backup is a full one.
@@ -156,7 +157,7 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 	}
 	a.deleteSnapshots(ctx, n.Base.Name, x.Snapshot.Name) // those of failed backups
 	b := New(&x.Export)
-	b.Origin, b.VM.Snapshot, b.VM.Base = a.Origin, x.Snapshot, n.Base
+	b.Origin, b.Job, b.VM.Snapshot, b.VM.Base = a.Origin, a.Job, x.Snapshot, n.Base
 	for _, d := range x.Disks {
 		disk, err := NewDisk(d, a.baseDisk(base, d))
 		if err != nil {

@@ -34,6 +34,8 @@ type Backup struct {
 	Name   string    `json:"name"`
 	Origin string    `json:"origin"` // the cluster, or the node
 	Made   time.Time `json:"made"`
+	// Job is the node's job that has made it, and may prune it.
+	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
 

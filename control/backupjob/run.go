@@ -250,11 +250,11 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 }
 
 func (r *run) prune(ctx context.Context, session Session, x subject) {
-	var jobs []*bundle.BackupJob
-	if r.locked(func() { jobs = r.jobsFor(x.vm, r.job.Target) }); len(jobs) == 0 {
+	var j *bundle.BackupJob
+	if r.locked(func() { j = r.selected[x] }); j == nil || j.Target != r.job.Target {
 		return
 	}
-	err := session.Prune(ctx, jobs, x.vm)
+	err := session.Prune(ctx, j, x.vm)
 	r.locked(func() {
 		if ctx.Err() == nil { // else the record may be another node's
 			r.records.update(x, func(c *record) { c.PruneError = describe(err) })

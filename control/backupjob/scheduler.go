@@ -57,8 +57,8 @@ type Session interface {
 	Owner() string
 	// Backup backs up a VM, and returns the ID and a line for the task's result.
 	Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error)
-	// Prune deletes the VM's backups that none of some jobs keeps, and what interrupted backups have left.
-	Prune(ctx context.Context, jobs []*bundle.BackupJob, vm string) error
+	// Prune deletes the job's backups of the VM that it does not keep, and what interrupted backups have left.
+	Prune(ctx context.Context, j *bundle.BackupJob, vm string) error
 	Close()
 }
 

@@ -119,7 +119,7 @@ func (n *testNode) DropBase(vm, owner string) {
 func (n *testNode) Owner() string { return "abcd" }
 func (n *testNode) Close()        {}
 
-func (n *testNode) Prune(_ context.Context, _ []*bundle.BackupJob, vm string) (err error) {
+func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm string) (err error) {
 	n.site.with(func() { err = n.site.failing["prune "+vm] })
 	return err
 }

@@ -32,6 +32,8 @@ const (
 	// maxDocuments bounds the objects in a VM's directory, and maxCatalog those of all VMs.
 	maxDocuments = 1 << 14
 	maxCatalog   = 1 << 18
+	// maxBackups leaves a VM's directory room for partial backups and prunes, so that it can always be read.
+	maxBackups = 8000
 )
 
 var documentName = regexp.MustCompile(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
@@ -129,23 +131,6 @@ func (n *namespace) manifest(ctx context.Context, d documents, name string) (*ba
 		return nil, err
 	}
 	return backup.Decode(n.idOf(name), text)
-}
-
-// list reads the committed manifests. It leaves out those that a prune has just removed.
-func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
-	for _, name := range d.committed() {
-		switch b, err := n.manifest(ctx, d, name); {
-		case err == nil:
-			all = append(all, b)
-		case errors.Is(err, errMissing):
-		case errors.Is(err, backup.ErrDamaged):
-			bad = append(bad, backup.Unreadable{ID: n.idOf(name), Err: err})
-		default:
-			return nil, nil, err
-		}
-	}
-	backup.Sort(all)
-	return all, bad, nil
 }
 
 // partials reads the partial backups that can be read, by their documents.
@@ -254,7 +239,7 @@ func (r *Repository) each(ctx context.Context, names []string, f func(*namespace
 }
 
 // List returns the complete backups of some names, or of all, by name and then the oldest first. It costs
-// a listing for each name, and a read for each backup.
+// a listing for each name, and a read for each backup. They lack their NVRAM and the texts of settings, which Find has.
 func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.Backup, bad []backup.Unreadable, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		good, unreadable, err := n.list(ctx, d)
@@ -284,6 +269,9 @@ func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err
 		all, bad, err := n.list(ctx, d)
 		if err == nil {
 			b, err = backup.Pick(id, all, bad, r.store.String())
+		}
+		if err == nil {
+			b, err = n.manifest(ctx, d, n.documentsOf(d, b.ID)[0])
 		}
 		return err
 	})

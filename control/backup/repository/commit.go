@@ -101,7 +101,7 @@ func (s *session) extendLocks(b *backup.Backup) error {
 	return requests.wait(err)
 }
 
-// group runs up to parallelRequests functions at once. The first error cancels the others.
+// group runs a limited number of functions at once. The first error cancels the others.
 type group struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -109,8 +109,10 @@ type group struct {
 	running sync.WaitGroup
 }
 
-func newGroup(ctx context.Context) *group {
-	g := &group{slots: make(chan struct{}, parallelRequests)}
+func newGroup(ctx context.Context) *group { return newGroupOf(ctx, parallelRequests) }
+
+func newGroupOf(ctx context.Context, width int) *group {
+	g := &group{slots: make(chan struct{}, width)}
 	g.ctx, g.cancel = context.WithCancelCause(ctx)
 	return g
 }

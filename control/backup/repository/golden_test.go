@@ -44,7 +44,9 @@ func TestGoldenRepository(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, bad)
 	require.Len(t, all, 3)
-	require.Equal(t, "networks: []", all[0].Settings.Shared)
+	settings, err := r.Find(ctx, all[0].ID)
+	require.NoError(t, err)
+	require.Equal(t, "networks: []", settings.Settings.Shared)
 	disk := backuptest.Disk{Size: pageSpan + regionSize, Blocks: map[uint64]uint64{}}
 	for i, b := range all[1:] {
 		for _, w := range goldenWrites[i] {

@@ -19,8 +19,8 @@ import (
 type PruneOptions struct {
 	Keep backup.Retention
 	Zone *time.Location // of Keep's periods; nil is UTC
-	// Origin restricts Keep to the backups of one cluster or node, if it is not "".
-	Origin string
+	// Origin restricts Keep to the backups of one cluster or node, and Job to those of one job, if they are not "".
+	Origin, Job string
 	// Delete has IDs, or NAME/partial.
 	Delete []string
 	// DryRun changes nothing.
@@ -117,7 +117,7 @@ func (n *namespace) choose(ctx context.Context, d documents, all []*backup.Backu
 		o.Zone = time.UTC
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(b *backup.Backup) bool {
-		return o.Origin != "" && b.Origin != o.Origin || slices.Contains(ids, b.ID)
+		return o.Origin != "" && b.Origin != o.Origin || o.Job != "" && b.Job != o.Job || slices.Contains(ids, b.ID)
 	})
 	whole := map[backup.Sum]bool{}
 	expired, damaged, err := o.Keep.Choose(ctx, all, o.Zone, func(b *backup.Backup) error {

@@ -46,6 +46,9 @@ func (r *Repository) Begin(ctx context.Context, name string, note func(string, .
 	if err == nil {
 		err = r.checkLabel(ctx)
 	}
+	if err == nil {
+		err = n.checkRoom(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -57,21 +60,33 @@ func (r *Repository) Begin(ctx context.Context, name string, note func(string, .
 	return &session{namespace: n, ctx: ctx, writing: writing, stop: func() { unwatch(); cancel() }, note: note, sums: r.key.gcm(nil, "sum "+name)}, nil
 }
 
+func (n *namespace) checkRoom(ctx context.Context) error {
+	d, err := n.documents(ctx)
+	if count := len(d.with(manifestSuffix)); err == nil && count >= maxBackups {
+		return fmt.Errorf("%s has %d backups, which is the limit; prune some, or let its job keep fewer", n.name, count)
+	}
+	return err
+}
+
 func (s *session) Close() {
 	if s.stop(); s.packer != nil {
 		_ = s.packer.wait()
 	}
 }
 
-// Newest reads the manifests from the last one back.
+// Newest reads the manifests from the last one back. One from the future is the newest only if there is no other.
 func (s *session) Newest(origin string) (*backup.Backup, error) {
 	d, err := s.documents(s.ctx)
 	if err != nil {
 		return nil, err
 	}
 	var newest *backup.Backup
-	for _, name := range slices.Backward(d.committed()) {
-		if newest != nil && name < newest.Made.UTC().Format(timeFormat) {
+	names := d.committed()
+	if i := slices.IndexFunc(names, isAhead); i >= 0 {
+		names = slices.Concat(names[i:], names[:i])
+	}
+	for _, name := range slices.Backward(names) {
+		if newest != nil && (isAhead(name) || name < newest.Made.UTC().Format(timeFormat)) {
 			break
 		}
 		switch b, err := s.manifest(s.ctx, d, name); {
@@ -84,6 +99,11 @@ func (s *session) Newest(origin string) (*backup.Backup, error) {
 	}
 	s.newest = newest
 	return newest, nil
+}
+
+func isAhead(manifest string) bool {
+	made, _ := time.Parse(timeFormat, manifest[:len(timeFormat)]) // else it stays zero
+	return backup.IsAhead(made)
 }
 
 func (s *session) Partial(origin string) (*backup.Backup, error) {

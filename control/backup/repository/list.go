@@ -1,0 +1,60 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"ringo/control/backup"
+)
+
+const (
+	// parallelManifests is how many manifests a listing reads at once, if none has more than smallManifest bytes.
+	parallelManifests = 8
+	smallManifest     = 256 << 10
+)
+
+// list reads the committed manifests, and keeps what describes and locates each backup. It leaves out those
+// that a prune has just removed.
+func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
+	names := d.committed()
+	read, failed := make([]*backup.Backup, len(names)), make([]error, len(names))
+	var large sync.Mutex
+	var definitions sync.Map // most backups share theirs
+	requests := newGroupOf(ctx, parallelManifests)
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = requests.start(func(ctx context.Context) error {
+			if d[names[i]] > smallManifest {
+				large.Lock()
+				defer large.Unlock()
+			}
+			b, err := n.manifest(ctx, d, names[i])
+			switch {
+			case errors.Is(err, backup.ErrDamaged):
+				failed[i] = err
+				return nil
+			case err != nil:
+				return err
+			case b.VM == nil:
+				b.Settings = &backup.Settings{Omitted: b.Settings.Omitted}
+			default:
+				text, _ := definitions.LoadOrStore(b.VM.Definition, b.VM.Definition)
+				b.VM.Definition, b.VM.NVRAM = text.(string), nil
+			}
+			read[i] = b
+			return nil
+		})
+	}
+	if err = requests.wait(err); err != nil {
+		return nil, nil, err
+	}
+	for i, b := range read {
+		if b != nil {
+			all = append(all, b)
+		} else if !errors.Is(failed[i], errMissing) {
+			bad = append(bad, backup.Unreadable{ID: n.idOf(names[i]), Err: failed[i]})
+		}
+	}
+	backup.Sort(all)
+	return all, bad, nil
+}
