@@ -30,9 +30,9 @@ type backupSession struct {
 }
 
 // Backup implements backupjob.Session.
-func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error) {
+func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, progress func(done, total uint64)) (id, summary string, err error) {
 	if vm == backup.SettingsName {
-		return s.saveSettings(ctx, j.Name)
+		return s.saveSettings(ctx, series)
 	}
 	if err := s.checkNoNamesake(ctx, vm); err != nil {
 		return "", "", err
@@ -44,7 +44,7 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm stri
 	from := &exportSource{exports: s.c.Exports, vm: vm}
 	var notes []string
 	e := backup.Engine{
-		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Job: j.Name, Rate: j.Rate,
+		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Job: series, Rate: j.Rate,
 		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
 		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
 	}
@@ -78,12 +78,12 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 }
 
 // Prune implements backupjob.Session.
-func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm string) error {
+func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) error {
 	if err := fault.Reserve(s.local.Heap, repository.PruneHeap, "a prune"); err != nil {
 		return err
 	}
 	defer s.local.Heap.Give(repository.PruneHeap)
-	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.origin(), Job: j.Name})
+	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.origin(), Job: series})
 	for _, damage := range done.Damaged {
 		s.node.Log.Warnf("backup target %s: %s", s.name, fault.Summary(damage))
 	}

@@ -13,7 +13,7 @@ import (
 
 // saveSettings backs up the configuration of the node or of its cluster, without secrets. A node that does
 // not answer is noted in the backup.
-func (s *backupSession) saveSettings(ctx context.Context, job string) (id, summary string, err error) {
+func (s *backupSession) saveSettings(ctx context.Context, series string) (id, summary string, err error) {
 	own, err := s.c.Settings.Export()
 	if err != nil {
 		return "", "", err
@@ -25,7 +25,7 @@ func (s *backupSession) saveSettings(ctx context.Context, job string) (id, summa
 	if err != nil {
 		return "", "", err
 	}
-	b := &backup.Backup{Name: backup.SettingsName, Origin: s.origin(), Job: job, Made: time.Now().UTC(), Settings: x}
+	b := &backup.Backup{Name: backup.SettingsName, Origin: s.origin(), Job: series, Made: time.Now().UTC(), Settings: x}
 	if err := backup.AddSettings(ctx, s.Repository, b); err != nil {
 		return "", "", err
 	}

@@ -30,7 +30,7 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 		if err != nil {
 			return err
 		}
-		return s.node.Snapshots.Rename(ctx, name, to, func() error {
+		err = s.node.Snapshots.Rename(ctx, name, to, func() error {
 			if known != nil {
 				return s.commit(context.WithoutCancel(ctx), func(ctx context.Context, m *member.Member) error { return m.Rename(ctx, *known, to, text) })
 			}
@@ -40,6 +40,10 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 			}
 			return s.node.Editor.Rename(v, to, text)
 		})
+		if err == nil {
+			s.vms.backups.Forget(name)
+		}
+		return err
 	})
 }
 

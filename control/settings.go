@@ -230,6 +230,7 @@ func (s *Settings) deleteVM(ctx context.Context, name string, pre version.Precon
 	defer func() {
 		if err == nil {
 			s.node.Snapshots.DeleteBackups(name)
+			s.vms.backups.Forget(name)
 		}
 	}()
 	known := s.haVM(name)

@@ -34,7 +34,7 @@ type Backup struct {
 	Name   string    `json:"name"`
 	Origin string    `json:"origin"` // the cluster, or the node
 	Made   time.Time `json:"made"`
-	// Job is the node's job that has made it, and may prune it.
+	// Job is JOB/SERIES if a node's job has made it. That job prunes each series by itself.
 	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`

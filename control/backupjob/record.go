@@ -30,6 +30,8 @@ type record struct {
 	Node   string `json:"n"`
 	Target string `json:"t"`
 	Since  int64  `json:"s"` // when the job first selected the VM for that target
+	// Series is random. It tells the VM's backups from those of an earlier VM of its name, which may have had its UUID.
+	Series string `json:"i"`
 
 	Last  string `json:"l,omitempty"` // the ID of the last good backup
 	Made  int64  `json:"m,omitempty"` // when it began

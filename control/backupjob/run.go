@@ -195,7 +195,8 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	defer abandon(nil)
 	x, began := subject{r.job.Name, vm}, time.Now()
 	var request []byte
-	var former string       // owner
+	var former string // owner
+	var series string
 	var j *bundle.BackupJob // as it is now
 	r.locked(func() {
 		r.vm, r.abandon, request, j = vm, abandon, r.request(x), r.selected[x]
@@ -204,7 +205,7 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 				if c.Owner != "" && c.Owner != session.Owner() { // the target has another repository now
 					former, c.Last = c.Owner, ""
 				}
-				c.Running, c.Owner = true, session.Owner()
+				c.Running, c.Owner, series = true, session.Owner(), x.job+"/"+c.Series
 			})
 		}
 	})
@@ -213,14 +214,14 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	}
 	id := ""
 	if err = ctx.Err(); err == nil {
-		id, summary, err = session.Backup(ctx, j, vm, progress)
+		id, summary, err = session.Backup(ctx, j, vm, series, progress)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	r.locked(func() { r.conclude(x, id, began, err, err != nil && ctx.Err() != nil) })
 	if ctx.Err() == nil {
-		r.prune(ctx, session, x) // also after a failure, which a full target may have caused
+		r.prune(ctx, session, x, series) // also after a failure, which a full target may have caused
 	}
 	r.locked(func() {
 		if r.vm = ""; r.selected[x] != nil {
@@ -249,12 +250,12 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 	}
 }
 
-func (r *run) prune(ctx context.Context, session Session, x subject) {
+func (r *run) prune(ctx context.Context, session Session, x subject, series string) {
 	var j *bundle.BackupJob
 	if r.locked(func() { j = r.selected[x] }); j == nil || j.Target != r.job.Target {
 		return
 	}
-	err := session.Prune(ctx, j, x.vm)
+	err := session.Prune(ctx, j, x.vm, series)
 	r.locked(func() {
 		if ctx.Err() == nil { // else the record may be another node's
 			r.records.update(x, func(c *record) { c.PruneError = describe(err) })

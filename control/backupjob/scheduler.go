@@ -56,9 +56,9 @@ type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
 	// Backup backs up a VM, and returns the ID and a line for the task's result.
-	Backup(ctx context.Context, j *bundle.BackupJob, vm string, progress func(done, total uint64)) (id, summary string, err error)
-	// Prune deletes the job's backups of the VM that it does not keep, and what interrupted backups have left.
-	Prune(ctx context.Context, j *bundle.BackupJob, vm string) error
+	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, progress func(done, total uint64)) (id, summary string, err error)
+	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
+	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) error
 	Close()
 }
 

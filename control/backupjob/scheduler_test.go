@@ -119,12 +119,12 @@ func (n *testNode) DropBase(vm, owner string) {
 func (n *testNode) Owner() string { return "abcd" }
 func (n *testNode) Close()        {}
 
-func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm string) (err error) {
+func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm, _ string) (err error) {
 	n.site.with(func() { err = n.site.failing["prune "+vm] })
 	return err
 }
 
-func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm string, _ func(uint64, uint64)) (id, summary string, err error) {
+func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm, _ string, _ func(uint64, uint64)) (id, summary string, err error) {
 	s, began, takes := n.site, time.Now().UTC().Format("15:04"), time.Duration(0)
 	s.with(func() { takes = s.takes })
 	select {

@@ -3,8 +3,10 @@ package backupjob
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -46,7 +48,7 @@ func (s *Scheduler) adopt(known map[subject]record) (unused []base) {
 		s.records.update(x, func(r *record) {
 			if r.Target != j.Target {
 				unused = append(unused, s.unusedBase(x, *r)...)
-				*r = record{Target: j.Target, Since: time.Now().Unix()}
+				*r = record{Target: j.Target, Since: time.Now().Unix(), Series: strings.ToLower(rand.Text()[:6])}
 			}
 			r.Node, r.Running = s.cfg.Node, running
 		})

@@ -67,6 +67,22 @@ func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err 
 	return err
 }
 
+// Forget takes note that a VM is deleted or renamed. A later VM of its name prunes none of its backups.
+func (s *Scheduler) Forget(vm string) {
+	for _, j := range s.cfg.Host.Jobs() {
+		x := subject{j.Name, vm}
+		s.locked(func() {
+			if _, known := s.records.get(x); known {
+				s.records.delete(x)
+				s.dropRequest(x, s.request(x))
+			}
+			if delete(s.selected, x); s.runs[j.Name] != nil {
+				s.runs[j.Name].abandonIfDeselected()
+			}
+		})
+	}
+}
+
 // Deleted takes note that a backup is gone from a target.
 func (s *Scheduler) Deleted(target, id string) {
 	s.forgetLast(func(r record) bool { return r.Target == target && r.Last == id })
