@@ -28,7 +28,7 @@ func (s *Exports) Archive(ctx context.Context, u User, vmName, id string, begin 
 	}
 	defer s.local.Heap.Give(backup.ArchiveHeap)
 	done := make(chan error, 1)
-	t, err := s.local.Tasks.Start(u.Name, "back up VM "+vmName, 0, func(ctx context.Context, t *task.Task) error {
+	t, err := s.local.Tasks.OfVM(vmName).Start(u.Name, "back up VM "+vmName, 0, func(ctx context.Context, t *task.Task) error {
 		err := errExportEnded // after a panic
 		defer func() { done <- err }()
 		err = s.archive(ctx, t, e, begin)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -68,25 +69,38 @@ func (a *Audit) own(q v1.AuditQuery) v1.Audit {
 const maxHistory = 1000
 
 // Tasks lists the node's tasks with those that have ended long ago or before a restart, the newest first.
-func (a *Audit) Tasks() []v1.Task {
+// With actions it also has the starts, stops and the like of VMs, which are no tasks and have no ID.
+func (a *Audit) Tasks(withActions bool) []v1.Task {
 	all := a.local.Tasks.List()
 	listed := map[string]bool{}
 	for _, t := range all {
 		listed[t.ID] = true
 	}
-	for _, e := range a.node.Audit.List(v1.AuditQuery{Action: v1.AuditTask, Limit: maxHistory}) {
-		if !listed[e.Task] {
-			all = append(all, taskOf(e))
+	for _, e := range a.node.Audit.Search(maxHistory, func(e *v1.AuditEntry) bool {
+		return e.Action == v1.AuditTask && !listed[e.Task] || withActions && actionOf(e) != ""
+	}) {
+		if e.Action != v1.AuditTask {
+			e.Object, e.VM = actionOf(&e)+" VM "+e.Object, e.Object
 		}
+		all = append(all, taskOf(e))
 	}
 	slices.SortStableFunc(all, func(a, b v1.Task) int { return b.Started.Compare(a.Started) })
 	return all
 }
 
+// actionOf returns the power action that an entry records as done or failed, or "".
+func actionOf(e *v1.AuditEntry) string {
+	action, ok := strings.CutSuffix(e.Action, "-vm")
+	if !ok || actions[action] == nil || e.Result != v1.AuditDone && e.Result != v1.AuditFailed {
+		return ""
+	}
+	return action
+}
+
 // taskEntry records the end of a task. Its states are results too.
 func taskEntry(t v1.Task) v1.AuditEntry {
 	e := v1.AuditEntry{
-		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, Detail: t.Result, Result: t.State, Task: t.ID,
+		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, VM: t.VM, Detail: t.Result, Result: t.State, Task: t.ID,
 		Seconds: t.Ended.Sub(t.Started).Round(time.Millisecond).Seconds(),
 	}
 	if t.Error != nil {
@@ -98,7 +112,7 @@ func taskEntry(t v1.Task) v1.AuditEntry {
 // taskOf is the reverse of taskEntry.
 func taskOf(e v1.AuditEntry) v1.Task {
 	t := v1.Task{
-		ID: e.Task, What: e.Object, User: e.User, UserID: e.UserID, State: e.Result, Result: e.Detail,
+		ID: e.Task, What: e.Object, VM: e.VM, User: e.User, UserID: e.UserID, State: e.Result, Result: e.Detail,
 		Started: e.Time.Add(-time.Duration(e.Seconds * float64(time.Second))), Ended: &e.Time,
 	}
 	if e.Result == v1.TaskFailed {

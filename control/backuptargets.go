@@ -220,7 +220,7 @@ func (s *BackupTargets) findVM(ctx context.Context, name, id string) (b *backup.
 // StartDelete deletes a backup in a task, and frees the space that only it needs.
 func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, error) {
 	id := vm + "/" + time
-	return s.startTask(u, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
+	return s.startTask(u, vm, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
 		t, err := s.open(ctx, name, repository.Open)
 		if err != nil {
 			return explainTarget(name, err)
@@ -239,11 +239,11 @@ func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, 
 }
 
 // startTask starts a task that needs more host memory than others.
-func (e *env) startTask(u User, what string, heap uint64, do task.Func) (*task.Task, error) {
+func (e *env) startTask(u User, vm, what string, heap uint64, do task.Func) (*task.Task, error) {
 	if err := fault.Reserve(e.local.Heap, heap, "the task"); err != nil {
 		return nil, err
 	}
-	t, err := e.local.Tasks.Start(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
+	t, err := e.local.Tasks.OfVM(vm).Start(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
 		defer e.local.Heap.Give(heap)
 		return do(ctx, t)
 	})

@@ -60,7 +60,7 @@ func (s *BackupTests) Start(ctx context.Context, u User, target string, q v1.Bac
 	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, NewIdentity: true, Isolated: true}, false); err != nil {
 		return nil, err
 	}
-	return s.startTask(u, "test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	return s.startTask(u, b.Name, "test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
 		c := testCopy{Node: s.keys.Name}
 		for _, v := range r.plan.Volumes {
 			c.Volumes = append(c.Volumes, v.Name)

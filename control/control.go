@@ -111,6 +111,7 @@ func New(c Config) *Control {
 	e.node.OnClose(x.Exports.closeAll)
 	x.Restores = &Restores{settings: x.Settings}
 	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
+	x.Snapshots.reverts.table.Store(new(x.Tables.Table("revert")))
 	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
 	x.Replicas = x.newReplicas(e, c.Dial)
 	x.Alerts = newAlerts(e, x, c.Dial)

@@ -44,7 +44,7 @@ func (s *VMs) StartDiskMove(u User, name string, disk int, to v1.DiskMove, pre v
 		return nil, err
 	}
 	what := fmt.Sprintf("move disk %d of VM %s to %s", disk, name, m.To.Source())
-	t, err := l.Tasks.Start(u.Name, what, m.Info().Size, func(ctx context.Context, t *task.Task) error {
+	t, err := l.Tasks.OfVM(name).Start(u.Name, what, m.Info().Size, func(ctx context.Context, t *task.Task) error {
 		defer l.Events.Changed("volumes")
 		return m.Run(ctx, t.Progress)
 	})

@@ -44,7 +44,7 @@ func (m *Migrations) Start(u User, name string, move v1.Move, pre version.Precon
 	if move.Check {
 		what = "look whether " + name + " can migrate to "
 	}
-	return m.local.Tasks.ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
+	return m.local.Tasks.OfVM(name).ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
 		return m.migrate(ctx, u, v, t.ID(), migration.Options{
 			To: move.To, Check: move.Check, AllowPostCopy: move.PostCopy,
 			Options: migrate.Options{

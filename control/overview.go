@@ -147,7 +147,7 @@ func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.C
 			all = append(all, v1.ClusterVM{
 				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
 				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
-				Addresses: v.Addresses, Pending: len(v.Pending),
+				Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure,
 			})
 		}
 	}

@@ -58,7 +58,7 @@ func (s *Settings) StartProvision(u User, n v1.Provision) (*task.Task, error) {
 		p.close()
 		return nil, fault.WithoutLines(err, p.fieldOf)
 	}
-	t, err := s.local.Tasks.Start(u.Name, "create VM "+n.Name, 0, func(ctx context.Context, t *task.Task) error {
+	t, err := s.local.Tasks.OfVM(n.Name).Start(u.Name, "create VM "+n.Name, 0, func(ctx context.Context, t *task.Task) error {
 		defer p.close()
 		if err := p.create(ctx, t); errors.Is(err, vm.ErrInDoubt) {
 			return err

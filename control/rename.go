@@ -16,7 +16,7 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 	if _, err := s.planRename(name, to, pre); err != nil {
 		return nil, err
 	}
-	return s.local.Tasks.Start(u.Name, "rename VM "+name+" to "+to, 0, func(ctx context.Context, _ *task.Task) error {
+	return s.local.Tasks.OfVM(to).Start(u.Name, "rename VM "+name+" to "+to, 0, func(ctx context.Context, _ *task.Task) error {
 		defer s.local.Events.Changed("volumes")
 		defer s.local.lockVM(min(name, to))()
 		defer s.local.lockVM(max(name, to))()
@@ -42,6 +42,7 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 		})
 		if err == nil {
 			s.vms.backups.Forget(name)
+			s.local.Snapshots.reverts.rename(name, to)
 		}
 		return err
 	})

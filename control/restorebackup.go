@@ -50,7 +50,7 @@ func (s *Restores) Start(ctx context.Context, u User, q v1.RestoreBackup) (*task
 	}
 	feed, listed := newFileFeed(), make(chan struct{})
 	defer close(listed)
-	t, err := r.startTask(u, "restore VM "+q.Name, backup.RemoteHeap, func(ctx context.Context, t *task.Task) error {
+	t, err := r.startTask(u, q.Name, "restore VM "+q.Name, backup.RemoteHeap, func(ctx context.Context, t *task.Task) error {
 		<-listed
 		defer s.feeds.Delete(t.ID())
 		defer feed.close()

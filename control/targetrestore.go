@@ -25,7 +25,7 @@ func (s *Restores) FromTarget(ctx context.Context, u User, target string, q v1.T
 	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.inCluster()); err != nil {
 		return nil, err
 	}
-	return r.startTask(u, "restore VM "+to.Name, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	return r.startTask(u, to.Name, "restore VM "+to.Name, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
 		return s.runFromTarget(ctx, t, r, target)
 	})
 }

@@ -2,6 +2,7 @@ package control
 
 import (
 	v1 "ringo/api/v1"
+	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/version"
 	"ringo/hv"
@@ -23,7 +24,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := statusOf(v, st)
 	x.LastBackup = s.backups.LastBackup(x.Name)
-	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
+	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt))
 	return x
 }
 
@@ -40,6 +41,7 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	if why := v.AutostartFailure(); why != nil {
 		x.Reason = log.Printable(why.Error())
 	}
+	x.Failure = fault.Summary(v.StartFailure())
 	if !st.RestartAt.IsZero() {
 		x.RestartAt = &st.RestartAt
 	}

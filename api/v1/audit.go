@@ -31,6 +31,7 @@ type AuditEntry struct {
 	Via     string    `json:"via,omitempty" doc:"the node that has forwarded the request"`
 	Action  string    `json:"action" doc:"the operation's ID in this description, a command of the console, or task"`
 	Object  string    `json:"object,omitempty"`
+	VM      string    `json:"vm,omitempty" doc:"for a task: the VM that it concerns"`
 	Detail  string    `json:"detail,omitempty" doc:"arguments, or the result of a task"`
 	Result  string    `json:"result" enum:"done,started,refused,failed,canceled"`
 	Error   string    `json:"error,omitempty"`

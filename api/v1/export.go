@@ -82,6 +82,7 @@ type RestoreVolume struct {
 type SnapshotSupport struct {
 	Possible bool   `json:"possible"`
 	Why      string `json:"why,omitempty" doc:"why the request would be refused"`
+	Orphans  int    `json:"orphans,omitempty" doc:"snapshots of earlier VMs of this name, which it can adopt"`
 	MaxName  int    `json:"max-name" doc:"the most characters of a snapshot's name: letters, digits, dots, dashes and underscores, the first a letter or digit"`
 }
 

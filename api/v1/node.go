@@ -139,6 +139,7 @@ type LogEntry struct {
 	Time    time.Time `json:"time"`
 	Level   string    `json:"level" enum:"debug,info,warn,error"`
 	Text    string    `json:"text" doc:"plain text; line feeds are its only control characters"`
+	Audit   bool      `json:"audit,omitempty" doc:"it repeats an entry of the audit log"`
 	Repeats int       `json:"repeats,omitempty" doc:"how often the entry was repeated"`
 }
 

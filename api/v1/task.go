@@ -17,6 +17,7 @@ const (
 type Task struct {
 	ID      string     `json:"id"`
 	What    string     `json:"what" doc:"such as: import main/web"`
+	VM      string     `json:"vm,omitempty" doc:"the VM that it concerns"`
 	User    string     `json:"user" doc:"the user who started the task"`
 	UserID  string     `json:"user-id,omitempty" doc:"distinguishes the user from earlier ones of the same name"`
 	State   string     `json:"state" enum:"running,done,failed,canceled"`

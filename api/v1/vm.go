@@ -28,6 +28,7 @@ type VM struct {
 	Version    string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
 	State      string          `json:"state" enum:"created,running,paused,stopped,crashed"`
 	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
+	Failure    string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
 	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
 	Uptime     float64         `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
 	Starts     uint64          `json:"starts" doc:"number of starts"`

@@ -25,21 +25,22 @@ func (r *remote) snapshotCommands() *cobra.Command {
 				}
 			}
 			return r.show(cmd, all, func(row func(...any)) {
-				row("NAME", "MADE", "VM WAS", "TAKES")
+				row("NAME", "MADE", "VM WAS", "TAKES", "NOTES")
 				for _, s := range all {
 					was := "off"
 					if s.Memory {
 						was = "on"
 					}
-					row(s.Name, s.Made.Local().Format(time.DateTime), was, size(s.Takes))
+					row(s.Name, s.Made.Local().Format(time.DateTime), was, size(s.Takes), s.Notes)
 				}
 			})
 		})}
-	var disksOnly bool
+	var n v1.NewSnapshot
 	create := &cobra.Command{Use: "create VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
 		Short: "take a snapshot of a VM's definition and disks, and of its memory if it runs",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			task, err := c.Snapshots().Take(cmd.Context(), args[0], v1.NewSnapshot{Name: args[1], DisksOnly: disksOnly})
+			n.Name = args[1]
+			task, err := c.Snapshots().Take(cmd.Context(), args[0], n)
 			if err != nil {
 				return err
 			}
@@ -49,7 +50,8 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: snapshot %s was made\n", args[0], args[1])
 			return err
 		})}
-	create.Flags().BoolVar(&disksOnly, "disks-only", false, "leave out the memory of a VM that is on")
+	create.Flags().StringVar(&n.Notes, "notes", "", "a description")
+	create.Flags().BoolVar(&n.DisksOnly, "disks-only", false, "leave out the memory of a VM that is on")
 	revert := &cobra.Command{Use: "revert VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
 		Short: "revert a VM to a snapshot; its current state is lost",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

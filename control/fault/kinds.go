@@ -100,6 +100,7 @@ var kinds = []struct {
 	{migration.ErrPostCopy, Conflict, "look at the VM on the destination, and start it there if it has crashed"},
 	{hv.ErrMoving, Conflict, "wait for the end of that task, or cancel it"},
 	{hv.ErrState, Conflict, "look at the VM's state"},
+	{admission.ErrTooLarge, Conflict, "give it less memory"},
 	{admission.ErrNoMemory, Conflict, "stop another VM, or give this one less memory"},
 	{budget.ErrExceeded, Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
 	{hostdisk.ErrNotEmpty, Conflict, "ask for it with erase if the data may be lost"},

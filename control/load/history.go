@@ -125,8 +125,8 @@ func identityOf(v *vm.VM) identity {
 	return identity{local: weak.Make(v)}
 }
 
-// claim drops the tracks whose names have gone to other VMs of the node.
-func (h *history) claim(vms map[string]identity) {
+// claim drops the tracks whose names have gone to other VMs of the node, and returns these names.
+func (h *history) claim(vms map[string]identity) (dropped []string) {
 	for name, t := range h.vms {
 		switch id, present := vms[name]; {
 		case !present:
@@ -134,8 +134,10 @@ func (h *history) claim(vms map[string]identity) {
 			t.owner = &id
 		case *t.owner != id:
 			delete(h.vms, name)
+			dropped = append(dropped, name)
 		}
 	}
+	return dropped
 }
 
 func (t *track) set(sample int, l v1.Load) {
@@ -215,11 +217,14 @@ func (h *history) series(s *v1.Series, t *track, newest int) {
 	pick(&s.Dynamic.Swapped, func(i int) gauge { return t.dynamic[i].swapped })
 }
 
-// WriteHistory writes a v1.History as JSON. It holds one series at a time, and no lock while it
-// writes.
-func (m *Meter) WriteHistory(w io.Writer, wanted func(vm string) bool) (err error) {
+// WriteHistory writes a v1.History of two hours, or of a week, as JSON. It holds one series at a time,
+// and no lock while it writes.
+func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool) (err error) {
 	var series v1.Series
-	h := &m.history
+	h, step := &m.history, historyInterval
+	if week {
+		h, step = &m.week, weekSamples*historyInterval
+	}
 	m.mu.Lock()
 	newest, until, names := h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
 	h.series(&series, h.node, newest)
@@ -234,7 +239,7 @@ func (m *Meter) WriteHistory(w io.Writer, wanted func(vm string) bool) (err erro
 			err = encoder.Encode(value)
 		}
 	}
-	put(`{"step":`, historyInterval.Seconds())
+	put(`{"step":`, step.Seconds())
 	put(`,"until":`, until)
 	put(`,"node":`, &series)
 	if err == nil {

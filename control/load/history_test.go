@@ -39,7 +39,7 @@ func everyVM(string) bool { return true }
 
 func historyOf(t *testing.T, m *Meter, wanted func(string) bool, before func([]byte)) (h v1.History) {
 	w := &watchedBuffer{before: before}
-	require.NoError(t, m.WriteHistory(w, wanted))
+	require.NoError(t, m.WriteHistory(w, false, wanted))
 	require.NoError(t, json.Unmarshal(w.b.Bytes(), &h))
 	return h
 }
@@ -130,4 +130,24 @@ func TestOnlyDynamicVMsHaveAHistoryOfPages(t *testing.T) {
 	for i, list := range [][]float32{d.Size, d.Demand, d.Assigned, d.Ballooned, d.Compressed, d.Shared, d.Swapped} {
 		require.Equal(t, []float32{float32(i + 1), 0}, list[historySize-2:])
 	}
+}
+
+func TestWeekHasMeans(t *testing.T) {
+	var m Meter
+	for i := range 2*weekSamples + 1 {
+		l := sampleOf(float64(i%2*8), "always")
+		if i < weekSamples/3 {
+			l.VMs["brief"] = v1.Load{CPU: 30, Dynamic: &v1.DynamicMemory{Demand: 300}}
+		}
+		m.record(l)
+	}
+	var text bytes.Buffer
+	require.NoError(t, m.WriteHistory(&text, true, everyVM))
+	var h v1.History
+	require.NoError(t, json.Unmarshal(text.Bytes(), &h))
+	require.GreaterOrEqual(t, h.Step*historySize, 7*86400.0)
+	require.Equal(t, []float32{4, 4}, h.Node.CPU)
+	require.Equal(t, []float32{1 << 40, 1 << 40}, h.VMs["always"].Memory)
+	require.Equal(t, []float32{10, 0}, h.VMs["brief"].CPU)
+	require.Equal(t, []float32{100, 0}, h.VMs["brief"].Dynamic.Demand)
 }

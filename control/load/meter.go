@@ -18,6 +18,7 @@ const (
 	sampleInterval  = 2 * time.Second  // between samples
 	historyInterval = 10 * time.Second // between the samples of the history
 	historySize     = 720              // two hours
+	weekSamples     = 90               // of the history in one of the week, which thus has 7.5 days
 )
 
 // Meter samples the load of a node's VMs.
@@ -28,11 +29,13 @@ type Meter struct {
 	mu      sync.Mutex // guards what follows
 	loads   v1.Loads
 	history history
+	week    history
+	mean    mean // of the samples that week has not got yet
 }
 
 // NewMeter makes a meter that publishes its samples to events.
 func NewMeter(n *node.Node, events *event.Feed) *Meter {
-	return &Meter{node: n, events: events, history: history{heap: n.Memory.Account(admission.VMs)}}
+	return &Meter{node: n, events: events, history: history{heap: n.Memory.Account(admission.VMs)}, week: history{heap: n.Memory.Account(admission.VMs)}}
 }
 
 // Counters are a VM's counters at one time.
@@ -83,10 +86,18 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	if now.Sub(long.at) >= historyInterval {
 		past := long.next(all, now, hz)
 		past.Node.Dynamic = loads.Node.Dynamic
-		m.history.add(past)
+		m.record(past)
 	}
 	m.mu.Unlock()
 	m.events.Publish("load", v1.EventLoad, loads)
+}
+
+// record adds a sample to the histories. The caller holds mu.
+func (m *Meter) record(l v1.Loads) {
+	m.history.add(l)
+	if m.mean.add(l); m.mean.samples == weekSamples {
+		m.week.add(m.mean.take(l.Time))
+	}
 }
 
 // ForgetReplaced drops the history of each removed VM whose name another VM has now.
@@ -97,7 +108,10 @@ func (m *Meter) ForgetReplaced() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.history.claim(vms)
+	for _, name := range m.history.claim(vms) {
+		delete(m.mean.vms, name)
+	}
+	m.week.claim(vms)
 }
 
 // Latest is the newest sample.

@@ -53,25 +53,45 @@ func (m *Manager) IdentifyBy(userID func(name string) string) {
 	m.userID = userID
 }
 
-// Start runs a task for a user, if the node has memory for it.
+// Starter starts the tasks that concern one VM, or none.
+type Starter struct {
+	manager *Manager
+	vm      string
+}
+
+// OfVM returns the Starter of a VM's tasks.
+func (m *Manager) OfVM(name string) Starter { return Starter{m, name} }
+
+// Start runs a task that concerns no single VM.
 func (m *Manager) Start(user, what string, total uint64, do Func) (*Task, error) {
-	if err := fault.Reserve(m.heap, taskBytes, "another task"); err != nil {
+	return m.OfVM("").Start(user, what, total, do)
+}
+
+// ForceStart runs a task that concerns no single VM.
+func (m *Manager) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
+	return m.OfVM("").ForceStart(user, what, total, do)
+}
+
+// Start runs a task for a user, if the node has memory for it.
+func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) {
+	if err := fault.Reserve(s.manager.heap, taskBytes, "another task"); err != nil {
 		return nil, err
 	}
-	return m.start(user, what, total, do)
+	return s.manager.start(user, s.vm, what, total, do)
 }
 
 // ForceStart is Start for work that frees memory: outgoing migration and power-off.
-func (m *Manager) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
-	m.heap.Force(taskBytes)
-	return m.start(user, what, total, do)
+func (s Starter) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
+	s.manager.heap.Force(taskBytes)
+	return s.manager.start(user, s.vm, what, total, do)
 }
 
 // start runs a task that is charged for.
-func (m *Manager) start(user, what string, total uint64, do Func) (*Task, error) {
+func (m *Manager) start(user, vm, what string, total uint64, do Func) (*Task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Task{manager: m, cancel: cancel, v: v1.Task{
 		ID: version.NewID(), What: log.Printable(limits.Cut(what, limits.ProblemText)), User: user, State: v1.TaskRunning, Total: total, Started: time.Now(),
+		VM: log.Printable(limits.Cut(vm, limits.ProblemText)),
 	}}
 	m.mu.Lock()
 	defer m.mu.Unlock()

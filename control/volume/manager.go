@@ -24,6 +24,7 @@ type Manager struct {
 	events *event.Feed
 	tasks  *task.Manager
 	locks  version.Locks // by full name
+	isos   isoCache
 
 	mu          sync.Mutex               // guards what follows
 	cluster     Cluster                  // nil if the node cannot be in one

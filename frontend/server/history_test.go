@@ -11,12 +11,12 @@ func TestHistoryFilter(t *testing.T) {
 	for query, want := range map[string][2]bool{"": {true, true}, "vms=true": {true, true}, "vm=b": {false, true}, "vm=c": {}, "vms=false": {}} {
 		values, err := url.ParseQuery(query)
 		require.NoError(t, err)
-		wanted, err := historyFilter(values)
+		wanted, _, err := historyFilter(values)
 		require.NoError(t, err)
 		require.Equal(t, want, [2]bool{wanted("a"), wanted("b")}, query)
 	}
 	for _, key := range []string{"vms", "other"} {
-		_, err := historyFilter(url.Values{key: {"x"}})
+		_, _, err := historyFilter(url.Values{key: {"x"}})
 		require.ErrorContains(t, err, key)
 	}
 }

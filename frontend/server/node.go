@@ -54,7 +54,7 @@ func (s *Server) entries(ctx context.Context, in *struct {
 }
 
 func entry(e log.Entry) v1.LogEntry {
-	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Repeats: e.Repeats}
+	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Audit: e.Audit, Repeats: e.Repeats}
 }
 
 func levelOf(name string) log.Level {

@@ -13,13 +13,15 @@ import (
 func taskRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks", "list-tasks", "List the tasks, the newest first")),
 		func(ctx context.Context, in *struct {
-			All bool `query:"all" doc:"include tasks that ended long ago, or before a restart"`
+			All     bool   `query:"all" doc:"include tasks that ended long ago, or before a restart"`
+			Actions bool   `query:"actions" doc:"with all: include the starts, stops and other power actions of VMs, which have no ID"`
+			VM      string `query:"vm" maxLength:"63" doc:"only those that concern this VM"`
 		}) (*body[[]v1.Task], error) {
-			tasks := c.Tasks.List
+			tasks := c.Tasks.List()
 			if in.All {
-				tasks = c.Audit.Tasks
+				tasks = c.Audit.Tasks(in.Actions)
 			}
-			return list(slices.DeleteFunc(tasks(), func(t v1.Task) bool { return !seesTask(userOf(ctx), t) })), nil
+			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t) || in.VM != "" && t.VM != in.VM })), nil
 		})
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks/{id}", "get-task", "Show a task")),
 		func(ctx context.Context, in *identified) (*body[v1.Task], error) {

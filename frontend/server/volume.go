@@ -27,7 +27,13 @@ func volumeRoutes(r *routes, c *control.Control) {
 		return bodyOf(c.Volumes.Find(full))
 	}
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/volumes", "list-volumes", "List the volumes of all pools"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Volume], error) {
+		func(ctx context.Context, in *struct {
+			Content string `query:"content" enum:"iso" doc:"iso: only those that are in a CD drive, or are unused and known to hold an ISO image"`
+			Probe   bool   `query:"probe" doc:"with content, for an administrator: first read the unused volumes to find that out"`
+		}) (*body[[]v1.Volume], error) {
+			if in.Content != "" {
+				return list(c.Volumes.ISOs(in.Probe && userOf(ctx).Role == v1.RoleAdminister)), nil
+			}
 			return list(c.Volumes.List()), nil
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, volumePath, "get-volume", "Show a volume"),

@@ -45,7 +45,7 @@ func TestUsers(t *testing.T) {
 	p.Click("Users")
 	p.Click("New user")
 	p.Fill("Name", "tom")
-	p.Choose("Role", "operate: start, stop, consoles")
+	p.Choose("Role", "Operator: start, stop, consoles")
 	p.Fill("Only VMs with one of these tags", "shop")
 
 	// The form survives the end of the session.
@@ -81,7 +81,7 @@ func TestUsers(t *testing.T) {
 	require.Equal(t, "VMsNodeClusterTasksMy account", p.Eval(`document.querySelector("nav").textContent`))
 	p.Click("Start")
 	p.See("1 of 1 running")
-	for _, step := range [][2]string{{"other", "Starts so far"}, {"Hardware", "1 vCPU"}, {"Snapshots", "It has no snapshots."}, {"Node", "Memory for VMs"}, {"Tasks", "There are no such tasks."}} {
+	for _, step := range [][2]string{{"other", "High availability"}, {"Hardware", "1 vCPU"}, {"Snapshots", "No snapshots"}, {"Node", "Memory for VMs"}, {"Tasks", "No tasks"}} {
 		p.Click(step[0])
 		p.See(step[1])
 		require.Nil(t, p.Eval(`document.querySelector("[role=alert]")?.textContent ?? null`), step[0])
@@ -106,7 +106,7 @@ func TestUsers(t *testing.T) {
 	enter("tom", password)
 	p.Fill("One-time code", oneTimeCode(t, secret, time.Now().Add(30*time.Second))) // a code counts once
 	p.Key("Enter")
-	p.See("tom (operate)")
+	p.See("tom (Operator)")
 
 	var added v1.AccessChange
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/users", "", v1.NewUser{Name: "mon", Role: v1.RoleMonitor}, &added))

@@ -42,7 +42,7 @@ func TestAlerts(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, v1.Receiver{Heartbeat: monitor.URL, Every: "10s"}, defined)
 	p.Click("Test alive")
-	p.See("node node1 cannot deliver to alive: the server answers 502")
+	p.See("Node node1 cannot deliver to alive: the server answers 502")
 
 	p.See("the receiver alive of alerts fails")
 	p.Click("Silence receiver of receiver alive")

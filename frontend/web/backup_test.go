@@ -89,9 +89,11 @@ func TestBackUpAndRestore(t *testing.T) {
 	whole[bytes.Index(whole, data[1000:1020])]++
 	p.Upload("dialog input[type=file]", variant("bad.tar", whole))
 	p.See("shop of web")
+	p.Wait(`[...document.querySelectorAll("dialog input")].some(e => e.value === "shop-2")`)
+	p.Fill("Name", "shop")
 	refused(p, "Name: there is a VM shop already")
 	p.Fill("Name", "copy")
-	refused(p, "bad.tar: restore VM copy: backup "+b.ID+": disk 1: damaged: chunks/")
+	refused(p, "bad.tar: Restore VM copy: backup "+b.ID+": disk 1: damaged: chunks/")
 	volumes, err := c.Volumes().List(ctx)
 	require.NoError(t, err)
 	trash, err := c.Volumes().Trash(ctx)
@@ -100,7 +102,7 @@ func TestBackUpAndRestore(t *testing.T) {
 	require.Empty(t, trash)
 
 	p.Upload("dialog input[type=file]", file)
-	p.Wait(`document.querySelector("dialog input[pattern]")?.value === "shop"`)
+	p.Wait(`document.querySelector("dialog input[pattern]")?.value === "shop-2"`)
 	p.Fill("Name", "copy")
 	p.Picture("restore")
 	submit(p)
@@ -109,7 +111,6 @@ func TestBackUpAndRestore(t *testing.T) {
 	restored, err := c.VMs().Get(ctx, "copy")
 	require.NoError(t, err)
 	require.NotEqual(t, b.VM.UUID, restored.Definition.UUID)
-	p.See("it does not start with the node")
 	require.False(t, restored.Definition.Autostart)
 	require.Empty(t, p.Errors())
 }

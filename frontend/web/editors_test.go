@@ -164,7 +164,7 @@ func TestSettingsEditors(t *testing.T) {
 	require.Equal(t, before, settings())
 
 	p.Click("Storage")
-	p.See("The trash is empty.") // all keeps its place
+	p.Click("SANs")
 	p.Click("Add a SAN")
 	p.Fill("Name", "array")
 	portal, err := net.Listen("tcp", "127.0.0.1:0")
@@ -174,6 +174,7 @@ func TestSettingsEditors(t *testing.T) {
 	p.Fill("Target", "iqn.2026-01.org.example:disks")
 	submit(p)
 	p.See("iqn.2026-01.org.example:disks")
+	p.Click("Pools")
 	p.Click("New local pool")
 	p.Fill("Name", "second")
 	p.Choose("Disk", "spare")
@@ -226,7 +227,7 @@ func TestOtherEditors(t *testing.T) {
 	p.Fill("textarea", "name: box\nmemory: 8M\nkernel: talk\nnics: [{network: lan, mac: 02:00:00:00:07:01, vlan: 3}]\n")
 	p.Click("Start now")
 	submit(p)
-	p.See("Starts so far")
+	p.See("High availability")
 	edit := func(tab, button string, fill func()) {
 		p.Click(tab)
 		p.Click(button)
@@ -239,7 +240,7 @@ func TestOtherEditors(t *testing.T) {
 		p.Click("Isolated from other isolated NICs")
 		p.Fill("Trunk", "10, 20-29")
 		p.Fill("Extra MAC addresses", "00:00:5e:00:01:07")
-		p.Click("Disconnected")
+		p.Click("Connected")
 	})
 	edit("Hardware", "Add a disk", func() { p.Fill("Size", "0.001"); p.Choose("Bus", "SATA") })
 	edit("Hardware", "Edit disk 0", func() { p.Fill("IOPS limit", "500") })
@@ -253,5 +254,19 @@ func TestOtherEditors(t *testing.T) {
 		nics: [{network: lan, mac: "02:00:00:00:07:01", vlan: 4, isolated: true, trunk: "10, 20-29", extra-macs: ["00:00:5e:00:01:07"], disconnected: true}],
 		disks: [{volume: main/box-disk0, bus: sata, iops: 500}], cdroms: [{}],
 		cloud-init: {hostname: inner}, snapshot-every: 24h, snapshot-keep: 7}`, regexp.MustCompile(`(?m)^uuid: .*`).ReplaceAllString(text.Text, ""))
+	require.Empty(t, p.Errors())
+}
+
+func TestBootOrder(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	require.NoError(t, s.Node.Editor.Define("pc", []byte("{name: pc, memory: 64M, firmware: uefi, disks: [{ram: 1M}], cdroms: [{}], nics: [{network: lan}]}"), ""))
+	p := logIn(t, s)
+	for _, name := range []string{"pc", "Hardware", "Edit boot", "NIC 0: lan", "Move nic0 up", "Move nic0 up", "CD drive 0: empty"} {
+		p.Click(name)
+	}
+	submit(p)
+	p.See("boots from nic0, disk0")
 	require.Empty(t, p.Errors())
 }

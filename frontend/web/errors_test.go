@@ -13,8 +13,8 @@ import (
 	"ringo/frontend/web"
 )
 
-// TestErrorBoxes: a failed task is reported once, not again after a reconnect or a reload.
-// The boxes are few and cover no control. Uptime goes on across a reload.
+// TestErrorBoxes: a failed task is shown until it is closed, also after a reconnect or a reload.
+// Few are shown at once, and they cover no control. Uptime goes on across a reload.
 func TestErrorBoxes(t *testing.T) {
 	t.Parallel()
 	page, err := web.Handler()
@@ -31,16 +31,20 @@ func TestErrorBoxes(t *testing.T) {
 	failTask("before")
 	p := logIn(t, s)
 	boxes := func() any {
-		return p.Eval(`[...document.querySelectorAll(".note.wrong")].map(e => e.textContent.match(/main\/(\w+)/)[1]).join(" ")`)
+		return p.Eval(`[...document.querySelectorAll(".tasks .wrong")].map(e => e.textContent.match(/main\/(\w+)/)[1]).join(" ")`)
 	}
 	// Events keep their order, so a new failure shows that all older ones have arrived.
 	report := func(name string) {
 		failTask(name)
-		p.See("upload main/" + name + ": ")
+		p.See("Upload main/" + name + ": ")
 	}
 	report("first")
-	require.Equal(t, "first", boxes())
+	require.Equal(t, "before first", boxes())
 	p.Click("Close")
+	gone(p, "main/before")
+	p.Click("Close")
+	p.Reload()
+	p.See("1 of 2 running")
 
 	p.Eval(`import("./app/state.js").then(s => s.disconnect())`)
 	failTask("missed")
@@ -57,7 +61,7 @@ func TestErrorBoxes(t *testing.T) {
 		p.Size(map[bool]int{true: 390, false: 1280}[phone], 800, phone)
 		require.Equal(t, "", p.Eval(`[...document.querySelectorAll("header :is(a, button), main :is(a, button, input)")].filter(e => {
 			const a = e.getBoundingClientRect()
-			return [...document.querySelectorAll(".note")].map(n => n.getBoundingClientRect())
+			return [...document.querySelectorAll(".tasks")].map(n => n.getBoundingClientRect())
 				.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)
 		}).map(e => e.textContent).join(", ")`), "covered controls; phone: %t", phone)
 	}
@@ -68,7 +72,7 @@ func TestErrorBoxes(t *testing.T) {
 	p.Reload()
 	p.See("Log out")
 	report("reloaded")
-	require.Equal(t, "reloaded", boxes())
+	require.Equal(t, "many4 last reloaded", boxes())
 	sent := p.Eval(`import("./app/state.js").then(s => s.state.vms.get("other").uptime)`)
 	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
 	require.Empty(t, p.Errors())

@@ -57,7 +57,7 @@ func TestDynamicMemory(t *testing.T) {
 		require.NoError(t, v.Start())
 	}
 	p := logIn(t, s)
-	p.See("of 256 MiB, needs")
+	p.Wait(`document.querySelector("[title*='of 256 MiB, needs']")`)
 
 	// What the node says when it is short. Its stream would replace that.
 	p.Eval(`import("./app/state.js").then(s => {
@@ -93,7 +93,7 @@ func TestDynamicMemory(t *testing.T) {
 	p.See("reserved VMs 64 MiB")
 	bothSchemes(p, "memory-node")
 	p.Eval(`location.hash = "#/vms/other"`)
-	p.See("Starts so far")
+	p.See("High availability")
 	p.Wait(`!document.querySelector(".stack")`)
 
 	v, err := s.Node.VMs.Find("demo")

@@ -54,7 +54,6 @@ var notOnThePage = map[string]string{
 	"list-export-bases":        "only a standby calls it",
 	"restore-vm":               "restore-backup does the same, and makes the volumes",
 	"list-vms":                 "the event stream has them",
-	"list-log":                 "the event stream has it",
 	"list-luns":                "get-pool has them",
 	"list-uploads":             "the page resumes only the uploads that it has begun",
 	"create-vm":                "provision-vm and create-vm-text do the same",

@@ -132,7 +132,7 @@ func TestPage(t *testing.T) {
 	p.See("running")
 	p.Picture("vm")
 
-	p.Click("Console")
+	p.Click("Serial console")
 	p.See("What you type goes to the guest.")
 	p.Wait(`document.querySelector(".xterm-rows").textContent.includes("ready")`)
 	p.Type("hello from the page")
@@ -140,7 +140,7 @@ func TestPage(t *testing.T) {
 	p.Picture("console")
 
 	p.Click("Snapshots")
-	p.See("It has no snapshots.") // all is there, and keeps its place
+	p.See("No snapshots") // all is there, and keeps its place
 	p.Click("Take a snapshot")
 	p.See("Take a snapshot of shop")
 	p.Click("dialog .main")
@@ -179,6 +179,7 @@ func TestPage(t *testing.T) {
 	p.See("Bond: LACP at the slow rate, hashed by layer3+4.")
 	p.See("02:00:00:00:00:02, key 1, port 1")
 	p.Click("Log")
+	p.Click("With audit lines")
 	p.See("action=login")
 	p.Click("Node")
 	p.See("the VM mail has crashed")

@@ -42,7 +42,7 @@ func TestPictures(t *testing.T) {
 	p.Fill("Password", printed["password"])
 	p.Key("Enter")
 	p.Click("demo")
-	p.Click("Console")
+	p.Click("Serial console")
 	run := func(command, answer string) {
 		p.Type(command)
 		p.Key("Enter")
@@ -78,7 +78,7 @@ func TestPictures(t *testing.T) {
 	p.Dark(false)
 	p.Size(1280, 800, false)
 	p.Click("demo")
-	p.Click("Console")
+	p.Click("Serial console")
 	awaitConsole(t, p, "feed.log")
 	run("uname -a", "x86_64")
 	run("ls -l /data", "index.html")

@@ -42,6 +42,7 @@ func TestTrash(t *testing.T) {
 	p := logIn(t, s)
 	p.See("other") // the VMs come by the stream of events, which is open now
 	p.Click("Storage")
+	p.Click("Trash")
 	p.See("The trash is empty.")
 
 	require.NoError(t, c.Do(t.Context(), http.MethodDelete, "/v1/volumes/main/shop", client.Any, nil, nil))
@@ -85,6 +86,7 @@ func TestTrashWithoutRestore(t *testing.T) {
 	p.Fill("Password", s.Passwords["vic"])
 	p.Key("Enter")
 	p.Click("Storage")
+	p.Click("Trash")
 	p.Wait(trashRows + ` === "main/shop deleted 2 MiB"`)
 	require.EqualValues(t, 0, p.Eval(`document.querySelectorAll(".trash button").length`))
 
@@ -92,10 +94,11 @@ func TestTrashWithoutRestore(t *testing.T) {
 		const real = fetch
 		window.fetch = (url, options) => url === "/v1/trash" ? new Response('{"found": "out of order"}', {status: window.trashStatus}) : real(url, options)
 	}`)
-	for status, text := range map[string]string{"404": "This node's version of Ringo has no trash.", "500": "out of order"} {
+	for status, text := range map[string]string{"404": "This node's version of Ringo has no trash.", "500": "Out of order"} {
 		p.Eval(`window.trashStatus = ` + status + `; import("./app/state.js").then(s => s.changed("changed"))`)
 		p.See(text)
 	}
+	p.Click("Pools")
 	p.See("Pool main")
 	require.Empty(t, p.Errors())
 }

@@ -33,7 +33,7 @@ func TestRollingUpdate(t *testing.T) {
 	p.Click("Cluster")
 	p.Click("Update")
 	send(make([]byte, 9000))
-	p.See("send build/ringo")
+	p.See("Send build/ringo")
 	send(mediumtest.Image(7, 9000))
 	p.See("Rolling update, coordinated by node1. node2: is drained and restarts")
 	p.Picture("update")

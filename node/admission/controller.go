@@ -12,6 +12,9 @@ import (
 // ErrNoMemory says that the node has no memory left for a VM or for other new work.
 var ErrNoMemory = errors.New("not enough memory")
 
+// ErrTooLarge is the ErrNoMemory of a VM that would not fit even alone.
+var ErrTooLarge = fmt.Errorf("%w", ErrNoMemory)
+
 // The reserve of a machine is baseReserve and 1/reserveShare of its RAM. Stage-2 tables take
 // up to 1/tableShare of guest RAM out of it, and the heap has the rest.
 const (
@@ -177,7 +180,12 @@ func (r *Refusal) Error() string {
 	return text
 }
 
-func (r *Refusal) Unwrap() error { return ErrNoMemory }
+func (r *Refusal) Unwrap() error {
+	if r.RAM > r.Usage.Total {
+		return ErrTooLarge
+	}
+	return ErrNoMemory
+}
 
 // mib is a size for people, rounded down.
 func mib(n uint64) string { return fmt.Sprintf("%d MiB", n>>20) }

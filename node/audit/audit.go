@@ -192,9 +192,14 @@ func (l *Log) setErr(err error) {
 }
 
 // List returns the newest entries that a query chooses, the newest first.
-func (l *Log) List(q v1.AuditQuery) (found []v1.AuditEntry) {
+func (l *Log) List(q v1.AuditQuery) []v1.AuditEntry {
+	return l.Search(cmp.Or(q.Limit, DefaultLimit), func(e *v1.AuditEntry) bool { return chooses(&q, e) })
+}
+
+// Search returns the newest entries that a function wants, up to a limit.
+func (l *Log) Search(limit int, wanted func(*v1.AuditEntry) bool) (found []v1.AuditEntry) {
 	l.Flush()
-	next, limit := ^uint64(0), cmp.Or(q.Limit, DefaultLimit)
+	next := ^uint64(0)
 	for _, b := range l.newestFirst() {
 		lines := slices.Collect(bytes.Lines(b.lines))
 		for i, line := range slices.Backward(lines) {
@@ -203,7 +208,7 @@ func (l *Log) List(q v1.AuditQuery) (found []v1.AuditEntry) {
 			if seq >= next || json.Unmarshal(line, &e) != nil { // the older copy of a block
 				continue
 			}
-			if e.Seq, next = seq, seq; !chooses(&q, &e) {
+			if e.Seq, next = seq, seq; !wanted(&e) {
 				continue
 			}
 			if found = append(found, e); len(found) == limit {
@@ -240,7 +245,7 @@ func bound(e *v1.AuditEntry) {
 		most int
 	}{
 		{&e.User, 64}, {&e.By, 16}, {&e.Token, 64}, {&e.From, 48}, {&e.Via, 64}, {&e.Action, 64},
-		{&e.Object, 400}, {&e.Detail, 400}, {&e.Result, 16}, {&e.Error, 400}, {&e.Task, 32},
+		{&e.Object, 400}, {&e.Detail, 400}, {&e.Result, 16}, {&e.Error, 400}, {&e.Task, 32}, {&e.VM, 64},
 	} {
 		s := strings.Join(strings.Fields(log.Printable(*f.text)), " ")
 		if len(s) > f.most {

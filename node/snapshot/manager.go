@@ -32,6 +32,8 @@ type Snapshot struct {
 	Made   time.Time
 	Memory bool   // the VM was on, and a revert resumes it
 	Takes  uint64 // bytes of its checkpoint, without the snapshots of the disks
+	Notes  string
+	Backup bool // the base of a backup
 	// Problem says which part it lacks, so that the VM cannot be reverted to it.
 	Problem string
 
@@ -85,6 +87,12 @@ func (m *Manager) Count(vm string) int {
 	return len(slices.DeleteFunc(all, func(s Snapshot) bool { return isBackup(s.Name) }))
 }
 
+// Orphans returns how many snapshots Adopt would give a VM.
+func (m *Manager) Orphans(vm string) int {
+	all, _ := m.listByName(vm) // a VM that is gone has none
+	return len(slices.DeleteFunc(all, func(s Snapshot) bool { return !s.foreign }))
+}
+
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
 func (m *Manager) MayExist(vm string) bool {
 	return m.hasUnusablePool() || slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
@@ -127,7 +135,7 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 			if !ok {
 				continue
 			}
-			s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
+			s := Snapshot{Name: name, Takes: v.Used, Backup: isBackup(name), volume: p.Name + "/" + v.Name}
 			switch a, err := m.header(p, s.volume, v.Name); {
 			case err != nil:
 				s.foreign, s.Problem = o.identity != "", "it cannot be read: "+err.Error()
@@ -135,6 +143,7 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 				continue
 			default:
 				s.about, s.Made, s.Memory, s.foreign = a, a.Made, a.Memory > 0, o.identity != "" && a.Identity != o.identity
+				s.Notes = a.Notes
 			}
 			all = append(all, s)
 		}

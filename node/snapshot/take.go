@@ -23,6 +23,7 @@ import (
 // Options are those of Take.
 type Options struct {
 	DisksOnly bool // without memory: after a revert the VM boots as after a power cut
+	Notes     string
 	// Progress gets the bytes that were written so far.
 	Progress func(n uint64)
 	Quota    *Quota // nil for an administrator, and for the node itself
@@ -104,7 +105,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		return nil, err
 	}
 	t.about = checkpoint.About{
-		VM: d.Name, Identity: id, Made: time.Now(), Definition: string(text),
+		VM: d.Name, Identity: id, Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
 		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
 	}
 	for _, f := range d.Files() {

@@ -105,3 +105,18 @@ func Fingerprint(medium block.Disk) (string, error) {
 	err := errors.Join(block.ReadAt(medium, start, 0), medium.Close())
 	return fmt.Sprintf("%x", sha256.Sum256(start)), err
 }
+
+// HoldsISO reports whether a volume has the first volume descriptor of ISO 9660 or UDF.
+func (s *Backends) HoldsISO(volume string) (bool, error) {
+	const at, length = 32 << 10, 4 << 10
+	f, err := s.volumeFile(volume)
+	if err != nil {
+		return false, err
+	}
+	descriptor := make([]byte, length)
+	if f.disk.Info().Size >= at+length {
+		err = block.ReadAt(f.disk, descriptor, at)
+	}
+	id := string(descriptor[1:6])
+	return id == "CD001" || id == "BEA01", errors.Join(err, f.close())
+}

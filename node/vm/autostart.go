@@ -14,8 +14,25 @@ func (v *VM) AutostartFailure() error {
 	if why == nil || v.state().starts > 0 || !v.Latest().Autostart {
 		return nil
 	}
-	if p, ok := errors.AsType[*bundle.Problem](*why); ok {
-		return fmt.Errorf("did not start with the node: %s", p.Msg)
+	return fmt.Errorf("did not start with the node: %w", withoutLine(*why))
+}
+
+// StartFailure returns why the last start of a VM that is off has failed, or nil.
+func (v *VM) StartFailure() error {
+	why := v.policy.startErr.Load()
+	switch {
+	case IsOn(v.machine().State()):
+		return nil
+	case why == nil:
+		return v.AutostartFailure() // which can fail before it tries
 	}
-	return fmt.Errorf("did not start with the node: %w", *why)
+	return withoutLine(*why)
+}
+
+// withoutLine leaves out where in ringo.yaml the cause of an error is.
+func withoutLine(err error) error {
+	if p, ok := errors.AsType[*bundle.Problem](err); ok {
+		return errors.New(p.Msg)
+	}
+	return err
 }

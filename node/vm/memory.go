@@ -56,7 +56,11 @@ func refusal(d *bundle.VM, err error) error {
 	if err == nil {
 		return nil
 	}
-	return d.Problem("memory", admission.ErrNoMemory, "VM %s %s", d.Name, whyRefused(err))
+	kind := admission.ErrNoMemory
+	if errors.Is(err, admission.ErrTooLarge) {
+		kind = admission.ErrTooLarge
+	}
+	return d.Problem("memory", kind, "VM %s %s", d.Name, whyRefused(err))
 }
 
 // whyRefused formats a refusal of admission control, to follow the VM's name.

@@ -112,7 +112,11 @@ func (p *plan) apply() {
 	m := p.manager
 	for _, v := range p.gone {
 		v.destroy()
-		v.log.Logf(log.LevelInfo, "VM %s: deleted", v.Name())
+		what := "deleted"
+		if _, ok := m.env.Config.Store().Transfer(v.Name()); ok {
+			what = "belongs to the cluster"
+		}
+		v.log.Logf(log.LevelInfo, "VM %s: %s", v.Name(), what)
 	}
 	for _, v := range p.added { // one that was renamed, or could not be loaded, has a record
 		v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))

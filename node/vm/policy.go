@@ -18,6 +18,7 @@ type policy struct {
 	vm           *VM
 	backoff      backoff // under VM.op
 	autostartErr atomic.Pointer[error]
+	startErr     atomic.Pointer[error] // of the last start, by anybody
 }
 
 // onStop is called by hv when the VM has stopped by itself, or was paused at the end of its lease.

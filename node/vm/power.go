@@ -31,8 +31,19 @@ func (v *VM) Start() error {
 	})
 }
 
-// start admits the VM and powers it on. The caller holds op.
+// start admits the VM and powers it on, or notes why that has failed. The caller holds op.
 func (v *VM) start() error {
+	err := v.powerOn()
+	if err == nil || IsOn(v.machine().State()) {
+		v.policy.startErr.Store(nil)
+	} else {
+		v.policy.startErr.Store(&err)
+		v.manager.changed.Notify()
+	}
+	return err
+}
+
+func (v *VM) powerOn() error {
 	if err := v.manager.Open(); err != nil {
 		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
 	}

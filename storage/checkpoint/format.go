@@ -51,6 +51,7 @@ type About struct {
 	Node string `json:"node,omitempty"`
 	// Renamed is set in the copy that a rename of the VM has made.
 	Renamed Rename `json:"renamed,omitzero"`
+	Notes   string `json:"notes,omitempty"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
 }

@@ -19,7 +19,7 @@ var decoy = sync.OnceValue(func() string {
 
 // Errors of a login.
 var (
-	ErrPassword   = errors.New("user or password are wrong")
+	ErrPassword   = errors.New("wrong user name or password")
 	ErrCodeNeeded = errors.New("the login needs a one-time code")
 	ErrCode       = errors.New("the one-time code is wrong, or was used already")
 )

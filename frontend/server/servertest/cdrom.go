@@ -22,6 +22,7 @@ func (s *Site) AddISO(name, label string) {
 	d, err := p.Volume(name)
 	require.NoError(s.t, err)
 	require.NoError(s.t, block.WriteAt(d, append([]byte(label), make([]byte, 4096-len(label))...), 0))
+	require.NoError(s.t, block.WriteAt(d, append([]byte("\x01CD001"), make([]byte, 4090)...), 32<<10))
 	require.NoError(s.t, d.Close())
 }
 

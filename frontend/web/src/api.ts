@@ -1,5 +1,6 @@
 // Requests to the node. An operation is named as in /v1/openapi.json, such as "GET /v1/vms/{name}",
 // and the compiler checks its parameters, its body and its answer against that file.
+import {sentence} from "./format"
 import type {components, paths} from "./openapi"
 
 export type Schema = components["schemas"]
@@ -25,10 +26,12 @@ export type Answer<R extends Route> = Operations[R] extends {responses: infer A}
 // Refused is an answer that is no success. Its status is 0 if there was no answer.
 export class Refused extends Error {
 	readonly problems: Schema["Problem"][]
+	readonly found: string // as the node has written it
 
 	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
-		super([body.found, body.do].filter(Boolean).join(". "))
+		super([body.found, body.do].flatMap(text => text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
 		this.problems = body.problems ?? []
+		this.found = body.found ?? ""
 	}
 }
 
@@ -108,13 +111,23 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 
 export const pause = (ms: number): Promise<void> => new Promise(done => setTimeout(done, ms))
 
+// failureOf says why a task has failed. Many errors name their task themselves.
+export function failureOf({what, error, state}: Schema["Task"]): string {
+	const found = error?.found ?? state
+	return sentence(found.startsWith(what) || /^VM \S+: /.test(found) ? found : `${what}: ${found}`)
+}
+
+// awaited has the IDs of the tasks whose failure a dialog shows.
+export const awaited = new Set<string>()
+
 // finished waits for a task, and fails if that does.
 export async function finished(id: string, node?: string): Promise<Schema["Task"]> {
+	awaited.add(id)
 	for (;; await pause(300)) {
 		const task = await api("GET /v1/tasks/{id}", {id, node}).catch(e => isBusy(e) ? null : Promise.reject(e))
 		if (!task) continue
 		if (task.state === "done") return task
-		if (task.state !== "running") throw new Error(`${task.what}: ${task.error?.found ?? task.state}`)
+		if (task.state !== "running") throw new Error(failureOf(task))
 	}
 }
 

@@ -37,3 +37,13 @@ export function text(e: Element, value: string): void {
 }
 
 export const button = (label: string, onclick: () => void, props?: Props): HTMLButtonElement => h("button", {type: "button", onclick, ...props}, label)
+
+// releasesKeyboard has Shift-Esc move the focus out of a console, which takes all other keys.
+export function releasesKeyboard(console: HTMLElement, to: HTMLElement): void {
+	console.addEventListener("keydown", e => {
+		if (e.key !== "Escape" || !e.shiftKey || e.ctrlKey || e.altKey) return
+		e.stopPropagation()
+		e.preventDefault()
+		to.focus()
+	}, {capture: true})
+}

@@ -56,3 +56,12 @@ export function dropped(t: {dropped: number, drops?: Record<string, number | und
 	const reasons = Object.entries(t.drops ?? {}).map(([reason, n]) => `${count(n ?? 0)} ${reason}`)
 	return count(t.dropped) + (reasons.length ? ` (${reasons.join(", ")})` : "")
 }
+
+// sentence begins a message of the node with a capital letter, unless it begins with a name or a key.
+export const sentence = (text: string): string => text.replace(/^[a-z](?=[a-z]*( |$))/, c => c.toUpperCase())
+
+const roleNames: Record<string, string> = {administer: "Administrator", operate: "Operator", view: "Viewer", monitor: "Monitor"}
+export const roleName = (role = ""): string => roleNames[role] ?? role
+
+// stateOf is the state of a VM as lists show it.
+export const stateOf = (vm: {state: string, failure?: string}): string => vm.failure ? "start failed" : stateName(vm.state)

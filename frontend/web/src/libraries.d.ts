@@ -10,7 +10,7 @@ declare module "*/novnc/core/rfb.js" {
 		disconnect(): void
 		focus(options?: FocusOptions): void
 		sendCtrlAltDel(): void
-		sendKey(keysym: number, code: string | null): void
+		sendKey(keysym: number, code: string | null, down?: boolean): void
 	}
 }
 

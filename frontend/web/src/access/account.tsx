@@ -1,6 +1,6 @@
 // The user's own password, one-time codes and tokens.
 import {api} from "../api"
-import {moment} from "../format"
+import {moment, roleName} from "../format"
 import {dialog} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -43,7 +43,7 @@ export function AccountView() {
 			<Button run={() => changePassword().then(session.reload)}>Change password</Button>
 			<Button run={() => setTOTP(!s.totp).then(session.reload)}>{s.totp ? "Turn two-factor off" : "Set up two-factor"}</Button>
 		</Buttons>}><Facts list={[
-			["Role", s.role], ["Limited to VMs with the tags", s.tags?.join(", ")], ["Two-factor authentication", s.totp ? "on (TOTP)" : "off"], ["Session ends by", s.expires && moment(s.expires)],
+			["Role", roleName(s.role)], ["Limited to VMs with the tags", s.tags?.join(", ")], ["Two-factor authentication", s.totp ? "on (TOTP)" : "off"], ["Session ends by", s.expires && moment(s.expires)],
 		]}/></Section>
 		<Tokens user={s.user} changes={s}/>
 	</>}</Await></>

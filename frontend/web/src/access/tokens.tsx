@@ -7,14 +7,14 @@ import {Await, Button, Section, Table, Tags} from "../ui/parts"
 import {reportChange, showOnce} from "./change"
 
 export const roleChoices: [Role, string][] = [
-	["monitor", "monitor: metrics and health"], ["view", "view: look at everything but users"], ["operate", "operate: start, stop, consoles"], ["administer", "administer: everything"],
+	["monitor", "Monitor: metrics and health"], ["view", "Viewer: sees everything but users"], ["operate", "Operator: start, stop, consoles"], ["administer", "Administrator: everything"],
 ]
 
 const create = () => dialog({
 	title: "New API token", yes: "Create", values: {name: "", role: (may("view") ? "view" : "monitor") as Role | "export", days: "90", tags: ""},
 	body: f => <>
 		{f.text("name", "Name", {required: true, maxLength: 63, help: "For lists and the audit log."})}
-		{f.select("role", "Role", [...roleChoices.filter(([role]) => may(role)), ...may("administer") ? [["export", "export: replication of VMs"] as const] : []])}
+		{f.select("role", "Role", [...roleChoices.filter(([role]) => may(role)), ...may("administer") ? [["export", "Export: replication of VMs"] as const] : []])}
 		{f.values.role === "export" && f.text("tags", "Only VMs with one of these tags", {placeholder: "all VMs"})}
 		{f.number("days", "Valid for days", 1, 3650, {required: true})}
 	</>,

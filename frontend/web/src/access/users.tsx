@@ -1,5 +1,5 @@
 import {api, type Schema} from "../api"
-import {words} from "../format"
+import {roleName, words} from "../format"
 import type {Role} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
@@ -44,11 +44,11 @@ export function UsersView() {
 	return <>
 		<Head title="Users"><Buttons><Button run={() => add().then(users.reload)}>New user</Button></Buttons></Head>
 		<section><Await from={users}>{all => <Table head={["Name", "Role", "VMs", "Two-factor", ""]} rows={all.map(u => [
-			u.name, u.role, u.tags?.length ? <Tags tags={u.tags}/> : u.role === "monitor" ? "none" : "all", u.totp ? "TOTP" : "no", <Buttons>
+			u.name, roleName(u.role), u.tags?.length ? <Tags tags={u.tags}/> : u.role === "monitor" ? "none" : "all", u.totp ? "TOTP" : "no", <Buttons>
 				<Button label={`Edit ${u.name}`} run={() => edit(u).then(users.reload)}>Edit</Button><Button label={`Remove ${u.name}`} run={() => remove(u).then(users.reload)}>Remove</Button>
 			</Buttons>,
 		])}/>}</Await></section>
-		<Tokens changes={users.data}/>
-		<Secrets/>
+		{/* They come with the users, so that no button moves under the pointer. */}
+		{(users.data || users.error) && <><Tokens changes={users.data}/><Secrets/></>}
 	</>
 }

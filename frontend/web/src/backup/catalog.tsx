@@ -19,10 +19,10 @@ const titleOf = (b: Backup) => `${nameOf(b)} of ${moment(b.made)}`
 const nodeOf = (vm: string) => allVMs().find(v => v.name === vm)?.node || undefined
 const shownMember = () => state.cluster ? state.node?.name : undefined
 
-// report shows the result of a task that goes on without its dialog. The tray of the shown node shows a failure.
+// report shows the result of a task that goes on without its dialog.
 const report = (title: string, task: Schema["Task"], node?: string) => void finished(task.id, node).then(
 	t => inform(title, <ul>{t.result?.split("\n").map(line => <li>{line}</li>)}</ul>),
-	e => { if (node && node !== state.node?.name) say(e) },
+	say,
 )
 
 async function restore(target: string, b: Backup): Promise<void> {
@@ -79,7 +79,7 @@ const remove = (target: string, b: Backup) => warn(`Delete the backup ${b.id}?`,
 // Backups lists those of a VM on a target, the newest first. It asks again when newest changes.
 export function Backups({target, vm, newest}: {target: string, vm: string, newest?: string}) {
 	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
-	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Lacks", ""]} none="There are none." rows={[...all].reverse().map(b => [
+	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Not included", ""]} none="There are none." rows={[...all].reverse().map(b => [
 		b.error ? b.id : <time>{moment(b.made)}</time>, b.origin, join(...b.disks.map(d => size(d.size))), size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
 		<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
 		<Buttons>

@@ -40,7 +40,7 @@ function edit(targets: Target[], old?: Job) {
 				: <div class="pair">{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}{f.text("days", "Days", {placeholder: "all, or mon, tue, …"})}</div>}
 			<div class="pair">{periods.map(p => f.number(`keep-${p}`, `Keep ${p}`, 0, 1000))}</div>
 			<Hint>A backup stays if any of these keeps it. With none, all stay.</Hint>
-			<div class="pair">{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit"})}{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}</div>
+			<div class="pair">{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit", unit: 2 ** 20})}{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}</div>
 		</>,
 		submit: ({kind, ...v}) => api("PUT /v1/backup-jobs/{name}", {name: v.name, body: {
 			...v, vms: words(v.vms), tags: words(v.tags), "except-tags": words(v["except-tags"]), "skip-disks": words(v["skip-disks"]),

@@ -2,7 +2,7 @@
 // dragging it to another node.
 import {api, hasStatus, type Schema} from "../api"
 import {button, fill, h, refill, text} from "../dom"
-import {percent, size, stateName, to} from "../format"
+import {percent, size, stateOf, to} from "../format"
 import {may, visit} from "../state"
 import {say} from "../ui/notes"
 import {busy, draggable} from "./drag"
@@ -21,13 +21,17 @@ interface Owner {
 }
 
 // rings are the rows in which so many nodes stand around a middle that stays free. Of more
-// nodes, all links would be a ball of wool: only what is wrong is drawn.
+// nodes only the lost links are drawn.
 const rings = [[1], [1], [2], [1, 2], [2, 2], [1, 2, 2], [2, 2, 2], [1, 2, 2, 2], [2, 2, 2, 2]]
 
-// named is up to how many nodes the VMs have their names in the map. Of more, each is a spot, and
-// the button of its node shows the names.
-const named = 16
-const most = {ring: 12, crowd: 6, spots: 36} // VMs of a node that are shown at first
+const most = {ring: 12, crowd: 6, spots: 60} // VMs of a node that are shown at first
+
+// kindOf chooses the layout. In a large cluster each VM is a spot, and the button of its node shows the names.
+function kindOf({members, vms}: Cluster): keyof typeof most {
+	if (members.length < rings.length) return "ring"
+	return members.length <= 16 && vms.length <= 2 * most.crowd * members.length ? "crowd" : "spots"
+}
+
 const mostLines = 100
 const mostTroubles = 5
 const asked = 8 // nodes that are asked when a drag begins; others are when the VM is over them
@@ -90,7 +94,7 @@ export function clusterMap(load: () => void) {
 		text(sites, siteSummary(c))
 		const ring = rings[c.members.length]
 		const make = (m: Member) => card(c, m, {show, cards})
-		plan.className = ring ? "plan ring" : c.members.length > named ? "plan crowd spots" : "plan crowd"
+		plan.className = ring ? "plan ring" : kindOf(c) === "spots" ? "plan crowd spots" : "plan crowd"
 		if (ring) {
 			let at = 0
 			refill(place, ring.map((n, i) => {
@@ -154,8 +158,8 @@ const part = (name: string, much: number, words: string) => h("span", {class: "p
 
 function card(c: Cluster, m: Member, map: Owner): HTMLElement {
 	const coming = [...moves.values()].filter(x => x.to === m.name)
-	const vms = c.vms.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name))
-	const kind = c.members.length < rings.length ? "ring" : c.members.length <= named ? "crowd" : "spots"
+	const vms = c.vms.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name)).sort((a, b) => +!!b.failure - +!!a.failure)
+	const kind = kindOf(c)
 	const on = vms.filter(vm => vm.state === "running").length
 	const state = m.problem ? "does not answer" : m.witness ? "witness" : m.away ? "in maintenance mode" : kind === "spots" ? `${on}/${vms.length} on` : `${on} of ${vms.length} running`
 	const all = open.has(m.name)
@@ -181,8 +185,8 @@ function chip(c: Cluster, vm: VM, map: Owner, spot: boolean): HTMLElement {
 	const leaves = moves.has(key(vm.name, vm.node ?? ""))
 	const movable = vm.state === "running" && (vm.protected || vm.node === c.self) && may("administer") && !leaves
 	const e = button(vm.name, () => visit(vm.node ?? c.self, to("vms", vm.name)), {
-		class: `chip state ${vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`, disabled: vm.state === "unknown",
-		title: `${vm.name}: ${stateName(vm.state)}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,
+		class: `chip state ${vm.failure ? "crashed" : vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`, disabled: vm.state === "unknown",
+		title: `${vm.name}: ${stateOf(vm)}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,
 	})
 	if (movable) carry(e, c, vm, map)
 	return e

@@ -70,7 +70,7 @@ const mostVMs = 100
 
 function VMs({c}: Props) {
 	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason // it shall run, and has no node
-	const shown = [...c.vms].sort((a, b) => +waits(b) - +waits(a)).slice(0, mostVMs)
+	const shown = [...c.vms].sort((a, b) => +(waits(b) || !!b.failure) - +(waits(a) || !!a.failure)).slice(0, mostVMs)
 	return <Section title="VMs">
 		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [
 			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, vm.protected && "protected", size(vm.memory), <Buttons>
@@ -81,6 +81,14 @@ function VMs({c}: Props) {
 		])}/>
 		{c.vms.length > mostVMs && <Hint>And {c.vms.length - mostVMs} more, in the <a href={to("vms")}>list of VMs</a>.</Hint>}
 	</Section>
+}
+
+function totals(c: Schema["Cluster"]): string {
+	const nodes = c.members.filter(m => !m.witness), up = nodes.filter(m => !m.problem), sum = (of: (m: Schema["Member"]) => number) => up.reduce((n, m) => n + of(m), 0)
+	return [
+		`${up.length} of ${nodes.length} nodes up`, `${c.vms.filter(vm => vm.state === "running").length} of ${c.vms.length} VMs on`,
+		`CPU ${percent(sum(m => m.load.cpu) / Math.max(1, sum(m => m.cpus)))}`, `${size(sum(m => m.memory.free))} of RAM free`,
+	].join(" · ")
 }
 
 export function ClusterView() {
@@ -94,7 +102,7 @@ export function ClusterView() {
 	</section></>
 	const several = c.members.length > 1
 	return <>
-		<Head title={`Cluster ${c.name}`}>{may("administer") && <Buttons>
+		<Head title={`Cluster ${c.name}`}><span class="sum">{totals(c)}</span>{may("administer") && <Buttons>
 			<Change run={addNode}>Add a node</Change>{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
 			<Menu label="More">
 				<Admin run={editSharedSettings}>Edit the shared settings</Admin>

@@ -1,28 +1,50 @@
 // The node's log, as it grows.
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
-import {clock} from "../format"
-import {state} from "../state"
-import {useEvents} from "../ui/hooks"
+import {api, type Schema} from "../api"
+import {moment} from "../format"
+import {may, state} from "../state"
+import {useEvents, useLoad} from "../ui/hooks"
 import {Head, Search} from "../ui/parts"
 
-const levels = ["debug", "info", "warn", "error"]
+type Entry = Schema["LogEntry"]
 
-export function LogView() {
+const levels = ["debug", "info", "warn", "error"]
+const keyOf = (e: Entry): string => `${e.seq} ${e.time}`
+
+// useLog returns the entries that the node keeps, and those that the page has seen.
+function useLog(): Entry[] {
 	useEvents("log")
-	const [least, setLeast] = useState(1)
-	const [wanted, setWanted] = useState("")
+	const kept = useLoad(() => api("GET /v1/log")).data ?? [], seen = new Set(state.log.map(keyOf))
+	return [...kept.filter(e => !seen.has(keyOf(e))), ...state.log].sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+}
+
+function Lines({entries}: {entries: Entry[]}) {
 	const list = useRef<HTMLOListElement>(null)
 	const atEnd = !list.current || list.current.scrollTop + list.current.clientHeight >= list.current.scrollHeight - 40
 	useLayoutEffect(() => { if (atEnd) list.current?.scrollTo(0, list.current.scrollHeight) })
+	if (!entries.length) return <p class="none">No entries</p>
+	return <ol class="log" ref={list} tabIndex={0} aria-label="Entries">{entries.map(e => <li key={keyOf(e)} class={e.level}>
+		<time dateTime={e.time}>{moment(e.time)}</time><span class="level">{e.level}</span><span class="text">{e.text}{e.repeats && ` (${e.repeats} times more)`}</span>
+	</li>)}</ol>
+}
+
+export function LogView() {
+	const [least, setLeast] = useState(1)
+	const [wanted, setWanted] = useState("")
+	const [audit, setAudit] = useState(false)
+	const entries = useLog().filter(e => levels.indexOf(e.level) >= least && (audit || !e.audit) && e.text.toLowerCase().includes(wanted.toLowerCase()))
 	return <>
 		<Head title="Log">
 			<select aria-label="Least level" value={least} onChange={e => setLeast(+e.currentTarget.value)}>{levels.map((l, i) => <option value={i}>{i ? `${l} and above` : "everything"}</option>)}</select>
+			{may("administer") && <label class="check"><input type="checkbox" checked={audit} onChange={e => setAudit(e.currentTarget.checked)}/><span>With audit lines</span></label>}
 			<Search label="Find in the log" value={wanted} set={setWanted}/>
 		</Head>
-		<ol class="log" ref={list} tabIndex={0}>{state.log.filter(e => levels.indexOf(e.level) >= least && e.text.toLowerCase().includes(wanted.toLowerCase())).map(e =>
-			<li key={`${e.seq} ${e.time}`} class={e.level}>
-				<time dateTime={e.time}>{clock(e.time)}</time><span class="level">{e.level}</span><span class="text">{e.text}{e.repeats && ` (${e.repeats} times more)`}</span>
-			</li>)}
-		</ol>
+		<Lines entries={entries}/>
 	</>
+}
+
+// VMLog is a tab of a VM. The log calls one "VM NAME".
+export function VMLog({name}: {name: string}) {
+	const named = new RegExp(`\\bVM ${name.replace(/\W/g, "\\$&")}(?![\\w-]|\\.\\w)`)
+	return <Lines entries={useLog().filter(e => !e.audit && e.level !== "debug" && named.test(e.text))}/>
 }

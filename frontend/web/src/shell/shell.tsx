@@ -7,7 +7,7 @@ import {UsersView} from "../access/users"
 import {AlertsView} from "../alert/view"
 import {BackupsView} from "../backup/view"
 import {ClusterView} from "../cluster/view"
-import {percent, size, to} from "../format"
+import {percent, roleName, size, to} from "../format"
 import {installShown} from "../node/install"
 import {LogView} from "../node/log"
 import {NetworkView} from "../node/network"
@@ -21,6 +21,7 @@ import {errors} from "../ui/notes"
 import {Admin, Button, Mount} from "../ui/parts"
 import {createVM} from "../vm/create"
 import {VMList} from "../vm/list"
+import {Screen} from "../vm/screen"
 import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
@@ -58,29 +59,39 @@ export function Shell({logout}: {logout(): void}) {
 	useLayoutEffect(() => {
 		const follow = () => {
 			closeDialogs()
+			errors.replaceChildren()
 			setPath(address())
-			scrollTo(0, 0)
+			document.querySelector("main")?.scrollTo(0, 0)
 		}
 		addEventListener("hashchange", follow)
 		return () => removeEventListener("hashchange", follow)
 	}, [])
+	useLayoutEffect(() => void document.querySelector("nav [aria-current]")?.scrollIntoView({block: "nearest", inline: "center"}), [path[0]]) // on a phone
 	const allowed = views.filter(v => v.allowed())
 	const view = allowed.find(v => v.id === path[0]) ?? allowed[0]!
 	const vm = view.id === "vms" && path[0] === "vms" ? path[1] : undefined
 	const node = state.node?.name
 	document.title = `${vm || view.label} - ${node ?? "Ringo"}`
+	if (path[0] === "screen" && path[1] && node) {
+		document.title = `${path[1]} - Screen`
+		return <main class="alone"><Mount make={() => ({element: errors})}/><Mount look="fills" make={() => new Screen(path[1]!, close)}/></main>
+	}
 	return <div class={treeOpen ? "shell open" : "shell"}>
 		<a class="skip" href="#main" onClick={e => {
 			e.preventDefault()
 			document.querySelector("main")?.focus()
 		}}>To the content</a>
+		<a class="skip" href="#views" onClick={e => {
+			e.preventDefault()
+			document.querySelector<HTMLElement>("nav [aria-current]")?.focus()
+		}}>To the views</a>
 		<header>
 			{may("view") && <Button look="toggle" label="Nodes and VMs" run={() => setTreeOpen(!treeOpen)}>☰</Button>}
 			<a class="brand" href={to("vms")}><img src="icon.svg" alt=""/><strong>{node ?? "Ringo"}</strong></a>
 			<Usage/>
 			<span class="who">
 				<Admin look="main" run={createVM}>New VM</Admin>
-				<a href={to("account")}>{state.session?.user} ({state.session?.role})</a><Button look="quiet" run={logout}>Log out</Button>
+				<a href={to("account")}>{state.session?.user} ({roleName(state.session?.role)})</a><Button look="quiet" run={logout}>Log out</Button>
 			</span>
 		</header>
 		{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)}/>}
@@ -91,8 +102,8 @@ export function Shell({logout}: {logout(): void}) {
 			<main id="main" tabIndex={-1} key={node}>
 				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View path={view.id === path[0] ? path.slice(1) : []}/>}
 			</main>
+			<Tray/>
 		</div>
-		<Tray/>
 	</div>
 }
 

@@ -1,12 +1,13 @@
 // The nodes of the cluster with their VMs, beside every view.
 import {useState} from "preact/hooks"
-import {stateName, to} from "../format"
+import {stateOf, to} from "../format"
 import {state, visit} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
 import {allVMs, matches, VMLink, type Listed} from "../vm/inventory"
 
 const rowHeight = 30
+const unfolded = 40 // VMs up to which all nodes show theirs at first
 
 interface Branch {
 	node: string // empty: the HA VMs that are on no node
@@ -14,6 +15,8 @@ interface Branch {
 	look: string
 	vms: Listed[]
 }
+
+const isDown = (vm: Listed): boolean => !!vm.failure || vm.state === "crashed"
 
 function branches(wanted: string): Branch[] {
 	const members = state.cluster?.members.filter(m => !m.witness) ?? (state.node ? [{...state.node, problem: undefined, away: false}] : [])
@@ -29,22 +32,22 @@ function branches(wanted: string): Branch[] {
 export function Tree({vm: current, chosen}: {vm?: string, chosen(): void}) {
 	useEvents("vm", "gone", "polled", "connection")
 	const [wanted, setWanted] = useState("")
-	const [folded, setFolded] = useState<string[]>([])
-	const isFolded = (b: Branch) => !wanted && folded.includes(b.node)
-	const {rows, padding, onScroll} = useWindow(branches(wanted).flatMap((b): (Branch | Listed)[] => isFolded(b) ? [b] : [b, ...b.vms]), rowHeight)
-	const here = state.node?.name
+	const [folded, setFolded] = useState(new Map<string, boolean>()) // by the user
+	const here = state.node?.name, all = branches(wanted), many = all.length > 1 && all.reduce((n, b) => n + b.vms.length, 0) > unfolded
+	const isFolded = (b: Branch) => !wanted && (folded.get(b.node) ?? (many && (b.node !== here || !current)))
+	const {rows, padding, onScroll} = useWindow(all.flatMap((b): (Branch | Listed)[] => isFolded(b) ? [b] : [b, ...b.vms]), rowHeight)
 	return <aside aria-label="Nodes and VMs">
 		<Search label="Search nodes and VMs" value={wanted} set={setWanted}/>
 		<div class="tree" onScroll={onScroll} onClick={e => { if ((e.target as Element).closest("a")) chosen() }}>
 			<ul style={padding}>{rows.map(r => "vms" in r
 				? <li key={r.node} class={r.node === here ? "branch here" : "branch"}>
-					<Button look="quiet" label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`} run={() => setFolded(isFolded(r) ? folded.filter(n => n !== r.node) : [...folded, r.node])}>{isFolded(r) ? "▸" : "▾"}</Button>
+					<Button look="quiet" label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`} run={() => setFolded(new Map(folded).set(r.node, !isFolded(r)))}>{isFolded(r) ? "▸" : "▾"}</Button>
 					<span class={`dot ${r.look}`}/>
 					{r.reachable ? <a href={to("node")} onClick={() => visit(r.node, to("node"))}>{r.node}</a> : <span>{r.node || "On no node"}</span>}
-					<small>{r.vms.length}</small>
+					<small>{r.vms.some(isDown) && <span class="wrong">{r.vms.filter(isDown).length} failed, </span>}{r.vms.length}</small>
 				</li>
 				: <li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
-					<span class={`dot ${r.state}`} role="img" aria-label={stateName(r.state)} title={stateName(r.state)}/><VMLink vm={r}/><Tags tags={r.tags}/>
+					<span class={`dot ${r.failure ? "crashed" : r.state}`} role="img" aria-label={stateOf(r)} title={stateOf(r)}/><VMLink vm={r}/><Tags tags={r.tags}/>
 				</li>)}
 			</ul>
 			{!rows.length && wanted && <p class="none">Nothing matches.</p>}

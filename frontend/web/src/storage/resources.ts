@@ -1,8 +1,9 @@
 // What the devices of a VM can be made of.
-import {api, type Schema} from "../api"
+import {api, hasStatus, type Schema} from "../api"
 
 export interface Resources {
 	pools: string[] // the usable ones
+	free: Record<string, number> // bytes, by pool
 	volumes: Schema["Volume"][] // without snapshots and swap
 	disks: string[] // the node's unused ones
 	files: string[] // of the bundle
@@ -15,6 +16,11 @@ export async function resources(): Promise<Resources> {
 	const [pools, volumes, disks, files, networks] = await Promise.all([api("GET /v1/pools"), api("GET /v1/volumes"), api("GET /v1/disks"), api("GET /v1/files"), api("GET /v1/networks")])
 	return {
 		pools: names(pools.filter(p => !p.problem)), volumes: volumes.filter(v => !v.snapshot && !v.swap),
+		free: Object.fromEntries(pools.map(p => [p.name, p.free])),
 		disks: names(disks.filter(d => !d.user)), files: names(files), networks: names(networks),
 	}
 }
+
+// isos lists the volumes for a CD drive. An older node of the cluster cannot tell them from others.
+export const isos = (): Promise<Schema["Volume"][]> => api("GET /v1/volumes", {query: {content: "iso", probe: true}})
+	.catch(async e => hasStatus(e, 422) ? (await resources()).volumes : Promise.reject(e))

@@ -25,3 +25,9 @@ export function Trash() {
 		{all.length > 0 && <Hint>A volume is removed earlier if its pool needs the space.</Hint>}
 	</>}</Await>}</Section>
 }
+
+// MissingVolume marks a volume that a VM names and no pool has, and offers to restore it from the trash.
+export function MissingVolume({name}: {name: string}) {
+	const trashed = useLoad(() => api("GET /v1/trash"), [useEvents("changed")]).data?.find(x => x.name === name && !x.shrunk)
+	return <div class="wrong">{trashed ? <>It is in the trash. <Admin look="quiet" label={`Restore ${name}`} run={() => restore(trashed)}>Restore</Admin></> : "It does not exist, or its pool cannot be used."}</div>
+}

@@ -1,14 +1,16 @@
 // Pools with their volumes, SANs, and the node's disks.
+import {useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
-import {join, size} from "../format"
+import {join, percent, size, to} from "../format"
 import {entries, removeEntry} from "../node/settings"
 import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, Head, Menu, Section, Table, Wrong} from "../ui/parts"
+import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
+import {Volumes} from "./groups"
 import {addLocalPool, addLUN, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, removeLUN, wipe} from "./pools"
 import {DegradedVolumes, RouteMatrix} from "./routes"
 import {Trash} from "./trash"
-import {createVolume, importImage, uploadImage, Volumes} from "./volumes"
+import {createVolume, importImage, uploadImage} from "./volumes"
 
 type Pool = Schema["Pool"] | Schema["PoolDetails"]
 
@@ -18,8 +20,9 @@ async function loadPools(): Promise<Pool[]> {
 	return (await Promise.all((await api("GET /v1/pools")).map(p => p.cluster ? details(p) : p))).flat()
 }
 
-function PoolSection({pool: p, volumes, usable}: {pool: Pool, volumes?: Schema["Volume"][], usable: string[]}) {
-	const used = p.size - p.free
+function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?: Schema["Volume"][], usable: string[], isos: Set<string>, wanted: string}) {
+	const used = p.size - p.free, own = volumes?.filter(v => v.name.startsWith(p.name + "/"))
+	const promised = own?.reduce((sum, v) => v.snapshot ? sum : sum + v.size, 0) ?? 0
 	return <section data-pool={p.name}>
 		<div class="head">
 			<h2>Pool {p.name}</h2><span class="hint">{p.cluster ? `of the cluster, ${p.copies === 1 ? "1 copy" : `${p.copies} copies`} of new volumes` : `on ${p.device}`}</span>
@@ -34,34 +37,38 @@ function PoolSection({pool: p, volumes, usable}: {pool: Pool, volumes?: Schema["
 			</Buttons>}
 		</div>
 		{p.problem ? <p class="wrong">{p.problem}</p>
-			: <div class="used"><meter min={0} max={p.size} high={0.85 * p.size} value={used} aria-label="Used"/>{size(used)} of {size(p.size)} used</div>}
+			: <div class="used"><meter min={0} max={p.size} high={0.85 * p.size} value={used} aria-label="Used"/>{size(used)} of {size(p.size)} used
+				{promised > 0 && <span class={promised > p.size ? "overcommitted" : undefined}>{size(promised)} provisioned{promised > p.size && `, ${percent(100 * promised / p.size)} of the pool`}</span>}
+			</div>}
 		{p.warning && <p class="wrong">The pool is {p.warning}.</p>}
 		{"luns" in p && <><RouteMatrix pool={p} remove={lun => removeLUN(p, lun)}/><DegradedVolumes pool={p}/></>}
-		{!p.problem && volumes && <Volumes pool={p} volumes={volumes.filter(v => v.name.startsWith(p.name + "/"))} pools={usable}/>}
+		{!p.problem && own && <Volumes pool={p} volumes={own} pools={usable} {...shown}/>}
 	</section>
 }
 
-export function StorageView() {
+const tabs = {"": "Pools", sans: "SANs", disks: "Disks of the node", trash: "Trash"}
+
+function Pools({wanted}: {wanted: string}) {
+	useEvents("vm", "gone", "polled")
 	const changes = useEvents("changed", "settings")
 	// No event tells that another node has lost a path, or its last route.
 	const pools = useLoad(loadPools, [changes], state.cluster ? 5000 : 0)
 	const volumes = useLoad(() => api("GET /v1/volumes"), [changes])
-	const disks = useLoad(() => api("GET /v1/disks"), [changes])
-	const sans = useLoad(() => entries("san"), [useEvents("settings")])
-	const head = <>
-		<Head title="Storage">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons>
-			<Admin run={addLocalPool}>New local pool</Admin>
-			{state.cluster && <><Admin run={createClusterPool}>New cluster pool</Admin><Admin run={adoptPool}>Adopt a pool</Admin></>}
-		</Buttons></Head>
-		<Wrong>{volumes.error?.message}</Wrong>
-	</>
+	const media = useLoad(() => api("GET /v1/volumes", {query: {content: "iso"}}), [changes]) // an older node of the cluster refuses it
 	// The sections come together, so that no button moves under the pointer.
-	if ([pools, volumes].some(x => !x.data && !x.error)) return <>{head}<p class="none">Loading…</p></>
+	if ([pools, volumes, media].some(x => !x.data && !x.error)) return <p class="none">Loading…</p>
+	const isos = new Set(media.data?.map(v => v.name))
 	return <>
-		{head}
-		<Await from={pools}>{all => all.length ? <>
-			{all.map(p => <PoolSection key={p.name} pool={p} volumes={volumes.data} usable={all.filter(x => !x.problem).map(x => x.name)}/>)}<Trash/>
-		</> : <p class="none">There is no pool yet. A pool is a disk or partition that holds volumes.</p>}</Await>
+		<Wrong>{volumes.error?.message}</Wrong>
+		<Await from={pools}>{all => all.length
+			? all.map(p => <PoolSection key={p.name} pool={p} volumes={volumes.data} usable={all.filter(x => !x.problem).map(x => x.name)} isos={isos} wanted={wanted}/>)
+			: <p class="none">There is no pool yet. A pool is a disk or partition that holds volumes.</p>}</Await>
+	</>
+}
+
+function SANs() {
+	const sans = useLoad(() => entries("san"), [useEvents("settings")])
+	return (
 		<Section title="SANs" actions={<Buttons><Admin run={() => editSAN()}>Add a SAN</Admin>{!!sans.data?.length && <Admin run={releaseLUN}>Release a LUN</Admin>}</Buttons>}>
 			<Await from={sans}>{all => <Table head={["Name", "Protocol", "Portals", "Target", "Nodes", ""]} none="No SAN is defined." rows={all.map(s => [
 				s.name, s.wwpns ? "Fibre Channel or SAS" : s.target?.startsWith("nqn.") ? "NVMe/TCP" : "iSCSI", s.wwpns ?? s.portals, s.target, s.scope ? "all" : state.node?.name, <Buttons>
@@ -71,9 +78,32 @@ export function StorageView() {
 			])}/>}</Await>
 			{state.node?.wwpns && <p>WWPNs of this node, for zoning: {state.node.wwpns.join(", ")}</p>}
 		</Section>
+	)
+}
+
+function Disks() {
+	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")])
+	return (
 		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
 			d.name, size(d.size), d.model, join(d.label, ...d["stable-names"] ?? [], ...d.paths?.map(p => `${p.portal} ${p.state}`) ?? []), d.user,
 			!d.user && !d.paths && <Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>Wipe</Admin>,
 		])}/>}</Await></Section>
+	)
+}
+
+export function StorageView({path: [tab = ""]}: {path: string[]}) {
+	const [wanted, setWanted] = useState("")
+	return <>
+		<div class="top">
+			<Head title="Storage">
+				{state.cluster && <span class="sum">of {state.node?.name}</span>}
+				{!tab && <><Search label="Find a volume or a VM" value={wanted} set={setWanted}/><Buttons>
+					<Admin run={addLocalPool}>New local pool</Admin>
+					{state.cluster && <><Admin run={createClusterPool}>New cluster pool</Admin><Admin run={adoptPool}>Adopt a pool</Admin></>}
+				</Buttons></>}
+			</Head>
+			<div class="tabs">{Object.entries(tabs).map(([id, label]) => <a href={id ? to("storage", id) : to("storage")} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>
+		</div>
+		{tab === "sans" ? <SANs/> : tab === "disks" ? <Disks/> : tab === "trash" ? <Trash/> : <Pools wanted={wanted}/>}
 	</>
 }

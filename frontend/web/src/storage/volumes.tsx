@@ -1,12 +1,13 @@
-// The volumes of a pool, and their dialogs.
+// The dialogs and buttons of volumes.
 import {any, api, inPool, url, type Schema} from "../api"
 import {GiB, join, size} from "../format"
-import {may} from "../state"
+import {changed, may} from "../state"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
 import {say} from "../ui/notes"
-import {Admin, Button, Buttons, Facts, Hint, Table} from "../ui/parts"
+import {Admin, Button, Buttons, Facts, Hint} from "../ui/parts"
 import {volumeName} from "./images"
+import {isos} from "./resources"
 import {Copy} from "./routes"
 import {upload} from "./upload"
 
@@ -33,7 +34,10 @@ export const uploadImage = (p: Pool) => dialog({
 			help: "ISO, raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed. For a VMDK of several files, choose them all."})}
 		{f.text("name", "Name of the volume", asName)}
 	</>,
-	submit: v => void upload(v.files, `${p.name}/${v.name}`).then(name => say(`${name} is there.`), say),
+	submit: v => void upload(v.files, `${p.name}/${v.name}`).then(async name => {
+		await isos().then(() => changed("changed"), () => {}) // so that the list has its kind
+		say(`${name} is there.`)
+	}, say),
 })
 
 export async function importImage(p: Pool): Promise<void> {
@@ -101,31 +105,22 @@ async function showDetails({name}: Volume): Promise<void> {
 	]}/>)
 }
 
-function Copies({v}: {v: Volume}) {
+export function Copies({v}: {v: Volume}) {
 	const current = v["current-copies"] ?? 0, look = current < (v.copies ?? 0) ? "wrong" : ""
 	return v.snapshot || !may("administer") ? <span class={look}>{current}/{v.copies}</span>
 		: <Button look={`quiet ${look}`} label={`Copies of ${v.name}`} title="Change the number of copies" run={() => setCopies(v)}>{current}/{v.copies}</Button>
 }
 
-function Actions({v, pools}: {v: Volume, pools: string[]}) {
+// Actions has the buttons of a volume. pools are the ones that can take a clone.
+export function Actions({v, pools}: {v: Volume, pools: string[]}) {
 	const free = !v["in-use"]
 	return <Buttons>
 		{!!v.copies && <Button label={`Details of ${v.name}`} run={() => showDetails(v)}>Details</Button>}
+		{!v.snapshot && (v["current-copies"] ?? 0) < (v.copies ?? 0) && <Admin run={() => salvage(v)}>Salvage</Admin>}
 		{!v.snapshot && !v.template && !v.swap && inPool(v.name).volume !== "cluster-log" && <Admin label={`Resize ${v.name}`} run={() => resize(v)}>Resize</Admin>}
 		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
 		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}
 		{!!v.copies && free && !v.snapshot && !v.template && !v.base && <Admin label={`Make ${v.name} a template`} run={() => makeTemplate(v)}>Make a template</Admin>}
-		{!v.snapshot && (v["current-copies"] ?? 0) < (v.copies ?? 0) && <Admin run={() => salvage(v)}>Salvage</Admin>}
 		{free && <Admin label={`Delete ${v.name}`} run={() => remove(v)}>Delete</Admin>}
 	</Buttons>
-}
-
-// Volumes lists those of a pool. pools are the ones that can take a clone.
-export function Volumes({pool, volumes, pools}: {pool: Pool, volumes: Volume[], pools: string[]}) {
-	const ifCluster = <T, >(cell: T): T[] => pool.cluster ? [cell] : []
-	return <Table head={["Volume", "Size", "Used", ...ifCluster("Copies"), "State", ""]} none="It has no volumes yet." rows={volumes.map(v => [
-		inPool(v.name).volume, size(v.size), size(v.used), ...ifCluster(<Copies v={v}/>),
-		join(v.template && "template", v.base && `linked clone of ${inPool(v.base).volume}`, v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"), v["used-by"] && `attached to ${join(...v["used-by"])}`),
-		<Actions v={v} pools={pools}/>,
-	])}/>
 }

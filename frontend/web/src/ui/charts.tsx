@@ -1,8 +1,9 @@
 // The load of a VM or of the node: its history, which the events continue.
-import {useLayoutEffect, useState} from "preact/hooks"
+import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
 import {percent, rate, size} from "../format"
-import {idleLoad, listen} from "../state"
+import {idleLoad, listen, state} from "../state"
+import {useLoad} from "./hooks"
 import {Plot, type Series} from "./plot"
 
 const figures = ["cpu", "memory", "read", "written", "received", "sent"] as const
@@ -15,17 +16,40 @@ interface Samples {
 }
 
 const step = 10 // seconds between samples
-const periods = [[600, "Last 10 minutes"], [3600, "Last hour"], [7200, "Last 2 hours"]] as const
-const most = 7200 / step
+const recent = 7200 // seconds; longer periods show the node's means
+const periods = [[600, "Last 10 minutes"], [3600, "Last hour"], [recent, "Last 2 hours"], [86400, "Last day"], [604800, "Last week"]] as const
+const most = recent / step
+const none: Samples = {times: [], points: []}
 
-async function history(vm?: string): Promise<Samples | undefined> {
-	// An older node of the cluster refuses the query, and has only the history of all VMs.
-	const all = await api("GET /v1/history", {query: vm ? {vm} : {vms: false}}).catch(e => hasStatus(e, 422) ? api("GET /v1/history") : Promise.reject(e))
+async function history(vm?: string, week?: true, node?: string): Promise<Samples | undefined> {
+	// An older node of the cluster refuses the query, and has only the recent history of all VMs.
+	const all = await api("GET /v1/history", {node, query: {week, ...vm ? {vm} : {vms: false}}}).catch(e => hasStatus(e, 422) && !week ? api("GET /v1/history") : Promise.reject(e))
 	const s = vm ? all.vms[vm] : all.node
 	return s && {
 		times: s.cpu.map((_, i) => Date.parse(all.until) / 1000 - (s.cpu.length - 1 - i) * all.step),
 		points: s.cpu.map((_, i) => Object.fromEntries([...figures.map(f => [f, s[f][i]]), ...dynamicFigures.map(f => [f, s.dynamic?.[f][i]])])),
 	}
+}
+
+const weekStep = 900
+
+// weekOf adds up what the nodes have on which an HA VM has run.
+async function weekOf(vm: string | undefined, roams: boolean): Promise<Samples> {
+	const nodes = roams && state.cluster ? state.cluster.members.filter(m => !m.witness && !m.problem).map(m => m.name) : [undefined]
+	const sums = new Map<number, Samples["points"][number]>()
+	for (const part of await Promise.all(nodes.map(node => history(vm, true, node).catch(() => none)))) part?.points.forEach((point, i) => {
+		const time = Math.floor(part.times[i]! / weekStep) * weekStep, sum = sums.get(time) ?? {}
+		for (const f of [...figures, ...dynamicFigures]) sum[f] = (sum[f] ?? 0) + (point[f] ?? 0)
+		sums.set(time, sum)
+	})
+	const times = [...sums.keys()].sort((a, b) => a - b)
+	return {times, points: times.map(t => sums.get(t)!)}
+}
+
+// joined continues the means with the recent samples that came after them.
+function joined(week: Samples, now: Samples): Samples {
+	const from = now.times.findIndex(t => t > (week.times.at(-1) ?? 0))
+	return from < 0 ? week : {times: [...week.times, ...now.times.slice(from)], points: [...week.points, ...now.points.slice(from)]}
 }
 
 // extend adds a sample. The newest is replaced until it is a step after the one before it.
@@ -35,10 +59,12 @@ function extend({times, points}: Samples, time: number, load: Schema["Load"]): S
 	return {times: [...times.slice(-most, end), time], points: [...points.slice(-most, end), {...load, ...load.dynamic}]}
 }
 
-// Charts shows a VM, or without one the node. cpus and memory are what it has.
-export function Charts({vm, cpus, memory}: {vm?: string, cpus: number, memory: number}) {
-	const [{times, points}, setSamples] = useState<Samples>({times: [], points: []})
+// Charts shows a VM, or without one the node. cpus and memory are what it has. One that roams may have run on any node.
+export function Charts({vm, roams = false, cpus, memory}: {vm?: string, roams?: boolean, cpus: number, memory: number}) {
+	const [samples, setSamples] = useState(none)
 	const [seconds, setSeconds] = useState(Number(sessionStorage.getItem("period") ?? 600))
+	const long = seconds > recent, week = useLoad(async () => long ? weekOf(vm, roams) : none, [long], 1000 * weekStep).data
+	const {times, points} = useMemo(() => long && week ? joined(week, samples) : samples, [long, week, samples])
 	useLayoutEffect(() => {
 		history(vm).then(past => past?.times.length && setSamples(past), () => {}) // the plots then begin now
 		return listen((kind, loads) => {

@@ -1,8 +1,9 @@
 // Modal dialogs. One stays open, with its input, until what it submits has succeeded.
 import {render} from "preact"
-import {useState} from "preact/hooks"
+import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {pause, Refused} from "../api"
 import {Form} from "./form"
+import {say} from "./notes"
 import {Wrong, type Content} from "./parts"
 
 interface Dialog<V> {
@@ -13,6 +14,7 @@ interface Dialog<V> {
 	values: V
 	signal?: AbortSignal // closes it
 	body(form: Form<V>): Content
+	footer?(form: Form<V>): Content // stays in sight beside the buttons
 	submit?(values: V, form: Form<V>): unknown
 }
 
@@ -40,6 +42,8 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 	const [error, setError] = useState<Error | null>(null)
 	const [busy, setBusy] = useState(false)
 	const form = new Form(values, change => setValues(last => ({...last, ...change})), error instanceof Refused ? error.problems : [])
+	const shown = useRef(true)
+	useLayoutEffect(() => () => { shown.current = false }, [])
 	const submit = async (e: Event) => {
 		e.preventDefault()
 		setBusy(true)
@@ -48,6 +52,7 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 			await d.submit?.(values, form)
 			end(true)
 		} catch (e) {
+			if (!shown.current) say(e as Error) // the user has closed the dialog meanwhile
 			setError(e instanceof Refused && e.status === 401 ? new Error(`The session had ended, so nothing was done. Press ${d.yes} again.`) : e as Error)
 		} finally {
 			setBusy(false)
@@ -58,6 +63,7 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 		<div class="content">{d.body(form)}</div>
 		<Wrong>{form.explain() || error?.message}</Wrong>
 		<div class="buttons">
+			{d.footer && <div class="footer">{d.footer(form)}</div>}
 			{busy && <progress aria-label="Working"/>}
 			{d.submit && <button type="button" onClick={() => end(false)}>Cancel</button>}
 			<button class={d.danger ? "danger" : "main"} disabled={busy}>{d.yes}</button>

@@ -49,8 +49,8 @@ export class Form<V> {
 		return this.field(key, label, o, <textarea {...verbatim} rows={rows} required={o.required} placeholder={o.placeholder} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
 	}
 
-	// size is in bytes, and a multiple of step; 0 is an empty field.
-	size(key: KeyOf<V, number>, label: string, step: number, o: Extras = {}) {
+	// size is in bytes, and a multiple of step; 0 is an empty field, which has the given unit, or GiB.
+	size(key: KeyOf<V, number>, label: string, step: number, o: Extras & {unit?: number} = {}) {
 		return this.field(key, label, o, <Size {...o} label={label} step={step} value={this.values[key] as number} set={n => this.put(key, n)}/>)
 	}
 
@@ -91,14 +91,14 @@ export class Form<V> {
 const units = ["KiB", "MiB", "GiB", "TiB"].map((name, i) => ({name, bytes: 1024 ** (i + 1)}))
 
 // exactly writes bytes in the largest unit that needs no fraction.
-function exactly(bytes: number): {text: string, unit: number} {
-	const unit = bytes ? units.filter(u => bytes % u.bytes === 0).pop()?.bytes ?? 1024 : 2 ** 30
+function exactly(bytes: number, usual = 2 ** 30): {text: string, unit: number} {
+	const unit = bytes ? units.filter(u => bytes % u.bytes === 0).pop()?.bytes ?? 1024 : usual
 	return {text: bytes ? String(bytes / unit) : "", unit}
 }
 
-function Size(p: Extras & {label: string, step: number, value: number, set(bytes: number): void}) {
-	const [typed, setTyped] = useState({...exactly(p.value), bytes: p.value})
-	const shown = typed.bytes === p.value ? typed : exactly(p.value)
+function Size(p: Extras & {label: string, step: number, unit?: number, value: number, set(bytes: number): void}) {
+	const [typed, setTyped] = useState({...exactly(p.value, p.unit), bytes: p.value})
+	const shown = typed.bytes === p.value ? typed : exactly(p.value, p.unit)
 	const change = (text: string, unit: number) => {
 		const bytes = +text > 0 ? Math.max(1, Math.round(+text * unit / p.step)) * p.step : 0
 		setTyped({text, unit, bytes})

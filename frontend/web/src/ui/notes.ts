@@ -7,7 +7,7 @@ const notes = h("div", {class: "notes"})
 // errors is a row of the page's layout, so it covers nothing.
 export const errors = h("div", {class: "errors"})
 
-// say shows a text for a while; an error stays until it is closed. The same text is shown only once.
+// say shows a text for a while; an error stays until it is closed or its view is left. The same text is shown only once.
 export function say(what: string | Error): void {
 	const wrong = what instanceof Error
 	const list = wrong ? errors : notes
@@ -18,6 +18,5 @@ export function say(what: string | Error): void {
 	for (const old of [...list.children]) if (old.firstChild?.textContent === message) old.remove()
 	list.append(note)
 	while (list.children.length > maxNotes) list.firstChild?.remove()
-	if (wrong) note.scrollIntoView({block: "nearest"})
-	else setTimeout(() => note.remove(), 5000)
+	if (!wrong) setTimeout(() => note.remove(), 5000)
 }

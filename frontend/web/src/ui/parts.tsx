@@ -1,7 +1,7 @@
 // The parts of views. Preact makes text nodes of all strings, so what users or guests wrote stays text.
 import type {ComponentChildren as Content} from "preact"
 import {useLayoutEffect, useRef} from "preact/hooks"
-import {stateName} from "../format"
+import {stateName, stateOf} from "../format"
 import {may} from "../state"
 import type {Loaded} from "./hooks"
 import {say} from "./notes"
@@ -71,9 +71,9 @@ export const Await = <T, >({from, children}: {from: Loaded<T>, children(data: T)
 
 export const waitsForMemory = (vm: {waiting?: string}): boolean => vm.waiting === "waiting for memory"
 
-export const Status = ({vm}: {vm: {state: string, reason?: string, waiting?: string, "restart-at"?: string}}) =>
-	<span class={`state ${waitsForMemory(vm) ? "waiting" : stateName(vm.state)}`} title={vm.reason}>
-		{waitsForMemory(vm) ? vm.waiting : stateName(vm.state)}{vm["restart-at"] && ", restarts"}
+export const Status = ({vm}: {vm: {state: string, reason?: string, failure?: string, waiting?: string, "restart-at"?: string}}) =>
+	<span class={`state ${vm.failure ? "crashed" : waitsForMemory(vm) ? "waiting" : stateName(vm.state)}`} title={vm.failure ?? vm.reason}>
+		{waitsForMemory(vm) ? vm.waiting : stateOf(vm)}{vm["restart-at"] && ", restarts"}
 	</span>
 
 // Widget is a part of the page that manages its own elements.

@@ -1,7 +1,7 @@
 // A plot over time, by uPlot.
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import uPlot from "uplot"
-import {clock} from "../format"
+import {clock, moment} from "../format"
 
 export interface Series {
 	name: string
@@ -24,6 +24,12 @@ const height = 150
 const powersOfTwo = Array.from({length: 50}, (_, i) => 2 ** i)
 const colour = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`)
 
+// tick writes a time of the axis; midnight is its date.
+function tick(seconds: number): string {
+	const text = moment(1000 * seconds)
+	return text.endsWith(" 00:00:00") ? text.slice(5, 10) : text.slice(-8, seconds % 60 ? undefined : -3)
+}
+
 // painted orders series from back to front: a stacked one is the sum of those up to it, and lies behind them.
 function painted(all: Series[]): Series[] {
 	let sum: number[] = []
@@ -44,7 +50,7 @@ function options(now: {current: Props}, pointed: (sample: number | null) => void
 			y: {range: (_, __, most) => [0, Math.max(now.current.least, most ?? 0) || 1]},
 		},
 		axes: [
-			{...axis, size: 24, space: 70, values: (_, ticks) => ticks.map(t => clock(1000 * t).slice(-8, t % 60 ? undefined : -3))},
+			{...axis, size: 24, space: 70, values: (_, ticks) => ticks.map(tick)},
 			{...axis, size: 72, space: 25, incrs: now.current.binary ? powersOfTwo : undefined, values: (_, ticks) => ticks.map(now.current.write)},
 		],
 		series: [{}, ...painted(now.current.series).map((s): uPlot.Series => ({

@@ -19,8 +19,8 @@ export function migrate(vm: {name: string, node?: string, protected?: boolean}) 
 		body: f => <>
 			{others.length ? f.select("to", "Target node", others.map(m => [m.name, `${m.name}, ${size(m.memory.free)} free`]))
 				: f.text("to", "Target node", {required: true, placeholder: "address of the node"})}
-			{f.check("postCopy", "Use post-copy if it does not converge; a failure of either node then crashes it")}
-			<Hint>It runs on meanwhile.{!vm.protected && " Its volumes and its definition go with it."}</Hint>
+			{f.check("postCopy", "Use post-copy if the migration does not converge; the VM then crashes if either node fails")}
+			<Hint>The VM keeps running.{!vm.protected && " Its volumes and its definition go with it."}</Hint>
 		</>,
 		async submit(v) {
 			const body = {to: v.to.trim(), "post-copy": v.postCopy || undefined}

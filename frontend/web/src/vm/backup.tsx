@@ -1,5 +1,5 @@
 // The dialogs that back a VM up into a file on this PC, and restore one.
-import {api, finished, pause, Refused, target, url, type Schema} from "../api"
+import {any, api, finished, pause, Refused, target, url, type Schema} from "../api"
 import {join, moment, size, to} from "../format"
 import {poll, state} from "../state"
 import {tarOf} from "../storage/images"
@@ -11,6 +11,8 @@ import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Facts, Hint, Wrong} from "../ui/parts"
 import {folderOf, manifests, unpack, type Folder} from "./folder"
+import {set, unset} from "./edit"
+import {allVMs} from "./inventory"
 import {act} from "./power"
 
 const list = (all: string[]) => <ul>{all.map(text => <li>{text}</li>)}</ul>
@@ -82,7 +84,7 @@ export async function restore(): Promise<void> {
 		title: `Restore a VM on ${state.node?.name}`, yes: "Restore",
 		values: {
 			source: "file", chosen: [] as File[], folder: null as Folder | null, problem: "", file: "", about: null as Manifest | null,
-			name: "", newIdentity: false, pool: "", network: "", protect: false, start: false, task: "",
+			name: "", newIdentity: false, pool: "", network: "", protect: false, start: false, autostart: false, task: "",
 		},
 		body(f) {
 			const {source, folder, about, problem} = f.values
@@ -96,7 +98,10 @@ export async function restore(): Promise<void> {
 					if (!(file ??= manifests(folder)[0])) throw new Error(`${what} has no backup of a VM.`)
 					set({folder, file})
 					const about = await describe(folder, file)
-					set({about, name: about.name, newIdentity: false, protect: !!state.cluster && !!about.vm.protection})
+					const taken = allVMs().map(vm => vm.name)
+					let name = about.name
+					for (let n = 2; taken.includes(name); n++) name = `${about.name}-${n}`
+					set({about, name, newIdentity: name !== about.name, protect: !!state.cluster && !!about.vm.protection})
 				} catch (e) {
 					set({problem: (e as Error).message})
 				}
@@ -110,14 +115,14 @@ export async function restore(): Promise<void> {
 				<Wrong>{problem}</Wrong>
 				{!about ? !problem && f.values.chosen.length > 0 && <Hint>Reading…</Hint> : <>
 					<Facts list={[
-						["Backup", `${about.name} of ${about.origin}, ${about.made}`], ["Disks", join(...about.vm.disks?.map(d => size(d.size)) ?? [])], ["Lacks", about.vm.omitted?.join("; ")],
+						["Backup", `${about.name} of ${about.origin}, ${about.made}`], ["Disks", join(...about.vm.disks?.map(d => size(d.size)) ?? [])], ["Not included", about.vm.omitted?.join("; ")],
 					]}/>
 					<div onInput={e => f.set({newIdentity: (e.target as HTMLInputElement).value !== about.name})}>{f.text("name", "Name", asName)}</div>
 					<div class="pair">
 						{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{about.vm.macs && f.select("network", "Network", [["", "As in the backup"], ...r.networks])}
 					</div>
 					{f.check("newIdentity", "New UUID and MAC addresses")}{state.cluster && f.check("protect", "High availability")}{f.check("start", "Start afterwards")}
-					{!f.values.protect && <Hint>Only a VM that takes its original's place, with the same name, addresses and node or cluster, starts with the node as that did. A copy does not, until you turn that on under Options.</Hint>}
+					{!f.values.protect && f.check("autostart", "Start with the node")}
 					<Progress id={f.values.task}/>
 				</>}
 			</>
@@ -132,7 +137,11 @@ export async function restore(): Promise<void> {
 			task = ""
 			notes = (await finished(id, node).catch(e => Promise.reject(new Error(`${v.source === "file" ? v.chosen[0]?.name : "The folder"}: ${e.message}`)))).result ?? ""
 			name = v.name
-			if (v.start) await act({name, state: "stopped"}, "start").catch(say)
+			if (!v.protect) {
+				await api("PATCH /v1/vms/{name}", {name, version: any, body: {edits: v.autostart ? unset("autostart") : [set("autostart", "false")]}}).catch(say)
+				notes = notes.split("\n").filter(note => !note.includes("autostart")).join("\n")
+			}
+			if (v.start) await act({name, state: "stopped"}, "start").catch(() => {}) // its view shows why
 		},
 	})
 	if (task) await api("DELETE /v1/tasks/{id}", {id: task, node})

@@ -2,7 +2,7 @@
 import {FitAddon} from "/xterm/addon-fit.mjs"
 import {Terminal} from "/xterm/xterm.mjs"
 import {url, type Schema} from "../api"
-import {button, fill, h, text} from "../dom"
+import {button, fill, h, releasesKeyboard, text} from "../dom"
 import {stateName} from "../format"
 import {may} from "../state"
 import {say} from "../ui/notes"
@@ -48,7 +48,7 @@ export function terminal(name: string): Widget {
 		keyboard = m.keyboard
 		const state = m.state === "running" ? "" : `The VM is ${stateName(m.state)}${m.reason ? ` (${m.reason})` : ""}. `
 		fill(line, state, m.lost ? `${m.lost} bytes of output are lost. ` : "",
-			keyboard ? "What you type goes to the guest." : m.typist ? `${m.typist} has the keyboard. ` : "You are watching. ",
+			keyboard ? "What you type goes to the guest. Shift-Esc releases the keyboard." : m.typist ? `${m.typist} has the keyboard. ` : "You are watching. ",
 			!keyboard && may("operate") && button("Take the keyboard", () => {
 				socket.send(JSON.stringify({take: true}))
 				term.focus()
@@ -70,7 +70,7 @@ export function terminal(name: string): Widget {
 
 	// A serial line does not carry the terminal's size, so the guest assumes 80 × 24 until it is told.
 	const stty = () => `stty cols ${term.cols} rows ${term.rows}`
-	const dimensions = h("span", {class: "sum"})
+	const dimensions = h("span", {class: "sum", tabindex: -1})
 	const resize = () => {
 		if (place.clientWidth) fit.fit()
 		text(dimensions, `${term.cols} × ${term.rows}; the guest assumes 80 × 24 until it is told.`)
@@ -82,7 +82,8 @@ export function terminal(name: string): Widget {
 	const fullScreen = () => void (document.fullscreenElement ? document.exitFullscreen() : element.requestFullscreen()).then(() => term.focus(), say)
 	const element: HTMLElement = h("div", {class: "console viewer"}, h("div", {class: "buttons"},
 		document.fullscreenEnabled && button("Full screen", fullScreen),
-		may("operate") && button("Type the size", tellSize, {title: "Types an stty command. Press Enter at a shell prompt to run it."}), dimensions), place, line)
+		may("operate") && button("Set the terminal size", tellSize, {title: "Types an stty command. Press Enter at a shell prompt to run it."}), dimensions), place, line)
+	releasesKeyboard(place, dimensions)
 	const watch = new ResizeObserver(resize)
 	watch.observe(place)
 	connect()

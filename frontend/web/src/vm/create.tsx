@@ -1,8 +1,8 @@
 // The dialog that creates a VM with its disk.
 import {any, api, finished, inPool, Refused, type Schema} from "../api"
-import {GiB, lines, size, to, words} from "../format"
+import {GiB, lines, MiB, size, to, words} from "../format"
 import {poll, state} from "../state"
-import {resources, type Resources} from "../storage/resources"
+import {isos, resources, type Resources} from "../storage/resources"
 import {upload, uploads} from "../storage/upload"
 import {dialog} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
@@ -19,11 +19,20 @@ const sources = [
 	["from", "Clone of a VM"], ["empty", "No medium"], ["yaml", "Definition in YAML"],
 ] as const
 
+// fittingMemory is 2 GiB, or less if the node has not so much free. An eighth stays for the VM's devices.
+function fittingMemory(): number {
+	const step = 128 * MiB, free = state.node?.memory.free ?? Infinity
+	return Math.max(memoryStep, Math.min(2 * GiB, Math.floor(free * 7 / 8 / step) * step || Math.min(step, Math.floor(free / 2 / memoryStep) * memoryStep)))
+}
+
+// fittingDisk is 32 GiB, or less in a small pool.
+const fittingDisk = (r: Resources, pool: string): number => Math.max(1, Math.min(32, Math.floor((r.free[pool] ?? Infinity) / GiB))) * GiB
+
 const initial = (r: Resources) => ({
 	name: "", tags: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
-	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: 2 * GiB, pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
+	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
 	cloudInit: true, "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
-	start: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
+	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
 })
 type Values = ReturnType<typeof initial>
 
@@ -35,18 +44,23 @@ function UploadProgress() {
 	return <>{[...uploads].map(u => <p class="used"><progress max={u.total} value={u.done}/>{size(u.done)} of {size(u.total)} uploaded</p>)}</>
 }
 
-function fields(f: Form<Values>, r: Resources) {
+const choices = (f: Form<Values>) => <>
+	{f.check("start", "Start now")}
+	{f.values.source !== "yaml" && <>{!f.values.protect && f.check("autostart", "Start with the node")}{state.cluster && f.check("protect", "High availability")}</>}
+</>
+
+function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 	const v = f.values
-	const source = f.select("source", "Install from", sources)
-	if (v.source === "yaml") return <>{source}{yamlField(f)}{f.check("start", "Start now")}</>
-	const volumes = r.volumes.filter(x => v.source === "iso" || x.template || !x["used-by"]).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
+	const source = f.select("source", "Install from", sources, {then: source => f.set({autostart: source !== "from"})})
+	if (v.source === "yaml") return <>{source}{yamlField(f)}</>
+	const volumes = (v.source === "iso" ? media : r.volumes.filter(x => (x.template || !x["used-by"]) && !media.some(m => m.name === x.name))).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
 	return <div class="groups">
 		<fieldset><legend>General</legend>
 			{f.text("name", "Name", asName)}{source}
 			{v.source.startsWith("upload") && f.files("files", "File", {multiple: isImage(v), field: "upload", help: isImage(v) ? "raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed." : undefined})}
 			{v.source === "iso" && f.select("iso", "ISO", volumes, {required: true})}
 			{v.source === "template" && f.select("template", "Template", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
-			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused. The clone starts with the node only if it is started now."})}
+			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused."})}
 			{f.text("tags", "Tags")}<UploadProgress/>
 		</fieldset>
 		{v.source !== "from" && <>
@@ -56,9 +70,9 @@ function fields(f: Form<Values>, r: Resources) {
 					{f.select("os", "Operating system", systems, {then: os => os === "windows" && f.set({tpm: v.firmware === "uefi", vcpus: String(Math.max(2, +v.vcpus)), memory: Math.max(4 * GiB, v.memory), disk: Math.max(64 * GiB, v.disk)})})}
 					{f.select("firmware", "Firmware", firmwares)}
 					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}{f.size("memory", "Memory", memoryStep, {required: true})}
-					{f.select("pool", "Pool", r.pools, {required: true})}{f.size("disk", "Disk size", 4096, {placeholder: isImage(v) ? "as image" : "32"})}
+					{f.select("pool", "Pool", r.pools, {required: true})}{f.size("disk", "Disk size", 4096, {placeholder: isImage(v) ? "as image" : String(fittingDisk(r, v.pool) / GiB)})}
 				</div>
-				{f.number("vcpus-max", "Most vCPUs by hot-add", 1, 64, {placeholder: "automatic"})}{f.check("agent", "Guest agent")}
+				{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "automatic"})}{f.check("agent", "Guest agent")}
 				{v.firmware === "uefi" && f.check("secure-boot", "Secure Boot")}
 				{v.firmware && f.check("tpm", "TPM 2.0")}
 			</fieldset>
@@ -74,26 +88,24 @@ function fields(f: Form<Values>, r: Resources) {
 				{v.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
 			</>}
 		</fieldset>}
-		<div class="whole">
-			{f.check("start", "Start now")}{state.cluster && f.check("protect", "High availability: restart it on another node after a failure")}
-			{!r.pools.length && <Hint>There is no pool for its disk yet. Add one under Storage.</Hint>}
-		</div>
+		{!r.pools.length && <div class="whole"><Hint>There is no pool for its disk yet. Add one under Storage.</Hint></div>}
 	</div>
 }
 
-function request(v: Values): Schema["Provision"] {
+function request(v: Values, r: Resources): Schema["Provision"] {
 	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
-	if (v.source === "from") return {...general, from: v.from}
+	const autostart = v.protect ? [] : v.autostart ? unset("autostart") : [set("autostart", "false")]
+	if (v.source === "from") return {...general, from: v.from, edits: autostart}
 	const nic = v.network !== "none"
 	// Without a firmware the node takes UEFI, unless the image has an MBR that only a BIOS boots.
 	const firmware = v.source === "upload-image" && v.firmware === "uefi" ? undefined : v.firmware
 	return {
-		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware, pool: v.pool, disk: v.disk, network: v.network, vlan: nic ? +v.vlan : 0,
+		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware, pool: v.pool, disk: v.disk || (isImage(v) ? 0 : fittingDisk(r, v.pool)), network: v.network, vlan: nic ? +v.vlan : 0,
 		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
 		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
 		...mayCloudInit(v) && v.cloudInit && {"ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
 		edits: [
-			...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
+			...autostart, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
 			...v.firmware ? [set("tpm", String(v.tpm))] : [],
 			...v.agent ? [] : [set("agent", "false")], ...v["vcpus-max"] ? [set("vcpus-max", v["vcpus-max"])] : [],
 			...nic && v.mac ? [set("nics[0].mac", v.mac.trim())] : [], ...mayCloudInit(v) && !v.cloudInit ? unset("cloud-init") : [],
@@ -104,14 +116,14 @@ function request(v: Values): Schema["Provision"] {
 const exists = (name: string): Promise<boolean> => api("GET /v1/vms/{name}", {name}).then(() => true, () => false)
 
 // provision leaves no uploaded volume behind if it makes no VM.
-async function provision(v: Values): Promise<void> {
-	const body = request(v)
+async function provision(v: Values, r: Resources): Promise<void> {
+	const body = request(v, r)
 	const plan = await api("POST /v1/provision/check", {body})
 	if (plan.upload) await upload(v.files, plan.upload)
 	try {
 		await finished((await api("POST /v1/provision", {body})).id)
 	} catch (e) {
-		if (!(e instanceof Refused) && await exists(v.name)) return // it only does not start, which its task reports
+		if (!(e instanceof Refused) && await exists(v.name)) return // it only does not start, which its view reports
 		if (plan.upload) await api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(plan.upload), version: any}).catch(say)
 		throw e
 	}
@@ -120,18 +132,18 @@ async function provision(v: Values): Promise<void> {
 
 async function define(v: Values): Promise<string> {
 	const {name} = await api("POST /v1/definitions", {body: {text: v.text}})
-	if (v.start) await act({name, state: "stopped"}, "start").catch(say)
+	if (v.start) await act({name, state: "stopped"}, "start").catch(() => {}) // its view shows why
 	return name
 }
 
 export async function createVM(): Promise<void> {
-	const r = await resources()
+	const [r, media] = await Promise.all([resources(), isos(), poll()])
 	let address = ""
 	const done = await dialog({
-		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values: initial(r), body: f => fields(f, r),
+		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values: initial(r), body: f => fields(f, r, media), footer: choices,
 		async submit(v) {
 			if (v.source === "yaml") return address = to("vms", await define(v))
-			await provision(v)
+			await provision(v, r)
 			address = v.source.endsWith("iso") && v.firmware ? to("vms", v.name, "screen") : to("vms", v.name)
 		},
 	})

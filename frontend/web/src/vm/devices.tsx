@@ -1,9 +1,9 @@
 // The dialogs of a VM's disks, CD drives and NICs.
 import {any, api, inPool, type Schema} from "../api"
-import {GiB, join, size} from "../format"
+import {GiB, join, MiB, size} from "../format"
 import {changed, isOn, latest} from "../state"
 import {volumeName} from "../storage/images"
-import {resources, type Resources} from "../storage/resources"
+import {isos, resources, type Resources} from "../storage/resources"
 import {upload} from "../storage/upload"
 import {resize} from "../storage/volumes"
 import {ask, dialog, warn} from "../ui/dialog"
@@ -77,7 +77,7 @@ export const editDisk = (vm: VM, d: Disk, i: number) => editKeys(vm, {
 	values: {bus: d.bus ?? "virtio", "read-only": !!d["read-only"], serial: d.serial ?? "", iops: String(d.iops ?? ""), rate: d.rate ?? 0, "on-error": d["on-error"] ?? "report"},
 	body: f => <>
 		{f.select("bus", "Bus", buses)}{f.text("serial", "Serial number", {maxLength: 20})}
-		{f.number("iops", "IOPS limit", 1, 1e7, {placeholder: "none"})}{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none"})}
+		{f.number("iops", "IOPS limit", 1, 1e7, {placeholder: "none"})}{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none", unit: MiB})}
 		{f.select("on-error", "On an I/O error", [["report", "Report it to the guest"], ["hold", "Wait until the disk is back"]])}{f.check("read-only", "Read-only")}
 	</>,
 })
@@ -106,14 +106,14 @@ export const addDrive = (vm: VM) => ask(`Add a CD drive to ${vm.name}?`, `It is 
 	() => patcher(vm)({edits: [...upgrade(latest(vm)), append("cdroms", {})]}, []))
 
 export async function insert({name}: VM, drive: number): Promise<void> {
-	const r = await resources()
-	const kinds = [...only(r.volumes.length, ["volume", "ISO in a pool"] as const), ...only(r.pools.length, ["upload", "ISO from this PC"] as const), ...only(r.files.length, ["image", "ISO of the bundle"] as const)]
+	const [r, media] = await Promise.all([resources(), isos()])
+	const kinds = [...only(media.length, ["volume", "ISO in a pool"] as const), ...only(r.pools.length, ["upload", "ISO from this PC"] as const), ...only(r.files.length, ["image", "ISO of the bundle"] as const)]
 	if (!kinds[0]) throw new Error("There is nothing to insert. Create a pool for the ISO first.")
 	await dialog({
 		title: `Insert into CD drive ${drive} of ${name}`, yes: "Insert", values: {kind: kinds[0][0] as string, source: "", files: [] as File[], pool: r.pools[0] ?? "", name: ""},
 		body: f => <>
 			{f.select("kind", "Medium", kinds, {then: () => f.set({source: ""})})}
-			{f.values.kind === "upload" ? uploadFields(f, r, "ISO file") : f.select("source", "ISO", f.values.kind === "image" ? r.files : r.volumes.map(v => v.name), {required: true})}
+			{f.values.kind === "upload" ? uploadFields(f, r, "ISO file") : f.select("source", "ISO", f.values.kind === "image" ? r.files : media.map(v => v.name), {required: true})}
 		</>,
 		async submit(v, f) {
 			if (v.kind === "upload") f.set(v = {...v, kind: "volume", source: await upload(v.files, `${v.pool}/${v.name}`)})
@@ -133,25 +133,30 @@ export const nicPort = (n: NIC): string => join(
 
 const nicValues = (n: NIC) => ({
 	network: n.network, vlan: String(n.vlan ?? ""), mac: n.mac ?? "", model: n.model as string ?? "", rate: n.rate ?? 0, addresses: n.addresses?.join(", ") ?? "", isolated: !!n.isolated,
-	trunk: n.trunk ?? "", "extra-macs": n["extra-macs"]?.join(", ") ?? "", promiscuous: !!n.promiscuous, disconnected: !!n.disconnected,
+	trunk: n.trunk ?? "", "extra-macs": n["extra-macs"]?.join(", ") ?? "", promiscuous: !!n.promiscuous, connected: !n.disconnected,
 })
 
-const nicFields = (networks: string[]) => (f: Form<ReturnType<typeof nicValues>>) => <>
-	{f.select("network", "Network", networks, {required: true})}{f.number("vlan", "VLAN", 1, 4094, {placeholder: "untagged"})}
-	{f.text("mac", "MAC address", {placeholder: "generated"})}{f.select("model", "Model", [["", "Default of the operating system"], ["virtio", "VirtIO"], ["e1000e", "Intel e1000e"]])}
-	{f.size("rate", "Rate limit per second", 1024, {placeholder: "none"})}{f.text("addresses", "Allowed IP addresses", {placeholder: "any"})}
+const nicKeys = ({connected, ...keys}: ReturnType<typeof nicValues>) => ({...keys, disconnected: !connected})
+
+export const nicModels: Record<string, string> = {virtio: "VirtIO", e1000e: "Intel e1000e"}
+export const defaultModel = (d: Schema["Definition"]): string => d.os === "windows" ? "e1000e" : "virtio"
+
+const nicFields = (vm: VM, networks: string[]) => (f: Form<ReturnType<typeof nicValues>>) => <>
+	{f.check("connected", "Connected")}{f.select("network", "Network", networks, {required: true})}{f.number("vlan", "VLAN", 1, 4094, {placeholder: "untagged"})}
+	{f.text("mac", "MAC address", {placeholder: "generated"})}{f.select("model", "Model", [["", `Default (${nicModels[defaultModel(latest(vm))]})`], ...Object.entries(nicModels)])}
+	{f.size("rate", "Rate limit per second", 1024, {placeholder: "none", unit: MiB})}{f.text("addresses", "Allowed IP addresses", {placeholder: "any"})}
 	{f.text("trunk", "Trunk", {placeholder: "none, or such as 10, 20-29", help: "The VLANs that the guest uses with tags."})}
 	{f.text("extra-macs", "Extra MAC addresses", {placeholder: "none", help: "Those of VRRP or CARP, or any for bridged containers."})}
-	{f.check("isolated", "Isolated from other isolated NICs")}{f.check("promiscuous", "Promiscuous: sees the traffic of other VMs")}{f.check("disconnected", "Disconnected")}
+	{f.check("isolated", "Isolated from other isolated NICs")}{f.check("promiscuous", "Promiscuous: sees the traffic of other VMs")}
 </>
 
 export async function addNIC(vm: VM): Promise<void> {
 	const {networks} = await resources()
 	await dialog({
-		title: `Add a NIC to ${vm.name}`, yes: "Add", values: nicValues({network: networks[0] ?? ""}), body: nicFields(networks),
-		submit: v => patcher(vm)({edits: [...v.model === "e1000e" ? upgrade(latest(vm)) : [], append("nics", v)]}, []),
+		title: `Add a NIC to ${vm.name}`, yes: "Add", values: nicValues({network: networks[0] ?? ""}), body: nicFields(vm, networks),
+		submit: v => patcher(vm)({edits: [...v.model === "e1000e" ? upgrade(latest(vm)) : [], append("nics", nicKeys(v))]}, []),
 	})
 }
 
 export const editNIC = async (vm: VM, nic: NIC, i: number) =>
-	editKeys(vm, {title: `Edit NIC ${i} of ${vm.name}`, prefix: `nics[${i}].`, values: nicValues(nic), body: nicFields((await resources()).networks)})
+	editKeys(vm, {title: `Edit NIC ${i} of ${vm.name}`, prefix: `nics[${i}].`, values: nicValues(nic), stored: nicKeys, body: nicFields(vm, (await resources()).networks)})

@@ -2,10 +2,11 @@
 import {api, type Schema} from "../api"
 import {join, rate, size, span} from "../format"
 import {isOn, latest, seesNode} from "../state"
+import {MissingVolume} from "../storage/trash"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Hint, Section, Table, type Content} from "../ui/parts"
 import {editText} from "../ui/text"
-import {addDisk, addDrive, addNIC, diskName, editDisk, editNIC, eject, insert, moveDisk, nicPort, removeDevice, resizeDisk, sourceOf} from "./devices"
+import {addDisk, addDrive, addNIC, defaultModel, diskName, editDisk, editNIC, eject, insert, moveDisk, nicModels, nicPort, removeDevice, resizeDisk, sourceOf} from "./devices"
 import {addPCI, editPCI} from "./pci"
 import {editBoot, editCloudInit, editMemory, editOptions, editProcessors, isDynamic, memoryRange, resizeMemory} from "./settings"
 
@@ -20,16 +21,24 @@ export const bootOf = (d: Schema["Definition"]): string => d.firmware
 	? join(d.firmware.toUpperCase(), d["secure-boot"] && "Secure Boot", d.tpm && "TPM 2.0", d["boot-order"] && `boots from ${d["boot-order"].join(", ")}`)
 	: join(`kernel ${d.kernel ?? "on the first disk"}`, d.initrd, d.cmdline)
 
+const deviceNames: Record<string, string> = {disks: "Disk", nics: "NIC"}
+const settingOf = (key: string): string => key.replace(/^(disks|nics)\[(\d+)\]$/, (_, list: string, i: string) => `${deviceNames[list]} ${i}`)
+
+// inWords writes a device, which the node gives as a YAML mapping, as the table of the hardware does.
+const inWords = (value = "none") => <span class="long">{/^\{.*\}$/.test(value) ? value.slice(1, -1).replaceAll(": true", "").replaceAll(": ", " ") : value}</span>
+
 // Pending lists the changes that are not in effect yet. An older node tells only that there are some.
 export const Pending = ({vm}: Props) => vm.next ? <Section title="Pending changes" look="pending">
-	<Table head={["Key", "In effect", "New", "Waits for"]} none="They take effect at the VM's next start." rows={(vm.pending ?? []).map(c => [
-		c.key, <span class="long">{c.old ?? "none"}</span>, <span class="long">{c.new ?? "none"}</span>, c.reason ?? "a stop and a start",
+	<Table head={["Setting", "In effect", "New", "Waits for"]} none="They take effect at the VM's next start." rows={(vm.pending ?? []).map(c => [
+		settingOf(c.key), inWords(c.old), inWords(c.new), c.reason ?? "a stop and a start",
 	])}/>
 </Section> : null
 
 export function Hardware({vm}: Props) {
 	const d = latest(vm), disks = d.disks ?? []
-	const volumes = useLoad(async () => seesNode() ? api("GET /v1/volumes") : [], [useEvents("changed")]).data
+	const volumes = useLoad(async () => seesNode() ? api("GET /v1/volumes") : undefined, [useEvents("changed"), vm.version]).data
+	const isMissing = (name?: string) => !!name && !!volumes && !volumes.some(v => v.name === name)
+	const mark = (name?: string) => isMissing(name) && <MissingVolume name={name!}/>
 	const sizeOf = (name?: string) => volumes?.filter(v => v.name === name).map(v => size(v.size))[0]
 	const rows: Content[][] = [
 		["Memory", join(size(d.memory), isDynamic(d) && `dynamic from ${memoryRange(d).map(size).join(" to ")}`), <Buttons>
@@ -38,19 +47,20 @@ export function Hardware({vm}: Props) {
 		["Processors", join(d.vcpus === 1 ? "1 vCPU" : `${d.vcpus} vCPUs`, d["vcpus-max"] && `hot-plug up to ${d["vcpus-max"]}`, d.cpuid?.baseline, d["cpu-cap"] && `at most ${d["cpu-cap"]} % of one CPU`), <Edit what="processors" run={() => editProcessors(vm)}/>],
 		["Boot", join(d.os === "windows" && "Windows", bootOf(d), `machine ${d.machine}`), <Edit what="boot" run={() => editBoot(vm)}/>],
 		...disks.map((disk, i) => [
-			`Disk ${i} (${diskName(disks, i).replace(/^\d+, /, "")})`, join(sourceOf(disk), sizeOf(disk.volume), disk["read-only"] && "read-only", disk.iops && `${disk.iops} IOPS`, disk.rate && rate(disk.rate)),
+			`Disk ${i} (${diskName(disks, i).replace(/^\d+, /, "")})`,
+			<>{join(sourceOf(disk), sizeOf(disk.volume), disk["read-only"] && "read-only", disk.iops && `${disk.iops} IOPS`, disk.rate && rate(disk.rate))}{mark(disk.volume)}</>,
 			<Buttons>
 				<Edit what={`disk ${i}`} run={() => editDisk(vm, disk, i)}/>
-				{disk.volume && <Admin label={`Resize disk ${i}`} run={() => resizeDisk(disk.volume!)}>Resize</Admin>}
+				{disk.volume && !isMissing(disk.volume) && <Admin label={`Resize disk ${i}`} run={() => resizeDisk(disk.volume!)}>Resize</Admin>}
 				<Admin label={`Move disk ${i}`} run={() => moveDisk(vm, disk, i)}>Move</Admin>
 				<Remove what={`disk ${i}`} run={() => removeDevice(vm, "disks", i, `disk ${i}`, disk.ram || disk.image ? "What the guest has written to it is lost." : `The ${sourceOf(disk)} stays, with its data.`)}/>
 			</Buttons>,
 		]),
-		...(d.cdroms ?? []).map((drive, i) => [`CD drive ${i}`, <span class="medium">{sourceOf(drive) || "empty"}</span>, <Buttons>
+		...(d.cdroms ?? []).map((drive, i) => [`CD drive ${i}`, <><span class="medium">{sourceOf(drive) || "empty"}</span>{mark(drive.volume)}</>, <Buttons>
 			<Admin run={() => insert(vm, i)}>Insert</Admin>{sourceOf(drive) && <Admin run={() => eject(vm, i)}>Eject</Admin>}
 			<Remove what={`CD drive ${i}`} run={() => removeDevice(vm, "cdroms", i, `CD drive ${i}`, "The ISO stays where it is.")}/>
 		</Buttons>]),
-		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nicPort(nic)}`, nic.mac, nic.model, nic.isolated && "isolated", nic.rate && rate(nic.rate)), <Buttons>
+		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nicPort(nic)}`, nic.mac, nicModels[nic.model ?? defaultModel(d)], nic.isolated && "isolated", nic.rate && rate(nic.rate)), <Buttons>
 			<Edit what={`NIC ${i}`} run={() => editNIC(vm, nic, i)}/><Remove what={`NIC ${i}`} run={() => removeDevice(vm, "nics", i, `NIC ${i}`, "The guest loses this connection.")}/>
 		</Buttons>]),
 		...(d.pci ?? []).map((p, i) => [`PCI device ${i}`, join(p.device, p.reset === "none" && "without a reset", p.trusted && "trusted"), <Buttons>

@@ -1,6 +1,6 @@
 // The VMs of the whole cluster: those of the shown node as its events tell, the others as last polled.
 import type {Schema} from "../api"
-import {stateName, to} from "../format"
+import {stateName, stateOf, to} from "../format"
 import {latest, state, visit} from "../state"
 
 export type Listed = Schema["ClusterVM"] & {
@@ -26,7 +26,7 @@ export function allVMs(): Listed[] {
 // matches finds the VMs that have each word in their name, node, state, tags or addresses.
 export function matches(search: string): (vm: Listed) => boolean {
 	const wanted = search.toLowerCase().split(/\s+/).filter(Boolean)
-	return vm => wanted.every(w => [vm.name, vm.node, stateName(vm.state), ...vm.tags ?? [], ...vm.addresses ?? []].some(text => text.toLowerCase().includes(w)))
+	return vm => wanted.every(w => [vm.name, vm.node, stateName(vm.state), stateOf(vm), ...vm.tags ?? [], ...vm.addresses ?? []].some(text => text.toLowerCase().includes(w)))
 }
 
 // show goes to a VM, on its node.

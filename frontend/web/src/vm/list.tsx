@@ -1,13 +1,16 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
-import {percent, rate, size, span, stateName} from "../format"
-import {isOn, may, state} from "../state"
-import {useEvents, useWindow} from "../ui/hooks"
+import {api} from "../api"
+import {percent, rate, size, span, stateOf} from "../format"
+import {isOn, may, seesNode, state} from "../state"
+import {useEvents, useLoad, useWindow} from "../ui/hooks"
 import {Admin, Head, Search, Status, Tags, type Content} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
-import {allVMs, byName, matches, show, VMLink, type Listed} from "./inventory"
+import {allVMs, byName, matches, show, VMLink, type Listed as Inventoried} from "./inventory"
 import {Power} from "./power"
+
+type Listed = Inventoried & {storage?: number}
 
 const rowHeight = 42
 
@@ -20,20 +23,32 @@ interface Column {
 const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column =>
 	({name, order: vm => isOn(vm) ? value(vm) : -1, cell: vm => isOn(vm) && write(value(vm))})
 
-function memory(vm: Listed): string {
+function memory(vm: Listed, withDemand: boolean): string {
 	const {memory, dynamic} = vm.load
-	return isOn(vm) ? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic ? `, needs ${size(dynamic.demand)}` : ""}` : size(vm.memory)
+	return isOn(vm) ? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic && withDemand ? `, needs ${size(dynamic.demand)}` : ""}` : size(vm.memory)
+}
+
+// useStorage returns the size of each VM's volumes, as far as the shown node has their pools.
+function useStorage(): (vm: Listed) => number | undefined {
+	const volumes = useLoad(async () => seesNode() ? api("GET /v1/volumes") : [], [useEvents("changed", "edited")]).data ?? []
+	const local = new Map<string, number>(), shared = new Map<string, number>()
+	for (const v of volumes) for (const vm of v["used-by"]?.length === 1 ? v["used-by"] : []) {
+		const sums = v.copies ? shared : local
+		sums.set(vm, (sums.get(vm) ?? 0) + v.size)
+	}
+	return vm => vm.node === state.node?.name || !vm.node ? (local.get(vm.name) ?? 0) + (shared.get(vm.name) ?? 0) : vm.protected ? shared.get(vm.name) : undefined
 }
 
 const columns: Column[] = [
 	{name: "Name", order: vm => vm.name, cell: vm => <><VMLink vm={vm}/>{vm.protected && <span class="tag ha">HA</span>}{!!vm.pending && <span class="tag waits" title="Some changes are not in effect yet.">pending</span>}<Tags tags={vm.tags}/></>},
-	{name: "State", order: vm => stateName(vm.state), cell: vm => <Status vm={vm}/>},
+	{name: "State", order: stateOf, cell: vm => <Status vm={vm}/>},
 	{name: "Node", order: vm => vm.node, cell: vm => vm.node},
 	{name: "IP address", order: vm => vm.addresses?.[0] ?? "", cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>},
 	whileOn("CPU", vm => vm.load.cpu, percent),
-	{name: "Memory", order: vm => vm.memory, cell: memory},
-	whileOn("Disks", vm => vm.load.read + vm.load.written, rate),
-	whileOn("Network", vm => vm.load.received + vm.load.sent, rate),
+	{name: "Memory", order: vm => vm.memory, cell: vm => <span title={memory(vm, true)}>{memory(vm, false)}</span>},
+	{name: "Disks", order: vm => vm.storage ?? -1, cell: vm => !!vm.storage && size(vm.storage)},
+	whileOn("Disk I/O", vm => vm.load.read + vm.load.written, rate),
+	whileOn("Traffic", vm => vm.load.received + vm.load.sent, rate),
 	whileOn("Uptime", vm => vm.uptime, span),
 ]
 
@@ -45,14 +60,14 @@ export function VMList() {
 	const [wanted, setWanted] = useState("")
 	const [{column, sign}, setOrder] = useState({column: columns[0]!, sign: 1})
 	const [chosen, setChosen] = useState(new Set<string>())
-	const all = allVMs()
+	const storageOf = useStorage(), all = allVMs().map(vm => ({...vm, storage: storageOf(vm)}))
 	const found = all.filter(matches(wanted)).sort((a, b) => {
 		const [x, y] = [column.order(a), column.order(b)]
 		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
 	})
 	const selected = found.filter(vm => chosen.has(choice(vm)))
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
-	const shown = columns.filter(c => c.name === "Node" ? state.cluster : c.name !== "IP address" || all.some(vm => vm.addresses))
+	const shown = columns.filter(c => c.name !== "Node" || state.cluster)
 	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
 	return <>
 		<Head title="VMs">
@@ -75,7 +90,7 @@ export function VMList() {
 				{shown.map(c => <td data-head={c.name}>{c.cell(vm)}</td>)}
 				<td class="actions">
 					<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]}/>
-					<VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Console"}/>
+					<VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Serial"}/>
 				</td>
 			</tr>)}</tbody>
 		</table></div></div>

@@ -26,13 +26,13 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 		}><p>It lacks {details["missing-certificates"].join(", ")}, and so refuses newer boot loaders.</p></Section>}
 		<div class="columns">
 			<Section title="Summary"><Facts list={[
-				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "the guest agent has reported none" : "unknown without the guest agent; see Options"))],
+				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "None reported. The guest agent may not be running." : "Unknown without the guest agent; see Options."))],
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
-				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) : "none by a job"], ["Starts so far", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
+				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) : "none by a job"], ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
-			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "There are none."}</p></Section>
+			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
 		</div>
-		<Charts vm={vm.name} cpus={d.vcpus ?? 1} memory={d.memory}/>
+		<Charts vm={vm.name} roams={vm.protected} cpus={d.vcpus ?? 1} memory={d.memory}/>
 		<div class="columns">
 			{isDynamic(d) && <Section title="Dynamic memory"><Facts list={[
 				["Range", memoryRange(d).map(size).join(" to ")], ["Buffer", `${d["memory-buffer"] ?? 20} %`], ["Weight", d["memory-weight"] ?? 100], ["Group", d["memory-group"]], ...memoryUsage(vm.load.dynamic),

@@ -1,5 +1,6 @@
 // Starting and stopping VMs.
 import {any, api} from "../api"
+import {sentence, to} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {warn} from "../ui/dialog"
 import {Button} from "../ui/parts"
@@ -31,8 +32,22 @@ export const nodeOf = (vm: {node?: string}): string | undefined => vm.node && vm
 // act applies to the VM in whatever state it has got to meanwhile.
 export const act = (vm: Target, action: Action) => api(table[action].route, {name: vm.name, node: nodeOf(vm), version: any})
 
+// start leaves a failure to the VM's own view, if that is open and shows it.
+export async function start(vm: Target): Promise<void> {
+	try {
+		await act(vm, "start")
+	} catch (e) {
+		const {failure} = await api("GET /v1/vms/{name}", {name: vm.name, node: nodeOf(vm)}).catch(() => ({failure: undefined}))
+		if (!failure || !(e as Error).message.toLowerCase().includes(failure.toLowerCase())) throw e
+		if (!`${location.hash}/`.startsWith(`${to("vms", vm.name)}/`)) throw new Error(`${vm.name} did not start. ${sentence(failure)}.`)
+	} finally {
+		if (state.cluster) await poll()
+	}
+}
+
 async function confirmAndAct(vm: Target, action: Action): Promise<void> {
 	const {label, risk} = actions[action]
+	if (action === "start") return start(vm)
 	await (risk ? warn(`${label}${action === "nmi" ? " to" : ""} ${vm.name}?`, risk, label, () => act(vm, action)) : act(vm, action))
 	if (state.cluster) await poll()
 }

@@ -1,8 +1,8 @@
 // A VM's screen, in noVNC.
 import type RFB from "/novnc/core/rfb.js"
 import {api, serving, url} from "../api"
-import {button, fill, h} from "../dom"
-import {stateName} from "../format"
+import {button, fill, h, releasesKeyboard} from "../dom"
+import {stateName, to} from "../format"
 import {listen, may, state, visit} from "../state"
 import {dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -12,6 +12,18 @@ const lastWait = 8000
 const keyTime = 20 // ms between the characters of a paste, which the guest must keep up with
 const maxPaste = 4096
 const controlKeys: Record<string, number> = {"\n": 0xff0d, "\t": 0xff09}
+
+// A key is its X11 keysym and its code.
+type Key = [keysym: number, code: string]
+const ctrl: Key = [0xffe3, "ControlLeft"], alt: Key = [0xffe9, "AltLeft"], windows: Key = [0xffeb, "MetaLeft"]
+const functionKey = (n: number): Key => [0xffbd + n, `F${n}`]
+
+// combinations are those that the browser or its system keeps for itself.
+const combinations: Record<string, Key[]> = {
+	...Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map(n => [`Ctrl-Alt-F${n}`, [ctrl, alt, functionKey(n)]])),
+	"Ctrl-Alt-Backspace": [ctrl, alt, [0xff08, "Backspace"]], "Ctrl-Esc": [ctrl, [0xff1b, "Escape"]], "Alt-Tab": [alt, [0xff09, "Tab"]], "Alt-F4": [alt, functionKey(4)],
+	"Windows": [windows], "Windows-R": [windows, [0x72, "KeyR"]], "Print Screen": [[0xff61, "PrintScreen"]],
+}
 
 // hasScreen tells whether a VM of that machine version has one.
 export const hasScreen = (machine?: string): boolean => !!machine && !["ringo-1", "ringo-2"].includes(machine)
@@ -51,11 +63,15 @@ export class Screen {
 			if (this.rfb) this.rfb.scaleViewport = this.scaled
 			this.focus()
 		})
+		const keys: HTMLSelectElement = h("select", {"aria-label": "Keys to send"}, Object.keys(combinations).map(name => h("option", null, name)))
+		const alone = location.hash.startsWith(to("screen"))
 		this.element = h("div", {class: "viewer", onfullscreenchange: () => this.showNode()},
 			h("div", {class: "buttons"},
-				may("operate") && [button("Ctrl-Alt-Del", () => this.ctrlAltDel()), button("Paste", () => this.paste())],
-				scale, document.fullscreenEnabled && button("Full screen", () => this.fullScreen()), this.line),
+				may("operate") && [button("Ctrl-Alt-Del", () => this.ctrlAltDel()), keys, button("Send", () => this.press(combinations[keys.value]!)), button("Paste", () => this.paste())],
+				scale, document.fullscreenEnabled && button("Full screen", () => this.fullScreen()),
+				!alone && button("New window", () => void open(to("screen", name), `screen ${name}`, "popup, width=1060, height=860")), this.line),
 			this.place)
+		releasesKeyboard(this.place, scale)
 		void nodesOf(name).then(nodes => { this.follows = nodes?.length === 1 })
 		this.changed()
 	}
@@ -69,7 +85,7 @@ export class Screen {
 		const now = state.vms.get(this.name)?.state ?? "running"
 		fill(this.line, now !== "running" ? `The VM is ${stateName(now)}.`
 			: !this.connected ? "Connecting to the screen..."
-			: may("operate") ? "Keys and pointer go to the guest." : "You are watching.")
+			: may("operate") ? "Keys and pointer go to the guest. Shift-Esc releases the keyboard." : "You are watching.")
 	}
 
 	close(): void {
@@ -124,6 +140,12 @@ export class Screen {
 
 	private ctrlAltDel(): void {
 		this.rfb?.sendCtrlAltDel()
+		this.focus()
+	}
+
+	private press(keys: Key[]): void {
+		for (const [keysym, code] of keys) this.rfb?.sendKey(keysym, code, true)
+		for (const [keysym, code] of [...keys].reverse()) this.rfb?.sendKey(keysym, code, false)
 		this.focus()
 	}
 

@@ -5,6 +5,7 @@ import {latest} from "../state"
 import {resources} from "../storage/resources"
 import {dialog} from "../ui/dialog"
 import {Hint} from "../ui/parts"
+import {BootOrder} from "./bootorder"
 import {editKeys} from "./edit"
 import {hasScreen} from "./screen"
 
@@ -53,7 +54,7 @@ export function editProcessors(vm: VM) {
 		values: {vcpus: String(d.vcpus ?? 1), "vcpus-max": String(d["vcpus-max"] ?? ""), "cpu-weight": String(d["cpu-weight"] ?? ""), "cpu-cap": String(d["cpu-cap"] ?? ""), "cpuid.baseline": d.cpuid?.baseline as string ?? ""},
 		body: f => <>
 			{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
-			{f.number("vcpus-max", "Hot-plug limit", 1, 64, {placeholder: "none", help: "The limit for adding vCPUs while the VM runs."})}
+			{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "none", help: "The limit for adding vCPUs while the VM runs."})}
 			{f.select("cpuid.baseline", "CPU type", [["", "Default"], "host", "x86-64-v2", "x86-64-v3"], {help: "With a named level the VM migrates between different processors."})}
 			{f.number("cpu-weight", "CPU weight", 1, 10000, {placeholder: "100", help: "Its share against other VMs when CPUs are short."})}
 			{f.number("cpu-cap", "CPU limit", 1, 6400, {placeholder: "none", help: "In percent of one CPU."})}
@@ -76,7 +77,7 @@ export async function editBoot(vm: VM) {
 			{f.values.firmware && f.check("tpm", "TPM 2.0")}
 			{d.tpm && (!f.values.tpm || f.values.firmware !== d.firmware || f.values["secure-boot"] !== !!d["secure-boot"]) &&
 				<Hint>Disks that are bound to the TPM will need their recovery keys. Suspend BitLocker first.</Hint>}
-			{f.values.firmware ? f.text("boot-order", "Boot order", {placeholder: "disk, cdrom", help: "disk, cdrom or nic, also with a number such as cdrom0."}) : <>
+			{f.values.firmware ? <BootOrder of={d} value={f.values["boot-order"]} set={order => f.set({"boot-order": order})}/> : <>
 				{f.select("kernel", "Kernel", [["", "Installed on the first disk"], ...files])}
 				{f.values.kernel && f.select("initrd", "Initial RAM disk", [["", "None"], ...files])}{f.text("cmdline", "Command line", {maxLength: 2047})}
 			</>}

@@ -11,13 +11,14 @@ import {editSchedule} from "./settings"
 type VM = Schema["VM"]
 
 const take = (vm: VM, maxLength: number) => dialog({
-	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), memory: !vm.definition.pci},
+	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), notes: "", memory: !vm.definition.pci},
 	body: f => <>
-		{f.text("name", "Name", {...asName, maxLength, help: `${asName.title}.`})}{isOn(vm) && !vm.definition.pci && f.check("memory", "Include the memory")}
+		{f.text("name", "Name", {...asName, maxLength, help: `${asName.title}.`})}{f.text("notes", "Description", {maxLength: 1024})}
+		{isOn(vm) && !vm.definition.pci && f.check("memory", "Include the memory")}
 		<Hint>It has the definition and the disks. A running VM runs on meanwhile.</Hint>
 	</>,
-	async submit({name, memory}) {
-		await api("POST /v1/vms/{name}/snapshots", {name: vm.name, body: {name, "disks-only": !memory || undefined}})
+	async submit({name, notes, memory}) {
+		await api("POST /v1/vms/{name}/snapshots", {name: vm.name, body: {name, notes: notes || undefined, "disks-only": !memory || undefined}})
 		say(`The snapshot of ${vm.name} is being made.`)
 	},
 })
@@ -35,16 +36,20 @@ export function Snapshots({vm}: {vm: VM}) {
 	const {name} = vm, d = latest(vm)
 	const all = useLoad(() => api("GET /v1/vms/{name}/snapshots", {name}), [useEvents("task", "changed")], 10_000)
 	// An older node of the cluster does not tell.
-	const support = useLoad(() => api("GET /v1/vms/{name}/snapshot-support", {name}), [vm.version]).data ?? {possible: true, "max-name": 57 - name.length}
+	const limits = useLoad(() => api("GET /v1/vms/{name}/snapshot-support", {name}), [vm.version])
+	const support: Schema["SnapshotSupport"] = limits.data ?? {possible: true, "max-name": 57 - name.length}
 	return <Section title="Snapshots" actions={<Buttons>
 		{may("operate") && <Button disabled={!support.possible} run={() => take(vm, support["max-name"])}>Take a snapshot</Button>}
-		<Admin run={() => editSchedule(vm)}>Schedule</Admin><Admin title="Take over the snapshots that earlier VMs of this name have left" run={() => adopt(vm).then(all.reload)}>Adopt</Admin>
+		<Admin run={() => editSchedule(vm)}>Schedule</Admin>
+		{!!support.orphans && <Admin title="Take over the snapshots that earlier VMs of this name have left" run={() => adopt(vm).then(() => [all, limits].forEach(x => x.reload()))}>Adopt</Admin>}
 	</Buttons>}>
 		{!support.possible && <Hint>It cannot have snapshots: {support.why}</Hint>}
 		{d["snapshot-every"] && <Hint>One is taken every {d["snapshot-every"].replace(/(?<=[hm])(0m)?0s$/, "")}, and the last {d["snapshot-keep"]} are kept.</Hint>}
-		<Await from={all}>{list => <Table head={["Name", "Taken", "Memory", "Used", ""]} none="It has no snapshots." rows={list.map(s => [
-			s.problem ? <>{s.name}<Hint>It cannot be used: {s.problem}</Hint></> : s.name, <time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
-			<Buttons><Admin run={() => revert(vm, s)}>Revert</Admin><Admin label={`Delete ${s.name}`} run={() => remove(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
+		<Await from={all}>{list => <Table head={["Name", "Description", "Taken", "Memory", "Used", ""]} none="No snapshots" rows={list.map(s => [
+			<>{s.name}{s.parent && <span class="tag ha" title="The VM's present state stems from this snapshot.">current</span>}{s.problem && <Hint>It cannot be used: {s.problem}</Hint>}</>,
+			s.backup ? <span class="hint">The base of the next incremental backup or sync. Without it, that one reads the whole disks.</span> : <span class="long">{s.notes}</span>,
+			<time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
+			<Buttons>{!s.backup && <Admin disabled={!!s.problem} run={() => revert(vm, s)}>Revert</Admin>}<Admin label={`Delete ${s.name}`} run={() => remove(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
 		])}/>}</Await>
 	</Section>
 }

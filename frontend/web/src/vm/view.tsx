@@ -2,8 +2,10 @@
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, url, type Schema} from "../api"
 import {VMBackups} from "../backup/view"
-import {span, to} from "../format"
-import {isOn, latest, may, state, visit} from "../state"
+import {sentence, span, stateName, to} from "../format"
+import {VMLog} from "../node/log"
+import {VMTasks} from "../shell/tasks"
+import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
@@ -16,17 +18,18 @@ import {Power} from "./power"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
-const tabs = {overview: "Overview", screen: "Screen", console: "Console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", backups: "Backups", yaml: "YAML"}
+const tabs = {overview: "Overview", screen: "Screen", console: "Serial console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", backups: "Backups", tasks: "Tasks", log: "Log", yaml: "YAML"}
 
 function Actions({vm}: {vm: Schema["VM"]}) {
 	const stopped = !isOn(vm), whyNot = stopped ? undefined : "The VM must be stopped."
 	return <Buttons>
 		<Power vm={vm} only={["start", "resume", "shutdown", "stop"]}/>
-		{!stopped && <Admin run={() => migrate(vm)}>Migrate</Admin>}
+		{!stopped && state.cluster && <Admin run={() => migrate(vm)}>Migrate</Admin>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
 			<Power vm={vm} only={["pause", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
+			{!stopped && !state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
 			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin disabled={!stopped} title={whyNot} run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
@@ -52,16 +55,22 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 		location.hash = to("vms")
 	}
 	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
+	const reason = isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateName(vm.state) && vm.reason
+	const offered = (id: string) => id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode()
 	return <>
-		<Head title={name}>
-			<Status vm={vm}/>
-			<span class="hint">{[isOn(vm) ? `up ${span(uptime)}` : vm.reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}</span>
-			<span><Tags tags={latest(vm).tags}/></span><Actions vm={vm}/>
-		</Head>
-		<div class="tabs">{Object.entries(tabs).filter(([id]) => id !== "screen" || hasScreen(vm.definition.machine)).map(([id, label]) =>
-			<a href={id === "overview" ? to("vms", name) : to("vms", name, id)} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>
-		{tab === "screen" ? <Mount key={tab} make={() => new Screen(name, deleted)}/>
-			: tab === "console" ? <Mount key={tab} make={() => terminal(name)}/>
+		<div class="top">
+			<Head title={name}>
+				<Status vm={vm}/>
+				<span class="hint">{[reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}</span>
+				<span><Tags tags={latest(vm).tags}/></span><Actions vm={vm}/>
+			</Head>
+			<div class="tabs">{Object.entries(tabs).filter(([id]) => offered(id)).map(([id, label]) =>
+				<a href={id === "overview" ? to("vms", name) : to("vms", name, id)} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>
+		</div>
+		{vm.failure && <p class="failure" role="alert"><b>The last start failed.</b> {sentence(vm.failure)}.</p>}
+		{tab === "screen" ? <Mount key={tab} look="fills" make={() => new Screen(name, deleted)}/>
+			: tab === "console" ? <Mount key={tab} look="fills" make={() => terminal(name)}/>
+			: tab === "tasks" ? <VMTasks vm={vm}/> : tab === "log" ? <VMLog name={name}/>
 			: <>
 				<Pending vm={vm}/>
 				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <Options vm={vm}/>
