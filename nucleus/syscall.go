@@ -122,6 +122,8 @@ func quickCall(t *Thread, n, a0, a1, a2 uint64) uint64 {
 		return errno(syscall.ENOENT) // there is no file system
 	case callPrctl:
 		return errno(syscall.EINVAL) // names of mappings are not kept
+	case callUname:
+		return errno(syscall.ENOSYS) // a library asks for the host name at its start, and does without
 	case callFstat:
 		return errno(syscall.EBADF)
 	case callExitGroup:

@@ -18,6 +18,7 @@ const (
 	callGetpid           = 39
 	callClone            = 56
 	callExit             = 60
+	callUname            = 63
 	callFcntl            = 72
 	callSigaltstack      = 131
 	callPrctl            = 157
