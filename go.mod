@@ -31,6 +31,11 @@ require (
 )
 
 require (
+	github.com/vmware/govmomi v0.56.2
+	gopkg.in/yaml.v3 v3.0.1 // indirect
+)
+
+require (
 	filippo.io/age v1.3.2
 	filippo.io/hpke v0.4.0 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

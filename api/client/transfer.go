@@ -28,12 +28,36 @@ func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, si
 
 // UploadAs is Upload with a format: v1.FormatRaw takes any file as it is.
 func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
-	var u v1.Upload
-	if err := c.Do(ctx, http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: volume, Size: uint64(size), Format: format}, &u); err != nil {
+	u, err := c.BeginUpload(ctx, v1.NewUpload{Volume: volume, Size: uint64(size), Format: format})
+	if err != nil {
 		return err
 	}
+	if err := c.sendUpload(ctx, u, file, progress); err != nil {
+		giveUp, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTime)
+		defer cancel()
+		_ = c.Do(giveUp, http.MethodDelete, "/v1/uploads/"+u.ID, "", nil, nil)
+		return err
+	}
+	return c.wait(ctx, u.Task, progress)
+}
+
+// BeginUpload opens an upload for ResumeUpload.
+func (c *Client) BeginUpload(ctx context.Context, file v1.NewUpload) (v1.Upload, error) {
+	return call[v1.Upload](ctx, c, http.MethodPost, "/v1/uploads", "", file)
+}
+
+// ResumeUpload sends what an upload lacks, and waits until the volume is whole. After a failure the
+// upload stays open until it expires.
+func (c *Client) ResumeUpload(ctx context.Context, u v1.Upload, file io.ReaderAt, progress func(done, total uint64)) error {
+	if err := c.sendUpload(ctx, u, file, progress); err != nil {
+		return err
+	}
+	return c.wait(ctx, u.Task, progress)
+}
+
+func (c *Client) sendUpload(ctx context.Context, u v1.Upload, file io.ReaderAt, progress func(done, total uint64)) error {
 	path, file := "/v1/uploads/"+u.ID, withHoles(file)
-	err := c.persist(ctx, func() (bool, error) {
+	return c.persist(ctx, func() (bool, error) {
 		before := u.Received
 		for u.Received < u.Size {
 			if err := c.part(ctx, path, &u, file); err != nil {
@@ -53,13 +77,6 @@ func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.Re
 		}
 		return true, nil
 	})
-	if err != nil {
-		giveUp, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTime)
-		defer cancel()
-		_ = c.Do(giveUp, http.MethodDelete, path, "", nil, nil)
-		return err
-	}
-	return c.wait(ctx, u.Task, progress)
 }
 
 // part sends the next part of a file.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/config/vmimport"
 	"ringo/frontend/server/servertest"
 	"ringo/node"
 )
@@ -82,7 +83,7 @@ second line</Annotation></AnnotationSection><VirtualHardwareSection>
 	require.Contains(t, ok(t, "vm", "import", appliance("16", ""), "web", "--dry-run"), "# main/web-disk0: \"s.vmdk\"\n# main/web-disk1: \"spare\"\n")
 
 	out = succeeds(t, "vm", "import", appliance("16", nic))
-	stem := "main/" + name[:maxVolumeStem]
+	stem := "main/" + name[:vmimport.MaxVolumeStem]
 	for _, want := range []string{
 		name + ": imported; start it", "does not start with the node", "grows to the 8K", `left out: ["m.nvram"]`,
 		`"spare" is not connected to the VM; it becomes the volume ` + stem + "-disk1",
@@ -176,6 +177,6 @@ func TestNamesOfAnyText(t *testing.T) {
 		"Büro Süd": "Buro-Sud", "Bu\u0308ro": "Buro", "Straße - Łódź": "Strasse-Lodz", "Test Linux 1.0 (x64)": "Test-Linux-1.0-x64",
 		"a--b_c": "a--b_c", "邮件": "", "nineteen-characters more": "nineteen-characters",
 	} {
-		require.Equal(t, want, nameFrom(text, 20))
+		require.Equal(t, want, vmimport.NameFrom(text, 20))
 	}
 }

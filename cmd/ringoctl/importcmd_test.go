@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"ringo/ctl/ovf"
+	"ringo/config/vmimport"
 	"ringo/storage/iso9660"
 )
 
@@ -81,25 +81,11 @@ func TestImport(t *testing.T) {
 	requireVolume(t, s, "main/mail-disk0", disk)
 }
 
-func TestNetworksOfAnImport(t *testing.T) {
-	nics := []ovf.NIC{{Network: "lan"}, {Network: "a=b", Disconnected: true}, {Network: "lan"}}
-	for want, flags := range map[string][]string{
-		"[{lan  false} {dmz  true} {lan  false}]": {"a=b=dmz"},
-		"[{dmz  false} {lan  true} {dmz  false}]": {"dmz", "a=b=lan"},
-		"[{lan  false} {lan  false}]":             {"a=b=none"},
-		`--network a=b=NETWORK`:                   nil,
-		`has no network "internet"`:               {"internet=dmz", "lan"},
-	} {
-		got, err := networkMap{parseNetworks(flags), []string{"lan", "dmz"}}.connect(nics)
-		require.Contains(t, fmt.Sprint(got, err), want)
-	}
-}
-
 func TestImportRecognisesAKeyThatTheNodeLacks(t *testing.T) {
 	s, cmd := nodeWithFirmware(t), &cobra.Command{}
 	cmd.SetContext(t.Context())
-	p := importPlan{name: "x", definition: []byte("{name: x, memory: 16M, firmware: uefi, nics: [{network: lan, later: true}]}")}
-	err := p.check(cmd, s.As("ann"))
+	p := importPlan{Plan: &vmimport.Plan{Name: "x", Definition: []byte("{name: x, memory: 16M, firmware: uefi, nics: [{network: lan, later: true}]}")}}
+	err := p.check(cmd, s.As("ann"), nil)
 	require.True(t, lacksKey(err, "later"), err)
 	require.False(t, lacksKey(err, "network"))
 }

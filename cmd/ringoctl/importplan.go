@@ -1,222 +1,261 @@
 package main
 
 import (
-	"cmp"
+	"context"
+	"errors"
 	"fmt"
-	"maps"
-	"path"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"go.yaml.in/yaml/v4"
+	"github.com/spf13/cobra"
 
 	"ringo/api/bundle"
-	"ringo/ctl/ovf"
-	"ringo/internal/limits"
-	"ringo/internal/shell"
-	"ringo/storage/diskimage"
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/config/vmimport"
 	"ringo/storage/imagefile"
 )
 
-// importedVM is the entry of ringo.yaml for an appliance.
-type importedVM struct {
-	Name       string          `yaml:"name"`
-	Notes      string          `yaml:"notes,omitempty"`
-	Autostart  bool            `yaml:"autostart"` // never, since the original may still run
-	Machine    string          `yaml:"machine,omitempty"`
-	OS         bundle.OS       `yaml:"os"`
-	Firmware   bundle.Firmware `yaml:"firmware"`
-	SecureBoot bool            `yaml:"secure-boot,omitempty"`
-	TPM        bool            `yaml:"tpm,omitempty"`
-	BootOrder  []string        `yaml:"boot-order,omitempty,flow"`
-	VCPUs      int             `yaml:"vcpus"`
-	Memory     string          `yaml:"memory"`
-	Disks      []importedDisk  `yaml:"disks,omitempty"`
-	CDROMs     []importedDisk  `yaml:"cdroms,omitempty"`
-	NICs       []importedNIC   `yaml:"nics,omitempty"`
+// undoTime limits the removal of what a failed import has made.
+const undoTime = time.Minute
+
+// importer plans imports for one node, and carries them out.
+type importer struct {
+	*importOptions
+	cmd     *cobra.Command
+	c       *client.Client
+	node    string
+	choices vmimport.Options
 }
 
-type importedDisk struct {
-	Volume string         `yaml:"volume"`
-	Bus    bundle.DiskBus `yaml:"bus,omitempty"`
-}
-
-type importedNIC struct {
-	Network      string          `yaml:"network"`
-	Model        bundle.NICModel `yaml:"model"`
-	Disconnected bool            `yaml:"disconnected,omitempty"`
-}
-
-// importedVolume is a volume to make.
-type importedVolume struct {
-	name string
-	ovf.Disk
-}
-
-// growth says that the volume becomes larger than the disk in its file.
-func (v *importedVolume) growth(from uint64) string {
-	return fmt.Sprintf("%.80q has a disk of %s; %s grows to the %s that the descriptor says", v.Name, size(from), v.name, size(v.Capacity))
-}
-
-// importPlan is what an import makes.
+// importPlan is a plan that the node has checked.
 type importPlan struct {
-	name        string
-	definition  []byte
-	volumes     []importedVolume
-	notes       []string
+	*vmimport.Plan
 	cannotStart bool // on this node, as it is defined
 }
 
-const (
-	memoryUnit = 2 << 20
-	// maxImportedName and maxVolumeStem leave room for the names of snapshots, unless the user gives a name.
-	maxImportedName = 43
-	maxVolumeStem   = 40
-	// noNetwork, as the target of a mapping, leaves the NICs out.
-	noNetwork = "none"
-)
-
-// planImport chooses the names, and checks the disk images as far as that needs no decompression.
-func planImport(a *ovf.Appliance, name, pool, machine string, networks networkMap) (*importPlan, error) {
-	stem := maxVolumeName - len("-cdrom0")
-	if name == "" {
-		stem = maxVolumeStem
-		if name = nameFrom(a.Name, maxImportedName); name == "" {
-			return nil, fmt.Errorf("%w: no VM can be named after %q; give its NAME", errUsage, a.Name)
-		}
-	}
-	p := &importPlan{name: name}
-	vm := importedVM{
-		Name: name, Notes: a.Annotation, Machine: machine, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, TPM: a.TPM, VCPUs: a.VCPUs,
-		Memory: bundle.FormatSize((a.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
-	}
-	if a.CDFirst {
-		vm.BootOrder = []string{"cdrom", "disk"}
-	}
-	prefix := pool + "/" + strings.TrimRight(name[:min(len(name), stem)], "-")
-	disks, err := p.addVolumes(a, prefix+"-disk", slices.Concat(a.Disks, a.Detached))
+// importer asks the node what it has.
+func (o *importOptions) importer(cmd *cobra.Command, c *client.Client, name string) (*importer, error) {
+	ctx := cmd.Context()
+	node, err := c.Node().Get(ctx)
 	if err != nil {
 		return nil, err
 	}
-	vm.Disks = disks[:len(a.Disks)]
-	for _, v := range p.volumes[len(a.Disks):] {
-		p.note("the disk %.80q is not connected to the VM; it becomes the volume %s, which the VM does not get", v.Name, v.name)
+	if node.UploadFormats == "" {
+		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", node.Name, oneLine(node.Software))
 	}
-	if vm.CDROMs, err = p.addVolumes(a, prefix+"-cdrom", a.CDROMs); err != nil {
+	choices := vmimport.Options{Name: name, Pool: o.pool, Machine: node.NewVMMachine, NewIdentity: o.newIdentity}
+	if o.pool == "" {
+		pools, err := c.Volumes().Pools(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if len(pools) != 1 {
+			return nil, fmt.Errorf("%w: the node has %d pools; say where the volumes go, with --pool", errUsage, len(pools))
+		}
+		choices.Pool = pools[0].Name
+	}
+	networks, err := c.Node().Networks(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if unused := a.UnusedFiles(); len(unused) > 0 {
-		p.note("these files are left out: %.80q", unused)
+	choices.Networks.Given = vmimport.ParseNetworks(o.networks)
+	for _, n := range networks {
+		choices.Networks.Known = append(choices.Networks.Known, n.Name)
 	}
-	if vm.NICs, err = networks.connect(a.NICs); err != nil {
+	choices.Properties, err = o.givenProperties(cmd)
+	return &importer{o, cmd, c, node.Name, choices}, err
+}
+
+// checkChoices refuses a network or a property that none of the VMs has.
+func (m *importer) checkChoices(all ...*vmimport.System) error {
+	var properties []vmimport.Property
+	var networks []string
+	for _, s := range all {
+		properties, networks = append(properties, s.Properties...), append(networks, s.Networks()...)
+	}
+	m.choices.Networks.Theirs = slices.Compact(slices.Sorted(slices.Values(networks)))
+	return errors.Join(m.choices.Networks.Check(), vmimport.CheckKeys(properties, m.choices.Properties))
+}
+
+// tell prints notes about a source.
+func (m *importer) tell(source string, notes ...[]string) {
+	for _, text := range slices.Concat(notes...) {
+		note(m.cmd, source)("%s", text)
+	}
+}
+
+// plan makes a plan, and has the node check it. isOurs tells the volumes of an earlier run; it may be nil.
+func (m *importer) plan(s *vmimport.System, isOurs func(v1.Volume) bool) (*importPlan, error) {
+	made, err := vmimport.Make(s, m.choices)
+	if err != nil {
 		return nil, err
 	}
-	if err := vm.checkCounts(); err != nil {
-		return nil, err
+	p := &importPlan{Plan: made}
+	err = p.check(m.cmd, m.c, isOurs)
+	if lacksKey(err, "disconnected") && slices.ContainsFunc(s.NICs, func(n vmimport.NIC) bool { return n.Disconnected }) {
+		for i := range s.NICs {
+			s.NICs[i].Disconnected = false
+		}
+		if p, err = m.plan(s, isOurs); err == nil {
+			p.Notes = append(p.Notes, "the node runs an earlier version of Ringo, which connects all NICs; --network THEIRS=none leaves those of a network out")
+		}
+		return p, err
 	}
-	p.definition, err = yaml.Dump(vm)
+	for _, v := range p.Volumes {
+		if v.Capacity == 0 || v.File.Size() == 0 {
+			continue
+		}
+		if n := imagefile.DiskSize(v.File); n != 0 && n < v.Capacity {
+			p.Notes = append(p.Notes, growth(v, n))
+		}
+	}
 	return p, err
 }
 
-func (p *importPlan) note(format string, args ...any) {
-	p.notes = append(p.notes, fmt.Sprintf(format, args...))
-}
-
-// checkCounts refuses more devices than a VM can have.
-func (vm *importedVM) checkCounts() error {
-	const edit = "remove some from the VM or from its descriptor"
-	for _, c := range []struct {
-		what, advice string
-		n, most      int
-	}{
-		{"NICs", "leave those of a network out with --network THEIRS=none", len(vm.NICs), bundle.MaxNICs},
-		{"disks", edit, len(vm.Disks), bundle.MaxDisks},
-		{"CDs", edit, len(vm.CDROMs), bundle.MaxCDROMs},
-		{"CPUs", edit, vm.VCPUs, bundle.MaxVCPUs},
-	} {
-		if c.n > c.most {
-			return fmt.Errorf("the appliance has %d %s, and a VM at most %d; %s", c.n, c.what, c.most, c.advice)
-		}
-	}
-	return nil
-}
-
-func (p *importPlan) addVolumes(a *ovf.Appliance, prefix string, disks []ovf.Disk) (all []importedDisk, err error) {
-	for i, d := range disks {
-		if d.Name != "" {
-			extent := func(name string) (diskimage.File, error) { return a.Open(path.Join(path.Dir(d.Name), name)) }
-			if d.File, err = prepareUpload(d.File, extent); err == nil {
-				err = imagefile.CheckCapacity(d.File, d.Capacity)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("%q: %w", d.Name, err)
-			}
-		}
-		v := importedVolume{fmt.Sprint(prefix, i), d}
-		if n := imagefile.DiskSize(d.File); n != 0 && n < d.Capacity {
-			p.note("%s", v.growth(n))
-		}
-		p.volumes, all = append(p.volumes, v), append(all, importedDisk{v.name, d.Bus})
-	}
-	return all, nil
+// growth says that a volume becomes larger than the disk in its file.
+func growth(v vmimport.Volume, from uint64) string {
+	return fmt.Sprintf("%.80q has a disk of %s; %s grows to the %s that the descriptor says", v.Name, size(from), v.Volume, size(v.Capacity))
 }
 
 // describe returns the definition, after comments that say what each volume is made of.
 func (p *importPlan) describe() []byte {
 	var text []byte
-	for _, v := range p.volumes {
+	for _, v := range p.Volumes {
 		source := strconv.Quote(v.Name)
 		if v.Name == "" {
 			source = "empty, " + size(v.Size)
 		}
-		text = fmt.Appendf(text, "# %s: %s\n", oneLine(v.name), source)
+		text = fmt.Appendf(text, "# %s: %s\n", oneLine(v.Volume), source)
 	}
-	return append(text, p.definition...)
+	return append(text, p.Definition...)
 }
 
-// networkMap says which network of the node stands for one of an appliance.
-type networkMap struct {
-	given map[string]string // "" is the key for all others
-	known []string          // the node's
+// lacksKey reports whether a node has refused a definition for a nested key that it does not know.
+func lacksKey(err error, key string) bool {
+	return err != nil && strings.Contains(err.Error(), "."+key+": "+bundle.ErrUnknownKey.Error())
 }
 
-// parseNetworks takes the values of --network.
-func parseNetworks(flags []string) map[string]string {
-	given := map[string]string{}
-	for _, f := range flags {
-		i := strings.LastIndex(f, "=")
-		given[f[:max(i, 0)]] = f[i+1:]
+// check has the node judge the definition and the names, before anything is sent.
+func (p *importPlan) check(cmd *cobra.Command, c *client.Client, isOurs func(v1.Volume) bool) error {
+	ctx := cmd.Context()
+	vms, err := c.VMs().List(ctx)
+	if err != nil {
+		return err
 	}
-	return given
-}
-
-func (m networkMap) connect(nics []ovf.NIC) (all []importedNIC, err error) {
-	var theirs []string
-	for _, n := range nics {
-		theirs = append(theirs, n.Network)
+	if slices.ContainsFunc(vms, func(v v1.VM) bool { return v.Name == p.Name }) {
+		return nameTaken("VM", p.Name)
 	}
-	theirs = slices.Compact(slices.Sorted(slices.Values(theirs)))
-	for _, from := range slices.Sorted(maps.Keys(m.given)) {
-		if from != "" && !slices.Contains(theirs, from) {
-			return nil, fmt.Errorf("%w: --network: the appliance has no network %q; it has %q", errUsage, from, theirs)
+	volumes, err := c.Volumes().List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, v := range p.Volumes {
+		if slices.ContainsFunc(volumes, func(x v1.Volume) bool { return x.Name == v.Volume && (isOurs == nil || !isOurs(x)) }) {
+			return nameTaken("volume", v.Volume)
 		}
 	}
-	for _, n := range nics {
-		to := cmp.Or(m.given[n.Network], m.given[""])
-		switch {
-		case to == noNetwork && !slices.Contains(m.known, to):
-			continue
-		case to != "":
-		case slices.Contains(m.known, n.Network):
-			to = n.Network
-		case len(m.known) == 1 && len(theirs) == 1:
-			to = m.known[0]
-		default:
-			return nil, fmt.Errorf("%w: say where the appliance's network goes, with --network %s; the node has %q, and %s leaves the NIC out",
-				errUsage, shell.Quote(limits.Cut(n.Network, limits.QuotedText)+"=NETWORK"), m.known, noNetwork)
-		}
-		all = append(all, importedNIC{to, n.Model, n.Disconnected})
+	d, err := c.VMs().Define(ctx, v1.NewDefinition{Text: string(p.Definition), DryRun: true, Force: true})
+	if byKey := func(p v1.Problem) string { return p.Field }; err == nil {
+		d.Warnings = slices.DeleteFunc(d.Warnings, func(p v1.Problem) bool { // the volumes are yet to be made
+			return strings.HasPrefix(p.Field, "disks") || strings.HasPrefix(p.Field, "cdroms")
+		})
+		p.cannotStart = len(d.Warnings) > 0
+		warnObstacles(cmd, d, byKey)
+	} else if !lacksRoute(err) {
+		return explain(err, byKey)
 	}
-	return all, nil
+	version, text, err := changedSettings(ctx, c, addVM(p.Name, p.Definition))
+	if err == nil {
+		_, err = c.Settings().Check(ctx, version, text)
+	}
+	return err
+}
+
+func nameTaken(kind, name string) error {
+	return &v1.Error{Status: http.StatusConflict, Asked: "import", Found: fmt.Sprintf("there is a %s %s already", kind, name), Do: "give the new VM another NAME"}
+}
+
+// applyOrUndo makes the volumes and then the VM, or nothing.
+func (m *importer) applyOrUndo(p *importPlan) error {
+	var made []string
+	for _, v := range p.Volumes {
+		err := m.create(v)
+		// The node may finish it in spite of Ctrl-C or a broken connection. In a conflict it is another user's.
+		if exitCode(err) != exitConflict {
+			made = append(made, v.Volume)
+		}
+		if err != nil {
+			return errors.Join(err, undoImport(m.cmd.Context(), m.c, made))
+		}
+	}
+	if err := m.define(p); err != nil {
+		return errors.Join(err, undoImport(m.cmd.Context(), m.c, made))
+	}
+	return nil
+}
+
+func (m *importer) define(p *importPlan) error {
+	done := fmt.Sprintf("%s: imported; start it with: ringoctl vm start %[1]s", p.Name)
+	if p.cannotStart {
+		done = fmt.Sprintf("%s: imported; change it with: ringoctl vm edit %[1]s", p.Name)
+	}
+	err := changeSettings(m.cmd, m.c, addVM(p.Name, p.Definition), done)
+	if err == nil {
+		noteAutostart(m.cmd, m.c, p.Name)
+	}
+	return err
+}
+
+func (m *importer) create(v vmimport.Volume) error {
+	cmd, c, ctx := m.cmd, m.c, m.cmd.Context()
+	if v.Name == "" {
+		return c.Volumes().Create(ctx, v.Volume, vmimport.WholeSectors(v.Size))
+	}
+	p := newProgress(cmd.ErrOrStderr(), v.Volume)
+	err := c.Upload(ctx, v.Volume, v.File, int64(v.File.Size()), p.show)
+	if p.end(); err != nil || v.Capacity == 0 {
+		return err
+	}
+	made, err := c.Volumes().Get(ctx, v.Volume)
+	if err == nil && made.Size < v.Capacity {
+		if imagefile.DiskSize(v.File) == 0 { // it is compressed, so the plan could not say so
+			note(cmd, "warning")("%s", growth(v, made.Size))
+		}
+		err = c.Volumes().Resize(ctx, v.Volume, made.Version, vmimport.WholeSectors(v.Capacity))
+	}
+	if err != nil && ctx.Err() == nil { // it has all data
+		note(cmd, v.Volume)("has the size of its image, and the descriptor says %s: %v", size(v.Capacity), err)
+	}
+	return ctx.Err()
+}
+
+// undoImport ends the uploads to these volumes, and deletes those that no VM names: the definition
+// may have arrived although its answer did not.
+func undoImport(ctx context.Context, c *client.Client, volumes []string) error {
+	if len(volumes) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+	defer cancel()
+	uploads, err := client.Get[[]v1.Upload](ctx, c, "/v1/uploads")
+	for _, u := range uploads {
+		if slices.Contains(volumes, u.Volume) {
+			_ = c.Tasks().Cancel(ctx, u.Task) // it may have ended
+			_ = c.Wait(ctx, u.Task, nil)
+		}
+	}
+	all, listed := c.Volumes().List(ctx)
+	for _, v := range all {
+		if slices.Contains(volumes, v.Name) && v.UsedBy == "" {
+			err = errors.Join(err, c.Volumes().Delete(ctx, v.Name, v.Version))
+		}
+	}
+	if err = errors.Join(err, listed); err != nil {
+		return fmt.Errorf("the volumes %q may be left; remove them with ringoctl volume delete: %w", volumes, err)
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/ctl/charset"
+	"ringo/internal/charset"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )

@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/config/vmimport"
 	"ringo/control/backup"
 	"ringo/ctl/transfer"
 )
@@ -122,7 +123,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 
 // plan has the node judge the definition and the volumes, before anything is sent.
 func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
-	t := backup.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace}
+	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace}
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err

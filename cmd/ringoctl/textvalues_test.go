@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"ringo/ctl/ovf"
+	"ringo/config/vmimport"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 )
@@ -33,7 +33,7 @@ func TestPrintedYAMLKeepsDirectionalMarks(t *testing.T) {
 
 // A cut inside a quoted word could leave the rest of it outside the quotes.
 func TestAdviceWithALongNameIsNotCutAfterQuoting(t *testing.T) {
-	_, err := networkMap{}.connect([]ovf.NIC{{Network: strings.Repeat("'", limits.OVFValue/2) + "$(echo ran)"}})
+	_, err := vmimport.Make(&vmimport.System{Name: "a", NICs: []vmimport.NIC{{Network: strings.Repeat("'", limits.OVFValue/2) + "$(echo ran)"}}}, vmimport.Options{})
 	require.Error(t, err)
 	require.True(t, err.Error() == shortError(err), "it has %d bytes", len(err.Error()))
 }

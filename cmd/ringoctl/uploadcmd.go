@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/config/vmimport"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )
@@ -98,7 +99,7 @@ func volumeFor(cmd *cobra.Command, c *client.Client, file string, decompressed b
 	if inner := compressedImage.FindStringSubmatch(base); inner != nil && decompressed {
 		base = inner[1]
 	}
-	name := nameFrom(strings.TrimSuffix(base, filepath.Ext(base)), maxVolumeName)
+	name := vmimport.NameFrom(strings.TrimSuffix(base, filepath.Ext(base)), maxVolumeName)
 	if name == "" {
 		return "", fmt.Errorf("%w: no volume can be named after %q; give its name, as %s/NAME", errUsage, file, pools[0].Name)
 	}

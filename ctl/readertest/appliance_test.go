@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"ringo/ctl/ovf"
+	"ringo/config/ovf"
+	"ringo/internal/charset"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
@@ -19,7 +20,7 @@ func importAppliance(t *testing.T, files map[string][]byte) (int64, error) {
 			return diskimage.FileOf(content), nil
 		}
 		return diskimage.File{}, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
-	})
+	}, charset.ToUTF8)
 	if err != nil {
 		return 0, err
 	}
@@ -97,7 +98,7 @@ func chunkedAppliance(t *testing.T, disks, chunks int) []byte {
 }
 
 func applianceReaders() []reader {
-	packages, plain := []string{"ctl/ovf"}, []byte(descriptor("", "", ""))
+	packages, plain := []string{"config/ovf"}, []byte(descriptor("", "", ""))
 	read := func(t *testing.T, file []byte, _ int64) (int64, error) {
 		return importAppliance(t, map[string][]byte{"a.ovf": file})
 	}

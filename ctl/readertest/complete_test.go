@@ -26,6 +26,7 @@ var notFileReaders = map[string]string{
 	"testkit/nucleusrules":       "checks the compiled nucleus",
 	"ctl/try":                    "unpacks the template of the release",
 	"ctl/try/emulator":           "prepares an emulator's disks",
+	"config/vmimport":            "writes the OVF environment",
 	"ctl/vmexport":               "writes images",
 	"memory/zpool":               "reads what it has compressed",
 	"storage/iscsi":              "speaks iSCSI",
@@ -88,7 +89,7 @@ func TestListHasEveryReader(t *testing.T) {
 }
 
 func TestRingoctlReadsNoFileWithoutALimit(t *testing.T) {
-	for _, folder := range []string{"cmd/ringoctl", "api/keys", "ctl/ovf", "control/backup", "ctl/workstation"} {
+	for _, folder := range []string{"cmd/ringoctl", "api/keys", "config/ovf", "ctl/vmware", "ctl/vsphere", "control/backup", "ctl/workstation"} {
 		eachSource(t, folder, func(name string, source []byte) {
 			for _, m := range unboundedRead.FindAllSubmatch(source, -1) {
 				if len(m[2]) == 0 && !strings.HasSuffix(name, "_test.go") {

@@ -34,16 +34,28 @@ const (
 	OVFAttributes = 256
 	// The part of an attribute's value, or of an element's text, that is used. Longer ones, such as licenses, are accepted.
 	OVFValue = 8 * KiB
-	// Elements for VMs, hardware sections, devices, disks and files, in all configurations together.
+	// Elements for VMs, hardware sections, devices, disks, files and properties, in all configurations together.
 	OVFRecords = 16_384
 	// Devices of the default configuration.
 	OVFDevices = 1024
 	// Disks and CD drives among them, and entries of the `DiskSection`.
 	OVFDisks = 128
+	// Properties of a VM.
+	OVFProperties = 4096
+	// Their keys and values together.
+	OVFEnvironment = 256 * KiB
 	// Chunks of a file.
 	OVFChunks = 4096
 	// A manifest.
 	OVFManifest = 4 * MiB
 	// Checksums in a manifest.
 	OVFChecksums = 16_384
+)
+
+// VMware's .vmx files
+const (
+	// A .vmx file.
+	VMXFile = 4 * MiB
+	// Its lines.
+	VMXLines = 16_384
 )

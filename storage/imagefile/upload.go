@@ -112,3 +112,13 @@ func DiskSize(f diskimage.File) uint64 {
 	}
 	return m.Size
 }
+
+// IsTakenRaw reports whether an upload that goes by the content stores this file byte for byte.
+func IsTakenRaw(f diskimage.File) (bool, error) {
+	head, err := readAt(f, 0, min(f.Size(), headSize))
+	if err != nil {
+		return false, err
+	}
+	tail, err := readTail(f, f.Size())
+	return err == nil && recognise(head) == nil && !isQcow2(head) && !isVHDFooter(tail) && checkLength(head, f.Size()) == nil, err
+}

@@ -4,5 +4,5 @@
 //
 // Imports allowed: storage/block.
 //
-// Sources: ECMA-119, 4th edition; SUSP 1.12; RRIP 1.10.
+// Sources: ECMA-119, 4th edition; SUSP 1.12; RRIP 1.10; Joliet.
 package iso9660

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"ringo/config/vmimport"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -20,13 +21,17 @@ import (
 // Opener gives a file by its name, relative to the descriptor, or an error that is fs.ErrNotExist.
 type Opener func(name string) (diskimage.File, error)
 
+// Decoder converts a descriptor or a manifest to UTF-8.
+type Decoder func(text []byte) ([]byte, error)
+
 // Appliance is a package of one VM.
 type Appliance struct {
-	System
+	vmimport.System
 	// Notes say what is left out or was not checked.
 	Notes []string
 
 	open       Opener
+	decode     Decoder
 	descriptor string   // its name
 	used       []string // the files that were opened
 	files      []string // those that the References or the archive have
@@ -34,6 +39,7 @@ type Appliance struct {
 	// Many disks may name one file, which is opened only once.
 	opened  map[string]diskimage.File
 	chunked map[chunkedName]chunkedFile
+	parts   map[string][]string // the files of each reference
 	// checksums reads the manifest, once. Without one the error is fs.ErrNotExist.
 	checksums func() (map[string]checksum, error)
 }
@@ -52,12 +58,12 @@ var errLongName = fmt.Errorf("the name has more than %d bytes", limits.FileName)
 
 // Read reads the OVA archive or the descriptor that has this name. To cancel it, let open and the
 // files fail.
-func Read(name string, open Opener) (*Appliance, error) {
+func Read(name string, open Opener, decode Decoder) (*Appliance, error) {
 	f, err := open(name)
 	if err != nil {
 		return nil, err
 	}
-	a := &Appliance{open: open, descriptor: name, opened: map[string]diskimage.File{}, chunked: map[chunkedName]chunkedFile{}}
+	a := &Appliance{open: open, decode: decode, parts: map[string][]string{}, descriptor: name, opened: map[string]diskimage.File{}, chunked: map[chunkedName]chunkedFile{}}
 	a.checksums = sync.OnceValues(a.readChecksums)
 	magic := make([]byte, 5)
 	if _, err := f.ReadAt(magic, 257); err == nil && string(magic) == "ustar" {
@@ -68,7 +74,7 @@ func Read(name string, open Opener) (*Appliance, error) {
 	if f, err = a.Open(a.descriptor); err != nil {
 		return nil, err
 	}
-	e, err := readEnvelope(f)
+	e, err := readEnvelope(f, decode)
 	if err == nil {
 		for _, f := range e.Files {
 			a.files = append(a.files, f.Href)
@@ -109,6 +115,13 @@ func (a *Appliance) useArchive(f diskimage.File) error {
 		return diskimage.File{}, fmt.Errorf("%.80q in the archive: %w", name, fs.ErrNotExist)
 	}
 	return nil
+}
+
+// NoteUnusedFiles adds a note if files are left out.
+func (a *Appliance) NoteUnusedFiles() {
+	if unused := a.UnusedFiles(); len(unused) > 0 {
+		a.note("these files are left out: %s", limits.Cut(fmt.Sprintf("%.80q", unused), 8*limits.QuotedText))
+	}
 }
 
 // UnusedFiles lists the files of the References and of the archive that were not opened.
@@ -158,6 +171,9 @@ func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File,
 		name = plain
 		f, err = a.joinChunks(name, e.ChunkSize)
 	}
+	if _, known := a.parts[e.Href]; err == nil && !known {
+		a.parts[e.Href] = a.partsOf(path.Clean(name), e.ChunkSize)
+	}
 	size, invalid := strconv.ParseUint(e.Size, 10, 64)
 	if err != nil || invalid != nil || f.Size() >= size {
 		return f, err
@@ -170,6 +186,24 @@ func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File,
 	a.note("%s; that size is ignored, and the file itself is checked", found)
 	return f, nil
 }
+
+// Parts returns the names of the files that make up a disk's File: one, or its chunks.
+func (a *Appliance) Parts(d vmimport.Disk) []string { return a.parts[d.Name] }
+
+func (a *Appliance) partsOf(name string, chunkSize uint64) (all []string) {
+	if chunkSize == 0 {
+		return []string{name}
+	}
+	for n := 0; ; n++ {
+		chunk := chunkName(name, n)
+		if _, ok := a.opened[chunk]; !ok {
+			return all
+		}
+		all = append(all, chunk)
+	}
+}
+
+func chunkName(name string, n int) string { return fmt.Sprintf("%s.%09d", name, n) }
 
 // joinChunks opens a file that is stored as NAME.000000000 and so on, if it has a chunk size.
 func (a *Appliance) joinChunks(name string, chunkSize uint64) (diskimage.File, error) {
@@ -188,7 +222,7 @@ func (a *Appliance) joinChunks(name string, chunkSize uint64) (diskimage.File, e
 func (a *Appliance) openChunks(name string, chunkSize uint64) (diskimage.File, error) {
 	var chunks []diskimage.File
 	for n := range limits.OVFChunks + 1 {
-		f, err := a.Open(fmt.Sprintf("%s.%09d", name, n))
+		f, err := a.Open(chunkName(name, n))
 		if n > 0 && errors.Is(err, fs.ErrNotExist) {
 			return diskimage.Join(chunks...), nil
 		}

@@ -15,7 +15,6 @@ import (
 	"regexp"
 	"strings"
 
-	"ringo/ctl/charset"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
@@ -84,7 +83,7 @@ func (a *Appliance) readChecksums() (map[string]checksum, error) {
 	if err != nil {
 		return nil, err
 	}
-	sums, err := readManifest(f)
+	sums, err := readManifest(f, a.decode)
 	if err != nil {
 		return nil, fmt.Errorf("manifest %.80q: %w", a.manifest(), err)
 	}
@@ -99,12 +98,12 @@ func (a *Appliance) hasChecksum(name string) bool {
 }
 
 // readManifest returns the first checksum of each file.
-func readManifest(f diskimage.File) (map[string]checksum, error) {
+func readManifest(f diskimage.File, decode Decoder) (map[string]checksum, error) {
 	text, err := limits.ReadAll(f.Reader(), int64(f.Size()), limits.OVFManifest)
 	if err != nil {
 		return nil, err
 	}
-	if converted, err := charset.ToUTF8(text); err == nil { // else the names may still be those of the files
+	if converted, err := decode(text); err == nil { // else the names may still be those of the files
 		text = converted
 	}
 	all, lines := map[string]checksum{}, 0

@@ -8,12 +8,11 @@ import (
 	"io"
 	"slices"
 
-	"ringo/ctl/charset"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
-func readEnvelope(f diskimage.File) (*envelope, error) {
+func readEnvelope(f diskimage.File, decode Decoder) (*envelope, error) {
 	head, err := io.ReadAll(io.LimitReader(f.Reader(), 64<<10))
 	if err != nil {
 		return nil, err
@@ -25,7 +24,7 @@ func readEnvelope(f diskimage.File) (*envelope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err = charset.ToUTF8(text); err != nil {
+	if text, err = decode(text); err != nil {
 		return nil, err
 	}
 	e, tokens := new(envelope), &boundedTokens{text: text, decoder: xml.NewDecoder(bytes.NewReader(text))}
@@ -38,7 +37,7 @@ func readEnvelope(f diskimage.File) (*envelope, error) {
 
 // records are the elements that become large structures, or that are searched for each device.
 var records = []string{
-	"VirtualSystem", "VirtualSystemCollection", "VirtualHardwareSection", "Item", "StorageItem", "EthernetPortItem", "Adapter", "Disk", "File",
+	"VirtualSystem", "VirtualSystemCollection", "VirtualHardwareSection", "Item", "StorageItem", "EthernetPortItem", "Adapter", "Disk", "File", "Property",
 }
 
 // boundedTokens applies the limits of a descriptor to its tokens, before they are unmarshaled. It cuts
@@ -83,7 +82,7 @@ func (b *boundedTokens) Token() (xml.Token, error) {
 	case len(b.textLeft) > limits.OVFDepth:
 		return nil, b.exceeded(limits.OVFDepth, "levels of elements")
 	case b.records > limits.OVFRecords:
-		return nil, b.exceeded(limits.OVFRecords, "devices, disks, files and VMs")
+		return nil, b.exceeded(limits.OVFRecords, "devices, disks, files, properties and VMs")
 	}
 	return token, err
 }

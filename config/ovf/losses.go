@@ -6,15 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/bundle"
 	"ringo/internal/limits"
 )
 
 // noteLosses says what the descriptor has and the System lacks, apart from disks and files.
 func (r *systemReader) noteLosses() {
 	h := r.hardware
-	if slices.ContainsFunc(r.vm.Products, func(p product) bool { return len(p.Properties) > 0 }) {
-		r.note("the guest does not get the appliance's OVF properties")
+	if transports := strings.Fields(fold(h.Transport)); len(r.Properties) > 0 && len(transports) > 0 && !slices.Contains(transports, "iso") {
+		r.note("the guest gets its OVF properties on a CD, but the appliance asks for them by %.80q, and may not look there", h.Transport)
 	}
 	if n := len(r.vm.Hardware); n > 1 {
 		r.note("only the first of %d VirtualHardwareSections is read", n)
@@ -36,10 +35,6 @@ func (r *systemReader) noteLosses() {
 	}
 	if h.setting("PV_bootloader")+h.setting("PV_kernel") != "" && h.setting("HVM_boot_policy") == "" {
 		r.note("the VM was a paravirtualized guest of Xen; it boots only if its disk has a boot loader")
-	}
-	if len(r.Annotation) > bundle.MaxNotes {
-		r.Annotation = strings.ToValidUTF8(r.Annotation[:bundle.MaxNotes], "")
-		r.note("the annotation is cut to the %d bytes that notes can have", bundle.MaxNotes)
 	}
 }
 

@@ -25,7 +25,7 @@ func (p parts) folder() folder {
 
 func (p parts) read(t *testing.T) *Appliance {
 	t.Helper()
-	a, err := Read("a.ovf", p.folder().open)
+	a, err := read("a.ovf", p.folder().open)
 	require.NoError(t, err)
 	return a
 }
@@ -93,13 +93,13 @@ func TestNoDiskIsDropped(t *testing.T) {
 	f := parts{hardware: first}.folder()
 	delete(f, "b")
 	f["other.ovf"], f["._a"] = "", ""
-	a, err := Read("x", folder{"x": f.archive(t)}.open)
+	a, err := read("x", folder{"x": f.archive(t)}.open)
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprint(a.Notes), `the disk "db", which is not connected to the VM, is left out`)
 	require.ElementsMatch(t, []string{"b", "c.iso", "other.ovf"}, a.UnusedFiles())
 
 	nested := "<VirtualSystemCollection><VirtualSystemCollection><VirtualSystem/></VirtualSystemCollection></VirtualSystemCollection>"
-	_, err = Read("a.ovf", parts{top: nested}.folder().open)
+	_, err = read("a.ovf", parts{top: nested}.folder().open)
 	require.ErrorContains(t, err, "describes 2 VMs")
 }
 
@@ -123,7 +123,7 @@ func TestOVirtDevices(t *testing.T) {
 	p := parts{a: `disk-interface="VirtIO_SCSI"`, b: `disk-interface="VirtIO"`, system: "<Description>shop</Description><Comment>old</Comment>",
 		hardware: twoDisks(typeDisk, "", "") + device(typeNIC, "Connection=lan ResourceSubType=3") + device(typeCPU, "num_of_sockets=2 cpu_per_socket=3")}
 	a := p.read(t)
-	require.Equal(t, []any{bundle.BusVirtio, bundle.BusVirtio, []NIC{{"lan", bundle.ModelVirtio, false}}, 6, "shop\nold"}, []any{a.Disks[0].Bus, a.Disks[1].Bus, a.NICs, a.VCPUs, a.Annotation})
+	require.Equal(t, []any{bundle.BusVirtio, bundle.BusVirtio, []NIC{{Network: "lan", Model: bundle.ModelVirtio}}, 6, "shop\nold"}, []any{a.Disks[0].Bus, a.Disks[1].Bus, a.NICs, a.VCPUs, a.Annotation})
 	p.system = `<OperatingSystemSection id="122"/>`
 	a = p.read(t)
 	require.Equal(t, []any{bundle.BusSATA, bundle.BusVirtio}, []any{a.Disks[0].Bus, a.Disks[1].Bus})
@@ -159,7 +159,6 @@ func TestLossesAreNamed(t *testing.T) {
 		{system: "<BiosType>7</BiosType>"}:                                                                           `firmware "7" is not known`,
 		{system: `<OperatingSystemSection osType="arm-ubuntu-64"/>`}:                                                 "Arm",
 		{system: "<VirtualHardwareSection>" + device(typeMemory, "VirtualQuantity=8") + "</VirtualHardwareSection>"}: "first of 2",
-		{system: "<Description>" + strings.Repeat("€", 2000) + "</Description>"}:                                     "annotation is cut",
 		{a: `capacity="1.5"`}:                                                                                        "capacity cannot be read",
 		{}:                                                                                                           "has no disk",
 	} {
@@ -194,7 +193,7 @@ func TestFileShorterThanDeclared(t *testing.T) {
 		if manifest {
 			f["a.mf"] = fmt.Sprintf("SHA256(a)= %x", sha256.Sum256([]byte(content)))
 		}
-		a, err := Read("a.ovf", f.open)
+		a, err := read("a.ovf", f.open)
 		if err == nil {
 			require.Contains(t, fmt.Sprint(a.Notes), "the descriptor says 9000")
 		}
@@ -212,7 +211,7 @@ func TestEditedDescriptor(t *testing.T) {
 	f := parts{}.folder()
 	f["a.mf"] = fmt.Sprintf("SHA256(a.ovf)= 00\nSHA256(a)= %x", sha256.Sum256([]byte("a")))
 	for _, want := range []string{`if you have edited the descriptor, correct or remove its line in "a.mf"`, "copy the appliance again"} {
-		a, err := Read("a.ovf", f.open)
+		a, err := read("a.ovf", f.open)
 		require.NoError(t, err)
 		require.ErrorContains(t, a.Verify(t.Context(), func(uint64, uint64) {}), want)
 		f["a"] = "damaged"
@@ -229,12 +228,12 @@ func TestDescriptorEncodings(t *testing.T) {
 		"\xff\xfe" + wide + "\x00", "\xfe\xff\x00" + wide, wide + "\x00",
 	} {
 		f["a.ovf"] = text
-		a, err := Read("a.ovf", f.open)
+		a, err := read("a.ovf", f.open)
 		require.NoError(t, err)
 		require.Equal(t, "Büro", a.Name)
 	}
 	f["a.ovf"] = latin1
-	_, err := Read("a.ovf", f.open)
+	_, err := read("a.ovf", f.open)
 	require.ErrorContains(t, err, "convert it to UTF-8")
 }
 

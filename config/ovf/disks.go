@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/config/vmimport"
 )
 
 // parseResource splits a HostResource such as ovf:/disk/ID. VirtualBox writes /disk/ID, and oVirt ovf:disk/ID.
@@ -29,40 +30,40 @@ func (r *systemReader) diskOf(i *item) *diskElement {
 }
 
 // mediumOf opens the disk or the file that an item refers to.
-func (r *systemReader) mediumOf(i *item) (Disk, error) {
+func (r *systemReader) mediumOf(i *item) (vmimport.Disk, error) {
 	if d := r.diskOf(i); d != nil {
 		return r.openDisk(d)
 	}
 	if kind, id := parseResource(i.HostResource); kind == "file" {
 		return r.openFile(id, 0)
 	}
-	return Disk{}, fmt.Errorf("the HostResource %.80q is not a disk of the appliance", i.HostResource)
+	return vmimport.Disk{}, fmt.Errorf("the HostResource %.80q is not a disk of the appliance", i.HostResource)
 }
 
-func (r *systemReader) openDisk(d *diskElement) (Disk, error) {
+func (r *systemReader) openDisk(d *diskElement) (vmimport.Disk, error) {
 	r.usedDisks[d] = true
 	capacity, err := parseBytes(r.expand(d.Capacity), cmp.Or(d.Units, "byte"))
 	switch {
 	case d.Parent != "":
-		return Disk{}, fmt.Errorf("the disk %.40q is a differencing disk; export the VM without snapshots or linked clones", d.ID)
+		return vmimport.Disk{}, fmt.Errorf("the disk %.40q is a differencing disk; export the VM without snapshots or linked clones", d.ID)
 	case d.File == "" && err != nil:
-		return Disk{}, fmt.Errorf("the capacity of the disk %.40q: %w", d.ID, err)
+		return vmimport.Disk{}, fmt.Errorf("the capacity of the disk %.40q: %w", d.ID, err)
 	case d.File == "":
-		return Disk{Size: capacity}, nil
+		return vmimport.Disk{Size: capacity}, nil
 	case err != nil && d.Capacity != "":
 		r.note("the disk %.40q gets the size of its image, since its capacity cannot be read: %v", d.ID, err)
 	}
 	return r.openFile(d.File, capacity)
 }
 
-func (r *systemReader) openFile(id string, capacity uint64) (Disk, error) {
+func (r *systemReader) openFile(id string, capacity uint64) (vmimport.Disk, error) {
 	files := r.envelope.Files
 	n := slices.IndexFunc(files, func(f fileElement) bool { return f.ID == id })
 	if n < 0 {
-		return Disk{}, fmt.Errorf("the References have no file %.40q", id)
+		return vmimport.Disk{}, fmt.Errorf("the References have no file %.40q", id)
 	}
 	f, err := r.referenced(&files[n], capacity)
-	return Disk{Name: files[n].Href, File: f, Capacity: capacity}, err
+	return vmimport.Disk{Name: files[n].Href, File: f, Capacity: capacity}, err
 }
 
 func (r *systemReader) addDisk(i *item) error {

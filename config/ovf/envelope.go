@@ -125,25 +125,35 @@ type adapter struct {
 }
 
 type product struct {
-	Class      string `xml:"class,attr"`
-	Instance   string `xml:"instance,attr"`
-	Properties []struct {
-		Key    string `xml:"key,attr"`
-		Value  string `xml:"value,attr"`
-		Values []struct {
-			Value          string `xml:"value,attr"`
-			Configurations string `xml:"configuration,attr"`
-		} `xml:"Value"`
-	} `xml:"Property"`
+	Class      string            `xml:"class,attr"`
+	Instance   string            `xml:"instance,attr"`
+	Properties []propertyElement `xml:"Property"`
+}
+
+type propertyElement struct {
+	Key                string `xml:"key,attr"`
+	Value              string `xml:"value,attr"`
+	Type               string `xml:"type,attr"`
+	Qualifiers         string `xml:"qualifiers,attr"`
+	Configurable       flag   `xml:"userConfigurable,attr"`
+	Password           flag   `xml:"password,attr"`
+	Required           flag   `xml:"required,attr"`
+	Configurations     string `xml:"configuration,attr"`
+	Label, Description string
+	Values             []struct {
+		Value          string `xml:"value,attr"`
+		Configurations string `xml:"configuration,attr"`
+	} `xml:"Value"`
 }
 
 type hardware struct {
-	Items    []item    `xml:"Item"`
-	Storage  []item    `xml:"StorageItem"`
-	Ethernet []item    `xml:"EthernetPortItem"`
-	Config   []setting `xml:"Config"`
-	Extra    []setting `xml:"ExtraConfig"`
-	Xen      []struct {
+	Transport string    `xml:"transport,attr"`
+	Items     []item    `xml:"Item"`
+	Storage   []item    `xml:"StorageItem"`
+	Ethernet  []item    `xml:"EthernetPortItem"`
+	Config    []setting `xml:"Config"`
+	Extra     []setting `xml:"ExtraConfig"`
+	Xen       []struct {
 		Name  string `xml:"Name,attr"`
 		Value string
 	} `xml:"VirtualSystemOtherConfigurationData"`

@@ -1,4 +1,4 @@
-package main
+package vmimport
 
 import (
 	"regexp"
@@ -15,8 +15,8 @@ var (
 	latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "AE", "œ", "oe", "Œ", "OE", "ø", "o", "Ø", "O", "ł", "l", "Ł", "L", "đ", "d", "Đ", "D", "ı", "i")
 )
 
-// nameFrom makes a name of any text, with at most so many characters; "" if nothing is left of it.
-func nameFrom(text string, most int) string {
+// NameFrom makes a name of any text, with at most so many characters; "" if nothing is left of it.
+func NameFrom(text string, most int) string {
 	text = latinLetters.Replace(accents.ReplaceAllString(norm.NFKD.String(text), ""))
 	text = strings.TrimLeft(notInNames.ReplaceAllString(text, "-"), "._-")
 	return strings.TrimRight(text[:min(len(text), most)], "-")

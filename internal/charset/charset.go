@@ -12,8 +12,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// declaration matches the encoding in an XML declaration or a VMDK descriptor.
-var declaration = regexp.MustCompile(`(?im)(?:\A\s*<\?xml[^>]*\s|^[ \t]*)encoding\s*=\s*["']([^"'\n]*)["']`)
+// declaration matches the encoding in an XML declaration, a VMDK descriptor or a .vmx file.
+var declaration = regexp.MustCompile(`(?im)(?:\A\s*<\?xml[^>]*\s|^[ \t]*\.?)encoding\s*=\s*["']([^"'\n]*)["']`)
 
 // ToUTF8 converts a text, and removes its byte order mark. UTF-16 is recognized with or without one.
 // Valid UTF-8 stays whatever it declares, since editors convert a file and leave its declaration.

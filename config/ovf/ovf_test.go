@@ -18,9 +18,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/config/vmimport"
+	"ringo/internal/charset"
 	"ringo/storage/diskimage"
 	"ringo/testkit/alloctest"
 )
+
+type (
+	System = vmimport.System
+	Disk   = vmimport.Disk
+	NIC    = vmimport.NIC
+)
+
+func read(name string, open Opener) (*Appliance, error) { return Read(name, open, charset.ToUTF8) }
 
 // folder has the content of files by their names.
 type folder map[string]string
@@ -56,7 +66,7 @@ func (f folder) archive(t testing.TB) string {
 
 // summary returns the system, with the content of each disk as its name.
 func summary(t *testing.T, f folder, name string) System {
-	a, err := Read(name, f.open)
+	a, err := read(name, f.open)
 	require.NoError(t, err)
 	for i, d := range a.Disks {
 		content, err := io.ReadAll(d.File.Reader())
@@ -69,8 +79,9 @@ func summary(t *testing.T, f folder, name string) System {
 func TestVMware(t *testing.T) {
 	want := System{
 		Name: "mail", VCPUs: 4, Memory: 8 << 30, OS: bundle.OSWindows, Firmware: bundle.FirmwareUEFI, SecureBoot: true,
-		Disks: []Disk{{Bus: bundle.BusNVMe, Name: "one"}, {Bus: bundle.BusSATA, Name: "secnd"}, {Bus: bundle.BusSATA, Size: 2 << 30}},
-		NICs:  []NIC{{"VM Network", bundle.ModelE1000e, false}},
+		Disks:      []Disk{{Bus: bundle.BusNVMe, Name: "one"}, {Bus: bundle.BusSATA, Name: "secnd"}, {Bus: bundle.BusSATA, Size: 2 << 30}},
+		NICs:       []NIC{{Network: "VM Network", Model: bundle.ModelE1000e}},
+		Properties: []vmimport.Property{{Key: "hostname", Type: "string"}},
 	}
 	require.Equal(t, want, summary(t, sample(t, "vmware"), "a.ovf"))
 	require.Equal(t, want, summary(t, folder{"x": sample(t, "vmware").archive(t)}, "x"))
@@ -82,7 +93,7 @@ func TestVirtualBox(t *testing.T) {
 	want := System{
 		Name: "router", VCPUs: 1, Memory: 512 << 20, OS: bundle.OSLinux, Firmware: bundle.FirmwareUEFI,
 		Disks: []Disk{{Bus: bundle.BusVirtio, Name: "one"}},
-		NICs:  []NIC{{"NAT", bundle.ModelE1000e, false}, {"Bridged", bundle.ModelVirtio, false}},
+		NICs:  []NIC{{Network: "NAT", Model: bundle.ModelE1000e}, {Network: "Bridged", Model: bundle.ModelVirtio}},
 	}
 	require.Equal(t, want, summary(t, sample(t, "virtualbox"), "a.ovf"))
 	want.OS, want.Disks[0].Bus = bundle.OSWindows, bundle.BusSATA
@@ -107,7 +118,7 @@ func TestRefusedDescriptors(t *testing.T) {
 		{"</Envelope>", "", "unexpected EOF"},
 		{"<?xml", "\x1f\x8b", "decompress an OVA first"},
 	} {
-		_, err := Read("a.ovf", sample(t, "vmware", c[0], c[1]).open)
+		_, err := read("a.ovf", sample(t, "vmware", c[0], c[1]).open)
 		require.ErrorContains(t, err, c[2])
 	}
 }
@@ -115,7 +126,7 @@ func TestRefusedDescriptors(t *testing.T) {
 func TestTruncatedArchive(t *testing.T) {
 	whole := sample(t, "vmware").archive(t)
 	for n := 0; n < len(whole)-3*512+2; n += 64 {
-		_, err := Read("x", folder{"x": whole[:n]}.open)
+		_, err := read("x", folder{"x": whole[:n]}.open)
 		require.Error(t, err, "%d of %d bytes", n, len(whole))
 	}
 }
@@ -123,7 +134,7 @@ func TestTruncatedArchive(t *testing.T) {
 func TestManifest(t *testing.T) {
 	f := sample(t, "vmware")
 	verify := func() ([]string, error) {
-		a, err := Read("a.ovf", f.open)
+		a, err := read("a.ovf", f.open)
 		require.NoError(t, err)
 		err = a.Verify(t.Context(), func(done, total uint64) { require.LessOrEqual(t, done, total) })
 		return a.Notes, err
@@ -132,7 +143,7 @@ func TestManifest(t *testing.T) {
 		sha1.Sum([]byte(f["a.ovf"])), sha256.Sum256([]byte("one")), sha512.Sum512([]byte("nd")))
 	notes, err := verify()
 	require.NoError(t, err)
-	require.Equal(t, []string{"the guest does not get the appliance's OVF properties", `the manifest has no checksum for "disk2.vmdk.000000000"`}, notes)
+	require.Equal(t, []string{`the manifest has no checksum for "disk2.vmdk.000000000"`}, notes)
 	for _, name := range []string{"a.ovf", "disk 1.vmdk", "disk2.vmdk.000000001"} {
 		f[name] += " "
 		_, err = verify()
@@ -153,7 +164,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file, manifest string) {
 		defer alloctest.Watch(t, 4<<20+1000*(len(file)+len(manifest)))()
 		files["a.ovf"], files["a.mf"] = file, manifest
-		a, err := Read("a.ovf", func(name string) (diskimage.File, error) {
+		a, err := read("a.ovf", func(name string) (diskimage.File, error) {
 			require.True(t, fs.ValidPath(name), name)
 			return files.open(name)
 		})

@@ -8,43 +8,9 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/config/vmimport"
 	"ringo/internal/limits"
-	"ringo/storage/diskimage"
 )
-
-// System is the VM of an appliance.
-type System struct {
-	Name       string // as the descriptor has it
-	Annotation string
-	VCPUs      int
-	Memory     uint64 // bytes
-	OS         bundle.OS
-	Firmware   bundle.Firmware
-	SecureBoot bool
-	TPM        bool
-	CDFirst    bool   // it boots from a CD before its disks
-	Disks      []Disk // the boot disk first
-	Detached   []Disk // the disks with a file that are not connected to the VM
-	CDROMs     []Disk // the drives that hold an image of the appliance
-	NICs       []NIC
-}
-
-// Disk is a disk or a CD.
-type Disk struct {
-	Bus  bundle.DiskBus
-	Name string // of its file; "" for an empty disk
-	File diskimage.File
-	Size uint64 // of an empty disk
-	// Capacity is what the descriptor says of a disk with a file; 0 if it says nothing.
-	Capacity uint64
-}
-
-// NIC is a network adapter.
-type NIC struct {
-	Network      string // the appliance's name for it
-	Model        bundle.NICModel
-	Disconnected bool
-}
 
 // systemReader interprets the descriptor of one VM.
 type systemReader struct {
@@ -79,7 +45,7 @@ func (a *Appliance) readSystem(e *envelope) error {
 		return err
 	}
 	r.index()
-	a.System = System{Name: cmp.Or(strings.TrimSpace(r.vm.Name), r.vm.ID), Annotation: r.vm.annotation(), VCPUs: 1, OS: r.vm.os()}
+	a.System = vmimport.System{Name: cmp.Or(strings.TrimSpace(r.vm.Name), r.vm.ID), Annotation: r.vm.annotation(), VCPUs: 1, OS: r.vm.os()}
 	r.readFirmware()
 	for _, i := range r.inBootOrder() {
 		if err := r.addItem(i); err != nil {
@@ -91,6 +57,9 @@ func (a *Appliance) readSystem(e *envelope) error {
 	}
 	r.addDisksWithoutItem()
 	r.readFirstBootDevice()
+	if err := r.readProperties(); err != nil {
+		return err
+	}
 	r.noteLosses()
 	return nil
 }
@@ -176,7 +145,7 @@ func (r *systemReader) addItem(i *item) (err error) {
 
 func (r *systemReader) addNIC(i *item) {
 	const oVirtVirtio = "3"
-	nic, adapter := NIC{Network: strings.TrimSpace(i.Connection), Model: bundle.ModelE1000e}, adapter{}
+	nic, adapter := vmimport.NIC{Network: strings.TrimSpace(i.Connection), Model: bundle.ModelE1000e}, adapter{}
 	if len(r.NICs) < len(r.adapters) {
 		adapter = r.adapters[len(r.NICs)]
 	}

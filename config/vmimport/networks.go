@@ -1,0 +1,83 @@
+package vmimport
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/internal/limits"
+	"ringo/internal/shell"
+)
+
+const maxVLAN = 4094
+
+type definedNIC struct {
+	Network      string          `yaml:"network"`
+	Model        bundle.NICModel `yaml:"model"`
+	MAC          string          `yaml:"mac,omitempty"`
+	VLAN         int             `yaml:"vlan,omitempty"`
+	Trunk        []string        `yaml:"trunk,omitempty,flow"`
+	Disconnected bool            `yaml:"disconnected,omitempty"`
+}
+
+// NetworkMap says which network of the node stands for one of the source.
+type NetworkMap struct {
+	Given  map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
+	Known  []string          // the node's
+	Theirs []string          // those of all VMs that are imported together
+}
+
+// ParseNetworks takes mappings of the form THEIRS=TARGET or TARGET.
+func ParseNetworks(mappings []string) map[string]string {
+	given := map[string]string{}
+	for _, f := range mappings {
+		i := strings.LastIndex(f, "=")
+		given[f[:max(i, 0)]] = f[i+1:]
+	}
+	return given
+}
+
+// Check refuses the mapping of a network that no VM has.
+func (m NetworkMap) Check() error {
+	for _, from := range slices.Sorted(maps.Keys(m.Given)) {
+		if from != "" && !slices.Contains(m.Theirs, from) {
+			return choose("--network: the source has no network %.80q; it has %.80q", from, m.Theirs)
+		}
+	}
+	return nil
+}
+
+func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
+	theirs := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Theirs, s.Networks()))))
+	for _, n := range s.NICs {
+		flag := func(target string) string {
+			return shell.Quote(limits.Cut(n.Network, limits.QuotedText) + "=" + target)
+		}
+		to, vlan, hasVLAN := strings.Cut(cmp.Or(m.Given[n.Network], m.Given[""]), ":")
+		switch {
+		case to == v1.NoNetwork && !slices.Contains(m.Known, to):
+			continue
+		case to != "":
+		case slices.Contains(m.Known, n.Network):
+			to = n.Network
+		case len(m.Known) == 1 && len(theirs) == 1:
+			to = m.Known[0]
+		default:
+			return nil, choose("say where the source's network goes, with --network %s; the node has %q, and %s leaves the NIC out", flag("NETWORK"), m.Known, v1.NoNetwork)
+		}
+		if hasVLAN {
+			if n.VLAN, err = strconv.Atoi(vlan); err != nil || n.VLAN < 0 || n.VLAN > maxVLAN {
+				return nil, choose("found the VLAN %.20q, expected 1 to %d, or 0 for none", vlan, maxVLAN)
+			}
+			n.Trunk = nil
+		} else if n.VLAN == UnknownVLAN {
+			return nil, choose("the VLAN of a network is not known; give it with --network %s, where 0 is none", flag(to+":VLAN"))
+		}
+		all = append(all, definedNIC{to, n.Model, n.MAC, n.VLAN, n.Trunk, n.Disconnected})
+	}
+	return all, nil
+}

@@ -1,0 +1,175 @@
+package vmimport
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/bundle"
+	"ringo/storage/diskimage"
+)
+
+// definition is the entry of ringo.yaml.
+type definition struct {
+	Name       string          `yaml:"name"`
+	Notes      string          `yaml:"notes,omitempty"`
+	UUID       string          `yaml:"uuid,omitempty"`
+	Autostart  bool            `yaml:"autostart"`
+	Machine    string          `yaml:"machine,omitempty"`
+	OS         bundle.OS       `yaml:"os"`
+	Firmware   bundle.Firmware `yaml:"firmware"`
+	SecureBoot bool            `yaml:"secure-boot,omitempty"`
+	TPM        bool            `yaml:"tpm,omitempty"`
+	BootOrder  []string        `yaml:"boot-order,omitempty,flow"`
+	VCPUs      int             `yaml:"vcpus"`
+	Memory     string          `yaml:"memory"`
+	Disks      []definedDisk   `yaml:"disks,omitempty"`
+	CDROMs     []definedDisk   `yaml:"cdroms,omitempty"`
+	NICs       []definedNIC    `yaml:"nics,omitempty"`
+}
+
+type definedDisk struct {
+	Volume string         `yaml:"volume"`
+	Bus    bundle.DiskBus `yaml:"bus,omitempty"`
+}
+
+// Options are the user's choices, and what the node has.
+type Options struct {
+	Name        string // "": the source's
+	Pool        string
+	Machine     string
+	Networks    NetworkMap
+	Properties  map[string]string
+	Autostart   bool
+	NewIdentity bool // the node chooses the UUID and the MAC addresses
+}
+
+// Volume is a volume to make.
+type Volume struct {
+	Volume string // POOL/NAME
+	Disk
+}
+
+// Plan is what an import makes.
+type Plan struct {
+	Name       string
+	Definition []byte
+	Volumes    []Volume
+	Notes      []string
+}
+
+// ChoiceError says that an option is missing or wrong.
+type ChoiceError struct{ error }
+
+func choose(format string, args ...any) error { return ChoiceError{fmt.Errorf(format, args...)} }
+
+const (
+	memoryUnit    = 2 << 20
+	maxVolumeName = 63
+	// MaxName and MaxVolumeStem leave room for the names of snapshots, unless the user gives a name.
+	MaxName       = 43
+	MaxVolumeStem = 40
+)
+
+// Make chooses the names, and writes the definition. It reads no file.
+func Make(s *System, o Options) (*Plan, error) {
+	name, stem := o.Name, maxVolumeName-len("-cdrom0")
+	if name == "" {
+		stem = MaxVolumeStem
+		if name = NameFrom(s.Name, MaxName); name == "" {
+			return nil, choose("no VM can be named after %.80q; give its NAME", s.Name)
+		}
+	}
+	p := &Plan{Name: name}
+	vm := definition{
+		Name: name, Notes: s.Annotation, UUID: s.UUID, Autostart: o.Autostart, Machine: o.Machine, OS: s.OS, Firmware: s.Firmware,
+		SecureBoot: s.SecureBoot, TPM: s.TPM, VCPUs: s.VCPUs, Memory: bundle.FormatSize((s.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
+	}
+	if len(vm.Notes) > bundle.MaxNotes {
+		vm.Notes = strings.ToValidUTF8(vm.Notes[:bundle.MaxNotes], "")
+		p.note("the annotation is cut to the %d bytes that notes can have", bundle.MaxNotes)
+	}
+	if s.CDFirst {
+		vm.BootOrder = []string{"cdrom", "disk"}
+	}
+	prefix := o.Pool + "/" + strings.TrimRight(name[:min(len(name), stem)], "-")
+	vm.Disks = p.addVolumes(prefix+"-disk", slices.Concat(s.Disks, s.Detached))[:len(s.Disks)]
+	for _, v := range p.Volumes[len(s.Disks):] {
+		p.note("the disk %.80q is not connected to the VM; it becomes the volume %s, which the VM does not get", v.Name, v.Volume)
+	}
+	vm.CDROMs = p.addVolumes(prefix+"-cdrom", s.CDROMs)
+	if len(s.Properties) > 0 {
+		volume := prefix + "-ovfenv"
+		if err := p.addEnvironment(volume, s.Properties, o.Properties); err != nil {
+			return nil, err
+		}
+		vm.CDROMs = append(vm.CDROMs, definedDisk{Volume: volume})
+	}
+	var err error
+	if vm.NICs, err = o.Networks.connect(s); err != nil {
+		return nil, err
+	}
+	if o.NewIdentity {
+		vm.UUID = ""
+		for i := range vm.NICs {
+			vm.NICs[i].MAC = ""
+		}
+	}
+	if err := vm.checkCounts(); err != nil {
+		return nil, err
+	}
+	p.Definition, err = yaml.Dump(vm)
+	return p, err
+}
+
+func (p *Plan) note(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+// checkCounts refuses more devices than a VM can have.
+func (vm *definition) checkCounts() error {
+	const edit = "remove some from the VM or from its descriptor"
+	for _, c := range []struct {
+		what, advice string
+		n, most      int
+	}{
+		{"NICs", "leave those of a network out with --network THEIRS=none", len(vm.NICs), bundle.MaxNICs},
+		{"disks", edit, len(vm.Disks), bundle.MaxDisks},
+		{"CDs", edit, len(vm.CDROMs), bundle.MaxCDROMs},
+		{"CPUs", edit, vm.VCPUs, bundle.MaxVCPUs},
+	} {
+		if c.n > c.most {
+			return fmt.Errorf("the source has %d %s, and a VM at most %d; %s", c.n, c.what, c.most, c.advice)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) addVolumes(prefix string, disks []Disk) (all []definedDisk) {
+	for i, d := range disks {
+		v := Volume{fmt.Sprint(prefix, i), d}
+		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{v.Volume, d.Bus})
+	}
+	return all
+}
+
+// addEnvironment adds the CD that gives the guest its properties.
+func (p *Plan) addEnvironment(volume string, all []Property, given map[string]string) error {
+	values, err := resolve(all, given)
+	if err != nil {
+		return err
+	}
+	p.Volumes = append(p.Volumes, Volume{volume, Disk{Name: EnvironmentFile, File: diskimage.FileOf(environmentCD(p.Name, values))}})
+	if slices.ContainsFunc(values, func(v Property) bool { return v.Password && v.Value != "" }) {
+		p.note("the CD %s has passwords in plain text; eject and delete it once the guest no longer needs it", volume)
+	}
+	return nil
+}
+
+// WholeSectors rounds a size up for any pool.
+func WholeSectors(n uint64) uint64 {
+	const largestSector = 4096
+	return (n + largestSector - 1) / largestSector * largestSector
+}

@@ -1,0 +1,60 @@
+package vmimport
+
+import (
+	"ringo/api/bundle"
+	"ringo/storage/diskimage"
+)
+
+// System is a VM of another hypervisor, in Ringo's terms.
+type System struct {
+	Name       string // as the source has it
+	Annotation string
+	UUID       string // as the guest has seen it; "" for a new one
+	VCPUs      int
+	Memory     uint64 // bytes
+	OS         bundle.OS
+	Firmware   bundle.Firmware
+	SecureBoot bool
+	TPM        bool
+	CDFirst    bool   // it boots from a CD before its disks
+	Disks      []Disk // the boot disk first
+	Detached   []Disk // the disks with a file that are not connected to the VM
+	CDROMs     []Disk // the drives that hold an image
+	NICs       []NIC
+	Properties []Property
+}
+
+// Disk is a disk or a CD.
+type Disk struct {
+	Bus  bundle.DiskBus
+	Name string // of its file; "" for an empty disk
+	File diskimage.File
+	Raw  bool   // File is the disk's content, whatever format that resembles
+	Size uint64 // of an empty disk
+	// Capacity is what the source says of a disk with a file; 0 if it says nothing.
+	Capacity uint64
+}
+
+// UnknownVLAN is the VLAN of a NIC whose port group could not be read. Its mapping must give one.
+const UnknownVLAN = -1
+
+// NIC is a network adapter.
+type NIC struct {
+	Network      string // the source's name for it
+	Model        bundle.NICModel
+	Disconnected bool
+	MAC          string // "" for a new one
+	VLAN         int
+	Trunk        []string // VLANs and ranges of them
+}
+
+// Networks returns the networks of the NICs, each once.
+func (s *System) Networks() (all []string) {
+	seen := map[string]bool{}
+	for _, n := range s.NICs {
+		if !seen[n.Network] {
+			all, seen[n.Network] = append(all, n.Network), true
+		}
+	}
+	return all
+}

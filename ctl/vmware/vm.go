@@ -1,0 +1,235 @@
+package vmware
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/config/vmimport"
+	"ringo/internal/limits"
+)
+
+// Kinds of disk controllers.
+const (
+	IDE  = "ide"
+	SATA = "sata"
+	SCSI = "scsi"
+	NVMe = "nvme"
+)
+
+// Kinds of devices in a boot order, as bios.bootOrder names them.
+const (
+	BootCD      = "cdrom"
+	BootDisk    = "hdd"
+	BootNetwork = "ethernet"
+)
+
+// VM is a VM in VMware's terms.
+type VM struct {
+	Name, Annotation string
+	GuestID          string
+	UUID             string // uuid.bios, in any notation
+	HardwareVersion  int
+	VCPUs            int
+	Memory           uint64 // bytes
+	EFI, SecureBoot  bool
+	TPM              bool
+	Running          bool
+	Drives           []Drive
+	NICs             []vmimport.NIC
+	BootOrder        []string          // kinds of devices; if empty, bios.bootOrder counts
+	BootDisks        []string          // slots; if empty, bios.hddOrder counts
+	Settings         map[string]string // the advanced ones, with keys in lower case
+	Properties       []vmimport.Property
+
+	Passthrough, OtherDevices []string // names of devices that are left out
+	Notes                     []string
+	Obstacles                 []string // what prevents the import
+}
+
+// Drive is a disk, or a CD drive with an image.
+type Drive struct {
+	Controller string // its kind
+	Bus, Unit  int
+	CD         bool
+	Datastore  string // "" for a .vmx file
+	Path       string // with slashes
+	Capacity   uint64 // 0 if not known
+	Obstacle   string // why it cannot be copied
+}
+
+// Slot is the drive's place, such as scsi0:1.
+func (d Drive) Slot() string { return fmt.Sprintf("%s%d:%d", d.Controller, d.Bus, d.Unit) }
+
+// File is the name of the drive's file, as VMware writes it.
+func (d Drive) File() string {
+	if d.Datastore == "" {
+		return d.Path
+	}
+	return "[" + d.Datastore + "] " + d.Path
+}
+
+// Obstacles of disks.
+const (
+	RawDevice  = "it is a raw device mapping (RDM) or a physical disk; give its LUN to the new VM, or copy it to a virtual disk"
+	SharedDisk = "it is shared with other VMs, which would each get a copy of their own"
+)
+
+// Note adds to what the user is told.
+func (vm *VM) Note(format string, args ...any) {
+	vm.Notes = append(vm.Notes, fmt.Sprintf(format, args...))
+}
+
+// Refuse adds an obstacle.
+func (vm *VM) Refuse(format string, args ...any) {
+	vm.Obstacles = append(vm.Obstacles, fmt.Sprintf(format, args...))
+}
+
+// Convert returns the VM in Ringo's terms, and adds to its notes and obstacles. Each disk is in the
+// result, in a note or in an obstacle. skip has the slots to leave out.
+func (vm *VM) Convert(open func(Drive) (vmimport.Disk, error), skip []string) *vmimport.System {
+	s := &vmimport.System{
+		Name: vm.Name, Annotation: strings.TrimSpace(strings.ReplaceAll(vm.Annotation, "\r\n", "\n")), UUID: vm.guestUUID(), VCPUs: vm.VCPUs, Memory: vm.Memory,
+		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.TPM, NICs: vm.NICs, Properties: vm.Properties,
+	}
+	if vm.isWindows() {
+		s.OS = bundle.OSWindows
+	}
+	if vm.EFI {
+		s.Firmware, s.SecureBoot = bundle.FirmwareUEFI, vm.SecureBoot
+	}
+	first := true
+	for _, d := range vm.drivesInBootOrder() {
+		if slices.Contains(skip, d.Slot()) {
+			vm.Note("%s, %.200q, is left out, as --skip-disk says", d.Slot(), d.File())
+			continue
+		}
+		if first = first && !d.CD; first && d.Controller == SCSI {
+			vm.Note("the boot disk %s moves from SCSI to SATA; the guest must have its AHCI driver enabled, or in its initial RAM disk", d.Slot())
+		}
+		first = false
+		vm.addDrive(s, d, open)
+	}
+	vm.convertBootOrder(s)
+	vm.noteLosses()
+	return s
+}
+
+func (vm *VM) addDrive(s *vmimport.System, d Drive, open func(Drive) (vmimport.Disk, error)) {
+	var disk vmimport.Disk
+	if d.Obstacle == "" {
+		var err error
+		if disk, err = open(d); err != nil {
+			d.Obstacle = err.Error()
+		}
+	}
+	disk.Name = d.File()
+	switch {
+	case d.Obstacle != "" && d.CD:
+		vm.Note("the CD %s, %.200q, is left out: %s", d.Slot(), d.File(), d.Obstacle)
+	case d.Obstacle != "":
+		vm.Refuse("the disk %s, %.200q: %s (--skip-disk %[1]s leaves it out)", d.Slot(), d.File(), d.Obstacle)
+	case d.CD:
+		s.CDROMs = append(s.CDROMs, disk)
+	default:
+		if disk.Bus = bundle.BusSATA; d.Controller == NVMe {
+			disk.Bus = bundle.BusNVMe
+		}
+		s.Disks = append(s.Disks, disk)
+	}
+}
+
+func (vm *VM) isWindows() bool {
+	id := strings.ToLower(vm.GuestID)
+	return strings.HasPrefix(id, "win") || strings.HasPrefix(id, "longhorn")
+}
+
+// guestUUID returns the UUID that the guest has seen. VMware puts the bytes into SMBIOS in the order in
+// which it prints them. Windows reads the first three fields as little-endian; other guests do so from
+// SMBIOS 2.6 on, and hardware version 13 has brought 2.7.
+func (vm *VM) guestUUID() string {
+	u, err := hex.DecodeString(strings.NewReplacer(" ", "", "-", "").Replace(vm.UUID))
+	if err != nil || len(u) != 16 || slices.Max(u) == 0 {
+		vm.Note("the VM has no valid UUID, and gets a new one")
+		return ""
+	}
+	if vm.isWindows() || vm.HardwareVersion >= 13 && !strings.EqualFold(vm.Settings["acpi.smbiosversion2.7"], "false") {
+		slices.Reverse(u[:4])
+		slices.Reverse(u[4:6])
+		slices.Reverse(u[6:8])
+	}
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+}
+
+// list splits an advanced setting.
+func (vm *VM) list(key string) []string {
+	return strings.FieldsFunc(strings.ToLower(vm.Settings[key]), func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// drivesInBootOrder returns the disks that a boot order names, the other disks, and then the CDs.
+func (vm *VM) drivesInBootOrder() []Drive {
+	named := slices.Concat(vm.BootDisks, vm.list("bios.hddorder"))
+	rank := func(d Drive) []int {
+		at := slices.Index(named, d.Slot())
+		if d.CD {
+			at = len(named) + 1
+		} else if at < 0 {
+			at = len(named)
+		}
+		return []int{at, slices.Index([]string{IDE, SCSI, SATA, NVMe}, d.Controller), d.Bus, d.Unit}
+	}
+	all := slices.SortedFunc(slices.Values(vm.Drives), func(a, b Drive) int { return slices.Compare(rank(a), rank(b)) })
+	if slices.ContainsFunc(all, func(d Drive) bool { return !d.CD && d.Controller != all[0].Controller }) && !slices.Contains(named, all[0].Slot()) {
+		vm.Note("the disks are on controllers of several kinds, and no boot order names one; check that %s, which becomes disk 0, is the boot disk", all[0].Slot())
+	}
+	return all
+}
+
+func (vm *VM) convertBootOrder(s *vmimport.System) {
+	for _, device := range slices.Concat(vm.BootOrder, vm.list("bios.bootorder")) {
+		switch {
+		case device == BootDisk:
+			return
+		case device == BootCD && len(s.CDROMs) > 0:
+			s.CDFirst = true
+			return
+		case strings.HasPrefix(device, BootNetwork):
+			vm.Note("the VM tried to boot from the network before its disks; here it does not, unless you set boot-order")
+			return
+		}
+	}
+}
+
+func (vm *VM) noteLosses() {
+	if vm.TPM {
+		vm.Note("the VM gets a new TPM: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended")
+	}
+	if vm.EFI && !vm.isWindows() {
+		vm.Note(`the UEFI variables are left out; without its boot entry the guest needs the fallback loader \EFI\BOOT\BOOTX64.EFI`)
+	}
+	names := func(all []string) string { return limits.Cut(fmt.Sprintf("%.40q", all), 4*limits.QuotedText) }
+	if len(vm.Passthrough) > 0 {
+		vm.Note("these passthrough devices are left out: %s", names(vm.Passthrough))
+	}
+	if len(vm.OtherDevices) > 0 {
+		vm.Note("these devices are left out: %s", names(vm.OtherDevices))
+	}
+	if !slices.ContainsFunc(vm.Drives, func(d Drive) bool { return !d.CD }) {
+		vm.Note("the VM has no disk")
+	}
+	if strings.HasPrefix(strings.ToLower(vm.GuestID), "arm") {
+		vm.Refuse("the guest %.40q is for Arm processors", vm.GuestID)
+	}
+}
+
+// AddNIC adds an adapter. Every kind becomes an e1000e, for which guests have a driver.
+func (vm *VM) AddNIC(n vmimport.NIC) {
+	n.Model, n.MAC = bundle.ModelE1000e, strings.ToLower(n.MAC)
+	if n.Disconnected {
+		vm.Note("NIC %d, in %.80q, was disconnected", len(vm.NICs), cmp.Or(n.Network, "no network"))
+	}
+	vm.NICs = append(vm.NICs, n)
+}

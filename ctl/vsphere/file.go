@@ -1,0 +1,217 @@
+package vsphere
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+)
+
+// tries is how often a request is sent that brings nothing.
+const tries = 8
+
+// File is a file of a datastore. Reads that follow each other share one request, which is repeated
+// from where it broke off.
+type File struct {
+	Size     int64
+	Modified string // as the server says it
+
+	session *Session
+	ctx     context.Context
+	name    string
+	url     string
+
+	mu     sync.Mutex // guards the rest
+	body   io.ReadCloser
+	cancel context.CancelFunc // of the request
+	at     int64              // where body goes on
+	failed error              // after all tries
+}
+
+// refusal is an answer that another try would not change.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// Open finds a file of a VM's datacenter. ctx ends its reads.
+func (s *Session) Open(ctx context.Context, e Entry, datastore, path string) (*File, error) {
+	query := url.Values{"dsName": {datastore}}
+	if e.datacenter != "" {
+		query.Set("dcPath", e.datacenter)
+	}
+	u := url.URL{Scheme: "https", Host: s.config.Host, Path: "/folder/" + path, RawQuery: query.Encode()}
+	f := &File{session: s, ctx: ctx, name: "[" + datastore + "] " + path, url: u.String()}
+	defer f.Close()
+	err := f.persist(func() (bool, error) {
+		answer, err := f.request(http.MethodHead)
+		if err == nil {
+			if f.Size, f.Modified = answer.ContentLength, answer.Header.Get("Last-Modified"); f.Size < 0 {
+				err = refusal{errors.New("the server does not say its size")}
+			}
+		}
+		return false, err
+	})
+	return f, err
+}
+
+// persist repeats f until it succeeds, or stops to make progress.
+func (f *File) persist(try func() (progress bool, err error)) error {
+	for n := 1; ; n++ {
+		progress, err := try()
+		if err == nil {
+			return nil
+		}
+		f.disconnect()
+		if progress {
+			n = 0
+		}
+		if _, refused := errors.AsType[refusal](err); refused || n == tries {
+			return fmt.Errorf("%.200q on %s: %w", f.name, f.session.config.Host, err)
+		}
+		if err := sleep(f.ctx, time.Duration(n)*f.session.config.Retry); err != nil || f.ctx.Err() != nil {
+			return f.ctx.Err()
+		}
+	}
+}
+
+// watch ends the request if what the caller does next takes too long.
+func (f *File) watch() (stop func() bool) {
+	return time.AfterFunc(f.session.config.Stall, f.cancel).Stop
+}
+
+// request asks for the file from f.at on.
+func (f *File) request(method string) (*http.Response, error) {
+	var ctx context.Context
+	ctx, f.cancel = context.WithCancel(f.ctx)
+	defer f.watch()()
+	r, err := http.NewRequestWithContext(ctx, method, f.url, nil)
+	if err != nil {
+		return nil, refusal{err}
+	}
+	if f.at > 0 {
+		r.Header.Set("Range", fmt.Sprintf("bytes=%d-", f.at))
+	}
+	answer, err := f.session.soap.Client.Do(r)
+	if err != nil {
+		return nil, brokenOff(ctx, err)
+	}
+	f.body = answer.Body
+	switch status := answer.StatusCode; {
+	case status == http.StatusOK && f.at == 0:
+	case status == http.StatusPartialContent && strings.HasPrefix(answer.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", f.at)):
+	case status == http.StatusOK || status == http.StatusPartialContent:
+		return nil, refusal{errors.New("the server does not send the range that was asked for")}
+	case status == http.StatusUnauthorized:
+		if err := f.session.renew(ctx); err != nil {
+			return nil, err
+		}
+		return nil, errors.New("the session has expired")
+	case status == http.StatusNotFound:
+		return nil, refusal{fs.ErrNotExist}
+	case status == http.StatusForbidden:
+		return nil, refusal{errNoPrivilege}
+	case status < http.StatusInternalServerError:
+		return nil, refusal{fmt.Errorf("the server answers with status %d", status)}
+	default:
+		return nil, fmt.Errorf("the server answers with status %d, as it does for a file that a running VM has locked", status)
+	}
+	return answer, nil
+}
+
+var errNoPrivilege = errors.New(`access is denied; the user needs the datastore's privileges "Browse datastore" and "Low level file operations"`)
+
+// renew logs in again after a download was refused, unless the session is still valid.
+func (s *Session) renew(ctx context.Context) error {
+	if valid, err := s.isValid(ctx); err != nil {
+		return err
+	} else if valid {
+		return refusal{errNoPrivilege}
+	}
+	if err := s.login(ctx); err != nil {
+		return refusal{err} // further tries could lock the account
+	}
+	return nil
+}
+
+// brokenOff keeps a stall from looking like the user's Ctrl-C.
+func brokenOff(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return errors.New("the server has stopped sending")
+	}
+	return fmt.Errorf("the connection has broken off: %v", err)
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *File) ReadAt(p []byte, offset int64) (n int, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.failed != nil {
+		return 0, f.failed
+	}
+	if offset != f.at {
+		f.disconnect()
+		f.at = offset
+	}
+	want := int(max(0, min(int64(len(p)), f.Size-offset)))
+	f.failed = f.persist(func() (bool, error) {
+		before := n
+		for n < want {
+			got, err := f.read(p[n:want])
+			if n += got; err != nil && n < want {
+				return n > before, err
+			}
+		}
+		return true, nil
+	})
+	if f.at >= f.Size {
+		f.disconnect()
+	}
+	if f.failed == nil && n < len(p) {
+		return n, io.EOF
+	}
+	return n, f.failed
+}
+
+func (f *File) read(p []byte) (int, error) {
+	if f.body == nil {
+		answer, err := f.request(http.MethodGet)
+		if err != nil {
+			return 0, err
+		}
+		if answer.ContentLength >= 0 && answer.ContentLength != f.Size-f.at {
+			return 0, refusal{errors.New("its size has changed")}
+		}
+	}
+	stop := f.watch()
+	n, err := f.body.Read(p)
+	if f.at += int64(n); !stop() && err != nil {
+		err = errors.New("the server has stopped sending")
+	} else if err != nil {
+		err = fmt.Errorf("the connection has broken off: %v", err)
+	}
+	return n, err
+}
+
+func (f *File) disconnect() {
+	if f.body != nil {
+		f.body.Close()
+	}
+	if f.cancel != nil {
+		f.cancel()
+	}
+	f.body, f.cancel = nil, nil
+}
+
+// Close ends the file's request. A later read sends another.
+func (f *File) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.disconnect()
+	return nil
+}
