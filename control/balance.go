@@ -11,6 +11,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/core/place"
 	"ringo/control/fault"
+	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/control/version"
 )
@@ -23,10 +24,16 @@ type Balancer struct {
 	*env
 	overview   *Overview
 	migrations *Migrations
+	history    replicated.Table // of place.History, by VM
 }
 
 // Propose finds migrations that even out the load and pass their precheck.
 func (s *Balancer) Propose(ctx context.Context, u User) (v1.Balance, error) {
+	return s.propose(ctx, u, func(vms []*place.VM) []*place.VM { return vms })
+}
+
+// propose is Propose for the VMs that movable returns.
+func (s *Balancer) propose(ctx context.Context, u User, movable func([]*place.VM) []*place.VM) (v1.Balance, error) {
 	b := v1.Balance{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}
 	c, err := s.overview.Get(ctx, u)
 	if err != nil {
@@ -37,6 +44,7 @@ func (s *Balancer) Propose(ctx context.Context, u User) (v1.Balance, error) {
 		return b, err
 	}
 	x := newPlacement(&c, known)
+	x.vms = movable(x.vms)
 	var blockers []string
 	for range maxProposals {
 		after := make([]*place.Node, len(x.nodes))
@@ -114,15 +122,18 @@ func (s *Balancer) Start(ctx context.Context, u User, pre version.Precondition) 
 		return nil, err
 	}
 	return s.local.Tasks.ForceStart(u.Name, fmt.Sprintf("balance the cluster: %d migrations", len(b.Moves)), 0, func(ctx context.Context, t *task.Task) error {
-		return s.run(ctx, u, t, b.Moves)
+		return s.run(ctx, u, t, b.Moves, func(v1.BalanceMove) error { return nil })
 	})
 }
 
-// run migrates the VMs one after the other. The error names those that stay.
-func (s *Balancer) run(ctx context.Context, u User, t *task.Task, moves []v1.BalanceMove) error {
+// run migrates the VMs one after the other, until before fails. The error names those that stay.
+func (s *Balancer) run(ctx context.Context, u User, t *task.Task, moves []v1.BalanceMove, before func(v1.BalanceMove) error) error {
 	const whole = 1000 // progress units of one migration
 	var stay []error
 	for i, m := range moves {
+		if err := before(m); err != nil {
+			return err
+		}
 		done := uint64(i) * whole
 		err := s.migrations.between(ctx, u, m.VM, m.From, m.To, false, func(sent, total uint64) {
 			t.Progress(done+whole*min(sent, total)/max(total, 1), uint64(len(moves))*whole)

@@ -113,6 +113,7 @@ func New(c Config) *Control {
 	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
 	x.Snapshots.reverts.table.Store(new(x.Tables.Table("revert")))
 	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
+	x.Balancer.history = x.Tables.Table("balanced")
 	x.Replicas = x.newReplicas(e, c.Dial)
 	x.Alerts = newAlerts(e, x, c.Dial)
 	x.addBackups(e, c)
@@ -133,6 +134,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Alerts.Run(ctx) })
 	running.Go(func() { c.BackupJobs.Run(ctx) })
 	running.Go(func() { c.BackupTests.sweep(ctx) })
+	running.Go(func() { c.Balancer.runAuto(ctx) })
 	running.Go(func() { c.Shutdown.watchUPS(ctx) })
 	running.Go(func() { c.Shutdown.follow(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringo/api/v1"
 	"ringo/cluster/core/place"
@@ -36,7 +37,7 @@ func (m *Maintenance) drain(ctx context.Context, u User, progress func(done, tot
 	nodes, vms := drainTargets(&c, known), m.evacuees(&c, known)
 	var stay []error
 	for i, v := range vms {
-		err := placeOn(ctx, nodes, v.need, func(to string) error {
+		err := placeOn(ctx, nodes, v.need, companions(v.need, vms[i+1:]), func(to string) error {
 			return m.migrations.migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: check})
 		})
 		if err != nil {
@@ -78,10 +79,8 @@ func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []
 	}
 	for _, v := range m.node.VMs.List() {
 		if k := known[v.Name()]; v.IsHA() {
-			need := &place.VM{
-				Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, AntiAffinity: k.AntiAffinity, Site: k.Site, Nodes: k.Nodes,
-				Near: k.Near(hosts),
-			}
+			need := &place.VM{Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Near: k.Near(hosts)}
+			setRules(need, &k)
 			setDynamic(need, load.DynamicMemory(v), &k)
 			all = append(all, evacuee{v, need})
 		}
@@ -92,10 +91,23 @@ func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []
 	return all
 }
 
-// placeOn tries nodes, the best one first, until migrate succeeds, and adds the VM to that node.
-// Nodes without room come last, so that their precheck says what is missing.
-func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, migrate func(to string) error) error {
+// companions returns the VMs of v's affinity group.
+func companions(v *place.VM, among []evacuee) (all []*place.VM) {
+	for _, e := range among {
+		if v.Affinity != "" && e.need.Affinity == v.Affinity {
+			all = append(all, e.need)
+		}
+	}
+	return all
+}
+
+// placeOn tries nodes, the best one first, until migrate succeeds, and adds the VM to that node. The best has
+// room for the VMs that will follow it. Nodes without room come last, so that their precheck says what is missing.
+func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, following []*place.VM, migrate func(to string) error) error {
 	left := slices.DeleteFunc(slices.Clone(nodes), func(n *place.Node) bool { return len(v.Nodes) > 0 && !slices.Contains(v.Nodes, n.Name) })
+	if len(left) == 0 && len(nodes) > 0 {
+		return errors.New("it may run only on " + strings.Join(v.Nodes, ", ") + ", of which no other answers and takes VMs")
+	}
 	if len(left) == 0 {
 		return errors.New("no other node of the cluster answers and takes VMs")
 	}
@@ -105,7 +117,7 @@ func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, migrate func
 		for _, n := range left {
 			trial = append(trial, n.Clone())
 		}
-		best := place.Choose(trial, []*place.VM{v})[v.Name]
+		best := place.Choose(trial, append([]*place.VM{v}, following...))[v.Name]
 		i := max(0, slices.IndexFunc(left, func(n *place.Node) bool { return n.Name == best }))
 		err := migrate(left[i].Name)
 		if err == nil {

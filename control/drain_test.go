@@ -37,7 +37,7 @@ func TestPlaceOnTriesTheBestNodeFirst(t *testing.T) {
 	}
 	v := &place.VM{Name: "db2", Memory: 10, AntiAffinity: "db", Nodes: []string{"full", "sibling", "busy", "idle"}}
 	try := func(accepts string) (tried []string, err error) {
-		err = placeOn(t.Context(), nodes, v, func(to string) error {
+		err = placeOn(t.Context(), nodes, v, nil, func(to string) error {
 			if tried = append(tried, to); to != accepts {
 				return errors.New("refused")
 			}
@@ -54,5 +54,5 @@ func TestPlaceOnTriesTheBestNodeFirst(t *testing.T) {
 	tried, _ = try("busy")
 	require.Equal(t, []string{"busy"}, tried, "idle has a VM of the group now")
 
-	require.ErrorContains(t, placeOn(t.Context(), nil, v, nil), "no other node")
+	require.ErrorContains(t, placeOn(t.Context(), nil, v, nil, nil), "no other node")
 }

@@ -54,7 +54,11 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := m.Protect(ctx, state.VM{Name: name, Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site}); err != nil {
+	rules, err := withProtection(state.VM{Name: name}, p)
+	if err == nil {
+		err = m.Protect(ctx, rules)
+	}
+	if err != nil {
 		return v1.VM{}, err
 	}
 	return h.vms.Find(name)

@@ -58,7 +58,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 		if v.State == nil {
 			return
 		}
-		c.Name, c.PreferredSite, c.Failover = v.Name, v.Policy.PreferredSite, v.Policy.Failover
+		c.Name, c.PreferredSite, c.Failover, c.AutoBalance = v.Name, v.Policy.PreferredSite, v.Policy.Failover, v.Policy.Balance
 		for _, name := range v.Names() {
 			x := v.Members[name]
 			c.Members = append(c.Members, v1.Member{
@@ -153,10 +153,10 @@ func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.C
 	}
 	for _, p := range protected {
 		if i := slices.IndexFunc(all, func(v v1.ClusterVM) bool { return v.Protected && v.Name == p.Name }); i >= 0 {
-			all[i].Site = p.Site
+			all[i].Site, all[i].Protection = p.Site, new(protectionOf(&p))
 			continue
 		}
-		x := v1.ClusterVM{Name: p.Name, Site: p.Site, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory}
+		x := v1.ClusterVM{Name: p.Name, Site: p.Site, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory, Protection: new(protectionOf(&p))}
 		i := slices.IndexFunc(members, func(m v1.Member) bool { return m.Name == p.Owner })
 		switch {
 		case i >= 0 && members[i].Problem != "":

@@ -42,10 +42,10 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 			x.nodes[at].UsedCPUs += p.CPUs
 			continue
 		}
-		p.Priority, p.AntiAffinity, p.Site = k.Priority, k.AntiAffinity, k.Site
+		setRules(p, &k)
 		x.nodes[at].Count(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return name != v.Node && (slices.Contains(v.Barred, name) || len(k.Nodes) > 0 && !slices.Contains(k.Nodes, name))
+			return name != v.Node && (slices.Contains(v.Barred, name) || !k.MayRunOn(name))
 		})
 		if v.State == v1.StateRunning {
 			x.vms = append(x.vms, p)

@@ -11,7 +11,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
-	"ringo/cluster/core/state"
 	"ringo/control/fault"
 	"ringo/machine/nvram"
 	"ringo/node/store"
@@ -72,10 +71,6 @@ func (s *Settings) checkRestore(r v1.RestoreVM) error {
 	return err
 }
 
-func protectionOf(v *state.VM) v1.Protect {
-	return v1.Protect{Priority: v.Priority, Apart: v.AntiAffinity, Site: v.Site}
-}
-
 // Configuration returns the cluster's policy and its HA VMs.
 func (c *Cluster) Configuration() (x v1.ClusterConfiguration, err error) {
 	m, err := c.membership()
@@ -86,7 +81,7 @@ func (c *Cluster) Configuration() (x v1.ClusterConfiguration, err error) {
 		if v.State == nil {
 			return
 		}
-		x = v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, VMs: []v1.ProtectedVM{}}
+		x = v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, AutoBalance: v.Policy.Balance, VMs: []v1.ProtectedVM{}}
 		for _, name := range slices.Sorted(maps.Keys(v.VMs)) {
 			x.VMs = append(x.VMs, v1.ProtectedVM{Name: name, Text: v.VMs[name].Definition, Protection: protectionOf(v.VMs[name])})
 		}

@@ -104,11 +104,11 @@ func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, prote
 	if err := r.member.CheckDefinition(to.Name, []byte(r.plan.Text)); err != nil {
 		return fault.Field("protect", "%v", err)
 	}
-	p := *cmp.Or(r.backup.VM.Protection, new(v1.Protect))
-	if p.Site != "" && !slices.ContainsFunc(cluster.Members, func(m v1.Member) bool { return m.Site == p.Site }) {
-		r.plan.Notes, p.Site = append(r.plan.Notes, "it prefers no site, since the cluster has no site "+p.Site), ""
+	p, notes, err := cmp.Or(r.backup.VM.Protection, new(v1.Protect)).For(cluster.Members)
+	if err != nil {
+		return fault.Field("protect", "%v; restore it as a local VM", err)
 	}
-	r.protect = &p
+	r.plan.Notes, r.protect = append(r.plan.Notes, notes...), &p
 	return nil
 }
 

@@ -55,6 +55,11 @@ func (x Cluster) PreferSite(ctx context.Context, site string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/preferred-site", "", v1.PreferredSite{Site: site}, nil)
 }
 
+// SetBalancing turns automatic balancing on or off.
+func (x Cluster) SetBalancing(ctx context.Context, auto bool) error {
+	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/balancing", "", v1.Balancing{Auto: auto}, nil)
+}
+
 // SetFailover sets for the loss of how many nodes the cluster keeps room: 0 or 1.
 func (x Cluster) SetFailover(ctx context.Context, nodes int) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/failover", "", v1.Failover{Nodes: nodes}, nil)

@@ -91,6 +91,16 @@ func (v VMs) Protect(ctx context.Context, name, version string, p v1.Protect) er
 	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/protect", version, p, nil)
 }
 
+// Protection returns the priority and the placement rules of an HA VM.
+func (v VMs) Protection(ctx context.Context, name string) (v1.Protect, error) {
+	return Get[v1.Protect](ctx, v.c, vmPath(name)+"/protection")
+}
+
+// SetProtection replaces them, also while the VM runs.
+func (v VMs) SetProtection(ctx context.Context, name string, p v1.Protect) error {
+	return v.c.Do(ctx, http.MethodPut, vmPath(name)+"/protection", "", p, nil)
+}
+
 // Unprotect makes a stopped HA VM the node's own.
 func (v VMs) Unprotect(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/unprotect", version, nil, nil)

@@ -1,5 +1,11 @@
 package v1
 
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
 // Cluster is a cluster as one of its nodes sees it.
 type Cluster struct {
 	Name    string      `json:"name"`
@@ -15,6 +21,8 @@ type Cluster struct {
 
 	Failover  int    `json:"failover,omitempty" doc:"node failures for which capacity is reserved. Default: 0"`
 	Shortfall string `json:"shortfall,omitempty" doc:"why the failover capacity is missing, and what would help"`
+
+	AutoBalance bool `json:"auto-balance,omitempty" doc:"the cluster migrates HA VMs by itself"`
 
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
@@ -71,8 +79,9 @@ type ClusterVM struct {
 	Load      Load     `json:"load"`
 	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	// Addresses and Pending are those of VM.
-	Addresses []string `json:"addresses,omitempty" doc:"the guest's IP addresses"`
-	Pending   int      `json:"pending,omitempty" doc:"how many changes of its definition are not in effect yet"`
+	Addresses  []string `json:"addresses,omitempty" doc:"the guest's IP addresses"`
+	Pending    int      `json:"pending,omitempty" doc:"how many changes of its definition are not in effect yet"`
+	Protection *Protect `json:"protection,omitempty" doc:"of an HA VM"`
 	// Barred is that of VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
@@ -144,11 +153,40 @@ type Drain struct {
 	Force bool `json:"force,omitempty" doc:"let the check pass although a disk of the node has the only current copy of a volume"`
 }
 
-// Protect is the body of POST /v1/vms/NAME/protect.
+// Protect is the body of POST /v1/vms/NAME/protect, and the protection of an HA VM.
 type Protect struct {
 	Priority int    `json:"priority,omitempty" minimum:"-1000" maximum:"1000" doc:"VMs with a higher priority restart first after a failover"`
 	Apart    string `json:"apart,omitempty" maxLength:"63" doc:"anti-affinity group: its VMs run on different nodes where possible"`
 	Site     string `json:"site,omitempty" maxLength:"63" doc:"the VM runs in this site if a node there has room"`
+	Nodes    Names  `json:"nodes,omitempty" doc:"the VM runs on one of these nodes if one is up and has room"`
+	Strict   bool   `json:"strict,omitempty" doc:"with nodes: it never runs on another, and stays down instead"`
+	Together string `json:"together,omitempty" maxLength:"63" doc:"affinity group: its VMs run on one node where possible"`
+}
+
+// For returns the protection without the site and the nodes that a cluster lacks, and says what it has left out.
+// A strict rule of which no node is left is an error.
+func (p Protect) For(members []Member) (_ Protect, notes []string, err error) {
+	if p.Site != "" && !slices.ContainsFunc(members, func(m Member) bool { return m.Site == p.Site }) {
+		notes, p.Site = append(notes, "it prefers no site, since the cluster has no site "+p.Site), ""
+	}
+	var kept []string
+	for _, name := range p.Nodes.List() {
+		if slices.ContainsFunc(members, func(m Member) bool { return m.Name == name && !m.Witness }) {
+			kept = append(kept, name)
+		} else {
+			notes = append(notes, "its nodes lack "+name+", since the cluster has no such node")
+		}
+	}
+	if p.Strict && len(kept) == 0 {
+		return p, nil, fmt.Errorf("it may run only on %s, and the cluster has no such node", strings.Join(p.Nodes.List(), ", "))
+	}
+	p.Nodes = NamesOf(kept...)
+	return p, notes, nil
+}
+
+// Balancing is the body of PUT /v1/cluster/balancing.
+type Balancing struct {
+	Auto bool `json:"auto" doc:"the cluster migrates HA VMs by itself, for their placement rules and an even load"`
 }
 
 // Balance is a proposal which VMs of the cluster should move.

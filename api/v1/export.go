@@ -92,6 +92,7 @@ type ClusterConfiguration struct {
 	QuorumDisk    string        `json:"quorum-disk,omitempty"`
 	PreferredSite string        `json:"preferred-site,omitempty"`
 	Failover      int           `json:"failover,omitempty"`
+	AutoBalance   bool          `json:"auto-balance,omitempty"`
 	VMs           []ProtectedVM `json:"vms" doc:"sorted by name"`
 }
 

@@ -155,7 +155,7 @@ func TestMissing(t *testing.T) {
 	s.VMs["other"] = &state.VM{Name: "other", Owner: "b", Memory: 5 << 30}
 	v := &state.VM{Name: "web", On: true, Memory: 6 << 30, Nodes: []string{"a", "b", "c", "d", "f"}, Refused: map[string]string{"f": "no such file"}}
 	up := func(name string) bool { return name != "d" }
-	require.Equal(t, "f cannot have it: no such file; it needs 6144 MiB of memory, and the most that a node has left is 4096 MiB on a; without its disks: e; in maintenance mode: c; not up: d", WhyUnschedulable(s, v, up))
+	require.Equal(t, "f cannot have it: no such file; it needs 6144 MiB of memory, and the most that a node has left is 4096 MiB on a; not among its nodes: e; in maintenance mode: c; not up: d", WhyUnschedulable(s, v, up))
 	v.Memory = 3 << 30
 	require.Empty(t, WhyUnschedulable(s, v, up))
 }

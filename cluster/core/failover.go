@@ -64,7 +64,7 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 		if l.inBackoff(c, v.Name) {
 			// During the backoff, the capacity of a node that refused the VM is left to other VMs.
 			n.Nodes = slices.DeleteFunc(slices.Sorted(maps.Keys(byName)), func(name string) bool {
-				return v.Refused[name] != "" || len(v.Nodes) > 0 && !slices.Contains(v.Nodes, name)
+				return v.Refused[name] != "" || !v.MayRunOn(name)
 			})
 			if len(n.Nodes) == 0 {
 				continue

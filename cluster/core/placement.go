@@ -49,6 +49,7 @@ func addOwned(nodes map[string]*place.Node, vms iter.Seq[*state.VM]) {
 // placementOf describes a VM that is about to boot, so its demand is taken to be its size.
 func placementOf(v *state.VM) *place.VM {
 	p := &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Site: v.Site, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
+	p.Preferred, p.Affinity = v.Preferred, v.Affinity
 	if v.MemoryMin != 0 {
 		p.Dynamic = &place.Dynamic{Min: v.MemoryMin, Device: v.DeviceMemory, Demand: v.Memory}
 	}

@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -44,7 +43,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 			away = append(away, name)
 		case !up(name):
 			gone = append(gone, name)
-		case len(v.Nodes) > 0 && !slices.Contains(v.Nodes, name):
+		case !v.MayRunOn(name):
 			far = append(far, name)
 		case v.Refused[name] != "":
 			all = append(all, fmt.Sprintf("%s cannot have it: %s", name, v.Refused[name]))
@@ -67,7 +66,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 	for _, x := range []struct {
 		names []string
 		is    string
-	}{{far, "without its disks"}, {away, "in maintenance mode"}, {gone, "not up"}} {
+	}{{far, "not among its nodes"}, {away, "in maintenance mode"}, {gone, "not up"}} {
 		if len(x.names) > 0 {
 			all = append(all, x.is+": "+strings.Join(x.names, ", "))
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/cluster/agent"
@@ -150,8 +151,8 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 		if v.Version == 0 {
 			return *next, next.On
 		}
-		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v))
-		v.Memory, v.MemoryMin, v.DeviceMemory = next.Memory, next.MemoryMin, next.DeviceMemory
+		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || !slices.Equal(next.Nodes, v.Nodes))
+		v.Memory, v.MemoryMin, v.DeviceMemory, v.Nodes = next.Memory, next.MemoryMin, next.DeviceMemory, next.Nodes
 		return v, grows
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/hv/migrate"
 	"ringo/node/migration"
 )
 
@@ -41,6 +42,8 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return fmt.Errorf("%w: node %q", state.ErrNotFound, to)
 	case to == self:
 		return fmt.Errorf("VM %s: %w: %s", name, ErrSameNode, to)
+	case !v.MayRunOn(to):
+		return migrate.PrecheckError{v.CheckNode(to).Error()}
 	}
 	o.To = to
 	o.Abandoned = func() bool {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringo/cluster/core/state"
 	"ringo/node/store"
@@ -15,9 +16,10 @@ import (
 // stores a store.Transfer, under which the node's copy of the VM neither starts nor changes, and removes
 // it when exactly one of the two has the VM. After a failure in between, finishTransfers does the rest.
 
-// Protect makes a stopped local VM an HA VM with the priority, anti-affinity group and site of x.
+// Protect makes a stopped local VM an HA VM with the priority and the placement rules of x.
 func (m *Member) Protect(ctx context.Context, x state.VM) error {
 	t := store.Transfer{VM: x.Name, Stage: store.Protecting, Priority: x.Priority, Apart: x.AntiAffinity, Site: x.Site}
+	t.Together, t.Nodes, t.Preferred = x.Affinity, strings.Join(x.Nodes, " "), strings.Join(x.Preferred, " ")
 	return m.transfer(ctx, t, nil)
 }
 
@@ -104,6 +106,7 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 		return err
 	}
 	x := state.VM{Name: t.VM, Definition: string(text), Priority: t.Priority, AntiAffinity: t.Apart, Site: t.Site, Identity: n.Config.Store().Identity(t.VM)}
+	x.Affinity, x.Nodes, x.Preferred = t.Together, strings.Fields(t.Nodes), strings.Fields(t.Preferred)
 	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,6 +89,9 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if s == nil {
 		return ErrNoCluster
 	}
+	if err := s.checkRules(&v, cmp.Or(last, m.VM(replaces), &state.VM{})); err != nil {
+		return err
+	}
 	if (d.MemoryMin != 0 || d.MemoryMax != 0) && (last == nil || last.MemoryMin == 0) {
 		if err := s.require(state.FeatureMemory, "knows neither memory-min nor memory-max"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)
@@ -139,7 +143,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	switch {
 	case err == nil:
 		m.Latest(v.Name)
-	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion) && !errors.Is(err, ErrFailoverCapacity):
+	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrInUse) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion) && !errors.Is(err, ErrFailoverCapacity):
 		err = vm.InDoubt(err)
 	}
 	return err

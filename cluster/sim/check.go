@@ -56,6 +56,9 @@ func (c *check) checkExclusive(n *node, name string, g *guest) {
 				n.name, g.epoch, n.trueTime(g.until), o.name, h.epoch, o.trueTime(h.until))
 		}
 	}
+	if v := n.core.State().VMs[name]; v != nil && !v.MayRunOn(n.name) {
+		c.sim.fail("%s runs on %s, and may run only on %v", name, n.name, v.Nodes)
+	}
 	r := c.epochs[name]
 	if r == nil {
 		r = &lastRun{}

@@ -120,6 +120,7 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 		if x.Failover > 0 {
 			fmt.Fprintf(out, "\n%s\n", failoverCapacity(x))
 		}
+		writeRules(out, x)
 	}
 	if warning := fragile(x.Members); err == nil && warning != "" {
 		_, err = fmt.Fprintf(out, "\n%s\n", warning)
@@ -250,35 +251,4 @@ func (r *remote) memberCommands() []*cobra.Command {
 		},
 		leave,
 	}
-}
-
-// protectCommands turn high availability on and off for a VM.
-func (r *remote) protectCommands() []*cobra.Command {
-	var p v1.Protect
-	protect := &cobra.Command{
-		Use: "protect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
-		Short: "make a stopped VM an HA VM, which fails over when its node is lost",
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s\n", args[0])
-			return err
-		}),
-	}
-	protect.Flags().IntVar(&p.Priority, "priority", 0, "VMs with a higher priority restart first after a failover")
-	protect.Flags().StringVar(&p.Site, "site", "", "the site in which the VM runs if a node there has room")
-	protect.Flags().StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
-	protect.Flags().StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")
-	unprotect := &cobra.Command{
-		Use: "unprotect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "make a stopped HA VM a local VM of this node",
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is the node's own\n", args[0])
-			return err
-		}),
-	}
-	return []*cobra.Command{protect, unprotect}
 }

@@ -217,12 +217,15 @@ func (o *restoreOptions) protect(cmd *cobra.Command, c *client.Client, b *backup
 		note(cmd, name)("it was an HA VM, and is a local one, since the node is in no cluster")
 		return nil
 	}
+	var p v1.Protect
+	var notes []string
 	if err == nil {
-		p := *b.VM.Protection
-		if p.Site != "" && !slices.ContainsFunc(site.Cluster.Members, func(m v1.Member) bool { return m.Site == p.Site }) {
-			note(cmd, name)("it prefers no site, since the cluster has no site %s", p.Site)
-			p.Site = ""
-		}
+		p, notes, err = b.VM.Protection.For(site.Cluster.Members)
+	}
+	for _, text := range notes {
+		note(cmd, name)("%s", text)
+	}
+	if err == nil {
 		err = c.VMs().Protect(cmd.Context(), name, client.Any, p)
 	}
 	if err != nil {

@@ -64,14 +64,10 @@ func writeSettings(out io.Writer, s *backup.Settings, dir string) error {
 	for _, v := range c.VMs {
 		say("# for a VM with a backup, take ringoctl backup restore instead")
 		command("vm", "create", "-f", write("vm-"+v.Name+".yaml", v.Text))
-		words := []string{"vm", "protect", v.Name, "--priority", fmt.Sprint(v.Protection.Priority)}
-		if v.Protection.Apart != "" {
-			words = append(words, "--anti-affinity", v.Protection.Apart)
-		}
-		if v.Protection.Site != "" {
-			words = append(words, "--site", v.Protection.Site)
-		}
-		command(words...)
+		command(append([]string{"vm", "protect", v.Name}, protectWords(v.Protection)...)...)
+	}
+	if c.AutoBalance {
+		command("cluster", "set", "--balance", "auto")
 	}
 	if c.Failover > 0 {
 		command("cluster", "set", "--failover", strconv.Itoa(c.Failover))

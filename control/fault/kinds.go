@@ -42,6 +42,7 @@ var kinds = []struct {
 	{member.ErrNoLogVolume, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
 	{member.ErrFailoverCapacity, Conflict, "make room, or give that capacity up with ringoctl cluster set --failover 0"},
 	{member.ErrSite, Conflict, ""},
+	{state.ErrBound, Conflict, "ask one of its nodes, or change them with ringoctl vm protect --nodes"},
 	{member.ErrNotTwoNodes, Conflict, ""},
 	{shared.ErrForeign, Conflict, "take another LUN, or write zeros over it"},
 	{member.ErrSameNode, Conflict, ""},

@@ -75,6 +75,21 @@ func clusterRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.VM], error) {
 			return bodyOf(c.HA.Protect(ctx, in.Name, in.Body, in.check))
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/protection", "get-protection", "Show the priority and the placement rules of an HA VM"),
+		func(_ context.Context, in *Named) (*body[v1.Protect], error) {
+			return bodyOf(c.HA.Protection(in.Name))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/protection", "set-protection", "Replace the priority and the placement rules of an HA VM"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.Protect
+		}) (*nothing, error) {
+			return nil, c.HA.SetProtection(ctx, in.Name, in.Body)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/balancing", "set-balancing", "Turn automatic balancing on or off"),
+		func(ctx context.Context, in *struct{ Body v1.Balancing }) (*nothing, error) {
+			return nil, c.Balancer.SetAuto(ctx, in.Body.Auto)
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Make a stopped HA VM a local VM of this node"),
 		func(ctx context.Context, in *struct {
 			Named

@@ -328,3 +328,23 @@ func TestSizes(t *testing.T) {
 	require.Equal(t, true, p.Eval("document.documentElement.scrollWidth <= innerWidth"))
 	require.Empty(t, p.Errors())
 }
+
+func TestPlacementRules(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := office(t)[0]
+	p := logIn(t, s)
+	for _, name := range []string{"web", "Options", "Edit high availability", "dialog .nodes label:nth-of-type(3)"} {
+		p.Click(name)
+	}
+	p.Fill("Affinity group", "shop")
+	submit(p)
+	p.See("preferably node3")
+	p.Click("Cluster")
+	p.Click("Balance automatically")
+	require.Eventually(t, func() bool { return s.Cluster(t).AutoBalance }, time.Minute, 50*time.Millisecond)
+	rules, err := s.As("ann").VMs().Protection(t.Context(), "web")
+	require.NoError(t, err)
+	require.Equal(t, v1.Protect{Nodes: "node3", Together: "shop"}, rules)
+	require.Empty(t, p.Errors())
+}

@@ -16,6 +16,10 @@ type Transfer struct {
 	Priority int    `yaml:"priority,omitempty"`
 	Apart    string `yaml:"apart,omitempty"`
 	Site     string `yaml:"site,omitempty"`
+	Together string `yaml:"together,omitempty"`
+	// Nodes and Preferred are names with spaces between them.
+	Nodes     string `yaml:"nodes,omitempty"`
+	Preferred string `yaml:"preferred,omitempty"`
 }
 
 // TransferStage is how far a transfer has come. The values are those of the stored format.

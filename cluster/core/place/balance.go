@@ -23,9 +23,9 @@ type Move struct {
 }
 
 // Balance proposes a sequence of migrations for VMs that run on their Last node, and updates nodes.
-// It resolves anti-affinity violations first, then returns VMs to their preferred sites, and then
-// unloads the busiest nodes. No move raises the number of violations, and only a return raises the
-// highest load. If there are no moves, it says why.
+// In this order, it returns VMs to their preferred nodes, unites affinity groups, separates anti-affinity
+// groups, returns VMs to their preferred sites, and unloads the busiest nodes. No move breaks a rule
+// that comes earlier. If there are no moves, it says why.
 func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 	b := &balance{nodes: slices.Clone(nodes), at: map[*Node][]*VM{}}
 	slices.SortFunc(b.nodes, func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -34,10 +34,13 @@ func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 			b.at[nodes[i]] = append(b.at[nodes[i]], v)
 		}
 	}
+	b.returnToNodes()
+	b.unite()
 	for b.separate() {
 	}
 	for b.returnToSite() {
 	}
+	b.returnGroupsToSite()
 	done := map[*Node]bool{}
 	for {
 		var from *Node
@@ -82,6 +85,40 @@ func (b *balance) do(s step) {
 	b.steps = append(b.steps, s)
 }
 
+// undoTo takes back all but so many steps.
+func (b *balance) undoTo(steps int) {
+	for len(b.steps) > steps {
+		b.undo()
+	}
+}
+
+// keepsRules reports whether a step adds no violation of anti-affinity or of the preferred site.
+func (s step) keepsRules() bool {
+	return !s.vm.crowds(s.from, s.to) && (s.to.suits(s.vm) || !s.from.suits(s.vm))
+}
+
+// mayUnload reports whether a step may be taken for the sake of load.
+func (s step) mayUnload() bool { return s.keepsRules() && !slices.Contains(s.vm.Avoid, s.to.Name) }
+
+// mayGoAlone reports whether a VM fits on a node, and leaves neither its group nor its preferred nodes for it.
+func (v *VM) mayGoAlone(from, to *Node) bool {
+	return to.Fits(v) && !v.hasCompany(from) && !v.leaves(from, to)
+}
+
+// returnToNodes moves the VMs that are on none of their preferred nodes to one that has room.
+func (b *balance) returnToNodes() {
+	var away []step
+	for _, from := range b.nodes {
+		away = append(away, stepsOf(slices.DeleteFunc(slices.Clone(b.at[from]), func(v *VM) bool { return v.prefers(from) }), from, nil)...)
+	}
+	slices.SortStableFunc(away, func(x, y step) int { return cmp.Compare(y.vm.Priority, x.vm.Priority) })
+	for _, s := range away {
+		if s.to = bestOf(b.nodes, s.vm); s.to != nil && s.vm.prefers(s.to) {
+			b.do(s)
+		}
+	}
+}
+
 // undo takes the last step back.
 func (b *balance) undo() {
 	last := len(b.steps) - 1
@@ -102,7 +139,7 @@ func (b *balance) separate() bool {
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !to.Fits(v) || to.loadWith(v) > highest {
+				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !v.mayGoAlone(from, to) || to.loadWith(v) > highest {
 					continue
 				}
 				if best == nil || v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v) {
@@ -123,7 +160,7 @@ func (b *balance) returnToSite() bool {
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if from.suits(v) || !to.suits(v) || !to.Fits(v) || v.crowds(from, to) {
+				if from.suits(v) || !to.suits(v) || !v.mayGoAlone(from, to) || v.crowds(from, to) {
 					continue
 				}
 				if best == nil || v.Priority > best.vm.Priority || v == best.vm && to.better(best.to, v) {
@@ -150,31 +187,35 @@ func (v *VM) movesBefore(w *VM) bool {
 
 // unload moves VMs off a node, if that gains at least minGain.
 func (b *balance) unload(from *Node) bool {
-	before, highest, count := from.currentLoad(), uint64(0), len(b.steps)
+	before, highest, earlier := from.currentLoad(), uint64(0), len(b.steps)
 	for {
-		s, load := b.bestMove(from)
-		if s == nil {
+		steps, load := b.bestMove(from)
+		if steps == nil {
+			steps, load = b.bestGroupMove(from)
+		}
+		if steps == nil {
 			break
 		}
-		b.do(*s)
+		for _, s := range steps {
+			b.do(s)
+		}
 		highest = max(highest, load)
 	}
-	if len(b.steps) > count && max(highest, from.currentLoad())+minGain <= before {
+	if len(b.steps) > earlier && max(highest, from.currentLoad())+minGain <= before {
 		return true
 	}
-	for len(b.steps) > count {
-		b.undo()
-	}
+	b.undoTo(earlier)
 	return false
 }
 
 // bestMove returns the best next move from a node to one with clearly less load, and the
 // destination's load after it.
-func (b *balance) bestMove(from *Node) (best *step, load uint64) {
+func (b *balance) bestMove(from *Node) (steps []step, load uint64) {
+	var best *step
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {
 		for _, to := range b.nodes {
-			if to == from || !to.Fits(v) || v.crowds(from, to) || from.suits(v) && !to.suits(v) || to.currentLoad()+loadTolerance > from.currentLoad() {
+			if to == from || !v.mayGoAlone(from, to) || !(step{v, from, to}).mayUnload() || to.currentLoad()+loadTolerance > from.currentLoad() {
 				continue
 			}
 			there := to.loadWith(v)
@@ -189,7 +230,10 @@ func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 			}
 		}
 	}
-	return best, load
+	if best == nil {
+		return nil, 0
+	}
+	return []step{*best}, load
 }
 
 // whyNoMoves explains why the busiest node cannot be unloaded.
@@ -229,7 +273,7 @@ func (b *balance) whyNoMoves() string {
 // Clone returns a deep copy.
 func (n *Node) Clone() *Node {
 	c := *n
-	c.AntiAffinity = maps.Clone(n.AntiAffinity)
+	c.AntiAffinity, c.Affinity = maps.Clone(n.AntiAffinity), maps.Clone(n.Affinity)
 	return &c
 }
 
@@ -238,9 +282,8 @@ func (n *Node) remove(v *VM, g backing.Amounts) {
 	n.setUsed(n.used().Minus(g))
 	n.Wanted -= min(n.Wanted, v.wanted(g))
 	n.UsedCPUs -= v.CPUs
-	if v.AntiAffinity != "" {
-		n.AntiAffinity[v.AntiAffinity]--
-	}
+	count(&n.AntiAffinity, v.AntiAffinity, -1)
+	count(&n.Affinity, v.Affinity, -1)
 }
 
 // currentLoad returns the load with the VMs that the node has now.

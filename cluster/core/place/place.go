@@ -16,6 +16,7 @@ type Node struct {
 	UsedMemory   uint64 // reserved
 	UsedCPUs     int
 	AntiAffinity map[string]int // the number of its VMs in each anti-affinity group
+	Affinity     map[string]int // likewise
 
 	// Swap and Unbacked back what dynamic VMs do not reserve.
 	Swap, UsedSwap         uint64
@@ -32,6 +33,9 @@ type VM struct {
 	CPUs         int
 	Priority     int
 	AntiAffinity string
+	Affinity     string   // the group whose VMs share a node where possible
+	Preferred    []string // the preferred nodes
+	Avoid        []string // the nodes to which Balance does not move it for the sake of load
 	Site         string   // the preferred site; empty: none
 	Nodes        []string // the allowed nodes; empty: all
 	Near         []string // the nodes whose disks have a copy of one of its volumes
@@ -58,29 +62,41 @@ func (n *Node) add(v *VM, g backing.Amounts) {
 // Count is Add for a VM whose memory is among the node's figures already.
 func (n *Node) Count(v *VM) {
 	n.UsedCPUs += v.CPUs
-	if v.AntiAffinity != "" {
-		if n.AntiAffinity == nil {
-			n.AntiAffinity = map[string]int{}
-		}
-		n.AntiAffinity[v.AntiAffinity]++
+	count(&n.AntiAffinity, v.AntiAffinity, 1)
+	count(&n.Affinity, v.Affinity, 1)
+}
+
+// count changes the number of a group's VMs.
+func count(groups *map[string]int, group string, by int) {
+	if group == "" {
+		return
 	}
+	if *groups == nil {
+		*groups = map[string]int{}
+	}
+	(*groups)[group] += by
 }
 
 // Choose picks a node for each VM, by descending priority and then size, and updates nodes. A VM
 // whose reservation fits nowhere is left out. CPUs and demand can exceed what a node has, so they only
-// affect the ranking.
+// affect the ranking. The VMs of an affinity group are placed in one go, unless that leaves a VM out.
 func Choose(nodes []*Node, vms []*VM) map[string]string {
 	vms = slices.Clone(vms)
 	slices.SortFunc(vms, func(a, b *VM) int {
 		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Memory, a.Memory), cmp.Compare(a.Name, b.Name))
 	})
+	if order := byGroup(vms); order != nil && len(chooseInOrder(clones(nodes), order)) == len(vms) {
+		vms = order
+	}
+	return chooseInOrder(nodes, vms)
+}
+
+func chooseInOrder(nodes []*Node, vms []*VM) map[string]string {
 	chosen := make(map[string]string, len(vms))
-	for _, v := range vms {
-		var best *Node
-		for _, n := range nodes {
-			if n.Fits(v) && (best == nil || n.better(best, v)) {
-				best = n
-			}
+	for i, v := range vms {
+		best := bestOf(roomForGroup(nodes, vms[i:]), v)
+		if best == nil {
+			best = bestOf(nodes, v)
 		}
 		if best != nil {
 			best.Add(v)
@@ -90,10 +106,25 @@ func Choose(nodes []*Node, vms []*VM) map[string]string {
 	return chosen
 }
 
+// bestOf returns the best node on which a VM fits, or nil.
+func bestOf(nodes []*Node, v *VM) (best *Node) {
+	for _, n := range nodes {
+		if n.Fits(v) && (best == nil || n.better(best, v)) {
+			best = n
+		}
+	}
+	return best
+}
+
 // Fits reports whether the node is allowed for a VM, and has the RAM for its reservation.
 func (n *Node) Fits(v *VM) bool {
 	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory &&
 		(len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name))
+}
+
+// prefers reports whether a node is among the VM's preferred ones, if it has any.
+func (v *VM) prefers(n *Node) bool {
+	return len(v.Preferred) == 0 || slices.Contains(v.Preferred, n.Name)
 }
 
 // suits reports whether the node is in the VM's preferred site, if that has one.
@@ -113,6 +144,12 @@ func (n *Node) better(m *Node, v *VM) bool {
 		return b
 	} else if a && v.RefusalOrder[n.Name] != v.RefusalOrder[m.Name] {
 		return v.RefusalOrder[n.Name] < v.RefusalOrder[m.Name]
+	}
+	if v.prefers(n) != v.prefers(m) {
+		return v.prefers(n)
+	}
+	if a, b := n.Affinity[v.Affinity], m.Affinity[v.Affinity]; a != b {
+		return a > b
 	}
 	if v.AntiAffinity != "" && n.AntiAffinity[v.AntiAffinity] != m.AntiAffinity[v.AntiAffinity] {
 		return n.AntiAffinity[v.AntiAffinity] < m.AntiAffinity[v.AntiAffinity]

@@ -69,13 +69,16 @@ const FeatureBackupJobs = "backup-jobs"
 // FeatureAlerts is known to members that can coordinate the cluster's alerts.
 const FeatureAlerts = "alerts"
 
+// FeaturePlacement is known to members that keep VM.Preferred, VM.Affinity and Policy.Balance, and enforce VM.Nodes.
+const FeaturePlacement = "placement"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
-		FeatureAlerts,
+		FeatureAlerts, FeaturePlacement,
 	}
 }
 

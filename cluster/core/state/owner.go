@@ -15,7 +15,7 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 	moved := map[string]string{}
 	for _, m := range a.Moves {
 		v := s.VMs[m.VM]
-		if v == nil || v.Epoch != m.Epoch || m.To != "" && s.Members[m.To] == nil {
+		if v == nil || v.Epoch != m.Epoch || m.To != "" && (s.Members[m.To] == nil || !v.MayRunOn(m.To)) {
 			continue
 		}
 		s.setOwner(v, m.To)
@@ -39,6 +39,9 @@ func (s *State) handover(h *Handover) error {
 	if h.To != "" && s.Members[h.To] == nil {
 		return fmt.Errorf("%w: node %q", ErrNotFound, h.To)
 	}
+	if h.To != "" && h.To != h.From && !v.MayRunOn(h.To) {
+		return v.CheckNode(h.To)
+	}
 	s.setOwner(v, h.To)
 	if h.To != h.From { // the source of a live migration has frozen the VM's volumes
 		s.Storage.MoveVMs(map[string]string{h.VM: h.To}, h.To != "")
@@ -60,6 +63,8 @@ func (s *State) claim(m *Move) error {
 		return fmt.Errorf("%w: VM %q or node %q", ErrNotFound, m.VM, m.To)
 	case v.On || v.Owner != "" || v.Epoch != m.Epoch:
 		return fmt.Errorf("%w: VM %q was started", ErrStale, m.VM)
+	case !v.MayRunOn(m.To):
+		return v.CheckNode(m.To)
 	case to.Maintenance:
 		return fmt.Errorf("%w: node %q is in maintenance mode; ask another", ErrInUse, m.To)
 	}

@@ -2,9 +2,11 @@ package state
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringo/storage/catalog"
 )
@@ -42,6 +44,8 @@ type Policy struct {
 	PreferredSite string `json:"preferredSite,omitempty"`
 	// Failover is for the loss of how many nodes room is kept: 0 or 1. It needs FeatureMemory.
 	Failover int `json:"failover,omitempty"`
+	// Balance has the leader balance the load. It needs FeaturePlacement.
+	Balance bool `json:"balance,omitempty"`
 	// Settings are the networks, SANs and pools of all nodes, opaque to this package. It needs FeatureSettings.
 	Settings string `json:"settings,omitempty"`
 	// Shutdown is nil while the cluster runs. It needs FeatureShutdown.
@@ -103,7 +107,12 @@ type VM struct {
 	CPUs         int      `json:"cpus,omitempty"`
 	Priority     int      `json:"priority,omitempty"` // higher ones are placed first
 	AntiAffinity string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
-	Nodes        []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
+	Nodes        []string `json:"nodes,omitempty"`    // the only nodes that may run it; empty: all
+
+	// Preferred are the nodes on which it runs if one has room, and the VMs of one Affinity group share a node
+	// where possible. They and Nodes need FeaturePlacement.
+	Preferred []string `json:"preferred,omitempty"`
+	Affinity  string   `json:"together,omitempty"`
 
 	// Site is where it runs if a node there has room. It needs FeatureSites.
 	Site string `json:"site,omitempty"`
@@ -131,6 +140,20 @@ type VM struct {
 	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
 	Previous uint64 `json:"previous,omitempty"`
 }
+
+// MayRunOn reports whether a node is among the VM's Nodes, if it has any.
+func (v *VM) MayRunOn(node string) bool { return len(v.Nodes) == 0 || slices.Contains(v.Nodes, node) }
+
+// CheckNode is MayRunOn as an error.
+func (v *VM) CheckNode(node string) error {
+	if v.MayRunOn(node) {
+		return nil
+	}
+	return fmt.Errorf("%w: VM %s may run only on %s, not on %s", ErrBound, v.Name, strings.Join(v.Nodes, ", "), node)
+}
+
+// ErrBound says that a VM is kept from a node.
+var ErrBound = errors.New("a placement rule forbids it")
 
 // TotalMemory is the most that the VM takes of a member's Memory when it starts.
 func (v *VM) TotalMemory() uint64 { return v.Memory + v.DeviceMemory }

@@ -19,6 +19,9 @@ func (s *State) define(v VM, epoch uint64) error {
 	if old.Version == 0 && v.NVRAM.Volume != 0 && s.volume(v.NVRAM.Volume) == nil {
 		return fmt.Errorf("%w: the NVRAM of VM %q has moved", ErrStale, v.Name)
 	}
+	if old.Owner != "" && !v.MayRunOn(old.Owner) {
+		return fmt.Errorf("%w: VM %q runs on %s; migrate it to one of its nodes first, or stop it", ErrInUse, v.Name, old.Owner)
+	}
 	v.Version++
 	if old.Version > 0 {
 		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces

@@ -197,6 +197,7 @@ function obstacle(m: Member, vm: VM): string {
 	if (m.name === vm.node) return "it is here"
 	if (m.problem) return "this node does not answer"
 	if (m.witness) return "this node only votes"
+	if (vm.protection?.strict && !vm.protection.nodes?.includes(m.name)) return "it may not run on this node"
 	if (m.away) return "this node is in maintenance mode"
 	if (!vm.load?.dynamic && m.memory.free < vm.memory) return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
 	return ""

@@ -7,9 +7,10 @@ import {isOn, may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
-import {migrate, protect, unprotect} from "../vm/actions"
+import {migrate} from "../vm/actions"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
+import {protect, unprotect} from "../vm/protection"
 import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, shutDown, update} from "./actions"
 import {addNode} from "./add"
 import {clusterMap} from "./map"
@@ -45,6 +46,10 @@ function Nodes({c}: Props) {
 		<p><label class="check">
 			<input type="checkbox" checked={!!c.failover} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/failover", {body: {nodes: +e.currentTarget.checked}}).catch(say).finally(refresh)}/>
 			Keep room for the loss of a node
+		</label></p>
+		<p><label class="check">
+			<input type="checkbox" checked={!!c["auto-balance"]} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/balancing", {body: {auto: e.currentTarget.checked}}).catch(say).finally(refresh)}/>
+			Balance automatically
 		</label></p>
 		{c.shortfall && <p class="wrong">The cluster lacks failover capacity: {c.shortfall}.</p>}
 		{u && <p class="buttons update" role="status">

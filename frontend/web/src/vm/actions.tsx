@@ -90,17 +90,3 @@ export async function remove(vm: VM): Promise<void> {
 	location.hash = to("vms")
 	await poll()
 }
-
-export const protect = ({name}: {name: string}) => dialog({
-	title: `Make ${name} an HA VM`, yes: "Protect", values: {priority: "0", apart: "", site: ""},
-	body: f => <>
-		<p>The cluster restarts it on another node if its node fails. All nodes must reach its disks.</p>
-		{f.number("priority", "Priority", -1000, 1000, {help: "VMs with a higher one are restarted first."})}
-		{f.text("apart", "Anti-affinity group", {help: "VMs of a group run on different nodes where possible."})}
-		{state.cluster?.members.some(m => m.site) && f.text("site", "Preferred site")}
-	</>,
-	submit: v => api("POST /v1/vms/{name}/protect", {name, version: any, body: {priority: +v.priority, apart: v.apart || undefined, site: v.site || undefined}}).then(poll),
-})
-
-export const unprotect = ({name}: {name: string}) => warn(`Unprotect ${name}?`, `It becomes a local VM of ${state.node?.name}, which the cluster does not restart.`, "Unprotect",
-	() => api("POST /v1/vms/{name}/unprotect", {name, version: any}).then(poll))

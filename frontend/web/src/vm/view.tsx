@@ -9,12 +9,13 @@ import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
-import {clone, migrate, protect, remove, rename, unprotect} from "./actions"
+import {clone, migrate, remove, rename} from "./actions"
 import {backUp} from "./backup"
 import {terminal} from "./console"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {Overview} from "./overview"
 import {Power} from "./power"
+import {Placement, protect, unprotect} from "./protection"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
@@ -73,7 +74,7 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 			: tab === "tasks" ? <VMTasks vm={vm}/> : tab === "log" ? <VMLog name={name}/>
 			: <>
 				<Pending vm={vm}/>
-				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <Options vm={vm}/>
+				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <><Options vm={vm}/>{vm.protected && <Placement name={name}/>}</>
 					: tab === "snapshots" ? <Snapshots vm={vm}/> : tab === "backups" ? <VMBackups vm={vm}/> : tab === "yaml" ? <YAML vm={vm}/> : <Overview vm={vm} details={details.data}/>}
 			</>}
 	</>

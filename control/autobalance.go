@@ -1,0 +1,126 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/place"
+	"ringo/cluster/member"
+	"ringo/control/replicated"
+	"ringo/control/task"
+	"ringo/internal/wait"
+)
+
+// SetAuto turns automatic balancing on or off.
+func (s *Balancer) SetAuto(ctx context.Context, auto bool) error {
+	defer s.overview.Invalidate()
+	return s.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.SetBalance(ctx, auto) })
+}
+
+// autoBalancer is the state of automatic balancing between its rounds.
+type autoBalancer struct {
+	*Balancer
+	epochs   map[string]uint64 // of the HA VMs in the last round
+	proposed []place.Move      // in the last round
+}
+
+// runAuto balances the cluster while this node leads it, until ctx ends.
+func (s *Balancer) runAuto(ctx context.Context) {
+	a := autoBalancer{Balancer: s}
+	for s.member != nil && wait.Sleep(ctx, place.Interval) {
+		a.round(ctx)
+	}
+}
+
+// inCharge reports whether this node is to balance now.
+func (s *Balancer) inCharge() (yes bool) {
+	_ = s.member.View(func(v agent.View) {
+		yes = v.State != nil && v.Policy.Balance && v.Policy.Shutdown == nil && v.Leased && v.Leader == s.keys.Name
+	})
+	return yes
+}
+
+func (a *autoBalancer) round(ctx context.Context) {
+	defer a.node.Log.Recover("automatic balancing")
+	epochs, before := a.epochs, a.proposed
+	if a.epochs, a.proposed = nil, nil; !a.inCharge() {
+		return
+	}
+	u := a.systemUser()
+	c, err := a.overview.Get(ctx, u)
+	known, unknown := a.haVMs()
+	if err != nil || unknown != nil || c.Update != nil || len(c.Moves) > 0 {
+		return
+	}
+	a.epochs = map[string]uint64{}
+	for name, v := range known {
+		a.epochs[name] = v.Epoch
+	}
+	a.forget()
+	b, err := a.propose(ctx, u, func(vms []*place.VM) []*place.VM {
+		// The load of one that has just started or moved is not known yet.
+		vms = slices.DeleteFunc(vms, func(v *place.VM) bool { return epochs != nil && epochs[v.Name] != a.epochs[v.Name] })
+		return place.Restrain(vms, a.historyOf, time.Now())
+	})
+	if err != nil {
+		a.node.Log.Warnf("automatic balancing: %v", err)
+		return
+	}
+	for _, m := range b.Moves {
+		a.proposed = append(a.proposed, place.Move(m))
+	}
+	if n := len(place.Confirmed(a.proposed, before)); n > 0 {
+		a.proposed = nil
+		a.carryOut(ctx, u, b.Moves[:n])
+	}
+}
+
+// carryOut migrates in a task, and waits for its end.
+func (a *autoBalancer) carryOut(ctx context.Context, u User, moves []v1.BalanceMove) {
+	ended := make(chan struct{})
+	t, err := a.local.Tasks.ForceStart("", fmt.Sprintf("balance the cluster automatically: %d migrations", len(moves)), 0, func(ctx context.Context, t *task.Task) error {
+		defer close(ended)
+		var done []string
+		return a.run(ctx, u, t, moves, func(m v1.BalanceMove) error {
+			if !a.inCharge() {
+				return errors.New("it was turned off, or another node leads the cluster now")
+			}
+			done = append(done, fmt.Sprintf("%s from %s to %s", m.VM, m.From, m.To))
+			t.SetResult(done...)
+			return a.remember(ctx, m)
+		})
+	})
+	if err != nil {
+		return
+	}
+	defer context.AfterFunc(ctx, t.Cancel)()
+	<-ended
+}
+
+func (s *Balancer) historyOf(vm string) place.History {
+	h, _ := replicated.Decode[place.History](s.history, vm)
+	return h
+}
+
+// remember tells all nodes of a move before it begins, so that no later leader takes it back.
+func (s *Balancer) remember(ctx context.Context, m v1.BalanceMove) error {
+	now := time.Now()
+	text, _ := json.Marshal(append(s.historyOf(m.VM).Recent(now), place.Departure{From: m.From, Time: now.Truncate(time.Second)}))
+	_, err := s.history.Set(ctx, m.VM, text)
+	return err
+}
+
+// forget deletes the histories that have expired.
+func (s *Balancer) forget() {
+	for vm := range s.history.All() {
+		if len(s.historyOf(vm).Recent(time.Now())) == 0 {
+			s.history.DeleteLater(vm)
+		}
+	}
+}
