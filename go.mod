@@ -31,6 +31,8 @@ require (
 )
 
 require (
+	github.com/go-crypt/crypt v0.4.15
+	github.com/go-crypt/x v0.4.17 // indirect
 	github.com/vmware/govmomi v0.56.2
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )

@@ -241,7 +241,11 @@ func (s *Settings) Patch(ctx context.Context, name string, p v1.VMPatch, pre ver
 	if err != nil {
 		return result, err
 	}
-	edits := slices.Clone(p.Edits)
+	password, err := passwordEdits(p.Password)
+	if err != nil {
+		return result, err
+	}
+	edits := slices.Concat(p.Edits, password)
 	for _, volume := range volumes {
 		edits = append(edits, withVolume("disks", volume))
 	}

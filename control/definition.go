@@ -52,7 +52,7 @@ func definition(d *bundle.VM) v1.Definition {
 			UserData: c.UserData.Text, UserDataFile: c.UserData.File,
 			MetaData: c.MetaData.Text, MetaDataFile: c.MetaData.File,
 			NetworkConfig: c.NetworkConfig.Text, NetworkConfigFile: c.NetworkConfig.File,
-			InstanceName: c.InstanceName, Hostname: c.Hostname, SSHKeys: c.SSHKeys, Password: c.Password,
+			InstanceName: c.InstanceName, Hostname: c.Hostname, User: c.User, SSHKeys: c.SSHKeys, Password: c.Password,
 			Address: texts(c.Addresses), Gateway: texts(c.Gateways), DNS: texts(c.DNS),
 		}
 	}

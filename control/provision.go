@@ -110,7 +110,11 @@ func (p *provisioning) plan(uploaded bool) error {
 	if open && uploaded && p.Upload == v1.UploadImage && !p.needsUEFI() && p.bootsOnlyByBIOS(p.upload) {
 		p.Firmware = string(bundle.FirmwareBIOS)
 	}
-	if p.text, err = edited(base, slices.Concat(edits, p.options(), p.Edits)); err != nil {
+	password, err := passwordEdits(p.Password)
+	if err != nil {
+		return err
+	}
+	if p.text, err = edited(base, slices.Concat(edits, p.options(), p.Edits, password)); err != nil {
 		return err
 	}
 	d, err := p.parseAs(p.Name, p.text)
@@ -254,6 +258,9 @@ func (p *provisioning) options() (edits []v1.Edit) {
 		if k[1] != "" && k[1] != "0" {
 			edits = append(edits, setKey(k[0], k[1]))
 		}
+	}
+	if p.User != "" {
+		edits = append(edits, setKey("cloud-init.user", p.User))
 	}
 	if p.Network == v1.NoNetwork {
 		edits = append(edits, setKey("nics", ""), v1.Edit{Op: v1.EditRemove, Key: "nics"})

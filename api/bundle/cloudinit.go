@@ -20,7 +20,8 @@ type CloudInit struct {
 	InstanceName string
 
 	Hostname  string
-	SSHKeys   []string       // authorized keys of the image's default user, one line each
+	User      string         // replaces the name of the image's default user
+	SSHKeys   []string       // authorized keys of that user, one line each
 	Password  string         // of that user, as crypt(3) has it
 	Addresses []netip.Prefix // of the first NIC; none: DHCP
 	Gateways  []netip.Addr   // at most one of IPv4 and one of IPv6
@@ -51,6 +52,7 @@ var cloudInitKeys = []key[CloudInit]{
 	{"network-config" + cloudInitFile, func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
 	{"instance-name", func(f field, c *CloudInit) { c.InstanceName = f.word(63) }},
 	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
+	{"user", func(f field, c *CloudInit) { c.User = f.userName() }},
 	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
 	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
 	{"address", func(f field, c *CloudInit) {
@@ -74,7 +76,7 @@ var documentKeys = []struct {
 	document string
 	keys     []string
 }{
-	{"user-data", []string{"password"}},
+	{"user-data", []string{"user", "password"}},
 	{"meta-data", []string{"instance-name", "hostname", "ssh-keys"}},
 	{"network-config", []string{"address", "gateway", "dns"}},
 }
@@ -153,6 +155,17 @@ func (f field) hostname() string {
 	const what = "a host name of letters, digits, '-' and '.', such as web or web.example.org"
 	s, ok := f.scalar(what)
 	if ok && (len(s) > 253 || !hostNames.MatchString(s)) {
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+	}
+	return s
+}
+
+var userNames = regexp.MustCompile(`^[a-z_][a-z0-9_.-]{0,31}$`)
+
+func (f field) userName() string {
+	const what = "a user name of at most 32 lower-case letters, digits, '_', '.' and '-' that begins with a letter or '_'"
+	s, ok := f.scalar(what)
+	if ok && !userNames.MatchString(s) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 	}
 	return s

@@ -159,6 +159,7 @@ vms:
         rate: 10M
     cloud-init:
       instance-name: shop
+      user: ann
       hostname: web
       ssh-keys: [ssh-ed25519 AAAAC3 ann@pc]
       password: $6$salt$hash

@@ -54,6 +54,7 @@ type VMPatch struct {
 	Text     string    `json:"text,omitempty" doc:"replaces the definition, before the edits"`
 	Edits    []Edit    `json:"edits,omitempty" maxItems:"256" doc:"applied in their order"`
 	NewDisks []NewDisk `json:"new-disks,omitempty" maxItems:"16"`
+	Password string    `json:"password,omitempty" doc:"a password in plain text, whose hash becomes cloud-init.password after the edits"`
 	DryRun   bool      `json:"dry-run,omitempty" doc:"only check the definition"`
 	Force    bool      `json:"force,omitempty" doc:"treat what would keep the VM from starting as a warning, not an error"`
 }
@@ -96,6 +97,8 @@ type Provision struct {
 	Address  []string `json:"address,omitempty" doc:"addresses for cloud-init. Default: DHCP"`
 	Gateway  []string `json:"gateway,omitempty"`
 	DNS      []string `json:"dns,omitempty"`
+	User     string   `json:"user,omitempty" doc:"the account that cloud-init sets up. Default: the image's user"`
+	Password string   `json:"password,omitempty" doc:"that user's password in plain text; only its hash is stored"`
 	SSHKeys  []string `json:"ssh-keys,omitempty"`
 	Tags     []string `json:"tags,omitempty"`
 	Notes    string   `json:"notes,omitempty"`

@@ -195,7 +195,8 @@ type CloudInit struct {
 	NetworkConfigFile string   `json:"network-config-file,omitempty" doc:"the same, from a file of the bundle"`
 	InstanceName      string   `json:"instance-name,omitempty" doc:"replaces the VM's name in the instance ID and the default host name; set by a rename"`
 	Hostname          string   `json:"hostname,omitempty" doc:"Default: the VM's name"`
-	SSHKeys           []string `json:"ssh-keys,omitempty" doc:"public keys that may log in as the image's user"`
+	User              string   `json:"user,omitempty" doc:"the account that gets the keys and the password. Default: the image's user"`
+	SSHKeys           []string `json:"ssh-keys,omitempty" doc:"public keys that may log in as that user"`
 	Password          string   `json:"password,omitempty" doc:"password hash, as openssl passwd -6 prints it"`
 	Address           []string `json:"address,omitempty" doc:"addresses of the first NIC, such as 192.168.1.7/24. Default: DHCP"`
 	Gateway           []string `json:"gateway,omitempty" doc:"at most one for IPv4 and one for IPv6"`

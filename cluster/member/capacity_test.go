@@ -135,6 +135,8 @@ func TestEarlierVersionKeepsNewKeysOff(t *testing.T) {
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "memory-max: 16M\n"}),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "tags: shop\n"}),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "notes: shop\n"}),
+			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "cloud-init: {user: ann}\n"}),
+			a.CheckDefinition("x", []byte(sized("x", 8)+"cloud-init: {user: ann}\n")),
 			a.SetFailover(t.Context(), 1),
 		} {
 			require.ErrorIs(t, err, member.ErrEarlierVersion)

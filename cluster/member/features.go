@@ -78,6 +78,17 @@ func (s *session) requireMachine(d *bundle.VM) error {
 	return nil
 }
 
+// requireCloudInitUser is require for the key cloud-init.user, if a definition has it.
+func (s *session) requireCloudInitUser(d *bundle.VM) error {
+	if d.CloudInit == nil || d.CloudInit.User == "" {
+		return nil
+	}
+	if err := s.require(state.FeatureCloudInitUser, "does not know the key cloud-init.user"); err != nil {
+		return fmt.Errorf("VM %s: %w", d.Name, err)
+	}
+	return nil
+}
+
 // requireLabels is require for the keys of state.FeatureLabels, if a definition has any.
 func (s *session) requireLabels(d *bundle.VM) error {
 	c := d.CloudInit
@@ -134,7 +145,7 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 	if err := s.requireTPM(name, string(definition), nil); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.requireNICModes(d, definition), s.requireBackupDisks(d)); err != nil {
+	if err := cmp.Or(s.requireNICModes(d, definition), s.requireBackupDisks(d), s.requireCloudInitUser(d)); err != nil {
 		return err
 	}
 	return s.requireLabels(d)

@@ -107,7 +107,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
 	}
-	if err := s.requireLabels(d); err != nil {
+	if err := cmp.Or(s.requireLabels(d), s.requireCloudInitUser(d)); err != nil {
 		return err
 	}
 	if last == nil || last.Definition != v.Definition {

@@ -21,6 +21,7 @@ import (
 type createOptions struct {
 	v1.Provision
 	file, image    string
+	passwordFile   string
 	keyFiles, sets []string
 	dryRun         bool
 }
@@ -58,7 +59,9 @@ func (r *remote) createCommand() *cobra.Command {
 	f.StringSliceVar(&o.Address, "address", nil, "the guest's address, such as 192.168.1.7/24 (default: DHCP)")
 	f.StringSliceVar(&o.Gateway, "gateway", nil, "the guest's gateway")
 	f.StringSliceVar(&o.DNS, "dns", nil, "the guest's name servers")
-	f.StringArrayVar(&o.keyFiles, "ssh-key", nil, "a file with public keys that may log in as the image's user")
+	f.StringArrayVar(&o.keyFiles, "ssh-key", nil, "a file with public keys that may log in as the guest's user")
+	f.StringVar(&o.User, "user", "", "the guest's user (default: the image's, such as debian)")
+	f.StringVar(&o.passwordFile, "password-file", "", "a file with that user's password; - asks for it, or reads the standard input")
 	f.StringSliceVar(&o.Tags, "tag", nil, "a tag")
 	f.StringVar(&o.Notes, "notes", "", "notes, as free text")
 	f.StringArrayVar(&o.sets, "set", nil, "any other key of the definition, as KEY=VALUE")
@@ -70,7 +73,7 @@ func (r *remote) createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", errUsage, name)
 			}
@@ -83,6 +86,9 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	o.Name = args[0]
 	path, err := o.complete(cmd.Context())
 	if err != nil {
+		return err
+	}
+	if o.Password, err = readGuestPassword(cmd, o.passwordFile); err != nil {
 		return err
 	}
 	for _, key := range []string{"agent", "vcpus-max", "tpm"} {
@@ -144,6 +150,21 @@ func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 		return "", fmt.Errorf("--%s: %w", o.Upload, err)
 	}
 	return path, nil
+}
+
+// readGuestPassword reads the file of --password-file, if one is named.
+func readGuestPassword(cmd *cobra.Command, file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	password, err := readSecret(cmd, file, "password of the guest's user")
+	if err == nil && password == "" {
+		err = errors.New("the password is empty")
+	}
+	if err != nil {
+		return "", fmt.Errorf("--password-file: %w", err)
+	}
+	return password, nil
 }
 
 // readSSHKeys reads a file in the format of authorized_keys. A private key never leaves this PC.
@@ -220,9 +241,11 @@ func (o *createOptions) flagOf(p v1.Problem) string {
 		return ""
 	case "name":
 		return "NAME"
+	case "password":
+		return "--password-file"
 	case "tags", "ssh-keys":
 		return "--" + strings.TrimSuffix(p.Field, "s")
-	case "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "notes", "protect", "start", "iso", "template", "from":
+	case "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "user", "notes", "protect", "start", "iso", "template", "from":
 		return "--" + p.Field
 	}
 	return p.Field

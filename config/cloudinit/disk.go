@@ -58,16 +58,24 @@ func userData(c *bundle.CloudInit) ([]byte, error) {
 		Expire bool `yaml:"expire"`
 	}
 	type defaultUser struct {
-		Hash   string `yaml:"hashed_passwd"`
-		Locked bool   `yaml:"lock_passwd"`
+		Name   string `yaml:"name,omitempty"`
+		Hash   string `yaml:"hashed_passwd,omitempty"`
+		Locked *bool  `yaml:"lock_passwd,omitempty"`
 	}
 	var config struct {
-		User     *defaultUser `yaml:"user,omitempty"`
-		Password string       `yaml:"password,omitempty"`
-		Chpasswd *expiry      `yaml:"chpasswd,omitempty"`
+		User        *defaultUser `yaml:"user,omitempty"`
+		Password    string       `yaml:"password,omitempty"`
+		Chpasswd    *expiry      `yaml:"chpasswd,omitempty"`
+		DisableRoot *bool        `yaml:"disable_root,omitempty"`
+	}
+	if c.User != "" {
+		config.User = &defaultUser{Name: c.User}
+	}
+	if c.User == "root" { // else root's keys only print the advice to log in as the default user
+		config.DisableRoot = new(false)
 	}
 	if strings.HasPrefix(c.Password, bundle.Yescrypt) { // in password, cloud-init would take it for plain text
-		config.User = &defaultUser{Hash: c.Password}
+		config.User = &defaultUser{Name: c.User, Hash: c.Password, Locked: new(false)}
 	} else if c.Password != "" {
 		config.Password, config.Chpasswd = c.Password, &expiry{}
 	}

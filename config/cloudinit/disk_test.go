@@ -113,3 +113,16 @@ func TestYescrypt(t *testing.T) {
 	user, _, _ := files(t, &bundle.CloudInit{Password: "$y$j9T$a$b"})
 	require.Equal(t, map[string]any{"user": map[string]any{"hashed_passwd": "$y$j9T$a$b", "lock_passwd": false}}, parse(t, user))
 }
+
+func TestUser(t *testing.T) {
+	for want, c := range map[string]*bundle.CloudInit{
+		"{user: {name: ann}, password: $6$a$b, chpasswd: {expire: false}}":   {User: "ann", Password: "$6$a$b"},
+		"{user: {name: ann, hashed_passwd: $y$j9T$a$b, lock_passwd: false}}": {User: "ann", Password: "$y$j9T$a$b"},
+		"{user: {name: root}, disable_root: false}":                          {User: "root"},
+	} {
+		user, _, _ := files(t, c)
+		require.Equal(t, parse(t, want), parse(t, user))
+	}
+	user, _, _ := files(t, &bundle.CloudInit{User: "no"})
+	require.Regexp(t, `name: ['"]no['"]`, user, "a boolean in YAML 1.1")
+}

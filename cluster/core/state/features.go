@@ -72,9 +72,13 @@ const FeatureAlerts = "alerts"
 // FeaturePlacement is known to members that keep VM.Preferred, VM.Affinity and Policy.Balance, and enforce VM.Nodes.
 const FeaturePlacement = "placement"
 
+// FeatureCloudInitUser is known to members that take cloud-init.user in a definition.
+const FeatureCloudInitUser = "cloud-init-user"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
+		FeatureCloudInitUser,
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
