@@ -21,7 +21,7 @@ func (a Access) Users(ctx context.Context) ([]v1.User, error) {
 	return Get[[]v1.User](ctx, a.c, "/v1/users")
 }
 
-// AddUser adds a user with a generated password.
+// AddUser adds a user, with a generated password unless one is given.
 func (a Access) AddUser(ctx context.Context, u v1.NewUser) (v1.AccessChange, error) {
 	return a.change(ctx, http.MethodPost, "/v1/users", u)
 }

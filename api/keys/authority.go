@@ -56,7 +56,7 @@ func (a *Pair) SignNode(name string) (*Pair, error) {
 // SignUser makes a certificate by which a program comes in as the user with that name and
 // one of these IDs.
 func (a *Pair) SignUser(name string, ids ...string) (*Pair, error) {
-	if err := CheckName(name); err != nil {
+	if err := CheckUserName(name); err != nil {
 		return nil, err
 	}
 	return Sign(a, &x509.Certificate{

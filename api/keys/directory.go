@@ -130,19 +130,24 @@ func (d Directory) Pruned(now time.Time) Directory {
 func (d Directory) forEarlierVersions() []User {
 	all := []User{}
 	for _, u := range d.Active() {
-		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 {
+		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 && !u.hasAddress() {
 			all = append(all, User{Name: u.Name, Role: u.Role, Password: u.Password, ID: u.ID})
 		}
 	}
 	return all
 }
 
-// newUsers is Users if they hold more than forEarlierVersions gives, and else nil.
+// newUsers is Users without addressUsers if they hold more than forEarlierVersions gives, and else nil.
 func (d Directory) newUsers() []User {
-	if slices.ContainsFunc(d.Users, User.isChange) {
-		return d.Users
+	if all := slices.DeleteFunc(slices.Clone(d.Users), User.hasAddress); slices.ContainsFunc(all, User.isChange) {
+		return all
 	}
 	return nil
+}
+
+// addressUsers are those whose names are mail addresses. Files have them under a key that earlier versions skip.
+func (d Directory) addressUsers() []User {
+	return slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return !u.hasAddress() })
 }
 
 // isChange reports whether a version with a Directory has added, changed or removed the user.

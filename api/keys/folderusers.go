@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"ringo/api/v1"
 	"ringo/internal/limits"
 )
 
@@ -16,6 +17,7 @@ type usersRecord struct {
 	Users  []User `json:"users"` // for earlier versions, which drop Directory when they write
 	// Directory has all users, if Users cannot say everything about them.
 	Directory []User `json:"directory,omitempty"`
+	Addresses []User `json:"address-users,omitempty"` // see addressUsers
 }
 
 func (f *Folder) readUsers() error {
@@ -30,11 +32,12 @@ func (f *Folder) readUsers() error {
 	if f.secret, f.users.Users = r.Secret, r.Directory; r.Directory == nil {
 		f.users.Users = r.Users
 	}
+	f.users.Users = append(f.users.Users, r.Addresses...)
 	return nil
 }
 
 func (f *Folder) saveUsers(d Directory) error {
-	text, err := json.MarshalIndent(usersRecord{Secret: f.secret, Users: d.forEarlierVersions(), Directory: d.newUsers()}, "", "  ")
+	text, err := json.MarshalIndent(usersRecord{Secret: f.secret, Users: d.forEarlierVersions(), Directory: d.newUsers(), Addresses: d.addressUsers()}, "", "  ")
 	if err == nil {
 		err = f.write(usersFile, append(text, '\n'), 0o600)
 	}
@@ -63,13 +66,21 @@ func (f *Folder) Merge(d Directory) error {
 
 // AddUser adds a user, who may be limited to the VMs with some tags, and gives the password.
 func (f *Folder) AddUser(name, role string, tags ...string) (password string, err error) {
-	password, hash := NewPassword()
-	u, err := NewUser(name, role, tags, hash)
+	return f.Add(v1.NewUser{Name: name, Role: role, Tags: v1.NamesOf(tags...)})
+}
+
+// Add adds a user, and gives the password if it was generated.
+func (f *Folder) Add(n v1.NewUser) (password string, err error) {
+	password, hash, err := FirstPassword(n.Password)
 	if err != nil {
 		return "", err
 	}
-	if f.users.User(name) != nil {
-		return "", fmt.Errorf("%w: %s", ErrUserThere, name)
+	u, err := NewUser(n.Name, n.Role, n.Tags.List(), hash)
+	if err != nil {
+		return "", err
+	}
+	if f.users.User(n.Name) != nil {
+		return "", fmt.Errorf("%w: %s", ErrUserThere, n.Name)
 	}
 	if err := f.Merge(Directory{Users: []User{u}}); err != nil {
 		return "", err
@@ -125,11 +136,16 @@ func (f *Folder) WriteUser(name, dir string) error {
 	if u.ID != "" {
 		ids = append(ids, u.ID)
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	if err := f.writeTrust(dir); err != nil {
+	if err := f.WriteAuthority(dir); err != nil {
 		return err
 	}
 	return f.writeUserFile(dir, name, ids)
+}
+
+// WriteAuthority puts into a folder what a client needs to recognize the nodes. None of it is secret.
+func (f *Folder) WriteAuthority(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return f.writeTrust(dir)
 }

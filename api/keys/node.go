@@ -36,6 +36,7 @@ type nodeFileTail struct {
 	// Directory has all users, if those of nodeFile cannot say everything about them.
 	Directory []User        `json:"directory,omitempty"`
 	Rotation  *rotationFile `json:"rotation,omitempty"`
+	Addresses []User        `json:"address-users,omitempty"` // see addressUsers
 }
 
 // fileVersion is the form of ringo.keys.
@@ -53,7 +54,7 @@ func (n *Node) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers(), n.Rotation.encode()}
+	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers(), n.Rotation.encode(), n.addressUsers()}
 	for i := range users {
 		if u := &users[i]; u.ID != "" {
 			tail.UserIDs[u.Name], u.ID = u.ID, ""
@@ -63,7 +64,7 @@ func (n *Node) Encode() ([]byte, error) {
 		Version: fileVersion, Node: n.Name, Authority: string(EncodeCertificate(n.Authority)),
 		Pair: string(pair), Secret: n.Secret, Users: users,
 	}, "", "  ")
-	if err != nil || len(tail.UserIDs)+len(tail.Directory) == 0 && tail.Rotation == nil {
+	if err != nil || len(tail.UserIDs)+len(tail.Directory)+len(tail.Addresses) == 0 && tail.Rotation == nil {
 		return text, err
 	}
 	more, err := json.MarshalIndent(tail, "", "  ")
@@ -97,6 +98,7 @@ func parse(text []byte, witness bool) (*Node, error) {
 		if tail.Directory != nil {
 			f.Users = tail.Directory
 		}
+		f.Users = append(f.Users, tail.Addresses...)
 	}
 	n := &Node{Name: f.Node, Secret: f.Secret, Directory: Directory{Users: f.Users}}
 	var err, pairErr, rotationErr error

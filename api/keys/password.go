@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 )
 
 // Rounds of PBKDF2. Nobody guesses a generated password by trying, whatever a try
@@ -31,6 +32,20 @@ func NewPassword() (password, kept string) {
 
 // KeepPassword is what to keep of a password that a person chose.
 func KeepPassword(password string) string { return keep(password, roundsChosen) }
+
+// FirstPassword returns the hash of the password that an administrator has chosen for a new user. If that
+// is empty, it generates one.
+func FirstPassword(chosen string) (generated, kept string, err error) {
+	const least, most = 12, 256 // as in v1.PasswordChange
+	if chosen == "" {
+		generated, kept = NewPassword()
+		return generated, kept, nil
+	}
+	if n := utf8.RuneCountInString(chosen); n < least || n > most {
+		return "", "", fmt.Errorf("the password has %d characters, expected %d to %d", n, least, most)
+	}
+	return "", KeepPassword(chosen), nil
+}
 
 const passwordForm = "pbkdf2-sha256"
 

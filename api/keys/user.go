@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/v1"
@@ -156,9 +157,24 @@ func CheckName(name string) error {
 	return nil
 }
 
+// CheckUserName is CheckName for a user, whose name may also be a mail address.
+func CheckUserName(name string) error {
+	plain := name
+	if local, domain, ok := strings.Cut(name, "@"); ok && CheckName(domain) == nil && !strings.HasPrefix(local, "+") {
+		plain = strings.ReplaceAll(local, "+", "_")
+	}
+	if len(name) > maxName || CheckName(plain) != nil {
+		return fmt.Errorf("found the name %q; a user's name has at most %d letters, digits, dashes, underscores and single dots between them, or is a mail address of these", name, maxName)
+	}
+	return nil
+}
+
+// hasAddress reports whether the user's name is a mail address. Earlier versions refuse a file that has one.
+func (u User) hasAddress() bool { return strings.Contains(u.Name, "@") }
+
 // Check says what is wrong with a user.
 func (u *User) Check() error {
-	if err := CheckName(u.Name); err != nil || u.Removed {
+	if err := CheckUserName(u.Name); err != nil || u.Removed {
 		return err
 	}
 	if !slices.Contains(Roles(), u.Role) {

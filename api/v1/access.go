@@ -74,9 +74,10 @@ type User struct {
 
 // NewUser is the body of POST /v1/users.
 type NewUser struct {
-	Name string `json:"name" maxLength:"63"`
-	Role string `json:"role" enum:"monitor,view,operate,administer"`
-	Tags Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	Name     string `json:"name" maxLength:"63"`
+	Role     string `json:"role" enum:"monitor,view,operate,administer"`
+	Tags     Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	Password string `json:"password,omitempty" doc:"the first password, of 12 to 256 characters. Default: a generated one"`
 }
 
 // UserChange is the body of PATCH /v1/users/NAME. What it leaves out stays.

@@ -28,7 +28,7 @@ func (r *remote) initCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(keys.CheckName(user), checkNode(args)); err != nil {
+		if err := errors.Join(keys.CheckUserName(user), checkNode(args)); err != nil {
 			return err
 		}
 		login, err := workstation.CreateKeys(dir, user)

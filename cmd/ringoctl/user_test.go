@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/keys"
 	"ringo/frontend/server/servertest"
 )
 
@@ -22,7 +23,8 @@ func TestUserCommandsActAtOnce(t *testing.T) {
 	otto := "--config=" + filepath.Join(t.TempDir(), "otto")
 	require.Contains(t, ok(t, "user", "add", "otto", "--role", "administer"), "password")
 	ok(t, "user", "export", "otto", strings.TrimPrefix(otto, "--config="))
-	ok(t, "vm", "list", otto, onB)
+	ok(t, "vm", "list", otto)
+	ok(t, "vm", "list", otto, "--node=b")
 
 	// Without the key folder, a change goes to one node and its cluster. The folder carries it on.
 	ok(t, "user", "add", "tim", "--role", "operate", "--tag", "shop", otto, onA)
@@ -46,6 +48,25 @@ func TestUserCommandsActAtOnce(t *testing.T) {
 	require.Equal(t, exitForbidden, first(call("vm", "list", onA)))
 	ok(t, "user", "add", "ann", "--role", "administer")
 	ok(t, "vm", "list", onA)
+}
+
+func TestUserWithAMailAddressAndAChosenPassword(t *testing.T) {
+	const name, password = "eve+ops@example.org", "chosen by the administrator"
+	s := servertest.New(t)
+	require.NoError(t, s.Keys.WriteUser("ann", s.Keys.Path))
+	t.Setenv("RINGO_CONFIG", s.Keys.Path)
+	ok(t, "context", "set", s.Name, s.Address)
+	refusedWith(t, exitFailed, "expected 12 to 256", "user", "add", name, "--password-file", write(t, "short\n"))
+	refusedWith(t, exitFailed, "is empty", "user", "add", name, "--password-file", write(t, "\n"))
+	require.Empty(t, ok(t, "user", "add", name, "--password-file", write(t, password+"\n")))
+	saved, err := keys.Open(s.Keys.Path)
+	require.NoError(t, err)
+	require.True(t, keys.CheckPassword(password, saved.Changes().User(name).Password))
+
+	dir := t.TempDir()
+	ok(t, "user", "export", name, dir)
+	t.Setenv("RINGO_TOKEN", strings.TrimSpace(ok(t, "token", "create", "ci", "--config", dir)))
+	require.Contains(t, ok(t, "token", "list"), name)
 }
 
 func TestTokenCommands(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -35,7 +34,7 @@ func (f folderAccounts) Users(context.Context) (all []v1.User, _ error) {
 }
 
 func (f folderAccounts) AddUser(_ context.Context, u v1.NewUser) (done v1.AccessChange, err error) {
-	done.Password, err = f.Folder.AddUser(u.Name, u.Role, u.Tags.List()...)
+	done.Password, err = f.Folder.Add(u)
 	return done, err
 }
 
@@ -125,13 +124,7 @@ func (r *remote) userCommands() *cobra.Command {
 			return report(cmd, args[0], done, err)
 		})},
 		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: exactly(2), RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := r.synced(cmd, func(f *keys.Folder) error {
-				if filepath.Clean(args[1]) == filepath.Clean(f.Path) {
-					return fmt.Errorf("%s is the folder of this PC's own keys; choose another", args[1])
-				}
-				return f.WriteUser(args[0], args[1])
-			})
-			return err
+			return r.exportFolder(cmd, args[1], func(f *keys.Folder) error { return f.WriteUser(args[0], args[1]) })
 		}},
 		&cobra.Command{Use: "sync", Short: "exchange changes of users between the key folder and all nodes that this PC knows", Args: exactly(0), RunE: func(cmd *cobra.Command, _ []string) error {
 			warned, err := r.synced(cmd, func(*keys.Folder) error { return nil })
@@ -168,12 +161,23 @@ func (r *remote) userNames() (names []string, err error) {
 func (r *remote) addUserCommand() *cobra.Command {
 	var u v1.NewUser
 	var tags []string
-	c := &cobra.Command{Use: "add USER", Short: "add a user, and show the password", Args: exactly(1)}
+	var file string
+	c := &cobra.Command{Use: "add USER", Short: "add a user, with a generated password or a chosen one", Args: exactly(1)}
+	c.Flags().StringVar(&file, "password-file", "", "read the first password from this `FILE`; - asks for it, or reads the standard input")
 	roleFlag(c, &u.Role, v1.RoleView)
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
 	c.RunE = r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 		if err := checkTags(cmd, tags); err != nil {
 			return err
+		}
+		if cmd.Flags().Changed("password-file") {
+			var err error
+			if u.Password, err = readSecret(cmd, file, "password of "+args[0]); err != nil {
+				return err
+			}
+			if u.Password == "" {
+				return errors.New("the password is empty")
+			}
 		}
 		u.Name, u.Tags = args[0], v1.NamesOf(tags...)
 		done, err := a.AddUser(cmd.Context(), u)

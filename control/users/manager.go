@@ -88,9 +88,12 @@ func (m *Manager) List() (all []v1.User) {
 	return all
 }
 
-// Add adds a user with a generated password.
+// Add adds a user, with a generated password unless one is given.
 func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error) {
-	password, hash := keys.NewPassword()
+	password, hash, err := keys.FirstPassword(n.Password)
+	if err != nil {
+		return v1.AccessChange{}, fault.Field("password", "%v", err)
+	}
 	done, err := m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
 		u, err := keys.NewUser(n.Name, n.Role, n.Tags.List(), hash)
 		change := keys.Directory{Users: []keys.User{u}}

@@ -23,7 +23,7 @@ func (s *Server) userRoutes(r *routes) {
 	users := s.control.Users
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/users", "list-users", "List the users"),
 		func(context.Context, *nothing) (*body[[]v1.User], error) { return list(users.List()), nil })
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/users", "create-user", "Add a user on all nodes of the cluster, with a generated password")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/users", "create-user", "Add a user on all nodes of the cluster")),
 		func(ctx context.Context, in *struct{ Body v1.NewUser }) (*body[v1.AccessChange], error) {
 			if err := notByToken(auth.From(ctx)); err != nil {
 				return nil, err
