@@ -24,6 +24,8 @@ var notFileReaders = map[string]string{
 	"hv/migrate":                 "reads a stream from another node",
 	"control":                    "writes archives; package backup reads them",
 	"testkit/nucleusrules":       "checks the compiled nucleus",
+	"control/alert":              "reads what a node has compressed",
+	"control/backup/repository":  "unpacks only what the recovery key authenticates; its own tests damage that",
 	"ctl/try":                    "unpacks the template of the release",
 	"ctl/try/emulator":           "prepares an emulator's disks",
 	"config/vmimport":            "writes the OVF environment",

@@ -99,7 +99,7 @@ func (r *Repository) unlock(id *age.X25519Identity, text []byte) error {
 	}
 	plain, err := age.Decrypt(bytes.NewReader(l.Key), id)
 	if err == nil {
-		r.key, err = io.ReadAll(plain)
+		r.key, err = io.ReadAll(io.LimitReader(plain, keySize+1))
 	}
 	if err != nil || len(r.key) != keySize {
 		return ErrWrongKey
