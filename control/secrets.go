@@ -11,6 +11,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
 	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/internal/limits"
@@ -35,7 +37,7 @@ type storedSecret struct {
 func (e *env) openTables() *replicated.Tables {
 	store := e.node.Config.Store()
 	text, unsealing := store.OpenTables(e.users.Keys())
-	t, err := replicated.Open(replicated.Config{Node: e.keys.Name, Storage: store, Members: e.otherNodes, Send: e.peers.ExchangeTables}, text)
+	t, err := replicated.Open(replicated.Config{Node: e.keys.Name, Storage: store, Members: e.nodesWithTables, Send: e.peers.ExchangeTables}, text)
 	if unsealing != nil {
 		err = unsealing
 	}
@@ -43,6 +45,20 @@ func (e *env) openTables() *replicated.Tables {
 		e.local.Log.Logf(log.LevelError, "the node has no secrets until another node or a user sets them: %v", err)
 	}
 	return t
+}
+
+// nodesWithTables leaves out the members of earlier versions, which would record each attempt as a refusal.
+func (e *env) nodesWithTables() []string {
+	names := e.otherNodes()
+	if len(names) > 0 {
+		_ = e.member.View(func(v agent.View) {
+			names = slices.DeleteFunc(names, func(name string) bool {
+				m := v.Members[name]
+				return m != nil && len(m.Features) > 0 && !slices.Contains(m.Features, state.FeatureBackupJobs) // one that starts has announced none yet
+			})
+		})
+	}
+	return names
 }
 
 // Value returns a secret.

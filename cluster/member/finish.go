@@ -57,13 +57,13 @@ func (s *session) finishChanges(sessionCtx context.Context) {
 }
 
 // leaderChanges returns what the leader proposes for other nodes: the end of their renames, and of the
-// reading of those that are lost.
+// reading of those that are lost. Under a leader of an earlier version, which ends no rename, every member does.
 func (s *session) leaderChanges() (changes []state.Change) {
 	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil || v.Leader != s.m.Self() {
+		if v.State == nil || v.Leader != s.m.Self() && !slices.Contains(v.Lacking(state.FeatureReaderTokens), v.Leader) {
 			return
 		}
-		for _, name := range v.Lost {
+		for _, name := range v.Lost { // which only the leader knows
 			if m := v.Members[name]; slices.Contains(m.Features, state.FeatureReaderTokens) {
 				for _, end := range v.Storage.RevocableReaders(name) {
 					changes = append(changes, state.Change{Storage: &catalog.Change{From: name, Boot: m.Boot, Share: &end}})
