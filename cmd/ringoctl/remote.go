@@ -54,6 +54,7 @@ func remoteCommands() *cobra.Command {
 		r.tokenCommands(), r.certificateCommands(), r.keyCommands(), r.auditCommand(), r.tryCommand(), manualCommand(root),
 	)
 	root.AddCommand(r.settingsCommands()...)
+	root.AddCommand(r.inventoryCommand())
 	root.AddCommand(r.alertCommands())
 	root.AddCommand(r.backupCommands(), r.secretCommands(), r.replicaCommands())
 	r.addCompletions(root)
