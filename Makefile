@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist test-image path-image released guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -167,6 +167,9 @@ pxe: release drivers build/alone.bundle ## make build/pxe, a folder that machine
 dist: release stock build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
 	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION)) $(SYSTEMS)
 
+provider: need-go ## build build/tofu/providers, a filesystem mirror with the provider for OpenTofu on this PC
+	go run ./cmd/mkdist -here -provider -o build/tofu
+
 test-image: tools # the nucleus with stress tests in the place of the hypervisor
 	go build $(PROFILE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
 	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
@@ -184,6 +187,7 @@ lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types
 	@files=$$(find . -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	build/bin/staticcheck -tags lint ./...
+	cd cmd/terraform-provider-ringo && go vet . && ../../build/bin/staticcheck . # a module of its own
 	scripts/page.sh check
 
 install: ## install all that building and testing needs; the other targets install their own part
@@ -196,7 +200,7 @@ need-%:
 need-staticcheck need-generator need-tpm: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
@@ -249,7 +253,7 @@ build/many.img:
 	@mkdir -p build
 	truncate -s 7G $@
 
-$(CACHE)/debian.img: | need-debian
+$(CACHE)/debian.img: scripts/debian.sh | need-debian
 	scripts/debian.sh $(CACHE)
 
 build/debian.bundle: demo/debian/ringo.yaml $(CACHE)/debian.img | ringoctl

@@ -5,8 +5,8 @@
 # usage: scripts/debian.sh FOLDER
 #
 # FOLDER gets debian.img, debian-vmlinuz and debian-initrd. The system has what Debian's
-# images for clouds have: GRUB's configuration, and cloud-init, which is off unless the
-# kernel's command line has cloud-init=enabled. It logs root in on the serial port without a
+# images for clouds have: GRUB's configuration, an SSH server, and cloud-init, which is off unless
+# the kernel's command line has cloud-init=enabled. It logs root in on the serial port without a
 # password, takes its address by DHCP, and serves /var/www/html by nginx. Needs root or sudo,
 # because it unpacks packages with their owners; what it makes belongs to whoever called it.
 set -eu
@@ -14,7 +14,7 @@ set -eu
 [ $# = 1 ] || { echo "usage: scripts/debian.sh FOLDER" >&2; exit 2; }
 out=$1
 SIZE=2G
-PACKAGES=systemd-sysv,udev,dbus,kmod,iproute2,iputils-ping,procps,initramfs-tools,linux-image-cloud-amd64,nginx-light,grub-cloud-amd64,cloud-init,python3-cffi-backend
+PACKAGES=systemd-sysv,udev,dbus,kmod,iproute2,iputils-ping,procps,initramfs-tools,linux-image-cloud-amd64,nginx-light,grub-cloud-amd64,cloud-init,python3-cffi-backend,openssh-server,sudo
 ROOT=5c1f4a52-7a0e-4c0b-9a41-6f1d0c8e2b37 # the file system's UUID
 
 say() { echo "debian: $*"; }
@@ -64,6 +64,13 @@ Name=en*
 DHCP=ipv4
 END
 touch "$tree/etc/cloud/cloud-init.disabled"
+# The SSH server starts only once cloud-init has made its host keys.
+rm "$tree"/etc/ssh/ssh_host_*
+mkdir -p "$tree/etc/systemd/system/ssh.service.d"
+cat >"$tree/etc/systemd/system/ssh.service.d/keys.conf" <<END
+[Unit]
+ConditionPathExistsGlob=/etc/ssh/ssh_host_*_key
+END
 # An emulated machine can take longer than a real one to find its serial port.
 mkdir -p "$tree/etc/systemd/system.conf.d"
 cat >"$tree/etc/systemd/system.conf.d/patience.conf" <<END

@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, seaweedfs, restic, thin, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, seaweedfs, opentofu, ansible, restic, thin, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -17,6 +17,7 @@
 #   qemu-iscsi   QEMU's iSCSI initiator, behind the SAS adapters of a test
 #   thin         dmsetup and qemu-img, the benchmark's peers for thin volumes
 #   debian       what scripts/debian.sh needs to make a Debian for a VM
+#   ansible      ansible-core, which reads the inventory in a test
 #   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
 #
 # Into this tree, where git ignores it, and Go's module cache:
@@ -53,6 +54,7 @@
 #                unpacked, not installed, as Debian would start it on all addresses
 #   openssh      OpenSSH's server, unpacked into build/cache: the SFTP server of the tests of backups
 #   seaweedfs    their S3 server, into build/cache; Debian lacks it, so micromamba takes it from conda-forge
+#   opentofu     OpenTofu for the tests of the provider, into build/cache, also from conda-forge
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
@@ -73,6 +75,7 @@ TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 SEAWEEDFS=4.18
+OPENTOFU=1.11.5
 WASM2GO=v0.4.22
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
@@ -143,6 +146,8 @@ packages_of() {
 	tpm-tools) echo sbsigntool ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	seaweedfs) ;;
+	opentofu) ;;
+	ansible) echo ansible-core ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
@@ -158,6 +163,7 @@ program_of() {
 	qemu-system-x86) echo qemu-system-x86_64 ;;
 	e2fsprogs) echo mke2fs ;;
 	xz-utils) echo xz ;;
+	ansible-core) echo ansible-inventory ;;
 	grub-common) echo grub-mkrescue ;;
 	bochs) echo bochs-bin ;;
 	dnsmasq-base) echo dnsmasq ;;
@@ -496,6 +502,15 @@ step_seaweedfs() {
 	say "fetching SeaweedFS $SEAWEEDFS from conda-forge"
 	rm -rf build/cache/seaweedfs
 	micromamba create -q -y -p "$ROOT/build/cache/seaweedfs" --override-channels -c conda-forge "seaweedfs=$SEAWEEDFS"
+}
+
+step_opentofu() {
+	[ ! -s build/cache/opentofu/bin/tofu ] || return 0
+	command -v micromamba >/dev/null ||
+		die "OpenTofu comes from conda-forge; install micromamba, or put tofu $OPENTOFU into build/cache/opentofu/bin"
+	say "fetching OpenTofu $OPENTOFU from conda-forge"
+	rm -rf build/cache/opentofu
+	micromamba create -q -y -p "$ROOT/build/cache/opentofu" --override-channels -c conda-forge "opentofu=$OPENTOFU"
 }
 
 step_restic() {

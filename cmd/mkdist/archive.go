@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 )
@@ -85,7 +86,9 @@ func (r *release) zip(files []file) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
 	for _, f := range sorted(files) {
-		to, err := w.CreateHeader(&zip.FileHeader{Name: f.name, Method: zip.Deflate, Modified: r.at})
+		h := &zip.FileHeader{Name: f.name, Method: zip.Deflate, Modified: r.at}
+		h.SetMode(fs.FileMode(f.mode()))
+		to, err := w.CreateHeader(h)
 		if err == nil {
 			_, err = to.Write(f.data)
 		}

@@ -1,7 +1,7 @@
 // Command mkdist packs what "make dist" gives away: a Debian package, the same files as
-// an archive for other systems, and ringoctl for each system.
+// an archive for other systems, and ringoctl and the provider for OpenTofu for each system.
 //
-//	mkdist [-version VERSION] -o DIR
+//	mkdist [-here] [-provider] [-version VERSION] -o DIR
 //
 // It is called in the folder of go.mod, after image and demonstration are in build. The
 // same sources give the same bytes.

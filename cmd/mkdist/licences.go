@@ -22,11 +22,6 @@ under the GNU General Public License, version 2. Its source is Debian's source p
 // licences is the text about who has written what is given away, and on which terms.
 func licences() ([]byte, error) {
 	var b bytes.Buffer
-	add := func(title, path string) error {
-		text, err := os.ReadFile(path)
-		fmt.Fprintf(&b, "\n%s\n%s\n\n%s\n", strings.Repeat("=", 80), title, bytes.TrimSpace(text))
-		return err
-	}
 	kernel, err := os.ReadFile("build/cache/vmlinuz-cloud.version")
 	if err != nil {
 		return nil, err
@@ -42,7 +37,7 @@ func licences() ([]byte, error) {
 		{"noVNC", "frontend/web/static/novnc/LICENSE"}, {"Preact, uPlot and yaml", "frontend/web/static/app/LICENSE"},
 		{"The reference implementation of TPM 2.0", "devices/tpm/translated/LICENSE"},
 	} {
-		if err := add(f[0], f[1]); err != nil {
+		if err := addLicence(&b, f[0], f[1]); err != nil {
 			return nil, err
 		}
 	}
@@ -58,22 +53,35 @@ func licences() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = addModules(&b, all)
+	return b.Bytes(), err
+}
+
+// addLicence appends a file under a title.
+func addLicence(b *bytes.Buffer, title, path string) error {
+	text, err := os.ReadFile(path)
+	fmt.Fprintf(b, "\n%s\n%s\n\n%s\n", strings.Repeat("=", 80), title, bytes.TrimSpace(text))
+	return err
+}
+
+// addModules appends the licences of modules, each given in moduleForm.
+func addModules(b *bytes.Buffer, all []string) error {
 	for _, m := range all {
 		name, dir, _ := strings.Cut(m, "\t")
 		texts, err := terms(dir)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if len(texts) == 0 {
-			return nil, fmt.Errorf("found no licence of %s in %s", name, dir)
+			return fmt.Errorf("found no licence of %s in %s", name, dir)
 		}
 		for _, t := range texts {
-			if err := add(name, t); err != nil {
-				return nil, err
+			if err := addLicence(b, name, t); err != nil {
+				return err
 			}
 		}
 	}
-	return b.Bytes(), nil
+	return nil
 }
 
 // usual are the names of files with licences, and with what they want to be told.
@@ -90,15 +98,17 @@ func terms(dir string) (all []string, err error) {
 	return all, err
 }
 
+// moduleForm has go list print a package's module with its folder.
+const moduleForm = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}"
+
 // modules lists those that are linked into what is given away, each with its folder.
 func modules() (all []string, err error) {
-	const form = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}"
 	for _, of := range []struct{ dir, system, packages string }{
 		{".", "linux", "./cmd/ringo"}, {".", "linux", "./cmd/ringoctl"}, {".", "windows", "./cmd/ringoctl"},
 		{"qemu-tests/initramfs/commands", "linux", "tool"},
 	} {
 		// The tag is that of the demonstration's shell.
-		lines, err := goCommand(of.dir, of.system, "list", "-tags", "goshsmall", "-deps", "-f", form, of.packages)
+		lines, err := goCommand(of.dir, of.system, "list", "-tags", "goshsmall", "-deps", "-f", moduleForm, of.packages)
 		if err != nil {
 			return nil, err
 		}

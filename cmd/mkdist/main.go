@@ -13,41 +13,53 @@ import (
 func main() {
 	out := flag.String("o", "", "folder to write to")
 	version := flag.String("version", "", "version (default: of git's last tag, else of the last commit's day)")
-	here := flag.Bool("here", false, "build ringoctl for this PC alone, which is faster")
+	here := flag.Bool("here", false, "build ringoctl for this PC alone and no provider, which is faster")
+	provider := flag.Bool("provider", false, "build only the provider for OpenTofu")
 	flag.Parse()
 	if *out == "" || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "usage: mkdist [-here] [-version VERSION] -o DIR")
+		fmt.Fprintln(os.Stderr, "usage: mkdist [-here] [-provider] [-version VERSION] -o DIR")
 		os.Exit(2)
 	}
 	if *here {
 		systems = []program{{system: runtime.GOOS, arch: runtime.GOARCH}}
 	}
-	if err := run(*out, *version); err != nil {
+	var parts []func(*release) ([]product, error)
+	if !*provider {
+		parts = append(parts, (*release).products)
+	}
+	if *provider || !*here {
+		parts = append(parts, (*release).providers)
+	}
+	if err := run(*out, *version, parts); err != nil {
 		fmt.Fprintln(os.Stderr, "mkdist:", err)
 		os.Exit(1)
 	}
 }
 
 // run makes everything anew in the folder out, which has nothing else afterwards.
-func run(out, version string) error {
+func run(out, version string, parts []func(*release) ([]product, error)) error {
 	r, err := newRelease(version)
 	if err != nil {
 		return err
 	}
-	all, err := r.products()
-	if err != nil {
-		return err
+	var all []product
+	for _, part := range parts {
+		made, err := part(r)
+		if err != nil {
+			return err
+		}
+		all = append(all, made...)
 	}
 	if err := os.RemoveAll(out); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(out, 0o755); err != nil {
 		return err
 	}
 	var sums strings.Builder
 	for _, p := range all {
 		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(p.data), p.name)
 		fmt.Printf("%s: %d bytes\n", filepath.Join(out, p.name), len(p.data))
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(out, p.name)), 0o755); err != nil {
+			return err
+		}
 		if err := os.WriteFile(filepath.Join(out, p.name), p.data, 0o644); err != nil {
 			return err
 		}
@@ -61,7 +73,7 @@ type product struct {
 	data []byte
 }
 
-// products makes all of them.
+// products makes all of them but the provider.
 func (r *release) products() ([]product, error) {
 	programs, err := r.buildPrograms()
 	if err != nil {

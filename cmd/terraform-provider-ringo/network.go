@@ -1,0 +1,238 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/internal/wait"
+)
+
+var networkFields = []field{
+	{name: "name", mode: required, replaces: true, indirect: true},
+	{name: "uplinks", kind: kindList, about: "NICs of each node. Several form a bond."},
+	{name: "mtu", kind: kindNumber, initial: int64(1500)},
+	{name: "bond", initial: "active-backup", about: "active-backup or lacp."},
+	{name: "lacp_rate", about: "slow or fast."},
+	{name: "bond_hash", about: "layer2, layer2+3 or layer3+4."},
+	{name: "node", mode: output, indirect: true, about: "A node that has the network."},
+}
+
+const (
+	// trialLimit is longer than a node's trial of changed networks with its rollback.
+	trialLimit = 2 * time.Minute
+	// trialDelay is longer than a member takes to follow its cluster's settings.
+	trialDelay = 500 * time.Millisecond
+	trialProbe = 3 * time.Second
+)
+
+// editingNetworks serializes changes, since all networks are in one text, and a node has one trial at a time.
+var editingNetworks sync.Mutex
+
+type networks struct{}
+
+// networkText is the cluster's settings, or the ringo.yaml of a node that is in none.
+type networkText struct {
+	*settings.Tree
+	version string
+	shared  bool
+}
+
+func readNetworks(o *operation) (*networkText, error) {
+	now, err := o.on("").Settings().Shared(o.ctx)
+	shared := !inNoCluster(err)
+	if !shared {
+		now, err = o.on("").Settings().Get(o.ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	tree, err := settings.Read([]byte(now.Text))
+	return &networkText{tree, now.Version, shared}, err
+}
+
+// entry returns the keys of a network; nil if there is none.
+func (t *networkText) entry(name string) (keys map[string]any, err error) {
+	if text, _ := t.Get("networks", name); text != nil {
+		err = yaml.Load(text, &keys)
+	}
+	return keys, err
+}
+
+func networkOf(keys map[string]any) object {
+	actual := fromAPI(networkFields, keys)
+	if words, ok := actual["uplinks"].(string); ok {
+		actual["uplinks"] = listOf(strings.Fields(strings.ReplaceAll(words, ",", " ")))
+	}
+	actual["mtu"], actual["bond"] = cmp.Or(actual.number("mtu"), 1500), cmp.Or(actual.text("bond"), "active-backup")
+	return actual
+}
+
+func (networks) read(o *operation, state object) (object, error) {
+	t, err := readNetworks(o)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := t.entry(state.text("name"))
+	if err != nil {
+		return nil, err
+	}
+	if keys == nil || !t.shared { // another single node may have a network of that name
+		all, err := o.cluster(o.ctx)
+		if err := cmp.Or(err, checkAbsent(all, state.text("node"))); err != nil || keys == nil {
+			return nil, err
+		}
+	}
+	actual := networkOf(keys)
+	actual["name"], actual["node"] = state["name"], o.self()
+	return actual, nil
+}
+
+func (networks) check(*operation, object, object, object) error { return nil }
+
+func (networks) create(o *operation, config object) (object, error) {
+	name := config.text("name")
+	own, err := o.on("").Node().Networks(o.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(own, func(n v1.Network) bool { return n.Name == name }) {
+		return nil, errors.New("it exists already; import it")
+	}
+	err = editNetwork(o, name, func(t *networkText, keys map[string]any) error {
+		if keys != nil {
+			return errors.New("it exists already; import it")
+		}
+		return cmp.Or(t.PutJSON("networks", name, []byte("{}")), t.change(name, config, nil))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return config, nil
+}
+
+func (networks) update(o *operation, config, prior object) (object, error) {
+	name := prior.text("name")
+	return prior, editNetwork(o, name, func(t *networkText, keys map[string]any) error {
+		if keys == nil {
+			return errors.New("it exists no more")
+		}
+		return t.change(name, config, keys)
+	})
+}
+
+// change writes the keys that differ, and keeps all others.
+func (t *networkText) change(name string, config object, keys map[string]any) error {
+	actual := networkOf(keys)
+	wanted, changes := plan(networkFields, config, actual), map[string]any{}
+	for _, f := range networkFields {
+		switch v := wanted[f.name]; {
+		case f.indirect || f.same(v, actual[f.name]):
+		case f.same(v, f.zero()):
+			changes[f.apiKey()] = nil
+		default:
+			changes[f.apiKey()] = v
+		}
+	}
+	text, err := json.Marshal(changes)
+	if err != nil {
+		return err
+	}
+	return t.Update("networks", name, text)
+}
+
+func (networks) delete(o *operation, state object) error {
+	name := state.text("name")
+	own, err := o.on("").Node().Networks(o.ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(own, func(n v1.Network) bool { return n.Name == name && len(n.Addresses) > 0 }) {
+		return errors.New("the nodes have addresses in it; delete it by ringoctl net delete, or remove it from the state")
+	}
+	return editNetwork(o, name, func(t *networkText, _ map[string]any) error {
+		t.Delete("networks", name)
+		return nil
+	})
+}
+
+// editNetwork changes the text that defines a network, and waits until the nodes keep the change.
+func editNetwork(o *operation, name string, edit func(*networkText, map[string]any) error) error {
+	editingNetworks.Lock()
+	defer editingNetworks.Unlock()
+	var onTrial []string
+	err := retryStale(o.ctx, func() error {
+		t, err := readNetworks(o)
+		if err != nil {
+			return err
+		}
+		keys, err := t.entry(name)
+		if err == nil {
+			err = edit(t, keys)
+		}
+		if err != nil {
+			return err
+		}
+		text, err := t.Text()
+		if err != nil {
+			return err
+		}
+		if !t.shared {
+			if keys != nil {
+				onTrial = []string{o.self()}
+			}
+			return o.on("").Settings().Apply(o.ctx, t.version, string(text))
+		}
+		done, err := o.on("").Settings().ApplyShared(o.ctx, t.version, string(text), false)
+		o.warnAll(done.Warnings)
+		for _, c := range done.Changes {
+			if c.Action != settings.Added {
+				onTrial = append(onTrial, c.Node)
+			}
+		}
+		if err == nil {
+			wait.Sleep(o.ctx, trialDelay)
+		}
+		return err
+	})
+	for _, node := range onTrial {
+		if err == nil {
+			err = awaitTrial(o, node)
+		}
+	}
+	return err
+}
+
+// awaitTrial asks a node on new connections, which shows it that it can still be reached.
+func awaitTrial(o *operation, node string) error {
+	config := o.entry
+	if node != o.self() {
+		config.Via = node
+	}
+	kept, err := poll(o.ctx, trialLimit, func() (bool, error) {
+		api := client.New(config)
+		defer api.Close()
+		ctx, cancel := context.WithTimeout(o.ctx, trialProbe)
+		defer cancel()
+		x, err := api.Settings().NetworkChange(ctx)
+		if err == nil && x.State == v1.NetworksRolledBack {
+			return false, fmt.Errorf("node %s has rolled the change back, for lack of %s", node, strings.Join(x.Missing, ", "))
+		}
+		return err == nil && x.State == v1.NetworksKept, nil
+	})
+	if err == nil && !kept {
+		err = fmt.Errorf("node %s has not said whether it keeps the change", node)
+	}
+	return err
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"strconv"
+	"strings"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+)
+
+var vmFields = []field{
+	{name: "name", mode: required, indirect: true, about: "Only a stopped VM can be renamed."},
+	{name: "memory", kind: kindSize, mode: required},
+	{name: "vcpus", kind: kindNumber, initial: int64(1)},
+	{name: "tags", kind: kindSet},
+	{name: "notes", canonical: strings.TrimSpace},
+	{name: "running", kind: kindBool, initial: true, indirect: true, about: "Default: true."},
+	{name: "disks", kind: kindMap, fields: diskFields, indirect: true, about: "By slot, 1 to 16."},
+	{name: "nics", kind: kindMap, fields: nicFields, indirect: true, about: "By slot, 1 to 8."},
+	{name: "cdroms", kind: kindList, mode: unmanaged, indirect: true, about: "The volume in each CD drive; \"\" is an empty drive."},
+	{name: "cloud_init", kind: kindObject, fields: cloudInitFields, indirect: true},
+	{name: "ha", kind: kindObject, fields: haFields, indirect: true, about: "Makes it an HA VM."},
+
+	{name: "machine", mode: unmanaged, about: "Default: " + newMachine + "."},
+	{name: "os", mode: unmanaged},
+	{name: "firmware", mode: unmanaged, about: "uefi, bios, or \"\" for none. Default: uefi, unless kernel is set."},
+	{name: "secure_boot", kind: kindBool, mode: unmanaged},
+	{name: "tpm", kind: kindBool, mode: unmanaged},
+	{name: "boot_order", kind: kindList, mode: unmanaged},
+	{name: "kernel", mode: unmanaged},
+	{name: "initrd", mode: unmanaged},
+	{name: "cmdline", mode: unmanaged},
+	{name: "agent", kind: kindBool, mode: unmanaged, about: "Default: true."},
+	{name: "autostart", kind: kindBool, mode: unmanaged, about: "Default: as running."},
+	{name: "on_crash", mode: unmanaged},
+	{name: "vcpus_max", kind: kindNumber, mode: unmanaged},
+	{name: "cpu_cap", kind: kindNumber},
+	{name: "memory_min", kind: kindSize, mode: unmanaged},
+	{name: "memory_max", kind: kindSize, mode: unmanaged},
+
+	{name: "node", mode: createOnly, indirect: true, about: "Where it is created, and afterwards where it is. Default: the provider's node."},
+	{name: "wait_for_address", kind: kindNumber, mode: local, indirect: true, about: "Seconds to wait for the guest agent to report an address. Default: 0."},
+	{name: "discard_tpm", kind: kindBool, mode: local, indirect: true, about: "Allows the destruction of a VM with a TPM."},
+	{name: "uuid", mode: output},
+	{name: "addresses", kind: kindList, mode: volatile, indirect: true, about: "As the guest agent reports them."},
+	{name: "pending", kind: kindList, mode: volatile, indirect: true, about: "The keys whose change waits for the next start."},
+}
+
+var diskFields = []field{
+	{name: "volume", about: "POOL/NAME."},
+	{name: "device", about: "A disk or partition of the node."},
+	{name: "san", about: "A LUN, as SAN/NUMBER."},
+	{name: "bus", mode: unmanaged},
+	{name: "read_only", kind: kindBool, mode: unmanaged},
+	{name: "serial", mode: unmanaged},
+	{name: "iops", kind: kindNumber},
+	{name: "rate", kind: kindSize},
+}
+
+var nicFields = []field{
+	{name: "network", mode: required},
+	{name: "vlan", kind: kindNumber},
+	{name: "mac", mode: unmanaged, canonical: strings.ToLower},
+	{name: "model", mode: unmanaged},
+	{name: "isolated", kind: kindBool},
+	{name: "disconnected", kind: kindBool},
+	{name: "rate", kind: kindSize},
+}
+
+var cloudInitFields = []field{
+	{name: "hostname", mode: unmanaged},
+	{name: "user"},
+	{name: "ssh_keys", kind: kindList, canonical: strings.TrimSpace},
+	{name: "password_wo", mode: writeOnly, indirect: true, about: "The user's password. The node stores its hash."},
+	{name: "password_id", mode: output, indirect: true, about: "Changes with the password, and reveals nothing of it."},
+	{name: "address", kind: kindList, canonical: canonicalAddress},
+	{name: "gateway", kind: kindList, canonical: canonicalAddress},
+	{name: "dns", kind: kindList, canonical: canonicalAddress},
+	{name: "user_data", sensitive: true},
+	{name: "network_config", sensitive: true},
+}
+
+var haFields = []field{
+	{name: "priority", kind: kindNumber},
+	{name: "anti_affinity", key: "apart"},
+	{name: "together"},
+	{name: "site"},
+	{name: "nodes", kind: kindSet},
+	{name: "strict", kind: kindBool},
+}
+
+func protectionOf(ha object) v1.Protect {
+	return v1.Protect{
+		Priority: int(ha.number("priority")), Apart: ha.text("anti_affinity"), Together: ha.text("together"), Site: ha.text("site"),
+		Nodes: v1.NamesOf(ha.texts("nodes")...), Strict: ha.flag("strict"),
+	}
+}
+
+// diskSlots returns the key of each disk of a definition.
+func diskSlots(d *v1.Definition) (keys []string) {
+	for i, k := range d.Disks {
+		keys = append(keys, strconv.Itoa(cmp.Or(k.Slot, bundle.FirstDiskSlot+i)))
+	}
+	return keys
+}
+
+// nicSlots returns the key of each NIC of a definition. Key 1 is the first PCI slot for NICs.
+func nicSlots(d *v1.Definition) (keys []string) {
+	for i, n := range d.NICs {
+		keys = append(keys, strconv.Itoa(cmp.Or(n.Slot, bundle.FirstNICSlot+i)-bundle.FirstNICSlot+1))
+	}
+	return keys
+}
+
+// definedObject returns the attributes that follow from a definition.
+func definedObject(d *v1.Definition) object {
+	o, disks, nics, media := fromAPI(vmFields, d), object{}, object{}, []any{}
+	for i, key := range diskSlots(d) {
+		disks[key] = fromAPI(diskFields, d.Disks[i])
+	}
+	for i, key := range nicSlots(d) {
+		nics[key] = fromAPI(nicFields, d.NICs[i])
+	}
+	for _, c := range d.CDROMs {
+		media = append(media, c.Volume)
+	}
+	o["name"], o["disks"], o["nics"], o["cdroms"] = d.Name, disks, nics, media
+	if d.CloudInit != nil {
+		c := fromAPI(cloudInitFields, d.CloudInit)
+		o["cloud_init"], c["password_id"] = c, passwordID(d.CloudInit.Password)
+	}
+	return o
+}
+
+// passwordID names a password hash by a digest of its salt, so that the state allows no guessing.
+func passwordID(hash string) string {
+	if hash == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(hash[:strings.LastIndex(hash, "$")+1]))
+	return hex.EncodeToString(sum[:4])
+}
