@@ -114,6 +114,8 @@ type NewUpload struct {
 	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes of the file"`
 	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or one of the node's upload-formats by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
+
+	Checksum string `json:"checksum,omitempty" maxLength:"135" doc:"of the file: sha1:, sha256: or sha512: and hexadecimal digits. If it differs, no volume is made"`
 }
 
 // Upload is a disk image on its way to a new volume.

@@ -165,15 +165,18 @@ func (m *importer) importOne(s vmwareSource, taken map[string]vmwareSource) erro
 		if err := vm.shutDown(m.cmd.Context()); err != nil {
 			return err
 		}
+		told := vm.Notes
 		if vm, err = m.load(s); err != nil {
 			return err
 		}
+		vm.Notes = slices.DeleteFunc(vm.Notes, func(n string) bool { return slices.Contains(told, n) })
 		if vm.Running {
 			return errors.New("it was started again")
 		}
 		if p, err = m.judge(vm, taken); err != nil {
 			return err
 		}
+		m.tell(s.String(), vm.Notes)
 	}
 	if err := m.transfer(vm, p); err != nil {
 		return errors.Join(err, errors.New("run the command again to resume: the node keeps finished volumes, and a partial one for an hour"))
@@ -223,8 +226,8 @@ func (m *importer) judge(vm *vmwareVM, taken map[string]vmwareSource) (*importPl
 // transfer makes the volumes, and defines the VM if the source has not changed meanwhile.
 func (m *importer) transfer(vm *vmwareVM, p *importPlan) error {
 	for _, v := range p.Volumes {
-		version, ok := vm.versions[v.Name]
-		if !ok { // the OVF environment is small, and its checksum would tell of its passwords
+		version := vm.versions[v.Name]
+		if v.Content != nil { // the OVF environment is small, and its checksum would tell of its passwords
 			version = noVersion
 		}
 		if err := m.resume(v, version); err != nil {

@@ -54,7 +54,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 				content, length = file, int64(file.Size())
 			}
 		}
-		if errors.Is(err, imagefile.ErrFormat) || errors.Is(err, imagefile.ErrTruncated) {
+		if errors.Is(err, imagefile.ErrFormat) && !errors.Is(err, imagefile.ErrAppliance) || errors.Is(err, imagefile.ErrTruncated) {
 			return fmt.Errorf("%s: %w; --format raw takes the file as it is", args[0], err)
 		}
 		if err != nil {

@@ -32,6 +32,7 @@ type Appliance struct {
 
 	open       Opener
 	decode     Decoder
+	folder     string
 	descriptor string   // its name
 	used       []string // the files that were opened
 	files      []string // those that the References or the archive have
@@ -63,18 +64,34 @@ func Read(name string, open Opener, decode Decoder) (*Appliance, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Appliance{open: open, decode: decode, parts: map[string][]string{}, descriptor: name, opened: map[string]diskimage.File{}, chunked: map[chunkedName]chunkedFile{}}
-	a.checksums = sync.OnceValues(a.readChecksums)
 	magic := make([]byte, 5)
-	if _, err := f.ReadAt(magic, 257); err == nil && string(magic) == "ustar" {
-		if err := a.useArchive(f); err != nil {
-			return nil, err
-		}
+	if _, err := f.ReadAt(magic, 257); err != nil || string(magic) != "ustar" {
+		return (&Appliance{open: open, decode: decode, descriptor: name}).read()
 	}
-	if f, err = a.Open(a.descriptor); err != nil {
+	archive, err := diskimage.ReadArchive(f)
+	if err != nil {
 		return nil, err
 	}
-	e, err := readEnvelope(f, decode)
+	return ReadMembers(archive, decode)
+}
+
+// ReadMembers reads an OVA of which the files are known.
+func ReadMembers(archive diskimage.Archive, decode Decoder) (*Appliance, error) {
+	a := &Appliance{decode: decode}
+	if err := a.useArchive(archive); err != nil {
+		return nil, err
+	}
+	return a.read()
+}
+
+func (a *Appliance) read() (*Appliance, error) {
+	a.opened, a.chunked, a.parts = map[string]diskimage.File{}, map[chunkedName]chunkedFile{}, map[string][]string{}
+	a.checksums = sync.OnceValues(a.readChecksums)
+	f, err := a.Open(a.descriptor)
+	if err != nil {
+		return nil, err
+	}
+	e, err := readEnvelope(f, a.decode)
 	if err == nil {
 		for _, f := range e.Files {
 			a.files = append(a.files, f.Href)
@@ -88,11 +105,7 @@ func Read(name string, open Opener, decode Decoder) (*Appliance, error) {
 }
 
 // useArchive takes all files from an OVA.
-func (a *Appliance) useArchive(f diskimage.File) error {
-	archive, err := diskimage.ReadArchive(f)
-	if err != nil {
-		return err
-	}
+func (a *Appliance) useArchive(archive diskimage.Archive) error {
 	i := slices.IndexFunc(archive, func(m diskimage.Member) bool {
 		return strings.EqualFold(path.Ext(m.Name), ".ovf") && !strings.HasPrefix(path.Base(m.Name), "._") // the metadata that macOS adds
 	})
@@ -108,6 +121,7 @@ func (a *Appliance) useArchive(f diskimage.File) error {
 		}
 	}
 	members := archive.ByName()
+	a.folder = dir
 	a.descriptor, a.open = descriptor, func(name string) (diskimage.File, error) {
 		if f, ok := members[path.Join(dir, name)]; ok {
 			return f, nil
@@ -187,8 +201,12 @@ func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File,
 	return f, nil
 }
 
-// Parts returns the names of the files that make up a disk's File: one, or its chunks.
+// Parts returns the names of the files that make up a disk's File: one, or its chunks. They are
+// relative to the descriptor.
 func (a *Appliance) Parts(d vmimport.Disk) []string { return a.parts[d.Name] }
+
+// Folder is the descriptor's folder in an OVA.
+func (a *Appliance) Folder() string { return a.folder }
 
 func (a *Appliance) partsOf(name string, chunkSize uint64) (all []string) {
 	if chunkSize == 0 {

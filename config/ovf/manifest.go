@@ -29,12 +29,30 @@ var (
 
 // checksum is a line of the manifest.
 type checksum struct {
-	hash func() hash.Hash
-	sum  string
+	algorithm string
+	sum       string
 }
 
 // Verify compares the files that were opened with the manifest, and notes what that does not cover.
 func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64)) error {
+	return a.verify(ctx, progress, func(string) bool { return true })
+}
+
+// VerifyDescriptor is Verify for a caller that has the other files checked by their Checksum.
+func (a *Appliance) VerifyDescriptor() error {
+	return a.verify(context.Background(), func(uint64, uint64) {}, func(name string) bool { return name == a.descriptor })
+}
+
+// Checksum returns what the manifest says of a file, as in sha256:HEX, or "".
+func (a *Appliance) Checksum(name string) string {
+	sums, _ := a.checksums() // Verify reports the error
+	if sum, ok := sums[name]; ok {
+		return strings.ToLower(sum.algorithm + ":" + sum.sum)
+	}
+	return ""
+}
+
+func (a *Appliance) verify(ctx context.Context, progress func(done, total uint64), reads func(name string) bool) error {
 	sums, err := a.checksums()
 	if errors.Is(err, fs.ErrNotExist) {
 		a.note("there is no manifest, so no checksum was checked")
@@ -56,7 +74,10 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 			m.total -= a.opened[name].Size()
 			continue
 		}
-		h := sum.hash()
+		if !reads(name) {
+			continue
+		}
+		h := algorithms[sum.algorithm]()
 		if _, err := io.CopyBuffer(io.MultiWriter(h, &m), a.opened[name].Reader(), buf); err != nil {
 			return err
 		}
@@ -69,7 +90,7 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 		}
 	}
 	if edited {
-		return fmt.Errorf("%.80q: %w, and no other does; if you have edited the descriptor, correct or remove its line in %.80q", a.descriptor, ErrChecksum, a.manifest())
+		return fmt.Errorf("%.80q: %w; if you have edited the descriptor, correct or remove its line in %.80q", a.descriptor, ErrChecksum, a.manifest())
 	}
 	return nil
 }
@@ -118,8 +139,8 @@ func readManifest(f diskimage.File, decode Decoder) (map[string]checksum, error)
 		if m == nil || algorithms[strings.ToUpper(m[1])] == nil {
 			return nil, fmt.Errorf("found %.80q, expected SHA1, SHA256 or SHA512(FILE)= CHECKSUM", line)
 		}
-		if name := path.Clean(m[2]); all[name].hash == nil {
-			all[name] = checksum{algorithms[strings.ToUpper(m[1])], m[3]}
+		if name := path.Clean(m[2]); all[name].sum == "" {
+			all[name] = checksum{strings.ToUpper(m[1]), m[3]}
 		}
 	}
 	return all, nil

@@ -50,6 +50,7 @@ type Options struct {
 type Volume struct {
 	Volume string // POOL/NAME
 	Disk
+	Content []byte // of File, if the plan has made that
 }
 
 // Plan is what an import makes.
@@ -149,7 +150,7 @@ func (vm *definition) checkCounts() error {
 
 func (p *Plan) addVolumes(prefix string, disks []Disk) (all []definedDisk) {
 	for i, d := range disks {
-		v := Volume{fmt.Sprint(prefix, i), d}
+		v := Volume{Volume: fmt.Sprint(prefix, i), Disk: d}
 		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{v.Volume, d.Bus})
 	}
 	return all
@@ -161,7 +162,8 @@ func (p *Plan) addEnvironment(volume string, all []Property, given map[string]st
 	if err != nil {
 		return err
 	}
-	p.Volumes = append(p.Volumes, Volume{volume, Disk{Name: EnvironmentFile, File: diskimage.FileOf(environmentCD(p.Name, values))}})
+	cd := environmentCD(p.Name, values)
+	p.Volumes = append(p.Volumes, Volume{volume, Disk{Name: EnvironmentFile, File: diskimage.FileOf(cd)}, cd})
 	if slices.ContainsFunc(values, func(v Property) bool { return v.Password && v.Value != "" }) {
 		p.note("the CD %s has passwords in plain text; eject and delete it once the guest no longer needs it", volume)
 	}

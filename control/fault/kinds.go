@@ -114,6 +114,7 @@ var kinds = []struct {
 	{pool.ErrReserve, NoSpace, "delete volumes, or take a larger pool; the space of this copy is free again"},
 	{block.ErrNoSpace, NoSpace, "delete volumes, or take a larger pool"},
 	{block.ErrRange, Invalid, ""},
+	{imagefile.ErrAppliance, Invalid, ""},
 	{imagefile.ErrFormat, Invalid, "do that, or take the file as it is with ringoctl's --format raw"},
 	{imagefile.ErrTruncated, Invalid, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
 	{imagefile.ErrSector, Invalid, "do that, or take a raw file as it is with ringoctl's --format raw"},

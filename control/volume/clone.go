@@ -117,7 +117,7 @@ func (m *Manager) checkCopy(from, to string) (v1.Volume, error) {
 	if err != nil {
 		return v, err
 	}
-	return v, m.vacant(to)
+	return v, m.Vacant(to)
 }
 
 // startCopy runs a copy as a task. It reports the bytes of each step to progress.

@@ -26,7 +26,9 @@ func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.Ne
 	if err != nil {
 		return err
 	}
-	from = t.Track(ctx)(from)
+	if from, err = withChecksum(t.Track(ctx)(from), file); err != nil {
+		return err
+	}
 	if file.Format == v1.FormatRaw {
 		u.setFormat(v1.FormatRaw)
 		return p.Import(name, wholeSectors(p, file.Size), pool.Foreign{Reader: from})

@@ -20,7 +20,7 @@ func (m *Manager) Import(i v1.Import) error {
 
 // StartImport is Import as a task.
 func (m *Manager) StartImport(user string, i v1.Import) (*task.Task, error) {
-	if err := m.vacant(i.Volume); err != nil {
+	if err := m.Vacant(i.Volume); err != nil {
 		return nil, err
 	}
 	image, err := m.openImage(i)

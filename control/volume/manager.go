@@ -168,8 +168,8 @@ func (m *Manager) generation(full string) uint64 {
 	return m.generations[full]
 }
 
-// vacant fails if the name of a new volume is taken, or its pool is unusable.
-func (m *Manager) vacant(full string) error {
+// Vacant fails if the name of a new volume is taken, or its pool is unusable.
+func (m *Manager) Vacant(full string) error {
 	p, name, err := m.node.Pools.Volume(full)
 	if err != nil {
 		return err

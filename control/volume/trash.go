@@ -29,7 +29,7 @@ func (m *Manager) Restore(entry, full string) error {
 		return err
 	}
 	return m.change(full, nil, func(to storage.Store, name string) error {
-		if err := m.vacant(full); err != nil {
+		if err := m.Vacant(full); err != nil {
 			return err
 		}
 		if to != from {

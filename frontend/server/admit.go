@@ -76,8 +76,11 @@ func (s *Server) laneRole(q *http.Request) string {
 
 // bodyLimit returns the most bytes of a body that is no file.
 func bodyLimit(q *http.Request) int64 {
-	if proxy.LocalPath(q.URL.Path) == restorePath {
+	switch proxy.LocalPath(q.URL.Path) {
+	case restorePath:
 		return limits.RestoreRequestBytes
+	case appliancePath:
+		return limits.ApplianceRequestBytes
 	}
 	return limits.RequestBytes
 }

@@ -73,6 +73,8 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += byteCost*len(config) + storedCost*parsedValues(config, yamltext.ConfigValues)
 	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
 		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
+	case id == applianceOperation:
+		bytes += applianceCost(body)
 	case id == "list-log" || id == "get-report":
 		bytes += listCost + logCost
 	case id == "list-audit":

@@ -79,6 +79,7 @@ var notInTheClient = map[string]string{
 	"list-luns":                "get-pool has them",
 	"list-uploads":             "ringoctl asks for it by client.Get, without a method",
 	"adopt-node":               "ringoctl gives the machine its keys itself",
+	"plan-appliance":           "ringoctl reads the descriptor itself",
 	"download-backup":          "ringoctl writes and reads a backup folder itself",
 	"restore-backup":           "as download-backup",
 	"send-backup-files":        "as download-backup",

@@ -14,6 +14,8 @@ const (
 	LoginBytes = 1 * KiB
 	// Bytes of a request to restore a backup, whose manifest has the VM's UEFI variables.
 	RestoreRequestBytes = 1 * MiB
+	// Bytes of a request to plan the import of an appliance, with its descriptor in base64.
+	ApplianceRequestBytes = 1 * MiB
 	// Bytes of the users and keys that nodes exchange, or that an adoption brings.
 	DirectoryBytes = 4 * MiB
 	// JSON values in them.

@@ -24,7 +24,18 @@ type format struct {
 	image diskimage.Format
 }
 
-func (f *format) refusal() error { return fmt.Errorf("%w: it is %s; %s", ErrFormat, f.name, f.remedy) }
+// ErrAppliance is the ErrFormat of an OVA, which is of no use as a raw disk either.
+var ErrAppliance = fmt.Errorf("%w", ErrFormat)
+
+const ova = "an OVA archive"
+
+func (f *format) refusal() error {
+	kind := ErrFormat
+	if f.name == ova {
+		kind = ErrAppliance
+	}
+	return fmt.Errorf("%w: it is %s; %s", kind, f.name, f.remedy)
+}
 
 func convert(driver string) string {
 	return "convert it with: qemu-img convert -f " + driver + " -O qcow2 FILE disk.qcow2"
@@ -58,7 +69,7 @@ var formats = []format{
 	{name: "a qcow image of version 1", remedy: convert("qcow"), match: at(0, "QFI\xfb\x00\x00\x00\x01")},
 	{name: "a Parallels image", remedy: convert("parallels"), match: at(0, "WithoutFreeSpace", "WithouFreSpacExt")},
 	{name: "a backup of Proxmox VE", remedy: "unpack its disks with: vma extract FILE FOLDER", match: at(0, "VMA\x00\x00\x00\x00\x01")},
-	{name: "an OVA archive", remedy: "make a VM of it with: ringoctl vm import FILE, or unpack it with: tar -xf FILE, and convert its disk with: qemu-img convert -O qcow2 DISK.vmdk disk.qcow2", match: isOVA},
+	{name: ova, remedy: `make a VM of it with "Import an OVA" on the page, or with: ringoctl vm import FILE; for its disks alone, unpack it with: tar -xf FILE`, match: isOVA},
 	{name: "a tar archive", remedy: "unpack it with: tar -xf FILE", match: isTar},
 	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},
 	{name: "a 7z archive", remedy: "unpack it with: 7z x FILE", match: at(0, "7z\xbc\xaf\x27\x1c")},

@@ -143,7 +143,7 @@ func TestArchivesAndPages(t *testing.T) {
 			return a, a.WriteHeader(&tar.Header{Name: member, Format: f})
 		})
 	}
-	requireRefused(t, archive("web.ovf", tar.FormatUSTAR), "OVA", "tar -xf", "qemu-img convert")
+	requireRefused(t, archive("web.ovf", tar.FormatUSTAR), "OVA", "tar -xf", "Import an OVA")
 	requireRefused(t, archive("disk.raw", tar.FormatGNU), "tar archive")
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)

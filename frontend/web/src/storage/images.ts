@@ -19,6 +19,8 @@ export async function imageOf(chosen: ArrayLike<File>): Promise<Blob> {
 	const files = Array.from(chosen)
 	const empty = files.find(f => !f.size)
 	if (empty) throw new Error(`The file ${empty.name} is empty.`)
+	const appliance = files.find(f => /\.ova$/i.test(f.name))
+	if (appliance) throw new Error(`${appliance.name} is a whole VM, not a disk image. Choose Import an OVA in the list of VMs.`)
 	if (files.length === 1 && files[0]) return files[0]
 	const descriptors: {file: File, text: string}[] = []
 	for (const file of files) {

@@ -7,6 +7,7 @@ import {useEvents, useLoad, useWindow} from "../ui/hooks"
 import {Admin, Head, Search, Status, Tags, type Content} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
+import {importOVA} from "./import"
 import {allVMs, byName, matches, show, VMLink, type Listed as Inventoried} from "./inventory"
 import {Power} from "./power"
 
@@ -75,6 +76,7 @@ export function VMList() {
 			{selected.length > 0 && <Bulk vms={selected}/>}
 			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
 			<Admin run={restore}>Restore a backup</Admin>
+			<Admin run={importOVA}>Import an OVA</Admin>
 		</Head>
 		<div class="vms" onScroll={onScroll}><div style={padding}><table>
 			<thead><tr>
