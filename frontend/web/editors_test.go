@@ -55,6 +55,8 @@ func TestLifeOfAVM(t *testing.T) {
 	chooseImage(p, image)
 	p.Fill("VLAN", "7")
 	p.Fill("MAC address", "02:00:00:00:07:01")
+	p.Fill("User", "bea")
+	p.Fill("Password", "open sesame")
 	p.Fill("SSH public keys", key)
 	p.Fill("IP address", "192.168.1.300/24")
 	refused(p, "IP address: ")
@@ -63,6 +65,8 @@ func TestLifeOfAVM(t *testing.T) {
 	submit(p)
 	p.Wait(`document.querySelector("main .state.running")`)
 	d := vm("shop")
+	require.Equal(t, "bea", d.CloudInit.User)
+	require.Regexp(t, `^\$6\$`, d.CloudInit.Password)
 	require.Equal(t, []any{7, "02:00:00:00:07:01", []string{key}, []string{"192.168.1.7/24"}}, []any{d.NICs[0].VLAN, d.NICs[0].MAC, d.CloudInit.SSHKeys, d.CloudInit.Address})
 
 	p.Click("Hardware")
@@ -245,7 +249,12 @@ func TestOtherEditors(t *testing.T) {
 	edit("Hardware", "Add a disk", func() { p.Fill("Size", "0.001"); p.Choose("Bus", "SATA") })
 	edit("Hardware", "Edit disk 0", func() { p.Fill("IOPS limit", "500") })
 	edit("Hardware", "Add a CD drive", func() {})
-	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Host name", "inner") })
+	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Password", "open sesame") })
+	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Host name", "inner"); p.Fill("User", "bea") })
+	box, err := s.As("ann").VMs().Get(t.Context(), "box")
+	require.NoError(t, err)
+	require.Regexp(t, `^\$6\$`, box.Latest().CloudInit.Password)
+	edit("Cloud-init", "Edit cloud-init", func() { p.Click("Remove the password") })
 	edit("Options", "Edit options", func() { p.Click("Start with the node"); p.Click("dialog [type=checkbox]") })
 	edit("Snapshots", "Schedule", func() { p.Fill("Interval", "24h") })
 	text, err := s.As("ann").VMs().Text(t.Context(), "box")
@@ -253,7 +262,7 @@ func TestOtherEditors(t *testing.T) {
 	require.YAMLEq(t, `{name: box, memory: 8M, kernel: talk, machine: ringo-3, tags: [a, "7"], notes: "one\ntwo: 2", autostart: false, agent: true,
 		nics: [{network: lan, mac: "02:00:00:00:07:01", vlan: 4, isolated: true, trunk: "10, 20-29", extra-macs: ["00:00:5e:00:01:07"], disconnected: true}],
 		disks: [{volume: main/box-disk0, bus: sata, iops: 500}], cdroms: [{}],
-		cloud-init: {hostname: inner}, snapshot-every: 24h, snapshot-keep: 7}`, regexp.MustCompile(`(?m)^uuid: .*`).ReplaceAllString(text.Text, ""))
+		cloud-init: {hostname: inner, user: bea}, snapshot-every: 24h, snapshot-keep: 7}`, regexp.MustCompile(`(?m)^uuid: .*`).ReplaceAllString(text.Text, ""))
 	require.Empty(t, p.Errors())
 }
 

@@ -31,7 +31,7 @@ const fittingDisk = (r: Resources, pool: string): number => Math.max(1, Math.min
 const initial = (r: Resources) => ({
 	name: "", tags: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
 	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
-	cloudInit: true, "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
+	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
 	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
 })
 type Values = ReturnType<typeof initial>
@@ -84,6 +84,7 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 		{mayCloudInit(v) && <fieldset><legend>Cloud-init</legend>
 			{f.check("cloudInit", "Configure the guest by cloud-init")}
 			{v.cloudInit && <>
+				<div class="pair">{f.text("user", "User", {placeholder: "as in the image", autocomplete: "off"})}{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}</div>
 				{f.area("ssh-keys", "SSH public keys", 2, {placeholder: "ssh-ed25519 AAAA… ann@pc"})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
 				{v.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
 			</>}
@@ -103,7 +104,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware, pool: v.pool, disk: v.disk || (isImage(v) ? 0 : fittingDisk(r, v.pool)), network: v.network, vlan: nic ? +v.vlan : 0,
 		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
 		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
-		...mayCloudInit(v) && v.cloudInit && {"ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
+		...mayCloudInit(v) && v.cloudInit && {user: v.user.trim(), password: v.password, "ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
 		edits: [
 			...autostart, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
 			...v.firmware ? [set("tpm", String(v.tpm))] : [],

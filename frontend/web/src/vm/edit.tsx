@@ -76,12 +76,15 @@ interface Editor<V> {
 	body(form: Form<V>): Content
 	// stored gives the keys for what the form has, if they are not the same.
 	stored?(values: V): Values
+	// password gives a new password for cloud-init in plain text, which the node hashes.
+	password?(values: V): string
 }
 
-export function editKeys<V extends Values>(vm: Schema["VM"], {prefix = "", stored = v => v, ...e}: Editor<V>): Promise<boolean> {
+export function editKeys<V extends Values>(vm: Schema["VM"], {prefix = "", stored = v => v, password: passwordOf, ...e}: Editor<V>): Promise<boolean> {
 	const patch = patcher(vm), before = stored(e.values)
 	return dialog({...e, yes: "Save", submit(values) {
 		const edits = Object.entries(stored(values)).filter(([key, value]) => value !== before[key]).flatMap(([key, value]) => editsOf(prefix, key, value))
-		return edits.length && patch({edits}, edits.map(e => e.key))
+		const password = passwordOf?.(values) || undefined
+		return (edits.length || password) && patch({edits, password}, edits.map(e => e.key))
 	}})
 }

@@ -96,14 +96,18 @@ export function editCloudInit(vm: VM) {
 	return editKeys(vm, {
 		title: `Cloud-init of ${vm.name}`, prefix: "cloud-init.",
 		values: {
-			hostname: c.hostname ?? "", "ssh-keys": c["ssh-keys"]?.join("\n") ?? "", password: c.password ?? "",
+			hostname: c.hostname ?? "", user: c.user ?? "", "ssh-keys": c["ssh-keys"]?.join("\n") ?? "", password: "", noPassword: false as boolean,
 			address: c.address?.join(", ") ?? "", gateway: c.gateway?.join(", ") ?? "", dns: c.dns?.join(", ") ?? "", "user-data": c["user-data"] ?? "",
 		},
 		body: f => <>
-			{f.text("hostname", "Host name", {placeholder: vm.name})}{f.area("ssh-keys", "SSH public keys", 3, {help: "One on each line."})}
-			{f.text("password", "Password hash", {help: "As openssl passwd -6 prints it."})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
+			{f.text("hostname", "Host name", {placeholder: vm.name})}{f.text("user", "User", {placeholder: "as in the image", autocomplete: "off"})}
+			{!f.values.noPassword && f.text("password", "Password", {type: "password", autocomplete: "new-password", placeholder: c.password ? "unchanged" : "none", help: "Only its hash is stored."})}
+			{c.password && f.check("noPassword", "Remove the password")}
+			{f.area("ssh-keys", "SSH public keys", 3, {help: "One on each line."})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
 			{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.area("user-data", "User data", 3, {placeholder: "#cloud-config"})}
 		</>,
+		stored: ({noPassword, ...v}) => ({...v, password: noPassword ? "" : c.password ?? ""}),
+		password: v => v.noPassword ? "" : v.password,
 	})
 }
 
