@@ -40,8 +40,8 @@ func (r rawImage) Finish() error { return r.file.Truncate(int64(r.size)) }
 
 // writeImages makes a folder with the disks and the definition of a VM. After a failure there is none.
 func writeImages(cmd *cobra.Command, l transfer.Location, b *backup.Backup, dir, format string) (err error) {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("--into: %w", err)
+	if err := makeInto(dir); err != nil {
+		return err
 	}
 	var names []string
 	defer func() {
@@ -117,4 +117,18 @@ func copyImage(cmd *cobra.Command, to imageWriter, from transfer.DiskReader, d *
 		}
 	}
 	return to.Finish()
+}
+
+// makeInto makes the folder of --into, unless that is there and empty.
+func makeInto(dir string) error {
+	switch files, err := os.ReadDir(dir); {
+	case err == nil && len(files) > 0:
+		return fmt.Errorf("--into: %s is not empty", dir)
+	case err == nil:
+		return nil
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return fmt.Errorf("--into: %w", err)
+	}
+	return nil
 }

@@ -15,8 +15,8 @@ import (
 
 // writeSettings makes a folder with the files of a backup of settings, and prints the commands that apply them.
 func writeSettings(out io.Writer, s *backup.Settings, dir string) error {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("--into: %w", err)
+	if err := makeInto(dir); err != nil {
+		return err
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {

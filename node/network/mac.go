@@ -82,6 +82,11 @@ func inheritedMACs(last, next *bundle.VM, taken map[string]bool) []string {
 	if last == nil {
 		return macs
 	}
+	// An address that is made of the VM's name stays although a copy of the VM states it.
+	lost := func(was int) bool {
+		mac := macText(last, was)
+		return last.NICs[was].MAC != "" && taken[mac] || slices.ContainsFunc(next.NICs, func(c bundle.NIC) bool { return c.MAC == mac })
+	}
 	network := func(was, is int) bool { return last.NICs[was].Network == next.NICs[is].Network }
 	vlan := func(was, is int) bool { return network(was, is) && last.NICs[was].VLAN == next.NICs[is].VLAN }
 	for _, same := range []func(was, is int) bool{
@@ -92,7 +97,7 @@ func inheritedMACs(last, next *bundle.VM, taken map[string]bool) []string {
 	} {
 		for is := range macs {
 			for was := 0; was < len(last.NICs) && macs[is] == "" && next.NICs[is].MAC == ""; was++ {
-				if mac := macText(last, was); same(was, is) && !taken[mac] && !slices.Contains(macs, mac) {
+				if mac := macText(last, was); same(was, is) && !lost(was) && !slices.Contains(macs, mac) {
 					macs[is] = mac
 				}
 			}
