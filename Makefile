@@ -197,7 +197,7 @@ install: ## install all that building and testing needs; the other targets insta
 need-%:
 	@scripts/install.sh $*
 
-need-staticcheck need-generator need-tpm: need-go
+need-staticcheck need-generator need-oidc need-tpm: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
 	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware

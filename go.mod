@@ -31,6 +31,15 @@ require (
 )
 
 require (
+	github.com/Azure/go-ntlmssp v0.1.1 // indirect
+	github.com/coreos/go-oidc/v3 v3.22.0
+	github.com/go-asn1-ber/asn1-ber v1.5.8
+	github.com/go-jose/go-jose/v4 v4.1.9 // indirect
+	github.com/go-ldap/ldap/v3 v3.4.15
+	golang.org/x/oauth2 v0.38.0
+)
+
+require (
 	github.com/go-crypt/crypt v0.4.15
 	github.com/go-crypt/x v0.4.17 // indirect
 	github.com/vmware/govmomi v0.56.2

@@ -69,6 +69,7 @@ type Control struct {
 	Definitions *Definitions
 	Replicas    *replica.Manager
 	Alerts      *Alerts
+	Logins      *Logins
 
 	BackupTargets *BackupTargets
 	BackupJobs    *BackupJobs
@@ -116,6 +117,7 @@ func New(c Config) *Control {
 	x.Balancer.history = x.Tables.Table("balanced")
 	x.Replicas = x.newReplicas(e, c.Dial)
 	x.Alerts = newAlerts(e, x, c.Dial)
+	x.Logins = newLogins(e, x, c.Dial)
 	x.addBackups(e, c)
 	return x
 }

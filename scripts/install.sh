@@ -58,6 +58,8 @@
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
+#   slapd        Debian's LDAP server, unpacked into build/cache
+#   oidc         an OpenID provider on ZITADEL's library, into build/bin
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
@@ -150,6 +152,8 @@ packages_of() {
 	ansible) echo ansible-core ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
+	slapd) echo libldap-2.5-0 libltdl7 libsasl2-2 libwrap0 ;;
+	oidc) ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
 	*) return 1 ;;
@@ -537,6 +541,17 @@ step_opensmtpd() {
 	rm -rf build/cache/opensmtpd
 	mv "$tmp/unpacked" build/cache/opensmtpd
 	rm -r "$tmp"
+}
+
+step_slapd() {
+	[ ! -s build/cache/slapd/usr/sbin/slapd ] || return 0
+	is_debian || die "this is not Debian; unpack its package slapd into build/cache/slapd"
+	unpack_debian slapd slapd
+}
+
+# The provider is a module of its own, so that its libraries are none of Ringo's.
+step_oidc() {
+	PATH="$ROOT/build/toolchain/bin:$PATH" go build -C testkit/logintest/provider -o "$ROOT/build/bin/oidc-provider" .
 }
 
 step_ceph() {

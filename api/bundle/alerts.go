@@ -105,7 +105,7 @@ func (f field) receivers(b *Bundle) []Receiver {
 	return unique(f, MaxReceivers, receiverKeys, blank, []string{"name"}, func(r *Receiver) string { return r.Name }, func(e field, r *Receiver, lines map[string]int) {
 		e.checkReceiver(r, lines)
 		f.d.later = append(f.d.later, func() {
-			if r.Secret == DefaultRecoveryKey || slices.ContainsFunc(b.BackupTargets, func(t BackupTarget) bool { return t.Key == r.Secret || t.Secret == r.Secret }) {
+			if b.isBackupSecret(r.Secret) {
 				e.refuse(lines, "it names a secret of the backups, which no receiver may get", "secret")
 			}
 		})

@@ -24,6 +24,7 @@ type Bundle struct {
 	BackupTargets []BackupTarget
 	BackupJobs    []BackupJob
 	Receivers     []Receiver // of alerts
+	Logins        []Login
 
 	// Notes are warnings: values of ringo.yaml that were adjusted, or will probably not work as
 	// meant.

@@ -41,6 +41,8 @@ func TestDocsNameEveryKey(t *testing.T) {
 	all = append(all, listed("backup-targets[].", backupTargetKeys)...)
 	all = append(all, listed("backup-jobs[].", backupJobKeys)...)
 	all = append(all, listed("alerts[].", receiverKeys)...)
+	all = append(all, listed("logins[].", loginKeys)...)
+	all = append(all, listed("logins[].groups[].", loginGroupKeys)...)
 	for _, k := range all {
 		if !nested[k] {
 			require.Contains(t, string(page), "\n| `"+k+"` |", "docs/reference/bundle.md has no row for it")

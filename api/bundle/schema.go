@@ -21,6 +21,7 @@ var topKeys = []key[Bundle]{
 	{"backup-targets", func(f field, b *Bundle) { b.BackupTargets = f.backupTargets() }},
 	{"backup-jobs", func(f field, b *Bundle) { b.BackupJobs = f.backupJobs(b) }},
 	{"alerts", func(f field, b *Bundle) { b.Receivers = f.receivers(b) }},
+	{"logins", func(f field, b *Bundle) { b.Logins = f.logins(b) }},
 }
 
 var nodeKeys = []key[Node]{

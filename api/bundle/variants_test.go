@@ -93,6 +93,14 @@ alerts:
     from: ringo@example.org
     to: [ops@example.org]
 
+logins:
+  - name: sso
+    oidc: https://id.example.org
+    client: ringo
+    groups:
+      - name: ops
+        role: operate
+
 vms:
   - name: web
     machine: ringo-2

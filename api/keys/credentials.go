@@ -21,6 +21,18 @@ type Credentials struct {
 
 // ReadCredentials reads them.
 func ReadCredentials(dir string) (*Credentials, error) {
+	c, err := ReadTrust(dir)
+	if err != nil {
+		return nil, err
+	}
+	if c.Users, err = readPairs(filepath.Join(dir, UserFile)); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// ReadTrust reads them without Users, which a folder for the users of a directory lacks.
+func ReadTrust(dir string) (*Credentials, error) {
 	c := &Credentials{}
 	text, err := limits.ReadFile(filepath.Join(dir, AuthorityFile), limits.KeysFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -35,9 +47,6 @@ func ReadCredentials(dir string) (*Credentials, error) {
 			return nil, fmt.Errorf("%s: %w", filepath.Join(dir, AuthorityFile), err)
 		}
 		c.Authorities, text = append(c.Authorities, authority), rest
-	}
-	if c.Users, err = readPairs(filepath.Join(dir, UserFile)); err != nil {
-		return nil, err
 	}
 	if text, err = limits.ReadFile(filepath.Join(dir, revokedFile), limits.KeysFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

@@ -16,7 +16,7 @@ const RoleExport = "export"
 
 // Login is the body of POST /v1/login.
 type Login struct {
-	User     string `json:"user" maxLength:"63"`
+	User     string `json:"user" maxLength:"192" doc:"DIRECTORY/USER for a user of an LDAP directory"`
 	Password string `json:"password" maxLength:"256"`
 	Code     string `json:"code,omitempty" maxLength:"16" doc:"the one-time code, for a user with TOTP"`
 }
@@ -26,12 +26,13 @@ const CodeHeader = "Ringo-Code-Needed"
 
 // Session describes the authenticated user, and when the session expires.
 type Session struct {
-	User    string     `json:"user"`
-	Role    string     `json:"role" enum:"monitor,view,operate,administer,export"`
-	By      string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
-	Expires *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
-	Tags    Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
-	TOTP    bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
+	User      string     `json:"user"`
+	Role      string     `json:"role" enum:"monitor,view,operate,administer,export"`
+	By        string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
+	Expires   *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
+	Tags      Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
+	TOTP      bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
+	Directory string     `json:"directory,omitempty" doc:"the entry of logins that has authenticated the user; none for a local user"`
 }
 
 // NewToken is the body of POST /v1/tokens.

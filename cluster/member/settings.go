@@ -23,6 +23,7 @@ func (m *Member) Settings() (text string, err error) {
 var laterKeys = []struct{ what, key, feature string }{
 	{"a SAN with ", "wwpns", state.FeatureWWPNs}, {"a SAN with ", "sessions", state.FeatureSANSessions},
 	{"", "backup-targets", state.FeatureBackupJobs}, {"", "backup-jobs", state.FeatureBackupJobs}, {"", "alerts", state.FeatureBackupJobs},
+	{"", "logins", state.FeatureLogins},
 }
 
 // SetSettings replaces that text, if it is still last.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/ctl/workstation"
 )
 
 // Exit codes of the commands that talk to a node, beside those of all others.
@@ -55,7 +57,7 @@ func remoteCommands() *cobra.Command {
 	)
 	root.AddCommand(r.settingsCommands()...)
 	root.AddCommand(r.inventoryCommand())
-	root.AddCommand(r.alertCommands())
+	root.AddCommand(r.alertCommands(), r.directoryCommands(), r.loginCommand(), r.logoutCommand())
 	root.AddCommand(r.backupCommands(), r.secretCommands(), r.replicaCommands())
 	r.addCompletions(root)
 	// main's own commands are listed here for shell completion.
@@ -213,6 +215,11 @@ func (r *remote) clientConfig() (none client.Config, err error) {
 		return none, err
 	}
 	c, err := client.Keys(dir)
+	if errors.Is(err, fs.ErrNotExist) { // the user has no certificate, and logs in
+		if c.Rotated, err = keys.ReadTrust(dir); err == nil {
+			c.Authority = c.Rotated.Authorities[0]
+		}
+	}
 	if errors.Is(err, keys.ErrNone) {
 		return none, fmt.Errorf("%w; then make the node's bundle anew, so that it has its own", err)
 	}
@@ -220,7 +227,10 @@ func (r *remote) clientConfig() (none client.Config, err error) {
 		return none, err
 	}
 	c.Address, c.Node, c.Token, c.Via = address, name, os.Getenv("RINGO_TOKEN"), r.via
-	return c, nil
+	if c.Token == "" {
+		c.Token, err = workstation.Session(dir, name)
+	}
+	return c, err
 }
 
 // on makes the function of a command that talks to a node.

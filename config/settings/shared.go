@@ -20,10 +20,11 @@ var sharedLists = map[string][]string{
 	"backup-targets": {},
 	"backup-jobs":    {},
 	"alerts":         {},
+	"logins":         {},
 }
 
 // sharedOrder has the names of those lists.
-var sharedOrder = []string{"networks", "pools", "san", "backup-targets", "backup-jobs", "alerts"}
+var sharedOrder = []string{"networks", "pools", "san", "backup-targets", "backup-jobs", "alerts", "logins"}
 
 const (
 	// perNode is the key of a shared definition that has such keys by the names of nodes.

@@ -151,7 +151,7 @@ func TestEveryOperationHasItsRole(t *testing.T) {
 	paths := s.description().Paths
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
 		for method, op := range paths[path] {
-			if op.OperationID == "login" {
+			if op.OperationID == "login" || strings.HasPrefix(path, "/v1/login/") {
 				continue
 			}
 			count++

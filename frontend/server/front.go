@@ -60,6 +60,8 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 		s.description(a)
 	case path == "/v1/login":
 		s.login(a, r)
+	case strings.HasPrefix(path, "/v1/login/"):
+		s.beforeLogin(a, r)
 	case path == directoryPath:
 		s.exchange(a, r)
 	case path == tablesPath:

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/frontend/server/auth"
 	"ringo/internal/limits"
@@ -36,6 +37,10 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusBadRequest, "this is no login", `send {"user": "...", "password": "..."}`)
 		return
 	}
+	if keys.IsExternal(l.User) {
+		s.ldapLogin(w, r, &l)
+		return
+	}
 	u, err := s.auth.Login(&l, r.RemoteAddr)
 	e := s.entryOf(r, nil)
 	if u != nil { // any other name may be a password that was typed into the wrong field
@@ -53,12 +58,16 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusUnauthorized, err.Error(), `send it as "code"`)
 		return
 	case throttled:
-		w.Header().Set("Retry-After", strconv.Itoa(int(time.Duration(wait)/time.Second)+1))
-		refuse(w, r, http.StatusTooManyRequests, err.Error(), waitAdvice(wait))
+		refuseThrottled(w, r, wait)
 	default:
 		refuse(w, r, http.StatusUnauthorized, err.Error(), "")
 	}
 	s.audit.refused(e, "login", e.Object, err)
+}
+
+func refuseThrottled(w http.ResponseWriter, r *http.Request, wait auth.Throttled) {
+	w.Header().Set("Retry-After", strconv.Itoa(int(time.Duration(wait)/time.Second)+1))
+	refuse(w, r, http.StatusTooManyRequests, wait.Error(), waitAdvice(wait))
 }
 
 func waitAdvice(wait auth.Throttled) string {

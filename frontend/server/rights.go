@@ -98,10 +98,15 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 			defer w.Close()
 			vms = w.C
 		}
+		var beat <-chan time.Time
+		if who.External() { // nothing announces the end of that access
+			beat = time.Tick(beatTime)
+		}
 		for !s.auth.Revoked(who) && (!limited || who.Sees(s.control.VMs.Tags(vm))) {
 			select {
 			case <-users.C:
 			case <-vms:
+			case <-beat:
 			case <-ctx.Done():
 				return
 			}

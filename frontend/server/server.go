@@ -127,6 +127,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	wait := s.control.Start(ctx)
 	defer wait()
+	var watching sync.WaitGroup
+	watching.Go(func() { s.auth.WatchExternal(ctx, s.noteEnded) })
+	defer watching.Wait()
 	defer cancel()
 	h := &http.Server{
 		Handler:           http.HandlerFunc(s.front),

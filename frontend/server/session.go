@@ -27,12 +27,7 @@ func (s *Server) accessRoutes(r *routes) {
 
 	add(r, v1.RoleMonitor, personal(operation(http.MethodGet, "/v1/session", "get-session", "Show the current user")),
 		func(ctx context.Context, _ *nothing) (*body[v1.Session], error) {
-			who := auth.From(ctx)
-			b := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP}
-			if !who.Expires.IsZero() {
-				b.Expires = &who.Expires
-			}
-			return &body[v1.Session]{b}, nil
+			return bodyOf(auth.From(ctx).Describe(), nil)
 		})
 	logout := personal(operation(http.MethodPost, "/v1/logout", "logout", "End the session"))
 	logout.Responses = map[string]*huma.Response{"204": {Description: "ended"}}
@@ -82,7 +77,7 @@ func (s *Server) updateConfirmed(ctx context.Context, who *auth.Identity, f func
 
 // confirm has a user prove again who is at the keyboard. A refusal is not 401: the session is good.
 func (s *Server) confirm(who *auth.Identity, password, secret, code string) error {
-	if err := notByToken(who); err != nil {
+	if err := cmp.Or(onlyLocal(who), notByToken(who)); err != nil {
 		return err
 	}
 	err := s.auth.Confirm(who, password, secret, code)

@@ -50,7 +50,7 @@ func TestTagLimitsEveryRoute(t *testing.T) {
 			for _, prefix := range []string{"/v1/", "/v1/nodes/a/", "/v1/nodes/c/"} {
 				for _, path := range slices.Sorted(maps.Keys(paths)) {
 					for method, op := range paths[path] {
-						if slices.Contains([]string{"login", "logout", "watch-events", "stop-vm", "shutdown-vm", "start-vm", "nmi-vm"}, op.OperationID) {
+						if slices.Contains([]string{"login", "logout", "watch-events", "stop-vm", "shutdown-vm", "start-vm", "nmi-vm"}, op.OperationID) || strings.HasPrefix(path, "/v1/login/") {
 							continue
 						}
 						vms := []string{"own-local", "own-on", "own-off", "demo", "demo-on", "demo-off", "own-on%2F..%2Fdemo"}

@@ -63,7 +63,7 @@ func (s *Server) tokenRoutes(r *routes) {
 	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/tokens", "create-token", "Create a token for a program")),
 		func(ctx context.Context, in *struct{ Body v1.NewToken }) (*body[v1.Token], error) {
 			who := auth.From(ctx)
-			if err := notByToken(who); err != nil {
+			if err := cmp.Or(onlyLocal(who), notByToken(who)); err != nil {
 				return nil, err
 			}
 			if in.Body.Role = cmp.Or(in.Body.Role, who.Role); !keys.Allows(who.Role, in.Body.Role) {

@@ -192,7 +192,7 @@ func TestRoleThatIsLimitedByATag(t *testing.T) {
 		paths := a.description().Paths
 		for _, path := range slices.Sorted(maps.Keys(paths)) {
 			for method, op := range paths[path] {
-				if slices.Contains([]string{"login", "logout", "watch-events"}, op.OperationID) {
+				if slices.Contains([]string{"login", "logout", "watch-events"}, op.OperationID) || strings.HasPrefix(path, "/v1/login/") {
 					continue
 				}
 				target := strings.NewReplacer("{name}", "demo", "{pool}", "main", "{volume}", "data", "{id}", "x").Replace(path)

@@ -108,6 +108,15 @@ func TestUsers(t *testing.T) {
 	p.Key("Enter")
 	p.See("tom (Operator)")
 
+	enter("ann", s.Passwords["ann"])
+	p.Click("Users")
+	p.Click("New user")
+	p.Fill("Name", "eve@example.org")
+	p.Fill("First password", "chosen for eve")
+	submit(p)
+	enter("eve@example.org", "chosen for eve")
+	p.See("eve@example.org (Viewer)")
+
 	var added v1.AccessChange
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/users", "", v1.NewUser{Name: "mon", Role: v1.RoleMonitor}, &added))
 	enter("mon", added.Password)

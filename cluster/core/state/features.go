@@ -75,6 +75,10 @@ const FeaturePlacement = "placement"
 // FeatureCloudInitUser is known to members that take cloud-init.user in a definition.
 const FeatureCloudInitUser = "cloud-init-user"
 
+// FeatureLogins is known to members that take logins in Policy.Settings, and the requests that other members
+// forward for the users of those directories.
+const FeatureLogins = "logins"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
@@ -82,7 +86,7 @@ func Features() []string {
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
-		FeatureAlerts, FeaturePlacement,
+		FeatureAlerts, FeatureLogins, FeaturePlacement,
 	}
 }
 

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/x509"
 	"errors"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"ringo/api/keys"
+	"ringo/api/v1"
 	"ringo/control"
 )
 
@@ -64,13 +66,16 @@ type Authenticator struct {
 	accounts  throttle[string] // of those who know the password, or have a session
 	steps     map[string]int64 // the time step of each user's last one-time code
 
+	external throttle[netip.Addr] // logins at directories
+	flowKey  string               // see flow
+
 	mu       sync.Mutex // guards sessions
 	sessions map[string]*session
 }
 
 // New makes an authenticator without sessions.
 func New(present func() *keys.Node) *Authenticator {
-	return &Authenticator{keys: present, steps: map[string]int64{}, sessions: map[string]*session{}}
+	return &Authenticator{keys: present, flowKey: rand.Text(), steps: map[string]int64{}, sessions: map[string]*session{}}
 }
 
 // ErrUnknownUser says that the node's keys do not have the user.
@@ -134,6 +139,15 @@ func (a *Authenticator) byCertificate(chain []*x509.Certificate) (*Identity, err
 }
 
 func (a *Authenticator) byToken(text string) (*Identity, error) {
+	if id, ok := strings.CutPrefix(text, v1.SessionTokenPrefix); ok {
+		if who := a.use(id, time.Now()); who != nil {
+			return who, nil
+		}
+		return nil, errSessionEnded
+	}
+	if strings.HasPrefix(text, keys.AssertionPrefix) {
+		return a.byAssertion(text)
+	}
 	k := a.keys()
 	u, role, end, err := k.CheckToken(text, time.Now())
 	if u == nil {
@@ -155,6 +169,9 @@ func (a *Authenticator) byToken(text string) (*Identity, error) {
 // Revoked reports whether the user was removed or got other rights since the request came, or its
 // credentials were withdrawn.
 func (a *Authenticator) Revoked(who *Identity) bool {
+	if who.External() {
+		return a.externalRevoked(who)
+	}
 	k, was := a.keys(), who.account
 	u := k.User(who.Name)
 	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) {

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/control/login"
 	"ringo/internal/limits"
 )
 
@@ -25,7 +26,8 @@ const CookieName = "__Host-ringo"
 
 // session is a browser that has logged in.
 type session struct {
-	user        *keys.User // at the login
+	user        *keys.User   // at the login
+	grant       *login.Grant // of a directory user
 	begun, used time.Time
 }
 
@@ -39,25 +41,55 @@ func (s *session) end() time.Time {
 
 // BeginSession starts a session, and sets its cookie.
 func (a *Authenticator) BeginSession(w http.ResponseWriter, u *keys.User) v1.Session {
+	return a.beginSession(w, u, nil)
+}
+
+// BeginExternalSession is BeginSession for a directory user.
+func (a *Authenticator) BeginExternalSession(w http.ResponseWriter, g *login.Grant) (v1.Session, error) {
+	u, err := userOf(g)
+	if err != nil {
+		return v1.Session{}, err
+	}
+	return a.beginSession(w, u, g), nil
+}
+
+func (a *Authenticator) beginSession(w http.ResponseWriter, u *keys.User, g *login.Grant) v1.Session {
 	now := time.Now()
 	http.SetCookie(w, &http.Cookie{
-		Name: CookieName, Value: a.begin(u, now), Path: "/",
+		Name: CookieName, Value: a.begin(u, g, now), Path: "/",
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 	})
-	end := now.Add(sessionLifetime)
-	return v1.Session{User: u.Name, Role: u.Role, By: BySession, Expires: &end, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != ""}
+	who := identify(u, BySession)
+	who.Expires = now.Add(sessionLifetime)
+	return who.Describe()
+}
+
+// Describe is the identity as the API shows it.
+func (who *Identity) Describe() v1.Session {
+	s := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP}
+	if !who.Expires.IsZero() {
+		s.Expires = &who.Expires
+	}
+	if directory, _, ok := keys.SplitExternal(who.Name); ok {
+		s.Directory = directory
+	}
+	return s
 }
 
 // EndSession ends the session of an identity, and clears its cookie.
 func (a *Authenticator) EndSession(w http.ResponseWriter, who *Identity) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.sessions, who.session)
+	a.drop(who.session)
 	http.SetCookie(w, &http.Cookie{Name: CookieName, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 }
 
+func (a *Authenticator) drop(id string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.sessions, id)
+}
+
 // begin adds a session and gives its ID. It evicts one if need be.
-func (a *Authenticator) begin(u *keys.User, now time.Time) string {
+func (a *Authenticator) begin(u *keys.User, g *login.Grant, now time.Time) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.sessions, func(_ string, s *session) bool { return !now.Before(s.end()) })
@@ -65,7 +97,7 @@ func (a *Authenticator) begin(u *keys.User, now time.Time) string {
 		a.evict()
 	}
 	id := rand.Text()
-	a.sessions[id] = &session{user: u, begun: now, used: now}
+	a.sessions[id] = &session{user: u, grant: g, begun: now, used: now}
 	return id
 }
 
@@ -90,7 +122,11 @@ func (a *Authenticator) use(id string, now time.Time) *Identity {
 		return nil
 	}
 	u := a.keys().User(s.user.Name)
-	if u == nil || u.ID != s.user.ID || u.Password != s.user.Password {
+	if s.grant != nil {
+		if u, _ = userOf(s.grant); u == nil {
+			return nil // WatchExternal removes it
+		}
+	} else if u == nil || u.ID != s.user.ID || u.Password != s.user.Password {
 		delete(a.sessions, id)
 		return nil
 	}

@@ -35,6 +35,30 @@ func (t *throttle[K]) failed(from K, now time.Time) { t.failedFor(from, now, try
 func (t *throttle[K]) failedFor(from K, now time.Time, cost time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.charge(from, now, cost)
+}
+
+// take counts a try before its outcome is known, unless the address has to wait.
+func (t *throttle[K]) take(from K, now time.Time) (wait time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if wait = t.until[from].Sub(now.Add((freeTries - 1) * tryTime)); wait <= 0 {
+		t.charge(from, now, tryTime)
+	}
+	return wait
+}
+
+// refund undoes take.
+func (t *throttle[K]) refund(from K) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if until, ok := t.until[from]; ok {
+		t.until[from] = until.Add(-tryTime)
+	}
+}
+
+// charge is failedFor for a caller that holds mu.
+func (t *throttle[K]) charge(from K, now time.Time, cost time.Duration) {
 	if t.until == nil {
 		t.until = map[K]time.Time{}
 	}

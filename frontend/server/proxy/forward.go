@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httputil"
@@ -22,6 +23,8 @@ const (
 	// maxTasks is how many tasks of other nodes are remembered.
 	maxTasks = 1024
 )
+
+var errNoAssertions = errors.New("it refuses users of directories, as earlier versions do")
 
 // Route returns the node that has to answer a request, and the path there; "" for this node. It
 // rewrites the path of a request that names this node.
@@ -93,6 +96,9 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 		ModifyResponse: func(a *http.Response) error {
 			for _, h := range []string{"Set-Cookie", "Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"} {
 				a.Header.Del(h) // the server sets its own
+			}
+			if a.StatusCode == http.StatusUnauthorized && who.External() { // the client would take its session for ended
+				return errNoAssertions
 			}
 			return p.noteTask(to, a)
 		},

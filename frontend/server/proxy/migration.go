@@ -14,7 +14,6 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
-	"ringo/frontend/server/auth"
 	"ringo/internal/cork"
 	"ringo/node/migration"
 )
@@ -42,9 +41,9 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		u := p.cfg.Keys().User(who.Name)
-		if u == nil {
-			return nil, &v1.Error{Status: http.StatusUnauthorized, Found: auth.ErrUnknownUser.Error()}
+		token, err := p.tokenUntil(who, time.Now().Add(migrationLifetime))
+		if err != nil {
+			return nil, &v1.Error{Status: http.StatusUnauthorized, Found: err.Error()}
 		}
 		dial := p.cfg.DialMigration
 		if name != "" {
@@ -58,7 +57,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 		if name == "" {
 			conn = tls.Client(conn, p.tlsConfig(""))
 		}
-		upgraded, err := upgrade(conn, p.cfg.Keys().NewToken(u, who.Role, time.Now().Add(migrationLifetime)))
+		upgraded, err := upgrade(conn, token)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("node %s: %w", to, err), conn.Close())
 		}

@@ -149,13 +149,21 @@ func (p *Proxy) tlsConfig(name string) *tls.Config {
 
 // token authenticates this node's requests as a user.
 func (p *Proxy) token(who control.User) (string, error) {
-	u := p.cfg.Keys().User(who.Name)
-	if u == nil {
-		return "", auth.ErrUnknownUser
-	}
 	end := who.Expires
 	if end.IsZero() {
 		end = time.Now().Add(tokenLifetime)
 	}
-	return p.cfg.Keys().NewToken(u, keys.LimitedRole(who.Role, who.Tags), end), nil
+	return p.tokenUntil(who, end)
+}
+
+func (p *Proxy) tokenUntil(who control.User, end time.Time) (string, error) {
+	k := p.cfg.Keys()
+	if keys.IsExternal(who.Name) {
+		return k.Assert(keys.Assertion{Name: who.Name, Role: who.Role, Tags: who.Tags, Expires: end}), nil
+	}
+	u := k.User(who.Name)
+	if u == nil {
+		return "", auth.ErrUnknownUser
+	}
+	return k.NewToken(u, keys.LimitedRole(who.Role, who.Tags), end), nil
 }

@@ -47,7 +47,7 @@ export const serving = ""
 export const target = {node: sessionStorage.getItem("node") ?? serving, loggedOut() {}}
 
 // Logins and users are those of the serving node.
-const unforwarded = /^\/v1\/(login|logout|session|users|tokens|certificates|audit)/
+const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|audit)/
 
 interface Parts extends Record<string, unknown> {
 	query?: Record<string, unknown>

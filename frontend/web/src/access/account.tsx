@@ -1,10 +1,10 @@
 // The user's own password, one-time codes and tokens.
 import {api} from "../api"
 import {moment, roleName} from "../format"
-import {dialog} from "../ui/dialog"
+import {dialog, inform} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Await, Button, Buttons, Facts, Head, Section} from "../ui/parts"
+import {Await, Button, Buttons, Facts, Head, Hint, Section} from "../ui/parts"
 import {reportChange, Secret} from "./change"
 import {Tokens} from "./tokens"
 
@@ -36,15 +36,21 @@ async function setTOTP(on: boolean): Promise<void> {
 	})
 }
 
+async function showSessionToken(): Promise<void> {
+	const {token} = await api("POST /v1/session/token")
+	await inform("Token for ringoctl", <><Secret text={token}/><Hint>Give it to <code>ringoctl login</code> for this node. It ends with this session.</Hint></>)
+}
+
 export function AccountView() {
 	const session = useLoad(() => api("GET /v1/session"))
 	return <><Head title="My account"/><Await from={session}>{s => <>
-		<Section title={s.user} actions={<Buttons>
+		<Section title={s.user} actions={s.directory ? <Button run={showSessionToken}>Token for ringoctl</Button> : <Buttons>
 			<Button run={() => changePassword().then(session.reload)}>Change password</Button>
 			<Button run={() => setTOTP(!s.totp).then(session.reload)}>{s.totp ? "Turn two-factor off" : "Set up two-factor"}</Button>
 		</Buttons>}><Facts list={[
-			["Role", roleName(s.role)], ["Limited to VMs with the tags", s.tags?.join(", ")], ["Two-factor authentication", s.totp ? "on (TOTP)" : "off"], ["Session ends by", s.expires && moment(s.expires)],
+			["Role", roleName(s.role)], ["Limited to VMs with the tags", s.tags?.join(", ")],
+			s.directory ? ["Directory", s.directory] : ["Two-factor authentication", s.totp ? "on (TOTP)" : "off"], ["Session ends by", s.expires && moment(s.expires)],
 		]}/></Section>
-		<Tokens user={s.user} changes={s}/>
+		{!s.directory && <Tokens user={s.user} changes={s}/>}
 	</>}</Await></>
 }

@@ -1,6 +1,6 @@
 import {api, type Schema} from "../api"
 import {moment, words} from "../format"
-import {may, type Role} from "../state"
+import {may, type Role, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Section, Table, Tags} from "../ui/parts"
@@ -27,7 +27,7 @@ const revoke = ({id, name}: Schema["ListedToken"]) => warn(`Revoke the token ${n
 // Tokens lists those of a user, or all that the node shows. It asks again when changes is another value.
 export function Tokens({user, changes}: {user?: string, changes?: unknown}) {
 	const tokens = useLoad(() => api("GET /v1/tokens"), [changes])
-	return <Section title="API tokens" actions={<Button run={() => create().then(tokens.reload)}>New token</Button>}>
+	return <Section title="API tokens" actions={!state.session?.directory && <Button run={() => create().then(tokens.reload)}>New token</Button>}>
 		<Await from={tokens}>{all => <Table head={["Name", "User", "Role", "Created", "Expires", ""]} none="There are no tokens." rows={all.filter(t => !user || t.user === user).map(t => [
 			t.name ?? t.id, t.user, <>{t.role}<Tags tags={t.tags}/></>, <time>{moment(t.created)}</time>, <time>{moment(t.expires)}</time>,
 			<Button label={`Revoke ${t.name ?? t.id}`} run={() => revoke(t).then(tokens.reload)}>Revoke</Button>,

@@ -6,6 +6,7 @@ import {asName, type Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Buttons, Head, Table, Tags} from "../ui/parts"
 import {reportChange} from "./change"
+import {Directories} from "./directories"
 import {Secrets} from "./secrets"
 import {roleChoices, Tokens} from "./tokens"
 
@@ -25,9 +26,16 @@ const rights = (f: Form<Rights>) => <>
 </>
 
 const add = () => dialog({
-	title: "New user", yes: "Add", values: {name: "", role: "view" as Role, tags: ""},
-	body: f => <>{f.text("name", "Name", {...asName, help: "The password is generated, and shown once."})}{rights(f)}</>,
-	submit: async v => reportChange(await api("POST /v1/users", {body: {name: v.name, role: v.role, tags: tagsOf(v)}}), v.name),
+	title: "New user", yes: "Add", values: {name: "", password: "", role: "view" as Role, tags: ""},
+	body: f => <>
+		{f.text("name", "Name", {...asName, pattern: "[A-Za-z0-9_][A-Za-z0-9._+@\\-]*", title: `${asName.title}, or a mail address`})}
+		{f.text("password", "First password", {
+			type: "password", autocomplete: "new-password", pattern: ".{12,}", maxLength: 256, title: "At least 12 characters",
+			help: "At least 12 characters. Leave it empty to have one generated and shown once.",
+		})}
+		{rights(f)}
+	</>,
+	submit: async v => reportChange(await api("POST /v1/users", {body: {name: v.name, password: v.password || undefined, role: v.role, tags: tagsOf(v)}}), v.name),
 })
 
 const edit = ({name, role, tags, totp}: User) => dialog({
@@ -49,6 +57,6 @@ export function UsersView() {
 			</Buttons>,
 		])}/>}</Await></section>
 		{/* They come with the users, so that no button moves under the pointer. */}
-		{(users.data || users.error) && <><Tokens changes={users.data}/><Secrets/></>}
+		{(users.data || users.error) && <><Tokens changes={users.data}/><Secrets/><Directories/></>}
 	</>
 }

@@ -1,5 +1,6 @@
-import {useLayoutEffect, useRef, useState} from "preact/hooks"
-import {api, Refused} from "../api"
+import {useEffect, useLayoutEffect, useRef, useState} from "preact/hooks"
+import {api, Refused, type Schema, url} from "../api"
+import {sentence} from "../format"
 import {state} from "../state"
 import {Form} from "../ui/form"
 import {Hint} from "../ui/parts"
@@ -8,8 +9,23 @@ interface Props {
 	then(): void // is called after a login
 }
 
+// takeRefusal returns, once, why the node has refused a login by OIDC.
+function takeRefusal(): string {
+	const name = "__Host-ringo-refusal=", text = document.cookie.split("; ").find(c => c.startsWith(name))?.slice(name.length)
+	if (!text) return ""
+	document.cookie = `${name}; Path=/; Secure; Max-Age=0`
+	return sentence(decodeURIComponent(text))
+}
+
 function Login({then}: Props) {
-	const [values, setValues] = useState({user: state.session?.user ?? "", password: "", code: "", needsCode: false, busy: false, error: ""})
+	const [values, setValues] = useState(() => ({
+		directory: state.session ? state.session.directory ?? "" : localStorage.getItem("directory") ?? "",
+		user: state.session?.user.replace(/^[^/]*\//, "") ?? "", password: "", code: "", needsCode: false, busy: false, error: takeRefusal(),
+	}))
+	const [methods, setMethods] = useState<Schema["LoginMethod"][]>([])
+	useEffect(() => void api("GET /v1/login/methods").then(setMethods, () => { /* local users can log in all the same */ }), [])
+	const ldap = methods.filter(m => m.type === "ldap").map(m => m.name)
+	const directory = ldap.includes(values.directory) ? values.directory : ""
 	const f = new Form(values, change => setValues(last => ({...last, ...change})))
 	const form = useRef<HTMLFormElement>(null)
 	useLayoutEffect(() => [...form.current?.querySelectorAll("input") ?? []].find(i => !i.value)?.focus(), [values.needsCode])
@@ -17,7 +33,9 @@ function Login({then}: Props) {
 		e.preventDefault()
 		f.set({busy: true, error: ""})
 		try {
-			await api("POST /v1/login", {body: {user: values.user.trim(), password: values.password, code: values.code.replace(/\s/g, "") || undefined}})
+			const user = (directory && `${directory}/`) + values.user.trim()
+			await api("POST /v1/login", {body: {user, password: values.password, code: values.code.replace(/\s/g, "") || undefined}})
+			localStorage.setItem("directory", directory)
 			then()
 		} catch (e) {
 			f.set(e instanceof Refused && e.headers.has("Ringo-Code-Needed") && !values.needsCode ? {needsCode: true} : {error: (e as Error).message, code: ""})
@@ -26,11 +44,13 @@ function Login({then}: Props) {
 		}
 	}
 	return <form ref={form} onSubmit={submit}>
-		{f.text("user", "User", {required: true, maxLength: 63, autocomplete: "username"})}
+		{f.text("user", "User", {required: true, maxLength: 128, autocomplete: "username"})}
 		{f.text("password", "Password", {type: "password", required: true, maxLength: 256, autocomplete: "current-password"})}
+		{ldap.length > 0 && new Form({...values, directory}, f.set).select("directory", "Account of", [["", "Ringo (local users)"], ...ldap])}
 		{values.needsCode && f.text("code", "One-time code", {required: true, maxLength: 16, autocomplete: "one-time-code", help: "From your authenticator app."})}
 		<p class="wrong" role="alert">{values.error}</p>
 		<button class="main" disabled={values.busy}>Log in</button>
+		{methods.filter(m => m.type === "oidc").map(({name}) => <a key={name} class="button" href={url("GET /v1/login/oidc/{name}", {name})}>Log in with {name}</a>)}
 	</form>
 }
 
@@ -45,6 +65,6 @@ export function LoginDialog(p: Props) {
 	const open = () => { if (dialog.current?.isConnected) dialog.current.showModal() }
 	useLayoutEffect(open, [])
 	return <dialog ref={dialog} class="expired" onClose={open}>
-		<h2>Your session has ended</h2><Hint>Log in to continue. What you have typed is kept.</Hint><Login {...p}/>
+		<h2>Your session has ended</h2><Hint>Log in to continue. What you have typed is kept, unless you log in on another site.</Hint><Login {...p}/>
 	</dialog>
 }

@@ -1,0 +1,176 @@
+package bundle
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Login is a directory whose users may log in. It has one of LDAP and OIDC.
+type Login struct {
+	Name string
+
+	LDAP []string // URLs of servers with the same data
+	Base string   // the DN below which users and groups are
+	User string   // the DN as which the node searches; "": anonymously
+
+	OIDC   string // the issuer's URL
+	Client string
+	Scopes []string // besides openid; none: the defaults
+	// GroupsClaim has the user's groups.
+	GroupsClaim string
+
+	// NameFrom is the attribute or the claim with the user's name; "": the usual ones.
+	NameFrom string
+	Groups   []LoginGroup
+	Secret   string // a name
+	CA       string
+	Proxy    string
+}
+
+// LoginGroup gives a role to the members of a directory's group.
+type LoginGroup struct {
+	Name string // for LDAP its DN
+	Role string
+	Tags []string
+}
+
+const (
+	// MaxLogins is the most entries of logins.
+	MaxLogins = 8
+
+	maxLDAPServers = 4
+	maxLoginGroups = 32
+	maxGroupTags   = 16
+	maxLoginTags   = 48 // of all groups, so that a user's tags fit the header of a forwarded request
+	maxScopes      = 16
+	maxDN          = 1024
+)
+
+var (
+	attributeName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+	// dnPattern is the shape of RFC 4514: TYPE=VALUE, with commas between them.
+	dnPattern = regexp.MustCompile(`^ *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+(, *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+)*$`)
+)
+
+var loginKeys = []key[Login]{
+	{"name", func(f field, l *Login) { l.Name = f.word(63) }},
+	{"ldap", func(f field, l *Login) {
+		for _, e := range f.words(maxLDAPServers) {
+			l.LDAP = append(l.LDAP, e.ldapURL())
+		}
+	}},
+	{"base", func(f field, l *Login) { l.Base = f.directoryName("a DN") }},
+	{"user", func(f field, l *Login) { l.User = f.directoryName("a DN or a user principal name") }},
+	{"oidc", func(f field, l *Login) {
+		const what = "the issuer's URL, which begins with https:// and has no user, password or query"
+		var ok bool
+		l.OIDC, ok = f.scalar(what)
+		if u, err := url.Parse(l.OIDC); ok && (err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(l.OIDC, "?#") || len(l.OIDC) > maxURL) {
+			f.problem(ErrValue, "expected %s", what)
+		}
+	}},
+	{"client", func(f field, l *Login) { l.Client = f.loginText("the ID of an OAuth client") }},
+	{"scopes", func(f field, l *Login) {
+		for _, e := range f.words(maxScopes) {
+			l.Scopes = append(l.Scopes, e.loginText("an OAuth scope"))
+		}
+	}},
+	{"groups-claim", func(f field, l *Login) { l.GroupsClaim = f.loginText("the name of a claim") }},
+	{"name-from", func(f field, l *Login) { l.NameFrom = f.loginText("the name of an attribute or a claim") }},
+	{"groups", func(f field, l *Login) {
+		l.Groups = unique(f, maxLoginGroups, loginGroupKeys, LoginGroup{}, []string{"name", "role"}, func(g *LoginGroup) string { return g.Name }, field.checkLoginGroup)
+	}},
+	{"secret", func(f field, l *Login) { l.Secret = f.secretName() }},
+	{"ca", func(f field, l *Login) { l.CA = f.certificates() }},
+	{"proxy", func(f field, l *Login) { l.Proxy = f.proxy() }},
+}
+
+var loginGroupKeys = []key[LoginGroup]{
+	{"name", func(f field, g *LoginGroup) { g.Name = f.directoryName("the name of a group") }},
+	{"role", func(f field, g *LoginGroup) { g.Role = choice(f, "monitor", "view", "operate", "administer") }},
+	{"tags", func(f field, g *LoginGroup) { g.Tags = f.names(maxGroupTags) }},
+}
+
+func (f field) logins(b *Bundle) []Login {
+	return unique(f, MaxLogins, loginKeys, Login{}, []string{"name"}, func(l *Login) string { return l.Name }, func(e field, l *Login, lines map[string]int) {
+		e.checkLogin(l, lines)
+		f.d.later = append(f.d.later, func() {
+			if b.isBackupSecret(l.Secret) {
+				e.refuse(lines, "it names a secret of the backups, which no directory may get", "secret")
+			}
+		})
+	})
+}
+
+func (f field) checkLogin(l *Login, lines map[string]int) {
+	switch {
+	case len(l.LDAP) > 0:
+		f.refuse(lines, "a login by LDAP does not have it", "oidc", "client", "scopes", "groups-claim")
+		f.checkLDAP(l, lines)
+	case lines["oidc"] != 0:
+		f.refuse(lines, "a login by OIDC does not have it", "ldap", "base", "user")
+		f.require(lines, "OIDC needs it", "client")
+	default:
+		f.problem(ErrMissing, "it needs one of ldap and oidc")
+	}
+	f.require(lines, "nobody has access without a group", "groups")
+	var tags []string
+	for _, g := range l.Groups {
+		tags = append(tags, g.Tags...)
+	}
+	if slices.Sort(tags); len(slices.Compact(tags)) > maxLoginTags {
+		f.badKey(lines, "groups", "they have more than %d different tags", maxLoginTags)
+	}
+}
+
+func (f field) checkLDAP(l *Login, lines map[string]int) {
+	f.require(lines, "LDAP needs it", "base")
+	if lines["user"] != 0 || lines["secret"] != 0 {
+		f.require(lines, "the node's own login needs user and secret", "user", "secret")
+	}
+	if l.Base != "" && !dnPattern.MatchString(l.Base) {
+		f.badKey(lines, "base", "found %s, expected a DN such as dc=example,dc=org", quote(l.Base))
+	}
+	if l.NameFrom != "" && !attributeName.MatchString(l.NameFrom) {
+		f.badKey(lines, "name-from", "found %s, expected an attribute such as uid or mail", quote(l.NameFrom))
+	}
+	for _, g := range l.Groups { // a bare name would also match a group that somebody has made elsewhere in the tree
+		if g.Name != "" && !(dnPattern.MatchString(g.Name) && strings.Contains(g.Name, ",")) {
+			f.badKey(lines, "groups", "found %s, expected a group's whole DN, in quotes, such as \"cn=ops,ou=groups,dc=example,dc=org\"", quote(g.Name))
+		}
+	}
+}
+
+func (f field) checkLoginGroup(g *LoginGroup, lines map[string]int) {
+	if g.Role == "monitor" || g.Role == "administer" {
+		f.refuse(lines, "only the roles view and operate can be limited to some VMs", "tags")
+	} else if lines["tags"] != 0 && len(g.Tags) == 0 {
+		f.badKey(lines, "tags", "expected at least one tag; without the key the role holds for all VMs")
+	}
+}
+
+func (f field) directoryName(what string) string {
+	s := f.text(what)
+	if s == "" || len(s) > maxDN || strings.ContainsFunc(s, unicode.IsControl) {
+		f.problem(ErrValue, "expected %s of 1 to %d bytes", what, maxDN)
+	}
+	return s
+}
+
+// ldapURL quotes nothing, since a URL may have a password.
+func (f field) ldapURL() string {
+	const what = "ldaps://HOST[:PORT], or ldap://HOST[:PORT] for StartTLS"
+	s, ok := f.scalar(what)
+	if u, err := url.Parse(s); ok && (err != nil || u.Scheme != "ldaps" && u.Scheme != "ldap" || u.Hostname() == "" || strings.TrimSuffix(s, "/") != u.Scheme+"://"+u.Host) {
+		f.problem(ErrValue, "expected %s", what)
+	}
+	return s
+}
+
+// isBackupSecret reports whether a secret opens backups, so that no other server may be sent it.
+func (b *Bundle) isBackupSecret(name string) bool {
+	return name == DefaultRecoveryKey || slices.ContainsFunc(b.BackupTargets, func(t BackupTarget) bool { return t.Key == name || t.Secret == name })
+}

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+func (r *remote) directoryCommands() *cobra.Command {
+	return group("directory", "logins by LDAP, Active Directory and OIDC",
+		r.addDirectoryCommand(),
+		listOf(r, (*client.Client).Logins, client.Logins.List, "list the directories",
+			[]any{"NAME", "SERVER", "GROUPS", "PROBLEM"}, func(d *v1.DirectoryStatus) []any {
+				var groups []string
+				for _, g := range d.Definition.Groups {
+					groups = append(groups, strings.TrimSuffix(g.Role+":"+strings.Join(g.Tags, ","), ":")+"="+g.Name)
+				}
+				return []any{d.Name, cmp.Or(d.Definition.OIDC, strings.Join(d.Definition.LDAP, ",")), strings.Join(groups, "; "), d.Problem}
+			}),
+		&cobra.Command{Use: "test NAME [USER]", Short: "reach a directory from this node, and show what a user of LDAP would get", Args: atMost(1, 2), RunE: r.on(r.testDirectory)},
+		&cobra.Command{
+			Use: "remove NAME", Short: "remove a directory, which ends the sessions of its users", Args: exactly(1),
+			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return applied(cmd)(c.Logins().Delete(cmd.Context(), args[0]))
+			}),
+		},
+		&cobra.Command{
+			Use: "export DIR", Short: "write a folder for the --config of ringoctl login; it has no secret", Args: exactly(1),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				if _, err := os.Stat(filepath.Join(args[0], keys.UserFile)); err == nil {
+					return fmt.Errorf("%s has the key of a user; choose another folder", args[0])
+				}
+				return r.exportFolder(cmd, args[0], func(f *keys.Folder) error { return f.WriteAuthority(args[0]) })
+			},
+		})
+}
+
+func (r *remote) testDirectory(cmd *cobra.Command, c *client.Client, args []string) error {
+	found, err := c.Logins().Test(cmd.Context(), args[0], strings.Join(args[1:], ""))
+	if err != nil {
+		return err
+	}
+	return r.show(cmd, found, func(row func(...any)) {
+		if row("directory", args[0]+" answers"); found.User == "" {
+			return
+		}
+		row("user", keys.ExternalName(args[0], found.User))
+		row("groups", strings.Join(found.Groups, "; "))
+		row("role", cmp.Or(found.Role, "none, so no access"))
+		row("tags", strings.Join(found.Tags, ","))
+	})
+}
+
+// parseGroup reads ROLE[:TAG,...]=GROUP.
+func parseGroup(text string) (v1.DirectoryGroup, error) {
+	rights, name, _ := strings.Cut(text, "=")
+	role, tags := keys.SplitRole(rights)
+	if name == "" || !keys.Allows(role, v1.RoleMonitor) {
+		return v1.DirectoryGroup{}, fmt.Errorf("%w: --group: found %q, expected ROLE=GROUP or ROLE:TAG,TAG=GROUP", errUsage, text)
+	}
+	return v1.DirectoryGroup{Name: name, Role: role, Tags: tags}, nil
+}
+
+func (r *remote) addDirectoryCommand() *cobra.Command {
+	var d v1.Directory
+	var ca string
+	var groups []string
+	add := &cobra.Command{
+		Use: "add NAME", Short: "add a directory to all nodes, or replace the one of this name", Args: exactly(1),
+		Example: "  ringoctl directory add corp --ldap ldaps://dc1.example.org --base dc=example,dc=org --login ringo@example.org --secret ldap \\\n" +
+			"      --group administer=cn=admins,ou=groups,dc=example,dc=org\n" +
+			"  ringoctl directory add sso --oidc https://id.example.org --client ringo --secret oidc --group operate:shop=shop-team",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(groups) == 0 {
+				return fmt.Errorf("%w: give at least one --group; nobody has access without", errUsage)
+			}
+			for _, text := range groups {
+				g, err := parseGroup(text)
+				if err != nil {
+					return err
+				}
+				d.Groups = append(d.Groups, g)
+			}
+			if ca != "" {
+				text, err := readInput(cmd, ca, 64<<10)
+				if err != nil {
+					return err
+				}
+				d.CA = string(bundle.ToUTF8(text))
+			}
+			err := applied(cmd)(c.Logins().Set(cmd.Context(), args[0], d))
+			if err == nil && d.OIDC != "" {
+				fmt.Fprintf(cmd.OutOrStdout(), "Register https://NODE%s with the provider, for each name or address by which browsers reach a node.\n", v1.OIDCRedirectPath(args[0]))
+			}
+			return err
+		}),
+	}
+	f := add.Flags()
+	f.StringSliceVar(&d.LDAP, "ldap", nil, "ldaps://HOST[:PORT] of a server, or ldap:// for StartTLS; may be repeated")
+	f.StringVar(&d.Base, "base", "", "the `DN` below which users and groups are")
+	f.StringVar(&d.User, "login", "", "the account with which the nodes search, whose password is in --secret")
+	f.StringVar(&d.OIDC, "oidc", "", "the `URL` of the OIDC issuer")
+	f.StringVar(&d.Client, "client", "", "the `ID` of the OIDC client")
+	f.StringSliceVar(&d.Scopes, "scope", nil, "the scopes besides openid, in the place of the usual ones")
+	f.StringVar(&d.GroupsClaim, "groups-claim", "", "the claim with a user's groups; by default groups")
+	f.StringVar(&d.NameFrom, "name-from", "", "the attribute or claim with a user's name")
+	f.StringArrayVar(&groups, "group", nil, "ROLE=GROUP, or ROLE:TAG,TAG=GROUP for only some VMs; for LDAP, GROUP is a DN; may be repeated")
+	f.StringVar(&d.Secret, "secret", "", "the `NAME` of the secret with the password or the client's secret")
+	f.StringVar(&ca, "ca", "", "the `FILE` with the servers' CA, if that is no public one")
+	f.StringVar(&d.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
+	return add
+}

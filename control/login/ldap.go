@@ -1,0 +1,212 @@
+package login
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-ldap/ldap/v3"
+)
+
+const (
+	// inChain is Active Directory's matching rule that follows nested groups.
+	inChain = "1.2.840.113556.1.4.1941"
+	// maxNesting is how many levels of groups are followed in other directories.
+	maxNesting = 8
+
+	// accountDisabled is a bit of userAccountControl.
+	accountDisabled = 2
+	// lockedForever is the pwdAccountLockedTime of an account that an administrator has locked. Other times come
+	// from wrong passwords, by which a stranger must not end a user's sessions.
+	lockedForever = "000001010000Z"
+	// fileTimeEpoch is the seconds from 1601, since when accountExpires counts 100 ns, to 1970.
+	fileTimeEpoch = 11644473600
+)
+
+// Password logs a user of an LDAP directory in. With ErrNoGroup it also returns the grant, which has ended.
+func (m *Manager) Password(ctx context.Context, login, user, password string) (*Grant, error) {
+	d, err := m.find(login)
+	switch {
+	case err != nil || len(d.LDAP) == 0:
+		return nil, ErrNoLogin
+	case password == "": // servers take that for an anonymous bind, and report success
+		return nil, ErrPassword
+	}
+	var a account
+	began := time.Now()
+	err = d.ask(ctx, d.logins, queueTime, func(ctx context.Context) error {
+		return d.withLDAP(ctx, func(c *ldapConn) (err error) {
+			a, err = c.lookUp(user, &password)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d.grant(a, began, func(ctx context.Context, d directory) (a account, err error) {
+		err = d.withLDAP(ctx, func(c *ldapConn) (err error) {
+			a, err = c.lookUp(user, nil)
+			return err
+		})
+		return a, err
+	})
+}
+
+// lookUp finds a user and the user's groups, and then checks the password if there is one.
+func (c *ldapConn) lookUp(user string, password *string) (account, error) {
+	e, name, err := c.findUser(user)
+	if err != nil {
+		return account{}, err
+	}
+	if err := c.checkEnabled(e); err != nil {
+		return account{}, err
+	}
+	a := account{name: name, id: cmp.Or(
+		string(e.GetEqualFoldRawAttributeValue("objectGUID")), e.GetEqualFoldAttributeValue("entryUUID"), e.GetEqualFoldAttributeValue("nsUniqueId"), e.DN,
+	)}
+	if c.activeDirectory {
+		a.groups, err = c.groupsInChain(e)
+	} else {
+		a.groups, err = c.groupsByMembers(e)
+	}
+	if err == nil && password != nil {
+		err = c.conn.Bind(e.DN, *password)
+		// Directories differ in how they refuse a locked account or an expired password.
+		if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultInappropriateAuthentication, ldap.LDAPResultUnwillingToPerform, ldap.LDAPResultConstraintViolation) {
+			err = ErrPassword
+		}
+	}
+	return a, err
+}
+
+// findUser returns the one entry that has a name, and the directory's own spelling of the name.
+func (c *ldapConn) findUser(user string) (e *ldap.Entry, name string, err error) {
+	if !validName(user) {
+		return nil, "", ErrNoUser
+	}
+	attribute := cmp.Or(c.NameFrom, "uid")
+	filter := equals(attribute, user)
+	if c.activeDirectory {
+		if c.NameFrom == "" {
+			attribute = "sAMAccountName"
+			filter = "(|" + equals(attribute, user) + equals("userPrincipalName", user) + ")"
+		}
+		filter = "(&(objectCategory=person)(objectClass=user)" + filter + ")"
+	}
+	found, err := c.search(c.Base, ldap.ScopeWholeSubtree, filter, attribute, "uid", "objectGUID", "entryUUID", "nsUniqueId",
+		"userAccountControl", "accountExpires", "nsAccountLock", "pwdAccountLockedTime")
+	switch {
+	case err != nil:
+		return nil, "", err
+	case len(found) == 0 || found[0].DN == "":
+		return nil, "", ErrNoUser
+	case len(found) > 1:
+		return nil, "", Denied("the directory has several users of this name")
+	}
+	names := found[0].GetEqualFoldAttributeValues(attribute)
+	if len(names) == 0 {
+		return nil, "", fmt.Errorf("the node's account cannot read the attribute %s", attribute)
+	}
+	// Of several values only the matching one is known to be this user's alone.
+	if i := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, user) }); i >= 0 {
+		names = names[i : i+1]
+	} else if len(names) > 1 {
+		return nil, "", ErrNoUser
+	}
+	return found[0], names[0], nil
+}
+
+func equals(attribute, value string) string {
+	return "(" + attribute + "=" + ldap.EscapeFilter(value) + ")"
+}
+
+// checkEnabled reads the marks of Active Directory, 389 Directory Server and OpenLDAP's password policy. A
+// bind would fail too, but the later checks have no password.
+func (c *ldapConn) checkEnabled(e *ldap.Entry) error {
+	value := e.GetEqualFoldAttributeValue
+	control, err := strconv.ParseInt(value("userAccountControl"), 10, 64)
+	if err != nil && c.activeDirectory {
+		return errors.New("the node's account cannot read the attribute userAccountControl")
+	}
+	expires, _ := strconv.ParseInt(value("accountExpires"), 10, 64) // 0: never
+	if control&accountDisabled != 0 || expires > 0 && expires/1e7-fileTimeEpoch <= time.Now().Unix() ||
+		strings.EqualFold(value("nsAccountLock"), "true") || value("pwdAccountLockedTime") == lockedForever {
+		return ErrDisabled
+	}
+	return nil
+}
+
+// groupsInChain has a domain controller test each group of the definition.
+func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) {
+	for _, g := range c.Groups {
+		found, err := c.search(user.DN, ldap.ScopeBaseObject, equals("memberOf:"+inChain+":", g.Name), noAttributes)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			groups = append(groups, g.Name)
+		}
+	}
+	return groups, nil
+}
+
+// groupsByMembers searches the groups that list a user, then those that list these, and so on.
+func (c *ldapConn) groupsByMembers(user *ldap.Entry) (groups []string, err error) {
+	listing := func(dn string) string { return equals("member", dn) + equals("uniqueMember", dn) }
+	filter, seen := listing(user.DN), map[string]bool{}
+	if uids := user.GetEqualFoldAttributeValues("uid"); len(uids) == 1 {
+		filter += equals("memberUid", uids[0])
+	}
+	for level := 0; level < maxNesting && filter != ""; level++ {
+		found, err := c.search(c.Base, ldap.ScopeWholeSubtree, "(|"+filter+")", noAttributes)
+		if err != nil {
+			return nil, err
+		}
+		var next strings.Builder
+		for _, e := range found {
+			if !seen[e.DN] {
+				seen[e.DN] = true
+				next.WriteString(listing(e.DN))
+				groups = append(groups, c.groupsAt(e.DN)...)
+			}
+		}
+		filter = next.String()
+	}
+	return groups, nil
+}
+
+// groupsAt returns the names that the definition has for a DN.
+func (c *ldapConn) groupsAt(dn string) (names []string) {
+	found, err := ldap.ParseDN(dn)
+	if err != nil {
+		return nil
+	}
+	for _, g := range c.Groups {
+		if defined, err := ldap.ParseDN(g.Name); err == nil && defined.EqualFold(found) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+// checkGroups fails if the node cannot see the base, or a group of the definition.
+func (c *ldapConn) checkGroups() error {
+	if _, err := c.search(c.Base, ldap.ScopeBaseObject, "(objectClass=*)", noAttributes); err != nil {
+		return err
+	}
+	for _, g := range c.Groups {
+		found, err := c.search(g.Name, ldap.ScopeBaseObject, "(objectClass=*)", noAttributes)
+		if ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject) || err == nil && len(found) == 0 {
+			return Denied(fmt.Sprintf("the directory shows no group %q", g.Name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
