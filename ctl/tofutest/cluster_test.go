@@ -114,3 +114,38 @@ func TestHAVM(t *testing.T) {
 	require.Contains(t, w.run("destroy", "-auto-approve"), "3 destroyed")
 	require.False(t, slices.ContainsFunc(heir.Cluster(t).VMs, func(v v1.ClusterVM) bool { return v.Name == "db" }))
 }
+
+// TestTemplateAndProtection: a running VM on a linked clone becomes an HA VM and a local one again, and
+// gains and loses devices.
+func TestTemplateAndProtection(t *testing.T) {
+	w, all := threeNodes(t)
+	c := all[0].As("ann")
+	_, err := c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}})
+	require.NoError(t, err)
+	w.configure(w.text + `
+resource "ringo_volume" "base" {
+  name     = "tank/base"
+  size     = "1M"
+  template = true
+}`)
+	w.edit("POOL", "tank", `size = "1M"`, "clone_of = ringo_volume.base.name\n copies = 1",
+		"# ha", "cdroms = [ringo_volume.base.name, \"\"]\n cloud_init = {}\n # ha", "{ 1 = { network", "{ 3 = { network = \"lan\" }, 1 = { network")
+	w.apply("4 added, 0 changed, 0 destroyed")
+	disk, err := c.Volumes().Get(t.Context(), "tank/disk")
+	require.NoError(t, err)
+	require.Equal(t, []any{"tank/base", 1}, []any{disk.Base, disk.Copies})
+	before := vmOn(t, c, "db").Definition
+	require.Equal(t, []v1.DefinedCDROM{{Volume: "tank/base"}, {}}, before.CDROMs)
+
+	w.refuses("plan", "need the VM to be off", "# ha", "ha = {}")
+	w.edit("# ha", "ha = {}", "cloud_init = {}", "", `[ringo_volume.base.name, ""]`, "[]", ", 1 = { network = ringo_network.dmz.name }", "")
+	w.apply("0 added, 1 changed, 0 destroyed", "-var", "restart=true")
+	v := vmOn(t, awaitRunning(t, all).As("ann"), "db")
+	require.True(t, v.Protected)
+	require.Equal(t, []any{1, before.NICs[1].MAC, 0, true}, []any{len(v.Definition.NICs), v.Definition.NICs[0].MAC, len(v.Definition.CDROMs), v.Definition.CloudInit == nil})
+
+	w.edit("ha = {}", "")
+	w.apply("0 added, 1 changed, 0 destroyed", "-var", "restart=true")
+	require.False(t, vmOn(t, awaitRunning(t, all).As("ann"), "db").Protected)
+	require.Contains(t, w.run("destroy", "-auto-approve"), "4 destroyed")
+}
