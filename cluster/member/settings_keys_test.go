@@ -11,7 +11,7 @@ import (
 )
 
 // A member of an earlier version would refuse these settings and all later ones.
-func TestEarlierVersionGetsNoUnknownKeyOfASAN(t *testing.T) {
+func TestEarlierVersionGetsNoUnknownKey(t *testing.T) {
 	onThree(t, func(t *testing.T, all []*machine) {
 		a := all[0]
 		require.NoError(t, a.View(func(v agent.View) { v.Members["c"].Features = []string{state.FeatureSettings} }))
@@ -19,6 +19,7 @@ func TestEarlierVersionGetsNoUnknownKeyOfASAN(t *testing.T) {
 		for key, text := range map[string]string{
 			"wwpns":    "san: [{name: array, wwpns: [5006016000000000]}]",
 			"sessions": iSCSI + ", sessions: 1}]",
+			"logins":   "logins: [{name: sso, oidc: https://id, client: ringo, groups: []}]",
 		} {
 			err := a.SetSettings(t.Context(), "", text)
 			require.ErrorIs(t, err, member.ErrEarlierVersion, key)
