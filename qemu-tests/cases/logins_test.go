@@ -28,6 +28,7 @@ func TestLDAPLogin(t *testing.T) {
 		n := nodes[0]
 		only := func(_ v1.Applied, err error) error { return err }
 		err := errors.Join(
+			n.Ready(ctx),
 			only(n.Secrets().Set(ctx, "ldap", lt.ReaderPassword)),
 			only(n.Logins().Set(ctx, "corp", v1.Directory{
 				LDAP: []string{"ldap://10.0.2.2:" + ldap.StartTLSPort}, Base: lt.Base, User: lt.Reader, Secret: "ldap", CA: ldap.CA,
