@@ -93,6 +93,9 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 			}
 		}
 	}
+	if len(seen) > 0 {
+		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; set them with ringoctl vm protect before you start the VMs")
+	}
 	return lines
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	v1 "ringo/api/v1"
@@ -65,8 +64,8 @@ func (a *autoBalancer) round(ctx context.Context) {
 	a.forget()
 	b, err := a.propose(ctx, u, func(vms []*place.VM) []*place.VM {
 		// The load of one that has just started or moved is not known yet.
-		vms = slices.DeleteFunc(vms, func(v *place.VM) bool { return epochs != nil && epochs[v.Name] != a.epochs[v.Name] })
-		return place.Restrain(vms, a.historyOf, time.Now())
+		settled := func(vm string) bool { return epochs == nil || epochs[vm] == a.epochs[vm] }
+		return place.Restrain(vms, a.historyOf, settled, time.Now())
 	})
 	if err != nil {
 		a.node.Log.Warnf("automatic balancing: %v", err)
@@ -75,7 +74,7 @@ func (a *autoBalancer) round(ctx context.Context) {
 	for _, m := range b.Moves {
 		a.proposed = append(a.proposed, place.Move(m))
 	}
-	if n := len(place.Confirmed(a.proposed, before)); n > 0 {
+	if n := len(place.Confirmed(a.proposed, before, a.groupOf)); n > 0 {
 		a.proposed = nil
 		a.carryOut(ctx, u, b.Moves[:n])
 	}

@@ -55,6 +55,9 @@ func (s *BackupTests) Start(ctx context.Context, u User, target string, q v1.Bac
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkBound(s.restores.settings.haVM(b.Name)); err != nil {
+		return nil, err
+	}
 	r := &restoring{Settings: s.restores.settings, backup: b}
 	name := fmt.Sprintf("%.30s-test-%.4s", b.Name, version.NewID())
 	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, NewIdentity: true, Isolated: true}, false); err != nil {

@@ -16,8 +16,8 @@ import (
 	"ringo/control/version"
 )
 
-// maxProposals bounds the new proposals after a failed precheck.
-const maxProposals = 10
+// After maxFailures of its prechecks, a VM goes only where one has passed. So do all VMs after maxProposals.
+const maxFailures, maxProposals = 3, 10
 
 // Balancer evens out the load of the members by live migration.
 type Balancer struct {
@@ -45,68 +45,92 @@ func (s *Balancer) propose(ctx context.Context, u User, movable func([]*place.VM
 	}
 	x := newPlacement(&c, known)
 	x.vms = movable(x.vms)
-	var blockers []string
-	for range maxProposals {
-		after := make([]*place.Node, len(x.nodes))
-		for i, n := range x.nodes {
-			after[i] = n.Clone()
-		}
-		moves, why := place.Balance(after, x.vms)
-		failed := s.precheck(ctx, u, x, moves)
-		if err := ctx.Err(); err != nil {
-			return b, err
-		}
-		if len(failed) > 0 {
-			blockers = append(blockers, failed...)
-			continue
-		}
-		for _, m := range moves {
-			b.Moves = append(b.Moves, v1.BalanceMove{VM: m.VM, From: m.From, To: m.To})
-		}
-		for i, n := range x.nodes {
-			b.Nodes = append(b.Nodes, v1.BalanceNode{
-				Name: n.Name, Memory: n.Memory, CPUs: n.CPUs / 1000, MemoryBefore: n.UsedMemory, MemoryAfter: after[i].UsedMemory,
-				WantedBefore: n.Wanted, WantedAfter: after[i].Wanted,
-				CPUBefore: float64(n.UsedCPUs) / 10, CPUAfter: float64(after[i].UsedCPUs) / 10,
-			})
-		}
-		if b.Why = why; why != "" && len(blockers) > 0 {
-			b.Why += "; what would help cannot be: " + strings.Join(blockers, "; ")
-		}
-		b.Version = version.Of(b.Moves)
-		return b, nil
+	moves, after, why, err := x.plan(ctx, func(m place.Move) error { return s.migrations.between(ctx, u, m.VM, m.From, m.To, true, nil) })
+	if err != nil {
+		return b, err
 	}
-	return b, fault.New(fault.Conflict, "the precheck of the proposed migrations has failed: "+strings.Join(blockers, "; "), "fix that")
+	for _, m := range moves {
+		b.Moves = append(b.Moves, v1.BalanceMove(m))
+	}
+	for i, n := range x.nodes {
+		b.Nodes = append(b.Nodes, v1.BalanceNode{
+			Name: n.Name, Memory: n.Memory, CPUs: n.CPUs / 1000, MemoryBefore: n.UsedMemory, MemoryAfter: after[i].UsedMemory,
+			WantedBefore: n.Wanted, WantedAfter: after[i].Wanted,
+			CPUBefore: float64(n.UsedCPUs) / 10, CPUAfter: float64(after[i].UsedCPUs) / 10,
+		})
+	}
+	b.Why, b.Version = why, version.Of(b.Moves)
+	return b, nil
 }
 
-// precheck runs the prechecks of moves, and lists those that fail. It takes such a destination from
-// the VM's candidates. It skips a move for which another VM has to make room first.
-func (s *Balancer) precheck(ctx context.Context, u User, x *placement, moves []place.Move) (failed []string) {
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	byNode := map[string][]place.Move{}
-	for _, m := range moves {
-		byNode[m.From] = append(byNode[m.From], m)
+// plan returns moves that pass their precheck and the nodes after them, or says why there are none.
+func (x *placement) plan(ctx context.Context, check func(place.Move) error) (moves []place.Move, after []*place.Node, why string, err error) {
+	p := prechecks{placement: x, check: check, passed: map[string][]string{}, failures: map[string]int{}}
+	for round := 1; ; round++ {
+		after = nil
+		for _, n := range x.nodes {
+			after = append(after, n.Clone())
+		}
+		moves, why = place.Balance(after, x.vms)
+		if ok := p.run(moves); ctx.Err() != nil {
+			return nil, nil, "", ctx.Err()
+		} else if ok {
+			break
+		}
+		for _, v := range x.vms {
+			if round >= maxProposals || p.failures[v.Name] >= maxFailures {
+				v.Nodes = append([]string{v.Last}, p.passed[v.Name]...)
+			}
+		}
 	}
+	if slices.Sort(p.failed); why != "" && len(p.failed) > 0 {
+		why += "; what would help cannot be: " + strings.Join(p.failed[:min(len(p.failed), maxProposals)], "; ")
+	}
+	return moves, after, why, nil
+}
+
+// prechecks has the results of the prechecks for one proposal.
+type prechecks struct {
+	*placement
+	check func(place.Move) error
+
+	mu       sync.Mutex          // guards the rest
+	passed   map[string][]string // the destinations, by VM
+	failures map[string]int      // by VM
+	failed   []string            // the reasons
+}
+
+// run reports whether moves pass their prechecks. It takes a destination that fails from the VM's candidates.
+// It skips a move for which another VM has to make room first.
+func (p *prechecks) run(moves []place.Move) bool {
+	before, byName, byNode := len(p.failed), map[string]*place.VM{}, map[string][]place.Move{}
+	for _, v := range p.vms {
+		byName[v.Name] = v
+	}
+	for _, m := range moves {
+		if p.fits(byName[m.VM], m.To) && !slices.Contains(p.passed[m.VM], m.To) {
+			byNode[m.From] = append(byNode[m.From], m)
+		}
+	}
+	var all sync.WaitGroup
 	for _, moves := range byNode {
 		all.Go(func() {
 			for _, m := range moves {
-				v := x.vms[slices.IndexFunc(x.vms, func(v *place.VM) bool { return v.Name == m.VM })]
-				if !x.fits(v, m.To) {
-					continue
-				}
-				if err := s.migrations.between(ctx, u, m.VM, m.From, m.To, true, nil); err != nil && ctx.Err() == nil {
-					mu.Lock()
-					failed = append(failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
+				err := p.check(m)
+				p.mu.Lock()
+				if v := byName[m.VM]; err != nil {
+					p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
+					p.failures[m.VM]++
 					v.Nodes = slices.DeleteFunc(v.Nodes, func(name string) bool { return name == m.To })
-					mu.Unlock()
+				} else {
+					p.passed[m.VM] = append(p.passed[m.VM], m.To)
 				}
+				p.mu.Unlock()
 			}
 		})
 	}
 	all.Wait()
-	slices.Sort(failed)
-	return failed
+	return len(p.failed) == before
 }
 
 // Start carries out the current proposal in a task. pre applies to the proposal's version.
@@ -126,28 +150,58 @@ func (s *Balancer) Start(ctx context.Context, u User, pre version.Precondition) 
 	})
 }
 
-// run migrates the VMs one after the other, until before fails. The error names those that stay.
+// groupOf returns the affinity group of an HA VM.
+func (s *Balancer) groupOf(vm string) string {
+	if v := s.member.VM(vm); v != nil {
+		return v.Affinity
+	}
+	return ""
+}
+
+// run carries out moves in a task.
 func (s *Balancer) run(ctx context.Context, u User, t *task.Task, moves []v1.BalanceMove, before func(v1.BalanceMove) error) error {
 	const whole = 1000 // progress units of one migration
-	var stay []error
-	for i, m := range moves {
-		if err := before(m); err != nil {
-			return err
-		}
-		done := uint64(i) * whole
-		err := s.migrations.between(ctx, u, m.VM, m.From, m.To, false, func(sent, total uint64) {
-			t.Progress(done+whole*min(sent, total)/max(total, 1), uint64(len(moves))*whole)
+	return migrateAll(ctx, moves, s.groupOf, before, func(i int, m v1.BalanceMove) error {
+		done, all := uint64(i)*whole, uint64(len(moves))*whole
+		defer t.Progress(done+whole, all)
+		return s.migrations.between(ctx, u, m.VM, m.From, m.To, false, func(sent, total uint64) {
+			t.Progress(done+whole*min(sent, total)/max(total, 1), all)
 		})
+	})
+}
+
+// migrateAll migrates the VMs one after the other, until before fails. A group whose first VM fails stays, and
+// one whose first VM has moved is completed. The error names the VMs that stay.
+func migrateAll(ctx context.Context, moves []v1.BalanceMove, groupOf func(vm string) string, before func(v1.BalanceMove) error, migrate func(int, v1.BalanceMove) error) error {
+	var stay []error
+	var stopped error
+	first := map[string]error{} // the result of each group's first migration
+	for i, m := range moves {
+		group := groupOf(m.VM)
+		failed, begun := first[group]
+		if failed != nil {
+			stay = append(stay, fmt.Errorf("%s: it stays with its group %s", m.VM, group))
+			continue
+		}
+		if stopped == nil {
+			stopped = before(m)
+		}
+		if stopped != nil && !begun {
+			continue
+		}
+		err := migrate(i, m)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
 			stay = append(stay, fmt.Errorf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
 		}
-		t.Progress(done+whole, uint64(len(moves))*whole)
+		if group != "" && !begun {
+			first[group] = err
+		}
 	}
-	if len(stay) > 0 {
+	if stopped == nil && len(stay) > 0 {
 		return fault.New(fault.Conflict, "not all VMs were migrated: "+errors.Join(stay...).Error(), "ask for a new proposal")
 	}
-	return nil
+	return errors.Join(append(stay, stopped)...)
 }

@@ -97,6 +97,9 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 	if v == nil {
 		return v1.VM{}, fmt.Errorf("%w: VM %q has only now come to the cluster", state.ErrStale, name)
 	}
+	if err := h.checkBound(v); err != nil {
+		return v1.VM{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	if err := m.Unprotect(ctx, *v); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
@@ -40,6 +41,14 @@ func withProtection(v state.VM, p v1.Protect) (state.VM, error) {
 // setRules copies the priority and the placement rules of an HA VM.
 func setRules(p *place.VM, k *state.VM) {
 	p.Priority, p.AntiAffinity, p.Affinity, p.Site, p.Nodes, p.Preferred = k.Priority, k.AntiAffinity, k.Affinity, k.Site, k.Nodes, k.Preferred
+}
+
+// checkBound refuses to make an HA VM, or a copy that boots, a local VM of a node on which it must not run. v may be nil.
+func (e *env) checkBound(v *state.VM) error {
+	if v == nil || v.MayRunOn(e.keys.Name) {
+		return nil
+	}
+	return fault.New(fault.Conflict, "the VM "+v.Name+" may run only on "+strings.Join(v.Nodes, ", "), "ask such a node, or remove that rule first")
 }
 
 // find returns an HA VM.

@@ -65,6 +65,18 @@ func TestStrictNodes(t *testing.T) {
 	})
 }
 
+func TestAStrictVMBecomesNoLocalVMElsewhere(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		c, _, _ := ruledCluster(t)
+		ctx := t.Context()
+		_, err := c.VMs().Create(ctx, v1.Definition{Name: "db", Memory: 16 * mib, Kernel: "talk"})
+		require.NoError(t, err)
+		require.NoError(t, c.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "b", Strict: true}))
+		require.ErrorContains(t, c.VMs().Unprotect(ctx, "db", client.Any), "may run only on b")
+		require.NoError(t, c.On("b").VMs().Unprotect(ctx, "db", client.Any))
+	})
+}
+
 // TestAutomaticBalancing moves a VM once. After a user has moved it back it rests, and another goes.
 func TestAutomaticBalancing(t *testing.T) {
 	tier.Long(t)

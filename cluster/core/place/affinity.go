@@ -36,22 +36,32 @@ func groupsOf(vms []*VM) map[string][]*VM {
 // it, and that all of these prefer. It returns none if a node has VMs of the group already.
 func roomForGroup(nodes []*Node, vms []*VM) []*Node {
 	group, size := vms[0].Affinity, 1
-	for group != "" && size < len(vms) && vms[size].Affinity == group {
+	if group == "" || slices.ContainsFunc(nodes, func(n *Node) bool { return n.Affinity[group] > 0 }) {
+		return nil
+	}
+	for size < len(vms) && vms[size].Affinity == group {
 		size++
 	}
-	if size == 1 || slices.ContainsFunc(nodes, func(n *Node) bool { return n.Affinity[group] > 0 }) {
+	if size == 1 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool {
-		n = n.Clone()
-		for _, v := range vms[:size] {
-			if !n.Fits(v) || !v.prefers(n) || v.Refused[n.Name] != "" {
-				return true
-			}
-			n.Add(v)
-		}
-		return false
+		_, fit := n.loadWithAll(vms[:size])
+		return !fit || slices.ContainsFunc(vms[:size], func(v *VM) bool { return !v.prefers(n) || v.Refused[n.Name] != "" })
 	})
+}
+
+// loadWithAll returns the load that the node would have with more VMs, if they all fit.
+func (n *Node) loadWithAll(vms []*VM) (load uint64, fit bool) {
+	trial := *n // its maps stay as they are
+	for _, v := range vms {
+		if !trial.Fits(v) {
+			return 0, false
+		}
+		trial.back(v, trial.Grant(v))
+		trial.UsedCPUs += v.CPUs
+	}
+	return trial.currentLoad(), true
 }
 
 func clones(nodes []*Node) (all []*Node) {
@@ -128,17 +138,18 @@ func (b *balance) unite() {
 
 // bestGroupMove is bestMove for a whole affinity group.
 func (b *balance) bestGroupMove(from *Node) (best []step, load uint64) {
-	least, before := from.currentLoad(), len(b.steps)
+	least, before, targets := from.currentLoad(), len(b.steps), b.lighter(from)
 	for _, unit := range b.units(from) {
-		for _, to := range b.nodes {
-			steps := stepsOf(unit, from, to)
-			if to.currentLoad()+loadTolerance > from.currentLoad() || !b.moveAll(steps, step.mayUnload) {
+		left := from.loadWithout(unit...)
+		for i := 0; i < len(targets) && left < least; i++ {
+			there, fit := targets[i].loadWithAll(unit)
+			if !fit || there >= least {
 				continue
 			}
-			if after := max(to.currentLoad(), from.currentLoad()); after < least {
-				best, least, load = steps, after, to.currentLoad()
+			if steps := stepsOf(unit, from, targets[i]); b.moveAll(steps, step.mayUnload) {
+				best, least, load = steps, max(there, left), there
+				b.undoTo(before)
 			}
-			b.undoTo(before)
 		}
 	}
 	return best, load

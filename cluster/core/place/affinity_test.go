@@ -100,11 +100,11 @@ func fortnight(t *testing.T, seed uint64, remembers bool) (moves, back int) {
 		}
 		movable := vms
 		if remembers {
-			movable = Restrain(vms, func(vm string) History { return history[vm] }, now)
+			movable = Restrain(vms, func(vm string) History { return history[vm] }, func(string) bool { return true }, now)
 		}
 		before := proposed
 		proposed, _ = Balance(put(names, vms...), movable)
-		for _, m := range Confirmed(proposed, before) {
+		for _, m := range Confirmed(proposed, before, func(vm string) string { return byName[vm].Affinity }) {
 			v, h := byName[m.VM], history[m.VM].Recent(now)
 			require.True(t, len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.To))
 			if remembers && len(h) > 0 {

@@ -36,10 +36,8 @@ func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 	}
 	b.returnToNodes()
 	b.unite()
-	for b.separate() {
-	}
-	for b.returnToSite() {
-	}
+	b.separate()
+	b.returnToSite()
 	b.returnGroupsToSite()
 	done := map[*Node]bool{}
 	for {
@@ -129,50 +127,42 @@ func (b *balance) undo() {
 	b.at[s.from] = append(b.at[s.from], s.vm)
 }
 
-// separate moves one VM away from others of its anti-affinity group, if it can.
-func (b *balance) separate() bool {
-	highest := uint64(0)
-	for _, n := range b.nodes {
-		highest = max(highest, n.currentLoad())
-	}
-	var best *step
-	for _, from := range b.nodes {
-		for _, v := range b.at[from] {
+// moveEach takes VMs, in an order, to the best node that allowed accepts, until none can go.
+func (b *balance) moveEach(order func(v, w *VM) int, needed func(v *VM, on *Node) bool, allowed func(step) bool) {
+	for before := -1; before < len(b.steps); {
+		before = len(b.steps)
+		var all []step
+		for _, from := range b.nodes {
+			all = append(all, stepsOf(b.at[from], from, nil)...)
+		}
+		all = slices.DeleteFunc(all, func(s step) bool { return !needed(s.vm, s.from) })
+		slices.SortStableFunc(all, func(x, y step) int { return order(x.vm, y.vm) })
+		for _, s := range all {
 			for _, to := range b.nodes {
-				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !v.mayGoAlone(from, to) || to.loadWith(v) > highest {
-					continue
+				if s.vm.mayGoAlone(s.from, to) && (s.to == nil || to.better(s.to, s.vm)) && allowed(step{s.vm, s.from, to}) {
+					s.to = to
 				}
-				if best == nil || v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v) {
-					best = &step{v, from, to}
-				}
+			}
+			if s.to != nil {
+				b.do(s)
 			}
 		}
 	}
-	if best != nil {
-		b.do(*best)
-	}
-	return best != nil
 }
 
-// returnToSite moves one VM to its preferred site, if it can.
-func (b *balance) returnToSite() bool {
-	var best *step
-	for _, from := range b.nodes {
-		for _, v := range b.at[from] {
-			for _, to := range b.nodes {
-				if from.suits(v) || !to.suits(v) || !v.mayGoAlone(from, to) || v.crowds(from, to) {
-					continue
-				}
-				if best == nil || v.Priority > best.vm.Priority || v == best.vm && to.better(best.to, v) {
-					best = &step{v, from, to}
-				}
-			}
-		}
-	}
-	if best != nil {
-		b.do(*best)
-	}
-	return best != nil
+// separate moves VMs away from others of their anti-affinity group, if that does not raise the highest load.
+func (b *balance) separate() {
+	b.moveEach(moveOrder, func(v *VM, on *Node) bool { return on.AntiAffinity[v.AntiAffinity] > 1 }, func(s step) bool {
+		load := s.to.loadWith(s.vm)
+		return s.to.AntiAffinity[s.vm.AntiAffinity]+1 < s.from.AntiAffinity[s.vm.AntiAffinity] &&
+			slices.ContainsFunc(b.nodes, func(n *Node) bool { return n.currentLoad() >= load })
+	})
+}
+
+// returnToSite moves VMs to their preferred sites.
+func (b *balance) returnToSite() {
+	b.moveEach(func(v, w *VM) int { return cmp.Compare(w.Priority, v.Priority) }, func(v *VM, on *Node) bool { return !on.suits(v) },
+		func(s step) bool { return s.to.suits(s.vm) && !s.vm.crowds(s.from, s.to) })
 }
 
 // crowds reports whether a move would add to the anti-affinity violations.
@@ -180,9 +170,9 @@ func (v *VM) crowds(from, to *Node) bool {
 	return v.AntiAffinity != "" && to.AntiAffinity[v.AntiAffinity]+1 > from.AntiAffinity[v.AntiAffinity]
 }
 
-// movesBefore orders the candidates for a move: lower priority first, then less memory.
-func (v *VM) movesBefore(w *VM) bool {
-	return cmp.Or(cmp.Compare(v.Priority, w.Priority), cmp.Compare(v.Memory, w.Memory), cmp.Compare(v.Name, w.Name)) < 0
+// moveOrder orders the candidates for a move: lower priority first, then less memory.
+func moveOrder(v, w *VM) int {
+	return cmp.Or(cmp.Compare(v.Priority, w.Priority), cmp.Compare(v.Memory, w.Memory), cmp.Compare(v.Name, w.Name))
 }
 
 // unload moves VMs off a node, if that gains at least minGain.
@@ -212,20 +202,21 @@ func (b *balance) unload(from *Node) bool {
 // destination's load after it.
 func (b *balance) bestMove(from *Node) (steps []step, load uint64) {
 	var best *step
-	least := uint64(math.MaxUint64)
+	least, now, targets := uint64(math.MaxUint64), from.currentLoad(), b.lighter(from)
 	for _, v := range b.at[from] {
-		for _, to := range b.nodes {
-			if to == from || !v.mayGoAlone(from, to) || !(step{v, from, to}).mayUnload() || to.currentLoad()+loadTolerance > from.currentLoad() {
-				continue
-			}
+		// Between nearly equal results, moveOrder decides.
+		left := from.loadWithout(v)
+		if best != nil && (left/loadTolerance > least || left/loadTolerance == least && moveOrder(v, best.vm) > 0) || v.hasCompany(from) {
+			continue
+		}
+		for _, to := range targets {
 			there := to.loadWith(v)
-			after := max(there, from.loadWithout(v))
-			if after >= from.currentLoad() {
+			after := max(there, left)
+			if after >= now || !v.mayGoAlone(from, to) || !(step{v, from, to}).mayUnload() {
 				continue
 			}
-			// Between nearly equal results, movesBefore decides.
 			after /= loadTolerance
-			if best == nil || after < least || after == least && (v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v)) {
+			if best == nil || after < least || after == least && (moveOrder(v, best.vm) < 0 || v == best.vm && to.better(best.to, v)) {
 				best, least, load = &step{v, from, to}, after, there
 			}
 		}
@@ -234,6 +225,12 @@ func (b *balance) bestMove(from *Node) (steps []step, load uint64) {
 		return nil, 0
 	}
 	return []step{*best}, load
+}
+
+// lighter returns the nodes with clearly less load than one.
+func (b *balance) lighter(than *Node) []*Node {
+	load := than.currentLoad()
+	return slices.DeleteFunc(slices.Clone(b.nodes), func(n *Node) bool { return n.currentLoad()+loadTolerance > load })
 }
 
 // whyNoMoves explains why the busiest node cannot be unloaded.
@@ -289,8 +286,12 @@ func (n *Node) remove(v *VM, g backing.Amounts) {
 // currentLoad returns the load with the VMs that the node has now.
 func (n *Node) currentLoad() uint64 { return n.loadWith(&VM{}) }
 
-// loadWithout returns the load that the node would have without a VM.
-func (n *Node) loadWithout(v *VM) uint64 {
-	demand, own := n.UsedMemory+n.Wanted, v.held().RAM+v.wanted(v.held())
-	return max(permille(demand-min(demand, own), n.Memory), permille(uint64(n.UsedCPUs-v.CPUs), uint64(n.CPUs)))
+// loadWithout returns the load that the node would have without some VMs.
+func (n *Node) loadWithout(vms ...*VM) uint64 {
+	demand, cpus := n.UsedMemory+n.Wanted, n.UsedCPUs
+	for _, v := range vms {
+		demand -= min(demand, v.held().RAM+v.wanted(v.held()))
+		cpus -= v.CPUs
+	}
+	return max(permille(demand, n.Memory), permille(uint64(cpus), uint64(n.CPUs)))
 }

@@ -19,12 +19,13 @@ type Shortfall struct {
 
 // Shortfalls lists the nodes after whose loss Choose would leave VMs out, the worst first. running are
 // the VMs on their Last nodes. waiting are placed first, which updates nodes; if some of them fit
-// nowhere, that is the only shortfall.
+// nowhere, that is the only shortfall. A VM that none of the remaining nodes may run is none: no room would help it.
 func Shortfalls(nodes []*Node, running, waiting []*VM) (all []Shortfall) {
 	at := map[string][]*VM{}
 	for _, v := range running {
 		at[v.Last] = append(at[v.Last], v)
 	}
+	waiting = allowedOn(nodes, waiting)
 	chosen := Choose(nodes, waiting)
 	if len(chosen) < len(waiting) {
 		return []Shortfall{describe("", nodes, waiting, chosen)}
@@ -33,7 +34,8 @@ func Shortfalls(nodes []*Node, running, waiting []*VM) (all []Shortfall) {
 		at[chosen[v.Name]] = append(at[chosen[v.Name]], v)
 	}
 	for i, lost := range nodes {
-		others, vms := slices.Delete(slices.Clone(nodes), i, i+1), at[lost.Name]
+		others := slices.Delete(slices.Clone(nodes), i, i+1)
+		vms := allowedOn(others, at[lost.Name])
 		if surelyFit(others, vms) {
 			continue
 		}
@@ -46,6 +48,11 @@ func Shortfalls(nodes []*Node, running, waiting []*VM) (all []Shortfall) {
 	}
 	slices.SortStableFunc(all, func(a, b Shortfall) int { return cmp.Compare(b.Memory, a.Memory) })
 	return all
+}
+
+// allowedOn leaves out the VMs that are bound to other nodes.
+func allowedOn(nodes []*Node, vms []*VM) []*VM {
+	return slices.DeleteFunc(slices.Clone(vms), func(v *VM) bool { return len(v.Nodes) > 0 && Closest(nodes, v) == nil })
 }
 
 // surelyFit spares running Choose where there is plenty of room. A VM is left out only when each node

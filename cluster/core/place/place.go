@@ -54,9 +54,14 @@ func (n *Node) Add(v *VM) backing.Amounts {
 }
 
 func (n *Node) add(v *VM, g backing.Amounts) {
+	n.back(v, g)
+	n.Count(v)
+}
+
+// back adds a VM's memory.
+func (n *Node) back(v *VM, g backing.Amounts) {
 	n.setUsed(n.used().Plus(g))
 	n.Wanted += v.wanted(g)
-	n.Count(v)
 }
 
 // Count is Add for a VM whose memory is among the node's figures already.
