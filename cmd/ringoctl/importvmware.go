@@ -148,7 +148,12 @@ func (m *importer) importOne(s vmwareSource, taken map[string]vmwareSource) erro
 	if err != nil {
 		return err
 	}
+	// Copies of a VM may have its UUID, and names that come out the same.
 	if name := m.importedAs(vm.system); name != "" {
+		if other := taken[name]; other != nil {
+			return sameName(other, name)
+		}
+		taken[name] = s
 		note(m.cmd, s.String())("was imported before, as %s", name)
 		return nil
 	}
@@ -184,6 +189,10 @@ func (m *importer) importOne(s vmwareSource, taken map[string]vmwareSource) erro
 	return nil
 }
 
+func sameName(other vmwareSource, name string) error {
+	return fmt.Errorf("%s gets the name %s too; import this VM by itself, with a NAME", other, name)
+}
+
 // importedAs returns the node's VM that has the source's name and UUID, or "".
 func (m *importer) importedAs(s *vmimport.System) string {
 	name := m.choices.Name
@@ -209,7 +218,7 @@ func (m *importer) judge(vm *vmwareVM, taken map[string]vmwareSource) (*importPl
 		}
 		for _, name := range names {
 			if other := taken[name]; other != nil && other != vm.source {
-				err = fmt.Errorf("%s gets the name %s too; import this VM by itself, with a NAME", other, name)
+				err = sameName(other, name)
 				break
 			}
 			taken[name] = vm.source

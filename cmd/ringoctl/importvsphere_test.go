@@ -69,6 +69,17 @@ func TestImportFromVSphere(t *testing.T) {
 		slices.Collect(maps.Keys(v.calls)), "nothing else may be asked of the source")
 }
 
+func TestACopyOfAVMIsNotTakenForIt(t *testing.T) {
+	tier.Long(t)
+	nodeWithFirmware(t)
+	v := smallVCenter(t, 2)
+	first, second := v.vm("DC0_H0_VM0", noise(1, 4096)), v.vm("DC0_H0_VM1", noise(2, 4096))
+	first.Name, second.Name, second.Config.Uuid = "web 1", "web-1", first.Config.Uuid
+	for range 2 {
+		require.Contains(t, fails(t, v.args("*", "--network", "lan")...), "web-1: web 1 gets the name web-1 too")
+	}
+}
+
 func TestVSphereLogin(t *testing.T) {
 	tier.Long(t)
 	nodeWithFirmware(t)

@@ -78,6 +78,9 @@ const (
 	SharedDisk = "it is shared with other VMs, which would each get a copy of their own"
 )
 
+// DisconnectedCD is why the image of a CD drive is left out.
+const DisconnectedCD = "it is not connected when the VM starts"
+
 // Note adds to what the user is told.
 func (vm *VM) Note(format string, args ...any) {
 	vm.Notes = append(vm.Notes, fmt.Sprintf(format, args...))

@@ -161,8 +161,10 @@ func (s settings) addDrive(vm *VM, at device) {
 	d := Drive{Controller: at.kind, Bus: at.number, Unit: at.unit, CD: strings.Contains(kind, "cdrom"), Path: strings.ReplaceAll(s[at.name+".filename"], `\`, "/")}
 	present := s.is(at.name+".present", false) && s.is(controller+".present", true)
 	switch bus := strings.ToLower(s[controller+".sharedbus"]); {
-	case d.CD && (!present || kind != "cdrom-image" || !s.is(at.name+".startconnected", true) || d.Path == "" || d.Path == "emptyBackingString"):
+	case d.CD && (!present || kind != "cdrom-image" || d.Path == "" || d.Path == "emptyBackingString"):
 		return
+	case d.CD && !s.is(at.name+".startconnected", true):
+		d.Obstacle = DisconnectedCD
 	case !present:
 		if d.Path != "" {
 			vm.Note("the disk %s, %.200q, is left out, since it is not connected to the VM", d.Slot(), d.Path)

@@ -79,14 +79,16 @@ func TestUUIDIsTheOneThatTheGuestHasSeen(t *testing.T) {
 func TestNoDiskIsLeftOutWithoutAWord(t *testing.T) {
 	disk := drive("scsi0:0", "a.vmdk", "")
 	for text, want := range map[string]string{
-		drive("scsi0:1", "missing.vmdk", ""):      `obstacles [the disk scsi0:1, "missing.vmdk": no such file`,
-		drive("scsi0:1", "a.vmdk", "rawDisk"):     "obstacles [the disk scsi0:1, \"a.vmdk\": it is a raw device mapping",
-		disk + "scsi0:0.sharing = multi-writer":   "obstacles [the disk scsi0:0, \"a.vmdk\": it is shared",
-		"sata0:0.present = TRUE":                  "has no fileName",
-		disk + "scsi0.present = FALSE":            `"a.vmdk", is left out, since it is not connected`,
-		"ide0:0.fileName = a.vmdk":                `"a.vmdk", is left out, since it is not connected`,
-		drive("scsi0:5", "a.vmdk", "rawDisk"):     "as --skip-disk says",
-		drive("ide0:0", "missing", "cdrom-image"): `the CD ide0:0, "missing", is left out`,
+		drive("scsi0:1", "missing.vmdk", ""):                                      `obstacles [the disk scsi0:1, "missing.vmdk": no such file`,
+		drive("scsi0:1", "a.vmdk", "rawDisk"):                                     "obstacles [the disk scsi0:1, \"a.vmdk\": it is a raw device mapping",
+		disk + "scsi0:0.sharing = multi-writer":                                   "obstacles [the disk scsi0:0, \"a.vmdk\": it is shared",
+		"sata0:0.present = TRUE":                                                  "has no fileName",
+		disk + "scsi0.present = FALSE":                                            `"a.vmdk", is left out, since it is not connected`,
+		"ide0:0.fileName = a.vmdk":                                                `"a.vmdk", is left out, since it is not connected`,
+		drive("scsi0:5", "a.vmdk", "rawDisk"):                                     "as --skip-disk says",
+		drive("ide0:0", "missing", "cdrom-image"):                                 `the CD ide0:0, "missing", is left out`,
+		drive("ide0:0", "a.iso", "cdrom-image") + "ide0:0.startConnected = FALSE": `"a.iso", is left out: it is not connected`,
+
 		disk:                                        "moves from SCSI to SATA",
 		disk + drive("sata0:0", "b.vmdk", ""):       "check that scsi0:0",
 		"checkpoint.vmState = a.vmss":               "obstacles [the VM is suspended",

@@ -128,6 +128,8 @@ var errNoPrivilege = errors.New(`access is denied; the user needs the datastore'
 
 // renew logs in again after a download was refused, unless the session is still valid.
 func (s *Session) renew(ctx context.Context) error {
+	ctx, cancel := s.bound(ctx, s.callTime)
+	defer cancel()
 	if valid, err := s.isValid(ctx); err != nil {
 		return err
 	} else if valid {

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/vmware/govmomi/fault"
@@ -21,10 +22,16 @@ import (
 	"github.com/vmware/govmomi/vim25"
 	"github.com/vmware/govmomi/vim25/soap"
 	"github.com/vmware/govmomi/vim25/types"
+
+	"ringo/internal/limits"
 )
 
-// callTime limits a call of the server's API.
-const callTime = 2 * time.Minute
+const (
+	// callTime limits a call of the server's API.
+	callTime = 2 * time.Minute
+	// maxTimeouts is after how many calls in a row without an answer the server is given up.
+	maxTimeouts = 3
+)
 
 // Config says how to reach a server.
 type Config struct {
@@ -42,6 +49,13 @@ type Session struct {
 	soap      *soap.Client
 	client    *vim25.Client
 	inventory map[types.ManagedObjectReference]entity
+
+	callTime    time.Duration
+	answerBytes int64 // limits the answers to one call
+
+	mu       sync.Mutex // guards the rest
+	timeouts int
+	ended    error // why no more calls are made
 }
 
 // Connect verifies the server's certificate, and logs in.
@@ -57,11 +71,13 @@ func Connect(ctx context.Context, c Config) (*Session, error) {
 		return nil, err
 	}
 	s := &Session{config: c, soap: soap.NewClient(&url.URL{Scheme: "https", Host: c.Host, Path: vim25.Path}, false)}
+	s.callTime, s.answerBytes = callTime, limits.VSphereAnswer
 	t := s.soap.DefaultTransport()
+	s.soap.Transport = boundedTransport{t}
 	t.TLSClientConfig, t.DialTLSContext, t.DisableCompression = trust, nil, true
 	// A redirect would take the password or the session elsewhere.
 	s.soap.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := s.bound(ctx, callTime)
 	defer cancel()
 	if s.client, err = vim25.NewClient(ctx, s.soap); err == nil {
 		err = s.login(ctx)
@@ -103,27 +119,53 @@ func (c Config) tls() (*tls.Config, error) {
 }
 
 func (s *Session) login(ctx context.Context) error {
+	if err := s.end(nil); err != nil {
+		return err
+	}
 	err := session.NewManager(s.client).Login(ctx, url.UserPassword(s.config.User, s.config.Password))
 	switch {
 	case err == nil:
 		return nil
-	case fault.Is(err, &types.InvalidLogin{}):
-		return fmt.Errorf("wrong user name or password for %.80q", s.config.User)
+	case fault.Is(err, &types.InvalidLogin{}): // further tries could lock the account
+		return s.end(fmt.Errorf("wrong user name or password for %.80q", s.config.User))
 	case s.config.Password != "" && strings.Contains(err.Error(), s.config.Password):
 		return errors.New("the login has failed, with an answer that repeats the password")
 	}
 	return fmt.Errorf("login: %w", err)
 }
 
-// call limits the time of f, and repeats it after a login if the session has expired.
-func (s *Session) call(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+// end refuses all further calls for a reason, unless that is nil. It returns the reason in force.
+func (s *Session) end(why error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended == nil {
+		s.ended = why
+	}
+	return s.ended
+}
+
+// call limits the time of f and its answers, and repeats it after a login if the session has expired.
+func (s *Session) call(outer context.Context, f func(context.Context) error) error {
+	if err := s.end(nil); err != nil {
+		return err
+	}
+	ctx, cancel := s.bound(outer, s.callTime)
 	defer cancel()
 	err := f(ctx)
 	if fault.Is(err, &types.NotAuthenticated{}) {
 		if err = s.login(ctx); err == nil {
 			err = f(ctx)
 		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil || ctx.Err() == nil || outer.Err() != nil {
+		s.timeouts = 0
+		return err
+	}
+	err = fmt.Errorf("%s has not answered within %v", s.config.Host, s.callTime)
+	if s.timeouts++; s.timeouts == maxTimeouts {
+		s.ended = err
 	}
 	return err
 }
@@ -137,7 +179,7 @@ func (s *Session) retrieve(ctx context.Context, ref types.ManagedObjectReference
 
 // Close logs out.
 func (s *Session) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := s.bound(context.Background(), 5*time.Second)
 	defer cancel()
 	_ = session.NewManager(s.client).Logout(ctx) // otherwise the session expires
 	s.soap.CloseIdleConnections()

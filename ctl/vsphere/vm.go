@@ -86,9 +86,11 @@ func (r *reader) addDevice(ctx context.Context, device types.BaseVirtualDevice) 
 	case *types.VirtualDisk:
 		return r.addDisk(ctx, d)
 	case *types.VirtualCdrom:
-		if iso, ok := d.Backing.(*types.VirtualCdromIsoBackingInfo); ok && startsConnected(&d.VirtualDevice) {
+		if iso, ok := d.Backing.(*types.VirtualCdromIsoBackingInfo); ok {
 			drive := r.driveOf(&d.VirtualDevice, iso.FileName)
-			drive.CD = true
+			if drive.CD = true; !startsConnected(&d.VirtualDevice) {
+				drive.Obstacle = vmware.DisconnectedCD
+			}
 			r.vm.Drives = append(r.vm.Drives, drive)
 		}
 	case types.BaseVirtualEthernetCard:

@@ -59,3 +59,9 @@ const (
 	// Its lines.
 	VMXLines = 16_384
 )
+
+// vSphere servers
+const (
+	// The answers to one question, such as that for the inventory.
+	VSphereAnswer = 64 * MiB
+)
