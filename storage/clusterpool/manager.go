@@ -71,6 +71,8 @@ type Manager struct {
 	failures wait.Signal // a leg may have failed, so the monitor must look
 	chores   wait.Signal // somebody waits for the housekeeping
 
+	overdue sync.Map // the catalog.Holders with a release that has outlasted releaseWait
+
 	mu     sync.Mutex // protects the maps
 	locks  map[catalog.ID]*volumeLock
 	owned  map[catalog.ID]*owned

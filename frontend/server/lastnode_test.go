@@ -1,0 +1,34 @@
+package server_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/testkit/tier"
+)
+
+// Without quorum no volume can be released. The wait for that must not grow with a VM's disks.
+func TestNodeWithoutQuorumStopsAVMWithManyDisks(t *testing.T) {
+	tier.Long(t)
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, d := t.Context(), v1.Definition{Name: "db", Memory: 16 * mib, Kernel: "talk"}
+		for i := range 6 {
+			name := fmt.Sprint("tank/db", i)
+			require.NoError(t, r.a.Volumes().CreateWith(ctx, v1.NewVolume{Name: name, Size: mib}))
+			d.Disks = append(d.Disks, v1.DefinedDisk{Volume: name})
+		}
+		_, err := r.a.VMs().Create(ctx, d)
+		require.NoError(t, err)
+		require.NoError(t, r.a.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "a"}))
+		_, err = r.a.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
+		require.NoError(t, err)
+		eventually(t, "it runs", func() bool { v, _ := r.a.VMs().Get(ctx, "db"); return v.State == v1.StateRunning })
+		r.Nodes[1].Fail()
+		r.Nodes[2].Fail()
+		require.NoError(t, r.Nodes[0].Node.VMs.Close())
+	}, "east/1")
+}
