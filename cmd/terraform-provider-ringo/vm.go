@@ -92,7 +92,7 @@ func (vms) update(o *operation, config, prior object) (object, error) {
 		if actual, err = vmObject(o, v); err != nil {
 			return err
 		}
-		wanted = plan(vmFields, config, actual)
+		state["name"], wanted = v.Name, plan(vmFields, config, actual)
 		if err := cmp.Or(checkDisks(actual, wanted), checkUnplanned(prior, actual, wanted), checkRestart(o, actual, wanted)); err != nil {
 			return err
 		}
@@ -179,7 +179,7 @@ func (vms) delete(o *operation, state object) error {
 		return err
 	}
 	if tpm := v.Latest().TPM; tpm != nil && *tpm && !state.flag("discard_tpm") {
-		return errors.New("its TPM would be discarded for good, with the keys of disks that are bound to it; apply discard_tpm = true first")
+		return errors.New("its TPM would be discarded for good, with the keys of disks that are bound to it; apply discard_tpm = true first. If its creation has failed, tofu untaint keeps it")
 	}
 	if err := stopVM(o, state); err != nil {
 		return err

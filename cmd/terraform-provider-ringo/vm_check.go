@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringo/api/bundle"
 )
@@ -21,6 +22,11 @@ func (vms) check(o *operation, config, prior, planned object) error {
 		if disks := planned.child("disks"); disks != nil && disks[key] == nil {
 			o.warn("disk %s is detached; %s keeps its data", key, cmp.Or(backendOf(prior.child("disks").child(key)), "its source"))
 		}
+	}
+	// The definition is as configured, but an apply has ended before the restart, or was not allowed one.
+	if pending := prior.texts("pending"); len(pending) > 0 && o.allowRestart && prior.flag("running") && planned.flag("running") {
+		planned["pending"] = unknown{}
+		o.warn("it is restarted for these pending changes: %s", strings.Join(pending, ", "))
 	}
 	return planPassword(o, config, prior, planned)
 }

@@ -107,8 +107,12 @@ func patchFor(config, actual object, d *v1.Definition) (p v1.VMPatch) {
 	e.devices("nics", nicFields, bundle.FirstNICSlot, nicSlots(d), wanted.child("nics"), actual.child("nics"))
 	if media := wanted.texts("cdroms"); !slices.Equal(media, actual.texts("cdroms")) {
 		drives := []any{}
-		for _, volume := range media {
-			drives = append(drives, v1.DefinedCDROM{Volume: volume})
+		for i, volume := range media {
+			drive := v1.DefinedCDROM{Volume: volume}
+			if i < len(d.CDROMs) && d.CDROMs[i].Volume == volume { // it may have a medium that is no volume
+				drive = d.CDROMs[i]
+			}
+			drives = append(drives, drive)
 		}
 		e.set("cdroms", drives)
 	}

@@ -26,13 +26,77 @@ func (v *placedVM) on() bool {
 	return v.RestartAt != nil || v.Protected && v.Starts == 0 && v.Reason != ""
 }
 
-// findVM finds a VM by name and UUID wherever it has moved; nil if it certainly does not exist.
+// findVM finds a VM by name and UUID wherever it has moved, or else by its UUID alone; nil if it certainly
+// does not exist.
 func findVM(o *operation, state object) (*placedVM, error) {
 	v, err := searchVM(o, state)
 	if v == nil && err == nil { // it may have passed the search during a migration
-		return searchVM(o, state)
+		v, err = searchVM(o, state)
+	}
+	if v == nil && err == nil && state.text("uuid") != "" {
+		return searchRenamed(o, state)
 	}
 	return v, err
+}
+
+// searchRenamed looks for a VM under another name. A copy may have the UUID too, such as a replica or a
+// restored backup, so the VM must also have the disks of the state.
+func searchRenamed(o *operation, state object) (*placedVM, error) {
+	all, err := o.cluster(o.ctx)
+	if err != nil {
+		return nil, err
+	}
+	every, err := listVMs(o, all)
+	if err != nil {
+		return nil, err
+	}
+	found := slices.DeleteFunc(every, func(v placedVM) bool {
+		return v.Latest().UUID != state.text("uuid") || !sharesDisk(state, definedObject(v.Latest()))
+	})
+	switch len(found) {
+	case 0:
+		return nil, nil
+	case 1:
+		return &found[0], nil
+	}
+	return nil, fmt.Errorf("the VMs %s and %s both have its UUID; remove it from the state, and import one", found[0].Name, found[1].Name)
+}
+
+// listVMs returns the VMs of all nodes, and the HA VMs that are on none.
+func listVMs(o *operation, all v1.Cluster) (every []placedVM, err error) {
+	placed := map[string]bool{}
+	for _, m := range all.Members {
+		list, err := o.on(m.Name).VMs().List(o.ctx)
+		if err != nil {
+			return nil, fmt.Errorf("node %s: %w", m.Name, err)
+		}
+		for _, v := range list {
+			every, placed[v.Name] = append(every, placedVM{v, m.Name}), placed[v.Name] || v.Protected
+		}
+	}
+	for _, x := range all.VMs {
+		if !x.Protected || placed[x.Name] {
+			continue
+		}
+		if v, err := o.on("").VMs().Get(o.ctx, x.Name); err == nil {
+			every = append(every, placedVM{v, o.self()})
+		} else if !notFound(err) {
+			return nil, err
+		}
+	}
+	return every, nil
+}
+
+// sharesDisk reports whether two VMs have a disk in common, or the first has none.
+func sharesDisk(a, b object) bool {
+	for _, x := range a.child("disks") {
+		for _, y := range b.child("disks") {
+			if backendOf(asObject(x)) == backendOf(asObject(y)) {
+				return true
+			}
+		}
+	}
+	return len(a.child("disks")) == 0
 }
 
 func searchVM(o *operation, state object) (*placedVM, error) {

@@ -61,10 +61,16 @@ func stopVM(o *operation, state object) error {
 	off := func(v *placedVM) bool { return !v.on() && v.State != v1.StateCrashed }
 	asked := false
 	err := withVM(o, state, func(v *placedVM) error {
-		if asked = v.State == v1.StateRunning && o.shutdownTimeout > 0; asked {
-			return act(o, v, v1.ActionShutdown)
+		paused := v.State == v1.StatePaused
+		if asked = (paused || v.State == v1.StateRunning) && o.shutdownTimeout > 0; !asked {
+			return nil
 		}
-		return nil
+		if paused { // it has unwritten data as a running one has
+			if err := act(o, v, v1.ActionResume); err != nil {
+				return err
+			}
+		}
+		return act(o, v, v1.ActionShutdown)
 	})
 	if err != nil {
 		return err
