@@ -189,10 +189,15 @@ func (p *Page) Upload(selector string, files ...string) {
 // Type inserts text at the keyboard focus.
 func (p *Page) Type(text string) { p.do(command(input.InsertText, input.InsertTextParams{Text: text})) }
 
-// Key presses Enter, Tab, Escape, ArrowDown, or the key of a character.
+// Key presses Enter, Tab, Escape, ArrowDown, or the key of a character, each also after "Shift-".
 func (p *Page) Key(name string) {
 	p.t.Helper()
-	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name)))
+	var held []chromedp.KeyOption
+	name, shift := strings.CutPrefix(name, "Shift-")
+	if shift {
+		held = append(held, chromedp.KeyModifiers(chromedp.ModifierShift))
+	}
+	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name), held...))
 }
 
 // Picture takes one of the window, into build/pictures or the folder that RINGO_PICTURES

@@ -23,6 +23,7 @@ declare module "*/xterm/xterm.mjs" {
 		open(parent: HTMLElement): void
 		write(data: Uint8Array, done?: () => void): void
 		onData(listener: (text: string) => void): void
+		attachCustomKeyEventHandler(takes: (e: KeyboardEvent) => boolean): void
 		onBinary(listener: (text: string) => void): void
 		focus(): void
 		dispose(): void

@@ -32,8 +32,8 @@ async function restore(target: string, b: Backup): Promise<void> {
 		values: {name: nameOf(b), pool: "", network: "", "new-identity": false, replace: false, local: false},
 		body: f => <>
 			<div onInput={e => f.set({"new-identity": (e.target as HTMLInputElement).value !== nameOf(b), replace: false})}>{f.text("name", "Name", asName)}</div>
-			{exists(f.values.name) ? <>{f.check("replace", `Replace the VM ${f.values.name}`)}<Hint>It must be stopped. Its volumes go to the trash.</Hint></>
-				: <Hint>The VM is made on {state.node?.name}, and is not started.</Hint>}
+			{exists(f.values.name) ? <>{f.check("replace", `Replace the VM ${f.values.name}`)}<Hint>The name is taken: replace that VM, or choose another. It must be stopped, and its volumes go to the trash.</Hint></>
+				: <Hint>The VM is made on {state.node?.name}, and is not started. With another name, UUID or origin it does not start with the node either; otherwise that is as in the backup.</Hint>}
 			<div class="pair">{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.select("network", "Network", [["", "As in the backup"], ...r.networks])}</div>
 			{f.check("new-identity", "New UUID and MAC addresses")}
 			{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
@@ -79,7 +79,7 @@ const remove = (target: string, b: Backup) => warn(`Delete the backup ${b.id}?`,
 // Backups lists those of a VM on a target, the newest first. It asks again when newest changes.
 export function Backups({target, vm, newest}: {target: string, vm: string, newest?: string}) {
 	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
-	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Not included", ""]} none="There are none." rows={[...all].reverse().map(b => [
+	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Not included", ""]} none="No backups" rows={[...all].reverse().map(b => [
 		b.error ? b.id : <time>{moment(b.made)}</time>, b.origin, join(...b.disks.map(d => size(d.size))), size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
 		<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
 		<Buttons>
@@ -99,7 +99,7 @@ export function Catalog({target}: {target: string}) {
 	const names = useLoad(() => api("GET /v1/backup-targets/{name}/backups", {name: target}))
 	return <>
 		<Head title={`Backups on ${target}`}><Search label="Find a VM" value={wanted} set={setWanted}/></Head>
-		<section><Await from={names}>{all => <Table head={["VM", "Backups", "Newest"]} none="There are none." rows={all.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase())).map(x => [
+		<section><Await from={names}>{all => <Table head={["VM", "Backups", "Newest"]} none="No backups" rows={all.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase())).map(x => [
 			<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>, x.backups, x.made && <time>{moment(x.made)}</time>,
 		])}/>}</Await></section>
 	</>

@@ -20,7 +20,7 @@ function Summary() {
 		<Targets targets={targets}/>
 		<Jobs jobs={jobs} targets={targets.data} changed={() => [jobs, status].forEach(x => x.reload())}/>
 		<Section title="Last backups" actions={<Search label="Find a VM or a state" value={wanted} set={setWanted}/>}>
-			<Await from={status}>{all => <StatusTable none="There are none." changed={status.reload}
+			<Await from={status}>{all => <StatusTable none="No backups" changed={status.reload}
 				all={all.filter(s => `${s.vm} ${s.job} ${s.state}`.toLowerCase().includes(wanted.toLowerCase())).sort((a, b) => +isBad(b) - +isBad(a))}/>}</Await>
 		</Section>
 	</>

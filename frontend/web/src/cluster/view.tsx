@@ -65,7 +65,7 @@ function Links({c}: Props) {
 	const [open, setOpen] = useState(false)
 	return <section><details onToggle={e => setOpen(e.currentTarget.open)}>
 		<summary><h2>Links</h2></summary>
-		{open && <Table head={["Between", "Network", "State", "For"]} none="There are none." rows={wires(c.links).sort((a, b) => severity.indexOf(a.state) - severity.indexOf(b.state)).map(w => [
+		{open && <Table head={["Between", "Network", "State", "For"]} none="No links" rows={wires(c.links).sort((a, b) => severity.indexOf(a.state) - severity.indexOf(b.state)).map(w => [
 			w.ends.join(" – "), w.network, <span data-link={w.state}>{condition(w)}</span>, span(Math.max(0, (Date.now() - Date.parse(w.since)) / 1000)),
 		])}/>}
 	</details></section>

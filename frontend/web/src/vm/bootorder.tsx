@@ -1,5 +1,5 @@
 // The list of the devices from which a VM's firmware boots.
-import {useRef} from "preact/hooks"
+import {useLayoutEffect, useRef} from "preact/hooks"
 import type {Schema} from "../api"
 import {words} from "../format"
 import {Button} from "../ui/parts"
@@ -20,10 +20,14 @@ export function BootOrder({of, value, set}: {of: Schema["Definition"], value: st
 	const order = [...new Set(words(value || usual).flatMap(w => names.filter(name => name === w || name.replace(/\d+$/, "") === w)))]
 	const put = (list: string[]) => set(list.join(", "))
 	const without = (name: string) => order.filter(x => x !== name)
-	const move = (name: string, to: number) => { if (to >= 0 && to < order.length) put([...without(name).slice(0, to), name, ...without(name).slice(to)]) }
+	const move = (name: string, to: number) => { if (name && to >= 0 && to < order.length) put([...without(name).slice(0, to), name, ...without(name).slice(to)]) }
+	// A row that changes its place loses the keyboard.
+	const focused = document.activeElement
+	useLayoutEffect(() => { if (focused instanceof HTMLElement && focused.closest(".order")) focused.focus() }, [value])
 	return <fieldset><legend>Boot order</legend><ol class="order">{[...order, ...names.filter(name => !order.includes(name))].map((name, i) => {
 		const boots = i < order.length
-		return <li key={name} draggable={boots} onDragStart={() => dragged.current = name} onDragOver={e => { if (boots) e.preventDefault() }} onDrop={() => move(dragged.current, i)}>
+		return <li key={name} draggable={boots} onDragStart={() => dragged.current = name} onDragEnd={() => dragged.current = ""}
+			onDragOver={e => { if (boots && dragged.current) e.preventDefault() }} onDrop={() => move(dragged.current, i)}>
 			<label class="check">
 				<input type="checkbox" checked={boots} disabled={boots && order.length === 1} onChange={() => put(boots ? without(name) : [...order, name])}/><span>{devices.get(name)}</span>
 			</label>

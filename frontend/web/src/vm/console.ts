@@ -18,6 +18,7 @@ export function terminal(name: string): Widget {
 	const fit = new FitAddon()
 	term.loadAddon(fit)
 	term.open(place)
+	term.attachCustomKeyEventHandler(e => keyboard || e.key !== "Tab") // one who watches must reach Take the keyboard
 
 	let socket: WebSocket
 	let position: number | null = null // in the guest's output, once it is known

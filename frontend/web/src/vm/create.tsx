@@ -51,7 +51,7 @@ const choices = (f: Form<Values>) => <>
 
 function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 	const v = f.values
-	const source = f.select("source", "Install from", sources, {then: source => f.set({autostart: source !== "from"})})
+	const source = f.select("source", "Install from", sources, {then: source => source === "from" && f.set({autostart: false})})
 	if (v.source === "yaml") return <>{source}{yamlField(f)}</>
 	const volumes = (v.source === "iso" ? media : r.volumes.filter(x => (x.template || !x["used-by"]) && !media.some(m => m.name === x.name))).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
 	return <div class="groups">

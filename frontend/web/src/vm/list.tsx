@@ -4,7 +4,7 @@ import {api} from "../api"
 import {percent, rate, size, span, stateOf} from "../format"
 import {isOn, may, seesNode, state} from "../state"
 import {useEvents, useLoad, useWindow} from "../ui/hooks"
-import {Admin, Head, Search, Status, Tags, type Content} from "../ui/parts"
+import {Admin, Buttons, Head, Search, Status, Tags, type Content} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
 import {importOVA} from "./import"
@@ -75,8 +75,7 @@ export function VMList() {
 			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
 			{selected.length > 0 && <Bulk vms={selected}/>}
 			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
-			<Admin run={restore}>Restore a backup</Admin>
-			<Admin run={importOVA}>Import an OVA</Admin>
+			<Buttons><Admin run={restore}>Restore a backup</Admin><Admin run={importOVA}>Import an OVA</Admin></Buttons>
 		</Head>
 		<div class="vms" onScroll={onScroll}><div style={padding}><table>
 			<thead><tr>

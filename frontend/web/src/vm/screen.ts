@@ -69,7 +69,7 @@ export class Screen {
 			h("div", {class: "buttons"},
 				may("operate") && [button("Ctrl-Alt-Del", () => this.ctrlAltDel()), keys, button("Send", () => this.press(combinations[keys.value]!)), button("Paste", () => this.paste())],
 				scale, document.fullscreenEnabled && button("Full screen", () => this.fullScreen()),
-				!alone && button("New window", () => void open(to("screen", name), `screen ${name}`, "popup, width=1060, height=860")), this.line),
+				!alone && button("New window", () => void open(to("screen", name), `screen ${state.node?.name} ${name}`, "popup, width=1060, height=860")), this.line),
 			this.place)
 		releasesKeyboard(this.place, scale)
 		void nodesOf(name).then(nodes => { this.follows = nodes?.length === 1 })
