@@ -91,7 +91,7 @@ var usual = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice)(\.\w+)?$`)
 func terms(dir string) (all []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if usual.MatchString(e.Name()) {
+		if usual.MatchString(e.Name()) && !e.IsDir() {
 			all = append(all, filepath.Join(dir, e.Name()))
 		}
 	}
