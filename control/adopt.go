@@ -62,7 +62,7 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 // defineAdopted defines a stopped HA VM from the newest definition of each VM on the LUNs, and reports
 // the result.
 func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
-	seen := map[string]bool{}
+	seen, defined := map[string]bool{}, false
 	for _, text := range found.Definitions {
 		d, err := bundle.ReadDefinition([]byte(text))
 		if err != nil {
@@ -77,7 +77,7 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
 			})
 			if err == nil {
-				lines = append(lines, "VM "+d.Name+": defined, protected and stopped")
+				lines, defined = append(lines, "VM "+d.Name+": defined, protected and stopped"), true
 				if v := p.member.VM(d.Name); v != nil && v.NVRAM.Volume == 0 && settings.LineOf([]byte(text), "tpm") != 0 {
 					lines = append(lines, fmt.Sprintf("warning: VM %s has no TPM state on these LUNs; BitLocker or LUKS may need a recovery key", d.Name))
 				}
@@ -93,7 +93,7 @@ func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) 
 			}
 		}
 	}
-	if len(seen) > 0 {
+	if defined {
 		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; set them with ringoctl vm protect before you start the VMs")
 	}
 	return lines

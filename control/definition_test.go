@@ -141,6 +141,7 @@ vms:
   cloud-init:
     instance-name: i
     hostname: h
+    user: ann
     ssh-keys: [ssh-ed25519 AAAAB3 ann]
     password: $6$salt$IxDD3jeSOb5eB1CX5LBsqZFVkJdido3OUILO5Ifz5iwMuTS4XMS130MTSuDDl3aCI6WouIL9AjRbLCelDCy.g.
     address: [192.0.2.2/24]

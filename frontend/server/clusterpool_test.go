@@ -367,13 +367,14 @@ func TestPoolIsAdopted(t *testing.T) {
 		result := r.succeed(d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1", "west/1"}}))
 		require.Contains(t, result, "adopted, with 1 volumes")
 		require.Contains(t, result, "warning: VM db is not defined", "it names tank/x")
+		require.NotContains(t, result, "placement rules")
 		r.requireContent(d, "saved/x")
 		_, err = d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1"}})
 		refused(t, http.StatusConflict, err)
 
 		heir = r.AddCluster(heir.Installation, "e")[0]
 		e := heir.As("ann")
-		require.Contains(t, r.succeed(e)(e.Pools().Adopt(ctx, "tank", v1.Adopt{LUNs: []string{"east/1", "west/1"}})), "VM db: defined")
+		require.Regexp(t, "(?s)VM db: defined.*placement rules", r.succeed(e)(e.Pools().Adopt(ctx, "tank", v1.Adopt{LUNs: []string{"east/1", "west/1"}})))
 		require.Equal(t, v1.StateStopped, (&site{heir, t}).vm("db").State)
 		require.Equal(t, v1.NamesOf("db"), r.volume(e, "tank/x").UsedBy)
 	}, "east/1", "west/1")

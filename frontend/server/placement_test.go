@@ -11,6 +11,8 @@ import (
 	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/place"
+	"ringo/control/backup/target/targettest"
+	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
 
@@ -74,6 +76,29 @@ func TestAStrictVMBecomesNoLocalVMElsewhere(t *testing.T) {
 		require.NoError(t, c.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "b", Strict: true}))
 		require.ErrorContains(t, c.VMs().Unprotect(ctx, "db", client.Any), "may run only on b")
 		require.NoError(t, c.On("b").VMs().Unprotect(ctx, "db", client.Any))
+	})
+}
+
+func TestTheBackupOfAStrictVMIsTestedOnlyOnItsNodes(t *testing.T) {
+	tier.Long(t)
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		i.Memory = 256 * mib
+		r := i.NewRack()
+		r.Serve = servertest.WithTarget(targettest.NewMemory())
+		s := &site{r.AddCluster(i, "a", "b")[0], t}
+		c := s.As("ann")
+		_, err := c.VMs().Create(ctx, v1.Definition{Name: "db", Memory: 16 * mib, Kernel: "talk"})
+		require.NoError(t, err)
+		s.backUp("db")
+		require.NoError(t, c.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "b", Strict: true}))
+		all, err := client.Get[[]v1.Backup](ctx, c, "/v1/backup-targets/offsite/backups/db")
+		require.NoError(t, err)
+		test := func(node string) error {
+			return c.On(node).Do(ctx, http.MethodPost, "/v1/backup-targets/offsite/tests", client.Any, v1.BackupTest{Backup: all[0].ID, Seconds: 1}, nil)
+		}
+		require.ErrorContains(t, test("a"), "may run only on b")
+		eventually(t, "b knows the target, and tests it", func() bool { return test("b") == nil })
 	})
 }
 
