@@ -11,15 +11,19 @@ import (
 	"ringo/testkit/tier"
 )
 
-// Without quorum no volume can be released. The wait for that must not grow with a VM's disks.
+// Without quorum no volume can be released. The wait for that must not grow with a VM's disks and CDs.
 func TestNodeWithoutQuorumStopsAVMWithManyDisks(t *testing.T) {
 	tier.Long(t)
 	onRack(t, func(t *testing.T, r *rack) {
-		ctx, d := t.Context(), v1.Definition{Name: "db", Memory: 16 * mib, Kernel: "talk"}
-		for i := range 6 {
+		ctx, d := t.Context(), v1.Definition{Name: "db", Machine: "ringo-4", Memory: 16 * mib, Kernel: "talk"}
+		for i := range 4 {
 			name := fmt.Sprint("tank/db", i)
 			require.NoError(t, r.a.Volumes().CreateWith(ctx, v1.NewVolume{Name: name, Size: mib}))
 			d.Disks = append(d.Disks, v1.DefinedDisk{Volume: name})
+		}
+		for _, name := range []string{"tank/installer", "tank/drivers"} {
+			r.upload(r.a, name)
+			d.CDROMs = append(d.CDROMs, v1.DefinedCDROM{Volume: name})
 		}
 		_, err := r.a.VMs().Create(ctx, d)
 		require.NoError(t, err)

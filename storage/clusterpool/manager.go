@@ -71,7 +71,7 @@ type Manager struct {
 	failures wait.Signal // a leg may have failed, so the monitor must look
 	chores   wait.Signal // somebody waits for the housekeeping
 
-	overdue sync.Map // the catalog.Holders with a release that has outlasted releaseWait
+	releases releases
 
 	mu     sync.Mutex // protects the maps
 	locks  map[catalog.ID]*volumeLock

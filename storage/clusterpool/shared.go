@@ -37,8 +37,12 @@ func (m *Manager) openShared(id catalog.ID, snapshot string, revocable bool) (*b
 		r.release()
 		return nil, err
 	}
+	release := r.releaseSoon
+	if revocable {
+		release = r.release
+	}
 	return block.NewHandle(h, true, func() error {
-		defer r.release()
+		defer release()
 		return errors.Join(h.Close(), r.confirm())
 	}), nil
 }

@@ -304,28 +304,3 @@ func (d *Disk) Close() error {
 	}
 	return nil
 }
-
-// releaseWait is how long a VM that stops waits until its volume is given up.
-const releaseWait = 2 * time.Second
-
-// releaseSoon is release for a VM, whose disk is closed. Without quorum it ends in the background. A VM
-// closes its disks one by one within a time limit, so none waits while another's release is overdue.
-func (o *owned) releaseSoon() {
-	m, released := o.manager, make(chan struct{})
-	go func() {
-		defer close(released)
-		o.release()
-	}()
-	if _, overdue := m.overdue.Load(o.holder); overdue {
-		return
-	}
-	select {
-	case <-released:
-	case <-time.After(releaseWait):
-		m.overdue.Store(o.holder, nil)
-		go func() {
-			<-released
-			m.overdue.Delete(o.holder)
-		}()
-	}
-}
