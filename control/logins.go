@@ -56,7 +56,7 @@ func (l *Logins) needing(secret string) (all []string) {
 func (l *Logins) List() (all []v1.DirectoryStatus) {
 	for _, d := range l.defined() {
 		x := v1.Directory{
-			LDAP: d.LDAP, Base: d.Base, User: d.User, OIDC: d.OIDC, Client: d.Client, Scopes: d.Scopes, GroupsClaim: d.GroupsClaim,
+			LDAP: d.LDAP, Base: d.Base, User: d.User, OIDC: d.OIDC, Client: d.Client, Hosts: d.Hosts, Scopes: d.Scopes, GroupsClaim: d.GroupsClaim,
 			NameFrom: d.NameFrom, Groups: []v1.DirectoryGroup{}, Secret: d.Secret, CA: d.CA, Proxy: d.Proxy,
 		}
 		for _, g := range d.Groups {

@@ -19,6 +19,7 @@ type Login struct {
 	OIDC   string // the issuer's URL
 	Client string
 	Scopes []string // besides openid; none: the defaults
+	Hosts  []string // HOST[:PORT] of the provider's endpoints, besides the issuer's
 	// GroupsClaim has the user's groups.
 	GroupsClaim string
 
@@ -45,6 +46,7 @@ const (
 	maxLoginGroups = 32
 	maxGroupTags   = 16
 	maxLoginTags   = 48 // of all groups, so that a user's tags fit the header of a forwarded request
+	maxLoginHosts  = 4
 	maxScopes      = 16
 	maxDN          = 1024
 )
@@ -78,6 +80,11 @@ var loginKeys = []key[Login]{
 			l.Scopes = append(l.Scopes, e.loginText("an OAuth scope"))
 		}
 	}},
+	{"hosts", func(f field, l *Login) {
+		for _, e := range f.words(maxLoginHosts) {
+			l.Hosts = append(l.Hosts, e.loginHost())
+		}
+	}},
 	{"groups-claim", func(f field, l *Login) { l.GroupsClaim = f.loginText("the name of a claim") }},
 	{"name-from", func(f field, l *Login) { l.NameFrom = f.loginText("the name of an attribute or a claim") }},
 	{"groups", func(f field, l *Login) {
@@ -108,7 +115,7 @@ func (f field) logins(b *Bundle) []Login {
 func (f field) checkLogin(l *Login, lines map[string]int) {
 	switch {
 	case len(l.LDAP) > 0:
-		f.refuse(lines, "a login by LDAP does not have it", "oidc", "client", "scopes", "groups-claim")
+		f.refuse(lines, "a login by LDAP does not have it", "oidc", "client", "hosts", "scopes", "groups-claim")
 		f.checkLDAP(l, lines)
 	case lines["oidc"] != 0:
 		f.refuse(lines, "a login by OIDC does not have it", "ldap", "base", "user")
@@ -165,6 +172,15 @@ func (f field) ldapURL() string {
 	const what = "ldaps://HOST[:PORT], or ldap://HOST[:PORT] for StartTLS"
 	s, ok := f.scalar(what)
 	if u, err := url.Parse(s); ok && (err != nil || u.Scheme != "ldaps" && u.Scheme != "ldap" || u.Hostname() == "" || strings.TrimSuffix(s, "/") != u.Scheme+"://"+u.Host) {
+		f.problem(ErrValue, "expected %s", what)
+	}
+	return s
+}
+
+func (f field) loginHost() string {
+	const what = "HOST or HOST:PORT"
+	s, ok := f.scalar(what)
+	if u, err := url.Parse("https://" + s); ok && (err != nil || u.Hostname() == "" || u.Host != s || len(s) > maxURL) {
 		f.problem(ErrValue, "expected %s", what)
 	}
 	return s

@@ -10,13 +10,14 @@ func TestRefusedLogins(t *testing.T) {
 	const groups = `groups: [{name: "cn=ops,dc=org", role: view}], `
 	const ldap, oidc = "ldap: ldaps://dc, base: dc=org, ", "oidc: https://id, client: ringo, "
 	for keys, want := range map[string]string{
-		groups:                                "one of ldap and oidc",
-		ldap:                                  "without a group",
-		groups + ldap + "client: x":           "does not have it",
-		groups + "oidc: http://id":            "begins with https://",
-		groups + "ldap: 'ldap://a:hunter2@b'": "for StartTLS",
-		groups + ldap + "user: x":             "needs user and secret",
-		groups + ldap + "name-from: 'a)(b'":   "expected an attribute",
+		groups:                                             "one of ldap and oidc",
+		ldap:                                               "without a group",
+		groups + ldap + "client: x":                        "does not have it",
+		groups + "oidc: http://id":                         "begins with https://",
+		groups + "ldap: 'ldap://a:hunter2@b'":              "for StartTLS",
+		groups + oidc + "hosts: 'a:hunter2@b'":             "expected HOST or",
+		groups + ldap + "user: x":                          "needs user and secret",
+		groups + ldap + "name-from: 'a)(b'":                "expected an attribute",
 		groups + oidc + "secret: " + DefaultRecoveryKey:    "a secret of the backups",
 		ldap + "groups: [{name: cn=ops, role: view}]":      "whole DN",
 		oidc + "groups: [{name: a}]":                       "name and role",

@@ -16,6 +16,7 @@ type Directory struct {
 	User        string           `json:"user,omitempty" doc:"the account with which the node searches"`
 	OIDC        string           `json:"oidc,omitempty" doc:"the URL of the issuer"`
 	Client      string           `json:"client,omitempty"`
+	Hosts       []string         `json:"hosts,omitempty" doc:"HOST[:PORT] of the provider's endpoints, besides the issuer's"`
 	Scopes      []string         `json:"scopes,omitempty"`
 	GroupsClaim string           `json:"groups-claim,omitempty"`
 	NameFrom    string           `json:"name-from,omitempty" doc:"the attribute or claim with a user's name"`
@@ -29,7 +30,7 @@ type Directory struct {
 type DirectoryGroup struct {
 	Name string   `json:"name" doc:"for LDAP the group's DN"`
 	Role string   `json:"role" enum:"monitor,view,operate,administer"`
-	Tags []string `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	Tags []string `json:"tags,omitempty" minItems:"1" doc:"limit the role view or operate to VMs with one of these tags"`
 }
 
 // DirectoryStatus is a directory as one node sees it.

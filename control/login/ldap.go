@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
@@ -141,18 +142,28 @@ func (c *ldapConn) checkEnabled(e *ldap.Entry) error {
 	return nil
 }
 
-// groupsInChain has a domain controller test each group of the definition.
+// groupsInChain has a domain controller test each group of the definition. The requests overlap, since a
+// round trip for each would not fit the time limit with a distant server.
 func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) {
-	for _, g := range c.Groups {
-		found, err := c.search(user.DN, ldap.ScopeBaseObject, equals("memberOf:"+inChain+":", g.Name), noAttributes)
-		if err != nil {
-			return nil, err
-		}
-		if len(found) > 0 {
+	found, failures := make([][]*ldap.Entry, len(c.Groups)), make([]error, len(c.Groups))
+	var searches sync.WaitGroup
+	for i, g := range c.Groups {
+		searches.Go(func() {
+			defer func() {
+				if recover() != nil { // as in withServer
+					failures[i] = errMalformed
+				}
+			}()
+			found[i], failures[i] = c.search(user.DN, ldap.ScopeBaseObject, equals("memberOf:"+inChain+":", g.Name), noAttributes)
+		})
+	}
+	searches.Wait()
+	for i, g := range c.Groups {
+		if len(found[i]) > 0 {
 			groups = append(groups, g.Name)
 		}
 	}
-	return groups, nil
+	return groups, cmp.Or(failures...)
 }
 
 // groupsByMembers searches the groups that list a user, then those that list these, and so on.
@@ -160,7 +171,14 @@ func (c *ldapConn) groupsByMembers(user *ldap.Entry) (groups []string, err error
 	listing := func(dn string) string { return equals("member", dn) + equals("uniqueMember", dn) }
 	filter, seen := listing(user.DN), map[string]bool{}
 	if uids := user.GetEqualFoldAttributeValues("uid"); len(uids) == 1 {
-		filter += equals("memberUid", uids[0])
+		// With name-from, the login has not shown that this uid is the user's alone.
+		owners, err := c.search(c.Base, ldap.ScopeWholeSubtree, equals("uid", uids[0]), noAttributes)
+		if err != nil {
+			return nil, err
+		}
+		if len(owners) == 1 {
+			filter += equals("memberUid", uids[0])
+		}
 	}
 	for level := 0; level < maxNesting && filter != ""; level++ {
 		found, err := c.search(c.Base, ldap.ScopeWholeSubtree, "(|"+filter+")", noAttributes)

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -21,11 +22,15 @@ const (
 	oidStartTLS = "1.3.6.1.4.1.1466.20037"
 	// oidActiveDirectory is among the supportedCapabilities of a domain controller.
 	oidActiveDirectory = "1.2.840.113556.1.4.800"
+	// maxMessage bounds one message, in bytes. Decoded, it may take a hundred times as much.
+	maxMessage = 16 << 10
 )
+
+var errMalformed = errors.New("its answer is malformed")
 
 func init() {
 	// The decoder allocates what a packet claims, and copies the content at each level.
-	ber.MaxPacketLengthBytes, ber.MaxNestingDepth = maxAnswer, 12
+	ber.MaxPacketLengthBytes, ber.MaxNestingDepth = maxMessage, 12
 	ldap.Logger(log.New(io.Discard, "", 0))
 }
 
@@ -65,7 +70,7 @@ func (d directory) withServer(ctx context.Context, server, password string, f fu
 	defer cancel()
 	defer func() {
 		if recover() != nil { // the libraries index into answers without checking their shape
-			err = errors.New("its answer is malformed")
+			err = errMalformed
 		} else if err != nil && !IsDenied(err) && ctx.Err() != nil {
 			err = fmt.Errorf("it has not answered within %v", share)
 		}
@@ -88,7 +93,7 @@ func (d directory) withServer(ctx context.Context, server, password string, f fu
 	if err := secure.Handshake(); err != nil {
 		return err
 	}
-	c := &ldapConn{directory: d, conn: ldap.NewConn(&limitedConn{secure, maxAnswer}, true)}
+	c := &ldapConn{directory: d, conn: ldap.NewConn(&limitedConn{Conn: secure, left: maxAnswer}, true)}
 	c.conn.SetTimeout(share)
 	c.conn.Start()
 	defer c.conn.Close()
@@ -142,19 +147,26 @@ func (c *ldapConn) search(base string, scope int, filter string, attributes ...s
 	return found.Entries, nil
 }
 
-// limitedConn fails after a number of bytes were read.
+// limitedConn passes on whole messages of at most maxMessage, and fails after a number of bytes.
 type limitedConn struct {
 	net.Conn
-	left int
+	left    int
+	message bytes.Buffer
 }
 
-var errTooLong = fmt.Errorf("the answers are longer than %d KiB", maxAnswer>>10)
+var errTooLong = fmt.Errorf("an answer is longer than %d KiB, or all are longer than %d KiB", maxMessage>>10, maxAnswer>>10)
 
 func (c *limitedConn) Read(p []byte) (int, error) {
-	if c.left == 0 {
-		return 0, errTooLong
+	if c.message.Len() == 0 {
+		most := min(maxMessage, c.left)
+		if _, err := ber.ReadPacket(io.TeeReader(io.LimitReader(c.Conn, int64(most)), &c.message)); err != nil {
+			if c.message.Len() == most {
+				err = errTooLong
+			}
+			c.message.Reset()
+			return 0, err
+		}
+		c.left -= c.message.Len()
 	}
-	n, err := c.Conn.Read(p[:min(len(p), c.left)])
-	c.left -= n
-	return n, err
+	return c.message.Read(p)
 }

@@ -116,7 +116,7 @@ func (s *oidcSession) redeem(ctx context.Context, d directory, f Flow, get func(
 	if have.at(groups) == nil && (have.at("_claim_names."+groups) != nil || have["hasgroups"] != nil) {
 		return account{}, Denied("the user is in so many groups that the provider has left them out; have it send only the groups or roles of this application")
 	}
-	if (have.at(groups) == nil || first && have.name(d.NameFrom) == "") && p.UserInfoEndpoint() != "" {
+	if (have.at(groups) == nil || first && have.name(d.NameFrom) == "") && p.hosts.check(p.UserInfoEndpoint()) == nil {
 		if err := s.complete(ctx, p, t, have); err != nil {
 			return account{}, err
 		}

@@ -1,10 +1,12 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -22,9 +24,11 @@ const discoveryTime = 15 * time.Minute
 type provider struct {
 	*oidc.Provider
 	client *http.Client
-	source [3]string // the issuer, the CA and the proxy
+	hosts  providerHosts
+	source [4]string // the issuer, the other hosts, the CA and the proxy
 	read   time.Time
 	offers struct {
+		Keys        string   `json:"jwks_uri"`
 		Scopes      []string `json:"scopes_supported"`
 		AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
 	}
@@ -38,7 +42,9 @@ func (d directory) discovered(ctx context.Context) (*provider, error) {
 	return d.discover(ctx)
 }
 
-func (d directory) source() [3]string { return [3]string{d.OIDC, d.CA, d.Proxy} }
+func (d directory) source() [4]string {
+	return [4]string{d.OIDC, strings.Join(d.Hosts, ","), d.CA, d.Proxy}
+}
 
 func (d directory) cached() *provider {
 	d.manager.mu.Lock()
@@ -50,8 +56,13 @@ func (d directory) cached() *provider {
 }
 
 func (d directory) discover(ctx context.Context) (_ *provider, err error) {
-	p := &provider{source: d.source(), read: time.Now(), client: &http.Client{
-		Transport: httpsOnly{d.outbound()}, Timeout: timeout,
+	issuer, err := url.Parse(d.OIDC)
+	if err != nil {
+		return nil, err
+	}
+	hosts := providerHosts{d.outbound(), append([]string{issuer.Host}, d.Hosts...)}
+	p := &provider{hosts: hosts, source: d.source(), read: time.Now(), client: &http.Client{
+		Transport: hosts, Timeout: timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	if p.Provider, err = oidc.NewProvider(oidc.ClientContext(ctx, p.client), d.OIDC); err != nil {
@@ -62,6 +73,9 @@ func (d directory) discover(ctx context.Context) (_ *provider, err error) {
 	}
 	if !strings.HasPrefix(p.Endpoint().AuthURL, "https://") {
 		return nil, errors.New("its authorization endpoint is no https:// URL")
+	}
+	if err := cmp.Or(hosts.check(p.Endpoint().TokenURL), hosts.check(p.offers.Keys)); err != nil {
+		return nil, err
 	}
 	d.manager.mu.Lock()
 	defer d.manager.mu.Unlock()
@@ -101,10 +115,30 @@ func (d directory) oauth(p *provider, redirect string) (*oauth2.Config, error) {
 	return c, err
 }
 
-// httpsOnly reaches the issuer and the endpoints that it names, which may be on other hosts. It bounds each response.
-type httpsOnly struct{ outbound outbound.Config }
+// providerHosts reaches the hosts of a definition by HTTPS, and no others. It bounds each response.
+type providerHosts struct {
+	outbound outbound.Config
+	hosts    []string
+}
 
-func (t httpsOnly) RoundTrip(q *http.Request) (*http.Response, error) {
+// check refuses an endpoint on a host that only the provider has named.
+func (t providerHosts) check(endpoint string) error {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(t.hosts, func(h string) bool {
+		return strings.EqualFold(strings.TrimSuffix(h, ":443"), strings.TrimSuffix(u.Host, ":443"))
+	}) {
+		return fmt.Errorf("it has an endpoint on %.100q; if that is right, list it in the directory's hosts", u.Host)
+	}
+	return nil
+}
+
+func (t providerHosts) RoundTrip(q *http.Request) (*http.Response, error) {
+	if err := t.check(q.URL.String()); err != nil {
+		return nil, err
+	}
 	origin := *q.URL
 	origin.Scheme = "https" // the transport refuses any other
 	q = q.Clone(q.Context())

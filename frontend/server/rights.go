@@ -139,8 +139,9 @@ func (s *Server) seenVMs(u control.User) func(vm string) bool {
 }
 
 // seesTask limits a user with tags to the own tasks. Those of a removed user of the same name are not.
-func seesTask(u control.User, t v1.Task) bool {
-	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID
+// A directory user has no ID and may have taken another's name, so the task's VM must have a tag too.
+func seesTask(u control.User, t v1.Task, tagsOf func(vm string) []string) bool {
+	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID && (!keys.IsExternal(u.Name) || u.Sees(tagsOf(t.VM)))
 }
 
 // nodeFor is a node without what names VMs, for a user with tags.
@@ -173,8 +174,9 @@ func clusterFor(u control.User, c v1.Cluster) v1.Cluster {
 
 // eventFilter limits an event stream to the VMs that a user sees.
 type eventFilter struct {
-	user control.User
-	sent map[string]bool // the VMs that the client knows
+	user   control.User
+	sent   map[string]bool // the VMs that the client knows
+	tagsOf func(vm string) []string
 }
 
 // apply returns the event that is sent in the place of one; no name: none is.
@@ -190,7 +192,7 @@ func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
 	case v1.EventGone:
 		return f.gone(decoded[v1.Gone](data).VM)
 	case v1.EventTask:
-		if seesTask(f.user, decoded[v1.Task](data)) {
+		if seesTask(f.user, decoded[v1.Task](data), f.tagsOf) {
 			return name, data
 		}
 	case v1.EventLoad:

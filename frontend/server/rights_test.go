@@ -24,7 +24,7 @@ func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 	})
 	require.Equal(t, []v1.Moving{{VM: "web"}}, c.Moves)
 
-	f := eventFilter{shopUser, map[string]bool{"web": true}}
+	f := eventFilter{user: shopUser, sent: map[string]bool{"web": true}}
 	_, data := f.apply(v1.EventLoad, encoded(v1.Loads{VMs: map[string]v1.Load{"web": {}, "mail": {}}}))
 	require.Equal(t, map[string]v1.Load{"web": {}}, decoded[v1.Loads](data).VMs)
 	for task, seen := range map[[2]string]bool{{"oli", "1"}: true, {"oli", "2"}: false, {"ann", "1"}: false} {

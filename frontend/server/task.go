@@ -21,12 +21,12 @@ func taskRoutes(r *routes, c *control.Control) {
 			if in.All {
 				tasks = c.Audit.Tasks(in.Actions)
 			}
-			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t) || in.VM != "" && t.VM != in.VM })), nil
+			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t, c.VMs.Tags) || in.VM != "" && t.VM != in.VM })), nil
 		})
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks/{id}", "get-task", "Show a task")),
 		func(ctx context.Context, in *identified) (*body[v1.Task], error) {
 			t, err := c.Tasks.Find(in.ID)
-			if err == nil && !seesTask(userOf(ctx), t.Status()) {
+			if err == nil && !seesTask(userOf(ctx), t.Status(), c.VMs.Tags) {
 				err = fault.New(http.StatusForbidden, "the task is another user's", "")
 			}
 			return taskBody(t, err)
