@@ -69,7 +69,7 @@ func (s *Settings) obstacles(d *draft, last *bundle.VM, planned []string) (all [
 		last = &bundle.VM{}
 	}
 	if total, least := s.memoryForVMs(d.Name), d.vm.MinMemory(); least > total && least > last.MinMemory() {
-		say("memory", "%d MiB is more than this node has for VMs (%d MiB)", least>>20, total>>20)
+		say("memory", "%s is more than this node has for VMs (%dM)", bundle.FormatSize(least), total>>20)
 	}
 	for i, a := range d.vm.PCI {
 		if why := s.node.VMs.PCIObstacle(a); why != "" && !slices.Contains(last.PCI, a) {

@@ -4,14 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"ringo/testkit/tier"
 )
 
 // TestSystems builds ringoctl for a system that has little of what Linux has. The others
 // are built by "make dist" alone, for their time.
 func TestSystems(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program, which takes a while")
-	}
+	tier.Long(t)
 	c := exec.Command("go", "build", "-o", os.DevNull, "../ringoctl")
 	c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=windows", "GOARCH=amd64")
 	if text, err := c.CombinedOutput(); err != nil {

@@ -55,7 +55,7 @@ func useEncryptedBackups(t *testing.T, location string, flags ...string) {
 	t.Setenv("RINGO_NODE", "")
 	require.Equal(t, dir+"/raw/disk0.raw\n"+dir+"/raw/vm.yaml\n", ok(t, line("restore", "demo", "--into", dir+"/raw")...))
 	requireFile(t, someDisk, dir+"/raw/disk0.raw")
-	refusedWith(t, exitFailed, "exists", line("restore", "demo", "--into", dir+"/raw")...)
+	refusedWith(t, exitFailed, "is not empty", line("restore", "demo", "--into", dir+"/raw")...)
 	requireFile(t, someDisk, dir+"/raw/disk0.raw")
 	require.Contains(t, ok(t, line("restore", "_settings", "--into", dir+"/settings")...), "node-web.yaml")
 }

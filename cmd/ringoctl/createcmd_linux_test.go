@@ -64,7 +64,7 @@ func TestCreateInOneLine(t *testing.T) {
 		return append([]string{"vm", "create", name, "--memory", "32M"}, more...)
 	}
 	for message, flags := range map[string][]string{
-		"--memory: found 64G":                 {"--memory", "64G"},
+		"--memory: 64G is more":               {"--memory", "64G"},
 		"--network: bad value":                {"--network", "wan"},
 		"--vlan: ":                            {"--vlan", "5000"},
 		"--pool: fast is no usable pool":      {"--pool", "fast"},
@@ -137,7 +137,7 @@ func TestErrorsNameTheUsersLines(t *testing.T) {
 	code, out, errOut := call("vm", "create", "-f", write(t, "vms:\n- name: x\n  memory: 64G\n  disks:\n  - volume: main/typo\n  - device: sda\n"))
 	require.Equal(t, exitOK, code, errOut)
 	require.Equal(t, "x: defined\n", out)
-	require.Regexp(t, `(?s)yaml:3: memory: found 64G.*yaml:5: disks\[0\]: .*main/typo.*yaml:6: disks\[1\]: .*pool main`, errOut)
+	require.Regexp(t, `(?s)yaml:3: memory: 64G is more.*yaml:5: disks\[0\]: .*main/typo.*yaml:6: disks\[1\]: .*pool main`, errOut)
 }
 
 func TestSetKeepsTheText(t *testing.T) {

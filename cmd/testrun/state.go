@@ -33,7 +33,10 @@ func lockState(root string) (unlock func(), err error) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("another run uses this checkout: %w", err), f.Close())
 	}
-	return func() { _ = f.Close() }, nil
+	return func() {
+		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // a child that is being started has the descriptor too
+		_ = f.Close()
+	}, nil
 }
 
 // hashTree identifies what decides the tests' results: the files that git tracks or does not ignore, the

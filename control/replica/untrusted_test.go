@@ -50,7 +50,7 @@ func TestRoleExportDoesNothingElse(t *testing.T) {
 		for path, methods := range api.Paths {
 			for method, op := range methods {
 				status, _ := s.ask(token, strings.ToUpper(method), regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(path, "db"))
-				if status != http.StatusForbidden && status != http.StatusUnauthorized && op.OperationID != "login" {
+				if status != http.StatusForbidden && status != http.StatusUnauthorized && !strings.HasPrefix(path, "/v1/login/") && path != "/v1/login" {
 					allowed = append(allowed, op.OperationID)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
 	"ringo/testkit/browser"
+	"ringo/testkit/tier"
 )
 
 // fillSource fills the open dialog in for a source whose page is open, where it makes the token.
@@ -34,6 +35,7 @@ func fillSource(t *testing.T, p *browser.Page, source *servertest.Site, its *bro
 
 // TestReplicaPage adds a replica, tests it, promotes it, and reverses the replication.
 func TestReplicaPage(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	page, err := web.Handler()
 	require.NoError(t, err)

@@ -78,7 +78,7 @@ var commonBudgets = []budget{
 	{"entry-to-guest", unitMillis, 300, 100},
 	{"entry-to-api", unitMillis, 500, 200},
 	{"entry-to-banner-8", unitMillis, 300, 150},
-	{"image", unitMiB, 16, 12},
+	{"image", unitMiB, 12, 10.4},
 	{"host-memory", unitMiB, 64, 24},
 	{"managed-memory", unitMiB, 96, 48},
 }
