@@ -51,18 +51,3 @@ func testProtectedVMKeepsWhatItHas(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, snapshots, 1)
 }
-
-// A restored copy states the address that its original has from its name.
-func TestCopyLeavesOriginalItsMAC(t *testing.T) {
-	onFakeClock(t, func(t *testing.T) {
-		s := &site{install(t).Add("a"), t}
-		mac := func() string {
-			var v v1.VMDetails
-			require.NoError(t, s.do(http.MethodGet, "/v1/vms/demo", nil, &v))
-			return v.NICs[0].MAC
-		}
-		before := mac()
-		require.NoError(t, s.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "copy", Memory: 8 * mib, Kernel: "talk", NICs: []v1.DefinedNIC{{Network: "lan", MAC: before}}}, nil))
-		require.Equal(t, before, mac())
-	})
-}

@@ -138,8 +138,8 @@ func TestDraftVMKeepsTheLimitsOfTheWholeText(t *testing.T) {
 	}
 }
 
-// TestEditTakesNoAddressOfAnotherVM: a renamed VM has the address that was derived from its old name.
-func TestEditTakesNoAddressOfAnotherVM(t *testing.T) {
+// TestEditChangesNoAddressOfAnotherVM: a restored copy states the address that its original has from its name.
+func TestEditChangesNoAddressOfAnotherVM(t *testing.T) {
 	_, n := nodetest.Load(t, 64*mib, commented)
 	const keys = "\nmemory: 8M\nkernel: talk\nnics: [{network: lan"
 	require.NoError(t, n.Editor.Restore("web", []byte("name: web"+keys+"}]"), ""))
@@ -149,5 +149,5 @@ func TestEditTakesNoAddressOfAnotherVM(t *testing.T) {
 	require.NoError(t, n.Editor.Define("old", []byte("name: old"+keys+", mac: '"+derived.String()+"'}]"), ""))
 	now, err := network.MACOf(web(), 0)
 	require.NoError(t, err)
-	require.NotEqual(t, derived, now)
+	require.Equal(t, derived, now)
 }
