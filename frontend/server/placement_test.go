@@ -54,6 +54,7 @@ func TestStrictNodes(t *testing.T) {
 		for p, why := range map[v1.Protect]string{{Nodes: "a", Strict: true}: "runs on b", {Nodes: "c"}: `no node "c"`, {Strict: true}: "it needs nodes"} {
 			require.ErrorContains(t, c.VMs().SetProtection(ctx, "db", p), why)
 		}
+		refused(t, http.StatusUnprocessableEntity, c.VMs().SetProtection(ctx, "db", v1.Protect{Nodes: "c"}))
 		require.ErrorContains(t, c.VMs().SetProtection(ctx, "other", bound), "no HA VM")
 		_, err := c.VMs().Patch(ctx, "db", client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditSet, Key: "notes", Value: "licensed"}}})
 		require.NoError(t, err)

@@ -86,7 +86,8 @@ func TestImportOfAnOVA(t *testing.T) {
 
 	choose(ova("c" + second[1:]))
 	p.Click("Import")
-	p.See("does not have the expected checksum")
+	// The failed task shows the same text before the dialog has removed the first disk.
+	p.Wait(`document.querySelector("dialog[open]").innerText.includes("does not have the expected checksum")`)
 	require.True(t, isClean())
 	p.Click("Cancel")
 

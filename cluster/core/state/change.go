@@ -139,7 +139,7 @@ var (
 	// ErrExists says that a name is taken.
 	ErrExists = errors.New("already in this cluster")
 	// ErrInvalid says that a change is malformed.
-	ErrInvalid = errors.New("not a change")
+	ErrInvalid = errors.New("invalid change")
 )
 
 func encode(v any, storage, nvram bool) []byte {
