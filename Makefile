@@ -2,10 +2,14 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
+.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
-# apt-get cannot run twice at once, and go uses all cores by itself.
+# Goals are made in their order, as in "make clean run". $(AT_ONCE) makes its goals side by side, so that
+# downloads, linking and compression leave no core idle.
+ifndef SIDE_BY_SIDE
 .NOTPARALLEL:
+endif
+AT_ONCE := --no-print-directory -j3 -o need-go SIDE_BY_SIDE=1
 SHELL := bash
 .SHELLFLAGS := -o pipefail -c
 
@@ -19,11 +23,13 @@ export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 LINK := -ldflags "-E ringo/nucleus.entry"
 # The compiler inlines the calls that the image makes most while guests read and send.
 PROFILE := "-pgo=$$PWD/cmd/ringo/calls.pgo"
-# The image speaks HTTP/1.1 alone.
-WITHOUT := -tags=nethttpomithttp2
+DEBUG :=
+FLAGS = $(shell sed -n '$(if $(DEBUG),s/-dwarf=false//;) s/^-.*/"&"/p' cmd/ringo/build.flags)
 # What "make run" needs beside the image is compiled with the image's flags: they share
 # most packages, which are then compiled once.
-AS_IMAGE := $(PROFILE) $(WITHOUT)
+AS_IMAGE = $(PROFILE) $(FLAGS)
+# The compiler and the linker spend a tenth less time if they collect less garbage.
+BUILD := GOGC=400 go build
 GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
@@ -47,6 +53,8 @@ FRESH :=
 ARGS :=
 
 CACHE := build/cache
+# A translation that is there is kept up to date.
+TRANSLATED := devices/tpm/translated/generated.go
 INITRAMFS := $(wildcard $(CACHE)/virtio qemu-tests/initramfs/*.go qemu-tests/initramfs/services qemu-tests/demoinit/*.go qemu-tests/initramfs/commands/go.* cmd/mkdemo/*.go)
 
 help: ## print this
@@ -54,7 +62,8 @@ help: ## print this
 
 run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian, installer or many; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; ACCEL=kvm or tcg; HARDWARE=server: RAID and NIC in driver VMs; EMULATOR=bochs: VT-x
 
-run-qemu: need-emulator image ringoctl $(if $(SERVER),drivers) build/$(GUEST).bundle build/$(GUEST).img
+run-qemu: need-go
+	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator $(if $(SERVER),drivers) build/$(GUEST).bundle build/$(GUEST).img
 	@build/ringoctl try --accel $(or $(ACCEL),auto) --hardware $(HARDWARE) --data build$(if $(SERVER),/server) --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
 		{ echo "If a port of this PC is taken, choose others: make run PORT=8081 PAGE=8444" >&2; exit 1; }
 
@@ -62,17 +71,21 @@ run-bochs: need-bochs image build/alone.bundle
 	@echo "Bochs is slow: Ringo comes up in about a minute. To end it: Ctrl-A, then x."
 	go run ./qemu-tests/terminal -options "$(OPTIONS)" -bundle build/alone.bundle
 
-cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and two arrays on this PC: migrate their VM, cut a node's power or storage link, turn an array off
+cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM, cut a node's power or storage link, turn an array off
+	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator build/demo.bundle build/demo.img.gz
 	@build/ringoctl try --accel $(or $(ACCEL),auto) --nodes 3 --data build/cluster
 
-TESTED := need-tpm need-packages need-tgt need-generator need-linux-headers lint image test-image guests dist build/bin/testreport
+# The sources that git lacks come first. The release image is the longest chain, so it begins before lint.
+SOURCES := need-tpm page need-firmware need-packages tools
+TESTED := dist lint need-tgt need-generator need-linux-headers test-image guests build/bin/testreport
 
-test: SYSTEMS := -here
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 test: export RINGO_ACCEL := $(ACCEL)
 # Unit tests, the race run, then emulated machines, which want both cores.
-test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
+test: need-go ## lint, unit tests, the race run, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
+	@$(MAKE) $(AT_ONCE) $(SOURCES)
+	@$(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) SYSTEMS=-here $(TESTED)
 	packages=$$(go list ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
 	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
 	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
@@ -87,6 +100,7 @@ test-all: build/bin/testrun ## the same with more seeds, and every case in emula
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
+bench: DEBUG := $(filter --profile --pgo,$(ARGS))
 bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
@@ -114,15 +128,25 @@ page: need-page need-typescript # what frontend/web embeds and git does not have
 
 tpm: need-tpm ## give the images of this checkout a TPM 2.0 for VMs from now on, as release, test and dist do; installs clang
 
-LINK_IMAGE := go build $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
-# A translation that is there is kept up to date.
-TRANSLATED := devices/tpm/translated/generated.go
+LINK_IMAGE = $(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
 
-image: page need-firmware $(if $(wildcard $(TRANSLATED)),need-tpm) tools ## build build/ringo, for development: quick to make and to boot
-	$(LINK_IMAGE)
+FOR_IMAGE := page need-firmware $(if $(wildcard $(TRANSLATED)),need-tpm) tools
+
+# The image and ringoctl share most packages. Side by side, two go commands would both compile them.
+ifdef SIDE_BY_SIDE
+image ringoctl: compiled
+endif
+
+compiled: $(FOR_IMAGE)
+	@echo "compiling the image and ringoctl"
+	@$(BUILD) $(AS_IMAGE) ./cmd/ringo ./cmd/ringoctl
+
+image: $(FOR_IMAGE) ## build build/ringo, for development: quick to make and to boot
+	@echo "building ./cmd/ringo"
+	@$(LINK_IMAGE)
 	build/bin/mkimage -o build/ringo build/ringo.elf
 
-# xz takes 20 s, so it runs only when one of these has changed.
+# xz takes half a minute, so it runs only when one of these has changed.
 RELEASE_FILES := build/ringo.elf build/bin/mkimage build/ringo-release
 
 release: need-xz need-tpm image ## build build/ringo-release, the same image a third smaller: for installations and updates
@@ -139,10 +163,12 @@ drivers: need-go need-drivers ## build build/ringo.drivers, the driver pack: Lin
 		{ (set -x; build/bin/mkdrivers -o build/ringo.drivers) && sha256sum $(DRIVER_FILES) > build/ringo.drivers.sha256; }
 
 ringoctl: need-go ## build build/ringoctl, the command line for this PC
-	go build $(AS_IMAGE) -o build/ringoctl ./cmd/ringoctl
+	@echo "building ./cmd/ringoctl"
+	@$(BUILD) $(AS_IMAGE) -o build/ringoctl ./cmd/ringoctl
 
 tools: need-go
-	go build $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
+	@echo "building ./cmd/mkimage ./cmd/mkdemo"
+	@$(BUILD) $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
 
 build/bin/testreport: $(wildcard cmd/testreport/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
@@ -171,11 +197,13 @@ provider: need-go ## build build/tofu/providers, a filesystem mirror with the pr
 	go run ./cmd/mkdist -here -provider -o build/tofu
 
 test-image: tools # the nucleus with stress tests in the place of the hypervisor
-	go build $(PROFILE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
+	@echo "building ./qemu-tests/image"
+	@$(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
 	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
 
 path-image: tools # the nucleus with the cluster's data path alone, for the benchmark
-	go build $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
+	@echo "building ./qemu-tests/pathimage"
+	@$(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
 	build/bin/mkimage -o build/ringo-path build/ringo-path.elf
 
 released: need-go need-page # the images of the earlier releases, from which tests upgrade clusters
@@ -184,7 +212,7 @@ released: need-go need-page # the images of the earlier releases, from which tes
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
 
 lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
-	@files=$$(find . -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
+	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	build/bin/staticcheck -tags lint ./...
 	cd cmd/terraform-provider-ringo && go vet . && ../../build/bin/staticcheck . # a module of its own
@@ -203,7 +231,7 @@ clean: ## remove what was built; kernels and tools stay (rm -r build removes all
 	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
-	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
+	@GOGC=400 GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test test32 kexec bench

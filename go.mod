@@ -2,6 +2,8 @@ module ringo
 
 go 1.26.3
 
+ignore ./build
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/coder/websocket v1.8.15

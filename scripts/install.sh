@@ -805,6 +805,13 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
+# One at a time: apt-get fails while another holds its lock, and steps share folders.
+if command -v flock >/dev/null; then
+	mkdir -p build
+	exec 9>build/install.lock
+	flock 9
+fi
+
 [ $# -gt 0 ] || set -- packages go kernels lio bond agent keepalived initiators nvmet drivers qemu tgt staticcheck generator page firmware tpm swtpm typescript linux-headers
 packages=
 for step in "$@"; do

@@ -5,11 +5,12 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"errors"
 	"io/fs"
 	"slices"
 	"strings"
+
+	"github.com/klauspost/compress/gzip"
 )
 
 // file is one that goes into an archive.
@@ -103,8 +104,8 @@ func (r *release) zip(files []file) ([]byte, error) {
 // squeeze compresses, without a name or time.
 func squeeze(data []byte) []byte {
 	var b bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // there is that level
-	_, _ = w.Write(data)                                  // a buffer takes everything
+	w, _ := gzip.NewWriterLevel(&b, 7) // there is that level; higher ones gain nothing on compressed images
+	_, _ = w.Write(data)               // a buffer takes everything
 	_ = w.Close()
 	return b.Bytes()
 }

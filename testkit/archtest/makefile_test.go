@@ -28,7 +28,8 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/install.sh", "")
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
-	for _, name := range []string{"Makefile", "demo"} {
+	m.script("cmd/ringo/calls.pgo", "")
+	for _, name := range []string{"Makefile", "demo", "cmd/ringo/build.flags"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
 	return m
@@ -59,7 +60,6 @@ func TestMakeInstallsGoBeforeItsUse(t *testing.T) {
 
 func TestMakeInPathWithSpace(t *testing.T) {
 	m := newMakeTree(t)
-	m.script("cmd/ringo/calls.pgo", "")
 	m.script("build/toolchain/bin/go", `for a; do case $a in -pgo=*) [ -f "${a#-pgo=}" ] || exit 1 ;; esac; done`)
 	m.script("build/bin/mkimage", "")
 	m.script("build/bin/mkdemo", `echo "flags: $GOFLAGS"`)
@@ -98,13 +98,26 @@ func TestMakeInstallsOneStepAtATime(t *testing.T) {
 	require.NoError(t, err, out)
 }
 
+// TestInstallerWaitsForAnother: "make run" and "make test" call it side by side.
+func TestInstallerWaitsForAnother(t *testing.T) {
+	m := newMakeTree(t)
+	installer, err := os.ReadFile(filepath.Join(root(t), "scripts/install.sh"))
+	require.NoError(t, err)
+	m.script("scripts/install.sh", string(installer))
+	m.script("build/toolchain/bin/dpkg-query", "mkdir lock && sleep 0.1 && rmdir lock && printf installed")
+	m.script("build/toolchain/bin/apt-get", "exit 1")
+	m.script("build/toolchain/bin/sudo", "exit 1")
+	out, err := m.make("-j", "SIDE_BY_SIDE=1", "need-emulator", "need-xz", "need-e2fsprogs")
+	require.NoError(t, err, out)
+}
+
 // TestMakeTestFailsWithAnyPart runs the recipe alone, with a reporter that always succeeds.
 func TestMakeTestFailsWithAnyPart(t *testing.T) {
 	m := newMakeTree(t)
 	m.script("build/bin/testreport", "cat")
 	for failing, passes := range map[string]bool{"nothing": true, "list*": false, "*ringo/unit*": false, "*-race*": false, "*./qemu-tests/cases": false} {
 		m.script("build/toolchain/bin/go", `echo ringo/unit; case "$*" in `+failing+`) exit 1 ;; esac`)
-		out, err := m.make("test", "TESTED=")
+		out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go")
 		require.Equal(t, passes, err == nil, "go %s fails: %s", failing, out)
 	}
 }

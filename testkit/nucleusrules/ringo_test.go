@@ -2,6 +2,7 @@ package nucleusrules
 
 import (
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -93,6 +94,16 @@ var mustReach = []string{
 	"ringo/vmx.run", "ringo/vmx.enter.abi0", "ringo/nucleus.Notify", "ringo/vmx.enableThisCPU", "ringo/vmx.releaseThisCPU",
 }
 
+// imageFlags are those with which the Makefile builds the image.
+func imageFlags(t *testing.T) []string {
+	calls, err := filepath.Abs("../../cmd/ringo/calls.pgo")
+	require.NoError(t, err)
+	text, err := os.ReadFile("../../cmd/ringo/build.flags")
+	require.NoError(t, err)
+	flags := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !strings.HasPrefix(line, "-") })
+	return append(flags, "-ldflags=-E ringo/nucleus.entry", "-pgo="+calls)
+}
+
 func TestRingo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links the image")
@@ -100,9 +111,7 @@ func TestRingo(t *testing.T) {
 	sizes, err := Constants("../../nucleus", "nucleusStack", "istStack", "stackGuard", "bootStackSize")
 	require.NoError(t, err)
 	rules := ringoRules(sizes)
-	calls, err := filepath.Abs("../../cmd/ringo/calls.pgo")
-	require.NoError(t, err)
-	image := link(t, "ringo/cmd/ringo", "-ldflags=-E ringo/nucleus.entry", "-pgo="+calls)
+	image := link(t, "ringo/cmd/ringo", imageFlags(t)...)
 	r, err := Check(image, rules)
 	require.NoError(t, err)
 	for _, f := range r.Findings {
