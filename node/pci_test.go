@@ -14,6 +14,8 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
 	"ringo/node/vm"
+	"ringo/storage/medium/mediumtest"
+	"ringo/storage/ram"
 )
 
 const withGPU = `
@@ -96,6 +98,23 @@ func TestAVMHasItsDevicesWhileItIsOn(t *testing.T) {
 		require.Empty(t, owner())
 		require.ErrorContains(t, nodetest.Clone(t, n, "web", "copy"), "gpu is a PCI device of the machine")
 		require.NoError(t, named("rival").Start())
+	})
+}
+
+func TestNoEntryTakesTheBootDiskOrTheScreen(t *testing.T) {
+	boot := mediumtest.Disk(t)
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := pciMachine(t)
+		m.Host.Slot, m.Host.Disks[2].Disk = "a", ram.NewBytes(boot, false)
+		m.AddPCI(
+			passthrough.Device{Address: "0000:05:00.0", Group: 5, Driver: "nvme"},
+			passthrough.Device{Address: "0000:06:00.0", Group: 6, Driver: node.ScreenDriver},
+		)
+		n := pciNode(t, m)
+		for address, why := range map[string]string{"0000:05:00.0": "the node boots from its disk sdc", "0000:06:00.0": "the node's screen is on it"} {
+			require.ErrorContains(t, n.SetPCI(address, node.PCIChange{Name: "a", Use: bundle.UseVM}), why)
+		}
+		require.Len(t, n.Disks.List(), 3)
 	})
 }
 

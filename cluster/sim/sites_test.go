@@ -92,9 +92,40 @@ func TestVotesOfSites(t *testing.T) {
 	}
 }
 
+// lose cuts the power of a site.
+func lose(site string) func(*Sim) { return func(s *Sim) { s.inSite(site, (*node).crash) } }
+
+// cutSites cuts the link between the sites a and b.
+func cutSites(s *Sim) {
+	s.net.cut = map[[2]string]bool{}
+	s.inSite("a", func(a *node) {
+		s.inSite("b", func(b *node) { s.net.cut[[2]string{a.name, b.name}], s.net.cut[[2]string{b.name, a.name}] = true, true })
+	})
+}
+
+// TestTwoSitesAlone: without a witness the preferred site has the majority, and the other cannot go on alone.
+func TestTwoSitesAlone(t *testing.T) {
+	for _, roundTrip := range roundTrips {
+		for seed := range tier.Pick[uint64](1, 20, 300) {
+			two := func() *Sim { return New(seed, sited("aabb", roundTrip)) }
+			siteFault(t, two(), "aab", lose("b"), "a")
+			siteFault(t, two(), "aab", cutSites, "a")
+
+			s := two()
+			s.settle(t, "aab")
+			lose("a")(s)
+			s.run(2*siteLimit, nil)
+			s.inSite("b", func(n *node) {
+				require.False(t, slices.ContainsFunc(slices.Collect(maps.Values(n.guests)), n.running), "%s runs a VM without quorum", n.name)
+			})
+			s.inSite("a", (*node).start)
+			s.settle(t, "aab")
+		}
+	}
+}
+
 // TestSiteFaults loses a site, the witness or the link, and then gets it back.
 func TestSiteFaults(t *testing.T) {
-	lose := func(site string) func(*Sim) { return func(s *Sim) { s.inSite(site, (*node).crash) } }
 	faults := map[string]struct {
 		do       func(*Sim)
 		survivor string // the only site that runs VMs afterwards
@@ -102,12 +133,7 @@ func TestSiteFaults(t *testing.T) {
 		"preferred site": {lose("a"), "b"},
 		"other site":     {lose("b"), "a"},
 		"witness":        {lose("w"), ""},
-		"link": {func(s *Sim) {
-			s.net.cut = map[[2]string]bool{}
-			s.inSite("a", func(a *node) {
-				s.inSite("b", func(b *node) { s.net.cut[[2]string{a.name, b.name}], s.net.cut[[2]string{b.name, a.name}] = true, true })
-			})
-		}, "a"},
+		"link":           {cutSites, "a"},
 	}
 	for _, roundTrip := range roundTrips {
 		for _, name := range slices.Sorted(maps.Keys(faults)) {

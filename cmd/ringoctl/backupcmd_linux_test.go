@@ -173,6 +173,10 @@ func TestBackupInACluster(t *testing.T) {
 	ok(t, "backup", "create", dir, "lun")
 	ok(t, "backup", "restore", dir, "lun", "thin", "--pool", "main")
 	requireContent(t, "on the LUN"+strings.Repeat("\x00", 96<<20-10), "main/thin-disk0")
+
+	ok(t, "vm", "delete", "lun")
+	ok(t, "vm", "create", "-f", write(t, "{name: shared, memory: 8M, kernel: talk, disks: [{san: west/1, multi-writer: true}]}"))
+	refusedWith(t, exitConflict, "is multi-writer", "backup", "create", dir, "shared")
 }
 
 func TestBackupOfImagesAndReadOnlyDisks(t *testing.T) {

@@ -18,8 +18,8 @@ func (r *remote) cloneCommand() *cobra.Command {
 	var keepTPM bool
 	clone := &cobra.Command{
 		Use: "clone NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "clone a stopped or paused VM with its volumes",
-		Long: "Make a VM like one that is off or paused, with copies of its volumes. The new one is off, does\n" +
+		Short: "clone a VM with its volumes",
+		Long: "Copy a VM that is off or paused, or runs with a guest agent. The new one is off, does\n" +
 			"not start with the node, and has its own MAC addresses; its RAM disks begin as the first start finds\n" +
 			"them. What a paused guest has not written yet is missing in the copies, as after a power cut.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -43,7 +43,7 @@ func (r *remote) createCommand() *cobra.Command {
 	f.StringVar(&o.image, "image", "", "a cloud image on this PC, in any format that volume upload takes")
 	f.StringVar(&o.ISO, "iso", "", "an installation medium: a file on this PC, or POOL/NAME")
 	f.StringVar(&o.Template, "template", "", "a volume with a cloud image, as POOL/NAME; the disk is a clone of it")
-	f.StringVar(&o.From, "from", "", "a stopped or paused VM to clone")
+	f.StringVar(&o.From, "from", "", "a VM to clone; a running one needs a guest agent")
 	f.BoolVar(&o.KeepTPM, "keep-tpm", false, "with --from: copy the TPM with its identity and keys")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
 	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")

@@ -15,11 +15,11 @@ import (
 	"ringo/frontend/facts"
 )
 
-const promptHelp = `Commands: off NODE    takes a node its power        on NODE     gives it back
-          pull NODE   pulls its network cable out   plug NODE   plugs it in
-          cut NODE    cuts its storage link         mend NODE   makes it whole
-          off ARRAY   turns array1 or array2 off    on ARRAY    turns it on
-          show        nodes, VMs and the pool       quit        ends all
+const promptHelp = `Commands: off NODE    powers a node off             on NODE     powers it on
+          pull NODE   unplugs its network cable     plug NODE   plugs it in
+          cut NODE    cuts its storage link         mend NODE   restores the link
+          off ARRAY   powers array1 or array2 off   on ARRAY    powers it on
+          show        nodes, VMs and the pool       quit        stops everything
 `
 
 // prompt reads and runs commands until quit.

@@ -223,6 +223,26 @@ func TestRoleThatIsLimitedByATag(t *testing.T) {
 	})
 }
 
+func TestAnAdministratorResetsALostAuthenticator(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		vic, password := s.As("vic"), s.Passwords["vic"]
+		var x v1.TOTPSecret
+		require.NoError(t, vic.Do(t.Context(), http.MethodPost, "/v1/session/totp", "", nil, &x))
+		enrol := v1.TOTPChange{Password: password, Secret: x.Secret, Code: keys.TOTPCode(x.Secret, time.Now())}
+		require.NoError(t, vic.Do(t.Context(), http.MethodPut, "/v1/session/totp", "", enrol, nil))
+		reset := v1.UserChange{ResetTOTP: true}
+		refused(t, http.StatusForbidden, vic.Do(t.Context(), http.MethodPatch, "/v1/users/vic", "", reset, nil))
+		_, status := s.login("vic", password)
+		require.Equal(t, http.StatusUnauthorized, status)
+
+		require.NoError(t, s.As("ann").Do(t.Context(), http.MethodPatch, "/v1/users/vic", "", reset, nil))
+		time.Sleep(time.Minute)
+		_, status = s.login("vic", password)
+		require.Equal(t, http.StatusOK, status)
+	})
+}
+
 func TestLoginWithOneTimeCodes(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		s := &site{install(t).Add("a"), t}
