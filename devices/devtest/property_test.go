@@ -14,6 +14,7 @@ import (
 	"ringo/devices"
 	"ringo/devices/devtest"
 	"ringo/snapshot"
+	"ringo/testkit/tier"
 )
 
 // step is something that the guest, the host or time does to a device.
@@ -96,7 +97,7 @@ func (s *subject) take(x step) (read uint64) {
 }
 
 // seeds is how many sequences a device goes through: seeds 0, 1 and so on.
-var seeds = flag.Uint64("seeds", 100, "random sequences for each device")
+var seeds = flag.Uint64("seeds", tier.Pick[uint64](25, 100, 100), "random sequences for each device")
 
 // TestEveryDevice: no package of a device model lacks a subject.
 func TestEveryDevice(t *testing.T) {

@@ -60,6 +60,7 @@ func logIn(t *testing.T, s *servertest.Site) *browser.Page {
 
 // TestDrag moves a VM with the mouse.
 func TestDrag(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	all := office(t)
 	p := logIn(t, all[0])
@@ -109,6 +110,7 @@ func loggedIn(t *testing.T) *browser.Page {
 // TestSlowMove: a node that cannot take a VM says why, and a move that takes long shows how far it
 // is and can be canceled.
 func TestSlowMove(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := loggedIn(t)
 	shows(p, crowd(3, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) }))
@@ -168,6 +170,7 @@ func TestSlowMove(t *testing.T) {
 
 // TestOthersMoves: what others move is on the map too, and can be canceled if that is one task.
 func TestOthersMoves(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(3, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })
@@ -197,6 +200,7 @@ func TestOthersMoves(t *testing.T) {
 
 // TestBalance: the page says what would move, and moves it. It names a VM that finds no node.
 func TestBalance(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(2, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })

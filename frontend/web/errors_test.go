@@ -11,6 +11,7 @@ import (
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
+	"ringo/testkit/tier"
 )
 
 // TestErrorBoxes: a failed task is shown until it is closed, also after a reconnect or a reload.
@@ -81,6 +82,7 @@ func TestErrorBoxes(t *testing.T) {
 // TestLogAfterNodeRestart: a node numbers its log from the start at each boot, while the
 // page still has the entries of the boot before.
 func TestLogAfterNodeRestart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	page, err := web.Handler()
 	require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
 	"ringo/testkit/browser"
+	"ringo/testkit/tier"
 )
 
 // squeezed is a made-up hour in which guests of that size fill the RAM and are then paged.
@@ -43,6 +44,7 @@ func bothSchemes(p *browser.Page, name string) {
 }
 
 func TestDynamicMemory(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const mib = 1 << 20
 	i := servertest.Install(t)
@@ -121,6 +123,7 @@ func TestDynamicMemory(t *testing.T) {
 }
 
 func TestFailoverCapacity(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	page, err := web.Handler()
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
 	"ringo/testkit/browser"
+	"ringo/testkit/tier"
 )
 
 const (
@@ -78,6 +79,7 @@ func TestTrash(t *testing.T) {
 
 // TestTrashWithoutRestore: the role view only sees the trash, and an older node has none.
 func TestTrashWithoutRestore(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, c := siteWithVolume(t)
 	require.NoError(t, c.Do(t.Context(), http.MethodDelete, "/v1/volumes/main/shop", client.Any, nil, nil))

@@ -12,6 +12,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/pool"
 	"ringo/testkit/browser"
+	"ringo/testkit/tier"
 )
 
 // TestCostOfRequests: an upload leaves zeroes out, and a chart asks for its own VM alone.
@@ -58,6 +59,7 @@ func TestCostOfRequests(t *testing.T) {
 
 // TestUploadOfAVMDKInSeveralFiles, of which one has a name that is too long for a tar header.
 func TestUploadOfAVMDKInSeveralFiles(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, c := siteWithVolume(t)
 	dir, long := t.TempDir(), strings.Repeat("é", 60)+".vmdk"

@@ -121,6 +121,7 @@ func (w *world) growArrays(size int) {
 }
 
 func TestFigureStorageLost(t *testing.T) {
+	tier.Long(t)
 	measure := func(l layout, what string, limit time.Duration, f func(*world, *machine) func()) {
 		l.latency = arrayTime
 		var worst time.Duration

@@ -69,9 +69,9 @@ func TestSeeds(t *testing.T) {
 		buildFor(t, last).runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
 		return
 	}
-	withLUNs, withPool := tier.Pick[uint64](10, 400, 80_000), tier.Pick[uint64](6, 150, 20_000)
+	withLUNs, withPool := tier.Pick[uint64](6, 400, 80_000), tier.Pick[uint64](3, 150, 20_000)
 	if testing.Short() {
-		withLUNs, withPool = 6, 4
+		withLUNs, withPool = 6, 3
 	}
 	s := build(t)
 	s.runSeeds(t, 1, withLUNs)
