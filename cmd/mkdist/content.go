@@ -50,16 +50,22 @@ func (r *release) collect(programs []program) (*content, error) {
 	return c, c.readDocs()
 }
 
-// readDocs takes what is there for whoever uses Ringo.
+// readDocs reads the manual: the README, which is its table of contents, the pages, and the files that they link to.
 func (c *content) readDocs() error {
-	return filepath.WalkDir("docs", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+	for _, root := range []string{"README.md", "docs", "LICENSE", "demo/tofu/main.tf"} {
+		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() {
+				return err
+			}
+			data, err := os.ReadFile(path)
+			c.docs = append(c.docs, file{name: filepath.ToSlash(path), data: data})
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		data, err := os.ReadFile(path)
-		c.docs = append(c.docs, file{name: filepath.ToSlash(path), data: data})
-		return err
-	})
+	}
+	return nil
 }
 
 // installed are the files of Debian's package, by their places on the PC.
