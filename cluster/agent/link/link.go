@@ -173,7 +173,7 @@ func (l *Links) removeIdle(w endpoint, queue <-chan []byte) bool {
 
 // sendLoop sends the queue of an endpoint, and reconnects as needed.
 func (l *Links) sendLoop(to endpoint, queue <-chan []byte) {
-	logged := ""
+	var logged errorLog
 	for {
 		var first []byte
 		select {
@@ -195,8 +195,7 @@ func (l *Links) sendLoop(to endpoint, queue <-chan []byte) {
 		if l.ctx.Err() != nil {
 			return
 		}
-		if text := err.Error(); text != logged && !errors.Is(err, errIdle) && !errors.Is(err, errRestarted) {
-			logged = text
+		if logged.isNew(err) && !errors.Is(err, errIdle) && !errors.Is(err, errRestarted) {
 			l.c.Log("no connection to %s: %v", to, err)
 		}
 		drain(queue) // the messages would be stale by the next connection
@@ -223,7 +222,7 @@ func (l *Links) dialAndSend(k *Keys, to endpoint, b []byte, queue <-chan []byte)
 	defer cancel()
 	raw, err := l.c.Dial(ctx, to.address)
 	if err != nil {
-		return err
+		return dialError{err}
 	}
 	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
 	conn := tls.Client(raw, l.c.tlsConfig(k, to.to))
