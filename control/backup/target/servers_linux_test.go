@@ -77,6 +77,6 @@ func TestOpenSSH(t *testing.T) {
 	for _, secret := range []string{other.Key, "a password"} {
 		c = good
 		c.Secret = secret
-		require.ErrorContains(t, write(t, open(t, c)), "unable to authenticate")
+		require.ErrorContains(t, write(t, open(t, c)), "authentication failed")
 	}
 }

@@ -51,6 +51,8 @@ func openSFTP(c Config, u *url.URL) (Store, error) {
 	switch password := strings.TrimRight(c.Secret, "\r\n"); {
 	case password == "":
 		return nil, errors.New("an SFTP target needs a password or a private key as its secret")
+	case isPublicKey(password):
+		return nil, errors.New("the secret is a public key; an SFTP target needs the private key, or a password")
 	case strings.Contains(password, "-----BEGIN"):
 		key, err := ssh.ParsePrivateKey([]byte(c.Secret))
 		if err != nil {
@@ -66,6 +68,11 @@ func openSFTP(c Config, u *url.URL) (Store, error) {
 		})}
 	}
 	return &fileStore{name: c.URL, use: p.use, close: p.close}, nil
+}
+
+func isPublicKey(text string) bool {
+	_, _, _, _, err := ssh.ParseAuthorizedKey([]byte(text))
+	return err == nil
 }
 
 func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSystem) error) error {
@@ -170,7 +177,16 @@ func (p *sessionPool) connect(ctx context.Context) (*session, error) {
 	if _, broken := errors.AsType[net.Error](err); broken || errors.Is(err, io.EOF) {
 		return nil, transient{err}
 	}
-	return nil, errors.New(limits.Cut(err.Error(), 400)) // a wrong password is not tried again
+	if loginRefused(err) { // a wrong password is not tried again
+		return nil, fmt.Errorf("authentication failed: the server refuses this password or key for the user %s", limits.Quote(p.user))
+	}
+	return nil, errors.New(limits.Cut(err.Error(), 400))
+}
+
+// loginRefused goes by the text, since the SSH library has no error type for it. Message 51 is
+// SSH_MSG_USERAUTH_FAILURE, which OpenSSH sends if it offers keyboard-interactive but has no prompt.
+func loginRefused(err error) bool {
+	return strings.Contains(err.Error(), "unable to authenticate") || strings.Contains(err.Error(), "unexpected message type 51 ")
 }
 
 // hostKeyAlgorithms asks for the type of a configured public key. For a fingerprint, the order is OpenSSH's,
@@ -196,7 +212,7 @@ func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) erro
 	case found:
 		return nil
 	case "":
-		return fmt.Errorf("no host key is configured; the server's is %s: compare it with ssh-keygen -l on the server, and configure it", found)
+		return fmt.Errorf("no host key is configured; the server's is %s: compare it with ssh-keygen -l on the server, and give it as --host-key", found)
 	}
 	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
 }
