@@ -88,7 +88,9 @@ func (n *Node) Prove(member func() bool) {
 	defer n.updating.Unlock()
 	m, disk, err := n.medium()
 	if err != nil {
-		n.Log.Warnf("the image of Ringo cannot be kept as the usual one: %v", err)
+		if len(n.host.BootBundle) > 0 { // else it runs the stock image, perhaps from a CD
+			n.Log.Warnf("the running image cannot be made the default: %v", err)
+		}
 		return
 	}
 	usual, err := m.Default()
@@ -105,7 +107,7 @@ func (n *Node) Prove(member func() bool) {
 	}
 	slot, _ := medium.Other(n.host.Slot)
 	if err := m.Keep(1 - slot); err != nil {
-		n.Log.Errorf("%s: the new image of Ringo is not the usual one yet: %v", disk, err)
+		n.Log.Errorf("%s: the new image of Ringo is not the default yet: %v", disk, err)
 		return
 	}
 	n.Pools.ImageProven()
@@ -146,7 +148,7 @@ func (n *Node) medium() (found *medium.Medium, disk string, err error) {
 			return found, disk, nil
 		}
 	}
-	return nil, "", fmt.Errorf("%w that its drivers reach; disk list shows the disks that they do", ErrNoMedium)
+	return nil, "", fmt.Errorf("%w, or has no driver for that disk; see ringoctl disk list", ErrNoMedium)
 }
 
 // mayHaveBooted reports false for the disk of another installation, and for one that cannot be read.

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -99,6 +100,25 @@ func TestOtherInstallationIsLeftAlone(t *testing.T) {
 			}
 			require.NoError(t, err)
 			require.True(t, bytes.Contains(stick, mediumtest.Image(7, 9000)))
+		})
+	}
+}
+
+// TestStockImageOnCD: only a node with a bundle warns that it cannot find its boot disk.
+func TestStockImageOnCD(t *testing.T) {
+	for _, bundle := range [][]byte{nil, []byte("installed")} {
+		synctest.Test(t, func(t *testing.T) {
+			m := nodetest.NewMachine(t, 64*mib)
+			m.Host.Slot, m.Host.BootBundle = "a", bundle
+			n, err := m.NewNode(t, "node: {name: first}\n")
+			require.NoError(t, err)
+			defer n.Close()
+			n.Prove(func() bool { return true })
+			warned := false
+			for _, e := range n.Log.Since(0) {
+				warned = warned || strings.Contains(e.Text, "cannot be made the default")
+			}
+			require.Equal(t, bundle != nil, warned)
 		})
 	}
 }
