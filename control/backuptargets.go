@@ -138,7 +138,10 @@ func explainTarget(name string, err error) error {
 	case err == nil || known:
 		return err
 	case errors.Is(err, backup.ErrNotFound):
-		status, do = fault.NotFound, "ringoctl backup list --target "+name+" shows what there is"
+		status, do = fault.NotFound, "see ringoctl backup list --target "+name
+		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // its own advice is for a PC that has the credentials
+			err = fmt.Errorf("%w: %q", backup.ErrNotFound, e.ID)
+		}
 	case errors.Is(err, repository.ErrWrongKey):
 		status, do = fault.Conflict, "give the recovery key with which the target was first added"
 	case errors.Is(err, backup.ErrDamaged):

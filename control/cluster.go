@@ -53,7 +53,8 @@ func (c *Cluster) Join(ctx context.Context, u User, to string) error {
 		i, err = peer.Invite(ctx, self)
 	}
 	if err != nil {
-		return fault.New(fault.PeerFailed, fmt.Sprintf("the node at %s does not take this one in: %s", to, fault.Summary(err)), "name a node of the cluster that this one reaches")
+		return fault.New(fault.PeerFailed, fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
+			"give an address at which the joining node reaches a member; ringoctl cluster create makes the first member")
 	}
 	id, err := strconv.ParseUint(i.Cluster, 16, 64)
 	if err != nil {

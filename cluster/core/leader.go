@@ -224,9 +224,9 @@ func (l *leaderState) checkLiveness(c *Core, name string) {
 	suspect := c.state.Members[name].ID != 0 && l.overdue(c, p)
 	if suspect != p.suspect {
 		p.suspect = suspect
-		kind, text := Recovered, "is heard again"
+		kind, text := Recovered, "answers again"
 		if suspect {
-			kind, text = Suspect, "is not heard"
+			kind, text = Suspect, "does not answer"
 		} else {
 			p.recovered = c.now
 		}
@@ -234,7 +234,7 @@ func (l *leaderState) checkLiveness(c *Core, name string) {
 	}
 	lost := suspect && c.now >= l.leaseExpiry(c, p)
 	if lost && !p.lost {
-		c.notice(Notice{Kind: Lost, Node: name, Text: "is lost: its lease has run out"})
+		c.notice(Notice{Kind: Lost, Node: name, Text: "is lost: its lease has expired"})
 	}
 	p.lost = lost
 }

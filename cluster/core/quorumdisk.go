@@ -177,7 +177,7 @@ func (t *quorumDiskState) breakTie(c *Core) {
 func (c *Core) becomeSoleVoter(generation uint64) {
 	for _, id := range c.conf.GetVoters() {
 		if id != c.id {
-			c.notice(Notice{Kind: Suspect, Node: c.nameOf(id), Text: "is not heard"})
+			c.notice(Notice{Kind: Suspect, Node: c.nameOf(id), Text: "does not answer"})
 		}
 	}
 	c.notice(Notice{Kind: WonTieBreak, Text: "goes on alone: it has won the quorum disk"})

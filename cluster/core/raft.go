@@ -109,7 +109,7 @@ func (c *Core) tickRaft() {
 		c.node.TickQuiesced()
 		if c.now >= c.campaignAt {
 			if c.leader != 0 {
-				c.notice(Notice{Kind: Suspect, Node: c.Leader(), Text: "leads and is not heard"})
+				c.notice(Notice{Kind: Suspect, Node: c.Leader(), Text: "is the leader and does not answer"})
 			}
 			c.resetElectionTimer()
 			_ = c.node.Campaign() // fails on a learner

@@ -203,7 +203,7 @@ func (m *Member) Create(name string) error {
 	if err != nil {
 		return errors.Join(err, x.remove())
 	}
-	m.c.Node.Log.Infof("cluster %s: made", name)
+	m.c.Node.Log.Infof("cluster %s: created", name)
 	return nil
 }
 

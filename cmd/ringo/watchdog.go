@@ -41,15 +41,15 @@ func (h *hardware) startWatchdog(log *log.Log, limit time.Duration) {
 	case errors.Is(h.noWatchdog, watchdog.ErrNone) || limit == 0:
 		return
 	case h.noWatchdog != nil:
-		log.Infof("nothing resets this machine when it stands still: %v", h.noWatchdog)
+		log.Infof("no watchdog resets this machine if it hangs: %v", h.noWatchdog)
 		return
 	}
 	if err := h.watchdog.Start(limit); err != nil {
 		h.noWatchdog = err
-		log.Warnf("nothing resets this machine when it stands still: %v", err)
+		log.Warnf("no watchdog resets this machine if it hangs: %v", err)
 		return
 	}
-	log.Infof("the watchdog %s resets this machine when it stands still for %v", h.watchdog.Name, limit)
+	log.Infof("the watchdog %s resets this machine if it hangs for %v", h.watchdog.Name, limit)
 	go func() {
 		defer log.Recover("the watchdog")
 		h.watchdog.Guard(context.Background(), limit, watchdog.Host(), func(s string) { log.Errorf("%s", s) })

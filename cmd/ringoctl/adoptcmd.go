@@ -48,11 +48,16 @@ func (r *remote) adoptCommand() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: adopted\n", r.node)
-			if in.Disk != "" {
-				return r.install(cmd, c, &in)
+			next := fmt.Sprintf("The adoption lasts until the next boot. Choose a disk with ringoctl --node %[1]s disk list, and run: ringoctl --node %[1]s node install DISK", r.node)
+			if in.Disk == "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), next)
+				return nil
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "That lasts until its next boot. Choose a disk with ringoctl --node %[1]s disk list, and run: ringoctl --node %[1]s node install DISK\n", r.node)
-			return nil
+			n, err := in.write(cmd, c)
+			if err != nil { // the code is used up, so this command cannot be repeated
+				return fmt.Errorf("%w\n%s", err, next)
+			}
+			return r.bootInstalled(cmd, c, n, &in)
 		})(cmd, nil)
 	}
 	return c

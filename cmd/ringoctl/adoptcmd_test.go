@@ -37,3 +37,16 @@ func TestAdoptionTakesNoNameTwice(t *testing.T) {
 	}
 	require.Equal(t, "node4: adopted\n", ok(t, "node", "adopt", b.Address, "--code", b.Code.String()))
 }
+
+func TestFailedInstallationNamesTheNextStep(t *testing.T) {
+	i := servertest.Install(t)
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	b, image := i.AddBlank(), filepath.Join(t.TempDir(), stockImage)
+	require.NoError(t, os.WriteFile(image, nil, 0o600))
+	code, out, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--install", "/dev/sdz", "--image", image)
+	require.NotEqual(t, exitOK, code)
+	require.Equal(t, "node1: adopted\n", out)
+	require.Contains(t, said, "/dev/sdz")
+	require.Contains(t, said, "ringoctl --node node1 node install DISK")
+}

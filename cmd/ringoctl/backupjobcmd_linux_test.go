@@ -49,7 +49,9 @@ func TestBackupJob(t *testing.T) {
 	first := regexp.MustCompile(`demo/\S+`).FindString(ok(t, "backup", "list", "--target", "offsite", "demo"))
 	ok(t, "backup", "delete", first)
 	require.NotContains(t, ok(t, "backup", "list", "--target", "offsite", "demo"), first+" ")
-	refusedWith(t, exitAbsent, "ringoctl backup list --target offsite", "backup", "restore", "--target", "offsite", first, "copy")
+	refusedWith(t, exitAbsent, first+"\"\nsee ringoctl backup list --target offsite", "backup", "restore", "--target", "offsite", first, "copy")
+	refusedWith(t, exitUsage, "or give --target NAME", "backup", "list")
+	refusedWith(t, exitUsage, "expected at least 1", "backup", "run")
 	refusedWith(t, exitUsage, "--dry-run does not go with --target", "backup", "restore", "--target", "offsite", "demo", "--dry-run")
 	refusedWith(t, exitFailed, "nightly", "backup", "target", "remove", "offsite")
 

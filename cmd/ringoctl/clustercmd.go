@@ -26,7 +26,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			if err := c.Cluster().Create(cmd.Context(), name); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: made; have other nodes join it: ringoctl --node OTHER node join ADDRESS\n", name)
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: created; join the other nodes with: ringoctl --node OTHER node join ADDRESS\n", name)
 			return err
 		}),
 	}
@@ -94,7 +94,7 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 			m := &x.Members[i]
 			state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
 			if m.Problem != "" {
-				state, load = "silent", ""
+				state, load = "unreachable", ""
 			}
 			row(m.Name, state, m.CPUs, load, human(m.Memory.Free), human(m.Memory.Total), memberRemark(m))
 		}
@@ -137,8 +137,8 @@ func memberRemark(m *v1.Member) string {
 		is   bool
 		text string
 	}{
-		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "only votes"}, {m.Away, "in maintenance mode"},
-		{m.Problem != "", m.Problem}, {!m.Health.OK && m.Problem == "" && !m.Witness, "needs a look: ringoctl node show"},
+		{m.Leads, "leader"}, {m.Votes && !m.Leads && !m.Witness, "voter"}, {m.Witness, "witness"}, {m.Away, "in maintenance mode"},
+		{m.Problem != "", m.Problem}, {!m.Health.OK && m.Problem == "" && !m.Witness, "unhealthy: see ringoctl node show"},
 	} {
 		if x.is {
 			all = append(all, x.text)
@@ -158,7 +158,7 @@ func fragile(members []v1.Member) string {
 	if len(members) < 2 || len(votes) != 1 {
 		return ""
 	}
-	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", oneLine(votes[0]))
+	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.", oneLine(votes[0]))
 }
 
 func (r *remote) memberNames() cobra.CompletionFunc {

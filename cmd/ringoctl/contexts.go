@@ -1,9 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -30,9 +32,25 @@ func (r *remote) choose(dir string) (name, address string, err error) {
 		return name, address, nil
 	}
 	if len(c.Nodes) == 0 {
-		return "", "", errors.New("no node is known; name one with: ringoctl context set NAME ADDRESS")
+		return "", "", errors.New("no node is known; adopt a new one with ringoctl node adopt, or name an installed one with: ringoctl context set NAME ADDRESS")
 	}
 	return "", "", fmt.Errorf("found the node %q, there are %s; name another with: ringoctl context set NAME ADDRESS", name, strings.Join(slices.Sorted(maps.Keys(c.Nodes)), ", "))
+}
+
+// suggestOtherNodes adds the other contexts to the error of a default node that is unreachable.
+func (r *remote) suggestOtherNodes(err error) error {
+	failed, ok := errors.AsType[*url.Error](err)
+	if !ok || r.node != "" || errors.Is(err, context.Canceled) {
+		return err
+	}
+	dir, _ := configFolder(r.folder) // the connection has needed it too
+	c, unreadable := workstation.ReadContexts(dir)
+	if unreadable != nil || len(c.Nodes) < 2 || !strings.Contains(failed.URL, c.Nodes[c.Current]) {
+		return err
+	}
+	delete(c.Nodes, c.Current)
+	return fmt.Errorf("%w\n%s is unreachable; choose another node with --node or ringoctl context use: %s",
+		err, c.Current, strings.Join(slices.Sorted(maps.Keys(c.Nodes)), ", "))
 }
 
 // addressOf is the address of a node that the user has named before.

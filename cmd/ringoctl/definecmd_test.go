@@ -56,7 +56,7 @@ func TestCloneCommand(t *testing.T) {
 	require.Equal(t, exitUsage, first(call("vm", "clone", "web")))
 	require.Contains(t, ok(t, "vm", "clone", "web", "web2"), "web2: has the addresses of web; change them before it starts: ringoctl vm edit web2")
 	require.Regexp(t, `web2 +created`, ok(t, "vm", "list"))
-	require.Regexp(t, `cloud-init +a disk behind these, for web2, 10.0.0.1/24`, ok(t, "vm", "show", "web2"))
+	require.Regexp(t, `cloud-init +seed disk for web2, 10.0.0.1/24`, ok(t, "vm", "show", "web2"))
 	require.Equal(t, exitConflict, first(call("vm", "clone", "web", "web2")))
 	ok(t, "vm", "start", "web")
 	_, _, errOut := call("vm", "clone", "web", "web3")

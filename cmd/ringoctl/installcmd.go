@@ -75,44 +75,45 @@ func (r *remote) installCommand() *cobra.Command {
 			if err := in.prepare(cmd); err != nil {
 				return err
 			}
-			return r.install(cmd, c, &in)
+			n, err := in.write(cmd, c)
+			if err != nil {
+				return err
+			}
+			return r.bootInstalled(cmd, c, n, &in)
 		}),
 	}
 	in.flags(c)
 	return c
 }
 
-func (r *remote) install(cmd *cobra.Command, c *client.Client, in *installation) error {
+// write installs on the disk, and returns the node as it was before.
+func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, error) {
 	ctx := cmd.Context()
 	n, err := c.Node().Get(ctx)
 	if err != nil {
-		return err
+		return n, err
 	}
 	plan, err := c.Node().PlanInstall(ctx, in.Install)
 	if err != nil {
-		return err
+		return n, err
 	}
 	if err := in.confirm(cmd, n.Name, plan); err != nil {
-		return err
+		return n, err
 	}
 	f, err := openImage(in.image)
 	if err != nil {
-		return err
+		return n, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return err
+		return n, err
 	}
 	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
-		return err
+		return n, err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, plan.Disk)
-	if in.noRestart {
-		fmt.Fprintln(cmd.ErrOrStderr(), "What is changed from now until the node boots from that disk is lost.")
-		return nil
-	}
-	return r.bootInstalled(cmd, c, n, in.Address)
+	return n, nil
 }
 
 // confirm shows what is erased. Data is erased only by --erase, or by a person's yes.
@@ -137,13 +138,17 @@ func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.Install
 }
 
 // bootInstalled restarts a node, and waits until it is back, at a new address if it has got one.
-func (r *remote) bootInstalled(cmd *cobra.Command, c *client.Client, n v1.Node, address string) error {
+func (r *remote) bootInstalled(cmd *cobra.Command, c *client.Client, n v1.Node, in *installation) error {
+	if in.noRestart {
+		fmt.Fprintln(cmd.ErrOrStderr(), "What is changed from now until the node boots from that disk is lost.")
+		return nil
+	}
 	if _, err := c.Node().Restart(cmd.Context(), n.Version); err != nil {
 		return err
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "The node restarts. Take the stick out, or have its firmware boot from that disk.")
-	if address != "" {
-		if err := r.moveContext(n.Name, netip.MustParsePrefix(address).Addr().String()); err != nil {
+	if in.Address != "" {
+		if err := r.moveContext(n.Name, netip.MustParsePrefix(in.Address).Addr().String()); err != nil {
 			return err
 		}
 		var err error

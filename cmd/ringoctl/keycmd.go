@@ -41,8 +41,8 @@ func (r *remote) initCommand() *cobra.Command {
 			}
 		}
 		fmt.Fprint(cmd.OutOrStdout(), login)
-		fmt.Fprintf(cmd.ErrOrStderr(), "The keys are in %s. The password is shown only now.\n"+
-			"Bundles that are made from now on have the keys of their node.\n", dir)
+		fmt.Fprintf(cmd.ErrOrStderr(), "The keys are in %s; back that folder up. The password is shown only now.\n"+
+			"A node gets its keys from ringoctl node adopt, or in a bundle that is made from now on.\n", dir)
 		return nil
 	}
 	return c

@@ -21,8 +21,14 @@ const (
 	exitUsage
 )
 
-// errUsage marks a wrong call: the usage is shown after the message.
-var errUsage = errors.New("wrong call")
+const (
+	purpose = "install and manage Ringo nodes, clusters and their VMs"
+	// docFolder is where the Debian package puts the manual.
+	docFolder = "/usr/share/doc/ringo"
+)
+
+// errUsage marks an invalid command line: the usage is shown after the message.
+var errUsage = errors.New("invalid arguments")
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
@@ -140,12 +146,13 @@ func runHelp(words []string, out, errOut io.Writer) int {
 }
 
 func help(w io.Writer) {
-	fmt.Fprint(w, "ringoctl: make and check what a Ringo node boots with\n\nusage:\n")
+	fmt.Fprint(w, "ringoctl: "+purpose+"\n\nusage:\n")
 	for i := range commands {
 		fmt.Fprintf(w, "  %-62s %s\n", commands[i].usage(), commands[i].about)
 	}
 	fmt.Fprintf(w, "  %-62s %s\n", "ringoctl help [COMMAND]", "print this, or the usage of one command")
 	helpRemote(w)
+	fmt.Fprint(w, "\nTo begin, read docs/operate/first-cluster.md; the Debian package has it in "+docFolder+".\n")
 }
 
 // version prints the build's version and the machine versions it knows.

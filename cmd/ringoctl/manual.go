@@ -18,8 +18,8 @@ func manualCommand(root *cobra.Command) *cobra.Command {
 
 // generalSections are the manual's sections that are not about single commands.
 const generalSections = `.SH EXIT STATUS
-0 done, 1 failed, 2 the command was not understood, 3 nobody answers, 4 not allowed,
-5 there is no such thing, 6 not in this state or somebody else was faster.
+0 success, 1 failure, 2 invalid arguments, 3 node unreachable, 4 permission denied,
+5 not found, 6 conflict with the current state or with a concurrent change.
 .SH ENVIRONMENT
 .TP
 .B RINGO_CONFIG
@@ -29,10 +29,12 @@ folder of the keys, as \-\-config
 node to talk to, as \-\-node
 .TP
 .B RINGO_TOKEN
-token to come in with, in the place of a certificate
+API token, used instead of a client certificate
 .TP
 .B EDITOR
 editor for definitions
+.SH SEE ALSO
+The manual begins with ` + docFolder + `/README.md.
 `
 
 // writeManual writes the page in the macros of man(7).

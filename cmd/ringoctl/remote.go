@@ -41,7 +41,7 @@ type remote struct {
 // remoteCommands makes the commands that talk to nodes, and those about keys.
 func remoteCommands() *cobra.Command {
 	r := &remote{}
-	root := &cobra.Command{Use: "ringoctl", SilenceErrors: true, SilenceUsage: true, Short: "make and check what a Ringo node boots with, and manage nodes"}
+	root := &cobra.Command{Use: "ringoctl", SilenceErrors: true, SilenceUsage: true, Short: purpose}
 	f := root.PersistentFlags()
 	f.StringVar(&r.folder, "config", "", "folder of the keys (default: RINGO_CONFIG, or ringo in the user's configuration folder)")
 	f.StringVar(&r.node, "node", os.Getenv("RINGO_NODE"), "node to talk to, as ringoctl context list names it, or NAME=ADDRESS")
@@ -136,7 +136,7 @@ func runRemote(ctx context.Context, args []string, out, errOut io.Writer) int {
 
 // helpRemote is the part of the help about the commands of this file's kind.
 func helpRemote(w io.Writer) {
-	fmt.Fprint(w, "\nkeys and nodes (ringoctl help COMMAND says more):\n")
+	fmt.Fprint(w, "\nmore commands (see ringoctl help COMMAND):\n")
 	for _, c := range remoteCommands().Commands() {
 		if c.Name() != "bundle" && c.Name() != "version" && c.Name() != "help" {
 			fmt.Fprintf(w, "  %-10s %s\n", c.Name(), c.Short)
@@ -172,8 +172,12 @@ func atMost(least, most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
 			want := strconv.Itoa(least)
-			if most > least {
-				want += " to " + strconv.Itoa(most)
+			switch {
+			case most == least:
+			case len(args) < least:
+				want = "at least " + want
+			default:
+				want = "at most " + strconv.Itoa(most)
 			}
 			return fmt.Errorf("%w: found %d arguments %q, expected %s", errUsage, len(args), args, want)
 		}
@@ -244,6 +248,6 @@ func (r *remote) on(f func(*cobra.Command, *client.Client, []string) error) func
 			return err
 		}
 		defer c.Close()
-		return f(cmd, c, args)
+		return r.suggestOtherNodes(f(cmd, c, args))
 	}
 }

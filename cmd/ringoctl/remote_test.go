@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -159,4 +160,24 @@ func TestHelpOfNewCommands(t *testing.T) {
 	code, _, errOut := call("vm")
 	require.Equal(t, exitUsage, code)
 	require.Contains(t, errOut, "Usage:")
+}
+
+func TestUnreachableNodeSuggestsOthers(t *testing.T) {
+	t.Setenv("RINGO_CONFIG", t.TempDir())
+	ok(t, "init")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			conn.Close()
+		}
+	}()
+	ok(t, "context", "set", "node2", l.Addr().String())
+	ok(t, "context", "set", "node1", l.Addr().String())
+	code, _, said := call("cluster", "show")
+	require.Equal(t, exitUnreachable, code)
+	require.Contains(t, said, "node1 is unreachable; choose another node with --node or ringoctl context use: node2")
+	_, _, said = call("cluster", "show", "--node", "node2")
+	require.NotContains(t, said, "choose another node")
 }

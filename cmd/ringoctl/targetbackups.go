@@ -25,10 +25,13 @@ type targetFunc func(cmd *cobra.Command, c *client.Client, target string, args [
 // orOnTarget gives a command about a folder the flag --target, with which it takes no folder and runs f.
 // Of its own flags, only some go with that.
 func (r *remote) orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targetFunc, flags ...string) *cobra.Command {
-	target := c.Flags().String("target", "", "in the place of the folder: a backup target, which the node reads")
+	target := c.Flags().String("target", "", "instead of the folder: a backup target, which the node reads")
 	folderArgs, inFolder := c.Args, c.RunE
 	c.Args = func(cmd *cobra.Command, given []string) (err error) {
 		if *target == "" {
+			if len(given) == 0 {
+				return fmt.Errorf("%w: name a backup folder or URL, or give --target NAME", errUsage)
+			}
 			return folderArgs(cmd, given)
 		}
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {

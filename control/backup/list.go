@@ -64,6 +64,15 @@ func (f *Folder) Find(id string) (*Backup, error) {
 	return Pick(id, all, bad, f.path)
 }
 
+// NotFoundError is ErrNotFound for an ID or a name in a folder or at a URL.
+type NotFoundError struct{ ID, Place string }
+
+func (e *NotFoundError) Error() string {
+	return fmt.Sprintf("%v: %q; see ringoctl backup list %s", ErrNotFound, e.ID, shell.Quote(e.Place))
+}
+
+func (e *NotFoundError) Unwrap() error { return ErrNotFound }
+
 // Pick is Find in the list of a name. place is the folder or the URL.
 func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, error) {
 	name, _, exact := strings.Cut(id, "/")
@@ -77,7 +86,7 @@ func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, er
 		}
 	}
 	if exact || len(all) == 0 {
-		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, shell.Quote(place))
+		return nil, &NotFoundError{ID: id, Place: place}
 	}
 	last := all[len(all)-1]
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {

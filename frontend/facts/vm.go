@@ -163,7 +163,7 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 		w.value(fmt.Sprint("disk ", i), fmt.Sprintf("%s; %d reads, %d writes", w.disk(&k), t.Reads, t.Writes))
 	}
 	if c := d.CloudInit; c != nil {
-		w.value("cloud-init", join(", ", "a disk behind these, for "+cmp.Or(c.Hostname, "the guest"), strings.Join(c.Address, ", ")))
+		w.value("cloud-init", join(", ", "seed disk for "+cmp.Or(c.Hostname, "the guest"), strings.Join(c.Address, ", ")))
 	}
 	for i, c := range d.CDROMs {
 		w.value(fmt.Sprint("cdrom ", i), bundle.CDROM(c).Source())

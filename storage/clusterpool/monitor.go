@@ -65,7 +65,7 @@ func (m *Manager) review() (busy bool) {
 	}
 	if len(drop) > 0 && m.propose(m.life, &catalog.Change{Drop: drop}) == nil {
 		for _, domain := range slices.Sorted(maps.Keys(counts)) {
-			m.env.Warnf("%d mirrored volumes go on without their copies on %s: %v", counts[domain], domain, reasons[domain])
+			m.env.Warnf("%d mirrored volumes are degraded, without their copies on %s: %v", counts[domain], domain, reasons[domain])
 		}
 	}
 	return busy

@@ -16,7 +16,7 @@ import (
 
 // Errors of requests.
 var (
-	ErrRevoked     = fmt.Errorf("%w: this node does not have the volume, or this copy of it, any more", block.ErrFenced)
+	ErrRevoked     = fmt.Errorf("%w: this node no longer owns the volume, or this copy of it", block.ErrFenced)
 	ErrUnreachable = fmt.Errorf("%w: neither this node nor a peer has a route to the LUN", block.ErrGone)
 )
 

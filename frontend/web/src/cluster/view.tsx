@@ -34,7 +34,7 @@ function ClusterMap({c}: Props) {
 function Nodes({c}: Props) {
 	const voters = c.members.filter(m => m.votes), u = c.update
 	return <Section title="Nodes">
-		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. A third node or a quorum disk ends that.</p>}
+		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node or a quorum disk.</p>}
 		<Table head={["Node", "State", "CPU", "Memory", "Role", ""]} rows={c.members.map(m => [
 			m.problem || m.witness ? m.name : <Button look="quiet" label={`Show ${m.name}`} run={() => visit(m.name, to("node"))}>{m.name}</Button>,
 			m.problem || m.health.problems.length ? <span class="wrong">{m.problem ?? m.health.problems.join("; ")}</span> : "up",
