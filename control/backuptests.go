@@ -109,7 +109,8 @@ func (s *BackupTests) boot(ctx context.Context, name string, limit time.Duration
 			return fmt.Sprintf("the backup was restored, and its guest agent has answered after %.0f s", time.Since(began).Seconds()), nil
 		case time.Since(began) < limit:
 		case agent:
-			return "", fault.New(fault.Timeout, fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit), keepAdvice)
+			return "", fault.New(fault.Timeout, fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit),
+				"install qemu-guest-agent in the guest, or set agent: false for the VM, and back it up again; "+keepAdvice)
 		default:
 			return fmt.Sprintf("the backup was restored, and its copy has run for %v; without a guest agent it is unknown whether its system has booted", limit), nil
 		}
@@ -117,7 +118,7 @@ func (s *BackupTests) boot(ctx context.Context, name string, limit time.Duration
 	return "", ctx.Err()
 }
 
-const keepAdvice = "ringoctl backup test --keep leaves the copy for a look at its console"
+const keepAdvice = "ringoctl backup test --keep keeps the copy, so that you can check its console"
 
 // remove deletes a copy with its volumes.
 func (s *BackupTests) remove(name string, c testCopy) error {
