@@ -94,7 +94,7 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 			m := &x.Members[i]
 			state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
 			if m.Problem != "" {
-				state, load = "unreachable", ""
+				state, load = "silent", ""
 			}
 			row(m.Name, state, m.CPUs, load, human(m.Memory.Free), human(m.Memory.Total), memberRemark(m))
 		}
@@ -137,7 +137,7 @@ func memberRemark(m *v1.Member) string {
 		is   bool
 		text string
 	}{
-		{m.Leads, "leader"}, {m.Votes && !m.Leads && !m.Witness, "voter"}, {m.Witness, "witness"}, {m.Away, "in maintenance mode"},
+		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "only votes"}, {m.Away, "in maintenance mode"},
 		{m.Problem != "", m.Problem}, {!m.Health.OK && m.Problem == "" && !m.Witness, "unhealthy: see ringoctl node show"},
 	} {
 		if x.is {

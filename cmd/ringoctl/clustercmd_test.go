@@ -48,7 +48,7 @@ func TestClusterCommands(t *testing.T) {
 		out := ok(t, "cluster", "show")
 		return strings.Contains(out, "Only a votes") && strings.Contains(out, "other  running")
 	}, time.Minute, 100*time.Millisecond)
-	require.Regexp(t, `(?m)^NODE +STATE +CPUS +CPU +FREE +OF +REMARK\na +up +2 .* leader$`, ok(t, "cluster", "show"))
+	require.Regexp(t, `(?m)^NODE +STATE +CPUS +CPU +FREE +OF +REMARK\na +up +2 .* leads$`, ok(t, "cluster", "show"))
 	require.Eventually(t, func() bool {
 		return regexp.MustCompile(`(?s)\nVM .*\nOnly a votes.*\n\nLINK +TO +ADDRESS .*\na +b +127.0.0.1:\d+ +- +up +\d+\.\d ms +\d+\.\d ms +\d+% .*\nb +a `).MatchString(ok(t, "cluster", "show"))
 	}, time.Minute, 100*time.Millisecond)
@@ -66,7 +66,7 @@ func TestClusterCommands(t *testing.T) {
 	go func() {
 		done <- runRemote(ctx, []string{"witness", "--data", data, "--address", at, "--site", "attic"}, io.Discard, os.Stderr)
 	}()
-	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), " witness") }, time.Minute, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "only votes") }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return !strings.Contains(ok(t, "cluster", "show"), "Only a votes") }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "attic") }, time.Minute, 100*time.Millisecond)
 	end()
