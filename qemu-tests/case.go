@@ -99,6 +99,8 @@ type Case struct {
 	// reaches the others by Managed.Address. The script is that of the first.
 	Manage func(ctx context.Context, nodes []*Managed) error
 	Nodes  int
+	// MakeKeys, if not nil, makes the key folder of those machines, with an administrator for this PC.
+	MakeKeys func(folder string) error
 	// LAN joins the machines by a NIC more, eth1. A server there sends back what it
 	// gets: port lanPort of lanServer.
 	LAN bool

@@ -124,14 +124,14 @@ func (l Lab) install(s Case) (machines []*Machine, nodes []*Managed, err error) 
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(l.folder(), 0o755)); err != nil {
 		return nil, nil, err
 	}
-	f, err := keys.Create(dir)
+	if s.MakeKeys == nil {
+		s.MakeKeys = makeKeys
+	}
+	if err := s.MakeKeys(dir); err != nil {
+		return nil, nil, err
+	}
+	f, err := keys.Open(dir)
 	if err != nil {
-		return nil, nil, err
-	}
-	if _, err := f.AddUser("admin", v1.RoleAdminister); err != nil {
-		return nil, nil, err
-	}
-	if err := f.WriteUser("admin", f.Path); err != nil {
 		return nil, nil, err
 	}
 	for i := range s.nodes() {
@@ -142,6 +142,17 @@ func (l Lab) install(s Case) (machines []*Machine, nodes []*Managed, err error) 
 		machines, nodes = append(machines, m), append(nodes, n)
 	}
 	return machines, nodes, nil
+}
+
+func makeKeys(dir string) error {
+	f, err := keys.Create(dir)
+	if err != nil {
+		return err
+	}
+	if _, err := f.AddUser("admin", v1.RoleAdminister); err != nil {
+		return err
+	}
+	return f.WriteUser("admin", f.Path)
 }
 
 // installNode prepares one of the machines.

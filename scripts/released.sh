@@ -1,13 +1,14 @@
 #!/bin/sh
-# Builds the images of the earlier releases from this repository's history, for the tests that
-# upgrade a cluster from them. A checkout without a release's commit gets
+# Builds the image and ringoctl of each earlier release from this repository's history, for the tests
+# that upgrade from them. A checkout without a release's commit gets
 # FOLDER/ringo-RELEASE.absent instead, with the reason for which those tests are skipped.
 #
 # usage: scripts/released.sh FOLDER      writes FOLDER/ringo-RELEASE for each release, and beside it
-#                                        ringo-RELEASE.iso.sh, which makes that release's boot disks
+#                                        ringoctl-RELEASE and ringo-RELEASE.iso.sh, which makes
+#                                        that release's boot disks
 set -eu
 
-# The last release comes first. qemu-tests/cases/upgrade_test.go has the same list.
+# The last release comes first. qemu-tests/cases/upgraderelease_test.go has the same list.
 RELEASES="140b9c87 d24fb62"
 
 commit_of() {
@@ -39,7 +40,8 @@ share() {
 for release in $RELEASES; do
 	commit=$(commit_of "$release")
 	image=$folder/ringo-$release
-	[ ! -s "$image" ] || [ ! -s "$image.iso.sh" ] || continue
+	ringoctl=$folder/ringoctl-$release
+	[ ! -s "$image" ] || [ ! -s "$ringoctl" ] || [ ! -s "$image.iso.sh" ] || continue
 	rm -f "$image.absent"
 	command -v git >/dev/null || { echo "released: git is missing" >&2; exit 1; }
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
@@ -48,12 +50,13 @@ for release in $RELEASES; do
 	fi
 	git show "$commit:scripts/iso.sh" >"$image.iso.sh"
 	chmod +x "$image.iso.sh"
-	[ ! -s "$image" ] || continue
 	tree=$trees/$release
 	mkdir "$tree"
 	git archive "$commit" | tar -x -C "$tree"
 	share "$tree"
-	make -C "$tree" image
-	cp "$tree/build/ringo" "$image.new"
-	mv "$image.new" "$image"
+	make -C "$tree" image ringoctl
+	for program in ringo ringoctl; do
+		cp "$tree/build/$program" "$folder/$program-$release.new"
+		mv "$folder/$program-$release.new" "$folder/$program-$release"
+	done
 done

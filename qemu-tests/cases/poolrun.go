@@ -246,9 +246,16 @@ func (r *poolRun) snapshot(name string) error {
 	return r.await(r.at)(r.at.Snapshots().Take(r.ctx, clusterVM, v1.NewSnapshot{Name: name}))
 }
 
-// revertTo goes back to a snapshot with memory, and deletes it. The guest must then find its disk as its
-// memory has it.
+// revertTo is revertRunning, and deletes the snapshot.
 func (r *poolRun) revertTo(name string) error {
+	if err := r.revertRunning(name); err != nil {
+		return err
+	}
+	return r.at.Snapshots().Delete(r.ctx, clusterVM, name)
+}
+
+// revertRunning goes back to a snapshot with memory. The guest must then find its disk as its memory has it.
+func (r *poolRun) revertRunning(name string) error {
 	if err := r.await(r.at)(r.at.Snapshots().Revert(r.ctx, clusterVM, name)); err != nil {
 		return err
 	}
@@ -257,11 +264,8 @@ func (r *poolRun) revertTo(name string) error {
 	for r.flushed = first; err == nil && r.flushed == first; time.Sleep(300 * time.Millisecond) {
 		r.flushed, err = r.lastStep()
 	}
-	if err == nil {
-		err = r.works()
-	}
 	if err != nil {
 		return err
 	}
-	return r.at.Snapshots().Delete(r.ctx, clusterVM, name)
+	return r.works()
 }

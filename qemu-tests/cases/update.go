@@ -13,7 +13,12 @@ import (
 
 // updates replace Ringo on the disk that it starts from.
 func updates() []qt.Case {
-	s := updateTo("build/ringo")
+	s := qt.Case{
+		Name: "update", About: "a new image is tried once, and stays after it has run well", SMP: 2, Memory: "512M", Timeout: 6 * time.Minute, Exit: qt.Killed,
+		Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
+		Files:  map[string]qt.Source{}, Updatable: true, Args: []string{"-action", "reboot=reset"},
+		Manage: func(ctx context.Context, nodes []*qt.Managed) error { return update(ctx, nodes[0]) },
+	}
 	uefi := s
 	uefi.Name, uefi.UEFI, uefi.Soak = "update-uefi", true, true
 	stick := s
@@ -21,18 +26,8 @@ func updates() []qt.Case {
 	return []qt.Case{s, uefi, stick}
 }
 
-// updateTo is the update of a node to an image of this source tree.
-func updateTo(image string) qt.Case {
-	return qt.Case{
-		Name: "update", About: "a new image is tried once, and stays after it has run well", SMP: 2, Memory: "512M", Timeout: 6 * time.Minute, Exit: qt.Killed,
-		Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
-		Files:  map[string]qt.Source{}, Updatable: true, Args: []string{"-action", "reboot=reset"},
-		Manage: func(ctx context.Context, nodes []*qt.Managed) error { return update(ctx, nodes[0], image) },
-	}
-}
-
-func update(ctx context.Context, n *qt.Managed, file string) error {
-	name, err := qt.FromRoot(file)
+func update(ctx context.Context, n *qt.Managed) error {
+	name, err := qt.FromRoot("build/ringo")
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,119 @@
+package cases
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	qt "ringo/qemu-tests"
+)
+
+// release is an earlier version. scripts/released.sh builds its image and its ringoctl.
+type release struct {
+	name string
+	// pools says that it has cluster pools, UEFI and backups. The VM then has a mirrored volume, and
+	// otherwise a LUN.
+	pools bool
+	// users says that its nodes store changes of users, and an audit log.
+	users bool
+}
+
+var releases = []release{{name: "140b9c87", pools: true, users: true}, {name: "d24fb62"}}
+
+// image is the release's image in the build folder.
+func (r release) image() string { return "cache/ringo-" + r.name }
+
+func (r release) ringoctl() ringoctlPath { return ringoctlPath("cache/ringoctl-" + r.name) }
+
+// ringoctlPath is a version of ringoctl in the build folder.
+type ringoctlPath string
+
+const currentRingoctl ringoctlPath = "ringoctl"
+
+// run runs a command with a key folder, and returns its standard output.
+func (p ringoctlPath) run(ctx context.Context, keys string, args ...string) (string, error) {
+	var program string
+	if err := lab.Need(string(p), &program); err != nil {
+		return "", err
+	}
+	var stderr bytes.Buffer
+	c := exec.CommandContext(ctx, program, append([]string{"--config", keys}, args...)...)
+	c.Stderr = &stderr
+	out, err := c.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %q: %w: %s%s", p, args, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// at runs a command as a node's administrator.
+func (p ringoctlPath) at(ctx context.Context, n *qt.Managed, args ...string) (string, error) {
+	return p.run(ctx, n.Keys, append([]string{"--node", n.Name + "=" + n.Config.Address}, args...)...)
+}
+
+// schedule schedules a test, unless the release cannot be built.
+func (r release) schedule(t *testing.T) {
+	schedule(t)
+	if why, err := os.ReadFile(filepath.Join(lab.Build, r.image()+".absent")); err == nil {
+		t.Skip(strings.TrimSpace(string(why)))
+	}
+}
+
+// cluster schedules a test, and gives it a test case of so many nodes of the release.
+func (r release) cluster(t *testing.T, name string, count int) qt.Case {
+	r.schedule(t)
+	s := nodesCluster(nodeFiles(), nodeDisks())
+	if r.pools {
+		s = poolCluster(nodeFiles(), nodeDisks())
+		s.Memory, s.Arrays = "1G", []string{qt.Tgt, qt.Tgt}
+		cd, err := lab.Read(guestCD(nodeFiles(), "uefi-variable,input")) // once: a migration needs equal files
+		require.NoError(t, err)
+		s.Files["cd"] = qt.Source{Bytes: func() []byte { return cd }}
+	}
+	s.Forbid = append(s.Forbid, "HA VMs could not be migrated") // by a drain
+	s.Name, s.Nodes, s.Timeout = name+"-"+r.name, count, 60*time.Minute
+	return updatable(s)
+}
+
+// run boots the nodes with the release, makes a cluster of them if they are several, and takes the steps.
+func (r release) run(t *testing.T, s qt.Case, steps func(*upgrade) []upgradeStep) {
+	users := &releasedUsers{ctx: t.Context(), from: r, exports: t.TempDir()}
+	s.Image, s.MakeKeys = r.image(), users.makeKeys
+	s.Manage = func(ctx context.Context, nodes []*qt.Managed) (err error) {
+		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, from: r, users: users}
+		users.ctx, u.backups = ctx, &releasedBackups{u: u, folder: t.TempDir()}
+		if u.released, err = lab.Read(qt.Source{Build: r.image()}); err != nil {
+			return err
+		}
+		if u.current, err = lab.Read(qt.Source{Build: "ringo-release"}); err != nil {
+			return err
+		}
+		clustered := len(nodes) > 1
+		if clustered {
+			if err := gather(ctx, nodes); err != nil {
+				return err
+			}
+		}
+		for _, step := range steps(u) {
+			t.Log(time.Now().Format(time.TimeOnly), step.what)
+			err := step.do()
+			if err == nil && clustered {
+				err = settled(ctx, nodes)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", step.what, err)
+			}
+		}
+		return nil
+	}
+	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
+}

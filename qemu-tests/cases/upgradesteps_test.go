@@ -1,0 +1,158 @@
+package cases
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	qt "ringo/qemu-tests"
+)
+
+// upgrade is the course of an upgrade, during which a VM writes to its disk and checks what it reads back.
+type upgrade struct {
+	poolRun
+	from              release
+	released, current []byte // the images
+	users             *releasedUsers
+	backups           *releasedBackups
+	uefiStarts        int // of uefiVM; 0 if there is none
+}
+
+// upgradeStep is one step of an upgrade. The cluster must be whole again after each.
+type upgradeStep struct {
+	what string
+	do   func() error
+}
+
+// keptSnapshot is taken before the first node is updated, and reverted to after the last.
+const keptSnapshot = "released"
+
+// populate gives a cluster of the release all that the upgrade must keep.
+func (u *upgrade) populate() []upgradeStep {
+	users := upgradeStep{"change users", func() error { return u.users.change(u.nodes[0]) }}
+	if !u.from.pools {
+		return []upgradeStep{{"start an HA VM", func() error { return begin(u.ctx, u.nodes) }}, users}
+	}
+	return []upgradeStep{
+		{"start an HA VM", func() error { return u.begin(twoArrays()) }},
+		{"take a snapshot", func() error { return u.snapshot(keptSnapshot) }},
+		{"start an HA VM with UEFI", u.startUEFI},
+		users,
+		{"back up with the release's ringoctl", u.backups.create},
+	}
+}
+
+// afterUpdate checks that on a cluster whose nodes are all updated. The steps onVolume are taken once the
+// NVRAM has moved.
+func (u *upgrade) afterUpdate(onVolume ...upgradeStep) []upgradeStep {
+	users := upgradeStep{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }}
+	if !u.from.pools {
+		return []upgradeStep{users, {"verify the disk", func() error {
+			return inOrder(u.locate, func() error { return u.at.FinishGuest(u.ctx, clusterVM) })
+		}}}
+	}
+	return slices.Concat([]upgradeStep{users, {"the NVRAM moves to a volume", u.awaitNVRAMVolume}}, onVolume, []upgradeStep{
+		{"failover from new to new", func() error { return inOrder(u.locate, func() error { return u.failOverFrom(u.at) }) }},
+		{"revert to the release's snapshot", func() error { return u.revertTo(keptSnapshot) }},
+		{"verify the disk", u.finish},
+		{"verify, continue and restore the backups", u.backups.verify},
+	})
+}
+
+// poolSteps have each version revert to a snapshot that the other has taken, and resync a copy that the
+// other has dropped.
+func (u *upgrade) poolSteps(old, updated *qt.Managed) []upgradeStep {
+	if !u.from.pools {
+		return nil
+	}
+	across := func(from, to *qt.Managed) func() error {
+		return func() error {
+			for i, f := range []func() error{
+				func() error { return u.bring(from) },
+				func() error { return u.snapshot("mixed") },
+				func() error { return from.Arrays[0].SetPower(false) },
+				func() error { return u.copies(1) },
+				func() error { return u.bring(to) },
+				func() error { return to.Arrays[0].SetPower(true) },
+				func() error { return u.copies(2) },
+				func() error { return u.revertTo("mixed") },
+			} {
+				if err := f(); err != nil {
+					return fmt.Errorf("step %d: %w", i+1, err)
+				}
+			}
+			return nil
+		}
+	}
+	return []upgradeStep{
+		{"snapshot and stale copy from old to new", across(old, updated)},
+		{"snapshot and stale copy from new to old", across(updated, old)},
+	}
+}
+
+// locate waits until the VM works.
+func (u *upgrade) locate() (err error) {
+	if u.at, err = awaitRunning(u.ctx, u.nodes, clusterVM, ""); err != nil {
+		return err
+	}
+	if u.from.pools {
+		return u.works()
+	}
+	return u.at.AwaitOutput(u.ctx, clusterVM, `RINGO-STEP`)
+}
+
+// bring migrates the VM to a node unless it is there.
+func (u *upgrade) bring(to *qt.Managed) error {
+	if err := u.locate(); err != nil || u.at == to {
+		return err
+	}
+	if err := migrateTo(u.ctx, u.at, to, clusterVM); err != nil {
+		return err
+	}
+	return u.locate()
+}
+
+// bringAll brings both VMs to a node.
+func (u *upgrade) bringAll(to *qt.Managed) error {
+	return inOrder(func() error { return u.bring(to) }, func() error { return u.bringUEFI(to) })
+}
+
+// failOverFrom cuts the power of a node while it has the VMs, which must then work on others.
+func (u *upgrade) failOverFrom(n *qt.Managed) error {
+	if err := u.bringAll(n); err != nil {
+		return err
+	}
+	if u.from.pools {
+		return inOrder(u.loseNode, u.awaitUEFIStart)
+	}
+	return inOrder(func() error { return lose(u.ctx, u.nodes, n, clusterVM, true) }, u.locate)
+}
+
+// try restarts a node with another image.
+func (u *upgrade) try(n *qt.Managed, image []byte) error {
+	if err := n.Node().Update(u.ctx, bytes.NewReader(image), int64(len(image))); err != nil {
+		return err
+	}
+	return u.switchSlot(n)
+}
+
+// switchSlot restarts a node, which must then run the image in its other slot.
+func (u *upgrade) switchSlot(n *qt.Managed) error {
+	before, err := n.Node().Get(u.ctx)
+	if err == nil {
+		err = n.Restart(u.ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return n.CheckSlot(u.ctx, map[string]string{"a": "b", "b": "a"}[before.Slot])
+}
+
+// replace restarts a node with another image, and waits until the node keeps that one.
+func (u *upgrade) replace(n *qt.Managed, image []byte) error {
+	return inOrder(
+		func() error { return u.try(n, image) },
+		func() error { return n.AwaitLog(u.ctx, `the new image of Ringo runs well`) },
+		func() error { return u.users.verify(n) },
+	)
+}

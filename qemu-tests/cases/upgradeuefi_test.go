@@ -1,0 +1,91 @@
+package cases
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/internal/wait"
+	"ringo/node"
+	qt "ringo/qemu-tests"
+)
+
+// uefiVM counts its starts in a UEFI variable, and is idle then.
+const uefiVM = "desk"
+
+// uefiDisk is the content of its mirrored volume, which it never changes.
+func uefiDisk() []byte {
+	data := make([]byte, 2<<20)
+	_, _ = rand.NewChaCha8([32]byte{7}).Read(data)
+	return data
+}
+
+func (u *upgrade) startUEFI() error {
+	const volume = poolName + "/" + uefiVM
+	n, data := u.nodes[len(u.nodes)-1], uefiDisk()
+	vm := guestOn(uefiVM, v1.DefinedDisk{Volume: volume}, "")
+	bootCDByUEFI(&vm)
+	return inOrder(
+		func() error { return n.Upload(u.ctx, volume, bytes.NewReader(data), int64(len(data)), nil) },
+		func() error { return errorOf(n.VMs().Create(u.ctx, vm)) },
+		func() error { return n.VMs().Protect(u.ctx, uefiVM, client.Any, v1.Protect{}) },
+		func() error { return n.Power(u.ctx, uefiVM, v1.ActionStart) },
+		u.awaitUEFIStart,
+	)
+}
+
+// awaitUEFIStart waits for the guest's next start, which must find the variable that the last has written.
+func (u *upgrade) awaitUEFIStart() error {
+	u.uefiStarts++
+	at, err := awaitRunning(u.ctx, u.nodes, uefiVM, "")
+	if err != nil {
+		return err
+	}
+	line, err := at.FindOutput(u.ctx, uefiVM, `RINGO-STARTS \d+\.`)
+	if err == nil && line != fmt.Sprintf("RINGO-STARTS %d.", u.uefiStarts) {
+		err = fmt.Errorf("start %d on %s has printed %s", u.uefiStarts, at.Name, line)
+	}
+	return err
+}
+
+// bringUEFI migrates the VM to a node unless it is there.
+func (u *upgrade) bringUEFI(to *qt.Managed) error {
+	if u.uefiStarts == 0 {
+		return nil
+	}
+	at, err := awaitRunning(u.ctx, u.nodes, uefiVM, "")
+	if err != nil || at == to {
+		return err
+	}
+	if err := u.await(at)(at.VMs().Migrate(u.ctx, uefiVM, client.Any, v1.Move{To: to.Name, Downtime: emulatedDowntime})); err != nil {
+		return err
+	}
+	return to.AwaitVM(u.ctx, uefiVM)
+}
+
+// awaitNVRAMVolume waits until the leader has moved the variables out of the cluster's log.
+func (u *upgrade) awaitNVRAMVolume() error {
+	return u.until("the NVRAM is on a volume", func() bool {
+		return slices.ContainsFunc(u.nodes, func(n *qt.Managed) bool {
+			log, _ := client.Get[[]v1.LogEntry](u.ctx, n.Client, "/v1/log")
+			return slices.ContainsFunc(log, func(e v1.LogEntry) bool { return strings.Contains(e.Text, "earlier releases cannot be members") })
+		})
+	})
+}
+
+// refuseRelease gives a node the release's image after that move. The node must not keep it, and its next
+// start must make it a member again.
+func (u *upgrade) refuseRelease(n *qt.Managed) error {
+	if err := u.try(n, u.released); err != nil {
+		return err
+	}
+	if !wait.Sleep(u.ctx, node.ProofTime+10*time.Second) {
+		return u.ctx.Err()
+	}
+	return u.switchSlot(n)
+}
