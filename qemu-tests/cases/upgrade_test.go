@@ -27,15 +27,15 @@ func TestUpgrade(t *testing.T) {
 				return slices.Concat(u.populate(), []upgradeStep{
 					{"bring the VMs to node3", func() error { return u.bringAll(three) }},
 					{"update node3, which drains it", func() error { return u.replace(three, u.current) }},
-					{"live migration from old to new", func() error { return u.bringAll(three) }},
-					{"live migration from new to old", func() error { return u.bringAll(one) }},
+					{"live migration from old to new", func() error { return u.bring(three) }},
+					{"live migration from new to old", func() error { return u.bring(one) }},
 				}, u.poolSteps(one, three), []upgradeStep{
 					{"failover from new to old", func() error { return u.failOverFrom(three) }},
 					{"update node2", func() error { return u.replace(two, u.current) }},
 					{"failover from old to new", func() error { return u.failOverFrom(one) }},
 					// A node whose new image fails its trial starts the old one on what the new one has stored.
 					{"node2 goes back to the release", func() error { return u.replace(two, u.released) }},
-					{"live migration to node2", func() error { return u.bringAll(two) }},
+					{"live migration to node2", func() error { return u.bring(two) }},
 					{"cluster update through an old node", func() error { return one.UpdateCluster(u.ctx, u.current, t.Logf) }},
 				}, u.afterUpdate())
 			})
