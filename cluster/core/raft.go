@@ -127,7 +127,7 @@ func (c *Core) tickRaft() {
 func (c *Core) step(m *Message) {
 	r := m.Raft
 	c.names[r.GetFrom()] = m.From
-	if r.GetTo() != c.id {
+	if r.GetTo() != c.id || c.node == nil {
 		return
 	}
 	switch r.GetType() {
@@ -196,10 +196,9 @@ func (c *Core) finishReady(r *raft.Ready) {
 		c.sendRaft(m)
 	}
 	for _, e := range r.CommittedEntries {
-		if c.node == nil {
+		if c.apply(e); c.node == nil {
 			return // an entry of another version
 		}
-		c.apply(e)
 	}
 	if c.lead != nil {
 		c.lead.grantConfirmed(c, r.ReadStates)
