@@ -206,7 +206,7 @@ path-image: tools # the nucleus with the cluster's data path alone, for the benc
 	@$(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
 	build/bin/mkimage -o build/ringo-path build/ringo-path.elf
 
-released: need-go need-page # the images of the earlier releases, from which tests upgrade clusters
+released: need-go need-page # the images and ringoctl of the earlier releases, from which tests upgrade clusters
 	scripts/released.sh $(CACHE)
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot

@@ -127,7 +127,7 @@ func soak(o options) suite {
 			work: eachTest{goTest: soaking(emulatorTests, "^Test(Loader|Machines|StartTime)")},
 		},
 		{
-			name: "upgrade", about: "three nodes from each release", needs: slices.Concat([]string{"need-packages", "need-tgt"}, machines), wants: []string{"released", "release"},
+			name: "upgrade", about: "three nodes from each release", needs: slices.Concat([]string{"need-packages", "need-tgt"}, machines), wants: []string{"released", "release", "ringoctl"},
 			work: eachTest{goTest: soaking(emulatorTests, "^TestUpgrade$")},
 		},
 		{
