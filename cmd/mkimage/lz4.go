@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/binary"
 	"math/bits"
+	"sync"
 )
 
 // This LZ4 encoder chooses its matches for the shortest block, which is some 4 % shorter than
@@ -18,6 +19,8 @@ const (
 	hashBits    = 17
 	searchDepth = 32 // earlier positions that are tried for each match
 	longMatch   = 64 // within a match of this length no better one is looked for
+
+	pieceSize = 4 << 20 // what one goroutine searches
 )
 
 // match is a copy of earlier data; length 0 stands for a literal.
@@ -45,13 +48,23 @@ func compress(data []byte) []byte {
 	return appendSequence(block, data[start:], match{})
 }
 
-// longestMatches finds a match for each position, by hash chains.
+// longestMatches finds a match for each position. The result does not depend on the number of CPUs.
 func longestMatches(data []byte) []match {
 	matches := make([]match, len(data))
+	var pieces sync.WaitGroup
+	for from := 0; from < len(data); from += pieceSize {
+		pieces.Go(func() { findMatches(data, matches, from, from+pieceSize) })
+	}
+	pieces.Wait()
+	return matches
+}
+
+// findMatches fills matches[from:to], by hash chains.
+func findMatches(data []byte, matches []match, from, to int) {
 	newest := make([]int32, 1<<hashBits) // by hash: a position plus 1
 	var older [maxOffset + 1]int32       // by position: the one before it in its chain
 	var best match
-	for i := 0; i+lastMatch <= len(data); i++ {
+	for i := max(from-maxOffset, 0); i < to && i+lastMatch <= len(data); i++ {
 		h := binary.LittleEndian.Uint32(data[i:]) * 0x9E3779B1 >> (32 - hashBits)
 		rest := data[i : len(data)-lastLiterals]
 		best.length = max(best.length-1, minMatch-1) // what is left of the last match
@@ -69,11 +82,10 @@ func longestMatches(data []byte) []match {
 			at = int(older[uint16(at)]) - 1
 		}
 		older[uint16(i)], newest[h] = newest[h], int32(i+1)
-		if best.length >= minMatch {
+		if i >= from && best.length >= minMatch {
 			matches[i] = best
 		}
 	}
-	return matches
 }
 
 // extendBackwards gives each position the match of the next one where that is longer. It
