@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"os"
 	"testing"
 
@@ -42,4 +43,17 @@ func TestCompressBeatsGreedy(t *testing.T) {
 	n, err := greedy.CompressBlock(program, make([]byte, lz4.CompressBlockBound(len(program))))
 	require.NoError(t, err)
 	require.Less(t, len(compress(program)), n*97/100)
+}
+
+// TestMatchesCrossPieces: a piece that began without the data before it would hold one more period as literals.
+func TestMatchesCrossPieces(t *testing.T) {
+	period := make([]byte, 50_000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(period)
+	data := bytes.Repeat(period, pieceSize/len(period)+3)
+	matches := longestMatches(data)
+	require.EqualValues(t, len(period), matches[pieceSize].offset)
+	back := make([]byte, len(data))
+	n, err := lz4.UncompressBlock(compress(data), back)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(data, back[:n]))
 }
