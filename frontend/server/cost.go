@@ -54,7 +54,8 @@ func sharedValues(text []byte) int {
 var settingsUsers = []string{"create-vm", "change-vm", "get-settings"}
 
 // wholeAnswers are the operations outside huma that build their answer before they send it.
-var wholeAnswers = []string{"get-metrics", "get-report"}
+// Unlike a stream, they keep their connection when their session ends, as that of a logout does.
+var wholeAnswers = []string{"get-metrics", "get-report", "logout"}
 
 // cost estimates the memory of a request. An error says which limit its JSON body exceeds.
 func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {

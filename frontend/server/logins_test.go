@@ -272,3 +272,17 @@ func TestOIDCFlowBelongsToOneBrowser(t *testing.T) {
 		require.Equal(t, http.StatusUnauthorized, s.statusOf(first, http.MethodGet, "/v1/vms", ""))
 	})
 }
+
+// TestLogoutOfADirectoryUserIsAnswered repeats it: the watch over a stream would race with the answer.
+func TestLogoutOfADirectoryUserIsAnswered(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		s.addCorp()
+		for range 30 {
+			b, status := s.login("corp/ann", lt.Password("ann"))
+			require.Equal(t, http.StatusOK, status)
+			require.Equal(t, http.StatusNoContent, s.statusOf(b, http.MethodPost, "/v1/logout", ""))
+			time.Sleep(time.Minute)
+		}
+	})
+}
