@@ -28,7 +28,7 @@ FLAGS = $(shell sed -n '$(if $(DEBUG),s/-dwarf=false//;) s/^-.*/"&"/p' cmd/ringo
 # What "make run" needs beside the image is compiled with the image's flags: they share
 # most packages, which are then compiled once.
 AS_IMAGE = $(PROFILE) $(FLAGS)
-# The compiler and the linker spend a tenth less time if they collect less garbage.
+# The compiler takes a tenth less time if it collects less garbage.
 BUILD := GOGC=400 go build
 GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
