@@ -43,6 +43,8 @@ ACCEL :=
 HARDWARE := basic
 SERVER := $(filter server,$(HARDWARE))
 DISK := 9a5e31c7-6a5e-4c3f-8d0b-2b1e8f6f7a10
+# An empty file system, with the same bytes each time.
+EMPTY_DISK = E2FSPROGS_FAKE_TIME=1600000000 mke2fs -q -t ext4 -L data -U $(DISK) -E hash_seed=$(DISK) $(1) 256M
 SOAK := 10m
 STOPS := 100
 SEEDS := 1000000
@@ -264,13 +266,13 @@ build/alone.bundle: demo/alone/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoct
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/alone
 
 # The guests' disks have no prerequisites: what is there is the user's, and stays.
-build/demo.img: | build/demo.img.gz
-	zcat $| | cp --sparse=always /dev/stdin $@
+build/demo.img: | need-e2fsprogs
+	@mkdir -p build
+	$(call EMPTY_DISK,$@)
 
-# An empty file system, with the same bytes each time.
 build/demo.img.gz: | need-e2fsprogs
 	@mkdir -p build
-	E2FSPROGS_FAKE_TIME=1600000000 mke2fs -q -t ext4 -L data -U $(DISK) -E hash_seed=$(DISK) build/demo.new 256M
+	$(call EMPTY_DISK,build/demo.new)
 	gzip -9nc build/demo.new > $@
 	rm build/demo.new
 

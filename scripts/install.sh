@@ -102,6 +102,15 @@ as_root() {
 	fi
 }
 
+# update_lists updates apt's package lists, unless it did in the last ten minutes. It fetches no
+# translations, which every apt command would read, and leaves those that are there.
+update_lists() {
+	[ -z "$(find build/apt-updated -mmin -10 2>/dev/null)" ] || return 0
+	as_root apt-get update -q -o Acquire::Languages=none -o APT::Get::List-Cleanup=false || return
+	mkdir -p build
+	touch build/apt-updated
+}
+
 is_installed() {
 	[ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
@@ -114,7 +123,7 @@ install_debian() {
 	done
 	[ -n "$missing" ] || return 0
 	say "installing the Debian packages:$missing"
-	as_root apt-get update -q
+	update_lists
 	# shellcheck disable=SC2086 # the list is meant to be split
 	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends $missing
 }
@@ -263,7 +272,7 @@ apt_for() {
 		[ "$tool" != update ] || { tool=apt-get; set -- -q update; }
 		apt_apart "apt-$arch" "$tool" -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "APT::Architectures::=$arch" "$@"
 	elif [ "$tool" = update ]; then
-		as_root apt-get update -q
+		update_lists
 	else
 		"$tool" "$@"
 	fi
@@ -572,7 +581,7 @@ step_linux_headers() {
 	[ ! -d build/cache/linux-headers ] || return 0
 	is_debian || { say "this is not Debian: put the source of Linux $LINUX into build/cache/linux-headers, or its test cannot run"; return 0; }
 	newest() { apt-cache pkgnames "linux-headers-$LINUX." | grep -- '-common$' | sort -V | tail -n 1; }
-	[ -n "$(newest)" ] || as_root apt-get update -q
+	[ -n "$(newest)" ] || update_lists
 	unpack_debian linux-package "$(newest)"
 	mv build/cache/linux-package/usr/src/linux-headers-* build/cache/linux-headers
 	rm -r build/cache/linux-package
@@ -598,7 +607,7 @@ apt_firmware() {
 step_drivers() {
 	[ ! -s build/cache/drivers/packages ] || return 0
 	is_debian || die "this is not Debian; unpack linux-image-$LINUX-amd64's kernel and $ADAPTER_FIRMWARE into build/cache/drivers, as step_drivers does"
-	as_root apt-get update -q
+	update_lists
 	(components=non-free-firmware write_sources apt-firmware bookworm) && apt_firmware --error-on=any update || die "Debian's non-free-firmware cannot be reached"
 	unpack_debian drivers "$(package_behind "linux-image-$LINUX-amd64" amd64)"
 	say "fetching $ADAPTER_FIRMWARE (they are unpacked, not installed)"
@@ -627,7 +636,7 @@ unpack_debian() {
 	tmp=$(mktemp -d "$ROOT/build/cache/$1.XXXXXX")
 	# shellcheck disable=SC2086 # a list
 	if ! (cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $packages); then
-		as_root apt-get update -q
+		update_lists
 		(cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $packages) || {
 			rm -r "$tmp"
 			die "could not download $packages"
@@ -652,7 +661,7 @@ step_firmware() {
 		say "fetching $FIRMWARE (they are unpacked, not installed)"
 		# shellcheck disable=SC2086 # a list
 		fetch() { (cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $FIRMWARE); }
-		fetch || { as_root apt-get update -q && fetch; } ||
+		fetch 2>/dev/null || { update_lists && fetch; } ||
 			die "could not download $FIRMWARE; Debian's snapshot archive keeps old versions: put them into build/cache/debs"
 	fi
 	for deb in "$tmp"/*.deb; do
@@ -684,7 +693,7 @@ step_systems() {
 			busybox-static grub2-common efibootmgr libpopt0 dosfstools fdisk libfdisk1 libreadline8 xfsprogs libinih1 liburcu8)
 	}
 	say "fetching systems for guests (they are unpacked, not installed)"
-	fetch || { as_root apt-get update -q && fetch; } || { rm -r "$tmp"; die "could not download the systems for guests"; }
+	fetch || { update_lists && fetch; } || { rm -r "$tmp"; die "could not download the systems for guests"; }
 	for deb in "$tmp"/*.deb; do
 		dpkg -x "$deb" "$tmp/unpacked"
 	done

@@ -5,13 +5,25 @@ import (
 	"fmt"
 	"os/exec"
 
+	"github.com/pierrec/lz4/v4"
+
 	"ringo/boot/entry"
 )
 
+// lz4SearchDepth is how many earlier positions are tried for each match. The library's named levels
+// begin at 512, which takes seconds for an image.
+const lz4SearchDepth = 8
+
 // packLZ4 compresses the payload, if there is room to decompress it at boot.
 func packLZ4(p *entry.Payload) error {
-	if block := compress(p.Data); p.Packs(len(block)) {
-		p.Packed = block
+	compressor := lz4.CompressorHC{Level: lz4SearchDepth}
+	block := make([]byte, lz4.CompressBlockBound(len(p.Data)))
+	n, err := compressor.CompressBlock(p.Data, block)
+	if err != nil {
+		return fmt.Errorf("LZ4: %w", err)
+	}
+	if p.Packs(n) {
+		p.Packed = block[:n]
 	}
 	return nil
 }
