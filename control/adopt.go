@@ -13,6 +13,7 @@ import (
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/internal/plural"
 	"ringo/storage/clusterpool"
 )
 
@@ -46,7 +47,7 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 		if err != nil {
 			return err
 		}
-		lines := []string{fmt.Sprintf("%s: adopted, with %d volumes", name, found.Volumes)}
+		lines := []string{fmt.Sprintf("%s: adopted, with %s", name, plural.Of(found.Volumes, "volume"))}
 		for _, warning := range found.Warnings {
 			lines = append(lines, "warning: "+warning)
 		}

@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/replicated"
 	"ringo/control/task"
+	"ringo/internal/plural"
 	"ringo/internal/wait"
 )
 
@@ -83,7 +84,7 @@ func (a *autoBalancer) round(ctx context.Context) {
 // carryOut migrates in a task, and waits for its end.
 func (a *autoBalancer) carryOut(ctx context.Context, u User, moves []v1.BalanceMove) {
 	ended := make(chan struct{})
-	t, err := a.local.Tasks.ForceStart("", fmt.Sprintf("balance the cluster automatically: %d migrations", len(moves)), 0, func(ctx context.Context, t *task.Task) error {
+	t, err := a.local.Tasks.ForceStart("", "balance the cluster automatically: "+plural.Of(len(moves), "migration"), 0, func(ctx context.Context, t *task.Task) error {
 		defer close(ended)
 		var done []string
 		return a.run(ctx, u, t, moves, func(m v1.BalanceMove) error {

@@ -14,6 +14,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/control/version"
+	"ringo/internal/plural"
 )
 
 // After maxFailures of its prechecks, a VM goes only where one has passed. So do all VMs after maxProposals.
@@ -145,7 +146,7 @@ func (s *Balancer) Start(ctx context.Context, u User, pre version.Precondition) 
 	if err != nil {
 		return nil, err
 	}
-	return s.local.Tasks.ForceStart(u.Name, fmt.Sprintf("balance the cluster: %d migrations", len(b.Moves)), 0, func(ctx context.Context, t *task.Task) error {
+	return s.local.Tasks.ForceStart(u.Name, "balance the cluster: "+plural.Of(len(b.Moves), "migration"), 0, func(ctx context.Context, t *task.Task) error {
 		return s.run(ctx, u, t, b.Moves, func(v1.BalanceMove) error { return nil })
 	})
 }

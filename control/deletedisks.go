@@ -10,6 +10,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
+	"ringo/internal/plural"
 )
 
 // DeleteWithDisks deletes a stopped VM, and moves the volumes that only it writes to into the trash.
@@ -28,8 +29,8 @@ func (s *Settings) DeleteWithDisks(ctx context.Context, name string, o v1.Delete
 		return nil, err
 	}
 	if n := s.node.Snapshots.Count(name); n > 0 && !o.Snapshots {
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %d snapshots, which the trash does not keep", name, n),
-			"delete them first, or with the VM: ringoctl vm delete --with-disks --with-snapshots")
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", name, plural.Of(n, "snapshot")),
+			"delete its snapshots first, or with the VM: ringoctl vm delete --with-disks --with-snapshots")
 	}
 	for _, volume := range slices.Compact(slices.Sorted(slices.Values(d.Volumes()))) {
 		all = append(all, v1.DeletedVolume{Name: volume, Kept: s.whyKept(ctx, d, volume)})

@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/plural"
 	"ringo/machine/nvram"
 	"ringo/node/vm"
 )
@@ -24,7 +25,7 @@ func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte
 		return nil, err
 	}
 	if n := s.node.Snapshots.Count(r.Name); n > 0 {
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %d snapshots, which the trash does not keep", r.Name, n), "delete them, or restore under another name")
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
 	}
 	if !nvram.HasTPM(content) && s.checkNoTPM(r.Name, false) != nil {
 		return nil, fault.New(fault.Conflict, "the VM "+r.Name+" has a TPM, whose keys would be lost, and the backup has none", "restore under another name")

@@ -301,7 +301,7 @@ func TestMembers(t *testing.T) {
 			require.ErrorContains(t, a.Define(t.Context(), state.VM{Name: "web", Definition: text}), what)
 		}
 		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web}))
-		require.ErrorContains(t, a.Leave(t.Context(), false), "this is the last node, and the cluster has 1 VMs")
+		require.ErrorContains(t, a.Leave(t.Context(), false), "this is the last node, and the cluster has 1 VM;")
 
 		b.join(t, a)
 		time.Sleep(5 * time.Second)

@@ -21,6 +21,7 @@ import (
 	"ringo/cluster/keyupdate"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
+	"ringo/internal/plural"
 	"ringo/storage/clusterpool"
 )
 
@@ -301,7 +302,7 @@ func (s *session) leave(ctx context.Context) error {
 	case needed != nil:
 		return needed
 	case alone && used > 0:
-		return fmt.Errorf("%w: this is the last node, and the cluster has %d VMs; make them the node's own first", state.ErrInUse, used)
+		return fmt.Errorf("%w: this is the last node, and the cluster has %s; make its VMs the node's own first", state.ErrInUse, plural.Of(used, "VM"))
 	case alone:
 		return nil
 	default:

@@ -10,6 +10,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/facts"
+	"ringo/internal/plural"
 )
 
 const (
@@ -138,7 +139,7 @@ func (r *remote) createLocalPool(cmd *cobra.Command, c *client.Client, name, dev
 		return err
 	}
 	if p, err := c.Pools().Get(ctx, name); err == nil && p.Size > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %d volumes, which is used as it is\n", name, device, p.Volumes)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %s, which is used as it is\n", name, device, plural.Of(p.Volumes, "volume"))
 		return nil
 	}
 	failed := c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})

@@ -127,5 +127,5 @@ func TestSetAndDetach(t *testing.T) {
 	ok(t, "volume", "create", "fast/data", "1M")
 	ok(t, "pool", "detach", "fast")
 	require.NotContains(t, ok(t, "pool", "list"), "fast")
-	require.Contains(t, ok(t, "pool", "create", "again", "--device", "sdx"), "a pool with 1 volumes")
+	require.Contains(t, ok(t, "pool", "create", "again", "--device", "sdx"), "a pool with 1 volume,")
 }

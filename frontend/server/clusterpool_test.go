@@ -365,7 +365,7 @@ func TestPoolIsAdopted(t *testing.T) {
 		_, err := finish(t, d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1"}}))
 		require.Contains(t, refused(t, http.StatusConflict, err).Found, "adopt its other LUNs too")
 		result := r.succeed(d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1", "west/1"}}))
-		require.Contains(t, result, "adopted, with 1 volumes")
+		require.Contains(t, result, "adopted, with 1 volume")
 		require.Contains(t, result, "warning: VM db is not defined", "it names tank/x")
 		require.NotContains(t, result, "placement rules")
 		r.requireContent(d, "saved/x")

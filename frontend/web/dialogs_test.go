@@ -287,7 +287,7 @@ func TestSharedStorageDialogs(t *testing.T) {
 	heir.Fill("Name", "saved")
 	heir.Fill("LUNs", "east/1")
 	heir.Click("dialog .main")
-	heir.See("saved: adopted, with 1 volumes")
+	heir.See("saved: adopted, with 1 volume")
 	submit(heir)
 	confirm(heir, "Delete saved/x")
 	heir.Wait(`document.querySelector("[data-pool=saved] .none")`)

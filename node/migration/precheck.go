@@ -14,6 +14,7 @@ import (
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/internal/plural"
 	"ringo/node/vm"
 	"ringo/storage/pool"
 )
@@ -70,7 +71,7 @@ func (m *Manager) checkLocal(v *vm.VM) (found migrate.PrecheckError) {
 		found = append(found, why)
 	}
 	if n := m.env.Snapshots(v.Name()); n > 0 {
-		found = append(found, fmt.Sprintf("it has %d snapshots, which would stay here; delete them first", n))
+		found = append(found, fmt.Sprintf("it has %s, which would stay here; delete its snapshots first", plural.Of(n, "snapshot")))
 	}
 	if v.Next() != nil {
 		found = append(found, "its definition was changed since it was started; restart it, or change it back")

@@ -129,7 +129,7 @@ func (m *Manager) definitionIn(about *checkpoint.About, v *vm.VM) (*bundle.VM, e
 }
 
 func errNeedsPowerOff(d *bundle.VM, i int) error {
-	return fmt.Errorf("VM %s: disk %d, %s, has no snapshots and is %w; shut the VM down, or leave the disk out with --skip-disk %[1]s:%[2]d",
+	return fmt.Errorf("VM %s: disk %d, %s, has no snapshots and is %w; shut the VM down, or leave the disk out of a backup or an export with --skip-disk %[1]s:%[2]d",
 		d.Name, i, d.Disks[i].Source(), errdefs.ErrInUse)
 }
 

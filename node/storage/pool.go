@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"ringo/internal/oplock"
+	"ringo/internal/plural"
 	"ringo/memory/budget"
 	"ringo/node/health"
 	"ringo/node/storage/hostdisk"
@@ -42,7 +43,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 		return p.err
 	}
 	if p.pool != nil {
-		return fmt.Errorf("pool %s: %w: it is a pool with %d volumes", p.Name, hostdisk.ErrNotEmpty, len(p.pool.Volumes()))
+		return fmt.Errorf("pool %s: %w: it is a pool with %s", p.Name, hostdisk.ErrNotEmpty, plural.Of(len(p.pool.Volumes()), "volume"))
 	}
 	var d *block.Handle
 	at, err := p.disks.FindPool(p.Name, p.Device)
