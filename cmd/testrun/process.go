@@ -31,6 +31,10 @@ func runGroup(ctx context.Context, dir string, env, args []string, read func(io.
 		return err
 	}
 	defer os.RemoveAll(temporary)
+	// Tests that run as root start their servers as another user.
+	if err := os.Chmod(temporary, 0o711); err != nil {
+		return err
+	}
 	output, input := io.Pipe()
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
 	c.Dir, c.Env, c.Stdout, c.Stderr = dir, slices.Concat(environment(), env, []string{"TMPDIR=" + temporary}), input, input

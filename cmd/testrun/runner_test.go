@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -253,4 +254,10 @@ func TestPrerequisitesAreTargets(t *testing.T) {
 	}
 	out, err := exec.Command("make", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
+}
+
+func TestOtherUsersReachTheTemporaryFolder(t *testing.T) {
+	var mode []byte
+	require.NoError(t, runGroup(t.Context(), ".", nil, []string{"sh", "-c", `ls -ld "$TMPDIR"`}, func(r io.Reader) { mode, _ = io.ReadAll(r) }))
+	require.Regexp(t, "^drwx--x--x", string(mode))
 }
