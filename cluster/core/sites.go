@@ -74,7 +74,8 @@ func (l *leaderState) majorityHeard(c *Core, ids []uint64) bool {
 }
 
 // transferLeadership moves the leader to the first site, and away from a witness. So when the link
-// between two sites is cut, only one of them hears the leader and keeps its leases.
+// between two sites is cut, only one of them hears the leader and keeps its leases. A witness also cannot do
+// the leader's work on storage and VMs, such as the backups of those that are off.
 //
 // The successor wins an ordinary election, and waits for a whole lease before it fails a VM over. So
 // no transfer begins while a failover is due.
@@ -84,7 +85,7 @@ func (l *leaderState) transferLeadership(c *Core) {
 		return
 	}
 	sites := c.state.Sites()
-	if sites == nil || !self.Witness && self.Site == sites[0] {
+	if !self.Witness && (sites == nil || self.Site == sites[0]) {
 		return
 	}
 	var best *state.Member
@@ -105,9 +106,9 @@ func (l *leaderState) transferLeadership(c *Core) {
 	}
 }
 
-// campaignDelay lets the nodes of a cluster with sites stand for election before its witness does.
+// campaignDelay lets the nodes stand for election before a witness does.
 func (c *Core) campaignDelay() time.Duration {
-	if c.state != nil && c.state.Members[c.o.Name] != nil && c.state.Members[c.o.Name].Witness && c.state.Sites() != nil {
+	if c.state != nil && c.state.Members[c.o.Name] != nil && c.state.Members[c.o.Name].Witness {
 		return electionTicks * tickInterval
 	}
 	return 0

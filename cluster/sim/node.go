@@ -126,7 +126,7 @@ func (n *node) site() string {
 
 // describe announces the node's site and features after a start.
 func (n *node) describe() {
-	if n.sim.Sites == nil {
+	if n.sim.Sites == nil && !n.sim.Witness { // nothing else depends on them
 		return
 	}
 	n.post(n.boot, func(now core.Time) {

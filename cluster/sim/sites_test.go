@@ -194,22 +194,28 @@ func siteFault(t *testing.T, s *Sim, votes string, fault func(*Sim), survivor st
 
 // TestWitnessHandsOver makes the witness the leader, by restarting both nodes while their link is cut.
 func TestWitnessHandsOver(t *testing.T) {
-	s := New(1, sited("abw", roundTrips[0]))
-	s.settle(t, "abw")
-	s.net.cut = map[[2]string]bool{{"node1", "node2"}: true, {"node2", "node1"}: true}
-	for s.leader() != s.nodes[2] {
-		require.Less(t, s.now, time.Hour)
-		s.nodes[0].crash()
-		s.nodes[1].crash()
-		s.nodes[0].start()
-		s.nodes[1].start()
-		s.run(2*time.Second, nil)
+	for name, sites := range map[string][]string{"with sites": {"a", "b", "w"}, "without": nil} {
+		t.Run(name, func(t *testing.T) {
+			o := sited("abw", roundTrips[0])
+			o.Sites = sites
+			s := New(1, o)
+			require.True(t, s.run(healLimit, s.allRun))
+			s.net.cut = map[[2]string]bool{{"node1", "node2"}: true, {"node2", "node1"}: true}
+			for s.leader() != s.nodes[2] {
+				require.Less(t, s.now, time.Hour)
+				s.nodes[0].crash()
+				s.nodes[1].crash()
+				s.nodes[0].start()
+				s.nodes[1].start()
+				s.run(2*time.Second, nil)
+			}
+			s.run(20*time.Second, nil)
+			require.True(t, s.leader() == s.nodes[0], "the first node leads")
+			require.False(t, s.nodes[1].core.Leased())
+			require.Empty(t, s.notRunning())
+			require.NoError(t, s.failed)
+		})
 	}
-	s.run(20*time.Second, nil)
-	require.Same(t, s.nodes[0], s.leader())
-	require.False(t, s.nodes[1].core.Leased())
-	require.Empty(t, s.notRunning())
-	require.NoError(t, s.failed)
 }
 
 // TestSiteSeeds runs the random faults of TestSeeds on clusters with sites.

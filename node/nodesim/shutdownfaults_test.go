@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/cluster/agent"
 	"ringo/testkit/tier"
 )
 
@@ -173,22 +172,16 @@ func TestShutdownOfSmallClusters(t *testing.T) {
 	}
 }
 
-// TestWitnessEndsShutdown: the witness stays on, so it may well be the leader when the nodes return.
-func TestWitnessEndsShutdown(t *testing.T) {
+// TestShutdownEndsBesideAWitness: the witness stays on, so the first node that returns has quorum.
+func TestShutdownEndsBesideAWitness(t *testing.T) {
 	tier.Long(t)
 	scenario(t, layout{kind: twoArrays, nodes: 2, witness: true}, func(t *testing.T, w *world) {
 		a := w.machines[0]
 		g := w.protectedGuest(a, mirroredVM, 2)
 		w.shutDown(a, 30)
 		w.awaitPowerOff(30*time.Second, w.machines)
-		for try, leader := 0, ""; leader != witnessName; try++ {
-			require.Less(t, try, 40, "the witness never leads")
-			a.cutPower()
-			time.Sleep(10 * time.Second)
-			a.start()
-			time.Sleep(10 * time.Second)
-			require.NoError(t, a.up.Load().member.View(func(v agent.View) { leader = v.Leader }))
-		}
+		a.start()
+		time.Sleep(20 * time.Second)
 		w.machines[1].start()
 		w.mustWrite(40*time.Second, g)
 	})
