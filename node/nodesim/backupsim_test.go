@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backup/target"
 	"ringo/control/backup/target/targettest"
@@ -82,8 +83,9 @@ func (w *world) targetTrouble(*machine) func() {
 type backupAuditor struct {
 	*world
 	key     string
-	content map[string][]byte // of the first disk, by the ID of each backup that was seen
-	newest  map[string]string // ID by VM
+	content map[string][]byte         // of the first disk, by the ID of each backup that was seen
+	newest  map[string]*backup.Backup // by VM
+	series  map[string]int            // how many backups each VM has in the series of its newest
 }
 
 // audit reads all complete backups. None may change, and a VM's newest one is never lost.
@@ -98,9 +100,9 @@ func (a *backupAuditor) audit() {
 	if err != nil || len(bad) > 0 {
 		a.failf("the list of backups: %v, %v", err, bad)
 	}
-	newest := map[string]string{}
+	newest := map[string]*backup.Backup{}
 	for _, b := range all {
-		if newest[b.Name] = b.ID; len(b.Disks()) == 0 {
+		if newest[b.Name] = b; len(b.Disks()) == 0 {
 			continue
 		}
 		d := &b.VM.Disks[0]
@@ -110,12 +112,17 @@ func (a *backupAuditor) audit() {
 		}
 		a.content[b.ID] = got
 	}
-	for vm, id := range a.newest {
-		if newest[vm] < id {
-			a.failf("the backup %s is gone, and the newest is %q", id, newest[vm])
+	for vm, b := range a.newest {
+		if newest[vm] == nil || newest[vm].Made.Before(b.Made) {
+			a.failf("the backup %s is gone, and there is no later one", b.ID)
 		}
 	}
-	a.newest = newest
+	a.newest, a.series = newest, map[string]int{}
+	for _, b := range all {
+		if b.Job == newest[b.Name].Job {
+			a.series[b.Name]++
+		}
+	}
 }
 
 // backUpThroughFaults runs a job with a short retention amid migrations, failovers and faults of its target.
@@ -187,11 +194,15 @@ func (a *poolAdmin) catchUp(auditor *backupAuditor, guests []*guest) {
 	auditor.audit()
 	for _, g := range guests {
 		var volume bytes.Buffer
-		if err := m.api.Download(ctx, g.disk.Volume, &volume, nil); err != nil || !bytes.Equal(volume.Bytes(), auditor.content[auditor.newest[g.name]]) {
-			a.failf("the backup %s differs from the volume: %v", auditor.newest[g.name], err)
+		newest := auditor.newest[g.name]
+		if newest == nil {
+			a.failf("%s has no backup", g.name)
+		} else if err := m.api.Download(ctx, g.disk.Volume, &volume, nil); err != nil || !bytes.Equal(volume.Bytes(), auditor.content[newest.ID]) {
+			a.failf("the backup %s differs from the volume: %v", newest.ID, err)
 		}
-		if kept, err := m.api.Backups().List(ctx, "offsite", g.name); err != nil || len(kept) > 2 {
-			a.failf("%s has %d backups: %v", g.name, len(kept), err)
+		// A series that only a lost node knew of is not pruned.
+		if kept := auditor.series[g.name]; kept > 2 {
+			a.failf("%s has %d backups", g.name, kept)
 		}
 	}
 }

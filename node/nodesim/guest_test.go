@@ -79,22 +79,25 @@ func (w *world) newGuest(name string) *guest {
 	return g
 }
 
-// running gives the instances of the VM that run now. One that has powered off keeps its state
-// while it closes its disks, but has no vCPUs.
+// running gives the instances of the VM that run now.
 func (g *guest) running() (all []instance) {
 	for _, m := range g.w.machines {
 		if b := m.up.Load(); b != nil {
-			if v, err := b.node.VMs.Find(g.name); err == nil && v.Status().State == hv.StateRunning && v.Machine().CPUStats() != nil {
-				all = append(all, instance{v, v.Status().Starts, b, m})
+			if v, err := b.node.VMs.Find(g.name); err == nil {
+				if i := (instance{v, v.Status().Starts, b, m}); i.runs() {
+					all = append(all, i)
+				}
 			}
 		}
 	}
 	return all
 }
 
+// runs is false for an instance that is being stopped: it keeps its state while it closes its devices, but
+// has no vCPUs.
 func (i instance) runs() bool {
 	s := i.vm.Status()
-	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts
+	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts && i.vm.Machine().CPUStats() != nil
 }
 
 // checkInstances is called whenever a VM has changed its state. A guest that is started or
@@ -173,7 +176,7 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slotOffset(slot) / slotSize * slotSize, Length: slotSize}) != nil || !i.runs()) {
 		return 0, false
 	}
-	if block.WriteAt(disk, g.encode(n), slotOffset(slot)) != nil {
+	if i.writeAt(disk.(*block.Handle), g.encode(n), slotOffset(slot)) != nil {
 		return 0, false
 	}
 	if n%2 == 1 && g.flushAfter > 0 {
@@ -190,6 +193,16 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	}
 	g.stall, g.flushedAt = max(g.stall, time.Since(g.flushedAt)), time.Now()
 	return n, true
+}
+
+// writeAt repeats a write that was in flight when a disk move began, which waits only for the requests of devices.
+func (i instance) writeAt(disk *block.Handle, data []byte, at uint64) error {
+	for {
+		backend := disk.Backend()
+		if err := block.WriteAt(disk, data, at); err != nil || disk.Backend() == backend || !i.runs() {
+			return err
+		}
+	}
 }
 
 // checkMemory fails a VM that goes on from memory which is not its latest.

@@ -27,7 +27,8 @@ type backend struct {
 	release func() error
 }
 
-func (h *Handle) disk() Disk { return h.backend.Load().disk }
+// Backend returns the disk that gets the requests now.
+func (h *Handle) Backend() Disk { return h.backend.Load().disk }
 
 // Count holds the totals of one operation.
 type Count struct{ Requests, Bytes uint64 }
@@ -88,7 +89,7 @@ func (h *Handle) Resized() {
 
 // Info returns the disk's Info, read-only if the handle is.
 func (h *Handle) Info() Info {
-	i := h.disk().Info()
+	i := h.Backend().Info()
 	i.ReadOnly = i.ReadOnly || h.readOnly
 	return i
 }
@@ -100,7 +101,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 		batch = c.track(batch)
 	}
 	if !h.readOnly || !slices.ContainsFunc(batch, (*Request).changes) {
-		h.disk().Submit(queue, batch)
+		h.Backend().Submit(queue, batch)
 		return
 	}
 	for i, r := range batch {
@@ -108,7 +109,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 			r.Finish(ErrReadOnly, false)
 			continue
 		}
-		h.disk().Submit(queue, batch[i:i+1])
+		h.Backend().Submit(queue, batch[i:i+1])
 	}
 }
 
@@ -134,20 +135,20 @@ func (r *Request) changes() bool { return r.Op != Read && r.Op != Flush }
 
 // Abort forwards to the disk, if that is an Aborter.
 func (h *Handle) Abort(mine func(*Request) bool) {
-	if a, ok := h.disk().(Aborter); ok {
+	if a, ok := h.Backend().(Aborter); ok {
 		a.Abort(func(r *Request) bool { return mine(original(r)) })
 	}
 }
 
 // NextData implements Sparse.
-func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.disk(), at) }
+func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.Backend(), at) }
 
 // OnResize forwards to the disk, if that is a Resizer.
 func (h *Handle) OnResize(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.resized = f
-	if r, ok := h.disk().(Resizer); ok {
+	if r, ok := h.Backend().(Resizer); ok {
 		r.OnResize(f)
 	}
 }
