@@ -19,6 +19,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/boot/smbios"
 	"ringo/memory"
+	"ringo/testkit/tier"
 )
 
 // A guest of the emulator tests.
@@ -67,11 +68,9 @@ func TestVMLinuxInEmulator(t *testing.T) {
 	require.Contains(t, out, emuGreets[:len(emuGreets)-1])
 }
 
-// needEmulator finds QEMU, or skips: a boot takes half a minute.
+// needEmulator finds QEMU, and skips a quick run: a boot takes half a minute.
 func needEmulator(t *testing.T) string {
-	if os.Getenv("RINGO_TEST_EMULATOR") == "" {
-		t.Skip("RINGO_TEST_EMULATOR is not set: a kernel's boot in QEMU takes half a minute")
-	}
+	tier.Long(t)
 	qemu, err := exec.LookPath("qemu-system-x86_64")
 	if err != nil {
 		t.Skip("qemu-system-x86_64 is not installed (Debian package qemu-system-x86)")
