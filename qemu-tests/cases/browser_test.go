@@ -80,7 +80,7 @@ func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password stri
 	failTask := func(volume string) {
 		const broken = "QFI\xfb is no qcow2 image"
 		require.Error(t, other.Upload(ctx, volume, strings.NewReader(broken), int64(len(broken)), nil))
-		p.See("upload " + volume + ": ")
+		p.See("Upload " + volume + ": ")
 	}
 	boxes := func() any { return p.Eval(`document.querySelectorAll(".note.wrong").length`) }
 	p.Fill("User", "ann")
@@ -103,7 +103,7 @@ func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password stri
 	p.Click("tbody tr:nth-child(2) button") // no node has the memory for giant
 	p.Wait(`document.querySelector(".note.wrong")?.textContent.includes("giant")`)
 	failTask("main/early")
-	p.Click("Console")
+	p.Click("Serial")
 	p.See("What you type goes to the guest.")
 	p.Wait(`document.querySelector(".xterm-rows").textContent.includes("ready")`)
 	p.Eval(`document.activeElement.blur()`) // a blinking cursor costs CPU

@@ -39,8 +39,7 @@ func TestPowerButton(t *testing.T) {
 			require.NoError(t, err)
 			out.expect(t, "the power button was pressed")
 			require.Empty(t, out.until("can be switched off"))
-			_, err = q.Ask("info status")
-			require.Error(t, err, "the machine is off")
+			require.NoError(t, out.limit.Err(), "the machine has not turned itself off")
 		})
 	}
 }

@@ -46,13 +46,14 @@ func powerOn(t *testing.T, m *qt.Machine, serial string, arguments ...string) (*
 		cancel()
 		_ = c.Wait() // it was ended
 	})
-	return q, &output{from: out}
+	return q, &output{from: out, limit: ctx}
 }
 
 // output is what a machine has said so far, and from where more comes.
 type output struct {
-	all  []byte
-	from io.Reader
+	all   []byte
+	from  io.Reader
+	limit context.Context // ends when the test ends the machine
 }
 
 // until reads until one of the texts has come, and gives it; "" if the machine ends
