@@ -168,7 +168,7 @@ func (m *shape) compare(is *v1.Machine) error {
 		return err
 	}
 	size <<= map[rune]int{'M': 20, 'G': 30}[unit]
-	if is.Memory > size || is.Memory < size-firmwareRAM {
+	if is.Memory > size || is.Memory < size-firmwareRAM-size/4096 { // the frame allocator has a byte for each frame
 		return fmt.Errorf("the node has %d bytes of memory, the machine %d", is.Memory, size)
 	}
 	var cpus []int
