@@ -32,6 +32,16 @@ func TestProcessorEndsAShadowWithoutAStep(t *testing.T) {
 	require.NotZero(t, r.c.vmcb.Control.VIntr&VIRQ)
 }
 
+// TestJumpToItselfEndsAShadow: after STI and JMP $ the window opens at the address of the entry.
+func TestJumpToItselfEndsAShadow(t *testing.T) {
+	r := inShadow(t, false, 0)
+	r.c.noteShadow()
+	r.c.vmcb.Control.InterruptShadow = 0
+	r.left(ExitVINTR, nil)
+	r.entered(t)
+	require.NotZero(t, injected(r))
+}
+
 func TestStepNeverShowsTF(t *testing.T) {
 	for _, code := range []ExitCode{ExitPUSHF, ExitPOPF, ExitSWINT, ExitExcp + x86.VectorPF, ExitExcp + x86.VectorUD} {
 		r := inShadow(t, true, 3)

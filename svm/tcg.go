@@ -23,7 +23,12 @@ func emulated(cpuid cpuidFunc, ecx uint32) bool {
 
 // noteShadow remembers that the guest is entered in an interrupt shadow: TCG enters
 // without it and so reports none if the instruction in the shadow did not complete.
-func (c *vcpuMem) noteShadow() { c.shadowAt = ^c.vmcb.Save.RIP }
+// On a processor an unchanged RIP does not show that: the instruction may be a jump to itself.
+func (c *vcpuMem) noteShadow() {
+	if c.features&featureEmulated != 0 {
+		c.shadowAt = ^c.vmcb.Save.RIP
+	}
+}
 
 // keepShadow puts it back after the exit.
 func (c *vcpuMem) keepShadow() {
