@@ -163,10 +163,10 @@ func wire(card string) []string {
 // ryzen runs what it can of the conformance suite on AMD-V in Bochs, whose
 // processor saves the next instruction's address. Left out is what its VMRUN gets
 // wrong: it does not load CR2, a triple fault of the guest is one of the host, a
-// single step of the guest is one too, and no interrupt of the host ends a guest that
-// computes.
+// single step of the guest is one too, no interrupt of the host ends a guest that
+// computes, and a window does not open after a loaded shadow, but only when IF changes.
 func ryzen() qt.Case {
-	const cases = "^(state/[^c]|exit/[^t]|memory/|event/(e|o|r|c|nmi/|nmi-[^l])|interrupt/|x2apic/|xapic/|kick/before)"
+	const cases = "^(state/[^c]|exit/[^t]|memory/|event/(e|o|r|c|nmi/|nmi-[^l])|(x2apic/)?interrupt/[^l]|x2apic/[^i]|xapic/|kick/before)"
 	return qt.Case{
 		Name: "bochs-svm", About: "the conformance suite on svm, with NRIP save", Emulator: qt.Bochs, CPU: qt.Ryzen,
 		Timeout: 4 * time.Minute, Image: "ringo-test", Append: "seed={seed} test=conformance cases=" + cases,
