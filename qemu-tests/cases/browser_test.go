@@ -82,19 +82,19 @@ func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password stri
 		require.Error(t, other.Upload(ctx, volume, strings.NewReader(broken), int64(len(broken)), nil))
 		p.See("Upload " + volume + ": ")
 	}
-	boxes := func() any { return p.Eval(`document.querySelectorAll(".note.wrong").length`) }
+	boxes := func() any { return p.Eval(`document.querySelectorAll(".note.wrong, .tasks .wrong").length`) }
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
 	p.Key("Enter")
 	p.See("0 of 2 running")
 	begin := time.Now()
 	p.Eval(`import("./app/state.js").then(s => {
-		Object.assign(window, {drops: 0, loads: 0, alerts: 0})
+		Object.assign(window, {drops: 0, loads: 0, alerts: new Set()})
 		s.listen(kind => {
 			if (kind === "connection") drops++
 			if (kind === "load") loads++
 		})
-		new MutationObserver(all => all.forEach(m => m.addedNodes.forEach(e => alerts += e.matches?.(".note.wrong") ? 1 : 0)))
+		new MutationObserver(() => document.querySelectorAll(".note.wrong, .tasks .wrong").forEach(e => alerts.add(e.textContent)))
 			.observe(document.body, {childList: true, subtree: true})
 	})`)
 
@@ -123,8 +123,9 @@ func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password stri
 	p.Click("VMs")
 	require.NoError(t, other.Do(ctx, http.MethodPost, "/v1/vms", "", v1.Definition{Name: "late", Memory: 8 << 20, Kernel: "talk"}, nil))
 	p.See("1 of 3 running")
-	require.EqualValues(t, 2, p.Eval("alerts"), "error boxes ever shown")
-	require.EqualValues(t, 2, boxes())
+	require.EqualValues(t, 2, p.Eval("alerts.size"), "error boxes ever shown")
+	require.EqualValues(t, 1, boxes(), "the failed task stays, and the refusal has gone with its view")
+	p.Click(".tasks .wrong button")
 
 	vm, err := client.Get[v1.VM](ctx, other.Client, "/v1/vms/echo")
 	require.NoError(t, err)
@@ -133,6 +134,6 @@ func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password stri
 	// This is the node's figure at the reload: no wait for the page's own count can pass it.
 	require.Greater(t, p.Eval(`import("./app/state.js").then(s => s.state.vms.get("echo").uptime)`), vm.Uptime-1)
 	failTask("main/late") // events keep their order, so the old failure has arrived too
-	require.EqualValues(t, 1, boxes(), "a reload shows no old failure")
+	require.EqualValues(t, 1, boxes(), "a reload shows no failure that was closed")
 	require.Empty(t, p.Errors())
 }
