@@ -25,7 +25,7 @@ func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At
 // not know the leader, so it asks all members until one confirms that it is gone.
 func (l *leaseState) renew(c *Core) {
 	switch {
-	case c.node == nil || c.now < l.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2:
+	case c.node == nil || !l.renewalDue(c):
 	case c.pendingReady != nil && c.now-c.pendingSince > c.o.Lease:
 		// While its disk hangs or fails, a node cannot follow the log, and so cannot use a
 		// lease. As long as it asked for one, the leader would leave its VMs to it.
@@ -35,6 +35,18 @@ func (l *leaseState) renew(c *Core) {
 		}
 	case c.leader != 0:
 		l.sendRenew(c, c.Leader())
+	}
+}
+
+func (l *leaseState) renewalDue(c *Core) bool {
+	return c.now >= l.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2
+}
+
+// askIfReplaced sends a lease request to a member that addresses this node by a later Raft ID. A node
+// that has started with an outdated log learns of no leader otherwise. The leader answers with Gone.
+func (l *leaseState) askIfReplaced(c *Core, from string) {
+	if l.renewalDue(c) {
+		l.sendRenew(c, from)
 	}
 }
 

@@ -127,6 +127,9 @@ func (c *Core) tickRaft() {
 func (c *Core) step(m *Message) {
 	r := m.Raft
 	c.names[r.GetFrom()] = m.From
+	if r.GetTo() > c.id && c.node != nil {
+		c.lease.askIfReplaced(c, m.From)
+	}
 	if r.GetTo() != c.id || c.node == nil {
 		return
 	}

@@ -54,3 +54,24 @@ func TestOnlyVoterLeaves(t *testing.T) {
 	require.True(t, s.run(20*time.Second, func() bool { return s.leader() == stays }))
 	require.NoError(t, s.failed)
 }
+
+// TestOldLogReturns: a node has started once without its log, and so has a new ID. Then it starts with
+// the old log again, whose ID the leader no longer addresses.
+func TestOldLogReturns(t *testing.T) {
+	s := New(1, Options{Nodes: 3, VMs: 1})
+	s.run(5*time.Second, nil)
+	n := s.nodes[2]
+	joinsAs := func(id uint64) bool {
+		return s.run(healLimit, func() bool { return n.core.ID() == id && s.healthy() })
+	}
+	n.crash()
+	old := n.stored
+	n.stored = core.Stored{}
+	n.start()
+	require.True(t, joinsAs(4))
+	n.crash()
+	n.stored = old
+	n.start()
+	require.True(t, joinsAs(5), "it stays outside with ID %d", n.core.ID())
+	require.NoError(t, s.failed)
+}

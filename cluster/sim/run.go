@@ -67,6 +67,9 @@ func Run(seed uint64, o Options) (r Result, err error) {
 		s.fail("not all VMs run %v after the faults were over: %s", limit, s.notRunning())
 	}
 	r.Recovery = s.now - from
+	if n := s.find(s.nodes[len(s.nodes)-1].name); s.Twin && !s.run(healLimit, n.core.Leased) {
+		s.fail("the machine that has the address of %s gets no lease", n.name)
+	}
 	if s.failed == nil && !s.Twin && s.chance(0.3) {
 		s.failOneNode(&r)
 	}
