@@ -219,6 +219,19 @@ vms:
 	})
 }
 
+// The storage closes while the machine is already turning off.
+func TestEndByPowersOffOnceAndInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const allowed = 5 * time.Second
+		m, n := nodetest.Load(t, 64*mib, "vms: [{name: nice, memory: 8M, kernel: talk}]")
+		n.OnClose(func() { time.Sleep(allowed + nodetest.PowerOffTime/2) })
+		begin := time.Now()
+		require.ErrorIs(t, n.EndBy(t.Context(), begin.Add(allowed), false), node.ErrStillOn)
+		require.Equal(t, allowed+nodetest.PowerOffTime, time.Since(begin))
+		require.EqualValues(t, 1, m.PowerOffs.Load())
+	})
+}
+
 func TestPowerOffIsQuickAndCanBeGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, n := nodetest.Load(t, 64*mib, `

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,12 +31,26 @@ func (n *Node) EndBy(ctx context.Context, end time.Time, restart bool) error {
 	if restart && n.host.Restart != nil {
 		what, last = "restarting", n.host.Restart
 	}
-	last = sync.OnceFunc(last)
+	last = once(last)
 	defer time.AfterFunc(time.Until(end), func() {
 		n.Log.Errorf("%s although VMs or storage are not closed: the time is over", what)
 		last()
 	}).Stop()
 	return n.shutDown(ctx, what, last)
+}
+
+// once is sync.OnceFunc for a function that takes time. Later callers wait on a channel, since a
+// simulation's clock stands still while a goroutine waits for a mutex.
+func once(f func()) func() {
+	var called atomic.Bool
+	done := make(chan struct{})
+	return func() {
+		if !called.Swap(true) {
+			f()
+			close(done)
+		}
+		<-done
+	}
 }
 
 func (n *Node) shutDown(ctx context.Context, what string, last func()) error {
