@@ -6,42 +6,8 @@ import (
 	"strings"
 
 	v1 "ringo/api/v1"
-	"ringo/internal/oplock"
 	"ringo/node/storage"
 )
-
-// jobs counts the operations on the snapshots of each VM, which the clean-up leaves alone: halfway through,
-// they look like what a failure leaves behind.
-type jobs struct {
-	mu   oplock.Mutex // protects open, and is held while the clean-up works on a VM
-	open map[string]int
-}
-
-func (j *jobs) begin(vms ...string) (end func()) {
-	count := func(n int) {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		if j.open == nil {
-			j.open = map[string]int{}
-		}
-		for _, vm := range vms {
-			if j.open[vm] += n; j.open[vm] == 0 {
-				delete(j.open, vm)
-			}
-		}
-	}
-	count(1)
-	return func() { count(-1) }
-}
-
-// ifIdle calls f unless a VM has an operation. None begins meanwhile.
-func (j *jobs) ifIdle(vm string, f func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.open[vm] == 0 {
-		f()
-	}
-}
 
 // Tidy deletes what the node has made for itself and is of no more use: the snapshots of exports of VMs that
 // were deleted or have left, and what a failure has left of a snapshot or a rename. It also gives checkpoints

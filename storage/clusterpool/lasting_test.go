@@ -268,3 +268,23 @@ func TestSalvageRefusesALegThatWasCut(t *testing.T) {
 		require.ErrorContains(b, b.salvage(), "damaged")
 	})
 }
+
+// The array fails a moment before the deletion, which still takes it for reachable and erases a label there.
+func TestDeleteOutlastsADeadArray(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, bothArrays, func(b *bed) {
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		dying := b.lunOf(b.volume("v").Legs[1])
+		b.Cluster.Log.Observe(func(s *catalog.State, c *catalog.Change) {
+			if c != nil && c.Update != nil && c.Update.FreeLeg == 1 {
+				dying.SetTiming(func(*pooltest.Command) pooltest.Timing { return pooltest.Timing{Run: time.Second} })
+				time.AfterFunc(time.Second/2, func() { dying.SetPower(false) })
+			}
+		})
+		deleted := start(func() error { return b.pool("a").Delete("v") })
+		b.await("the deletion", time.Minute, func() bool { return len(deleted) > 0 })
+		require.NoError(b, <-deleted)
+		require.Len(b, b.state().Volumes, 1, "its slabs on the dead array stay allocated")
+		dying.SetPower(true)
+		b.await("the rest", 5*time.Minute, func() bool { return len(b.state().Volumes) == 0 })
+	})
+}

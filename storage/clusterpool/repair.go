@@ -73,14 +73,33 @@ func (r *repairer) equalize(ctx context.Context, skip bool) error {
 	return r.commit(catalog.Update{Equal: true})
 }
 
-// free erases the label of a removed leg, and frees its slabs.
+var errErasing = errors.New("the label of a removed copy is still being erased")
+
+// free erases the label of a removed leg, and frees its slabs. If the LUN fails meanwhile, free does not wait
+// for it. The leg then stays open until its write has ended, which must not land in a slab that is free.
 func (r *repairer) free(s *catalog.State, g *catalog.Leg) error {
-	l := r.legs.add(s, g)
-	defer r.legs.remove(l)
-	if err := l.slabs.Unlabel(r.legs.pool.Era, s.Clock); err != nil {
-		return err
+	if l := r.legs.byNumber(g.Number); l != nil && l.fence == g.Fence {
+		return errErasing
 	}
-	return r.commit(catalog.Update{FreeLeg: g.Number})
+	l, erased := r.legs.add(s, g), make(chan error, 1)
+	go func() {
+		err := l.slabs.Unlabel(r.legs.pool.Era, s.Clock)
+		r.legs.remove(l)
+		erased <- err
+	}()
+	for {
+		select {
+		case err := <-erased:
+			if err != nil {
+				return err
+			}
+			return r.commit(catalog.Update{FreeLeg: g.Number})
+		case <-time.After(busyReview):
+			if err := l.unreachable(r.manager.State()); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // resync makes a leg current. After a failure it is dropped, which fences the writes to it.

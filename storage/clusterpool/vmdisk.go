@@ -263,7 +263,8 @@ func (d *Disk) OnResize(f func()) {
 func (d *Disk) Waiting() error {
 	legs, s := d.owned.legs, d.manager.State()
 	for _, l := range legs.list() {
-		if err := l.unreachable(s); err != nil && l.in(s.Volumes[legs.id]) != nil {
+		g := l.in(s.Volumes[legs.id])
+		if err := l.unreachable(s); err != nil && g != nil && g.State != catalog.Removed {
 			return err
 		}
 	}
