@@ -27,6 +27,8 @@ type change struct {
 	again func(*modelVM) change
 	// partial says that a failure can leave it half done, so the administrator has to repeat it.
 	partial bool
+	// undo, if not nil, takes back a change that is refused only if the other nodes answer.
+	undo func()
 }
 
 func (c *changer) request(method, path string, body any) func(*machine, func()) error {
@@ -98,11 +100,15 @@ func (c *changer) addDisk(v *modelVM) change {
 	}
 	other := pick(c.world, c.vms)
 	volume, refused := other.disks[0], other != v && c.rand.IntN(3) == 0
+	undo := func() {
+		c.stop(v)
+		_ = c.patch(v, v1.Edit{Op: definitions.OpRemove, Key: fmt.Sprintf("disks[%d]", len(v.disks))})(c.through(v), nil) // it may not be there
+	}
 	if !refused {
-		volume = c.newVolume()
+		volume, undo = c.newVolume(), nil
 	}
 	return change{
-		what: "add a disk", runs: v.hotplug, refused: refused, send: c.patch(v, v1.Edit{Op: definitions.OpAdd, Key: "disks", Value: "{volume: " + volume + "}", YAML: true}),
+		what: "add a disk", runs: v.hotplug, refused: refused, undo: undo, send: c.patch(v, v1.Edit{Op: definitions.OpAdd, Key: "disks", Value: "{volume: " + volume + "}", YAML: true}),
 		apply: func(v *modelVM, _ *machine) { v.disks, v.data = append(v.disks, volume), append(v.data, 0) },
 	}
 }

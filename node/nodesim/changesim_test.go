@@ -168,6 +168,10 @@ func (c *changer) step(v *modelVM, x change, a aim) (hit bool) {
 		end()
 	}
 	c.settle()
+	if hit && x.undo != nil {
+		x.undo()
+		results = []*modelVM{v.clone()}
+	}
 	if x.partial && len(results) > 1 {
 		c.deleteDamaged(v)
 		if err := x.send(c.through(v), nil); err != nil {
