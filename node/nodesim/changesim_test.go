@@ -192,8 +192,14 @@ func isRefusal(err error) bool {
 // useElsewhere requires that an HA VM runs and writes while a node has a fault, such as the one that backs it up.
 func (c *changer) useElsewhere(v *modelVM, faulty *machine) {
 	others := slices.DeleteFunc(c.current(), func(m *machine) bool { return m == faulty })
-	if v.node == "" && c.dead == nil && c.lostLUN == "" {
-		time.Sleep(10 * time.Second)
+	if v.node != "" || c.dead != nil || c.lostLUN != "" {
+		return
+	}
+	time.Sleep(10 * time.Second)
+	var leader string
+	_ = others[0].up.Load().member.View(func(v agent.View) { leader = v.Leader })
+	// A leader of the released version does not end the reading of a lost node.
+	if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.released && m.name == leader }) {
 		c.verifyAndWrite(v, c.start(v, others[0]))
 	}
 }
