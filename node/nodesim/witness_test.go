@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	witnessName   = "w"
-	witnessFolder = "witness"
+	witnessName = "w"
 )
 
 var witnessAddress = netip.MustParseAddr("10.0.0.99")
@@ -35,13 +34,16 @@ func (w *world) members() int {
 	return len(w.machines)
 }
 
+// folder lies beside the keys, which each world of a seed has for itself.
+func (p *witnessPC) folder() string { return p.w.keys.Path + "-witness" }
+
 func (p *witnessPC) join() {
 	w := p.w
 	who := state.Member{Name: witnessName, Witness: true, Endpoints: state.Endpoints{Addresses: []string{witnessAddress.String()}}}
 	i, err := w.machines[0].up.Load().member.Invite(w.t.Context(), who)
 	require.NoError(w.t, err)
-	require.NoError(w.t, os.Mkdir(witnessFolder, 0o700))
-	require.NoError(w.t, (&witness.Bootstrap{Cluster: i.Cluster, Name: i.Name, Members: i.Members, Site: w.net.sites[witnessAddress]}).Save(witnessFolder))
+	require.NoError(w.t, os.Mkdir(p.folder(), 0o700))
+	require.NoError(w.t, (&witness.Bootstrap{Cluster: i.Cluster, Name: i.Name, Members: i.Members, Site: w.net.sites[witnessAddress]}).Save(p.folder()))
 	p.start()
 }
 
@@ -54,13 +56,13 @@ func (p *witnessPC) start() {
 	w := p.w
 	own, err := w.keys.Node(witnessName)
 	require.NoError(w.t, err)
-	bootstrap, err := witness.Read(witnessFolder)
+	bootstrap, err := witness.Read(p.folder())
 	require.NoError(w.t, err)
 	h, done := w.net.PowerOn(witnessAddress.String(), latency), make(chan error, 1)
 	life, cancel := context.WithCancel(context.Background())
 	c := witness.Config{
 		Keys:   own.ForWitness(),
-		Folder: witnessFolder, Port: member.Port, Listen: h.Listen(member.Port),
+		Folder: p.folder(), Port: member.Port, Listen: h.Listen(member.Port),
 		Dial: func(ctx context.Context, address string) (net.Conn, error) { return h.Dial(ctx, "tcp", address) },
 		Log:  func(format string, args ...any) { w.logf("the witness: "+format, args...) },
 	}
