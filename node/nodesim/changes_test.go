@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/v1"
 	definitions "ringo/config/settings"
+	"ringo/storage/pool"
 )
 
 // change is an administrator's request about a VM.
@@ -52,6 +53,18 @@ func (c *changer) hasNamesake(v *modelVM) bool {
 	return slices.ContainsFunc(c.vms, func(o *modelVM) bool { return o != v && o.name == v.name })
 }
 
+// namesakeLeftCheckpoints reports whether the pool still has what the interrupted rename of a namesake has
+// left. As an HA VM, v would list that.
+func (c *changer) namesakeLeftCheckpoints(v *modelVM) bool {
+	m := c.through(v)
+	if m.released {
+		return false
+	}
+	own, _ := m.up.Load().node.Snapshots.List(v.name)
+	all := slices.DeleteFunc(m.pool().Volumes(), func(x pool.Info) bool { return !strings.HasPrefix(x.Name, v.name+"@") })
+	return len(all) > len(own)
+}
+
 func (c *changer) changeProtection(v *modelVM) change {
 	running := c.rand.IntN(8) == 0
 	switch {
@@ -60,7 +73,7 @@ func (c *changer) changeProtection(v *modelVM) change {
 			what: "unprotect", runs: running, refused: running, again: c.changeProtection, send: c.request(http.MethodPost, v.path()+"/unprotect", nil),
 			apply: func(v *modelVM, m *machine) { v.node = m.name },
 		}
-	case c.hasNamesake(v):
+	case c.hasNamesake(v) || c.namesakeLeftCheckpoints(v):
 		return change{}
 	}
 	return change{

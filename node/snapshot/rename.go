@@ -126,10 +126,10 @@ func (m *Manager) deleteCopies(full string, about *checkpoint.About) {
 	}
 }
 
-// isLeftover reports whether an interrupted Rename has left a checkpoint behind: it belongs to no
-// VM, and one under another VM's name has the same snapshots of disks, which therefore must stay.
+// isLeftover reports whether an interrupted Rename has left a checkpoint behind: no VM of its name has
+// its volumes, and one under another VM's name has the same snapshots of disks, which therefore must stay.
 func (m *Manager) isLeftover(p storage.Store, full string, about *checkpoint.About) bool {
-	if id, err := m.env.VMs.Identity(about.VM); err == nil && id == about.Identity {
+	if o, err := m.owner(about.VM); err == nil && o.identity == about.Identity && o.hasVolumeOf(about) {
 		return false
 	}
 	poolName, volume, _ := strings.Cut(full, "/")

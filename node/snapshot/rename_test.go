@@ -40,3 +40,20 @@ func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
 		require.NotContains(t, volumes(), "web@"+export.Snapshot.Name, "it goes with its last checkpoint")
 	})
 }
+
+// In a cluster, a namesake from another node can become an HA VM before the leftover is deleted.
+func TestVMThatListsALeftoverSparesItsDiskSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "")
+		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
+		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
+		require.Panics(t, func() {
+			_ = n.Snapshots.Rename(t.Context(), "web", "shop", func() error { panic("the node fails") })
+		})
+		require.NoError(t, n.Snapshots.Delete("shop", "mine"))
+		kept, err := n.Snapshots.List("web")
+		require.NoError(t, err)
+		require.Len(t, kept, 1)
+		require.Empty(t, kept[0].Problem)
+	})
+}
