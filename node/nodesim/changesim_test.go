@@ -32,6 +32,7 @@ type changer struct {
 func runChanges(w *world, seed uint64) {
 	defer w.end()
 	l := layout{kind: pick(w, []int{oneArray, twoArrays, twoArrays, ownDisks}), nodes: 3, released: seed > releaseSeeds}
+	l.memory = 128 * mib // for all VMs on one node
 	if l.released && l.kind == ownDisks {
 		l.kind = twoArrays
 	}
