@@ -96,7 +96,7 @@ func (m *Manager) hasCounterpart(c listed) bool {
 		return false
 	}
 	// The VM may have yet another name by now.
-	candidates, users := []string{about.Renamed.From}, vms.VolumeUsers()
+	candidates, users := append(m.renamedTo(c, about), about.Renamed.From), vms.VolumeUsers()
 	for volume := range about.Volumes {
 		candidates = append(candidates, users[volume]...)
 	}
@@ -107,6 +107,23 @@ func (m *Manager) hasCounterpart(c listed) bool {
 		s, err := m.find(vm, c.name)
 		return err == nil && !s.foreign && s.about != nil && s.Made.Equal(about.Made)
 	})
+}
+
+// renamedTo returns the VMs for which this node has copied a checkpoint. They may have other volumes by now.
+func (m *Manager) renamedTo(c listed, about *checkpoint.About) (vms []string) {
+	want := checkpoint.Rename{From: about.VM, Node: m.env.VMs.HA().Self()}
+	if about.Node != "" && about.Node != want.Node { // spares a search for each snapshot of other nodes' local VMs
+		return nil
+	}
+	for _, o := range m.checkpoints() {
+		if o.name != c.name || o.pool.Name != c.pool.Name || m.unreachable(o) {
+			continue
+		}
+		if other, err := m.header(o.pool, o.full(), o.Name); err == nil && other.Renamed == want && maps.Equal(other.Volumes, about.Volumes) {
+			vms = append(vms, other.VM)
+		}
+	}
+	return vms
 }
 
 // deleteCopies deletes what interrupted renames have left of a checkpoint that is about to be deleted.

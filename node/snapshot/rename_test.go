@@ -57,3 +57,25 @@ func TestVMThatListsALeftoverSparesItsDiskSnapshots(t *testing.T) {
 		require.Empty(t, kept[0].Problem)
 	})
 }
+
+func TestLeftoverOfARenameGoesAfterTheVMHasOtherDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "")
+		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
+		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
+		require.Panics(t, func() {
+			_ = n.Snapshots.Rename(t.Context(), "web", "shop", func() error {
+				require.NoError(t, n.Editor.Delete("web", store.Any))
+				panic("the node fails")
+			})
+		})
+		require.True(t, n.Snapshots.MayExist("web"))
+		n.Snapshots.Tidy()
+		n.Snapshots.Tidy()
+		require.False(t, n.Snapshots.MayExist("web"))
+		kept, err := n.Snapshots.List("shop")
+		require.NoError(t, err)
+		require.Len(t, kept, 1)
+		require.Empty(t, kept[0].Problem)
+	})
+}
