@@ -139,11 +139,13 @@ func (a *administrator) install(node string) {
 
 func (a *administrator) createVM(image string) {
 	a.Click("New VM")
+	a.see("New VM on") // until then, "Name" is a column of the list
 	a.Fill("Name", "web")
 	a.Choose("Install from", "Disk or cloud image from this PC")
 	a.Upload("dialog input[type=file]", image)
 	a.Choose("Firmware", "BIOS")
-	a.Fill("Memory", "0.25")
+	a.Fill("Memory", "256")
+	a.Choose("Unit of Memory", "MiB")
 	a.Choose("Network", "No NIC")
 	a.Fill("SSH public keys", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc")
 	a.submit()
