@@ -157,7 +157,7 @@ func (a *administrator) shell(command, answer string) {
 	a.t.Helper()
 	const console = `document.querySelector(".xterm-rows")?.textContent`
 	a.succeeds(`document.querySelector("main .state.running")`)
-	a.Click("Console")
+	a.Click("Serial console")
 	a.Wait(`/\$\s*$/.test(` + console + `)`)
 	a.Click(".screen")
 	a.Type(command)
