@@ -288,3 +288,27 @@ func TestDeleteOutlastsADeadArray(t *testing.T) {
 		b.await("the rest", 5*time.Minute, func() bool { return len(b.state().Volumes) == 0 })
 	})
 }
+
+// A guest's requests do not go to a removed copy, so they do not wait for its array.
+func TestDiskDoesNotWaitForARemovedCopy(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, bothArrays, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 1)
+		time.Sleep(time.Minute)                 // slabs that are granted ahead get their labels
+		dying := b.lunOf(b.volume("v").Legs[1]) // the newest copy is the one to go
+		dying.SetTiming(func(c *pooltest.Command) pooltest.Timing {
+			if c.Op != block.Write || string(c.Head()[:8]) != "RINGOSLB" {
+				return pooltest.Timing{}
+			}
+			time.AfterFunc(time.Second/2, func() { dying.SetPower(false) })
+			return pooltest.Timing{Run: time.Second}
+		})
+		require.NoError(b, b.pool("a").SetCopies("v", 1))
+		for range 60 {
+			time.Sleep(time.Second)
+			require.NoError(b, d.Waiting())
+			b.put(d, 0, 2)
+		}
+		require.Equal(b, 1, b.volume("v").Count(catalog.Removed))
+	})
+}
