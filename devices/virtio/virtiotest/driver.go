@@ -96,10 +96,10 @@ func (d *Driver) Probe() {
 	for at := int(d.pciRead(0x34, 1)); at != 0; at = int(d.pciRead(at+1, 1)) {
 		switch d.pciRead(at, 1) {
 		case 0x09:
-			where := d.bars[d.pciRead(at+4, 1)] + d.pciRead(at+8, 4)
+			// The capability of type 5 is left out: its BAR is whatever the guest has written there.
 			to := map[uint64]*uint64{1: &d.common, 2: &d.notify, 3: &d.isr, 4: &d.config}[d.pciRead(at+3, 1)]
 			if to != nil {
-				*to = where
+				*to = d.bars[d.pciRead(at+4, 1)] + d.pciRead(at+8, 4)
 			}
 		case 0x11:
 			table := d.pciRead(at+4, 4)
