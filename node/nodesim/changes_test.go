@@ -38,7 +38,6 @@ func (c *changer) request(method, path string, body any) func(*machine, func()) 
 
 // randomChange chooses one that fits a VM.
 func (c *changer) randomChange(v *modelVM) change {
-	c.count++
 	x := pick(c.world, []func(*modelVM) change{
 		c.changeProtection, c.changeProtection, c.changeProtection, c.rename, c.rename, c.edit, c.addDisk, c.removeDisk, c.moveVolume,
 		c.snapshot, c.snapshot, c.snapshot, c.revert, c.revert, c.deleteSnapshot, c.backUp, c.backUp, c.backUp, c.deletePart,
@@ -83,7 +82,7 @@ func (c *changer) changeProtection(v *modelVM) change {
 }
 
 func (c *changer) rename(v *modelVM) change {
-	to, taken := fmt.Sprint("n", c.count), pick(c.world, c.vms)
+	to, taken := c.unique("n"), pick(c.world, c.vms)
 	refused := taken.node == "" && c.rand.IntN(4) == 0
 	if refused {
 		to = taken.name
@@ -99,7 +98,7 @@ func (c *changer) patch(v *modelVM, e v1.Edit) func(*machine, func()) error {
 }
 
 func (c *changer) edit(v *modelVM) change {
-	revision := fmt.Sprint("r", c.count)
+	revision := c.unique("r")
 	return change{
 		what: "edit", runs: c.rand.IntN(2) == 0, send: c.patch(v, v1.Edit{Op: definitions.OpSet, Key: "cmdline", Value: revision}),
 		apply: func(v *modelVM, _ *machine) { v.revision = revision },
@@ -138,7 +137,7 @@ func (c *changer) removeDisk(v *modelVM) change {
 }
 
 func (c *changer) moveVolume(v *modelVM) change {
-	to := v1.DiskMove{Volume: fmt.Sprint(poolName, "/v", c.count), DeleteSource: c.rand.IntN(2) == 0}
+	to := v1.DiskMove{Volume: c.unique(poolName + "/v"), DeleteSource: c.rand.IntN(2) == 0}
 	return change{
 		what: "move a disk", runs: true, refused: len(v.snapshots) > 0, send: c.request(http.MethodPost, v.path()+"/disks/0/move", to),
 		apply: func(v *modelVM, _ *machine) { v.disks[0] = to.Volume },
@@ -240,8 +239,7 @@ func (c *changer) backUp(v *modelVM) change {
 // restore makes a local VM of a backup.
 func (c *changer) restore(v *modelVM, x v1.Export, images [][]byte) {
 	m, text := pick(c.world, c.current()), x.Text
-	c.count++
-	v.name, v.node, v.id, v.snapshots, v.taken = fmt.Sprint("n", c.count), m.name, fmt.Sprint("vm", c.count), nil, map[string]*modelVM{}
+	v.name, v.node, v.id, v.snapshots, v.taken = c.unique("n"), m.name, c.unique("vm"), nil, map[string]*modelVM{}
 	edits := []definitions.Edit{{Op: definitions.OpSet, Key: "name", Value: v.name}, {Op: definitions.OpSet, Key: "notes", Value: v.id}}
 	if strings.Contains(text, "uuid:") {
 		edits = append(edits, definitions.Edit{Op: definitions.OpRemove, Key: "uuid"})

@@ -213,7 +213,6 @@ func (c *changer) outlast(v *modelVM, x change, faulty *machine, results []*mode
 	if err == nil || x.again == nil || x.refused || v.node != "" || c.rand.IntN(2) == 0 {
 		return results
 	}
-	c.count++
 	again, other := v.clone(), pick(c.world, others)
 	if x = x.again(v); x.refused {
 		return results

@@ -33,7 +33,6 @@ func TestFaultAtEachCommit(t *testing.T) {
 				v := c.vms[0]
 				possible := func(make maker) (x change) {
 					for x.send == nil || x.refused {
-						c.count++
 						x = make(c, v)
 					}
 					return x

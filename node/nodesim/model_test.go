@@ -156,10 +156,9 @@ func (w *world) survey() map[string][]record {
 
 // define creates a VM with one volume on a machine, and protects it unless it is to stay local.
 func (c *changer) define(m *machine, name string, local bool, change func(*v1.Definition)) {
-	c.count++
 	volume := c.newVolume()
 	d := definition(name, v1.DefinedDisk{Volume: volume})
-	d.Notes, d.Cmdline, d.Autostart = fmt.Sprint("vm", c.count), "r0", false
+	d.Notes, d.Cmdline, d.Autostart = c.unique("vm"), "r0", false
 	change(&d)
 	v := &modelVM{record: record{name: name, node: m.name, revision: d.Cmdline}, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
 	for _, k := range d.Disks {
@@ -172,10 +171,15 @@ func (c *changer) define(m *machine, name string, local bool, change func(*v1.De
 	c.vms = append(c.vms, v)
 }
 
+// unique returns a name that has not been used.
+func (c *changer) unique(prefix string) string {
+	c.count++
+	return fmt.Sprint(prefix, c.count)
+}
+
 // newVolume creates one, and returns its POOL/NAME when all nodes know it.
 func (c *changer) newVolume() string {
-	c.count++
-	name := fmt.Sprint(poolName, "/v", c.count)
+	name := c.unique(poolName + "/v")
 	c.insist(c.current()[0], http.MethodPost, "/v1/volumes", v1.NewVolume{Name: name, Size: modelDiskSize})
 	time.Sleep(100 * latency)
 	return name
