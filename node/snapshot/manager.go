@@ -247,7 +247,9 @@ func (m *Manager) remove(full string) error {
 	about, err := m.header(p, full, volume)
 	if err == nil && !m.isLeftover(p, full, about) {
 		if len(about.Volumes) > 0 {
-			m.deleteCopies(full, about)
+			if err := m.deleteCopies(full, about); err != nil {
+				return err
+			}
 		}
 		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
 	}

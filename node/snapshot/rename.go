@@ -13,6 +13,7 @@ import (
 	nodevm "ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
+	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
 
@@ -126,8 +127,10 @@ func (m *Manager) renamedTo(c listed, about *checkpoint.About) (vms []string) {
 	return vms
 }
 
-// deleteCopies deletes what interrupted renames have left of a checkpoint that is about to be deleted.
-func (m *Manager) deleteCopies(full string, about *checkpoint.About) {
+// deleteCopies deletes what interrupted renames have left of a checkpoint that is about to be deleted. It fails
+// if the cluster does not answer, since nothing would identify a copy afterwards. A copy that cannot be deleted
+// for another reason stays in the list of volumes.
+func (m *Manager) deleteCopies(full string, about *checkpoint.About) error {
 	_, name, _ := cutCheckpoint(full)
 	for _, c := range m.checkpoints() {
 		if c.name != name || c.full() == full {
@@ -136,11 +139,18 @@ func (m *Manager) deleteCopies(full string, about *checkpoint.About) {
 		if _, err := m.env.VMs.Identity(c.vm); err == nil {
 			continue
 		}
-		if other, err := m.header(c.pool, c.full(), c.Name); err == nil && other.Made.Equal(about.Made) && maps.Equal(other.Volumes, about.Volumes) {
+		other, err := m.header(c.pool, c.full(), c.Name)
+		if err == nil && other.Made.Equal(about.Made) && maps.Equal(other.Volumes, about.Volumes) {
 			m.forgetHeader(c.full())
-			_ = c.pool.Delete(c.Name) // it stays in the list of volumes
+			err = c.pool.Delete(c.Name)
+		} else if m.unreachable(c) { // it may be of any node's VM, and its array must not hold up this deletion
+			continue
+		}
+		if errors.Is(err, clusterpool.ErrUnavailable) {
+			return err
 		}
 	}
+	return nil
 }
 
 // isLeftover reports whether an interrupted Rename has left a checkpoint behind: no VM of its name has
