@@ -12,7 +12,7 @@ import (
 )
 
 // graceTime is how long processes may take to end after an interrupt, before they are killed.
-const graceTime = 10 * time.Second
+var graceTime = 10 * time.Second
 
 // environment is that of all commands. The caller's cannot change the tier.
 func environment() []string {
@@ -35,7 +35,13 @@ func runGroup(ctx context.Context, dir string, env, args []string, read func(io.
 	if err := os.Chmod(temporary, 0o711); err != nil {
 		return err
 	}
-	output, input := io.Pipe()
+	// With a file as its output, Wait does not limit how long read may take after the command has ended.
+	output, input, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer output.Close()
+	defer input.Close()
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
 	c.Dir, c.Env, c.Stdout, c.Stderr = dir, slices.Concat(environment(), env, []string{"TMPDIR=" + temporary}), input, input
 	c.SysProcAttr, c.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, graceTime

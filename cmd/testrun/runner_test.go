@@ -256,6 +256,17 @@ func TestPrerequisitesAreTargets(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
+func TestSlowReaderGetsAllOutput(t *testing.T) {
+	defer func(d time.Duration) { graceTime = d }(graceTime)
+	graceTime = time.Millisecond
+	var out []byte
+	require.NoError(t, runGroup(t.Context(), ".", nil, []string{"echo", "all"}, func(r io.Reader) {
+		time.Sleep(200 * time.Millisecond)
+		out, _ = io.ReadAll(r)
+	}))
+	require.Equal(t, "all\n", string(out))
+}
+
 func TestOtherUsersReachTheTemporaryFolder(t *testing.T) {
 	var mode []byte
 	require.NoError(t, runGroup(t.Context(), ".", nil, []string{"sh", "-c", `ls -ld "$TMPDIR"`}, func(r io.Reader) { mode, _ = io.ReadAll(r) }))
