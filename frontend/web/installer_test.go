@@ -37,6 +37,7 @@ func TestGraphicalInstaller(t *testing.T) {
 	p.Fill("Password", printed["password"])
 	p.Key("Enter")
 	newVM(p, "debian")
+	p.Choose("Unit of Memory", "GiB")
 	p.Fill("Memory", "1")
 	p.Upload("input[type=file]", iso)
 	p.Choose("Network", "No NIC") // so that the installer reaches no mirror

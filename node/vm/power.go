@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -18,6 +19,9 @@ const ShutdownTimeout = time.Minute
 // pressEvery is the time between two presses of the power button. A guest loses presses while it
 // boots: its kernel drops early ones, and then no program may listen yet.
 const pressEvery = 5 * time.Second
+
+// uefiMemory is enough RAM for OVMF. With 32 MiB it hangs before it shows anything.
+const uefiMemory = 64 << 20
 
 // Start powers the VM on.
 func (v *VM) Start() error {
@@ -68,6 +72,10 @@ func (v *VM) powerOn() error {
 	}
 	v.fire(started)
 	v.agent.start()
+	if d := v.Definition(); d.Firmware == bundle.FirmwareUEFI && d.Memory < uefiMemory {
+		v.log.Logf(log.LevelWarn, "VM %s: its memory is %d MiB; with less than %d MiB UEFI firmware may not start, and the screen stays black",
+			v.Name(), d.Memory>>20, uefiMemory>>20)
+	}
 	return nil
 }
 

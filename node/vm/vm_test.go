@@ -149,6 +149,14 @@ func TestAFailedStartGivesTheMemoryBack(t *testing.T) {
 	require.Zero(t, v.Status().Starts)
 }
 
+func TestTooLittleMemoryForUEFIIsLogged(t *testing.T) {
+	v, _ := newFake(t, bundle.CrashStop)
+	v.Definition().Firmware = bundle.FirmwareUEFI
+	v.manager.env.Memory = admission.New(1<<30, v.manager.Held, nil)
+	require.NoError(t, v.Start())
+	require.Contains(t, v.manager.env.Log.Since(0)[0].Text, "with less than 64 MiB UEFI firmware may not start")
+}
+
 func TestACrashInsideAnOperationCountsOnce(t *testing.T) {
 	v, m := newFake(t, bundle.CrashRestart)
 	require.NoError(t, v.Start())
