@@ -77,6 +77,23 @@ func TestVolumeIsNotOpenedTwiceInOneEpoch(t *testing.T) {
 	})
 }
 
+func TestRevertIsAllowedAfterATasksReleaseWasLost(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		b.snapshot("v", "s")
+		d, err := b.pool("a").Volume("v")
+		require.NoError(b, err)
+		require.ErrorContains(b, b.pool("a").CheckRevert("v", "vm"), "in use")
+		b.loseUpdates(func(u *catalog.Update) bool { return u.Release != "" })
+		require.NoError(b, d.Close())
+		require.Equal(b, "a", b.volume("v").Owner)
+		require.NoError(b, b.pool("a").CheckRevert("v", "vm"))
+		require.ErrorContains(b, b.pool("b").CheckRevert("v", "vm"), "in use")
+		b.Cluster.Log.SetFate(prompt)
+		require.NoError(b, b.pool("a").Revert(pool.Pair{Volume: "v", Snapshot: "v@s"}))
+	})
+}
+
 func TestReleaseCommitsWhatWasNotFlushed(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		d := b.create("a", "v")

@@ -114,12 +114,18 @@ func (p *Pool) CheckRevert(volume, vm string) error {
 	switch m := p.manager; {
 	case err != nil:
 		return err
-	case v.User() != "" && (v.Holder.Name != vm || v.Owner != m.env.Node):
+	case v.User() != "" && (v.Holder.Name != vm && !m.hasEndedTask(v) || v.Owner != m.env.Node):
 		return inUse(v)
 	case m.AvailableCopies(v) == 0:
 		return fmt.Errorf("volume %s: %w: no current copy is reachable", v.FullName(), ErrUnavailable)
 	}
 	return nil
+}
+
+// hasEndedTask reports whether the catalog has a volume for a task although this node does not have it open:
+// the cluster did not answer its release.
+func (m *Manager) hasEndedTask(v *catalog.Volume) bool {
+	return v.Holder.Kind == catalog.Task && m.lookup(v.ID) == nil
 }
 
 // MakesVolume reports whether a volume whose name matches is being made. Volumes does not list it yet.
