@@ -123,17 +123,32 @@ func (c *changer) strayParts() (left []string) {
 	}
 	for _, v := range c.current()[0].pools().State().VolumesOf(poolName) {
 		if i := strings.LastIndex(v.Name, "+v"); i >= 0 && v.Listed() {
-			if checkpoints[v.Name[:i]]--; checkpoints[v.Name[:i]] < 0 {
+			if checkpoints[v.Name[:i]]--; checkpoints[v.Name[:i]] < 0 && !c.staysAfterUnprotect(v.Name[:i]) {
 				left = append(left, v.Name)
 			}
 		}
 		for _, s := range v.Snapshots {
-			if name := v.FullName() + "@" + s.Name; v.Listed() && !parts[name] && !parts[s.Name] {
+			if name := v.FullName() + "@" + s.Name; v.Listed() && !parts[name] && !parts[s.Name] && !c.staysOnUnusedVolume(v, s.Name) {
 				left = append(left, name)
 			}
 		}
 	}
 	return left
+}
+
+// staysAfterUnprotect reports whether VM@SNAPSHOT is what the failed rename of an HA VM has left, which is a
+// local VM by now. The node that knows that the rename is over may not see that VM.
+func (c *changer) staysAfterUnprotect(checkpoint string) bool {
+	name, snapshot, _ := strings.Cut(checkpoint, "@")
+	return slices.ContainsFunc(c.vms, func(v *modelVM) bool {
+		return v.id == c.renames[name] && v.node != "" && v.name != name && v.taken[snapshot] != nil
+	})
+}
+
+// staysOnUnusedVolume reports whether a failed backup has left a snapshot on a volume that its VM has given up.
+func (c *changer) staysOnUnusedVolume(v *catalog.Volume, snapshot string) bool {
+	return strings.HasPrefix(snapshot, v1.BackupSnapshot+"tmp") &&
+		!slices.ContainsFunc(c.vms, func(vm *modelVM) bool { return slices.Contains(vm.disks, v.FullName()) })
 }
 
 // checkAdoption loses the cluster after a last change. A new one must find the HA VMs as they were.

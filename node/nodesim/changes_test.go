@@ -86,6 +86,11 @@ func (c *changer) rename(v *modelVM) change {
 	refused := taken.node == "" && c.rand.IntN(4) == 0
 	if refused {
 		to = taken.name
+	} else if v.node == "" {
+		if c.renames == nil {
+			c.renames = map[string]string{}
+		}
+		c.renames[to] = v.id
 	}
 	return change{
 		what: "rename", refused: refused, again: c.rename, send: c.request(http.MethodPost, v.path()+"/rename", v1.Rename{Name: to}),

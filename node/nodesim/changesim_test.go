@@ -22,7 +22,9 @@ type changer struct {
 	*world
 	vms   []*modelVM
 	count int
-	later func() // follows the present change, when all is well again
+	// renames has the ID of an HA VM for each name that it was to get.
+	renames map[string]string
+	later   func() // follows the present change, when all is well again
 	// dead is a machine that has failed for good, and lostLUN a LUN or disk of the pool.
 	dead    *machine
 	lostLUN string
