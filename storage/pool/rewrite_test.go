@@ -153,6 +153,33 @@ func TestFailedRewrite(t *testing.T) {
 	}
 }
 
+// After a failed commit the next one writes the state, and must leave the running rewrite its view until then.
+func TestFailedCommitDuringARewrite(t *testing.T) {
+	for n, more := int32(1), true; more; n++ {
+		holdRewrite(t, func(h *heldRewrite) {
+			h.failIn.Store(n)
+			_ = fresh("b", 512)(h.Pool, h.content)
+			more = h.failIn.Swap(0) <= 0
+			time.AfterFunc(time.Second, func() { close(h.slow.released) })
+			h.firstWrite()
+			h.survives()
+			time.Sleep(2 * time.Second)
+			h.firstWrite()
+			h.survives()
+			h.check(t)
+		})
+	}
+}
+
+// Earlier releases must still open a pool whose state fits the plain encoding.
+func TestRewriteKeepsTheVersion(t *testing.T) {
+	holdRewrite(t, func(h *heldRewrite) {
+		h.release()
+		require.True(t, h.switched())
+		require.Less(t, int(h.commits.version), int(versionPacked))
+	})
+}
+
 // A commit that finds the area full waits for the rewrite, and follows it.
 func TestFullAreaWaitsForARewrite(t *testing.T) {
 	holdRewrite(t, func(h *heldRewrite) {
