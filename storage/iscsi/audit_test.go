@@ -2,6 +2,7 @@ package iscsi
 
 import (
 	"context"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -327,6 +328,36 @@ func TestFenceWithUnavailablePort(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The write is older than those of the owner in between.
+func TestFenceFailsAWriteThatWaitedThroughAnotherOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, cut := &owner{}, new(atomic.Bool)
+		o.target, o.config = newTarget(t, 2, groups)
+		o.config.timeouts = scsi.DiskTimeouts
+		c := o.config
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if cut.Load() {
+				return nil, net.ErrClosed
+			}
+			return san.Dial(ctx, network, address)
+		}
+		o.Disk = open(t, c)
+		eventually(t, o.Disk, "active", "active")
+		require.NoError(t, o.Fence(t.Context(), 5))
+		cut.Store(true)
+		o.target.Drop()
+		synctest.Wait()
+		write := startWrite(o.Disk, 0xff)
+		require.NoError(t, o.rival(t).Fence(t.Context(), 6, 5))
+		require.Empty(t, write)
+
+		time.AfterFunc(time.Second, func() { cut.Store(false) })
+		require.NoError(t, o.Fence(t.Context(), 7, 6))
+		require.ErrorIs(t, (<-write).Err, block.ErrFenced)
+		require.NotEqualValues(t, 0xff, firstByte(o.target))
+	})
 }
 
 // TestFenceOutlastsReconnects has the paths come and go while Fence waits for a usable port.
