@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -22,8 +23,16 @@ type options struct {
 
 	raceTests, racePackages string
 	seeds, stops            uint64
+	seedOffset              uint64
 	soak                    time.Duration
 }
+
+// seedOffsetVariable makes a soak skip so many seeds of each simulation. It is a variable rather than a flag
+// because hashTree covers those, so that seeds of different offsets are never added up.
+const seedOffsetVariable = "RINGO_SEED_OFFSET"
+
+// maxSeedOffset keeps the seeds of the node simulation within their kinds, of which the smallest has 200,000.
+const maxSeedOffset = 199_000
 
 var errUsage = errors.New("usage")
 
@@ -64,6 +73,11 @@ func parse(args []string) (o options, s suite, err error) {
 	}
 	if err := f.Parse(args); err != nil {
 		return o, s, fmt.Errorf("%w: %w", errUsage, err)
+	}
+	if text := os.Getenv(seedOffsetVariable); text != "" {
+		if o.seedOffset, err = strconv.ParseUint(text, 10, 64); err != nil || o.seedOffset > maxSeedOffset {
+			return o, s, fmt.Errorf("%w: %s is %q, want 0 to %d", errUsage, seedOffsetVariable, text, maxSeedOffset)
+		}
 	}
 	for _, s := range []suite{testAll(o), soak(o)} {
 		if f.NArg() == 1 && f.Arg(0) == s.name {

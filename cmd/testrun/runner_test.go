@@ -245,6 +245,23 @@ func TestCommandLine(t *testing.T) {
 	require.ErrorContains(t, err, `no part "rac"; its parts are lint, unit, race`)
 }
 
+func TestSeedOffset(t *testing.T) {
+	t.Setenv(seedOffsetVariable, "5000")
+	_, s, err := parse([]string{"soak"})
+	require.NoError(t, err)
+	parts, err := s.choose("node-seeds")
+	require.NoError(t, err)
+	b, ok := parts[0].work.(batches)
+	require.True(t, ok)
+	require.Subset(t, b.test(20, 10).env, []string{"RINGO_FIRST_SEED=5421", "RINGO_NODE_SEEDS=5430"})
+
+	for _, bad := range []string{"-1", "many", "200000"} {
+		t.Setenv(seedOffsetVariable, bad)
+		_, _, err = parse([]string{"soak"})
+		require.ErrorContains(t, err, "want 0 to 199000")
+	}
+}
+
 // TestPrerequisitesAreTargets: the Makefile knows all that the parts need.
 func TestPrerequisitesAreTargets(t *testing.T) {
 	t.Parallel()

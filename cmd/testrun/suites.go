@@ -77,6 +77,7 @@ func soak(o options) suite {
 	}
 	// seeds runs so many above a base, which is the last seed of "make test-all". lastVariable is the test's name for the last one of a batch.
 	seeds := func(pkg, lastVariable string, base, total, firstBatch uint64) work {
+		base += o.seedOffset
 		return batches{unit: "seeds", total: total, first: firstBatch, test: func(done, n uint64) goTest {
 			return soaking(pkg, "^TestSeeds$", fmt.Sprint("RINGO_FIRST_SEED=", base+done+1), fmt.Sprint(lastVariable, "=", base+done+n))
 		}}
