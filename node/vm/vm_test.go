@@ -150,11 +150,16 @@ func TestAFailedStartGivesTheMemoryBack(t *testing.T) {
 }
 
 func TestTooLittleMemoryForUEFIIsLogged(t *testing.T) {
-	v, _ := newFake(t, bundle.CrashStop)
-	v.Definition().Firmware = bundle.FirmwareUEFI
-	v.manager.env.Memory = admission.New(1<<30, v.manager.Held, nil)
-	require.NoError(t, v.Start())
-	require.Contains(t, v.manager.env.Log.Since(0)[0].Text, "with less than 64 MiB UEFI firmware may not start")
+	logOfStart := func(firmware bundle.Firmware, memory uint64) string {
+		v, _ := newFake(t, bundle.CrashStop)
+		v.Definition().Firmware, v.Definition().Memory = firmware, memory
+		v.manager.env.Memory = admission.New(1<<30, v.manager.Held, nil)
+		require.NoError(t, v.Start())
+		return fmt.Sprint(v.manager.env.Log.Since(0))
+	}
+	require.Contains(t, logOfStart(bundle.FirmwareUEFI, 62<<20), "its memory is 62 MiB; with less than 64 MiB UEFI firmware may not start")
+	require.NotContains(t, logOfStart(bundle.FirmwareUEFI, 64<<20), "UEFI")
+	require.NotContains(t, logOfStart(bundle.FirmwareBIOS, 2<<20), "UEFI")
 }
 
 func TestACrashInsideAnOperationCountsOnce(t *testing.T) {
