@@ -80,22 +80,46 @@ func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error
 // deleteLeftover deletes a checkpoint if an interrupted Rename has left it under the name that its VM does not
 // have. The snapshots of the disks stay.
 func (m *Manager) deleteLeftover(c listed) {
-	if m.hasCounterpart(c) && m.env.VMs.HA().Confirm(context.Background()) == nil && m.hasCounterpart(c) {
+	if m.isUnclaimed(c) && m.env.VMs.HA().Confirm(context.Background()) == nil && m.isUnclaimed(c) {
 		m.forgetHeader(c.full())
 		_ = c.pool.Delete(c.Name) // else the next time
 	}
 }
 
-// hasCounterpart reports whether a checkpoint belongs to no VM, and is the original or the copy of one that does.
-func (m *Manager) hasCounterpart(c listed) bool {
-	vms := m.env.VMs
-	if _, err := vms.Identity(c.vm); err == nil {
+// isUnclaimed reports whether a checkpoint belongs to no VM, and a rename has left it.
+func (m *Manager) isUnclaimed(c listed) bool {
+	if _, err := m.env.VMs.Identity(c.vm); err == nil {
 		return false
 	}
 	about, err := m.header(c.pool, c.full(), c.Name)
-	if err != nil {
+	return err == nil && (m.hasCounterpart(c, about) || m.hasOutlivedItsParts(about))
+}
+
+// hasOutlivedItsParts reports whether this node has copied a checkpoint whose snapshots of disks are all deleted
+// by now. A member of an earlier version deletes a snapshot without its copies.
+func (m *Manager) hasOutlivedItsParts(about *checkpoint.About) bool {
+	if r := about.Renamed; r.From == "" || r.Node != m.env.VMs.HA().Self() || len(about.Volumes) == 0 {
 		return false
 	}
+	for volume, part := range about.Volumes {
+		p, name, err := m.env.Pools.Volume(volume)
+		if err != nil {
+			return false
+		}
+		_, snapshot, _ := strings.Cut(part, "/")
+		has := func(name string) bool {
+			return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name })
+		}
+		if !has(name) || has(snapshot) { // a volume may return from the trash, with its snapshots
+			return false
+		}
+	}
+	return true
+}
+
+// hasCounterpart reports whether a checkpoint is the original or the copy of one that belongs to a VM.
+func (m *Manager) hasCounterpart(c listed, about *checkpoint.About) bool {
+	vms := m.env.VMs
 	// The VM may have yet another name by now.
 	candidates, users := append(m.renamedTo(c, about), about.Renamed.From), vms.VolumeUsers()
 	for volume := range about.Volumes {

@@ -79,3 +79,28 @@ func TestLeftoverOfARenameGoesAfterTheVMHasOtherDisks(t *testing.T) {
 		require.Empty(t, kept[0].Problem)
 	})
 }
+
+func TestCopyOfARenameGoesAfterItsSnapshotWasDeletedWithoutIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "")
+		p := n.Pools.Stores()[0]
+		tidied := func() []string {
+			n.Snapshots.Tidy()
+			n.Snapshots.Tidy()
+			return volumeNames(n)
+		}
+		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
+		require.Panics(t, func() {
+			_ = n.Snapshots.Rename(t.Context(), "web", "shop", func() error { panic("the node fails") })
+		})
+		require.NoError(t, p.Delete("web@mine+vm"))
+		require.Contains(t, tidied(), "shop@mine+vm", "it is the last checkpoint of web@mine")
+
+		require.NoError(t, p.MoveToTrash("web"))
+		require.Contains(t, tidied(), "shop@mine+vm", "web@mine may return")
+		require.NoError(t, p.Restore(p.Trash()[0].ID, "web"))
+
+		require.NoError(t, p.Delete("web@mine"))
+		require.Equal(t, []string{"web"}, tidied())
+	})
+}

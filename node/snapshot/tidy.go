@@ -29,7 +29,7 @@ func (m *Manager) Tidy() {
 				if m.remove(c.full()) == nil {
 					m.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", c.vm, c.name)
 				}
-			case m.hasCounterpart(c): // the second time, when no commit of the rename is on its way any more
+			case m.isUnclaimed(c): // the second time, when no commit of the rename is on its way any more
 				if suspects[c.full()] = true; seen != nil && (*seen)[c.full()] {
 					m.deleteLeftover(c)
 				}
