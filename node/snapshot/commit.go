@@ -50,7 +50,7 @@ func (t *taking) capture() error {
 }
 
 // commit makes the snapshots of all captures, or of none. The VM may run. After an error, left says that
-// some of them could not be deleted again.
+// some of them may exist.
 func (t *taking) commit() (left bool, err error) {
 	var made []storage.Store
 	for p, c := range t.captures {
@@ -59,7 +59,7 @@ func (t *taking) commit() (left bool, err error) {
 		} else if err = c.Commit(); err == nil {
 			made = append(made, p)
 		} else {
-			left = errors.Is(err, clusterpool.ErrUnavailable)
+			left = errors.Is(err, pool.ErrMayExist) || errors.Is(err, clusterpool.ErrUnavailable)
 		}
 	}
 	for i := 0; i < len(made) && err != nil; i++ {

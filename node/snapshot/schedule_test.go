@@ -17,7 +17,11 @@ import (
 )
 
 func newNode(t *testing.T, keys string) *node.Node {
-	n, _ := nodetest.NewMachine(t, 64<<20).NewNode(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{volume: main/web}]"+keys+"}]")
+	return newNodeOn(t, nodetest.NewMachine(t, 64<<20), keys)
+}
+
+func newNodeOn(t *testing.T, m *nodetest.Machine, keys string) *node.Node {
+	n, _ := m.NewNode(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{volume: main/web}]"+keys+"}]")
 	p, err := n.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))

@@ -54,14 +54,15 @@ func (p *Pool) Capture(list ...pool.Pair) (*Capture, error) {
 	return c, nil
 }
 
-// Commit makes the snapshots. After an error it deletes those that it has made.
+// Commit makes the snapshots. After an error it deletes those that it has made; if that fails too, the error is
+// pool.ErrMayExist.
 func (c *Capture) Commit() error {
 	defer c.Drop()
 	for i, x := range c.parts {
 		made := i
 		err := x.owned.change(catalog.Update{}, func(*pool.Pool) error {
 			err := x.capture.Commit()
-			if err == nil {
+			if err == nil || errors.Is(err, pool.ErrMayExist) {
 				made++
 			}
 			return err
@@ -70,7 +71,10 @@ func (c *Capture) Commit() error {
 			continue
 		}
 		for _, x := range c.parts[:made] {
-			err = errors.Join(err, x.owned.change(catalog.Update{}, func(inner *pool.Pool) error { return inner.Delete(x.name) }))
+			failed := x.owned.change(catalog.Update{}, func(inner *pool.Pool) error { return inner.Delete(x.name) })
+			if failed != nil && !errors.Is(err, pool.ErrMayExist) {
+				err = fmt.Errorf("%w; %w: %w", err, pool.ErrMayExist, failed)
+			}
 		}
 		return fmt.Errorf("volume %s: %w", x.owned.legs.name, err)
 	}

@@ -18,6 +18,8 @@ var (
 	ErrExists = errors.New("there is already a volume of this name")
 	ErrAbsent = errors.New("there is no volume of this name")
 	ErrInUse  = errors.New("the volume is in use")
+	// ErrMayExist marks a failed Capture.Commit whose write may have landed, or is repeated by the next commit.
+	ErrMayExist = errors.New("the snapshot may exist nevertheless")
 )
 
 // Pool is a disk with volumes. All methods may be called by several goroutines at once.

@@ -121,7 +121,10 @@ func (c *Capture) Commit() error {
 		}
 	})
 	c.volumes = nil
-	return p.commits.commit()
+	if err := p.commits.commit(); err != nil {
+		return fmt.Errorf("%w; %w", err, ErrMayExist)
+	}
+	return nil
 }
 
 // addCopy makes a copy a volume of the pool. The caller holds Pool.admin and metadata.mu.
