@@ -21,16 +21,26 @@ import (
 type traveller struct {
 	name         string
 	filled, busy int // MiB
+	number       int // tells VMs with the same guest apart
+}
+
+// vm is the name of the VM.
+func (t traveller) vm() string {
+	if t.number == 0 {
+		return t.name
+	}
+	return fmt.Sprint(t.name, "-", t.number)
 }
 
 // Travellers have the same size, so they differ only in what has to be sent.
 var (
 	warmVM  = traveller{name: "warm", filled: 4}
 	emptyVM = traveller{name: "empty", filled: 1}
+	fullVM  = traveller{name: "full", filled: 89}
 	idleVM  = traveller{name: "idle", filled: 33}
 	busyVM  = traveller{name: "busy", filled: 33, busy: 1}
 
-	travellers = []traveller{warmVM, emptyVM, idleVM, busyVM}
+	travellers = []traveller{warmVM, emptyVM, fullVM, idleVM, busyVM}
 )
 
 const travellerMemory = 128 << 20
@@ -79,13 +89,21 @@ func withArgs(s qemutests.Case, node int, args ...string) qemutests.Case {
 
 // start runs the VM until its memory is filled.
 func (t traveller) start(ctx context.Context, n *qemutests.Managed) error {
-	if _, err := n.VMs().Create(ctx, v1.Definition{Name: t.name, Memory: travellerMemory, VCPUs: 1, Kernel: t.name}); err != nil {
+	if _, err := n.VMs().Create(ctx, v1.Definition{Name: t.vm(), Memory: travellerMemory, VCPUs: 1, Kernel: t.name}); err != nil {
 		return err
 	}
-	if _, err := n.VMs().Act(ctx, t.name, client.Any, v1.ActionStart); err != nil {
+	if _, err := n.VMs().Act(ctx, t.vm(), client.Any, v1.ActionStart); err != nil {
 		return err
 	}
-	return n.Await(ctx, t.name, "filled")
+	return n.Await(ctx, t.vm(), "filled")
+}
+
+// remove stops and deletes the VM.
+func (t traveller) remove(ctx context.Context, n *qemutests.Managed) error {
+	if _, err := n.VMs().Act(ctx, t.vm(), client.Any, v1.ActionStop); err != nil {
+		return err
+	}
+	return n.VMs().Delete(ctx, t.vm(), client.Any)
 }
 
 // journey is a migration that has ended.
@@ -95,9 +113,9 @@ type journey struct{ total, downtime time.Duration }
 // that from the source's console, since a request to the API would cost ticks.
 func (t traveller) migrate(ctx context.Context, n *qemutests.Managed, console string, arrived func()) (j journey, err error) {
 	const look, ask = 10 * time.Millisecond, 10 * time.Second
-	line := regexp.MustCompile(`VM ` + t.name + `: downtime of its migration: (\S+)\s`)
+	line := regexp.MustCompile(`VM ` + t.vm() + `: downtime of its migration: (\S+)\s`)
 	began := time.Now()
-	task, err := n.VMs().Migrate(ctx, t.name, client.Any, v1.Move{To: pathspeed.Address(2), Downtime: 2})
+	task, err := n.VMs().Migrate(ctx, t.vm(), client.Any, v1.Move{To: pathspeed.Address(2), Downtime: 2})
 	for asked := began; err == nil; time.Sleep(look) {
 		text, _ := os.ReadFile(console) // a missing one has no line
 		if m := line.FindSubmatch(text); m != nil {

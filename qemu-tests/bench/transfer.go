@@ -17,6 +17,10 @@ import (
 // transferAim is the part of Linux's cost that a migrated MiB aims at.
 const transferAim = 0.6
 
+// transferPasses is how often each VM's migration is counted. One migration may differ from the next by the
+// cost of 10 MiB.
+const transferPasses = 3
+
 // sides are the figures of the source and of the destination.
 var sides = []string{"send-mib", "receive-mib"}
 
@@ -71,16 +75,23 @@ func (l *lab) migratedMiB(ctx context.Context, k link) (rows []Row, err error) {
 			defer m.Close()
 			monitors = append(monitors, m)
 		}
-		costs := map[traveller][]float64{}
-		for _, t := range []traveller{warmVM, emptyVM, idleVM} {
-			var err error
-			if costs[t], err = t.cost(ctx, nodes[0], l.console(name), monitors); err != nil {
-				return fmt.Errorf("VM %s: %w", t.name, err)
+		more := make([]float64, len(sides))
+		for i, t := range append([]traveller{warmVM}, slices.Repeat([]traveller{emptyVM, fullVM}, transferPasses)...) {
+			sign := map[traveller]float64{emptyVM: -1, fullVM: 1}[t]
+			t.number = i
+			cost, err := t.cost(ctx, nodes[0], l.console(name), monitors)
+			if err == nil {
+				err = t.remove(ctx, nodes[1])
+			}
+			if err != nil {
+				return fmt.Errorf("VM %s: %w", t.vm(), err)
+			}
+			for side := range more {
+				more[side] += sign * cost[side]
 			}
 		}
 		for i, side := range sides {
-			more := costs[idleVM][i] - costs[emptyVM][i]
-			rows = append(rows, newRow(side, unitTicks, math.Round(more/float64(idleVM.filled-emptyVM.filled))))
+			rows = append(rows, newRow(side, unitTicks, math.Round(more[i]/float64(transferPasses*(fullVM.filled-emptyVM.filled)))))
 		}
 		return nil
 	})
