@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/frontend/server"
@@ -76,6 +77,34 @@ func TestErrorBoxes(t *testing.T) {
 	require.Equal(t, "many4 last reloaded", boxes())
 	sent := p.Eval(`import("./app/state.js").then(s => s.state.vms.get("other").uptime)`)
 	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
+	require.Empty(t, p.Errors())
+}
+
+// TestOrderWithinOneMillisecond: a script begins several tasks in a millisecond, which is all that a browser's Date resolves.
+func TestOrderWithinOneMillisecond(t *testing.T) {
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	p := logIn(t, servertest.New(t, func(c *server.Config) { c.Page = page }))
+	p.Eval(`import("./app/state.js").then(s => {
+		for (const [id, fraction] of [["item2", ".00005"], ["item3", ".0001"], ["item1", ""]]) {
+			const time = "2020-01-01T00:00:00" + fraction + "Z"
+			s.state.tasks.set(id, {id, what: "upload " + id, user: "ann", state: "running", done: 0, total: 0, started: time})
+			s.state.log.push({seq: 0, time, level: "info", text: "entry " + id})
+		}
+		s.changed("tray")
+	})`)
+	order := func(selector string) any {
+		return p.Eval(`document.querySelector("` + selector + `").textContent.match(/item\d/g).join(" ")`)
+	}
+	p.See("Upload item1")
+	assert.Equal(t, "item1 item2 item3", order(".tasks"))
+	p.Click("Log")
+	p.See("entry item1")
+	assert.Equal(t, "item1 item2 item3", order(".log"))
+	p.Click("Tasks")
+	p.See("Duration")
+	assert.Equal(t, "item3 item2 item1", order("main table"))
 	require.Empty(t, p.Errors())
 }
 

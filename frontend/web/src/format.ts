@@ -36,6 +36,11 @@ export function moment(time: string | number): string {
 	return new Date(t.getTime() - 60_000 * t.getTimezoneOffset()).toISOString().slice(0, 19).replace("T", " ")
 }
 
+const fractionOf = (time: string): number => Number(time.match(/\.\d+/)?.[0] ?? 0)
+
+// byTime orders a node's timestamps, also within the millisecond that Date resolves.
+export const byTime = (a: string, b: string): number => Date.parse(a) - Date.parse(b) || fractionOf(a) - fractionOf(b)
+
 // clock leaves today's date out.
 export const clock = (time: string | number): string => moment(time).replace(moment(Date.now()).slice(0, 11), "")
 

@@ -1,7 +1,7 @@
 // The node's log, as it grows.
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {api, type Schema} from "../api"
-import {moment} from "../format"
+import {byTime, moment} from "../format"
 import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Head, Search} from "../ui/parts"
@@ -15,7 +15,7 @@ const keyOf = (e: Entry): string => `${e.seq} ${e.time}`
 function useLog(): Entry[] {
 	useEvents("log")
 	const kept = useLoad(() => api("GET /v1/log")).data ?? [], seen = new Set(state.log.map(keyOf))
-	return [...kept.filter(e => !seen.has(keyOf(e))), ...state.log].sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+	return [...kept.filter(e => !seen.has(keyOf(e))), ...state.log].sort((a, b) => byTime(a.time, b.time))
 }
 
 function Lines({entries}: {entries: Entry[]}) {

@@ -1,7 +1,7 @@
 // Tasks: the running and the failed ones below every view, and their history.
 import {useLayoutEffect, useState} from "preact/hooks"
 import {api, awaited, failureOf, hasStatus, type Schema} from "../api"
-import {moment, percent, sentence, size, span} from "../format"
+import {byTime, moment, percent, sentence, size, span} from "../format"
 import {changed, listen, state} from "../state"
 import {uploads} from "../storage/upload"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -40,7 +40,7 @@ export function Tray() {
 		if (task.state === "failed" && awaited.has(task.id)) dismiss(task.id)
 		setTimeout(() => changed("tray"), shownAfterEnd)
 	}), [])
-	const all = [...state.tasks.values()].sort((a, b) => Date.parse(a.started) - Date.parse(b.started))
+	const all = [...state.tasks.values()].sort((a, b) => byTime(a.started, b.started))
 	const running = all.filter(t => t.state === "running"), ended = all.filter(t => t.state !== "running" && inTray(t))
 	const failed = ended.filter(t => t.state === "failed").slice(-maxInTray)
 	const shown = [...failed, ...[...ended.filter(t => t.state !== "failed"), ...running].slice(-maxInTray)]
@@ -84,7 +84,7 @@ function History({vm, others, wanted = ""}: {vm?: string, others: boolean, wante
 	return <Await from={history}>{({tasks, missing}) => {
 		const found = [...new Map([...tasks, ...state.tasks.values()].map((t: Placed) => [t.id || t.started, t])).values()]
 			.filter(t => (!vm || t.vm === vm) && `${t.what} ${t.user} ${t.state} ${nodeOf(t)}`.toLowerCase().includes(wanted.toLowerCase()))
-			.sort((a, b) => +(b.state === "running") - +(a.state === "running") || Date.parse(b.started) - Date.parse(a.started))
+			.sort((a, b) => +(b.state === "running") - +(a.state === "running") || byTime(b.started, a.started))
 		return <>
 			<Wrong>{missing.length > 0 && `The tasks of ${missing.sort(byName).join(", ")} are missing: no answer.`}</Wrong>
 			<Table head={["Started", "Task", ...inCluster("Node"), "User", "Duration", "Result"]} none="No tasks" rows={found.slice(0, maxRows).map(t => [
