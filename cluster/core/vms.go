@@ -51,9 +51,9 @@ type localVM struct {
 
 // localVMs starts and stops the VMs of this node as the cluster state and the lease demand.
 type localVMs struct {
-	byName      map[string]*localVM
-	due         map[string]bool   // VMs that have yet to be reconciled
-	haltedEpoch map[string]uint64 // the epoch in which each VM was last halted here
+	byName     map[string]*localVM
+	due        map[string]bool   // VMs that have yet to be reconciled
+	endedEpoch map[string]uint64 // the last epoch in which each VM was halted or released here
 }
 
 func (c *Core) command(d Command) { c.out.Commands = append(c.out.Commands, d) }
@@ -75,7 +75,7 @@ func (l *localVMs) reconcile(c *Core, name string) {
 	v, g := c.state.VMs[name], l.byName[name]
 	switch {
 	case g == nil && c.shouldRun(v):
-		if !c.Leased() || l.haltedEpoch[name] == v.Epoch || c.awaitsReturn() {
+		if !c.Leased() || l.endedEpoch[name] == v.Epoch || c.awaitsReturn() {
 			l.due[name] = true
 			return
 		}
@@ -121,12 +121,13 @@ func (l *localVMs) reconcileDue(c *Core) {
 	clear(l.due)
 	for _, name := range due {
 		v := c.state.VMs[name]
-		if l.byName[name] != nil || v == nil || v.Owner != c.o.Name || v.On && l.haltedEpoch[name] != v.Epoch {
+		if l.byName[name] != nil || v == nil || v.Owner != c.o.Name || v.On && l.endedEpoch[name] != v.Epoch {
 			l.reconcile(c, name)
 			continue
 		}
-		// Release the VM if it is off. A VM that was halted here starts in a new epoch, since a
-		// migration commit of the old one may still be in flight.
+		// Release the VM if it is off. A VM that was halted or released here starts only in a new epoch:
+		// a handover of the old one may still be in flight, after which another node may start it at once.
+		l.endedEpoch[name] = v.Epoch
 		to := ""
 		if v.On {
 			to = c.o.Name
@@ -166,7 +167,7 @@ func (c *Core) Halted(now Time, vm string) {
 	c.now = now
 	if g := c.vms.byName[vm]; g != nil && g.phase == halting {
 		delete(c.vms.byName, vm)
-		c.vms.haltedEpoch[vm] = g.epoch
+		c.vms.endedEpoch[vm] = g.epoch
 		c.vms.reconcile(c, vm)
 		if c.state != nil {
 			c.vms.reconcileDue(c)

@@ -14,10 +14,15 @@ type network struct {
 	era int                // rises when faults end, which drops the messages in flight
 	// second says that the second of two nodes of one name has the address.
 	second bool
+	// hold, if set, takes the messages for which it returns true, for a test to deliver later.
+	hold func(*core.Message) bool
 }
 
 func (w *network) send(s *Sim, from *node, m *core.Message) {
 	if w.cut[[2]string{m.From, m.To}] || w.bad && s.chance(0.02) {
+		return
+	}
+	if w.hold != nil && w.hold(m) {
 		return
 	}
 	times := 1
