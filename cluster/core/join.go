@@ -89,6 +89,11 @@ func (j *joinState) handleWelcome(c *Core, m *Message) {
 	c.open(&Stored{ID: c.id, Generation: c.generation})
 }
 
+// awaitsRestart reports whether a new start of a member waits for a lease that is no longer renewed.
+func (l *leaderState) awaitsRestart(c *Core, p *peer) bool {
+	return p.pendingStart != nil && c.now-p.granted > c.o.maxMarkAge()
+}
+
 // register proposes the start of a member. It waits while an earlier start may still run VMs.
 func (l *leaderState) register(c *Core, m *state.Member, e *state.Register) bool {
 	p := l.peer(m.Name)

@@ -78,7 +78,7 @@ func (l *leaderState) majorityHeard(c *Core, ids []uint64) bool {
 // the leader's work on storage and VMs, such as the backups of those that are off.
 //
 // The successor wins an ordinary election, and waits for a whole lease before it fails a VM over. So
-// no transfer begins while a failover is due.
+// no transfer begins while a failover is due, or while a restarted member waits for its old lease to expire.
 func (l *leaderState) transferLeadership(c *Core) {
 	self := c.state.Members[c.o.Name]
 	if self == nil || l.assigning || c.now < max(l.since, l.lastTransfer)+transferInterval || len(c.conf.GetVotersOutgoing()) > 0 {
@@ -92,7 +92,7 @@ func (l *leaderState) transferLeadership(c *Core) {
 	for _, name := range c.state.Names() {
 		m, p := c.state.Members[name], l.peer(name)
 		switch {
-		case p.suspect && !p.lost:
+		case !p.lost && (p.suspect || l.awaitsRestart(c, p)):
 			return
 		case m.Witness || !c.isVoter(m.ID) || !slices.Contains(m.Features, state.FeatureSites):
 		case p.suspect || c.now < p.recovered+transferInterval || !self.Witness && m.Site != sites[0]:

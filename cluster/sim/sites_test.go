@@ -218,6 +218,32 @@ func TestWitnessHandsOver(t *testing.T) {
 	}
 }
 
+// TestTransferWaitsForRestart: a node restarts shortly before the witness would hand over. A new leader
+// would wait a second time for the lease of the node's earlier start.
+func TestTransferWaitsForRestart(t *testing.T) {
+	s := New(1, Options{Nodes: 3, Witness: true, VMs: 1})
+	require.True(t, s.run(healLimit, s.allRun))
+	witness := s.nodes[2]
+	for s.leader() != witness {
+		require.Less(t, s.now, time.Hour)
+		s.net.cut = map[[2]string]bool{{"node1", "node2"}: true, {"node2", "node1"}: true}
+		for _, n := range s.nodes[:2] {
+			n.stall(2 * time.Second)
+		}
+		s.run(1900*time.Millisecond, nil)
+		s.run(time.Second, func() bool { return s.leader() == witness })
+	}
+	s.net.cut = nil
+	s.run(2500*time.Millisecond, nil)
+	require.True(t, s.leader() == witness && s.allRun())
+	owner := s.find(s.newest().VMs["vm0"].Owner)
+	owner.crash()
+	owner.start()
+	require.True(t, s.run(4*time.Second, s.allRun), "the VM runs again after one lease")
+	require.True(t, s.run(healLimit, func() bool { return s.leader() != nil && s.leader() != witness }), "the witness hands over afterwards")
+	require.NoError(t, s.failed)
+}
+
 // TestSiteSeeds runs the random faults of TestSeeds on clusters with sites.
 func TestSiteSeeds(t *testing.T) {
 	layouts := []string{"abw", "aabbw", "bbaaaw", "aabb", "abb"}
