@@ -14,6 +14,8 @@ import (
 const (
 	detectionLimit = 3 * time.Second
 	failoverLimit  = 6 * time.Second
+	// leaderLimit is what a new leader may take: it waits for one lease, and then assigns the VMs.
+	leaderLimit = 4 * time.Second
 	// healLimit is the time after any faults by which a cluster must tolerate the next node
 	// failure.
 	healLimit = 15 * time.Second
@@ -63,8 +65,11 @@ func Run(seed uint64, o Options) (r Result, err error) {
 	if s.Twin {
 		limit = healLimit // the node that has the name now must wait for the other one's lease
 	}
-	if !s.run(limit, s.allRun) {
-		s.fail("not all VMs run %v after the faults were over: %s", limit, s.notRunning())
+	// After faults an election can take several rounds, as when only a witness has the whole log and
+	// first has to learn the term.
+	elected := s.run(limit, func() bool { return s.leader() != nil || s.allRun() })
+	if !elected || !s.run(max(from+limit-s.now, leaderLimit), s.allRun) {
+		s.fail("not all VMs run %v after the faults were over: %s", s.now-from, s.notRunning())
 	}
 	r.Recovery = s.now - from
 	if n := s.find(s.nodes[len(s.nodes)-1].name); s.Twin && !s.run(healLimit, n.core.Leased) {
