@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 )
@@ -149,7 +151,15 @@ func (s *Sim) mayLoseLog(n *node) bool {
 			return false
 		}
 	}
-	return true
+	return len(voters) >= 3 || !slices.ContainsFunc(s.nodes, func(o *node) bool { return o != n && o.awaitsVoterChange() })
+}
+
+// awaitsVoterChange reports whether the node's disk has a change of the voters, but not its commit. Such a
+// node does not know that it is one of a pair, and so does not compete for the quorum disk.
+func (n *node) awaitsVoterChange() bool {
+	return slices.ContainsFunc(n.stored.Entries, func(e *raftpb.Entry) bool {
+		return e.GetType() != raftpb.EntryNormal && e.GetIndex() > n.stored.Hard.GetCommit()
+	})
 }
 
 // migrate simulates a live migration: the VM is frozen and copied, and then the log decides.
