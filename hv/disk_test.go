@@ -1,9 +1,11 @@
 package hv
 
 import (
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices/pci"
@@ -134,6 +136,40 @@ func TestStuckDisk(t *testing.T) {
 			v.ends(t, b)
 		})
 	}
+}
+
+// TestDepartWaitsForRequests: dirty tracking would miss a request that is in flight when it starts.
+func TestDepartWaitsForRequests(t *testing.T) {
+	hold := make(chan struct{})
+	release := sync.OnceFunc(func() { close(hold) })
+	defer release()
+	disk := block.NewHandle(faulty.New(make([]byte, 1<<20), faulty.Options{Late: true, Fail: func(*block.Request) error {
+		<-hold
+		return nil
+	}}), false, nil)
+	v := &stuckVM{}
+	v.testVM = newTestVM(t, func(c *Config) {
+		c.Machine = MachineRingo2
+		c.Backends = func() (*machine.Backends, error) {
+			return &machine.Backends{Disks: []machine.Disk{{Disk: disk}}}, nil
+		}
+	}, forever)
+	require.NoError(t, v.Start())
+	v.read(t)
+	require.Eventually(t, func() bool { return disk.Count(block.Read).Requests > 0 }, time.Minute, time.Millisecond)
+	departed := make(chan error, 1)
+	go func() {
+		d, err := v.Depart([]int{0})
+		if err == nil {
+			assert.NotNil(t, disk.Watched())
+			err = d.Stay()
+		}
+		departed <- err
+	}()
+	require.Never(t, func() bool { return disk.Watched() != nil || len(departed) > 0 }, 100*time.Millisecond, time.Millisecond)
+	release()
+	require.NoError(t, <-departed)
+	v.close(t)
 }
 
 // TestPinnedMemoryIsFreedLater: whoever holds frames of a VM that is off keeps its

@@ -195,11 +195,14 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	return n, true
 }
 
-// writeAt repeats a write that was in flight when a disk move began, which waits only for the requests of devices.
+// writeAt repeats a write that was in flight when a disk move or a live migration began. These wait only for
+// the requests of devices.
 func (i instance) writeAt(disk *block.Handle, data []byte, at uint64) error {
 	for {
-		backend := disk.Backend()
-		if err := block.WriteAt(disk, data, at); err != nil || disk.Backend() == backend || !i.runs() {
+		backend, watched := disk.Backend(), disk.Watched()
+		err := block.WriteAt(disk, data, at)
+		missed := disk.Backend() != backend || disk.Watched() != nil && disk.Watched() != watched
+		if err != nil || !missed || !i.runs() {
 			return err
 		}
 	}

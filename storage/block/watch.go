@@ -29,6 +29,9 @@ func (h *Handle) Watch() *Changes {
 	return c
 }
 
+// Watched returns the dirty bitmap, or nil without dirty tracking.
+func (h *Handle) Watched() *Changes { return h.watch.Load() }
+
 // Unwatch ends dirty tracking. Requests in flight continue.
 func (h *Handle) Unwatch() { h.watch.Store(nil) }
 
