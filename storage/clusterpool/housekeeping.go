@@ -159,9 +159,7 @@ func (m *Manager) repair(id catalog.ID, f func(*owned) error) error {
 		return err
 	}
 	defer o.close()
-	r := repairer{owned: o}
-	for r.step(o.legs.life) {
-	}
+	(&repairer{o}).takeSteps(o.legs.life)
 	if s, v, lost := o.legs.owner(); lost == nil && (v.Unequal || m.needsRepair(s, v)) {
 		return ErrUnavailable
 	}
@@ -179,7 +177,7 @@ func (m *Manager) equalizeIdle(id catalog.ID) {
 	}
 	defer o.close()
 	if _, v, err := o.legs.owner(); err == nil && v.Unequal {
-		(&repairer{o}).step(o.legs.life)
+		_ = (&repairer{o}).step(o.legs.life) // the housekeeping tries again
 	}
 }
 

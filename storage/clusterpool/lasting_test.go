@@ -289,6 +289,21 @@ func TestDeleteOutlastsADeadArray(t *testing.T) {
 	})
 }
 
+// A sound copy that kept its label would hold its space, and an adoption would bring the volume back.
+func TestDeleteFreesSoundCopiesBesideABrokenOne(t *testing.T) {
+	for broken := range 3 {
+		inBed(t, pooltest.Standard, 3, []string{"x/1", "y/1", "z/1"}, func(b *bed) {
+			require.NoError(b, b.pool("a").Create("v", volumeSize))
+			v := b.volume("v")
+			b.lunOf(v.Legs[broken]).SetBroken(true)
+			require.NoError(b, b.pool("a").Delete("v"))
+			left := b.state().Volumes[v.ID].Legs
+			require.Len(b, left, 1, "copies that are left while copy %d is broken", broken)
+			require.Equal(b, v.Legs[broken].Number, left[0].Number)
+		})
+	}
+}
+
 // A guest's requests do not go to a removed copy, so they do not wait for its array.
 func TestDiskDoesNotWaitForARemovedCopy(t *testing.T) {
 	inBed(t, pooltest.Standard, 2, bothArrays, func(b *bed) {

@@ -109,7 +109,7 @@ func (o *owned) keepRepaired(ctx context.Context) {
 		s, newer := o.manager.env.Log.State()
 		var later <-chan time.Time
 		if v := s.Volumes[o.legs.id]; v != nil && (!whole(v) || o.legs.mirror.Unequal()) {
-			if r.step(ctx) {
+			if r.step(ctx) == nil {
 				continue
 			}
 			later = time.After(time.Second)

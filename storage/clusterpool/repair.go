@@ -21,12 +21,27 @@ const (
 // repairer brings an owned volume back to the legs that it should have.
 type repairer struct{ *owned }
 
-// step takes the next step, and reports whether there was one and it has succeeded. A leg that fails
-// again soon after its resync waits longer each time.
-func (r *repairer) step(ctx context.Context) bool {
+// errNoStep says that no step of repair is possible and due now.
+var errNoStep = errors.New("no step of repair is due")
+
+// takeSteps takes the steps that are possible now. One that fails backs off, so the other legs get their
+// turn. Failures are counted, because slow steps could become due again in turns without end.
+func (r *repairer) takeSteps(ctx context.Context) {
+	for failures := 0; failures < catalog.MaxCopies; {
+		if err := r.step(ctx); errors.Is(err, errNoStep) {
+			return
+		} else if err != nil {
+			failures++
+		}
+	}
+}
+
+// step takes the next step, and logs its failure. A leg that fails again soon after its resync waits
+// longer each time.
+func (r *repairer) step(ctx context.Context) error {
 	s, v, err := r.legs.owner()
 	if err != nil || ctx.Err() != nil {
-		return false
+		return errNoStep
 	}
 	m, began, step := r.manager, time.Now(), repairStep{}
 	unequal := !v.Deleting && (v.Unequal || r.legs.mirror.Unequal())
@@ -47,7 +62,7 @@ func (r *repairer) step(ctx context.Context) bool {
 	case step.resync != nil:
 		err = r.resync(ctx, step.resync.Number, skip)
 	default:
-		return false
+		return errNoStep
 	}
 	switch _, _, lost := r.legs.owner(); {
 	case err != nil && lost == nil && ctx.Err() == nil:
@@ -55,7 +70,7 @@ func (r *repairer) step(ctx context.Context) bool {
 	case err == nil && (step.resync != nil || history.failures > 0):
 		m.retries.note(step.key(v.ID), began, nil)
 	}
-	return err == nil
+	return err
 }
 
 func (r *repairer) equalize(ctx context.Context, skip bool) error {
