@@ -55,12 +55,13 @@ type Mirror struct {
 	unflushed atomic.Bool // a write from before that may be in the cache of the first leg
 	direct    layer.Gate  // of the requests that are passed through
 
-	locks   rangeLocks
-	bitmap  bitmap
-	unequal regionSet // where current legs may differ, so that a read has to wait
-	buffers quota
-	bad     badSectors
-	policy  atomic.Pointer[ErrorPolicy]
+	locks      rangeLocks
+	bitmap     bitmap
+	unequal    regionSet  // where current legs may differ, so that a read has to wait
+	equalizing rangeLocks // by number of region, so that one copy serves all who wait for it
+	buffers    quota
+	bad        badSectors
+	policy     atomic.Pointer[ErrorPolicy]
 
 	mu      sync.Mutex // protects active, and serializes the changes of legs
 	active  []*job     // in no order

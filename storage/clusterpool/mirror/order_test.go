@@ -3,6 +3,7 @@ package mirror
 import (
 	"bytes"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -64,6 +65,35 @@ func TestUnequalRegionIsNeitherReadNorCopied(t *testing.T) {
 		c := newCopy()
 		x.Attach(&c.Leg, false)
 		require.ErrorIs(x.t, x.Resync(&c.Leg, size, true, atOnce), block.ErrGone)
+	})
+}
+
+// A second copy would delay the guest, and could land after the owner has declared the legs equal.
+func TestUnequalRegionIsCopiedOnceForAllWhoWait(t *testing.T) {
+	onBench(t, true, func(x *bench) {
+		x.unequal.add(0)
+		var copies atomic.Int32
+		x.setFault(func(_ *copyOf, _ bool, r *block.Request) error {
+			if r.Op == block.Write && copies.Add(1) == 1 {
+				return faulty.ErrHold
+			}
+			return nil
+		})
+		const readers = 8
+		done := make(chan error, readers+1)
+		go func() { done <- x.Equalize(atOnce) }()
+		for i := range uint64(readers) {
+			go func() { done <- block.ReadAt(x, make([]byte, 512), i*512) }()
+		}
+		synctest.Wait()
+		require.Empty(x.t, done)
+		for _, d := range x.disks {
+			d.Release()
+		}
+		for range readers + 1 {
+			require.NoError(x.t, <-done)
+		}
+		require.EqualValues(x.t, 1, copies.Load())
 	})
 }
 

@@ -147,6 +147,12 @@ func (m *Mirror) restore(r block.Request, from *Leg) error {
 // they do, so the content of any current leg is right. It stays within the mirror's size: the owner may
 // free what the legs have beyond that.
 func (m *Mirror) equalize(region uint64) error {
+	if !m.unequal.overlaps(region, region+1) {
+		return nil
+	}
+	turn := m.equalizing.enqueue(region, 1)
+	turn.wait()
+	defer m.equalizing.unlock(turn)
 	for {
 		version, unequal := m.unequal.get(region)
 		if !unequal {
