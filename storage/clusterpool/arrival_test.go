@@ -107,6 +107,27 @@ func TestRequestsWaitWhileTheTakeoverFails(t *testing.T) {
 	})
 }
 
+// The VM runs elsewhere and is assigned to the destination again, between two attempts of the takeover.
+func TestLateTakeoverGetsNoVolumeThatHasBeenElsewhere(t *testing.T) {
+	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
+		d := b.create("a", "v")
+		to, err := b.pool("b").OpenArriving("v", "v", "name: changed") // so the headers are written
+		require.NoError(b, err)
+		b.disks = append(b.disks, to)
+		fault.Store(&writeFault{"", []byte("RINGOLEG")})
+		b.handOver(d, to, "b")
+		held := startWrite(to, 0, 1)
+		time.Sleep(100 * time.Millisecond)
+		fault.Store(nil)
+
+		b.put(b.failOver("c"), 0, 2)
+		require.Empty(b, held, "the next attempt has come too early for this test")
+		b.move("b", false)
+		require.ErrorIs(b, <-held, route.ErrRevoked)
+		b.expect(b.open("b", "v"), 0, 2)
+	})
+}
+
 func TestDiskClosesWhileItsTakeoverWaits(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		b.create("a", "v")

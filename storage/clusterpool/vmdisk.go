@@ -37,6 +37,7 @@ type Disk struct {
 type arrival struct {
 	follower *pool.Follower
 	arrived  context.CancelFunc
+	epoch    atomic.Uint64 // in which the volume came with the VM; 0 if it has not
 	done     chan struct{} // closed when the volume is active, or never will be
 }
 
@@ -115,13 +116,14 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 }
 
 // takeOver makes this node the writer of a volume that the source has frozen. It waits for its LUNs
-// as a request would.
+// as a request would. It gives up in any later epoch, even on this node: another instance of the VM may
+// have written meanwhile.
 func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 	m, o, follower := d.manager, d.owned, d.arrival.follower
 	defer m.lock(o.legs.id)()
 	for {
 		v := d.assigned()
-		if o.legs.life.Err() != nil || v == nil {
+		if o.legs.life.Err() != nil || v == nil || v.Epoch != d.arrival.epoch.Load() {
 			follower.Close()
 			o.legs.close()
 			o.content.close()
@@ -186,9 +188,11 @@ func (d *Disk) Arrived() error {
 		return nil
 	}
 	defer d.arrival.arrived()
-	if d.assigned() == nil {
+	v := d.assigned()
+	if v == nil {
 		return fmt.Errorf("volume %s was released meanwhile", d.owned.legs.name)
 	}
+	d.arrival.epoch.CompareAndSwap(0, v.Epoch)
 	return nil
 }
 
