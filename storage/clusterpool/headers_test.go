@@ -114,6 +114,27 @@ func TestHeadersNameNoLegThatIsBeingResynced(t *testing.T) {
 	})
 }
 
+// The removal is committed after its proposer has given up. An adoption would miss a leg that the headers name.
+func TestLegIsFreedOnlyWhenTheHeadersNoLongerNameIt(t *testing.T) {
+	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
+		b.create("a", "v")
+		b.Cluster.Log.SetFate(func(c *catalog.Change) pooltest.Fate {
+			fate := prompt(c)
+			if c.Update != nil && c.Update.RemoveLeg != 0 {
+				fate.Delay = 6 * time.Second
+				time.AfterFunc(fate.Delay-time.Millisecond, func() { fault.Store(&writeFault{"", []byte("RINGOLEG")}) })
+			}
+			return fate
+		})
+		require.NoError(b, b.pool("a").SetCopies("v", 1))
+		time.Sleep(20 * time.Second)
+		require.Equal(b, 1, b.volume("v").Count(catalog.Removed))
+		fault.Store(nil)
+		b.await("the freeing", time.Minute, func() bool { return len(b.volume("v").Legs) == 1 })
+		b.adopt(x, y)
+	})
+}
+
 // The source has not frozen the volume, and has written since the destination began to follow it.
 func TestArrivalThatBecomesAFailoverReadsTheVolumeAnew(t *testing.T) {
 	inBed(t, pooltest.Standard, 2, []string{x, y}, func(b *bed) {

@@ -54,7 +54,7 @@ func (r *repairer) step(ctx context.Context) error {
 	case unequal && history.due():
 		err = r.equalize(ctx, skip)
 	case step.free != nil:
-		err = r.free(s, step.free)
+		err = r.free(s, v, step.free)
 	case step.remove != nil:
 		err = errors.Join(r.commit(catalog.Update{RemoveLeg: step.remove.Number}), r.legs.stamper.stamp())
 	case step.add:
@@ -92,9 +92,14 @@ var errErasing = errors.New("the label of a removed copy is still being erased")
 
 // free erases the label of a removed leg, and frees its slabs. If the LUN fails meanwhile, free does not wait
 // for it. The leg then stays open until its write has ended, which must not land in a slab that is free.
-func (r *repairer) free(s *catalog.State, g *catalog.Leg) error {
+func (r *repairer) free(s *catalog.State, v *catalog.Volume, g *catalog.Leg) error {
 	if l := r.legs.byNumber(g.Number); l != nil && l.fence == g.Fence {
 		return errErasing
+	}
+	if !v.Deleting { // an adoption would miss the leg while the headers name it
+		if err := r.legs.stamper.stamp(); err != nil {
+			return err
+		}
 	}
 	l, erased := r.legs.add(s, g), make(chan error, 1)
 	go func() {
