@@ -59,7 +59,7 @@ var knownFaults = []struct {
 		without("cluster/core/quorumdisk.go", `const recheckInterval = 50 * tickInterval`, `const recheckInterval = 5000000 * tickInterval`),
 	}},
 	{"a VM that a failover resumes from a migration loses its cluster volume", poolSeeds, []deterministic.Edit{
-		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil {`, `Err() != nil || v == nil || !v.Handed {`),
+		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil ||`, `Err() != nil || v == nil || !v.Handed ||`),
 	}},
 	{"an adoption finds an old definition", changeSeeds, []deterministic.Edit{
 		without("cluster/member/stamps.go", "if vms != nil {", "if vms != nil && index == 0 {"),
