@@ -144,6 +144,8 @@ type powered struct {
 	disk   *faulty.Disk
 	left   int    // flushes until the cut; 0: there is none
 	remain []byte // nil until the cut
+
+	requests atomic.Int64
 }
 
 func (p *powered) restore(content []byte) {
@@ -174,6 +176,7 @@ func (p *powered) Close() error { return nil }
 
 func (p *powered) Submit(queue int, batch []*block.Request) {
 	for _, r := range batch {
+		p.requests.Add(1)
 		p.mu.Lock()
 		if r.Op == block.Flush && p.left > 0 {
 			if p.left--; p.left == 0 {

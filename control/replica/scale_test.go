@@ -80,3 +80,28 @@ func TestAnswersWithManyValuesCostLittleMemory(t *testing.T) {
 		require.ErrorContains(t, err, "cannot be read")
 	})
 }
+
+// Syncs that were asked for while the source was slow must not delay a promotion.
+func TestPromotionDoesNotWaitForQueuedSyncs(t *testing.T) {
+	requests := func(queued int) (n int64) {
+		twoSides(t, false, func(t *testing.T, source, standby *side) {
+			standby.add()
+			s := standby.settings()
+			s.Rate = 64 << 10
+			_, err := standby.c.Replicas().Set(t.Context(), "db", s)
+			require.NoError(t, err)
+			source.write(0, 0, 768<<10)
+			for range 1 + queued {
+				_, err := standby.c.Replicas().Sync(t.Context(), "db")
+				require.NoError(t, err)
+			}
+			time.Sleep(2 * time.Second)
+			before := standby.disk.requests.Load()
+			_, err = standby.promote(v1.PromoteReplica{Unplanned: true, Force: true})
+			require.NoError(t, err)
+			n = standby.disk.requests.Load() - before
+		})
+		return n
+	}
+	require.Less(t, requests(10), requests(0)+20, "each sync that locks the replica costs about four requests to the disk")
+}

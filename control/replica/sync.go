@@ -39,6 +39,9 @@ func (m *Manager) Sync(user, name string) (*task.Task, error) {
 }
 
 func (m *Manager) lockAndSync(ctx context.Context, d *definition, progress func(done, total uint64)) (notes []string, err error) {
+	if err := ctx.Err(); err != nil { // an operation that interrupts syncs is waiting behind this one
+		return nil, err
+	}
 	h, err := m.hold(d)
 	if m.noteLock(d.Name, err); err != nil {
 		return nil, err
