@@ -197,7 +197,7 @@ func (c *changer) through(v *modelVM) *machine {
 func (c *changer) insist(m *machine, method, path string, body any) {
 	var err error
 	for range 12 {
-		if err = c.ask(m, method, path, body); err == nil {
+		if err = c.askPatiently(m, method, path, body); err == nil {
 			return
 		}
 		time.Sleep(5 * time.Second)

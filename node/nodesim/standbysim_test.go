@@ -89,7 +89,7 @@ func (s *installation) amidFaults(path string, body any) {
 func (s *installation) insist(method, path string, body any, done func(error) bool) {
 	var err error
 	for end := time.Now().Add(recoveryTime); !s.t.Failed(); time.Sleep(10 * time.Second) {
-		if err = s.ask(pick(s.world, s.machines), method, path, body); done(err) {
+		if err = s.askPatiently(pick(s.world, s.machines), method, path, body); done(err) {
 			return
 		}
 		if time.Now().After(end) {

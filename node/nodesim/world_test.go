@@ -217,13 +217,25 @@ const askTime = 40 * time.Second
 
 // ask sends a request to a node, and waits for the task that it may begin.
 func (w *world) ask(m *machine, method, path string, body any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	return w.askWithin(askTime, m, method, path, body)
+}
+
+// askPatiently is ask for a request that is repeated if it fails. A task that has begun gets the time to end,
+// since the repetition of one that succeeded would be refused.
+func (w *world) askPatiently(m *machine, method, path string, body any) error {
+	return w.askWithin(recoveryTime, m, method, path, body)
+}
+
+func (w *world) askWithin(taskTime time.Duration, m *machine, method, path string, body any) error {
+	whole, cancel := context.WithTimeout(context.Background(), taskTime)
+	defer cancel()
+	ctx, cancel := context.WithTimeout(whole, askTime)
 	defer cancel()
 	w.logf("%s is asked: %s %s %.40s", m.name, method, path, fmt.Sprintf("%+v", body))
 	var task v1.Task
 	err := m.api.Do(ctx, method, path, client.Any, body, &task)
 	if err == nil && task.ID != "" {
-		err = m.api.Wait(ctx, task.ID, nil)
+		err = m.api.Wait(whole, task.ID, nil)
 	}
 	if err != nil {
 		w.logf("%s fails: %v", m.name, err)
