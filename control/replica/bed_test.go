@@ -116,7 +116,7 @@ var errCut = errors.New("the link is cut")
 
 // link counts the reads and bytes that come from the other side, and goes down at one of the reads.
 type link struct {
-	down            atomic.Bool
+	down, slow      atomic.Bool // slow: each read takes four seconds
 	reads, received atomic.Int64
 	cutAt           atomic.Int64 // 0: never
 }
@@ -127,6 +127,9 @@ type linkConn struct {
 }
 
 func (c *linkConn) Read(p []byte) (int, error) {
+	if c.link.slow.Load() {
+		time.Sleep(4 * time.Second)
+	}
 	n, err := c.Conn.Read(p)
 	if n > 0 && c.link.reads.Add(1) == c.link.cutAt.Load() {
 		c.link.down.Store(true)

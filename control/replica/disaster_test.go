@@ -55,6 +55,35 @@ func TestPromotionDoesNotWaitForALostFailoverTest(t *testing.T) {
 	})
 }
 
+func TestPromotionDoesNotWaitForTheSyncOfAnotherNode(t *testing.T) {
+	tier.Long(t)
+	twoSides(t, true, func(t *testing.T, source, standby *side) {
+		standby.add()
+		want, own, other := source.state("db"), standby.nodes[0], standby.nodes[1].As("ann")
+		s := standby.settings()
+		s.Rate = 64 << 10
+		_, err := standby.c.Replicas().Set(t.Context(), "db", s)
+		require.NoError(t, err)
+		own.Fail()
+		time.Sleep(2 * time.Minute)
+		source.write(0, 0, 768<<10)
+		task, err := other.Replicas().Sync(t.Context(), "db")
+		require.NoError(t, err)
+		time.Sleep(2 * time.Second)
+		standby.link.slow.Store(true)
+		defer time.Sleep(5 * time.Second) // for the last slow read
+		defer standby.link.slow.Store(false)
+		own.Boot(nil)
+		time.Sleep(time.Minute)
+		require.Equal(t, own.Name, standby.list()[0].Node)
+		_, err = standby.promote(v1.PromoteReplica{Unplanned: true, Force: true})
+		require.NoError(t, err)
+		require.ErrorContains(t, other.Wait(t.Context(), task.ID, nil), "canceled")
+		standby.act(v1.ActionStart)
+		require.True(t, want.equal(standby.state("db")))
+	})
+}
+
 func TestDivergedDataOutliveTheirDisk(t *testing.T) {
 	tier.Long(t)
 	eachSize(t, func(t *testing.T, a, b *side) {

@@ -115,6 +115,7 @@ func (m *Manager) Run(ctx context.Context) {
 	defer s.running.Wait()
 	for wait.Sleep(ctx, tick); ctx.Err() == nil; {
 		m.askMembers(ctx)
+		m.handOver()
 		round, cancel := context.WithTimeout(ctx, tick)
 		s.startDue(ctx, round.Done())
 		<-round.Done()
@@ -213,6 +214,21 @@ func (m *Manager) askMembers(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.absent = absent
+}
+
+// handOver interrupts this node's syncs of replicas that another node now syncs. Requests go to that node,
+// which cannot interrupt them, so their locks would prevent a promotion for as long as they take.
+func (m *Manager) handOver() {
+	for _, d := range m.all() {
+		if m.runner(d) == m.env.Self {
+			continue
+		}
+		m.mu.Lock()
+		if s := m.slots[d.Name]; s != nil && s.interrupt != nil {
+			s.interrupt()
+		}
+		m.mu.Unlock()
+	}
 }
 
 // candidates are the members in the order in which they look after a replica.
