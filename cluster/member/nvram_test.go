@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"fmt"
@@ -94,6 +95,38 @@ func TestNVRAMOutlastsAStop(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Empty(t, a.VM("desk").Owner)
 		require.Equal(t, content, a.VM("desk").NVRAM.Content)
+	})
+}
+
+func TestLiveMigrationFailsWhileAVariableIsBeingStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const patience = 100 * time.Millisecond
+		a := single(t)
+		startDesk(t, a)
+		v := must(a.Node.VMs.Find("desk"))
+		guest := v.Machine().(*hv.VM)
+		_, _, mmio := guest.Buses()
+		at := uint64(layout.FlashBase)
+		setVariable := func() {
+			for _, cycle := range []byte{0x10, 0x3F, 0xFF} {
+				mmio.Write(at, []byte{cycle})
+			}
+			at++
+		}
+		for took := time.Duration(0); took <= patience; { // until the rate limit delays each store
+			require.Less(t, at, uint64(layout.FlashBase)+1000)
+			began := time.Now()
+			setVariable()
+			require.NoError(t, guest.NVRAM().AwaitCommit(t.Context()))
+			took = time.Since(began)
+		}
+		out := must(v.Depart(nil))
+		setVariable()
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		require.ErrorContains(t, out.AwaitCluster().Freeze(ctx), "a UEFI variable is being stored")
+		require.NoError(t, out.Stay())
+		require.NoError(t, guest.NVRAM().AwaitCommit(t.Context()))
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/limits"
 )
 
 // kept returns the days of the backups that a retention keeps.
@@ -170,4 +172,27 @@ func TestBackupOfAnotherClusterVouchesForNone(t *testing.T) {
 	all[1].Origin = "another cluster"
 	m.now[chunkOf("c").path()] = []byte("noise")
 	require.Equal(t, []int{0, 1, 2}, kept(t, f, Retention{Last: 1}, all))
+}
+
+// oversized has a file that is too large to be read, until it is renamed.
+type oversized struct {
+	*memory
+	name string
+}
+
+func (o oversized) Read(name string) ([]byte, error) {
+	data, err := o.memory.Read(name)
+	if err == nil && name == o.name {
+		return nil, limits.ErrTooLarge
+	}
+	return data, err
+}
+
+func TestOversizedChunkIsSetAside(t *testing.T) {
+	m, sum := newMemory(nil), chunkOf("a")
+	_, err := add(newFolder("", m), 0, chunkSize, nil, change{0, 0, []byte("a")})
+	require.NoError(t, err)
+	_, err = newChunks(oversized{m, sum.path()}).get(sum, chunkSize)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.NotContains(t, m.now, sum.path(), "the next backup would rely on it")
 }

@@ -37,3 +37,11 @@ func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
 	err := fmt.Errorf("%w: %q; there are: mail", errdefs.ErrNoVM, "web")
 	require.Equal(t, `no such VM: "web"`, errorFor(&auth.Identity{User: shopUser}, err).Found)
 }
+
+func TestDirectoryUserSeesOwnTasksOfVMsWithItsTags(t *testing.T) {
+	ann := control.User{Name: "corp/ann", Tags: []string{"web"}}
+	tagsOf := func(vm string) []string { return []string{vm} }
+	require.True(t, seesTask(ann, v1.Task{User: ann.Name, VM: "web"}, tagsOf))
+	require.False(t, seesTask(ann, v1.Task{User: ann.Name, VM: "db"}, tagsOf))
+	require.False(t, seesTask(ann, v1.Task{User: "corp/vic", VM: "web"}, tagsOf))
+}

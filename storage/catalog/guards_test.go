@@ -393,3 +393,11 @@ func TestOnlyAReleaseVouchesForTheHeaders(t *testing.T) {
 	w.Lose("a")
 	require.Zero(t, w.v().Stamped)
 }
+
+func TestOnlyACurrentLegCountsInItsDomain(t *testing.T) {
+	v := newWorld(t).v()
+	first, second := v.Legs[0].Domain, v.Legs[1].Domain
+	v.Legs[1].State = Stale
+	require.True(t, v.HasCurrentLegIn(first))
+	require.False(t, v.HasCurrentLegIn(second))
+}

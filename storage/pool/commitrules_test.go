@@ -236,3 +236,18 @@ func TestJournalStaysWithinItsArea(t *testing.T) {
 		require.Equal(t, make([]byte, unit), j.block(0, 2))
 	}
 }
+
+// Setting the flag flushes too, but that does not bring back what a failed flush has lost.
+func TestFailedFlushBeforeTheFirstPartialExtentIsReported(t *testing.T) {
+	var fault nthChange
+	p := fixedKind.mustOpen(t, faulty.New(fixedKind.empty(t, small), faulty.Options{Fail: fault.fail, Plain: true}))
+	content{}.apply(t, p, fresh("a", wide))
+	d, err := p.Volume("a")
+	require.NoError(t, err)
+	defer d.Close()
+	require.NoError(t, block.WriteAt(d, fill(1, 512), 512))
+	require.Equal(t, 1, p.PartialExtents())
+	require.False(t, p.partial)
+	fault.left = 1
+	require.ErrorIs(t, p.commits.commit(), block.ErrMedium)
+}

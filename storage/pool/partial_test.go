@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -303,4 +304,15 @@ func TestPartialGolden(t *testing.T) {
 		require.Equal(t, content{"a@1": slices.Concat(fill(1, wide), fill(0, wide)), "a@2": second, "a": now}, read(t, p))
 		require.GreaterOrEqual(t, p.PartialExtents(), 2)
 	})
+}
+
+// The extent was shared when the write reserved a partial one, and is the volume's own when it allocates.
+func TestSnapshotDeletedDuringAWriteLeavesNoPartialExtent(t *testing.T) {
+	p, c := fixedKind.mustOpen(t, ram.NewBytes(fixedKind.empty(t, small), false)), content{}
+	c.apply(t, p, fresh("a", 2*wide), write("a", 1, 0, wide), snapshot("a"))
+	p.AllowPartialExtents(sync.OnceValue(func() bool { return remove("a@1")(p, c) == nil }))
+	c.apply(t, p, write("a", 2, wide-512, 1024))
+	require.NotContains(t, c, "a@1")
+	require.Equal(t, c, read(t, p))
+	require.Zero(t, p.meta.state.partials.reserved)
 }

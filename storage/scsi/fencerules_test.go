@@ -184,3 +184,55 @@ func joinNode(t *testing.T, a Array, n int) *Registry {
 	require.NoError(t, r.Register(t.Context(), uint64(n)))
 	return r
 }
+
+// Nobody holds the LUN, but another node may have had it since this disk's last key.
+func TestNewKeyOnAFreeLUNFailsWaitingWrites(t *testing.T) {
+	const had = 5
+	for key, want := range map[uint64]bool{had: false, had + 2: true} {
+		synctest.Test(t, func(t *testing.T) {
+			target, c := newTarget(t)
+			d := open(t, c)
+			require.NoError(t, d.Fence(t.Context(), had))
+			target.Close()
+			synctest.Wait()
+			done := make(chan error, 1)
+			go func() { done <- block.WriteAt(d, make([]byte, 512), 0) }()
+			synctest.Wait()
+			require.Empty(t, done)
+			d.failOvertaken(key, 0)
+			synctest.Wait()
+			require.Equal(t, want, len(done) == 1, "key %d", key)
+			if want {
+				require.ErrorIs(t, <-done, block.ErrFenced)
+			}
+		})
+	}
+}
+
+// A Fence registers the session before the last owner's writes are proven to have ended.
+func TestWriteWaitsForAFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		proceed := make(chan struct{})
+		_, c := newTarget(t, func(target *memtarget.Target) {
+			target.Override = func(_ int, cdb []byte) *memtarget.Status {
+				if cdb[0] == reserveOut {
+					<-proceed
+				}
+				return nil
+			}
+		})
+		d := open(t, c)
+		fenced, written := make(chan error), make(chan error)
+		go func() { fenced <- d.Fence(t.Context(), 2) }()
+		synctest.Wait()
+		go func() { written <- block.WriteAt(d, make([]byte, 512), 0) }()
+		synctest.Wait()
+		d.mu.Lock()
+		waits := d.waiting.first != nil
+		d.mu.Unlock()
+		close(proceed)
+		require.NoError(t, <-fenced)
+		require.NoError(t, <-written)
+		require.True(t, waits)
+	})
+}

@@ -209,3 +209,18 @@ func TestEarlierVersionHalts(t *testing.T) {
 		require.EqualValues(t, 2, data[0])
 	}
 }
+
+// A VM that has halted may have left writes in flight, so its volumes do not count as drained.
+func TestHandoverToTheSameNodeLeavesVolumesAlone(t *testing.T) {
+	for to, drained := range map[string]bool{"a": false, "b": true} {
+		s := cluster(t)
+		_, err := s.Apply(&Change{Assign: &Assign{Term: 1, Moves: []Move{{"web", 0, "a"}}}}, 1)
+		require.NoError(t, err)
+		s.Storage = catalog.New()
+		s.Storage.Volumes[7] = &catalog.Volume{ID: 7, Owner: "a", Holder: catalog.Holder{Kind: catalog.HAVM, Name: "web"}}
+		_, err = s.Apply(&Change{Handover: &Handover{Move: Move{"web", 1, to}, From: "a"}}, 1)
+		require.NoError(t, err)
+		require.Equal(t, to, s.Storage.Volumes[7].Owner)
+		require.Equal(t, drained, s.Storage.Volumes[7].Handed)
+	}
+}

@@ -150,3 +150,11 @@ func TestOtherAddressesDoNotFreeAGuesser(t *testing.T) {
 	require.Len(t, limit.until, maxAddresses)
 	require.NotContains(t, limit.until, "typo")
 }
+
+func TestExportTokenIsLimitedToItsTags(t *testing.T) {
+	i, tags := newInstallation(t), []string{"web", "db"}
+	who, err := i.byToken(i.node.NewToken(i.node.User("ann"), keys.LimitedRole(v1.RoleExport, tags), time.Now().Add(time.Hour)))
+	require.NoError(t, err)
+	require.Equal(t, v1.RoleExport, who.Role)
+	require.Equal(t, tags, who.Tags)
+}
