@@ -43,8 +43,6 @@ func (s *Case) KeepsTCG() string {
 type Nested struct {
 	CPU     string // the VM's processor; "": host
 	Options string // of the module kvm-amd or kvm-intel
-	// RealTime has QEMU run without -icount, under which a long case would get an interrupt twice.
-	RealTime bool
 	// Command runs in the place of the case's QEMU. It finds the files of the build folder that
 	// Files names in /build.
 	Command, Files []string
@@ -70,23 +68,21 @@ func (l Lab) prepareNested(s Case) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Under -icount, QEMU's main thread interrupts a processor that comes out of a halt, and TCG then
-	// delivers the interrupt that KVM has just injected twice (decision 0004).
-	job := peer.Job{Name: "nested", Command: command, Busy: !s.isBochs() && !s.Nested.RealTime}
+	job := peer.Job{Name: "nested", Command: command}
 	initrd := filepath.Join("qemu-tests", s.Name+".cpio")
 	if err := writeNestedInitrd(filepath.Join(l.Build, initrd), job, sources, s.Nested.Options); err != nil {
 		return nil, err
 	}
 	// One processor, for the reason of decision 0005. QEMU 7.2 would hide XSETBV from KVM.
+	// No -icount: a timer that expires under it makes TCG repeat the interrupt that KVM has just injected.
 	outer := Case{
-		Name: s.Name, Emulator: NewerQEMU, CPU: EPYC, SMP: 1, Memory: "4G", Icount: !s.Nested.RealTime, Timeout: s.Timeout, Exit: s.Exit,
+		Name: s.Name, Emulator: NewerQEMU, CPU: EPYC, SMP: 1, Memory: "4G", Timeout: s.Timeout, Exit: s.Exit,
 		Kernel: "cache/vmlinuz-cloud", Initrd: initrd, Append: "console=ttyS0,115200 quiet mitigations=off cryptomgr.notests panic=-1",
-	}
-	if s.Nested.RealTime {
-		outer.Append += slowClock
 	}
 	if s.isBochs() {
 		outer.Emulator, outer.CPU, outer.Memory, outer.CD = Bochs, haswell, "1G", true
+	} else {
+		outer.Append += slowClock
 	}
 	return l.Prepare(outer)
 }

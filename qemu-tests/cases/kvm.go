@@ -32,8 +32,10 @@ func kvmConformance() []qt.Case {
 			Append: "seed={seed} test=conformance " + options, Script: qt.Expect(append(want, "verdict: PASS")...), Forbid: []string{"^FAIL "},
 		})
 	}
+	svm := run("conformance-svm", "the conformance suite under kvm_amd", qt.QEMU, "except=^event/resume-flag$", "PASS msr/pat")
+	svm.Soak = true
 	return []qt.Case{
-		run("conformance-svm", "the conformance suite under kvm_amd", qt.QEMU, "except=^event/resume-flag$", "PASS msr/pat"),
+		svm,
 		run("conformance-vmx", "the conformance suite under kvm_intel", qt.Bochs,
 			"except=^event/nmi-other$", "PASS msr/pat"),
 		run("interrupts-vmx", "the cases of interrupts under kvm_intel, with virtual-interrupt delivery", qt.Bochs,
@@ -48,7 +50,7 @@ func kvmNode() qt.Case {
 		"cd": qt.GrubCD("linux /vmlinuz "+linux+"ringo.test=disk,network ringo.net=10.0.0.1/24,10.0.0.2\ninitrd /initramfs\nboot", testLinux),
 	}
 	maps.Copy(files, testLinux)
-	return nested(qt.Nested{RealTime: true}, qt.Case{
+	return nested(qt.Nested{}, qt.Case{
 		Name: "node", Append: "emulated=on", About: "a node under kvm_amd, whose UEFI guest uses the machine's NVMe disk and NIC", Memory: "1G", Files: files,
 		Args: append(wire("virtio-net-pci"), "-drive", "if=none,driver=null-co,size=16M,read-zeroes=on,snapshot=on,id=d", "-device", "nvme,drive=d,serial=1"),
 		Config: `

@@ -19,8 +19,6 @@ type Job struct {
 	Args []string
 	// Command is a program with its arguments that runs on the console in the place of such a VM.
 	Command []string `json:",omitempty"`
-	// Busy keeps the CPU from halting meanwhile.
-	Busy bool `json:",omitempty"`
 	// Pinned is the number of vCPUs, each of which gets a CPU of its own after the first. From this job on,
 	// KVM puts a halted vCPU to sleep at once.
 	Pinned int `json:",omitempty"`

@@ -7,12 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"ringo/qemu-tests/peer"
 )
@@ -35,9 +32,6 @@ func qemu(args []string) *exec.Cmd {
 func run(j peer.Job) (peer.Result, error) {
 	r := peer.Result{Job: j.Name}
 	if j.Command != nil {
-		if j.Busy {
-			go spin()
-		}
 		return r, onConsole(j.Command)
 	}
 	until, err := regexp.Compile(j.Until)
@@ -99,17 +93,6 @@ func onConsole(command []string) error {
 	cmd.Env = []string{"PATH=/usr/bin", "HOME=/tmp", "TMPDIR=/tmp/."} // QEMU replaces /tmp by /var/tmp
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stdout
 	return cmd.Run()
-}
-
-// spin takes the CPU whenever nothing else wants it.
-func spin() {
-	runtime.LockOSThread()
-	if err := unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_IDLE}, 0); err != nil {
-		fmt.Println("SCHED_IDLE:", err)
-		return
-	}
-	for n := 0; ; n++ {
-	}
 }
 
 // byItself judges how QEMU ended. Its debug-exit device makes 2n+1 of the value n,
