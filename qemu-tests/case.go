@@ -13,7 +13,7 @@ import (
 // paging.
 const QEMU = "qemu-system-x86_64"
 
-// NewerQEMU is one that Debian's backports have, by its place in the build folder: it knows
+// NewerQEMU is the one of Debian 13, by its place in the build folder: it knows
 // cards of the igb family, and x2APIC mode.
 const NewerQEMU = "cache/qemu/qemu-system-x86_64"
 

@@ -48,8 +48,8 @@
 #   kernels      "kernel", "generic", Debian's kernel for 32-bit PCs, Xen, and GRUB
 #   systems      boot loaders, small systems and the parts of an installer, for guests with
 #                firmware, into build/cache
-#   qemu         a newer QEMU than Debian 12's, from its backports, into build/cache; it
-#                is unpacked beside the installed one, for tests that ask for it
+#   qemu         the QEMU of Debian 13, with its libraries, into build/cache; it is
+#                unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
 #   openssh      OpenSSH's server, unpacked into build/cache: the SFTP server of the tests of backups
@@ -440,14 +440,20 @@ apt_newer() {
 		-o Dir::Etc::SourceParts=/dev/null -o APT::Default-Release=bookworm-backports "$@"
 }
 
-# fetch_qemu unpacks the newer QEMU into folder $1, with its firmware and those libraries
-# that the machine lacks.
+# apt_trixie is apt-get with Debian 13, on a machine without any package.
+apt_trixie() {
+	apt_apart apt-trixie apt-get -q -o "Dir::Etc::SourceList=$ROOT/build/apt-trixie/sources.list" \
+		-o Dir::Etc::SourceParts=/dev/null -o Dir::State::status=/dev/null "$@"
+}
+
+# fetch_qemu unpacks the QEMU of Debian 13 into folder $1, with its firmware, libraries and loader.
+# The one in Debian 12's backports, 10.0.2, aborts in some starts with several CPUs.
 fetch_qemu() {
-	write_sources apt-backports bookworm bookworm-backports || return 1
-	apt_newer --error-on=any update || return 1
-	libraries=$(apt_newer -s --no-install-recommends install qemu-system-x86 | sed -n 's/^Inst \([^ ]*\) (.*/\1/p')
+	write_sources apt-trixie trixie || return 1
+	apt_trixie --error-on=any update || return 1
+	needed=$(apt_trixie -s --no-install-recommends install qemu-system-x86 | sed -n 's/^Inst \([^ ]*\) (.*/\1/p')
 	# shellcheck disable=SC2086 # a list
-	(cd "$1" && apt_newer download qemu-system-x86 qemu-system-common qemu-system-data seabios ipxe-qemu $libraries) || return 1
+	(cd "$1" && apt_trixie download $needed) || return 1
 	for deb in "$1"/*.deb; do
 		dpkg -x "$deb" "$1" || return 1
 	done
@@ -456,11 +462,11 @@ fetch_qemu() {
 #!/bin/sh
 # QEMU from this folder, with what is in it.
 usr=$(dirname "$0")/usr
-for libraries in "$usr"/lib/*-linux-gnu*; do
-	LD_LIBRARY_PATH=$libraries${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
+for loader in "$usr"/lib/*-linux-gnu*/ld-linux*.so.*; do
+	libraries=${loader%/*}
+	QEMU_MODULE_DIR=$libraries/qemu exec "$loader" --library-path "$libraries" "$usr/bin/qemu-system-x86_64" \
+		-L "$usr/share/qemu" -L "$usr/share/seabios" "$@"
 done
-export LD_LIBRARY_PATH
-exec "$usr/bin/qemu-system-x86_64" -L "$usr/share/qemu" -L "$usr/share/seabios" -L "$usr/lib/ipxe/qemu" "$@"
 END
 	chmod +x "$1/qemu-system-x86_64"
 	"$1/qemu-system-x86_64" --version
@@ -468,11 +474,12 @@ END
 
 # Without it only the tests that ask for it cannot run, and they say so.
 step_qemu() {
-	if [ -x build/cache/qemu/qemu-system-x86_64 ] && build/cache/qemu/qemu-system-x86_64 --version >/dev/null; then
-		return 0
-	fi
+	case $(build/cache/qemu/qemu-system-x86_64 --version 2>/dev/null) in
+	"" | *"version 10.0.2 "*) ;;
+	*) return 0 ;;
+	esac
 	is_debian || { say "this is not Debian: tests that need a newer QEMU than Debian 12's cannot run"; return 0; }
-	say "fetching QEMU from Debian's backports (it is unpacked, not installed)"
+	say "fetching the QEMU of Debian 13 (it is unpacked, not installed)"
 	mkdir -p build/cache
 	tmp=$(mktemp -d "$ROOT/build/cache/qemu.XXXXXX")
 	if fetch_qemu "$tmp"; then
