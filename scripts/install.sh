@@ -447,7 +447,6 @@ apt_trixie() {
 }
 
 # fetch_qemu unpacks the QEMU of Debian 13 into folder $1, with its firmware, libraries and loader.
-# The one in Debian 12's backports, 10.0.2, aborts in some starts with several CPUs.
 fetch_qemu() {
 	write_sources apt-trixie trixie || return 1
 	apt_trixie --error-on=any update || return 1
