@@ -112,10 +112,23 @@ func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.N
 	if !wait.Sleep(ctx, trialTime) {
 		return ctx.Err()
 	}
-	if still, err := n.Status(ctx); err != nil || still.Version != now.Version {
+	switch still, err := awaitAnswer(ctx, n); {
+	case err != nil:
+		return fmt.Errorf("it has started the new image, and no longer answers: %w", err)
+	case still.Version != now.Version:
 		return errors.New("the new image did not run well for a minute; the node goes back to its old one")
 	}
 	return nil
+}
+
+// awaitAnswer polls a node until it answers, for at most rejoinTimeout.
+func awaitAnswer(ctx context.Context, n Node) (v1.Node, error) {
+	for end := time.Now().Add(rejoinTimeout); ; {
+		now, err := Poll(ctx, n)
+		if err == nil || time.Now().After(end) || !wait.Sleep(ctx, PollInterval) {
+			return now, err
+		}
+	}
 }
 
 // awaitBoot waits until a node answers with another version than last.
