@@ -97,7 +97,7 @@ func TestPackInAVolume(t *testing.T) {
 
 func TestUpdateCarriesThePack(t *testing.T) {
 	const slotSize = 4096
-	data, image, running, next := mediumtest.DiskWith(t, "boot/pack_a", string(make([]byte, slotSize))), mediumtest.Image(7, 9000), packOf(t, "running"), packOf(t, "next")
+	data, image, running, next := mediumtest.DiskWith(t, "boot/pack_b", string(make([]byte, slotSize))), mediumtest.Image(7, 9000), packOf(t, "running"), packOf(t, "next")
 	synctest.Test(t, func(t *testing.T) {
 		m, disk := nodetest.NewMachine(t, 64*mib), ram.NewBytes(data, false)
 		m.Host.Memory, m.Host.PCI, m.Host.DriverPack, m.Host.Slot = 1024*mib, brokenRAID{}, running, "b"

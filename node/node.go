@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -60,7 +61,11 @@ type Node struct {
 	smart     hostdisk.Monitor
 	vfErrors  map[string]error // by PCI address, under the configuration's lock
 	syslog    sync.Once
-	updating  sync.Mutex // guards the boot medium
+	goingDown atomic.Int32 // counts restarts and power-offs in progress
+
+	updating        sync.Mutex // guards the boot medium and slotOverwritten
+	slotOverwritten bool       // the running image is no longer in its slot
+	onTrial         atomic.Bool
 
 	mu      sync.Mutex
 	closers []func()

@@ -53,7 +53,17 @@ func once(f func()) func() {
 	}
 }
 
+// GoingDown reports whether a restart or a power-off is in progress, including the drain before it.
+func (n *Node) GoingDown() bool { return n.goingDown.Load() > 0 }
+
+// BeginGoingDown makes GoingDown true until end is called.
+func (n *Node) BeginGoingDown() (end func()) {
+	n.goingDown.Add(1)
+	return func() { n.goingDown.Add(-1) }
+}
+
 func (n *Node) shutDown(ctx context.Context, what string, last func()) error {
+	defer n.BeginGoingDown()()
 	if err := n.VMs.ShutDown(ctx); err != nil {
 		return err
 	}

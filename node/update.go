@@ -3,18 +3,13 @@ package node
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"ringo/boot/driverpack"
-	"ringo/internal/wait"
 	"ringo/storage/medium"
 )
 
 // ErrNoMedium says that another image of Ringo has no place to be put to.
 var ErrNoMedium = errors.New("this node was not started from a disk with two images of Ringo")
-
-// ProofTime is how long an image runs well before it is the one that the node starts with.
-const ProofTime = time.Minute
 
 // Slot is where the image that runs lies on a disk with two; empty if it came another way.
 func (n *Node) Slot() string { return n.host.Slot }
@@ -22,9 +17,9 @@ func (n *Node) Slot() string { return n.host.Slot }
 // BootedByBIOS reports whether the machine was booted without UEFI.
 func (n *Node) BootedByBIOS() bool { return n.host.BIOS }
 
-// Update puts another image of Ringo on the disk that the node starts from. It is started
-// the next time, and once: if it runs well, Prove lets it stay, else the start after that
-// is with the image that runs now.
+// Update writes another image of Ringo to the boot disk, for the next boot only. If it runs well, Prove
+// makes it the default. The default slot is never written, so a running image that is still on trial
+// is the one that gets replaced.
 //
 // A driver pack may be appended to the image. If none is, a node with driver VMs keeps its pack. Others
 // get none, since the image may be of a release that would refuse a bundle with a pack behind it.
@@ -51,8 +46,19 @@ func (n *Node) Update(file []byte) error {
 	}
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	slot, _ := medium.Other(n.host.Slot) // medium has looked at it
-	if err := m.Write(slot, image); err != nil {
+	usual, err := m.Default()
+	if err != nil {
+		return fmt.Errorf("%s: %w", disk, err)
+	}
+	slot, ok := medium.Other(usual)
+	if !ok {
+		return fmt.Errorf("%s: its default slot is %q, and not a or b", disk, usual)
+	}
+	err = m.Write(slot, image)
+	if medium.Slots[slot] == n.host.Slot && !errors.Is(err, medium.ErrTooLarge) {
+		n.slotOverwritten = true
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", disk, err)
 	}
 	switch err := m.WritePack(slot, pack); {
@@ -66,52 +72,6 @@ func (n *Node) Update(file []byte) error {
 	}
 	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start", disk)
 	return nil
-}
-
-// Prove is called when the node does all that it is for. If it still does so after
-// ProofTime, and as soon as its driver VMs are ready and it is a full member of its cluster if it
-// has one, its image is the one that it starts with from then on.
-func (n *Node) Prove(member func() bool) {
-	if !wait.Sleep(n.life, ProofTime) {
-		return
-	}
-	if n.host.Slot == "" { // there is no other image
-		n.Pools.ImageProven()
-		return
-	}
-	for !member() || !n.DriverVMs.Ready() {
-		if !wait.Sleep(n.life, time.Second) {
-			return
-		}
-	}
-	n.updating.Lock()
-	defer n.updating.Unlock()
-	m, disk, err := n.medium()
-	if err != nil {
-		if len(n.host.BootBundle) > 0 { // else it runs the stock image, perhaps from a CD
-			n.Log.Warnf("the running image cannot be made the default: %v", err)
-		}
-		return
-	}
-	usual, err := m.Default()
-	next, _ := m.Next()
-	if err == nil && usual == n.host.Slot {
-		n.Pools.ImageProven()
-	}
-	if err != nil || usual == n.host.Slot || next != usual { // another one was put there meanwhile
-		return
-	}
-	if err := n.drivers.packErr; err != nil && len(n.DriverVMs.Problems()) > 0 {
-		n.Log.Errorf("the new image of Ringo is not kept, since cards lack their driver VMs: %v", err)
-		return
-	}
-	slot, _ := medium.Other(n.host.Slot)
-	if err := m.Keep(1 - slot); err != nil {
-		n.Log.Errorf("%s: the new image of Ringo is not the default yet: %v", disk, err)
-		return
-	}
-	n.Pools.ImageProven()
-	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
 }
 
 // medium finds the disk that the node was started from: one with two slots and the bundle of this

@@ -43,6 +43,9 @@ func update(ctx context.Context, n *qt.Managed) error {
 		send,
 		func() error { return n.Restart(ctx) },
 		func() error { return n.CheckSlot(ctx, "b") },
+		send, // replaces the image on trial
+		func() error { return n.Restart(ctx) },
+		func() error { return n.CheckSlot(ctx, "b") },
 		func() error { return n.Restart(ctx) }, // too soon
 		func() error { return n.CheckSlot(ctx, "a") },
 		send,
