@@ -74,6 +74,12 @@ func (h *Host) health() v1.Health {
 			cluster = append(cluster, log.Printable(p.Text))
 		}
 	}
+	if h.member != nil && h.node.GoingDown() {
+		cluster = append(cluster, "it is about to restart or power off")
+	}
+	if h.member != nil && h.node.ImageOnTrial() {
+		cluster = append(cluster, "its image is not the default yet, so its next boot uses another")
+	}
 	return v1.Health{OK: len(problems) == 0, Problems: problems, Details: details, Cluster: cluster, NotReady: h.notReady(), Resync: h.local.Volumes.Resync(h.keys.Name)}
 }
 

@@ -118,6 +118,7 @@ func (m *Maintenance) startShutdown(request context.Context, u User, force bool,
 
 // shutDown evacuates the node, and calls last, which powers it off or restarts it.
 func (m *Maintenance) shutDown(ctx context.Context, u User, progress func(done, total uint64), last func(context.Context) error) error {
+	defer m.node.BeginGoingDown()()
 	if !wait.Sleep(ctx, replyDelay) {
 		return ctx.Err()
 	}
@@ -130,6 +131,7 @@ func (m *Maintenance) shutDown(ctx context.Context, u User, progress func(done, 
 
 // evacuate drains a node that is about to go down. VMs that stay are shut down with it.
 func (m *Maintenance) evacuate(ctx context.Context, u User, progress func(done, total uint64)) {
+	u.Expires = time.Time{} // the node goes down even if the credentials expire, so its migrations must go on too
 	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)
 	defer cancel()
 	if err := m.drain(ctx, u, progress, false); err != nil {

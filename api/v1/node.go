@@ -87,7 +87,7 @@ type HostMemory struct {
 type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
-	Cluster  []string `json:"cluster,omitempty" doc:"the problems that concern the node's lease, vote or quorum disk"`
+	Cluster  []string `json:"cluster,omitempty" doc:"what a rolling update waits for: problems with the node's lease, vote or quorum disk, a restart or power-off in progress, an image that is not the default yet"`
 	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
 	Resync   *Resync  `json:"resync,omitempty" doc:"the node's disks have copies of volumes that are not current again yet"`
 

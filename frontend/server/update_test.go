@@ -140,14 +140,14 @@ type rebootingCluster struct {
 	control.Peers // nil likewise
 	mu            sync.Mutex
 	history       []string
-	rival         bool   // c starts an update of its own right after its first answer
-	asked         bool   // c has given that answer
-	migrating     func() // is called when a migration begins, which never ends
+	rival         bool               // c starts an update of its own right after its first answer
+	asked         bool               // c has given that answer
+	migrating     func(control.User) // is called when a migration begins, which never ends
 }
 
-func (c *rebootingCluster) MigrationDialer(control.User, string) migration.Dialer {
+func (c *rebootingCluster) MigrationDialer(u control.User, _ string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
-		c.migrating()
+		c.migrating(u)
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -242,13 +242,8 @@ func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
 func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		draining := make(chan struct{})
-		b, c := coordinator(t, &rebootingCluster{migrating: func() { close(draining) }}, func() { t.Error("b has restarted") })
-		for _, name := range []string{"ha1", "ha2", "ha3"} { // one for each node
-			require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
-			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "all"}, nil))
-			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
-			eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
-		}
+		b, c := coordinator(t, &rebootingCluster{migrating: func(control.User) { close(draining) }}, func() { t.Error("b has restarted") })
+		startHAVMOnEachNode(t, b)
 		answered, answer := context.WithCancel(t.Context())
 		answer()
 		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, false, nil)
@@ -258,4 +253,28 @@ func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 		require.ErrorContains(t, b.As("ann").Wait(t.Context(), restart.ID(), nil), "canceled")
 		require.False(t, b.logHas("is asked to shut down"))
 	})
+}
+
+// TestDrainOutlastsItsCredentials: if the other nodes refused its migrations, the restart would shut the
+// HA VMs down.
+func TestDrainOutlastsItsCredentials(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		migrates := make(chan control.User, 1)
+		b, c := coordinator(t, &rebootingCluster{migrating: func(u control.User) { migrates <- u }}, func() {})
+		startHAVMOnEachNode(t, b)
+		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann", Expires: time.Now().Add(150 * time.Second)}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.Equal(t, control.User{Name: "ann"}, <-migrates)
+		started.Cancel()
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "canceled")
+	})
+}
+
+func startHAVMOnEachNode(t *testing.T, b *site) {
+	for _, name := range []string{"ha1", "ha2", "ha3"} {
+		require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
+		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "all"}, nil))
+		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
+		eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
+	}
 }
