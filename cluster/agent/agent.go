@@ -30,6 +30,8 @@ type Config struct {
 	Record func(*core.Swap) (core.Record, error)
 	Notice func(core.Notice)
 	Site   string // where this node stands; may be empty
+	// ImageOnTrial reports whether the node's next boot uses another image; nil if it never does.
+	ImageOnTrial func() bool
 	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
 	// it, in which all nodes share Go's clock.
 	Drift float64
@@ -277,10 +279,17 @@ func (a *Agent) dispatch() {
 // a member of an earlier version lacks them.
 func (a *Agent) describe() {
 	m := a.core.Registered()
-	if m == nil || a.describing != 0 || m.Site == a.c.Site && slices.Equal(m.Features, state.Features()) {
+	if m == nil || a.describing != 0 {
 		return
 	}
-	a.describing, _ = a.core.Propose(a.now(), state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: state.Features()}})
+	features := state.Features()
+	if a.c.ImageOnTrial != nil && a.c.ImageOnTrial() {
+		features = slices.DeleteFunc(features, func(f string) bool { return f == state.FeatureDefaultImage })
+	}
+	if m.Site == a.c.Site && slices.Equal(m.Features, features) {
+		return
+	}
+	a.describing, _ = a.core.Propose(a.now(), state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features}})
 }
 
 func (a *Agent) swapRecord(s *core.Swap) {

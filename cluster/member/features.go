@@ -155,13 +155,18 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 // updated node may still fall back to its last image.
 const featureSettle = 2 * node.ProofTime
 
-// settling tells when a feature has been known for featureSettle.
-type settling struct{ since time.Time }
+// settling tells when stored data may depend on a feature.
+type settling struct {
+	feature string
+	since   time.Time // zero before the first observation
+}
 
-// observe reports that, given whether all members know the feature now.
-func (x *settling) observe(known bool) bool {
-	if !known {
+// observe reports whether all members know the feature now, and whether it has also settled: they have
+// known it for featureSettle, and none was on trial when it last reported.
+func (x *settling) observe(st *state.State) (known, settled bool) {
+	known = len(st.Members) > 0 && len(st.Lacking(x.feature)) == 0
+	if !known || x.since.IsZero() {
 		x.since = time.Now()
 	}
-	return time.Since(x.since) >= featureSettle
+	return known, time.Since(x.since) >= featureSettle && len(st.Lacking(state.FeatureDefaultImage)) == 0
 }

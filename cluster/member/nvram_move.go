@@ -27,18 +27,19 @@ const (
 // in a cluster pool. The leader moves it, always to or from the state. An owner only closes a volume
 // that has to move.
 func (s *session) placeNVRAMs(ctx context.Context) {
-	feature, failed := settling{time.Now()}, map[string]time.Time{}
+	feature, failed := settling{feature: state.FeatureNVRAMVolumes}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {
-		vms, begun, known := map[string]state.NVRAM{}, false, false
+		vms := map[string]state.NVRAM{}
+		var begun, known, settled bool
 		s.host.view(func(st *state.State) {
-			known = len(st.Lacking(state.FeatureNVRAMVolumes)) == 0
+			known, settled = feature.observe(st)
 			for name, v := range st.VMs {
 				if onVolume := v.NVRAM.Volume != 0; v.Replaces.VM == "" && (onVolume || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
 					vms[name], begun = v.NVRAM, begun || onVolume
 				}
 			}
 		})
-		if settled := feature.observe(known); !known || len(vms) == 0 || !begun && !settled {
+		if !known || len(vms) == 0 || !begun && !settled {
 			continue
 		}
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })

@@ -135,13 +135,11 @@ func (s *session) checkNoStorage(alone bool) error {
 	return nil
 }
 
-// watchPoolFormat allows partial extents while all members have known them for featureSettle.
+// watchPoolFormat allows partial extents while that feature is settled.
 func (s *session) watchPoolFormat(ctx context.Context) {
-	for feature := (settling{time.Now()}); wait.Sleep(ctx, 2*time.Second); {
-		var known bool
-		s.host.view(func(st *state.State) {
-			known = len(st.Members) > 0 && len(st.Lacking(state.FeaturePartialExtents)) == 0
-		})
-		s.partialExtents.Store(feature.observe(known))
+	for feature := (settling{feature: state.FeaturePartialExtents}); wait.Sleep(ctx, 2*time.Second); {
+		var settled bool
+		s.host.view(func(st *state.State) { _, settled = feature.observe(st) })
+		s.partialExtents.Store(settled)
 	}
 }

@@ -56,6 +56,10 @@ const FeatureNVRAMVolumes = "nvram-volumes"
 // FeaturePartialExtents is known to members that open volumes with partial extents.
 const FeaturePartialExtents = "partial-extents"
 
+// FeatureDefaultImage is announced by members whose image is not on trial: they cannot fall back to an
+// earlier one by themselves.
+const FeatureDefaultImage = "default-image"
+
 // FeatureSANSessions is known to members that take a SAN with sessions in Policy.Settings.
 const FeatureSANSessions = "san-sessions"
 
@@ -86,7 +90,7 @@ func Features() []string {
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
-		FeatureAlerts, FeatureLogins, FeaturePlacement,
+		FeatureAlerts, FeatureLogins, FeaturePlacement, FeatureDefaultImage,
 	}
 }
 
