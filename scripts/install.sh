@@ -474,7 +474,7 @@ END
 # Without it only the tests that ask for it cannot run, and they say so.
 step_qemu() {
 	case $(build/cache/qemu/qemu-system-x86_64 --version 2>/dev/null) in
-	"" | *"version 10.0.2 "*) ;;
+	"" | *"version 10.0.2 "*) ;; # an earlier checkout fetched that one; all use the same QEMU
 	*) return 0 ;;
 	esac
 	is_debian || { say "this is not Debian: tests that need a newer QEMU than Debian 12's cannot run"; return 0; }
