@@ -167,7 +167,13 @@ func linuxGuests() []qt.Case {
 			})
 		}
 	}
-	return append(list, onNodes(list[1]), withoutACPI(), grub())
+	return append(list, onOneCPU(list[1]), onNodes(list[1]), withoutACPI(), grub())
+}
+
+// onOneCPU is a test case whose vCPUs share a CPU. QEMU runs no guests on the first of the two.
+func onOneCPU(s qt.Case) qt.Case {
+	s.Name, s.About, s.SMP = s.Name+"-on-1", s.About+" on one CPU", 2
+	return s
 }
 
 // onNodes is a test case on a machine with two sockets, each with memory of its own.

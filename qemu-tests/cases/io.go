@@ -23,6 +23,7 @@ func cardGuests() []qt.Case {
   cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=TESTS
   CARDS`)
 	}
+	oneVCPU := strings.NewReplacer("vcpus: 2", "vcpus: 1").Replace
 	passes := func(checks ...string) []qt.Step {
 		for i, c := range checks {
 			checks[i] = "RINGO-CHECK " + c + " PASS"
@@ -126,8 +127,8 @@ vms:
 			Name: "linux-uplinks", About: "two guests on networks that a wire outside joins", SMP: 3, Memory: "1G", Timeout: 6 * time.Minute, Exit: qt.Killed, Soak: true, Files: files,
 			Args: wire("e1000"),
 			Config: "networks: [{name: lan, uplinks: [eth0]}, {name: far, uplinks: [eth1]}]\nvms:" +
-				guest("a", "network ringo.net=10.0.0.1/24,10.0.0.2", "nics: [{network: lan}]") +
-				guest("b", "network ringo.net=10.0.0.2/24,10.0.0.1", "nics: [{network: far}]"),
+				oneVCPU(guest("a", "network ringo.net=10.0.0.1/24,10.0.0.2", "nics: [{network: lan}]")) +
+				oneVCPU(guest("b", "network ringo.net=10.0.0.2/24,10.0.0.1", "nics: [{network: far}]")),
 			Script: append(passes("network"), qt.Step{Send: "attach b\r", Expect: "ringo>"}, qt.Step{Expect: "RINGO-CHECK network PASS"}),
 		},
 		{

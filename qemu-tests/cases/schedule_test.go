@@ -12,6 +12,8 @@ import (
 	"ringo/ctl/try/emulator"
 	qt "ringo/qemu-tests"
 	"ringo/testkit/tier"
+
+	"github.com/stretchr/testify/require"
 )
 
 // quickSuite names the tests on emulated machines that "make test" runs: each
@@ -22,8 +24,10 @@ var quickSuite = []string{
 	"TestCases/nucleus-2",
 	"TestCases/conformance-2",
 	"TestCases/bochs-conformance-1",
+	// vCPUs in parallel.
+	"TestCases/tiny-smp",
 	// Linux guests: vCPUs and NICs.
-	"TestCases/linux-cloud-2",
+	"TestCases/linux-cloud-2-on-1",
 	"TestCases/linux-uplinks",
 	// Firmware for guests, with screen and keyboard.
 	"TestCases/screen-uefi",
@@ -60,6 +64,18 @@ func schedule(t *testing.T) {
 		tier.Long(t)
 	}
 	t.Parallel()
+}
+
+// TestQuickSuiteRunsNoLinuxInParallel keeps a fault of QEMU out of "make test". Linux patches
+// its code while it boots. If another of its vCPUs runs in parallel, QEMU can keep the temporary
+// INT3 for ever, and the guest hangs (docs/internals/emulators.md).
+func TestQuickSuiteRunsNoLinuxInParallel(t *testing.T) {
+	for _, s := range Cases() {
+		_, linux := s.Files["vmlinuz"]
+		if linux && s.SMP >= qt.ForGuests(qt.QEMU, 2) && slices.Contains(quickSuite, "TestCases/"+s.Name) {
+			require.NotRegexp(t, `vcpus: ([2-9]|\d\d)`, s.Config, s.Name)
+		}
+	}
 }
 
 // reserve waits until the test may start n emulators of its own. Lab.Run does that
