@@ -11,8 +11,6 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/clusterpool/fenceprobe"
-	"ringo/storage/clusterpool/route"
 	"ringo/storage/clusterpool/slab"
 )
 
@@ -106,46 +104,6 @@ type NewLUN struct {
 	Erase bool // it may hold data, which is lost
 }
 
-// candidate is a LUN that is open to be added to a pool.
-type candidate struct {
-	catalog.LUN
-	manager  *Manager
-	registry block.Registry
-	free     func() error
-	header   *slab.Header // nil if it has none
-}
-
-func (m *Manager) openCandidate(ctx context.Context, pool string, n NewLUN) (*candidate, error) {
-	c := &candidate{manager: m, LUN: catalog.LUN{Pool: pool, Name: n.Name, Site: n.Site}}
-	if n.Local {
-		c.Node = m.env.Node
-	}
-	for _, l := range m.State().LUNs {
-		if !n.Local && l.String() == c.String() {
-			return nil, fmt.Errorf("%s: %w, in pool %s", l, catalog.ErrExists, l.Pool)
-		}
-	}
-	m.routes.AwaitRemoved(ctx)
-	var err error
-	if c.registry, c.free, err = m.env.Open(ctx, &c.LUN, 0); err != nil {
-		return nil, err
-	}
-	info := c.registry.Info()
-	c.WWN = info.WWN
-	switch c.header, err = slab.ReadHeader(c.registry); {
-	case info.ReadOnly:
-		err = fmt.Errorf("%w: it is read-only", catalog.ErrInvalid)
-	case !n.Local && info.WWN == "":
-		err = fmt.Errorf("%w: the target gives it no unique name, by which a clone of it could be told from it", catalog.ErrInvalid)
-	case errors.Is(err, slab.ErrNone), n.Erase && (errors.Is(err, slab.ErrDamaged) || errors.Is(err, slab.ErrNewer)):
-		err = nil
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
-	}
-	return c, nil
-}
-
 // AddLUN gives a pool another LUN, or a disk of this node. A LUN must pass the fencing probe.
 func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 	p := m.State().Pools[pool]
@@ -170,89 +128,8 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 		if err := c.probe(ctx); err != nil {
 			return err
 		}
-		return errors.Join(slab.Erase(c.registry), h.Write(c.registry))
+		return c.write(ctx, func(d block.Disk) error { return errors.Join(slab.Erase(d), h.Write(d)) })
 	})
-}
-
-// checkEmpty says what a LUN holds.
-func (c *candidate) checkEmpty() error {
-	h := c.header
-	if h == nil {
-		return c.manager.env.CheckEmpty(c.registry)
-	}
-	switch original := c.manager.State().LUNs[h.LUN]; {
-	case original != nil && original.WWN == c.WWN && c.WWN != "":
-		return fmt.Errorf("%w, as %s of pool %s", catalog.ErrExists, original, original.Pool)
-	case original != nil:
-		return fmt.Errorf("%w: it is a clone of %s, which is in pool %s; erase it to use its space", ErrForeign, original, original.Pool)
-	case h.Cluster == c.manager.env.Cluster:
-		return fmt.Errorf("%w: it was in pool %q of this cluster; erase it to use it again", ErrForeign, h.PoolName)
-	}
-	return fmt.Errorf("%w: it belongs to pool %q of another cluster; if that cluster is gone, adopt the pool to keep its volumes, or erase the LUN", ErrForeign, h.PoolName)
-}
-
-// add claims the LUN in the catalog, has prepare write its header, and lets the nodes use it.
-func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() error) error {
-	m, info := c.manager, c.registry.Info()
-	c.ID, h.Cluster, h.WWN, h.PoolName = h.LUN, m.env.Cluster, c.WWN, c.Pool
-	slabs := h.Slab.Count(info.Size)
-	if slabs < minSlabs {
-		return errors.Join(fmt.Errorf("%w: %s has %d MiB, and needs at least %d in this pool", catalog.ErrInvalid, c, info.Size>>20, h.Slab.Offset(minSlabs)>>20), c.free())
-	}
-	if err := m.propose(ctx, &catalog.Change{AddLUN: &catalog.AddLUN{LUN: c.LUN, Slab: uint64(h.Slab), Sector: info.Sector}}); err != nil {
-		return errors.Join(err, c.free())
-	}
-	stop := context.AfterFunc(ctx, c.registry.Disconnect)
-	err := prepare()
-	if stop(); err != nil {
-		err = fmt.Errorf("%s: %w", c, err)
-	}
-	if err = errors.Join(err, c.free()); err == nil {
-		err = m.propose(ctx, &catalog.Change{SizeLUN: &catalog.SizeLUN{LUN: c.ID, Slabs: slabs}})
-	}
-	if err != nil {
-		return errors.Join(err, m.propose(m.life, &catalog.Change{RemoveLUN: c.ID}))
-	}
-	m.env.Infof("pool %s: has %s now, with %d slabs of %d MiB", c.Pool, c, slabs, h.Slab>>20)
-	return nil
-}
-
-// key is a reservation key of the node that adds a LUN.
-func (c *candidate) key(n uint32) uint64 { return route.Key(c.manager.env.Cluster, 0, n) }
-
-// evict preempts the keys on a LUN, if they are all of a kind.
-func (c *candidate) evict(ctx context.Context, which func(key uint64) bool) error {
-	f, err := c.registry.Fences(ctx)
-	keys := slices.DeleteFunc(f.Keys, func(key uint64) bool { return key == c.key(1) })
-	switch {
-	case errors.Is(err, block.ErrUnsupported):
-		return fenceprobe.ErrNoReservations
-	case err != nil:
-		return err
-	case slices.ContainsFunc(keys, func(key uint64) bool { return !which(key) }):
-		return fmt.Errorf("%w: another cluster or VM has keys on it; if that is gone: ringoctl disk release %s", catalog.ErrInUse, c.Name)
-	case len(keys) == 0:
-		return nil
-	}
-	if err := c.registry.Register(ctx, c.key(1)); err != nil {
-		return err
-	}
-	return c.registry.Evict(ctx, keys...)
-}
-
-// probe proves that the target of a LUN fences. It leaves the candidate registered.
-func (c *candidate) probe(ctx context.Context) error {
-	if c.Node != "" {
-		return nil
-	}
-	second, free, err := c.manager.env.Open(ctx, &c.LUN, 1)
-	if err != nil {
-		return err
-	}
-	if err := fenceprobe.Run(ctx, c.registry, second, c.key(1), c.key(2), slab.Scratch); err != nil {
-		return errors.Join(fmt.Errorf("%w: it fails the fencing probe: %w", catalog.ErrInvalid, err), free())
-	}
-	return free()
 }
 
 // routeWait is how long an operation waits for the routes to a pool that has just got a LUN.

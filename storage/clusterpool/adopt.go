@@ -39,7 +39,7 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 		if err := c.registry.Register(ctx, c.key(1)); err != nil {
 			return err
 		}
-		if err := h.Write(c.registry); err != nil {
+		if err := c.write(ctx, h.Write); err != nil {
 			return err
 		}
 		if err := c.evict(ctx, func(uint64) bool { return true }); err != nil {

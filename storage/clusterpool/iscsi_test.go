@@ -33,6 +33,14 @@ func portals(lun string) []string { return []string{lun[:1] + "1:3260", lun[:1] 
 
 // overISCSI runs a test with a pool that has a copy on each LUN. quirks sets up each target.
 func overISCSI(t *testing.T, roundTrip time.Duration, luns []string, quirks func(*memtarget.Target), f func(*sanBed)) {
+	withTargets(t, roundTrip, luns, quirks, func(b *sanBed) {
+		b.makePool(len(luns), luns...)
+		f(b)
+	})
+}
+
+// withTargets is overISCSI without the pool.
+func withTargets(t *testing.T, roundTrip time.Duration, luns []string, quirks func(*memtarget.Target), f func(*sanBed)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &sanBed{targets: map[string]*memtarget.Target{}}
 		t.Cleanup(func() {
@@ -66,7 +74,6 @@ func overISCSI(t *testing.T, roundTrip time.Duration, luns []string, quirks func
 		}
 		// Each entry needs a vote from another site.
 		b.Cluster.Log.SetFate(func(*catalog.Change) pooltest.Fate { return pooltest.Fate{Delay: roundTrip + lan} })
-		b.makePool(len(luns), luns...)
 		f(b)
 	})
 }
