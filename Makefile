@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
+.PHONY: help compiled compiled-packages compiled-race run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # Goals are made in their order, as in "make clean run". $(AT_ONCE) makes its goals side by side, so that
 # downloads, linking and compression leave no core idle.
@@ -33,7 +33,9 @@ BUILD := GOGC=400 go build
 GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
-RACE := -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
+QUICK_FLAGS = $(shell sed -n "s/^-.*/'&'/p" testkit/tier/quick.flags)
+# The race detector needs every package compiled again, which is a third faster without inlining.
+QUICK_RACE := -race '-gcflags=all=-l -dwarf=false' $(RACE_PACKAGES)
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -79,19 +81,31 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 
 # The sources that git lacks come first. The release image is the longest chain, so it begins before lint.
 SOURCES := need-tpm page need-firmware need-packages tools
-TESTED := dist lint need-tgt need-generator need-linux-headers test-image guests build/bin/testreport
+TESTED := dist lint need-tgt need-generator need-linux-headers test-image guests build/bin/testreport compiled-race
 
+test lint: export GOFLAGS := $(GOFLAGS) $(QUICK_FLAGS)
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 test: export RINGO_ACCEL := $(ACCEL)
-# Unit tests, the race run, then emulated machines, which want both cores.
+# Unit tests, the race run, then emulated machines, which want both cores. The node simulation takes longest, so it is first.
 test: need-go ## lint, unit tests, the race run, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
 	@$(MAKE) $(AT_ONCE) $(SOURCES)
 	@$(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) SYSTEMS=-here $(TESTED)
-	packages=$$(go list ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
+	packages=$$(go list ./node/nodesim ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
 	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
-	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
+	CGO_ENABLED=1 $(GOTEST) -run '$(RACE_TESTS)' $(QUICK_RACE) && \
 	$(GOTEST) -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
+
+# lint and dist need the same packages. Side by side, each would compile them.
+ifdef SIDE_BY_SIDE
+lint dist: compiled-packages
+endif
+
+compiled-packages: need-go
+	go list -export ./... >/dev/null
+
+compiled-race: need-go
+	CGO_ENABLED=1 go list -export -test $(QUICK_RACE) >/dev/null
 
 # cmd/testrun/suites.go has the parts of both targets, and what each part needs.
 TESTRUN = build/bin/testrun -parts "$(PART)" $(if $(LIST),-list) $(if $(FRESH),-fresh) $(if $(BUDGET),-budget $(BUDGET))
@@ -100,7 +114,7 @@ test-all: build/bin/testrun ## the same with more seeds, and every case in emula
 	@$(TESTRUN) -race-tests '$(RACE_TESTS)' -race-packages "$(RACE_PACKAGES)" test-all
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
-	CGO_ENABLED=1 go test -count 1 -v $(RACE)
+	CGO_ENABLED=1 go test -count 1 -v -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 
 bench: DEBUG := $(filter --profile --pgo,$(ARGS))
 bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
@@ -216,8 +230,8 @@ guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what 
 lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
-	build/bin/staticcheck -tags lint ./...
-	cd cmd/terraform-provider-ringo && go vet . && ../../build/bin/staticcheck . # a module of its own
+	GOGC=400 build/bin/staticcheck -tags lint ./...
+	cd cmd/terraform-provider-ringo && go vet . && GOGC=400 ../../build/bin/staticcheck . # a module of its own
 	scripts/page.sh check
 
 install: ## install all that building and testing needs; the other targets install their own part

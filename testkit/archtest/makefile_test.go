@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,7 +30,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
 	m.script("cmd/ringo/calls.pgo", "")
-	for _, name := range []string{"Makefile", "demo", "cmd/ringo/build.flags"} {
+	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
 	return m
@@ -109,6 +110,20 @@ func TestInstallerWaitsForAnother(t *testing.T) {
 	m.script("build/toolchain/bin/sudo", "exit 1")
 	out, err := m.make("-j", "SIDE_BY_SIDE=1", "need-emulator", "need-xz", "need-e2fsprogs")
 	require.NoError(t, err, out)
+}
+
+// TestQuickFlagsStayWithTestAndLint: what users install is compiled without them.
+func TestQuickFlagsStayWithTestAndLint(t *testing.T) {
+	t.Setenv("GOFLAGS", "")
+	m := newMakeTree(t)
+	m.script("build/toolchain/bin/go", `[ "$1" = env ] || echo "flags: $GOFLAGS"`)
+	m.script("build/bin/testreport", "cat")
+	out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go", "provider")
+	require.NoError(t, err, out)
+	test, provider, _ := strings.Cut(out, "./cmd/mkdist")
+	require.Contains(t, test, " '-gcflags=ringo/api/...=-l -dwarf=false' ", "go splits GOFLAGS at spaces outside quotes")
+	require.Contains(t, provider, "flags: ")
+	require.NotContains(t, provider, "-gcflags")
 }
 
 // TestMakeTestFailsWithAnyPart runs the recipe alone, with a reporter that always succeeds.

@@ -41,8 +41,10 @@ func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (
 		return nil, err
 	}
 	b := &Binary{filepath.Join(dir, "test")}
-	build := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"),
-		append([]string{"test", "-c", "-trimpath", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path}, flags...)...)
+	// -gcflags overrides those in GOFLAGS. Inlining decides what is allocated, and so the order of
+	// maps whose keys are addresses: a seed must do the same under make and under a plain go test.
+	args := []string{"test", "-c", "-trimpath", "-vet=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-overlay", overlay, "-o", b.path}
+	build := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"), append(args, flags...)...)
 	build.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)

@@ -1,6 +1,7 @@
 package deterministic
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -69,6 +70,18 @@ func TestSameEveryTime(t *testing.T) {
 	require.NoError(t, err)
 	fixed := twice(func() ([]byte, error) { return b.Run(t.Context(), t.Name()) })
 	require.Equal(t, fixed[0], fixed[1])
+}
+
+func TestCompilerFlagsOfTheEnvironmentAreIgnored(t *testing.T) {
+	build := func(flags string) [sha256.Size]byte {
+		t.Setenv("GOFLAGS", flags)
+		b, err := Build(t.Context(), t.TempDir())
+		require.NoError(t, err)
+		data, err := os.ReadFile(b.path)
+		require.NoError(t, err)
+		return sha256.Sum256(data)
+	}
+	require.Equal(t, build("-buildvcs=false"), build("-buildvcs=false -gcflags=-l"))
 }
 
 func TestAnotherRuntimeIsReported(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 func buildCalls(t *testing.T) *Source {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "calls")
-	cmd := exec.Command("go", "build", "-o", program, "./testdata/calls")
+	cmd := exec.Command("go", "build", "-gcflags=-dwarf=true", "-o", program, "./testdata/calls")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=amd64")
 	text, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", text)
