@@ -278,9 +278,11 @@ func TestRoutesAndDegradedVolumes(t *testing.T) {
 		eventually(t, "west has no route", func() bool {
 			return !slices.ContainsFunc(r.pool(r.c).LUNs[1].Routes, func(r v1.Route) bool { return r.State != v1.RouteNone })
 		})
+		eventually(t, "the copy in west is stale", func() bool {
+			return slices.ContainsFunc(r.pool(r.c).Degraded[0].Legs, func(c v1.Copy) bool { return c.State == "stale" && c.Site == "west" && c.LUNs[0] == "west/1" })
+		})
 		x := r.pool(r.c).Degraded[0]
 		require.Equal(t, []any{"tank/x", 1, 2}, []any{x.Name, x.CurrentCopies, x.Copies})
-		require.True(t, slices.ContainsFunc(x.Legs, func(c v1.Copy) bool { return c.State == "stale" && c.Site == "west" && c.LUNs[0] == "west/1" }), "%v", x.Legs)
 		b := &site{r.Nodes[1], t}
 		session, _ := b.login("vic", b.Passwords["vic"])
 		_, metrics, _ := b.ask(session, http.MethodGet, "/metrics", "")
