@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled compiled-packages compiled-race run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
+.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # Goals are made in their order, as in "make clean run". $(AT_ONCE) makes its goals side by side, so that
 # downloads, linking and compression leave no core idle.
@@ -34,8 +34,6 @@ GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
 QUICK_FLAGS = $(shell sed -n "s/^-.*/'&'/p" testkit/tier/quick.flags)
-# The race detector needs every package compiled again, which is a third faster without inlining.
-QUICK_RACE := -race '-gcflags=all=-l -dwarf=false' $(RACE_PACKAGES)
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -81,39 +79,27 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 
 # The sources that git lacks come first. The release image is the longest chain, so it begins before lint.
 SOURCES := need-tpm page need-firmware need-packages tools
-TESTED := dist lint need-tgt need-generator need-linux-headers test-image guests build/bin/testreport compiled-race
+TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image guests build/bin/testreport
 
 test lint: export GOFLAGS := $(GOFLAGS) $(QUICK_FLAGS)
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 test: export RINGO_ACCEL := $(ACCEL)
-# Unit tests, the race run, then emulated machines, which want both cores. The node simulation takes longest, so it is first.
-test: need-go ## lint, unit tests, the race run, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
+# Unit tests, then emulated machines, which want both cores. The node simulation takes longest, so it is first.
+test: need-go ## lint, unit tests, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
 	@$(MAKE) $(AT_ONCE) $(SOURCES)
-	@$(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) SYSTEMS=-here $(TESTED)
+	@$(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) $(TESTED)
 	packages=$$(go list ./node/nodesim ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
 	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
-	CGO_ENABLED=1 $(GOTEST) -run '$(RACE_TESTS)' $(QUICK_RACE) && \
 	$(GOTEST) -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
-
-# lint and dist need the same packages. Side by side, each would compile them.
-ifdef SIDE_BY_SIDE
-lint dist: compiled-packages
-endif
-
-compiled-packages: need-go
-	go list -export ./... >/dev/null
-
-compiled-race: need-go
-	CGO_ENABLED=1 go list -export -test $(QUICK_RACE) >/dev/null
 
 # cmd/testrun/suites.go has the parts of both targets, and what each part needs.
 TESTRUN = build/bin/testrun -parts "$(PART)" $(if $(LIST),-list) $(if $(FRESH),-fresh) $(if $(BUDGET),-budget $(BUDGET))
 
-test-all: build/bin/testrun ## the same with more seeds, and every case in emulators; continues the last run; PART="unit race" runs those parts, LIST=1 lists them, FRESH=1 starts afresh
+test-all: build/bin/testrun ## the same with more seeds, the race run, and every case in emulators; continues the last run; PART="unit race" runs those parts, LIST=1 lists them, FRESH=1 starts afresh
 	@$(TESTRUN) -race-tests '$(RACE_TESTS)' -race-packages "$(RACE_PACKAGES)" test-all
 
-race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
+race: need-go need-gcc ## what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 
 bench: DEBUG := $(filter --profile --pgo,$(ARGS))
@@ -148,9 +134,9 @@ LINK_IMAGE = $(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
 
 FOR_IMAGE := page need-firmware $(if $(wildcard $(TRANSLATED)),need-tpm) tools
 
-# The image and ringoctl share most packages. Side by side, two go commands would both compile them.
+# The images and ringoctl share most packages. Side by side, two go commands would both compile them.
 ifdef SIDE_BY_SIDE
-image ringoctl: compiled
+image test-image ringoctl: compiled
 endif
 
 compiled: $(FOR_IMAGE)
@@ -207,7 +193,7 @@ pxe: release drivers build/alone.bundle ## make build/pxe, a folder that machine
 	cp build/alone.bundle build/pxe/ringo.bundle
 
 dist: release stock build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
-	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION)) $(SYSTEMS)
+	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION))
 
 provider: need-go ## build build/tofu/providers, a filesystem mirror with the provider for OpenTofu on this PC
 	go run ./cmd/mkdist -here -provider -o build/tofu
@@ -229,7 +215,7 @@ guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what 
 
 lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
-	go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
+	GOGC=400 go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	GOGC=400 build/bin/staticcheck -tags lint ./...
 	cd cmd/terraform-provider-ringo && go vet . && GOGC=400 ../../build/bin/staticcheck . # a module of its own
 	scripts/page.sh check

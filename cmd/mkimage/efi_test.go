@@ -11,6 +11,7 @@ import (
 
 	"ringo/boot/entry"
 	"ringo/qemu-tests/tiny"
+	"ringo/testkit/tier"
 	. "ringo/x86/asm"
 )
 
@@ -227,6 +228,7 @@ func ovmf(t *testing.T) []string {
 // TestUEFI starts the file by real firmware, which brings the bundle or has it beside
 // the file.
 func TestUEFI(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	image := filepath.Join(dir, "EFI", "BOOT", "BOOTX64.EFI")
 	beside := filepath.Join(dir, "EFI", "BOOT", entry.BundleName)

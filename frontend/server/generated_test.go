@@ -19,6 +19,7 @@ import (
 // TestGeneratedClient: a public generator makes a client from the node's description, and
 // that can define and run a VM.
 func TestGeneratedClient(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	generator, err := filepath.Abs("../../build/bin/oapi-codegen")
 	require.NoError(t, err)

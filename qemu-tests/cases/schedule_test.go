@@ -44,8 +44,6 @@ var quickSuite = []string{
 	"TestCases/nodes-move",
 	"TestCases/move-svm-vmx-tiny",
 	"TestCases/nodes-cluster",
-	// The Debian package.
-	"TestInstalled",
 }
 
 // scheduled holds the names of the tests that have called schedule.

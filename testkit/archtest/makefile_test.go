@@ -121,7 +121,7 @@ func TestQuickFlagsStayWithTestAndLint(t *testing.T) {
 	out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go", "provider")
 	require.NoError(t, err, out)
 	test, provider, _ := strings.Cut(out, "./cmd/mkdist")
-	require.Contains(t, test, " '-gcflags=ringo/api/...=-l -dwarf=false' ", "go splits GOFLAGS at spaces outside quotes")
+	require.Contains(t, test, " '-gcflags=all=-l -dwarf=false' ", "go splits GOFLAGS at spaces outside quotes")
 	require.Contains(t, provider, "flags: ")
 	require.NotContains(t, provider, "-gcflags")
 }
@@ -130,7 +130,7 @@ func TestQuickFlagsStayWithTestAndLint(t *testing.T) {
 func TestMakeTestFailsWithAnyPart(t *testing.T) {
 	m := newMakeTree(t)
 	m.script("build/bin/testreport", "cat")
-	for failing, passes := range map[string]bool{"nothing": true, "list*": false, "*ringo/unit*": false, "*-race*": false, "*./qemu-tests/cases": false} {
+	for failing, passes := range map[string]bool{"nothing": true, "list*": false, "*ringo/unit*": false, "*./qemu-tests/cases": false} {
 		m.script("build/toolchain/bin/go", `echo ringo/unit; case "$*" in `+failing+`) exit 1 ;; esac`)
 		out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go")
 		require.Equal(t, passes, err == nil, "go %s fails: %s", failing, out)

@@ -20,46 +20,42 @@ func (e Edit) Apply(text string) (string, error) {
 	return strings.Replace(text, e.Old, e.New, 1), nil
 }
 
-// before is an edit that puts code at the beginning of a function.
+// before is an edit that puts one line of code at the beginning of a function.
 func before(file, signature, code string) Edit {
-	return Edit{file, "\n" + signature + " {\n", "\n" + signature + " {\n" + code + "\n"}
+	return Edit{file, "\n" + signature + " {\n", "\n" + signature + " { " + code + "\n"}
 }
 
-// runtimeEdits change files of package runtime.
+// splitMix64 returns the next number of the generator.
+const splitMix64 = "globalRand.bubble += 0x9e3779b97f4a7c15; z := globalRand.bubble; " +
+	"z = (z ^ z>>30) * 0xbf58476d1ce4e5b9; z = (z ^ z>>27) * 0x94d049bb133111eb; return z ^ z>>31"
+
+// always is true, but the compiler does not know it and keeps the code that follows.
+const always = "getg() != nil"
+
+// runtimeEdits change files of package runtime. They move no line, and add or remove no symbol, so the
+// runtime's export data stays the same. Then only the packages that import it directly are compiled again.
 var runtimeEdits = []Edit{
 	// The keys of hash functions and the address of the heap.
-	{"rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{1})"},
+	{"rand.go", "globalRand.state.Init(*seed)", "clear(seed[:]); seed[0] = 1; globalRand.state.Init(*seed)"},
 	// Maps, math/rand, select and timers. The runtime's generators belong to threads, which vary.
-	before("rand.go", "func rand() uint64", "if getg().bubble != nil { return bubbleRand() }"),
+	{"rand.go", "var globalRand struct {", "var globalRand struct { bubble uint64"},
+	before("rand.go", "func rand() uint64", "if getg().bubble != nil { "+splitMix64+" }"),
 	{"select.go", "j := cheaprandn(uint32(norder + 1))", "j := uint32(rand() % uint64(norder+1))"},
-	{"time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
-	// The caches of type assertions grow at random, which would move the addresses that are keys of
-	// maps. They cannot share the generator: a contended runtime lock draws here too.
-	before("rand.go", "func cheaprand() uint32", "if getg().bubble != nil { return 1<<31 | 1 }"),
+	{"time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"},
+	// The caches of type assertions and switches grow at random, which would move the addresses that are keys of maps.
+	before("iface.go", "func buildTypeAssertCache(oldC *abi.TypeAssertCache, typ *_type, tab *itab) *abi.TypeAssertCache",
+		"if getg().bubble != nil { return oldC }"),
+	before("iface.go", "func buildInterfaceSwitchCache(oldC *abi.InterfaceSwitchCache, typ *_type, case_ int, tab *itab) *abi.InterfaceSwitchCache",
+		"if getg().bubble != nil { return oldC }"),
 	// No goroutine loses its processor because of real time.
-	before("proc.go", "func retake(now int64) uint32", "if true { return 0 }"),
+	before("proc.go", "func retake(now int64) uint32", "if "+always+" { return 0 }"),
 	// Nor does real time decide who gets a mutex.
 	before("sema.go", "func internal_sync_nanotime() int64", "if getg().bubble != nil { return 1 }"),
 	// New threads allocate at moments of their own, which would move addresses too.
-	before("proc.go", "func LockOSThread()", "if true { return }"),
-	before("proc.go", "func lockOSThread()", "if true { return }"),
-	before("proc.go", "func unlockOSThread()", "if true { return }"),
+	before("proc.go", "func LockOSThread()", "if "+always+" { return }"),
+	before("proc.go", "func lockOSThread()", "if "+always+" { return }"),
+	before("proc.go", "func unlockOSThread()", "if "+always+" { return }"),
 }
-
-// generator is added to the runtime. It is SplitMix64.
-const generator = `package runtime
-
-var bubbleState uint64
-
-//go:nosplit
-func bubbleRand() uint64 {
-	bubbleState += 0x9e3779b97f4a7c15
-	z := bubbleState
-	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
-	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return z ^ z>>31
-}
-`
 
 // writeOverlay writes the changed files into dir, and returns the file for go's -overlay.
 func writeOverlay(goroot, dir string, more []Edit) (string, error) {
@@ -68,7 +64,7 @@ func writeOverlay(goroot, dir string, more []Edit) (string, error) {
 	for i := range edits {
 		edits[i].File = filepath.Join(runtime, edits[i].File)
 	}
-	texts := map[string]string{filepath.Join(runtime, "bubblerand.go"): generator}
+	texts := map[string]string{}
 	for _, e := range append(edits, more...) {
 		file, err := filepath.Abs(e.File)
 		if err != nil {

@@ -6,8 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
+
+	"ringo/testkit/tier"
 )
 
 // marker is set in the environment of the processes that Run starts.
@@ -27,6 +30,19 @@ func Build(ctx context.Context, dir string, edits ...Edit) (*Binary, error) {
 
 // BuildWith is Build with more flags for the go command.
 func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (*Binary, error) {
+	b := &Binary{filepath.Join(dir, "test")}
+	build, err := command(ctx, dir, edits, "test", append([]string{"-c", "-vet=off", "-ldflags=-w", "-o", b.path}, flags...)...)
+	if err != nil {
+		return nil, err
+	}
+	if out, err := build.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)
+	}
+	return b, nil
+}
+
+// command returns a go command that compiles with the overlay, which it writes into dir.
+func command(ctx context.Context, dir string, edits []Edit, verb string, args ...string) (*exec.Cmd, error) {
 	installed, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
 		return nil, fmt.Errorf("go env GOROOT: %w", err)
@@ -40,16 +56,13 @@ func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (
 	if err != nil {
 		return nil, err
 	}
-	b := &Binary{filepath.Join(dir, "test")}
-	// -gcflags overrides those in GOFLAGS. Inlining decides what is allocated, and so the order of
-	// maps whose keys are addresses: a seed must do the same under make and under a plain go test.
-	args := []string{"test", "-c", "-trimpath", "-vet=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-overlay", overlay, "-o", b.path}
-	build := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"), append(args, flags...)...)
-	build.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)
-	}
-	return b, nil
+	// Inlining decides what is allocated, and so the order of maps whose keys are addresses. A seed must
+	// do the same under make and under a plain go test, so these -gcflags override those in GOFLAGS.
+	// They are those of "make test", which then has most packages compiled already.
+	args = slices.Concat([]string{verb, "-trimpath", "-overlay", overlay}, tier.QuickCompilerFlags(), args)
+	cmd := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"), args...)
+	cmd.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
+	return cmd, nil
 }
 
 // Run runs one test in a process of its own, in a new directory beside the binary, with env as

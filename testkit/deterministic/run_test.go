@@ -8,12 +8,15 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/testkit/tier"
 )
 
 // choices prints the outcome of every kind of choice that Go leaves open.
@@ -82,6 +85,22 @@ func TestCompilerFlagsOfTheEnvironmentAreIgnored(t *testing.T) {
 		return sha256.Sum256(data)
 	}
 	require.Equal(t, build("-buildvcs=false"), build("-buildvcs=false -gcflags=-l"))
+}
+
+// TestCompiledPackagesAreShared: otherwise "make test" compiles the whole node once more.
+func TestCompiledPackagesAreShared(t *testing.T) {
+	list := []string{"-export", "-f", "{{.Export}}", "runtime", "strings"}
+	files := func(cmd *exec.Cmd) []string {
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return strings.Split(string(out), "\n")
+	}
+	cmd, err := command(t.Context(), t.TempDir(), nil, "list", list...)
+	require.NoError(t, err)
+	changed := files(cmd)
+	plain := files(exec.Command("go", slices.Concat([]string{"list", "-trimpath"}, tier.QuickCompilerFlags(), list)...))
+	require.NotEqual(t, plain[0], changed[0], "the runtime")
+	require.Equal(t, plain[1], changed[1], "a package that imports it through sync")
 }
 
 func TestAnotherRuntimeIsReported(t *testing.T) {
