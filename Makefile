@@ -77,9 +77,11 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator build/demo.bundle build/demo.img.gz
 	@build/ringoctl try --accel $(or $(ACCEL),auto) --nodes 3 --data build/cluster
 
-# The sources that git lacks come first. The release image is the longest chain, so it begins before lint.
-SOURCES := need-tpm page need-firmware need-packages tools
-TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image guests build/bin/testreport
+# The sources that git lacks come first, and the tools compile meanwhile. The release image is the longest
+# chain, so it begins before lint.
+SOURCES := need-tpm tools build/bin/testreport page need-firmware need-packages
+QUICK_GUESTS := $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio
+TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image $(QUICK_GUESTS)
 
 test lint: export GOFLAGS := $(GOFLAGS) $(QUICK_FLAGS)
 test: export RINGO_REQUIRE_QEMU := 1
@@ -211,7 +213,7 @@ path-image: tools # the nucleus with the cluster's data path alone, for the benc
 released: need-go need-page # the images and ringoctl of the earlier releases, from which tests upgrade clusters
 	scripts/released.sh $(CACHE)
 
-guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
+guests: $(QUICK_GUESTS) $(CACHE)/initramfs-test32.cpio ## build what the guests boot
 
 lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
@@ -236,7 +238,10 @@ $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	@GOGC=400 GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
-	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
+	build/bin/mkdemo -o $(CACHE) test kexec bench
+
+$(CACHE)/initramfs-test32.cpio: $(CACHE)/initramfs-test.cpio
+	build/bin/mkdemo -o $(CACHE) test32
 
 $(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-lio tools
 	build/bin/mkdemo -o $(CACHE) lio

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/u-root/u-root/pkg/cpio"
+
+	"ringo/testkit/tier"
 )
 
 // records reads an archive back.
@@ -55,15 +57,19 @@ func build(t *testing.T, name string) map[string]cpio.Record {
 	return files
 }
 
-func TestTestImages(t *testing.T) {
-	for name, machine := range map[string]elf.Machine{"test": elf.EM_X86_64, "test32": elf.EM_386} {
-		init := content(t, build(t, name)["init"])
-		f, err := elf.NewFile(bytes.NewReader(init))
-		require.NoError(t, err)
-		require.Equal(t, machine, f.Machine)
-		for _, p := range f.Progs {
-			require.NotEqual(t, elf.PT_INTERP, p.Type, "init must be static: the image has no loader")
-		}
+func TestTestImage(t *testing.T) { checkInit(t, "test", elf.EM_X86_64) }
+
+func TestTestImage32(t *testing.T) {
+	tier.Long(t) // it compiles the standard library again
+	checkInit(t, "test32", elf.EM_386)
+}
+
+func checkInit(t *testing.T, image string, machine elf.Machine) {
+	f, err := elf.NewFile(bytes.NewReader(content(t, build(t, image)["init"])))
+	require.NoError(t, err)
+	require.Equal(t, machine, f.Machine)
+	for _, p := range f.Progs {
+		require.NotEqual(t, elf.PT_INTERP, p.Type, "init must be static: the image has no loader")
 	}
 }
 
