@@ -76,7 +76,8 @@ func (b *Binary) Run(ctx context.Context, test string, env ...string) ([]byte, e
 	defer os.RemoveAll(dir)
 	run := exec.CommandContext(ctx, b.path, "-test.run", "^"+test+"$")
 	run.Dir, run.Args[0] = dir, "test"
-	run.Env = append([]string{marker + "=1", "GOMAXPROCS=1", "GOGC=off", "PWD=."}, env...)
+	// The heap profile takes samples at random. One can make a stack grow, which moves the heap.
+	run.Env = append([]string{marker + "=1", "GOMAXPROCS=1", "GOGC=off", "GODEBUG=memprofilerate=0", "PWD=."}, env...)
 	run.Cancel = func() error { return run.Process.Signal(syscall.SIGQUIT) }
 	return run.CombinedOutput()
 }
