@@ -195,7 +195,7 @@ pxe: release drivers build/alone.bundle ## make build/pxe, a folder that machine
 	cp build/alone.bundle build/pxe/ringo.bundle
 
 dist: release stock build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
-	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION))
+	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION)) $(SYSTEMS)
 
 provider: need-go ## build build/tofu/providers, a filesystem mirror with the provider for OpenTofu on this PC
 	go run ./cmd/mkdist -here -provider -o build/tofu

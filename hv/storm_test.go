@@ -23,7 +23,7 @@ const stormTime = 3 * time.Second
 // TestStorm does to a VM all that can be done to it, by several goroutines at
 // once and in no order, while timers, keys and the guest itself are at work.
 // Nothing may fail but for the state that the VM is in, and nothing may be left.
-// It is worth most under the race detector (make test).
+// It is worth most under the race detector (make race).
 func TestStorm(t *testing.T) {
 	for name, guest := range map[string]func(*asm.Asm){
 		"busy": busy, "resets": resetsItself, "ends": powersOff, "crashes": func(a *asm.Asm) { a.Ud2() },
