@@ -26,7 +26,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-func TestEveryRouteTakesExcessiveInput(t *testing.T) { sendExcess(t, 29) }
+func TestEveryRouteTakesExcessiveInput(t *testing.T) { sendExcess(t, 59) }
 
 func TestEveryFieldTakesExcessiveInput(t *testing.T) {
 	tier.Long(t)

@@ -55,6 +55,7 @@ func chooseBackup(p *browser.Page, file string) {
 
 // TestBackUpAndRestore a running VM with two disks.
 func TestBackUpAndRestore(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, ctx := servertest.New(t, withPage(t)), t.Context()
 	c := s.As("ann")

@@ -9,10 +9,12 @@ import (
 	"ringo/control/backup/repository"
 	"ringo/control/backup/target/targettest"
 	"ringo/frontend/server/servertest"
+	"ringo/testkit/tier"
 )
 
 // TestBackupJobs goes from a new target to a restored VM.
 func TestBackupJobs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := servertest.InstallForBackups(t).Add(servertest.Name, withPage(t), servertest.WithTarget(targettest.NewMemory()))
 	c := s.As("ann")

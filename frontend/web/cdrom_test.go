@@ -8,9 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/frontend/server/servertest"
+	"ringo/testkit/tier"
 )
 
 func TestInsertAndEject(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := servertest.New(t, withPage(t))
 	s.AddISO("debian", "Debian")

@@ -20,6 +20,7 @@ func textsOf(p *browser.Page, selector string) any {
 
 // TestFailedStartStaysWithItsVM: the reason is shown once, at no other VM, and after a reload.
 func TestFailedStartStaysWithItsVM(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := servertest.New(t, withPage(t))
 	c := s.As("ann")

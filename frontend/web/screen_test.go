@@ -19,6 +19,7 @@ import (
 	"ringo/frontend/web"
 	"ringo/node"
 	"ringo/testkit/browser"
+	"ringo/testkit/tier"
 )
 
 func withPage(t *testing.T) func(*server.Config) {
@@ -114,6 +115,7 @@ func TestScreen(t *testing.T) {
 
 // TestInstallForm makes a VM with an ISO from the PC and a new volume, and edits it.
 func TestInstallForm(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	i := servertest.Install(t)
 	i.Customize = func(h *node.Host) {

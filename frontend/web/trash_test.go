@@ -33,6 +33,7 @@ func siteWithVolume(t *testing.T) (*servertest.Site, *client.Client) {
 
 // TestTrash restores a deleted volume and a shrunk one. The node's refusal stays in the dialog.
 func TestTrash(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, c := siteWithVolume(t)
 	hasSize := func(name string, size uint64) {

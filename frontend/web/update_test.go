@@ -11,10 +11,12 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
 	"ringo/storage/medium/mediumtest"
+	"ringo/testkit/tier"
 )
 
 // TestRollingUpdate starts one, sees its step, and stops it. The second node never comes back.
 func TestRollingUpdate(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	page, err := web.Handler()
 	require.NoError(t, err)

@@ -69,7 +69,7 @@ func TestSeeds(t *testing.T) {
 		buildFor(t, last).runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
 		return
 	}
-	withLUNs, withPool := tier.Pick[uint64](6, 400, 80_000), tier.Pick[uint64](3, 150, 20_000)
+	withLUNs, withPool := tier.Pick[uint64](4, 400, 80_000), tier.Pick[uint64](2, 150, 20_000)
 	if testing.Short() {
 		withLUNs, withPool = 6, 3
 	}

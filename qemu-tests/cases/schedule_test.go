@@ -38,9 +38,7 @@ var quickSuite = []string{
 	"TestCases/uefi-volume",
 	"TestCases/stick",
 	"TestScreenLogin",
-	// The API.
-	"TestCases/api",
-	// Live migration, a guest saved on one vendor and resumed on the other, and failover.
+	// Live migration, a guest saved on one vendor and resumed on the other, and failover. The nodes are driven through their API.
 	"TestCases/nodes-move",
 	"TestCases/move-svm-vmx-tiny",
 	"TestCases/nodes-cluster",
