@@ -83,6 +83,9 @@ const FeatureCloudInitUser = "cloud-init-user"
 // forward for the users of those directories.
 const FeatureLogins = "logins"
 
+// FeatureRelease04 is known to members that take all keys and formats that are new since release 51955e2c.
+const FeatureRelease04 = "0.4"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
@@ -90,7 +93,7 @@ func Features() []string {
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
 		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
 		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
-		FeatureAlerts, FeatureLogins, FeaturePlacement, FeatureDefaultImage,
+		FeatureAlerts, FeatureLogins, FeaturePlacement, FeatureDefaultImage, FeatureRelease04,
 	}
 }
 
