@@ -6,7 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/boot/layout"
+	"ringo/devices/tpm/tpmtest"
+	"ringo/machine"
+	"ringo/network/ether"
+	vswitch "ringo/network/switch"
+	"ringo/storage/block"
 	"ringo/storage/disktest"
+	"ringo/storage/ram"
 )
 
 // TestGoldenVM restores a whole VM with two vCPUs and its memory, and saves the same sections.
@@ -15,6 +22,11 @@ func TestGoldenVM(t *testing.T) {
 	v := newTestVM(t, func(c *Config) { c.VCPUs = 2 }, forever)
 	defer v.close(t)
 	require.NoError(t, v.Restore(bytes.NewReader(golden)))
+	requireSavesAgain(t, v, golden)
+}
+
+// requireSavesAgain requires that a restored VM saves the sections of its snapshot.
+func requireSavesAgain(t *testing.T, v *testVM, golden []byte) {
 	var saved bytes.Buffer
 	require.NoError(t, v.Save(&saved, SaveOptions{Memory: true}))
 	names, want := sections(t, golden)
@@ -23,4 +35,37 @@ func TestGoldenVM(t *testing.T) {
 	for i, name := range names {
 		require.True(t, bytes.Equal(want[i], got[i]), "%s differs", name)
 	}
+}
+
+// newRingo4 returns a VM with UEFI, a TPM, Hyper-V's interface, and each kind of disk and NIC.
+func newRingo4(t *testing.T) *firmwareVM {
+	lan, err := vswitch.New(vswitch.Config{})
+	require.NoError(t, err)
+	return &firmwareVM{testVM: newTestVM(t, func(c *Config) {
+		c.Machine, c.VCPUs, c.Kernel, c.Firmware = MachineRingo4, 2, nil, machine.Firmware{Kind: machine.UEFI}
+		c.HyperV, c.TPM, c.Agent, c.SyncNVRAM = true, true, true, func() error { return nil }
+		c.Backends = func() (*machine.Backends, error) {
+			b := &machine.Backends{CDROMs: []machine.CDROM{{}}}
+			for _, bus := range []machine.Bus{machine.BusVirtio, machine.BusSATA, machine.BusNVMe} {
+				b.Disks = append(b.Disks, machine.Disk{Disk: block.NewHandle(ram.NewBytes(make([]byte, 1<<20), false), false, nil), Bus: bus})
+			}
+			for i, model := range []machine.Model{machine.ModelVirtio, machine.ModelE1000e} {
+				port, err := lan.Add(vswitch.PortConfig{})
+				require.NoError(t, err)
+				b.NICs = append(b.NICs, machine.NIC{Link: port, MAC: ether.MAC{2, byte(i)}, Model: model})
+			}
+			return b, nil
+		}
+	}, idle)}
+}
+
+// TestGoldenRingo4 restores a snapshot that release 51955e2c wrote, saves the same sections, and runs the VM.
+func TestGoldenRingo4(t *testing.T) {
+	golden, v := disktest.GoldenImage(t, "vm-ringo-4.gz"), newRingo4(t)
+	defer v.close(t)
+	require.NoError(t, v.Restore(bytes.NewReader(golden)))
+	requireSavesAgain(t, v.testVM, golden)
+	require.NoError(t, v.Resume())
+	require.Equal(t, "XVMF_VARS_4M.fd", v.read(t, layout.FlashBase, 15))
+	require.Equal(t, "golden", tpmtest.Written(v.record(t).TPM))
 }

@@ -1,6 +1,7 @@
 package clusterpool_test
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/disktest"
+	slots "ringo/storage/state"
 )
 
 // goldenLUN returns a LUN with the content of a file in testdata.
@@ -48,5 +50,43 @@ func TestGoldenPool(t *testing.T) {
 			require.NoError(t, d.Close())
 		}
 		require.Equal(t, 2, b.volume("v").Count(catalog.Current))
+	})
+}
+
+// TestGoldenNVRAMVolume adopts a mirrored pool that release 51955e2c wrote. It has a VM's disk with a snapshot and
+// partial extents, and that VM's NVRAM volume with UEFI variables and a TPM.
+func TestGoldenNVRAMVolume(t *testing.T) {
+	record, err := os.ReadFile("../../machine/nvram/testdata/nvram-1-tpm-1")
+	require.NoError(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		luns := pooltest.Storage{"x/1": goldenLUN(t, "x/1", "pool-nvram-x.gz"), "y/1": goldenLUN(t, "y/1", "pool-nvram-y.gz")}
+		b := newBed(t, pooltest.Config{ID: 0xc4, Open: luns.Open}, "n")
+		adoption, err := b.tryAdoption("p", false, "x/1", "y/1")
+		require.NoError(t, err)
+		require.Empty(t, adoption.Warnings)
+		require.Equal(t, map[string]string{"name: v\ntpm: true\n": "ID"}, adoption.Identities)
+
+		const step = 16 * blockSize
+		for name, want := range map[string]map[uint64]byte{
+			"v@s": {0: 1, step: 1, 2 * step: 1},
+			"v":   {0: 1, step: 2, 2 * step: 1, volumeSize - blockSize: 3},
+		} {
+			d, err := b.pool("n").OpenReadOnly(name)
+			require.NoError(t, err, name)
+			for at := uint64(0); at < volumeSize; at += blockSize {
+				b.expect(d, at, want[at])
+			}
+			require.NoError(t, d.Close())
+		}
+
+		v := b.volume("_nvram-v")
+		require.Equal(t, 2, v.Count(catalog.Current))
+		d, err := b.nodes["n"].ReadNVRAM(v.ID)
+		require.NoError(t, err)
+		store, err := slots.Open(d)
+		require.NoError(t, err)
+		require.Equal(t, record, store.Text())
+		require.NoError(t, d.Close())
 	})
 }
