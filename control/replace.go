@@ -9,7 +9,6 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/plural"
-	"ringo/machine/nvram"
 	"ringo/node/vm"
 )
 
@@ -27,8 +26,8 @@ func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte
 	if n := s.node.Snapshots.Count(r.Name); n > 0 {
 		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
 	}
-	if !nvram.HasTPM(content) && s.checkNoTPM(r.Name, false) != nil {
-		return nil, fault.New(fault.Conflict, "the VM "+r.Name+" has a TPM, whose keys would be lost, and the backup has none", "restore under another name")
+	if err := s.checkTPMStays(r, content); err != nil {
+		return nil, err
 	}
 	if r.Check {
 		if err = s.checkRestore(r); err == nil && s.haVM(r.Name) != nil {

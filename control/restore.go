@@ -31,6 +31,8 @@ func (s *Settings) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []strin
 		return nil, fault.New(fault.Invalid, "nvram: "+err.Error(), "")
 	case r.Replace:
 		return s.replaceVM(ctx, r, content)
+	case r.DiscardTPM:
+		return nil, fault.Field("discard-tpm", "it needs replace")
 	case r.Check:
 		return nil, s.checkRestore(r)
 	}

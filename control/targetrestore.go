@@ -19,7 +19,7 @@ func (s *Restores) FromTarget(ctx context.Context, u User, target string, q v1.T
 	if err != nil {
 		return nil, err
 	}
-	to := backup.Target{Name: cmp.Or(q.Name, b.Name), Pool: q.Pool, Networks: q.Networks, Replace: q.Replace}
+	to := backup.Target{Name: cmp.Or(q.Name, b.Name), Pool: q.Pool, Networks: q.Networks, Replace: q.Replace, DiscardTPM: q.DiscardTPM}
 	to.NewIdentity = *cmp.Or(q.NewIdentity, new(to.Name != b.Name))
 	r := &restoring{Settings: s.settings, backup: b}
 	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.inCluster()); err != nil {

@@ -8,6 +8,8 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/control/fault"
+	"ringo/machine/nvram"
 	"ringo/node/vm"
 )
 
@@ -30,15 +32,40 @@ func (s *Settings) checkNoTPM(name string, discard bool) error {
 	if discard {
 		return nil
 	}
-	if known := s.haVM(name); known != nil {
-		if known.NVRAM.Volume != 0 && known.Owner != "" {
-			return fmt.Errorf("%w: VM %q is on; stop it first", state.ErrInUse, name)
-		}
-		content, err := s.node.VMs.HA().ReadNVRAM(name)
-		if err != nil {
-			return fmt.Errorf("delete VM %s: %v; if it has one, %w", name, err, vm.ErrTPM)
-		}
-		return vm.CheckNoTPM(name, content)
+	if known := s.haVM(name); known != nil && known.NVRAM.Volume != 0 && known.Owner != "" {
+		return fmt.Errorf("%w: VM %q is on; stop it first", state.ErrInUse, name)
 	}
-	return vm.CheckNoTPM(name, s.node.Config.Store().NVRAM(name))
+	content, err := s.storedNVRAM(name)
+	if err != nil {
+		return fmt.Errorf("delete VM %s: %v; if it has one, %w", name, err, vm.ErrTPM)
+	}
+	return vm.CheckNoTPM(name, content)
+}
+
+// checkTPMStays refuses to replace a VM's TPM by one that cannot open its keys, or by none. The trash keeps the
+// VM's disks, but not its NVRAM.
+func (s *Settings) checkTPMStays(r v1.RestoreVM, next []byte) error {
+	if r.DiscardTPM {
+		return nil
+	}
+	var found string
+	switch old, err := s.storedNVRAM(r.Name); {
+	case err != nil:
+		found = fmt.Sprintf("the VM %s may have a TPM, whose keys would be lost: %v", r.Name, err)
+	case !nvram.HasTPM(old) || nvram.SameTPM(old, next):
+		return nil
+	case nvram.HasTPM(next):
+		found = "the VM " + r.Name + " has a TPM, whose keys would be lost, and the backup has another"
+	default:
+		found = "the VM " + r.Name + " has a TPM, whose keys would be lost, and the backup has none"
+	}
+	return fault.New(fault.Conflict, found, "restore under another name, or back the VM up and then give --discard-tpm")
+}
+
+// storedNVRAM returns the NVRAM of a stopped VM.
+func (s *Settings) storedNVRAM(name string) ([]byte, error) {
+	if s.haVM(name) != nil {
+		return s.node.VMs.HA().ReadNVRAM(name)
+	}
+	return s.node.Config.Store().NVRAM(name), nil
 }

@@ -111,6 +111,8 @@ type TargetRestore struct {
 	NewIdentity *bool             `json:"new-identity,omitempty" doc:"give the VM a new UUID and new MAC addresses. Default: if it has another name"`
 	Local       bool              `json:"local,omitempty" doc:"make an HA VM a local one"`
 	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
+	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
+	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
 }
 
 // BackupTest is the body of POST /v1/backup-targets/NAME/tests.

@@ -70,6 +70,8 @@ type RestoreVM struct {
 	Check   bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
 	Replace bool            `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
 	Volumes []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
+	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
+	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
 }
 
 // RestoreVolume is a volume that a restore will make.

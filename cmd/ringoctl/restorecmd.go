@@ -25,7 +25,7 @@ type restoreOptions struct {
 	pool, into, format                       string
 	networks                                 []string
 	keepIdentity, newIdentity, local, dryRun bool
-	replace                                  bool
+	replace, discardTPM                      bool
 }
 
 func (r *remote) backupRestoreCommand() *cobra.Command {
@@ -51,7 +51,8 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	c.Flags().StringVar(&o.into, "into", "", "the new folder on this PC that gets the VM's disk images, or the files of _settings")
 	c.Flags().StringVar(&o.format, "format", imageRaw, "with --into: the format of the images, raw or qcow2")
 	c.Flags().BoolVar(&o.replace, "replace", false, "replace the stopped VM of that name; its volumes go to the trash")
-	return r.orOnTarget(inBackups(c, toRead, o.run), atMost(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace")
+	c.Flags().BoolVar(&o.discardTPM, "discard-tpm", false, "with --replace: discard that VM's TPM for good, if the backup has another or none")
+	return r.orOnTarget(inBackups(c, toRead, o.run), atMost(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace", "discard-tpm")
 }
 
 func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []string) error {
@@ -113,7 +114,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 	case len(args) > 1:
 		return fmt.Errorf("%w: --into makes no VM, so it takes no NAME", errUsage)
 	}
-	for _, flag := range []string{"pool", "network", "keep-identity", "new-identity", "local", "dry-run", "replace"} {
+	for _, flag := range []string{"pool", "network", "keep-identity", "new-identity", "local", "dry-run", "replace", "discard-tpm"} {
 		if cmd.Flags().Changed(flag) {
 			return fmt.Errorf("%w: --into makes no VM, so it takes no --%s", errUsage, flag)
 		}
@@ -123,7 +124,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 
 // plan has the node judge the definition and the volumes, before anything is sent.
 func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
-	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace}
+	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace, DiscardTPM: o.discardTPM}
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err

@@ -117,7 +117,7 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
 	}
 	vm, _, _ := strings.Cut(args[0], "/")
-	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Replace: o.replace}
+	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Replace: o.replace, DiscardTPM: o.discardTPM}
 	if o.keepIdentity || o.newIdentity {
 		q.NewIdentity = &o.newIdentity
 	}

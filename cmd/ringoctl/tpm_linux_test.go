@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,4 +83,44 @@ func TestOnlyAdministratorsReadTheTPM(t *testing.T) {
 		require.NotContains(t, string(answer), record[:12], path) // all records begin so
 	}
 	require.NotContains(t, ok(t, "node", "report", "--log"), record[:12])
+}
+
+func TestReplaceDiscardsATPMOnlyOnRequest(t *testing.T) {
+	s, dir := servertest.New(t), t.TempDir()
+	at(t, s, "ann")
+	// The storage seed is where the reference implementation has it.
+	state := func(seed, counter string) string {
+		return strings.Repeat(counter, 376) + "\x40\x00" + strings.Repeat(seed, 64)
+	}
+	run := func(name, written string) {
+		ok(t, "vm", "start", name)
+		nodetest.AskTPM(t, s.Node, name, tpmtest.Write, written)
+		ok(t, "vm", "stop", name)
+	}
+	stored := func() string {
+		r, err := nvram.Decode(s.Node.Config.Store().NVRAM("win"))
+		require.NoError(t, err)
+		return tpmtest.Written(r.TPM)
+	}
+	ok(t, "vm", "create", "plain", "--memory", "16M", "--disk", "1M")
+	for _, name := range []string{"win", "vault"} {
+		ok(t, "vm", "create", name, "--memory", "16M", "--disk", "1M", "--tpm")
+		run(name, state(name[:1], "1"))
+	}
+	ok(t, "backup", "create", dir, "win", "vault", "plain")
+
+	run("win", state("w", "2"))
+	ok(t, "backup", "restore", dir, "win", "--replace")
+	require.Equal(t, state("w", "1"), stored(), "an earlier state of its own TPM")
+
+	run("win", state("c", "1")) // cleared
+	for backup, has := range map[string]string{"win": "another", "vault": "another", "plain": "none"} {
+		refused(t, "the backup has "+has, "backup", "restore", dir, backup, "win", "--replace")
+	}
+	require.Equal(t, state("c", "1"), stored())
+	refused(t, "it needs replace", "backup", "restore", dir, "vault", "new", "--discard-tpm")
+	ok(t, "backup", "restore", dir, "vault", "win", "--replace", "--discard-tpm")
+	require.Equal(t, state("v", "1"), stored())
+	ok(t, "backup", "restore", dir, "plain", "win", "--replace", "--discard-tpm")
+	require.Empty(t, stored())
 }

@@ -29,6 +29,7 @@ type Target struct {
 	Networks    map[string]string // by the backup's names; "" is the key for all others
 	NewIdentity bool              // a new UUID and new MAC addresses
 	Replace     bool              // it takes the place of the VM of its name, and keeps the disks that the backup has skipped
+	DiscardTPM  bool              // with Replace: that VM's TPM may be lost
 	Isolated    bool              // it is a copy for a test: see isolate
 
 	Site     string   // the name of the cluster, or of the node
@@ -59,7 +60,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
-	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace}}
+	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}}
 	if t.Isolated {
 		isolate(top)
 	}

@@ -2,6 +2,7 @@ package nvram
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 
 	"ringo/snapshot"
@@ -37,6 +38,24 @@ func HasTPM(stored []byte) bool {
 	}
 	s, err := split(stored)
 	return err != nil || s.tpm != nil
+}
+
+// The storage primary seed in a TPM's NV memory: its size in 2 bytes, little-endian, and then the seed. All keys
+// of the owner hierarchy depend on it, and only TPM2_Clear changes it.
+const seedOffset, seedSize = 376, 64
+
+// SameTPM reports whether two stored records have states of one TPM that was not cleared between them, so that
+// each can load the keys of the other.
+func SameTPM(stored, other []byte) bool {
+	a, errA := Decode(stored)
+	b, errB := Decode(other)
+	if errA != nil || errB != nil || a.TPM == nil || b.TPM == nil {
+		return false
+	}
+	if binary.LittleEndian.Uint16(a.TPM[seedOffset:]) != seedSize {
+		return bytes.Equal(a.TPM, b.TPM)
+	}
+	return bytes.Equal(a.TPM[seedOffset:][:2+seedSize], b.TPM[seedOffset:][:2+seedSize])
 }
 
 // WithTPM returns a stored record with the TPM of the record from, or without any if that has none.

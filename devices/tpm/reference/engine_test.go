@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices/tpm"
+	"ringo/machine/nvram"
 	"ringo/testkit/tier"
 )
 
@@ -220,4 +221,23 @@ func damage(command []byte, stride int) (all [][]byte) {
 		}
 	}
 	return all
+}
+
+// nvram.SameTPM knows where this implementation keeps its storage primary seed.
+func TestSameTPMFollowsTheStorageSeed(t *testing.T) {
+	record := func(c *chip) []byte {
+		stored, err := (&nvram.Record{TPM: c.state.NV}).Encode()
+		require.NoError(t, err)
+		return stored
+	}
+	for _, nv := range [][]byte{nil, readGolden(t, "nv-1")} {
+		c := newChip(t, nv)
+		first := record(c)
+		c = newChip(t, c.state.NV)
+		require.NotEqual(t, first, record(c), "a start is counted")
+		require.True(t, nvram.SameTPM(first, record(c)))
+		require.False(t, nvram.SameTPM(first, record(newChip(t, nil))))
+		c.do(authorized(ccClear, lockout))
+		require.False(t, nvram.SameTPM(first, record(c)))
+	}
 }

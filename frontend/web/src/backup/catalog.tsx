@@ -29,18 +29,19 @@ async function restore(target: string, b: Backup): Promise<void> {
 	const r = await resources(), exists = (name: string) => allVMs().some(v => v.name === name)
 	await dialog({
 		title: `Restore ${titleOf(b)}`, yes: "Restore",
-		values: {name: nameOf(b), pool: "", network: "", "new-identity": false, replace: false, local: false},
+		values: {name: nameOf(b), pool: "", network: "", "new-identity": false, replace: false, "discard-tpm": false, local: false},
 		body: f => <>
 			<div onInput={e => f.set({"new-identity": (e.target as HTMLInputElement).value !== nameOf(b), replace: false})}>{f.text("name", "Name", asName)}</div>
 			{exists(f.values.name) ? <>{f.check("replace", `Replace the VM ${f.values.name}`)}<Hint>The name is taken: replace that VM, or choose another. It must be stopped, and its volumes go to the trash.</Hint></>
 				: <Hint>The VM is made on {state.node?.name}, and is not started. With another name, UUID or origin it does not start with the node either; otherwise that is as in the backup.</Hint>}
+			{f.values.replace && f.check("discard-tpm", "Discard its TPM for good, if the backup has another or none")}
 			<div class="pair">{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.select("network", "Network", [["", "As in the backup"], ...r.networks])}</div>
 			{f.check("new-identity", "New UUID and MAC addresses")}
 			{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
 		</>,
 		async submit({network, ...v}) {
 			const node = v.replace ? nodeOf(v.name) : shownMember()
-			const task = await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body: {...v, backup: b.id, networks: network ? {"": network} : {}}})
+			const task = await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body: {...v, "discard-tpm": v.replace && v["discard-tpm"] || undefined, backup: b.id, networks: network ? {"": network} : {}}})
 			report(`${v.name} is restored`, task, node)
 		},
 	})
