@@ -69,8 +69,10 @@ func (h *HPET) Write(off uint64, p []byte) {
 func (h *HPET) store(reg, v, lanes uint64) {
 	switch t, at := h.timerAt(reg); {
 	case reg == regConfig:
-		h.config = uint8(merge(uint64(h.config), v, lanes)) & (configEnable | configLegacy)
-		h.setCounter(h.seen)
+		ran := h.running()
+		if h.config = uint8(merge(uint64(h.config), v, lanes)) & (configEnable | configLegacy); h.running() != ran {
+			h.setCounter(h.seen) // a counter that runs on would lose the time since it was read
+		}
 	case reg == regStatus:
 		h.status &^= uint8(v)
 	case reg == regCounter:

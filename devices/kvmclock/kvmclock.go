@@ -78,12 +78,15 @@ func (c *Clock) SetTSCHz(hz uint64) {
 
 // now is the time in ns, as a guest computes it. The vCPUs agree: what differs
 // between their TSCs is the same at both ends.
-func (c *Clock) now() int64 {
+func (c *Clock) now() int64 { return c.at(c.cfg.TSC()) }
+
+// at is the system time at a value of the host's TSC.
+func (c *Clock) at(tsc uint64) int64 {
 	if c.paused {
 		return c.baseTime
 	}
 	a := c.cfg.Areas[0]
-	return c.baseTime + int64(c.scale.nanos(a.GuestTSC(c.cfg.TSC())-a.GuestTSC(c.baseTSC)))
+	return c.baseTime + int64(c.scale.nanos(a.GuestTSC(tsc)-a.GuestTSC(c.baseTSC)))
 }
 
 // Nanos is the VM's time.
@@ -97,7 +100,8 @@ func (c *Clock) Nanos() int64 {
 func (c *Clock) Pause(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.baseTime, c.baseTSC, c.paused = c.now(), c.cfg.TSC(), true
+	tsc := c.cfg.TSC()
+	c.baseTime, c.baseTSC, c.paused = c.at(tsc), tsc, true
 	return nil
 }
 

@@ -10,14 +10,14 @@ func (r *RTC) ReadReg(off uint64) uint8 {
 	if off&1 == 0 {
 		return 0xFF
 	}
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	return r.read(r.state.index & indexMask)
 }
 
 // WriteReg writes a port.
 func (r *RTC) WriteReg(off uint64, v uint8) {
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	if off&1 == 0 {
 		r.state.index = v
@@ -63,6 +63,7 @@ func (r *RTC) readC() uint8 {
 	r.acknowledged()
 	s.c = 0
 	r.irq.Set(false) // update may find the next interrupt due, which needs an edge
+	r.readClock()
 	r.update()
 	return v
 }

@@ -38,7 +38,7 @@ func (r *RTC) countLost(n uint64) {
 
 // makeUp sets the flag for one that is owed, if it is time.
 func (r *RTC) makeUp() {
-	if s := &r.state; s.lost.ticks != 0 && s.c&cPF == 0 && r.clock.Now() >= s.lost.next {
+	if s := &r.state; s.lost.ticks != 0 && s.c&cPF == 0 && r.at.now >= s.lost.next {
 		s.lost.ticks--
 		s.c |= cPF
 	}
@@ -47,7 +47,7 @@ func (r *RTC) makeUp() {
 // acknowledged delays the next one: a handler may read register C until that is clear.
 func (r *RTC) acknowledged() {
 	if s := &r.state; s.lost.ticks != 0 && s.c&cPF != 0 {
-		s.lost.next = r.clock.Now() + time.Second/time.Duration(catchUpSpeed*r.frequency())
+		s.lost.next = r.at.now + time.Second/time.Duration(catchUpSpeed*r.frequency())
 	}
 }
 

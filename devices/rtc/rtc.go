@@ -1,6 +1,7 @@
 package rtc
 
 import (
+	"math"
 	"math/bits"
 	"sync"
 	"time"
@@ -19,8 +20,23 @@ type RTC struct {
 	catchUp bool   // lost periodic interrupts are made up
 
 	mu    sync.Mutex
+	at    instant // of the operation that holds mu
 	state state
 }
+
+// instant is one reading of the clock. Flags and the timer follow from the same one, so no event falls between them.
+type instant struct {
+	now  time.Duration
+	wall time.Time
+}
+
+// lock takes mu and reads the clock.
+func (r *RTC) lock() {
+	r.mu.Lock()
+	r.readClock()
+}
+
+func (r *RTC) readClock() { r.at = instant{r.clock.Now(), r.clock.Wall()} }
 
 // state is version 1 of the saved state.
 type state struct {
@@ -43,6 +59,7 @@ func New(clock devices.Clock, irq devices.Line, m Memory) *RTC {
 	r.state.b = bReset
 	r.state.mem[locA] = aReset
 	m.fill(&r.state.mem)
+	r.readClock()
 	r.state.second = r.now().Unix()
 	return r
 }
@@ -53,7 +70,7 @@ func (r *RTC) Name() string { return "rtc" }
 // Reset clears the interrupt enables and flags; battery-backed memory and the
 // time stay.
 func (r *RTC) Reset() {
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	r.state.b &^= bPIE | bAIE | bUIE
 	r.state.c = 0
@@ -75,13 +92,13 @@ func (r *RTC) Close() error {
 
 // now is the guest's time while the clock is not stopped.
 func (r *RTC) now() time.Time {
-	w := r.clock.Wall()
+	w := r.at.wall
 	return time.Unix(w.Unix()+r.state.offset, int64(w.Nanosecond())+r.state.nanos).UTC()
 }
 
 // setTime makes the guest's time sec and nanos now.
 func (r *RTC) setTime(sec, nanos int64) {
-	w := r.clock.Wall()
+	w := r.at.wall
 	s := &r.state
 	s.offset, s.nanos = sec-w.Unix(), nanos-int64(w.Nanosecond())
 	if s.nanos < 0 {
@@ -96,6 +113,8 @@ func (r *RTC) setTime(sec, nanos int64) {
 // Keep starts the clock ahead of the wall time by offset, and calls changed, with a lock held,
 // whenever the guest sets it. It is called before the device is used.
 func (r *RTC) Keep(offset time.Duration, changed func()) {
+	r.lock()
+	defer r.mu.Unlock()
 	r.state.offset, r.onSet = int64(offset/time.Second), changed
 	r.state.second = r.now().Unix()
 }
@@ -122,7 +141,7 @@ func (r *RTC) frequency() uint64 {
 
 // period is the number of the current period of the periodic interrupt.
 func (r *RTC) period() uint64 {
-	hi, lo := bits.Mul64(uint64(max(r.clock.Now(), 0)), r.frequency())
+	hi, lo := bits.Mul64(uint64(max(r.at.now, 0)), r.frequency())
 	q, _ := bits.Div64(hi, lo, secNanos)
 	return q
 }
@@ -157,19 +176,15 @@ func (r *RTC) update() {
 	r.sync()
 	s := &r.state
 	r.irq.Set(s.b&s.c&cFlags != 0)
-	wait := time.Duration(-1)
-	sooner := func(d time.Duration) {
-		if wait < 0 || d < wait {
-			wait = d
-		}
-	}
+	wait, armed := time.Duration(math.MaxInt64), false
+	sooner := func(d time.Duration) { wait, armed = min(wait, d), true }
 	waiting := s.b &^ s.c
 	if f := r.frequency(); waiting&cPF != 0 && f != 0 {
 		hi, lo := bits.Mul64(s.periods+1, secNanos)
 		at, _ := bits.Div64(hi, lo, f) // no overflow: periods is Now*f/secNanos
-		sooner(time.Duration(at+1) - r.clock.Now())
+		sooner(time.Duration(at+1) - r.at.now)
 		if s.lost.ticks != 0 {
-			sooner(max(s.lost.next-r.clock.Now(), 0))
+			sooner(s.lost.next - r.at.now)
 		}
 	}
 	if !s.stopped {
@@ -183,7 +198,7 @@ func (r *RTC) update() {
 			}
 		}
 	}
-	if wait < 0 {
+	if !armed {
 		r.timer.Stop()
 		return
 	}
@@ -191,7 +206,7 @@ func (r *RTC) update() {
 }
 
 func (r *RTC) due() {
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	r.update()
 }

@@ -10,7 +10,7 @@ func (r *RTC) Schema() snapshot.Schema { return schema }
 // Save writes the state. A running clock is saved as its distance from wall
 // time, so it is right again after any time.
 func (r *RTC) Save(e *snapshot.Encoder) error {
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	r.sync()
 	s := &r.state
@@ -47,7 +47,7 @@ func (r *RTC) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
-	r.mu.Lock()
+	r.lock()
 	defer r.mu.Unlock()
 	r.state = s
 	r.state.second = r.now().Unix()

@@ -7,12 +7,13 @@ import (
 	"ringo/devices"
 )
 
-// Fake is a devices.Clock that only Advance moves. Timers fire inside
+// Fake is a devices.Clock that Advance moves. Timers fire inside
 // Advance, one after another in the order in which they are due, so a test is
 // deterministic.
 type Fake struct {
 	mu     sync.Mutex
 	now    time.Duration
+	step   time.Duration
 	epoch  time.Time
 	timers []*fakeTimer // armed, in no order
 	seq    uint64
@@ -21,10 +22,19 @@ type Fake struct {
 // NewFake makes a clock at time 0 whose wall time is then epoch.
 func NewFake(epoch time.Time) *Fake { return &Fake{epoch: epoch} }
 
+// SetStep makes each call of Now or Wall advance the clock, so that no two readings are equal, as with a
+// real one. Timers that become due that way are late: they fire at the next Advance.
+func (c *Fake) SetStep(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.step = d
+}
+
 // Now is the sum of what was advanced.
 func (c *Fake) Now() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.now += c.step
 	return c.now
 }
 
@@ -32,6 +42,7 @@ func (c *Fake) Now() time.Duration {
 func (c *Fake) Wall() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.now += c.step
 	return c.epoch.Add(c.now).UTC()
 }
 
