@@ -56,6 +56,20 @@ func TestMissingMSRs(t *testing.T) {
 	}
 }
 
+// 9front initializes bank 0 whenever CPUID shows MCA, before it can handle #GP.
+func TestMachineCheckBank0(t *testing.T) {
+	for _, machine := range []string{MachineRingo1, MachineRingo2, MachineRingo3, MachineRingo4} {
+		_, faults := raises(t, func(c *Config) { c.Machine = machine }, func(a *asm.Asm) {
+			for msr := int64(x86.MSRMC0Ctl); msr <= x86.MSRMC0Misc; msr++ {
+				wrmsr(a, msr, 5)
+				rdmsr(a, msr)
+				expect(a, 0)
+			}
+		})
+		require.False(t, faults, machine)
+	}
+}
+
 // A 32-bit guest enables the page, and sends itself an IPI whose handler leaves through the #GP exit.
 func TestHypercallOfAGuest(t *testing.T) {
 	const page, vector = 0x30_0000, 0x41

@@ -86,6 +86,7 @@ func (c *Controller) Reset() {
 	defer c.mu.Unlock()
 	for _, p := range c.ports {
 		p.commandList, p.fisArea = 0, 0
+		p.settings = settings{multiple: maxMultiple, transferMode: defaultTransferMode}
 		if p.cd != nil {
 			p.cd.powerOn()
 		}

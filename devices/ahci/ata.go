@@ -99,7 +99,7 @@ var transfers = [256]transfer{
 	ataReadQueued: reads | queued, ataWriteQueued: writes | queued,
 }
 
-// settings is the state of a drive that a reset of the link clears.
+// settings is the state of a drive that commands change.
 type settings struct {
 	writeThrough           bool
 	multiple, transferMode uint8
@@ -226,6 +226,7 @@ const discardMax = 128 << 20
 
 func (p *port) setFeatures(c *diskio.Command) diskio.Outcome {
 	const cacheOn, setMode, lookAheadOff, keepSettings, cacheOff, lookAheadOn, revertSettings = 0x02, 0x03, 0x55, 0x66, 0x82, 0xAA, 0xCC
+	const enableSATAFeature, preservation = 0x10, 0x06
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	switch f := fisOf(c); f[fisFeatures] {
@@ -239,6 +240,10 @@ func (p *port) setFeatures(c *diskio.Command) diskio.Outcome {
 	case setMode:
 		if mode := f[fisCount]; mode&(modeMultiword|modeUltra) != 0 {
 			p.transferMode = mode
+		}
+	case enableSATAFeature: // preservation is always enabled
+		if f[fisCount] != preservation {
+			return refuse(c, errorAborted)
 		}
 	case lookAheadOff, lookAheadOn, keepSettings, revertSettings:
 	default:

@@ -52,6 +52,8 @@ func (p *port) identify(model string) (identity, settings) {
 		id.set(word, 120) // cycle times in ns
 	}
 	id.set(76, 0x000E)  // 1.5, 3 and 6 Gbit/s
+	id.set(78, 0x0040)  // software settings preservation is supported,
+	id.set(79, 0x0040)  // and enabled
 	id.set(80, 0x03F0)  // ATA/ATAPI-4 to ACS-2
 	id.set(222, 0x103F) // SATA up to 3.0
 	return id, s

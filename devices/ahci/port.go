@@ -108,9 +108,9 @@ func (p *port) signature() uint32 {
 	return 0x0000_0101
 }
 
-// resetDevice is the drive's part of a reset of the link.
+// resetDevice is the drive's part of a reset of the link, which preserves the settings that software has made.
 func (p *port) resetDevice() {
-	p.settings = settings{multiple: maxMultiple, transferMode: defaultTransferMode}
+	p.failedTag, p.failedTaskFile, p.failedLBA = 0, 0, 0
 	p.taskFile, p.unannounced = p.diagnosis(), true
 	if p.cd != nil {
 		p.cd.locked, p.cd.sense = false, 0

@@ -111,12 +111,40 @@ func TestResets(t *testing.T) {
 	require.EqualValues(t, 3, r.Reg(ahcitest.PxSSTS)&0xF)
 	r.Start()
 	r.expect(succeeded, write)
-	require.Equal(t, []string{"flush", "write 0+512 FUA", "write 0+512"}, d.Done())
+	require.Equal(t, []string{"flush", "write 0+512 FUA", "write 0+512 FUA"}, d.Done())
 
 	r.SetHBA(ahcitest.GHC, ahcitest.HR)
 	require.EqualValues(t, ahcitest.AE, r.HBA(ahcitest.GHC))
 	require.Zero(t, r.Reg(ahcitest.PxIE)|r.Reg(ahcitest.PxCMD)&(ahcitest.ST|ahcitest.FRE))
 	require.EqualValues(t, r.Base, r.Reg(ahcitest.PxCLB))
+}
+
+// Software settings preservation: only a reset of the VM brings the defaults back.
+func TestSettingsSurviveResetsOfTheLink(t *testing.T) {
+	r, _ := withDisk(t, mib, 512)
+	settings := func() []int {
+		r.Start()
+		id := r.page(command{Opcode: 0xEC})
+		require.Equal(t, []int{1 << 6, 1 << 6}, []int{word(id, 78), word(id, 79)})
+		return []int{word(id, 85) & (1 << 5), word(id, 88) >> 8, word(id, 59) & 0xFF}
+	}
+	defaults, changed := settings(), []int{0, 1 << 2, 4}
+	r.expect(succeeded, command{Opcode: 0xEF, Features: 0x10, Count: 6})
+	r.expect(succeeded, command{Opcode: 0xEF, Features: 0x82})
+	r.expect(succeeded, command{Opcode: 0xEF, Features: 0x03, Count: 0x42})
+	r.expect(succeeded, command{Opcode: 0xC6, Count: 4})
+	r.Stop()
+	r.SetReg(ahcitest.PxSCTL, 1)
+	r.SetReg(ahcitest.PxSCTL, 0)
+	require.Equal(t, changed, settings())
+	r.SetHBA(ahcitest.GHC, ahcitest.HR)
+	require.Equal(t, changed, settings())
+	r.controller.Reset()
+	require.Equal(t, defaults, settings())
+
+	r = newRig(t, cdrom(nil))
+	id := r.page(command{Opcode: 0xA1})
+	require.Equal(t, []int{1 << 6, 1 << 6}, []int{word(id, 78), word(id, 79)})
 }
 
 // A driver reuses the memory of its commands once HR is clear.

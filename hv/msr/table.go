@@ -38,6 +38,11 @@ var architectural = []Register{
 	// No banks and no control register: nothing is ever reported.
 	{Number: x86.MSRMCGCap, Name: "MCG_CAP", Class: Constant},
 	{Number: x86.MSRMCGStatus, Name: "MCG_STATUS", Class: Stored, Mask: 0x7},
+	// Some guests initialize bank 0 whenever CPUID shows MCA, whatever MCG_CAP says.
+	{Number: x86.MSRMC0Ctl, Name: "MC0_CTL", Class: Ignored},
+	{Number: x86.MSRMC0Status, Name: "MC0_STATUS", Class: Ignored},
+	{Number: x86.MSRMC0Addr, Name: "MC0_ADDR", Class: Ignored},
+	{Number: x86.MSRMC0Misc, Name: "MC0_MISC", Class: Ignored},
 	{Number: x86.MSRPerfStatus, Name: "PERF_STATUS", Class: Ignored},
 	{Number: x86.MSRPerfCtl, Name: "PERF_CTL", Class: Ignored},
 	{Number: x86.MSRClockModulation, Name: "CLOCK_MODULATION", Class: Ignored},
