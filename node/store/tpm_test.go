@@ -155,14 +155,20 @@ func TestTPMStaysUnlessTheDestinationStoresIt(t *testing.T) {
 }
 
 func TestTPMDoesNotMigrateToANodeWithoutAStore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := nodetest.WithPool(t, nodetest.Source, "web")
-		other := nodetest.WithPool(t, strings.Replace(nodetest.Destination, ", state: sdb", "", 1))
-		startWithTPM(t, n, "key")
-		err := n.Migrations.Migrate(t.Context(), "desk", nodetest.Dialer(other, nil), migration.Options{To: "second"})
-		require.ErrorContains(t, err, "node.state")
-		require.Equal(t, "key", storedTPM(t, n, "desk"))
-	})
+	for _, definition := range []string{withTPM, uefi} { // the second keeps the TPM, unused
+		synctest.Test(t, func(t *testing.T) {
+			n := nodetest.WithPool(t, nodetest.Source, "web")
+			other := nodetest.WithPool(t, strings.Replace(nodetest.Destination, ", state: sdb", "", 1))
+			v := startWithTPM(t, n, "key")
+			require.NoError(t, v.Stop())
+			require.NoError(t, n.Editor.Define("desk", []byte(definition), store.Any))
+			require.NoError(t, v.Start())
+			err := n.Migrations.Migrate(t.Context(), "desk", nodetest.Dialer(other, nil), migration.Options{To: "second"})
+			require.ErrorContains(t, err, "node.state")
+			require.Equal(t, "key", storedTPM(t, n, "desk"))
+			require.NoError(t, v.Pause(t.Context()), "it runs on")
+		})
+	}
 }
 
 func TestCloneAndRevertFailUnlessTheTPMIsStored(t *testing.T) {

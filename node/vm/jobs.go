@@ -184,7 +184,11 @@ func (in *Incoming) State(p []byte) error {
 		in.vm.nvram.Flush()
 		return nil
 	}
-	return in.vm.nvram.persist() // the source's copy is about to be deleted
+	// The source's copy is about to be deleted.
+	if err := in.vm.checkTPMIsDurable(); err != nil {
+		return err
+	}
+	return in.vm.nvram.persist()
 }
 
 // ExpectAddresses implements migrate.AddressSink.

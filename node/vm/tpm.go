@@ -49,6 +49,15 @@ func (n *NVRAM) Revert(content []byte) error {
 	return n.SetCopy(content)
 }
 
+// checkTPMIsDurable refuses the state of a TPM, in use or not, on a node that would keep it only in memory.
+func (v *VM) checkTPMIsDurable() error {
+	content, err := v.nvram.Get()
+	if config := v.manager.env.Config; err == nil && nvram.HasTPM(content) && config.Store().Device() == "" {
+		return fmt.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", v.Name(), config.Node().Name)
+	}
+	return err
+}
+
 // warnOfVolatileTPM logs that a local VM's TPM does not outlast the node's run.
 func (v *VM) warnOfVolatileTPM(d *bundle.VM) {
 	if d.TPM && !v.IsHA() && v.manager.env.Config.Store().Device() == "" {
