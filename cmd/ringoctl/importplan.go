@@ -76,6 +76,9 @@ func (m *importer) checkChoices(all ...*vmimport.System) error {
 	var networks []string
 	for _, s := range all {
 		properties, networks = append(properties, s.Properties...), append(networks, s.Networks()...)
+		for _, n := range s.NICs {
+			m.choices.Networks.Aliases = append(m.choices.Networks.Aliases, n.Alias)
+		}
 	}
 	m.choices.Networks.Theirs = slices.Compact(slices.Sorted(slices.Values(networks)))
 	return errors.Join(m.choices.Networks.Check(), vmimport.CheckKeys(properties, m.choices.Properties))

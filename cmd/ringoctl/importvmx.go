@@ -17,13 +17,13 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// findVMX returns the .vmx file that a path names or that its folder has; "" if the path is another file.
+// findVMX returns the .vmx file, or the .vmtx file of a template, that a path names or that its folder has; "" if the path is another file.
 func findVMX(name string) (string, error) {
-	isVMX := func(name string) bool {
-		return strings.EqualFold(filepath.Ext(name), ".vmx") && !strings.HasPrefix(filepath.Base(name), "._")
+	has := func(name, extension string) bool {
+		return strings.EqualFold(filepath.Ext(name), extension) && !strings.HasPrefix(filepath.Base(name), "._")
 	}
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
-		if err != nil || !isVMX(name) {
+		if err != nil || !has(name, ".vmx") && !has(name, ".vmtx") {
 			return "", err
 		}
 		return filepath.EvalSymlinks(name)
@@ -32,8 +32,12 @@ func findVMX(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !isVMX(e.Name()) }); len(entries) != 1 {
-		return "", fmt.Errorf("the folder %s has %d .vmx files; name the file to import", name, len(entries))
+	extension := ".vmtx"
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return has(e.Name(), ".vmx") }) {
+		extension = ".vmx"
+	}
+	if entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !has(e.Name(), extension) }); len(entries) != 1 {
+		return "", fmt.Errorf("the folder %s has %d .vmx files or templates; name the file to import", name, len(entries))
 	}
 	return filepath.Join(name, entries[0].Name()), nil
 }

@@ -104,6 +104,8 @@ func (s *vsphereSource) read(ctx context.Context) (*vmware.VM, func(context.Cont
 	case err != nil:
 		return nil, nil, err
 	case !vm.Running:
+	case vm.NoShutdown != "":
+		vm.Refuse("the VM is running, and --shutdown leaves it on: %s", vm.NoShutdown)
 	case !vm.HasTools:
 		vm.Refuse("the VM is running, without the VMware Tools that --shutdown needs; shut its guest down")
 	case !s.shutdown:

@@ -109,6 +109,9 @@ type virtualBox struct {
 	Firmware, TrustedPlatformModule struct {
 		Type string `xml:"type,attr"`
 	}
+	Nested struct {
+		Enabled flag `xml:"enabled,attr"`
+	} `xml:"CPU>NestedHWVirt"`
 	Adapters []adapter   `xml:"Network>Adapter"`
 	Boot     []bootEntry `xml:"Boot>Order"`
 }
@@ -122,6 +125,10 @@ type adapter struct {
 	Enabled flag   `xml:"enabled,attr"`
 	Cable   flag   `xml:"cable,attr"`
 	Type    string `xml:"type,attr"`
+
+	InternalNetwork, HostOnlyInterface struct {
+		Name string `xml:"name,attr"`
+	}
 }
 
 type product struct {
@@ -208,6 +215,7 @@ type item struct {
 	Parent              string
 	AddressOnParent     string
 	Connection          string
+	Config              []setting // VMware's
 
 	// The rest is oVirt's.
 	OVirtID           string `xml:"InstanceId"`

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/config/vmimport"
 	"ringo/internal/limits"
 )
 
@@ -27,6 +28,7 @@ func (r *systemReader) noteLosses() {
 	if devices := r.otherDevices(); len(devices) > 0 {
 		r.note("these devices are left out: %s", limits.Cut(fmt.Sprintf("%.40q", devices), 4*limits.QuotedText))
 	}
+	r.noteSettings()
 	if len(r.Disks) == 0 {
 		r.note("the VM has no disk")
 	}
@@ -38,9 +40,27 @@ func (r *systemReader) noteLosses() {
 	}
 }
 
+// noteSettings reports the settings of the VM and of its disks on which the guest may depend.
+func (r *systemReader) noteSettings() {
+	notes := vmimport.LostSettings(r.hardware.setting)
+	if platform := r.hardware.setting("platform"); r.vm.VirtualBox.Nested.Enabled.isTrue() || flag(cmp.Or(field(platform, "nested-virt"), field(platform, "exp-nested-hvm"))).isTrue() {
+		notes = append(notes, vmimport.NoNesting)
+	}
+	for _, i := range r.items {
+		mode := (&hardware{Config: i.Config}).setting("backing.diskMode")
+		if lost := vmimport.LostDiskMode(fmt.Sprintf("%.40q", cmp.Or(i.ElementName, i.InstanceID)), mode); lost != "" {
+			notes = append(notes, lost)
+		}
+	}
+	for _, text := range notes {
+		r.note("%s", text)
+	}
+}
+
 func (r *systemReader) hasTPM() bool {
 	kind := fold(r.vm.VirtualBox.TrustedPlatformModule.Type)
 	return kind != "" && kind != "none" || flag(field(r.hardware.setting("platform"), "vtpm")).isTrue() ||
+		flag(r.hardware.setting("vtpm.present")).isTrue() || r.hardware.setting("managedvm.autoAddVTPM") == "software" ||
 		slices.ContainsFunc(r.items, func(i item) bool { return strings.Contains(fold(i.ResourceSubType), "tpm") || fold(i.Type) == "tpm" })
 }
 

@@ -155,6 +155,11 @@ func (r *systemReader) addNIC(i *item) {
 	if name := strings.TrimSpace(i.ElementName); len(r.hardware.Xen) > 0 && name != "" { // its Connection is a UUID
 		nic.Network = name
 	}
+	// These are the names of Workstation and VirtualBox.
+	nic.Isolated = slices.Contains([]string{"hostonly", "hostonlynetwork", "host-only", "internal", "pvn"}, fold(nic.Network))
+	if name := cmp.Or(adapter.InternalNetwork.Name, adapter.HostOnlyInterface.Name); nic.Isolated && name != "" {
+		nic.Network, nic.Alias = nic.Network+"-"+name, nic.Network
+	}
 	nic.Disconnected = i.AutomaticAllocation.isFalse() || i.Linked.isFalse() || i.IsPlugged.isFalse() || adapter.Cable.isFalse()
 	if nic.Disconnected {
 		r.note("NIC %d, in %.80q, was disconnected", len(r.NICs), nic.Network)

@@ -3,6 +3,7 @@ package vmimport
 import (
 	"regexp"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 )
@@ -20,4 +21,14 @@ func NameFrom(text string, most int) string {
 	text = latinLetters.Replace(accents.ReplaceAllString(norm.NFKD.String(text), ""))
 	text = strings.TrimLeft(notInNames.ReplaceAllString(text, "-"), "._-")
 	return strings.TrimRight(text[:min(len(text), most)], "-")
+}
+
+// countAlphanumeric counts the letters and digits of any script.
+func countAlphanumeric(text string) (n int) {
+	for _, r := range latinLetters.Replace(text) {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			n++
+		}
+	}
+	return n
 }

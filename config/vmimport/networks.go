@@ -2,6 +2,7 @@ package vmimport
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -26,9 +27,10 @@ type definedNIC struct {
 
 // NetworkMap says which network of the node stands for one of the source.
 type NetworkMap struct {
-	Given  map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
-	Known  []string          // the node's
-	Theirs []string          // those of all VMs that are imported together
+	Given   map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
+	Known   []string          // the node's
+	Theirs  []string          // those of all VMs that are imported together
+	Aliases []string          // further names by which those can be mapped
 }
 
 // ParseNetworks takes mappings of the form THEIRS=TARGET or TARGET.
@@ -44,11 +46,26 @@ func ParseNetworks(mappings []string) map[string]string {
 // Check refuses the mapping of a network that no VM has.
 func (m NetworkMap) Check() error {
 	for _, from := range slices.Sorted(maps.Keys(m.Given)) {
-		if from != "" && !slices.Contains(m.Theirs, from) {
+		if from != "" && !slices.Contains(m.Theirs, from) && !slices.Contains(m.Aliases, from) {
 			return choose("--network: the source has no network %.80q; it has %.80q", from, m.Theirs)
 		}
 	}
 	return nil
+}
+
+// target returns the mapping that applies to a NIC; "" if there is none.
+func (m NetworkMap) target(n NIC) string {
+	return cmp.Or(m.Given[n.Network], m.Given[n.Alias], m.Given[""])
+}
+
+// notes reports the isolated networks that a mapping for several networks applies to.
+func (m NetworkMap) notes(s *System) (all []string) {
+	for i, n := range s.NICs {
+		if to := m.target(n); n.Isolated && m.Given[n.Network] == "" && to != "" && to != v1.NoNetwork {
+			all = append(all, fmt.Sprintf("NIC %d was in the isolated network %.80q, and joins %s; --network THEIRS=NETWORK maps it separately", i, n.Network, to))
+		}
+	}
+	return all
 }
 
 func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
@@ -57,13 +74,16 @@ func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
 		flag := func(target string) string {
 			return shell.Quote(limits.Cut(n.Network, limits.QuotedText) + "=" + target)
 		}
-		to, vlan, hasVLAN := strings.Cut(cmp.Or(m.Given[n.Network], m.Given[""]), ":")
+		to, vlan, hasVLAN := strings.Cut(m.target(n), ":")
 		switch {
 		case to == v1.NoNetwork && !slices.Contains(m.Known, to):
 			continue
 		case to != "":
 		case slices.Contains(m.Known, n.Network):
 			to = n.Network
+		case n.Isolated:
+			return nil, choose("the source's network %.80q is isolated from the LAN; say where it goes, with --network %s; the node has %q, and %s leaves the NIC out",
+				n.Network, flag("NETWORK"), m.Known, v1.NoNetwork)
 		case len(m.Known) == 1 && len(theirs) == 1:
 			to = m.Known[0]
 		default:

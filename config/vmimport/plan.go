@@ -84,6 +84,9 @@ func Make(s *System, o Options) (*Plan, error) {
 		}
 	}
 	p := &Plan{Name: name}
+	if o.Name == "" && countAlphanumeric(name) < countAlphanumeric(s.Name) {
+		p.note("%.80q is named %s, since a name has only Latin letters, and at most %d characters; give a NAME, or use ringoctl vm rename", s.Name, name, MaxName)
+	}
 	vm := definition{
 		Name: name, Notes: s.Annotation, UUID: s.UUID, Autostart: o.Autostart, Machine: o.Machine, OS: s.OS, Firmware: s.Firmware,
 		SecureBoot: s.SecureBoot, TPM: s.TPM, VCPUs: s.VCPUs, Memory: bundle.FormatSize((s.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
@@ -112,6 +115,7 @@ func Make(s *System, o Options) (*Plan, error) {
 	if vm.NICs, err = o.Networks.connect(s); err != nil {
 		return nil, err
 	}
+	p.Notes = append(p.Notes, o.Networks.notes(s)...)
 	if o.NewIdentity {
 		vm.UUID = ""
 		for i := range vm.NICs {

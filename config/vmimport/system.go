@@ -41,6 +41,8 @@ const UnknownVLAN = -1
 // NIC is a network adapter.
 type NIC struct {
 	Network      string // the source's name for it
+	Alias        string // a name that maps this network and others of its type, such as all LAN segments
+	Isolated     bool   // the network did not reach the LAN
 	Model        bundle.NICModel
 	Disconnected bool
 	MAC          string // "" for a new one

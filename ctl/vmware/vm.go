@@ -58,6 +58,7 @@ type Drive struct {
 	Datastore  string // "" for a .vmx file
 	Path       string // with slashes
 	Capacity   uint64 // 0 if not known
+	Mode       string // such as independent-nonpersistent
 	Obstacle   string // why it cannot be copied
 }
 
@@ -142,6 +143,9 @@ func (vm *VM) addDrive(s *vmimport.System, d Drive, open func(Drive) (vmimport.D
 			disk.Bus = bundle.BusNVMe
 		}
 		s.Disks = append(s.Disks, disk)
+		if lost := vmimport.LostDiskMode(d.Slot(), d.Mode); lost != "" {
+			vm.Note("%s", lost)
+		}
 	}
 }
 
@@ -212,6 +216,10 @@ func (vm *VM) noteLosses() {
 	}
 	if vm.EFI && !vm.isWindows() {
 		vm.Note(`the UEFI variables are left out; without its boot entry the guest needs the fallback loader \EFI\BOOT\BOOTX64.EFI`)
+	}
+	vm.Notes = append(vm.Notes, vmimport.LostSettings(func(key string) string { return vm.Settings[key] })...)
+	if strings.HasPrefix(strings.ToLower(vm.GuestID), "darwin") {
+		vm.Note("the guest is macOS, which needs Apple's hardware, and will not boot")
 	}
 	names := func(all []string) string { return limits.Cut(fmt.Sprintf("%.40q", all), 4*limits.QuotedText) }
 	if len(vm.Passthrough) > 0 {

@@ -94,7 +94,8 @@ func ParseVMX(text []byte) (*VM, error) {
 	}
 	vm := &VM{
 		Name: s["displayname"], Annotation: s["annotation"], GuestID: s["guestos"], UUID: s["uuid.bios"], Memory: memory << 20, Settings: s,
-		EFI: strings.EqualFold(s["firmware"], "efi"), SecureBoot: s.is("uefi.secureboot.enabled", false), TPM: s.is("vtpm.present", false),
+		EFI: strings.EqualFold(s["firmware"], "efi"), SecureBoot: s.is("uefi.secureboot.enabled", false),
+		TPM: s.is("vtpm.present", false) || strings.EqualFold(s["managedvm.autoaddvtpm"], "software"),
 	}
 	if plain, err := url.PathUnescape(vm.Name); err == nil { // vSphere escapes %, / and \
 		vm.Name = plain
@@ -108,9 +109,6 @@ func ParseVMX(text []byte) (*VM, error) {
 	}
 	for _, d := range s.devices() {
 		s.addDevice(vm, d)
-	}
-	if len(vm.NICs) > 0 && s["ethernet0.networkname"]+s["ethernet0.dvs.portgroupid"] != "" {
-		vm.Note("a .vmx file does not have the VLANs of its port groups; give them with --network THEIRS=NETWORK:VLAN")
 	}
 	return vm, nil
 }
@@ -151,14 +149,18 @@ func (s settings) addDevice(vm *VM, d device) {
 		vm.Passthrough = append(vm.Passthrough, d.name)
 	case d.kind == "nvdimm":
 		vm.Refuse("the persistent memory %s cannot be copied; remove it from the VM", d.name)
-	case slices.Contains([]string{"serial", "parallel", "sound", "floppy"}, d.kind):
+	case slices.Contains([]string{"serial", "parallel", "sound", "floppy", "vwdt", "precisionclock"}, d.kind):
 		vm.OtherDevices = append(vm.OtherDevices, d.name)
 	}
 }
 
 func (s settings) addDrive(vm *VM, at device) {
 	kind, controller := strings.ToLower(s[at.name+".devicetype"]), fmt.Sprint(at.kind, at.number)
-	d := Drive{Controller: at.kind, Bus: at.number, Unit: at.unit, CD: strings.Contains(kind, "cdrom"), Path: strings.ReplaceAll(s[at.name+".filename"], `\`, "/")}
+	d := Drive{Controller: at.kind, Bus: at.number, Unit: at.unit, Mode: s[at.name+".mode"], Path: strings.ReplaceAll(s[at.name+".filename"], `\`, "/")}
+	if kind == "" && strings.HasSuffix(strings.ToLower(d.Path), ".iso") {
+		kind = "cdrom-image"
+	}
+	d.CD = strings.Contains(kind, "cdrom") || kind == "" && (d.Path == "auto detect" || d.Path == "emptyBackingString")
 	present := s.is(at.name+".present", false) && s.is(controller+".present", true)
 	switch bus := strings.ToLower(s[controller+".sharedbus"]); {
 	case d.CD && (!present || kind != "cdrom-image" || d.Path == "" || d.Path == "emptyBackingString"):
@@ -189,9 +191,34 @@ func (s settings) addNIC(vm *VM, prefix string) {
 		n.MAC = s[prefix+"address"]
 	}
 	connection := strings.ToLower(cmp.Or(s[prefix+"connectiontype"], "bridged"))
-	if connection == "custom" {
-		connection = cmp.Or(s[prefix+"vnet"], connection)
+	portGroup := cmp.Or(s[prefix+"dvs.portgroupid"], s[prefix+"networkname"], s[prefix+"opaquenetwork.id"])
+	n.Network = connection
+	switch connection {
+	case "custom":
+		n.Network = cmp.Or(s[prefix+"vnet"], connection)
+		// Unless the host was set up otherwise, VMnet0 is bridged, VMnet8 has NAT, and the others are host-only.
+		vnet := strings.TrimPrefix(strings.ToLower(s[prefix+"vnet"]), "/dev/")
+		n.Isolated = vnet != "" && vnet != "vmnet0" && vnet != "vmnet8"
+		if vnet == "vmnet8" {
+			connection = "nat"
+		}
+	case "pvn": // a LAN segment
+		id := strings.NewReplacer(" ", "", "-", "").Replace(strings.ToLower(s[prefix+"pvnid"]))
+		n.Network, n.Alias, n.Isolated = strings.TrimSuffix("pvn-"+id, "-"), connection, true
+	case "hostonly":
+		n.Isolated = true
 	}
-	n.Network = cmp.Or(s[prefix+"dvs.portgroupid"], s[prefix+"networkname"], s[prefix+"opaquenetwork.id"], connection)
+	switch {
+	case n.Isolated: // a port group is left over from vSphere
+		n.Alias = cmp.Or(portGroup, n.Alias)
+	case portGroup != "":
+		if n.Network = portGroup; !slices.Contains(vm.Notes, noVLANs) {
+			vm.Note(noVLANs)
+		}
+	case connection == "nat":
+		vm.Note("NIC %d was behind the host's NAT and had its DHCP server; here the other machines of its network can reach it", len(vm.NICs))
+	}
 	vm.AddNIC(n)
 }
+
+const noVLANs = "a .vmx file does not have the VLANs of its port groups and NSX segments; give them with --network THEIRS=NETWORK:VLAN"

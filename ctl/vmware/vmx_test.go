@@ -110,3 +110,76 @@ func TestRefusedVMX(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func nic(n int, lines ...string) (text string) {
+	for _, l := range append(lines, `present = "TRUE"`) {
+		text += fmt.Sprintf("ethernet%d.%s\n", n, l)
+	}
+	return text
+}
+
+func TestIsolatedNetworksNeedAMapping(t *testing.T) {
+	plan := func(nics string, mappings ...string) (*vmimport.Plan, error) {
+		_, s := convert(t, base+nics)
+		networks := vmimport.NetworkMap{Known: []string{"lan"}, Given: vmimport.ParseNetworks(mappings)}
+		return vmimport.Make(s, vmimport.Options{Name: "lab", Pool: "main", Networks: networks})
+	}
+	for _, lines := range [][]string{
+		{"connectionType = hostOnly"}, {"connectionType = pvn"}, {"connectionType = custom", "vnet = /dev/vmnet1"},
+		{"connectionType = custom", "vnet = VMnet5"}, {"connectionType = hostonly", "networkName = lan"},
+	} {
+		_, err := plan(nic(0, lines...))
+		require.ErrorContains(t, err, "is isolated", lines)
+		p, err := plan(nic(0, lines...), "lan")
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(p.Notes), "was in the isolated network")
+	}
+	p, err := plan(nic(0, "connectionType = custom", "vnet = VMnet0"))
+	require.NoError(t, err)
+	require.Empty(t, p.Notes)
+
+	segments := nic(0, "connectionType = pvn", `pvnID = "52 1A-11"`) + nic(1, "connectionType = pvn", `pvnID = "52 22-22"`)
+	p, err = plan(segments, "pvn-521a11=lan:10", "pvn=lan:20")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)vlan: 10.*vlan: 20`, string(p.Definition))
+}
+
+func TestLostSettingsAreNoted(t *testing.T) {
+	disk := base + drive("sata0:0", "a.vmdk", "disk")
+	for lines, want := range map[string]string{
+		"sata0:0.mode = independent-nonpersistent": "sata0:0 was non-persistent", "sata0:0.mode = independent-persistent": "independent of snapshots",
+		"vhv.enable = TRUE": "nested", "windows.vbs.enabled = TRUE": "Credential Guard", "disk.EnableUUID = 1": "by-id",
+		"managedVM.autoAddVTPM = software": "new TPM", "guestinfo.userdata = abc": "guestinfo", "SMBIOS.reflectHost = TRUE": "SMBIOS",
+		nic(1, "networkName = DMZ"): "VLAN", nic(0, "opaqueNetwork.id = 1"): "NSX", nic(0, "connectionType = nat"): "NAT",
+	} {
+		vm, _ := convert(t, disk+lines)
+		require.Len(t, vm.Notes, 1, lines)
+		require.Contains(t, vm.Notes[0], want)
+	}
+	vm, _ := convert(t, disk+"vhv.enable = FALSE\nsata0:0.mode = persistent\nsgx.epcSize = 0\n"+nic(0))
+	require.Empty(t, vm.Notes)
+
+	for name, noted := range map[string]bool{"Сервер 1С": true, strings.Repeat("a", 50): true, "Büro Straße (1)": false} {
+		_, s := convert(t, disk+`displayName = "`+name+`"`)
+		p, err := vmimport.Make(s, vmimport.Options{Pool: "main"})
+		require.NoError(t, err)
+		require.Equal(t, noted, strings.Contains(fmt.Sprint(p.Notes), "give a NAME"), name)
+	}
+}
+
+func TestCodePagesOfWorkstation(t *testing.T) {
+	for encoding, c := range map[string][2]string{
+		"windows-949-2000": {"\xc0\xa5", "웹"}, "windows-936-2000": {"\xd6\xd0", "中"}, "windows-950-2000": {"\xa4\xa4", "中"},
+		"ibm-943_P15A-2003": {"\x92\x86", "中"}, "windows-874-2000": {"\xa1", "ก"}, "ibm-5347_P100-1998": {"\xc6", "Ж"},
+	} {
+		vm, _ := convert(t, fmt.Sprintf(".encoding = %q\n%sdisplayName = \"%s\"\n", encoding, base, c[0]))
+		require.Equal(t, c[1], vm.Name, encoding)
+	}
+}
+
+func TestCDWithoutDeviceType(t *testing.T) {
+	vm, s := convert(t, base+drive("ide0:0", "a.ISO", "")+drive("ide1:0", "auto detect", ""))
+	require.Equal(t, []vmimport.Disk{{Name: "a.ISO"}}, s.CDROMs)
+	require.Empty(t, s.Disks)
+	require.Empty(t, vm.Obstacles)
+}

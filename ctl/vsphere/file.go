@@ -41,12 +41,29 @@ func (r refusal) Unwrap() error { return r.error }
 
 // Open finds a file of a VM's datacenter. ctx ends its reads.
 func (s *Session) Open(ctx context.Context, e Entry, datastore, path string) (*File, error) {
-	query := url.Values{"dsName": {datastore}}
-	if e.datacenter != "" {
-		query.Set("dcPath", e.datacenter)
+	// vCenter Server decodes the names in the query twice, which is not documented. So the other form is tried too.
+	once, twice := [2]string{e.datacenter, datastore}, [2]string{escapeAgain(e.datacenter), escapeAgain(datastore)}
+	first, second := once, twice
+	if s.client.IsVC() {
+		first, second = twice, once
+	}
+	f, err := s.open(ctx, first[0], first[1], "["+datastore+"] ", path)
+	if errors.Is(err, fs.ErrNotExist) && first != second {
+		return s.open(ctx, second[0], second[1], "["+datastore+"] ", path)
+	}
+	return f, err
+}
+
+// escapeAgain escapes the characters that a second decoding would change.
+var escapeAgain = strings.NewReplacer("%", "%25", "+", "%2B", "&", "%26").Replace
+
+func (s *Session) open(ctx context.Context, dcPath, dsName, prefix, path string) (*File, error) {
+	query := url.Values{"dsName": {dsName}}
+	if dcPath != "" {
+		query.Set("dcPath", dcPath)
 	}
 	u := url.URL{Scheme: "https", Host: s.config.Host, Path: "/folder/" + path, RawQuery: query.Encode()}
-	f := &File{session: s, ctx: ctx, name: "[" + datastore + "] " + path, url: u.String()}
+	f := &File{session: s, ctx: ctx, name: prefix + path, url: u.String()}
 	defer f.Close()
 	err := f.persist(func() (bool, error) {
 		answer, err := f.request(http.MethodHead)

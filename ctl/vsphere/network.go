@@ -3,6 +3,7 @@ package vsphere
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/vmware/govmomi/vim25/mo"
 	"github.com/vmware/govmomi/vim25/types"
@@ -35,13 +36,16 @@ func (r *reader) addNIC(ctx context.Context, card *types.VirtualEthernetCard) {
 
 func (r *reader) readPortGroup(ctx context.Context, n *vmimport.NIC) {
 	var host mo.HostSystem
-	if r.source.Runtime.Host == nil || r.retrieve(ctx, *r.source.Runtime.Host, &host, "config.network.portgroup") != nil || host.Config == nil || host.Config.Network == nil {
+	if r.source.Runtime.Host == nil || r.retrieve(ctx, *r.source.Runtime.Host, &host, "config.network.portgroup", "config.network.vswitch") != nil || host.Config == nil || host.Config.Network == nil {
 		return
 	}
 	for _, g := range host.Config.Network.Portgroup {
 		if unescape(g.Spec.Name) != unescape(n.Network) {
 			continue
 		}
+		n.Isolated = slices.ContainsFunc(host.Config.Network.Vswitch, func(s types.HostVirtualSwitch) bool {
+			return s.Name == g.Spec.VswitchName && len(s.Pnic) == 0
+		})
 		if n.VLAN = int(g.Spec.VlanId); n.VLAN == allVLANs {
 			n.VLAN, n.Trunk = 0, []string{fmt.Sprint("1-", maxVLAN)}
 		}

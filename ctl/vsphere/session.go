@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -50,6 +51,8 @@ type Session struct {
 	client    *vim25.Client
 	inventory map[types.ManagedObjectReference]entity
 
+	local, remote netip.Addr // the ends of the first connection
+
 	callTime    time.Duration
 	answerBytes int64 // limits the answers to one call
 
@@ -79,7 +82,7 @@ func Connect(ctx context.Context, c Config) (*Session, error) {
 	s.soap.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	ctx, cancel := s.bound(ctx, callTime)
 	defer cancel()
-	if s.client, err = vim25.NewClient(ctx, s.soap); err == nil {
+	if s.client, err = vim25.NewClient(s.traceAddresses(ctx), s.soap); err == nil {
 		err = s.login(ctx)
 	}
 	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {

@@ -21,6 +21,8 @@ import (
 type VM struct {
 	vmware.VM
 	HasTools bool // VMware Tools run, so ShutDown can work
+	// NoShutdown is why an import must not shut the VM down, with the remedy; "" for an ordinary VM.
+	NoShutdown string
 }
 
 // reader converts the properties of one VM.
@@ -34,7 +36,8 @@ type reader struct {
 // Read returns a VM as it is now.
 func (s *Session) Read(ctx context.Context, e Entry) (*VM, error) {
 	r := &reader{Session: s}
-	if err := s.retrieve(ctx, e.ref, &r.source, "name", "config", "runtime", "snapshot", "guest.toolsRunningStatus"); err != nil {
+	if err := s.retrieve(ctx, e.ref, &r.source, "name", "config", "runtime", "snapshot",
+		"guest.toolsRunningStatus", "guest.hostName", "guest.ipAddress", "guest.net"); err != nil {
 		return nil, err
 	}
 	c, state := r.source.Config, r.source.Runtime
@@ -63,6 +66,8 @@ func (s *Session) Read(ctx context.Context, e Entry) (*VM, error) {
 			return nil, fmt.Errorf("%.80q: %w", label(d), err)
 		}
 	}
+	r.readRole()
+	r.readFeatures()
 	r.readBootOptions()
 	r.readProperties()
 	return vm, nil
@@ -104,7 +109,9 @@ func (r *reader) addDevice(ctx context.Context, device types.BaseVirtualDevice) 
 		r.vm.Passthrough = append(r.vm.Passthrough, label(d))
 	case *types.VirtualNVDIMM:
 		r.vm.Refuse("the persistent memory %.40q cannot be copied; remove it from the VM", label(d))
-	case *types.VirtualSerialPort, *types.VirtualParallelPort, *types.VirtualFloppy, types.BaseVirtualSoundCard:
+	case *types.VirtualMachineVideoCard:
+		r.set("mks.enable3d", isTrue(d.Enable3DSupport))
+	case *types.VirtualWDT, *types.VirtualPrecisionClock, *types.VirtualSerialPort, *types.VirtualParallelPort, *types.VirtualFloppy, types.BaseVirtualSoundCard:
 		r.vm.OtherDevices = append(r.vm.OtherDevices, label(d))
 	}
 	return nil
@@ -147,6 +154,7 @@ func (r *reader) addDisk(ctx context.Context, d *types.VirtualDisk) error {
 	}
 	drive := r.driveOf(&d.VirtualDevice, file.FileName)
 	drive.Capacity = uint64(cmp.Or(d.CapacityInBytes, d.CapacityInKB<<10))
+	drive.Mode = diskMode(d.Backing)
 	obstacle := backingObstacle(d.Backing)
 	if obstacle == "" && file.Datastore != nil {
 		var store mo.Datastore
@@ -160,6 +168,16 @@ func (r *reader) addDisk(ctx context.Context, d *types.VirtualDisk) error {
 	drive.Obstacle = cmp.Or(obstacle, drive.Obstacle)
 	r.vm.Drives = append(r.vm.Drives, drive)
 	return nil
+}
+
+func diskMode(backing types.BaseVirtualDeviceBackingInfo) string {
+	switch b := backing.(type) {
+	case *types.VirtualDiskFlatVer2BackingInfo:
+		return b.DiskMode
+	case *types.VirtualDiskSparseVer2BackingInfo:
+		return b.DiskMode
+	}
+	return ""
 }
 
 func backingObstacle(backing types.BaseVirtualDeviceBackingInfo) string {
@@ -183,6 +201,26 @@ func backingObstacle(backing types.BaseVirtualDeviceBackingInfo) string {
 		return vmware.RawDevice
 	}
 	return "" // its descriptor decides
+}
+
+// set turns an advanced setting on, if a property says so.
+func (r *reader) set(key string, on bool) {
+	if on {
+		r.vm.Settings[key] = "true"
+	}
+}
+
+// readFeatures gives properties the keys that they have in a .vmx file.
+func (r *reader) readFeatures() {
+	c := r.source.Config
+	r.set("vhv.enable", isTrue(c.NestedHVEnabled))
+	r.set("windows.vbs.enabled", isTrue(c.Flags.VbsEnabled))
+	r.set("vvtd.enable", isTrue(c.Flags.VvtdEnabled))
+	r.set("disk.enableuuid", isTrue(c.Flags.DiskUuidEnabled))
+	r.set("vpmc.enable", isTrue(c.VPMCEnabled))
+	r.set("sev.enable", isTrue(c.SevEnabled))
+	r.set("sgx.epcsize", c.SgxInfo != nil && c.SgxInfo.EpcSize > 0)
+	r.set("tools.synctime", c.Tools != nil && isTrue(c.Tools.SyncTimeWithHost))
 }
 
 func (r *reader) readBootOptions() {

@@ -2,9 +2,11 @@ package charset
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -28,7 +30,7 @@ func ToUTF8(text []byte) ([]byte, error) {
 	if m == nil {
 		return nil, errors.New("it is not in UTF-8 and declares no encoding; convert it to UTF-8")
 	}
-	e, err := htmlindex.Get(string(m[1]))
+	e, err := htmlindex.Get(webName(string(m[1])))
 	if err != nil {
 		return nil, fmt.Errorf("its encoding %.40q is not known; convert it to UTF-8", m[1])
 	}
@@ -37,6 +39,25 @@ func ToUTF8(text []byte) ([]byte, error) {
 		return nil, fmt.Errorf("it is not in %.40q, which it declares; convert it to UTF-8", m[1])
 	}
 	return converted, nil
+}
+
+// codePage matches the names that Windows and ICU, which VMware uses, have for a code page, such as windows-949-2000.
+var codePage = regexp.MustCompile(`^(?:x-)?(?:windows|cp|ms|ibm)-?(\d+)(?:[-_].*)?$`)
+
+// codePages are those whose name in the Encoding Standard is not windows-NUMBER. From 5346 on they are IBM's numbers.
+var codePages = map[string]string{
+	"819": "iso-8859-1", "866": "ibm866", "932": "shift_jis", "943": "shift_jis", "936": "gbk", "950": "big5", "54936": "gb18030",
+	"5346": "windows-1250", "5347": "windows-1251", "5348": "windows-1252", "5349": "windows-1253", "5350": "windows-1254",
+	"9447": "windows-1255", "9448": "windows-1256", "9449": "windows-1257", "5354": "windows-1258",
+}
+
+// webName returns the name that the WHATWG Encoding Standard has for an encoding.
+func webName(name string) string {
+	m := codePage.FindStringSubmatch(strings.ToLower(strings.TrimSpace(name)))
+	if _, err := htmlindex.Get(name); err == nil || m == nil {
+		return name
+	}
+	return cmp.Or(codePages[m[1]], "windows-"+m[1])
 }
 
 // utf16Of returns the encoding of a text in UTF-16 that begins with a byte order mark or with ASCII, or nil.

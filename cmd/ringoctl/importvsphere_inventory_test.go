@@ -1,0 +1,96 @@
+package main
+
+import (
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/vmware/govmomi/simulator"
+	"github.com/vmware/govmomi/vim25/types"
+)
+
+func TestInfrastructureVMsAreNotShutDown(t *testing.T) {
+	nodeWithFirmware(t)
+	v := smallVCenter(t, 1)
+	vm := v.vm("DC0_H0_VM0", noise(1, 8192))
+	vm.Runtime.PowerState = types.VirtualMachinePowerStatePoweredOn
+	vm.Guest.ToolsRunningStatus = string(types.VirtualMachineToolsRunningStatusGuestToolsRunning)
+	config, guest := *vm.Config, *vm.Guest
+	for name, change := range map[string]func(){
+		"address":    func() { vm.Guest.IpAddress = "127.0.0.1" },
+		"second NIC": func() { vm.Guest.Net = []types.GuestNicInfo{{}, {IpAddress: []string{"127.0.0.1"}}} },
+		"annotation": func() { vm.Config.Annotation = "VMware vCenter Server Appliance" },
+		"product": func() {
+			vm.Config.VAppConfig = &types.VmConfigInfo{Product: []types.VAppProductInfo{{Name: "VMware vCenter Server Appliance"}}}
+		},
+		"agent": func() {
+			vm.Config.ManagedBy = &types.ManagedByInfo{ExtensionKey: "com.vmware.vim.eam", Type: "cluster-agent"}
+		},
+	} {
+		*vm.Config, *vm.Guest = config, guest
+		change()
+		code, _, told := call(v.args("*", "--shutdown", "--network", "lan")...)
+		require.NotEqual(t, exitOK, code, name)
+		require.Contains(t, told, "--shutdown leaves it on", name)
+		require.False(t, v.calls["ShutdownGuest"], name)
+	}
+	vm.Runtime.PowerState = types.VirtualMachinePowerStatePoweredOff
+	succeeds(t, v.args("*", "--network", "lan", "--dry-run")...)
+}
+
+func TestLossesFromVSphere(t *testing.T) {
+	nodeWithFirmware(t)
+	v := smallVCenter(t, 1)
+	vm := v.vm("DC0_H0_VM0", noise(1, 8192))
+	vm.Config.NestedHVEnabled, vm.Config.Flags.VbsEnabled, vm.Config.Flags.DiskUuidEnabled = new(true), new(true), new(true)
+	backingOf(deviceOf[*types.VirtualDisk](vm)).DiskMode = string(types.VirtualDiskModeIndependent_nonpersistent)
+	card := deviceOf[types.BaseVirtualEthernetCard](vm).GetVirtualEthernetCard()
+	card.Backing = &types.VirtualEthernetCardNetworkBackingInfo{VirtualDeviceDeviceBackingInfo: types.VirtualDeviceDeviceBackingInfo{DeviceName: "lab"}}
+	host := v.registry.Get(*vm.Runtime.Host).(*simulator.HostSystem)
+	host.Config.Network = &types.HostNetworkInfo{
+		Vswitch:   []types.HostVirtualSwitch{{Name: "internal"}},
+		Portgroup: []types.HostPortGroup{{Spec: types.HostPortGroupSpec{Name: "lab", VswitchName: "internal"}}},
+	}
+	_, _, notes := call(v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
+	for _, want := range []string{"non-persistent", "had nested virtualization", "Credential Guard", "disk.EnableUUID", `isolated network "lab"`} {
+		require.Contains(t, notes, want)
+	}
+}
+
+func TestDatastoreNamesAreDecodedOnceOrTwice(t *testing.T) {
+	nodeWithFirmware(t)
+	v := smallVCenter(t, 1)
+	d := backingOf(deviceOf[*types.VirtualDisk](v.vm("DC0_H0_VM0", noise(1, 8192))))
+	store := v.registry.Get(*d.Datastore).(*simulator.Datastore)
+	const name = "ssd+hdd & more"
+	d.FileName = "[" + name + "]" + d.FileName[len(store.Name)+2:]
+	store.Name, store.Summary.Name = name, name
+	succeeds(t, v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
+
+	once := v.front.Config.Handler
+	v.front.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if q := r.URL.Query(); q.Has("dsName") {
+			again, _ := url.QueryUnescape(q.Get("dsName"))
+			q.Set("dsName", again)
+			r.URL.RawQuery = q.Encode()
+		}
+		once.ServeHTTP(w, r)
+	})
+	succeeds(t, v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
+}
+
+func TestTemplateIsFoundInItsFolder(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a.vmtx", "b.vmx"} { // a VM comes before a template
+		file := filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(file, nil, 0o600))
+		for _, given := range []string{dir, file} {
+			found, err := findVMX(given)
+			require.NoError(t, err)
+			require.Equal(t, name, filepath.Base(found))
+		}
+	}
+}

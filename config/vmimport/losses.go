@@ -1,0 +1,74 @@
+package vmimport
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// NoNesting is the note for a guest that had nested virtualization.
+const NoNesting = "the VM had nested virtualization, which it does not get: Hyper-V, WSL 2, KVM and other hypervisors will not run in it"
+
+// lostSettings are VMware's settings on which a guest may depend, by their keys in a .vmx file and in an OVF.
+var lostSettings = []struct {
+	keys []string
+	note string
+}{
+	{[]string{"vhv.enable", "nestedhvenabled"}, NoNesting},
+	{
+		[]string{"windows.vbs.enabled", "flags.vbsenabled"},
+		"the VM had virtualization-based security (VBS), which needs nested virtualization: Credential Guard and memory integrity will not run",
+	},
+	{[]string{"vvtd.enable", "flags.vvtdenabled"}, "the VM had a virtual IOMMU, which it does not get"},
+	{
+		[]string{"disk.enableuuid", "flags.diskuuidenabled"},
+		"the guest saw its disks' UUIDs (disk.EnableUUID), which are not kept: names in /dev/disk/by-id change, on which multipath, ASM and Kubernetes volumes may depend",
+	},
+	{[]string{"vpmc.enable", "vpmcenabled"}, "the VM had CPU performance counters, which it does not get"},
+	{[]string{"sgx.epcsize", "sgxinfo.epcsize"}, "the VM had SGX enclaves, which it does not get"},
+	{[]string{"sev.enable", "sevenabled"}, "the VM had encrypted memory (SEV), which it does not get"},
+	{[]string{"mks.enable3d", "enable3dsupport"}, "the VM had 3D graphics acceleration, which it does not get"},
+	{
+		[]string{"smbios.reflecthost", "serialnumber.reflecthost", "serialnumber", "smbios.assettag", "hw.model", "board-id"},
+		"the VM had SMBIOS values of its own or of its host, such as the serial number, which are not kept; a licence may depend on them",
+	},
+	{[]string{"cpuid.1.eax", "cpuid.1.ecx", "cpuid.1.edx", "cpuid.80000001.edx"}, "the VM had a CPUID mask, which is not kept; see the key cpuid"},
+	{[]string{"tools.synctime", "tools.synctimewithhost"}, "VMware Tools kept the guest's clock right; give the guest a time server"},
+	{[]string{"rtc.starttime"}, "the VM's clock started at a fixed time (rtc.startTime), and here has the real time"},
+	{[]string{"sharedfolder0.present"}, "the VM's shared folders are left out"},
+	{[]string{"usb.autoconnect.device0"}, "the USB devices that were connected to the VM are left out"},
+	{
+		[]string{"guestinfo.metadata", "guestinfo.userdata", "guestinfo.ignition.config.data", "guestinfo.talos.config"},
+		"the guest read its configuration from guestinfo, which it does not get; cloud-init or Ignition may take this for a first boot",
+	},
+}
+
+// LostSettings returns the notes for a VM of VMware. setting returns the value of a key in lower case.
+func LostSettings(setting func(key string) string) (notes []string) {
+	isSet := func(key string) bool {
+		return !slices.Contains([]string{"", "false", "f", "no", "n", "0"}, strings.ToLower(strings.TrimSpace(setting(key))))
+	}
+	for _, s := range lostSettings {
+		if slices.ContainsFunc(s.keys, isSet) {
+			notes = append(notes, s.note)
+		}
+	}
+	if action := strings.ToLower(setting("snapshot.action")); action == "autorevert" {
+		notes = append(notes, "the VM reverted to a snapshot at each power-off; here its changes are persistent")
+	}
+	if strings.EqualFold(setting("hypervisor.cpuid.v0"), "false") {
+		notes = append(notes, "the hypervisor was hidden from the guest (hypervisor.cpuid.v0), and here is not")
+	}
+	return notes
+}
+
+// LostDiskMode returns the note for a mode of a VMware disk, such as independent-nonpersistent; "" for the usual one.
+func LostDiskMode(disk, mode string) string {
+	switch mode = strings.ToLower(mode); {
+	case strings.Contains(mode, "nonpersistent") || mode == "undoable" || mode == "append":
+		return fmt.Sprintf("the disk %s was non-persistent, so that its changes could be discarded at power-off; here they are kept", disk)
+	case strings.HasPrefix(mode, "independent"):
+		return fmt.Sprintf("the disk %s was independent of snapshots; here they include it", disk)
+	}
+	return ""
+}
