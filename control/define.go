@@ -170,6 +170,9 @@ func (s *Settings) admit(d *draft, obstacles []v1.Problem, force bool) error {
 	if len(obstacles) > 0 && !force {
 		return fault.Fields(obstacles...)
 	}
+	if err := s.checkNewVM(d); err != nil {
+		return err
+	}
 	_, err := s.node.VMs.Validate(d.Name, d.Text)
 	if _, explained := errors.AsType[bundle.Problems](err); err != nil && !explained {
 		return fault.Fields(v1.Problem{Message: err.Error()})

@@ -25,7 +25,13 @@ type Definitions struct {
 // Put adds or replaces an entry. value is a struct whose JSON has the keys of ringo.yaml.
 func (d *Definitions) Put(ctx context.Context, u User, list, name string, value any) (v1.Applied, error) {
 	defer d.local.locks.Lock("definitions")()
-	return d.edit(ctx, u, list, d.inCluster(), func(t *settings.Tree) error { return putValue(t, list, name, value) })
+	put := func(t *settings.Tree) error { return putValue(t, list, name, value) }
+	if next, err := d.preview(put); err == nil { // edit reports what is wrong
+		if err := d.checkNewBundle(next); err != nil {
+			return v1.Applied{}, byFields(err)
+		}
+	}
+	return d.edit(ctx, u, list, d.inCluster(), put)
 }
 
 func putValue(t *settings.Tree, list, name string, value any) error {

@@ -91,6 +91,9 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	if err := s.checkOwn(text); err != nil {
 		return nil, nil, err
 	}
+	if err := s.checkNewValues(text); err != nil {
+		return nil, nil, err
+	}
 	if s.member == nil {
 		return text, nil, nil
 	}
@@ -170,6 +173,9 @@ func (s *Settings) VMText(name string) (v1.Settings, error) {
 // CreateVM defines a VM on this node.
 func (s *Settings) CreateVM(name string, text []byte) (v1.VM, error) {
 	if d, err := s.parseAs(name, text); err == nil { // Define reports what is wrong
+		if err := s.checkNewVM(d); err != nil {
+			return v1.VM{}, err
+		}
 		if text, err = withTPM(text, d.vm, nil); err != nil {
 			return v1.VM{}, err
 		}
@@ -184,6 +190,11 @@ func (s *Settings) CreateVM(name string, text []byte) (v1.VM, error) {
 // refused after a concurrent change.
 func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.local.lockVM(name)()
+	if d, err := s.parseAs(name, text); err == nil { // changeVM reports what is wrong
+		if err := s.checkNewVM(d); err != nil {
+			return v1.VM{}, err
+		}
+	}
 	return s.changeVM(ctx, name, text, pre)
 }
 

@@ -87,6 +87,11 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
 		return v1.SharedChanges{}, err
 	}
+	if r, err := s.render(next); err == nil { // checkAll reports what is wrong
+		if err := s.checkNewValues(r.text); err != nil {
+			return v1.SharedChanges{}, fault.New(fault.Invalid, s.explain(err, next, r.tree), "")
+		}
+	}
 	done, err := s.checkAll(ctx, u, text)
 	if err == nil && last == "" {
 		err = refuseLost(done.Changes)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringo/internal/certfile"
 )
 
 // This file reads the values that definitions of other servers have in common.
@@ -24,8 +26,8 @@ func (f field) secretName() string {
 func (f field) certificates() string {
 	const what = "certificates in PEM format, from -----BEGIN CERTIFICATE----- on"
 	s := f.text(what)
-	if !x509.NewCertPool().AppendCertsFromPEM([]byte(s)) {
-		f.problem(ErrValue, "expected %s", what)
+	if !x509.NewCertPool().AppendCertsFromPEM([]byte(s)) { // package strict checks the other blocks of a new text
+		f.problem(ErrValue, "%v", certfile.Check(s))
 	} else if strings.Contains(s, "PRIVATE KEY-----") {
 		f.problem(ErrValue, "it has a private key; give only the certificates")
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 )
@@ -150,11 +149,10 @@ func (r *remote) addReceiverCommand() *cobra.Command {
 			`  ringoctl alert receiver add chat --webhook '{{secret}}' --secret chat-url --template '{"text": "{{text}}"}'`,
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if ca != "" {
-				text, err := readInput(cmd, ca, 64<<10)
-				if err != nil {
+				var err error
+				if x.CA, err = readCertificates(cmd, "ca", ca); err != nil {
 					return err
 				}
-				x.CA = string(bundle.ToUTF8(text))
 			}
 			return applied(cmd)(c.Alerts().SetReceiver(cmd.Context(), args[0], x))
 		}),

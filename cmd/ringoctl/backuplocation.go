@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backup/target"
@@ -22,9 +21,6 @@ const (
 	keyVariable    = "RINGO_BACKUP_KEY"
 	secretVariable = "RINGO_BACKUP_SECRET"
 )
-
-// maxCAFile is enough for a system's whole bundle of certificates.
-const maxCAFile = 1 << 20
 
 // locationOptions are the flags that open a folder or a URL.
 type locationOptions struct {
@@ -79,11 +75,7 @@ func (o *locationOptions) targetAt(cmd *cobra.Command, location string) (c targe
 		return c, fmt.Errorf("%w: give the target's credentials with --secret-file FILE, or in $%s", errUsage, secretVariable)
 	}
 	if o.caFile != "" {
-		var text []byte
-		if text, err = readInput(cmd, o.caFile, maxCAFile); err == nil && len(text) == 0 {
-			err = errors.New("--ca-file: the file is empty")
-		}
-		c.Outbound.CA = string(bundle.ToUTF8(text))
+		c.Outbound.CA, err = readCertificates(cmd, "ca-file", o.caFile)
 	}
 	return c, err
 }

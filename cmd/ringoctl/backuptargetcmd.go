@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/control/backup/repository"
@@ -84,8 +83,7 @@ func (o *targetOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		return fmt.Errorf("%w: --key-file FILE is needed; the file is made if it does not exist", errUsage)
 	}
 	if o.caFile != "" {
-		text, err := readInput(cmd, o.caFile, maxCAFile)
-		if t.CA = string(bundle.ToUTF8(text)); err != nil {
+		if t.CA, err = readCertificates(cmd, "ca-file", o.caFile); err != nil {
 			return err
 		}
 	}

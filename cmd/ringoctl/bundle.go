@@ -8,11 +8,14 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"text/tabwriter"
 
 	"ringo/api/bundle"
 	"ringo/config/imagecheck"
+	"ringo/config/settings"
+	"ringo/config/strict"
 	"ringo/ctl/workstation"
 	"ringo/internal/limits"
 )
@@ -90,8 +93,12 @@ func checkFiles(b *bundle.Bundle) error {
 
 // printNotes prints the warnings about ringo.yaml.
 func printNotes(out io.Writer, b *bundle.Bundle) {
-	if len(b.Notes) > 0 {
-		fmt.Fprintln(out, b.Notes)
+	damaged := new(strict.Checker).Check(b)
+	for _, p := range damaged {
+		p.Line, p.Err = settings.LineOf(b.Config(), p.Key), bundle.ErrNote
+	}
+	if all := slices.Concat(b.Notes, damaged); len(all) > 0 {
+		fmt.Fprintln(out, all)
 	}
 }
 

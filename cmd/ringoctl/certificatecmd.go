@@ -6,8 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/certfile"
 	"ringo/internal/limits"
 )
 
@@ -32,7 +34,10 @@ func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error 
 		if err != nil {
 			return err
 		}
-		pem.WriteString(string(text) + "\n")
+		if plain, err := certfile.Read(text); err == nil { // else it has the key, or the node says what is wrong
+			text = []byte(plain)
+		}
+		pem.WriteString(string(bundle.ToUTF8(text)) + "\n")
 	}
 	done, err := c.Access().SetCertificate(cmd.Context(), pem.String())
 	warn(cmd, done.Warnings)

@@ -10,9 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/internal/limits"
+	"ringo/internal/sshkey"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )
@@ -167,22 +169,14 @@ func readGuestPassword(cmd *cobra.Command, file string) (string, error) {
 	return password, nil
 }
 
-// readSSHKeys reads a file in the format of authorized_keys. A private key never leaves this PC.
+// readSSHKeys reads a file with public keys. A private key never leaves this PC.
 func readSSHKeys(ctx context.Context, name string) (keys []string, err error) {
 	text, err := readFile(ctx, name, limits.TextFile)
 	if err != nil {
 		return nil, err
 	}
-	if s := string(text); strings.Contains(s, "PRIVATE KEY") || strings.Contains(s, "PuTTY-User-Key-File") {
-		return nil, fmt.Errorf("%s is a private key; give the public one, whose name ends in .pub", name)
-	}
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\uFEFF")) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			keys = append(keys, line)
-		}
-	}
-	if len(keys) == 0 {
-		return nil, fmt.Errorf("%s has no key", name)
+	if keys, err = sshkey.Read(string(bundle.ToUTF8(text))); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return keys, nil
 }

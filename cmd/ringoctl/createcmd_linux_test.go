@@ -59,7 +59,7 @@ func TestCreateChoosesFirmwareByPartitionTable(t *testing.T) {
 func TestCreateInOneLine(t *testing.T) {
 	s := servertest.New(t)
 	at(t, s, "ann")
-	image, key := write(t, strings.Repeat("disk", 1<<19)), write(t, "# mine\r\nssh-ed25519 AAAAC3 ann@pc\r\n")
+	image, key := write(t, strings.Repeat("disk", 1<<19)), write(t, "# mine\r\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc\r\n")
 	create := func(name string, more ...string) []string {
 		return append([]string{"vm", "create", name, "--memory", "32M"}, more...)
 	}
@@ -83,7 +83,7 @@ func TestCreateInOneLine(t *testing.T) {
 
 	ok(t, create("web", "--image", image, "--disk", "4M", "--vlan", "5", "--ssh-key", key, "--address", "10.0.0.7/24", "--tag", "shop,prod")...)
 	require.Regexp(t, `^name: web\nmemory: 32M\nfirmware: uefi\ndisks:\n *- {volume: main/web-disk0}\ncloud-init:`, textOf(t, s, "web"))
-	require.Contains(t, textOf(t, s, "web"), "ssh-ed25519 AAAAC3 ann@pc")
+	require.Contains(t, textOf(t, s, "web"), "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc")
 	require.Regexp(t, `main/web-disk0 +4M`, ok(t, "volume", "list"))
 	require.Regexp(t, `NODE\nweb +created .* web\n$`, ok(t, "vm", "list", "--tag", "shop"))
 

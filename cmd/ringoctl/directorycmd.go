@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
@@ -91,11 +90,10 @@ func (r *remote) addDirectoryCommand() *cobra.Command {
 				d.Groups = append(d.Groups, g)
 			}
 			if ca != "" {
-				text, err := readInput(cmd, ca, 64<<10)
-				if err != nil {
+				var err error
+				if d.CA, err = readCertificates(cmd, "ca", ca); err != nil {
 					return err
 				}
-				d.CA = string(bundle.ToUTF8(text))
 			}
 			err := applied(cmd)(c.Logins().Set(cmd.Context(), args[0], d))
 			if err == nil && d.OIDC != "" {

@@ -65,7 +65,7 @@ func (r *remote) importCommand() *cobra.Command {
 	f.BoolVar(&o.newIdentity, "new-identity", false, "give the VM a new UUID and new MAC addresses, as an appliance always gets")
 	f.StringArrayVar(&o.skip, "skip-disk", nil, "leave out the disk or CD of a VMware VM in this slot, such as scsi0:1")
 	f.StringVar(&o.server.passwordFile, "password-file", "", "a file with the password for vSphere; - is the standard input (default: $"+vspherePassword+", or ask)")
-	f.StringVar(&o.server.ca, "source-ca", "", "a PEM file with the authority of the vSphere server's certificate (default: those of this PC)")
+	f.StringVar(&o.server.ca, "source-ca", "", "a file with the authority of the vSphere server's certificate (default: those of this PC)")
 	f.StringVar(&o.server.thumbprint, "thumbprint", "", "the SHA-256 or SHA-1 thumbprint of the vSphere server's certificate")
 	f.BoolVar(&o.server.shutdown, "shutdown", false, "shut each running guest on vSphere down before its disks are copied")
 	f.DurationVar(&o.server.shutdownTime, "shutdown-timeout", 10*time.Minute, "how long to wait for a guest; it is never powered off")

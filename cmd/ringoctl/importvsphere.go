@@ -11,7 +11,6 @@ import (
 
 	"ringo/ctl/vmware"
 	"ringo/ctl/vsphere"
-	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
@@ -72,9 +71,11 @@ func (m *importer) logIn(server vsphere.Address) (_ *vsphere.Session, err error)
 		return nil, fmt.Errorf("%w: name the user, as in vsphere://root@HOST/VM", errUsage)
 	}
 	if m.server.ca != "" {
-		if config.CA, err = readFile(m.cmd.Context(), m.server.ca, limits.MiB); err != nil {
+		ca, err := readCertificates(m.cmd, "source-ca", m.server.ca)
+		if err != nil {
 			return nil, err
 		}
+		config.CA = []byte(ca)
 	}
 	if m.server.passwordFile != "" || config.Password == "" {
 		if m.server.passwordFile == "" && !isTerminal(m.cmd.InOrStdin()) {

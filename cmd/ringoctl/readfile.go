@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/internal/certfile"
 	"ringo/internal/limits"
 )
 
@@ -27,6 +28,19 @@ func readInput(cmd *cobra.Command, name string, most int64) ([]byte, error) {
 		return nil, fmt.Errorf("standard input: %w", err)
 	}
 	return data, nil
+}
+
+// readCertificates reads the file of a flag such as --ca, and returns its certificates as PEM.
+func readCertificates(cmd *cobra.Command, flag, name string) (string, error) {
+	file, err := readInput(cmd, name, limits.MiB)
+	if err != nil {
+		return "", err
+	}
+	text, err := certfile.Read(file)
+	if err != nil {
+		return "", fmt.Errorf("--%s: %s: %w", flag, name, err)
+	}
+	return text, nil
 }
 
 // interruptible returns when ctx ends, even if read is blocked on a terminal or a pipe. Nothing can

@@ -12,7 +12,6 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/limits"
 )
 
 func (r *remote) replicaCommands() *cobra.Command {
@@ -56,12 +55,9 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 	f.BoolVar(&s.AllowFiles, "allow-files", false, "let the source's definition name files of this node's bundle, such as a kernel")
 	return func(to *v1.ReplicaSettings) error {
 		if f.Changed("ca") {
-			text, err := readInput(c, *ca, limits.KeysFile)
-			if err != nil {
+			var err error
+			if to.CA, err = readCertificates(c, "ca", *ca); err != nil {
 				return err
-			}
-			if to.CA = string(text); strings.Contains(to.CA, "PRIVATE KEY") {
-				return errors.New("--ca: the file has a private key; give the certificate alone")
 			}
 		}
 		for name, change := range map[string]func(){

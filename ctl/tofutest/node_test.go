@@ -48,7 +48,7 @@ resource "ringo_vm" "shop" {
     1 = { network = ringo_network.dmz.name, mac = "02:00:00:00:0A:01" }
   }
   cloud_init = {
-    ssh_keys    = ["ssh-ed25519 AAAAC3 ann@pc\n"]
+    ssh_keys    = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc\n"]
     address     = ["FD00:0::7/64"]
     user        = "bea"
     password_wo = var.password

@@ -24,6 +24,7 @@ import (
 	"github.com/vmware/govmomi/vim25/soap"
 	"github.com/vmware/govmomi/vim25/types"
 
+	"ringo/internal/certfile"
 	"ringo/internal/limits"
 )
 
@@ -38,7 +39,7 @@ const (
 type Config struct {
 	Host           string
 	User, Password string
-	CA             []byte // PEM; without it and Thumbprint, the system's authorities count
+	CA             []byte // a file of certificates; without it and Thumbprint, the system's authorities count
 	Thumbprint     string // SHA-256 or SHA-1 of the server's certificate
 	// Stall is how long a download may bring nothing, and Retry the first wait before it is repeated. 0 is the default.
 	Stall, Retry time.Duration
@@ -99,9 +100,12 @@ func Connect(ctx context.Context, c Config) (*Session, error) {
 func (c Config) tls() (*tls.Config, error) {
 	trust := &tls.Config{}
 	if c.CA != nil {
-		if trust.RootCAs = x509.NewCertPool(); !trust.RootCAs.AppendCertsFromPEM(c.CA) {
-			return nil, errors.New("the file of --source-ca has no certificate in PEM")
+		text, err := certfile.Read(c.CA)
+		if err != nil {
+			return nil, fmt.Errorf("the file of --source-ca: %w", err)
 		}
+		trust.RootCAs = x509.NewCertPool()
+		trust.RootCAs.AppendCertsFromPEM([]byte(text))
 	}
 	if c.Thumbprint == "" {
 		return trust, nil

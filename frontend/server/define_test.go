@@ -18,7 +18,7 @@ func TestDefine(t *testing.T) {
 		Name: "new", Memory: 8 * mib, VCPUs: 1, Kernel: "talk", Cmdline: "a: b # c", StartDelay: 1.5, StartOrder: 7,
 		Disks: []v1.DefinedDisk{{RAM: mib, Serial: "0123", IOPS: 500, Rate: mib, Burst: "1m30s"}}, NICs: []v1.DefinedNIC{{Network: "lan", Addresses: []string{"10.0.0.1/32"}}},
 		CloudInit: &v1.CloudInit{
-			UserData: "#cloud-config\nruncmd:\n- [\"a\", 'b: c']\n\n  # \ttab", SSHKeys: []string{"ssh-ed25519 AAAAB3 #1: ann"},
+			UserData: "#cloud-config\nruncmd:\n- [\"a\", 'b: c']\n\n  # \ttab", SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f #1: ann"},
 			Address: []string{"10.0.0.1/24"}, Gateway: []string{"10.0.0.254"}, DNS: []string{"fd00::1"},
 		},
 	}
