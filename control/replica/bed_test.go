@@ -53,12 +53,8 @@ func twoSides(t *testing.T, clusters bool, test func(t *testing.T, source, stand
 	synctest.Test(t, func(t *testing.T) {
 		source, standby := newSide(t, clusters), newSide(t, clusters)
 		source.far, standby.far = standby, source
-		for _, s := range []*side{source, standby} {
-			token, err := s.far.c.Node().NewToken(t.Context(), v1.NewToken{Role: v1.RoleExport})
-			require.NoError(t, err)
-			_, err = s.c.Secrets().Set(t.Context(), "far", token.Token)
-			require.NoError(t, err)
-		}
+		source.storeToken()
+		standby.storeToken()
 		for i, size := range []uint64{1 << 20, 256 << 10} {
 			require.NoError(t, source.c.Volumes().Create(t.Context(), fmt.Sprint(source.pool, "/db-", i), size))
 		}
@@ -94,6 +90,14 @@ func newSide(t *testing.T, cluster bool) *side {
 		require.NoError(t, err)
 	}
 	return s
+}
+
+// storeToken stores a token of the other side as the secret far.
+func (s *side) storeToken() {
+	token, err := s.far.c.Node().NewToken(s.t.Context(), v1.NewToken{Role: v1.RoleExport})
+	require.NoError(s.t, err)
+	_, err = s.c.Secrets().Set(s.t.Context(), "far", token.Token)
+	require.NoError(s.t, err)
 }
 
 func (s *side) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -202,15 +206,24 @@ func (s *side) restartAfterCut() bool {
 	if s.disk.cutAt(0); content == nil {
 		return false
 	}
+	s.restart(content, nil)
+	return true
+}
+
+// restart restarts a single node with a content of its pool's disk, and with other tables unless they are nil.
+func (s *side) restart(content, tables []byte) {
 	n := s.nodes[0]
 	n.Close()
 	n.Member().Close()
+	if store := n.Node.Config.Store(); tables != nil {
+		store.SetTables(tables)
+		require.NoError(s.t, store.Flush())
+	}
 	s.disk.restore(s.disk.disk.Content()) // for what the old node writes when it is closed
 	require.NoError(s.t, n.Node.Close())
 	s.disk.restore(content)
 	n.Boot(nil)
 	s.c = n.As("ann")
-	return true
 }
 
 func (s *side) settings() v1.ReplicaSettings {

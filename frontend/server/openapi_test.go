@@ -37,7 +37,7 @@ func TestReleasedAPIStays(t *testing.T) {
 	s := newSite(t)
 	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/openapi.json", "")
 	require.Equal(t, http.StatusOK, status)
-	for _, release := range []string{"d24fb62", "140b9c87"} {
+	for _, release := range []string{"d24fb62", "140b9c87", "51955e2c"} {
 		require.Empty(t, breakingChanges(parseAPI(t, apiOfRelease(t, release)), parseAPI(t, text)), release)
 	}
 }
