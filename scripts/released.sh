@@ -9,10 +9,11 @@
 set -eu
 
 # The last release comes first. qemu-tests/cases/upgraderelease_test.go has the same list.
-RELEASES="140b9c87 d24fb62"
+RELEASES="51955e2c 140b9c87 d24fb62"
 
 commit_of() {
 	case $1 in
+	51955e2c) echo 51955e2c72f958c2a50266329a764d04cb7dfe78 ;;
 	140b9c87) echo 140b9c87097ace772c9bd6dc1b545bb18ef95a60 ;;
 	d24fb62) echo d24fb6286a15804a7801deb39f61ebcc643a36c9 ;;
 	esac
@@ -28,8 +29,10 @@ trap 'rm -rf "$trees"' EXIT
 # share copies what this checkout has fetched into tree $1. The release's own
 # scripts/install.sh fetches it again if it needs another version.
 share() {
+	web=frontend/web
+	[ -d "$1/$web" ] || web=api/web # up to 140b9c87
 	for fetched in frontend/web/static/xterm frontend/web/static/novnc; do
-		[ ! -e "$fetched" ] || cp -a "$fetched" "$1/api/web/static/"
+		[ ! -e "$fetched" ] || cp -a "$fetched" "$1/$web/static/"
 	done
 	for fetched in build/toolchain build/typescript build/bin/tsc \
 		build/cache/debs boot/firmware/images/*.gz boot/firmware/images/fetched; do

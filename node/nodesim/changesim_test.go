@@ -142,7 +142,7 @@ func (c *changer) step(v *modelVM, x change, a aim) (hit bool) {
 	m := c.through(v)
 	if !x.runs {
 		c.stop(v)
-	} else if m = c.start(v, m); m == nil || m.released { // its faults are known
+	} else if m = c.start(v, m); m == nil || m.released { // faults are aimed only at this version
 		return false
 	}
 	c.logf("%s: %s, through %s; the fault comes after %d commits", v.name, x.what, m.name, a.commits)
@@ -199,12 +199,7 @@ func (c *changer) useElsewhere(v *modelVM, faulty *machine) {
 		return
 	}
 	time.Sleep(10 * time.Second)
-	var leader string
-	_ = others[0].up.Load().member.View(func(v agent.View) { leader = v.Leader })
-	// A leader of the released version does not end the reading of a lost node.
-	if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.released && m.name == leader }) {
-		c.verifyAndWrite(v, c.start(v, others[0]))
-	}
+	c.verifyAndWrite(v, c.start(v, others[0]))
 }
 
 // outlast lets a fault go on for a while, in which the administrator may try another node. It returns the results

@@ -15,12 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/core/state"
-	"ringo/storage/catalog"
 	"ringo/testkit/deterministic"
 )
 
 // releaseCommit is the released version.
-const releaseCommit = "140b9c87"
+const releaseCommit = "51955e2c"
 
 // releasedBoot is a machine's run of the released version, whose types this package cannot name.
 type releasedBoot struct {
@@ -96,20 +95,11 @@ func TestReleaseIsThatOfTheScript(t *testing.T) {
 	require.Contains(t, string(script), releaseCommit)
 }
 
-// checkSameState fails if a member of the released version has made another state of the same log, apart from
-// the fields that only inform.
+// checkSameState fails if a member of the released version has made another state of the same log.
 func (w *world) checkSameState(old *releasedBoot, now *state.State) {
 	theirs, err := state.Decode(old.state())
 	if err != nil || theirs.Sum != now.Sum {
 		return
-	}
-	if now.Receipts = nil; now.Storage != nil {
-		for _, v := range now.Storage.Volumes {
-			v.Stamped = catalog.Stamp{}
-		}
-	}
-	for _, v := range now.VMs {
-		v.Replaces = state.Delete{}
 	}
 	if a, b := theirs.Encode(), now.Encode(); !bytes.Equal(a, b) {
 		w.failf("the released version has the state\n%s\nand this one\n%s", a, b)

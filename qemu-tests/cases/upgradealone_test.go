@@ -10,8 +10,8 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// TestUpgradeAlone has a node of each release, with its slots of 16 MiB, try the release image, roll back,
-// and keep it the second time. It can go back later only without partial extents.
+// TestUpgradeAlone has a node of each release, with that release's slots, try the release image, roll back,
+// and keep it the second time. To a release without partial extents it can go back only while the pool has none.
 func TestUpgradeAlone(t *testing.T) {
 	t.Parallel()
 	for _, from := range releases {
@@ -45,7 +45,7 @@ func aloneSteps(u *upgrade) []upgradeStep {
 		{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }},
 		{"revert to the release's snapshot", func() error { return u.revertRunning(keptSnapshot) }},
 		{"stop the VM", func() error { return n.Power(u.ctx, clusterVM, v1.ActionStop) }},
-		{"the release refuses the pool", func() error { return u.tryRelease(true) }},
+		{"only a release with partial extents opens the pool", func() error { return u.tryRelease(!u.from.formats) }},
 		{"restart with the new image", func() error { return u.switchSlot(n) }},
 		{"delete the snapshot", func() error { return n.Snapshots().Delete(u.ctx, clusterVM, keptSnapshot) }},
 		{"the release opens the pool", func() error { return u.tryRelease(false) }},

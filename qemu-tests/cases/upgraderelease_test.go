@@ -25,9 +25,15 @@ type release struct {
 	pools bool
 	// users says that its nodes store changes of users, and an audit log.
 	users bool
+	// formats says that it has NVRAM volumes and partial extents, so a node can go back to it after the upgrade.
+	formats bool
 }
 
-var releases = []release{{name: "140b9c87", pools: true, users: true}, {name: "d24fb62"}}
+var releases = []release{
+	{name: "51955e2c", pools: true, users: true, formats: true},
+	{name: "140b9c87", pools: true, users: true},
+	{name: "d24fb62"},
+}
 
 // image is the release's image in the build folder.
 func (r release) image() string { return "cache/ringo-" + r.name }

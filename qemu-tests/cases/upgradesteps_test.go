@@ -33,17 +33,21 @@ func (u *upgrade) populate() []upgradeStep {
 	if !u.from.pools {
 		return []upgradeStep{{"start an HA VM", func() error { return begin(u.ctx, u.nodes) }}, users}
 	}
-	return []upgradeStep{
+	steps := []upgradeStep{
 		{"start an HA VM", func() error { return u.begin(twoArrays()) }},
 		{"take a snapshot", func() error { return u.snapshot(keptSnapshot) }},
 		{"start an HA VM with UEFI", u.startUEFI},
 		users,
 		{"back up with the release's ringoctl", u.backups.create},
 	}
+	if u.from.formats {
+		steps = append(steps, upgradeStep{"the release moves the NVRAM to a volume", u.awaitNVRAMVolume})
+	}
+	return steps
 }
 
 // afterUpdate checks that on a cluster whose nodes are all updated. The steps onVolume are taken once the
-// NVRAM has moved.
+// NVRAM has moved, if the release does not know NVRAM volumes.
 func (u *upgrade) afterUpdate(onVolume ...upgradeStep) []upgradeStep {
 	users := upgradeStep{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }}
 	if !u.from.pools {
@@ -51,7 +55,11 @@ func (u *upgrade) afterUpdate(onVolume ...upgradeStep) []upgradeStep {
 			return inOrder(u.locate, func() error { return u.at.FinishGuest(u.ctx, clusterVM) })
 		}}}
 	}
-	return slices.Concat([]upgradeStep{users, {"the NVRAM moves to a volume", u.awaitNVRAMVolume}}, onVolume, []upgradeStep{
+	steps := []upgradeStep{users}
+	if !u.from.formats {
+		steps = slices.Concat(steps, []upgradeStep{{"the NVRAM moves to a volume", u.awaitNVRAMVolume}}, onVolume)
+	}
+	return slices.Concat(steps, []upgradeStep{
 		{"failover from new to new", func() error { return inOrder(u.locate, func() error { return u.failOverFrom(u.at) }) }},
 		{"revert to the release's snapshot", func() error { return u.revertTo(keptSnapshot) }},
 		{"verify the disk", u.finish},

@@ -19,7 +19,7 @@ import (
 var publicPackages = []string{"./api/bundle", "./api/client", "./api/v1"}
 
 // releases are the released commits.
-var releases = []string{"140b9c87", "d24fb62"}
+var releases = []string{"51955e2c", "140b9c87", "d24fb62"}
 
 func loadPublic(t *testing.T, dir string) *apidiff.Module {
 	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, publicPackages...)
