@@ -58,6 +58,13 @@ func (l *RangeLock) Release(r *Range) {
 	close(r.released)
 }
 
+// Busy reports whether a number is held or wanted.
+func (l *RangeLock) Busy(n uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.queue, func(r *Range) bool { return r.first <= n && n <= r.last })
+}
+
 // Lock acquires all numbers.
 func (l *RangeLock) Lock() { l.all = l.Acquire(0, math.MaxUint64, nil) }
 

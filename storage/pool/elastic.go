@@ -78,7 +78,8 @@ func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
 	e.flow.init(o.ReadOnly, appends)
 	j.below = &guardedDisk{j.below, &e.flow}
 	p := newPool(j, s)
-	p.elastic, p.commits.rewriteJournal, p.grower.journalEnd = e, !appends, j.next
+	p.elastic, p.commits.rewriteJournal = e, !appends
+	p.grower.journalArea, p.grower.journalEnd = j.area, j.next
 	p.meta.changed.Store(p.meta.pending.count > 0)
 	if o.AllowPartial != nil {
 		p.AllowPartialExtents(o.AllowPartial)
@@ -139,7 +140,7 @@ func (cm *committer) writeElastic() error {
 	if err := cm.writeChanges(); err != nil {
 		return err
 	}
-	cm.meta.locked(func() { cm.grower.journalEnd = j.next })
+	cm.meta.locked(func() { cm.grower.journalArea, cm.grower.journalEnd = j.area, j.next })
 	e.flow.settled.Store(true)
 	return nil
 }

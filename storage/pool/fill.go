@@ -1,6 +1,8 @@
 package pool
 
 import (
+	"errors"
+
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -98,16 +100,25 @@ func (d *Disk) clear(from, to uint64) (err error) {
 	first, last := from/size, (to-1)/size
 	d.volume.each(uint32(first), uint32(last-first+1), func(n, _ uint32) {
 		if err == nil {
-			err = d.ownWhole(n)
-		}
-		if err == nil {
-			extent, _ := d.volume.find(n)
-			begin := max(from, uint64(n)*size)
-			err = layer.Clear(d.pool.below, d.pool.at(extent)+begin%size, min(to, uint64(n+1)*size)-begin)
+			err = d.clearExtent(max(from, uint64(n)*size), min(to, uint64(n+1)*size))
 			d.pool.commits.commitIfBacklogged()
 		}
 	})
 	return err
+}
+
+// clearExtent writes zeroes to a range within one mapped extent.
+func (d *Disk) clearExtent(from, to uint64) error {
+	p := d.pool
+	n := uint32(from / p.extent)
+	switch err := d.ownWhole(n); {
+	case errors.Is(err, block.ErrMedium):
+		return (&task{disk: d}).writeSparingly(&block.Request{Op: block.Write, Offset: from, Length: to - from, Pieces: zeroes(to - from)})
+	case err != nil:
+		return err
+	}
+	extent, _ := d.volume.find(n)
+	return layer.Clear(p.below, p.at(extent)+from%p.extent, to-from)
 }
 
 // unmapRange unmaps a range, a leaf at a time. The extents are free once no request uses them and

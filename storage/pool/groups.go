@@ -90,6 +90,13 @@ func (l *layout) blockOffset(area, side int, n uint32) uint64 {
 	return uint64(n/shareBlocks)*l.groupBytes() + inHead*unit
 }
 
+// blockAt is the inverse of blockOffset. It reports whether a journal block lies at an offset.
+func (l *layout) blockAt(offset uint64) (area int, n uint32, ok bool) {
+	inHead := offset % l.groupBytes()
+	i := inHead%(groupHead/2)/unit - 1
+	return int(i / shareBlocks), uint32(offset/l.groupBytes()*shareBlocks + i%shareBlocks), inHead < groupHead && i < 2*shareBlocks
+}
+
 // requests returns the reads or FUA writes of both copies of an area's blocks from first on.
 func (l *layout) requests(op block.Op, area int, first uint32, sides ...[]byte) (list []*block.Request) {
 	for side, data := range sides {

@@ -17,10 +17,11 @@ type grower struct {
 	*device
 	meta *metadata
 
-	growing    *growth
-	announced  uint64 // at least Needs
-	journalEnd uint32 // the block after the last change
-	repeats    int    // a copy of admission.repeats
+	growing     *growth
+	announced   uint64 // at least Needs
+	journalArea int    // that has the last change
+	journalEnd  uint32 // the block after it
+	repeats     int    // a copy of admission.repeats
 }
 
 // Needs returns the bytes from the start of the disk that hold anything, or that the journal may
@@ -32,22 +33,6 @@ func (p *Pool) Needs() uint64 {
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
 	return p.grower.needs()
-}
-
-// Unused reports whether a range of an elastic pool's disk lies within extents that hold nothing. Whoever
-// takes one of them writes it before it is read.
-func (p *Pool) Unused(offset, length uint64) bool {
-	p.meta.mu.Lock()
-	defer p.meta.mu.Unlock()
-	l, end := &p.layout, p.meta.state.all.end()
-	for at := offset; at < offset+length; {
-		e := l.extentsIn(at)
-		if at < p.at(e) || e < end && p.meta.state.all.has(e) {
-			return false
-		}
-		at = p.at(e) + p.extent
-	}
-	return true
 }
 
 // needs is Needs for a caller that holds metadata.mu, as the next three are.

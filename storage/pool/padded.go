@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"fmt"
 	"slices"
 
 	"ringo/storage/block"
@@ -46,7 +47,7 @@ func (t *task) padAndWrite(w *block.Request, before, after uint64, place func(*l
 	w.Pieces = slices.Concat(pad.pieces(w.Offset-before, before), w.Pieces, pad.pieces(w.Offset+w.Length, after))
 	w.Offset, w.Length = w.Offset-before, before+w.Length+after
 	if err := t.start(t.disk.mapRead, pad.reads...)(); err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errOldContent, err)
 	}
 	return t.do(w, place)
 }

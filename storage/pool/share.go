@@ -1,6 +1,8 @@
 package pool
 
 import (
+	"fmt"
+
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -36,7 +38,10 @@ func (d *Disk) unshare(n uint32) error {
 	}
 	err = p.copyRange(p.merger.buffers, p.at(to), p.extent, func(buf []byte, done uint64) error {
 		r := transfer(block.Read, buf, uint64(n)*p.extent+done)
-		return layer.Now(&d.gate, r, func(j *layer.Job) { d.mapRead(j, r) })
+		if err := layer.Now(&d.gate, r, func(j *layer.Job) { d.mapRead(j, r) }); err != nil {
+			return fmt.Errorf("%w: %w", errOldContent, err)
+		}
+		return nil
 	})
 	if err != nil {
 		p.meta.freeExtents([]uint32{to})

@@ -15,16 +15,47 @@ type placement struct {
 	first      uint32   // extent of the volume
 	fresh      []uint32 // extents that are new, plus one
 	partial    bool     // the first one is to be partial, and room for that is reserved
+	sparing    bool     // as little as possible is read around the write
 	filling    []*layer.Range
 }
 
-// write allocates the extents that the volume lacks. They are mapped only once they hold the
-// written data and what lies around it. If the map need not change, it calls release once the write is
+// write carries out a write on the slow path. If the map need not change, it calls release once the write is
 // submitted.
 func (t *task) write(r *block.Request, release func()) error {
+	err := t.place(r, release, false)
+	if errors.Is(err, errOldContent) && errors.Is(err, block.ErrMedium) {
+		return t.writeSparingly(r)
+	}
+	return err
+}
+
+// errOldContent marks a failure to read what a write has to keep of an extent that it replaces.
+var errOldContent = errors.New("the old content of the extent")
+
+// writeSparingly is for a write at or near a bad sector. The extents at both of its ends become partial ones if
+// they can, which only the first extent of a placement does.
+func (t *task) writeSparingly(r *block.Request) error {
+	end := r.Offset + r.Length
+	cut := max(end-end%t.disk.pool.extent, r.Offset)
+	for _, part := range [][2]uint64{{r.Offset, cut - r.Offset}, {cut, end - cut}} {
+		at, n := part[0], part[1]
+		if n == 0 {
+			continue
+		}
+		w := &block.Request{Op: block.Write, Offset: at, Length: n, Pieces: layer.Slice(nil, r.Pieces, at-r.Offset, n), FUA: r.FUA, Priority: r.Priority}
+		if err := t.place(w, func() {}, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// place allocates the extents that the volume lacks. They are mapped only once they hold the
+// written data and what lies around it.
+func (t *task) place(r *block.Request, release func(), sparing bool) error {
 	d, p := t.disk, t.disk.pool
 	first, last := uint32(r.Offset/p.extent), uint32((r.Offset+r.Length-1)/p.extent)
-	x := &placement{disk: d, start: r.Offset, end: r.Offset + r.Length, first: first, fresh: make([]uint32, last-first+1)}
+	x := &placement{disk: d, start: r.Offset, end: r.Offset + r.Length, first: first, fresh: make([]uint32, last-first+1), sparing: sparing}
 	defer x.release()
 	x.partial = x.reservePartial()
 	err := x.allocate(t)
@@ -76,7 +107,9 @@ func (x *placement) reservePartial() (ok bool) {
 	d, p := x.disk, x.disk.pool
 	parent, allowed := d.volume.slot(x.first), p.allowPartial.Load()
 	switch {
-	case allowed == nil || x.isSequential() || x.inFirst() > p.extent/2 || p.granuleMask(x.start, x.inFirst()) == p.allGranules():
+	case allowed == nil || p.granuleMask(x.start, x.inFirst()) == p.allGranules():
+		return false
+	case !x.sparing && (x.isSequential() || x.inFirst() > p.extent/2):
 		return false
 	case parent == 0 && p.elastic == nil && p.below.Info().Zeroes: // clearing the rest moves no data
 		return false
@@ -102,19 +135,19 @@ func (x *placement) reservePartial() (ok bool) {
 }
 
 // allocate takes the new extents. A pool of a fixed size first copies those that are written in part,
-// through buffers that it has been charged for.
+// through buffers that it has been charged for; a sparing write is padded instead.
 func (x *placement) allocate(t *task) error {
 	d, p := x.disk, x.disk.pool
 	if p.elastic != nil {
 		return d.allocMissing(x.fresh, x.first, t.allocLowest)
 	}
 	last := x.first + uint32(len(x.fresh)) - 1
-	if x.start%p.extent != 0 && !x.partial {
+	if !x.sparing && x.start%p.extent != 0 && !x.partial {
 		if err := d.unshare(x.first); err != nil {
 			return err
 		}
 	}
-	if x.end%p.extent != 0 && (last != x.first || !x.partial) {
+	if !x.sparing && x.end%p.extent != 0 && (last != x.first || !x.partial) {
 		if err := d.unshare(last); err != nil {
 			return err
 		}
