@@ -2,6 +2,7 @@ package clusterpool_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -110,6 +111,50 @@ func TestAdoptionAfterDamageToOneSlotOfHeader(t *testing.T) {
 			a, err := b.successor().tryAdoption("p", false, "x/1")
 			require.NoError(b, err)
 			require.Equal(b, 1, a.Volumes)
+		})
+	}
+}
+
+// x is lost with the cluster while y is half resynced. z has been stale since before that.
+func TestAdoptionRefusesAHalfResyncedCopy(t *testing.T) {
+	const z = "z/1"
+	for _, luns := range [][]string{{y}, {y, z}, {x, y}} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(2 * never) })
+			all := pooltest.Storage{}
+			for _, name := range []string{x, y, z} {
+				all[name] = pooltest.NewLUN(pooltest.Standard, name, lunSize)
+			}
+			b := newBed(t, pooltest.Config{Open: all.Open, ResyncRate: megabyte / 4}, "a", "b", "c")
+			b.luns = all
+			b.makePool(3, x, y, z)
+			d := b.create("a", "v")
+			b.fillRange(d, 0, 3*megabyte, 1)
+			all[z].SetPower(false)
+			all[y].SetBroken(true)
+			b.fillRange(d, 0, 6*megabyte, 2)
+			all[y].SetBroken(false)
+			b.await("a part of the resync", time.Minute, func() bool { return b.progress().Copied > megabyte })
+			next := b.successor()
+			all[z].SetPower(true)
+
+			_, err := next.tryAdoption("p", false, luns...)
+			want := map[byte]int{2: 6 * megabyte / blockSize, 0: 2 * megabyte / blockSize}
+			if luns[0] == x {
+				require.NoError(t, err)
+			} else {
+				require.ErrorIs(t, err, clusterpool.ErrIncomplete)
+				a, err := next.tryAdoption("p", true)
+				require.NoError(t, err)
+				if len(luns) == 1 {
+					require.Contains(t, a.Warnings[0], "was being resynced")
+					require.Nil(t, next.volume("v"))
+					return
+				}
+				want = map[byte]int{1: 3 * megabyte / blockSize, 0: 5 * megabyte / blockSize}
+			}
+			counts, _ := census(next.open("n", "v"))
+			require.Equal(t, want, counts, "%v", luns)
 		})
 	}
 }

@@ -117,6 +117,10 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 	if err != nil {
 		return nil, err
 	}
+	// Reading the metadata through the mirror repairs it. Nothing else does that for a template.
+	if inner, err := pool.OpenElastic(o.legs.mirror, pool.Elastic{Account: o.manager.env.Account, ReadOnly: true}); err == nil {
+		_ = inner.Close() // it has written nothing
+	}
 	own := *v
 	own.Base = 0 // its template is checked by itself
 	var copies []*content

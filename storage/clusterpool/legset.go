@@ -12,6 +12,7 @@ import (
 	"ringo/storage/clusterpool/mirror"
 	"ringo/storage/clusterpool/route"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/pool"
 )
 
 // legSet is the legs of a volume that this node has open, and their mirror.
@@ -48,12 +49,19 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 		},
 		Repair: func(l *mirror.Leg, cause error) bool {
 			failed := set.find(func(x *leg) bool { return &x.mirror == l })
-			if failed != nil {
+			// A reader sees the writes of an owner reach the legs one after the other.
+			writing := set.epoch.Load() == 0 && set.hasOwner() && errors.Is(cause, mirror.ErrDamaged)
+			if failed != nil && !writing {
 				m.env.Warnf("volume %s: its copy on %s has a bad block, and another was read: %v", set.name, failed.domain, cause)
 			}
 			return failed != nil && set.epoch.Load() != 0
 		},
 		StoreBadRanges: func() error { return set.storeBadRanges() },
+		Judge:          pool.NewJudge(v.Extent),
+		// An owner waits for a leg until that is dropped, which a reader cannot have done.
+		Absent: func(l *mirror.Leg) bool {
+			return set.epoch.Load() == 0 && set.find(func(x *leg) bool { return &x.mirror == l && x.ready() }) == nil
+		},
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -126,6 +134,11 @@ func (s *legSet) owner() (*catalog.State, *catalog.Volume, error) {
 		return nil, nil, route.ErrRevoked
 	}
 	return state, v, nil
+}
+
+func (s *legSet) hasOwner() bool {
+	v := s.manager.State().Volumes[s.id]
+	return v != nil && v.Owner != ""
 }
 
 // follow gives the legs the slabs that the catalog has for them.

@@ -153,7 +153,7 @@ func (r *repairer) resync(ctx context.Context, number uint32, skip bool) error {
 	return err
 }
 
-// attach lets a leg that is not current take the volume's writes. It gets its slabs and labels first.
+// attach lets a leg that is not current take the volume's writes. It gets its slabs, header and labels first.
 func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	if err := errors.Join(r.legs.stamper.stamp(), r.legs.mirror.Track()); err != nil {
 		return nil, false, err
@@ -190,7 +190,7 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	if was := l.in(before); was != nil {
 		l.mirror.Inherited = was.Inherited()
 	}
-	if _, err = readHeader(l); err == nil {
+	if err = r.legs.stamper.disown(l); err == nil {
 		// The catalog counts more labels than the owner does after a return of slabs that was lost.
 		err = l.slabs.Label(0, max(r.space.labels(), v.Labelled), r.legs.pool.Era, s.Clock)
 	}

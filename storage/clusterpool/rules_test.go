@@ -64,6 +64,10 @@ var rules = []struct {
 		[]string{"clusterpool/TestLastCurrentLegDiesAndStaleOneReturns"}},
 	{"a node that registers reads the header", without("clusterpool/slab/header.go", "case h.Cluster != cluster:", "case false:"),
 		[]string{"clusterpool/TestOldClusterLivesDuringAdoption"}},
+	{"a leg is marked before its resync", without("clusterpool/stamp.go", "return l.slabs.WriteHeader(h)", "return nil"),
+		[]string{"clusterpool/TestAdoptionRefusesAHalfResyncedCopy"}},
+	{"equalizing takes the best metadata", without("clusterpool/mirror/resync.go", "m.improve(buffer, offset)", "false"),
+		[]string{"clusterpool/TestDamagedMetadataOnOneLeg"}},
 
 	// The simulation has found these two.
 	{"a resync labels all that the catalog counts", without("clusterpool/repair.go", "max(r.space.labels(), v.Labelled)", "r.space.labels()"),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/internal/oplock"
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
 	"ringo/storage/layer"
@@ -52,7 +53,7 @@ func (t *stamper) begin(definition string) error {
 		return err
 	}
 	t.mu.Lock()
-	first := headers[0]
+	first := cmp.Or(headers...)
 	if first != nil {
 		t.vm, t.defined = Definition{first.Definition, first.Identity}, first.Defined
 	}
@@ -69,13 +70,29 @@ func (t *stamper) begin(definition string) error {
 	return t.stamp()
 }
 
-// readHeader prepares a leg for writes of its header. That is nil if it has no valid one.
+// readHeader prepares a leg for writes of its header. That is nil if it has no valid one, or a bad sector
+// there: the next write replaces both slots with what the catalog says.
 func readHeader(l *leg) (*slab.LegHeader, error) {
 	h, err := l.slabs.ReadHeader()
-	if errors.Is(err, slab.ErrNone) || errors.Is(err, slab.ErrDamaged) {
+	if errors.Is(err, slab.ErrNone) || errors.Is(err, slab.ErrDamaged) || errors.Is(err, block.ErrMedium) {
 		return nil, nil
 	}
 	return h, err
+}
+
+// disown gives a leg the header of the current ones, which does not name it. Its resync is about to make it a mix
+// of old and new content, which no adoption may take for a copy.
+func (t *stamper) disown(l *leg) error {
+	if _, err := readHeader(l); err != nil {
+		return err
+	}
+	t.mu.Lock()
+	h := t.last
+	t.mu.Unlock()
+	if h == nil || slices.Contains(h.Current, l.number) {
+		return errors.New("the headers of its current copies are not up to date")
+	}
+	return l.slabs.WriteHeader(h)
 }
 
 // join has the headers name a leg that is about to become current.

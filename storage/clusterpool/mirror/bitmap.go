@@ -168,7 +168,7 @@ func (b *bitmap) encode(bits *[pageData]byte, page int) []byte {
 }
 
 // load reads the pages for so many bytes. A region is marked if any current leg says so. Each has all
-// marks that count, so one that cannot be read does no harm.
+// marks that count, so one that cannot be read does no harm. If each has a bad sector, all regions count as marked.
 func (b *bitmap) load(size uint64) error {
 	legs, n := b.mirror.legs.Load(), b.pagesFor(size)
 	copies := make([][]byte, legs.current)
@@ -176,7 +176,7 @@ func (b *bitmap) load(size uint64) error {
 		copies[i] = make([]byte, n*pageSize)
 		return block.ReadAt(legs.all[i].Bitmap, copies[i], 0)
 	})
-	if !slices.Contains(errs, nil) {
+	if !slices.ContainsFunc(errs, func(err error) bool { return err == nil || errors.Is(err, block.ErrMedium) }) {
 		return cmp.Or(errors.Join(errs...), errNoLeg)
 	}
 	b.mu.Lock()

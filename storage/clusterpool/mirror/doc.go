@@ -6,6 +6,8 @@
 //     that loses its write cache has lost nothing, and a flush has nothing to do.
 //   - Writes that overlap, and copies between legs, take their turns by a lock of their range.
 //   - A read goes to the nearest current leg, and to another if that fails.
+//   - Metadata is read from all current legs. A Judge picks the best copy of each block, and the others are
+//     rewritten. Copies between legs do the same, so damage on one leg never replaces a sound block.
 //   - Legs differ only in marked regions. A leg that was away gets those by Resync. After a crash
 //     each of them is equalized before its first read.
 //

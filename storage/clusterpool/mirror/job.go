@@ -60,6 +60,10 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	default:
 		j.read = *r
 		j.read.Layer, j.read.Done = nil, j
+		if m.comparable(r.Offset, r.Length) {
+			go func() { j.end(j.readMetadata(), nil) }()
+			return
+		}
 		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) || m.bad.within(r.Offset, r.Length) != nil {
 			go func() { j.end(j.readSlowly(nil, nil), nil) }()
 			return
@@ -126,14 +130,11 @@ func (j *job) CompleteIn(r *block.Request, b *burst.Burst) {
 // failed. A leg with a medium error gets the range rewritten.
 func (j *job) readSlowly(failed *Leg, cause error) error {
 	m := j.mirror
-	for first, end := m.regions(j.offset, j.length); first < end && failed == nil; first++ {
-		if err := m.equalize(first); err != nil {
-			return err
-		}
-	}
 	var tried []*Leg
 	if failed != nil {
 		tried = append(tried, failed)
+	} else if err := m.equalizeFor(j.offset, j.length); err != nil {
+		return err
 	}
 	for err := cause; ; {
 		m.mu.Lock()

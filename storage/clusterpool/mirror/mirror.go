@@ -20,11 +20,14 @@ type Config struct {
 	// Drop is called when a write has failed on a leg and succeeded on another. It returns nil when the
 	// leg is detached for good, and an error if the write has to fail instead, as on the last current one.
 	Drop func(l *Leg, cause error) error
-	// Repair is called when a leg has had a medium error, and another was read. It says whether the
+	// Repair is called when a leg has had a medium error or ErrDamaged, and another was read. It says whether the
 	// range is to be rewritten.
 	Repair func(l *Leg, cause error) bool
 	// StoreBadRanges makes BadRanges stable, before a write that has shortened them is answered.
 	StoreBadRanges func() error
+	// Judge, unless it is nil, has metadata read from all current legs, except those that are Absent.
+	Judge  Judge
+	Absent func(*Leg) bool
 }
 
 // Leg is one copy.

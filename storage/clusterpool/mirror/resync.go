@@ -98,6 +98,9 @@ func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write fu
 	n, sector := uint64(len(buffer)), uint64(m.c.Sector)
 	r := block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{buffer}}
 	from, err := m.readAny(buffer, offset, except)
+	if err == nil && except == nil && m.improve(buffer, offset) {
+		from = nil // no leg has all of it
+	}
 	switch unused := m.policy.Load().Unused; {
 	case err == nil && m.bad.within(offset, n) != nil:
 		return m.restore(r, from)
@@ -132,7 +135,8 @@ func (m *Mirror) readAny(buffer []byte, offset uint64, except *Leg) (from *Leg, 
 	}
 }
 
-// restore gives all legs a range with bad sectors that have turned out to be readable.
+// restore gives all legs a locked range that some lack: damaged metadata, or bad sectors that have turned out to
+// be readable.
 func (m *Mirror) restore(r block.Request, from *Leg) error {
 	if err := m.bitmap.mark(m.regions(r.Offset, r.Length)); err != nil { // for the legs that are out
 		return err
@@ -159,14 +163,28 @@ func (m *Mirror) equalize(region uint64) error {
 			return nil
 		}
 		offset, size := region*m.c.Region, m.Size()
-		err := m.copyRange(offset, min(m.c.Region, size-min(size, offset)), nil, func(r block.Request, from *Leg) error {
-			return m.writeAll(r, dataOf, from)
-		})
-		if err != nil {
+		if err := m.equalizeRange(offset, min(m.c.Region, size-min(size, offset))); err != nil {
 			return err
 		}
 		m.unequal.remove(region, version)
 	}
+}
+
+func (m *Mirror) equalizeRange(offset, length uint64) error {
+	return m.copyRange(offset, length, nil, func(r block.Request, from *Leg) error { return m.writeAll(r, dataOf, from) })
+}
+
+// equalizeFor prepares a read. If a region has a bad sector, it equalizes only the range itself.
+func (m *Mirror) equalizeFor(offset, length uint64) error {
+	for region, end := m.regions(offset, length); region < end; region++ {
+		err := m.equalize(region)
+		if _, bad := errors.AsType[*UnreadableError](err); bad {
+			return m.equalizeRange(offset, length)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Unequal reports whether current legs may differ where no write is in flight.

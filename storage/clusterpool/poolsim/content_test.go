@@ -13,6 +13,7 @@ const sectorSize = 512
 type content struct {
 	cells  map[uint64]*cell // by sector; all others are zeroes
 	losses int              // counts the calls of forget
+	newest uint64           // the highest stamp
 }
 
 type cell struct {
@@ -20,6 +21,19 @@ type cell struct {
 	durable []uint64 // what it may give after a crash
 	written bool     // the last write is answered, and a flush makes it durable
 	writes  int
+
+	settled []settled // since the content was made or last uncertain
+	zeroed  bool      // zeroes were written
+}
+
+// settled says that a write was durable before the one after a stamp began.
+type settled struct{ stamp, before uint64 }
+
+// settle notes that the last write is durable.
+func (x *cell) settle(c *content, stamp uint64) {
+	if x.durable = []uint64{stamp}; len(x.settled) == 0 || x.settled[len(x.settled)-1].stamp != stamp {
+		x.settled = append(x.settled, settled{stamp, c.newest})
+	}
 }
 
 func newContent() *content { return &content{cells: map[uint64]*cell{}} }
@@ -48,6 +62,7 @@ func (c *content) forget() {
 // write notes the start of a write, and returns the function that notes its success.
 func (c *content) write(first, count, stamp uint64) (done func(fua bool)) {
 	var cells []*cell
+	c.newest = max(c.newest, stamp)
 	for sector := first; sector < first+count; sector++ {
 		if c.cells[sector] == nil && stamp != 0 {
 			c.cells[sector] = &cell{now: []uint64{0}, durable: []uint64{0}}
@@ -55,13 +70,14 @@ func (c *content) write(first, count, stamp uint64) (done func(fua bool)) {
 		if x := c.cells[sector]; x != nil {
 			x.now, x.durable, x.written, cells = append(x.now, stamp), append(x.durable, stamp), false, append(cells, x)
 			x.writes++
+			x.zeroed = x.zeroed || stamp == 0
 		}
 	}
 	losses := c.losses
 	return func(fua bool) {
 		for _, x := range cells {
 			if fua {
-				x.durable = []uint64{stamp}
+				x.settle(c, stamp)
 			}
 			if fua || losses == c.losses {
 				x.now, x.written = []uint64{stamp}, true
@@ -82,7 +98,7 @@ func (c *content) flush() (done func()) {
 	return func() {
 		for i, x := range cells {
 			if x.written && x.writes == writes[i] {
-				x.durable = slices.Clone(x.now)
+				x.settle(c, x.now[0])
 			}
 		}
 	}
@@ -128,6 +144,7 @@ func (c *content) allow(other *content) {
 		}
 	}
 	for sector, x := range c.cells {
+		x.settled = nil
 		if o := other.cells[sector]; o != nil {
 			x.durable = append(x.durable, o.durable...)
 		} else {

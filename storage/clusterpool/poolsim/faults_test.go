@@ -92,7 +92,7 @@ func (w *world) injectFaults(d time.Duration) {
 		func(m *machine, _ string) { w.restart(m) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
-		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.loseSite, w.spoil,
+		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.loseSite, w.spoil, w.spoilUnwritten,
 	}
 	some := slices.DeleteFunc(slices.Clone(all), func(func(*machine, string)) bool { return w.oneIn(2) })
 	pause := pick(w, 2*time.Second, 6*time.Second, 15*time.Second)
@@ -100,6 +100,7 @@ func (w *world) injectFaults(d time.Duration) {
 		time.Sleep(time.Duration(w.Int64N(int64(pause))))
 		if w.oneIn(4) {
 			w.checkRebuild()
+			w.checkLoneLUN(pick(w, w.names...))
 		}
 		if len(some) > 0 {
 			pick(w, some...)(pick(w, w.cluster.machines...), pick(w, w.names...))

@@ -79,6 +79,9 @@ func (w *world) checkLanding(lun string, c *pooltest.Command) {
 	if v == nil && c.Offset >= size.Offset(0) {
 		w.broken("a %v of %s lands on %s at %d, in a free slab", c.Op, c.Node, lun, c.Offset)
 	}
+	if v != nil && g.Resync != nil && at >= slab.DataOffset && w.oneIn(4) {
+		time.AfterFunc(0, func() { w.checkLoneLUN(lun) }) // the LUN is locked
+	}
 	// Equalizing and the repair of a bad block write without marks.
 	if v == nil || g.State != catalog.Current || c.Op != block.Write || at < slab.DataOffset || v.Unequal || w.faults.bad != "" {
 		return
@@ -152,6 +155,9 @@ func (w *world) checkEnd(ctx context.Context) {
 		}
 	}
 	w.await("a healed pool", func() bool { return w.healed(false) })
+	if w.domains > 1 && w.oneIn(2) {
+		w.damageMetadata()
+	}
 	for _, v := range w.vms {
 		for _, g := range v.guests {
 			w.spawn(g.end)
@@ -179,10 +185,6 @@ func (w *world) checkEnd(ctx context.Context) {
 func (w *world) checkData(ctx context.Context) {
 	n := w.anyMachine().node
 	time.Sleep(time.Second)
-	r, err := n.Check(ctx, poolName, true)
-	if w.must(err); len(r.Problems) > 0 {
-		w.broken("the check finds: %v", r.Problems)
-	}
 	verify := func(name string, c *content) {
 		d, err := n.Pool(poolName).OpenReadOnly(name)
 		w.must(err)
@@ -199,5 +201,10 @@ func (w *world) checkData(ctx context.Context) {
 		if v.snapshot != "" {
 			verify(v.snapshot, v.saved)
 		}
+	}
+	time.Sleep(time.Second) // until the readers have left
+	r, err := n.Check(ctx, poolName, true)
+	if w.must(err); len(r.Problems) > 0 {
+		w.broken("the check finds: %v", r.Problems)
 	}
 }

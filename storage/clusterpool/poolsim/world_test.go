@@ -40,6 +40,7 @@ type world struct {
 	stamps   uint64 // counts the guests' writes
 	busy     int    // goroutines of spawn
 
+	written map[place]bool // pages on which anything has landed
 	faults  faults
 	over    bool // no action begins any more
 	wasFull bool
@@ -113,7 +114,7 @@ func (w *world) spawn(f func()) {
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), luns: pooltest.Storage{}, sites: map[string]string{}}
+	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), luns: pooltest.Storage{}, sites: map[string]string{}, written: map[place]bool{}}
 	nodes := []string{"a", "b", "c", "d", "e"}[:2+w.IntN(4)]
 	w.roundTrip = pick(w, 200*time.Microsecond, 5*time.Millisecond, 150*time.Millisecond)
 	for i, name := range nodes {
@@ -135,7 +136,10 @@ func newWorld(seed uint64) *world {
 		}
 		l := pooltest.NewLUN(kinds[name[0]], name, size)
 		l.SetTiming(func(c *pooltest.Command) pooltest.Timing { return w.timing(name, c) })
-		l.OnLanding(func(c *pooltest.Command) { w.checkLanding(name, c) })
+		l.OnLanding(func(c *pooltest.Command) {
+			w.noteWritten(name, c)
+			w.checkLanding(name, c)
+		})
 		w.luns[name] = l
 	}
 	w.domains = len(kinds)

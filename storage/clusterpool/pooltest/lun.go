@@ -167,6 +167,15 @@ func (l *LUN) SetBroken(broken bool) { l.locked(func() { l.broken = broken }) }
 // Spoil has reads of the page at an offset fail, until that is written or Mend is called.
 func (l *LUN) Spoil(offset uint64) { l.locked(func() { l.medium.bad[offset/pageSize] = true }) }
 
+// Corrupt changes the page at an offset without a write, and without an error for its readers.
+func (l *LUN) Corrupt(offset uint64, change func(data []byte)) {
+	l.locked(func() {
+		data := *l.medium.get(offset / pageSize)
+		change(data[:])
+		l.medium.write(patch{offset / pageSize, 0, pageSize, &data}, true)
+	})
+}
+
 // Mend ends Spoil for all pages.
 func (l *LUN) Mend() { l.locked(func() { clear(l.medium.bad) }) }
 

@@ -111,7 +111,7 @@ type LegHeader struct {
 	Incomplete bool       `json:"incomplete,omitempty"`
 	Generation Generation `json:"generation"`
 	// Current are the numbers of the current legs. In the header of a current leg they are never
-	// fewer than the catalog has.
+	// fewer than the catalog has. A leg whose own header does not name it is being resynced.
 	Current    []uint32           `json:"current"`
 	Trashed    bool               `json:"trashed,omitempty"`
 	Unreadable []catalog.BadRange `json:"unreadable,omitempty"`

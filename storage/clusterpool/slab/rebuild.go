@@ -95,51 +95,76 @@ func assemble(number uint32, places map[uint32]place) catalog.Leg {
 	return g
 }
 
-// describe reads the headers of a volume's legs. The one of the highest generation names the current
-// legs; the others will be copied anew. The result is nil for a volume that was never complete.
-func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk, whole Whole) (*Found, error) {
-	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
-	var newest *LegHeader
-	var damage error
-	headed, blank := map[uint32]*Leg{}, map[uint32]bool{}
+// headers is what the legs of one volume say.
+type headers struct {
+	copies map[uint32]*Leg // whose own headers name them: each has a state that the volume once had
+	newest *LegHeader      // of those
+	// latest is the newest of all. It may be that of a leg that was being resynced, which has no such state.
+	latest *LegHeader
+	// idle are the legs that cannot have gone on alone: they were being resynced, or their first header was cut short.
+	idle   map[uint32]bool
+	damage error
+}
+
+func readHeaders(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk) (*headers, error) {
+	all := &headers{copies: map[uint32]*Leg{}, idle: map[uint32]bool{}}
 	for _, g := range legs {
 		l := NewLeg(p, id, g.Number)
 		l.SetRuns(g.Runs, disk)
 		switch h, err := l.ReadHeader(); {
 		case errors.Is(err, ErrNone):
-			blank[g.Number] = true
-		case errors.Is(err, ErrDamaged):
-			damage = err
+			all.idle[g.Number] = true
+		case errors.Is(err, ErrDamaged), errors.Is(err, block.ErrMedium):
+			all.damage = err
 		case err != nil:
 			return nil, fmt.Errorf("leg %d of volume %016x: %w", g.Number, id, err)
+		case slices.Contains(h.Current, g.Number):
+			all.copies[g.Number], all.newest, all.latest = l, newer(all.newest, h), newer(all.latest, h)
 		default:
-			if headed[g.Number] = l; newest == nil || h.Generation.Compare(newest.Generation) > 0 {
-				newest = h
-			}
+			all.idle[g.Number], all.latest = true, newer(all.latest, h)
 		}
 	}
+	return all, nil
+}
+
+// newer returns the header of the higher generation. a may be nil.
+func newer(a, b *LegHeader) *LegHeader {
+	if a == nil || b.Generation.Compare(a.Generation) > 0 {
+		return b
+	}
+	return a
+}
+
+// describe reads the headers of a volume's legs. The newest that is on a copy names the current legs; the others
+// will be copied anew. The result is nil for a volume that was never complete.
+func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk, whole Whole) (*Found, error) {
+	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
+	all, err := readHeaders(p, id, legs, disk)
+	if err != nil {
+		return nil, err
+	}
+	newest := cmp.Or(all.newest, all.latest)
 	switch {
-	case newest == nil && damage != nil:
-		f.Name, f.Damage = fmt.Sprintf("%016x", id), damage
+	case newest == nil && all.damage != nil:
+		f.Name, f.Damage = fmt.Sprintf("%016x", id), all.damage
 		return f, nil
 	case newest == nil || newest.Incomplete:
 		return nil, nil
 	}
 	f.Definition, f.Identity, f.Defined = newest.Definition, newest.Identity, newest.Defined
 	f.Description, f.InTrash, f.Unreadable = newest.Description, newest.Trashed, newest.Unreadable
-	f.Generation, f.Era = newest.Generation, newest.Generation.Era
+	f.Generation, f.Era = newest.Generation, all.latest.Generation.Era
 	for _, number := range newest.Current {
 		f.LastLeg = max(f.LastLeg, number)
 		g := f.Leg(number)
-		found := headed[number] != nil
+		found := all.copies[number] != nil
 		if found && whole != nil {
-			var err error
-			if found, err = whole(headed[number].From(DataOffset)); err != nil {
+			if found, err = whole(all.copies[number].From(DataOffset)); err != nil {
 				return nil, fmt.Errorf("volume %s: %w", f.Name, err)
 			}
 		}
 		if !found {
-			if !blank[number] { // else its first header was cut short, so it has not gone on alone
+			if !all.idle[number] {
 				f.Missing = append(f.Missing, number)
 			}
 			continue
@@ -148,7 +173,14 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 			f.Length = g.Length()
 		}
 	}
-	if f.Length == 0 {
+	if all.latest.Generation.Compare(newest.Generation) > 0 { // the source of that resync is newer than all copies here
+		f.Missing = slices.Compact(slices.Sorted(slices.Values(append(f.Missing, all.latest.Current...))))
+		f.LastLeg = slices.Max(append([]uint32{f.LastLeg}, f.Missing...))
+	}
+	switch {
+	case all.newest == nil && all.damage == nil:
+		f.Damage = errors.New("its only copy here was being resynced, and is partly overwritten")
+	case f.Length == 0:
 		f.Damage = errors.New("none of its current copies was found whole")
 	}
 	for i := range f.Legs {

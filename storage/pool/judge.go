@@ -1,0 +1,66 @@
+package pool
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+)
+
+// Judge tells a mirror below an elastic pool which of its copies of a metadata block is right. The pool alone
+// cannot tell a damaged last block of its journal from one that was never written.
+//
+// Copies also differ after a crash. Each block may then be the old or the new one, so any choice is right.
+type Judge struct {
+	layout layout
+	id     atomic.Pointer[[16]byte] // nil until a superblock was ranked; zero if two differ
+}
+
+// NewJudge returns the judge for one pool with extents of a size.
+func NewJudge(extent uint64) *Judge {
+	l, _ := planElastic(extent, [16]byte{}) // no pool has an extent that it refuses
+	return &Judge{layout: l}
+}
+
+// Next returns the first range of metadata that ends after an offset.
+func (j *Judge) Next(offset uint64) (start, end uint64) {
+	size := j.layout.groupBytes()
+	start = (offset + size - groupHead) / size * size
+	return start, start + groupHead
+}
+
+// Rank is 0 for a block of 4096 bytes that is damaged or blank, and higher for a newer one.
+func (j *Judge) Rank(offset uint64, b []byte) uint64 {
+	if slices.Contains(superblocks[:], offset) {
+		return j.rankSuperblock(b)
+	}
+	l, known := j.layout, j.id.Load()
+	if l.id = [16]byte(b[36:52]); known != nil {
+		l.id = *known
+	}
+	_, n, ok := l.blockAt(offset)
+	switch h, whole := l.parseBlock(b, n); {
+	case !ok || !whole:
+		return 0
+	case known == nil: // it may be another pool's, whose generation means nothing
+		return 1
+	default:
+		return 1 + h.generation>>32
+	}
+}
+
+func (j *Judge) rankSuperblock(b []byte) uint64 {
+	const plain, withPartials, newerFormat = 1, 2, 3
+	l, err := parseElastic(b)
+	switch {
+	case errors.Is(err, ErrNewer):
+		return newerFormat
+	case err != nil:
+		return 0
+	case !j.id.CompareAndSwap(nil, &l.id) && *j.id.Load() != l.id:
+		j.id.Store(new([16]byte))
+	}
+	if l.partial {
+		return withPartials
+	}
+	return plain
+}
