@@ -1,6 +1,8 @@
 package member
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"ringo/cluster/core/state"
@@ -44,6 +46,27 @@ func (m *Member) claimNVRAM(v *state.VM) {
 		if id := m.UnclaimedNVRAM(pool)[v.Name]; id != 0 {
 			v.NVRAM = state.NVRAM{Volume: id}
 			return
+		}
+	}
+}
+
+// renameUnclaimedNVRAM renames the unclaimed volumes that have the name of an HA VM with an NVRAM of its own, in
+// the pools of its disks. Otherwise that VM could get no volume, and the next adoption would give it the old one.
+func (s *session) renameUnclaimedNVRAM(vms map[string]state.NVRAM, disks map[string][]*catalog.Volume) {
+	unclaimed := map[string]map[string]catalog.ID{}
+	for _, name := range slices.Sorted(maps.Keys(vms)) {
+		for _, disk := range disks[name] {
+			if unclaimed[disk.Pool] == nil {
+				unclaimed[disk.Pool] = s.m.UnclaimedNVRAM(disk.Pool)
+			}
+			id := unclaimed[disk.Pool][name]
+			if n := vms[name]; id == 0 || n.Volume == 0 && !nvram.HasFirmwareState(n.Content) {
+				continue
+			}
+			delete(unclaimed[disk.Pool], name)
+			if heir, err := s.pools.RenameNVRAM(id); err == nil { // else the next review tries again
+				s.m.c.Node.Log.Warnf("VM %s has UEFI variables or a TPM of its own; pool %s keeps the adopted ones for a VM named %s", name, disk.Pool, heir)
+			}
 		}
 	}
 }

@@ -39,12 +39,18 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 				}
 			}
 		})
-		if !known || len(vms) == 0 || !begun && !settled {
+		if !known || len(vms) == 0 {
 			continue
 		}
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })
 		volumes, leads := s.pools.State().Volumes, s.Leads()
 		disks := s.disksOfVMs(volumes)
+		if leads {
+			s.renameUnclaimedNVRAM(vms, disks)
+		}
+		if !begun && !settled {
+			continue
+		}
 		for _, name := range slices.Sorted(maps.Keys(vms)) {
 			var err error
 			switch n, volume := vms[name], volumes[vms[name].Volume]; {

@@ -118,19 +118,12 @@ func TestNVRAMIsAdoptedWithItsPool(t *testing.T) {
 	for _, taken := range []bool{false, true} {
 		scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
 			a, g := w.machines[0], w.startDesk(strings.Repeat("d", 63), "sealed")
-			for _, m := range w.machines {
-				m.cutPower()
-			}
-			for _, m := range w.machines {
-				m.replaceSystemDisks()
-			}
-			w.makeCluster()
-			time.Sleep(3 * time.Second)
+			w.replaceCluster(func() {})
 			path := "/v1/vms/" + g.name
 			if taken {
 				w.must(a, http.MethodPost, "/v1/vms", definition(g.name))
 			}
-			w.must(a, http.MethodPost, "/v1/pools/"+poolName+"/adopt", v1.Adopt{LUNs: []string{"east/1", "west/1"}})
+			w.adoptArrays()
 			if taken {
 				w.must(a, http.MethodDelete, path, nil)
 				w.protect(desk(g.name))
@@ -140,6 +133,82 @@ func TestNVRAMIsAdoptedWithItsPool(t *testing.T) {
 			require.Equal(t, "sealed", g.askTPM(tpmtest.Read, ""))
 		})
 	}
+}
+
+// replaceCluster leaves only the arrays. meanwhile runs while no node does.
+func (w *world) replaceCluster(meanwhile func()) {
+	for _, m := range w.machines {
+		m.cutPower()
+	}
+	for _, m := range w.machines {
+		m.replaceSystemDisks()
+	}
+	meanwhile()
+	w.makeCluster()
+	time.Sleep(3 * time.Second)
+}
+
+func (w *world) adoptArrays() {
+	w.must(w.machines[0], http.MethodPost, "/v1/pools/"+poolName+"/adopt", v1.Adopt{LUNs: []string{"east/1", "west/1"}})
+}
+
+// An array that is off keeps the NVRAM volume that is deleted meanwhile. The adoption needs no force.
+func TestAdoptionTakesTheNewestNVRAMVolume(t *testing.T) {
+	tier.Long(t)
+	for array := range 2 {
+		scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+			a, g := w.machines[0], w.startDesk("desk", "old")
+			turnOn := w.turnOff(array)
+			time.Sleep(time.Minute)
+			w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil)
+			time.Sleep(5 * time.Second)
+			w.must(a, http.MethodPost, "/v1/vms/desk/unprotect", nil)
+			w.must(a, http.MethodPost, "/v1/vms/desk/protect", v1.Protect{})
+			w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+			time.Sleep(3 * time.Minute)
+			g.askTPM(tpmtest.Write, "new")
+
+			w.replaceCluster(turnOn)
+			w.adoptArrays()
+			w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+			require.Equal(t, "new", g.askTPM(tpmtest.Read, ""))
+		})
+	}
+}
+
+// A VM that has run before it is protected does not claim the adopted volume of its name.
+func TestUnclaimedNVRAMGivesUpItsName(t *testing.T) {
+	tier.Long(t)
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a, g := w.machines[0], w.startDesk("desk", "old")
+		w.replaceCluster(func() {})
+		w.must(a, http.MethodPost, "/v1/vms", definition("desk"))
+		w.adoptArrays()
+		w.must(a, http.MethodDelete, "/v1/vms/desk", nil)
+		w.must(a, http.MethodPost, "/v1/vms", desk("desk"))
+		w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+		g.askTPM(tpmtest.Write, "new")
+		w.must(a, http.MethodPost, "/v1/vms/desk/stop", nil)
+		w.must(a, http.MethodPost, "/v1/vms/desk/protect", v1.Protect{})
+		time.Sleep(10 * time.Second)
+		require.NotContains(t, a.up.Load().member.UnclaimedNVRAM(poolName), "desk")
+		time.Sleep(3 * time.Minute)
+
+		w.replaceCluster(func() {})
+		w.adoptArrays()
+		w.must(a, http.MethodPost, "/v1/vms/desk/start", nil)
+		require.Equal(t, "new", g.askTPM(tpmtest.Read, ""))
+
+		unclaimed := a.up.Load().member.UnclaimedNVRAM(poolName)
+		require.Len(t, unclaimed, 1)
+		for name := range unclaimed {
+			require.NoError(t, a.pool().Create("other", mib))
+			heir := desk(name)
+			heir.Disks = []v1.DefinedDisk{onPool("other")}
+			w.protect(heir)
+			require.Equal(t, "old", (&guest{w: w, name: name}).askTPM(tpmtest.Read, ""))
+		}
+	})
 }
 
 func TestNVRAMFollowsItsDiskOutOfThePool(t *testing.T) {

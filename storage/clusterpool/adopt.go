@@ -113,7 +113,11 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		sound[f.ID], templates[f.Base] = f.Damage == nil, true
 		needed[f.Base] = needed[f.Base] || !f.InTrash
 	}
+	older, renamed := renameOlderNVRAM(found)
 	for _, f := range found {
+		if older[f.ID] && f.Damage != nil {
+			continue
+		}
 		if f.Damage == nil && f.Base != 0 && !sound[f.Base] {
 			f.Damage = errors.New("its template was not found")
 		}
@@ -123,7 +127,7 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		}
 		// The catalog seals a template before its headers do.
 		f.Sealed = f.Sealed || templates[f.ID]
-		if len(f.Missing) > 0 {
+		if len(f.Missing) > 0 && !older[f.ID] {
 			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, or a damaged one, which may be newer", f.Name))
 		}
 		if f.InTrash && !needed[f.ID] {
@@ -136,7 +140,7 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if len(a.Warnings) > 0 && !force {
 		return nil, fmt.Errorf("%w: %s; adopt its other LUNs too, or force it", ErrIncomplete, strings.Join(a.Warnings[:min(len(a.Warnings), 3)], "; "))
 	}
-	a.Warnings = append(a.Warnings, renameTwins(change.Volumes)...)
+	a.Warnings = slices.Concat(a.Warnings, renamed, renameTwins(change.Volumes))
 	if err := m.propose(ctx, &catalog.Change{Adopt: change}); err != nil {
 		return nil, err
 	}
@@ -175,13 +179,15 @@ func renameTwins(volumes []catalog.Volume) (warnings []string) {
 	}
 	for i := range volumes {
 		if v := &volumes[i]; v.Listed() && counts[v.Name] > 1 {
-			name := fmt.Sprintf("%.50s-%08x", v.Name, uint32(v.ID))
+			name := uniqueName(v)
 			warnings = append(warnings, fmt.Sprintf("several volumes were called %s, so one is %s now; the others may have been deleted ones", v.Name, name))
 			v.Name = name
 		}
 	}
 	return warnings
 }
+
+func uniqueName(v *catalog.Volume) string { return fmt.Sprintf("%.50s-%08x", v.Name, uint32(v.ID)) }
 
 // rebuild reads the volumes of a pool from all its LUNs.
 func (m *Manager) rebuild(ctx context.Context, p *catalog.Pool, whole slab.Whole) ([]slab.Found, error) {

@@ -7,6 +7,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
 )
 
@@ -90,6 +91,39 @@ func (m *Manager) SalvageNVRAM(v *catalog.Volume, read func(block.Disk) error) e
 		}
 		return valid()
 	})
+}
+
+// RenameNVRAM frees the name of an NVRAM volume that no VM has. It returns the name of the VM that can claim the
+// volume afterwards.
+func (m *Manager) RenameNVRAM(id catalog.ID) (vm string, err error) {
+	_, v, err := m.findNVRAM(id)
+	if err != nil {
+		return "", err
+	}
+	name := uniqueName(v)
+	vm, _ = NVRAMOwner(name)
+	return vm, m.edit(v, catalog.Edit{Restore: name})
+}
+
+// renameOlderNVRAM leaves the name of several NVRAM volumes to the newest that can be used, and returns the others.
+// A name is free only after its volume was deleted or renamed, so their headers are on a LUN that has missed that.
+func renameOlderNVRAM(found []slab.Found) (older map[catalog.ID]bool, warnings []string) {
+	newest := map[string]slab.Generation{}
+	for _, f := range found {
+		if isNVRAM(f.Name) && f.Damage == nil && f.Generation.Compare(newest[f.Name]) > 0 {
+			newest[f.Name] = f.Generation
+		}
+	}
+	older = map[catalog.ID]bool{}
+	for i := range found {
+		if f := &found[i]; f.Generation.Compare(newest[f.Name]) < 0 {
+			vm, _ := NVRAMOwner(f.Name)
+			if older[f.ID], f.Name = true, uniqueName(&f.Volume); f.Damage == nil {
+				warnings = append(warnings, fmt.Sprintf("VM %s gets the newest of several NVRAM volumes; an older one is %s now", vm, f.Name))
+			}
+		}
+	}
+	return older, warnings
 }
 
 // NVRAMOwner is the inverse of NVRAMName.
