@@ -121,19 +121,6 @@ func (h *Host) Files() (all []v1.File) {
 	return all
 }
 
-// Disks lists the host disks. Text read from a disk is made printable.
-func (h *Host) Disks() (all []v1.Disk) {
-	for _, d := range h.node.Devices() {
-		x := v1.Disk{
-			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
-			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label),
-		}
-		x.Paths = volume.DescribePaths(d.Paths)
-		all = append(all, x)
-	}
-	return all
-}
-
 // NICs lists the host's NICs.
 func (h *Host) NICs() (all []v1.NIC) {
 	users := map[string]string{}

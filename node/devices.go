@@ -2,7 +2,7 @@ package node
 
 import (
 	"cmp"
-
+	"context"
 	"fmt"
 
 	"ringo/api/bundle"
@@ -15,7 +15,16 @@ import (
 
 // Devices lists the host's disks with their partitions, and the LUNs that are in use.
 func (n *Node) Devices() []hostdisk.Device {
-	all := append(n.Disks.Devices(), n.SAN.Devices()...)
+	return n.withUsers(append(n.Disks.Devices(), n.SAN.Devices()...))
+}
+
+// UnusedLUNs asks the SANs for the LUNs that Devices lacks, until ctx ends.
+func (n *Node) UnusedLUNs(ctx context.Context) []hostdisk.Device {
+	return n.withUsers(n.SAN.Unused(ctx))
+}
+
+// withUsers names the VMs that have these devices in their definitions.
+func (n *Node) withUsers(all []hostdisk.Device) []hostdisk.Device {
 	assigned := map[string]string{}
 	for _, v := range n.VMs.List() {
 		for _, d := range v.Latest().DisksAndMedia() {

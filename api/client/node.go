@@ -45,6 +45,11 @@ func (n Node) Disks(ctx context.Context) ([]v1.Disk, error) {
 	return Get[[]v1.Disk](ctx, n.c, "/v1/disks")
 }
 
+// SANs logs in at the portals of each SAN, and lists its LUNs.
+func (n Node) SANs(ctx context.Context) ([]v1.SANStatus, error) {
+	return Get[[]v1.SANStatus](ctx, n.c, "/v1/sans")
+}
+
 // WipeDisk destroys the pool or the config store on a disk that is not in use.
 func (n Node) WipeDisk(ctx context.Context, name string) error {
 	return n.c.Do(ctx, http.MethodPost, "/v1/disks/"+url.PathEscape(name)+"/wipe", "", nil, nil)

@@ -16,6 +16,13 @@ type Disk struct {
 	Paths    []Path   `json:"paths,omitempty" doc:"paths to a LUN"`
 }
 
+// SANStatus is what a SAN shows one node.
+type SANStatus struct {
+	Name    string `json:"name"`
+	Portals []Path `json:"portals" doc:"active if the node can log in there, else down"`
+	LUNs    []Disk `json:"luns,omitempty" doc:"without their users"`
+}
+
 // Path is a way to a unit of a SAN.
 type Path struct {
 	Portal string `json:"portal" doc:"HOST:PORT"`

@@ -43,6 +43,7 @@ var (
 		{"target", "target", "its iSCSI name, or its NQN", false, false},
 		{"initiator", "initiator", "the node's name there, as NODE=NAME", false, true},
 		{"sessions", "sessions", "iSCSI sessions for each LUN and portal, 1 to 4", false, false},
+		{"digests", "digests", "false for a target without CRC32C digests, such as tgt by default", false, false},
 		{"site", "site", "where the array stands", false, false},
 		{"user", "user", "the CHAP name of the nodes", false, false},
 		{"secret-file", "secret", "a file with their CHAP secret; - is the standard input", false, false},
@@ -51,13 +52,6 @@ var (
 	}
 	deviceFlags = []definitionFlag{{name: "device", key: "device"}}
 )
-
-func (r *remote) sanCommands() *cobra.Command {
-	return group("san", "add, change and remove iSCSI, NVMe/TCP, Fibre Channel and SAS arrays; ringoctl disk list shows their LUNs",
-		r.defineCommand("add NAME", "add a SAN, on all nodes of the cluster", "san", sanFlags),
-		r.redefineCommand("change a SAN; open LUNs get new portals and secrets at once", "san", sanFlags),
-		r.undefineCommand("remove NAME", "remove a SAN that is not in use", "san"))
-}
 
 func entryCommand(use, about string, flags []definitionFlag) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: about, Args: exactly(1)}

@@ -49,10 +49,20 @@ func (r *remote) diskCommands() *cobra.Command {
 			return c.Node().ReleaseLUN(cmd.Context(), args[0])
 		}),
 	}
-	return group("disk", "list and wipe the host's disks, and release LUNs", release, r.wipeCommand(), listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks and their partitions",
+	list := listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks with their partitions, and the LUNs of its SANs",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
 			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+facts.Paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
-		}))
+		})
+	show := list.RunE
+	list.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		sans, err := c.Node().SANs(cmd.Context()) // first, since the list does not wait for slow portals
+		if err := show(cmd, args); err != nil {
+			return err
+		}
+		warnOfScan(cmd, sans, err, "")
+		return nil
+	})
+	return group("disk", "list and wipe the host's disks, and release LUNs", release, r.wipeCommand(), list)
 }
 
 func (r *remote) nicCommands() *cobra.Command {

@@ -9,9 +9,13 @@ import (
 )
 
 func storageRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/disks", "list-disks", "List the machine's disks and their partitions"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Disk], error) {
-			return list(c.Host.Disks()), nil
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/disks", "list-disks", "List the machine's disks with their partitions, and the LUNs of its SANs"),
+		func(ctx context.Context, _ *nothing) (*body[[]v1.Disk], error) {
+			return list(c.Host.Disks(ctx)), nil
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/sans", "list-sans", "Log in at the portals of each SAN, and list its LUNs"),
+		func(ctx context.Context, _ *nothing) (*body[[]v1.SANStatus], error) {
+			return list(c.Host.SANs(ctx)), nil
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/release", "release-lun", "Remove the reservations from a LUN that no VM uses"),
 		func(ctx context.Context, in *struct{ Body v1.ReleaseLUN }) (*nothing, error) {

@@ -9,6 +9,13 @@ type Path struct {
 	Why    string // why it is down, or is avoided although it is up
 }
 
+// Unit is a LUN or a namespace as one portal of a target lists it.
+type Unit struct {
+	Number uint16
+	Info   Info // without a size if the portal does not tell it
+	Path   Path
+}
+
 // Penalty is the time for which a path that has failed commands is avoided. The zero value has none.
 type Penalty struct {
 	Why    error

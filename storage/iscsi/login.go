@@ -308,7 +308,7 @@ func (d *negotiation) negotiate(keys pdu.Keys) (reply pdu.Keys, err error) {
 // place of a value.
 func declined(k pdu.Key) bool { return k.Value == "Irrelevant" || k.Value == "Reject" }
 
-var errDigests = errors.New("the target does not check data by CRC32C digests; turn HeaderDigest and DataDigest on there, or turn digests off here and trust the network")
+var errDigests = errors.New("the target does not check data by CRC32C digests; turn HeaderDigest and DataDigest on there, or turn digests off here and trust the network (ringoctl san set NAME --digests false)")
 
 func (d *negotiation) digest(k pdu.Key) error {
 	on := k.Value == "CRC32C"

@@ -54,6 +54,18 @@ func TestTgt(t *testing.T) {
 	require.ErrorContains(t, err, "LUN 5 is no disk; the target lists [0 1]")
 }
 
+func TestTgtList(t *testing.T) {
+	g, c := startTgt(t)
+	units, err := List(t.Context(), c)
+	require.NoError(t, err)
+	require.Len(t, units, 1, "LUN 0 is the controller")
+	require.Equal(t, []any{uint16(1), uint64(64 << 20), Path{Portal: g.Portal, State: "active"}}, []any{units[0].Number, units[0].Info.Size, units[0].Path})
+
+	require.NoError(t, g.Run("--op update --mode target --tid 1 -n DataDigest -v None"))
+	_, err = List(t.Context(), c)
+	require.ErrorContains(t, err, "--digests false")
+}
+
 func TestTgtAuth(t *testing.T) {
 	g, c := startTgt(t)
 	for _, args := range []string{

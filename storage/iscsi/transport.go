@@ -57,6 +57,16 @@ func OpenRegistry(ctx context.Context, c Config) (*Registry, error) {
 	return &Registry{r, t}, nil
 }
 
+// List returns the disks that the target shows at the first portal. It needs an Instance of its own, since
+// its login would end the session of an open LUN with the same ISID.
+func List(ctx context.Context, c Config) ([]block.Unit, error) {
+	t, err := newTransport(c, scsi.DiskTimeouts)
+	if err != nil {
+		return nil, err
+	}
+	return scsi.List(ctx, t.lun())
+}
+
 // SetAuth replaces the credentials for later logins. The sessions go on.
 func (d *Disk) SetAuth(a Auth) error { return d.transport.setAuth(a) }
 

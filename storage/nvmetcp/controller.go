@@ -56,13 +56,18 @@ func (s signal) raise() {
 
 // connect makes a controller and reads the namespace. ctx bounds only that.
 func connect(ctx context.Context, config *Config, portal string, host hostID) (*controller, namespace, error) {
+	return connectBy(ctx, config, portal, host, (*controller).start)
+}
+
+// connectBy makes a controller, which start initializes.
+func connectBy(ctx context.Context, config *Config, portal string, host hostID, start func(*controller, func()) (namespace, error)) (*controller, namespace, error) {
 	c := &controller{config: config, portal: portal, host: host, recheck: make(signal, 1), crowded: make(signal, 1)}
 	c.life, c.fail = context.WithCancelCause(context.Background())
 	limit := config.timeouts.connect
 	overdue := time.AfterFunc(limit, func() { c.fail(fmt.Errorf("no answer within %v", limit)) })
 	defer overdue.Stop()
 	stop := context.AfterFunc(ctx, func() { c.fail(context.Cause(ctx)) })
-	ns, err := c.start(func() { overdue.Reset(limit) })
+	ns, err := start(c, func() { overdue.Reset(limit) })
 	if !stop() {
 		err = context.Cause(ctx)
 	}
@@ -82,23 +87,29 @@ func (c *controller) close(why error) {
 	c.work.Wait()
 }
 
-// start takes the controller through its initialization. It calls step before each exchange.
-func (c *controller) start(step func()) (ns namespace, err error) {
+// startAdmin enables the controller with only its admin queue, and returns its ID.
+func (c *controller) startAdmin(step func()) (id uint16, err error) {
 	const anyController = 0xffff
 	if c.admin, err = c.dial(c.life, c.fail, step, adminDepth, fabricsCapsule); err != nil {
-		return ns, err
+		return 0, err
 	}
-	id, err := c.join(c.admin, 0, anyController)
-	if err != nil {
-		return ns, err
+	if id, err = c.join(c.admin, 0, anyController); err != nil {
+		return 0, err
 	}
 	capabilities, err := c.enable(step)
 	if err != nil {
-		return ns, fmt.Errorf("enabling the controller: %w", err)
+		return 0, fmt.Errorf("enabling the controller: %w", err)
 	}
 	c.work.Go(c.keepAlive)
 	step()
-	if c.abilities, err = c.identify(capabilities); err != nil {
+	c.abilities, err = c.identify(capabilities)
+	return id, err
+}
+
+// start takes the controller through its initialization. It calls step before each exchange.
+func (c *controller) start(step func()) (ns namespace, err error) {
+	id, err := c.startAdmin(step)
+	if err != nil {
 		return ns, err
 	}
 	step()

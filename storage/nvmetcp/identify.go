@@ -17,6 +17,7 @@ import (
 const (
 	identifyNamespace   = 0
 	identifyController  = 1
+	identifyActive      = 2
 	identifyDescriptors = 3
 	identifyNVM         = 6
 	identifyBytes       = 4096
@@ -162,8 +163,9 @@ type namespace struct {
 	persistent bool // reservations can outlast a loss of power
 }
 
-func (c *controller) readNamespace() (ns namespace, err error) {
-	id := c.config.Namespace
+func (c *controller) readNamespace() (namespace, error) { return c.readNamespaceAt(c.config.Namespace) }
+
+func (c *controller) readNamespaceAt(id uint32) (ns namespace, err error) {
 	b, err := c.readIdentify(identifyNamespace, id)
 	if errors.Is(err, statusInvalidNS) || err == nil && le.Uint64(b) == 0 {
 		return ns, fmt.Errorf("%w: %d", ErrNoNamespace, id)

@@ -356,7 +356,7 @@ func (m *multipath) Paths() (all []block.Path) {
 		case c.access != inaccessible && p.penalty.Active():
 			x.State, x.Why = "slower", p.penalty.Why.Error()
 		default:
-			x.State = [...]string{"active", "slower", "standby"}[c.access]
+			x.State = c.access.state()
 		}
 		all = append(all, x)
 	}

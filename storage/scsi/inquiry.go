@@ -69,22 +69,32 @@ func (s *Session) repeat(c CDB, writes bool, attempt func() (int, error)) (n int
 	}
 }
 
-// scan reads the LUN's properties and this path's ALUA state.
-func (s *Session) scan() error {
-	var u lunInfo
+// inquire reads the standard INQUIRY data.
+func (s *Session) inquire(u *lunInfo) (isDisk bool, err error) {
 	about := make([]byte, 96)
 	n, err := s.Exec(CDB{0: inquiry, 4: byte(len(about))}, about)
 	if err != nil {
-		return fmt.Errorf("INQUIRY: %w", err)
+		return false, fmt.Errorf("INQUIRY: %w", err)
 	}
 	if n < 36 || about[0] != 0 {
-		return s.noDisk()
+		return false, nil
 	}
 	const groups = 0x30
 	s.d.mu.Lock()
 	s.alua = about[5]&groups != 0
 	s.d.mu.Unlock()
 	u.info.Model = strings.TrimSpace(text(about[8:16]) + " " + text(about[16:32]))
+	return true, nil
+}
+
+// scan reads the LUN's properties and this path's ALUA state.
+func (s *Session) scan() error {
+	var u lunInfo
+	if isDisk, err := s.inquire(&u); err != nil {
+		return err
+	} else if !isDisk {
+		return s.noDisk()
+	}
 	port, err := s.readPages(&u)
 	if err != nil {
 		return err

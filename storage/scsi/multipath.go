@@ -105,6 +105,9 @@ func (d *Disk) noPath() error {
 // Path is the status of one path to a LUN.
 type Path = block.Path
 
+// state is the Path.State of a path that is up.
+func (r rank) state() string { return [...]string{"active", "slower", "standby"}[r] }
+
 // Paths returns the multipath status. A portal is up while one of its sessions is.
 func (d *Disk) Paths() (all []Path) {
 	d.mu.Lock()
@@ -116,7 +119,7 @@ func (d *Disk) Paths() (all []Path) {
 		x := Path{Portal: p.portal, State: "down"}
 		if i := slices.IndexFunc(d.paths, func(o *path) bool { return o.samePortal(p) && o.session != nil && o.session.open }); i >= 0 {
 			s := d.paths[i].session
-			x.State = [...]string{"active", "slower", "standby"}[s.rank]
+			x.State = s.rank.state()
 		} else if p.lastErr != nil {
 			x.Why = p.lastErr.Error()
 		}

@@ -240,3 +240,15 @@ func (t *transport) reset(n *ringdisk.Nexus) error {
 	maps.DeleteFunc(t.lost, func(r route, l *loss) bool { return before[r] == l && !l.lasting })
 	return nil
 }
+
+// LUNs returns the numbers of the LUNs that the adapters see at a target port, without the node's own disks.
+func (a *Adapters) LUNs(target uint64) (all []uint16) {
+	paths, _ := a.Fabric.Paths()
+	for _, n := range paths {
+		if _, port := n.Ports(); port == target && n.LUN&^flat < flat && !a.Fabric.Local(target, n.LUN) {
+			all = append(all, uint16(n.LUN&^flat))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}

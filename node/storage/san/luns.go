@@ -46,11 +46,14 @@ type Manager struct {
 	all    []*lun
 	guard  Guard // of HA VMs
 	aborts map[unit]*aborts
+
+	scans   map[string]*scan // the last one of each SAN
+	scanned uint8            // counts them, and wraps
 }
 
 // NewManager makes a manager without open LUNs.
 func NewManager(env Env) *Manager {
-	return &Manager{HBAs: hba.New(), env: env, aborts: map[unit]*aborts{}}
+	return &Manager{HBAs: hba.New(), env: env, aborts: map[unit]*aborts{}, scans: map[string]*scan{}}
 }
 
 // Owner is a VM as the user of LUNs. Its address tells it from another VM of the same name.

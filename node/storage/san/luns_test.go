@@ -90,3 +90,24 @@ func TestOpenRegistry(t *testing.T) {
 		}))
 	})
 }
+
+func TestScan(t *testing.T) {
+	eachTransport(t, func(t *testing.T, m *Manager, driver string) {
+		all := m.Scan(t.Context())
+		require.Equal(t, []string{"active", "down"}, []string{all[0].Portals[0].State, all[0].Portals[1].State})
+		require.Len(t, all[0].LUNs, 1)
+		d := all[0].LUNs[0]
+		require.Equal(t, []any{"array/1", driver, uint64(1 << 20), all[0].Portals}, []any{d.Name, d.Driver, d.Info.Size, d.Paths})
+		require.Empty(t, all[1].LUNs)
+		require.Contains(t, all[1].Portals[0].Why, "refused")
+		require.Len(t, m.Unused(t.Context()), 1)
+
+		h, err := m.OpenForVM(&Owner{VM: "web"}, &bundle.Disk{SAN: "array/1"}, false)
+		require.NoError(t, err)
+		defer h.Close()
+		time.Sleep(scanInterval)
+		require.Empty(t, m.Unused(t.Context()))
+		require.Equal(t, 1, m.List()[0].Usable, "the scan has left the VM's session alone")
+		require.NoError(t, block.WriteAt(h, make([]byte, 4096), 0))
+	})
+}

@@ -53,12 +53,18 @@ func (u *lun) driver() string {
 }
 
 func (m *Manager) iscsiConfig(u *lun, instance int) iscsi.Config {
+	c := iscsiTarget(m.env, u)
+	c.LUN, c.Instance, c.Aborts = u.number, instance, m.abortsOf(u, instance)
+	return c
+}
+
+// iscsiTarget is the configuration that all LUNs of a SAN share.
+func iscsiTarget(env Env, u *lun) iscsi.Config {
 	s := u.san
 	return iscsi.Config{
-		Dial:      m.env.Dial,
+		Dial:      env.Dial,
 		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
-		Portals: s.Portals, LUN: u.number, Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Sessions: s.Sessions, Auth: chap(s), Aborts: m.abortsOf(u, instance),
+		Portals: s.Portals, WithoutDigests: !s.Digests, Log: env.Log.Infof, Sessions: s.Sessions, Auth: chap(s),
 	}
 }
 
@@ -67,12 +73,15 @@ func chap(s *bundle.SAN) iscsi.Auth {
 }
 
 func (m *Manager) nvmeConfig(u *lun, instance int) nvmetcp.Config {
+	c := nvmeTarget(m.env, u)
+	c.Namespace, c.Instance, c.Aborts = uint32(u.number), instance, m.abortsOf(u, instance)
+	return c
+}
+
+// nvmeTarget is the configuration that all namespaces of a SAN share.
+func nvmeTarget(env Env, u *lun) nvmetcp.Config {
 	s := u.san
-	return nvmetcp.Config{
-		Dial: m.env.Dial, Host: u.initiator, Subsystem: s.Target,
-		Portals: s.Portals, Namespace: uint32(u.number), Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Aborts: m.abortsOf(u, instance),
-	}
+	return nvmetcp.Config{Dial: env.Dial, Host: u.initiator, Subsystem: s.Target, Portals: s.Portals, WithoutDigests: !s.Digests, Log: env.Log.Infof}
 }
 
 func (m *Manager) hbaConfig(u *lun, instance int) hba.Config {

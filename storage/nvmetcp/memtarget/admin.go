@@ -198,6 +198,10 @@ func (m *command) identify() {
 	case structure == 6:
 		b[1] = zeroesLimit
 		le.PutUint32(b[4:], discardLimit)
+	case structure == 2: // the active namespaces above a number
+		if m.dword(1) == 0 {
+			b[0] = 1
+		}
 	case structure != 0 && structure != 3:
 		m.complete(invalidField, 0)
 		return

@@ -67,11 +67,12 @@ export const addLUN = ({name}: Pool) => dialog({
 export const removeLUN = ({name}: Pool, lun: string) => warn(`Remove ${lun} from ${name}?`, "Volumes lose the copies that they have on it. It is refused if one would lose its last.", "Remove",
 	() => api("POST /v1/pools/{name}/remove", {name, body: {lun}}))
 
-export const editSAN = (san?: Entry) => editEntry("san", "SAN", san, {name: "", portals: "", target: "", wwpns: "", site: "", initiator: "", user: "", secret: ""}, f => <>
+export const editSAN = (san?: Entry) => editEntry("san", "SAN", san, {name: "", portals: "", target: "", wwpns: "", site: "", initiator: "", user: "", secret: "", digests: ""}, f => <>
 	{(!f.values.wwpns || f.values.portals || f.values.target) && <>
 		{f.text("portals", "Portals", {required: !f.values.wwpns, placeholder: "192.168.50.10, 192.168.51.10", help: "HOST or HOST:PORT. Each is a path of its own."})}
 		{f.text("target", "Target", {required: !f.values.wwpns, help: "An IQN for iSCSI, or an NQN for NVMe/TCP."})}{f.text("initiator", "Initiator name", {placeholder: "made of the node's name"})}
 		{!f.values.target.startsWith("nqn.") && <div class="pair">{f.text("user", "CHAP user")}{f.text("secret", "CHAP secret", {type: "password", autocomplete: "new-password"})}</div>}
+		{f.select("digests", "Digests", [[f.values.digests === "true" ? "true" : "", "Required"], ["false", "Off, for a target without them"]])}
 	</>}
 	{(f.values.wwpns || !f.values.portals) && f.text("wwpns", "WWPNs", {placeholder: "50:06:01:60:3e:a0:12:34", help: "For Fibre Channel or SAS, in the place of the above: all ports of the array."})}
 	{f.text("site", "Site")}

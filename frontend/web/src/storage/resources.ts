@@ -17,7 +17,7 @@ export async function resources(): Promise<Resources> {
 	return {
 		pools: names(pools.filter(p => !p.problem)), volumes: volumes.filter(v => !v.snapshot && !v.swap),
 		free: Object.fromEntries(pools.map(p => [p.name, p.free])),
-		disks: names(disks.filter(d => !d.user)), files: names(files), networks: names(networks),
+		disks: names(disks.filter(d => !d.user && !d.paths)), files: names(files), networks: names(networks),
 	}
 }
 

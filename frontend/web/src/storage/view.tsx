@@ -66,6 +66,15 @@ function Pools({wanted}: {wanted: string}) {
 	</>
 }
 
+// SANProblems shows the portals at which this node cannot log in, and the SANs that show it no LUN.
+function SANProblems() {
+	const scanned = useLoad(() => api("GET /v1/sans"), [useEvents("settings")]) // an older node of the cluster refuses it
+	return <>{scanned.data?.map(s => <>
+		{s.portals.filter(p => p.state === "down").map(p => <p class="wrong">SAN {s.name} at {p.portal}: {p.reason}</p>)}
+		{!s.luns && s.portals.some(p => p.state !== "down") && <p class="wrong">SAN {s.name} shows this node no LUN.</p>}
+	</>)}</>
+}
+
 function SANs() {
 	const sans = useLoad(() => entries("san"), [useEvents("settings")])
 	return (
@@ -76,6 +85,7 @@ function SANs() {
 					<Admin label={`Remove ${s.name}`} run={() => removeEntry("san", "SAN", s.name, "The data on its LUNs stays.")}>Remove</Admin>
 				</Buttons>,
 			])}/>}</Await>
+			<SANProblems/>
 			{state.node?.wwpns && <p>WWPNs of this node, for zoning: {state.node.wwpns.join(", ")}</p>}
 		</Section>
 	)
@@ -87,7 +97,7 @@ function Disks() {
 		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
 			d.name, size(d.size), d.model, join(d.label, ...d["stable-names"] ?? [], ...d.paths?.map(p => `${p.portal} ${p.state}`) ?? []), d.user,
 			!d.user && !d.paths && <Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>Wipe</Admin>,
-		])}/>}</Await></Section>
+		])}/>}</Await><SANProblems/></Section>
 	)
 }
 
