@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,7 +31,11 @@ func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]b
 	if err != nil {
 		return nil, fmt.Errorf("network-config: %w", err)
 	}
-	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(cmp.Or(c.InstanceName, v.Name), user, network)) })
+	hashed := network
+	if c.NetworkConfig.Empty() { // released versions wrote no via, and an upgrade must not make a guest a new instance
+		hashed = viaLine.ReplaceAll(network, nil)
+	}
+	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(cmp.Or(c.InstanceName, v.Name), user, hashed)) })
 	if err != nil {
 		return nil, fmt.Errorf("meta-data: %w", err)
 	}
@@ -116,8 +121,11 @@ type nameservers struct {
 
 type route struct {
 	To    netip.Prefix `yaml:"to"`
+	Via   netip.Addr   `yaml:"via"` // unspecified; without the key the renderers eni and sysconfig crash
 	Scope string       `yaml:"scope"`
 }
+
+var viaLine = regexp.MustCompile(`(?m)^ +via: .*\n`)
 
 type ethernet struct {
 	Match struct {
@@ -143,7 +151,7 @@ func networkConfig(c *bundle.CloudInit, mac string) ([]byte, error) {
 	for i := range c.Gateways {
 		g := &c.Gateways[i]
 		if !g.IsLinkLocalUnicast() && !slices.ContainsFunc(c.Addresses, func(p netip.Prefix) bool { return p.Contains(*g) }) {
-			nic.Routes = append(nic.Routes, route{netip.PrefixFrom(*g, g.BitLen()), "link"})
+			nic.Routes = append(nic.Routes, route{netip.PrefixFrom(*g, g.BitLen()), netip.PrefixFrom(*g, 0).Masked().Addr(), "link"})
 		}
 		if g.Is4() {
 			nic.Gateway4 = g

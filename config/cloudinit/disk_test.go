@@ -64,12 +64,16 @@ func TestShortForms(t *testing.T) {
 }
 
 func TestGatewayOutsideNetwork(t *testing.T) {
-	_, _, network := files(t, &bundle.CloudInit{
-		Addresses: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}, Gateways: []netip.Addr{netip.MustParseAddr("198.51.100.1")},
+	_, meta, network := files(t, &bundle.CloudInit{
+		Addresses: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32"), netip.MustParsePrefix("2001:db8::7/128")},
+		Gateways:  []netip.Addr{netip.MustParseAddr("198.51.100.1"), netip.MustParseAddr("2001:db8:1::1")},
 	})
 	nic := parse(t, network)["ethernets"].(map[string]any)["eth0"].(map[string]any)
 	require.Equal(t, "198.51.100.1", nic["gateway4"])
-	require.Equal(t, []any{map[string]any{"to": "198.51.100.1/32", "scope": "link"}}, nic["routes"])
+	require.Equal(t, []any{
+		map[string]any{"to": "198.51.100.1/32", "via": "0.0.0.0", "scope": "link"}, map[string]any{"to": "2001:db8:1::1/128", "via": "::", "scope": "link"},
+	}, nic["routes"])
+	require.Contains(t, meta, "instance-id: ringo-5a9f26a3c482950c", "as in release 51955e2c")
 }
 
 func TestLeast(t *testing.T) {

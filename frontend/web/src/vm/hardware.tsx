@@ -80,7 +80,7 @@ export function CloudInit({vm}: Props) {
 			["Host name", c.hostname ?? c["instance-name"] ?? vm.name], ["User", c.user ?? "as in the image"], ["SSH public keys", c["ssh-keys"]?.map(k => <div><code>{k}</code></div>) ?? "none"], ["Password", c.password ? "set" : "none"],
 			["IP address", c.address?.join(", ") ?? "DHCP"], ["Gateway", c.gateway?.join(", ")], ["DNS servers", c.dns?.join(", ")], ["User data", c["user-data"] && <pre>{c["user-data"]}</pre>],
 		]}/>}
-		<Hint>{c ? "The guest applies changes at the VM's next start." : "This VM has no cloud-init disk. A cloud image needs one for its SSH key and its address."}</Hint>
+		<Hint>{c ? "The guest applies changes at the VM's next start. Any change replaces its SSH host keys." : "This VM has no cloud-init disk. A cloud image needs one for its SSH key and its address."}</Hint>
 	</Section>
 }
 
