@@ -14,7 +14,7 @@ func (f field) cmdline() string {
 		return ""
 	}
 	s := f.text("the kernel's command line")
-	s = strings.NewReplacer("\n", " ", "\t", " ").Replace(strings.TrimRight(s, "\n"))
+	s = oneLine(s)
 	for i := range len(s) {
 		if s[i] < ' ' || s[i] == 0x7f {
 			f.problem(ErrValue, "control character 0x%02x at byte %d", s[i], i)
@@ -40,6 +40,25 @@ func (f field) typed(s string) string {
 		f.note("%s; the kernel gets it so, because the command line is in quotes", what)
 		return s
 	}
+	s = untyped(s)
+	f.note("%s; the kernel gets %s. To keep such characters, put the command line in straight quotes", what, quote(s))
+	return s
+}
+
+// PlainCmdline returns a command line as a node stores one that is not in quotes.
+func PlainCmdline(s string) string {
+	if s = oneLine(s); odd(s) != "" {
+		return untyped(s)
+	}
+	return s
+}
+
+func oneLine(s string) string {
+	return strings.NewReplacer("\n", " ", "\t", " ").Replace(strings.TrimRight(s, "\n"))
+}
+
+// untyped puts ASCII in the place of the typography.
+func untyped(s string) string {
 	words := strings.FieldsFunc(unwrap(s), func(r rune) bool { ascii, _ := lookalike(r); return r == ' ' || ascii == " " })
 	for i, w := range words {
 		if ascii := straight(w); ascii == "-" && ascii != w {
@@ -48,9 +67,7 @@ func (f field) typed(s string) string {
 			words[i] = ascii
 		}
 	}
-	s = strings.Join(words, " ")
-	f.note("%s; the kernel gets %s. To keep such characters, put the command line in straight quotes", what, quote(s))
-	return s
+	return strings.Join(words, " ")
 }
 
 // straight puts ASCII in the place of all lookalikes of a word.

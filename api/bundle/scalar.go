@@ -34,6 +34,9 @@ func (f field) scalar(what string) (string, bool) {
 	return unwrap(f.node.Value), true
 }
 
+// Trim returns a name or another short value as a node stores it, without spaces and curly quotes around it.
+func Trim(s string) string { return unwrap(s) }
+
 // boolean reads a YAML 1.1 boolean.
 func (f field) boolean() bool {
 	s, ok := f.scalar("true or false")

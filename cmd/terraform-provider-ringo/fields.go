@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -48,7 +47,7 @@ type field struct {
 	key         string              // in ringo.yaml and the API, if it is not the name with hyphens
 	indirect    bool                // it has no key: the backend reads and writes it itself
 	initial     any                 // the default, if it is not the zero value
-	canonical   func(string) string // maps texts of the same meaning to one
+	canonical   func(string) string // maps texts of the same meaning to one; nil: bundle.Trim
 	sensitive   bool
 	replaces    bool    // a change replaces the resource
 	fields      []field // of an object, or of a map's objects
@@ -77,12 +76,13 @@ func (f *field) zero() any {
 func (f *field) normalized(v any) any {
 	switch v := v.(type) {
 	case string:
-		if n, err := bundle.ParseSize(v); f.kind == kindSize && err == nil {
+		if n, err := bundle.ParseSize(bundle.Trim(v)); f.kind == kindSize && err == nil {
 			return formatSize(n)
 		}
 		if f.canonical != nil {
 			return f.canonical(v)
 		}
+		return bundle.Trim(v)
 	case []any:
 		all := []any{}
 		for _, item := range v {
@@ -94,6 +94,7 @@ func (f *field) normalized(v any) any {
 				y, _ := b.(string)
 				return cmp.Compare(x, y)
 			})
+			all = slices.Compact(all)
 		}
 		return all
 	}
@@ -105,17 +106,6 @@ func formatSize(n uint64) string {
 		return ""
 	}
 	return bundle.FormatSize(n)
-}
-
-// canonicalAddress is for IP addresses and prefixes.
-func canonicalAddress(s string) string {
-	if p, err := netip.ParsePrefix(s); err == nil {
-		return p.String()
-	}
-	if a, err := netip.ParseAddr(s); err == nil {
-		return a.String()
-	}
-	return s
 }
 
 // fromAPI reads the fields that have a key from one of the API's structs, or from a map by key.

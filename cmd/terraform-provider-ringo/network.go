@@ -23,9 +23,9 @@ var networkFields = []field{
 	{name: "name", mode: required, replaces: true, indirect: true},
 	{name: "uplinks", kind: kindList, about: "NICs of each node. Several form a bond."},
 	{name: "mtu", kind: kindNumber, initial: int64(1500)},
-	{name: "bond", initial: "active-backup", about: "active-backup or lacp."},
-	{name: "lacp_rate", about: "slow or fast."},
-	{name: "bond_hash", about: "layer2, layer2+3 or layer3+4."},
+	{name: "bond", initial: "active-backup", canonical: canonicalChoice, about: "active-backup or lacp."},
+	{name: "lacp_rate", canonical: canonicalChoice, about: "slow or fast."},
+	{name: "bond_hash", canonical: canonicalChoice, about: "layer2, layer2+3 or layer3+4."},
 	{name: "node", mode: output, indirect: true, about: "A node that has the network."},
 }
 

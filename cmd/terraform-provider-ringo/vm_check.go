@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -28,7 +29,13 @@ func (vms) check(o *operation, config, prior, planned object) error {
 		planned["pending"] = unknown{}
 		o.warn("it is restarted for these pending changes: %s", strings.Join(pending, ", "))
 	}
-	return planPassword(o, config, prior, planned)
+	if err := planPassword(o, config, prior, planned); err != nil {
+		return err
+	}
+	if was, is := prior.child("cloud_init"), planned.child("cloud_init"); was != nil && is != nil && !reflect.DeepEqual(was, is) {
+		o.warn("cloud_init changes, so at its next start the guest counts as a new instance, and by default cloud-init replaces its SSH host keys")
+	}
+	return nil
 }
 
 func checkSlots(list string, config object, most int) error {
