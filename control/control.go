@@ -118,6 +118,7 @@ func New(c Config) *Control {
 	x.Replicas = x.newReplicas(e, c.Dial)
 	x.Alerts = newAlerts(e, x, c.Dial)
 	x.Logins = newLogins(e, x, c.Dial)
+	x.Host.logins = x.Logins
 	x.addBackups(e, c)
 	return x
 }
@@ -132,6 +133,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	running.Go(func() { c.Users.Run(ctx) })
 	running.Go(func() { c.Tables.Run(ctx) })
 	running.Go(func() { c.Shared.Run(ctx) })
+	running.Go(func() { c.Logins.Run(ctx) })
 	running.Go(func() { c.Replicas.Run(ctx) })
 	running.Go(func() { c.Alerts.Run(ctx) })
 	running.Go(func() { c.BackupJobs.Run(ctx) })

@@ -29,6 +29,7 @@ type Host struct {
 	migrations *Migrations
 	updater    *Updater
 	shared     *Shared
+	logins     *Logins
 	shutdown   *Shutdown
 	alerts     *Alerts
 	backups    *backupjob.Scheduler

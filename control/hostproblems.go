@@ -45,7 +45,7 @@ func (h *Host) faults() (all []health.Problem) {
 	if why := h.shared.problem.Load(); why != nil {
 		all = append(all, health.Warningf(health.Settings, "", "%s", *why))
 	}
-	return all
+	return append(all, h.logins.Problems()...)
 }
 
 // certificateProblems lists the certificates that expire soon, or have expired.

@@ -11,6 +11,7 @@ import (
 	"ringo/control/login"
 	"ringo/control/outbound"
 	"ringo/internal/limits"
+	"ringo/node/health"
 	"ringo/node/log"
 )
 
@@ -57,12 +58,23 @@ func (l *Logins) List() (all []v1.DirectoryStatus) {
 	for _, d := range l.defined() {
 		x := v1.Directory{
 			LDAP: d.LDAP, Base: d.Base, User: d.User, OIDC: d.OIDC, Client: d.Client, Hosts: d.Hosts, Scopes: d.Scopes, GroupsClaim: d.GroupsClaim,
-			NameFrom: d.NameFrom, Groups: []v1.DirectoryGroup{}, Secret: d.Secret, CA: d.CA, Proxy: d.Proxy,
+			Parameters: d.Parameters, NameFrom: d.NameFrom, Groups: []v1.DirectoryGroup{}, Secret: d.Secret, CA: d.CA, Proxy: d.Proxy,
 		}
 		for _, g := range d.Groups {
 			x.Groups = append(x.Groups, v1.DirectoryGroup(g))
 		}
 		all = append(all, v1.DirectoryStatus{Name: d.Name, Definition: x, Problem: l.Problem(d.Name)})
+	}
+	return all
+}
+
+// Problems lists the directories whose last request has failed.
+func (l *Logins) Problems() (all []health.Problem) {
+	for _, d := range l.defined() {
+		if why := l.Problem(d.Name); why != "" {
+			all = append(all, health.Warningf(health.Directory, "directory "+d.Name,
+				"node %s cannot ask the directory %s, whose users cannot log in there: %s", l.env.keys.Name, d.Name, log.Printable(why)).OfCluster())
+		}
 	}
 	return all
 }

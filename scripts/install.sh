@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, seaweedfs, opentofu, ansible, restic, thin, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, opentofu, ansible, restic, thin, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -59,6 +59,7 @@
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
 #   slapd        Debian's LDAP server, unpacked into build/cache
+#   samba        Samba with what an Active Directory domain controller needs, unpacked into build/cache
 #   oidc         an OpenID provider on ZITADEL's library, into build/bin
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
@@ -162,6 +163,7 @@ packages_of() {
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
 	slapd) echo libldap-2.5-0 libltdl7 libsasl2-2 libwrap0 ;;
+	samba) echo iproute2 python3 ;;
 	oidc) ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
 	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
@@ -562,6 +564,15 @@ step_slapd() {
 	[ ! -s build/cache/slapd/usr/sbin/slapd ] || return 0
 	is_debian || die "this is not Debian; unpack its package slapd into build/cache/slapd"
 	unpack_debian slapd slapd
+}
+
+step_samba() {
+	[ ! -s build/cache/samba/usr/sbin/samba ] || return 0
+	is_debian || die "this is not Debian; unpack the packages of step_samba into build/cache/samba"
+	wanted="samba samba-ad-provision samba-common samba-common-bin samba-dsdb-modules samba-libs samba-vfs-modules python3-samba libldb2"
+	apt-cache show samba >/dev/null 2>&1 || update_lists
+	# shellcheck disable=SC2086 # a list
+	unpack_debian samba "$wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
 }
 
 # The provider is a module of its own, so that its libraries are none of Ringo's.

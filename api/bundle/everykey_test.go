@@ -92,6 +92,7 @@ logins:
   - name: sso
     oidc: https://id.example.org
     client: ringo
+    parameters: [prompt=consent]
     groups:
       - name: ops
         role: operate

@@ -20,6 +20,8 @@ type Login struct {
 	Client string
 	Scopes []string // besides openid; none: the defaults
 	Hosts  []string // HOST[:PORT] of the provider's endpoints, besides the issuer's
+	// Parameters are added to the authorization request, each as NAME=VALUE.
+	Parameters []string
 	// GroupsClaim has the user's groups.
 	GroupsClaim string
 
@@ -48,6 +50,7 @@ const (
 	maxLoginTags   = 48 // of all groups, so that a user's tags fit the header of a forwarded request
 	maxLoginHosts  = 4
 	maxScopes      = 16
+	maxParameters  = 8
 	maxDN          = 1024
 )
 
@@ -80,6 +83,7 @@ var loginKeys = []key[Login]{
 			l.Scopes = append(l.Scopes, e.loginText("an OAuth scope"))
 		}
 	}},
+	{"parameters", func(f field, l *Login) { l.Parameters = f.oauthParameters() }},
 	{"hosts", func(f field, l *Login) {
 		for _, e := range f.words(maxLoginHosts) {
 			l.Hosts = append(l.Hosts, e.loginHost())
@@ -115,7 +119,7 @@ func (f field) logins(b *Bundle) []Login {
 func (f field) checkLogin(l *Login, lines map[string]int) {
 	switch {
 	case len(l.LDAP) > 0:
-		f.refuse(lines, "a login by LDAP does not have it", "oidc", "client", "hosts", "scopes", "groups-claim")
+		f.refuse(lines, "a login by LDAP does not have it", "oidc", "client", "hosts", "scopes", "parameters", "groups-claim")
 		f.checkLDAP(l, lines)
 	case lines["oidc"] != 0:
 		f.refuse(lines, "a login by OIDC does not have it", "ldap", "base", "user")
@@ -175,6 +179,33 @@ func (f field) ldapURL() string {
 		f.problem(ErrValue, "expected %s", what)
 	}
 	return s
+}
+
+var (
+	parameterPair = regexp.MustCompile(`^([A-Za-z0-9_.-]+)=.`)
+	// flowParameters are those that the node sets, or that would replace them.
+	flowParameters = []string{
+		"client_id", "client_secret", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "request", "request_uri",
+		"response_mode", "response_type", "scope", "state",
+	}
+)
+
+func (f field) oauthParameters() (all []string) {
+	const what = "NAME=VALUE, such as prompt=consent"
+	for _, e := range f.words(maxParameters) {
+		s := e.loginText(what)
+		switch m := parameterPair.FindStringSubmatch(s); {
+		case s == "":
+		case m == nil || strings.Contains(s, "&"):
+			e.problem(ErrValue, "found %s, expected one %s", quote(s), what)
+		case slices.Contains(flowParameters, strings.ToLower(m[1])):
+			e.problem(ErrValue, "the node decides %s itself", m[1])
+		case slices.ContainsFunc(all, func(other string) bool { return strings.HasPrefix(other, m[1]+"=") }):
+			e.problem(ErrDuplicate, "%s; give its values in one, with spaces between them", m[1])
+		}
+		all = append(all, s)
+	}
+	return all
 }
 
 func (f field) loginHost() string {

@@ -18,6 +18,7 @@ type Directory struct {
 	Client      string           `json:"client,omitempty"`
 	Hosts       []string         `json:"hosts,omitempty" doc:"HOST[:PORT] of the provider's endpoints, besides the issuer's"`
 	Scopes      []string         `json:"scopes,omitempty"`
+	Parameters  []string         `json:"parameters,omitempty" doc:"NAME=VALUE for the authorization request, such as prompt=consent"`
 	GroupsClaim string           `json:"groups-claim,omitempty"`
 	NameFrom    string           `json:"name-from,omitempty" doc:"the attribute or claim with a user's name"`
 	Groups      []DirectoryGroup `json:"groups"`

@@ -23,7 +23,7 @@ func (m *Member) Settings() (text string, err error) {
 var laterKeys = []struct{ what, key, feature string }{
 	{"a SAN with ", "wwpns", state.FeatureWWPNs}, {"a SAN with ", "sessions", state.FeatureSANSessions},
 	{"", "backup-targets", state.FeatureBackupJobs}, {"", "backup-jobs", state.FeatureBackupJobs}, {"", "alerts", state.FeatureBackupJobs},
-	{"", "logins", state.FeatureLogins},
+	{"", "logins", state.FeatureLogins}, {"a directory with ", "parameters", state.FeatureRelease04},
 }
 
 // SetSettings replaces that text, if it is still last.

@@ -17,9 +17,10 @@ func TestEarlierVersionGetsNoUnknownKey(t *testing.T) {
 		require.NoError(t, a.View(func(v agent.View) { v.Members["c"].Features = []string{state.FeatureSettings} }))
 		const iSCSI = "san: [{name: array, portals: [10.0.0.9], target: iqn.2026-01.org.example:disks"
 		for key, text := range map[string]string{
-			"wwpns":    "san: [{name: array, wwpns: [5006016000000000]}]",
-			"sessions": iSCSI + ", sessions: 1}]",
-			"logins":   "logins: [{name: sso, oidc: https://id, client: ringo, groups: []}]",
+			"wwpns":      "san: [{name: array, wwpns: [5006016000000000]}]",
+			"sessions":   iSCSI + ", sessions: 1}]",
+			"parameters": "parameters: [prompt=consent]",
+			"logins":     "logins: [{name: sso, oidc: https://id, client: ringo, groups: []}]",
 		} {
 			err := a.SetSettings(t.Context(), "", text)
 			require.ErrorIs(t, err, member.ErrEarlierVersion, key)

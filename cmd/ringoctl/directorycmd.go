@@ -110,6 +110,7 @@ func (r *remote) addDirectoryCommand() *cobra.Command {
 	f.StringVar(&d.Client, "client", "", "the `ID` of the OIDC client")
 	f.StringSliceVar(&d.Hosts, "host", nil, "HOST[:PORT] of an OIDC endpoint that is not on the issuer's host; may be repeated")
 	f.StringSliceVar(&d.Scopes, "scope", nil, "the scopes besides openid, in the place of the usual ones")
+	f.StringArrayVar(&d.Parameters, "parameter", nil, "NAME=VALUE for the OIDC authorization request, such as prompt=consent; may be repeated")
 	f.StringVar(&d.GroupsClaim, "groups-claim", "", "the claim with a user's groups; by default groups")
 	f.StringVar(&d.NameFrom, "name-from", "", "the attribute or claim with a user's name")
 	f.StringArrayVar(&groups, "group", nil, "ROLE=GROUP, or ROLE:TAG,TAG=GROUP for only some VMs; for LDAP, GROUP is a DN; may be repeated")

@@ -33,6 +33,8 @@ type account struct {
 	name   string
 	id     string   // tells the user from a later one of the same name
 	groups []string // of those in the definition
+	// received describes the groups as an OIDC provider has sent them.
+	received string
 }
 
 // lookUp asks a directory about the user of a grant again. Only one call runs at a time.

@@ -3,6 +3,7 @@ package login
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,50 +77,34 @@ func (c *ldapConn) lookUp(user string, password *string) (account, error) {
 		a.groups, err = c.groupsByMembers(e)
 	}
 	if err == nil && password != nil {
-		err = c.conn.Bind(e.DN, *password)
-		// Directories differ in how they refuse a locked account or an expired password.
-		if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultInappropriateAuthentication, ldap.LDAPResultUnwillingToPerform, ldap.LDAPResultConstraintViolation) {
-			err = ErrPassword
-		}
+		err = c.checkPassword(e.DN, *password)
 	}
 	return a, err
 }
 
-// findUser returns the one entry that has a name, and the directory's own spelling of the name.
-func (c *ldapConn) findUser(user string) (e *ldap.Entry, name string, err error) {
-	if !validName(user) {
-		return nil, "", ErrNoUser
+// checkPassword binds as a user. It tells apart only the refusals that need the right password, so that
+// a stranger learns nothing of an account.
+func (c *ldapConn) checkPassword(dn, password string) error {
+	const passwordExpired = 0 // of the password policy control
+	answer, err := c.conn.SimpleBind(ldap.NewSimpleBindRequest(dn, password, []ldap.Control{ldap.NewControlBeheraPasswordPolicy()}))
+	// Directories differ in how they refuse a locked account or an expired password.
+	if !ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultInappropriateAuthentication, ldap.LDAPResultUnwillingToPerform, ldap.LDAPResultConstraintViolation) {
+		return err
 	}
-	attribute := cmp.Or(c.NameFrom, "uid")
-	filter := equals(attribute, user)
-	if c.activeDirectory {
-		if c.NameFrom == "" {
-			attribute = "sAMAccountName"
-			filter = "(|" + equals(attribute, user) + equals("userPrincipalName", user) + ")"
+	if answer != nil {
+		if p, ok := ldap.FindControl(answer.Controls, ldap.ControlTypeBeheraPasswordPolicy).(*ldap.ControlBeheraPasswordPolicy); ok && p.Error == passwordExpired {
+			return ErrPasswordExpired
 		}
-		filter = "(&(objectCategory=person)(objectClass=user)" + filter + ")"
 	}
-	found, err := c.search(c.Base, ldap.ScopeWholeSubtree, filter, attribute, "uid", "objectGUID", "entryUUID", "nsUniqueId",
-		"userAccountControl", "accountExpires", "nsAccountLock", "pwdAccountLockedTime")
-	switch {
-	case err != nil:
-		return nil, "", err
-	case len(found) == 0 || found[0].DN == "":
-		return nil, "", ErrNoUser
-	case len(found) > 1:
-		return nil, "", Denied("the directory has several users of this name")
+	// Active Directory names a Windows error code, in hexadecimal.
+	_, code, _ := strings.Cut(err.Error(), ", data ")
+	switch code, _, _ = strings.Cut(code, ","); code {
+	case "532", "773":
+		return ErrPasswordExpired
+	case "530", "531":
+		return ErrRestricted
 	}
-	names := found[0].GetEqualFoldAttributeValues(attribute)
-	if len(names) == 0 {
-		return nil, "", fmt.Errorf("the node's account cannot read the attribute %s", attribute)
-	}
-	// Of several values only the matching one is known to be this user's alone.
-	if i := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, user) }); i >= 0 {
-		names = names[i : i+1]
-	} else if len(names) > 1 {
-		return nil, "", ErrNoUser
-	}
-	return found[0], names[0], nil
+	return ErrPassword
 }
 
 func equals(attribute, value string) string {
@@ -145,6 +130,10 @@ func (c *ldapConn) checkEnabled(e *ldap.Entry) error {
 // groupsInChain has a domain controller test each group of the definition. The requests overlap, since a
 // round trip for each would not fit the time limit with a distant server.
 func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) {
+	primary, err := c.primaryGroup(user)
+	if err != nil {
+		return nil, err
+	}
 	found, failures := make([][]*ldap.Entry, len(c.Groups)), make([]error, len(c.Groups))
 	var searches sync.WaitGroup
 	for i, g := range c.Groups {
@@ -154,16 +143,41 @@ func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) 
 					failures[i] = errMalformed
 				}
 			}()
-			found[i], failures[i] = c.search(user.DN, ldap.ScopeBaseObject, equals("memberOf:"+inChain+":", g.Name), noAttributes)
+			for _, member := range []string{user.DN, primary} {
+				if member != "" && len(found[i]) == 0 && failures[i] == nil {
+					found[i], failures[i] = c.search(member, ldap.ScopeBaseObject, equals("memberOf:"+inChain+":", g.Name), noAttributes)
+				}
+			}
 		})
 	}
 	searches.Wait()
+	asPrimary := c.groupsAt(primary)
 	for i, g := range c.Groups {
-		if len(found[i]) > 0 {
+		if len(found[i]) > 0 || slices.Contains(asPrimary, g.Name) {
 			groups = append(groups, g.Name)
 		}
 	}
 	return groups, cmp.Or(failures...)
+}
+
+// primaryGroup returns the DN of a user's primary group, such as Domain Users, which memberOf lacks; "" if the
+// node cannot see it. Its SID is the user's with another last part.
+func (c *ldapConn) primaryGroup(user *ldap.Entry) (string, error) {
+	sid := user.GetEqualFoldRawAttributeValue("objectSid")
+	rid, err := strconv.ParseUint(user.GetEqualFoldAttributeValue("primaryGroupID"), 10, 32)
+	if err != nil || len(sid) < 12 {
+		return "", nil
+	}
+	sid = binary.LittleEndian.AppendUint32(slices.Clone(sid[:len(sid)-4]), uint32(rid))
+	domain, _ := domainOf(user.DN)
+	found, err := c.search(domain, ldap.ScopeWholeSubtree, equals("objectSid", string(sid)), noAttributes)
+	if len(found) == 1 {
+		return found[0].DN, nil
+	}
+	if ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject) {
+		err = nil
+	}
+	return "", err
 }
 
 // groupsByMembers searches the groups that list a user, then those that list these, and so on.
@@ -176,7 +190,7 @@ func (c *ldapConn) groupsByMembers(user *ldap.Entry) (groups []string, err error
 		if err != nil {
 			return nil, err
 		}
-		if len(owners) == 1 {
+		if len(withoutCompat(owners)) == 1 {
 			filter += equals("memberUid", uids[0])
 		}
 	}
@@ -212,9 +226,14 @@ func (c *ldapConn) groupsAt(dn string) (names []string) {
 	return names
 }
 
+func (c *ldapConn) checkBase() error {
+	_, err := c.search(c.Base, ldap.ScopeBaseObject, "(objectClass=*)", noAttributes)
+	return err
+}
+
 // checkGroups fails if the node cannot see the base, or a group of the definition.
 func (c *ldapConn) checkGroups() error {
-	if _, err := c.search(c.Base, ldap.ScopeBaseObject, "(objectClass=*)", noAttributes); err != nil {
+	if err := c.checkBase(); err != nil {
 		return err
 	}
 	for _, g := range c.Groups {

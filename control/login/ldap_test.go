@@ -172,3 +172,26 @@ func TestFailingLDAPServers(t *testing.T) {
 		})
 	}
 }
+
+func TestFreeIPAsCompatTreeAndExpiredPasswords(t *testing.T) {
+	tier.Long(t)
+	s := lt.StartSlapd(t, "../../build")
+	s.AddUser("ann")
+	s.Add(lt.GroupDN("ops"), "objectClass", "posixGroup", "gidNumber", "1", "memberUid", "ann")
+	s.Add("cn=compat,"+lt.Base, "objectClass", "organizationalRole")
+	s.Add("cn=users,cn=compat,"+lt.Base, "objectClass", "organizationalRole")
+	s.Add("uid=ann,cn=users,cn=compat,"+lt.Base, "objectClass", "account")
+	m := managerOf(t, corp(s.CA, "ldaps://127.0.0.1:"+s.TLSPort), nil)
+	_, err := m.Password(t.Context(), "corp", "ann", lt.Password("ann"))
+	require.NoError(t, err)
+
+	s.Add("cn=policy,"+lt.Base, "objectClass", "organizationalRole", "objectClass", "pwdPolicy", "pwdAttribute", "userPassword", "pwdMaxAge", "1")
+	s.Replace(lt.UserDN("ann"), "pwdPolicySubentry", "cn=policy,"+lt.Base)
+	s.Replace(lt.UserDN("ann"), "userPassword", "new")
+	require.Eventually(t, func() bool {
+		_, err := m.Password(t.Context(), "corp", "ann", "new")
+		return err == ErrPasswordExpired
+	}, 20*time.Second, 200*time.Millisecond)
+	_, err = m.Password(t.Context(), "corp", "ann", "wrong")
+	require.Equal(t, ErrPassword, err)
+}

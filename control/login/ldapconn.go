@@ -16,6 +16,8 @@ import (
 
 	ber "github.com/go-asn1-ber/asn1-ber"
 	"github.com/go-ldap/ldap/v3"
+
+	"ringo/internal/certfile"
 )
 
 const (
@@ -39,6 +41,7 @@ type ldapConn struct {
 	directory
 	conn            *ldap.Conn
 	activeDirectory bool
+	configuration   string // the DN of a forest's configuration
 }
 
 // withLDAP runs f on one server after the other until one gives a definite answer. Each gets an equal share
@@ -91,7 +94,7 @@ func (d directory) withServer(ctx context.Context, server, password string, f fu
 	}
 	secure := tls.Client(raw, d.outbound().TLS(u.Hostname()))
 	if err := secure.Handshake(); err != nil {
-		return err
+		return certfile.Explain(err)
 	}
 	c := &ldapConn{directory: d, conn: ldap.NewConn(&limitedConn{Conn: secure, left: maxAnswer}, true)}
 	c.conn.SetTimeout(share)
@@ -127,11 +130,14 @@ func (c *ldapConn) prepare(password string) error {
 			return fmt.Errorf("the node's own login: %w", err)
 		}
 	}
-	root, err := c.search("", ldap.ScopeBaseObject, "(objectClass=*)", "supportedCapabilities")
+	root, err := c.search("", ldap.ScopeBaseObject, "(objectClass=*)", "supportedCapabilities", "configurationNamingContext")
 	if ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights) {
 		return nil // a domain controller shows it to everybody
 	}
 	c.activeDirectory = len(root) == 1 && slices.Contains(root[0].GetEqualFoldAttributeValues("supportedCapabilities"), oidActiveDirectory)
+	if c.activeDirectory {
+		c.configuration = root[0].GetEqualFoldAttributeValue("configurationNamingContext")
+	}
 	return err
 }
 

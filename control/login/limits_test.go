@@ -36,7 +36,7 @@ func TestOnlyConfiguredHostsAreReached(t *testing.T) {
 			_, err := enterAt(t, m, i)
 			require.False(t, reached.Load())
 			if endpoint == "userinfo_endpoint" {
-				require.Equal(t, ErrNoGroup, err)
+				require.ErrorIs(t, err, ErrNoGroup)
 			} else {
 				_, err = m.Test(t.Context(), "sso", "")
 				require.ErrorContains(t, err, `endpoint on "`+other)

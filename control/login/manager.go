@@ -39,6 +39,10 @@ const (
 	ErrDisabled Denied = "the account is disabled or has expired"
 	ErrNoGroup  Denied = "the user is in no group that has a role"
 	ErrNoLogin  Denied = "the node has no such directory"
+
+	// A directory gives these only for the right password.
+	ErrPasswordExpired Denied = "the password has expired or must be changed"
+	ErrRestricted      Denied = "the account may not log in at this time or from this computer"
 )
 
 // IsDenied reports whether an error is a Denied.
@@ -46,6 +50,9 @@ func IsDenied(err error) bool {
 	_, ok := errors.AsType[Denied](err)
 	return ok
 }
+
+// userFailure is an error for one user, from a directory that otherwise works.
+type userFailure struct{ error }
 
 // ErrBusy says that a directory has too many unanswered logins.
 var ErrBusy = errors.New("too many logins are waiting for the directory")
@@ -70,7 +77,9 @@ type Manager struct {
 type state struct {
 	logins, checks chan struct{} // semaphores
 	problem        string
-	server         int // the index of the LDAP server that is asked first
+	asked          time.Time // when the last request has ended, or the state was made
+	tokensFail     bool      // the token endpoint has answered the last request with an error
+	server         int       // the index of the LDAP server that is asked first
 	provider       *provider
 }
 
@@ -97,7 +106,7 @@ func (m *Manager) find(name string) (directory, error) {
 	defer m.mu.Unlock()
 	if m.states[name] == nil {
 		maps.DeleteFunc(m.states, func(name string, _ *state) bool { return index(name) < 0 })
-		m.states[name] = &state{logins: make(chan struct{}, maxLogins), checks: make(chan struct{}, maxChecks)}
+		m.states[name] = &state{logins: make(chan struct{}, maxLogins), checks: make(chan struct{}, maxChecks), asked: time.Now()}
 	}
 	return directory{&all[i], m.states[name], m}, nil
 }
@@ -167,13 +176,13 @@ func (d directory) ask(ctx context.Context, places chan struct{}, patience time.
 	if ctx.Err() != nil { // the client has left, which says nothing of the directory
 		return err
 	}
-	if err != nil && !IsDenied(err) {
+	if _, ofUser := errors.AsType[userFailure](err); err != nil && !IsDenied(err) && !ofUser {
 		problem = limits.Cut(err.Error(), limits.ProblemText)
 		err = fmt.Errorf("directory %s: %s", d.Name, problem)
 	}
 	d.manager.mu.Lock()
 	news := d.problem == "" && problem != ""
-	d.problem = problem
+	d.problem, d.asked = problem, time.Now()
 	d.manager.mu.Unlock()
 	if news {
 		d.manager.cfg.Warnf("directory %s fails: %q", d.Name, problem)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +49,12 @@ func (m *Manager) Begin(ctx context.Context, f Flow) (string, error) {
 		}
 	}
 	c, err := d.oauth(p, f.Redirect)
-	return c.AuthCodeURL(f.State, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), err
+	var options []oauth2.AuthCodeOption
+	for _, pair := range d.Parameters {
+		name, value, _ := strings.Cut(pair, "=")
+		options = append(options, oauth2.SetAuthURLParam(name, value))
+	}
+	return c.AuthCodeURL(f.State, append(options, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier))...), err
 }
 
 // Finish redeems the code with which the browser has come back. With ErrNoGroup it also returns the grant,
@@ -69,7 +75,11 @@ func (m *Manager) Finish(ctx context.Context, f Flow, code string) (*Grant, erro
 	if err != nil {
 		return nil, err
 	}
-	return d.grant(a, began, s.refresh)
+	g, err := d.grant(a, began, s.refresh)
+	if err == ErrNoGroup {
+		err = fmt.Errorf("%w: %s", err, a.received)
+	}
+	return g, err
 }
 
 // oidcSession is the node's session at a provider.
@@ -95,17 +105,21 @@ func (s *oidcSession) redeem(ctx context.Context, d directory, f Flow, get func(
 		return account{}, err
 	}
 	ctx = oidc.ClientContext(ctx, p.client)
+	first := s.subject == ""
 	t, err := get(ctx, c)
-	switch {
+	answer, _ := errors.AsType[*oauth2.RetrieveError](err)
+	switch err = d.tokenError(err, !first); {
+	case !first && answer != nil && answer.Response.StatusCode == http.StatusInternalServerError && !IsDenied(err) && d.testTokens(ctx, p) == nil:
+		return account{}, userFailure{err} // as Dex answers for a disabled user
 	case err != nil:
-		return account{}, tokenError(err)
+		return account{}, err
 	case t.RefreshToken == "":
-		return account{}, Denied("the provider gives no refresh token, without which the node cannot learn of a user's removal; allow the client offline_access")
+		return account{}, Denied("the provider gives no refresh token, without which the node cannot learn of a user's removal; " +
+			"allow the client offline_access, and give the directory the parameter prompt=consent, for Google also access_type=offline")
 	case len(t.RefreshToken) > maxRefreshToken:
 		return account{}, errors.New("its refresh token is too long")
 	}
 	s.refreshToken = t.RefreshToken // the last one may be void now, whatever follows
-	first := s.subject == ""
 	have := claims{}
 	if raw, _ := t.Extra("id_token").(string); raw != "" || first { // a refresh may come without one
 		if err := s.verify(ctx, p, d.Client, raw, f.Nonce, &have); err != nil {
@@ -122,6 +136,7 @@ func (s *oidcSession) redeem(ctx context.Context, d directory, f Flow, get func(
 		}
 	}
 	a, listed := account{name: cmp.Or(have.name(d.NameFrom), s.subject), id: s.subject}, have.strings(groups)
+	a.received = have.describe(groups)
 	for _, g := range d.Groups {
 		if slices.Contains(listed, g.Name) {
 			a.groups = append(a.groups, g.Name)
@@ -169,43 +184,4 @@ func (s *oidcSession) complete(ctx context.Context, p *provider, t *oauth2.Token
 		}
 	}
 	return nil
-}
-
-// claims are what a provider says of a user.
-type claims map[string]any
-
-// at returns the claim of a name, or else follows a path such as realm_access.roles.
-func (c claims) at(name string) any {
-	first, rest, _ := strings.Cut(name, ".")
-	if inner, ok := c[first].(map[string]any); ok && c[name] == nil {
-		return claims(inner).at(rest)
-	}
-	return c[name]
-}
-
-func (c claims) text(name string) string {
-	s, _ := c.at(name).(string)
-	return s
-}
-
-// strings reads a list, which some providers write as a string if it has one element.
-func (c claims) strings(name string) (all []string) {
-	list, ok := c.at(name).([]any)
-	if !ok {
-		list = []any{c.at(name)}
-	}
-	for _, v := range list {
-		if s, ok := v.(string); ok {
-			all = append(all, s)
-		}
-	}
-	return all
-}
-
-// name is the user's, from a claim or for "" from the usual ones.
-func (c claims) name(from string) string {
-	if from != "" {
-		return c.text(from)
-	}
-	return cmp.Or(c.text("preferred_username"), c.text("email"))
 }

@@ -85,8 +85,28 @@ func (d directory) discover(ctx context.Context) (_ *provider, err error) {
 
 func (d directory) testProvider(ctx context.Context) error {
 	p, err := d.discover(ctx)
-	if err == nil {
-		_, err = d.oauth(p, "")
+	if err != nil {
+		return err
+	}
+	d.manager.mu.Lock()
+	tokensFail := d.tokensFail
+	d.manager.mu.Unlock()
+	if tokensFail { // as with a wrong secret, which the description does not show
+		return d.testTokens(ctx, p)
+	}
+	_, err = d.oauth(p, "")
+	return err
+}
+
+// testTokens sends a refresh token that is none. A working token endpoint authenticates the client, and refuses that.
+func (d directory) testTokens(ctx context.Context, p *provider) error {
+	c, err := d.oauth(p, "")
+	if err != nil {
+		return err
+	}
+	_, err = c.TokenSource(oidc.ClientContext(ctx, p.client), &oauth2.Token{RefreshToken: "ringo-test"}).Token()
+	if err = d.tokenError(err, true); IsDenied(err) {
+		return nil
 	}
 	return err
 }
@@ -103,6 +123,9 @@ func (d directory) oauth(p *provider, redirect string) (*oauth2.Config, error) {
 	scopes := d.Scopes
 	if len(scopes) == 0 {
 		scopes = []string{"profile", "email", oidc.ScopeOfflineAccess}
+		if len(p.offers.Scopes) > 0 { // GitLab, Google and Cognito refuse a scope that they do not list
+			scopes = slices.DeleteFunc(scopes, func(s string) bool { return !slices.Contains(p.offers.Scopes, s) })
+		}
 		if slices.Contains(p.offers.Scopes, "groups") { // Entra ID refuses it
 			scopes = append(scopes, "groups")
 		}
@@ -151,12 +174,20 @@ func (t providerHosts) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 // tokenError words a failure of the token endpoint without its response, which may repeat the request.
-func tokenError(err error) error {
+// It records the outcome, also of a success.
+func (d directory) tokenError(err error, renewal bool) error {
 	e, ok := errors.AsType[*oauth2.RetrieveError](err)
+	// Dex answers invalid_request for a refresh token that is void.
+	refused := ok && (e.ErrorCode == "invalid_grant" || renewal && (e.ErrorCode == "invalid_request" || e.ErrorCode == "access_denied"))
+	if ok || err == nil {
+		d.manager.mu.Lock()
+		d.tokensFail = ok && !refused
+		d.manager.mu.Unlock()
+	}
 	switch {
 	case !ok:
 		return err
-	case e.ErrorCode == "invalid_grant":
+	case refused:
 		return Denied("the provider does not accept the login, or not any more")
 	}
 	return fmt.Errorf("the token endpoint answers %d %.40q", e.Response.StatusCode, e.ErrorCode)

@@ -33,7 +33,9 @@ func (s *Server) ldapLogin(w http.ResponseWriter, r *http.Request, l *v1.Login) 
 		reply(w, http.StatusOK, session)
 	case throttled:
 		refuseThrottled(w, r, wait)
-	case errors.Is(err, login.ErrNoGroup): // the password was right
+	case errors.Is(err, login.ErrPasswordExpired): // the password was right, as in the next case
+		refuse(w, r, http.StatusForbidden, err.Error(), "change it where you usually log in, and try again")
+	case errors.Is(err, login.ErrNoGroup), errors.Is(err, login.ErrRestricted):
 		refuse(w, r, http.StatusForbidden, err.Error(), "ask an administrator")
 	case login.IsDenied(err):
 		refuse(w, r, http.StatusUnauthorized, auth.ErrPassword.Error(), "")

@@ -148,6 +148,24 @@ func TestDirectoryUserIsOutWithinFiveMinutes(t *testing.T) {
 	}
 }
 
+func TestFailingDirectoryRaisesAnAlert(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := newRig(t, false).entry
+		dc := s.addCorp()
+		alerts := func() string {
+			var text json.RawMessage
+			require.NoError(t, s.do(http.MethodGet, "/v1/alerts", nil, &text))
+			return string(text)
+		}
+		dc.Fail(lt.Hang)
+		time.Sleep(10 * time.Minute)
+		require.Contains(t, alerts(), "cannot ask the directory corp")
+		dc.Fail(nil)
+		time.Sleep(10 * time.Minute)
+		require.Contains(t, alerts(), `"open":[]`)
+	})
+}
+
 func TestDirectoryUserIsNoLocalUser(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		r := newRig(t, true)

@@ -132,12 +132,13 @@ func parseDER(der []byte) ([]*x509.Certificate, error) {
 // Explain adds the remedy to an error of parsing or verifying a certificate, where crypto/x509 gives none.
 func Explain(err error) error {
 	const samba = ", as Samba may generate by itself"
-	switch {
+	wrongHost, _ := errors.AsType[x509.HostnameError](err)
+	switch c := wrongHost.Certificate; {
 	case err == nil:
 		return nil
 	case strings.Contains(err.Error(), "negative serial number"): // crypto/tls keeps only the text
 		return errors.New("the certificate has a negative serial number" + samba + "; give the server a new certificate, with a subjectAltName")
-	case strings.Contains(err.Error(), "legacy Common Name"):
+	case c != nil && len(c.DNSNames)+len(c.IPAddresses) == 0:
 		return errors.New("the server's certificate has no subjectAltName" + samba + "; give the server one that has its host name there")
 	}
 	return err

@@ -80,6 +80,7 @@ const (
 	MemoryHeld      Kind = "memory-held"
 	Audit           Kind = "audit"
 	Settings        Kind = "settings"
+	Directory       Kind = "directory"
 	Certificate     Kind = "certificate"
 	Receiver        Kind = "receiver"
 )

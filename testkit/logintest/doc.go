@@ -1,4 +1,4 @@
-// Package logintest has directories for tests: OpenLDAP and an OpenID provider of others on loopback, and
+// Package logintest has directories for tests: OpenLDAP, Samba and an OpenID provider of others, and
 // models of a domain controller and of a provider, which can misbehave.
 //
 // Imports allowed: none.

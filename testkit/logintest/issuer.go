@@ -107,7 +107,10 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/keys":
 		answer = with(Object{"keys": []Object{{"kty": "OKP", "crv": "Ed25519", "x": encode(i.key.Public().(ed25519.PublicKey))}}}, nil)
 	case "/token":
-		if answer = i.tokens(r, b); answer == nil {
+		if _, secret, _ := r.BasicAuth(); secret != url.QueryEscape(ClientSecret) { // RFC 6749, section 5.2
+			w.WriteHeader(http.StatusUnauthorized)
+			answer = []byte(`{"error": "invalid_client"}`)
+		} else if answer = i.tokens(r, b); answer == nil {
 			w.WriteHeader(http.StatusBadRequest)
 			answer = []byte(`{"error": "invalid_grant"}`)
 		}
@@ -116,7 +119,6 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (i *Issuer) tokens(r *http.Request, b Behavior) []byte {
-	_, secret, _ := r.BasicAuth()
 	code, last, challenge := r.FormValue("code"), r.FormValue("refresh_token"), sha256.Sum256([]byte(r.FormValue("code_verifier")))
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -124,7 +126,7 @@ func (i *Issuer) tokens(r *http.Request, b Behavior) []byte {
 	good := i.refresh[last] || request.Get("code_challenge") == encode(challenge[:]) && request.Get("redirect_uri") == r.FormValue("redirect_uri")
 	delete(i.codes, code)
 	delete(i.refresh, last)
-	if !good || b.Claims == nil || secret != url.QueryEscape(ClientSecret) {
+	if !good || b.Claims == nil {
 		return nil
 	}
 	key, next := i.key, rand.Text()

@@ -98,7 +98,9 @@ func freePorts(t testing.TB, n int) (ports []string) {
 }
 
 // Add adds an entry with pairs of an attribute and a value.
-func (s *Slapd) Add(dn string, pairs ...string) {
+func (s *Slapd) Add(dn string, pairs ...string) { add(s.t, s.Admin, dn, pairs) }
+
+func add(t testing.TB, admin *ldap.Conn, dn string, pairs []string) {
 	values, r := map[string][]string{}, ldap.NewAddRequest(dn, nil)
 	for i := 0; i < len(pairs); i += 2 {
 		values[pairs[i]] = append(values[pairs[i]], pairs[i+1])
@@ -106,7 +108,7 @@ func (s *Slapd) Add(dn string, pairs ...string) {
 	for name, all := range values {
 		r.Attribute(name, all)
 	}
-	require.NoError(s.t, s.Admin.Add(r))
+	require.NoError(t, admin.Add(r))
 }
 
 // AddUser adds a user with the usual Password.
@@ -116,9 +118,13 @@ func (s *Slapd) AddUser(name string) {
 
 // Replace sets an attribute of an entry.
 func (s *Slapd) Replace(dn, attribute string, values ...string) {
+	replace(s.t, s.Admin, dn, attribute, values)
+}
+
+func replace(t testing.TB, admin *ldap.Conn, dn, attribute string, values []string) {
 	r := ldap.NewModifyRequest(dn, nil)
 	r.Replace(attribute, values)
-	require.NoError(s.t, s.Admin.Modify(r))
+	require.NoError(t, admin.Modify(r))
 }
 
 // Remove deletes an entry.

@@ -14,7 +14,7 @@ type Directory = Schema["DirectoryStatus"]
 
 const blankGroup = {name: "", role: "view" as Role, tags: ""}
 const blank = {
-	name: "", type: "ldap", ldap: "", base: "", user: "", oidc: "", client: "", hosts: "", scopes: "", "groups-claim": "", "name-from": "",
+	name: "", type: "ldap", ldap: "", base: "", user: "", oidc: "", client: "", hosts: "", scopes: "", parameters: "", "groups-claim": "", "name-from": "",
 	groups: [blankGroup], secret: "", ca: "", proxy: "",
 }
 type Values = typeof blank
@@ -26,14 +26,14 @@ const list = (s: string): string[] | undefined => words(s).length ? words(s) : u
 const definition = (v: Values): Schema["Directory"] => ({
 	...v.type === "ldap"
 		? {ldap: list(v.ldap), base: text(v.base), user: text(v.user)}
-		: {oidc: text(v.oidc), client: text(v.client), hosts: list(v.hosts), scopes: list(v.scopes), "groups-claim": text(v["groups-claim"])},
+		: {oidc: text(v.oidc), client: text(v.client), hosts: list(v.hosts), scopes: list(v.scopes), parameters: text(v.parameters)?.split(/\s*\n\s*/), "groups-claim": text(v["groups-claim"])},
 	groups: v.groups.map(g => ({name: g.name.trim(), role: g.role, tags: mayBeLimited(g.role) ? list(g.tags) : undefined})),
 	"name-from": text(v["name-from"]), secret: text(v.secret), ca: text(v.ca), proxy: text(v.proxy),
 })
 
 const valuesOf = ({name, definition: d}: Directory): Values => ({
 	...blank, ...d, name, type: d.oidc ? "oidc" : "ldap", ldap: d.ldap?.join(", ") ?? "", hosts: d.hosts?.join(", ") ?? "", scopes: d.scopes?.join(", ") ?? "",
-	groups: d.groups.map(g => ({...g, tags: g.tags?.join(", ") ?? ""})),
+	parameters: d.parameters?.join("\n") ?? "", groups: d.groups.map(g => ({...g, tags: g.tags?.join(", ") ?? ""})),
 })
 
 function groupFields(f: Form<Values>) {
@@ -72,6 +72,7 @@ const edit = (values: Values) => dialog({
 			{f.text("name-from", f.values.type === "ldap" ? "Attribute with the user's name" : "Claim with the user's name", {placeholder: f.values.type === "ldap" ? "uid or sAMAccountName" : "preferred_username"})}
 			{f.values.type === "oidc" && <>{f.text("groups-claim", "Claim with the groups", {placeholder: "groups"})}{f.text("scopes", "Scopes", {placeholder: "profile, email, offline_access"})}</>}
 			{f.values.type === "oidc" && f.text("hosts", "Other hosts", {help: "Those of the provider's endpoints, if they are not on the issuer's host."})}
+			{f.values.type === "oidc" && f.area("parameters", "Parameters", 2, {placeholder: "prompt=consent", help: "NAME=VALUE for the authorization request, one on each line."})}
 			{f.text("proxy", "Proxy", {placeholder: "http://proxy:3128"})}
 		</details>
 	</>,
