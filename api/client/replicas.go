@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"ringo/api/v1"
 )
@@ -34,6 +35,25 @@ func (r Replicas) Remove(ctx context.Context, name string) (v1.Applied, error) {
 // Sync begins a task that brings a replica up to date.
 func (r Replicas) Sync(ctx context.Context, name string) (v1.Task, error) {
 	return call[v1.Task](ctx, r.c, http.MethodPost, replicaPath(name)+"/sync", "", nil)
+}
+
+// Resync is Sync, but also copies the disks in full that have no snapshot in common with the source.
+func (r Replicas) Resync(ctx context.Context, name string) (v1.Task, error) {
+	return call[v1.Task](ctx, r.c, http.MethodPost, replicaPath(name)+"/resync", "", nil)
+}
+
+func holdPath(name string, point int) string {
+	return replicaPath(name) + "/points/" + strconv.Itoa(point) + "/hold"
+}
+
+// Hold keeps a recovery point from expiring.
+func (r Replicas) Hold(ctx context.Context, name string, point int) error {
+	return r.c.Do(ctx, http.MethodPut, holdPath(name, point), "", nil, nil)
+}
+
+// Release ends the hold of a recovery point.
+func (r Replicas) Release(ctx context.Context, name string, point int) error {
+	return r.c.Do(ctx, http.MethodDelete, holdPath(name, point), "", nil, nil)
 }
 
 // Test begins a task that starts a VM on copies of a replica's volumes.

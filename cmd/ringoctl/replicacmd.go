@@ -19,13 +19,20 @@ func (r *remote) replicaCommands() *cobra.Command {
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return followStarted(cmd, c)(c.Replicas().Sync(cmd.Context(), args[0]))
 		})}
+	resync := &cobra.Command{Use: "resync NAME", Short: "confirm a full copy from a source that has no snapshot in common with the replica", Args: exactly(1),
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return followStarted(cmd, c)(c.Replicas().Resync(cmd.Context(), args[0]))
+		})}
 	remove := &cobra.Command{Use: "remove NAME", Short: "remove a replica; its volumes go to the trash", Args: exactly(1),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return applied(cmd)(c.Replicas().Remove(cmd.Context(), args[0]))
 		})}
 	return group("replica", "keep copies of another installation's VMs, and take them over",
 		r.setReplicaCommand("add", "begin to pull a VM from another installation"), r.setReplicaCommand("set", "change the settings of a replica"),
-		r.listReplicasCommand(), sync, r.testReplicaCommand(), r.promoteReplicaCommand(), r.reverseReplicaCommand(), remove)
+		r.listReplicasCommand(), r.listPointsCommand(), sync, resync,
+		r.holdCommand("hold", "keep a recovery point from expiring", client.Replicas.Hold),
+		r.holdCommand("release", "end the hold of a recovery point; it is deleted unless the retention keeps it", client.Replicas.Release),
+		r.testReplicaCommand(), r.promoteReplicaCommand(), r.reverseReplicaCommand(), remove)
 }
 
 // followStarted follows a task that a request has begun, and prints its result.
@@ -53,6 +60,10 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 	maxAge := f.Duration("max-age", 0, "an older replica is a problem (default: three intervals, and 10m at least)")
 	f.Var((*sizeFlag)(&s.Rate), "rate", "bytes a second, such as 20M; 0: no limit")
 	f.BoolVar(&s.AllowFiles, "allow-files", false, "let the source's definition name files of this node's bundle, such as a kernel")
+	last := f.Int("keep-last", v1.DefaultKeepLast, "keep so many of the newest recovery points")
+	hourly := f.Int("keep-hourly", v1.DefaultKeepHourly, "also keep the first point of each of so many hours")
+	daily := f.Int("keep-daily", v1.DefaultKeepDaily, "also keep the first point of each of so many days")
+	holdAbove := f.Int("hold-above", v1.DefaultHoldAbove, "a sync that overwrites more than this percentage of a disk's data holds the previous point, and raises an alert; 100: never")
 	return func(to *v1.ReplicaSettings) error {
 		if f.Changed("ca") {
 			var err error
@@ -65,6 +76,8 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 			"proxy": func() { to.Proxy = s.Proxy }, "pool": func() { to.Pool = s.Pool }, "rate": func() { to.Rate = s.Rate },
 			"every": func() { to.Every = int(every.Seconds()) }, "max-age": func() { to.MaxAge = int(maxAge.Seconds()) },
 			"allow-files": func() { to.AllowFiles = s.AllowFiles }, "network": func() { to.Networks = mappedNetworks(*networks) },
+			"keep-last": func() { to.KeepLast = last }, "keep-hourly": func() { to.KeepHourly = hourly },
+			"keep-daily": func() { to.KeepDaily = daily }, "hold-above": func() { to.HoldAbove = holdAbove },
 		} {
 			if f.Changed(name) {
 				change()
@@ -151,7 +164,9 @@ func replicaState(x *v1.Replica) string {
 		is   bool
 		text string
 	}{
-		{x.Age == nil, "no copy yet"}, {x.TooOld, "too old"}, {x.Error != "", "last sync failed"}, {x.Obstacle != "", "cannot be promoted"}, {x.TestNode != "", "in a test"},
+		{x.Age == nil, "no copy yet"}, {x.TooOld, "too old"}, {x.Error != "", "last sync failed"}, {x.Obstacle != "", "cannot be promoted"},
+		{x.NeedsResync, "needs a resync"}, {slices.ContainsFunc(x.Points, func(p v1.RecoveryPoint) bool { return p.Reason != "" }), "has held a point"},
+		{x.PoolCrowded, "gets no more points"}, {x.TestNode != "", "in a test"},
 	} {
 		if s.is {
 			all = append(all, s.text)
@@ -165,7 +180,9 @@ func (r *remote) testReplicaCommand() *cobra.Command {
 	c := &cobra.Command{Use: "test NAME", Short: "start the VM NAME-test on copies of a replica's volumes", Args: exactly(1)}
 	c.Flags().StringVar(&t.Network, "network", "", "connect all NICs to this network, with the source's MAC addresses (default: they are disconnected)")
 	end := c.Flags().Bool("end", false, "stop and delete that VM, with its volumes")
+	c.Flags().Var((*pointFlag)(&t.Point), "point", "the number of a recovery point, as replica points lists it (default: the newest)")
 	c.MarkFlagsMutuallyExclusive("network", "end")
+	c.MarkFlagsMutuallyExclusive("point", "end")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if *end {
 			return c.Replicas().EndTest(cmd.Context(), args[0])
@@ -179,7 +196,8 @@ func (r *remote) promoteReplicaCommand() *cobra.Command {
 	var p v1.PromoteReplica
 	c := &cobra.Command{Use: "promote NAME", Short: "make a replica a stopped VM, after a last sync of the source's VM, which must be off", Args: exactly(1)}
 	c.Flags().BoolVar(&p.Unplanned, "unplanned", false, "the source is lost: take the replica as it is")
-	c.Flags().BoolVar(&p.Force, "force", false, "with --unplanned: also if the source says that the VM is running")
+	c.Flags().BoolVar(&p.Force, "force", false, "with --unplanned or --point: also if the source says that the VM is running")
+	c.Flags().Var((*pointFlag)(&p.Point), "point", "the number of a recovery point, as replica points lists it; it implies --unplanned")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return followStarted(cmd, c)(c.Replicas().Promote(cmd.Context(), args[0], p))
 	})

@@ -37,7 +37,7 @@ func testAll(o options) suite {
 	const (
 		bochs    = `^TestCases$/^bochs-`
 		kvm      = `^TestCases$/^kvm-`
-		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|UpgradeAlone|UpgradePair|TryCluster|BlankMachines|OrdinaryDay)$`
+		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|Replication|UpgradeAlone|UpgradePair|TryCluster|BlankMachines|OrdinaryDay)$`
 	)
 	emulated := func(name, about, run, skip string, wants ...string) part {
 		return part{
@@ -65,7 +65,7 @@ func testAll(o options) suite {
 		emulated("bochs", "VT-x in Bochs", bochs, "", systems...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
-		emulated("clusters", "several nodes: migration, failover, sites, upgrades", clusters, "",
+		emulated("clusters", "several nodes: migration, failover, sites, replication, upgrades", clusters, "",
 			slices.Concat(cache("initramfs-lio.cpio", "tpm.iso"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived", "need-openssh", "need-seaweedfs", "need-nut"})...),
 	}}
 }

@@ -265,6 +265,13 @@ func (s *side) sync() (notes string) {
 	return notes
 }
 
+func (s *side) resync() (notes string) {
+	s.t.Helper()
+	notes, err := s.finish(s.c.Replicas().Resync(s.t.Context(), "db"))
+	require.NoError(s.t, err)
+	return notes
+}
+
 func (s *side) promote(p v1.PromoteReplica) (string, error) {
 	return s.finish(s.c.Replicas().Promote(s.t.Context(), "db", p))
 }
@@ -367,9 +374,11 @@ func (s *side) state(name string) (x state) {
 }
 
 // replicated reads the replica db by a failover test.
-func (s *side) replicated() state {
+func (s *side) replicated() state { return s.replicatedAt(0) }
+
+func (s *side) replicatedAt(point int) state {
 	s.t.Helper()
-	_, err := s.finish(s.c.Replicas().Test(s.t.Context(), "db", v1.TestReplica{}))
+	_, err := s.finish(s.c.Replicas().Test(s.t.Context(), "db", v1.TestReplica{Point: point}))
 	require.NoError(s.t, err)
 	x := s.state("db-test")
 	require.NoError(s.t, s.c.Replicas().EndTest(s.t.Context(), "db"))

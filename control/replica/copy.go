@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +24,13 @@ const (
 	spaceInterval = 16
 	// maxTries is how often a download goes on after breaks without any progress.
 	maxTries = 3
+	// compareSize is how many bytes are read at once to compare them with a record.
+	compareSize = 64 << 10
+)
+
+var (
+	compareBuffers = sync.Pool{New: func() any { return new([compareSize]byte) }}
+	zeroPiece      [compareSize]byte
 )
 
 var errSaveDue = errors.New("it is time to save the progress")
@@ -32,9 +41,10 @@ func (s *syncing) copyDisk(ctx context.Context, e *v1.Export, x *instant, k *dis
 	if err != nil {
 		return err
 	}
+	replaces := !k.Incremental && s.complete.findDisk(func(o disk) bool { return o.Volume == k.Volume }) != nil
 	begun, paced, records := time.Now(), time.Now(), 0
 	for tries := 1; k.Done < k.Size; tries++ {
-		w, at, others := newWriter(to), k.Done, x.done()-k.Done
+		w, at, others := newWriter(to, replaces), k.Done, x.done()-k.Done
 		var local error // is no reason to try again
 		err := s.source.download(ctx, e, k, func(offset, zeroes uint64, data []byte) error {
 			if records++; records%spaceInterval == 1 {
@@ -84,7 +94,9 @@ func later(a, b time.Time) time.Time {
 
 // writer writes records in parallel. They do not overlap.
 type writer struct {
-	to      block.Disk
+	to block.Disk
+	// compare leaves equal content unwritten, so that a full copy shares its space with the earlier recovery points.
+	compare bool
 	buffers chan []byte // the free ones; each is nil until it is needed
 	running sync.WaitGroup
 
@@ -92,8 +104,8 @@ type writer struct {
 	err error
 }
 
-func newWriter(to block.Disk) *writer {
-	w := &writer{to: to, buffers: make(chan []byte, parallelWrites)}
+func newWriter(to block.Disk, compare bool) *writer {
+	w := &writer{to: to, compare: compare, buffers: make(chan []byte, parallelWrites)}
 	for range parallelWrites {
 		w.buffers <- nil
 	}
@@ -105,16 +117,44 @@ func (w *writer) write(at, zeroes uint64, data []byte) error {
 	buf := append((<-w.buffers)[:0], data...)
 	w.running.Go(func() {
 		var err error
-		if zeroes > 0 {
+		if zeroes > 0 && !(w.compare && w.hasZeroes(at, at+zeroes)) {
 			err = block.Do(w.to, &block.Request{Op: block.WriteZeroes, Offset: at, Length: zeroes, Unmap: true})
 		}
-		if err == nil && len(buf) > 0 {
+		if err == nil && len(buf) > 0 && !(w.compare && w.has(buf, at+zeroes)) {
 			err = block.WriteAt(w.to, buf, at+zeroes)
 		}
 		_ = w.fail(err)
 		w.buffers <- buf
 	})
 	return w.fail(nil)
+}
+
+// has reports whether the disk has some data at an offset. What cannot be read is written.
+func (w *writer) has(data []byte, at uint64) bool {
+	old := compareBuffers.Get().(*[compareSize]byte)
+	defer compareBuffers.Put(old)
+	for piece := range slices.Chunk(data, compareSize) {
+		if block.ReadAt(w.to, old[:len(piece)], at) != nil || !bytes.Equal(piece, old[:len(piece)]) {
+			return false
+		}
+		at += uint64(len(piece))
+	}
+	return true
+}
+
+// hasZeroes is has for a range of zeroes.
+func (w *writer) hasZeroes(at, end uint64) bool {
+	for at < end {
+		start, n := block.NextData(w.to, at)
+		if n == 0 || start >= end {
+			break
+		}
+		if n = min(n, end-start, compareSize); !w.has(zeroPiece[:n], start) {
+			return false
+		}
+		at = start + n
+	}
+	return true
 }
 
 // fail notes an error, and returns the first one.

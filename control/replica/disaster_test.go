@@ -160,6 +160,7 @@ func TestHistoryOfTheSourceIsRewritten(t *testing.T) {
 		require.NoError(t, source.c.Volumes().Create(ctx, source.pool+"/db-1", 256<<10))
 		source.patch(func(text string) string { return strings.Replace(text, "ram: 64K", "volume: "+source.pool+"/db-1", 1) })
 		source.write(1, 0, page)
+		standby.resync() // a cluster volume has taken its snapshot along
 		standby.requireCurrent()
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -57,20 +58,21 @@ func (m *Manager) Test(user, name string, o v1.TestReplica) (*task.Task, error) 
 		if err := m.checkNoTest(name); err != nil {
 			return err
 		}
-		h, err := m.hold(d)
+		h, err := m.holdAt(d, o.Point)
 		if err != nil {
 			return err
 		}
 		defer h.unlock()
-		if err := h.checkWhole(); err != nil {
+		x, err := h.intactAt(o.Point)
+		if err != nil {
 			return err
 		}
-		return h.test(ctx, o.Network, t)
+		return h.test(ctx, x, o.Network, t)
 	})
 }
 
-func (h *held) test(ctx context.Context, network string, t *task.Task) error {
-	x, name := h.complete, h.Name+testSuffix
+func (h *held) test(ctx context.Context, x *instant, network string, t *task.Task) error {
+	name := h.Name + testSuffix
 	var volumes []string
 	for _, k := range x.Disks {
 		volumes = append(volumes, fmt.Sprint(strings.TrimSuffix(k.Volume, nameOf(k.Volume)), h.testPrefix(), k.Number))
@@ -87,13 +89,13 @@ func (h *held) test(ctx context.Context, network string, t *task.Task) error {
 		return err
 	}
 	defer h.env.Events.Changed("replicas")
-	if err = h.clone(ctx, volumes, t); err == nil {
+	if err = h.clone(ctx, x, volumes, t); err == nil {
 		err = h.env.DefineVM(p.RestoreVM)
 	}
 	if err != nil {
 		return errors.Join(err, h.endTest(context.WithoutCancel(ctx), h.definition))
 	}
-	t.SetResult("the VM " + name + " has copies of the replica's disks; end the test with: ringoctl replica test --end " + h.Name)
+	t.SetResult(fmt.Sprintf("the VM %s has copies of the replica's disks as of %s UTC; end the test with: ringoctl replica test --end %s", name, x.Taken.UTC().Format(time.DateTime), h.Name))
 	v, err := h.env.Node.VMs.Find(name)
 	if err == nil {
 		err = v.Start()
@@ -101,15 +103,15 @@ func (h *held) test(ctx context.Context, network string, t *task.Task) error {
 	return err
 }
 
-// clone copies the snapshots of the complete instant to some volumes.
-func (h *held) clone(ctx context.Context, volumes []string, t *task.Task) error {
+// clone copies the snapshots of an instant to some volumes.
+func (h *held) clone(ctx context.Context, x *instant, volumes []string, t *task.Task) error {
 	var done uint64
-	for i, k := range h.complete.Disks {
+	for i, k := range x.Disks {
 		p, from, err := h.env.Node.Pools.Volume(k.Snapshot)
 		if err == nil {
 			err = p.Copy(from, nameOf(volumes[i]), pool.CopyOptions{Progress: func(n uint64) error {
 				done += n
-				t.Progress(done, max(done, h.complete.size()))
+				t.Progress(done, max(done, x.size()))
 				return ctx.Err()
 			}})
 		}

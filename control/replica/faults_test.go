@@ -64,7 +64,7 @@ func TestFaultAtEachStepOfASync(t *testing.T) {
 					got := standby.replicated()
 					require.True(t, got.equal(after) || err != nil && got.equal(before), "step %d: %v", step, err)
 					require.Empty(t, standby.requireCurrent(), "step %d", step)
-					require.Len(t, standby.volumes(), 6, "step %d", step)
+					standby.requireNoLeftovers("step %d", step)
 					require.Len(t, source.snapshots(), 1, "step %d", step)
 					steps++
 				}
@@ -152,18 +152,18 @@ func TestFaultAtEachStepOfAFailover(t *testing.T) {
 				require.NoError(t, err, "step %d", step)
 			}
 			require.Empty(t, a.requireCurrent(), "step %d", step)
-			a.deleteDiverged()
+			a.deleteKeptSnapshots()
 			a.nodes[0].Node.Snapshots.Tidy() // the deleted VM's snapshot
-			require.Len(t, a.volumes(), 6, "step %d", step)
+			a.requireNoLeftovers("step %d", step)
 			require.LessOrEqual(t, a.list()[0].Received, uint64(128<<10), "step %d", step)
 			a, b = b, a
 		}
 	})
 }
 
-func (s *side) deleteDiverged() {
+func (s *side) deleteKeptSnapshots() {
 	for _, volume := range s.volumes() {
-		if strings.Contains(volume, "@diverged-") {
+		if strings.Contains(volume, "@diverged-") || strings.Contains(volume, "@point-") {
 			require.NoError(s.t, s.c.Volumes().Delete(s.t.Context(), volume, client.Any))
 		}
 	}

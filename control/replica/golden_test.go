@@ -49,7 +49,7 @@ func TestReplicaOfRelease51955e2cGoesOn(t *testing.T) {
 		r := standby.list()[0]
 		require.Equal(t, "2000-01-01T00:00:00.3Z", r.Taken.UTC().Format(time.RFC3339Nano))
 		require.EqualValues(t, 1280<<10, r.Size)
-		require.Equal(t, goldenState, standby.replicated().sum())
+		require.Equal(t, goldenState, standby.replicatedAt(r.Points[0].Number).sum())
 
 		// The source of this test has other keys than that of the files.
 		standby.storeToken()
@@ -62,5 +62,6 @@ func TestReplicaOfRelease51955e2cGoesOn(t *testing.T) {
 		require.Empty(t, standby.requireCurrent())
 		require.Zero(t, standby.list()[0].FullCopies)
 		require.Less(t, standby.list()[0].Received, uint64(768<<10), "it has resumed the interrupted sync")
+		require.Equal(t, goldenState, standby.replicatedAt(r.Points[0].Number).sum())
 	})
 }

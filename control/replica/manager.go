@@ -47,6 +47,8 @@ type Env struct {
 	// Members names the other nodes of the cluster, and Answers reports whether one can sync replicas now.
 	Members func() []string
 	Answers func(ctx context.Context, node string) bool
+	// AllUpgraded reports whether all members keep recovery points.
+	AllUpgraded func() bool
 
 	// These are for VMs of this node, and for HA VMs.
 	DefineVM  func(v1.RestoreVM) error
@@ -87,7 +89,8 @@ func (d *definition) maxAge() time.Duration {
 // storedStatus has the ID, so that it does not count for a later replica of the name.
 type storedStatus struct {
 	v1.ReplicaStatus
-	ID string `json:"id"`
+	ID     string        `json:"id"`
+	Points []storedPoint `json:"recovery-points,omitempty"` // the oldest first
 }
 
 // New makes a manager. It starts no goroutine.
@@ -113,15 +116,16 @@ func (m *Manager) all() (list []*definition) {
 	return list
 }
 
-func (m *Manager) storedStatus(d *definition) v1.ReplicaStatus {
+func (m *Manager) storedStatus(d *definition) storedStatus {
 	if s, _ := replicated.Decode[storedStatus](m.statuses, d.Name); s.ID == d.ID {
-		return s.ReplicaStatus
+		return s
 	}
-	return v1.ReplicaStatus{}
+	return storedStatus{}
 }
 
-func (m *Manager) setStatus(d *definition, s v1.ReplicaStatus) {
-	if err := m.statuses.SetLater(d.Name, encoded(storedStatus{s, d.ID})); err != nil {
+func (m *Manager) setStatus(d *definition, s storedStatus) {
+	s.ID = d.ID
+	if err := m.statuses.SetLater(d.Name, encoded(s)); err != nil {
 		m.env.Node.Log.Warnf("replica %s: its status is not stored: %v", d.Name, err)
 	}
 	m.env.Events.Changed("replicas")
@@ -136,7 +140,8 @@ func encoded(v any) []byte {
 // List describes the replicas, by name.
 func (m *Manager) List() (list []v1.Replica) {
 	for _, d := range m.all() {
-		r := v1.Replica{Name: d.Name, Settings: d.ReplicaSettings, Node: m.runner(d), ReplicaStatus: m.storedStatus(d)}
+		status := m.storedStatus(d)
+		r := v1.Replica{Name: d.Name, Settings: d.ReplicaSettings, Node: m.runner(d), ReplicaStatus: status.ReplicaStatus, Points: status.listPoints()}
 		if tried, err := m.lockFailure(d.Name); tried.After(r.Tried) {
 			r.Tried, r.Error = tried, err
 		}
@@ -169,6 +174,9 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	old, _ := m.find(name)
 	if old != nil {
 		s.Pool, s.VM = cmp.Or(s.Pool, old.Pool), cmp.Or(s.VM, old.VM)
+		// A client of release 51955e2c leaves these out.
+		s.KeepLast, s.KeepHourly, s.KeepDaily = cmp.Or(s.KeepLast, old.KeepLast), cmp.Or(s.KeepHourly, old.KeepHourly), cmp.Or(s.KeepDaily, old.KeepDaily)
+		s.HoldAbove = cmp.Or(s.HoldAbove, old.HoldAbove)
 	}
 	d, err := m.newDefinition(name, s)
 	switch {
@@ -217,6 +225,11 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 	case strings.Contains(s.Proxy, "@"):
 		return nil, fault.Field("proxy", "expected http://HOST:PORT")
 	}
+	if cmp.Or(s.KeepLast, s.KeepHourly, s.KeepDaily, s.HoldAbove) != nil {
+		if err := m.requireAllUpgraded("settings of recovery points"); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := m.store(s.Pool); err != nil {
 		return nil, fault.Field("pool", "%v", err)
 	}
@@ -237,6 +250,14 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 	return &definition{
 		ReplicaSettings: s, Name: name, ID: random(6), Key: rand.Text(), Added: time.Now(), Node: m.env.Self, Shared: m.isShared(s.Pool),
 	}, nil
+}
+
+// requireAllUpgraded refuses what a member of an earlier release would ignore.
+func (m *Manager) requireAllUpgraded(what string) error {
+	if m.env.AllUpgraded() {
+		return nil
+	}
+	return fault.New(fault.Conflict, "a member runs an earlier version of Ringo, which ignores "+what, "update all members first")
 }
 
 func random(n int) string { return strings.ToLower(rand.Text()[:n]) }

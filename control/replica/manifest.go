@@ -24,8 +24,14 @@ type instant struct {
 	NVRAM    []byte         `json:"nvram,omitempty"`
 	Disks    []disk         `json:"disks"`
 
-	// Partial says that its sync was interrupted.
-	Partial bool `json:"partial,omitempty"`
+	// Number is that of its recovery point, and Others are the replica's other points. A partial one has neither.
+	Number int     `json:"number,omitempty"`
+	Others []point `json:"others,omitempty"`
+	pointHold
+
+	// Partial says that its sync was interrupted, and Confirmed that this was a resync.
+	Partial   bool `json:"partial,omitempty"`
+	Confirmed bool `json:"confirmed,omitempty"`
 	// BaseOnly says that it lacks disks, and only saves the first sync after a reversal from copying all.
 	BaseOnly bool `json:"base-only,omitempty"`
 	// Promoting is the node that has begun to make a VM of it. No sync touches the volumes from then on.
@@ -33,6 +39,9 @@ type instant struct {
 
 	manifest string // the volume, without its pool
 }
+
+// firstPoint is also the number of a manifest of release 51955e2c, which has none.
+const firstPoint = 1
 
 // disk is a disk of an instant.
 type disk struct {
@@ -109,6 +118,7 @@ func readManifest(d block.Disk) (*instant, error) {
 	if string(p[:8]) != manifestMagic || number(8) != manifestVersion || number(16) != crc32.Checksum(text, castagnoli) || json.Unmarshal(text, x) != nil {
 		return nil, errDamaged
 	}
+	x.Number = max(x.Number, firstPoint)
 	return x, nil
 }
 

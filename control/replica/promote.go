@@ -18,7 +18,7 @@ import (
 // Promote begins a task that makes a replica a stopped VM of this node. Repeating it completes one that
 // was interrupted.
 func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, error) {
-	if p.Force && !p.Unplanned {
+	if p.Unplanned = p.Unplanned || p.Point != 0; p.Force && !p.Unplanned {
 		return nil, fault.Field("force", "it is only for an unplanned promotion")
 	}
 	return m.start(user, name, "promote", interrupting, func(ctx context.Context, d *definition, t *task.Task) error {
@@ -26,7 +26,7 @@ func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, e
 		if err != nil {
 			return err
 		}
-		h, err := m.hold(d)
+		h, err := m.holdAt(d, p.Point)
 		if absent(err) && m.hasVM(name) {
 			if _, err = m.discard(d); err == nil {
 				t.SetResult(m.forget(ctx, name)...)
@@ -47,6 +47,8 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	switch {
 	case begun && h.complete.Promoting != h.env.Self && !o.Force:
 		return nil, fault.New(fault.Conflict, "its promotion has begun on node "+h.complete.Promoting+", which may have the VM", "repeat it when that node is back, or here with --unplanned --force")
+	case begun && o.Point != 0 && o.Point != h.complete.Number:
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("its promotion from recovery point %d has begun", h.complete.Number), "repeat that")
 	case begun:
 	case h.hasVM(h.Name):
 		return nil, fault.New(fault.Conflict, "there is a VM "+h.Name+" already", "rename or delete it")
@@ -55,21 +57,29 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	default:
 		err = h.lastSync(ctx, progress)
 	}
-	if err = cmp.Or(err, h.checkWhole()); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	x := *h.complete
-	p, err := h.plan(&x, h.Name, x.volumes(), h.Networks)
+	x, err := h.intactAt(o.Point)
+	if err != nil {
+		return nil, err
+	}
+	p, err := h.plan(x, h.Name, x.volumes(), h.Networks)
 	if err == nil && begun && h.hasVM(h.Name) {
-		err = h.completeVM(p, &x)
+		err = h.completeVM(p, x)
 	} else if err == nil {
-		err = h.makeVM(ctx, p, x)
+		err = h.makeVM(ctx, p, *x)
 	}
 	if err != nil {
 		return nil, err
 	}
 	notes = append(append(notes, fmt.Sprintf("the VM %s is the source's as of %s UTC; it is stopped, and has autostart off", h.Name, x.Taken.UTC().Format(time.DateTime))), p.notes...)
-	if err := h.keepBase(ctx, &x); errors.Is(err, errChanged) {
+	kept, err := h.keepPoints(x, o.Unplanned || x.Number != x.newestNumber())
+	if notes = append(notes, kept...); err != nil {
+		return notes, fault.New(fault.Conflict, "the VM is complete, but the other recovery points are not kept as snapshots yet: "+fault.Summary(err),
+			"repeat the promotion; or delete them, by: ringoctl replica remove "+h.Name)
+	}
+	if err := h.keepBase(ctx, x); errors.Is(err, errChanged) || errors.Is(err, errEarlierPoint) {
 		notes = append(notes, "the way back will copy all: "+fault.Summary(err))
 	} else if err != nil {
 		return notes, fault.New(fault.Conflict, "the VM is complete, but has no snapshot for the way back yet: "+fault.Summary(err),
@@ -82,13 +92,9 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	return append(notes, h.forget(ctx, h.Name)...), nil
 }
 
-// checkWhole fails unless the replica has a complete instant.
-func (h *held) checkWhole() error {
-	if h.complete == nil || h.complete.BaseOnly {
-		return fault.New(fault.Conflict, "the replica "+h.Name+" has no complete copy yet", "")
-	}
-	if k := h.complete.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
-		return fault.New(fault.Conflict, "the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica")
+func (h *held) checkNotPromoting() error {
+	if h.complete != nil && h.complete.Promoting != "" {
+		return fault.New(fault.Conflict, "its promotion on node "+h.complete.Promoting+" was interrupted", "repeat that")
 	}
 	return nil
 }
@@ -131,7 +137,7 @@ func (h *held) lastSync(ctx context.Context, progress func(done, total uint64)) 
 		if err := checkOff(); err != nil {
 			return err
 		}
-		if _, err := h.sync(ctx, progress); err != nil {
+		if _, err := h.sync(ctx, false, progress); err != nil {
 			return err
 		}
 	}
@@ -159,10 +165,19 @@ func (h *held) makeVM(ctx context.Context, p *plan, x instant) error {
 		err = h.env.DefineVM(p.RestoreVM)
 	}
 	if err != nil && !h.hasVM(h.Name) {
-		x.Promoting = ""
-		err = errors.Join(err, h.commit(x))
+		err = errors.Join(err, h.undoPromotion())
 	}
 	return err
+}
+
+// undoPromotion lets the syncs continue from the newest point.
+func (h *held) undoPromotion() error {
+	x, err := h.at(h.complete.newestNumber())
+	if err != nil {
+		return err
+	}
+	x.Promoting = ""
+	return h.commit(*x)
 }
 
 // completeVM is makeVM after a restart between the VM's definition and its NVRAM.
@@ -189,6 +204,9 @@ func (h *held) keepBase(ctx context.Context, x *instant) error {
 	if x.Snapshot.Name == "" {
 		return nil // it has no volumes
 	}
+	if x.Number != x.newestNumber() {
+		return errEarlierPoint
+	}
 	snapshots, key := h.env.Node.Snapshots, reverseKey(x.Snapshot)
 	isEqual := func(about *checkpoint.About) bool {
 		return about != nil && x.findDisk(func(k disk) bool {
@@ -211,7 +229,10 @@ func (h *held) keepBase(ctx context.Context, x *instant) error {
 	return err
 }
 
-var errChanged = errors.New("the VM was started or changed during its promotion")
+var (
+	errChanged      = errors.New("the VM was started or changed during its promotion")
+	errEarlierPoint = errors.New("the source has a snapshot only of the newest recovery point, so ringoctl replica reverse needs --force")
+)
 
 // differ reports whether two snapshots of a volume may have different contents.
 func (m *Manager) differ(a, b string) bool {

@@ -69,11 +69,12 @@ func TestReplicaFollowsItsSource(t *testing.T) {
 		require.Len(t, source.snapshots(), 1)
 		require.NoError(t, source.c.Snapshots().Delete(ctx, "db", source.snapshots()[0].Name))
 		source.write(0, 0, page)
-		require.Contains(t, standby.requireCurrent(), "is copied in full: there is no such snapshot")
+		require.Contains(t, standby.resync(), "is copied in full: there is no such snapshot")
+		require.Empty(t, standby.requireCurrent())
 		require.Equal(t, 2, standby.list()[0].FullCopies)
 
 		all := standby.volumes()
-		require.Len(t, all, 6, "the lock, a manifest, and two disks with their snapshots")
+		require.Len(t, all, 4+3*len(standby.points()), "the lock, three disks, and a manifest and two snapshots for each point")
 		for _, volume := range all {
 			require.ErrorContains(t, standby.c.Volumes().Delete(ctx, volume, client.Any), "belongs to the replica db")
 		}
@@ -207,6 +208,7 @@ func TestScheduleAgeAndRate(t *testing.T) {
 		require.NotContains(t, problems(), "replica")
 		time.Sleep(4 * time.Minute)
 		require.Regexp(t, "the replica db is too old: .*the link is cut", problems())
+		require.Equal(t, []string{"critical replica db"}, standby.problems())
 		require.Regexp(t, `ringo_replica_age_seconds\{replica="db"\} 9\d\d`, standby.metrics())
 		standby.link.down.Store(false)
 		time.Sleep(70 * time.Second)

@@ -143,7 +143,7 @@ func (m *Manager) findCommon(ctx context.Context, d *definition, own *bundle.VM)
 
 // seedOf makes an instant of a snapshot, which is equal to one at the source.
 func (m *Manager) seedOf(b snapshot.Base, equal v1.SnapshotRef, own *bundle.VM) *instant {
-	x := &instant{Taken: b.About.Made, Snapshot: equal, Text: b.About.Definition, NVRAM: b.About.NVRAM}
+	x := &instant{Number: firstPoint, Taken: b.About.Made, Snapshot: equal, Text: b.About.Definition, NVRAM: b.About.NVRAM}
 	for number, volume := range snapshot.DiskVolumes(b.About) {
 		k := disk{Number: number, Volume: volume, Snapshot: b.About.Volumes[volume]}
 		if p, name, err := m.env.Node.Pools.Volume(k.Snapshot); err == nil && slices.Contains(own.Volumes(), volume) {
@@ -187,7 +187,9 @@ func (h *held) replaceVM(ctx context.Context, seed *instant) (notes []string, er
 		err = h.env.DeleteVM(ctx, h.Name)
 	}
 	if err == nil && !seed.BaseOnly {
-		h.setStatus(h.definition, v1.ReplicaStatus{Taken: seed.Taken, Size: seed.size()})
+		status := storedStatus{ReplicaStatus: v1.ReplicaStatus{Taken: seed.Taken, Size: seed.size()}}
+		status.setPoints(seed)
+		h.setStatus(h.definition, status)
 	}
 	return notes, err
 }

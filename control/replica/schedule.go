@@ -11,7 +11,6 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/wait"
-	"ringo/node/health"
 )
 
 const (
@@ -194,7 +193,7 @@ func (m *Manager) syncScheduled(ctx context.Context, name string) {
 	defer cancel()
 	m.interruptBy(name, cancel)
 	if d, err := m.find(name); err == nil {
-		_, _ = m.lockAndSync(ctx, d, func(uint64, uint64) {}) // its status has the error
+		_, _ = m.lockAndSync(ctx, d, false, func(uint64, uint64) {}) // its status has the error
 	}
 }
 
@@ -272,37 +271,4 @@ func (m *Manager) NodeFor(name string, test, removal bool) string {
 		return m.reporter(d)
 	}
 	return m.runner(d)
-}
-
-// Own lists the replicas for which this node has the metrics and the problems.
-func (m *Manager) Own() []v1.Replica {
-	return slices.DeleteFunc(m.List(), func(r v1.Replica) bool {
-		d, err := m.find(r.Name)
-		return err != nil || m.reporter(d) != m.env.Self
-	})
-}
-
-// Problems names the replicas that are too old, or could not be promoted.
-func (m *Manager) Problems() (all []health.Problem) {
-	for _, r := range m.Own() {
-		var text string
-		switch {
-		case r.TooOld && r.Age == nil:
-			text = "has no complete copy yet"
-		case r.TooOld:
-			text = fmt.Sprintf("is too old: it has the VM as of %s UTC", r.Taken.UTC().Format(time.DateTime))
-		case r.Obstacle != "":
-			text, r.Error = "could not be promoted", r.Obstacle
-		default:
-			continue
-		}
-		if r.Node != m.env.Self {
-			r.Error = "its node " + r.Node + " does not answer"
-		}
-		if r.Error != "" {
-			text += ": " + r.Error
-		}
-		all = append(all, health.Warningf(health.Replica, "replica "+r.Name, "the replica %s %s", r.Name, text).OfCluster())
-	}
-	return all
 }

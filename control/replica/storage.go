@@ -21,6 +21,7 @@ import (
 //	replica-ID@N-RANDOM      manifests; the highest N is the newest
 //	NAME-ID-N                disks; after a reversal, those of the former VM keep their names
 //	DISK@replica+ID.*        their snapshots
+//	DISK@point-TIME-ID-N     what a promotion leaves of recovery point N
 //	NAME-ID-test-N           the disks of its failover test
 
 const (
@@ -84,7 +85,10 @@ type held struct {
 }
 
 // hold locks a replica, and reads its manifests. The caller has its slot, and calls unlock.
-func (m *Manager) hold(d *definition) (*held, error) {
+func (m *Manager) hold(d *definition) (*held, error) { return m.holdAt(d, 0) }
+
+// acquire is hold without the manifests.
+func (m *Manager) acquire(d *definition) (*held, error) {
 	home, err := m.store(d.Pool)
 	if err != nil {
 		return nil, err
@@ -95,7 +99,7 @@ func (m *Manager) hold(d *definition) (*held, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(h.confirm(), h.load()); err != nil {
+	if err := h.confirm(); err != nil {
 		h.unlock()
 		return nil, err
 	}
@@ -144,16 +148,22 @@ func (h *held) read(name string) (*instant, error) {
 	return x, nil
 }
 
-func (h *held) load() error {
+// load reads the newest manifests. After errDamaged, complete is the newest one that can be read.
+func (h *held) load() (damaged error) {
 	for _, name := range h.manifests() {
-		x, err := h.read(name)
-		if err != nil || !x.Partial {
-			h.complete = x
+		switch x, err := h.read(name); {
+		case errors.Is(err, errDamaged):
+			damaged = cmp.Or(damaged, err)
+		case err != nil:
 			return err
+		case x.Partial:
+			h.partial = cmp.Or(h.partial, x)
+		default:
+			h.complete = x
+			return damaged
 		}
-		h.partial = cmp.Or(h.partial, x)
 	}
-	return nil
+	return damaged
 }
 
 // has reports whether a volume or snapshot exists.
@@ -242,13 +252,17 @@ func (h *held) revert(k *disk) error {
 	return p.Revert(pool.Pair{Volume: name, Snapshot: nameOf(k.Snapshot)})
 }
 
-// tidy deletes all that some instants, which may be nil, do not need. With disks, their volumes go to the trash.
+// tidy deletes all that some instants, which may be nil, and their other points do not need.
+// With disks, their volumes go to the trash.
 func (h *held) tidy(disks bool, keep ...*instant) error {
 	needed := map[string]bool{}
 	for _, x := range keep {
-		if x != nil {
-			needed[h.Pool+"/"+x.manifest] = true
-			for _, k := range x.Disks {
+		if x == nil {
+			continue
+		}
+		for _, p := range append([]point{{Manifest: x.manifest, Disks: x.Disks}}, x.Others...) {
+			needed[h.Pool+"/"+p.Manifest] = true
+			for _, k := range p.Disks {
 				needed[k.Volume], needed[k.Snapshot] = true, true
 			}
 		}
@@ -279,8 +293,8 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 		if needed[full] || isDisk && h.checkUnused(context.Background(), full) != nil {
 			continue
 		}
-		if isDisk && h.hasDiverged(full) {
-			h.env.Node.Log.Warnf("replica %s: the volume %s is no part of it any more, and stays for its diverged snapshot", h.Name, full)
+		if isDisk && h.hasKeptSnapshot(full) {
+			h.env.Node.Log.Warnf("replica %s: the volume %s is no part of it any more, and stays for its snapshots", h.Name, full)
 			continue
 		}
 		p, name, err := h.env.Node.Pools.Volume(full)
@@ -296,11 +310,13 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 	return nil
 }
 
-// hasDiverged reports whether a snapshot that a reversal has kept would go to the trash with a volume, as
-// those in a cluster pool do.
-func (m *Manager) hasDiverged(full string) bool {
+// hasKeptSnapshot reports whether a snapshot that a reversal or a promotion has kept would go to the trash with a
+// volume, as those in a cluster pool do.
+func (m *Manager) hasKeptSnapshot(full string) bool {
 	p, name, err := m.env.Node.Pools.Volume(full)
-	return err == nil && m.isShared(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return strings.HasPrefix(v.Name, name+divergedMark) })
+	return err == nil && m.isShared(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
+		return strings.HasPrefix(v.Name, name+divergedMark) || strings.HasPrefix(v.Name, name+pointMark)
+	})
 }
 
 // dissolve deletes the lock, after which no sync begins, and then the snapshots and manifests.

@@ -16,6 +16,7 @@ import (
 	"ringo/machine/nvram"
 	"ringo/node/snapshot"
 	"ringo/storage/block"
+	"ringo/storage/pool"
 )
 
 const (
@@ -32,13 +33,13 @@ const (
 // Sync begins a task that brings a replica up to date.
 func (m *Manager) Sync(user, name string) (*task.Task, error) {
 	return m.start(user, name, "sync", waiting, func(ctx context.Context, d *definition, t *task.Task) error {
-		notes, err := m.lockAndSync(ctx, d, t.Progress)
+		notes, err := m.lockAndSync(ctx, d, false, t.Progress)
 		t.SetResult(notes...)
 		return err
 	})
 }
 
-func (m *Manager) lockAndSync(ctx context.Context, d *definition, progress func(done, total uint64)) (notes []string, err error) {
+func (m *Manager) lockAndSync(ctx context.Context, d *definition, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
 	if err := ctx.Err(); err != nil { // an operation that interrupts syncs is waiting behind this one
 		return nil, err
 	}
@@ -47,7 +48,7 @@ func (m *Manager) lockAndSync(ctx context.Context, d *definition, progress func(
 		return nil, err
 	}
 	defer h.unlock()
-	return h.sync(ctx, progress)
+	return h.sync(ctx, confirmed, progress)
 }
 
 // syncing is one sync.
@@ -55,6 +56,8 @@ type syncing struct {
 	*held
 	source   *source
 	progress func(done, total uint64)
+	// confirmed says that an administrator allows full copies of disks without a common snapshot.
+	confirmed bool
 
 	received   uint64
 	fullCopies int
@@ -62,10 +65,19 @@ type syncing struct {
 }
 
 // sync completes an interrupted sync, makes one of the present, and publishes the status.
-func (h *held) sync(ctx context.Context, progress func(done, total uint64)) (notes []string, err error) {
-	s, status := &syncing{held: h, progress: progress}, h.storedStatus(h.definition)
+func (h *held) sync(ctx context.Context, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
+	s, status := &syncing{held: h, progress: progress, confirmed: confirmed}, h.storedStatus(h.definition)
+	if confirmed && status.NeedsResync { // now, since the copy may take days
+		status.NeedsResync, status.Error = false, ""
+		h.setStatus(h.definition, status)
+	}
 	status.Tried = time.Now()
-	err = s.run(ctx)
+	if err = s.run(ctx); errors.Is(err, pool.ErrReserve) && len(h.complete.points()) > 1 {
+		err = fault.New(fault.Conflict, fault.Summary(err), "free space in the pool, or keep fewer recovery points: ringoctl replica set "+h.Name+" --keep-daily N")
+	}
+	status.NeedsResync = isNoBase(err) || status.NeedsResync && err != nil
+	status.PoolCrowded = h.isCrowded()
+	status.setPoints(h.complete)
 	if text := fault.Summary(err); text != status.Error && err != nil && ctx.Err() == nil {
 		h.env.Node.Log.Warnf("replica %s: %s", h.Name, text)
 	}
@@ -86,8 +98,8 @@ func (h *held) sync(ctx context.Context, progress func(done, total uint64)) (not
 }
 
 func (s *syncing) run(ctx context.Context) error {
-	if s.complete != nil && s.complete.Promoting != "" {
-		return fault.New(fault.Conflict, "its promotion on node "+s.complete.Promoting+" was interrupted", "repeat that")
+	if err := s.checkNotPromoting(); err != nil {
+		return err
 	}
 	if s.Reversed && s.complete == nil && s.hasVM(s.Name) { // a sync would end the source's base
 		return fault.New(fault.Conflict, "its reversal was interrupted", "repeat that")
@@ -102,6 +114,9 @@ func (s *syncing) run(ctx context.Context) error {
 	}
 	defer s.env.Heap.Give(syncHeap)
 	defer s.env.Events.Changed("volumes")
+	if err := s.expire(); err != nil {
+		return err
+	}
 	var at v1.ExportSource
 	var err error
 	if s.source, at, err = s.reach(ctx, s.definition); err != nil {
@@ -109,6 +124,10 @@ func (s *syncing) run(ctx context.Context) error {
 	}
 	if p := s.partial; p != nil && (!slices.Contains(at.Snapshots, p.Snapshot) || slices.ContainsFunc(p.Disks, func(k disk) bool { return !s.isIntact(&k) })) {
 		s.partial = nil
+	}
+	s.confirmed = s.confirmed || s.partial != nil && s.partial.Confirmed
+	if err := s.checkBase(at); err != nil {
+		return err
 	}
 	if s.partial != nil {
 		if err := s.pull(ctx, s.partial); errors.Is(err, errCannotResume) {
@@ -166,7 +185,7 @@ func (s *syncing) pull(ctx context.Context, resume *instant) error {
 
 // describe checks an export, and makes its instant, whose disks have no volumes yet.
 func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
-	x := &instant{Taken: taken, Snapshot: e.Snapshot, Text: e.Text, UUID: e.Definition.UUID, NVRAM: e.NVRAM, Partial: true}
+	x := &instant{Taken: taken, Snapshot: e.Snapshot, Text: e.Text, UUID: e.Definition.UUID, NVRAM: e.NVRAM, Partial: true, Confirmed: s.confirmed}
 	texts := []string{e.ID, e.Snapshot.Name, e.Snapshot.ID, x.UUID}
 	for _, nic := range e.Definition.NICs {
 		x.MACs = append(x.MACs, nic.MAC)
@@ -187,7 +206,7 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 	if old := s.complete; old != nil && old.UUID != "" && old.UUID != x.UUID && !slices.ContainsFunc(e.Disks, func(k v1.ExportDisk) bool { return k.Extent != 0 }) {
 		return nil, fault.New(fault.Conflict, "the source's VM has another UUID and no snapshot of this replica, so it is another VM", "remove the replica, and add it again")
 	}
-	return x, nil
+	return x, s.checkDiskBases(e)
 }
 
 // prepare gives each disk a volume with the content that the download begins from, and opens it.
@@ -297,6 +316,9 @@ func (s *syncing) fill(ctx context.Context, e *v1.Export, x *instant, open []blo
 		if err := s.capture(x, true); err != nil {
 			return err
 		}
+		if !x.Partial {
+			s.succeed(x)
+		}
 		return s.commit(*x)
 	}
 	saved := x.done()
@@ -319,7 +341,7 @@ func (s *syncing) fill(ctx context.Context, e *v1.Export, x *instant, open []blo
 		return cmp.Or(err, closing)
 	}
 	if err = cmp.Or(err, closing); err == nil {
-		x.Partial = false
+		x.Partial, x.Confirmed = false, false
 		return save()
 	}
 	if _, unknown := errors.AsType[*commitError](err); !unknown && e.Resumable && x.done() > saved {

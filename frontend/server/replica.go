@@ -13,7 +13,7 @@ const replicasPath = "/v1/replicas"
 
 func replicaRoutes(r *routes, c *control.Control) {
 	const one = replicasPath + "/{name}"
-	add(r, v1.RoleView, operation(http.MethodGet, replicasPath, "list-replicas", "List the replicas of other installations' VMs, with their ages"),
+	add(r, v1.RoleView, operation(http.MethodGet, replicasPath, "list-replicas", "List the replicas of other installations' VMs, with their ages and recovery points"),
 		func(context.Context, *nothing) (*body[[]v1.Replica], error) { return list(c.Replicas.List()), nil })
 	add(r, v1.RoleAdminister, operation(http.MethodPut, one, "set-replica", "Add a replica, or change its settings"),
 		func(ctx context.Context, in *struct {
@@ -29,6 +29,22 @@ func replicaRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, one+"/sync", "sync-replica", "Bring a replica up to date now")),
 		func(ctx context.Context, in *Named) (*body[v1.Task], error) {
 			return taskBody(c.Replicas.Sync(userOf(ctx).Name, in.Name))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/resync", "resync-replica", "Sync a replica, with full copies of the disks that have no common snapshot")),
+		func(ctx context.Context, in *Named) (*body[v1.Task], error) {
+			return taskBody(c.Replicas.Resync(userOf(ctx).Name, in.Name))
+		})
+	type point struct {
+		Named
+		Point int `path:"point" minimum:"1" doc:"number of the recovery point"`
+	}
+	add(r, v1.RoleAdminister, operation(http.MethodPut, one+"/points/{point}/hold", "hold-recovery-point", "Keep a recovery point from expiring"),
+		func(ctx context.Context, in *point) (*nothing, error) {
+			return nil, c.Replicas.SetHold(ctx, in.Name, in.Point, true)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, one+"/points/{point}/hold", "release-recovery-point", "End the hold of a recovery point; it is deleted unless the retention keeps it"),
+		func(ctx context.Context, in *point) (*nothing, error) {
+			return nil, c.Replicas.SetHold(ctx, in.Name, in.Point, false)
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/test", "test-replica", "Start the VM NAME-test on copies of a replica's volumes")),
 		func(ctx context.Context, in *struct {

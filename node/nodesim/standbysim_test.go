@@ -25,6 +25,10 @@ type replication struct {
 	guest           *journalGuest
 	stopGuest       func()
 	seen            int // the last write that the replica was seen to have
+	// points has the last write of each recovery point that was read, by its number.
+	points     map[int]int
+	fullCopies bool // the source has lost its snapshot
+	force      bool // an earlier point was promoted, so the way back has no common snapshot
 }
 
 // runWithStandby replicates a VM amid faults of both clusters and of their link, promotes the replica, and
@@ -35,7 +39,7 @@ func runWithStandby(w *world, seed uint64) {
 	defer far.end()
 	life, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
-	r := &replication{source: &installation{life: life}, standby: &installation{life: life}}
+	r := &replication{source: &installation{life: life}, standby: &installation{life: life}, points: map[int]int{}}
 	r.source.poolAdmin, r.source.far = &poolAdmin{admin: &admin{world: w}}, r.standby
 	r.standby.poolAdmin, r.standby.far = &poolAdmin{admin: &admin{world: far}}, r.source
 	w.build(w.randomLayout())
@@ -53,7 +57,7 @@ func runWithStandby(w *world, seed uint64) {
 	defer func() { r.stopGuest() }()
 	time.Sleep(5 * time.Second)
 	far.must(far.machines[0], http.MethodPut, replicaPath, r.standby.replicaSettings())
-	for _, phase := range []func(){r.disturb, r.disturb, r.catchUp, r.promote, r.reverse, r.disturb, r.catchUp, r.source.awaitWhole, r.standby.awaitWhole} {
+	for _, phase := range []func(){r.disturb, r.disturb, r.catchUp, r.loseBase, r.promote, r.reverse, r.disturb, r.catchUp, r.source.awaitWhole, r.standby.awaitWhole} {
 		if !w.t.Failed() {
 			phase()
 		}
@@ -126,14 +130,75 @@ func (r *replication) disturb() {
 func (r *replication) inspect() {
 	s := r.standby
 	status := s.replicas()[0]
-	if status.Age == nil && r.seen == 0 {
+	if status.Age == nil && (r.seen == 0 || r.force) {
 		return
 	}
-	if s.insist(http.MethodPost, replicaPath+"/test", v1.TestReplica{}, succeeded); s.t.Failed() {
+	if last := r.read(0); !s.t.Failed() {
+		r.checkRecent(last, status.Taken)
+	}
+	for _, p := range s.replicas()[0].Points {
+		if !s.t.Failed() && p.Held { // the others may expire meanwhile
+			r.checkPoint(p, r.read(p.Number))
+		}
+	}
+	if len(status.Points) > 0 && !s.t.Failed() {
+		first := status.Points[len(status.Points)-1]
+		if first.Number != 1 {
+			s.failf("the first point of the day has expired: %+v", status.Points)
+		}
+		r.checkPoint(first, r.read(first.Number))
+	}
+}
+
+// read returns the last write of a recovery point; 0 is the newest.
+func (r *replication) read(point int) int {
+	s := r.standby
+	if s.insist(http.MethodPost, replicaPath+"/test", v1.TestReplica{Point: point}, succeeded); s.t.Failed() {
+		return 0
+	}
+	defer s.insist(http.MethodDelete, replicaPath+"/test", nil, succeeded)
+	return s.readJournal(replicatedVM + "-test")
+}
+
+// checkPoint requires that a recovery point is as recent as it says, and never changes.
+func (r *replication) checkPoint(p v1.RecoveryPoint, last int) {
+	r.standby.logf("recovery point %d has write %d", p.Number, last)
+	if before, known := r.points[p.Number]; known && last != before {
+		r.standby.failf("recovery point %d had write %d, and now has write %d", p.Number, before, last)
+	} else if least := r.guest.flushedBefore(p.Taken); last < least {
+		r.standby.failf("recovery point %d has write %d, and must have write %d", p.Number, last, least)
+	}
+	r.points[p.Number] = last
+}
+
+// loseBase deletes the source's snapshot in half of the seeds. The replica must stay as it is until a resync.
+func (r *replication) loseBase() {
+	s := r.standby
+	if s.rand.IntN(2) == 0 {
 		return
 	}
-	r.checkRecent(s.readJournal(replicatedVM+"-test"), status.Taken)
-	s.insist(http.MethodDelete, replicaPath+"/test", nil, succeeded)
+	for end := time.Now().Add(resyncTime); !s.replicas()[0].NeedsResync; time.Sleep(20 * time.Second) {
+		if time.Now().After(end) {
+			s.failf("the syncs go on without the source's snapshot: %+v", s.replicas()[0].ReplicaStatus)
+			return
+		}
+		all, _ := r.source.machines[0].api.Snapshots().List(s.t.Context(), replicatedVM)
+		for _, x := range all {
+			_ = r.source.machines[0].api.Snapshots().Delete(s.t.Context(), replicatedVM, x.Name) // a sync may have it open
+		}
+	}
+	newest := s.replicas()[0].Points[0]
+	r.checkPoint(newest, r.read(0))
+	s.amidFaults(replicaPath+"/sync", nil)
+	r.recover()
+	r.checkPoint(newest, r.read(0))
+	s.insist(http.MethodPut, fmt.Sprint(replicaPath, "/points/", newest.Number, "/hold"), nil, succeeded)
+	s.amidFaults(replicaPath+"/resync", nil)
+	r.recover()
+	s.insist(http.MethodPost, replicaPath+"/resync", nil, succeeded)
+	r.fullCopies = true
+	r.catchUp()
+	r.checkPoint(newest, r.read(newest.Number))
 }
 
 func (r *replication) checkRecent(last int, taken time.Time) {
@@ -153,7 +218,7 @@ func (r *replication) catchUp() {
 			return
 		}
 	}
-	if status := s.replicas()[0]; status.FullCopies > 0 {
+	if status := s.replicas()[0]; status.FullCopies > 0 && !r.fullCopies {
 		s.failf("%d disks were copied in full", status.FullCopies)
 	}
 	r.inspect()
@@ -172,12 +237,18 @@ func (s *installation) holder() (found *machine) {
 	return found
 }
 
-// promote moves the VM to the standby, as planned or with the link cut. A planned promotion loses no write.
+// promote moves the VM to the standby, as planned or with the link cut, and then perhaps from its first recovery
+// point. A planned promotion loses no write.
 func (r *replication) promote() {
 	s, how := r.standby, v1.PromoteReplica{Unplanned: r.standby.rand.IntN(2) == 0}
 	taken, stop := s.replicas()[0].Taken, func() {
 		r.stopGuest()
 		r.source.insist(http.MethodPost, "/v1/vms/"+replicatedVM+"/stop", nil, succeeded)
+	}
+	points := s.replicas()[0].Points
+	first := points[len(points)-1]
+	if r.force = how.Unplanned && len(points) > 1 && s.rand.IntN(2) == 0; r.force {
+		how.Point = first.Number
 	}
 	if how.Unplanned {
 		defer stop()
@@ -195,14 +266,19 @@ func (r *replication) promote() {
 	require.NotNil(s.t, at, "no node has the promoted VM")
 	s.must(at, http.MethodPost, "/v1/vms/"+replicatedVM+"/protect", v1.Protect{})
 	s.must(at, http.MethodPost, "/v1/vms/"+replicatedVM+"/start", nil)
-	r.checkRecent(s.readJournal(replicatedVM), taken)
+	if last := s.readJournal(replicatedVM); r.force {
+		r.checkPoint(first, last)
+		r.seen = last
+	} else {
+		r.checkRecent(last, taken)
+	}
 }
 
 // reverse makes the old VM a replica of the promoted one.
 func (r *replication) reverse() {
-	r.source, r.standby = r.standby, r.source
+	r.source, r.standby, r.points, r.fullCopies = r.standby, r.source, map[int]int{}, false
 	r.startGuest(slices.Repeat([]time.Time{{}}, r.seen))
-	s, how := r.standby, v1.ReverseReplica{Settings: r.standby.replicaSettings()}
+	s, how := r.standby, v1.ReverseReplica{Settings: r.standby.replicaSettings(), Force: r.force}
 	s.amidFaults(replicaPath+"/reverse", how)
 	r.recover()
 	s.insist(http.MethodPost, replicaPath+"/reverse", how, func(error) bool { return s.machines[0].up.Load().member.VM(replicatedVM) == nil })

@@ -26,6 +26,12 @@ import (
 // temporary is the owner of snapshots that end with their export. No client can name it.
 const temporary = "tmp."
 
+// The values of v1.ExportDisk.NoChanges for disks whose changes are never known. Standbys compare them, so they stay.
+const (
+	NoSnapshots = "it has no snapshots"
+	IsQcow2     = "it is a qcow2 image"
+)
+
 // Export is a VM at one instant, open for reading: a snapshot of its volumes, and its other disks,
 // which nobody writes meanwhile.
 type Export struct {
@@ -252,9 +258,9 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	switch {
 	case base.Name == "":
 	case !snapshotted:
-		x.NoChanges = "it has no snapshots"
+		x.NoChanges = NoSnapshots
 	case d.Format == bundle.FormatQcow2:
-		x.NoChanges = "it is a qcow2 image"
+		x.NoChanges = IsQcow2
 	default:
 		if c, was, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
 			x.NoChanges = err.Error()

@@ -1,0 +1,244 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/storage/pool"
+)
+
+// pointMark is in the names of the snapshots that a promotion leaves of the other recovery points.
+const pointMark = "@point-"
+
+// point is a recovery point: a complete instant, as the newest manifest lists it.
+type point struct {
+	Number   int       `json:"number"`
+	Taken    time.Time `json:"taken"`
+	Manifest string    `json:"manifest"`
+	Disks    []disk    `json:"disks"`
+	pointHold
+}
+
+// pointHold exempts a point from retention.
+type pointHold struct {
+	Held bool `json:"held,omitempty"`
+	// Reason is why a sync has held the point; empty if an administrator has.
+	Reason string `json:"reason,omitempty"`
+}
+
+// points lists the recovery points of a complete instant, which may be nil, by their numbers.
+func (x *instant) points() []point {
+	if x == nil || x.BaseOnly {
+		return nil
+	}
+	all := append(slices.Clone(x.Others), point{x.Number, x.Taken, x.manifest, x.Disks, x.pointHold})
+	slices.SortFunc(all, func(a, b point) int { return cmp.Compare(a.Number, b.Number) })
+	return all
+}
+
+// newestNumber is that of the newest point of a complete instant; 0 if it has none.
+func (x *instant) newestNumber() int {
+	if all := x.points(); len(all) > 0 {
+		return all[len(all)-1].Number
+	}
+	return 0
+}
+
+func errNoPoint(name string, number int) error {
+	return fault.New(fault.NotFound, fmt.Sprintf("the replica %s has no recovery point %d", name, number), "ringoctl replica points "+name+" lists them")
+}
+
+// at returns the instant of a recovery point, with all other points as its Others. 0 is the newest manifest's.
+func (h *held) at(number int) (*instant, error) {
+	all := h.complete.points()
+	if len(all) == 0 {
+		return nil, fault.New(fault.Conflict, "the replica "+h.Name+" has no complete copy yet", "")
+	}
+	number = cmp.Or(number, h.complete.Number)
+	i := slices.IndexFunc(all, func(p point) bool { return p.Number == number })
+	if i < 0 {
+		return nil, errNoPoint(h.Name, number)
+	}
+	x := new(*h.complete)
+	if number != x.Number {
+		var err error
+		if x, err = h.read(all[i].Manifest); err != nil {
+			return nil, err
+		}
+		x.Promoting, x.pointHold = "", all[i].pointHold
+		x.Others = slices.Delete(all, i, i+1)
+	}
+	return x, nil
+}
+
+// intactAt is at for a point whose disks are needed.
+func (h *held) intactAt(number int) (*instant, error) {
+	x, err := h.at(number)
+	if k := x.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
+		return nil, fault.New(fault.Conflict, "the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica, or choose another recovery point")
+	}
+	return x, err
+}
+
+// rewrite replaces the newest complete manifest by one with other points or holds, and deletes what has expired.
+// An interrupted sync keeps its progress.
+func (h *held) rewrite(x instant) error {
+	partial := h.partial
+	err := h.commit(x)
+	if err == nil && partial != nil {
+		err = h.commit(*partial)
+	}
+	if err != nil {
+		return err
+	}
+	return h.tidy(true, h.complete, h.partial)
+}
+
+// SetHold holds a recovery point, so that it does not expire, or releases it. Either ends the problem of a point
+// that a sync has held.
+func (m *Manager) SetHold(ctx context.Context, name string, number int, hold bool) error {
+	end, err := m.begin(ctx, name, interrupting)
+	if err != nil {
+		return err
+	}
+	defer end()
+	defer m.env.Events.Changed("volumes")
+	d, err := m.find(name)
+	if err != nil {
+		return err
+	}
+	if err := m.requireAllUpgraded("holds of recovery points"); err != nil && hold {
+		return err
+	}
+	h, err := m.hold(d)
+	if err != nil {
+		return err
+	}
+	defer h.unlock()
+	x, err := h.at(0)
+	if err = cmp.Or(err, h.checkNotPromoting()); err != nil {
+		return err
+	}
+	x.Others = slices.Clone(x.Others)
+	if i := slices.IndexFunc(x.Others, func(p point) bool { return p.Number == number }); i >= 0 {
+		x.Others[i].pointHold = pointHold{Held: hold}
+	} else if number == x.Number {
+		x.pointHold = pointHold{Held: hold}
+	} else {
+		return errNoPoint(name, number)
+	}
+	x.Others = d.retention().apply(x.points())
+	err = h.rewrite(*x)
+	status := h.storedStatus(d)
+	status.setPoints(h.complete)
+	h.setStatus(d, status)
+	return err
+}
+
+// keepPoints turns the disks of the points other than a promoted one into plain snapshots of their volumes: all of
+// them, or only the held ones. So the choice of a wrong point loses no data. It may be repeated.
+func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err error) {
+	var kept []string
+	for _, p := range promoted.Others {
+		for _, k := range p.Disks {
+			if !all && !p.Held {
+				break
+			}
+			name, err := h.keepDisk(promoted, p, k)
+			if err != nil {
+				return nil, fmt.Errorf("recovery point %d: %w", p.Number, err)
+			}
+			if name != "" {
+				kept = append(kept, name)
+			}
+		}
+	}
+	if len(kept) > 0 {
+		notes = append(notes, fmt.Sprintf("the disks of other recovery points stay in %d snapshots until you delete them, such as %s", len(kept), kept[len(kept)-1]))
+	}
+	bare := *h.complete
+	bare.Others = nil
+	return notes, h.tidy(true, &bare)
+}
+
+// keepDisk renames the snapshot of a point's disk, and returns its new name; "" if the promoted instant has its content.
+func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
+	store, volume, err := h.env.Node.Pools.Volume(k.Volume)
+	if err != nil {
+		return "", err
+	}
+	suffix := fmt.Sprintf("%s%s-%s-%d", pointMark, p.Taken.UTC().Format("20060102T1504Z"), h.ID, p.Number)
+	name := volume + suffix
+	if !h.isShared(k.Volume) && pool.CheckName(name) != nil {
+		name = fmt.Sprintf("%.20s-%d%s", volume, k.Number, suffix)
+	}
+	full := strings.TrimSuffix(k.Volume, volume) + name
+	if !h.has(full) {
+		same := promoted.findDisk(func(o disk) bool { return o.Volume == k.Volume })
+		if !h.has(k.Snapshot) || same != nil && !h.differ(k.Snapshot, same.Snapshot) {
+			return "", nil
+		}
+		c, err := store.Capture(pool.Pair{Volume: nameOf(k.Snapshot), Snapshot: name})
+		if err == nil {
+			err = c.Commit()
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	if err := store.Delete(nameOf(k.Snapshot)); err != nil && !absent(err) { // now, since a pool has a limit of volumes
+		return "", err
+	}
+	return full, nil
+}
+
+// holdAt is hold for a failover test or a promotion. A point that is named does not need the newest manifest.
+func (m *Manager) holdAt(d *definition, number int) (*held, error) {
+	h, err := m.acquire(d)
+	if err != nil {
+		return nil, err
+	}
+	if err = h.load(); errors.Is(err, errDamaged) && h.complete != nil {
+		if number != 0 && number <= h.complete.newestNumber() {
+			return h, nil
+		}
+		err = fault.New(fault.Conflict, fault.Summary(err), fmt.Sprintf("choose an earlier recovery point, such as --point %d", h.complete.newestNumber()))
+	}
+	if err != nil {
+		h.unlock()
+		return nil, err
+	}
+	return h, nil
+}
+
+// storedPoint is a point in the status. Its keys are short, since the replicated tables are small.
+type storedPoint struct {
+	Number int   `json:"n"`
+	Taken  int64 `json:"t"` // in Unix seconds
+	pointHold
+}
+
+func (s *storedStatus) setPoints(x *instant) {
+	s.Points = nil
+	for _, p := range x.points() {
+		s.Points = append(s.Points, storedPoint{p.Number, p.Taken.Unix(), p.pointHold})
+	}
+}
+
+// listPoints describes the points, the newest first.
+func (s *storedStatus) listPoints() (all []v1.RecoveryPoint) {
+	if len(s.Points) == 0 && !s.Taken.IsZero() { // release 51955e2c has stored the status
+		return []v1.RecoveryPoint{{Number: firstPoint, Taken: s.Taken.UTC().Truncate(time.Second)}}
+	}
+	for _, p := range slices.Backward(s.Points) {
+		all = append(all, v1.RecoveryPoint{Number: p.Number, Taken: time.Unix(p.Taken, 0).UTC(), Held: p.Held, Reason: p.Reason})
+	}
+	return all
+}
