@@ -27,7 +27,7 @@ func (c *Client) On(node string) *Client {
 //
 // The connected node is the last. It coordinates the update if it can; otherwise this client does.
 func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(format string, args ...any)) error {
-	x, err := c.Cluster().Get(ctx)
+	x, err := rolling.Within(ctx, rolling.CallTimeout, c.Cluster().Get)
 	if err != nil {
 		return err
 	}
@@ -49,11 +49,13 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 
 // delegateUpdate has the node self coordinate. It cannot verify its own restart, so this client does.
 func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self string, image []byte, report func(string)) error {
-	before, err := c.Node().Get(ctx)
+	before, err := rolling.Within(ctx, rolling.CallTimeout, c.Node().Get)
 	if err != nil {
 		return err
 	}
-	t, err := c.Cluster().StartUpdate(ctx, bytes.NewReader(image), int64(len(image)))
+	t, err := rolling.Within(ctx, rolling.InstallTimeout, func(ctx context.Context) (v1.Task, error) {
+		return c.Cluster().StartUpdate(ctx, bytes.NewReader(image), int64(len(image)))
+	})
 	if err != nil {
 		return err
 	}
@@ -91,7 +93,8 @@ func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.N
 			report(last)
 			return nil
 		case n.Update == nil || n.Update.Task != id:
-			return c.Wait(ctx, id, nil) // for its error
+			_, err := rolling.Within(ctx, rolling.CallTimeout, func(ctx context.Context) (any, error) { return nil, c.Wait(ctx, id, nil) })
+			return err // the task's
 		case n.Update.Step != step:
 			step = n.Update.Step
 			report(step)

@@ -20,6 +20,11 @@ const (
 	rejoinTimeout = 2 * time.Minute
 	// trialTime is a little longer than a node takes to keep a new image.
 	trialTime = 70 * time.Second
+
+	// CallTimeout bounds a request, and InstallTimeout one that has the image.
+	CallTimeout    = time.Minute
+	InstallTimeout = 15 * time.Minute
+	pollTimeout    = 5 * time.Second
 )
 
 // Node is the API of a node that is updated.
@@ -73,13 +78,13 @@ func RestartStep(name string) string { return name + ": is drained and restarts"
 
 // Update installs the image on a node, restarts it, and calls Verify.
 func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) error {
-	before, err := n.Status(ctx)
+	before, err := Within(ctx, CallTimeout, n.Status)
 	if err == nil {
-		err = n.Install(ctx, image)
+		_, err = Within(ctx, InstallTimeout, func(ctx context.Context) (any, error) { return nil, n.Install(ctx, image) })
 	}
 	if err == nil {
 		p.report(RestartStep(name))
-		err = n.Restart(ctx, before.Version)
+		_, err = Within(ctx, CallTimeout, func(ctx context.Context) (any, error) { return nil, n.Restart(ctx, before.Version) })
 	}
 	if err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
@@ -150,17 +155,24 @@ func awaitBoot(ctx context.Context, n Node, last string) (v1.Node, error) {
 const PollInterval = 300 * time.Millisecond
 
 // Poll asks a node that may be down for its status.
-func Poll(ctx context.Context, n Node) (v1.Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+func Poll(ctx context.Context, n Node) (v1.Node, error) { return Within(ctx, pollTimeout, n.Status) }
+
+// Within makes a call with a time limit, so that a node that hangs cannot hold an update for ever.
+func Within[T any](ctx context.Context, limit time.Duration, call func(context.Context) (T, error)) (T, error) {
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return n.Status(ctx)
+	result, err := call(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("it has not answered within %v", limit)
+	}
+	return result, err
 }
 
 // awaitRejoin waits until the cluster can stand the restart of another node.
 func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
 	var last v1.Resync
 	for end := time.Now().Add(rejoinTimeout); ; {
-		c, err := n.Cluster(ctx)
+		c, err := Within(ctx, CallTimeout, n.Cluster)
 		if err == nil {
 			if now := resyncs(&c); now != last {
 				if last.Copies == 0 {

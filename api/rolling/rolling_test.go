@@ -1,0 +1,59 @@
+package rolling
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/v1"
+)
+
+// hanging is a node that is updated as it should be, until it stops answering at one of its calls.
+type hanging struct {
+	left      int // calls that it answers
+	restarted bool
+}
+
+func (n *hanging) call(ctx context.Context) error {
+	if n.left--; n.left < 0 {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
+
+func (n *hanging) Status(ctx context.Context) (v1.Node, error) {
+	if n.restarted {
+		return v1.Node{Version: "2", Slot: "b"}, n.call(ctx)
+	}
+	return v1.Node{Version: "1", Slot: "a"}, n.call(ctx)
+}
+
+func (n *hanging) Cluster(ctx context.Context) (v1.Cluster, error) {
+	return v1.Cluster{Members: []v1.Member{{Name: "b"}}}, n.call(ctx)
+}
+
+func (n *hanging) Install(ctx context.Context, _ []byte) error { return n.call(ctx) }
+
+func (n *hanging) Restart(ctx context.Context, _ string) error {
+	n.restarted = true
+	return n.call(ctx)
+}
+
+func TestUpdateEndsWhereverANodeHangs(t *testing.T) {
+	const calls = 6
+	for answered := range calls + 1 {
+		synctest.Test(t, func(t *testing.T) {
+			p, began := &Plan{report: func(string) {}}, time.Now()
+			err := p.Update(t.Context(), "b", &hanging{left: answered}, nil)
+			if answered == calls {
+				require.NoError(t, err)
+				return
+			}
+			require.Regexp(t, "^node b.*(not answered within|not come back)", err, "call %d", answered+1)
+			require.Less(t, time.Since(began), 30*time.Minute)
+		})
+	}
+}
