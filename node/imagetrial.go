@@ -1,14 +1,19 @@
 package node
 
 import (
+	"fmt"
 	"time"
 
 	"ringo/internal/wait"
+	"ringo/node/health"
 	"ringo/storage/medium"
 )
 
 // ProofTime is how long an image runs well before it becomes the default.
 const ProofTime = time.Minute
+
+// trialLimit is how long a trial boot may last before it is a problem.
+const trialLimit = 5 * ProofTime
 
 // ImageOnTrial reports whether the running image was booted once, and is not the default yet.
 func (n *Node) ImageOnTrial() bool { return n.onTrial.Load() }
@@ -25,15 +30,39 @@ func (n *Node) Prove(member func() bool) {
 		n.Pools.ImageProven()
 		return
 	}
-	for !member() || !n.DriverVMs.Ready() || n.GoingDown() {
-		if !wait.Sleep(n.life, time.Second) {
+	for why := n.trialWait(member); why != ""; why = n.trialWait(member) {
+		if n.trialObstacle.Store(&why); !wait.Sleep(n.life, time.Second) {
 			return
 		}
 	}
-	if n.keepImage() {
-		n.onTrial.Store(false)
-		n.Pools.ImageProven()
+	if why := n.keepImage(); why != "" {
+		n.trialObstacle.Store(&why)
+		return
 	}
+	n.onTrial.Store(false)
+	n.Pools.ImageProven()
+}
+
+// trialWait says what the end of a trial waits for; empty if nothing.
+func (n *Node) trialWait(member func() bool) string {
+	switch {
+	case !member():
+		return "the node is not a full member of its cluster"
+	case !n.DriverVMs.Ready():
+		return "its driver VMs are not ready"
+	case n.GoingDown():
+		return "the node is about to restart or power off"
+	}
+	return ""
+}
+
+// trialProblems reports a trial boot that does not end.
+func (n *Node) trialProblems() []health.Problem {
+	why := n.trialObstacle.Load()
+	if why == nil || !n.ImageOnTrial() || n.Uptime() < trialLimit {
+		return nil
+	}
+	return []health.Problem{health.Warningf(health.ImageTrial, "", "the running image is still on trial, so the next boot uses another: %s", *why)}
 }
 
 // detectTrial compares the running slot with the default. keepImage reports a disk that cannot be read.
@@ -47,36 +76,36 @@ func (n *Node) detectTrial() {
 	}
 }
 
-// keepImage makes the running image the default if it may, and reports whether it is that afterwards.
-func (n *Node) keepImage() bool {
+// keepImage makes the running image the default if it may, or says why it is not that afterwards.
+func (n *Node) keepImage() (why string) {
 	n.updating.Lock()
 	defer n.updating.Unlock()
 	if n.slotOverwritten {
-		return false
+		return "an update has replaced it; restart the node"
 	}
 	m, disk, err := n.medium()
 	if err != nil {
 		if len(n.host.BootBundle) > 0 { // else it runs the stock image, perhaps from a CD
 			n.Log.Warnf("the running image cannot be made the default: %v", err)
 		}
-		return false
+		return err.Error()
 	}
 	switch usual, err := m.Default(); {
 	case err != nil:
 		n.Log.Errorf("%s: the default image of Ringo is not known: %v", disk, err)
-		return false
+		return fmt.Sprintf("%s cannot be read: %v", disk, err)
 	case usual == n.host.Slot:
-		return true
+		return ""
 	}
 	if err := n.drivers.packErr; err != nil && len(n.DriverVMs.Problems()) > 0 {
 		n.Log.Errorf("the new image of Ringo is not kept, since cards lack their driver VMs: %v", err)
-		return false
+		return fmt.Sprintf("cards lack their driver VMs: %v", err)
 	}
 	other, _ := medium.Other(n.host.Slot)
 	if err := m.Keep(1 - other); err != nil {
 		n.Log.Errorf("%s: the new image of Ringo is not the default yet: %v", disk, err)
-		return false
+		return fmt.Sprintf("%s cannot be written: %v", disk, err)
 	}
 	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
-	return true
+	return ""
 }

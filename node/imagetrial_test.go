@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/node"
+	"ringo/node/health"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/medium"
@@ -87,5 +88,31 @@ func TestImageIsNotKeptWhileTheNodeGoesDown(t *testing.T) {
 		x.ends("a", "a")
 		canceled()
 		x.ends("b", "b")
+	})
+}
+
+func TestTrialThatDoesNotEndIsAProblem(t *testing.T) {
+	problem := func(x trial) string {
+		for _, p := range x.Problems() {
+			if p.Kind == health.ImageTrial {
+				return p.Text
+			}
+		}
+		return ""
+	}
+	duringATrial(t, func(t *testing.T, x trial) {
+		canceled := x.BeginGoingDown()
+		time.Sleep(4 * time.Minute)
+		require.Empty(t, problem(x))
+		time.Sleep(time.Minute)
+		require.Contains(t, problem(x), "about to restart")
+		canceled()
+		x.ends("b", "b")
+		require.Empty(t, problem(x))
+	})
+	duringATrial(t, func(t *testing.T, x trial) {
+		require.NoError(t, x.Update(mediumtest.Image(7, 9000)))
+		time.Sleep(5 * time.Minute)
+		require.Contains(t, problem(x), "an update has replaced it")
 	})
 }

@@ -66,6 +66,7 @@ type Node struct {
 	updating        sync.Mutex // guards the boot medium and slotOverwritten
 	slotOverwritten bool       // the running image is no longer in its slot
 	onTrial         atomic.Bool
+	trialObstacle   atomic.Pointer[string] // why the running image has not become the default
 
 	mu      sync.Mutex
 	closers []func()

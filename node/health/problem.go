@@ -71,6 +71,7 @@ const (
 	Autostart       Kind = "autostart"
 	Twin            Kind = "twin"
 	DriverVM        Kind = "driver-vm"
+	ImageTrial      Kind = "image-trial"
 	UPS             Kind = "ups"
 	Shutdown        Kind = "shutdown"
 	Backup          Kind = "backup"
@@ -88,7 +89,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
+		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
 		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Certificate, Receiver,
 	}
