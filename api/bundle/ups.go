@@ -9,6 +9,10 @@ type UPS struct {
 	CA     string        // the certificates in PEM format by which TLS verifies the server; "": no TLS
 	Below  time.Duration // the battery runtime below which the shutdown begins
 	Scope  UPSScope
+
+	// The shutdown also begins below this charge in percent, and after this time on battery; 0: it does not.
+	BelowCharge int
+	After       time.Duration
 }
 
 // UPSScope is what shuts down when a battery runs low.
@@ -32,6 +36,8 @@ var upsKeys = []key[UPS]{
 	{"name", func(f field, u *UPS) { u.Name = f.word(63) }},
 	{"ca", func(f field, u *UPS) { u.CA = f.certificates() }},
 	{"below", func(f field, u *UPS) { u.Below = f.duration(24 * time.Hour) }},
+	{"below-charge", func(f field, u *UPS) { u.BelowCharge = f.percent(1, 100) }},
+	{"after", func(f field, u *UPS) { u.After = f.durationFrom(time.Second, 24*time.Hour) }},
 	{"scope", func(f field, u *UPS) { u.Scope = choice(f, UPSCluster, UPSNode) }},
 }
 

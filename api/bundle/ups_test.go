@@ -19,6 +19,9 @@ func TestUPS(t *testing.T) {
 	b, err := read("server: nas, name: rack")
 	require.NoError(t, err)
 	require.Equal(t, &UPS{Server: "nas:3493", Name: "rack", Below: 10 * time.Minute, Scope: UPSCluster}, b.Node.UPS)
+	b, err = read("server: nas, name: rack, below-charge: 40%, after: 2m")
+	require.NoError(t, err)
+	require.Equal(t, []any{40, 2 * time.Minute}, []any{b.Node.UPS.BelowCharge, b.Node.UPS.After})
 	for keys, want := range map[string]string{
 		"server: nas":                         "it needs server and name",
 		"server: rack@nas, name: rack":        "node.ups.server",

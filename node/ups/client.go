@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -30,7 +29,12 @@ type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 type Reading struct {
 	Flags   []string      // of ups.status, such as OB and LB
 	Runtime time.Duration // of the battery; negative if the UPS does not tell
+	Charge  int           // in percent; negative likewise
+	// Estimated says that Runtime is counted down from an earlier reading.
+	Estimated bool
 }
+
+func (r Reading) hasAny(flags ...string) bool { return slices.ContainsFunc(flags, r.has) }
 
 func (r Reading) has(flag string) bool { return slices.Contains(r.Flags, flag) }
 
@@ -47,9 +51,16 @@ func (r Reading) String() string {
 		text = "in a forced shutdown"
 	case r.OnBattery():
 		text = "on battery"
+	case !r.hasAny("OL", "CAL"):
+		text = "not on mains"
 	}
-	if r.Runtime >= 0 {
+	switch {
+	case r.Estimated:
+		text += fmt.Sprintf(", estimated runtime %v", r.Runtime)
+	case r.Runtime >= 0:
 		text += fmt.Sprintf(", runtime %v", r.Runtime)
+	case r.Charge >= 0:
+		text += fmt.Sprintf(", charge %d %%", r.Charge)
 	}
 	return text
 }
@@ -81,18 +92,25 @@ func read(s session, u bundle.UPS) (r Reading, err error) {
 	if err != nil {
 		return r, err
 	}
-	r = Reading{Flags: strings.Fields(status), Runtime: -1}
-	text, err := s.variable(u.Name, "battery.runtime")
-	if seconds, bad := strconv.ParseFloat(text, 64); bad == nil && seconds >= 0 && seconds < 1e7 {
+	// The status counts whatever becomes of the other variables: it may be the last that the server sends.
+	r = Reading{Flags: strings.Fields(status), Runtime: -1, Charge: -1}
+	if seconds, ok := s.number(u.Name, "battery.runtime", 1e7); ok {
 		r.Runtime = time.Duration(seconds) * time.Second
 	}
-	if errors.Is(err, refusal("VAR-NOT-SUPPORTED")) {
-		err = nil
+	if r.Runtime < 0 || u.BelowCharge > 0 {
+		if percent, ok := s.number(u.Name, "battery.charge", 1000); ok {
+			r.Charge = percent
+		}
 	}
-	if err == nil {
-		_, _ = s.ask("LOGOUT")
-	}
-	return r, err
+	_, _ = s.ask("LOGOUT")
+	return r, nil
+}
+
+// number reads a variable that the UPS may lack.
+func (s session) number(ups, name string, limit float64) (int, bool) {
+	text, _ := s.variable(ups, name)
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	return int(n), err == nil && n >= 0 && n < limit
 }
 
 // refusal is the code of an answer ERR.

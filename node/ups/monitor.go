@@ -1,6 +1,7 @@
 package ups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -8,7 +9,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/wait"
-	"ringo/node/health"
 	"ringo/node/log"
 )
 
@@ -16,6 +16,10 @@ const (
 	pollInterval = 5 * time.Second
 	// confirmations is how many readings in a row make a low battery or a lost server count.
 	confirmations = 2
+	// A lost server reports no low battery. So the shutdown then begins with a runtime of at least lostReserve, or,
+	// if the runtime is not known, after deadTime, which is the default of upsmon.
+	lostReserve = 3 * time.Minute
+	deadTime    = 15 * time.Second
 )
 
 // Monitor polls the UPS of the node's present configuration. Any goroutine may use it.
@@ -24,22 +28,33 @@ type Monitor struct {
 	Node func() bundle.Node
 	Log  *log.Log
 
-	mu            sync.Mutex // guards what follows
-	ups           bundle.UPS // zero: none
-	last          Reading
-	err           error
-	low, failures int // readings in a row
+	mu  sync.Mutex // guards what follows
+	ups bundle.UPS // zero: none
+	err error
+	history
 }
 
-// Run polls until ctx ends. It calls low after each reading that finds the battery low. A server that does not
-// answer is a problem, and never a reason to shut down.
+// history is what the readings of one UPS have shown.
+type history struct {
+	last          Reading
+	lastRead      time.Time
+	low, failures int // readings in a row
+	// While it is on battery, cut is since when, and empty is the end of the last runtime that it has reported.
+	cut, empty time.Time
+}
+
+// Run polls until ctx ends. It calls low after each poll that finds the battery low. If the server stops answering
+// while the UPS is on battery, the last runtime is counted down; on mains that is only a problem.
 func (m *Monitor) Run(ctx context.Context, low func(bundle.UPS, Reading)) {
 	for ok := true; ok; ok = wait.Sleep(ctx, pollInterval) {
-		before := m.state()
+		before := m.condition()
 		u, r, err := m.read(ctx)
-		isLow := m.note(u, r, err)
-		if now := m.state(); now != before && ctx.Err() == nil {
-			m.logChange(now)
+		if ctx.Err() != nil {
+			return
+		}
+		r, isLow := m.note(u, r, err)
+		if now := m.condition(); now != before {
+			m.logChange(now == "")
 		}
 		if isLow {
 			low(u, r)
@@ -62,90 +77,70 @@ func (m *Monitor) read(ctx context.Context) (bundle.UPS, Reading, error) {
 	return *u, r, err
 }
 
-// note records a reading, and reports whether the battery is low.
-func (m *Monitor) note(u bundle.UPS, r Reading, err error) bool {
+// note records a reading or its failure, and reports whether the battery is low, with the reading that shows it.
+func (m *Monitor) note(u bundle.UPS, r Reading, err error) (Reading, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if u != m.ups {
-		m.ups, m.last, m.low, m.failures = u, Reading{}, 0, 0
+	if u.Server != m.ups.Server || u.Name != m.ups.Name {
+		m.history = history{}
 	}
-	if m.err = err; err != nil {
+	if m.ups, m.err = u, err; u.Name == "" {
+		return r, false
+	}
+	now := time.Now()
+	if err != nil {
 		m.failures++
-		return false
+		r, r.Runtime = m.last, -1
+	} else {
+		m.last, m.lastRead, m.failures = r, now, 0
 	}
-	m.last, m.failures = r, 0
+	switch {
+	case !r.OnBattery():
+		m.cut, m.empty = time.Time{}, time.Time{}
+	case r.Runtime >= 0:
+		m.cut, m.empty = cmp.Or(m.cut, now), now.Add(r.Runtime)
+	case m.empty.IsZero():
+		m.cut = cmp.Or(m.cut, now)
+	default:
+		r.Runtime, r.Estimated = max(m.empty.Sub(now), 0).Truncate(time.Second), true
+	}
 	switch {
 	case r.has("FSD") || r.OnBattery() && r.has("LB"): // the server itself is about to go down
 		m.low = confirmations
-	case r.OnBattery() && r.Runtime >= 0 && r.Runtime < u.Below:
+	case r.OnBattery() && m.isLow(r, now):
 		m.low++
 	default:
 		m.low = 0
 	}
-	return m.low >= confirmations
+	return r, m.low >= confirmations
 }
 
-// condition is what is wrong with the UPS, if anything.
-type condition int
-
-const (
-	fine condition = iota
-	unreachable
-	onBattery
-	wornBattery
-)
-
-func (m *Monitor) state() condition {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// isLow judges a UPS that is on battery. It is called with mu.
+func (m *Monitor) isLow(r Reading, now time.Time) bool {
+	u, lost := m.ups, m.err != nil
 	switch {
-	case m.failures >= confirmations:
-		return unreachable
-	case m.last.OnBattery() || m.last.has("FSD"):
-		return onBattery
-	case m.last.has("RB"):
-		return wornBattery
+	case u.After > 0 && now.Sub(m.cut) >= u.After, r.Charge >= 0 && r.Charge < u.BelowCharge:
+		return true
+	case lost && r.Runtime >= 0:
+		return r.Runtime < max(u.Below, lostReserve)
+	case lost:
+		return now.Sub(m.lastRead) >= deadTime
 	}
-	return fine
+	return r.Runtime >= 0 && r.Runtime < u.Below
 }
 
-func (m *Monitor) logChange(now condition) {
-	if status := m.Status(); now != fine {
+// condition changes when the set of problems does.
+func (m *Monitor) condition() (text string) {
+	for _, p := range m.Problems() {
+		text += fmt.Sprintln(p.Object, p.Severity)
+	}
+	return text
+}
+
+func (m *Monitor) logChange(fine bool) {
+	if status := m.Status(); !fine {
 		m.Log.Warnf("UPS %s", status)
 	} else if status != "" {
 		m.Log.Infof("UPS %s", status)
 	}
-}
-
-// Status describes the UPS in a line; empty if the node has none.
-func (m *Monitor) Status() string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	name := m.ups.Name + "@" + m.ups.Server
-	switch {
-	case m.ups.Name == "":
-		return ""
-	case m.err != nil:
-		return fmt.Sprintf("%s cannot be read, so a power cut would cause no shutdown: %v", name, m.err)
-	case m.last.has("RB"):
-		return fmt.Sprintf("%s is %v, and needs a new battery", name, m.last)
-	}
-	return fmt.Sprintf("%s is %v", name, m.last)
-}
-
-// Problems has an entry unless all is well.
-func (m *Monitor) Problems() []health.Problem {
-	state := m.state()
-	if state == fine {
-		return nil
-	}
-	m.mu.Lock()
-	object := "ups " + m.ups.Name + "@" + m.ups.Server
-	m.mu.Unlock()
-	p := health.Warningf(health.UPS, object, "the UPS %s", m.Status())
-	if state == onBattery {
-		p.Severity = health.Critical
-	}
-	p.Cluster = state != unreachable // the way to the server is each node's own
-	return []health.Problem{p}
 }

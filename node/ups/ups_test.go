@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
@@ -69,7 +70,20 @@ func TestWhenTheBatteryIsLow(t *testing.T) {
 		{"OL,LB/100 OL,LB/100", "..", ""},
 		{"OB,CAL/100 OB,CAL,LB/50", "..", ""},
 		{"FSD,OL/3000", "x", "forced shutdown"},
-		{"OB/900 - - -", "....", "cannot be read"},
+		{"OB/900 - - -", "....", "was on battery and cannot be read"},
+		{"OB/620 - - - -", "....x", "was on battery and cannot be read"},
+		{"OB/620 - - OL/620 - - -", ".......", "would cause no shutdown"},
+		{"OB/608 OB/ OB/ OB/", "...x", "on battery"},
+		{"OB/ - - -", "...x", "was on battery and cannot be read"},
+		{"OL/", ".", "below has no effect"},
+		{"OL,BYPASS/900", ".", "on bypass"},
+		{"OFF/900", ".", "output off"},
+		{"OL,OVER/900", ".", "overloaded"},
+		{"ALARM,OL/900", ".", "alarm"},
+		{"OL,NOCOMM/900", ".", `unknown status "NOCOMM"`},
+		{"/900", ".", "neither mains nor battery"},
+		{"OL,DISCHRG/900", ".", "discharges"},
+		{"OL,CHRG,TRIM/900", ".", ""},
 		{"OL/900 -", "..", ""},
 		{"OL,RB/900", ".", "needs a new battery"},
 	} {
@@ -112,4 +126,50 @@ func TestWhenTheBatteryIsLow(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLimitsForAUPSWithoutARuntime(t *testing.T) {
+	for name, c := range map[string]struct {
+		ups  bundle.UPS
+		want time.Duration // on battery
+	}{
+		"charge": {bundle.UPS{BelowCharge: 70}, 3 * time.Minute},
+		"time":   {bundle.UPS{After: 2 * time.Minute}, 2 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.ups.Server, c.ups.Name, c.ups.Below = rack.Server, rack.Name, rack.Below
+			cut := time.Now().Add(time.Hour)
+			m := &Monitor{Log: log.New(), Node: func() bundle.Node { return bundle.Node{UPS: &c.ups} }}
+			m.Dial = serving(func(command string, w io.Writer) {
+				status, charge := "OL", 100.0
+				if time.Now().After(cut) {
+					status, charge = "OB", 100-10*time.Since(cut).Minutes()
+				}
+				switch command {
+				case "GET VAR rack ups.status":
+					fmt.Fprintf(w, "VAR rack ups.status %q\n", status)
+				case "GET VAR rack battery.charge":
+					fmt.Fprintf(w, "VAR rack battery.charge \"%.1f\"\n", charge)
+				default:
+					fmt.Fprintln(w, "ERR VAR-NOT-SUPPORTED")
+				}
+			})
+			time.AfterFunc(time.Minute, func() { assert.Empty(t, m.Problems(), name) })
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
+			defer cancel()
+			m.Run(ctx, func(bundle.UPS, Reading) { cancel() })
+			require.WithinRange(t, time.Now(), cut.Add(c.want), cut.Add(c.want+3*pollInterval), name)
+		})
+	}
+}
+
+// An alert stays critical while its object has any problem, so a lasting warning would hide the next power cut.
+func TestWarningsAreNotOfThePowerCutsObject(t *testing.T) {
+	m := new(Monitor)
+	m.note(rack, Reading{Flags: []string{"OB", "RB", "OVER"}, Runtime: -1}, nil)
+	var got []string
+	for _, p := range m.Problems() {
+		got = append(got, string(p.Severity)+strings.TrimPrefix(p.Object, "ups rack@"+rack.Server))
+	}
+	require.Equal(t, []string{"critical", "warning/status", "warning/battery", "warning/settings"}, got)
 }
