@@ -57,9 +57,16 @@ const (
 )
 
 var (
-	placeholders = []string{"{{title}}", "{{text}}", "{{severity}}", "{{source}}", SecretPlaceholder}
-	placeholder  = regexp.MustCompile(`\{\{[^{}"]*\}\}`)
+	// eventPlaceholders are those of a single event.
+	eventPlaceholders = []string{"{{id}}", "{{event}}", "{{action}}", "{{kind}}", "{{object}}"}
+	placeholders      = slices.Concat([]string{"{{title}}", "{{text}}", "{{severity}}", "{{source}}", SecretPlaceholder}, eventPlaceholders)
+	placeholder       = regexp.MustCompile(`\{\{[^{}"]*\}\}`)
 )
+
+// PerEvent reports whether the receiver gets a message for each event, since its template names an event's fields.
+func (r Receiver) PerEvent() bool {
+	return slices.ContainsFunc(eventPlaceholders, func(p string) bool { return strings.Contains(r.Template, p) })
+}
 
 var receiverKeys = []key[Receiver]{
 	{"name", func(f field, r *Receiver) { r.Name = f.word(63) }},

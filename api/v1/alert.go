@@ -26,7 +26,7 @@ type Alert struct {
 // The values of AlertEvent.Event.
 const (
 	AlertRaised    = "raised"
-	AlertEscalated = "escalated" // from warning to critical
+	AlertEscalated = "escalated" // from warning to critical, or by a further problem of its object
 	AlertCleared   = "cleared"
 	AlertOccurred  = "occurred" // it has no duration, and is never cleared
 )
@@ -51,6 +51,9 @@ type Alerts struct {
 	Open    []Alert      `json:"open" doc:"the critical ones first"`
 	History []AlertEvent `json:"history" doc:"the newest first"`
 }
+
+// SeverityInfo is the severity of an AlertMessage whose events are all clears.
+const SeverityInfo = "info"
 
 // AlertMessage is the body of a webhook without a template.
 type AlertMessage struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"ringo/api/bundle"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 )
@@ -40,6 +41,11 @@ func (m *Member) SetSettings(ctx context.Context, last, next string) error {
 			if err := s.require(k.feature, "cannot take "+k.what+k.key); err != nil {
 				return err
 			}
+		}
+	}
+	if perEvent := func(text string) bool { return bundle.Receiver{Template: text}.PerEvent() }; perEvent(next) && !perEvent(last) {
+		if err := s.require(state.FeatureRelease04, "cannot take a template with the fields of an event"); err != nil {
+			return err
 		}
 	}
 	var p state.Policy

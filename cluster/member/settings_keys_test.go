@@ -29,3 +29,15 @@ func TestEarlierVersionGetsNoUnknownKey(t *testing.T) {
 		require.NoError(t, a.SetSettings(t.Context(), "", iSCSI+"}]"))
 	})
 }
+
+func TestRelease51955e2cGetsNoTemplateOfAnEvent(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		require.NoError(t, a.View(func(v agent.View) {
+			v.Members["c"].Features = []string{state.FeatureSettings, state.FeatureBackupJobs}
+		}))
+		const receiver = `alerts: [{name: ops, webhook: "https://pager", template: '{"key": `
+		require.ErrorIs(t, a.SetSettings(t.Context(), "", receiver+`"{{id}}"}'}]`), member.ErrEarlierVersion)
+		require.NoError(t, a.SetSettings(t.Context(), "", receiver+`"{{text}}"}'}]`))
+	})
+}

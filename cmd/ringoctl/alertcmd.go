@@ -167,7 +167,7 @@ func (r *remote) addReceiverCommand() *cobra.Command {
 	f.StringVar(&x.Client, "client", "", "the `ID` of the OAuth client")
 	f.StringVar(&x.Scope, "scope", "", "the OAuth scope")
 	f.StringVar(&x.Webhook, "webhook", "", "post JSON to this `URL`, in which {{secret}} stands for the secret")
-	f.StringVar(&x.Template, "template", "", "the webhook's `JSON`, with {{title}}, {{text}}, {{severity}}, {{source}} or {{secret}} in its strings")
+	f.StringVar(&x.Template, "template", "", "the webhook's `JSON`, with {{title}}, {{text}}, {{severity}}, {{source}} or {{secret}} in its strings; with {{id}}, {{event}}, {{action}}, {{kind}} or {{object}}, each event is a message")
 	f.StringVar(&x.Heartbeat, "heartbeat", "", "get this `URL` regularly while the cluster has quorum")
 	f.StringVar(&x.Every, "every", "", "the heartbeat's interval; by default 1m")
 	f.StringVar(&x.Severity, "severity", "", "the least that it gets: warning, which is the default, or critical")

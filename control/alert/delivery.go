@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -15,9 +16,8 @@ import (
 )
 
 const (
-	// messageInterval is the least time between two messages to a receiver, and maxBatch the most events in one.
+	// messageInterval is the least time between two messages to a receiver, unless they are parts of one batch.
 	messageInterval = 30 * time.Second
-	maxBatch        = 200
 	// firstRetry doubles with each failure, up to lastRetry.
 	firstRetry = 10 * time.Second
 	lastRetry  = 5 * time.Minute
@@ -30,13 +30,13 @@ type outlet struct {
 	next     time.Time // of the next attempt
 	failures int       // in a row
 	err      error     // of the last attempt
+
+	// limit is the most events in a message until the batch is delivered; 0: there is none. Only the delivery that
+	// is under way uses it.
+	limit int
 }
 
-// queue is a ledger whose events this node delivers.
-type queue struct {
-	name, source string
-	*ledger
-}
+func (o *outlet) fails() bool { return o.failures > 1 }
 
 // dispatch starts a delivery to each receiver that has none under way, and needs one.
 func (e *Engine) dispatch(ctx context.Context, c *Cluster) {
@@ -69,8 +69,13 @@ func (e *Engine) dispatch(ctx context.Context, c *Cluster) {
 			work = e.plan(ctx, o, queues)
 		case c != nil && !chosen:
 			*o = outlet{receiver: r}
+		case e.allFail(receivers): // the monitor of the heartbeat is the last way to reach anybody
+			o.failures, o.err = 0, errWithheld
 		case !time.Now().Before(o.next):
-			work = func() { e.send(ctx, o, v1.AlertMessage{}, r.Every-interval/2) }
+			work = func() {
+				began := time.Now()
+				e.settle(ctx, o, e.cfg.Send(ctx, r, v1.AlertMessage{}), began, r.Every-interval/2)
+			}
 		}
 		if work != nil {
 			o.busy = true
@@ -84,11 +89,6 @@ func (e *Engine) dispatch(ctx context.Context, c *Cluster) {
 	}
 }
 
-func (e *Engine) queue(name, source string) queue {
-	l, _ := e.store.ledger(name)
-	return queue{name, source, l}
-}
-
 // plan returns the next step for a receiver, or nil. It is called with mu.
 func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	r := o.receiver
@@ -99,16 +99,12 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 		if !known {
 			return func() { e.store.setCursor(ctx, q.name, r.Name, cursor{Seq: q.Last, New: true}) }
 		}
-		events, next := q.batch(at, r)
-		switch {
-		case len(events) == 0 && next.Seq != at.Seq:
-			return func() { e.store.setCursor(ctx, q.name, r.Name, next) }
-		case len(events) > 0 && (oldest == nil || events[0].Time.Before(since)):
-			since, oldest = events[0].Time, func() {
-				if e.send(ctx, o, notify.NewMessage(q.source, events, at.Seq < q.Dropped), messageInterval) {
-					e.store.setCursor(ctx, q.name, r.Name, next)
-				}
-			}
+		switch b := q.batch(at, r); {
+		case len(b.events) == 0 && b.end.Seq != at.Seq:
+			return func() { e.store.setCursor(ctx, q.name, r.Name, b.end) }
+		case len(b.events) > 0 && (oldest == nil || b.events[0].Time.Before(since)):
+			a := attempt{receiver: r, source: q.source, dropped: at.Seq < q.Dropped, failures: o.failures}
+			since, oldest = b.events[0].Time, func() { e.send(ctx, o, q, b, a) }
 		}
 	}
 	if oldest == nil && !errors.Is(o.err, notify.ErrPartly) { // another node has taken the queue over
@@ -120,50 +116,54 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	return oldest
 }
 
-// batch returns the next events for a receiver, and its cursor after them. They begin with the open alerts
-// that it has not got, because it is new or their events were dropped.
-func (l *ledger) batch(at cursor, r bundle.Receiver) (events []v1.AlertEvent, next cursor) {
-	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
-	for _, a := range l.Open {
-		if missed := a.Seq > at.Seq && a.Seq <= l.Dropped; (missed || at.New && a.Seq <= at.Seq) && wants(a.Told) {
-			events = append(events, v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since})
-		}
+// send delivers a batch, or its first part.
+func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attempt) {
+	most := cmp.Or(o.limit, len(b.events))
+	if o.receiver.PerEvent() {
+		most = 1
 	}
-	next.Seq = max(at.Seq, l.Dropped)
-	for _, e := range l.Events {
-		if e.Seq <= at.Seq || len(events) >= maxBatch {
-			continue
-		}
-		if next.Seq = e.Seq; !e.Silenced && wants(e.Severity) {
-			if e.Event == v1.AlertEscalated && r.Severity == critical { // it did not get the warning
-				e.Event = v1.AlertRaised
-			}
-			events = append(events, e.AlertEvent)
-		}
+	began, pause := time.Now(), messageInterval
+	n, err := e.deliver(ctx, a, b.events[:min(most, len(b.events))])
+	if o.limit = 0; accepted(err) && n < len(b.events) {
+		o.limit, pause = n, 0
 	}
-	return events, next
+	if e.settle(ctx, o, err, began, pause); accepted(err) {
+		e.store.setCursor(ctx, q.name, o.receiver.Name, b.cursorAfter(n))
+	}
 }
 
-// send makes one attempt, and reports whether the message is done with. pause follows a success.
-func (e *Engine) send(ctx context.Context, o *outlet, m v1.AlertMessage, pause time.Duration) bool {
-	began := time.Now()
-	err := e.cfg.Send(ctx, o.receiver, m)
-	done := err == nil || errors.Is(err, notify.ErrPartly)
+// settle records the result of an attempt, and when the next is due. pause follows the beginning of a success.
+func (e *Engine) settle(ctx context.Context, o *outlet, err error, began time.Time, pause time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil && o.err == nil && ctx.Err() == nil {
 		e.cfg.Warnf("alerts: receiver %s: %v", o.receiver.Name, err)
 	}
-	if o.err = err; done {
+	if o.err = err; accepted(err) {
 		o.failures, o.next = 0, began.Add(pause)
-		return true
+		return
 	}
 	retry := min(firstRetry<<min(o.failures, 5), lastRetry)
 	if o.receiver.Heartbeat != "" {
 		retry = min(retry, pause)
 	}
 	o.failures, o.next = o.failures+1, time.Now().Add(retry)
-	return false
+}
+
+var errWithheld = errors.New("the heartbeat is withheld, since all other receivers fail")
+
+// allFail reports whether there are receivers of alerts, and none gets any. It is called with mu.
+func (e *Engine) allFail(receivers []bundle.Receiver) (yes bool) {
+	for _, r := range receivers {
+		if r.Heartbeat != "" {
+			continue
+		}
+		if o := e.outlets[r.Name]; o == nil || !o.fails() {
+			return false
+		}
+		yes = true
+	}
+	return yes
 }
 
 // Problems lists the receivers to which this node fails to deliver.
@@ -171,7 +171,7 @@ func (e *Engine) Problems() (all []health.Problem) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(e.outlets)) {
-		if o := e.outlets[name]; o.failures > 1 || errors.Is(o.err, notify.ErrPartly) {
+		if o := e.outlets[name]; o.fails() || errors.Is(o.err, notify.ErrPartly) {
 			all = append(all, health.Warningf(health.Receiver, "receiver "+name, "the receiver %s of alerts fails: %v", name, o.err).OfCluster())
 		}
 	}

@@ -59,8 +59,8 @@ func (e *Engine) Receivers() (all []v1.ReceiverStatus) {
 				}
 			}
 			for at, more := e.store.cursor(q.name, r.Name); more; {
-				events, next := q.batch(at, r)
-				x.Queued, at, more = x.Queued+len(events), next, len(events) > 0
+				b := q.batch(at, r)
+				x.Queued, at, more = x.Queued+len(b.events), b.end, len(b.events) > 0
 			}
 		}
 		e.mu.Lock()

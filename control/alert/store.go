@@ -31,8 +31,9 @@ func nodeLedger(node string) string  { return "node:" + node }
 // cursor marks what a receiver has got of a ledger.
 type cursor struct {
 	Seq int64 `json:"seq"`
-	// New says that it has yet to get the alerts that were open at Seq.
-	New bool `json:"new,omitempty"`
+	// New says that it has yet to get the alerts that were open at Seq, but for those up to the Seq Open.
+	New  bool  `json:"new,omitempty"`
+	Open int64 `json:"open,omitempty"`
 }
 
 // store keeps ledgers and cursors in a table. What the table has no room for stays in memory, so that alerts

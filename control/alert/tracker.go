@@ -38,7 +38,14 @@ type finding struct {
 	v1.Alert
 	delay time.Duration // before it is raised
 	held  bool          // this ledger must not raise it now
+
+	// texts has the different problems by the nodes that report them. Two nodes may word one problem differently,
+	// so only those of one node, the lead, count.
+	texts map[string][]string
+	lead  string
 }
+
+func (f *finding) problems() []string { return f.texts[f.lead] }
 
 // findings merges the problems that are one alert.
 type findings map[key]*finding
@@ -57,14 +64,20 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 	}
 	f := all[keyOf(a)]
 	if f == nil {
-		all[keyOf(a)] = &finding{a, delay, held}
+		all[keyOf(a)] = &finding{a, delay, held, map[string][]string{node: {a.Text}}, node}
 		return
 	}
 	f.delay, f.held = min(f.delay, delay), f.held && held
+	if !slices.Contains(f.texts[node], a.Text) {
+		f.texts[node] = append(f.texts[node], a.Text)
+	}
+	if len(f.texts[node]) > len(f.problems()) {
+		f.lead = node
+	}
 	switch {
 	case a.Severity == critical && f.Severity != critical:
 		f.Alert = a
-	case !p.Cluster && !strings.Contains(f.Text, a.Text) && len(f.Text)+len(a.Text) < maxText:
+	case node == f.lead && !strings.Contains(f.Text, a.Text) && len(f.Text)+len(a.Text) < maxText:
 		f.Text += "; " + a.Text
 	}
 }
@@ -86,13 +99,14 @@ const never = time.Duration(1 << 62)
 type tracker struct {
 	pending map[key]*candidate // seen, and not raised
 	gone    map[key]time.Time  // open, and not seen since then
+	grown   map[key]time.Time  // open, and with more problems than were sent since then
 	changed bool
 }
 
 type candidate struct{ first, due, last time.Time }
 
 func newTracker() *tracker {
-	return &tracker{pending: map[key]*candidate{}, gone: map[key]time.Time{}}
+	return &tracker{pending: map[key]*candidate{}, gone: map[key]time.Time{}, grown: map[key]time.Time{}}
 }
 
 // step brings a ledger up to date, and reports whether it has changed.
@@ -162,7 +176,7 @@ func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 func (t *tracker) open(l *ledger, r round, a v1.Alert) {
 	a.Silenced = r.silenced(a)
 	e := l.record(v1.AlertRaised, a, r.now)
-	o := openAlert{Alert: e.Alert, Written: stamp(r.now)}
+	o := openAlert{Alert: e.Alert, Written: stamp(r.now), Problems: len(r.found[keyOf(a)].problems())}
 	if !a.Silenced {
 		o.Told, o.Seq = a.Severity, e.Seq
 	}
@@ -176,18 +190,49 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	if rises {
 		a.Severity = critical
 	}
-	tell := a.Told != a.Severity && !r.silenced(a.Alert)
-	if rises || tell || a.Text != f.Text && r.now.Sub(a.Written) >= textInterval {
-		a.Text, a.Written, t.changed = f.Text, stamp(r.now), true
+	grows, text := t.grows(r, a, f), f.Text
+	if grows {
+		text = newFirst(f.problems(), a.Text)
+	}
+	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
+	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.now.Sub(a.Written) >= textInterval {
+		a.Text, a.Written, t.changed = text, stamp(r.now), true
 	}
 	if tell {
 		what := v1.AlertEscalated
 		if a.Told == "" {
 			what = v1.AlertRaised
 		}
-		a.Silenced = false
+		a.Silenced, a.Problems = false, max(a.Problems, len(f.problems()))
 		a.Told, a.Seq = a.Severity, l.record(what, a.Alert, r.now).Seq
 	}
+}
+
+// grows reports whether an open alert has stood for more problems than before for its delay. It is sent again
+// then, so that it does not hide the further ones.
+func (t *tracker) grows(r round, a *openAlert, f *finding) bool {
+	k := keyOf(a.Alert)
+	if a.Problems = cmp.Or(a.Problems, len(f.problems())); len(f.problems()) <= a.Problems || f.delay == never {
+		delete(t.grown, k)
+		return false
+	}
+	if t.grown[k].IsZero() {
+		t.grown[k] = r.now
+	}
+	return r.now.Sub(t.grown[k]) >= f.delay
+}
+
+// newFirst joins texts, beginning with those that an earlier one lacks.
+func newFirst(texts []string, earlier string) string {
+	var fresh, known []string
+	for _, text := range texts {
+		if strings.Contains(earlier, text) {
+			known = append(known, text)
+		} else {
+			fresh = append(fresh, text)
+		}
+	}
+	return notify.Line(strings.Join(append(fresh, known...), "; "), maxText)
 }
 
 // clear reports whether an alert's problem has been gone for long enough, and records that. Exactly the
@@ -208,6 +253,7 @@ func (t *tracker) clear(l *ledger, r round, a openAlert) bool {
 	a.Silenced, a.Severity = a.Told == "", cmp.Or(a.Told, a.Severity)
 	l.record(v1.AlertCleared, a.Alert, r.now)
 	delete(t.gone, k)
+	delete(t.grown, k)
 	t.changed = true
 	return true
 }

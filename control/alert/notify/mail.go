@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/textproto"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -50,7 +52,7 @@ func (s Sender) mail(ctx context.Context, route outbound.Config, r bundle.Receiv
 	}
 	c, err := smtp.NewClient(conn, host)
 	if err == nil {
-		err = c.Hello(s.Node)
+		err = c.Hello(greeting(s.Node, raw.LocalAddr()))
 	}
 	if err == nil && r.TLS == bundle.MailStartTLS {
 		if ok, _ := c.Extension("STARTTLS"); !ok {
@@ -67,6 +69,24 @@ func (s Sender) mail(ctx context.Context, route outbound.Config, r bundle.Receiv
 		}
 	}
 	return submit(c, r, msg, password != "")
+}
+
+var qualified = regexp.MustCompile(`^(?i)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])$`)
+
+// greeting is the argument of EHLO: a fully qualified name, or else an address literal (RFC 5321, section 4.1.4).
+func greeting(node string, local net.Addr) string {
+	if qualified.MatchString(node) {
+		return node
+	}
+	own, err := netip.ParseAddrPort(fmt.Sprint(local))
+	switch address := own.Addr().Unmap().WithZone(""); {
+	case err != nil:
+		return "[127.0.0.1]"
+	case address.Is6():
+		return "[IPv6:" + address.String() + "]"
+	default:
+		return "[" + address.String() + "]"
+	}
 }
 
 func compose(r bundle.Receiver, m v1.AlertMessage) (*mail.Msg, error) {
@@ -129,7 +149,11 @@ func submit(c *smtp.Client, r bundle.Receiver, msg *mail.Msg, loggedIn bool) err
 		err = w.Close()
 	}
 	if err != nil {
-		return refusal("the mail", err, loggedIn)
+		class := ErrServer
+		if e, ok := errors.AsType[*textproto.Error](err); ok && e.Code/100 == 5 {
+			class = ErrRefused
+		}
+		return classified{refusal("the mail", err, loggedIn), class}
 	}
 	_ = c.Quit() // the server has the mail
 	if len(refused) > 0 {

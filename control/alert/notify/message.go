@@ -25,11 +25,9 @@ func Line(s string, most int) string {
 
 // NewMessage words one or more events, the oldest first. dropped says that earlier ones are lost.
 func NewMessage(source string, events []v1.AlertEvent, dropped bool) v1.AlertMessage {
-	m := v1.AlertMessage{Source: source, Severity: string(health.Warning), Dropped: dropped, Events: events}
+	m := v1.AlertMessage{Source: source, Dropped: dropped, Events: events}
 	lead := slices.MaxFunc(events, func(a, b v1.AlertEvent) int { return urgency(a) - urgency(b) })
-	if slices.ContainsFunc(events, func(e v1.AlertEvent) bool { return e.Severity == string(health.Critical) }) {
-		m.Severity = string(health.Critical)
-	}
+	m.Severity = []string{v1.SeverityInfo, string(health.Warning), string(health.Critical)}[urgency(lead)]
 	m.Title = Line(fmt.Sprintf("[%s] %s", source, heading(lead)), maxTitle)
 	if len(events) > 1 {
 		m.Title += fmt.Sprintf(", and %d more", len(events)-1)
@@ -52,7 +50,7 @@ func NewMessage(source string, events []v1.AlertEvent, dropped bool) v1.AlertMes
 
 const droppedNote = "Earlier events were dropped, because they could not be delivered in time. ringoctl alert list shows the open alerts."
 
-// urgency chooses the event for a title.
+// urgency chooses the event for the title and the severity of a message.
 func urgency(e v1.AlertEvent) int {
 	switch {
 	case e.Event == v1.AlertCleared:

@@ -96,7 +96,7 @@ func TestMailKeepsNamesAsText(t *testing.T) {
 		m := &smtptest.Model{StartTLS: b.tls, Auth: "LOGIN PLAIN"}
 		require.NoError(b, b.send(b.mailBy(m, bundle.MailStartTLS)))
 		require.Equal(b, []string{
-			"EHLO a", "STARTTLS", "EHLO a", "AUTH PLAIN \x00ringo\x00hunter2", "MAIL FROM:<ringo@example.org>",
+			"EHLO [127.0.0.1]", "STARTTLS", "EHLO [127.0.0.1]", "AUTH PLAIN \x00ringo\x00hunter2", "MAIL FROM:<ringo@example.org>",
 			"RCPT TO:<ann@example.org>", "RCPT TO:<bob@example.org>", ".", "QUIT",
 		}, m.Commands())
 		got, err := mail.ReadMessage(strings.NewReader(m.Mails()[0]))
@@ -280,4 +280,14 @@ func TestLongMessageIsCut(t *testing.T) {
 	require.LessOrEqual(t, len(m.Text), maxText)
 	require.Regexp(t, `(?s)^Earlier events were dropped.*and 1\d\d more`, m.Text)
 	require.Len(t, m.Events, 200)
+}
+
+// RFC 5321, sections 4.1.3 and 4.1.4.
+func TestGreetingIsANameInFullOrAnAddressLiteral(t *testing.T) {
+	for _, c := range [][3]string{
+		{"a", "192.0.2.7", "[192.0.2.7]"}, {"a", "2001:db8::7", "[IPv6:2001:db8::7]"}, {"a.example.org", "192.0.2.7", "a.example.org"},
+		{"rack.1", "192.0.2.7", "[192.0.2.7]"}, {"a_1.example.org", "192.0.2.7", "[192.0.2.7]"},
+	} {
+		require.Equal(t, c[2], greeting(c[0], &net.TCPAddr{IP: net.ParseIP(c[1]), Port: 40000}))
+	}
 }

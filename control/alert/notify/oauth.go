@@ -33,7 +33,7 @@ func accessToken(ctx context.Context, route outbound.Config, r bundle.Receiver, 
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	a, err := exchange(route, q, false)
 	if err != nil {
-		return "", fmt.Errorf("token-url: %w", err)
+		return "", fmt.Errorf("token-url: %v", err) // not wrapped here and below: the message is not to blame
 	}
 	defer a.Body.Close()
 	var answer struct {
@@ -43,9 +43,9 @@ func accessToken(ctx context.Context, route outbound.Config, r bundle.Receiver, 
 	unreadable := json.NewDecoder(io.LimitReader(a.Body, maxTokenResponse)).Decode(&answer)
 	switch err := statusError(a.StatusCode); {
 	case err != nil && slices.Contains(tokenErrors, answer.Error):
-		return "", fmt.Errorf("token-url: %w: %s", err, answer.Error)
+		return "", fmt.Errorf("token-url: %v: %s", err, answer.Error)
 	case err != nil:
-		return "", fmt.Errorf("token-url: %w", err)
+		return "", fmt.Errorf("token-url: %v", err)
 	case unreadable != nil || answer.Token == "":
 		return "", errors.New("token-url: the server's answer has no access token")
 	}

@@ -21,9 +21,6 @@ type Sender struct {
 	Secret func(name string) (string, error)
 }
 
-// ErrPartly says that a mail has reached some of its recipients, and that the server refuses the others for good.
-var ErrPartly = errors.New("only some recipients got the mail")
-
 // Send delivers a message; a heartbeat takes none. The error has nothing of the secret or of a URL's path.
 func (s Sender) Send(ctx context.Context, r bundle.Receiver, m v1.AlertMessage) (err error) {
 	var secret string

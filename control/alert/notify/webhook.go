@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -58,7 +59,7 @@ func exchange(route outbound.Config, q *http.Request, hidden bool) (*http.Respon
 	case err == nil:
 		return a, nil
 	case connected.Load(): // the error may quote a server that echoes the request
-		return nil, errors.New("the server gives no valid HTTP response")
+		return nil, classified{errors.New("the server gives no valid HTTP response"), ErrServer}
 	}
 	return nil, connectError(err, q.URL.Hostname(), hidden)
 }
@@ -70,7 +71,20 @@ func statusError(status int) error {
 	case 3:
 		return fmt.Errorf("the server answers with a redirect (%d), which is not followed", status)
 	}
-	return fmt.Errorf("the server answers %d %s", status, http.StatusText(status))
+	err := fmt.Errorf("the server answers %d %s", status, http.StatusText(status))
+	switch {
+	case slices.Contains(independent, status):
+		return err
+	case status/100 == 4:
+		return classified{err, ErrRefused}
+	}
+	return classified{err, ErrServer}
+}
+
+// independent are the statuses that no other message would change.
+var independent = []int{
+	http.StatusUnauthorized, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusProxyAuthRequired, http.StatusRequestTimeout,
+	http.StatusGone, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable,
 }
 
 // connectError leaves out the URL, and also its host if that is part of the secret.
@@ -98,7 +112,12 @@ func render(template string, m v1.AlertMessage, secret string) []byte {
 		text, _ := json.Marshal(s)
 		return string(text[1 : len(text)-1])
 	}
+	e, action := m.Events[0], "trigger" // a template that needs it gets one event at a time
+	if e.Event == v1.AlertCleared {
+		action = "resolve"
+	}
 	return []byte(strings.NewReplacer(
+		"{{id}}", escape(e.ID), "{{event}}", escape(e.Event), "{{action}}", action, "{{kind}}", escape(e.Kind), "{{object}}", escape(e.Object),
 		"{{title}}", escape(m.Title), "{{text}}", escape(m.Text), "{{severity}}", escape(m.Severity), "{{source}}", escape(m.Source),
 		bundle.SecretPlaceholder, escape(secret),
 	).Replace(template))

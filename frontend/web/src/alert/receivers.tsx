@@ -42,7 +42,7 @@ const edit = (values: Values) => dialog({
 		</>}
 		{f.values.type === "webhook" && <>
 			{f.text("webhook", "URL", {required: true, help: urlHelp})}
-			{f.area("template", "Template", 2, {placeholder: `{"text": "{{text}}"}`, help: "JSON with {{title}}, {{text}}, {{severity}}, {{source}} or {{secret}} in its strings."})}
+			{f.area("template", "Template", 2, {placeholder: `{"text": "{{text}}"}`, help: "JSON with {{title}}, {{text}}, {{severity}}, {{source}} or {{secret}} in its strings. With {{id}}, {{event}}, {{action}}, {{kind}} or {{object}}, each event is a message."})}
 		</>}
 		{f.values.type === "heartbeat"
 			? <>{f.text("heartbeat", "URL", {required: true, help: urlHelp})}{f.text("every", "Interval", {placeholder: "1m"})}</>
