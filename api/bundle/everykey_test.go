@@ -24,6 +24,8 @@ node:
     server: 192.168.1.9
     name: rack
     below: 8m
+    below-charge: 40
+    after: 5m
     scope: node
   lldp: false
   resync-rate: 200M

@@ -23,7 +23,7 @@ func (r *remote) replicaCommands() *cobra.Command {
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return followStarted(cmd, c)(c.Replicas().Resync(cmd.Context(), args[0]))
 		})}
-	remove := &cobra.Command{Use: "remove NAME", Short: "remove a replica; its volumes go to the trash", Args: exactly(1),
+	remove := &cobra.Command{Use: "remove NAME", Short: "remove a replica; its volumes go to the trash, and its earlier recovery points are deleted", Args: exactly(1),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return applied(cmd)(c.Replicas().Remove(cmd.Context(), args[0]))
 		})}

@@ -50,7 +50,7 @@ const promote = ({name, points}: Replica) => dialog({
 	},
 })
 
-const remove = ({name}: Replica) => warn(`Remove the replica ${name}?`, "Its volumes go to the trash. The source's VM stays as it is.", "Remove",
+const remove = ({name}: Replica) => warn(`Remove the replica ${name}?`, "Its volumes go to the trash, and its earlier recovery points are deleted, also the held ones. The source's VM stays as it is.", "Remove",
 	async () => showNotes(`The replica ${name} is removed`, (await api("DELETE /v1/replicas/{name}", {name})).warnings))
 
 function State({r}: {r: Replica}) {
