@@ -135,6 +135,11 @@ func describeAppliance(a *ovf.Appliance) v1.AppliancePlan {
 	for _, d := range slices.Concat(a.Disks, a.Detached) {
 		p.Disks = append(p.Disks, cmp.Or(d.Size, d.Capacity, d.File.Size()))
 	}
+	for _, n := range a.NICs {
+		if n.Isolated && !slices.Contains(p.Isolated, n.Network) {
+			p.Isolated = append(p.Isolated, n.Network)
+		}
+	}
 	for _, x := range a.Properties {
 		if x.Configurable {
 			p.Properties = append(p.Properties, v1.ApplianceProperty{

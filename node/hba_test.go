@@ -39,9 +39,13 @@ func TestSANWithWWPNsClaimsItsLUNs(t *testing.T) {
 			if named {
 				require.ErrorContains(t, web.Start(), hba.ErrLocal.Error())
 				require.Len(t, n.Disks.List(), before+2)
+				require.Empty(t, n.UnusedLUNs(t.Context()))
 				return
 			}
 			require.Len(t, n.Disks.List(), before)
+			luns := n.UnusedLUNs(t.Context())
+			require.Len(t, luns, 1)
+			require.Equal(t, []any{"array/1", uint64(mib), "VM web", 2}, []any{luns[0].Name, luns[0].Info.Size, luns[0].User, len(luns[0].Paths)})
 			require.NoError(t, web.Start())
 			synctest.Wait()
 			require.Equal(t, 2, n.SAN.List()[0].Usable)

@@ -34,6 +34,7 @@ type AppliancePlan struct {
 	TPM        bool                `json:"tpm,omitempty"`
 	Disks      []uint64            `json:"disks,omitempty" doc:"the size of each, in bytes; that of its file if the descriptor gives none"`
 	Networks   []string            `json:"networks,omitempty"`
+	Isolated   []string            `json:"isolated-networks,omitempty" doc:"those of networks that did not reach the LAN; they have no default"`
 	Properties []ApplianceProperty `json:"properties,omitempty" doc:"those that the user may set"`
 	Notes      []string            `json:"notes,omitempty" doc:"what is left out or changed"`
 

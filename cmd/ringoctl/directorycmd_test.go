@@ -45,3 +45,14 @@ func TestDirectoryCommands(t *testing.T) {
 	ok(t, "directory", "remove", "corp")
 	refusedWith(t, exitForbidden, "password", "login", "corp/eve", "-f", password, eve)
 }
+
+func TestParametersOfOIDC(t *testing.T) {
+	s := servertest.New(t)
+	at(t, s, "ann")
+	add := []string{"directory", "add", "sso", "--oidc", "https://id.invalid", "--client", "ringo", "--group", "view=ops", "--parameter"}
+	refusedWith(t, exitFailed, "decides scope itself", append(add, "scope=a")...)
+	ok(t, append(add, "prompt=login consent", "--parameter", "hint=a,b")...)
+	all, err := s.As("ann").Logins().List(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{"prompt=login consent", "hint=a,b"}, all[0].Definition.Parameters)
+}

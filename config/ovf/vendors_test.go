@@ -241,3 +241,33 @@ func TestTPM(t *testing.T) {
 	require.True(t, parts{hardware: device(1, "ResourceSubType=vmware.vtpm")}.read(t).TPM)
 	require.False(t, parts{system: vbox(`<TrustedPlatformModule type="None"/>`)}.read(t).TPM)
 }
+
+func TestIsolatedNetworks(t *testing.T) {
+	internal := func(name string) string {
+		return `<Adapter enabled="true"><InternalNetwork name="` + name + `"/></Adapter>`
+	}
+	p := parts{system: vbox("<Network>" + internal("a") + internal("b") + "</Network>")}
+	for _, network := range []string{"Internal", "Internal", "hostonly", "Bridged"} {
+		p.hardware += device(typeNIC, "Connection="+network)
+	}
+	var got []string
+	for _, n := range p.read(t).NICs {
+		got = append(got, fmt.Sprint(n.Network, " ", n.Isolated))
+	}
+	require.Equal(t, []string{"Internal-a true", "Internal-b true", "hostonly true", "Bridged false"}, got)
+}
+
+func TestLostSettingsAreNoted(t *testing.T) {
+	mode := `<Config key="backing.diskMode" value="independent_nonpersistent"/></Item>`
+	for p, want := range map[parts]string{
+		{hardware: vmware("nestedHVEnabled", "true")}:                                                  "nested",
+		{hardware: vmware("flags.vbsEnabled", "true")}:                                                 "Credential Guard",
+		{hardware: vmware("disk.EnableUUID", "TRUE")}:                                                  "by-id",
+		{hardware: vmware("managedvm.autoAddVTPM", "software")}:                                        "new TPM",
+		{hardware: xen("platform", "nested-virt=true")}:                                                "nested",
+		{system: vbox(`<CPU><NestedHWVirt enabled="true"/></CPU>`)}:                                    "nested",
+		{hardware: strings.Replace(device(typeDisk, "HostResource=ovf:/disk/da"), "</Item>", mode, 1)}: "non-persistent",
+	} {
+		require.Contains(t, fmt.Sprint(p.read(t).Notes), want)
+	}
+}

@@ -47,7 +47,7 @@ function proposals(about: Plan, r: Resources): Partial<Values> {
 	const taken = allVMs().map(vm => vm.name), theirs = about.networks ?? []
 	let name = about.name
 	for (let n = 2; taken.includes(name); n++) name = `${about.name}-${n}`
-	const only = r.networks.length === 1 && theirs.length === 1 ? r.networks[0]! : ""
+	const only = r.networks.length === 1 && theirs.length === 1 && !about["isolated-networks"] ? r.networks[0]! : ""
 	return {
 		name, networks: Object.fromEntries(theirs.map(n => [n, r.networks.includes(n) ? n : only])), vlans: Object.fromEntries(theirs.map(n => [n, ""])),
 		properties: Object.fromEntries(about.properties?.map(p => [p.key, p.default ?? ""]) ?? []),
@@ -85,7 +85,7 @@ function fields(f: Form<Values>, about: Plan, r: Resources) {
 		<fieldset><legend>New VM</legend>
 			{f.text("name", "Name", asName)}{f.select("pool", "Pool", r.pools, {required: true})}
 			{about.networks?.map(n => <div class="pair" key={n}>
-				{networks.select(n, n ? `Network for ${n}` : "Network", [...r.networks, ["none", "No NIC"]], {required: true})}
+				{networks.select(n, n ? `Network for ${n}` : "Network", [...r.networks, ["none", "No NIC"]], {required: true, help: about["isolated-networks"]?.includes(n) ? "It was isolated from the LAN." : undefined})}
 				{networks.values[n] !== "none" && vlans.number(n, n ? `VLAN for ${n}` : "VLAN", 1, 4094, {placeholder: "untagged"})}
 			</div>)}
 		</fieldset>
