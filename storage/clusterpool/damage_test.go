@@ -2,6 +2,7 @@ package clusterpool_test
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/clusterpool/slab"
+	slots "ringo/storage/state"
 )
 
 // The disks of the nodes a and b. Each node reads its own.
@@ -200,4 +202,43 @@ func TestBadSectorInAMarkedRegionFailsNoOtherRead(t *testing.T) {
 		b.expect(b.failOver("a"), blockSize, 7)
 		b.await("equal legs", time.Minute, func() bool { return !b.volume("v").Unequal })
 	})
+}
+
+// The last record of an NVRAM volume is damaged on the near disk, in its header or in its text.
+func TestDamagedNVRAMOnOneLeg(t *testing.T) {
+	const size = 256 << 10
+	for _, at := range []uint64{0, blockSize} {
+		onOwnDisks(t, func(b *bed) {
+			require.NoError(b, b.pool("a").Create("v", volumeSize))
+			var id catalog.ID
+			require.NoError(b, b.nodes["a"].CreateNVRAM("v", b.volume("v"), size, func(d block.Disk) error {
+				store, err := slots.Create(d)
+				require.NoError(b, err)
+				return errors.Join(store.Save([]byte("older")), store.Save([]byte("newer")))
+			}, func(made catalog.ID) error {
+				id = made
+				b.Cluster.Log.Complete(id)
+				return nil
+			}))
+			requireNewer := func(d block.Disk, err error) {
+				b.Helper()
+				require.NoError(b, err)
+				store, err := slots.Open(d)
+				require.NoError(b, err)
+				require.Equal(b, "newer", string(store.Text()))
+				require.NoError(b, d.Close())
+				time.Sleep(time.Second)
+			}
+			time.Sleep(time.Second)
+			legs := b.state().Volumes[id].Legs
+			near := legs[slices.IndexFunc(legs, func(g catalog.Leg) bool { return b.lunOf(g) == b.luns[nearDisk] })]
+			start := slab.Size(b.state().Pools["p"].Slab).Offset(near.Runs[0].First) + slab.DataOffset + poolHead
+			b.luns[nearDisk].Corrupt(start+at, func(data []byte) { data[2] ^= 4 })
+
+			requireNewer(b.nodes["a"].ReadNVRAM(id))
+			requireNewer(b.nodes["a"].OpenNVRAM(id, "v"))
+			b.luns[farDisk].SetPower(false)
+			requireNewer(b.nodes["a"].OpenNVRAM(id, "v"))
+		})
+	}
 }

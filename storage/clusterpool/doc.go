@@ -16,5 +16,5 @@
 //
 // Imports allowed: internal/oplock, internal/wait, memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
-// storage/clusterpool/route, storage/clusterpool/slab.
+// storage/clusterpool/route, storage/clusterpool/slab, storage/state.
 package clusterpool

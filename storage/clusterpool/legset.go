@@ -58,10 +58,7 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 		},
 		StoreBadRanges: func() error { return set.storeBadRanges() },
 		Judge:          pool.NewJudge(v.Extent),
-		// An owner waits for a leg until that is dropped, which a reader cannot have done.
-		Absent: func(l *mirror.Leg) bool {
-			return set.epoch.Load() == 0 && set.find(func(x *leg) bool { return &x.mirror == l && x.ready() }) == nil
-		},
+		Absent:         func(l *mirror.Leg) bool { return set.absent(set.find(func(x *leg) bool { return &x.mirror == l })) },
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -135,6 +132,10 @@ func (s *legSet) owner() (*catalog.State, *catalog.Volume, error) {
 	}
 	return state, v, nil
 }
+
+// absent reports whether a comparison of the legs goes on without one, which is nil if it was removed. An owner
+// waits until the leg is dropped; a reader cannot drop it.
+func (s *legSet) absent(l *leg) bool { return l == nil || s.epoch.Load() == 0 && !l.ready() }
 
 func (s *legSet) hasOwner() bool {
 	v := s.manager.State().Volumes[s.id]

@@ -1,14 +1,17 @@
 package clusterpool
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
+	"ringo/storage/ram"
 )
 
 // nvramPrefix begins the name of a volume with the NVRAM of an HA VM. No user can give such a name, and
@@ -63,13 +66,23 @@ func (m *Manager) findNVRAM(id catalog.ID) (*Pool, *catalog.Volume, error) {
 	return &Pool{m, v.Pool}, v, nil
 }
 
-// OpenNVRAM opens an NVRAM volume for the HA VM that this node owns.
+// OpenNVRAM opens an NVRAM volume for the HA VM that this node owns, and repairs a copy that is damaged.
 func (m *Manager) OpenNVRAM(id catalog.ID, vm string) (*Disk, error) {
 	p, v, err := m.findNVRAM(id)
 	if err != nil {
 		return nil, err
 	}
-	return p.openForVM(v, catalog.Holder{Kind: catalog.HAVM, Name: vm}, "")
+	d, err := p.openForVM(v, catalog.Holder{Kind: catalog.HAVM, Name: vm}, "")
+	if err != nil {
+		return nil, err
+	}
+	defer time.AfterFunc(openTimeout, d.Sever).Stop() // its VM cannot do that yet
+	if content := d.owned.legs.compareNVRAM(); content != nil {
+		if err := errors.Join(block.WriteAt(d, content, 0), block.Sync(d)); err != nil {
+			return nil, errors.Join(fmt.Errorf("volume %s: %w", v.FullName(), err), d.Close())
+		}
+	}
+	return d, nil
 }
 
 // ReadNVRAM opens an NVRAM volume that no VM holds. What was read is valid only if closing it succeeds.
@@ -77,7 +90,20 @@ func (m *Manager) ReadNVRAM(id catalog.ID) (block.Disk, error) {
 	if _, _, err := m.findNVRAM(id); err != nil {
 		return nil, err
 	}
-	return disk(m.openShared(id, "", true))
+	h, err := m.openShared(id, "", true)
+	if err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	r := m.shared[id]
+	m.mu.Unlock()
+	if r == nil { // it was revoked, which closing h reports
+		return h, nil
+	}
+	if content := r.legs.compareNVRAM(); content != nil {
+		return block.NewHandle(ram.NewBytes(content, true), true, h.Close), nil
+	}
+	return h, nil
 }
 
 // SalvageNVRAM lets read have a stale copy of an NVRAM volume whose current ones are unreachable.

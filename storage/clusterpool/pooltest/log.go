@@ -111,6 +111,9 @@ func (l *Log) Lose(node string) { l.event(func() { l.state.Lose(node) }) }
 // Reset is the entry that removes a node. Enter includes it.
 func (l *Log) Reset(node string) { l.event(func() { l.state.Reset(node) }) }
 
+// Complete lists a new NVRAM volume, as the entry does that gives it to its VM.
+func (l *Log) Complete(id catalog.ID) { l.event(func() { l.state.Complete(id) }) }
+
 // Enter is the entry of a node's start. It returns the node's view, and ends that of its last start.
 func (l *Log) Enter(node string) *View {
 	v := &View{log: l, node: node, boot: 1, newer: make(chan struct{})}
