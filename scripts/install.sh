@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, opentofu, ansible, restic, thin, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, restic, thin, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -54,6 +54,7 @@
 #                unpacked, not installed, as Debian would start it on all addresses
 #   openssh      OpenSSH's server, unpacked into build/cache: the SFTP server of the tests of backups
 #   seaweedfs    their S3 server, into build/cache; Debian lacks it, so micromamba takes it from conda-forge
+#   minio        a second one, likewise
 #   opentofu     OpenTofu for the tests of the provider, into build/cache, also from conda-forge
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
@@ -78,6 +79,7 @@ TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 SEAWEEDFS=4.18
+MINIO=2025.01.20.14.49.07
 OPENTOFU=1.11.5
 WASM2GO=v0.4.22
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
@@ -157,7 +159,7 @@ packages_of() {
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
-	seaweedfs) ;;
+	seaweedfs | minio) ;;
 	opentofu) ;;
 	ansible) echo ansible-core ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
@@ -523,6 +525,15 @@ step_seaweedfs() {
 	say "fetching SeaweedFS $SEAWEEDFS from conda-forge"
 	rm -rf build/cache/seaweedfs
 	micromamba create -q -y -p "$ROOT/build/cache/seaweedfs" --override-channels -c conda-forge "seaweedfs=$SEAWEEDFS"
+}
+
+step_minio() {
+	[ ! -s build/cache/minio/bin/minio ] || return 0
+	command -v micromamba >/dev/null ||
+		die "MinIO comes from conda-forge; install micromamba, or put minio into build/cache/minio/bin"
+	say "fetching MinIO $MINIO from conda-forge"
+	rm -rf build/cache/minio
+	micromamba create -q -y -p "$ROOT/build/cache/minio" --override-channels -c conda-forge "minio-server=$MINIO"
 }
 
 step_opentofu() {

@@ -34,69 +34,95 @@ const (
 	Secret    = AccessKey + ":" + SecretKey
 )
 
-// Server is a running SeaweedFS.
+// Server is a running SeaweedFS or MinIO.
 type Server struct {
 	Port   string
 	CA     string // its self-signed certificate, which is for 127.0.0.1 and for QEMU's 10.0.2.2
 	CAFile string
 	Client *minio.Client
 
-	t       testing.TB
-	process *os.Process
+	t            testing.TB
+	program, dir string
+	process      *os.Process
 }
 
-// Start runs a server until the test ends. It skips quick tests, and all if the build folder lacks SeaweedFS.
+// Start runs SeaweedFS until the test ends. It skips quick tests, and all if the build folder lacks the server.
 func Start(t testing.TB, build string) *Server {
-	tier.Long(t)
-	program, _ := filepath.Abs(filepath.Join(build, "cache/seaweedfs/bin/weed"))
-	if _, err := os.Stat(program); err != nil {
-		t.Skip("SeaweedFS is missing; scripts/install.sh seaweedfs installs it")
-	}
-	dir, err := os.MkdirTemp("", "weed") // short, for its sockets
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	write := func(name, text string) string {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-		return filepath.Join(dir, name)
-	}
-	certificate, key := makeCertificate(t)
-	s := &Server{t: t, CA: certificate, CAFile: write("certificate.pem", certificate)}
+	s := prepare(t, build, "seaweedfs", "weed")
 	users := fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin", "Read", "Write", "List", "Tagging"]}]}`, AccessKey, SecretKey)
 	args := []string{
-		"-logtostderr", "server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms",
+		"-logtostderr", "server", "-dir=" + s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms",
 		"-master.volumeSizeLimitMB=1024",
-		"-volume.max=1000", "-volume.minFreeSpace=0", "-filer", "-filer.localSocket=" + dir + "/filer.sock", "-s3", "-s3.port.iceberg=0", "-s3.localSocket=" + dir + "/s3.sock",
-		"-s3.config=" + write("users.json", users), "-s3.cert.file=" + s.CAFile, "-s3.key.file=" + write("key.pem", key),
+		"-volume.max=1000", "-volume.minFreeSpace=0", "-filer", "-filer.localSocket=" + s.dir + "/filer.sock", "-s3", "-s3.port.iceberg=0", "-s3.localSocket=" + s.dir + "/s3.sock",
+		"-s3.config=" + s.write("users.json", users), "-s3.cert.file=" + s.CAFile, "-s3.key.file=" + s.dir + "/private.key",
 	}
 	flags := []string{"s3.port", "s3.port.grpc", "master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc"}
 	ports := freePorts(t, len(flags))
 	for i, flag := range flags {
 		args = append(args, "-"+flag+"="+ports[i])
 	}
-	s.Port = ports[0]
-	log, err := os.Create(filepath.Join(dir, "log"))
-	require.NoError(t, err)
-	defer log.Close()
-	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	require.NoError(t, cmd.Start())
-	s.process = cmd.Process
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
 		for _, port := range ports { // it makes these whatever TMPDIR says
 			sockets, _ := filepath.Glob("/tmp/seaweedfs-*-" + port + ".sock")
 			for _, name := range sockets {
 				_ = os.Remove(name)
 			}
 		}
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("the end of SeaweedFS's log:\n%s", text[max(0, len(text)-2000):])
+	})
+	s.run(ports[0], args)
+	return s
+}
+
+// StartMinIO is Start for MinIO.
+func StartMinIO(t testing.TB, build string) *Server {
+	s, port := prepare(t, build, "minio", "minio"), freePorts(t, 1)[0]
+	s.run(port, []string{"server", "--quiet", "--address", "127.0.0.1:" + port, "--certs-dir", s.dir, filepath.Join(s.dir, "data")},
+		"MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CI_CD=on")
+	return s
+}
+
+// prepare finds the program that a step of scripts/install.sh installs, and makes a directory with a certificate.
+func prepare(t testing.TB, build, step, program string) *Server {
+	tier.Long(t)
+	s := &Server{t: t}
+	s.program, _ = filepath.Abs(filepath.Join(build, "cache", step, "bin", program))
+	if _, err := os.Stat(s.program); err != nil {
+		t.Skipf("%s is missing; scripts/install.sh %s installs it", program, step)
+	}
+	var err error
+	s.dir, err = os.MkdirTemp("", program) // short, for its sockets
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(s.dir) })
+	certificate, key := makeCertificate(t)
+	s.CA, s.CAFile = certificate, s.write("public.crt", certificate) // MinIO expects these names
+	s.write("private.key", key)
+	return s
+}
+
+func (s *Server) write(name, text string) (path string) {
+	path = filepath.Join(s.dir, name)
+	require.NoError(s.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// run starts the program, and waits until it answers at a port.
+func (s *Server) run(port string, args []string, env ...string) {
+	log, err := os.Create(filepath.Join(s.dir, "log"))
+	require.NoError(s.t, err)
+	defer log.Close()
+	cmd := exec.Command(s.program, args...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = s.dir, append(env, "HOME="+s.dir, "TMPDIR="+s.dir), log, log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	require.NoError(s.t, cmd.Start())
+	s.Port, s.process = port, cmd.Process
+	s.t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		if text, _ := os.ReadFile(log.Name()); s.t.Failed() {
+			s.t.Logf("the end of the server's log:\n%s", text[max(0, len(text)-2000):])
 		}
 	})
 	s.connect()
-	return s
 }
 
 // connect waits until the server answers.

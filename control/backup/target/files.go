@@ -1,7 +1,6 @@
 package target
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,11 +9,9 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 )
-
-// maxDepth is how many directories a listing descends.
-const maxDepth = 4
 
 // fileSystem is a directory tree on this machine or on an SFTP server. Names are relative to its root.
 type fileSystem interface {
@@ -40,6 +37,8 @@ type fileStore struct {
 	// use runs an operation that moves some bytes, and may repeat it.
 	use   func(ctx context.Context, bytes int, operation func(fileSystem) error) error
 	close func()
+	// large is set once a batch of directories has had too many entries. From then on each is read by itself.
+	large atomic.Bool
 }
 
 func (s *fileStore) Lock() time.Duration { return 0 }
@@ -118,35 +117,6 @@ func (s *fileStore) Get(ctx context.Context, name, _ string, offset int64, p []b
 		return err
 	})
 	return n, describe(s, "read", name, err)
-}
-
-func (s *fileStore) List(ctx context.Context, dir string, f func(Object) error) error {
-	ctx, cancel := context.WithTimeout(ctx, listTime)
-	defer cancel()
-	return describe(s, "list", dir, s.walk(ctx, cmp.Or(dir, "."), maxDepth, f))
-}
-
-func (s *fileStore) walk(ctx context.Context, dir string, depth int, visit func(Object) error) error {
-	var entries []fs.FileInfo
-	err := s.use(ctx, 0, func(f fileSystem) (err error) {
-		if entries, err = f.readDir(dir); errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		return err
-	})
-	for _, e := range entries {
-		switch name := e.Name(); {
-		case err != nil:
-			return err
-		case name == "" || name[0] == '.' || name[0] == '$' || strings.ContainsAny(name, `/\`):
-		case name == "lost+found" || name == "System Volume Information" || name == "@eaDir": // of Linux, Windows and Synology
-		case e.IsDir() && depth > 0:
-			err = s.walk(ctx, path.Join(dir, name), depth-1, visit)
-		case e.Mode().IsRegular():
-			err = visit(Object{path.Join(dir, name), e.Size()})
-		}
-	}
-	return err
 }
 
 func (s *fileStore) Delete(ctx context.Context, name string) error {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -254,6 +255,9 @@ func TestAHostileSFTPServer(t *testing.T) {
 		"announces 4 GiB": answering(func(w io.Writer, _ int) { endless(w, strings.Repeat("\xff", 32<<10), time.Millisecond) }),
 		"lists without end": answering(func(w io.Writer, id int) {
 			_, _ = w.Write(packet(fxpName, id, 1, "file", strings.Repeat("x", 100<<10), 0))
+		}),
+		"lists tiny entries without end": answering(func(w io.Writer, id int) {
+			_, _ = w.Write(packet(fxpName, append([]any{id, 1000}, slices.Repeat([]any{"f", "", 0}, 1000)...)...))
 		}),
 		"sends a short status": answering(func(w io.Writer, id int) { _, _ = w.Write(packet(fxpStatus, id)) }),
 		"lies about a count":   answering(func(w io.Writer, id int) { _, _ = w.Write(packet(fxpName, id, 1<<30)) }),

@@ -29,6 +29,10 @@ import (
 // maxVersions is how many versions of an object Versions returns.
 const maxVersions = 8
 
+// archiveClasses are the storage classes whose objects must be restored before they can be read. Other
+// archive tiers show only when a read fails.
+var archiveClasses = []string{"GLACIER", "DEEP_ARCHIVE"}
+
 // s3Store is a prefix in a bucket.
 type s3Store struct {
 	url, bucket, prefix string
@@ -37,6 +41,7 @@ type s3Store struct {
 	transport           *outbound.Transport
 	redact              *strings.Replacer
 	versioned           atomic.Pointer[bool] // nil until the server has been asked
+	retrier
 }
 
 func openS3(c Config, u *url.URL) (Store, error) {
@@ -110,6 +115,8 @@ func (s *s3Store) translate(err error) error {
 	switch {
 	case e.Code == minio.NoSuchKey || e.Code == minio.NoSuchVersion:
 		return ErrNotFound
+	case e.Code == "InvalidObjectState":
+		return ErrArchived
 	case r.status == http.StatusPreconditionFailed:
 		return ErrExists
 	case r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout || e.Code == "RequestTimeout" || e.Code == "ConditionalRequestConflict",
@@ -121,7 +128,7 @@ func (s *s3Store) translate(err error) error {
 
 // do makes one request, with retries.
 func (s *s3Store) do(ctx context.Context, bytes int, request func(context.Context) error) error {
-	return retry(ctx, timeFor(bytes), func(ctx context.Context) error { return s.translate(request(ctx)) })
+	return s.retry(ctx, timeFor(bytes), func(ctx context.Context) error { return s.translate(request(ctx)) })
 }
 
 func (s *s3Store) Put(ctx context.Context, name string, data []byte, o PutOptions) error {
@@ -209,7 +216,7 @@ func (s *s3Store) hasVersions(ctx context.Context) (bool, error) {
 // scan passes the entries with a prefix to f: by key, and then the newest version first. After a transient
 // failure it goes on behind the last key that was complete, and calls restart before.
 func (s *s3Store) scan(ctx context.Context, prefix string, versions bool, restart func() (after string), f func(minio.ObjectInfo) error) error {
-	return retry(ctx, listTime, func(ctx context.Context) error {
+	return s.retry(ctx, listTime, func(ctx context.Context) error {
 		o := minio.ListObjectsOptions{Prefix: prefix, Recursive: true, WithVersions: versions, StartAfter: restart()}
 		for e := range s.client.ListObjectsIter(ctx, s.bucket, o) {
 			if e.Err != nil {
@@ -249,7 +256,7 @@ func (s *s3Store) List(ctx context.Context, dir string, f func(Object) error) er
 		if name != held.Name {
 			err = pass()
 		}
-		held = Object{name, e.Size}
+		held = Object{Name: name, Size: e.Size, Archived: slices.Contains(archiveClasses, e.StorageClass)}
 		return err
 	})
 	if err == nil {

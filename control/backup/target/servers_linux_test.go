@@ -21,8 +21,10 @@ func write(t *testing.T, s target.Store) error {
 	return s.Put(t.Context(), "probe", []byte("x"), target.PutOptions{Exclusive: true})
 }
 
-func TestSeaweedFS(t *testing.T) {
-	server := s3test.Start(t, build)
+func TestSeaweedFS(t *testing.T) { testS3Server(t, s3test.Start(t, build)) }
+func TestMinIO(t *testing.T)     { testS3Server(t, s3test.StartMinIO(t, build)) }
+
+func testS3Server(t *testing.T, server *s3test.Server) {
 	config := func(url string, lock time.Duration) target.Config {
 		return target.Config{URL: url, Secret: s3test.Secret, Lock: lock, Outbound: outbound.Config{CA: server.CA}}
 	}

@@ -12,7 +12,6 @@ import (
 	"path"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
@@ -21,13 +20,8 @@ import (
 	"ringo/internal/limits"
 )
 
-const (
-	// maxSessions is how many connections a store has to its SFTP server.
-	maxSessions = 4
-	// sessionAllowance is what a server may send during an operation beside the data that was asked for. It
-	// is enough for a directory of 12,000 objects.
-	sessionAllowance = 2 << 20
-)
+// maxSessions is how many connections a store has to its SFTP server.
+const maxSessions = 4
 
 // sessionPool gives each operation an SSH connection of its own. Closing that cancels the operation, and
 // counting its bytes bounds the answer; the SFTP library can do neither.
@@ -37,6 +31,7 @@ type sessionPool struct {
 	auth                   []ssh.AuthMethod
 	outbound               outbound.Config
 	slots                  chan struct{}
+	retrier
 
 	mu     sync.Mutex // guards what follows
 	idle   []*session
@@ -82,12 +77,12 @@ func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSys
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return retry(ctx, timeFor(bytes), func(ctx context.Context) error {
+	return p.retry(ctx, timeFor(bytes), func(ctx context.Context) error {
 		s, err := p.take(ctx)
 		if err != nil {
 			return err
 		}
-		s.conn.left.Store(int64(sessionAllowance + bytes + bytes/8))
+		s.conn.reset(bytes)
 		stop := context.AfterFunc(ctx, s.close)
 		err = guarded(func() error { return operation(s) })
 		_, refused := errors.AsType[*sftp.StatusError](err)
@@ -101,7 +96,7 @@ func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSys
 		}
 		if s.close(); err == nil {
 			return nil
-		} else if s.conn.left.Load() <= 0 {
+		} else if s.conn.exceeded() {
 			return errTooLong
 		}
 		p.closeIdle() // they have probably broken too
@@ -162,13 +157,13 @@ func (p *sessionPool) connect(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, transient{err}
 	}
-	s := &session{conn: &meteredConn{Conn: conn}, root: p.root}
-	s.conn.left.Store(sessionAllowance)
+	s := &session{conn: &meter{Conn: conn}, root: p.root}
+	s.conn.reset(0)
 	defer context.AfterFunc(ctx, s.close)()
 	config := &ssh.ClientConfig{User: p.user, Auth: p.auth, HostKeyCallback: p.checkHostKey, HostKeyAlgorithms: hostKeyAlgorithms(p.hostKey)}
 	c, channels, requests, err := ssh.NewClientConn(s.conn, p.address, config)
 	if err == nil {
-		s.client, err = sftp.NewClient(ssh.NewClient(c, channels, requests), sftp.UseConcurrentWrites(true))
+		s.client, err = startSFTP(ssh.NewClient(c, channels, requests), s.conn)
 	}
 	if err == nil {
 		return s, nil
@@ -181,6 +176,21 @@ func (p *sessionPool) connect(ctx context.Context) (*session, error) {
 		return nil, fmt.Errorf("authentication failed: the server refuses this password or key for the user %s", limits.Quote(p.user))
 	}
 	return nil, errors.New(limits.Cut(err.Error(), 400))
+}
+
+// startSFTP starts the subsystem, whose packets pass a meter.
+func startSFTP(c *ssh.Client, m *meter) (*sftp.Client, error) {
+	channel, requests, err := c.OpenChannel("session", nil)
+	if err != nil {
+		return nil, err
+	}
+	go ssh.DiscardRequests(requests)
+	go func() { _, _ = io.Copy(io.Discard, channel.Stderr()) }() // it shares the window
+	ok, err := channel.SendRequest("subsystem", true, ssh.Marshal(struct{ Name string }{"sftp"}))
+	if err != nil || !ok {
+		return nil, cmp.Or(err, errors.New("the SSH server does not offer SFTP"))
+	}
+	return sftp.NewClientPipe(&packetReader{from: channel, meter: m}, channel, sftp.UseConcurrentWrites(true))
 }
 
 // loginRefused goes by the text, since the SSH library has no error type for it. Message 51 is
@@ -215,18 +225,4 @@ func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) erro
 		return fmt.Errorf("no host key is configured; the server's is %s: compare it with ssh-keygen -l on the server, and give it as --host-key", found)
 	}
 	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
-}
-
-// meteredConn fails once it has read what is left.
-type meteredConn struct {
-	net.Conn
-	left atomic.Int64
-}
-
-func (c *meteredConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if c.left.Add(int64(-n)) <= 0 {
-		return 0, errTooLong
-	}
-	return n, err
 }

@@ -11,7 +11,7 @@ import (
 
 // session is the file system behind one SSH connection.
 type session struct {
-	conn   *meteredConn
+	conn   *meter
 	client *sftp.Client
 	root   string
 }

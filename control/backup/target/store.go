@@ -11,21 +11,28 @@ var (
 	ErrNotFound = errors.New("there is no such object")
 	ErrExists   = errors.New("the object exists already")
 	ErrLocked   = errors.New("the object is locked")
+	ErrArchived = errors.New("the object is in an archive storage class")
 )
 
 // TempSuffix ends the name of what an interrupted Put has left. List reports such objects, and deleting
 // one is always safe.
 const TempSuffix = ".tmp"
 
+// MaxDirectory is how many entries of one directory every Store can list.
+const MaxDirectory = 1 << 15
+
 // Object is an entry of a listing.
 type Object struct {
 	Name string
 	Size int64 // of its oldest version
+	// Archived says that a Get fails with ErrArchived, unless somebody has just restored the object.
+	Archived bool
 }
 
 // PutOptions modify a Put.
 type PutOptions struct {
-	// Exclusive makes Put fail with ErrExists if there is such an object.
+	// Exclusive makes Put fail with ErrExists if there is such an object. On some servers, several
+	// simultaneous writes succeed nevertheless.
 	Exclusive bool
 	// LockUntil is when the object's compliance lock ends; zero for none.
 	LockUntil time.Time

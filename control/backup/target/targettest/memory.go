@@ -81,12 +81,14 @@ type bucket struct {
 	objects map[string][]*version // the oldest first
 	lastID  int
 	size    int64
+	retain  time.Duration
 }
 
 type version struct {
 	id     string
 	data   []byte
 	marker bool
+	cold   bool
 	until  time.Time
 }
 
@@ -152,6 +154,20 @@ func (m *Memory) Hide(name string) {
 	if all := m.objects[name]; all != nil {
 		m.objects[name] = append(all, &version{marker: true})
 	}
+}
+
+// Archive moves an object into an archive storage class, or back.
+func (m *Memory) Archive(name string, archived bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.objects[name][0].cold = archived
+}
+
+// SetDefaultRetention has the bucket lock each new object that has no lock of its own.
+func (m *Memory) SetDefaultRetention(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.retain = d
 }
 
 // Damage replaces the content of an object's oldest version, whatever its lock. nil removes the object.
@@ -232,6 +248,8 @@ func (m *Memory) Put(ctx context.Context, name string, data []byte, o target.Put
 			return target.ErrExists
 		case m.faults.Capacity != 0 && m.size+int64(len(data)) > m.faults.Capacity:
 			return ErrFull
+		case m.retain > 0 && o.LockUntil.IsZero():
+			o.LockUntil = time.Now().Add(m.retain)
 		case m.LockTime == 0: // a bucket without versions
 			m.remove(name)
 		}
@@ -252,6 +270,8 @@ func (m *Memory) Get(ctx context.Context, name, id string, offset int64, p []byt
 		}
 		if m.counts.Gets++; i < 0 || all[i].marker {
 			return target.ErrNotFound
+		} else if all[i].cold {
+			return target.ErrArchived
 		}
 		n = copy(p, all[i].data[min(offset, int64(len(all[i].data))):])
 		m.counts.Read += int64(n)
@@ -278,7 +298,8 @@ func (m *Memory) List(ctx context.Context, dir string, f func(target.Object) err
 	var all []target.Object
 	err := m.do(ctx, List, dir, func() error {
 		for _, name := range m.names(strings.TrimPrefix(dir+"/", "/")) {
-			all = append(all, target.Object{Name: name, Size: int64(len(m.objects[name][0].data))})
+			oldest := m.objects[name][0]
+			all = append(all, target.Object{Name: name, Size: int64(len(oldest.data)), Archived: oldest.cold})
 		}
 		return nil
 	})

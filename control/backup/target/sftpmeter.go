@@ -1,0 +1,85 @@
+package target
+
+import (
+	"encoding/binary"
+	"io"
+	"net"
+	"sync/atomic"
+)
+
+const (
+	// sessionAllowance is what a server may send during an operation beside the data that was asked for, and
+	// beside entryAllowance for each entry of a directory. OpenSSH takes about 175 bytes for one.
+	sessionAllowance, entryAllowance = 512 << 10, 400
+	// fxpName is the type of the SFTP packet that has directory entries.
+	fxpName = 104
+)
+
+// meter bounds what a server sends during one operation: its bytes, and the directory entries among them.
+type meter struct {
+	net.Conn
+	bytes, entries atomic.Int64 // that are left
+}
+
+// reset begins an operation that moves some bytes.
+func (m *meter) reset(bytes int) {
+	m.bytes.Store(int64(sessionAllowance + bytes + bytes/8))
+	m.entries.Store(MaxDirectory)
+}
+
+func (m *meter) exceeded() bool { return m.bytes.Load() <= 0 || m.entries.Load() < 0 }
+
+func (m *meter) Read(p []byte) (int, error) {
+	n, err := m.Conn.Read(p)
+	if m.bytes.Load() <= 0 || m.bytes.Add(int64(-n)) <= 0 {
+		return 0, errTooLong
+	}
+	return n, err
+}
+
+// packetReader passes the SFTP packets of a server on, and counts the entries in them.
+type packetReader struct {
+	from  io.Reader
+	meter *meter
+
+	buffer [13]byte // length, type, request ID, and for fxpName the count
+	head   []byte   // what is left of it
+	body   int64    // bytes of the packet that follow
+}
+
+func (r *packetReader) Read(p []byte) (n int, err error) {
+	if len(r.head) == 0 && r.body == 0 {
+		if err := r.next(); err != nil {
+			return 0, err
+		}
+	}
+	if len(r.head) > 0 {
+		n = copy(p, r.head)
+		r.head = r.head[n:]
+		return n, nil
+	}
+	n, err = r.from.Read(p[:min(int64(len(p)), r.body)])
+	r.body -= int64(n)
+	return n, err
+}
+
+// next reads the head of a packet.
+func (r *packetReader) next() error {
+	if _, err := io.ReadFull(r.from, r.buffer[:4]); err != nil {
+		return err
+	}
+	length := int64(binary.BigEndian.Uint32(r.buffer[:]))
+	head := r.buffer[:min(4+length, int64(len(r.buffer)))]
+	if _, err := io.ReadFull(r.from, head[4:]); err != nil {
+		return err
+	}
+	if len(head) == len(r.buffer) && head[4] == fxpName {
+		count := int64(binary.BigEndian.Uint32(head[9:]))
+		if r.meter.entries.Add(-count) < 0 {
+			return errTooLong
+		}
+		r.meter.bytes.Add(count * entryAllowance)
+	}
+	r.head, r.body = head, 4+length-int64(len(head))
+	return nil
+}
