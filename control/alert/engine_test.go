@@ -239,3 +239,12 @@ func TestRandomFaults(t *testing.T) {
 		})
 	}
 }
+
+func TestASilenceOfAVMCoversItsJobs(t *testing.T) {
+	inBed(t, []string{"a"}, func(b *bed) {
+		_, err := b.nodes["a"].engine.Silences.Add(t.Context(), "ann", v1.NewSilence{Object: "vm db", For: 7200})
+		require.NoError(t, err)
+		b.report("a", health.Warningf(health.Backup, "vm db job night", "it fails"), health.Warningf(health.Backup, "vm db2 job night", "it fails"))
+		b.expect(time.Hour, "raised backup vm db2 job night")
+	})
+}
