@@ -13,6 +13,7 @@ import (
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backupjob"
+	"ringo/node/vm"
 )
 
 // backupHost is the node as the scheduler of backups sees it.
@@ -63,11 +64,42 @@ func (h backupHost) Share() backupjob.Share {
 		share.VMs = append(share.VMs, backupjob.VM{Name: name, Tags: h.c.VMs.Tags(name)})
 	}
 	share.Departed = func(node string) bool { return leads && !slices.Contains(members, node) }
+	share.Disks = h.disksOf
 	share.Elsewhere = func(vm string) bool {
 		_, ok := owners[vm]
 		return ok
 	}
 	return share
+}
+
+// disksOf goes by the definition that an export would have.
+func (h backupHost) disksOf(name string) (names []string, known bool) {
+	var d *bundle.VM
+	if v, err := h.node.VMs.Find(name); err == nil {
+		if d = v.Definition(); !vm.IsOn(v.Status().State) {
+			d = v.Latest()
+		}
+	} else if x := h.c.Settings.haVM(name); x != nil {
+		d, _ = h.node.VMs.Validate(name, []byte(x.Definition)) // else its backup fails too
+	}
+	if d == nil {
+		return nil, false
+	}
+	for i := range d.Disks {
+		names = append(names, d.Disks[i].Name())
+	}
+	return names, true
+}
+
+// Test implements backupjob.Host.
+func (h backupHost) Test(ctx context.Context, j *bundle.BackupJob, id string) error {
+	ended := make(chan error, 1)
+	t, err := h.c.BackupTests.start(ctx, h.systemUser(), j.Target, v1.BackupTest{Backup: id, Pool: j.TestPool}, func(err error) { ended <- err })
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, t.Cancel)()
+	return <-ended
 }
 
 // Connect implements backupjob.Host.

@@ -23,6 +23,7 @@ type BackupJobs struct {
 	*backupjob.Scheduler
 	definitions *Definitions
 	overview    *Overview
+	tests       *BackupTests
 }
 
 // List returns the definitions.
@@ -31,10 +32,16 @@ func (s *BackupJobs) List() (all []v1.BackupJob) {
 		x := v1.BackupJob{
 			Name: j.Name, Target: j.Target, VMs: j.VMs, Tags: j.Tags, ExceptTags: j.ExceptTags, Settings: &j.Settings, Every: formatTime(j.Every), Zone: j.Zone.String(),
 			KeepLast: j.Keep.Last, KeepDaily: j.Keep.Daily, KeepWeekly: j.Keep.Weekly, KeepMonthly: j.Keep.Monthly, KeepYearly: j.Keep.Yearly,
-			Rate: j.Rate, WarnAfter: formatTime(j.WarnAfter),
+			Rate: j.Rate, WarnAfter: formatTime(j.WarnAfter), VerifyWithin: formatTime(j.VerifyWithin), TestEvery: formatTime(j.TestEvery), TestPool: j.TestPool,
+		}
+		if j.NoVerify {
+			x.VerifyWithin = "never"
 		}
 		for _, d := range j.SkipDisks {
 			x.SkipDisks = append(x.SkipDisks, fmt.Sprintf("%s:%d", d.VM, d.Disk))
+		}
+		for _, d := range j.SkipNamed {
+			x.SkipDisks = append(x.SkipDisks, d.VM+":"+d.Name)
 		}
 		for _, at := range j.At {
 			x.At = append(x.At, time.Time{}.Add(at).Format("15:04"))
@@ -75,6 +82,11 @@ func (s *BackupJobs) Put(ctx context.Context, u User, name string, j v1.BackupJo
 			done.Warnings = append(done.Warnings, "there is no VM "+vm+" now")
 		}
 	}
+	for _, skipped := range j.SkipDisks {
+		if vm, _, _ := strings.Cut(skipped, ":"); !slices.ContainsFunc(all, func(v backupjob.VM) bool { return v.Name == vm }) {
+			done.Warnings = append(done.Warnings, "skip-disks: there is no VM "+vm+" now")
+		}
+	}
 	if len(j.Tags) > 0 && !slices.ContainsFunc(all, func(v backupjob.VM) bool { return User{Tags: j.Tags}.Sees(v.Tags) }) {
 		done.Warnings = append(done.Warnings, "no VM has the tag "+strings.Join(j.Tags, " or ")+" now")
 	}
@@ -112,6 +124,21 @@ func (s *BackupJobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v
 		return v1.BackupsRequested{}, fault.New(fault.Conflict, "the job "+name+" selects no VM", "")
 	}
 	return v1.BackupsRequested{VMs: selected}, s.Request(context.WithoutCancel(ctx), name, selected)
+}
+
+// Coverage is Status with a row for each VM that no job takes.
+func (s *BackupJobs) Coverage(ctx context.Context) []v1.BackupStatus {
+	all, jobs := s.Status(), s.node.Config.Bundle().BackupJobs
+	covered := map[string]bool{} // also by a job in the ringo.yaml of another node
+	for _, x := range all {
+		covered[x.VM] = true
+	}
+	for _, v := range s.allVMs(ctx) {
+		if !covered[v.Name] && !s.tests.isCopy(v.Name) && !slices.ContainsFunc(jobs, func(j bundle.BackupJob) bool { return backupjob.Selects(&j, v) }) {
+			all = append(all, v1.BackupStatus{VM: v.Name, State: v1.BackupUncovered})
+		}
+	}
+	return all
 }
 
 // allVMs returns the VMs of the cluster's nodes that answer, or else those of this node.

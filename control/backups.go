@@ -17,6 +17,6 @@ func (x *Control) addBackups(e *env, c Config) {
 	x.BackupDisks = &BackupDisks{env: e, targets: x.BackupTargets, settings: x.Settings}
 	e.node.Backends.SetBackupOpener(x.BackupDisks.open)
 	scheduler := backupjob.New(backupjob.Config{Node: e.keys.Name, Host: backupHost{e, x}, Tables: x.Tables, Tasks: e.local.Tasks, Log: e.local.Log})
-	x.BackupJobs = &BackupJobs{env: e, Scheduler: scheduler, definitions: x.Definitions, overview: x.Overview}
+	x.BackupJobs = &BackupJobs{env: e, Scheduler: scheduler, definitions: x.Definitions, overview: x.Overview, tests: x.BackupTests}
 	x.VMs.backups, x.Host.backups, x.BackupTargets.jobs = scheduler, scheduler, scheduler
 }

@@ -30,7 +30,7 @@ type backupSession struct {
 }
 
 // Backup implements backupjob.Session.
-func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, progress func(done, total uint64)) (id, summary string, err error) {
+func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error) {
 	if vm == backup.SettingsName {
 		return s.saveSettings(ctx, series)
 	}
@@ -44,14 +44,9 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	from := &exportSource{exports: s.c.Exports, vm: vm}
 	var notes []string
 	e := backup.Engine{
-		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Job: series, Rate: j.Rate,
+		From: from, To: s.Repository, VM: vm, Origin: s.origin(), Job: series, Rate: j.Rate, SkipNamed: skip,
 		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
 		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
-	}
-	for _, d := range j.SkipDisks {
-		if d.VM == vm {
-			e.Skip = append(e.Skip, d.Disk)
-		}
 	}
 	b, err := e.Run(ctx)
 	if err != nil {
@@ -77,17 +72,23 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 	return nil
 }
 
+// Verify implements backupjob.Session.
+func (s *backupSession) Verify(ctx context.Context, vm string, share repository.Share) (repository.Verified, error) {
+	if err := fault.Reserve(s.local.Heap, repository.ReaderHeap, "a verification"); err != nil {
+		return repository.Verified{Next: share.From}, err
+	}
+	defer s.local.Heap.Give(repository.ReaderHeap)
+	share.Origin = s.origin()
+	return s.VerifyShare(ctx, vm, share)
+}
+
 // Prune implements backupjob.Session.
-func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) error {
+func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error) {
 	if err := fault.Reserve(s.local.Heap, repository.PruneHeap, "a prune"); err != nil {
-		return err
+		return repository.Pruned{}, err
 	}
 	defer s.local.Heap.Give(repository.PruneHeap)
-	done, err := s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.origin(), Job: series})
-	for _, damage := range done.Damaged {
-		s.node.Log.Warnf("backup target %s: %s", s.name, fault.Summary(damage))
-	}
-	return err
+	return s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.origin(), Job: series})
 }
 
 // exportSource is a VM of this node as a backup.Source.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"ringo/api/bundle"
@@ -18,7 +17,6 @@ import (
 	"ringo/control/outbound"
 	"ringo/control/task"
 	"ringo/internal/limits"
-	"ringo/node/log"
 )
 
 const (
@@ -144,6 +142,8 @@ func explainTarget(name string, err error) error {
 		}
 	case errors.Is(err, repository.ErrWrongKey):
 		status, do = fault.Conflict, "give the recovery key with which the target was first added"
+	case errors.Is(err, backup.ErrKept):
+		status = fault.Conflict
 	case errors.Is(err, backup.ErrDamaged):
 		status, do = fault.Conflict, "take another backup"
 	case errors.Is(err, context.DeadlineExceeded):
@@ -166,79 +166,6 @@ func (s *BackupTargets) query(ctx context.Context, name string, f func(context.C
 		err = f(ctx, t)
 	}
 	return explainTarget(name, err)
-}
-
-// Catalog lists the VMs of which a target has backups.
-func (s *BackupTargets) Catalog(ctx context.Context, name string) (all []v1.BackedUp, err error) {
-	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
-		summaries, err := t.Catalog(ctx)
-		for _, x := range summaries {
-			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Newest: x.Newest, Made: x.Made})
-		}
-		return err
-	})
-	return all, err
-}
-
-// Backups lists those of a VM, the oldest first.
-func (s *BackupTargets) Backups(ctx context.Context, name, vm string) (all []v1.Backup, err error) {
-	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
-		good, bad, err := t.List(ctx, vm)
-		for _, b := range bad {
-			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err)})
-		}
-		for _, b := range good {
-			all = append(all, describeBackup(b))
-		}
-		return err
-	})
-	return all, err
-}
-
-func describeBackup(b *backup.Backup) v1.Backup {
-	x := v1.Backup{ID: b.ID, Origin: b.Origin, Made: b.Made, Disks: []v1.BackupDisk{}}
-	if b.VM == nil {
-		x.Omitted = b.Settings.Omitted
-		return x
-	}
-	x.Omitted = b.VM.Omitted
-	for _, d := range b.VM.Disks {
-		x.Disks = append(x.Disks, v1.BackupDisk{Number: d.Number, Source: d.Source, Size: d.Size, Stored: d.Stored})
-	}
-	return x
-}
-
-// findVM returns the backup of a VM by its ID, or the newest one of a name.
-func (s *BackupTargets) findVM(ctx context.Context, name, id string) (b *backup.Backup, err error) {
-	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) (err error) {
-		b, err = t.Find(ctx, id)
-		return err
-	})
-	if err == nil && b.VM == nil {
-		return nil, fault.New(fault.Invalid, b.ID+" has settings, and no VM", "ringoctl backup restore URL _settings --into DIR writes them as files")
-	}
-	return b, err
-}
-
-// StartDelete deletes a backup in a task, and frees the space that only it needs.
-func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, error) {
-	id := vm + "/" + time
-	return s.startTask(u, vm, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
-		t, err := s.open(ctx, name, repository.Open)
-		if err != nil {
-			return explainTarget(name, err)
-		}
-		defer t.Close()
-		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}})
-		if slices.Contains(done.Removed, id) {
-			s.jobs.Deleted(name, id)
-		}
-		if err == nil && slices.Contains(done.Locked, id) {
-			return fault.New(fault.Conflict, "the backup "+id+" is locked", "wait for the end of its lock")
-		}
-		work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
-		return explainTarget(name, err)
-	})
 }
 
 // startTask starts a task that needs more host memory than others.

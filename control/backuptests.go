@@ -19,6 +19,7 @@ import (
 	"ringo/control/version"
 	"ringo/hv"
 	"ringo/internal/wait"
+	"ringo/node/errdefs"
 	"ringo/node/store"
 	"ringo/node/vm"
 )
@@ -51,6 +52,11 @@ func (s *BackupTests) isCopy(name string) bool {
 
 // Start checks a test, and begins its task.
 func (s *BackupTests) Start(ctx context.Context, u User, target string, q v1.BackupTest) (*task.Task, error) {
+	return s.start(ctx, u, target, q, func(error) {})
+}
+
+// start is Start with a function that gets the outcome of the task.
+func (s *BackupTests) start(ctx context.Context, u User, target string, q v1.BackupTest, ended func(error)) (*task.Task, error) {
 	b, err := s.restores.targets.findVM(ctx, target, q.Backup)
 	if err != nil {
 		return nil, err
@@ -64,27 +70,37 @@ func (s *BackupTests) Start(ctx context.Context, u User, target string, q v1.Bac
 		return nil, err
 	}
 	return s.startTask(u, b.Name, "test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
-		c := testCopy{Node: s.keys.Name}
-		for _, v := range r.plan.Volumes {
-			c.Volumes = append(c.Volumes, v.Name)
+		err := errdefs.ErrInternal // after a panic
+		defer func() { ended(err) }()
+		if err = s.run(ctx, t, r, target, q); err == nil {
+			s.restores.targets.jobs.Tested(target, b.ID, nil)
 		}
-		s.running.Store(name, nil)
-		defer s.running.Delete(name)
-		text, _ := json.Marshal(c) // it cannot fail
-		if _, err := s.copies.Set(ctx, name, text); err != nil {
-			return err
-		}
-		if err := s.restores.runFromTarget(ctx, t, r, target); err != nil {
-			return errors.Join(err, s.remove(name, c))
-		}
-		verdict, err := s.boot(ctx, name, time.Duration(q.Seconds)*time.Second)
-		if t.SetResult(verdict); !q.Keep || ctx.Err() != nil {
-			return errors.Join(err, s.remove(name, c))
-		}
-		s.copies.Delete(ctx, name)
-		t.SetResult(strings.TrimSpace(verdict + "\nthe copy stays as the VM " + name))
 		return err
 	})
+}
+
+// run restores and boots a copy.
+func (s *BackupTests) run(ctx context.Context, t *task.Task, r *restoring, target string, q v1.BackupTest) error {
+	name, c := r.plan.Name, testCopy{Node: s.keys.Name}
+	for _, v := range r.plan.Volumes {
+		c.Volumes = append(c.Volumes, v.Name)
+	}
+	s.running.Store(name, nil)
+	defer s.running.Delete(name)
+	text, _ := json.Marshal(c) // it cannot fail
+	if _, err := s.copies.Set(ctx, name, text); err != nil {
+		return err
+	}
+	if err := s.restores.runFromTarget(ctx, t, r, target); err != nil {
+		return errors.Join(err, s.remove(name, c))
+	}
+	verdict, err := s.boot(ctx, name, time.Duration(q.Seconds)*time.Second)
+	if t.SetResult(verdict); !q.Keep || ctx.Err() != nil {
+		return errors.Join(err, s.remove(name, c))
+	}
+	s.copies.Delete(ctx, name)
+	t.SetResult(strings.TrimSpace(verdict + "\nthe copy stays as the VM " + name))
+	return err
 }
 
 // boot starts a copy, and waits for its agent.

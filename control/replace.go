@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/internal/plural"
 	"ringo/node/vm"
@@ -16,7 +17,8 @@ import (
 var errReplaced = errors.New("the restored volumes stay")
 
 // replaceVM gives a stopped VM the definition and the NVRAM of a backup, and moves the volumes that only
-// the old definition writes to into the trash. The definition changes in one step, so after any failure the VM
+// the old definition writes to into the trash, except those in r.Keep.
+// The definition changes in one step, so after any failure the VM
 // has either all old disks or all new ones. The caller holds the VM's lock.
 func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
 	text, err := s.stoppedText(r.Name, nil)
@@ -26,7 +28,7 @@ func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte
 	if n := s.node.Snapshots.Count(r.Name); n > 0 {
 		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
 	}
-	if err := s.checkTPMStays(r, content); err != nil {
+	if err := s.checkTPMStays(r, content); err != nil && !r.DisksOnly {
 		return nil, err
 	}
 	if r.Check {
@@ -55,11 +57,16 @@ func (s *Settings) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte
 		}
 		return nil, err
 	}
-	if err := s.replaceNVRAM(r.Name, content); err != nil {
-		return nil, fmt.Errorf("the VM %s has the disks of the backup, but not its UEFI variables and TPM: %w; %w", r.Name, err, errReplaced)
+	if !r.DisksOnly {
+		if err := s.replaceNVRAM(r.Name, content); err != nil {
+			return nil, fmt.Errorf("the VM %s has the disks of the backup, but not its UEFI variables and TPM: %w; %w", r.Name, err, errReplaced)
+		}
 	}
 	for _, volume := range slices.Compact(slices.Sorted(slices.Values(old.Volumes()))) {
 		if slices.Contains(next.Volumes(), volume) {
+			continue
+		} else if slices.Contains(r.Keep, volume) {
+			notes = append(notes, backup.NotReplaced(volume))
 			continue
 		}
 		why := s.whyKept(ctx, old, volume)

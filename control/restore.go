@@ -22,6 +22,12 @@ import (
 // of the volumes of a VM that it replaces.
 func (s *Settings) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string, err error) {
 	defer s.local.lockVM(r.Name)()
+	if r.DisksOnly && !r.Replace {
+		if !r.Check {
+			return nil, fault.Field("disks-only", "it needs replace or check")
+		}
+		return nil, s.checkVolumes(r.Volumes)
+	}
 	if _, err := s.node.VMs.Identity(r.Name); err == nil && !r.Replace {
 		return nil, fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
 	}
@@ -49,8 +55,9 @@ func (s *Settings) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []strin
 	return nil, nil
 }
 
-func (s *Settings) checkRestore(r v1.RestoreVM) error {
-	for _, v := range r.Volumes {
+// checkVolumes checks those that a restore will make.
+func (s *Settings) checkVolumes(all []v1.RestoreVolume) error {
+	for _, v := range all {
 		p, name, err := s.node.Pools.Volume(v.Name)
 		if err != nil {
 			return err
@@ -61,6 +68,13 @@ func (s *Settings) checkRestore(r v1.RestoreVM) error {
 		if p.Sector() != v.Sector {
 			return fault.New(fault.Invalid, fmt.Sprintf("volume %s would have sectors of %d bytes, and the guest has used %d", v.Name, p.Sector(), v.Sector), "choose another pool")
 		}
+	}
+	return nil
+}
+
+func (s *Settings) checkRestore(r v1.RestoreVM) error {
+	if err := s.checkVolumes(r.Volumes); err != nil {
+		return err
 	}
 	_, err := s.node.VMs.Validate(r.Name, []byte(r.Text))
 	if wrong, ok := errors.AsType[bundle.Problems](err); ok { // their lines are of no text that the user has

@@ -30,6 +30,7 @@ type restoring struct {
 	backup  *backup.Backup
 	plan    *backup.Plan
 	protect *v1.Protect // nil for a local VM
+	spared  []string    // notes about the volumes of a replaced VM that stay
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -78,6 +79,7 @@ func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, prote
 	cluster, _ := r.vms.ha.overview.Get(ctx, u) // it is empty outside a cluster
 	i := slices.IndexFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == to.Name })
 	switch here := r.checkNameFree(to.Name) != nil || r.haVM(to.Name) != nil; {
+	case !to.Replace && len(to.Disks) > 0: // it makes no VM
 	case !to.Replace && (here || i >= 0):
 		return fault.Field("name", "there is a VM %s already; choose another name, or replace that one", to.Name)
 	case !here && i >= 0:
@@ -87,7 +89,9 @@ func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, prote
 	}
 	r.describeNode(&to)
 	to.Site = cmp.Or(cluster.Name, r.keys.Name)
-	r.plan, err = backup.NewPlan(r.backup, to)
+	if r.plan, err = backup.NewPlan(r.backup, to); err == nil {
+		err = r.fit()
+	}
 	if e, ok := errors.AsType[*backup.TargetError](err); ok {
 		return fault.Field(e.Field, "%s", e.Problem)
 	} else if err != nil {
@@ -95,7 +99,7 @@ func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, prote
 	}
 	check := r.plan.RestoreVM
 	check.Check = true
-	if _, err := r.RestoreVM(ctx, check); err != nil || !protect || to.Replace {
+	if _, err := r.RestoreVM(ctx, check); err != nil || !protect || to.Replace || r.plan.DisksOnly {
 		return err
 	}
 	if cluster.Name == "" {
@@ -112,6 +116,18 @@ func (r *restoring) prepare(ctx context.Context, u User, to backup.Target, prote
 	return nil
 }
 
+// fit adapts the plan to the VM that it replaces, if any.
+func (r *restoring) fit() error {
+	if !r.plan.Replace {
+		return nil
+	}
+	present, err := r.VMText(r.plan.Name)
+	if err == nil {
+		r.spared, err = r.plan.Fit(present.Text)
+	}
+	return err
+}
+
 // describeNode adds the node's pools, volumes and networks to a target.
 func (r *restoring) describeNode(t *backup.Target) {
 	for _, p := range r.local.Volumes.Pools() {
@@ -126,7 +142,7 @@ func (r *restoring) describeNode(t *backup.Target) {
 }
 
 func (r *restoring) size() (total uint64) {
-	for _, d := range r.backup.Disks() {
+	for _, d := range r.plan.Disks {
 		total += d.Size
 	}
 	return total
@@ -139,7 +155,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 	var before uint64
 	total := r.size()
 	for i, v := range r.plan.Volumes {
-		d := &r.backup.VM.Disks[i]
+		d := &r.plan.Disks[i]
 		err := r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
 		if errors.Is(err, backup.ErrDamaged) {
 			err = fault.New(fault.Invalid, fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "take another backup")
@@ -149,8 +165,12 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		}
 		made, before = append(made, v.Name), before+d.Size
 	}
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(ctx.Err(), r.fit()); err != nil {
 		return errors.Join(err, r.discard(made))
+	}
+	if r.plan.Text == "" {
+		t.SetResult(r.plan.Notes...)
+		return nil
 	}
 	notes, err := r.RestoreVM(context.WithoutCancel(ctx), r.plan.RestoreVM)
 	if errors.Is(err, errReplaced) {

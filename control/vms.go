@@ -160,7 +160,8 @@ func (s *VMs) fromClusterState(name string, notFound error) (v1.VM, error) {
 	if v.On {
 		x.Reason = cmp.Or(s.whyUnplaced(name, nil), "about to start")
 	}
-	x.Version, x.LastBackup = s.keyed(version.Of("cluster", x.Definition, v.On, v.Version)), s.backups.LastBackup(name)
+	x.Version = s.keyed(version.Of("cluster", x.Definition, v.On, v.Version))
+	s.backups.Describe(&x)
 	return x, nil
 }
 

@@ -23,7 +23,7 @@ func (s *VMs) describe(v *vm.VM) v1.VM {
 func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := statusOf(v, st)
-	x.LastBackup = s.backups.LastBackup(x.Name)
+	s.backups.Describe(&x)
 	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt))
 	return x
 }

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +15,10 @@ const (
 	MaxBackupTargets = 16
 	MaxBackupJobs    = 64
 	MinBackupEvery   = 5 * time.Minute
-	maxBackupTime    = 3650 * day
-	day              = 24 * time.Hour
+	// DefaultVerifyWithin is the VerifyWithin of a job that names none.
+	DefaultVerifyWithin = 28 * day
+	maxBackupTime       = 3650 * day
+	day                 = 24 * time.Hour
 )
 
 // DefaultRecoveryKey is the name of the secret that has a target's recovery key, unless the target names another.
@@ -41,7 +44,8 @@ type BackupJob struct {
 	// It selects the VMs that are among VMs or have one of Tags; all if both are empty.
 	VMs, Tags, ExceptTags []string
 	SkipDisks             []SkippedDisk
-	Settings              bool // it backs up the settings too
+	SkipNamed             []NamedDisk // the entries of skip-disks that have no number
+	Settings              bool        // it backs up the settings too
 
 	// It runs on Days at each of At, or else every Every.
 	At    []time.Duration // on the clock of Zone, in ascending order
@@ -52,6 +56,12 @@ type BackupJob struct {
 	Keep      BackupRetention
 	Rate      uint64        // bytes per second and node; 0: no limit
 	WarnAfter time.Duration // how long a backup may be overdue before that is a problem
+
+	// VerifyWithin is the time in which all data of its backups is read back, unless NoVerify is set; 0: the default.
+	VerifyWithin time.Duration
+	NoVerify     bool
+	TestEvery    time.Duration // how often a restored copy of each VM is booted; 0: never
+	TestPool     string        // of the copies; "": as in the backup
 }
 
 // SkippedDisk is a disk that a backup job leaves out.
@@ -59,6 +69,9 @@ type SkippedDisk struct {
 	VM   string
 	Disk int // counted from 0
 }
+
+// NamedDisk is the disk of a VM that has a Name.
+type NamedDisk struct{ VM, Name string }
 
 // BackupRetention says how many backups of a VM stay. All do if it is zero.
 type BackupRetention struct{ Last, Daily, Weekly, Monthly, Yearly int }
@@ -98,7 +111,7 @@ var backupJobKeys = []key[BackupJob]{
 	{"vms", func(f field, j *BackupJob) { j.VMs = f.names(MaxVMs) }},
 	{"tags", func(f field, j *BackupJob) { j.Tags = f.names(MaxTags) }},
 	{"except-tags", func(f field, j *BackupJob) { j.ExceptTags = f.names(MaxTags) }},
-	{"skip-disks", func(f field, j *BackupJob) { j.SkipDisks = f.skippedDisks() }},
+	{"skip-disks", func(f field, j *BackupJob) { j.SkipDisks, j.SkipNamed = f.skippedDisks() }},
 	{"settings", func(f field, j *BackupJob) { j.Settings = f.boolean() }},
 	{"at", func(f field, j *BackupJob) { j.At = f.timesOfDay() }},
 	{"days", func(f field, j *BackupJob) { j.Days = f.weekdays() }},
@@ -111,6 +124,13 @@ var backupJobKeys = []key[BackupJob]{
 	{"keep-yearly", func(f field, j *BackupJob) { j.Keep.Yearly = f.integer(0, 1000) }},
 	{"rate", func(f field, j *BackupJob) { j.Rate = f.size(64<<10, MaxMemory, 1) }},
 	{"warn-after", func(f field, j *BackupJob) { j.WarnAfter = f.days(time.Minute, maxBackupTime) }},
+	{"verify-within", func(f field, j *BackupJob) {
+		if j.NoVerify = strings.EqualFold(f.node.Value, "never"); !j.NoVerify {
+			j.VerifyWithin = f.days(MinBackupEvery, 365*day)
+		}
+	}},
+	{"test-every", func(f field, j *BackupJob) { j.TestEvery = f.days(time.Hour, 365*day) }},
+	{"test-pool", func(f field, j *BackupJob) { j.TestPool = f.word(63) }},
 }
 
 func (f field) backupTargets() (all []BackupTarget) {
@@ -155,6 +175,9 @@ func (f field) backupJobs(b *Bundle) (all []BackupJob) {
 		} else {
 			e.refuse(lines, "a job has either at or every", "at", "days")
 		}
+		if lines["test-every"] == 0 {
+			e.refuse(lines, "it has no effect without test-every", "test-pool")
+		}
 		if lines["name"] == 0 {
 			j.Name, lines["name"] = j.Target, e.node.Line
 		}
@@ -191,20 +214,30 @@ func (f field) targetURL() string {
 	return u.String()
 }
 
-func (f field) skippedDisks() (all []SkippedDisk) {
-	const what = "a VM and the number of its disk, such as db:1"
+func (f field) skippedDisks() (numbered []SkippedDisk, named []NamedDisk) {
+	const what = "a VM and the volume or the number of its disk, such as db:main/scratch or db:1"
 	for _, e := range f.words(MaxVMs) {
-		if s, ok := e.scalar(what); ok {
-			vm, number, _ := strings.Cut(s, ":")
-			n, err := strconv.Atoi(number)
-			if err != nil || n < 0 || n >= MaxDisks || !IsName(vm) {
-				e.problem(ErrValue, "found %s, expected %s", quote(s), what)
-			}
-			all = append(all, SkippedDisk{vm, n})
+		s, ok := e.scalar(what)
+		if !ok {
+			continue
+		}
+		vm, disk, _ := strings.Cut(s, ":")
+		switch n, err := strconv.Atoi(disk); {
+		case IsName(vm) && err == nil && n >= 0 && n < MaxDisks:
+			numbered = append(numbered, SkippedDisk{vm, n})
+		case IsName(vm) && IsDiskName(disk):
+			named = append(named, NamedDisk{vm, disk})
+		default:
+			e.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		}
 	}
-	return all
+	return numbered, named
 }
+
+var diskName = regexp.MustCompile(`^([A-Za-z]|[0-9][\w.-]*/)[\w./:@-]{0,190}$`)
+
+// IsDiskName reports whether a text can be the Name of a disk. A number is none.
+func IsDiskName(s string) bool { return diskName.MatchString(s) }
 
 func (f field) timesOfDay() (all []time.Duration) {
 	const what = "a time of day from 00:00 to 23:59"

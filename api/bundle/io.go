@@ -55,6 +55,9 @@ func (d *Disk) Source() string {
 	return FormatSize(d.RAM) + " in RAM"
 }
 
+// Name returns the volume, LUN or device of a disk; "" if it has none of them.
+func (d *Disk) Name() string { return d.Volume + d.SAN + d.Device }
+
 // DiskFormat is the image format of a disk's backend.
 type DiskFormat string
 

@@ -58,6 +58,11 @@ func (b Backups) Status(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status")
 }
 
+// Coverage is Status with a row for each VM that no job takes. Nodes up to release 51955e2c refuse it.
+func (b Backups) Coverage(ctx context.Context) ([]v1.BackupStatus, error) {
+	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status?uncovered=true")
+}
+
 // StatusOf lists the jobs of one VM.
 func (b Backups) StatusOf(ctx context.Context, vm string) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, vmPath(vm)+"/backup-status")
@@ -75,8 +80,27 @@ func (b Backups) List(ctx context.Context, target, vm string) ([]v1.Backup, erro
 
 // Delete deletes the backup with an ID.
 func (b Backups) Delete(ctx context.Context, target, id string) (v1.Task, error) {
+	return call[v1.Task](ctx, b.c, http.MethodDelete, backupPath(target, id), "", nil)
+}
+
+func backupPath(target, id string) string {
 	vm, time, _ := strings.Cut(id, "/")
-	return call[v1.Task](ctx, b.c, http.MethodDelete, targetPath(target)+"/backups/"+url.PathEscape(vm)+"/"+url.PathEscape(time), "", nil)
+	return targetPath(target) + "/backups/" + url.PathEscape(vm) + "/" + url.PathEscape(time)
+}
+
+// Keep exempts the backup with an ID from pruning and deletion, or ends that.
+func (b Backups) Keep(ctx context.Context, target, id string, kept bool) (v1.Backup, error) {
+	return call[v1.Backup](ctx, b.c, http.MethodPatch, backupPath(target, id), "", v1.BackupPatch{Kept: kept})
+}
+
+// Verify reads back all data of the backup with an ID, or of all backups of a VM.
+func (b Backups) Verify(ctx context.Context, target, backup string) (v1.Task, error) {
+	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/verifications", "", v1.BackupVerification{Backup: backup})
+}
+
+// PlanRestore checks a restore, and changes nothing.
+func (b Backups) PlanRestore(ctx context.Context, target string, r v1.TargetRestore) (v1.RestorePlan, error) {
+	return call[v1.RestorePlan](ctx, b.c, http.MethodPost, targetPath(target)+"/restore-plans", "", r)
 }
 
 // Restore restores a VM on the node that is asked.

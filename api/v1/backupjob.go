@@ -17,34 +17,40 @@ type BackupTarget struct {
 
 // BackupJob is an entry of backup-jobs in ringo.yaml.
 type BackupJob struct {
-	Name        string   `json:"name,omitempty" doc:"in a request the path has it"`
-	Target      string   `json:"target"`
-	VMs         []string `json:"vms,omitempty" doc:"without vms and tags the job takes all VMs"`
-	Tags        []string `json:"tags,omitempty"`
-	ExceptTags  []string `json:"except-tags,omitempty"`
-	SkipDisks   []string `json:"skip-disks,omitempty" doc:"each as VM:NUMBER"`
-	Settings    *bool    `json:"settings,omitempty" doc:"back up the settings too. Default: true"`
-	At          []string `json:"at,omitempty" doc:"times of day, as HH:MM"`
-	Days        []string `json:"days,omitempty" doc:"mon to sun. Default: all"`
-	Every       string   `json:"every,omitempty" doc:"in the place of at: an interval such as 4h"`
-	Zone        string   `json:"zone,omitempty" doc:"such as Europe/Berlin. Default: UTC"`
-	KeepLast    int      `json:"keep-last,omitempty"`
-	KeepDaily   int      `json:"keep-daily,omitempty"`
-	KeepWeekly  int      `json:"keep-weekly,omitempty"`
-	KeepMonthly int      `json:"keep-monthly,omitempty"`
-	KeepYearly  int      `json:"keep-yearly,omitempty"`
-	Rate        uint64   `json:"rate,omitempty" doc:"bytes a second that each node sends; 0: no limit"`
-	WarnAfter   string   `json:"warn-after,omitempty" doc:"how long a backup may be overdue. Default: 12h"`
+	Name         string   `json:"name,omitempty" doc:"in a request the path has it"`
+	Target       string   `json:"target"`
+	VMs          []string `json:"vms,omitempty" doc:"without vms and tags the job takes all VMs"`
+	Tags         []string `json:"tags,omitempty"`
+	ExceptTags   []string `json:"except-tags,omitempty"`
+	SkipDisks    []string `json:"skip-disks,omitempty" doc:"each as VM:VOLUME, with a LUN or a device in the place of the volume, or as VM:NUMBER, which stays bound to the disk that it first names"`
+	Settings     *bool    `json:"settings,omitempty" doc:"back up the settings too. Default: true"`
+	At           []string `json:"at,omitempty" doc:"times of day, as HH:MM"`
+	Days         []string `json:"days,omitempty" doc:"mon to sun. Default: all"`
+	Every        string   `json:"every,omitempty" doc:"in the place of at: an interval such as 4h"`
+	Zone         string   `json:"zone,omitempty" doc:"such as Europe/Berlin. Default: UTC"`
+	KeepLast     int      `json:"keep-last,omitempty"`
+	KeepDaily    int      `json:"keep-daily,omitempty"`
+	KeepWeekly   int      `json:"keep-weekly,omitempty"`
+	KeepMonthly  int      `json:"keep-monthly,omitempty"`
+	KeepYearly   int      `json:"keep-yearly,omitempty"`
+	Rate         uint64   `json:"rate,omitempty" doc:"bytes a second that each node sends; 0: no limit"`
+	WarnAfter    string   `json:"warn-after,omitempty" doc:"how long a backup may be overdue. Default: 12h"`
+	VerifyWithin string   `json:"verify-within,omitempty" doc:"the time in which all data is read back, a share at each run; or never. Default: 28d"`
+	TestEvery    string   `json:"test-every,omitempty" doc:"how often a restored copy of each VM is booted, such as 7d. Default: never"`
+	TestPool     string   `json:"test-pool,omitempty" doc:"the pool for those copies. Default: as in the backup"`
 }
 
 // States of a VM in a backup job.
 const (
-	BackupOK      = "ok"
-	BackupNone    = "none"    // its first backup is not due yet
-	BackupDue     = "due"     // it waits for its turn
-	BackupRunning = "running" // the VM's node has a task for it
-	BackupFailed  = "failed"  // the last attempt has; it is repeated
-	BackupOverdue = "overdue" // for longer than warn-after
+	BackupOK        = "ok"
+	BackupNone      = "none"      // its first backup is not due yet
+	BackupDue       = "due"       // it waits for its turn
+	BackupRunning   = "running"   // the VM's node has a task for it
+	BackupFailed    = "failed"    // the last attempt has; it is repeated
+	BackupOverdue   = "overdue"   // for longer than warn-after
+	BackupDamaged   = "damaged"   // some of its backups cannot be restored
+	BackupWarning   = "warning"   // its last backup has succeeded, but there is a Problem
+	BackupUncovered = "uncovered" // no job takes the VM
 )
 
 // BackupStatus says how far a job is with a VM.
@@ -53,12 +59,20 @@ type BackupStatus struct {
 	Target    string    `json:"target"`
 	VM        string    `json:"vm" doc:"_settings for the settings"`
 	Node      string    `json:"node" doc:"the node that backs it up"`
-	State     string    `json:"state" enum:"ok,none,due,running,failed,overdue"`
+	State     string    `json:"state" enum:"ok,none,due,running,failed,overdue,damaged,warning,uncovered"`
 	Requested bool      `json:"requested,omitempty" doc:"a user has asked for a backup, which has not ended yet"`
 	Last      string    `json:"last,omitempty" doc:"the ID of the last good backup"`
 	Made      time.Time `json:"made,omitzero" doc:"when that began"`
-	Next      time.Time `json:"next" doc:"when the next one is or was due"`
+	Next      time.Time `json:"next" doc:"when the next one is or was due; the year 1 for an uncovered VM"`
 	Error     string    `json:"error,omitempty" doc:"why the last attempt has failed"`
+	Problem   string    `json:"problem,omitempty" doc:"what else is wrong: damage, a failed verification, test or prune, or a disk that cannot be skipped"`
+
+	Damaged         int       `json:"damaged,omitempty" doc:"how many of its backups cannot be restored"`
+	LastDamaged     bool      `json:"last-damaged,omitempty" doc:"the last backup is one of them"`
+	Verified        time.Time `json:"verified,omitzero" doc:"when data of its backups was last read back"`
+	VerifiedPercent int       `json:"verified-percent,omitempty" doc:"how much of the current pass over all data was done then"`
+	AllVerified     time.Time `json:"all-verified,omitzero" doc:"when the last pass has ended"`
+	Tested          time.Time `json:"tested,omitzero" doc:"when a restored copy has last passed its test"`
 }
 
 // BackupRun is the body of POST /v1/backup-jobs/NAME/runs.
@@ -80,6 +94,7 @@ type RecoveryKey struct {
 type BackedUp struct {
 	Name    string    `json:"name"`
 	Backups int       `json:"backups" doc:"the number of complete ones"`
+	Damaged int       `json:"damaged,omitempty" doc:"how many of them are marked as damaged"`
 	Newest  string    `json:"newest,omitempty" doc:"the ID of the newest"`
 	Made    time.Time `json:"made,omitzero" doc:"when that was made"`
 }
@@ -92,6 +107,8 @@ type Backup struct {
 	Disks   []BackupDisk `json:"disks"`
 	Omitted []string     `json:"omitted,omitempty" doc:"what the VM uses and the backup lacks"`
 	Error   string       `json:"error,omitempty" doc:"why it cannot be read; then it has only its ID"`
+	Damage  string       `json:"damage,omitempty" doc:"why it cannot be restored, as a prune or a verification has found"`
+	Kept    bool         `json:"kept,omitempty" doc:"it is exempt from pruning and deletion"`
 }
 
 // BackupDisk is a disk in a backup.
@@ -110,9 +127,27 @@ type TargetRestore struct {
 	Networks    map[string]string `json:"networks,omitempty" doc:"maps network names in the backup to networks of the node; the empty name matches all others"`
 	NewIdentity *bool             `json:"new-identity,omitempty" doc:"give the VM a new UUID and new MAC addresses. Default: if it has another name"`
 	Local       bool              `json:"local,omitempty" doc:"make an HA VM a local one"`
-	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
+	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash"`
+	Disks       []int             `json:"disks,omitempty" maxItems:"64" doc:"restore only these disks, by their numbers in the backup, as new volumes. With replace they take the place of that VM's disks, which otherwise stays as it is"`
 	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
+}
+
+// RestorePlan is what a TargetRestore would do.
+type RestorePlan struct {
+	Text    string   `json:"text,omitempty" doc:"the VM's definition afterwards, as in ringo.yaml; absent if only volumes are made"`
+	Volumes []string `json:"volumes" doc:"the new volumes"`
+	Notes   []string `json:"notes,omitempty"`
+}
+
+// BackupVerification is the body of POST /v1/backup-targets/NAME/verifications.
+type BackupVerification struct {
+	Backup string `json:"backup" maxLength:"127" doc:"an ID, or the name of a VM for all its backups"`
+}
+
+// BackupPatch is the body of PATCH /v1/backup-targets/NAME/backups/VM/TIME.
+type BackupPatch struct {
+	Kept bool `json:"kept" doc:"exempt the backup from pruning and deletion"`
 }
 
 // BackupTest is the body of POST /v1/backup-targets/NAME/tests.

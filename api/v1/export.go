@@ -10,11 +10,12 @@ const BackupSnapshot = "backup+"
 
 // NewExport is the body of POST /v1/vms/NAME/exports.
 type NewExport struct {
-	Owner  string      `json:"owner,omitempty" pattern:"^[a-z0-9]{4}$" doc:"the owner that keeps the snapshot as the base of the next backup; earlier exports of this owner and VM end. Default: the snapshot is deleted with the export"`
-	Key    string      `json:"key,omitempty" maxLength:"128" doc:"a secret that stands for an owner, and whose snapshots no other client can name; the node deletes those that are neither base nor resume. The role export needs it instead of owner"`
-	Resume SnapshotRef `json:"resume,omitzero" doc:"export this snapshot of the owner instead of a new one"`
-	Base   SnapshotRef `json:"base,omitzero" doc:"an earlier snapshot of the owner, to compare with"`
-	Skip   []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
+	Owner     string      `json:"owner,omitempty" pattern:"^[a-z0-9]{4}$" doc:"the owner that keeps the snapshot as the base of the next backup; earlier exports of this owner and VM end. Default: the snapshot is deleted with the export"`
+	Key       string      `json:"key,omitempty" maxLength:"128" doc:"a secret that stands for an owner, and whose snapshots no other client can name; the node deletes those that are neither base nor resume. The role export needs it instead of owner"`
+	Resume    SnapshotRef `json:"resume,omitzero" doc:"export this snapshot of the owner instead of a new one"`
+	Base      SnapshotRef `json:"base,omitzero" doc:"an earlier snapshot of the owner, to compare with"`
+	Skip      []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
+	SkipNamed []string    `json:"skip-named,omitempty" maxItems:"64" doc:"volumes, LUNs and devices of disks to leave out"`
 }
 
 // ExportBases is the body of POST /v1/vms/NAME/export-bases.
@@ -64,12 +65,14 @@ type ExportDisk struct {
 
 // RestoreVM is the body of POST /v1/restores.
 type RestoreVM struct {
-	Name    string          `json:"name" maxLength:"63"`
-	Text    string          `json:"text" doc:"the definition, as in ringo.yaml"`
-	NVRAM   []byte          `json:"nvram,omitempty" doc:"the NVRAM of an export"`
-	Check   bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
-	Replace bool            `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
-	Volumes []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
+	Name      string          `json:"name" maxLength:"63"`
+	Text      string          `json:"text" doc:"the definition, as in ringo.yaml"`
+	NVRAM     []byte          `json:"nvram,omitempty" doc:"the NVRAM of an export"`
+	Check     bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
+	Replace   bool            `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
+	Volumes   []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
+	Keep      []string        `json:"keep,omitempty" maxItems:"64" doc:"with replace: volumes of that VM that do not go to the trash, since the backup does not have them"`
+	DisksOnly bool            `json:"disks-only,omitempty" doc:"with replace: that VM keeps its NVRAM. With check alone: only the volumes are checked"`
 	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
 }

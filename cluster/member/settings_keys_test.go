@@ -41,3 +41,17 @@ func TestRelease51955e2cGetsNoTemplateOfAnEvent(t *testing.T) {
 		require.NoError(t, a.SetSettings(t.Context(), "", receiver+`"{{text}}"}'}]`))
 	})
 }
+
+func TestRelease51955e2cGetsNoNewKeyOfABackupJob(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		require.NoError(t, a.View(func(v agent.View) {
+			v.Members["c"].Features = []string{state.FeatureSettings, state.FeatureBackupJobs}
+		}))
+		const job = "backup-jobs: [{name: night, target: nas, at: '02:00', "
+		for _, key := range []string{"verify-within: 7d", "test-every: 7d", "skip-disks: [db:1, db:main/scratch]", "skip-disks: db:sdb"} {
+			require.ErrorIs(t, a.SetSettings(t.Context(), "", job+key+"}]"), member.ErrEarlierVersion, key)
+		}
+		require.NoError(t, a.SetSettings(t.Context(), "", job+"skip-disks: [db:1, web:12]}]"))
+	})
+}

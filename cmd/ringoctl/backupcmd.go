@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
+	"ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/target"
 	"ringo/ctl/transfer"
@@ -20,7 +22,8 @@ import (
 // backupCommands are the commands about backups.
 func (r *remote) backupCommands() *cobra.Command {
 	return group("backup", "back up VMs and settings into a folder, an S3 bucket or an SFTP server, and restore them",
-		r.backupCreateCommand(), r.orOnTarget(r.backupListCommand(), cobra.ArbitraryArgs, r.listOnTarget), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand(), backupKeyCommand(),
+		r.backupCreateCommand(), r.orOnTarget(r.backupListCommand(), cobra.ArbitraryArgs, r.listOnTarget), r.orOnTarget(backupVerifyCommand(), atMost(1, 1<<16), verifyOnTarget),
+		r.backupRestoreCommand(), backupPruneCommand(), r.backupKeepCommand(), backupKeyCommand(),
 		r.backupTargetCommands(), r.backupJobCommands(), r.backupRunCommand(), r.backupStatusCommand(),
 		r.backupTestCommand(), r.backupAttachCommand(), r.backupDetachCommand(), r.backupDeleteCommand())
 }
@@ -60,7 +63,7 @@ func (r *remote) backupCreateCommand() *cobra.Command {
 		Example: "  ringoctl backup create /mnt/backup\n  ringoctl backup create /mnt/backup db --skip-disk db:1\n" +
 			"  ringoctl backup create s3://s3.example.com/backups --key-file recovery.key --secret-file s3.txt",
 	}
-	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, "VM:N leaves out a disk, by its number from 0")
+	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, skipDiskHelp)
 	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")
 	c.Flags().BoolVar(&o.noBase, "no-base", false, "leave no snapshot on the node; the next backup reads all data")
 	c.Flags().BoolVar(&o.onlySettings, "settings-only", false, "back up the settings, and no VM")
@@ -69,19 +72,26 @@ func (r *remote) backupCreateCommand() *cobra.Command {
 	return o.location.addFlags(c)
 }
 
+const skipDiskHelp = "VM:VOLUME leaves out a disk, and so does VM:N, by its number from 0"
+
 // parseSkipped takes the values of --skip-disk for some VMs. The name may be left out if there is one.
-func parseSkipped(flags, vms []string) (map[string][]int, error) {
-	all := map[string][]int{}
+func parseSkipped(flags, vms []string) (map[string]v1.NewExport, error) {
+	all := map[string]v1.NewExport{}
 	for _, f := range flags {
-		vm, number, named := strings.Cut(f, ":")
+		vm, disk, named := strings.Cut(f, ":")
 		if !named && len(vms) == 1 {
-			vm, number = vms[0], f
+			vm, disk = vms[0], f
 		}
-		n, err := strconv.ParseUint(number, 10, 8)
-		if err != nil || !slices.Contains(vms, vm) {
-			return nil, fmt.Errorf("%w: --skip-disk: found %q, expected one of the VMs and the number of its disk, such as web:1", errUsage, f)
+		x := all[vm]
+		switch n, err := strconv.ParseUint(disk, 10, 8); {
+		case slices.Contains(vms, vm) && err == nil:
+			x.Skip = append(x.Skip, int(n))
+		case slices.Contains(vms, vm) && bundle.IsDiskName(disk) && (named || strings.Contains(disk, "/")):
+			x.SkipNamed = append(x.SkipNamed, disk)
+		default:
+			return nil, fmt.Errorf("%w: --skip-disk: found %q, expected one of the VMs and the volume or the number of its disk, such as web:1", errUsage, f)
 		}
-		all[vm] = append(all[vm], int(n))
+		all[vm] = x
 	}
 	return all, nil
 }
@@ -120,7 +130,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		place = "target"
 	}
 	for _, vm := range vms {
-		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
+		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm].Skip, SkipNamed: skipped[vm].SkipNamed, Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
 		if err := o.saveVM(cmd, c, j, place); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", vm, err))
 		}

@@ -14,6 +14,7 @@ import (
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/ctl/transfer"
+	"ringo/internal/plural"
 	"ringo/internal/shell"
 )
 
@@ -30,10 +31,12 @@ type backupSummary struct {
 	Received uint64    `json:"received"`
 	Stored   uint64    `json:"stored"`
 	Omitted  []string  `json:"omitted,omitempty"`
+	Kept     bool      `json:"kept,omitempty"`
+	Damage   string    `json:"damage,omitempty"`
 }
 
 func summarize(b *backup.Backup) backupSummary {
-	s := backupSummary{ID: b.ID, Made: b.Made, Origin: b.Origin, Kind: kindFull, Disks: len(b.Disks())}
+	s := backupSummary{ID: b.ID, Made: b.Made, Origin: b.Origin, Kind: kindFull, Disks: len(b.Disks()), Kept: b.Kept, Damage: b.Damage}
 	if b.VM == nil {
 		s.Kind, s.Omitted = "settings", b.Settings.Omitted
 		return s
@@ -48,6 +51,26 @@ func summarize(b *backup.Backup) backupSummary {
 		s.Kind = "partial"
 	}
 	return s
+}
+
+// lastColumnIf drops the last column of a table unless it is wanted.
+func lastColumnIf(wanted bool, row func(...any)) func(...any) {
+	if wanted {
+		return row
+	}
+	return func(cells ...any) { row(cells[:len(cells)-1]...) }
+}
+
+// backupMarks is the last column of a list in which some backup has a mark.
+func backupMarks(kept bool, damage string) string {
+	var marks []string
+	if kept {
+		marks = append(marks, "kept")
+	}
+	if damage != "" {
+		marks = append(marks, "damaged: "+strings.TrimPrefix(damage, "damaged: "))
+	}
+	return strings.Join(marks, "; ")
 }
 
 // chosenBackups lists the backups of some names or IDs, or all, and the partial ones last. unreadable has an
@@ -87,9 +110,10 @@ func (r *remote) backupListCommand() *cobra.Command {
 				rows = append(rows, summarize(b))
 			}
 			return errors.Join(unreadable, r.show(cmd, rows, func(row func(...any)) {
-				row("ID", "MADE", "FROM", "KIND", "DISKS", "SIZE", "RECEIVED", "ADDED", "LACKS")
+				row = lastColumnIf(slices.ContainsFunc(rows, func(s backupSummary) bool { return s.Kept || s.Damage != "" }), row)
+				row("ID", "MADE", "FROM", "KIND", "DISKS", "SIZE", "RECEIVED", "ADDED", "LACKS", "MARKS")
 				for _, s := range rows {
-					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, human(s.Size), human(s.Received), human(s.Stored), strings.Join(s.Omitted, "; "))
+					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, human(s.Size), human(s.Received), human(s.Stored), strings.Join(s.Omitted, "; "), backupMarks(s.Kept, s.Damage))
 				}
 			}))
 		})
@@ -121,9 +145,9 @@ func backupVerifyCommand() *cobra.Command {
 
 // pruneOptions are the flags of backup prune.
 type pruneOptions struct {
-	keep   backup.Retention
-	delete []string
-	dryRun bool
+	keep             backup.Retention
+	delete           []string
+	dryRun, withJobs bool
 }
 
 func backupPruneCommand() *cobra.Command {
@@ -132,7 +156,8 @@ func backupPruneCommand() *cobra.Command {
 		Use: "prune FOLDER|URL [VM...]", Args: folderAnd,
 		Short: "remove old backups, and free the space that no other one needs",
 		Long: "A backup stays if any of the --keep flags keeps it. Each counts only the days, weeks, months or years\n" +
-			"in which the VM has a backup. Any backup can be removed without harm to later ones.",
+			"in which the VM has a backup. Any backup can be removed without harm to later ones.\n" +
+			"The backups of the nodes' jobs stay, unless --with-jobs is given: each job prunes its own.",
 		Example: "  ringoctl backup prune /mnt/backup --keep-daily 7 --keep-weekly 4 --keep-monthly 12",
 	}
 	c.Flags().IntVar(&o.keep.Last, "keep-last", 0, "keep this many of the newest backups of each VM")
@@ -141,6 +166,7 @@ func backupPruneCommand() *cobra.Command {
 	c.Flags().IntVar(&o.keep.Monthly, "keep-monthly", 0, "the same for months")
 	c.Flags().IntVar(&o.keep.Yearly, "keep-yearly", 0, "the same for years")
 	c.Flags().StringArrayVar(&o.delete, "delete", nil, "remove the backup with this ID, instead of going by --keep flags")
+	c.Flags().BoolVar(&o.withJobs, "with-jobs", false, "apply the --keep flags to the backups of the nodes' jobs too")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only print what would be removed")
 	return inBackups(c, o.access, o.run)
 }
@@ -168,7 +194,11 @@ func (o *pruneOptions) run(cmd *cobra.Command, l transfer.Location, vms []string
 			note(cmd, b.ID)("it stays for the VM's next backup to complete; --delete %s removes it", shell.Quote(b.ID))
 		}
 	}
-	result, err := l.Prune(cmd.Context(), all, repository.PruneOptions{Keep: o.keep, Zone: time.Local, Delete: ids, DryRun: o.dryRun})
+	ofJobs := slices.DeleteFunc(slices.Clone(all), func(b *backup.Backup) bool { return b.Job == "" || b.IsPartial() })
+	if len(ids) == 0 && !o.withJobs && len(ofJobs) > 0 {
+		note(cmd, plural.Of(len(ofJobs), "backup"))("made by the nodes' jobs, and left to these; --with-jobs includes them")
+	}
+	result, err := l.Prune(cmd.Context(), all, repository.PruneOptions{Keep: o.keep, Zone: time.Local, AnyJob: o.withJobs, Delete: ids, DryRun: o.dryRun})
 	for _, damage := range result.Damaged {
 		note(cmd, "warning")("%v; it takes the place of no good backup", damage)
 	}

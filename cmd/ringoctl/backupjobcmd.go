@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -21,9 +22,9 @@ const statusInterval = 250 * time.Millisecond
 func (r *remote) backupJobCommands() *cobra.Command {
 	return group("job", "the schedules by which the nodes back up",
 		r.addJobCommand(),
-		listOf(r, (*client.Client).Backups, client.Backups.Jobs, "list the jobs", []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS"},
+		listOf(r, (*client.Client).Backups, client.Backups.Jobs, "list the jobs", []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS", "CHECKS"},
 			func(j *v1.BackupJob) []any {
-				return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j)}
+				return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j), jobChecks(j)}
 			}),
 		&cobra.Command{
 			Use: "remove NAME", Short: "remove a job; its backups stay", Args: exactly(1),
@@ -57,7 +58,7 @@ func (r *remote) addJobCommand() *cobra.Command {
 	f.StringSliceVar(&j.VMs, "vm", nil, "take these VMs")
 	f.StringSliceVar(&j.Tags, "tag", nil, "take the VMs that have one of these tags")
 	f.StringSliceVar(&j.ExceptTags, "except-tag", nil, "leave out the VMs that have one of these tags")
-	f.StringSliceVar(&j.SkipDisks, "skip-disk", nil, "VM:N leaves out a disk, by its number from 0")
+	f.StringSliceVar(&j.SkipDisks, "skip-disk", nil, skipDiskHelp)
 	f.BoolVar(&noSettings, "no-settings", false, "do not back up the settings")
 	f.StringSliceVar(&j.At, "at", nil, "the times of day, as HH:MM")
 	f.StringSliceVar(&j.Days, "days", nil, "the days for --at, from mon to sun (default: all)")
@@ -70,6 +71,9 @@ func (r *remote) addJobCommand() *cobra.Command {
 	f.IntVar(&j.KeepYearly, "keep-yearly", 0, "the same for years")
 	f.Var((*sizeFlag)(&j.Rate), "rate", "the bytes a second that each node sends at most, such as 50M")
 	f.StringVar(&j.WarnAfter, "warn-after", "", "how long a backup may be overdue before that is a problem (default: 12h)")
+	f.StringVar(&j.VerifyWithin, "verify-within", "", "the time in which all data is read back, a share at each run; or never (default: 28d)")
+	f.StringVar(&j.TestEvery, "test-every", "", "restore and boot a copy of each VM at this interval, such as 7d")
+	f.StringVar(&j.TestPool, "test-pool", "", "the pool for those copies")
 	return c
 }
 
@@ -102,6 +106,17 @@ func jobRetention(j *v1.BackupJob) string {
 	return cmp.Or(strings.Join(parts, ", "), "all")
 }
 
+func jobChecks(j *v1.BackupJob) string {
+	var parts []string
+	if j.VerifyWithin != "never" {
+		parts = append(parts, "verifies within "+cmp.Or(j.VerifyWithin, "28d"))
+	}
+	if j.TestEvery != "" {
+		parts = append(parts, "tests every "+j.TestEvery)
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
+}
+
 func localTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -111,26 +126,38 @@ func localTime(t time.Time) string {
 
 func (r *remote) backupStatusCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "status [VM...]", Short: "show each VM's last good backup by each job",
+		Use: "status [VM...]", Short: "show each VM's last good backup by each job, and the VMs that no job takes",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, vms []string) error {
-			all, err := c.Backups().Status(cmd.Context())
+			all, err := c.Backups().Coverage(cmd.Context())
+			if e, ok := errors.AsType[*v1.Error](err); ok && (e.Status == http.StatusBadRequest || e.Status == http.StatusUnprocessableEntity) {
+				note(cmd, "warning")("the node runs an earlier version, which does not list the VMs that no job takes")
+				all, err = c.Backups().Status(cmd.Context())
+			}
 			if err != nil {
 				return err
 			}
 			for _, vm := range vms {
-				if !slices.ContainsFunc(all, func(s v1.BackupStatus) bool { return s.VM == vm }) {
+				if !slices.ContainsFunc(all, func(s v1.BackupStatus) bool { return s.VM == vm && s.State != v1.BackupUncovered }) {
 					err = errors.Join(err, fmt.Errorf("no job backs up %q", vm))
 				}
 			}
 			all = slices.DeleteFunc(all, func(s v1.BackupStatus) bool { return len(vms) > 0 && !slices.Contains(vms, s.VM) })
 			return errors.Join(err, r.show(cmd, all, func(row func(...any)) {
-				row("VM", "JOB", "STATE", "LAST", "NEXT", "NODE", "ERROR")
+				row("VM", "JOB", "STATE", "LAST", "NEXT", "NODE", "ERROR", "VERIFIED", "TESTED")
 				for _, s := range all {
-					row(s.VM, s.Job, s.State, localTime(s.Made), localTime(s.Next), s.Node, s.Error)
+					row(s.VM, s.Job, s.State, localTime(s.Made), localTime(s.Next), s.Node, cmp.Or(s.Error, s.Problem), verifiedText(&s), localTime(s.Tested))
 				}
 			}))
 		}),
 	}
+}
+
+// verifiedText says when data was last read back, and how far that pass is.
+func verifiedText(s *v1.BackupStatus) string {
+	if s.Verified.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("%s (%d %%)", localTime(s.Verified), s.VerifiedPercent)
 }
 
 func (r *remote) backupRunCommand() *cobra.Command {
@@ -164,8 +191,12 @@ func awaitBackups(cmd *cobra.Command, c *client.Client, job string, vms []string
 				return false
 			case all[i].Error != "" || all[i].Last == "":
 				failed = errors.Join(failed, fmt.Errorf("%s was not backed up: %s", oneLine(vm), oneLine(all[i].Error)))
+			case all[i].LastDamaged:
+				failed = errors.Join(failed, errors.New(oneLine(all[i].Problem)))
 			default:
-				fmt.Fprintln(cmd.OutOrStdout(), oneLine(all[i].Last))
+				if fmt.Fprintln(cmd.OutOrStdout(), oneLine(all[i].Last)); all[i].Problem != "" {
+					note(cmd, "warning")("%s", all[i].Problem)
+				}
 			}
 			return true
 		})

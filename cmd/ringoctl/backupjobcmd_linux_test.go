@@ -52,7 +52,7 @@ func TestBackupJob(t *testing.T) {
 	refusedWith(t, exitAbsent, first+"\"\nsee ringoctl backup list --target offsite", "backup", "restore", "--target", "offsite", first, "copy")
 	refusedWith(t, exitUsage, "or give --target NAME", "backup", "list")
 	refusedWith(t, exitUsage, "expected at least 1", "backup", "run")
-	refusedWith(t, exitUsage, "--dry-run does not go with --target", "backup", "restore", "--target", "offsite", "demo", "--dry-run")
+	refusedWith(t, exitUsage, "--into does not go with --target", "backup", "restore", "--target", "offsite", "demo", "--into", "x")
 	refusedWith(t, exitFailed, "nightly", "backup", "target", "remove", "offsite")
 
 	bucket.SetFaults(targettest.Faults{Vanished: true})

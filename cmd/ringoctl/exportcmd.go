@@ -46,7 +46,7 @@ func (r *remote) exportVMCommand() *cobra.Command {
 			return e.run(skipped[e.vm])
 		}),
 	}
-	c.Flags().StringArrayVar(&skip, "skip-disk", nil, "leave out a disk, by its number from 0")
+	c.Flags().StringArrayVar(&skip, "skip-disk", nil, "leave out a disk, by its volume or its number from 0")
 	return c
 }
 
@@ -59,9 +59,9 @@ type vmExport struct {
 	temporary []*os.File
 }
 
-func (e *vmExport) run(skip []int) error {
+func (e *vmExport) run(skip v1.NewExport) error {
 	ctx := e.cmd.Context()
-	x, err := transfer.Open(ctx, e.client, e.vm, v1.NewExport{Skip: skip})
+	x, err := transfer.Open(ctx, e.client, e.vm, skip)
 	if err != nil {
 		return err
 	}

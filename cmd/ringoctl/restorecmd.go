@@ -23,6 +23,7 @@ import (
 type restoreOptions struct {
 	*remote
 	pool, into, format                       string
+	disks                                    []int
 	networks                                 []string
 	keepIdentity, newIdentity, local, dryRun bool
 	replace, discardTPM                      bool
@@ -40,6 +41,7 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 			"  ringoctl backup restore /mnt/backup web/20260301T020000Z web-march --pool tank\n" +
 			"  ringoctl backup restore /mnt/backup web --key-file recovery.key --into web-disks\n" +
 			"  ringoctl backup restore --target offsite web --replace\n" +
+			"  ringoctl backup restore --target offsite db --disk 1 --replace\n" +
 			"  ringoctl backup restore /mnt/backup _settings --into settings",
 	}
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
@@ -50,16 +52,14 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder on this PC that gets the VM's disk images, or the files of _settings")
 	c.Flags().StringVar(&o.format, "format", imageRaw, "with --into: the format of the images, raw or qcow2")
-	c.Flags().BoolVar(&o.replace, "replace", false, "replace the stopped VM of that name; its volumes go to the trash")
+	c.Flags().BoolVar(&o.replace, "replace", false, "replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash")
+	c.Flags().IntSliceVar(&o.disks, "disk", nil, "restore only these disks, by their numbers from 0, as new volumes; with --replace they take the place of the VM's")
 	c.Flags().BoolVar(&o.discardTPM, "discard-tpm", false, "with --replace: discard that VM's TPM for good, if the backup has another or none")
-	return r.orOnTarget(inBackups(c, toRead, o.run), atMost(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace", "discard-tpm")
+	return r.orOnTarget(inBackups(c, toRead, o.run), atMost(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace", "discard-tpm", "disk", "dry-run")
 }
 
 func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []string) error {
-	if o.keepIdentity && o.newIdentity {
-		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
-	}
-	if err := o.checkInto(cmd, args); err != nil {
+	if err := cmp.Or(o.check(cmd), o.checkInto(cmd, args)); err != nil {
 		return err
 	}
 	b, err := f.Find(cmd.Context(), args[0])
@@ -68,8 +68,15 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 		return err
 	case b.Settings != nil && o.into == "":
 		return fmt.Errorf("%w: --into FOLDER is needed for %s", errUsage, backup.SettingsName)
+	case b.Settings != nil && len(o.disks) > 0:
+		return fmt.Errorf("%w: %s has no disks", errUsage, backup.SettingsName)
 	case b.Settings != nil:
 		return writeSettings(cmd.OutOrStdout(), b.Settings, o.into)
+	}
+	if len(o.disks) > 0 { // damage in the others is no obstacle
+		if b.VM.Disks, err = b.Select(o.disks); err != nil {
+			return err
+		}
 	}
 	if err := f.Check(cmd.Context(), b); err != nil {
 		return err
@@ -96,10 +103,29 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 		if err := restoreVM(cmd, c, f, b, p); err != nil {
 			return err
 		}
+		if p.Text == "" {
+			for _, v := range p.Volumes {
+				fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s\n", v.Name, oneLine(b.ID))
+			}
+			return nil
+		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s; start it with: ringoctl vm start %[1]s\n", p.Name, oneLine(b.ID))
 		defer noteAutostart(cmd, c, p.Name)
 		return o.protect(cmd, c, b, p.Name)
 	})(cmd, nil)
+}
+
+// check refuses flags that contradict each other.
+func (o *restoreOptions) check(cmd *cobra.Command) error {
+	if o.keepIdentity && o.newIdentity {
+		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
+	}
+	for _, flag := range []string{"network", "keep-identity", "new-identity", "local", "discard-tpm"} {
+		if len(o.disks) > 0 && cmd.Flags().Changed(flag) {
+			return fmt.Errorf("%w: --disk restores only disks, so it takes no --%s", errUsage, flag)
+		}
+	}
+	return nil
 }
 
 // checkInto refuses what does not go with --into, or needs it.
@@ -124,7 +150,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 
 // plan has the node judge the definition and the volumes, before anything is sent.
 func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
-	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace, DiscardTPM: o.discardTPM}
+	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace, DiscardTPM: o.discardTPM, Disks: o.disks}
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err
@@ -155,25 +181,47 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(site.VMs(), name) && !o.replace { // on any node of the cluster
+	if slices.Contains(site.VMs(), name) && !o.replace && !p.DisksOnly { // on any node of the cluster
 		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or --replace that one"}
 	}
+	spared, err := fitPlan(ctx, c, p)
+	if err != nil {
+		return nil, err
+	}
+	p.Notes = append(p.Notes, spared...)
 	check := p.RestoreVM
 	check.Check = true
 	return p, transfer.ExplainOld(c.Exports().Restore(ctx, check))
+}
+
+// fitPlan adapts a plan to the VM that it replaces, if any.
+func fitPlan(ctx context.Context, c *client.Client, p *backup.Plan) (notes []string, err error) {
+	if !p.Replace {
+		return nil, nil
+	}
+	present, err := c.VMs().Text(ctx, p.Name)
+	if err != nil {
+		return nil, err
+	}
+	return p.Fit(present.Text)
 }
 
 // restoreVM makes the volumes and then the VM, or nothing.
 func restoreVM(cmd *cobra.Command, c *client.Client, f transfer.Location, b *backup.Backup, p *backup.Plan) error {
 	var made []string
 	for i, v := range p.Volumes {
-		err := uploadBackedUp(cmd, c, v.Name, f.Reader(cmd.Context(), b, &b.VM.Disks[i]), b.VM.Disks[i].Size)
+		err := uploadBackedUp(cmd, c, v.Name, f.Reader(cmd.Context(), b, &p.Disks[i]), p.Disks[i].Size)
 		if exitCode(err) != exitConflict { // else it is another user's
 			made = append(made, v.Name)
 		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("volume %s: %w", v.Name, err), undoImport(cmd.Context(), c, made))
 		}
+	}
+	if _, err := fitPlan(cmd.Context(), c, p); err != nil {
+		return errors.Join(err, undoImport(cmd.Context(), c, made))
+	} else if p.Text == "" {
+		return nil
 	}
 	if err := c.Exports().Restore(cmd.Context(), p.RestoreVM); err != nil && p.Replace {
 		return fmt.Errorf("%w; the restored volumes stay, since the VM may have them now: %s", err, strings.Join(made, ", "))

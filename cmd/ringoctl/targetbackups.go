@@ -16,6 +16,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/vmimport"
+	"ringo/control/backup"
 	"ringo/ctl/transfer"
 )
 
@@ -27,19 +28,14 @@ type targetFunc func(cmd *cobra.Command, c *client.Client, target string, args [
 func (r *remote) orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targetFunc, flags ...string) *cobra.Command {
 	target := c.Flags().String("target", "", "instead of the folder: a backup target, which the node reads")
 	folderArgs, inFolder := c.Args, c.RunE
-	c.Args = func(cmd *cobra.Command, given []string) (err error) {
+	c.Args = func(cmd *cobra.Command, given []string) error {
 		if *target == "" {
 			if len(given) == 0 {
 				return fmt.Errorf("%w: name a backup folder or URL, or give --target NAME", errUsage)
 			}
 			return folderArgs(cmd, given)
 		}
-		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Changed && f.Name != "target" && !slices.Contains(flags, f.Name) {
-				err = fmt.Errorf("%w: --%s does not go with --target", errUsage, f.Name)
-			}
-		})
-		return cmp.Or(err, args(cmd, given))
+		return cmp.Or(checkTargetFlags(cmd, flags...), args(cmd, given))
 	}
 	c.RunE = func(cmd *cobra.Command, given []string) error {
 		if *target == "" {
@@ -48,6 +44,16 @@ func (r *remote) orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targe
 		return r.on(func(cmd *cobra.Command, c *client.Client, given []string) error { return f(cmd, c, *target, given) })(cmd, given)
 	}
 	return c
+}
+
+// checkTargetFlags refuses all of a command's own flags but some.
+func checkTargetFlags(cmd *cobra.Command, allowed ...string) (err error) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && f.Name != "target" && !slices.Contains(allowed, f.Name) {
+			err = fmt.Errorf("%w: --%s does not go with --target", errUsage, f.Name)
+		}
+	})
+	return err
 }
 
 // onTarget makes a command that needs --target, unless the nodes have only one.
@@ -77,9 +83,10 @@ func (r *remote) listOnTarget(cmd *cobra.Command, c *client.Client, target strin
 			return err
 		}
 		return r.show(cmd, all, func(row func(...any)) {
-			row("NAME", "BACKUPS", "NEWEST", "MADE")
+			row = lastColumnIf(slices.ContainsFunc(all, func(x v1.BackedUp) bool { return x.Damaged > 0 }), row)
+			row("NAME", "BACKUPS", "NEWEST", "MADE", "DAMAGED")
 			for _, x := range all {
-				row(x.Name, x.Backups, x.Newest, localTime(x.Made))
+				row(x.Name, x.Backups, x.Newest, localTime(x.Made), x.Damaged)
 			}
 		})
 	}
@@ -98,14 +105,15 @@ func (r *remote) listOnTarget(cmd *cobra.Command, c *client.Client, target strin
 		}
 	}
 	return errors.Join(unreadable, r.show(cmd, all, func(row func(...any)) {
-		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS")
+		row = lastColumnIf(slices.ContainsFunc(all, func(b v1.Backup) bool { return b.Kept || b.Damage != "" }), row)
+		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS", "MARKS")
 		for _, b := range all {
 			var size, stored uint64
 			for _, d := range b.Disks {
 				size, stored = size+d.Size, stored+d.Stored
 			}
 			if b.Error == "" {
-				row(b.ID, localTime(b.Made), b.Origin, len(b.Disks), human(size), human(stored), strings.Join(b.Omitted, "; "))
+				row(b.ID, localTime(b.Made), b.Origin, len(b.Disks), human(size), human(stored), strings.Join(b.Omitted, "; "), backupMarks(b.Kept, b.Damage))
 			}
 		}
 	}))
@@ -113,11 +121,11 @@ func (r *remote) listOnTarget(cmd *cobra.Command, c *client.Client, target strin
 
 // fromTarget has a node restore a VM. A VM is replaced on the node that has it.
 func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target string, args []string) (err error) {
-	if o.keepIdentity && o.newIdentity {
-		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
+	if err := o.check(cmd); err != nil {
+		return err
 	}
 	vm, _, _ := strings.Cut(args[0], "/")
-	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Replace: o.replace, DiscardTPM: o.discardTPM}
+	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Disks: o.disks, Replace: o.replace, DiscardTPM: o.discardTPM}
 	if o.keepIdentity || o.newIdentity {
 		q.NewIdentity = &o.newIdentity
 	}
@@ -125,11 +133,18 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 	if c, err = o.nodeFor(cmd, c, name); err != nil {
 		return err
 	}
+	if o.dryRun {
+		p, err := c.Backups().PlanRestore(cmd.Context(), target, q)
+		for _, text := range p.Notes {
+			note(cmd, name)("%s", text)
+		}
+		return cmp.Or(err, writeSaved(cmd.OutOrStdout(), p.Text))
+	}
 	task, err := c.Backups().Restore(cmd.Context(), target, q)
 	if err == nil {
 		err = followResult(cmd, c, &task)
 	}
-	if err == nil {
+	if err == nil && (len(o.disks) == 0 || o.replace) {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored; start it with: ringoctl vm start %[1]s\n", oneLine(name))
 	}
 	return err
@@ -192,8 +207,8 @@ func (r *remote) backupDetachCommand() *cobra.Command {
 func (r *remote) backupDeleteCommand() *cobra.Command {
 	return r.onTarget(&cobra.Command{Use: "delete ID", Args: exactly(1), Short: "delete a backup on a target, and free the space that only it needs"},
 		func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
-			if !strings.Contains(args[0], "/") {
-				return fmt.Errorf("%w: found %q, expected an ID such as web/20260301T020000Z", errUsage, args[0])
+			if err := checkBackupID(args[0]); err != nil {
+				return err
 			}
 			task, err := c.Backups().Delete(cmd.Context(), target, args[0])
 			if err != nil {
@@ -201,6 +216,68 @@ func (r *remote) backupDeleteCommand() *cobra.Command {
 			}
 			return followResult(cmd, c, &task)
 		})
+}
+
+func checkBackupID(id string) error {
+	if vm, time, _ := strings.Cut(id, "/"); vm == "" || time == "" {
+		return fmt.Errorf("%w: found %q, expected an ID such as web/20260301T020000Z", errUsage, id)
+	}
+	return nil
+}
+
+// verifyOnTarget has a node read back some backups.
+func verifyOnTarget(cmd *cobra.Command, c *client.Client, target string, chosen []string) (failed error) {
+	for _, id := range chosen {
+		task, err := c.Backups().Verify(cmd.Context(), target, id)
+		if err == nil {
+			err = followResult(cmd, c, &task)
+		}
+		if failed = errors.Join(failed, err); cmd.Context().Err() != nil {
+			break
+		}
+	}
+	return failed
+}
+
+// backupKeepCommand works on a target of the nodes, or with two arguments on a folder or a URL.
+func (r *remote) backupKeepCommand() *cobra.Command {
+	var release bool
+	report := func(cmd *cobra.Command, id string, err error) error {
+		if err == nil && release {
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: it can be pruned again\n", oneLine(id))
+		} else if err == nil {
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: kept\n", oneLine(id))
+		}
+		return err
+	}
+	c := &cobra.Command{
+		Use: "keep [FOLDER|URL] ID", Args: atMost(1, 2), Short: "exempt a backup from pruning and deletion",
+		Long:    "A kept backup does not count for the --keep flags of jobs and of backup prune.",
+		Example: "  ringoctl backup keep web/20260301T020000Z-1a2b3c4d\n  ringoctl backup keep /mnt/backup web/20260301T020000Z --release",
+	}
+	c.Flags().BoolVar(&release, "release", false, "end the exemption")
+	inFolder := inBackups(c, func() (backup.Access, error) { return backup.Remove, nil }, func(cmd *cobra.Command, l transfer.Location, ids []string) error {
+		return report(cmd, ids[0], l.Keep(cmd.Context(), ids[0], !release))
+	}).RunE
+	onTarget := r.onTarget(c, func(cmd *cobra.Command, c *client.Client, target string, ids []string) error {
+		_, err := c.Backups().Keep(cmd.Context(), target, ids[0], !release)
+		return report(cmd, ids[0], err)
+	}).RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		switch err := checkBackupID(args[len(args)-1]); {
+		case err != nil:
+			return err
+		case len(args) == 1:
+			if err := checkTargetFlags(cmd, "release"); err != nil {
+				return err
+			}
+			return onTarget(cmd, args)
+		case cmd.Flags().Changed("target"):
+			return fmt.Errorf("%w: give either --target or a folder", errUsage)
+		}
+		return inFolder(cmd, args)
+	}
+	return c
 }
 
 // reportDefined prints what keeps a changed VM from starting, and whether the change is pending.

@@ -19,8 +19,10 @@ type Engine struct {
 	VM     string
 	Origin string // the node's cluster, or the node
 	Job    string // "" for a PC's backup
-	Skip   []int  // disks
-	Full   bool   // read all, although there is a base
+	// Skip has the numbers of the disks that are left out, and SkipNamed the volumes, LUNs or devices of others.
+	Skip      []int
+	SkipNamed []string
+	Full      bool // read all, although there is a base
 	// NoBase deletes the snapshot afterwards, so that the next backup is a full one.
 	NoBase bool
 	// Rate limits the data that is read, in bytes a second, and with it what is sent. 0 is no limit.
@@ -41,6 +43,7 @@ func (e *ResumableError) Unwrap() error { return e.Cause }
 type attempt struct {
 	Engine
 	session Session
+	last    *Backup // nil before the first
 }
 
 // Run tries to finish a backup that was interrupted, and then makes one of the present.
@@ -86,7 +89,7 @@ func (e Engine) Run(ctx context.Context) (_ *Backup, err error) {
 // base is the last backup, if it can be one. The node decides whether it still has its snapshot.
 func (a *attempt) base() (*Backup, error) {
 	b, err := a.session.Newest(a.Origin)
-	if b == nil || a.Full || b.VM.Snapshot.Name == "" {
+	if a.last = b; b == nil || a.Full || b.VM.Snapshot.Name == "" {
 		return nil, err
 	}
 	if err = a.session.Check(b); errors.Is(err, ErrDamaged) {
@@ -105,7 +108,7 @@ func (a *attempt) resume(ctx context.Context) error {
 	}
 	if last, err := a.session.Newest(a.Origin); err != nil {
 		return err
-	} else if last != nil && last.VM.Snapshot == b.VM.Snapshot { // it was committed
+	} else if last.Supersedes(b) {
 		return a.session.DropPartial()
 	}
 	if err = a.session.Check(b); err == nil {
@@ -156,6 +159,9 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 		return nil, err
 	}
 	a.deleteSnapshots(ctx, n.Base.Name, x.Snapshot.Name) // those of failed backups
+	if err := a.checkSkipped(x.Text); err != nil {
+		return nil, errors.Join(err, x.close(ctx))
+	}
 	b := New(&x.Export)
 	b.Origin, b.Job, b.VM.Snapshot, b.VM.Base = a.Origin, a.Job, x.Snapshot, n.Base
 	for _, d := range x.Disks {
@@ -166,6 +172,20 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 		b.VM.Disks = append(b.VM.Disks, disk)
 	}
 	return b, a.copy(ctx, x, b, !a.Full)
+}
+
+// checkSkipped fails if a number in Skip has come to name another disk since the last backup left it out.
+func (a *attempt) checkSkipped(definition string) error {
+	if a.last == nil || len(a.Skip) == 0 {
+		return nil
+	}
+	before, now, lacking := diskNames(a.last.VM.Definition), diskNames(definition), a.last.lacks()
+	for _, n := range a.Skip {
+		if n < min(len(before), len(now)) && slices.Contains(lacking, before[n]) && now[n] != "" && !slices.Contains(lacking, now[n]) {
+			return fmt.Errorf("the last backup has left out disk %d, %s, and that number is %s now; to leave that out, name it: --skip-disk %s:%[3]s", n, before[n], now[n], a.VM)
+		}
+	}
+	return nil
 }
 
 // baseDisk is the disk of a base to which the node's changes refer, or nil.
@@ -205,14 +225,14 @@ func (a *attempt) copyDisk(ctx context.Context, x *export, from v1.ExportDisk, t
 		return nil
 	}
 	to.Incremental = to.Incremental && from.Extent != 0 // the base may have gone since the backup began
-	limit := rateLimit{rate: a.Rate}
+	limit := RateLimit{Rate: a.Rate}
 	err := a.session.CopyDisk(to, func(offset uint64, changes bool, write WriteFunc) error {
 		return x.read(ctx, from, offset, changes, func(at, zeroes uint64, data []byte) error {
 			if err := write(at, zeroes, data); err != nil {
 				return err
 			}
 			a.Progress(to.Number, at+zeroes+uint64(len(data)), to.Size)
-			return limit.wait(ctx, len(data))
+			return limit.Wait(ctx, len(data))
 		})
 	})
 	if err != nil {

@@ -25,7 +25,7 @@ type export struct {
 }
 
 func (a *attempt) open(ctx context.Context, n v1.NewExport) (*export, error) {
-	n.Owner, n.Skip = a.To.Owner(), a.Skip
+	n.Owner, n.Skip, n.SkipNamed = a.To.Owner(), a.Skip, a.SkipNamed
 	x, err := a.From.Open(ctx, n)
 	return &export{Export: x, source: a.From}, err
 }
@@ -60,15 +60,15 @@ func (x *export) close(ctx context.Context) error {
 	return x.source.Close(ctx, x.ID)
 }
 
-// rateLimit paces a stream. After a stall it catches up by at most a second.
-type rateLimit struct {
-	rate uint64 // bytes a second; 0 is no limit
+// RateLimit paces a stream. After a stall it catches up by at most a second.
+type RateLimit struct {
+	Rate uint64 // bytes a second; 0 is no limit
 	due  time.Time
 }
 
-// wait accounts for some bytes. It fails once ctx has ended.
-func (l *rateLimit) wait(ctx context.Context, bytes int) error {
-	if l.rate == 0 {
+// Wait accounts for some bytes. It fails once ctx has ended.
+func (l *RateLimit) Wait(ctx context.Context, bytes int) error {
+	if l.Rate == 0 {
 		return ctx.Err()
 	}
 	now := time.Now()
@@ -77,7 +77,7 @@ func (l *rateLimit) wait(ctx context.Context, bytes int) error {
 	} else if earliest := now.Add(-time.Second); l.due.Before(earliest) {
 		l.due = earliest
 	}
-	l.due = l.due.Add(time.Duration(uint64(bytes) * uint64(time.Second) / l.rate))
+	l.due = l.due.Add(time.Duration(uint64(bytes) * uint64(time.Second) / l.Rate))
 	if ahead := l.due.Sub(now); ahead >= 10*time.Millisecond {
 		wait.Sleep(ctx, ahead)
 	}

@@ -32,6 +32,7 @@ func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err err
 		if err != nil {
 			return nil, nil, err
 		}
+		slices.Sort(files)
 		for _, file := range files {
 			if file = path.Join(dir, file); !strings.HasSuffix(file, manifestSuffix) {
 				continue
@@ -39,6 +40,7 @@ func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err err
 			if b, err := f.read(file); err != nil {
 				bad = append(bad, Unreadable{idOf(file), err})
 			} else {
+				_, b.Kept = slices.BinarySearch(files, path.Base(keptFileOf(file)))
 				all = append(all, b)
 			}
 		}

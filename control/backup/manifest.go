@@ -38,6 +38,10 @@ type Backup struct {
 	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
+	// Kept says that no prune removes it, and Damage why it cannot be restored, if that is known. Both are
+	// stored beside the manifest.
+	Kept   bool   `json:"-"`
+	Damage string `json:"-"`
 
 	VM       *VM       `json:"vm,omitempty"`
 	Settings *Settings `json:"settings,omitempty"`
@@ -99,6 +103,11 @@ func ClusterPools(all []v1.Pool) (pools []Pool) {
 // IsAhead reports whether a backup's time lies in the future, so that it says nothing about its age. Some clock
 // is or was wrong then.
 func IsAhead(made time.Time) bool { return time.Until(made) > time.Minute }
+
+// Supersedes reports whether a complete backup, which may be nil, makes a partial one of its VM useless.
+func (b *Backup) Supersedes(partial *Backup) bool {
+	return b != nil && (b.VM.Snapshot == partial.VM.Snapshot && b.VM.Snapshot.Name != "" || !b.Made.Before(partial.Made) && !IsAhead(b.Made))
+}
 
 // Disks returns the VM's disks; none for a backup of settings.
 func (b *Backup) Disks() []Disk {

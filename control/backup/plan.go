@@ -31,6 +31,8 @@ type Target struct {
 	Replace     bool              // it takes the place of the VM of its name, and keeps the disks that the backup has skipped
 	DiscardTPM  bool              // with Replace: that VM's TPM may be lost
 	Isolated    bool              // it is a copy for a test: see isolate
+	// Disks has the numbers of the only disks that are restored. They make no VM, but may Replace those of one.
+	Disks []int
 
 	Site     string   // the name of the cluster, or of the node
 	Pools    []string // of the node
@@ -48,19 +50,29 @@ func (e *TargetError) Error() string { return e.Problem + ", with " + e.Flag }
 
 // Plan is a VM to restore.
 type Plan struct {
-	v1.RestoreVM // Volumes are in the order of the backup's disks
+	v1.RestoreVM // Volumes are in the order of Disks; without a Text only they are made
+	Disks        []Disk
 	Notes        []string
 	// IsCopy says that the original may still run, so the VM does not start with the node.
 	IsCopy bool
+
+	stems []string // of Volumes: their names without pool and suffix
 }
 
-// NewPlan chooses the volumes for the disks of a backup, and rewrites its definition.
+// NewPlan chooses the volumes for the disks of a backup, and rewrites its definition. A plan that
+// replaces a VM needs Fit too.
 func NewPlan(b *Backup, t Target) (*Plan, error) {
 	top, err := yamltext.Parse([]byte(b.VM.Definition), limits.DefinitionValues)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
 	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}}
+	if b.Damage != "" {
+		p.Notes = append(p.Notes, "the backup is marked as damaged: "+b.Damage)
+	}
+	if len(t.Disks) > 0 {
+		return p, p.placeSome(b, &t, top)
+	}
 	if t.Isolated {
 		isolate(top)
 	}
@@ -142,15 +154,10 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 		if kept = append(kept, disk); i < 0 {
 			continue
 		}
-		volume, err := p.volumeFor(b, t, n, word(disk, "volume"))
-		if err != nil {
+		if err := p.addVolume(b, t, b.VM.Disks[i], word(disk, "volume")); err != nil {
 			return err
 		}
-		for _, key := range []string{"san", "device", "format"} {
-			set(disk, key, "")
-		}
-		set(disk, "volume", volume)
-		p.Volumes = append(p.Volumes, v1.RestoreVolume{Name: volume, Sector: b.VM.Disks[i].Sector})
+		setVolume(disk, p.Volumes[len(p.Volumes)-1].Name)
 	}
 	if len(kept) < len(disks.Content) {
 		renameBootEntries(top, renamed)
@@ -161,9 +168,48 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	return nil
 }
 
-// sourceOf is the volume, LUN or device of a disk; empty for one in the node's memory.
-func sourceOf(disk *yaml.Node) string {
-	return word(disk, "volume") + word(disk, "san") + word(disk, "device")
+// placeSome makes each of Target.Disks a new volume.
+func (p *Plan) placeSome(b *Backup, t *Target, top *yaml.Node) error {
+	if len(t.Networks) > 0 || t.DiscardTPM {
+		return &TargetError{"disks", "single disks change neither the networks nor the TPM of a VM; restore all of it, or leave those options out", "--disk"}
+	}
+	chosen, err := b.Select(t.Disks)
+	if err != nil {
+		return err
+	}
+	p.NVRAM, p.DisksOnly = nil, true
+	for _, d := range chosen {
+		was := ""
+		if disks := get(top, "disks").Content; d.Number >= 0 && d.Number < len(disks) {
+			was = word(disks[d.Number], "volume")
+		}
+		if err := p.addVolume(b, t, d, was); err != nil {
+			return err
+		}
+		p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is restored as the volume %s", d.Number, d.Source, p.Volumes[len(p.Volumes)-1].Name))
+	}
+	return nil
+}
+
+// Select returns the disks with some numbers.
+func (b *Backup) Select(numbers []int) ([]Disk, error) {
+	var has []string
+	for _, d := range b.Disks() {
+		has = append(has, fmt.Sprintf("%d (%s)", d.Number, d.Source))
+	}
+	for _, n := range numbers {
+		if !slices.ContainsFunc(b.Disks(), func(d Disk) bool { return d.Number == n }) {
+			return nil, &TargetError{"disks", fmt.Sprintf("the backup has no disk %d; choose among those that it has: %s", n, cmp.Or(strings.Join(has, ", "), "none")), "--disk"}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(b.Disks()), func(d Disk) bool { return !slices.Contains(numbers, d.Number) }), nil
+}
+
+func setVolume(disk *yaml.Node, volume string) {
+	for _, key := range []string{"san", "device", "format"} {
+		set(disk, key, "")
+	}
+	set(disk, "volume", volume)
 }
 
 // renameBootEntries replaces entries of boot-order, and removes those whose new name is empty.
@@ -187,8 +233,9 @@ func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	set(top, "boot-order", strings.Join(all, ", "))
 }
 
-// volumeFor finds an unused name for a disk that was a volume, or else has none.
-func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error) {
+// addVolume finds an unused name for a disk that was a volume, or else has none.
+func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
+	n := d.Number
 	pool, name, _ := strings.Cut(was, "/")
 	switch {
 	case t.Pool != "":
@@ -197,7 +244,7 @@ func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error
 	case len(t.Pools) == 1:
 		pool = t.Pools[0]
 	default:
-		return "", &TargetError{"pool", fmt.Sprintf("the node has the pools %q; say where disk %d goes", t.Pools, n), "--pool"}
+		return &TargetError{"pool", fmt.Sprintf("the node has the pools %q; say where disk %d goes", t.Pools, n), "--pool"}
 	}
 	name, _, _ = strings.Cut(name, "@")
 	if rest, ok := strings.CutPrefix(name, b.Name); ok {
@@ -210,7 +257,8 @@ func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error
 	}
 	for i, full := 2, pool+"/"+name; ; i++ {
 		if !slices.Contains(t.Volumes, full) && !slices.ContainsFunc(p.Volumes, func(v v1.RestoreVolume) bool { return v.Name == full }) {
-			return full, nil
+			p.Volumes, p.Disks, p.stems = append(p.Volumes, v1.RestoreVolume{Name: full, Sector: d.Sector}), append(p.Disks, d), append(p.stems, name)
+			return nil
 		}
 		full = fmt.Sprintf("%s/%s-%d", pool, name, i)
 	}
@@ -237,39 +285,6 @@ func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		}
 	}
 	return nil
-}
-
-// get returns the value of a key in a mapping, or an empty node.
-func get(m *yaml.Node, key string) *yaml.Node {
-	for i := 0; i+1 < len(m.Content); i += 2 {
-		if m.Content[i].Value == key {
-			return m.Content[i+1]
-		}
-	}
-	return new(yaml.Node)
-}
-
-// word returns a value that is a name.
-func word(m *yaml.Node, key string) string { return trim(get(m, key).Value) }
-
-// trim removes the spaces and curly quotes around a pasted name, as package bundle does. Names are ASCII.
-func trim(s string) string {
-	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
-}
-
-// set stores a text under a key, or removes the key if the text is empty.
-func set(m *yaml.Node, key, text string) {
-	pair := []*yaml.Node{{Kind: yaml.ScalarNode, Value: key}, {Kind: yaml.ScalarNode, Tag: "!!str", Value: text}}
-	if text == "" {
-		pair = nil
-	}
-	for i := 0; i+1 < len(m.Content); i += 2 {
-		if m.Content[i].Value == key {
-			m.Content = slices.Replace(m.Content, i, i+2, pair...)
-			return
-		}
-	}
-	m.Content = append(m.Content, pair...)
 }
 
 // randomUUID is one of version 4 (RFC 9562).

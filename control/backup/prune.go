@@ -49,6 +49,9 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 		return fmt.Errorf("nothing was removed, since it is not known what backup %s needs: %w; repair it, or remove it with --delete %[1]s", id, err)
 	}
 	for _, id := range except {
+		if slices.ContainsFunc(all, func(b *Backup) bool { return b.ID == id && b.Kept }) {
+			return nil, KeptError(id)
+		}
 		if !slices.ContainsFunc(all, func(b *Backup) bool { return b.ID == id }) && !slices.ContainsFunc(bad, func(u Unreadable) bool { return u.ID == id }) {
 			return nil, fmt.Errorf("%w: %q; give its ID, as ringoctl backup list shows it", ErrNotFound, id)
 		}

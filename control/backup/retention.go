@@ -18,7 +18,7 @@ import (
 type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
 
 // Expired returns those of some backups, in the order of List, that do not stay. VMs of one name count
-// separately if they have another origin or UUID. Backups from the future stay, and replace none.
+// separately if they have another origin or UUID. Backups that are kept or from the future stay, and replace none.
 func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backup) {
 	rules := []struct {
 		count  int
@@ -36,7 +36,7 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 	}
 	periods := map[counter][]string{}
 	for _, b := range slices.Backward(all) {
-		if IsAhead(b.Made) {
+		if b.Kept || IsAhead(b.Made) {
 			continue
 		}
 		stays, s := false, counter{series: b.series()}

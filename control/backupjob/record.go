@@ -43,6 +43,41 @@ type record struct {
 	Failures int    `json:"f,omitempty"` // attempts in a row that have reached the target and failed
 
 	PruneError string `json:"p,omitempty"` // of the last prune
+
+	Skipped   string `json:"k,omitempty"`  // the bindings of bindSkipped
+	SkipError string `json:"ke,omitempty"` // about a disk that the job should skip, and the VM does not have
+
+	// A pass verifies all data, in a share at each run.
+	PassBegan   int64   `json:"vb,omitempty"`
+	PassOffset  uint64  `json:"vo,omitempty"` // where its next share begins
+	PassDone    float32 `json:"vd,omitempty"` // the fraction before that; 0 when it has ended
+	Verified    int64   `json:"v,omitempty"`  // when the last share has ended
+	AllVerified int64   `json:"va,omitempty"` // when the last pass has
+	VerifyError string  `json:"ve,omitempty"`
+
+	Damaged     int    `json:"d,omitempty"`  // backups
+	Damage      string `json:"de,omitempty"` // of the newest of them
+	LastDamaged bool   `json:"dl,omitempty"`
+
+	TestTried int64  `json:"xt,omitempty"` // when the last test began
+	Tested    int64  `json:"x,omitempty"`  // when one has last passed
+	TestError string `json:"xe,omitempty"`
+}
+
+// timeOf converts the time of a record, in which 0 is none.
+func timeOf(seconds int64) time.Time {
+	if seconds == 0 {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0).UTC()
+}
+
+// verifiedPercent is how much of its pass the last share has completed.
+func (r record) verifiedPercent() int {
+	if r.Verified != 0 && r.PassDone == 0 {
+		return 100
+	}
+	return int(100 * r.PassDone)
 }
 
 // next returns when a backup is or was due, had there been one at the time also.
@@ -61,7 +96,14 @@ func (r record) overdue(j *bundle.BackupJob) bool { return time.Since(r.next(j, 
 func (r record) describe(j *bundle.BackupJob, vm string, requested bool) v1.BackupStatus {
 	x := v1.BackupStatus{
 		Job: j.Name, Target: j.Target, VM: vm, Node: r.Node, Requested: requested, Last: r.Last, Next: r.next(j, r.Canceled).UTC(), Error: r.Error,
+		Damaged: r.Damaged, LastDamaged: r.LastDamaged, Tested: timeOf(r.Tested),
+		Verified: timeOf(r.Verified), VerifiedPercent: r.verifiedPercent(), AllVerified: timeOf(r.AllVerified),
 	}
+	var problems []string
+	for _, p := range r.defects(subject{j.Name, vm}, j) {
+		problems = append(problems, p.Text)
+	}
+	x.Problem = strings.Join(problems, "; ")
 	if r.Last != "" {
 		x.Made = time.Unix(r.Made, 0).UTC()
 	}
@@ -74,6 +116,10 @@ func (r record) describe(j *bundle.BackupJob, vm string, requested bool) v1.Back
 		x.State = v1.BackupFailed
 	case requested || r.due(j):
 		x.State = v1.BackupDue
+	case r.Damaged > 0:
+		x.State = v1.BackupDamaged
+	case x.Problem != "":
+		x.State = v1.BackupWarning
 	case r.Last == "":
 		x.State = v1.BackupNone
 	default:

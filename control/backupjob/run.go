@@ -197,14 +197,17 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	var request []byte
 	var former string // owner
 	var series string
+	var skip []string
 	var j *bundle.BackupJob // as it is now
 	r.locked(func() {
 		r.vm, r.abandon, request, j = vm, abandon, r.request(x), r.selected[x]
 		if r.abandonIfDeselected(); ctx.Err() == nil {
 			r.records.update(x, func(c *record) {
 				if c.Owner != "" && c.Owner != session.Owner() { // the target has another repository now
-					former, c.Last = c.Owner, ""
+					former = c.Owner
+					c.forgetBackups()
 				}
+				skip, _, _ = resolveSkipped(j, vm, c.Skipped, r.disks[vm])
 				c.Running, c.Owner, series = true, session.Owner(), x.job+"/"+c.Series
 			})
 		}
@@ -214,14 +217,17 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	}
 	id := ""
 	if err = ctx.Err(); err == nil {
-		id, summary, err = session.Backup(ctx, j, vm, series, progress)
+		id, summary, err = session.Backup(ctx, j, vm, series, skip, progress)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	r.locked(func() { r.conclude(x, id, began, err, err != nil && ctx.Err() != nil) })
+	if err == nil && ctx.Err() == nil {
+		summary += r.verify(ctx, session, x, series, request != nil)
+	}
 	if ctx.Err() == nil {
-		r.prune(ctx, session, x, series) // also after a failure, which a full target may have caused
+		summary += r.prune(ctx, session, x, series) // also after a failure, which a full target may have caused
 	}
 	r.locked(func() {
 		if r.vm = ""; r.selected[x] != nil {
@@ -242,6 +248,7 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 		delete(r.retries, x)
 		r.records.update(x, func(c *record) {
 			c.Last, c.Made, c.Since, c.Canceled, c.Error, c.Failures = id, began.Unix(), min(c.Since, began.Unix()), 0, "", 0
+			c.LastDamaged = false
 		})
 	default:
 		r.retries[x] = r.retries[x].longer(lastRetry)
@@ -250,17 +257,45 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 	}
 }
 
-func (r *run) prune(ctx context.Context, session Session, x subject, series string) {
-	var j *bundle.BackupJob
+// jobOf returns the present definition of a subject's job; nil if the subject is no longer the run's.
+func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
 	if r.locked(func() { j = r.selected[x] }); j == nil || j.Target != r.job.Target {
-		return
+		return nil
 	}
-	err := session.Prune(ctx, j, x.vm, series)
+	return j
+}
+
+// note changes the record of a subject, unless its work has ended: then the record may be another node's.
+func (r *run) note(ctx context.Context, x subject, change func(*record)) {
 	r.locked(func() {
-		if ctx.Err() == nil { // else the record may be another node's
-			r.records.update(x, func(c *record) { c.PruneError = describe(err) })
+		if ctx.Err() == nil {
+			r.records.update(x, change)
 		}
 	})
+}
+
+// prune returns a remark for the task's result.
+func (r *run) prune(ctx context.Context, session Session, x subject, series string) (remark string) {
+	j := r.jobOf(x)
+	if j == nil {
+		return ""
+	}
+	r.locked(func() {
+		if r.testing == x { // the backup under test must stay
+			j = new(*j)
+			j.Keep = bundle.BackupRetention{}
+		}
+	})
+	done, err := session.Prune(ctx, j, x.vm, series)
+	r.note(ctx, x, func(c *record) {
+		if c.PruneError = describe(err); done.Inspected {
+			c.noteDamage(x, done.Damaged)
+		}
+		if c.Damaged > 0 {
+			remark = "; " + c.Damage
+		}
+	})
+	return remark
 }
 
 // abandonIfDeselected ends the backup of a VM that is another node's now. It is called with mu.

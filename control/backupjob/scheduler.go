@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/control/backup/repository"
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/node/log"
@@ -38,6 +39,8 @@ type Share struct {
 	Departed func(node string) bool
 	// Elsewhere reports whether the cluster has an HA VM of a name.
 	Elsewhere func(vm string) bool
+	// Disks returns the bundle.Disk.Name of each disk of one of VMs, if that is known.
+	Disks func(vm string) (names []string, known bool)
 }
 
 // Host is the node that a Scheduler works for.
@@ -49,16 +52,20 @@ type Host interface {
 	Connect(ctx context.Context, target string, hasBackups bool) (Session, error)
 	// DropBase deletes the snapshots that a VM has for an owner's incremental backups.
 	DropBase(vm, owner string)
+	// Test restores a backup, boots the copy, and deletes it.
+	Test(ctx context.Context, j *bundle.BackupJob, id string) error
 }
 
 // Session is an open target.
 type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
-	// Backup backs up a VM, and returns the ID and a line for the task's result.
-	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, progress func(done, total uint64)) (id, summary string, err error)
+	// Backup backs up a VM without some disks, and returns the ID and a line for the task's result.
+	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error)
+	// Verify reads back a share of the backups of a series. The next Prune reports what is damaged.
+	Verify(ctx context.Context, vm string, s repository.Share) (repository.Verified, error)
 	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
-	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) error
+	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error)
 	Close()
 }
 
@@ -77,6 +84,7 @@ type Scheduler struct {
 	records  records
 	requests replicated.Table // of users, by subject; each value is another
 	wake     chan struct{}
+	interval time.Duration // tick, except in tests that simulate months
 
 	mu       sync.Mutex
 	selected map[subject]*bundle.BackupJob // on this node, at the last look
@@ -86,13 +94,15 @@ type Scheduler struct {
 	retries  map[subject]*backoff
 	unserved map[subject]time.Time // since when a VM that a job names has had no record
 	missing  map[subject]time.Time // since when a record of this node has had no VM
+	disks    map[string][]string   // of the VMs that have some to skip, at the last look
+	testing  subject               // whose backup is being tested; zero if none is
 }
 
 // New makes a scheduler. It starts no goroutine.
 func New(c Config) *Scheduler {
 	return &Scheduler{
 		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
-		wake: make(chan struct{}, 1), runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
+		wake: make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
 		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
 	}
 }
@@ -101,7 +111,7 @@ func New(c Config) *Scheduler {
 func (s *Scheduler) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	ticker, began := time.NewTicker(tick), time.Now()
+	ticker, began := time.NewTicker(s.interval), time.Now()
 	defer ticker.Stop()
 	for ready := false; ctx.Err() == nil; {
 		if ready = ready || s.cfg.Tables.Current() || time.Since(began) >= startPatience; ready {
@@ -131,12 +141,14 @@ func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
 		share = s.cfg.Host.Share()
 	}
 	selected := selection(jobs, share.VMs)
+	disks := disksToSkip(selected, share)
 	s.mu.Lock()
-	s.selected = selected
+	s.selected, s.disks = selected, disks
 	s.forget(jobs)
 	s.noteUnserved(known, jobs, share)
 	unused := s.adopt(known)
 	unused = append(unused, s.retire(known, jobs, share)...)
+	s.bindSkipped(known)
 	for i := range jobs {
 		if r := s.runs[jobs[i].Name]; r == nil && s.targetOf(&jobs[i]).retry.over(s.anyRequested(&jobs[i])) && len(s.dueIn(&jobs[i])) > 0 {
 			r = &run{Scheduler: s, job: &jobs[i], target: s.targetOf(&jobs[i])}
@@ -147,6 +159,7 @@ func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
 	for _, r := range s.runs {
 		r.abandonIfDeselected()
 	}
+	s.startTest(ctx, running)
 	s.mu.Unlock()
 	for _, b := range unused {
 		running.Go(func() { s.cfg.Host.DropBase(b.vm, b.owner) }) // its pool may hang

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/control/backup/repository"
 	"ringo/control/event"
 	"ringo/control/replicated"
 	"ringo/control/task"
@@ -26,6 +28,7 @@ import (
 type site struct {
 	t      *testing.T
 	tables *replicated.Tables
+	tick   time.Duration
 
 	mu      sync.Mutex
 	room    uint64
@@ -36,6 +39,11 @@ type site struct {
 	takes   time.Duration
 	made    []string // "HH:MM node job/vm"
 	dropped []string
+
+	disks, skipped  []string         // of any VM, and of the last backup
+	damaged, tested []string         // IDs
+	read            [100][]time.Time // when each part of the data was verified
+	largestShare    uint64
 }
 
 func (s *site) SetTables([]byte) {}
@@ -49,7 +57,7 @@ func (s *site) with(f func()) {
 }
 
 func newSite(t *testing.T, placed map[string]string, jobs ...bundle.BackupJob) *site {
-	s := &site{t: t, room: 8 << 20, jobs: jobs, placed: placed, down: map[string]error{}, failing: map[string]error{}, takes: time.Minute}
+	s := &site{t: t, tick: tick, room: 8 << 20, jobs: jobs, placed: placed, down: map[string]error{}, failing: map[string]error{}, takes: time.Minute}
 	s.tables, _ = replicated.Open(replicated.Config{Storage: s, Members: func() []string { return nil }}, nil)
 	return s
 }
@@ -79,6 +87,7 @@ func (s *site) start(name string) *testNode {
 	l := log.New().Source()
 	n := &testNode{site: s, name: name, tasks: task.NewManager(event.NewFeed(), (*budget.Account)(nil), l)}
 	n.Scheduler = New(Config{Node: name, Host: n, Tables: s.tables, Tasks: n.tasks, Log: l})
+	n.interval = s.tick
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { n.Run(ctx) })
@@ -98,6 +107,8 @@ func (n *testNode) Jobs() (all []bundle.BackupJob) {
 func (n *testNode) Share() Share {
 	x := Share{Departed: func(string) bool { return false }, Elsewhere: func(string) bool { return false }}
 	n.site.with(func() {
+		disks := n.site.disks
+		x.Disks = func(string) ([]string, bool) { return disks, true }
 		for vm, node := range n.site.placed {
 			if node == n.name {
 				x.VMs = append(x.VMs, VM{Name: vm})
@@ -119,14 +130,45 @@ func (n *testNode) DropBase(vm, owner string) {
 func (n *testNode) Owner() string { return "abcd" }
 func (n *testNode) Close()        {}
 
-func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm, _ string) (err error) {
-	n.site.with(func() { err = n.site.failing["prune "+vm] })
+func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm, series string) (done repository.Pruned, err error) {
+	n.site.with(func() {
+		err = n.site.failing["prune "+vm]
+		done.Inspected = err == nil
+		done.Damaged = []repository.Damage{{ID: vm + "/x", Origin: "office", Job: "another/job", Err: errors.New("missing")}}
+		for _, id := range n.site.damaged {
+			done.Damaged = append(done.Damaged, repository.Damage{ID: id, Origin: "office", Job: series, Err: errors.New("missing")})
+		}
+	})
+	return done, err
+}
+
+func (n *testNode) Verify(_ context.Context, vm string, x repository.Share) (done repository.Verified, err error) {
+	s, done := n.site, repository.Verified{Next: x.From}
+	s.with(func() {
+		if err = s.failing["verify "+vm]; err != nil {
+			return
+		}
+		end := max(x.From+1, uint64(math.Ceil(100*x.Until)))
+		for part := x.From; part < end; part++ {
+			s.read[part] = append(s.read[part], time.Now())
+		}
+		done.Next, done.Done, s.largestShare = end%100, float64(end)/100, max(s.largestShare, end-x.From)
+	})
+	return done, err
+}
+
+func (n *testNode) Test(ctx context.Context, _ *bundle.BackupJob, id string) (err error) {
+	n.site.with(func() { n.site.tested, err = append(n.site.tested, id), n.site.failing["test "+id] })
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Hour):
+	}
 	return err
 }
 
-func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm, _ string, _ func(uint64, uint64)) (id, summary string, err error) {
+func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm, _ string, skip []string, _ func(uint64, uint64)) (id, summary string, err error) {
 	s, began, takes := n.site, time.Now().UTC().Format("15:04"), time.Duration(0)
-	s.with(func() { takes = s.takes })
+	s.with(func() { takes, s.skipped = s.takes, skip })
 	select {
 	case <-ctx.Done():
 		return "", "", ctx.Err()
@@ -162,7 +204,9 @@ func TestEachVMIsBackedUpOnceForEachScheduledTime(t *testing.T) {
 		require.Equal(t, []string{"db none", "web none"}, a.states())
 		s.with(func() { s.placed["new"] = "a" })
 		require.Equal(t, []string{"02:00 a night/db", "02:00 b night/web", "02:01 a night/new"}, s.after(2*time.Hour))
-		require.Equal(t, "02:00", b.LastBackup("db").Format("15:04"))
+		db := v1.VM{Name: "db"}
+		b.Describe(&db)
+		require.Equal(t, "02:00", db.LastBackup.Format("15:04"))
 
 		s.with(func() { s.placed["db"] = "b" })
 		a.stop()
@@ -193,12 +237,12 @@ func TestFailuresBecomeProblemsAndAreRepeated(t *testing.T) {
 		s.down["s3"], s.failing["db"] = errors.New("no route"), errors.New("no space")
 		a := s.start("a")
 		require.Equal(t, []string{"02:01 a near/web"}, s.after(3*time.Hour), "neither holds up the rest")
-		require.Equal(t, []string{"backup-target s3 warning", "vm db warning"}, a.problems())
+		require.Equal(t, []string{"backup-target s3 warning", "vm db job near warning"}, a.problems())
 		require.Equal(t, []string{"db failed", "db failed", "web failed", "web ok"}, a.states())
 		require.Less(t, len(a.tasks.List()), 10)
 
 		s.after(12 * time.Hour)
-		require.Equal(t, []string{"backup-target s3 warning", "vm db critical", "vm web critical", "vm db critical"}, a.problems())
+		require.Equal(t, []string{"backup-target s3 warning", "vm db job far critical", "vm web job far critical", "vm db job near critical"}, a.problems())
 		require.Equal(t, health.Backup, a.Problems()[1].Kind)
 		require.Equal(t, "the job far has not made a backup of the VM db yet: target s3: no route", a.Problems()[1].Text)
 
@@ -222,7 +266,7 @@ func TestRequestAndCancel(t *testing.T) {
 		require.NoError(t, err)
 		running.Cancel()
 		require.Empty(t, s.after(23*time.Hour), "a canceled job waits for its next time")
-		require.Equal(t, []string{"vm db critical", "vm web critical"}, b.problems())
+		require.Equal(t, []string{"vm db job night critical", "vm web job night critical"}, b.problems())
 		require.Len(t, s.after(2*time.Hour), 2)
 	})
 }

@@ -48,7 +48,7 @@ func (s *Scheduler) adopt(known map[subject]record) (unused []base) {
 		s.records.update(x, func(r *record) {
 			if r.Target != j.Target {
 				unused = append(unused, s.unusedBase(x, *r)...)
-				*r = record{Target: j.Target, Since: time.Now().Unix(), Series: strings.ToLower(rand.Text()[:6])}
+				*r = record{Skipped: r.Skipped, Target: j.Target, Since: time.Now().Unix(), Series: strings.ToLower(rand.Text()[:6])}
 			}
 			r.Node, r.Running = s.cfg.Node, running
 		})

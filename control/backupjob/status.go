@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"maps"
 	"slices"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/control/backup"
-	"ringo/node/health"
 )
 
 // Status describes each VM of each job, on all nodes, by VM and job.
@@ -43,14 +40,21 @@ func (s *Scheduler) leaving(x subject) (yes bool) {
 	return yes
 }
 
-// LastBackup returns when a VM's last good backup by any job began; zero if there is none.
-func (s *Scheduler) LastBackup(vm string) (made time.Time) {
+// lastOf returns the record with a VM's last backup. One that is not damaged goes first.
+func (s *Scheduler) lastOf(vm string) (last record) {
 	for _, j := range s.cfg.Host.Jobs() {
-		if r, _ := s.records.get(subject{j.Name, vm}); r.Last != "" && r.Made > made.Unix() {
-			made = time.Unix(r.Made, 0).UTC()
+		r, _ := s.records.get(subject{j.Name, vm})
+		if r.Last != "" && (last.Last == "" || last.LastDamaged && !r.LastDamaged || last.LastDamaged == r.LastDamaged && r.Made > last.Made) {
+			last = r
 		}
 	}
-	return made
+	return last
+}
+
+// Describe adds to a VM what is known of its last backup.
+func (s *Scheduler) Describe(x *v1.VM) {
+	r := s.lastOf(x.Name)
+	x.LastBackup, x.BackupDamaged, x.LastVerified, x.VerifiedPercent = timeOf(r.Made), r.LastDamaged, timeOf(r.Verified), r.verifiedPercent()
 }
 
 // Request has a job back up some VMs now, on whichever nodes have them.
@@ -101,65 +105,18 @@ func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
 	vms := map[string][]string{}
 	for x, r := range s.records.all() {
 		if gone(r) {
-			s.records.update(x, func(r *record) { r.Last = "" })
+			s.records.update(x, func(r *record) { r.Last, r.LastDamaged = "", false })
 			vms[x.job] = append(vms[x.job], x.vm)
 		}
 	}
 	return vms
 }
 
-// Problems returns those of the VMs that this node backs up.
-func (s *Scheduler) Problems() (all []health.Problem) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(s.targets)) {
-		if why := s.targets[name].problem; why != "" {
-			all = append(all, health.Warningf(health.Backup, "backup-target "+name, "the backup target %s cannot be used: %s", name, why).OfCluster())
+// updateAll changes the records of a VM in the jobs of a target.
+func (s *Scheduler) updateAll(target, vm string, change func(subject, *record)) {
+	for x, r := range s.records.all() {
+		if x.vm == vm && r.Target == target {
+			s.records.update(x, func(r *record) { change(x, r) })
 		}
 	}
-	byName := func(a, b subject) int { return cmp.Compare(a.String(), b.String()) }
-	watched := maps.Clone(s.selected)
-	maps.Copy(watched, s.stranded)
-	for _, x := range slices.SortedFunc(maps.Keys(watched), byName) {
-		if p, ok := s.problemOf(x, watched[x]); ok {
-			all = append(all, p.OfCluster())
-		}
-	}
-	for _, x := range slices.SortedFunc(maps.Keys(s.unserved), byName) {
-		if time.Since(s.unserved[x]) >= adoptionTime {
-			all = append(all, health.Warningf(health.Backup, "vm "+x.vm, "the job %s names the VM %s, but no node backs that up; if it was renamed or deleted, change the job", x.job, x.vm).OfCluster())
-		}
-	}
-	if n := s.records.unstored(); n > 0 {
-		all = append(all, health.Warningf(health.Backup, "", "node.state has no room for %d records of backups; other nodes do not see them, and a restart loses them", n))
-	}
-	return all
-}
-
-func (s *Scheduler) problemOf(x subject, j *bundle.BackupJob) (p health.Problem, ok bool) {
-	object, what := "vm "+x.vm, "the VM "+x.vm
-	if x.vm == backup.SettingsName {
-		object, what = "settings", "the settings"
-	}
-	r, known := s.records.get(x)
-	switch {
-	case !known:
-	case r.overdue(j) && r.Last == "":
-		return health.Criticalf(health.Backup, object, "the job %s has not made a backup of %s yet%s", x.job, what, because(r.Error)), true
-	case r.overdue(j):
-		made := time.Unix(r.Made, 0).In(j.Zone).Format("2006-01-02 15:04 MST")
-		return health.Criticalf(health.Backup, object, "the last backup of %s by the job %s is from %s%s", what, x.job, made, because(r.Error)), true
-	case r.Failures > 1:
-		return health.Warningf(health.Backup, object, "the job %s cannot back up %s%s", x.job, what, because(r.Error)), true
-	case r.PruneError != "" && r.Error == "":
-		return health.Warningf(health.Backup, object, "the job %s cannot delete old backups of %s%s", x.job, what, because(r.PruneError)), true
-	}
-	return p, false
-}
-
-func because(why string) string {
-	if why == "" {
-		return ""
-	}
-	return ": " + why
 }

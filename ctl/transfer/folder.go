@@ -23,6 +23,8 @@ func (f folder) List(_ context.Context, _ []string, withPartial bool) ([]*backup
 
 func (f folder) Find(_ context.Context, id string) (*backup.Backup, error) { return f.Folder.Find(id) }
 
+func (f folder) Keep(_ context.Context, id string, kept bool) error { return f.Folder.Keep(id, kept) }
+
 func (f folder) Reader(_ context.Context, _ *backup.Backup, d *backup.Disk) DiskReader {
 	return f.Folder.Reader(d)
 }
@@ -43,9 +45,13 @@ func (f folder) Prune(ctx context.Context, among []*backup.Backup, o repository.
 	ids := o.Delete
 	if len(ids) == 0 {
 		var expired []*backup.Backup
-		expired, result.Damaged, err = f.Expired(ctx, o.Keep, slices.DeleteFunc(slices.Clone(among), (*backup.Backup).IsPartial), o.Zone)
+		var damaged []error
+		expired, damaged, err = f.Expired(ctx, o.Keep, slices.DeleteFunc(slices.Clone(among), (*backup.Backup).IsPartial), o.Zone)
 		for _, b := range expired {
 			ids = append(ids, b.ID)
+		}
+		for _, why := range damaged {
+			result.Damaged = append(result.Damaged, repository.Damage{Err: why})
 		}
 	}
 	if err == nil && !o.DryRun {

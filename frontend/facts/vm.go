@@ -80,7 +80,16 @@ func (w vmWriter) state(v *v1.VM) {
 	w.value("last end", end)
 	w.value("starts", v.Starts)
 	if !v.LastBackup.IsZero() {
-		w.value("last backup", v.LastBackup.UTC().Format("2006-01-02 15:04:05 MST"))
+		const format = "2006-01-02 15:04:05 MST"
+		made, verified := v.LastBackup.UTC().Format(format), "never"
+		if v.BackupDamaged {
+			made += ", damaged"
+		}
+		if !v.LastVerified.IsZero() {
+			verified = fmt.Sprintf("%s, %d %% of the data", v.LastVerified.UTC().Format(format), v.VerifiedPercent)
+		}
+		w.value("last backup", made)
+		w.value("last verified", verified)
 	}
 	for _, change := range v.Pending {
 		w.value("pending", Pending(change))

@@ -98,7 +98,7 @@ func (s *Server) entryOf(q *http.Request, who *auth.Identity) v1.AuditEntry {
 // those that reach into a guest or its data.
 func audited(op *huma.Operation) bool {
 	switch op.OperationID {
-	case "check-settings", "check-cluster-settings", "propose-totp", "send-upload", "send-backup-files", applianceOperation, receiveOperation: // no change; or parts of a recorded one
+	case "check-settings", "plan-restore", "check-cluster-settings", "propose-totp", "send-upload", "send-backup-files", applianceOperation, receiveOperation: // no change; or parts of a recorded one
 		return false
 	case "open-console", "open-screen", "get-screenshot", "connect-vsock":
 		return true

@@ -44,11 +44,29 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 			return list(all), err
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodDelete, path+"/backups/{vm}/{time}", "delete-backup", "Delete a backup, in a task")),
-		func(ctx context.Context, in *struct {
-			BackedUpVM
-			Time string `path:"time" maxLength:"40"`
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *OneBackup) (*body[v1.Task], error) {
 			return taskBody(c.BackupTargets.StartDelete(userOf(ctx), in.Name, in.VM, in.Time))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPatch, path+"/backups/{vm}/{time}", "keep-backup", "Exempt a backup from pruning and deletion, or end that"),
+		func(ctx context.Context, in *struct {
+			OneBackup
+			Body v1.BackupPatch
+		}) (*body[v1.Backup], error) {
+			return bodyOf(c.BackupTargets.Keep(ctx, in.Name, in.VM+"/"+in.Time, in.Body.Kept))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/verifications", "verify-backup", "Read back all data of a backup, or of all backups of a VM, in a task")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.BackupVerification
+		}) (*body[v1.Task], error) {
+			return taskBody(c.BackupTargets.StartVerify(userOf(ctx), in.Name, in.Body.Backup))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, path+"/restore-plans", "plan-restore", "Check a restore from a target, and say what it would do"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.TargetRestore
+		}) (*body[v1.RestorePlan], error) {
+			return bodyOf(c.Restores.Plan(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/restores", "restore-from-target", "Restore a VM from a target, in a task")),
 		func(ctx context.Context, in *struct {
@@ -84,6 +102,12 @@ type BackedUpVM struct {
 	VM string `path:"vm" maxLength:"63" pattern:"^\\w[\\w.-]*$"`
 }
 
+// OneBackup is the input of operations on a backup.
+type OneBackup struct {
+	BackedUpVM
+	Time string `path:"time" maxLength:"40"`
+}
+
 func backupJobRoutes(r *routes, c *control.Control) {
 	const path = "/v1/backup-jobs/{name}"
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-jobs", "list-backup-jobs", "List the backup jobs"),
@@ -107,7 +131,12 @@ func backupJobRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.BackupJobs.RunNow(ctx, in.Name, in.Body))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-status", "list-backup-status", "List each VM of each job, on all nodes, with its last good backup"),
-		func(context.Context, *nothing) (*body[[]v1.BackupStatus], error) {
+		func(ctx context.Context, in *struct {
+			Uncovered bool `query:"uncovered" doc:"add the VMs that no job takes"`
+		}) (*body[[]v1.BackupStatus], error) {
+			if in.Uncovered {
+				return list(c.BackupJobs.Coverage(ctx)), nil
+			}
 			return list(c.BackupJobs.Status()), nil
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, vmPrefix+"/backup-status", "get-backup-status", "List the jobs that back up a VM, with their last good backups"),
@@ -121,11 +150,21 @@ func backupJobRoutes(r *routes, c *control.Control) {
 
 // backupMetrics adds the VMs that this node backs up. One without a backup has no age.
 func (s *Server) backupMetrics(e *exposition) {
-	const name = "ringo_backup_age_seconds"
-	e.metric(name, "gauge", "Time since a job's last good backup of a VM began.")
-	for _, x := range s.control.BackupJobs.Status() {
-		if x.Node == s.cfg.Keys.Name && x.Last != "" {
-			e.value(name, time.Since(x.Made).Seconds(), "vm", x.VM, "backup_job", x.Job)
+	all := slices.DeleteFunc(s.control.BackupJobs.Status(), func(x v1.BackupStatus) bool { return x.Node != s.cfg.Keys.Name })
+	gauge := func(name, help string, value func(v1.BackupStatus) (float64, bool)) {
+		e.metric(name, "gauge", help)
+		for _, x := range all {
+			if v, ok := value(x); ok {
+				e.value(name, v, "vm", x.VM, "backup_job", x.Job)
+			}
 		}
 	}
+	gauge("ringo_backup_age_seconds", "Time since a job's last good backup of a VM began.",
+		func(x v1.BackupStatus) (float64, bool) { return time.Since(x.Made).Seconds(), x.Last != "" })
+	gauge("ringo_backup_verified_age_seconds", "Time since a job has last completed reading back all its backups of a VM.",
+		func(x v1.BackupStatus) (float64, bool) {
+			return time.Since(x.AllVerified).Seconds(), !x.AllVerified.IsZero()
+		})
+	gauge("ringo_backups_damaged", "A job's backups of a VM that cannot be restored.",
+		func(x v1.BackupStatus) (float64, bool) { return float64(x.Damaged), true })
 }

@@ -12,11 +12,12 @@ import (
 	"ringo/testkit/tier"
 )
 
-// TestBackupJobs goes from a new target to a restored VM.
+// TestBackupJobs goes from a new target to a restored VM, and to damage.
 func TestBackupJobs(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	s := servertest.InstallForBackups(t).Add(servertest.Name, withPage(t), servertest.WithTarget(targettest.NewMemory()))
+	bucket := targettest.NewMemory()
+	s := servertest.InstallForBackups(t).Add(servertest.Name, withPage(t), servertest.WithTarget(bucket))
 	c := s.As("ann")
 	data := fillVolume(t, c, "main/data")
 	p := logIn(t, s)
@@ -45,7 +46,8 @@ func TestBackupJobs(t *testing.T) {
 	submit(p)
 	p.See("7 daily, 4 weekly")
 	p.Click("Back up demo by nightly now")
-	p.See(" ago")
+	p.See("100 % of the data")
+	p.See("no job takes it")
 	p.Click("Browse")
 	p.Click("main td a[href$=demo]")
 	p.Click("Restore")
@@ -53,4 +55,16 @@ func TestBackupJobs(t *testing.T) {
 	p.Click("dialog .main")
 	p.See("copy is restored")
 	requireContent(t, c, "main/copy-data", data)
+	p.Click("dialog .main")
+
+	p.Click("One disk")
+	p.Click("dialog .main")
+	p.See("The disk is restored as main/data-2")
+	requireContent(t, c, "main/data-2", data)
+	p.Click("dialog .main")
+	p.Click("Keep")
+	p.See("Release")
+	bucket.Damage(bucket.Names("packs")[0], nil)
+	p.Click("Verify")
+	p.See("Damaged: ")
 }

@@ -75,6 +75,8 @@ const (
 	UPS             Kind = "ups"
 	Shutdown        Kind = "shutdown"
 	Backup          Kind = "backup"
+	BackupDamaged   Kind = "backup-damaged"
+	BackupTest      Kind = "backup-test"
 	Replica         Kind = "replica"
 	Virtualization  Kind = "virtualization"
 	VMCrashed       Kind = "vm-crashed"
@@ -91,6 +93,6 @@ func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
-		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Certificate, Receiver,
+		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Certificate, Receiver,
 	}
 }

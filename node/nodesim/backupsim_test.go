@@ -131,7 +131,7 @@ func (a *poolAdmin) backUpThroughFaults() {
 	const job = "/v1/backup-jobs/often"
 	key, _ := repository.NewKey()
 	auditor, guests := &backupAuditor{world: a.world, key: key, content: map[string][]byte{}}, a.guests[:3]
-	definition := v1.BackupJob{Target: "offsite", Every: "5m", KeepLast: 2}
+	definition := v1.BackupJob{Target: "offsite", Every: "5m", KeepLast: 2, VerifyWithin: "10m"}
 	for _, g := range guests {
 		definition.VMs = append(definition.VMs, g.name)
 	}
@@ -164,7 +164,7 @@ func (a *poolAdmin) backUpThroughFaults() {
 		time.Sleep(a.between(0, 10*time.Second))
 		auditor.audit()
 	}
-	a.inTurn(a.recover, a.awaitWhole, func() { a.catchUp(auditor, guests) })
+	a.inTurn(a.recover, a.awaitWhole, func() { a.catchUp(auditor, guests) }, func() { a.rot(auditor, guests) })
 	if err := a.ask(m, http.MethodDelete, job, nil); err != nil {
 		a.failf("without a fault: %v", err)
 	}
@@ -204,5 +204,47 @@ func (a *poolAdmin) catchUp(auditor *backupAuditor, guests []*guest) {
 		if kept := auditor.series[g.name]; kept > 2 {
 			a.failf("%s has %d backups", g.name, kept)
 		}
+	}
+}
+
+// rot damages data that the last backup of a stopped VM needs, and the label. Unaided, the job must report that,
+// and then make a backup that equals the volume.
+func (a *poolAdmin) rot(auditor *backupAuditor, guests []*guest) {
+	ctx, m, g, bucket := a.t.Context(), pick(a.world, a.machines), pick(a.world, guests), a.target.bucket
+	newest := auditor.newest[g.name]
+	if newest == nil {
+		return
+	}
+	bucket.Damage("ringo-backup.json", nil)
+	flip := func(p []byte) []byte { p[len(p)/2] ^= 1; return p }
+	packs := bucket.Names("packs")
+	i := slices.IndexFunc(packs, func(pack string) bool {
+		trial := bucket.Clone()
+		trial.Damage(pack, flip)
+		r, err := repository.Open(ctx, trial, auditor.key)
+		if err == nil {
+			_, err = io.Copy(io.Discard, io.NewSectionReader(r.Reader(ctx, newest, &newest.VM.Disks[0]), 0, int64(newest.VM.Disks[0].Size)))
+		}
+		return errors.Is(err, backup.ErrDamaged)
+	})
+	if i < 0 { // the disk is empty
+		return
+	}
+	a.logf("a bit of the backup of %s flips", g.name)
+	bucket.Damage(packs[i], flip)
+	for _, want := range []string{v1.BackupDamaged, v1.BackupOK} {
+		for began := time.Now(); ; time.Sleep(20 * time.Second) {
+			all, err := m.api.Backups().Status(ctx)
+			if slices.ContainsFunc(all, func(s v1.BackupStatus) bool { return s.VM == g.name && s.State == want }) {
+				break
+			} else if time.Since(began) > catchUpTime {
+				a.failf("after damage, the backups of %s have not become %s: %v, %+v", g.name, want, err, all)
+				return
+			}
+		}
+	}
+	content := auditor.content[newest.ID]
+	if auditor.audit(); !bytes.Equal(content, auditor.content[auditor.newest[g.name].ID]) {
+		a.failf("the backup of %s after its repair differs from the volume", g.name)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/hv"
+	"ringo/internal/limits"
 	"ringo/machine/nvram"
 	"ringo/node/errdefs"
 	"ringo/node/vm"
@@ -82,7 +83,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 		}
 	}()
 	v.ApplyPending()
-	held, err := e.hold(v, o.Skip)
+	held, err := e.hold(v, o)
 	if e.Holds = held; held {
 		e.closers = append(e.closers, end)
 	} else {
@@ -101,7 +102,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	e.Made, e.Text, e.NVRAM, e.Resumable = about.Made, about.Definition, about.NVRAM, e.Snapshot.Name != ""
 	for i := range e.VM.Disks {
 		switch d := &e.VM.Disks[i]; {
-		case slices.Contains(o.Skip, i):
+		case skips(o, i, d):
 			e.omit("disk %d, %s: it was skipped", i, d.Source())
 		case d.Image != "" || d.RAM != 0:
 			e.omit("disk %d, %s: it lies in the node's memory", i, d.Source())
@@ -139,18 +140,28 @@ func errNeedsPowerOff(d *bundle.VM, i int) error {
 		d.Name, i, d.Disks[i].Source(), errdefs.ErrInUse)
 }
 
+// skips reports whether an export leaves out the disk with a number.
+func skips(o v1.NewExport, i int, d *bundle.Disk) bool {
+	return slices.Contains(o.Skip, i) || d.Name() != "" && slices.Contains(o.SkipNamed, d.Name())
+}
+
 // hold keeps a stopped VM off if it has disks that are read without a snapshot.
-func (e *Export) hold(v *vm.VM, skip []int) (held bool, err error) {
+func (e *Export) hold(v *vm.VM, o v1.NewExport) (held bool, err error) {
 	d, direct := v.Definition(), false
-	for _, i := range skip {
+	for _, i := range o.Skip {
 		if i < 0 || i >= len(d.Disks) {
 			return false, fmt.Errorf("skip disk %d of VM %s: %w: it has %d, counted from 0", i, d.Name, vm.ErrNoDisk, len(d.Disks))
+		}
+	}
+	for _, name := range o.SkipNamed {
+		if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Name() == name }) {
+			return false, fmt.Errorf("skip disk %s of VM %s: %w", limits.Quote(name), d.Name, vm.ErrNoDisk)
 		}
 	}
 	on := vm.IsOn(v.Machine().State())
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case slices.Contains(skip, i) || x.Image != "" || x.RAM != 0 || x.Backup != "":
+		case skips(o, i, x) || x.Image != "" || x.RAM != 0 || x.Backup != "":
 		case x.MultiWriter:
 			return false, fmt.Errorf("VM %s: disk %d, %s, is multi-writer and may be %w elsewhere; back it up on its array, and leave it out with --skip-disk %[1]s:%[2]d",
 				d.Name, i, x.Source(), errdefs.ErrInUse)

@@ -3,6 +3,7 @@ package repository
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,6 +23,9 @@ const (
 	committedSuffix = ".committed"
 	partialSuffix   = ".partial"
 	condemnedSuffix = ".condemned"
+	keptSuffix      = ".kept"
+	// damagedSuffix marks a backup that cannot be restored, and a pack that has failed a verification.
+	damagedSuffix = ".damaged"
 )
 
 const (
@@ -29,14 +33,16 @@ const (
 	partialID  = "partial"
 	// maxDocument bounds a manifest, and a list of condemned packs.
 	maxDocument = 16 << 20
-	// maxDocuments bounds the objects in a VM's directory, and maxCatalog those of all VMs.
-	maxDocuments = 1 << 14
+	// maxDocuments bounds the objects in a VM's directory, and maxCatalog those of all VMs. A bucket may also
+	// have checkpoints that its default retention has kept.
+	maxDocuments = 2 * target.MaxDirectory
 	maxCatalog   = 1 << 18
-	// maxBackups leaves a VM's directory room for partial backups and prunes, so that it can always be read.
-	maxBackups = 8000
+	// maxBackups keeps a VM's directory small enough for any store. A backup has up to four objects there,
+	// and the rest is for checkpoints and prunes.
+	maxBackups = (target.MaxDirectory - 768) / 4
 )
 
-var documentName = regexp.MustCompile(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
+var documentName = regexp.MustCompile(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed|kept|damaged)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
 
 // namespace is the part of a repository that belongs to one name.
 type namespace struct {
@@ -68,8 +74,39 @@ func (d documents) committed() []string {
 	return slices.DeleteFunc(d.with(manifestSuffix), func(name string) bool { return !d.has(markerOf(name)) })
 }
 
-func markerOf(manifest string) string {
-	return strings.TrimSuffix(manifest, manifestSuffix) + committedSuffix
+// sibling returns the name of another object of the same backup.
+func sibling(document, suffix string) string {
+	return strings.TrimSuffix(document, path.Ext(document)) + suffix
+}
+
+func markerOf(manifest string) string { return sibling(manifest, committedSuffix) }
+
+// runTag is the part of a run's ID that ends the name of its manifest.
+func runTag(run runID) string { return hex.EncodeToString(run[:4]) }
+
+func tagOf(manifest string) string {
+	return strings.TrimSuffix(manifest[len(timeFormat)+1:], manifestSuffix)
+}
+
+// checkpoints returns the last checkpoint of each run that is not committed. The others are stale: a failure
+// or a bucket's default retention has kept them. Each group of these is in the order of their age.
+func (d documents) checkpoints() (live []string, stale [][]string) {
+	runs := map[string][]string{} // by runTag
+	for _, name := range d.with(partialSuffix) {
+		tag := runTag(parseRun(name))
+		runs[tag] = append(runs[tag], name)
+	}
+	var complete []string
+	for _, name := range d.committed() {
+		tag := tagOf(name)
+		complete = append(complete, runs[tag]...)
+		delete(runs, tag)
+	}
+	for _, tag := range slices.Sorted(maps.Keys(runs)) {
+		last := len(runs[tag]) - 1
+		live, stale = append(live, runs[tag][last]), append(stale, runs[tag][:last])
+	}
+	return live, append(stale, complete)
 }
 
 func (n *namespace) documents(ctx context.Context) (documents, error) {
@@ -109,12 +146,16 @@ func (n *namespace) putDocument(ctx context.Context, name string, text []byte, l
 	return n.store.Put(ctx, object, sealed, target.PutOptions{LockUntil: lock})
 }
 
-// dropDocument deletes a document that does no harm if a bucket's default retention keeps it.
-func (n *namespace) dropDocument(ctx context.Context, name string) error {
-	if err := n.store.Delete(ctx, n.backups+"/"+name); !errors.Is(err, target.ErrLocked) {
+// drop deletes an object that does no harm if a bucket's default retention keeps it.
+func (r *Repository) drop(ctx context.Context, object string) error {
+	if err := r.store.Delete(ctx, object); !errors.Is(err, target.ErrLocked) {
 		return err
 	}
 	return nil
+}
+
+func (n *namespace) dropDocument(ctx context.Context, name string) error {
+	return n.drop(ctx, n.backups+"/"+name)
 }
 
 // idOf returns the ID of the backup in a manifest or a partial one.
@@ -124,6 +165,9 @@ func (n *namespace) idOf(document string) string {
 	}
 	return n.name + "/" + strings.TrimSuffix(document, manifestSuffix)
 }
+
+// manifestOf is the reverse for a complete backup.
+func manifestOf(id string) string { return path.Base(id) + manifestSuffix }
 
 func (n *namespace) manifest(ctx context.Context, d documents, name string) (*backup.Backup, error) {
 	text, err := n.readDocument(ctx, name, d[name])
@@ -136,7 +180,8 @@ func (n *namespace) manifest(ctx context.Context, d documents, name string) (*ba
 // partials reads the partial backups that can be read, by their documents.
 func (n *namespace) partials(ctx context.Context, d documents) (map[string]*backup.Backup, error) {
 	all := map[string]*backup.Backup{}
-	for _, name := range d.with(partialSuffix) {
+	live, _ := d.checkpoints()
+	for _, name := range live {
 		if b, err := n.manifest(ctx, d, name); err == nil && b.VM != nil {
 			all[name] = b
 		} else if err != nil && !errors.Is(err, backup.ErrDamaged) {
@@ -166,9 +211,9 @@ func latest(partials map[string]*backup.Backup) *backup.Backup {
 type Summary struct {
 	Name    string
 	Backups int       // complete ones
+	Damaged int       // those of them that are marked as damaged
 	Newest  string    // the ID of the newest; "" if there is none
 	Made    time.Time // of that one, to the second
-	Partial bool      // a backup is being made, or was interrupted
 }
 
 // Catalog summarizes each name, in sorted order, from one listing. It reads no manifest, so only the
@@ -194,7 +239,12 @@ func (r *Repository) Catalog(ctx context.Context) (all []Summary, err error) {
 	}
 	for hidden, d := range dirs {
 		committed := d.committed()
-		s := Summary{Name: r.key.revealName(hidden), Backups: len(committed), Partial: len(d.with(partialSuffix)) > 0}
+		s := Summary{Name: r.key.revealName(hidden), Backups: len(committed)}
+		for _, name := range committed {
+			if d.has(sibling(name, damagedSuffix)) {
+				s.Damaged++
+			}
+		}
 		if s.Backups > 0 {
 			last := committed[s.Backups-1]
 			s.Newest = path.Join(s.Name, strings.TrimSuffix(last, manifestSuffix))
@@ -249,11 +299,17 @@ func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.B
 	return all, bad, err
 }
 
-// Partials returns the newest partial backup of some names, or of all. Their IDs are NAME/partial.
+// Partials returns the newest partial backup of some names, or of all, unless a later one is complete.
+// Their IDs are NAME/partial.
 func (r *Repository) Partials(ctx context.Context, names ...string) (all []*backup.Backup, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		partials, err := n.partials(ctx, d)
-		if b := latest(partials); b != nil {
+		b := latest(partials)
+		if b == nil {
+			return err
+		}
+		newest, err := n.newestOf(ctx, d, b.Origin)
+		if err == nil && !newest.Supersedes(b) {
 			all = append(all, b)
 		}
 		return err
@@ -271,7 +327,10 @@ func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err
 			b, err = backup.Pick(id, all, bad, r.store.String())
 		}
 		if err == nil {
-			b, err = n.manifest(ctx, d, n.documentsOf(d, b.ID)[0])
+			listed := b
+			if b, err = n.manifest(ctx, d, manifestOf(b.ID)); err == nil {
+				b.Kept, b.Damage = listed.Kept, listed.Damage
+			}
 		}
 		return err
 	})

@@ -141,13 +141,18 @@ type pausable struct {
 }
 
 func (b *bed) startUntil(n int, run func(*Repository)) *pausable {
+	return b.startWith(targettest.Faults{}, n, run)
+}
+
+func (b *bed) startWith(f targettest.Faults, n int, run func(*Repository)) *pausable {
 	p := &pausable{make(chan struct{}), make(chan struct{}), b.store.Client()}
-	p.client.SetFaults(targettest.Faults{Before: func(_ context.Context, o targettest.Operation) error {
+	f.Before = func(_ context.Context, o targettest.Operation) error {
 		if o.Number >= n {
 			<-p.resume
 		}
 		return nil
-	}})
+	}
+	p.client.SetFaults(f)
 	go func() {
 		defer close(p.done)
 		run(b.through(p.client))
@@ -310,7 +315,6 @@ func TestBackupsAndPrunesAtOnce(t *testing.T) {
 
 func TestLocksCoverAllThatABackupNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const day = 24 * time.Hour
 		store := targettest.NewMemory()
 		store.LockTime = 8 * day
 		b := bedOn(t, backuptest.NewVM("web", 2*pageSpan), store)

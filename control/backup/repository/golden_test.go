@@ -81,6 +81,10 @@ func TestGoldenRepository(t *testing.T) {
 	}
 	made := b.run()
 	require.Less(t, made.VM.Disks[0].Stored, uint64(2*block), "it shares the chunk that cannot be compressed")
+	require.Empty(t, b.prune(keepLast(3)).Damaged)
 	require.Len(t, b.prune(keepLast(1)).Removed, 2)
+	require.NoError(t, os.Remove(dir+"/"+labelObject))
+	b.repo, err = Open(ctx, target.Directory(dir), string(key))
+	require.NoError(t, err, "the new backup has a copy of the label")
 	require.Equal(t, []string{made.ID}, b.restoreAll())
 }

@@ -27,8 +27,6 @@ const (
 	maxShards = 1 << 14
 	// maxLitter is how many temporary files and orphaned marks one prune removes.
 	maxLitter = 1 << 10
-	// damagedSuffix ends the name of an empty object that marks a pack in which Verify has found damage.
-	damagedSuffix = ".damaged"
 )
 
 // runID is the random name of one attempt at a backup. Its packs have a key of their own.
@@ -69,7 +67,8 @@ func parseRun(text string) (run runID) {
 type packState uint32
 
 const (
-	packSizeMask packState = 1<<28 - 1
+	packSizeMask packState = 1<<27 - 1
+	packArchived packState = 1 << 27
 	packExists   packState = 1 << 28
 	packDamaged  packState = 1 << 29
 	// packCondemned is set if some prune may delete the pack at any time.
@@ -146,7 +145,11 @@ func (n *namespace) inventory(ctx context.Context) (*inventory, error) {
 		number, _ := strconv.ParseUint(m[2]+m[3], 16, 32) // the pattern has matched it
 		switch p := (packID{parseRun(m[1]), uint32(number)}); {
 		case m[4] == "":
-			return v.add(p, packExists|packState(min(max(o.Size, 0), int64(packSizeMask))))
+			state := packExists | packState(min(max(o.Size, 0), int64(packSizeMask)))
+			if o.Archived {
+				state |= packArchived
+			}
+			return v.add(p, state)
 		case m[4] == damagedSuffix:
 			return v.add(p, packDamaged)
 		case len(v.temps) < maxLitter:
@@ -221,6 +224,11 @@ func (n *namespace) survey(ctx context.Context) (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
+	return n.surveyOf(ctx, d)
+}
+
+// surveyOf is survey after a listing of the documents.
+func (n *namespace) surveyOf(ctx context.Context, d documents) (*inventory, error) {
 	var condemned packRanges
 	for _, name := range d.with(condemnedSuffix) {
 		more, err := n.condemned(ctx, d, name)
@@ -245,63 +253,12 @@ func (n *namespace) require(v *inventory, u packUse, refused packState) error {
 		return missing(n.object(u.pack))
 	case s.size() < u.end:
 		return fmt.Errorf("%w: the end of %s %w", backup.ErrDamaged, n.object(u.pack), errMissing)
+	case s&refused&packArchived != 0:
+		return archived(n.object(u.pack))
 	case s&refused&packDamaged != 0:
 		return fmt.Errorf("%w: %s has failed a verification", backup.ErrDamaged, n.object(u.pack))
 	case s&refused&packCondemned != 0:
 		return fmt.Errorf("%w: a prune is deleting %s", backup.ErrDamaged, n.object(u.pack))
-	}
-	return nil
-}
-
-// walk calls f for each page of a backup and each pack that this uses. It leaves out the pages in done,
-// and adds to these; done may be nil.
-func (n *namespace) walk(ctx context.Context, b *backup.Backup, done map[backup.Sum]bool, f func(packUse) error) error {
-	for _, d := range b.Disks() {
-		for _, entry := range d.Index {
-			if entry == (backup.Sum{}) || done[entry] {
-				continue
-			}
-			if err := n.walkPage(ctx, decodePageRef(entry), f); err != nil {
-				return fmt.Errorf("disk %d: %w", d.Number, err)
-			}
-			if done != nil && len(done) < 1<<16 {
-				done[entry] = true
-			}
-		}
-	}
-	return nil
-}
-
-func (n *namespace) walkPage(ctx context.Context, ref pageRef, f func(packUse) error) error {
-	if err := f(ref.use()); err != nil {
-		return err
-	}
-	uses, err := n.readUses(ctx, ref)
-	for _, u := range uses {
-		if err == nil {
-			err = f(u)
-		}
-	}
-	return err
-}
-
-// check fails if a backup needs a pack that require refuses.
-func (n *namespace) check(ctx context.Context, v *inventory, b *backup.Backup, refused packState, done map[backup.Sum]bool) error {
-	return n.walk(ctx, b, done, func(u packUse) error { return n.require(v, u, refused) })
-}
-
-// Check fails if a pack of a backup is missing or cut short. It reads a listing and the heads of the pages.
-func (r *Repository) Check(ctx context.Context, b *backup.Backup) error {
-	n, err := r.namespace(b.Name)
-	if err != nil {
-		return err
-	}
-	v, err := n.inventory(ctx)
-	if err == nil {
-		err = n.check(ctx, v, b, 0, nil)
-	}
-	if err != nil {
-		return fmt.Errorf("backup %s: %w", b.ID, err)
 	}
 	return nil
 }

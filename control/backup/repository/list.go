@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/control/backup"
+	"ringo/internal/oplock"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
 	names := d.committed()
 	read, failed := make([]*backup.Backup, len(names)), make([]error, len(names))
-	var large sync.Mutex
+	var large oplock.Mutex
 	var definitions sync.Map // most backups share theirs
 	requests := newGroupOf(ctx, parallelManifests)
 	for i := 0; i < len(names) && err == nil; i++ {
@@ -41,8 +42,9 @@ func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup
 				text, _ := definitions.LoadOrStore(b.VM.Definition, b.VM.Definition)
 				b.VM.Definition, b.VM.NVRAM = text.(string), nil
 			}
-			read[i] = b
-			return nil
+			read[i], b.Kept = b, d.has(sibling(names[i], keptSuffix))
+			b.Damage, err = n.markedDamage(ctx, d, names[i])
+			return err
 		})
 	}
 	if err = requests.wait(err); err != nil {

@@ -1,13 +1,11 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringo/control/backup"
@@ -19,8 +17,11 @@ import (
 type PruneOptions struct {
 	Keep backup.Retention
 	Zone *time.Location // of Keep's periods; nil is UTC
-	// Origin restricts Keep to the backups of one cluster or node, and Job to those of one job, if they are not "".
-	Origin, Job string
+	// Origin restricts Keep to the backups of one cluster or node, if it is not "".
+	Origin string
+	// Job restricts Keep to the backups of one job, or if it is "" to those of PCs, unless AnyJob is set.
+	Job    string
+	AnyJob bool
 	// Delete has IDs, or NAME/partial.
 	Delete []string
 	// DryRun changes nothing.
@@ -31,39 +32,50 @@ type PruneOptions struct {
 type Pruned struct {
 	Removed []string // IDs
 	Locked  []string // the IDs that would be removed but for their locks
-	Damaged []error  // about the backups that stay, and replace no good one
-	Freed   uint64   // bytes
+	// Damaged is what Inspect finds in the backups that stay. They replace no good one.
+	Damaged []Damage
+	// Inspected says that the prune has got far enough to know Damaged.
+	Inspected bool
+	Freed     uint64 // bytes
 }
 
 // Prune removes backups of one name, and then the packs that no other one needs. It may run at any time,
-// beside backups and other prunes.
+// beside backups and other prunes, and also on a target that is full.
 func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (result Pruned, err error) {
-	if err := r.checkLabel(ctx); err != nil {
+	if _, err := r.checkLabel(ctx); err != nil {
 		return result, err
 	}
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
+		if err := n.checkDeletable(d, o.Delete); err != nil {
+			return err
+		}
+		var retained map[string]bool
 		if !o.DryRun {
-			if err := n.settle(ctx, d); err != nil {
+			if err = n.settle(ctx, d); err == nil {
+				retained, err = n.dropStale(ctx, d)
+			}
+			if err != nil {
 				return err
 			}
 		}
-		all, _, err := n.list(ctx, d)
-		if err != nil {
+		if err := n.expire(ctx, d, retained, o, &result); err != nil || o.DryRun {
 			return err
 		}
-		ids, err := n.choose(ctx, d, all, o, &result)
-		for _, id := range ids {
-			if err == nil {
-				i := slices.IndexFunc(all, func(b *backup.Backup) bool { return b.ID == id })
-				err = n.remove(ctx, d, id, i >= 0 && all[i].LockedUntil.After(time.Now()), o.DryRun, &result)
-			}
-		}
-		if err == nil && !o.DryRun {
-			result.Freed, err = n.sweep(ctx)
-		}
+		result.Freed, err = n.sweep(ctx)
 		return err
 	})
 	return result, err
+}
+
+func (n *namespace) checkDeletable(d documents, ids []string) error {
+	for _, id := range ids {
+		if len(n.documentsOf(d, id)) == 0 {
+			return fmt.Errorf("%w: %q; give its ID, as ringoctl backup list shows it", backup.ErrNotFound, id)
+		} else if d.has(sibling(manifestOf(id), keptSuffix)) {
+			return backup.KeptError(id)
+		}
+	}
+	return nil
 }
 
 // settle completes the commits that were interrupted, or are under way. It deletes a manifest only if its
@@ -77,15 +89,18 @@ func (n *namespace) settle(ctx context.Context, d documents) error {
 		if errors.Is(err, backup.ErrDamaged) { // sweep reports it
 			continue
 		}
+		var needs *packList
 		if err == nil {
-			if !b.LockedUntil.After(time.Now()) { // a server refuses a lock in the past
-				b.LockedUntil = time.Time{}
-			}
-			err = n.confirm(ctx, name, b)
+			needs, err = n.secure(ctx, b)
 		}
 		switch {
 		case err == nil:
-			d[markerOf(name)] = 1
+			if !b.LockedUntil.After(time.Now()) { // a server refuses a lock in the past
+				b.LockedUntil = time.Time{}
+			}
+			if n.putMarker(ctx, name, needs, b.LockedUntil) == nil { // else the target is full, and a later prune does
+				d[markerOf(name)] = emptyMarker
+			}
 		case errors.Is(err, errMissing):
 			err = n.dropDocument(ctx, name)
 		case errors.Is(err, backup.ErrDamaged):
@@ -98,47 +113,97 @@ func (n *namespace) settle(ctx context.Context, d documents) error {
 	return nil
 }
 
-// choose returns the IDs of the backups that go.
-func (n *namespace) choose(ctx context.Context, d documents, all []*backup.Backup, o PruneOptions, result *Pruned) ([]string, error) {
-	ids := slices.Clone(o.Delete)
-	for _, id := range ids {
-		if len(n.documentsOf(d, id)) == 0 {
-			return nil, fmt.Errorf("%w: %q; give its ID, as ringoctl backup list shows it", backup.ErrNotFound, id)
+// dropStale deletes stale checkpoints, in each group up to the first that is still locked. It returns the
+// tags of the runs that keep some. Their manifests must stay as long, or the runs would look interrupted.
+func (n *namespace) dropStale(ctx context.Context, d documents) (retained map[string]bool, err error) {
+	retained = map[string]bool{}
+	_, stale := d.checkpoints()
+	for _, group := range stale {
+		for ; len(group) > 0; group = group[1:] {
+			if err := n.store.Delete(ctx, n.backups+"/"+group[0]); errors.Is(err, target.ErrLocked) {
+				break
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		for _, name := range group {
+			retained[runTag(parseRun(name))] = true
 		}
 	}
+	return retained, nil
+}
+
+// expire removes the manifests of the backups that go, and marks the damaged ones among the others.
+func (n *namespace) expire(ctx context.Context, d documents, retained map[string]bool, o PruneOptions, result *Pruned) error {
+	all, bad, err := n.list(ctx, d)
+	if err != nil {
+		return err
+	}
+	damage, err := n.inspect(ctx, d, all, bad)
+	if err != nil {
+		return err
+	}
+	ids, err := choose(ctx, all, damage, o)
+	if err == nil && len(ids) > 0 {
+		d, err = n.documents(ctx) // a user may have kept one meanwhile
+	}
+	if err != nil {
+		return err
+	}
+	locked, goes := map[string]bool{}, map[string]bool{}
+	for _, b := range all {
+		locked[b.ID] = b.LockedUntil.After(time.Now()) || retained[tagOf(manifestOf(b.ID))]
+	}
+	for _, id := range ids {
+		if goes[id] = !d.has(sibling(manifestOf(id), keptSuffix)); goes[id] {
+			if err := n.remove(ctx, d, id, locked[id], o.DryRun, result); err != nil {
+				return err
+			}
+		}
+	}
+	if damage, err = n.stillThere(ctx, damage); err != nil {
+		return err
+	}
+	if !o.DryRun {
+		n.markDamage(ctx, d, damage)
+	}
+	result.Damaged, result.Inspected = slices.DeleteFunc(damage, func(x Damage) bool { return goes[x.ID] }), true
+	return nil
+}
+
+// choose returns the IDs of the backups that go.
+func choose(ctx context.Context, all []*backup.Backup, damage []Damage, o PruneOptions) ([]string, error) {
+	ids := slices.Clone(o.Delete)
 	if o.Keep == (backup.Retention{}) {
 		return ids, nil
 	}
-	v, err := n.inventory(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if o.Zone == nil {
-		o.Zone = time.UTC
-	}
 	all = slices.DeleteFunc(slices.Clone(all), func(b *backup.Backup) bool {
-		return o.Origin != "" && b.Origin != o.Origin || o.Job != "" && b.Job != o.Job || slices.Contains(ids, b.ID)
+		return o.Origin != "" && b.Origin != o.Origin || !o.AnyJob && b.Job != o.Job || slices.Contains(ids, b.ID)
 	})
-	whole := map[backup.Sum]bool{}
-	expired, damaged, err := o.Keep.Choose(ctx, all, o.Zone, func(b *backup.Backup) error {
-		if err := n.check(ctx, v, b, packDamaged, whole); err != nil {
-			return fmt.Errorf("backup %s: %w", b.ID, err)
-		}
-		return nil
-	}, func(context.Context, *backup.Backup, *backup.Backup) error { return nil }) // downloads cost money; Verify marks what it finds
+	failed := map[string]error{}
+	for _, x := range damage {
+		failed[x.ID] = x
+	}
+	expired, _, err := o.Keep.Choose(ctx, all, cmp.Or(o.Zone, time.UTC), func(b *backup.Backup) error { return failed[b.ID] },
+		func(context.Context, *backup.Backup, *backup.Backup) error { return nil }) // downloads cost money; verifications mark what they find
 	for _, b := range expired {
 		ids = append(ids, b.ID)
 	}
-	result.Damaged = damaged
 	return ids, err
 }
 
 // documentsOf returns the manifest with an ID, or all partial ones.
 func (n *namespace) documentsOf(d documents, id string) []string {
-	return slices.DeleteFunc(append(d.with(manifestSuffix), d.with(partialSuffix)...), func(name string) bool { return n.idOf(name) != id })
+	if id == n.name+"/"+partialID {
+		live, _ := d.checkpoints()
+		return live
+	} else if name := manifestOf(id); d.has(name) && n.idOf(name) == id {
+		return []string{name}
+	}
+	return nil
 }
 
-// remove deletes the manifest of a backup. sweep takes its marker.
+// remove deletes the manifest of a backup. sweep takes its other objects.
 func (n *namespace) remove(ctx context.Context, d documents, id string, locked, dryRun bool, result *Pruned) error {
 	for _, name := range n.documentsOf(d, id) {
 		if locked || dryRun {
@@ -155,196 +220,4 @@ func (n *namespace) remove(ctx context.Context, d documents, id string, locked, 
 		result.Removed = append(result.Removed, id)
 	}
 	return nil
-}
-
-// sweeper finds and deletes the packs that no manifest needs.
-type sweeper struct {
-	*namespace
-	packs   *inventory
-	listed  documents // the last listing
-	marked  map[string]bool
-	pages   map[backup.Sum]bool
-	running map[runID]bool // the runs that have a partial backup
-}
-
-// sweep publishes the packs that it will delete, and then spares those that a new manifest needs. After a
-// failure the list stays, since a deletion may still be on its way; the next sweep removes it.
-func (n *namespace) sweep(ctx context.Context) (freed uint64, err error) {
-	s := &sweeper{namespace: n, marked: map[string]bool{}, pages: map[backup.Sum]bool{}, running: map[runID]bool{}}
-	if s.packs, err = n.inventory(ctx); err == nil {
-		err = s.mark(ctx)
-	}
-	if err != nil {
-		return 0, err
-	}
-	var condemned packRanges
-	for p := range s.packs.all() {
-		if s.unused(p) {
-			condemned.add(p)
-		}
-	}
-	if len(condemned) > 0 {
-		name := fmt.Sprintf("%x%s", random(len(runID{})), condemnedSuffix)
-		if err = n.putDocument(ctx, name, condemned.encode(), time.Time{}); err == nil {
-			err = s.mark(ctx)
-		}
-		if err == nil {
-			freed, err = s.deletePacks(ctx, condemned)
-		}
-		if delete(s.listed, name); err == nil {
-			err = n.dropDocument(ctx, name)
-		}
-	}
-	if err != nil {
-		return freed, err
-	}
-	return freed, s.tidy(ctx)
-}
-
-func (s *sweeper) unused(p packID) bool { return s.packs.state(p)&packUsed == 0 && !s.running[p.run] }
-
-// mark flags the packs of all manifests, committed or not, that it has not seen yet. It lists again after
-// one has vanished, since a newer checkpoint may have replaced it.
-func (s *sweeper) mark(ctx context.Context) (err error) {
-	var doubts map[string]error
-	for range 16 {
-		if s.listed, err = s.documents(ctx); err != nil {
-			return err
-		}
-		before := doubts
-		doubts = map[string]error{}
-		for _, name := range append(s.listed.with(manifestSuffix), s.listed.with(partialSuffix)...) {
-			switch err := s.markDocument(ctx, name); {
-			case err == nil:
-			case !errors.Is(err, backup.ErrDamaged):
-				return err
-			case before[name] == nil: // another prune may just be removing it
-				doubts[name] = err
-			case strings.HasSuffix(name, partialSuffix): // it is never resumed, and no commit relies on it
-				s.marked[name] = true
-			default:
-				return fmt.Errorf("no space was freed, since it is not known what backup %s needs: %w; repair it, or remove it with --delete %[1]s", s.idOf(name), err)
-			}
-		}
-		if len(doubts) == 0 {
-			return nil
-		}
-	}
-	return fmt.Errorf("the backups of %s keep changing", s.name)
-}
-
-func (s *sweeper) markDocument(ctx context.Context, name string) error {
-	if s.marked[name] {
-		return nil
-	}
-	b, err := s.manifest(ctx, s.listed, name)
-	if err != nil {
-		return err
-	}
-	if b.IsPartial() {
-		s.running[parseRun(name)] = true
-	}
-	err = s.walk(ctx, b, s.pages, func(u packUse) error {
-		s.packs.flag(u.pack, packUsed)
-		return nil
-	})
-	if errors.Is(err, errMissing) && !b.IsPartial() && !s.listed.has(markerOf(name)) { // it is never committed
-		err = nil
-	}
-	s.marked[name] = err == nil
-	return err
-}
-
-// deletePacks skips the locked ones, which stay in the inventory.
-func (s *sweeper) deletePacks(ctx context.Context, condemned packRanges) (freed uint64, err error) {
-	requests := newGroup(ctx)
-	var total atomic.Uint64
-	for p := range condemned.all() {
-		state := s.packs.state(p)
-		if !s.unused(p) {
-			continue
-		}
-		err = requests.start(func(ctx context.Context) error {
-			err := s.store.Delete(ctx, s.object(p))
-			if errors.Is(err, target.ErrLocked) {
-				return nil
-			} else if err != nil {
-				return err
-			}
-			total.Add(uint64(state.size()))
-			s.packs.remove(p) // no other goroutine uses its entry
-			if state&packDamaged == 0 {
-				return nil
-			}
-			return s.store.Delete(ctx, s.object(p)+damagedSuffix)
-		})
-		if err != nil {
-			break
-		}
-	}
-	err = requests.wait(err)
-	return total.Load(), err
-}
-
-// tidy removes what interrupted commands have left.
-func (s *sweeper) tidy(ctx context.Context) error {
-	for name := range s.listed {
-		obsolete, err := s.obsolete(ctx, name)
-		if obsolete {
-			err = s.dropDocument(ctx, name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, object := range s.packs.temps {
-		if !s.running[parseRun(path.Base(path.Dir(object)))] {
-			if err := s.store.Delete(ctx, object); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (s *sweeper) obsolete(ctx context.Context, name string) (bool, error) {
-	switch path.Ext(name) {
-	case target.TempSuffix:
-		return true, nil
-	case committedSuffix:
-		manifest := strings.TrimSuffix(name, committedSuffix) + manifestSuffix
-		if s.listed.has(manifest) {
-			return false, nil
-		}
-		// Both may have been written during the listing.
-		err := s.read(ctx, s.backups+"/"+manifest, 0, make([]byte, 1), func([]byte) error { return nil })
-		if errors.Is(err, errMissing) {
-			return true, nil
-		}
-		return false, err
-	case condemnedSuffix:
-		return s.spent(ctx, name)
-	}
-	return false, nil
-}
-
-// spent reports whether all packs in another prune's list are gone. That prune may still run, so the list
-// must stay until then.
-func (s *sweeper) spent(ctx context.Context, list string) (bool, error) {
-	condemned, err := s.condemned(ctx, s.listed, list)
-	if err != nil {
-		return false, err
-	}
-	for p := range condemned.all() {
-		if s.packs.state(p)&packExists != 0 {
-			return false, nil
-		}
-	}
-	v, err := s.inventory(ctx) // the list may name packs that are newer than the sweep's inventory
-	for p := range condemned.all() {
-		if v.state(p)&packExists != 0 {
-			return false, err
-		}
-	}
-	return err == nil, err
 }

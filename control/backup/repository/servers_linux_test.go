@@ -1,6 +1,9 @@
 package repository
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +15,7 @@ import (
 	"ringo/control/backup/target"
 	"ringo/control/outbound"
 	"ringo/testkit/s3test"
+	"ringo/testkit/sshtest"
 )
 
 const build = "../../../build"
@@ -25,8 +29,12 @@ func storeAt(t testing.TB, server *s3test.Server, url string, lock time.Duration
 
 // An intruder with the bucket's credentials deletes what is not locked, and overwrites or hides the rest.
 func TestLockedBackupsSurviveTheBucketsCredentials(t *testing.T) {
-	ctx, server := t.Context(), s3test.Start(t, build)
-	url := server.Bucket("locked", true)
+	t.Run("SeaweedFS", func(t *testing.T) { surviveTheCredentials(t, s3test.Start(t, build)) })
+	t.Run("MinIO", func(t *testing.T) { surviveTheCredentials(t, s3test.StartMinIO(t, build)) })
+}
+
+func surviveTheCredentials(t *testing.T, server *s3test.Server) {
+	ctx, url := t.Context(), server.Bucket("locked", true)
 	b := &bed{T: t, vm: backuptest.NewVM("web", pageSpan+regionSize), repo: open(t, storeAt(t, server, url, time.Hour))}
 	b.vm.Write(pageBlocks, 100, 1)
 	first := b.run()
@@ -61,4 +69,42 @@ func TestLockedBackupsSurviveTheBucketsCredentials(t *testing.T) {
 	}
 	b.repo = open(t, storeAt(t, server, url, 96*time.Hour))
 	require.NoError(t, b.compare(b.run()))
+}
+
+func TestDefaultRetentionOnMinIO(t *testing.T) {
+	ctx, server := t.Context(), s3test.StartMinIO(t, build)
+	url := server.Bucket("retained", true)
+	require.NoError(t, server.Client.SetObjectLockConfig(ctx, "retained", new(minio.Compliance), new(uint(30)), new(minio.Days)))
+	b := &bed{T: t, vm: backuptest.NewVM("web", regionSize), repo: open(t, storeAt(t, server, url, 0))}
+	for i := range uint64(4) {
+		b.vm.Write(0, 9, 3+2*i)
+		b.run()
+		require.Empty(t, b.notes)
+		require.Len(t, b.prune(keepLast(1)).Locked, int(i))
+	}
+	require.Len(t, b.restoreAll(), 4)
+	partials, err := b.repo.Partials(ctx, "web")
+	require.NoError(t, err)
+	require.Empty(t, partials)
+}
+
+// The directory has all objects that the most backups can have.
+func TestTheMostBackupsOnOpenSSH(t *testing.T) {
+	ctx, server := t.Context(), sshtest.Start(t, build)
+	store, err := target.Open(target.Config{URL: server.URL("127.0.0.1", "backups"), Secret: server.Key, HostKey: server.HostKey})
+	require.NoError(t, err)
+	defer store.Close()
+	b := &bed{T: t, vm: backuptest.NewVM("web", regionSize), repo: open(t, store)}
+	b.run()
+	n, _ := b.repo.namespace("web")
+	for i := range maxBackups - 2 {
+		for _, suffix := range []string{manifestSuffix, committedSuffix, keptSuffix, damagedSuffix} {
+			require.NoError(t, os.WriteFile(filepath.Join(server.Dir, "backups", n.backups, fmt.Sprintf("20000101T000000Z-%08x%s", i, suffix)), nil, 0o644))
+		}
+	}
+	_, err = b.repo.Find(ctx, b.run().ID)
+	require.NoError(t, err)
+	catalog, err := b.repo.Catalog(ctx)
+	require.NoError(t, err)
+	require.Equal(t, maxBackups, catalog[0].Backups)
 }

@@ -17,7 +17,7 @@ import (
 const graceTime = 10 * time.Second
 
 // unusable are the flags of the packs that a new backup must not use.
-const unusable = packDamaged | packCondemned
+const unusable = packDamaged | packArchived | packCondemned
 
 // session implements backup.Session. Each Start begins a run.
 type session struct {
@@ -44,7 +44,7 @@ type session struct {
 func (r *Repository) Begin(ctx context.Context, name string, note func(string, ...any)) (backup.Session, error) {
 	n, err := r.namespace(name)
 	if err == nil {
-		err = r.checkLabel(ctx)
+		err = r.repairLabel(ctx, note)
 	}
 	if err == nil {
 		err = n.checkRoom(ctx)
@@ -74,13 +74,16 @@ func (s *session) Close() {
 	}
 }
 
-// Newest reads the manifests from the last one back. One from the future is the newest only if there is no other.
 func (s *session) Newest(origin string) (*backup.Backup, error) {
 	d, err := s.documents(s.ctx)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		s.newest, err = s.newestOf(s.ctx, d, origin)
 	}
-	var newest *backup.Backup
+	return s.newest, err
+}
+
+// newestOf reads the manifests from the last one back. One from the future is the newest only if there is no other.
+func (n *namespace) newestOf(ctx context.Context, d documents, origin string) (newest *backup.Backup, _ error) {
 	names := d.committed()
 	if i := slices.IndexFunc(names, isAhead); i >= 0 {
 		names = slices.Concat(names[i:], names[:i])
@@ -89,7 +92,7 @@ func (s *session) Newest(origin string) (*backup.Backup, error) {
 		if newest != nil && (isAhead(name) || name < newest.Made.UTC().Format(timeFormat)) {
 			break
 		}
-		switch b, err := s.manifest(s.ctx, d, name); {
+		switch b, err := n.manifest(ctx, d, name); {
 		case errors.Is(err, backup.ErrDamaged):
 		case err != nil:
 			return nil, err
@@ -97,7 +100,6 @@ func (s *session) Newest(origin string) (*backup.Backup, error) {
 			newest = b
 		}
 	}
-	s.newest = newest
 	return newest, nil
 }
 
@@ -135,24 +137,36 @@ func (s *session) Check(b *backup.Backup) error {
 	if err != nil {
 		return err
 	}
-	return s.check(s.ctx, v, b, unusable, nil)
+	return s.check(s.ctx, v, b, unusable)
 }
 
 // Start saves the partial backup before it looks at the packs, and before it writes any: from then on a
 // prune spares the run's packs, and those that it has found usable.
-func (s *session) Start(b *backup.Backup, o backup.StartOptions) (err error) {
+func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if s.packer != nil {
 		_ = s.packer.wait()
 	}
 	s.inherited = time.Time{}
-	if b != s.partial {
+	fresh := b != s.partial
+	if fresh {
 		s.inherit(b, o.Reuse)
 	}
 	s.packer, s.usable = newPacker(s.writing, s.namespace, lockEnd(s.store)), nil
 	s.partial, s.resumable, s.noted = b, o.Resumable, false
-	if err = s.Save(); err == nil {
-		s.usable, err = s.survey(s.ctx)
+	if err := s.Save(); err != nil {
+		return err
 	}
+	d, err := s.documents(s.ctx)
+	if err != nil {
+		return err
+	}
+	// A prune that has removed the base before this checkpoint was there may delete its packs without a list.
+	if fresh && s.newest != nil && !d.has(manifestOf(s.newest.ID)) {
+		s.noteDamage(fmt.Errorf("backup %s was removed meanwhile", s.newest.ID))
+		s.usable = new(inventory)
+		return nil
+	}
+	s.usable, err = s.surveyOf(s.ctx, d)
 	return err
 }
 

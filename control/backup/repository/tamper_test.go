@@ -18,6 +18,10 @@ func (b *bed) content(name string) (content []byte) {
 	return bytes.Clone(content)
 }
 
+func (b *bed) put(name string, content []byte) {
+	require.NoError(b, b.store.Put(b.Context(), name, content, target.PutOptions{}))
+}
+
 // needs returns the manifest of a backup, its pages and its packs.
 func (b *bed) needs(x *backup.Backup) []string {
 	n, _ := b.repo.namespace("web")

@@ -11,44 +11,85 @@ import (
 	"ringo/control/backup/target"
 )
 
-// maxVerified is how many chunks Verify remembers. One that it has forgotten is read again.
+// maxVerified is how many chunks a verifier remembers. One that it has forgotten is read again.
 const maxVerified = 1 << 18
 
 // Verify downloads and authenticates all data of some backups. It returns the damage of each, or nil, and
 // err for a failure of the target. It marks each damaged pack, so that the VM's next backup reads its
-// regions again, and a prune does not count the backups that need it.
+// regions again, and Inspect finds the backups that need it. With all backups of a name, it also removes
+// the marks of packs that are sound again.
 func (r *Repository) Verify(ctx context.Context, all []*backup.Backup) (damage []error, err error) {
-	damage = make([]error, len(all))
-	byName := map[string][]int{}
-	for i, b := range all {
-		byName[b.Name] = append(byName[b.Name], i)
+	return r.VerifyWithProgress(ctx, all, func(done, total uint64) {})
+}
+
+// VerifyWithProgress is Verify that reports how far it is with each name.
+func (r *Repository) VerifyWithProgress(ctx context.Context, all []*backup.Backup, progress func(done, total uint64)) (damage []error, err error) {
+	byName, found := map[string][]*backup.Backup{}, map[string]error{}
+	for _, b := range all {
+		byName[b.Name] = append(byName[b.Name], b)
 	}
 	for name, some := range byName {
-		n, err := r.namespace(name)
+		err := r.each(ctx, []string{name}, func(n *namespace, d documents) error {
+			v, err := n.verifier(ctx, some, found)
+			if err != nil {
+				return err
+			}
+			used := usedRegions(some)
+			for _, s := range used {
+				progress(used.before(s.first), used.count())
+				if err := v.span(ctx, s); err != nil {
+					return err
+				}
+			}
+			if len(some) >= len(d.committed()) {
+				v.unmark(ctx)
+			}
+			return nil
+		})
 		if err != nil {
 			return nil, err
 		}
-		v := &verifier{fetcher: newFetcher(n), marked: map[packID]bool{}}
-		// Backups share chunks only between the same pages of a disk, so these are verified together.
-		for number, more := 0, true; more; number++ {
-			more, v.pages, v.chunks = false, map[backup.Sum]error{}, map[place]error{}
-			for _, i := range some {
-				for _, d := range all[i].Disks() {
-					if number >= len(d.Index) {
-						continue
-					}
-					more = true
-					if err := v.page(ctx, d.Index[number]); errors.Is(err, backup.ErrDamaged) {
-						damage[i] = cmp.Or(damage[i], fmt.Errorf("disk %d: %w", d.Number, err))
-					} else if err != nil {
-						return nil, err
-					}
+	}
+	for _, b := range all {
+		damage = append(damage, found[b.ID])
+	}
+	return damage, nil
+}
+
+// span is the regions from first to before end, all of one page. They are counted from the start of a disk.
+type span struct{ first, end uint64 }
+
+// spans are in ascending order.
+type spans []span
+
+// usedRegions returns a span for each page in which any disk of some backups has data.
+func usedRegions(all []*backup.Backup) (used spans) {
+	ends := map[uint64]uint64{}
+	for _, b := range all {
+		for _, d := range b.Disks() {
+			for number, entry := range d.Index {
+				if first := uint64(number) * pageRegions; entry != (backup.Sum{}) {
+					ends[first] = max(ends[first], min(first+pageRegions, (d.Size+regionSize-1)/regionSize))
 				}
 			}
 		}
 	}
-	return damage, nil
+	for first, end := range ends {
+		used = append(used, span{first, end})
+	}
+	slices.SortFunc(used, func(a, b span) int { return cmp.Compare(a.first, b.first) })
+	return used
 }
+
+// before counts the regions below one.
+func (all spans) before(region uint64) (n uint64) {
+	for _, s := range all {
+		n += min(max(region, s.first), s.end) - s.first
+	}
+	return n
+}
+
+func (all spans) count() uint64 { return all.before(1 << 63) }
 
 // place is where a chunk is stored.
 type place struct {
@@ -56,23 +97,54 @@ type place struct {
 	offset uint32
 }
 
-// verifier has the results for the backups of one name.
+// verifier reads some backups of one name.
 type verifier struct {
 	*fetcher
-	pages  map[backup.Sum]error
+	backups []*backup.Backup
+	packs   *inventory
+	limit   backup.RateLimit
+
+	damage    map[string]error // by ID
+	read      uint64           // bytes of chunks
+	failed    map[packID]bool  // true for the packs that have failed; false for the marked ones that were read without
+	markError error            // why the first mark could not be written
+
+	pages  map[backup.Sum]error // of the current span
 	chunks map[place]error
-	marked map[packID]bool
+}
+
+func (n *namespace) verifier(ctx context.Context, all []*backup.Backup, damage map[string]error) (*verifier, error) {
+	packs, err := n.inventory(ctx)
+	return &verifier{fetcher: newFetcher(n), backups: all, packs: packs, damage: damage, failed: map[packID]bool{}}, err
+}
+
+// span verifies some regions of all disks. Backups share chunks only between the same regions of a disk.
+func (v *verifier) span(ctx context.Context, s span) error {
+	v.pages, v.chunks = map[backup.Sum]error{}, map[place]error{}
+	for _, b := range v.backups {
+		for _, d := range b.Disks() {
+			if s.first/pageRegions >= uint64(len(d.Index)) {
+				continue
+			}
+			if err := v.page(ctx, d.Index[s.first/pageRegions], s); errors.Is(err, backup.ErrDamaged) {
+				v.damage[b.ID] = cmp.Or(v.damage[b.ID], fmt.Errorf("disk %d: %w", d.Number, err))
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // page goes on after damage, and returns the first.
-func (v *verifier) page(ctx context.Context, entry backup.Sum) error {
+func (v *verifier) page(ctx context.Context, entry backup.Sum, s span) error {
 	if err, known := v.pages[entry]; known {
 		return err
 	}
 	p, first := v.readPage(ctx, entry)
-	v.mark(ctx, decodePageRef(entry).pack, first)
-	for i := 0; p != nil && i < pageRegions; i++ {
-		err := v.region(ctx, p.region(i))
+	v.note(ctx, decodePageRef(entry).pack, first)
+	for i := s.first; p != nil && i < s.end; i++ {
+		err := v.region(ctx, p.region(int(i%pageRegions)))
 		if err != nil && !errors.Is(err, backup.ErrDamaged) {
 			return err
 		}
@@ -88,10 +160,13 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 	}
 	unknown := slices.DeleteFunc(r.chunks, func(c chunk) bool {
 		err, known := v.chunks[place{c.pack, c.offset}]
+		if !known { // an object that cannot be read is not asked for, once for each chunk
+			err = v.require(v.packs, packUse{c.pack, c.end()}, 0)
+		}
 		first = cmp.Or(first, err)
-		return known
+		return known || err != nil
 	})
-	good := make([]bool, len(unknown))
+	good, bytes := make([]bool, len(unknown)), 0
 	if err := v.fetch(ctx, unknown, func(i int, _ []byte) { good[i] = true }); err != nil && !errors.Is(err, backup.ErrDamaged) {
 		return err
 	}
@@ -102,16 +177,34 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 				return err
 			}
 		}
-		v.mark(ctx, c.pack, err)
-		v.chunks[place{c.pack, c.offset}], first = err, cmp.Or(first, err)
+		v.note(ctx, c.pack, err)
+		v.chunks[place{c.pack, c.offset}], first, bytes = err, cmp.Or(first, err), bytes+int(c.stored)
 	}
-	return first
+	v.read += uint64(bytes)
+	return cmp.Or(v.limit.Wait(ctx, bytes), first)
 }
 
-// mark records in the target that a pack has failed. A missing one needs no mark.
-func (v *verifier) mark(ctx context.Context, p packID, err error) {
-	if errors.Is(err, backup.ErrDamaged) && !errors.Is(err, errMissing) && !v.marked[p] {
-		v.marked[p] = true
-		_ = v.store.Put(ctx, v.object(p)+damagedSuffix, []byte{'\n'}, target.PutOptions{}) // the target may be read-only
+// note takes the outcome of a read, and marks a pack in the target when it first fails. One that a listing
+// shows as missing or archived needs no mark.
+func (v *verifier) note(ctx context.Context, p packID, err error) {
+	switch state := v.packs.state(p); {
+	case v.failed[p]:
+	case !errors.Is(err, backup.ErrDamaged):
+		if state&packDamaged != 0 {
+			v.failed[p] = false
+		}
+	default:
+		if v.failed[p] = true; state&(packExists|packArchived|packDamaged) == packExists && v.markError == nil {
+			v.markError = v.store.Put(ctx, v.object(p)+damagedSuffix, []byte{'\n'}, target.PutOptions{})
+		}
+	}
+}
+
+// unmark removes the marks of the packs that have passed, as after a repair from a copy of the target.
+func (v *verifier) unmark(ctx context.Context) {
+	for p, failed := range v.failed {
+		if !failed {
+			_ = v.drop(ctx, v.object(p)+damagedSuffix) // the target may be read-only
+		}
 	}
 }

@@ -14,7 +14,7 @@ const refresh = 3000
 function Summary() {
 	const [wanted, setWanted] = useState("")
 	const targets = useLoad(() => api("GET /v1/backup-targets")), jobs = useLoad(() => api("GET /v1/backup-jobs"))
-	const status = useLoad(() => api("GET /v1/backup-status"), [useEvents("task")], refresh)
+	const status = useLoad(() => api("GET /v1/backup-status", {query: {uncovered: true}}), [useEvents("task")], refresh)
 	return <>
 		<Head title="Backups"/>
 		<Targets targets={targets}/>
@@ -48,7 +48,7 @@ export function VMBackups({vm}: {vm: Schema["VM"]}) {
 			<ul>{attached.map(d => <li>{d.backup}</li>)}</ul>
 		</Section>}
 		{status.data && targets.data?.map(t => <Section key={t.name} title={`Backups on ${t.name}`}>
-			<Backups target={t.name!} vm={name} newest={status.data?.filter(s => s.target === t.name).map(s => s.last).join()}/>
+			<Backups target={t.name!} vm={name} newest={status.data?.filter(s => s.target === t.name).map(s => `${s.last} ${s.damaged}`).join()}/>
 		</Section>)}
 	</>
 }

@@ -1,5 +1,5 @@
 import type {Schema} from "../api"
-import {age} from "../backup/jobs"
+import {age, verified} from "../backup/jobs"
 import {count, dropped, size} from "../format"
 import {isOn, latest} from "../state"
 import {Charts} from "../ui/charts"
@@ -28,7 +28,8 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 			<Section title="Summary"><Facts list={[
 				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "None reported. The guest agent may not be running." : "Unknown without the guest agent; see Options."))],
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
-				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) : "none by a job"], ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
+				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) + (vm["backup-damaged"] ? ", damaged" : "") : "none by a job"],
+				["Last verified", !!vm["last-backup"] && verified(vm["last-verified"], vm["verified-percent"])], ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
 			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
 		</div>

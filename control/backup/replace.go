@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
+)
+
+// Fit adapts a plan to the present definition of the VM that it replaces, and says which of its volumes
+// the backup has no content for. These stay out of the trash. Call it again once the volumes are restored,
+// since the VM may have changed meanwhile.
+func (p *Plan) Fit(present string) (notes []string, err error) {
+	top, err := yamltext.Parse([]byte(present), limits.DefinitionValues)
+	if err != nil {
+		return nil, fmt.Errorf("the definition of the VM %s: %w", p.Name, err)
+	}
+	disks, counterparts := get(top, "disks").Content, p.counterparts(diskNames(present))
+	if p.DisksOnly {
+		for i, n := range counterparts {
+			if d := p.Disks[i]; n < 0 {
+				return nil, &TargetError{"replace", fmt.Sprintf("disk %d of the backup, %s, is not a disk of the VM %s now; restore it without --replace, and add the new volume", d.Number, d.Source, p.Name), "ringoctl vm set --add-disk"}
+			}
+			setVolume(disks[n], p.Volumes[i].Name)
+		}
+		text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
+		p.Text = string(text)
+		return nil, err
+	}
+	p.Keep = nil
+	after := diskNames(p.Text)
+	for n, disk := range disks {
+		if volume := word(disk, "volume"); volume != "" && !slices.Contains(counterparts, n) && !slices.Contains(after, volume) {
+			p.Keep, notes = append(p.Keep, volume), append(notes, NotReplaced(volume))
+		}
+	}
+	return notes, nil
+}
+
+// NotReplaced is the note for a volume in RestoreVM.Keep.
+func NotReplaced(volume string) string {
+	return "the volume " + volume + " stays, since the backup does not have it; it is no longer a disk of the VM"
+}
+
+// restoredSuffix is what restores append to the name of a volume that is taken.
+var restoredSuffix = regexp.MustCompile(`^(-\d+)*$`)
+
+// counterparts returns for each of Disks the number of the present disk that it replaces, or -1. That has its
+// source, or else its number and a name that a restore or a move to another pool has given it.
+func (p *Plan) counterparts(present []string) []int {
+	numbers := make([]int, len(p.Disks))
+	for i, d := range p.Disks {
+		_, name, _ := strings.Cut(d.Source, " ")
+		numbers[i] = slices.Index(present, name)
+	}
+	for i, d := range p.Disks {
+		if numbers[i] >= 0 || d.Number < 0 || d.Number >= len(present) || slices.Contains(numbers, d.Number) {
+			continue
+		}
+		_, name, _ := strings.Cut(present[d.Number], "/")
+		if suffix, ok := strings.CutPrefix(name, p.stems[i]); ok && restoredSuffix.MatchString(suffix) {
+			numbers[i] = d.Number
+		}
+	}
+	return numbers
+}

@@ -1,0 +1,33 @@
+package repository
+
+import (
+	"context"
+	"path"
+
+	"ringo/control/backup"
+	"ringo/control/backup/target"
+)
+
+// Keep exempts the backup with an ID from pruning and deletion, or ends that.
+func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
+	return r.each(ctx, []string{path.Dir(id)}, func(n *namespace, d documents) error {
+		manifest, gone := manifestOf(id), &backup.NotFoundError{ID: id, Place: r.store.String()}
+		mark := sibling(manifest, keptSuffix)
+		switch {
+		case !d.has(manifest) || !d.has(markerOf(manifest)):
+			return gone
+		case d.has(mark) == kept:
+			return nil
+		case !kept:
+			return n.store.Delete(ctx, n.backups+"/"+mark)
+		}
+		if err := n.store.Put(ctx, n.backups+"/"+mark, []byte{'\n'}, target.PutOptions{}); err != nil {
+			return err
+		}
+		d, err := n.documents(ctx)
+		if err == nil && !d.has(manifest) { // a prune was faster
+			return gone
+		}
+		return err
+	})
+}

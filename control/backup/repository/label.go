@@ -1,0 +1,167 @@
+package repository
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"strings"
+
+	"filippo.io/age"
+
+	"ringo/control/backup"
+	"ringo/control/backup/target"
+)
+
+const (
+	labelObject = "ringo-backup.json"
+	maxLabel    = 4 << 10
+	// maxCopies is how many copies of a lost label are tried.
+	maxCopies = 16
+)
+
+// label is the content of labelObject. The marker of each backup begins with a copy.
+type label struct {
+	Version int    `json:"version"`
+	Owner   string `json:"owner"`
+	Key     []byte `json:"key"` // an age file with the data key
+	MAC     []byte `json:"mac"` // proves that the holder of the recovery key has chosen it, which age does not
+}
+
+func (l label) mac(id *age.X25519Identity) []byte {
+	return secret(id.String()).mac("label", append([]byte(l.Owner), l.Key...))
+}
+
+func (l label) encode() []byte {
+	text, _ := json.Marshal(l) // it cannot fail
+	return append(text, '\n')
+}
+
+var ownerText = regexp.MustCompile(`^[a-z0-9]{4}$`)
+
+var errNewerFormat = errors.New("take a newer one")
+
+// unlocked is a label that the recovery key has opened.
+type unlocked struct {
+	label []byte // one line
+	owner string
+	key   secret
+}
+
+// unlock takes the data key from a label.
+func unlock(id *age.X25519Identity, text []byte) (unlocked, error) {
+	var l label
+	err := json.Unmarshal(text, &l)
+	switch authentic := hmac.Equal(l.MAC, l.mac(id)); {
+	case l.Version == backup.Version && !authentic:
+		return unlocked{}, errors.New("it is a folder of format 1, which is not encrypted")
+	case l.Version > Version && !authentic: // a later format has another MAC, so else the number is damaged
+		return unlocked{}, fmt.Errorf("it has format %d, and this version of Ringo knows %d; %w", l.Version, Version, errNewerFormat)
+	case err != nil || l.Version != Version || !ownerText.MatchString(l.Owner):
+		return unlocked{}, fmt.Errorf("%s is %w", labelObject, backup.ErrDamaged)
+	case !authentic:
+		return unlocked{}, ErrWrongKey
+	}
+	u := unlocked{label: l.encode(), owner: l.Owner}
+	plain, err := age.Decrypt(bytes.NewReader(l.Key), id)
+	if err == nil {
+		u.key, err = io.ReadAll(io.LimitReader(plain, keySize+1))
+	}
+	if err != nil || len(u.key) != keySize {
+		return unlocked{}, ErrWrongKey
+	}
+	return u, nil
+}
+
+// putLabel begins a repository. The data key is derived from the recovery key, so clients that do this at the
+// same moment agree on it, even if the server lets all their exclusive writes succeed.
+func putLabel(ctx context.Context, store target.Store, recoveryKey string) error {
+	id, _ := parseKey(recoveryKey) // Open has checked it
+	var wrapped bytes.Buffer
+	w, err := age.Encrypt(&wrapped, id.Recipient())
+	if err != nil {
+		return err
+	}
+	if _, err := w.Write(secret(id.String()).derive(nil, "data key")); errors.Join(err, w.Close()) != nil {
+		return errors.New("the data key cannot be wrapped")
+	}
+	l := label{Version: Version, Owner: strings.ToLower(rand.Text()[:4]), Key: wrapped.Bytes()}
+	l.MAC = l.mac(id)
+	return store.Put(ctx, labelObject, l.encode(), target.PutOptions{Exclusive: true, LockUntil: lockEnd(store)})
+}
+
+// readLabel opens the label with which an object begins. unusable says why that is not possible, and err
+// is a failure of the target.
+func (r *Repository) readLabel(ctx context.Context, object string) (u unlocked, unusable, err error) {
+	err = r.read(ctx, object, 0, make([]byte, maxLabel), func(text []byte) error {
+		if object != labelObject {
+			text, _, _ = bytes.Cut(text, []byte{'\n'})
+		}
+		u, unusable = unlock(r.identity, text)
+		return unusable
+	})
+	if err == unusable || errors.Is(err, backup.ErrDamaged) {
+		return u, err, nil
+	}
+	return u, nil, err
+}
+
+// findLabel opens the label, or else a copy of it.
+func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, err error) {
+	u, lost, err := r.readLabel(ctx, labelObject)
+	if lost == nil {
+		return u, false, err
+	} else if errors.Is(lost, errNewerFormat) {
+		return u, false, lost
+	}
+	var markers []string
+	enough := errors.New("enough")
+	err = r.store.List(ctx, backupsDir, func(o target.Object) error {
+		if path.Ext(o.Name) == committedSuffix && o.Size > emptyMarker && !o.Archived {
+			if markers = append(markers, o.Name); len(markers) == maxCopies {
+				return enough
+			}
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, enough) {
+		return u, false, err
+	}
+	for _, marker := range markers {
+		u, unusable, err := r.readLabel(ctx, marker)
+		if err != nil || unusable == nil && u.key.revealName(path.Base(path.Dir(marker))) != "" {
+			return u, true, err
+		}
+	}
+	return u, false, lost
+}
+
+// checkLabel fails if the store no longer has a repository with the data key that it was opened with.
+func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
+	u, isCopy, err := r.findLabel(ctx)
+	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, ErrWrongKey) || err == nil && !bytes.Equal(u.key, r.key) {
+		return false, fmt.Errorf("%s: %w with this data key any more: %s is missing or was replaced", r.store, ErrNoRepository, labelObject)
+	}
+	return isCopy, err
+}
+
+// repairLabel is checkLabel that writes a lost label again. What was in its place is set aside.
+func (r *Repository) repairLabel(ctx context.Context, note func(string, ...any)) error {
+	if isCopy, err := r.checkLabel(ctx); err != nil || !isCopy {
+		return err
+	}
+	old := make([]byte, maxLabel)
+	if n, err := r.store.Get(ctx, labelObject, "", 0, old); err == nil && n > 0 {
+		if err := r.store.Put(ctx, labelObject+damagedSuffix, old[:n], target.PutOptions{}); err != nil {
+			return err
+		}
+	}
+	note("%s was missing or damaged, and is written again from a copy", labelObject)
+	return r.store.Put(ctx, labelObject, r.label, target.PutOptions{LockUntil: lockEnd(r.store)})
+}

@@ -1,0 +1,153 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"sync"
+
+	"ringo/control/backup"
+	"ringo/internal/oplock"
+)
+
+const (
+	// parallelBackups is for how many backups the needed packs are read at once, if no marker has more than
+	// smallMarker bytes.
+	parallelBackups = 8
+	smallMarker     = 1 << 20
+	maxPageSet      = 1 << 16
+)
+
+// pageSet has the pages that a walk has passed without an error. It may forget some, and nil has none.
+type pageSet struct {
+	mu    sync.Mutex
+	pages map[backup.Sum]bool
+}
+
+func (s *pageSet) has(entry backup.Sum) bool {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pages[entry]
+}
+
+func (s *pageSet) add(entry backup.Sum) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.pages) < maxPageSet {
+		s.pages[entry] = true
+	}
+}
+
+// walk calls f for each page of a backup and each pack that this uses. It leaves out the pages in done,
+// and adds to these.
+func (n *namespace) walk(ctx context.Context, b *backup.Backup, done *pageSet, f func(packUse) error) error {
+	for _, d := range b.Disks() {
+		for _, entry := range d.Index {
+			if entry == (backup.Sum{}) || done.has(entry) {
+				continue
+			}
+			if err := n.walkPage(ctx, decodePageRef(entry), f); err != nil {
+				return fmt.Errorf("disk %d: %w", d.Number, err)
+			}
+			done.add(entry)
+		}
+	}
+	return nil
+}
+
+func (n *namespace) walkPage(ctx context.Context, ref pageRef, f func(packUse) error) error {
+	if err := f(ref.use()); err != nil {
+		return err
+	}
+	uses, err := n.readUses(ctx, ref)
+	for _, u := range uses {
+		if err == nil {
+			err = f(u)
+		}
+	}
+	return err
+}
+
+// check fails if a backup needs a pack that require refuses.
+func (n *namespace) check(ctx context.Context, v *inventory, b *backup.Backup, refused packState) error {
+	return n.walk(ctx, b, nil, func(u packUse) error { return n.require(v, u, refused) })
+}
+
+// Check fails if a pack of a backup is missing or cut short. It reads a listing and the heads of the pages.
+func (r *Repository) Check(ctx context.Context, b *backup.Backup) error {
+	n, err := r.namespace(b.Name)
+	if err != nil {
+		return err
+	}
+	v, err := n.inventory(ctx)
+	if err == nil {
+		err = n.check(ctx, v, b, 0)
+	}
+	if err != nil {
+		return fmt.Errorf("backup %s: %w", b.ID, err)
+	}
+	return nil
+}
+
+// needsReader finds the packs that backups need, for one purpose: it may leave out those that it has passed
+// on before. Any goroutine may use it.
+type needsReader struct {
+	*namespace
+	done  pageSet
+	large oplock.Mutex
+}
+
+func (n *namespace) needsReader() *needsReader {
+	return &needsReader{namespace: n, done: pageSet{pages: map[backup.Sum]bool{}}}
+}
+
+// each calls f for the packs of a manifest or a checkpoint: by its marker, or else by its pages.
+func (r *needsReader) each(ctx context.Context, d documents, name string, manifest func() (*backup.Backup, error), f func(packUse) error) error {
+	if path.Ext(name) == manifestSuffix {
+		if listed, err := r.byMarker(ctx, d, name, f); listed || err != nil {
+			return err
+		}
+	}
+	b, err := manifest()
+	if err != nil {
+		return err
+	}
+	return r.walk(ctx, b, &r.done, f)
+}
+
+func (r *needsReader) byMarker(ctx context.Context, d documents, name string, f func(packUse) error) (listed bool, err error) {
+	if d[markerOf(name)] > smallMarker {
+		r.large.Lock()
+		defer r.large.Unlock()
+	}
+	return r.readMarker(ctx, d, name, f)
+}
+
+// eachDocument calls f for several documents at once. It returns the errors that are backup.ErrDamaged by
+// their names, and stops at any other.
+func eachDocument(ctx context.Context, names []string, f func(ctx context.Context, name string) error) (damage map[string]error, err error) {
+	var mu sync.Mutex
+	damage = map[string]error{}
+	requests := newGroupOf(ctx, parallelBackups)
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = requests.start(func(ctx context.Context) error {
+			err := f(ctx, names[i])
+			if !errors.Is(err, backup.ErrDamaged) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			damage[names[i]] = err
+			return nil
+		})
+	}
+	err = requests.wait(err)
+	return damage, err
+}

@@ -1,0 +1,89 @@
+package repository
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"ringo/control/backup"
+)
+
+// minShare is how many bytes of data a share has at least, unless its pass ends.
+const minShare = packSize
+
+// Share is a part of a pass, which verifies all backups of a job from the start of their disks to the end.
+type Share struct {
+	Origin, Job string
+	From        uint64  // the offset in the disks at which the last share has ended
+	Until       float64 // the fraction of the pass that must be done afterwards
+	Rate        uint64  // bytes a second; 0 is no limit
+}
+
+// Verified is the result of a Share.
+type Verified struct {
+	Next uint64  // From of the next share
+	Done float64 // the fraction of the pass that is done; 1 at its end
+	Read uint64  // bytes
+}
+
+// VerifyShare is Verify for a share of the backups of a name. Inspect and Prune report the damage that it
+// finds. After a failure, the result says how far it has got.
+func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (result Verified, err error) {
+	result.Next = s.From
+	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
+		all, _, err := n.list(ctx, d)
+		if err != nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return b.Origin != s.Origin || b.Job != s.Job })
+		v, err := n.verifier(ctx, all, map[string]error{})
+		if err != nil {
+			return err
+		}
+		v.limit.Rate = s.Rate
+		return v.share(ctx, s.Until, &result)
+	})
+	return result, err
+}
+
+// share reads up to a fraction of the pass. Each span costs the pages of all backups, so it goes further
+// until it has read more data than pages.
+func (v *verifier) share(ctx context.Context, until float64, result *Verified) error {
+	used, at := usedRegions(v.backups), result.Next/regionSize
+	total, done := used.count(), used.before(at)
+	wanted, least, enough := uint64(math.Ceil(until*float64(total))), uint64(1), uint64(minShare)
+	for _, s := range used {
+		pages := v.pageBytes(s)
+		for at = max(at, s.first); at < s.end; least *= 4 {
+			if result.Done = float64(done) / float64(total); done >= wanted && v.read >= enough {
+				return nil
+			}
+			least, enough = min(max(least, pages/regionSize), pageRegions), max(enough, pages)
+			end := min(at+max(least, wanted-min(done, wanted)), s.end)
+			err := v.span(ctx, span{at, end})
+			if result.Read = v.read; err != nil {
+				return err
+			} else if v.markError != nil { // no backup would know of the damage
+				return fmt.Errorf("data is %w, and cannot be marked: %w", backup.ErrDamaged, v.markError)
+			}
+			done, at = done+end-at, end
+			result.Next = at * regionSize
+		}
+	}
+	result.Next, result.Done = 0, 1
+	return nil
+}
+
+// pageBytes returns the size of the different pages of a span.
+func (v *verifier) pageBytes(s span) (n uint64) {
+	seen := map[backup.Sum]bool{}
+	for _, b := range v.backups {
+		for _, d := range b.Disks() {
+			if number := s.first / pageRegions; number < uint64(len(d.Index)) && !seen[d.Index[number]] {
+				seen[d.Index[number]], n = true, n+uint64(decodePageRef(d.Index[number]).use().end)
+			}
+		}
+	}
+	return n
+}

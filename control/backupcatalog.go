@@ -1,0 +1,165 @@
+package control
+
+// The methods of BackupTargets about the backups on a target.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/cluster/core/state"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/internal/plural"
+	"ringo/node/log"
+)
+
+// Catalog lists the VMs of which a target has backups.
+func (s *BackupTargets) Catalog(ctx context.Context, name string) (all []v1.BackedUp, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
+		summaries, err := t.Catalog(ctx)
+		for _, x := range summaries {
+			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made})
+		}
+		return err
+	})
+	return all, err
+}
+
+// Backups lists those of a VM, the oldest first.
+func (s *BackupTargets) Backups(ctx context.Context, name, vm string) (all []v1.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
+		good, bad, err := t.List(ctx, vm)
+		for _, b := range bad {
+			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err)})
+		}
+		for _, b := range good {
+			all = append(all, describeBackup(b))
+		}
+		return err
+	})
+	return all, err
+}
+
+func describeBackup(b *backup.Backup) v1.Backup {
+	x := v1.Backup{ID: b.ID, Origin: b.Origin, Made: b.Made, Damage: log.Printable(b.Damage), Kept: b.Kept, Disks: []v1.BackupDisk{}}
+	if b.VM == nil {
+		x.Omitted = b.Settings.Omitted
+		return x
+	}
+	x.Omitted = b.VM.Omitted
+	for _, d := range b.VM.Disks {
+		x.Disks = append(x.Disks, v1.BackupDisk{Number: d.Number, Source: d.Source, Size: d.Size, Stored: d.Stored})
+	}
+	return x
+}
+
+// findVM returns the backup of a VM by its ID, or the newest one of a name.
+func (s *BackupTargets) findVM(ctx context.Context, name, id string) (b *backup.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) (err error) {
+		b, err = t.Find(ctx, id)
+		return err
+	})
+	if err == nil && b.VM == nil {
+		return nil, fault.New(fault.Invalid, b.ID+" has settings, and no VM", "ringoctl backup restore URL _settings --into DIR writes them as files")
+	}
+	return b, err
+}
+
+// StartDelete deletes a backup in a task, and frees the space that only it needs.
+func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, error) {
+	id := vm + "/" + time
+	return s.startTask(u, vm, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
+		t, err := s.open(ctx, name, repository.Open)
+		if err != nil {
+			return explainTarget(name, err)
+		}
+		defer t.Close()
+		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}})
+		if slices.Contains(done.Removed, id) {
+			s.jobs.Deleted(name, id)
+		}
+		if done.Inspected {
+			s.jobs.Inspected(name, vm, done.Damaged, false)
+		}
+		if err == nil && slices.Contains(done.Locked, id) {
+			return fault.New(fault.Conflict, "the backup "+id+" is locked", "wait for the end of its lock")
+		}
+		work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
+		return explainTarget(name, err)
+	})
+}
+
+// Keep exempts a backup from pruning and deletion, or ends that.
+func (s *BackupTargets) Keep(ctx context.Context, name, id string, kept bool) (x v1.Backup, err error) {
+	if kept && s.member != nil && !s.member.AllKnow(state.FeatureRelease04) {
+		return x, fault.New(fault.Conflict, "a node of the cluster runs an earlier version, whose jobs would prune the backup nevertheless", "update all nodes first")
+	}
+	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
+		b, err := t.Find(ctx, id)
+		if err == nil {
+			b.Kept, err = kept, t.Keep(ctx, id, kept)
+			x = describeBackup(b)
+		}
+		return err
+	})
+	return x, err
+}
+
+// StartVerify reads back all data of a backup, or of all backups of a VM, in a task. That fails if they are damaged.
+func (s *BackupTargets) StartVerify(u User, name, id string) (*task.Task, error) {
+	vm, _, exact := strings.Cut(id, "/")
+	if err := backup.CheckName(vm); err != nil {
+		return nil, fault.Field("backup", "%v", err)
+	}
+	return s.startTask(u, vm, "verify backup "+log.Printable(id), repository.ReaderHeap, func(ctx context.Context, work *task.Task) error {
+		t, err := s.open(ctx, name, repository.Open)
+		if err != nil {
+			return explainTarget(name, err)
+		}
+		defer t.Close()
+		count, failed, err := s.verify(ctx, t, vm, func(x string) bool { return !exact || x == id }, work.Progress)
+		if err == nil && count == 0 {
+			err = &backup.NotFoundError{ID: id}
+		}
+		var damage []repository.Damage
+		if err == nil {
+			damage, err = t.Inspect(ctx, vm)
+		}
+		if err != nil {
+			return explainTarget(name, err)
+		}
+		if s.jobs.Inspected(name, vm, damage, !exact); len(failed) > 0 {
+			return fault.New(fault.Conflict, fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
+				"the VM's next backup stores the affected data again; ringoctl backup list shows the damaged ones")
+		}
+		work.SetResult(fmt.Sprintf("%s: %s read back without damage", id, plural.Of(count, "backup")))
+		return nil
+	})
+}
+
+// verify reads back some backups of a VM, which it counts.
+func (s *BackupTargets) verify(ctx context.Context, t *openTarget, vm string, chosen func(id string) bool, progress func(done, total uint64)) (count int, failed []error, err error) {
+	all, bad, err := t.List(ctx, vm)
+	if err != nil {
+		return 0, nil, err
+	}
+	for _, u := range bad {
+		if chosen(u.ID) {
+			failed = append(failed, repository.Damage{ID: u.ID, Err: u.Err})
+		}
+	}
+	all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return !chosen(b.ID) })
+	count = len(all) + len(failed)
+	damage, err := t.VerifyWithProgress(ctx, all, progress)
+	for i := range damage {
+		if damage[i] != nil {
+			failed = append(failed, repository.Damage{ID: all[i].ID, Err: damage[i]})
+		}
+	}
+	return count, failed, err
+}
