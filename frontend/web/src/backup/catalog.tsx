@@ -41,7 +41,7 @@ async function restore(target: string, b: Backup): Promise<void> {
 		</>,
 		async submit({network, ...v}) {
 			const node = v.replace ? nodeOf(v.name) : shownMember()
-			const body = {...v, "discard-tpm": v.replace && v["discard-tpm"] || undefined, backup: b.id, networks: network ? {"": network} : {}}
+			const body = {...v, "discard-tpm": v.replace && v["discard-tpm"] || undefined, backup: b.id, networks: network ? {"": network} : undefined}
 			report(`${v.name} is restored`, await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body}), node)
 		},
 	})
