@@ -149,6 +149,7 @@ func TestAdoptionRefusesAHalfResyncedCopy(t *testing.T) {
 				if len(luns) == 1 {
 					require.Contains(t, a.Warnings[0], "was being resynced")
 					require.Nil(t, next.volume("v"))
+					next.check("n")
 					return
 				}
 				want = map[byte]int{1: 3 * megabyte / blockSize, 0: 5 * megabyte / blockSize}

@@ -39,7 +39,8 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 	after, r := m.State(), &Report{Problems: before.Check(name)}
 	byID := map[catalog.ID]*slab.Found{}
 	for i, f := range found {
-		if byID[f.ID] = &found[i]; before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil {
+		leftOut := f.Damage != nil && f.Era < p.Era // by an adoption, which has said so; its slabs are free
+		if byID[f.ID] = &found[i]; before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil && !leftOut {
 			r.Problems = append(r.Problems, fmt.Sprintf("the LUNs have a volume %s that the cluster does not know", f.Name))
 		}
 	}
