@@ -21,6 +21,7 @@ func bootSectors() []qt.Case {
 	return []qt.Case{
 		boot("sector-trap-flag", "STI; INT n and STI; PUSHF never store the TF of Ringo's single step", "ringo-3", trapFlag, "SECTOR-PASS"),
 		boot("sector-probe", "SeaBIOS has the 32-bit SMBIOS entry point, and the MSRs that Windows and the BSDs read exist", "ringo-4", probe, "SECTOR-PASS"),
+		boot("sector-wait", "machine-check bank 0 takes writes, and the BIOS's waits by the RTC's periodic interrupt end", "ringo-3", biosWait, "SECTOR-PASS"),
 	}
 }
 
@@ -87,6 +88,28 @@ func trapFlag(a *asm.Asm) {
 	a.Out(asm.Imm(picCommand), asm.AL)
 	a.Label("return")
 	a.Iret(16)
+}
+
+// biosWait initializes bank 0 as 9front does, and counts down as its boot loader does.
+func biosWait(a *asm.Asm) {
+	const generalProtection, mc0Control, mc0Status, wait, microseconds, rounds = 13, 0x400, 0x401, 0x8600, 50_000, 100
+	setVector(a, generalProtection, "fail")
+	a.Xor(asm.EAX, asm.EAX)
+	a.Xor(asm.EDX, asm.EDX)
+	for _, msr := range []int64{mc0Control, mc0Status} {
+		a.Mov(asm.ECX, asm.Imm(msr))
+		a.Wrmsr()
+	}
+	a.Mov(asm.SI, asm.Imm(rounds))
+	a.Label("round")
+	a.Sti()
+	a.Mov(asm.AX, asm.Imm(wait))
+	a.Xor(asm.CX, asm.CX)
+	a.Mov(asm.DX, asm.Imm(microseconds))
+	a.Int(0x15)
+	a.Jcc(asm.B, "fail")
+	a.Dec(asm.SI)
+	a.Jcc(asm.NE, "round")
 }
 
 func probe(a *asm.Asm) {
