@@ -56,7 +56,8 @@ type Plan struct {
 	// IsCopy says that the original may still run, so the VM does not start with the node.
 	IsCopy bool
 
-	stems []string // of Volumes: their names without pool and suffix
+	stems  []string // of Volumes: their names without pool and suffix
+	former []string // the diskNames of the backup's definition
 }
 
 // NewPlan chooses the volumes for the disks of a backup, and rewrites its definition. A plan that
@@ -66,7 +67,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
-	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}}
+	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}, former: diskNames(b.VM.Definition)}
 	if b.Damage != "" {
 		p.Notes = append(p.Notes, "the backup is marked as damaged: "+b.Damage)
 	}

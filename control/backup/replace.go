@@ -48,10 +48,22 @@ func NotReplaced(volume string) string {
 }
 
 // restoredSuffix is what restores append to the name of a volume that is taken.
-var restoredSuffix = regexp.MustCompile(`^(-\d+)*$`)
+var restoredSuffix = regexp.MustCompile(`^(-([2-9]|[1-9]\d))*$`)
+
+// derives reports whether restores or moves to other pools can have made a volume's name of a stem.
+func derives(volume, stem string) bool {
+	suffix, ok := strings.CutPrefix(withoutPool(volume), stem)
+	return ok && restoredSuffix.MatchString(suffix)
+}
+
+func withoutPool(volume string) string {
+	_, name, _ := strings.Cut(volume, "/")
+	return name
+}
 
 // counterparts returns for each of Disks the number of the present disk that it replaces, or -1. That has its
-// source, or else its number and a name that a restore or a move to another pool has given it.
+// source, or else its number and a name that a restore or a move to another pool has given it, unless that
+// name fits another disk of the backup's definition better, as data-2 beside data.
 func (p *Plan) counterparts(present []string) []int {
 	numbers := make([]int, len(p.Disks))
 	for i, d := range p.Disks {
@@ -62,8 +74,10 @@ func (p *Plan) counterparts(present []string) []int {
 		if numbers[i] >= 0 || d.Number < 0 || d.Number >= len(present) || slices.Contains(numbers, d.Number) {
 			continue
 		}
-		_, name, _ := strings.Cut(present[d.Number], "/")
-		if suffix, ok := strings.CutPrefix(name, p.stems[i]); ok && restoredSuffix.MatchString(suffix) {
+		volume, stem := present[d.Number], p.stems[i]
+		if derives(volume, stem) && !slices.ContainsFunc(p.former, func(other string) bool {
+			return other == volume || len(withoutPool(other)) > len(stem) && derives(volume, withoutPool(other))
+		}) {
 			numbers[i] = d.Number
 		}
 	}

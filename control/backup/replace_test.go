@@ -65,3 +65,22 @@ func TestASkippedNumberStaysWithItsDisk(t *testing.T) {
 	a.Skip = []int{1, 2}
 	require.NoError(t, a.checkSkipped(mailBackup().VM.Definition), "the user skips one more")
 }
+
+// The VM has lost its disk data, so data-2 has that number now.
+func TestADiskIsNotReplacedByOneWithASimilarName(t *testing.T) {
+	b := &Backup{ID: "mail/1", Name: "mail", VM: &VM{Definition: definitionOf("main/data main/data-2"), Disks: []Disk{{Number: 0, Source: "volume main/data"}}}}
+	for _, present := range []string{"main/data-2", "tank/data-2", "main/data-2-2", "main/data-1", "main/data-2024"} {
+		to := Target{Name: "mail", Replace: true, Pools: []string{"main"}, Volumes: []string{present}}
+		p, err := NewPlan(b, to)
+		require.NoError(t, err)
+		_, err = p.Fit(definitionOf(present))
+		require.NoError(t, err)
+		require.Contains(t, append(diskNames(p.Text), p.Keep...), present)
+
+		to.Disks = []int{0}
+		p, err = NewPlan(b, to)
+		require.NoError(t, err)
+		_, err = p.Fit(definitionOf(present))
+		require.ErrorContains(t, err, "is not a disk of the VM mail now", present)
+	}
+}
