@@ -2,11 +2,13 @@ package repository
 
 import (
 	"context"
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/control/backup"
+	"ringo/control/backup/target"
 	"ringo/control/backup/target/targettest"
 )
 
@@ -155,4 +157,49 @@ func TestAnotherPruneIsNoDamage(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, result.Damaged)
 	})
+}
+
+// ZFS and Btrfs return no data that fails their checksums, and neither does a bad sector.
+func TestAnUnreadableObjectIsDamage(t *testing.T) {
+	start := newBed(t, regionSize)
+	start.vm.Write(0, 4, 1)
+	first := start.run()
+	for _, object := range start.store.Names("") {
+		b := start.clone()
+		b.store.SetFaults(targettest.Faults{Before: func(_ context.Context, o targettest.Operation) error {
+			if o.Kind == targettest.Get && o.Name == object {
+				return target.ErrUnreadable
+			}
+			return nil
+		}})
+		require.EqualValues(t, 1, b.verifyShare(0, 1).Done, object)
+		if damaged := idsOf(b.prune(PruneOptions{}).Damaged); object == labelObject || path.Ext(object) == committedSuffix {
+			require.Empty(t, damaged, object)
+			require.NoError(t, b.compare(first), object)
+		} else {
+			require.Equal(t, []string{first.ID}, damaged, object)
+		}
+		require.NoError(t, b.compare(b.run()), object)
+	}
+}
+
+func TestAnUnreadableCheckpointStopsAPrune(t *testing.T) {
+	b := newBed(t, regionSize)
+	b.vm.Write(0, 4, 1)
+	var pruned error
+	other := b.store.Client()
+	other.SetFaults(targettest.Faults{Before: func(_ context.Context, o targettest.Operation) error {
+		if o.Kind == targettest.Get && path.Ext(o.Name) == partialSuffix {
+			return target.ErrUnreadable
+		}
+		return nil
+	}})
+	b.store.SetFaults(targettest.Faults{Before: func(ctx context.Context, o targettest.Operation) error {
+		if o.Kind == targettest.Put && path.Ext(o.Name) == manifestSuffix {
+			_, pruned = b.through(other).Prune(ctx, "web", PruneOptions{})
+		}
+		return nil
+	}})
+	require.NoError(t, b.compare(b.run()))
+	require.ErrorIs(t, pruned, target.ErrUnreadable)
 }

@@ -101,6 +101,12 @@ func archived(object string) error {
 	return fmt.Errorf("%w: %s is in an archive storage class; exempt the backups from the bucket's lifecycle rules", backup.ErrDamaged, object)
 }
 
+// coordinates reports whether an object keeps backups and prunes apart. A damaged one is ignored, so one that
+// another client may be able to read must not count as damaged.
+func coordinates(object string) bool {
+	return strings.HasSuffix(object, partialSuffix) || strings.HasSuffix(object, condemnedSuffix)
+}
+
 // read passes a range of an object to accept, which authenticates it. If the current version is missing
 // or not accepted, it tries the oldest ones: objects are written once, so a later version is an attacker's.
 func (r *Repository) read(ctx context.Context, object string, offset int64, buffer []byte, accept func([]byte) error) error {
@@ -113,6 +119,8 @@ func (r *Repository) read(ctx context.Context, object string, offset int64, buff
 			}
 		} else if errors.Is(err, target.ErrArchived) {
 			failure = archived(object)
+		} else if errors.Is(err, target.ErrUnreadable) && !coordinates(object) {
+			failure = fmt.Errorf("%w: %s: %w", backup.ErrDamaged, object, target.ErrUnreadable)
 		} else if !errors.Is(err, target.ErrNotFound) {
 			return err
 		}

@@ -53,7 +53,11 @@ func (d localFiles) read(name string, offset int64, p []byte) (int, error) {
 		return 0, err
 	}
 	defer f.Close()
-	return f.ReadAt(p, offset)
+	n, err := f.ReadAt(p, offset)
+	if errors.Is(err, syscall.EIO) {
+		return 0, ErrUnreadable
+	}
+	return n, err
 }
 
 func (d localFiles) rename(from, to string, exclusive bool) error {

@@ -86,7 +86,8 @@ func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSys
 		stop := context.AfterFunc(ctx, s.close)
 		err = guarded(func() error { return operation(s) })
 		_, refused := errors.AsType[*sftp.StatusError](err)
-		answered := err == nil || refused || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists)
+		answered := err == nil || refused || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) ||
+			errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists) || errors.Is(err, ErrUnreadable)
 		if stop() && answered {
 			p.give(s)
 			if refused {

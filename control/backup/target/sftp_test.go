@@ -42,3 +42,22 @@ func TestWrongSFTPCredentials(t *testing.T) {
 		})
 	}
 }
+
+// OpenSSH answers SSH_FX_FAILURE if a read ends with EIO.
+func TestAFileThatTheServerCannotRead(t *testing.T) {
+	key, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	require.NoError(t, err)
+	network := &memnet.Network{Window: 256 << 10}
+	l := network.Listen("server:9000")
+	defer l.Close()
+	go func() {
+		status := 4 // for the read, and then 0 for the close
+		if conn, err := l.Accept(); err == nil {
+			serveSFTP(conn, key, func(w io.Writer, id int) { _, _ = w.Write(packet(fxpStatus, id, status, "", "")); status = 0 })
+		}
+	}()
+	s := open(t, target.Config{
+		URL: "sftp://ann@server:9000/backups", Secret: secretKey, HostKey: string(ssh.MarshalAuthorizedKey(key.PublicKey())), Outbound: outbound.Config{Dial: network.Dial},
+	})
+	require.ErrorIs(t, read(t.Context(), s, "a"), target.ErrUnreadable)
+}

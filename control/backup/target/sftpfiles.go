@@ -52,6 +52,9 @@ func (s *session) read(name string, offset int64, p []byte) (int, error) {
 	if closed := f.Close(); closed != nil {
 		return 0, errors.New("the connection is lost")
 	}
+	if e, ok := errors.AsType[*sftp.StatusError](err); ok && e.FxCode() == sftp.ErrSSHFxFailure {
+		return 0, ErrUnreadable
+	}
 	return n, err
 }
 
