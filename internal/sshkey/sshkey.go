@@ -16,13 +16,16 @@ import (
 var (
 	// keyStart matches a key's type with the start of its data.
 	keyStart = regexp.MustCompile(`(sk-)?(ssh-(rsa|dss|ed25519)|ecdsa-sha2-nistp\d+)[a-z0-9@.-]* +AAAA`)
+	// option matches those that sshd(8) knows. It ignores a key that has any other.
+	option = regexp.MustCompile(`(?is)^(restrict|cert-authority|(no-)?((port|agent|x11)-forwarding|(touch|verify)-required|pty|user-rc)|` +
+		`(command|environment|expiry-time|from|permitlisten|permitopen|principals|tunnel)=".*")$`)
 	// pasted replaces what mail programs, web pages and other systems put into a text.
 	pasted = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")
 )
 
 // Check says why sshd would not take a line of authorized_keys as exactly one key.
 func Check(line string) error {
-	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	key, comment, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	if err == nil { // the library is less strict about the type than sshd
 		fields := strings.Fields(line)
 		i := slices.Index(fields, key.Type())
@@ -33,6 +36,8 @@ func Check(line string) error {
 	switch {
 	case err != nil:
 		return errors.New("the key is incomplete or damaged; copy the whole line of its .pub file, such as ssh-ed25519 AAAA... ann@pc")
+	case slices.ContainsFunc(options, func(o string) bool { return !option.MatchString(o) }):
+		return errors.New(`the text before the key is not a list of options that sshd knows, such as from="10.0.0.1",no-pty; remove it`)
 	case keyStart.MatchString(comment):
 		return errors.New("the line has two keys; give each a line of its own")
 	}

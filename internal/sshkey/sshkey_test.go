@@ -46,3 +46,13 @@ func TestDamagedKeys(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// sshd takes a word before the type for options, and ignores the key if it does not know them.
+func TestTextBeforeAKey(t *testing.T) {
+	for _, before := range []string{"-", "1.", "Key:", "host.example.com,10.0.0.1", "ann@pc:~$", "from=10.0.0.1", "no-pty,no-such"} {
+		require.ErrorContains(t, Check(before+" "+key), "before the key", before)
+		_, err := Read(before + " " + key)
+		require.ErrorContains(t, err, "before the key", before)
+	}
+	require.NoError(t, Check(`restrict,pty,No-X11-Forwarding,command="echo \"a, b\"",expiry-time="20300101" `+key))
+}
