@@ -12,6 +12,9 @@ import (
 	"strings"
 )
 
+// derVersion3 is the first field of a certificate in DER.
+const derVersion3 = "\xa0\x03\x02\x01\x02"
+
 var (
 	// marker matches the BEGIN or END line of a block.
 	marker = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]{1,40})-----`)
@@ -55,6 +58,9 @@ func parse(file []byte) (all []*x509.Certificate, err error) {
 	markers := marker.FindAllStringSubmatchIndex(text, -1)
 	if len(markers) == 0 {
 		return parseBare(file, text)
+	}
+	if bytes.Contains(file, []byte(derVersion3)) {
+		return nil, errors.New("it has certificates in both DER and PEM format; convert the former with openssl x509 -inform der before you join them")
 	}
 	for i := 0; i < len(markers); i += 2 {
 		m := markers[i]

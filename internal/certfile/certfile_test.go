@@ -71,6 +71,7 @@ func TestNoBlockIsSkipped(t *testing.T) {
 		good + good[1:]:                        "block 2 has no BEGIN line",
 		good + good[1:len(good)-2]:             "damaged BEGIN and END",
 		good[:40] + "!" + good[40:]:            "block 1 is damaged",
+		string(der) + "\n" + good:              "both DER and PEM",
 		good + block("X509 CRL", der):          "X509 CRL",
 		good + block("EC PRIVATE KEY", der):    "private key",
 	} {
