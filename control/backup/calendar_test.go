@@ -110,3 +110,13 @@ func TestRetentionAgreesWithTheCalendar(t *testing.T) {
 		}
 	})
 }
+
+// The property test draws these cases only now and then.
+func TestAWeekSpansNewYear(t *testing.T) {
+	var all []*Backup
+	for _, day := range []string{"2019-01-02", "2019-12-31", "2020-01-02"} { // the latter two are in week 1 of 2020
+		made, _ := time.Parse(time.DateOnly, day)
+		all = append(all, &Backup{ID: day, Made: made, VM: new(VM)})
+	}
+	require.Equal(t, []string{"2019-12-31"}, idsOf(Retention{Weekly: 5}.Expired(all, time.UTC), ""))
+}

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/control/backup/repository"
 	"ringo/node/health"
 )
 
@@ -145,5 +146,15 @@ func TestASkippedNumberNeverComesToMeanAnotherDisk(t *testing.T) {
 		require.Contains(t, a.Problems()[0].Text, "db:1 stands for main/scratch, which it no longer has")
 		require.Equal(t, []string{"main/scratch"}, skippedWith("main/scratch"))
 		require.Contains(t, a.Problems()[0].Text, "it has no disk main/swap")
+	})
+}
+
+func TestAnUnreadableManifestIsDamageOfEachJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := slowSite(t, map[string]string{"db": "a"}, nightly("night", "s3"))
+		a := s.start("a")
+		s.after(3 * time.Hour)
+		a.Inspected("s3", "db", []repository.Damage{{ID: "db/02:00", Err: errors.New("it fails its authentication")}}, false)
+		require.Equal(t, []string{"backup-damaged critical"}, a.kinds())
 	})
 }

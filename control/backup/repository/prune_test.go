@@ -166,3 +166,57 @@ func TestDefaultRetentionLeavesNoPartialBackup(t *testing.T) {
 		})
 	}
 }
+
+func TestAPruneGoesByItsZoneAndOrigin(t *testing.T) {
+	b := newBed(t, block)
+	x, midnight := b.run(), time.Date(2020, 1, 2, 0, 0, 0, 0, time.UTC)
+	b.repeat(*x, midnight.Add(-time.Hour))
+	b.repeat(*x, midnight.Add(time.Hour))
+	o := PruneOptions{Keep: backup.Retention{Daily: 3}, Origin: "office"}
+	require.Empty(t, b.prune(o).Removed)
+	o.Zone, o.Origin = time.FixedZone("east", 5*3600), "branch"
+	require.Empty(t, b.prune(o).Removed)
+	o.Origin = "office"
+	require.Equal(t, []string{"web/20200101T230000Z-00000000"}, b.prune(o).Removed)
+}
+
+func TestABackupThatIsKeptDuringAPruneStays(t *testing.T) {
+	b, earlier := history(t)
+	client := b.store.Client()
+	client.SetFaults(targettest.Faults{Before: func(ctx context.Context, o targettest.Operation) error {
+		if o.Kind == targettest.List && strings.HasPrefix(o.Name, packsDir) { // after it has listed the backups
+			return b.repo.Keep(ctx, earlier[0], true)
+		}
+		return nil
+	}})
+	result, err := b.through(client).Prune(t.Context(), "web", keepLast(1))
+	require.NoError(t, err)
+	require.Equal(t, earlier[1:2], result.Removed)
+}
+
+func TestAPruneSparesThePacksOfARunningBackup(t *testing.T) {
+	b := newBed(t, regionSize)
+	b.vm.Write(0, 4, 1)
+	other := b.through(b.store.Client())
+	b.store.SetFaults(targettest.Faults{Before: func(ctx context.Context, o targettest.Operation) (err error) {
+		if o.Kind == targettest.Put && strings.HasSuffix(o.Name, manifestSuffix) {
+			_, err = other.Prune(ctx, "web", PruneOptions{})
+		}
+		return err
+	}})
+	require.NoError(t, b.compare(b.run()))
+}
+
+// The marker is as release 51955e2c wrote it, so only the page tells which packs the backup needs.
+func TestAMissingPageFreesNoPack(t *testing.T) {
+	b := newBed(t, regionSize)
+	b.vm.Write(0, 4, 1)
+	x := b.run()
+	n, _ := b.repo.namespace("web")
+	pages, packs := b.packsOf(x)
+	b.store.Damage(n.backups+"/"+markerOf(manifestOf(x.ID)), func([]byte) []byte { return []byte{'\n'} })
+	b.store.Damage(pages[0], nil)
+	_, err := b.repo.Prune(t.Context(), "web", PruneOptions{})
+	require.ErrorContains(t, err, "no space was freed")
+	require.Equal(t, packs, b.store.Names(packsDir))
+}
