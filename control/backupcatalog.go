@@ -35,7 +35,7 @@ func (s *BackupTargets) Backups(ctx context.Context, name, vm string) (all []v1.
 	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
 		good, bad, err := t.List(ctx, vm)
 		for _, b := range bad {
-			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err)})
+			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err), Kept: b.Kept})
 		}
 		for _, b := range good {
 			all = append(all, describeBackup(b))
@@ -100,12 +100,16 @@ func (s *BackupTargets) Keep(ctx context.Context, name, id string, kept bool) (x
 		return x, fault.New(fault.Conflict, "a node of the cluster runs an earlier version, whose jobs would prune the backup nevertheless", "update all nodes first")
 	}
 	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
-		b, err := t.Find(ctx, id)
-		if err == nil {
-			b.Kept, err = kept, t.Keep(ctx, id, kept)
-			x = describeBackup(b)
+		if err := t.Keep(ctx, id, kept); err != nil {
+			return err
 		}
-		return err
+		x = v1.Backup{ID: id, Kept: kept, Disks: []v1.BackupDisk{}}
+		if b, err := t.Find(ctx, id); err == nil {
+			x = describeBackup(b)
+		} else {
+			x.Error = fault.Summary(err)
+		}
+		return nil
 	})
 	return x, err
 }

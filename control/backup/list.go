@@ -12,8 +12,9 @@ import (
 
 // Unreadable is a manifest that cannot be read.
 type Unreadable struct {
-	ID  string
-	Err error
+	ID   string
+	Err  error
+	Kept bool
 }
 
 // List returns the complete backups of some names, or of all, by name and then the oldest first.
@@ -37,10 +38,11 @@ func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err err
 			if file = path.Join(dir, file); !strings.HasSuffix(file, manifestSuffix) {
 				continue
 			}
+			_, kept := slices.BinarySearch(files, path.Base(keptFileOf(file)))
 			if b, err := f.read(file); err != nil {
-				bad = append(bad, Unreadable{idOf(file), err})
+				bad = append(bad, Unreadable{idOf(file), err, kept})
 			} else {
-				_, b.Kept = slices.BinarySearch(files, path.Base(keptFileOf(file)))
+				b.Kept = kept
 				all = append(all, b)
 			}
 		}

@@ -74,6 +74,17 @@ func (d documents) committed() []string {
 	return slices.DeleteFunc(d.with(manifestSuffix), func(name string) bool { return !d.has(markerOf(name)) })
 }
 
+// lost returns the names of the manifests that are missing although their backups are kept. Any other backup
+// without a manifest counts as deleted.
+func (d documents) lost() (manifests []string) {
+	for _, mark := range d.with(keptSuffix) {
+		if manifest := sibling(mark, manifestSuffix); !d.has(manifest) {
+			manifests = append(manifests, manifest)
+		}
+	}
+	return manifests
+}
+
 // sibling returns the name of another object of the same backup.
 func sibling(document, suffix string) string {
 	return strings.TrimSuffix(document, path.Ext(document)) + suffix

@@ -89,7 +89,9 @@ func (n *namespace) stillThere(ctx context.Context, damage []Damage) ([]Damage, 
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(damage), func(x Damage) bool { return !d.has(manifestOf(x.ID)) }), nil
+	return slices.DeleteFunc(slices.Clone(damage), func(x Damage) bool {
+		return !d.has(manifestOf(x.ID)) && !d.has(sibling(manifestOf(x.ID), keptSuffix))
+	}), nil
 }
 
 // markDamage marks some backups, and removes the marks of all others. The target may be full or read-only, so

@@ -203,3 +203,22 @@ func TestAnUnreadableCheckpointStopsAPrune(t *testing.T) {
 	require.NoError(t, b.compare(b.run()))
 	require.ErrorIs(t, pruned, target.ErrUnreadable)
 }
+
+func TestAKeptBackupDoesNotVanishSilently(t *testing.T) {
+	b, earlier := history(t)
+	require.NoError(t, b.repo.Keep(t.Context(), earlier[0], true))
+	n, _ := b.repo.namespace("web")
+	object := n.backups + "/" + manifestOf(earlier[0])
+	manifest := b.content(object)
+	b.store.Damage(object, nil)
+	for range 2 {
+		require.Equal(t, earlier[:1], idsOf(b.prune(keepLast(1)).Damaged))
+	}
+	repaired := b.clone()
+	repaired.put(object, manifest)
+	require.Equal(t, []string{earlier[0], earlier[2]}, repaired.restoreAll(), "its data has stayed")
+
+	require.NoError(t, b.repo.Keep(t.Context(), earlier[0], false))
+	require.Empty(t, b.prune(keepLast(1)).Damaged)
+	b.requireRecovery()
+}

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"path"
 
@@ -14,19 +15,19 @@ func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
 		manifest, gone := manifestOf(id), &backup.NotFoundError{ID: id, Place: r.store.String()}
 		mark := sibling(manifest, keptSuffix)
 		switch {
+		case d.has(mark) && !kept:
+			return n.store.Delete(ctx, n.backups+"/"+mark)
 		case !d.has(manifest) || !d.has(markerOf(manifest)):
 			return gone
 		case d.has(mark) == kept:
 			return nil
-		case !kept:
-			return n.store.Delete(ctx, n.backups+"/"+mark)
 		}
 		if err := n.store.Put(ctx, n.backups+"/"+mark, []byte{'\n'}, target.PutOptions{}); err != nil {
 			return err
 		}
 		d, err := n.documents(ctx)
 		if err == nil && !d.has(manifest) { // a prune was faster
-			return gone
+			return cmp.Or(n.dropDocument(ctx, mark), error(gone))
 		}
 		return err
 	})

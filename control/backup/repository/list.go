@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"ringo/control/backup"
@@ -54,8 +55,12 @@ func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup
 		if b != nil {
 			all = append(all, b)
 		} else if !errors.Is(failed[i], errMissing) {
-			bad = append(bad, backup.Unreadable{ID: n.idOf(names[i]), Err: failed[i]})
+			bad = append(bad, backup.Unreadable{ID: n.idOf(names[i]), Err: failed[i], Kept: d.has(sibling(names[i], keptSuffix))})
 		}
+	}
+	for _, name := range d.lost() {
+		err := fmt.Errorf("%w; the backup was kept, and ringoctl backup keep --release gives it up", missing(n.backups+"/"+name))
+		bad = append(bad, backup.Unreadable{ID: n.idOf(name), Err: err, Kept: true})
 	}
 	backup.Sort(all)
 	return all, bad, nil

@@ -80,7 +80,7 @@ func (s *sweeper) mark(ctx context.Context) (err error) {
 			return err
 		}
 		live, _ := s.listed.checkpoints()
-		names := slices.DeleteFunc(append(s.listed.with(manifestSuffix), live...), func(name string) bool { return s.marked[name] })
+		names := slices.DeleteFunc(slices.Concat(s.listed.with(manifestSuffix), s.listed.lost(), live), func(name string) bool { return s.marked[name] })
 		damage, err := eachDocument(ctx, names, s.markDocument)
 		if err != nil {
 			return err
@@ -190,9 +190,9 @@ func (s *sweeper) obsolete(ctx context.Context, name string) (bool, error) {
 	switch path.Ext(name) {
 	case target.TempSuffix:
 		return true, nil
-	case committedSuffix, keptSuffix, damagedSuffix:
+	case committedSuffix, damagedSuffix:
 		manifest := sibling(name, manifestSuffix)
-		if s.listed.has(manifest) {
+		if s.listed.has(manifest) || s.listed.has(sibling(name, keptSuffix)) {
 			return false, nil
 		}
 		// Both may have been written during the listing.

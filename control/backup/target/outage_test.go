@@ -2,6 +2,7 @@ package target_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -96,4 +97,35 @@ func TestArchivedObjects(t *testing.T) {
 		require.Equal(t, map[string]bool{"DEEP_ARCHIVE": true, "GLACIER": true, "GLACIER_IR": false, "STANDARD": false}, archived)
 		require.ErrorIs(t, read(t.Context(), s, "GLACIER"), target.ErrArchived)
 	})
+}
+
+func TestALostObjectIsToldFromAnOutage(t *testing.T) {
+	for code, lost := range map[string]bool{"InternalError": true, "SlowDownRead": true, "SlowDown": false} {
+		synctest.Test(t, func(t *testing.T) {
+			var outageEnd atomic.Int64
+			s := s3InMemory(t, func(w http.ResponseWriter, q *http.Request) {
+				switch query := q.URL.Query(); {
+				case time.Now().Unix() < outageEnd.Load() || strings.Contains(q.URL.Path, "bad"):
+					refuse(w, http.StatusServiceUnavailable, code)
+				case query.Has("versioning"):
+					fmt.Fprint(w, "<VersioningConfiguration/>")
+				case query.Has("prefix"):
+					fmt.Fprintf(w, "<ListBucketResult><Contents><Key>%s</Key></Contents></ListBucketResult>", query.Get("prefix"))
+				default:
+					http.ServeContent(w, q, "", time.Now(), strings.NewReader("x"))
+				}
+			})
+			require.NoError(t, read(t.Context(), s, "good"))
+			require.Equal(t, lost, errors.Is(read(t.Context(), s, "bad"), target.ErrUnreadable), code)
+			if began := time.Now(); lost {
+				require.ErrorIs(t, read(t.Context(), s, "bad too"), target.ErrUnreadable)
+				require.Less(t, time.Since(began), time.Second, "only the first is waited for")
+			}
+			require.NoError(t, read(t.Context(), s, "good"))
+			outageEnd.Store(time.Now().Add(5 * time.Minute).Unix())
+			require.NoError(t, read(t.Context(), s, "good"), code)
+			outageEnd.Store(time.Now().Add(time.Hour).Unix())
+			require.NotErrorIs(t, read(t.Context(), s, "good"), target.ErrUnreadable, code)
+		})
+	}
 }

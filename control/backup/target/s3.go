@@ -9,7 +9,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"path"
@@ -41,6 +40,7 @@ type s3Store struct {
 	transport           *outbound.Transport
 	redact              *strings.Replacer
 	versioned           atomic.Pointer[bool] // nil until the server has been asked
+	rotten              atomic.Bool          // an object has turned out to be unreadable
 	retrier
 }
 
@@ -157,40 +157,6 @@ func (s *s3Store) Put(ctx context.Context, name string, data []byte, o PutOption
 		}
 	}
 	return describe(s, "write", name, err)
-}
-
-func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
-	o := minio.GetObjectOptions{VersionID: version}
-	if err := o.SetRange(offset, offset+int64(max(len(p), 1))-1); err != nil {
-		return 0, err
-	}
-	err = s.do(ctx, len(p), func(ctx context.Context) error {
-		body, info, header, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, o)
-		if n = 0; err != nil {
-			return err
-		}
-		defer body.Close()
-		if offset > 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
-			return errors.New("the server has not answered with the range that was asked for")
-		}
-		if info.Size >= 0 && info.Size < int64(len(p)) {
-			n, err = io.ReadFull(body, p[:info.Size])
-			return err
-		}
-		for n < len(p) && err == nil { // unlike io.ReadFull, this tells the end from a broken connection
-			var more int
-			more, err = body.Read(p[n:])
-			n += more
-		}
-		if err == io.EOF {
-			return nil
-		}
-		return err
-	})
-	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
-		return 0, nil
-	}
-	return n, describe(s, "read", name, err)
 }
 
 // hasVersions reports whether the bucket keeps versions, as far as the credentials may know.

@@ -12,8 +12,8 @@ var (
 	ErrExists   = errors.New("the object exists already")
 	ErrLocked   = errors.New("the object is locked")
 	ErrArchived = errors.New("the object is in an archive storage class")
-	// ErrUnreadable says that a file could be opened but not read, as after a bad sector or a checksum error.
-	ErrUnreadable = errors.New("its file system cannot read the file")
+	// ErrUnreadable says that a working target fails to read an object, as after a bad sector or a checksum error.
+	ErrUnreadable = errors.New("the target cannot read it")
 )
 
 // TempSuffix ends the name of what an interrupted Put has left. List reports such objects, and deleting

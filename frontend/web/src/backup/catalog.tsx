@@ -121,7 +121,7 @@ export function Backups({target, vm, newest}: {target: string, vm: string, newes
 				<Button label={`Test ${b.id}`} run={() => test(target, b)}>Test</Button>
 				<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>Attach</Button>
 			</>}
-			{!b.error && <Button label={`${b.kept ? "Release" : "Keep"} ${b.id}`} run={() => keep(target, b).then(backups.reload)}>{b.kept ? "Release" : "Keep"}</Button>}
+			{(!b.error || b.kept) && <Button label={`${b.kept ? "Release" : "Keep"} ${b.id}`} run={() => keep(target, b).then(backups.reload)}>{b.kept ? "Release" : "Keep"}</Button>}
 			<Button label={`Delete ${b.id}`} disabled={b.kept} run={() => remove(target, b).then(backups.reload)}>Delete</Button>
 		</Buttons>,
 	])}/>}</Await>

@@ -1,0 +1,91 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// Get tells a server that has lost an object from one that is down, although both answer with 500 or 503, or break
+// off: the former lists the object, and then fails to read it again. Before the first such verdict it waits as for
+// an outage.
+func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
+	request := func(ctx context.Context) (err error) {
+		n, err = s.getRange(ctx, name, version, offset, p)
+		return err
+	}
+	once := func() error {
+		limited, cancel := context.WithTimeout(ctx, timeFor(len(p)))
+		defer cancel()
+		if err := s.translate(request(limited)); limited.Err() == nil {
+			return err
+		}
+		return context.DeadlineExceeded
+	}
+	rotten := s.rotten.Load()
+	if rotten {
+		err = once()
+	}
+	if !rotten || err != nil && !maybeLost(err) {
+		err = s.do(ctx, len(p), request)
+	}
+	if maybeLost(err) && s.lists(ctx, name) {
+		if err = once(); maybeLost(err) {
+			s.rotten.Store(true)
+			err = fmt.Errorf("%w: %w", ErrUnreadable, err)
+		}
+	}
+	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
+		return 0, nil
+	}
+	return n, describe(s, "read", name, err)
+}
+
+// maybeLost reports whether a read has failed transiently, and not by throttling.
+func maybeLost(err error) bool {
+	_, is := errors.AsType[transient](err)
+	r, _ := errors.AsType[refusal](err)
+	return is && r.code != "SlowDown" && r.status/100 != 4
+}
+
+// lists reports whether the server answers a listing, and has an object in it.
+func (s *s3Store) lists(ctx context.Context, name string) (has bool) {
+	versions, err := s.hasVersions(ctx)
+	return err == nil && s.scan(ctx, s.prefix+name, versions, func() string { return "" }, func(e minio.ObjectInfo) error {
+		has = has || e.Key == s.prefix+name
+		return nil
+	}) == nil && has
+}
+
+// getRange makes one request.
+func (s *s3Store) getRange(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
+	o := minio.GetObjectOptions{VersionID: version}
+	if err := o.SetRange(offset, offset+int64(max(len(p), 1))-1); err != nil {
+		return 0, err
+	}
+	body, info, header, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, o)
+	if err != nil {
+		return 0, err
+	}
+	defer body.Close()
+	if offset > 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
+		return 0, errors.New("the server has not answered with the range that was asked for")
+	}
+	if info.Size >= 0 && info.Size < int64(len(p)) {
+		return io.ReadFull(body, p[:info.Size])
+	}
+	for n < len(p) && err == nil { // unlike io.ReadFull, this tells the end from a broken connection
+		var more int
+		more, err = body.Read(p[n:])
+		n += more
+	}
+	if err == io.EOF {
+		return n, nil
+	}
+	return n, err
+}
