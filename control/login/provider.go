@@ -124,7 +124,11 @@ func (d directory) oauth(p *provider, redirect string) (*oauth2.Config, error) {
 	if len(scopes) == 0 {
 		scopes = []string{"profile", "email", oidc.ScopeOfflineAccess}
 		if len(p.offers.Scopes) > 0 { // GitLab, Google and Cognito refuse a scope that they do not list
-			scopes = slices.DeleteFunc(scopes, func(s string) bool { return !slices.Contains(p.offers.Scopes, s) })
+			listed := p.offers.Scopes
+			if !slices.Contains(listed, "profile") && !slices.Contains(listed, "email") { // the list need not be complete
+				listed = append([]string{"profile", "email"}, listed...)
+			}
+			scopes = slices.DeleteFunc(scopes, func(s string) bool { return !slices.Contains(listed, s) })
 		}
 		if slices.Contains(p.offers.Scopes, "groups") { // Entra ID refuses it
 			scopes = append(scopes, "groups")

@@ -21,6 +21,7 @@ func TestAuthorizationRequest(t *testing.T) {
 	for want, listed := range map[string][]string{
 		"openid profile email offline_access": nil, "openid email": {"openid", "email", "phone"},
 		"openid profile offline_access groups": {"groups", "offline_access", "profile"},
+		"openid profile email":                 {"openid", "offline"},
 	} {
 		inMemory(t, want, func(t *testing.T, l net.Listener, n *memnet.Network) {
 			i := lt.ServeIssuer(t, l)
