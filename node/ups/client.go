@@ -38,6 +38,8 @@ func (r Reading) hasAny(flags ...string) bool { return slices.ContainsFunc(flags
 
 func (r Reading) has(flag string) bool { return slices.Contains(r.Flags, flag) }
 
+func (r Reading) namesPowerSource() bool { return r.hasAny("OL", "OB", "CAL", "FSD", "BYPASS") }
+
 // OnBattery is false during a calibration, in which the mains are there.
 func (r Reading) OnBattery() bool { return r.has("OB") && !r.has("CAL") }
 

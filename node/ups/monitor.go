@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/internal/limits"
 	"ringo/internal/wait"
 	"ringo/node/log"
 )
@@ -83,6 +85,9 @@ func (m *Monitor) note(u bundle.UPS, r Reading, err error) (Reading, bool) {
 	defer m.mu.Unlock()
 	if u.Server != m.ups.Server || u.Name != m.ups.Name {
 		m.history = history{}
+	}
+	if err == nil && m.last.OnBattery() && !r.namesPowerSource() { // such as WAIT, while NUT's driver restarts
+		err = fmt.Errorf("its status %s is neither mains nor battery", limits.Quote(strings.Join(r.Flags, " ")))
 	}
 	if m.ups, m.err = u, err; u.Name == "" {
 		return r, false

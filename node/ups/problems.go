@@ -32,7 +32,7 @@ func (r Reading) faults() (all []string) {
 	switch {
 	case len(unknown) > 0:
 		all = append(all, "reports the unknown status "+limits.Quote(strings.Join(unknown, " ")))
-	case len(all) == 0 && !r.hasAny("OL", "OB", "CAL", "FSD"):
+	case len(all) == 0 && !r.namesPowerSource():
 		all = append(all, "reports neither mains nor battery")
 	}
 	if r.has("DISCHRG") && !r.hasAny("OB", "CAL", "TEST") {
