@@ -47,6 +47,9 @@ func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent)
 	a.dropped = false // its note makes a message longer
 	for _, substitute := range substitutes(events[0], a.receiver.Name) {
 		if again := send(substitute); accepted(again) {
+			if errors.Is(err, notify.ErrServer) && accepted(send(events[0])) { // it was an outage, which has just ended
+				return 1, again
+			}
 			e.cfg.Warnf("alerts: receiver %s refuses the event %s of %s, %s, and got a substitute: %v", a.receiver.Name, events[0].Event, events[0].Kind, events[0].Object, err)
 			return 1, again
 		} else if !a.blames(again) {

@@ -137,6 +137,24 @@ func TestReceiverThatRefusesAllLosesNothingAndStopsTheHeartbeat(t *testing.T) {
 	}
 }
 
+// The server returns between two requests of one attempt, so it seems to have refused only the earlier ones.
+func TestEndOfAnOutageReplacesNoEvent(t *testing.T) {
+	for failures := suspectAfter; failures < suspectAfter+5; failures++ {
+		inBed(t, []string{"a"}, func(b *bed) {
+			requests := 0
+			take := b.serveWebhook(eventTemplate, func(incident) int {
+				if requests++; requests <= failures {
+					return http.StatusBadGateway
+				}
+				return 0
+			})
+			b.report("a", overdue(1)...)
+			time.Sleep(20 * time.Minute)
+			require.Contains(b, summaries(take()), overdue(1)[0].Text[:140], "after %d failures", failures)
+		})
+	}
+}
+
 func TestPagerResolvesWhatItHasTriggered(t *testing.T) {
 	inBed(t, []string{"a"}, func(b *bed) {
 		b.set(func() { b.receivers = nil })
