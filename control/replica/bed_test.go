@@ -151,6 +151,7 @@ type powered struct {
 	disk   *faulty.Disk
 	left   int    // flushes until the cut; 0: there is none
 	remain []byte // nil until the cut
+	bad    uint64 // an offset that cannot be read until it is written; 0: there is none
 
 	requests atomic.Int64
 }
@@ -165,6 +166,12 @@ func (p *powered) cutAt(flush int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.left = flush
+}
+
+func (p *powered) spoil(offset uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bad = offset
 }
 
 func (p *powered) afterCut() []byte {
@@ -190,10 +197,15 @@ func (p *powered) Submit(queue int, batch []*block.Request) {
 				p.remain = p.disk.AfterCut()
 			}
 		}
-		d, off := p.disk, p.remain != nil
+		d, off, bad := p.disk, p.remain != nil, p.bad != 0 && p.bad-r.Offset < r.Length
+		if bad && r.Op != block.Read {
+			p.bad, bad = 0, false
+		}
 		p.mu.Unlock()
 		if off {
 			r.Finish(block.ErrGone, false)
+		} else if bad {
+			r.Finish(block.ErrMedium, false)
 		} else {
 			d.Submit(queue, []*block.Request{r})
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -28,6 +29,8 @@ type instant struct {
 	Number int     `json:"number,omitempty"`
 	Others []point `json:"others,omitempty"`
 	pointHold
+	// CompareFrom is the number of the first point after the last automatic hold. No sync is compared with an earlier one.
+	CompareFrom int `json:"compare-from,omitempty"`
 
 	// Partial says that its sync was interrupted, and Confirmed that this was a resync.
 	Partial   bool `json:"partial,omitempty"`
@@ -109,7 +112,9 @@ func readManifest(d block.Disk) (*instant, error) {
 		return nil, errDamaged
 	}
 	p := make([]byte, d.Info().Size)
-	if err := block.ReadAt(d, p, 0); err != nil {
+	if err := block.ReadAt(d, p, 0); errors.Is(err, block.ErrMedium) {
+		return nil, fmt.Errorf("%w: %w", errDamaged, err)
+	} else if err != nil {
 		return nil, err
 	}
 	number := func(at int) uint32 { return binary.LittleEndian.Uint32(p[at:]) }

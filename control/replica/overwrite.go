@@ -2,48 +2,86 @@ package replica
 
 import (
 	"fmt"
+	"time"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/storage/block"
 )
 
-// maxAutomaticHolds bounds the space that the points take which syncs have held. The oldest stay, since the last
-// good state precedes the first damage.
-const maxAutomaticHolds = 4
+const (
+	// maxAutomaticHolds bounds the space that the points take which syncs have held. The oldest stay, since the last
+	// good state precedes the first damage.
+	maxAutomaticHolds = 4
+	// gradualWindow is the age of the oldest point with which a sync is compared.
+	gradualWindow = 24 * time.Hour
+)
 
-// holdIfOverwritten holds the last of some points if the next instant has lost much of one of its disks, as after
-// ransomware or a wipe.
+// holdIfOverwritten holds one of some points if the next instant has lost much of its data, as after ransomware or
+// a wipe: the last point, or else the first of the past day.
 func (h *held) holdIfOverwritten(all []point, next *instant) {
-	limit, last, automatic := valueOr(h.HoldAbove, v1.DefaultHoldAbove), &all[len(all)-1], 0
-	for _, p := range all {
+	next.CompareFrom = h.complete.CompareFrom
+	limit, p, automatic, first := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove)), &all[len(all)-1], 0, 0
+	for i, p := range all {
 		if p.Reason != "" {
 			automatic++
 		}
+		if p.Held || p.Number < next.CompareFrom || next.Taken.Sub(p.Taken) > gradualWindow {
+			first = i + 1
+		}
 	}
-	if limit >= 100 || last.Held || automatic >= maxAutomaticHolds {
+	if limit >= 100 || p.Held || automatic >= maxAutomaticHolds {
 		return
 	}
-	for _, k := range last.Disks {
+	reason := h.suddenLoss(p, next, limit)
+	if reason == "" && first < len(all)-1 {
+		p = &all[first]
+		reason = h.gradualLoss(p, next, limit)
+	}
+	if reason != "" {
+		p.pointHold, next.CompareFrom = pointHold{true, reason}, next.Number
+		h.env.Node.Log.Warnf("replica %s: recovery point %d is held: %s", h.Name, p.Number, reason)
+	}
+}
+
+// suddenLoss describes the first disk of a point of which the next instant lacks more than a percentage; else it is "".
+func (h *held) suddenLoss(p *point, next *instant, limit uint64) string {
+	for _, k := range p.Disks {
 		if !h.isIntact(&k) {
 			continue
 		}
-		var reason string
 		now := next.findDisk(func(o disk) bool { return o.Volume == k.Volume })
 		switch lost, data, err := h.overwritten(k, now); {
 		case err != nil:
-			reason = fmt.Sprintf("its disk %d could not be compared with the next sync: %s", k.Number, fault.Summary(err))
-		case 100*lost <= data*uint64(limit):
-			continue
+			return fmt.Sprintf("its disk %d could not be compared with the next sync: %s", k.Number, fault.Summary(err))
+		case 100*lost <= data*limit:
 		case now == nil:
-			reason = fmt.Sprintf("the next sync has removed or replaced its disk %d", k.Number)
+			return fmt.Sprintf("the next sync has removed or replaced its disk %d", k.Number)
 		default:
-			reason = fmt.Sprintf("the next sync has overwritten %.0f %% of the data on its disk %d", 100*float64(lost)/float64(data), k.Number)
+			return fmt.Sprintf("the next sync has overwritten %.0f %% of the data on its disk %d", 100*float64(lost)/float64(data), k.Number)
 		}
-		last.pointHold = pointHold{true, reason}
-		h.env.Node.Log.Warnf("replica %s: recovery point %d is held: %s", h.Name, last.Number, reason)
-		return
 	}
+	return ""
+}
+
+// gradualLoss is suddenLoss for an earlier point. It takes all disks together, since a small one for swap or logs
+// is rewritten within a day.
+func (h *held) gradualLoss(p *point, next *instant, limit uint64) string {
+	var allLost, allData uint64
+	for _, k := range p.Disks {
+		if !h.isIntact(&k) {
+			continue
+		}
+		lost, data, err := h.overwritten(k, next.findDisk(func(o disk) bool { return o.Volume == k.Volume }))
+		if err != nil {
+			return fmt.Sprintf("its disk %d could not be compared with a later sync: %s", k.Number, fault.Summary(err))
+		}
+		allLost, allData = allLost+lost, allData+data
+	}
+	if 100*allLost <= allData*limit {
+		return ""
+	}
+	return fmt.Sprintf("the later syncs have overwritten %.0f %% of its data", 100*float64(allLost)/float64(allData))
 }
 
 // overwritten returns how many bytes of a disk's data its successor, which may be nil, lacks, and how many it has

@@ -207,6 +207,7 @@ func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 	}
 	if err = h.load(); errors.Is(err, errDamaged) && h.complete != nil {
 		if number != 0 && number <= h.complete.newestNumber() {
+			h.listOrphans()
 			return h, nil
 		}
 		err = fault.New(fault.Conflict, fault.Summary(err), fmt.Sprintf("choose an earlier recovery point, such as --point %d", h.complete.newestNumber()))
@@ -216,6 +217,21 @@ func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 		return nil, err
 	}
 	return h, nil
+}
+
+// listOrphans makes a point of each snapshot that only a damaged manifest names, so that a promotion keeps it: it
+// has the newest data. Such a point has no manifest.
+func (h *held) listOrphans() {
+	named := neededBy(h.Pool, h.complete, h.partial)
+	for _, p := range h.env.Node.Pools.Stores() {
+		for _, v := range p.Volumes() {
+			full := p.Name + "/" + v.Name
+			if volume, _, is := strings.Cut(full, h.snapshotMark()); is && !named[full] {
+				orphan := point{Number: h.complete.newestNumber() + 1, Taken: time.Now(), Disks: []disk{{Volume: volume, Snapshot: full}}}
+				h.complete.Others = append(h.complete.Others, orphan)
+			}
+		}
+	}
 }
 
 // storedPoint is a point in the status. Its keys are short, since the replicated tables are small.

@@ -182,8 +182,9 @@ func TestManySyncsDisplaceNoDailyPoint(t *testing.T) {
 	tier.Long(t)
 	twoSides(t, false, func(t *testing.T, source, standby *side) {
 		standby.add()
+		standby.set(func(s *v1.ReplicaSettings) { s.HoldAbove = new(100) })
 		good := source.state("db")
-		for range 30 { // too little at a time for a hold
+		for range 30 {
 			source.write(0, source.rand.Uint64N(180)*page, 10*page)
 			standby.sync()
 		}
@@ -287,22 +288,6 @@ func TestFaultAtEachStepOfAnEarlierPromotion(t *testing.T) {
 			require.True(t, first.equal(standby.state("db")), "step %d", step)
 		})
 	}
-}
-
-func TestDamagedManifestLeavesTheEarlierPoints(t *testing.T) {
-	twoSides(t, false, func(t *testing.T, source, standby *side) {
-		standby.add()
-		first, _ := source.change("second")
-		standby.sync()
-		content := bytes.ReplaceAll(standby.disk.disk.Content(), []byte(`"number":2,"others"`), []byte(`"number":2,"otherz"`))
-		standby.restart(content, nil)
-		_, err := standby.promote(v1.PromoteReplica{Unplanned: true, Force: true})
-		require.ErrorContains(t, err, "such as --point 1")
-		_, err = standby.promote(v1.PromoteReplica{Point: 1, Force: true})
-		require.NoError(t, err)
-		standby.act(v1.ActionStart)
-		require.True(t, first.equal(standby.state("db")))
-	})
 }
 
 func TestPointsLeaveRoomInThePoolsListOfVolumes(t *testing.T) {

@@ -252,21 +252,27 @@ func (h *held) revert(k *disk) error {
 	return p.Revert(pool.Pair{Volume: name, Snapshot: nameOf(k.Snapshot)})
 }
 
-// tidy deletes all that some instants, which may be nil, and their other points do not need.
-// With disks, their volumes go to the trash.
-func (h *held) tidy(disks bool, keep ...*instant) error {
+// neededBy returns the volumes, snapshots and manifests of some instants, which may be nil, and of their other points.
+func neededBy(home string, instants ...*instant) map[string]bool {
 	needed := map[string]bool{}
-	for _, x := range keep {
+	for _, x := range instants {
 		if x == nil {
 			continue
 		}
 		for _, p := range append([]point{{Manifest: x.manifest, Disks: x.Disks}}, x.Others...) {
-			needed[h.Pool+"/"+p.Manifest] = true
+			needed[home+"/"+p.Manifest] = true
 			for _, k := range p.Disks {
 				needed[k.Volume], needed[k.Snapshot] = true, true
 			}
 		}
 	}
+	return needed
+}
+
+// tidy deletes all that some instants, which may be nil, and their other points do not need.
+// With disks, their volumes go to the trash.
+func (h *held) tidy(disks bool, keep ...*instant) error {
+	needed := neededBy(h.Pool, keep...)
 	var snapshots, volumes, manifests []string
 	for _, p := range h.env.Node.Pools.Stores() {
 		for _, v := range p.Volumes() {
