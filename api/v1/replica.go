@@ -19,7 +19,7 @@ type ReplicaSettings struct {
 	KeepLast   *int `json:"keep-last,omitempty" minimum:"1" maximum:"24" doc:"keep so many of the newest recovery points. Default: unchanged, at first 3"`
 	KeepHourly *int `json:"keep-hourly,omitempty" minimum:"0" maximum:"48" doc:"also keep the first point of each of so many hours. Default: unchanged, at first 6"`
 	KeepDaily  *int `json:"keep-daily,omitempty" minimum:"0" maximum:"31" doc:"also keep the first point of each of so many days, in UTC. Default: unchanged, at first 7"`
-	HoldAbove  *int `json:"hold-above,omitempty" minimum:"1" maximum:"100" doc:"a sync that overwrites more than this percentage of a disk's data holds the previous point, and raises an alert; 100: never. Default: unchanged, at first 50"`
+	HoldAbove  *int `json:"hold-above,omitempty" minimum:"1" maximum:"100" doc:"if a sync overwrites more than this percentage of a disk's data, or a day's syncs that of all disks, an earlier point is held, with an alert; 100: never. Default: unchanged, at first 50"`
 }
 
 // The defaults of ReplicaSettings.

@@ -63,7 +63,7 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 	last := f.Int("keep-last", v1.DefaultKeepLast, "keep so many of the newest recovery points")
 	hourly := f.Int("keep-hourly", v1.DefaultKeepHourly, "also keep the first point of each of so many hours")
 	daily := f.Int("keep-daily", v1.DefaultKeepDaily, "also keep the first point of each of so many days")
-	holdAbove := f.Int("hold-above", v1.DefaultHoldAbove, "a sync that overwrites more than this percentage of a disk's data holds the previous point, and raises an alert; 100: never")
+	holdAbove := f.Int("hold-above", v1.DefaultHoldAbove, "hold an earlier point and raise an alert if a sync overwrites more than this percentage of a disk's data, or a day's syncs that of all disks; 100: never")
 	return func(to *v1.ReplicaSettings) error {
 		if f.Changed("ca") {
 			var err error

@@ -11,7 +11,8 @@ import (
 
 const (
 	// maxAutomaticHolds bounds the space that the points take which syncs have held. The oldest stay, since the last
-	// good state precedes the first damage.
+	// good state precedes the first damage. The last hold is reserved for the loss of all disks together, so that a
+	// small one for swap cannot use them up.
 	maxAutomaticHolds = 4
 	// gradualWindow is the age of the oldest point with which a sync is compared.
 	gradualWindow = 24 * time.Hour
@@ -34,6 +35,9 @@ func (h *held) holdIfOverwritten(all []point, next *instant) {
 		return
 	}
 	reason := h.suddenLoss(p, next, limit)
+	if automatic == maxAutomaticHolds-1 && h.gradualLoss(p, next, limit) == "" {
+		reason = ""
+	}
 	if reason == "" && first < len(all)-1 {
 		p = &all[first]
 		reason = h.gradualLoss(p, next, limit)

@@ -304,3 +304,18 @@ func TestPointsLeaveRoomInThePoolsListOfVolumes(t *testing.T) {
 		require.Equal(t, []string{"warning replica db/retention"}, standby.problems())
 	})
 }
+
+func TestASwapDiskDoesNotUseUpTheHolds(t *testing.T) {
+	twoSides(t, false, func(t *testing.T, source, standby *side) {
+		standby.add()
+		standby.set(func(s *v1.ReplicaSettings) { s.KeepLast, s.KeepHourly, s.KeepDaily = new(2), new(0), new(0) })
+		for range 5 {
+			source.write(1, 64<<10, 64<<10)
+			standby.sync()
+		}
+		before := standby.problems()
+		source.write(0, 0, 768<<10)
+		standby.sync()
+		require.NotEqual(t, before, standby.problems())
+	})
+}

@@ -49,7 +49,7 @@ const fields = (f: Form<Values>, isNew: boolean) => <>
 	{f.number("last", "Newest points to keep", 1, 24, {required: true, field: "keep-last"})}
 	{f.number("hourly", "Hourly points to keep", 0, 48, {required: true, field: "keep-hourly"})}
 	{f.number("daily", "Daily points to keep", 0, 31, {required: true, field: "keep-daily"})}
-	{f.number("holdAbove", "Hold above percent", 1, 100, {required: true, field: "hold-above", help: "A sync that overwrites more of a disk's data holds the previous point, and raises an alert. 100: never."})}
+	{f.number("holdAbove", "Hold above percent", 1, 100, {required: true, field: "hold-above", help: "If a sync overwrites more of a disk's data, or a day's syncs more of all disks, an earlier point is held, with an alert. 100: never."})}
 	{f.size("rate", "Limit for a second", 1024, {placeholder: "none"})}
 	{f.text("proxy", "Proxy", {placeholder: "http://HOST:PORT"})}
 	{f.check("files", "The VM may name files of this node's bundle, such as a kernel")}
