@@ -31,7 +31,7 @@ func (e *env) ownDefinitions() error {
 }
 
 // refuseLost refuses the first text of a cluster if it deletes something. Then it is not the first: a
-// member with version d24fb62 has dropped the earlier one from the state.
+// member with release 0.1 has dropped the earlier one from the state.
 func refuseLost(changes []v1.NodeChange) error {
 	var lost []string
 	for _, c := range changes {

@@ -59,7 +59,7 @@ func newRingo4(t *testing.T) *firmwareVM {
 	}, idle)}
 }
 
-// TestGoldenRingo4 restores a snapshot that release 51955e2c wrote, saves the same sections, and runs the VM.
+// TestGoldenRingo4 restores a snapshot that release 0.3 wrote, saves the same sections, and runs the VM.
 func TestGoldenRingo4(t *testing.T) {
 	golden, v := disktest.GoldenImage(t, "vm-ringo-4.gz"), newRingo4(t)
 	defer v.close(t)

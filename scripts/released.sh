@@ -8,7 +8,7 @@
 #                                        that release's boot disks
 set -eu
 
-# The last release comes first. qemu-tests/cases/upgraderelease_test.go has the same list.
+# Releases 0.3, 0.2 and 0.1, in that order. qemu-tests/cases/upgraderelease_test.go has the same list.
 RELEASES="51955e2c 140b9c87 d24fb62"
 
 commit_of() {

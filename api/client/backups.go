@@ -58,7 +58,7 @@ func (b Backups) Status(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status")
 }
 
-// Coverage is Status with a row for each VM that no job takes. Nodes up to release 51955e2c refuse it.
+// Coverage is Status with a row for each VM that no job takes. Nodes up to release 0.3 refuse it.
 func (b Backups) Coverage(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status?uncovered=true")
 }

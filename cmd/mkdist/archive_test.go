@@ -6,11 +6,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	sources "ringo/internal/release"
 )
 
 var (
@@ -38,7 +41,7 @@ func TestPackage(t *testing.T) {
 	require.NoError(t, os.WriteFile(name, data, 0o600))
 	out, err := exec.Command("dpkg-deb", "-f", name, "Package", "Version", "Installed-Size").CombinedOutput()
 	require.NoError(t, err, string(out))
-	require.Equal(t, "Package: ringo\nVersion: 1.2+3\nInstalled-Size: 2\n", string(out))
+	require.Equal(t, "Package: ringo\nVersion: 1:1.2+3\nInstalled-Size: 2\n", string(out))
 	out, err = exec.Command("dpkg", "-x", name, dir).CombinedOutput()
 	require.NoError(t, err, string(out))
 	require.Empty(t, string(out))
@@ -79,10 +82,27 @@ func TestVersions(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // without git
 	r, err = newRelease("")
 	require.NoError(t, err)
-	require.Equal(t, "0.20231114", r.version)
+	require.Contains(t, []string{sources.Number, sources.Number + "~dev20231114221320"}, r.version)
 	t.Setenv("SOURCE_DATE_EPOCH", "today")
 	_, err = newRelease("")
 	require.ErrorContains(t, err, "SOURCE_DATE_EPOCH")
+}
+
+func TestPackagesUpgradeInTheOrderOfTheirSources(t *testing.T) {
+	if _, err := exec.LookPath("dpkg"); err != nil {
+		t.Skip("dpkg is missing")
+	}
+	versions := []string{"0.20261230"} // of release 0.3
+	for _, seconds := range []string{"1800000000", "1800000001"} {
+		t.Setenv("SOURCE_DATE_EPOCH", seconds)
+		r, err := newRelease("")
+		require.NoError(t, err)
+		versions = append(versions, epoch+":"+r.version)
+	}
+	versions = slices.Compact(append(versions, epoch+":"+sources.Number))
+	for i := 1; i < len(versions); i++ {
+		require.NoError(t, exec.Command("dpkg", "--compare-versions", versions[i-1], "lt", versions[i]).Run(), versions[i])
+	}
 }
 
 // TestLicences: everything that is linked has one, and Go's own modules are among it.

@@ -41,7 +41,7 @@ func (r *release) deb(files []file) ([]byte, error) {
 		fmt.Fprintf(&sums, "%x  %s\n", md5.Sum(data), strings.TrimPrefix(f.name, "./"))
 	}
 	about, err := r.tar([]file{
-		{name: "./control", data: fmt.Appendf(nil, control, r.version, kilobytes)},
+		{name: "./control", data: fmt.Appendf(nil, control, epoch+":"+r.version, kilobytes)},
 		{name: "./md5sums", data: []byte(sums.String())},
 	})
 	if err != nil {

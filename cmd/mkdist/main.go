@@ -12,7 +12,7 @@ import (
 
 func main() {
 	out := flag.String("o", "", "folder to write to")
-	version := flag.String("version", "", "version (default: of git's last tag, else of the last commit's day)")
+	version := flag.String("version", "", "version (default: that of the sources)")
 	here := flag.Bool("here", false, "build ringoctl for this PC alone and no provider, which is faster")
 	provider := flag.Bool("provider", false, "build only the provider for OpenTofu")
 	flag.Parse()

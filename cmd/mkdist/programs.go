@@ -47,7 +47,7 @@ func (r *release) buildPrograms() ([]program, error) {
 	var all []program
 	for _, p := range systems {
 		out := filepath.Join(dir, "ringoctl")
-		c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.release="+r.version, "-o", out, "./cmd/ringoctl")
+		c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.packaged="+r.version, "-o", out, "./cmd/ringoctl")
 		c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.arch)
 		if text, err := c.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("ringoctl for %s/%s: %w\n%s", p.system, p.arch, err, text)

@@ -19,12 +19,13 @@ const (
 	providerFolder = "providers/ringo.invalid/ringo/ringo"
 )
 
-var leadingNumbers = regexp.MustCompile(`^\d+(\.\d+){0,2}`)
+var leadingNumbers = regexp.MustCompile(`^\d+(\.\d+)?`)
 
-// semanticVersion returns the three numbers that tofu wants as a provider's version.
+// semanticVersion returns the three numbers that tofu wants as a provider's version. It knows no epoch, and
+// takes the highest version in a mirror, so the epoch is the first number: release 0.4 has 1.0.4.
 func semanticVersion(version string) string {
 	numbers := leadingNumbers.FindString(version)
-	return numbers + strings.Repeat(".0", 2-strings.Count(numbers, "."))
+	return epoch + "." + numbers + strings.Repeat(".0", 1-strings.Count(numbers, "."))
 }
 
 // providers builds the provider for every system, in the packed layout of a filesystem mirror.

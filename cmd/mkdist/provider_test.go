@@ -7,7 +7,7 @@ import (
 )
 
 func TestSemanticVersion(t *testing.T) {
-	for version, want := range map[string]string{"0.20261229": "0.20261229.0", "2": "2.0.0", "1.2.3+4+gabc": "1.2.3", "1.2~rc1": "1.2.0", "1.2.3.4": "1.2.3"} {
+	for version, want := range map[string]string{"0.4": "1.0.4", "0.4~dev20261231040000+abc": "1.0.4", "2": "1.2.0", "1.2.3": "1.1.2"} {
 		require.Equal(t, want, semanticVersion(version))
 	}
 }

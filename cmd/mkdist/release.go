@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	sources "ringo/internal/release"
 )
 
 // release is what the products of one run have in common.
@@ -20,8 +22,11 @@ type release struct {
 // good is a version that Debian takes and that is the same in the names of files.
 var good = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
 
-// newRelease finds version and time of the sources. Without a version it is that of
-// git's last tag, or else of the day, which any number of a real one is above.
+// epoch puts the packages of numbered releases above those up to release 0.3, which have 0.YYYYMMDD.
+const epoch = "1"
+
+// newRelease finds version and time of the sources. Without a version it is the release's number. Between
+// releases it sorts below that, and by the time of the commit.
 func newRelease(version string) (*release, error) {
 	r := &release{at: time.Now()}
 	seconds := cmp.Or(os.Getenv("SOURCE_DATE_EPOCH"), git("log", "-1", "--format=%ct"))
@@ -33,8 +38,13 @@ func newRelease(version string) (*release, error) {
 		r.at = time.Unix(n, 0)
 	}
 	r.at = r.at.UTC().Truncate(time.Second)
-	tag := strings.ReplaceAll(strings.TrimPrefix(git("describe", "--tags", "--match", "v[0-9]*"), "v"), "-", "+")
-	r.version = cmp.Or(version, tag, "0."+r.at.Format("20060102"))
+	r.version = cmp.Or(version, sources.Number)
+	if version == "" && !sources.Final {
+		r.version += "~dev" + r.at.Format("20060102150405")
+		if commit := git("rev-parse", "HEAD"); len(commit) >= sources.CommitLength {
+			r.version += "+" + commit[:sources.CommitLength]
+		}
+	}
 	if !good.MatchString(r.version) {
 		return nil, fmt.Errorf("found the version %q; it begins with a digit and has only digits, letters, '.', '+' and '~'", r.version)
 	}

@@ -3,9 +3,9 @@ package main
 import (
 	"encoding/binary"
 	"fmt"
-	"runtime/debug"
 	"strings"
 
+	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
@@ -16,7 +16,7 @@ import (
 func banner(b vcpu.Backend, why error, iommu string) string {
 	var s strings.Builder
 	m := nucleus.Memory()
-	fmt.Fprintf(&s, "\nRingo %s, a hypervisor\n", version())
+	fmt.Fprintf(&s, "\nRingo %s, a hypervisor\n", release.Version())
 	fmt.Fprintf(&s, "  processor   %s, %d CPUs at %d MHz\n", brand(), nucleus.CPUs(), nucleus.TSCFrequency()/1_000_000)
 	if nucleus.GuestCPUs() < nucleus.CPUs() {
 		s.WriteString(whySpared)
@@ -41,20 +41,6 @@ func banner(b vcpu.Backend, why error, iommu string) string {
 	fmt.Fprintf(&s, "  started     %d ms after the boot loader\n", milliseconds(nucleus.SinceEntry(), nucleus.TSCFrequency()))
 	s.WriteString("Type help for the commands.\n")
 	return s.String()
-}
-
-// version is the commit that the image was built from, if the build knew it.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "(unknown version)"
-	}
-	for _, kv := range info.Settings {
-		if kv.Key == "vcs.revision" && len(kv.Value) >= 12 {
-			return kv.Value[:12]
-		}
-	}
-	return "(development)"
 }
 
 // brand is the processor's name (CPUID leaves 80000002H to 80000004H).

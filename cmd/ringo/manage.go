@@ -15,6 +15,7 @@ import (
 	"ringo/control"
 	"ringo/frontend/server"
 	"ringo/frontend/web"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/network"
 	"ringo/nucleus"
@@ -106,7 +107,7 @@ func newServer(n *node.Node, ctl *control.Local, k *keys.Node, cluster *member.M
 		return nil, err
 	}
 	return server.New(server.Config{
-		Node: n, Control: ctl, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
+		Node: n, Control: ctl, Keys: k, Software: release.Version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
 		MigrationAddresses: n.Networks.MigrationAddresses,
 		DialNode: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)

@@ -12,6 +12,7 @@ import (
 	"ringo/drivers/screen"
 	"ringo/drivers/uart"
 	"ringo/drivers/watchdog"
+	"ringo/internal/release"
 	"ringo/network/ether"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
@@ -75,7 +76,7 @@ func (r *report) printEnd() {
 // begin writes the part known before any driver starts, up to the heading of the device list.
 func (r *report) begin(t *inventory.Text) {
 	t.Title("Ringo report %d", reportVersion)
-	t.Line("Ringo", "%s", version())
+	t.Line("Ringo", "%s", release.Version())
 	t.Line("options", "%s", cmp.Or(strings.Join(publicOptions(r.words), " "), "none"))
 	t.Line("up", "%d ms since the boot loader", milliseconds(nucleus.SinceEntry(), nucleus.TSCFrequency()))
 	t.Line("bundle", "%d KiB", len(bootBundle())>>10)

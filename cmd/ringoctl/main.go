@@ -1,17 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/internal/release"
 )
 
 // Exit codes.
@@ -164,19 +165,10 @@ func version(args []string, out io.Writer) error {
 	return nil
 }
 
-// release is the version that "make dist" gives.
-var release string
+// packaged is the version of the package that "make dist" has built this program for.
+var packaged string
 
-// buildVersion is the version of this program, else that of its sources.
-func buildVersion() string {
-	if release != "" {
-		return release
-	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		return info.Main.Version
-	}
-	return "unknown"
-}
+func buildVersion() string { return cmp.Or(packaged, release.Version()) }
 
 // arguments parses flags that may stand anywhere and wants n other
 // arguments.

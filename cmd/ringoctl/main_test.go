@@ -88,7 +88,7 @@ func TestVersion(t *testing.T) {
 	for _, word := range []string{"version", "--version", "-v"} {
 		code, out, _ := call(word)
 		require.Equal(t, exitOK, code, word)
-		require.Contains(t, out, "machine versions: ringo-1")
+		require.Regexp(t, `^ringoctl 0\.\d+\S*, machine versions: ringo-1`, out)
 	}
 }
 

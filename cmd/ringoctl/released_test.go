@@ -32,7 +32,7 @@ type content struct {
 	Content map[string]struct{ Schema *schema }
 }
 
-// releasedAPI is the OpenAPI file of release d24fb62.
+// releasedAPI is the OpenAPI file of release 0.1.
 type releasedAPI struct {
 	Paths map[string]map[string]struct {
 		Parameters  []struct{ Name string }

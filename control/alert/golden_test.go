@@ -10,7 +10,7 @@ import (
 	"ringo/node/health"
 )
 
-// The node of release 51955e2c that wrote the tables had two alerts open, and had not reached its receiver.
+// The node of release 0.3 that wrote the tables had two alerts open, and had not reached its receiver.
 func TestLedgerOfRelease51955e2cGoesOn(t *testing.T) {
 	tables, err := os.ReadFile("../replicated/testdata/tables-51955e2c.json")
 	require.NoError(t, err)

@@ -33,7 +33,7 @@ type openAlert struct {
 	Told    string    `json:"told,omitempty"`
 	Seq     int64     `json:"seq,omitempty"`
 	Written time.Time `json:"written"` // of its text
-	// Problems is the most problems that it has stood for at once; 0 if release 51955e2c has stored it.
+	// Problems is the most problems that it has stood for at once; 0 if release 0.3 has stored it.
 	Problems int `json:"problems,omitempty"`
 }
 

@@ -3,6 +3,6 @@
 // promoted, so nothing can start it. All that the source sends is untrusted.
 //
 // Each recovery point has a manifest and a snapshot of each disk. The newest complete manifest lists the other
-// points and their holds, so one commit adds a point, holds its predecessor and expires others. Release 51955e2c
+// points and their holds, so one commit adds a point, holds its predecessor and expires others. Release 0.3
 // ignores that list: it continues from the newest point, and deletes the others.
 package replica

@@ -15,7 +15,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Release 51955e2c wrote the golden files, which never change: the pools of both sides and the standby's tables,
+// Release 0.3 wrote the golden files, which never change: the pools of both sides and the standby's tables,
 // after two complete syncs of db and an interrupted one.
 const (
 	goldenSource  = "038d5c9175f44c5e38218cb5bea9a117c0168090fe25a42a02a6c3ce9763e744"

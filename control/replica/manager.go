@@ -174,7 +174,7 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	old, _ := m.find(name)
 	if old != nil {
 		s.Pool, s.VM = cmp.Or(s.Pool, old.Pool), cmp.Or(s.VM, old.VM)
-		// A client of release 51955e2c leaves these out.
+		// A client of release 0.3 leaves these out.
 		s.KeepLast, s.KeepHourly, s.KeepDaily = cmp.Or(s.KeepLast, old.KeepLast), cmp.Or(s.KeepHourly, old.KeepHourly), cmp.Or(s.KeepDaily, old.KeepDaily)
 		s.HoldAbove = cmp.Or(s.HoldAbove, old.HoldAbove)
 	}

@@ -43,7 +43,7 @@ type instant struct {
 	manifest string // the volume, without its pool
 }
 
-// firstPoint is also the number of a manifest of release 51955e2c, which has none.
+// firstPoint is also the number of a manifest of release 0.3, which has none.
 const firstPoint = 1
 
 // disk is a disk of an instant.

@@ -250,7 +250,7 @@ func (s *storedStatus) setPoints(x *instant) {
 
 // listPoints describes the points, the newest first.
 func (s *storedStatus) listPoints() (all []v1.RecoveryPoint) {
-	if len(s.Points) == 0 && !s.Taken.IsZero() { // release 51955e2c has stored the status
+	if len(s.Points) == 0 && !s.Taken.IsZero() { // release 0.3 has stored the status
 		return []v1.RecoveryPoint{{Number: firstPoint, Taken: s.Taken.UTC().Truncate(time.Second)}}
 	}
 	for _, p := range slices.Backward(s.Points) {

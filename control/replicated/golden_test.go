@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A node of release 51955e2c wrote the file, which never changes.
+// A node of release 0.3 wrote the file, which never changes.
 func TestTablesOfRelease51955e2cOpen(t *testing.T) {
 	text, err := os.ReadFile("testdata/tables-51955e2c.json")
 	require.NoError(t, err)

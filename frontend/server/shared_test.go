@@ -86,7 +86,7 @@ func TestCutOffMemberCanBeRepaired(t *testing.T) {
 	})
 }
 
-// TestLostSharedSettingsDeleteNothing: version d24fb62 drops them from the cluster's state.
+// TestLostSharedSettingsDeleteNothing: release 0.1 drops them from the cluster's state.
 func TestLostSharedSettingsDeleteNothing(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		a := clustered(t, install(t), "a")

@@ -259,7 +259,7 @@ func TestVMIsStoppedWhileMemoryFollows(t *testing.T) {
 func TestPostCopyToAnEarlierVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHectic(t)
-		h.Receive = func(c io.ReadWriter) error { // as release d24fb62 answers
+		h.Receive = func(c io.ReadWriter) error { // as release 0.1 answers
 			var hello struct{ Version int }
 			_, err := io.CopyN(io.Discard, c, 5)
 			require.NoError(t, err)

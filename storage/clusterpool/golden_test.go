@@ -53,7 +53,7 @@ func TestGoldenPool(t *testing.T) {
 	})
 }
 
-// TestGoldenNVRAMVolume adopts a mirrored pool that release 51955e2c wrote. It has a VM's disk with a snapshot and
+// TestGoldenNVRAMVolume adopts a mirrored pool that release 0.3 wrote. It has a VM's disk with a snapshot and
 // partial extents, and that VM's NVRAM volume with UEFI variables and a TPM.
 func TestGoldenNVRAMVolume(t *testing.T) {
 	record, err := os.ReadFile("../../machine/nvram/testdata/nvram-1-tpm-1")

@@ -80,5 +80,5 @@ func (cm *committer) superblock() (l layout, places [2]uint64) {
 }
 
 // AllowPartialExtents lets small writes fill a part of a new extent while allowed returns true, which
-// must not block. Releases up to 140b9c87 refuse a pool that has such extents.
+// must not block. Releases up to 0.2 refuse a pool that has such extents.
 func (p *Pool) AllowPartialExtents(allowed func() bool) { p.allowPartial.Store(&allowed) }

@@ -83,7 +83,7 @@ const FeatureCloudInitUser = "cloud-init-user"
 // forward for the users of those directories.
 const FeatureLogins = "logins"
 
-// FeatureRelease04 is known to members that take all keys and formats that are new since release 51955e2c.
+// FeatureRelease04 is known to members that take all keys and formats that are new since release 0.3.
 const FeatureRelease04 = "0.4"
 
 // Features lists the optional parts of the state that this version knows.

@@ -15,7 +15,7 @@ import (
 // A marker makes a manifest a backup by its mere existence. Its content is redundant: a copy of the label, and
 // then a sealed packList, which saves a prune from reading the backup's pages.
 const (
-	// emptyMarker is the size of the markers of release 51955e2c, which have neither.
+	// emptyMarker is the size of the markers of release 0.3, which have neither.
 	emptyMarker = 1
 	// maxPackList is enough for about 8 TiB in full packs. A longer list is left out.
 	maxPackList = 4 << 20

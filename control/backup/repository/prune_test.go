@@ -207,7 +207,7 @@ func TestAPruneSparesThePacksOfARunningBackup(t *testing.T) {
 	require.NoError(t, b.compare(b.run()))
 }
 
-// The marker is as release 51955e2c wrote it, so only the page tells which packs the backup needs.
+// The marker is as release 0.3 wrote it, so only the page tells which packs the backup needs.
 func TestAMissingPageFreesNoPack(t *testing.T) {
 	b := newBed(t, regionSize)
 	b.vm.Write(0, 4, 1)
