@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/ctl/command/nodecmd"
 	"ringo/frontend/server/servertest"
 )
 
@@ -42,7 +43,7 @@ func TestFailedInstallationNamesTheNextStep(t *testing.T) {
 	i := servertest.Install(t)
 	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
 	t.Setenv("RINGO_CONFIG", i.Keys.Path)
-	b, image := i.AddBlank(), filepath.Join(t.TempDir(), stockImage)
+	b, image := i.AddBlank(), filepath.Join(t.TempDir(), nodecmd.StockImage)
 	require.NoError(t, os.WriteFile(image, nil, 0o600))
 	code, out, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--install", "/dev/sdz", "--image", image)
 	require.NotEqual(t, exitOK, code)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/config/vmimport"
+	"ringo/ctl/localfile"
 	"ringo/frontend/server/servertest"
 	"ringo/node"
 )
@@ -164,7 +165,7 @@ func TestUploadOfAParentWarns(t *testing.T) {
 		"db.vmdk": "db-000001.vmdk", "db-flat.vmdk": "db-000001.vmdk", "ws.vmdk": "ws-000001.vmdk", "box.vdi": "{2}.vdi",
 		"win.vhdx": checkpoint, "base.img": "top.qcow2", "other.vdi": "", "b.vmdk": "",
 	} {
-		require.Equal(t, want, strings.Join(overlaysOf(in(parent)), " "), parent)
+		require.Equal(t, want, strings.Join(localfile.OverlaysOf(in(parent)), " "), parent)
 	}
 	nodeWithFirmware(t)
 	const warning = "db.vmdk is the parent of db-000001.vmdk"

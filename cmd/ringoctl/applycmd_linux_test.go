@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/command/settingscmd"
 	"ringo/frontend/server/servertest"
 )
 
@@ -38,5 +39,5 @@ func TestApplySaysWhatItDoes(t *testing.T) {
 func TestTextChanges(t *testing.T) {
 	require.Equal(t, []v1.SettingsChange{
 		{Action: "change", Key: "node", Keys: []string{"loglevel"}}, {Action: "delete", Key: "vms", Name: "web"}, {Action: "delete", Key: "pools", Name: "main"},
-	}, textChanges("node: {name: a}\nvms: [{name: web}]\npools: [{name: main}]\nsan: []", "node: {loglevel: warn, name: 'a'}\nvms:"))
+	}, settingscmd.TextChanges("node: {name: a}\nvms: [{name: web}]\npools: [{name: main}]\nsan: []", "node: {loglevel: warn, name: 'a'}\nvms:"))
 }

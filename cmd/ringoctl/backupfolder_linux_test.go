@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/ctl/localfile"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -101,14 +102,16 @@ func TestPartialBackupIsListedAndDeleted(t *testing.T) {
 }
 
 func TestExportKeepsAFileThatAppearsMeanwhile(t *testing.T) {
-	e := &vmExport{file: filepath.Join(t.TempDir(), "web.qcow2")}
-	names := []string{e.file + "0", e.file + "1"}
+	dir := t.TempDir()
+	names := []string{filepath.Join(dir, "web0.qcow2"), filepath.Join(dir, "web1.qcow2")}
+	var temporary []*os.File
 	for range names {
-		_, err := e.create()
+		f, err := os.CreateTemp(dir, "")
 		require.NoError(t, err)
+		temporary = append(temporary, f)
 	}
 	require.NoError(t, os.WriteFile(names[1], []byte("mine"), 0o600))
-	require.ErrorContains(t, publishFiles(e.temporary, names), "there is a file")
+	require.ErrorContains(t, localfile.Publish(temporary, names), "there is a file")
 	require.NoFileExists(t, names[0])
 	kept, err := os.ReadFile(names[1])
 	require.NoError(t, err)

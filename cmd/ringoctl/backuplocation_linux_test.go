@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/ctl/command/backupcmd"
 	"ringo/frontend/server/servertest"
 )
 
@@ -76,7 +77,7 @@ func TestAKeyNeverLeadsToAPlainBackup(t *testing.T) {
 	refusedWith(t, exitFailed, "--key-file", "backup", "create", encrypted, "demo", "--key-file", "")
 	refusedWith(t, exitUsage, "is for a URL", "backup", "create", encrypted, "demo", "--lock-days", "3")
 
-	t.Setenv(keyVariable, string(text))
+	t.Setenv(backupcmd.KeyVariable, string(text))
 	ok(t, "backup", "create", encrypted, "demo")
 	ok(t, "backup", "restore", plain, "demo", "--into", plain+"-disks")
 	requireFile(t, someDisk, plain+"-disks/disk0.raw")
@@ -91,7 +92,7 @@ func TestAKeyNeverLeadsToAPlainBackup(t *testing.T) {
 	require.NoDirExists(t, plain+"-damaged")
 	refusedWith(t, exitFailed, "disk 0: damaged", "backup", "verify", encrypted)
 
-	t.Setenv(keyVariable, "")
+	t.Setenv(backupcmd.KeyVariable, "")
 	refusedWith(t, exitUsage, "--key-file", "backup", "create", encrypted, "demo")
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringo/ctl/command/backupcmd"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/s3test"
 	"ringo/testkit/sshtest"
@@ -11,7 +12,7 @@ import (
 
 func TestBackupToSeaweedFS(t *testing.T) {
 	server := s3test.Start(t, "../../build")
-	t.Setenv(secretVariable, s3test.Secret)
+	t.Setenv(backupcmd.SecretVariable, s3test.Secret)
 	useEncryptedBackups(t, server.Bucket("plain", false)+"/office", "--ca-file", server.CAFile)
 
 	flags := []string{server.Bucket("locked", true), "--ca-file", server.CAFile, "--key-file", newRecoveryKey(t)}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/command/clustercmd"
 )
 
 func TestBalanceOutput(t *testing.T) {
@@ -21,7 +22,7 @@ func TestBalanceOutput(t *testing.T) {
 			{Name: "b", Memory: 100, CPUs: 1, MemoryAfter: 50, CPUAfter: 50},
 		},
 	}
-	require.NoError(t, writeBalance(cmd, &b))
+	require.NoError(t, clustercmd.WriteBalance(cmd, &b))
 	require.Equal(t, `VM   FROM  TO
 web  a     b
 
@@ -30,6 +31,6 @@ a     75%     50%    50%  25%
 b     0%      50%    0%   50%
 `, out.String())
 	out.Reset()
-	require.NoError(t, writeBalance(cmd, &v1.Balance{Why: "there is one\x1b node"}))
+	require.NoError(t, clustercmd.WriteBalance(cmd, &v1.Balance{Why: "there is one\x1b node"}))
 	require.Equal(t, "No migration helps: there is one? node\n\nNODE  MEMORY  AFTER  CPU  AFTER\n", out.String())
 }

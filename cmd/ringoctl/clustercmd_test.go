@@ -64,7 +64,7 @@ func TestClusterCommands(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan int, 1)
 	go func() {
-		done <- runRemote(ctx, []string{"witness", "--data", data, "--address", at, "--site", "attic"}, io.Discard, os.Stderr)
+		done <- run(ctx, []string{"witness", "--data", data, "--address", at, "--site", "attic"}, io.Discard, os.Stderr)
 	}()
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "only votes") }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return !strings.Contains(ok(t, "cluster", "show"), "Only a votes") }, time.Minute, 100*time.Millisecond)

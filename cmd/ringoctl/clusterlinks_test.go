@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/command/clustercmd"
 )
 
 func TestWriteLinks(t *testing.T) {
@@ -25,7 +26,7 @@ func TestWriteLinks(t *testing.T) {
 			all[1] = v1.Link{Node: "a", Peer: "\x1b[2J", Address: "10.0.0.2", State: v1.LinkLost, Loss: 100, Since: now.Add(-70 * time.Second)}
 		}
 		var b strings.Builder
-		require.NoError(t, writeLinks(&b, all, now))
+		require.NoError(t, clustercmd.WriteLinks(&b, all, now))
 		switch n {
 		case 0:
 			require.Empty(t, b.String())

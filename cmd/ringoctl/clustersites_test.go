@@ -7,14 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/command/clustercmd"
 )
 
 func TestClusterShowsSites(t *testing.T) {
 	x := &v1.Cluster{Members: []v1.Member{{Name: "a", Votes: true}, {Name: "b"}, {Name: "w", Votes: true}}}
 	var b strings.Builder
-	require.NoError(t, writeCluster(&b, x))
+	require.NoError(t, clustercmd.WriteCluster(&b, x))
 	require.NotContains(t, b.String(), "SITE")
 	x.PreferredSite, x.Members[0].Site, x.Members[1].Site = "east", "east", "east"
-	require.NoError(t, writeCluster(&b, x))
+	require.NoError(t, clustercmd.WriteCluster(&b, x))
 	require.Regexp(t, `(?m)^\(none\) +no +1 +w\neast +yes +1 +a, b$`, b.String())
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+
+	"ringo/ctl/command/vmcmd"
 )
 
 // lines is a buffer in which a test waits for text.
@@ -74,7 +76,7 @@ func TestForward(t *testing.T) {
 	left <- true
 	ended := make(chan error, 1)
 	go func() {
-		ended <- forward(cmd, "0", func(context.Context) (stream, error) {
+		ended <- vmcmd.Forward(cmd, "0", func(context.Context) (vmcmd.Stream, error) {
 			select {
 			case <-left:
 				c, err := net.Dial("tcp", program.String())

@@ -14,6 +14,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/cloudinit"
+	"ringo/ctl/cli"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/hv"
@@ -262,6 +263,6 @@ vms: [{name: web, memory: 1G, disks: [{volume: main/web}], cloud-init: {password
 
 func TestSizesHaveOneStyle(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0B", 16258560: "15.5M", 26304 << 10: "25.7M", 72 << 20: "72M", 1022 << 20: "1022M", 1<<30 - 1: "1G", 1536 << 20: "1.5G"} {
-		require.Equal(t, want, size(n))
+		require.Equal(t, want, cli.Size(n))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/nodecmd"
 	"ringo/frontend/server/servertest"
 )
 
@@ -25,7 +27,7 @@ func TestTopHasMoreColumnsOnlyForDynamicVMs(t *testing.T) {
 	l := v1.Loads{VMs: map[string]v1.Load{"fixed": {}}}
 	top := func() string {
 		var b strings.Builder
-		require.NoError(t, writeTable(&b, func(row func(...any)) { loadRows(&l, row) }))
+		require.NoError(t, cli.WriteTable(&b, func(row func(...any)) { nodecmd.LoadRows(&l, row) }))
 		return b.String()
 	}
 	require.Contains(t, top(), "SENT/S\n")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/config/vmimport"
+	"ringo/ctl/command/importcmd"
 	"ringo/storage/iso9660"
 )
 
@@ -84,8 +85,8 @@ func TestImport(t *testing.T) {
 func TestImportRecognisesAKeyThatTheNodeLacks(t *testing.T) {
 	s, cmd := nodeWithFirmware(t), &cobra.Command{}
 	cmd.SetContext(t.Context())
-	p := importPlan{Plan: &vmimport.Plan{Name: "x", Definition: []byte("{name: x, memory: 16M, firmware: uefi, nics: [{network: lan, later: true}]}")}}
-	err := p.check(cmd, s.As("ann"), nil)
-	require.True(t, lacksKey(err, "later"), err)
-	require.False(t, lacksKey(err, "network"))
+	p := importcmd.CheckedPlan{Plan: &vmimport.Plan{Name: "x", Definition: []byte("{name: x, memory: 16M, firmware: uefi, nics: [{network: lan, later: true}]}")}}
+	err := p.Check(cmd, s.As("ann"), nil)
+	require.True(t, importcmd.LacksKey(err, "later"), err)
+	require.False(t, importcmd.LacksKey(err, "network"))
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/vim25/types"
+
+	"ringo/ctl/command/importcmd"
 )
 
 func TestInfrastructureVMsAreNotShutDown(t *testing.T) {
@@ -88,7 +90,7 @@ func TestTemplateIsFoundInItsFolder(t *testing.T) {
 		file := filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(file, nil, 0o600))
 		for _, given := range []string{dir, file} {
-			found, err := findVMX(given)
+			found, err := importcmd.FindVMX(given)
 			require.NoError(t, err)
 			require.Equal(t, name, filepath.Base(found))
 		}

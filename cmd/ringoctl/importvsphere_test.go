@@ -15,6 +15,7 @@ import (
 	"github.com/vmware/govmomi/vim25/soap"
 	"github.com/vmware/govmomi/vim25/types"
 
+	"ringo/ctl/command/importcmd"
 	"ringo/testkit/tier"
 )
 
@@ -102,7 +103,7 @@ func TestVSphereLogin(t *testing.T) {
 	refuses("without a password", "vsphere://ann:"+vcenterPassword+"@"+host+"/a", "b", "c")
 	refuses("wrong user name or password", address, "--source-ca", in("ca"), "--password-file", in("wrong"))
 	refuses(`has no VM "nothing"`, v.address("nothing"), "--source-ca", in("ca"))
-	t.Setenv(vspherePassword, "")
+	t.Setenv(importcmd.PasswordVariable, "")
 	ok(t, "vm", "import", address, "--dry-run", "--source-ca", in("ca"), "--password-file", in("right"))
 	ok(t, "vm", "import", address, "--thumbprint", soap.ThumbprintSHA1(v.front.Certificate()), "--password-file", in("right"))
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/keys"
+	"ringo/ctl/cli"
 )
 
 // TestMain keeps the tests away from the keys of whoever runs them.
@@ -24,10 +26,16 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+const (
+	exitOK, exitFailed, exitUsage  = cli.ExitOK, cli.ExitFailed, cli.ExitUsage
+	exitUnreachable, exitForbidden = cli.ExitUnreachable, cli.ExitForbidden
+	exitAbsent, exitConflict       = cli.ExitAbsent, cli.ExitConflict
+)
+
 // call runs one command line.
 func call(args ...string) (code int, out, errOut string) {
 	var o, e bytes.Buffer
-	code = run(args, &o, &e)
+	code = run(context.Background(), args, &o, &e)
 	return code, o.String(), e.String()
 }
 
@@ -53,34 +61,39 @@ func TestWrongCalls(t *testing.T) {
 		code, out, errOut := call(args...)
 		require.Equal(t, exitUsage, code, args)
 		require.Empty(t, out, args)
-		require.Contains(t, errOut, "usage:", args)
+		require.Regexp(t, "[Uu]sage:", errOut, args)
 	}
 }
 
 func TestHelp(t *testing.T) {
 	for _, args := range [][]string{
-		{"help"}, {"-h"}, {"--help"}, {"help", "bundle"}, {"bundle", "make", "-h"}, {"help", "bundle", "make"},
-		{"bundle", "-h"}, {"bundle", "--help"}, {"bundle", "help"}, {"help", "-h"}, {"-h", "bundle"}, {"bundle", "help", "make"},
+		{"help", "bundle"}, {"bundle", "make", "-h"}, {"help", "bundle", "make"},
+		{"bundle", "-h"}, {"bundle", "--help"}, {"bundle", "help"}, {"-h", "bundle"}, {"bundle", "help", "make"},
 		{"bundle", "make", "-o", "x", "dir", "--help"}, {"bundle", "make", "dir", "-h"},
 	} {
 		code, out, errOut := call(args...)
 		require.Equal(t, exitOK, code, args)
 		require.Empty(t, errOut, args)
-		require.Contains(t, out, "ringoctl bundle make -o FILE [-files DIR] DIR|ringo.yaml", args)
+		require.Contains(t, out, "make a bundle from ringo.yaml", args)
+	}
+	for _, args := range [][]string{{"help"}, {"-h"}, {"-help"}, {"--help"}, {"help", "-h"}} {
+		screen := strings.Join(strings.Split(ok(t, args...), "\n")[:24], "\n")
+		require.Regexp(t, `(?s)ringoctl try .*ringoctl node adopt .*ringoctl vm create .*ringoctl backup create `, screen)
+		require.NotContains(t, screen, "bundle")
 	}
 	_, out, _ := call("help", "bundle")
 	require.NotContains(t, out, "version")
 	for _, name := range []string{"check", "list"} {
 		code, out, _ := call("bundle", name, "x", "-h")
 		require.Equal(t, exitOK, code)
-		require.Contains(t, out, "usage: ringoctl bundle "+name+" FILE")
+		require.Contains(t, out, "ringoctl bundle "+name+" FILE")
 	}
 	code, _, errOut := call("bundel", "-h")
 	require.Equal(t, exitUsage, code)
 	require.Contains(t, errOut, `there is no command "bundel"`)
 	code, _, errOut = call("bundle", "mke")
 	require.Equal(t, exitUsage, code)
-	require.Contains(t, errOut, `"bundle mke" is not a complete command`)
+	require.Contains(t, errOut, "did you mean this?\n  ringoctl bundle make\n")
 	require.NotContains(t, errOut, "ringoctl version")
 }
 
@@ -125,8 +138,8 @@ func TestFilesElsewhere(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "demo.bundle")
 	code, _, errOut := call("bundle", "make", "-files", files, "-o", file, dir)
 	require.Equal(t, exitOK, code, errOut)
-	code, _, errOut = call("bundle", "check", file)
-	require.Equal(t, exitOK, code, errOut)
+	ok(t, "bundle", "check", file)
+	ok(t, "bundle", "make", "-files="+files, "--keys", "none", "--o", file, dir)
 }
 
 func TestFailures(t *testing.T) {

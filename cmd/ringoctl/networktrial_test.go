@@ -18,6 +18,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/ctl/command/settingscmd"
 	"ringo/frontend/server"
 	"ringo/network/ether"
 	"ringo/network/stack"
@@ -103,7 +104,7 @@ func (l *wiredLAN) change(config client.Config, old, next string) (string, error
 		return "", err
 	}
 	var out strings.Builder
-	err = (&trialWatch{config: config, out: &out}).run(ctx, c, nil)
+	err = (&settingscmd.TrialWatch{Config: config, Out: &out}).Run(ctx, c, nil)
 	return out.String(), err
 }
 
@@ -169,12 +170,12 @@ func TestClusterNetworkOnTrial(t *testing.T) {
 
 	// The administrator reaches only the first node, which confirms the others.
 	apply("mtu: 1400")
-	require.NoError(t, (&trialWatch{config: a, out: t.Output()}).run(ctx, c, nil))
+	require.NoError(t, (&settingscmd.TrialWatch{Config: a, Out: t.Output()}).Run(ctx, c, nil))
 	each(v1.NetworksKept, 1400, 0)
 
 	// The nodes reach each other, and nobody else does.
 	apply("mtu: 1400, vlan: 7")
-	require.ErrorContains(t, (&trialWatch{config: a, out: t.Output()}).run(ctx, c, nil), "rolled the change back")
+	require.ErrorContains(t, (&settingscmd.TrialWatch{Config: a, Out: t.Output()}).Run(ctx, c, nil), "rolled the change back")
 	each(v1.NetworksRolledBack, 1400, 0)
 	require.Len(t, apply("mtu: 1400, vlan: 7").Warnings, 3, "it is not tried again")
 	each(v1.NetworksRolledBack, 1400, 0)

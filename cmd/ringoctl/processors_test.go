@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/ctl/command/clustercmd"
 	"ringo/frontend/server/servertest"
 	"ringo/hv/cpuid"
 	"ringo/node"
@@ -57,15 +58,15 @@ func TestProcessors(t *testing.T) {
 
 func TestDescribeProcessor(t *testing.T) {
 	v2, _ := cpuid.Level("x86-64-v2")
-	require.Equal(t, "GenuineIntel, 39 address bits, x86-64-v2", describeProcessor(&v1.Processor{Vendor: "GenuineIntel", AddressBits: 39, Features: v2.Features}))
-	require.Equal(t, "GenuineIntel, 39 address bits, x86-64-v2, avx", describeProcessor(&v1.Processor{Vendor: "GenuineIntel", AddressBits: 39, Features: append(v2.Features, "avx")}))
-	require.Equal(t, "AuthenticAMD, 48 address bits, fpu sse", describeProcessor(&v1.Processor{Vendor: "AuthenticAMD", AddressBits: 48, Features: []string{"fpu", "sse"}}))
+	require.Equal(t, "GenuineIntel, 39 address bits, x86-64-v2", clustercmd.DescribeProcessor(&v1.Processor{Vendor: "GenuineIntel", AddressBits: 39, Features: v2.Features}))
+	require.Equal(t, "GenuineIntel, 39 address bits, x86-64-v2, avx", clustercmd.DescribeProcessor(&v1.Processor{Vendor: "GenuineIntel", AddressBits: 39, Features: append(v2.Features, "avx")}))
+	require.Equal(t, "AuthenticAMD, 48 address bits, fpu sse", clustercmd.DescribeProcessor(&v1.Processor{Vendor: "AuthenticAMD", AddressBits: 48, Features: []string{"fpu", "sse"}}))
 	var out strings.Builder
 	x := &v1.Cluster{Self: "b", Members: []v1.Member{{Name: "a"}, {Name: "b", Processor: &v1.Processor{}}, {Name: "w", Witness: true}}}
-	writeArrival(&out, x)
+	clustercmd.WriteArrival(&out, x)
 	require.Contains(t, out.String(), "until these nodes are updated and say what theirs have: a\n")
 	before := out.String()
 	out.Reset()
-	writeProcessors(&out, x)
+	clustercmd.WriteProcessors(&out, x)
 	require.Equal(t, "\n"+before, out.String())
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
+	"ringo/ctl/cli"
+	"ringo/ctl/localfile"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 	"ringo/testkit/alloctest"
@@ -53,9 +55,9 @@ func TestWrongFileIsRefusedByItsLimit(t *testing.T) {
 func TestInterruptEndsTheReadingOfFiles(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	name := write(t, "content")
-	files := &folder{ctx: ctx, path: filepath.Dir(name)}
-	defer files.close()
-	f, err := files.open(filepath.Base(name))
+	files := &localfile.Folder{Context: ctx, Path: filepath.Dir(name)}
+	defer files.Close()
+	f, err := files.Open(filepath.Base(name))
 	require.NoError(t, err)
 	interrupt()
 	_, err = f.ReadAt(make([]byte, 1), 0)
@@ -66,13 +68,13 @@ func TestInterruptEndsTheReadingOfFiles(t *testing.T) {
 	cmd := &cobra.Command{}
 	cmd.SetContext(ctx)
 	cmd.SetIn(silent)
-	_, err = readInput(cmd, "-", limits.TextFile)
+	_, err = cli.ReadInput(cmd, "-", limits.TextFile)
 	require.ErrorIs(t, err, context.Canceled)
 }
 
 func TestPipeIsNoDiskImage(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
-	_, err := openImage(pipe)
+	_, err := cli.OpenImage(pipe)
 	require.ErrorContains(t, err, "is a pipe")
 }

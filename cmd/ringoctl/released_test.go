@@ -18,6 +18,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/ctl/cli"
 	"ringo/frontend/server/servertest"
 )
 
@@ -172,6 +173,6 @@ func TestDailyCommandsWithAReleasedNode(t *testing.T) {
 		}
 		require.Equal(t, "web: deleted\n", ok(t, "vm", "delete", "web"))
 		_, err := s.As("ann").VMs().Get(t.Context(), "web")
-		require.Equal(t, exitAbsent, exitCode(err))
+		require.Equal(t, exitAbsent, cli.ExitCode(err))
 	}
 }

@@ -97,7 +97,7 @@ func TestVNC(t *testing.T) {
 	var out, errOut lines
 	ctx, cancel := context.WithCancel(t.Context())
 	exit := make(chan int)
-	go func() { exit <- runRemote(ctx, []string{"vm", "vnc", "desk"}, &out, &errOut) }()
+	go func() { exit <- run(ctx, []string{"vm", "vnc", "desk"}, &out, &errOut) }()
 	defer func() {
 		cancel()
 		require.Equal(t, exitOK, <-exit)

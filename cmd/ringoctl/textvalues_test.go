@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/config/vmimport"
+	"ringo/ctl/cli"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 )
@@ -35,5 +36,5 @@ func TestPrintedYAMLKeepsDirectionalMarks(t *testing.T) {
 func TestAdviceWithALongNameIsNotCutAfterQuoting(t *testing.T) {
 	_, err := vmimport.Make(&vmimport.System{Name: "a", NICs: []vmimport.NIC{{Network: strings.Repeat("'", limits.OVFValue/2) + "$(echo ran)"}}}, vmimport.Options{})
 	require.Error(t, err)
-	require.True(t, err.Error() == shortError(err), "it has %d bytes", len(err.Error()))
+	require.True(t, err.Error() == cli.ShortError(err), "it has %d bytes", len(err.Error()))
 }

@@ -16,6 +16,8 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/backup"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/backupcmd"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 )
@@ -27,7 +29,7 @@ func requireText(t *testing.T, output string) {
 
 func TestTextWriterEscapesControls(t *testing.T) {
 	var out strings.Builder
-	fmt.Fprint(textOnly(textOnly(&out)), "a\x1b]0;t\a\u009b\x9b\x7f\u202e\rb\tBüro 👩\u200d💻\r\n")
+	fmt.Fprint(cli.TextOnly(cli.TextOnly(&out)), "a\x1b]0;t\a\u009b\x9b\x7f\u202e\rb\tBüro 👩\u200d💻\r\n")
 	require.Equal(t, `a\u001b]0;t\u0007\u009b`+"\ufffd"+`\u007f\u202e\u000db`+"\tBüro 👩\u200d💻\r\n", out.String())
 }
 
@@ -58,32 +60,34 @@ func TestForeignTextStaysText(t *testing.T) {
 
 // A new use of the raw streams has to be added here.
 func TestFewPlacesBypassTheFilter(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	require.NoError(t, err)
+	var files []string
+	for _, folder := range []string{".", "../../ctl/cli", "../../ctl/localfile", "../../ctl/command", "../../ctl/command/*"} {
+		some, err := filepath.Glob(folder + "/*.go")
+		require.NoError(t, err)
+		files = append(files, some...)
+	}
 	var found []string
 	for _, name := range files {
 		source, err := os.ReadFile(name)
 		require.NoError(t, err)
-		if !strings.HasSuffix(name, "_test.go") && regexp.MustCompile(`unfiltered\(|os\.Std(out|err)|fmt\.Print|log\.Print`).Match(source) {
-			found = append(found, name)
+		if !strings.HasSuffix(name, "_test.go") && regexp.MustCompile(`Unfiltered\(|os\.Std(out|err)|fmt\.Print|log\.Print`).Match(source) {
+			found = append(found, strings.TrimPrefix(name, "../../ctl/"))
 		}
 	}
 	require.Equal(t, []string{
-		"connectcmd.go", // the bytes of a vsock connection
-		"consolecmd.go", // frontend/tty filters it
-		"definecmd.go",  // the user's editor
-		"main.go",
-		"nodecmd.go", // top clears the screen
-		"progress.go",
-		"screencmd.go", // a PNG
-		"textwriter.go",
-		"trycmd.go", // a node's serial console
+		"main.go", "cli/progress.go", "cli/textwriter.go",
+		"command/nodecmd/monitor.go", // top clears the screen
+		"command/trycmd/try.go",      // a node's serial console
+		"command/vmcmd/connect.go",   // the bytes of a vsock connection
+		"command/vmcmd/console.go",   // frontend/tty filters it
+		"command/vmcmd/define.go",    // the user's editor
+		"command/vmcmd/screen.go",    // a PNG
 	}, found)
 }
 
 func TestErrorsAreCut(t *testing.T) {
-	require.Len(t, shortError(errors.New(strings.Repeat("a", limits.MiB))), limits.ErrorText)
-	require.True(t, strings.HasSuffix(shortError(errors.New(strings.Repeat("a\n", 1999)+"a")), "a\nand 1000 more lines"))
+	require.Len(t, cli.ShortError(errors.New(strings.Repeat("a", limits.MiB))), limits.ErrorText)
+	require.True(t, strings.HasSuffix(cli.ShortError(errors.New(strings.Repeat("a\n", 1999)+"a")), "a\nand 1000 more lines"))
 }
 
 func TestAdviceIsQuotedForTheShell(t *testing.T) {
@@ -94,7 +98,7 @@ func TestAdviceIsQuotedForTheShell(t *testing.T) {
 	cluster.QuorumDisk, cluster.PreferredSite = word, word
 	var out strings.Builder
 	settings := &backup.Settings{Cluster: &cluster, Nodes: map[string]string{word: ""}, Omitted: []string{word}}
-	require.NoError(t, writeSettings(&out, settings, filepath.Join(t.TempDir(), word)))
+	require.NoError(t, backupcmd.WriteSettings(&out, settings, filepath.Join(t.TempDir(), word)))
 	require.Contains(t, out.String(), "--anti-affinity '"+word+"'")
 	require.NotContains(t, regexp.MustCompile(`'[^'\n]*'`).ReplaceAllString(out.String(), ""), "$")
 }

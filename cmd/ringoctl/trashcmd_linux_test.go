@@ -30,7 +30,7 @@ func onTerminal(t *testing.T, typed string, args ...string) (code int, shown str
 	stdin := os.Stdin
 	defer func() { os.Stdin = stdin }()
 	os.Stdin = tty
-	code = run(args, tty, tty)
+	code = run(t.Context(), args, tty, tty)
 	require.NoError(t, tty.Close())
 	text, _ := io.ReadAll(master) // it ends with EIO
 	return code, string(text)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/ctl/command/clustercmd"
 	"ringo/frontend/server/servertest"
 	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
@@ -28,10 +29,10 @@ func TestUpdateCommand(t *testing.T) {
 
 func TestAdviceOnLargeImage(t *testing.T) {
 	released := errors.New("nvme0n1: the image is larger than its place on the disk: it has 17000000 bytes, and there are 16777216")
-	advised := adviseOnImage(released)
+	advised := clustercmd.AdviseOnImage(released)
 	require.ErrorIs(t, advised, released)
 	require.ErrorContains(t, advised, "make release")
-	require.Equal(t, advised, adviseOnImage(advised))
-	require.ErrorContains(t, adviseOnImage(medium.ErrTooLarge), "make release")
-	require.Equal(t, medium.ErrNotRingo, adviseOnImage(medium.ErrNotRingo))
+	require.Equal(t, advised, clustercmd.AdviseOnImage(advised))
+	require.ErrorContains(t, clustercmd.AdviseOnImage(medium.ErrTooLarge), "make release")
+	require.Equal(t, medium.ErrNotRingo, clustercmd.AdviseOnImage(medium.ErrNotRingo))
 }

@@ -21,6 +21,8 @@ import (
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/vim25/soap"
 	"github.com/vmware/govmomi/vim25/types"
+
+	"ringo/ctl/command/importcmd"
 )
 
 const vcenterPassword = "s3cret/pass"
@@ -71,7 +73,7 @@ func newVCenter(t *testing.T, model *simulator.Model) *vcenter {
 		proxy.ServeHTTP(w, r)
 	}))
 	t.Cleanup(v.front.Close)
-	t.Setenv(vspherePassword, vcenterPassword)
+	t.Setenv(importcmd.PasswordVariable, vcenterPassword)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	return v
 }

@@ -91,7 +91,7 @@ func TestListHasEveryReader(t *testing.T) {
 }
 
 func TestRingoctlReadsNoFileWithoutALimit(t *testing.T) {
-	for _, folder := range []string{"cmd/ringoctl", "api/keys", "config/ovf", "ctl/vmware", "ctl/vsphere", "control/backup", "ctl/workstation"} {
+	for _, folder := range []string{"ctl/cli", "ctl/command", "ctl/localfile", "api/keys", "config/ovf", "ctl/vmware", "ctl/vsphere", "control/backup", "ctl/workstation"} {
 		eachSource(t, folder, func(name string, source []byte) {
 			for _, m := range unboundedRead.FindAllSubmatch(source, -1) {
 				if len(m[2]) == 0 && !strings.HasSuffix(name, "_test.go") {

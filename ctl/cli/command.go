@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+)
+
+// AllCommands is a command with all below it.
+func AllCommands(c *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{c}
+	for _, below := range c.Commands() {
+		all = append(all, AllCommands(below)...)
+	}
+	return all
+}
+
+// Exactly requires a fixed number of arguments.
+func Exactly(n int) cobra.PositionalArgs { return Between(n, n) }
+
+// Between is for a command that takes from least to most arguments.
+func Between(least, most int) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) < least || len(args) > most {
+			want := strconv.Itoa(least)
+			switch {
+			case most == least:
+			case len(args) < least:
+				want = "at least " + want
+			default:
+				want = "at most " + strconv.Itoa(most)
+			}
+			return fmt.Errorf("%w: found %d arguments %q, expected %s", ErrUsage, len(args), args, want)
+		}
+		return nil
+	}
+}
+
+func Group(use, about string, below ...*cobra.Command) *cobra.Command {
+	c := &cobra.Command{Use: use, Short: about}
+	c.AddCommand(below...)
+	return c
+}
+
+// ListOf makes a command that prints a list of the node's.
+func ListOf[API, T any](api func(*client.Client) API, list func(API, context.Context) ([]T, error), about string, head []any, line func(*T) []any) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: about, Args: Exactly(0), RunE: OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := list(api(c), cmd.Context())
+		if err != nil {
+			return err
+		}
+		return Show(cmd, all, func(row func(...any)) {
+			row(head...)
+			for i := range all {
+				row(line(&all[i])...)
+			}
+		})
+	})}
+}
+
+// SizeFlag is a flag whose value is a size such as 2G.
+type SizeFlag uint64
+
+func (s *SizeFlag) Type() string { return "size" }
+
+func (s *SizeFlag) String() string { return bundle.FormatSize(uint64(*s)) }
+
+func (s *SizeFlag) Set(text string) error {
+	n, err := bundle.ParseSize(text)
+	if *s = SizeFlag(n); err == nil && n < 1<<20 {
+		return fmt.Errorf("found %s, which is less than 1M; write the unit, as in 20G", text)
+	}
+	return err
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/v1"
+)
+
+// Explain rewrites the problems in a node's error, so that each begins with the user's own file or
+// flag. Other errors stay.
+func Explain(err error, where func(v1.Problem) string) error {
+	e, ok := errors.AsType[*v1.Error](err)
+	if !ok || e.Problems == nil {
+		return err
+	}
+	return &v1.Error{Status: e.Status, Found: listProblems(*e.Problems, where)}
+}
+
+func listProblems(all []v1.Problem, where func(v1.Problem) string) string {
+	var lines []string
+	for _, p := range all {
+		lines = append(lines, OneLine(strings.TrimPrefix(where(p)+": "+p.Message, ": ")))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// InFile names a problem as compilers do.
+func InFile(name string) func(v1.Problem) string {
+	return func(p v1.Problem) string {
+		at := name
+		if p.Line > 0 {
+			at = fmt.Sprintf("%s:%d", name, p.Line)
+		}
+		return strings.TrimSuffix(at+": "+p.Field, ": ")
+	}
+}
+
+// LacksRoute reports whether a node is too old for a request.
+func LacksRoute(err error) bool {
+	e, ok := errors.AsType[*v1.Error](err)
+	return ok && e.Status == http.StatusNotFound && strings.HasPrefix(e.Found, "there is nothing at this path")
+}
+
+// NeedsUpdate explains that. Other errors stay.
+func NeedsUpdate(err error) error {
+	if LacksRoute(err) {
+		return errors.New("the node runs an earlier version of Ringo, which cannot do this; update it, or use vm create -f, vm edit and vm delete")
+	}
+	return err
+}
+
+// ExplainVersion says so if a node has refused a request that its version does not know.
+func ExplainVersion(err error) error {
+	e, ok := errors.AsType[*v1.Error](err)
+	unknown := ok && e.Status == http.StatusUnprocessableEntity &&
+		(strings.Contains(e.Found, "; unexpected property (body.") || strings.Contains(e.Found, "; unknown query parameter ("))
+	switch {
+	case LacksRoute(err):
+		return errors.New(strings.Replace(err.Error(), e.Error(), "the node runs an earlier version of Ringo, which cannot do this; update it", 1))
+	case unknown:
+		return fmt.Errorf("the node runs an earlier version of Ringo, which lacks one of these options; update it, or leave that out: %s", OneLine(e.Found))
+	}
+	return err
+}
+
+// WarnObstacles prints what keeps a VM from starting.
+func WarnObstacles(cmd *cobra.Command, d v1.Defined, where func(v1.Problem) string) {
+	if len(d.Warnings) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s cannot start like this:\n%s\n", d.Name, listProblems(d.Warnings, where))
+	}
+}

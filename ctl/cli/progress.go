@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+const (
+	barWidth = 30
+	// drawTime is how often a bar is drawn at most.
+	drawTime = 100 * time.Millisecond
+)
+
+// Progress is a bar on a terminal, and nothing elsewhere.
+type Progress struct {
+	out         io.Writer
+	what        string
+	begun, last time.Time
+	done        uint64
+	ResumedAt   uint64 // what an earlier run has done
+}
+
+func NewProgress(out io.Writer, what string) *Progress {
+	if out = Unfiltered(out); !IsTerminal(out) {
+		out = nil
+	}
+	return &Progress{out: out, what: OneLine(what), begun: time.Now()}
+}
+
+// Show draws how much is done.
+func (p *Progress) Show(done, total uint64) {
+	now := time.Now()
+	if done < p.done { // a second phase, such as the conversion after an upload
+		p.begun, p.ResumedAt = now, 0
+	}
+	p.done = done
+	if p.out == nil || total == 0 || done < total && now.Sub(p.last) < drawTime {
+		return
+	}
+	p.last = now
+	part := float64(min(done, total)) / float64(total)
+	filled := int(part * barWidth)
+	speed := float64(done-min(done, p.ResumedAt)) / max(now.Sub(p.begun).Seconds(), 0.001)
+	fmt.Fprintf(p.out, "\r%s [%s%s] %3.0f%%  %s of %s, %s/s%s \x1b[K", p.what,
+		strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled), 100*part, Size(done), Size(total), Size(speed), TimeLeft(done, total, speed))
+}
+
+// TimeLeft estimates the remaining time, unless it is negligible.
+func TimeLeft(done, total uint64, speed float64) string {
+	if speed == 0 || done == 0 || done >= total {
+		return ""
+	}
+	d := time.Duration(float64(total-done) / speed * float64(time.Second)).Round(time.Second)
+	if d < time.Second {
+		return ""
+	}
+	return fmt.Sprintf(", %v left", d)
+}
+
+// End leaves the bar's line.
+func (p *Progress) End() {
+	if p.out != nil && !p.last.IsZero() {
+		fmt.Fprintln(p.out)
+	}
+}
+
+// Follow shows a task's progress until it ends. Ctrl-C cancels it.
+func Follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
+	p := NewProgress(cmd.ErrOrStderr(), task.What)
+	err := c.Wait(cmd.Context(), task.ID, p.Show)
+	p.End()
+	if cmd.Context().Err() != nil {
+		err = errors.Join(err, c.Tasks().Cancel(context.WithoutCancel(cmd.Context()), task.ID))
+	}
+	return err
+}
+
+// FollowResult is follow, and prints the task's result, also after a failure.
+func FollowResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
+	err := Follow(cmd, c, task)
+	ended, unread := c.Tasks().Get(cmd.Context(), task.ID)
+	for line := range strings.Lines(ended.Result) {
+		fmt.Fprintln(cmd.OutOrStdout(), OneLine(strings.TrimSuffix(line, "\n")))
+	}
+	return cmp.Or(err, unread)
+}
+
+// FollowStarted follows a task that a request has begun, and prints its result.
+func FollowStarted(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
+	return func(task v1.Task, err error) error {
+		if err != nil {
+			return err
+		}
+		return FollowResult(cmd, c, &task)
+	}
+}

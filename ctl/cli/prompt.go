@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/internal/limits"
+)
+
+// ErrDeclined says that the user has not confirmed a command.
+var ErrDeclined = errors.New("nothing was changed")
+
+// AddYesFlag adds --yes to a command.
+func AddYesFlag(c *cobra.Command) *cobra.Command {
+	c.Flags().BoolP("yes", "y", false, "do not ask; without a terminal nothing is asked anyway")
+	return c
+}
+
+func IsTerminal(stream any) bool {
+	if w, ok := stream.(textWriter); ok {
+		stream = w.raw
+	}
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// Asks reports whether to prompt: the input is a terminal, and --yes is not given.
+func Asks(cmd *cobra.Command) bool {
+	yes, _ := cmd.Flags().GetBool("yes")
+	return !yes && IsTerminal(cmd.InOrStdin()) && IsTerminal(cmd.ErrOrStderr())
+}
+
+// Confirm asks whether to go on.
+func Confirm(cmd *cobra.Command) error {
+	fmt.Fprint(cmd.ErrOrStderr(), "Continue? [y/N] ")
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no answer is no
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case a := <-answer:
+		if a == "y" || a == "yes" {
+			return nil
+		}
+	case <-cmd.Context().Done():
+	}
+	return ErrDeclined
+}
+
+// ReadSecret reads a file, or asks at a terminal without echo. The line break at the end is not part of the secret.
+func ReadSecret(cmd *cobra.Command, file, prompt string) (string, error) {
+	in, _ := cmd.InOrStdin().(*os.File)
+	if file != "-" || in == nil || !term.IsTerminal(int(in.Fd())) {
+		text, err := ReadInput(cmd, file, 2*v1.MaxSecret+2) // it may be in UTF-16
+		return strings.TrimRight(string(bundle.ToUTF8(text)), "\r\n"), err
+	}
+	if before, err := term.GetState(int(in.Fd())); err == nil {
+		defer term.Restore(int(in.Fd()), before) // also after an interrupt
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s: ", prompt)
+	defer fmt.Fprintln(cmd.ErrOrStderr())
+	text, err := Interruptible(cmd.Context(), func() ([]byte, error) { return term.ReadPassword(int(in.Fd())) })
+	return string(text), err
+}
+
+// ReadLine asks for a line. It reads nothing beyond that.
+func ReadLine(cmd *cobra.Command, prompt string) (string, error) {
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s: ", prompt)
+	line, err := Interruptible(cmd.Context(), func() (line []byte, err error) {
+		for c := make([]byte, 1); err == nil && c[0] != '\n' && len(line) < limits.OVFValue; line = append(line, c[0]) {
+			_, err = cmd.InOrStdin().Read(c)
+		}
+		return line, err
+	})
+	return strings.TrimRight(string(line), "\r\n"), err
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"ringo/internal/certfile"
+	"ringo/internal/limits"
+)
+
+// ReadFile reads a file of up to most bytes.
+func ReadFile(ctx context.Context, name string, most int64) ([]byte, error) {
+	return Interruptible(ctx, func() ([]byte, error) { return limits.ReadFile(name, most) })
+}
+
+// ReadInput is ReadFile that takes - for the standard input.
+func ReadInput(cmd *cobra.Command, name string, most int64) ([]byte, error) {
+	if name != "-" {
+		return ReadFile(cmd.Context(), name, most)
+	}
+	in := cmd.InOrStdin()
+	data, err := Interruptible(cmd.Context(), func() ([]byte, error) { return limits.ReadAll(in, 0, most) })
+	if err != nil {
+		return nil, fmt.Errorf("standard input: %w", err)
+	}
+	return data, nil
+}
+
+// ReadCertificates reads the file of a flag such as --ca, and returns its certificates as PEM.
+func ReadCertificates(cmd *cobra.Command, flag, name string) (string, error) {
+	file, err := ReadInput(cmd, name, limits.MiB)
+	if err != nil {
+		return "", err
+	}
+	text, err := certfile.Read(file)
+	if err != nil {
+		return "", fmt.Errorf("--%s: %s: %w", flag, name, err)
+	}
+	return text, nil
+}
+
+// Interruptible returns when ctx ends, even if read is blocked on a terminal or a pipe. Nothing can
+// cancel such a read on every OS, so it ends with the process.
+func Interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
+	var data []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		data, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return data, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// OpenImage opens a file that needs random access or a known length. It refuses a pipe, whose
+// opening would wait for a writer.
+func OpenImage(name string) (*os.File, error) {
+	if info, err := os.Stat(name); err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+		return nil, fmt.Errorf("%s is a pipe; save its content in a file first", name)
+	}
+	return os.Open(name)
+}
+
+func ErrFileExists(name string) error { return fmt.Errorf("there is a file %s already", name) }

@@ -1,0 +1,2 @@
+// Package alertcmd has ringoctl alert.
+package alertcmd

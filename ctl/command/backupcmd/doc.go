@@ -1,0 +1,2 @@
+// Package backupcmd has ringoctl backup.
+package backupcmd

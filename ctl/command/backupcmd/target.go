@@ -1,0 +1,187 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/control/backup/repository"
+	"ringo/control/backup/target"
+	"ringo/ctl/cli"
+)
+
+func backupTargetCommands() *cobra.Command {
+	return cli.Group("target", "the S3 buckets and SFTP directories to which the nodes back up",
+		addTargetCommand(),
+		cli.ListOf((*client.Client).Backups, client.Backups.Targets, "list the targets", []any{"NAME", "URL", "LOCK", "SECRET", "KEY"},
+			func(t *v1.BackupTarget) []any { return []any{t.Name, t.URL, t.Lock, t.Secret, t.Key} }),
+		&cobra.Command{
+			Use: "remove NAME", Short: "remove a target that no job uses; its backups stay", Args: cli.Exactly(1),
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				old, err := findTarget(cmd.Context(), c, args[0])
+				if err == nil {
+					err = cli.Applied(cmd)(c.Backups().DeleteTarget(cmd.Context(), args[0]))
+				}
+				if err == nil {
+					deleteTargetSecrets(cmd.Context(), c, old)
+				}
+				return err
+			}),
+		})
+}
+
+// targetOptions are the flags of backup target add.
+type targetOptions struct {
+	v1.BackupTarget
+	keyFile, credentialsFile, caFile string
+	lockDays                         uint16
+}
+
+func addTargetCommand() *cobra.Command {
+	var o targetOptions
+	c := &cobra.Command{
+		Use: "add NAME URL", Args: cli.Exactly(2), RunE: cli.OnNode(o.run),
+		Short: "check a target, and define it on all nodes",
+		Long: "Asks for the credentials: ACCESS-KEY:SECRET-KEY for S3, a password or a private key for SFTP. A target that\n" +
+			"has backups needs the recovery key with which it was first added. Adding a NAME again replaces its\n" +
+			"definition, and keeps the credentials and the key unless new ones are given.",
+		Example: "  ringoctl backup target add offsite s3://s3.example.com/backups --key-file recovery.key --lock-days 30\n" +
+			"  ringoctl backup target add nas sftp://ringo@nas/backups --key-file recovery.key --secret-file id_ed25519 --host-key SHA256:...",
+	}
+	f := c.Flags()
+	f.StringVar(&o.keyFile, "key-file", "", "the file with the recovery key; it is made if it does not exist")
+	f.StringVar(&o.credentialsFile, "secret-file", "", "the file with the credentials; - is the standard input")
+	f.StringVar(&o.Region, "region", "", "the region of the S3 bucket")
+	f.Uint16Var(&o.lockDays, "lock-days", 0, "lock each backup in the S3 bucket against deletion for this many days")
+	f.StringVar(&o.caFile, "ca-file", "", "the file with the CA certificates of the S3 server (default: the public CAs)")
+	f.StringVar(&o.HostKey, "host-key", "", "the public key or the fingerprint of the SFTP server")
+	f.StringVar(&o.Proxy, "proxy", "", "connect through the proxy http://HOST:PORT")
+	return c
+}
+
+// run stores new secrets under new names, so that a refused change leaves a working target as it is.
+func (o *targetOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
+	ctx, t := cmd.Context(), o.BackupTarget
+	if t.Name, t.URL = args[0], args[1]; o.lockDays > 0 {
+		t.Lock = fmt.Sprint(o.lockDays, "d")
+	}
+	if err := (target.Config{URL: t.URL}).Check(); err != nil {
+		return fmt.Errorf("%w: %w", cli.ErrUsage, err)
+	}
+	old, err := findTarget(ctx, c, t.Name)
+	if err != nil {
+		return err
+	}
+	if old.Key == "" && o.keyFile == "" {
+		return fmt.Errorf("%w: --key-file FILE is needed; the file is made if it does not exist", cli.ErrUsage)
+	}
+	if o.caFile != "" {
+		if t.CA, err = cli.ReadCertificates(cmd, "ca-file", o.caFile); err != nil {
+			return err
+		}
+	}
+	var credentials, key string
+	if o.credentialsFile != "" || old.Secret == "" {
+		if o.credentialsFile == "" {
+			credentials, err = cli.ReadSecret(cmd, "-", credentialsPrompt(t.URL))
+		} else {
+			credentials, err = secretFrom(cmd, "secret-file", o.credentialsFile, "", credentialsPrompt(t.URL))
+		}
+		if err != nil {
+			return err
+		}
+		if credentials == "" {
+			return fmt.Errorf("%w: the credentials are empty; expected %s", cli.ErrUsage, credentialsPrompt(t.URL))
+		}
+	}
+	if o.keyFile != "" {
+		if key, err = readOrMakeKey(cmd, o.keyFile); err != nil {
+			return err
+		}
+	}
+	defer deleteTargetSecrets(ctx, c, old)
+	defer func() { deleteTargetSecrets(ctx, c, t) }()
+	if t.Secret, err = storeTargetSecret(cmd, c, t.Name, "credentials", credentials, old.Secret); err != nil {
+		return err
+	}
+	if t.Key, err = storeTargetSecret(cmd, c, t.Name, "key", key, old.Key); err != nil {
+		return err
+	}
+	return cli.Applied(cmd)(c.Backups().PutTarget(ctx, t.Name, t))
+}
+
+func credentialsPrompt(url string) string {
+	if strings.HasPrefix(url, "sftp:") {
+		return "the password"
+	}
+	return "ACCESS-KEY:SECRET-KEY"
+}
+
+// findTarget returns the zero value if there is no target of that name.
+func findTarget(ctx context.Context, c *client.Client, name string) (t v1.BackupTarget, err error) {
+	all, err := c.Backups().Targets(ctx)
+	if i := slices.IndexFunc(all, func(t v1.BackupTarget) bool { return t.Name == name }); i >= 0 {
+		t = all[i]
+	}
+	return t, err
+}
+
+// readOrMakeKey returns the recovery key in a file, which it makes if there is none.
+func readOrMakeKey(cmd *cobra.Command, file string) (string, error) {
+	if repository.CheckKey(file) == nil {
+		return "", fmt.Errorf("%w: --key-file takes the name of a file, not the key", cli.ErrUsage)
+	}
+	if _, err := os.Lstat(file); file != "-" && errors.Is(err, fs.ErrNotExist) {
+		if err := writeRecoveryKey(cmd, file); err != nil {
+			return "", err
+		}
+	}
+	key, err := secretFrom(cmd, "key-file", file, "", "")
+	if err == nil {
+		if err = repository.CheckKey(key); err != nil {
+			err = fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return key, err
+}
+
+// targetSecretPrefix begins the names of the secrets that ringoctl and the page make for a target.
+func targetSecretPrefix(target string) string { return fmt.Sprintf("backup-%.36s-", target) }
+
+// storeTargetSecret stores a value under a free name, and returns that. Without a value it returns the present name.
+func storeTargetSecret(cmd *cobra.Command, c *client.Client, target, kind, value, present string) (string, error) {
+	if value == "" {
+		return present, nil
+	}
+	all, err := c.Secrets().List(cmd.Context())
+	if err != nil {
+		return "", err
+	}
+	name := targetSecretPrefix(target) + kind
+	for n := 2; slices.ContainsFunc(all, func(s v1.Secret) bool { return s.Name == name }); n++ {
+		name = fmt.Sprintf("%s%s-%d", targetSecretPrefix(target), kind, n)
+	}
+	return name, cli.Applied(cmd)(c.Secrets().Set(cmd.Context(), name, value))
+}
+
+// deleteTargetSecrets deletes the secrets that were made for a definition, unless a target uses them.
+func deleteTargetSecrets(ctx context.Context, c *client.Client, t v1.BackupTarget) {
+	if ctx.Err() != nil { // the node may still define the target
+		return
+	}
+	all, err := c.Backups().Targets(ctx)
+	for _, name := range []string{t.Secret, t.Key} {
+		used := slices.ContainsFunc(all, func(x v1.BackupTarget) bool { return x.Secret == name || x.Key == name })
+		if err == nil && !used && strings.HasPrefix(name, targetSecretPrefix(t.Name)) {
+			_, _ = c.Secrets().Delete(ctx, name) // one that stays does no harm
+		}
+	}
+}

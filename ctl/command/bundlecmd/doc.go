@@ -1,0 +1,2 @@
+// Package bundlecmd has ringoctl bundle and file.
+package bundlecmd

@@ -1,0 +1,135 @@
+package clustercmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/boot/driverpack"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/settingscmd"
+	"ringo/internal/limits"
+)
+
+func New() *cobra.Command {
+	create := &cobra.Command{
+		Use: "create [NAME]", Args: cli.Between(0, 1), Short: "create a cluster with this node as its only member; others join it with ringoctl node join",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			name := "ringo"
+			if len(args) > 0 {
+				name = args[0]
+			}
+			if err := c.Cluster().Create(cmd.Context(), name); err != nil {
+				return err
+			}
+			return cli.Say(cmd, "%s: created; join the other nodes with: ringoctl --node OTHER node join ADDRESS", name)
+		}),
+	}
+	remove := &cobra.Command{
+		Use: "remove NODE", Args: cli.Exactly(1), Short: "remove a dead node; a live one leaves by ringoctl node leave",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return cli.Say(cmd, "%s: is no member any more", args[0])
+		}),
+	}
+	update := &cobra.Command{
+		Use: "update FILE", Args: cli.Exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
+		Long: "Install an image of Ringo on all nodes, one at a time. Each moves its VMs to others and\n" +
+			"restarts, and must run well for a minute before the next one follows.",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			image, err := cli.ReadFile(cmd.Context(), args[0], limits.ImageFile)
+			if err != nil {
+				return err
+			}
+			pack, err := ReadDrivers(cmd)
+			if err != nil {
+				return err
+			}
+			return AdviseOnImage(c.UpdateCluster(cmd.Context(), append(image, pack...), func(format string, a ...any) {
+				fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(fmt.Sprintf(format, a...)))
+			}))
+		}),
+	}
+	return cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
+		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, AddDriversFlag(update),
+		&cobra.Command{
+			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: cli.Exactly(1),
+			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",
+			Long: "Give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost.\n" +
+				"Both must reach the LUN by this name. It holds zeros, and nobody else uses it; a megabyte is enough.",
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				if err := c.Cluster().SetQuorumDisk(cmd.Context(), args[0]); err != nil {
+					return err
+				}
+				return cli.Say(cmd, "each node goes on without the other from now on")
+			}),
+		})
+}
+
+func clusterShutdownCommand() *cobra.Command {
+	within := 5 * time.Minute
+	shutdown := &cobra.Command{
+		Use: "shutdown", Args: cli.Exactly(0), Short: "shut all guests down in order and power all nodes off; what ran starts again with the nodes",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if within < time.Second {
+				return fmt.Errorf("--within: found %v, expected a time such as 5m", within)
+			}
+			if cli.Asks(cmd) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "All VMs shut down and all nodes power off. This cannot be canceled.")
+				if err := cli.Confirm(cmd); err != nil {
+					return err
+				}
+			}
+			plan, err := c.Cluster().Shutdown(cmd.Context(), v1.Shutdown{Within: int(within / time.Second)})
+			if err != nil {
+				return err
+			}
+			return cli.Show(cmd, plan, func(row func(...any)) {
+				row("shutting down", cli.Commas(plan.Nodes))
+				row("off within", time.Duration(plan.Within)*time.Second)
+				if len(plan.Unreached) > 0 {
+					row("not reached", cli.Commas(plan.Unreached))
+				}
+			})
+		}),
+	}
+	shutdown.Flags().DurationVar(&within, "within", within, "the time until the nodes are off; guests that take longer than their share are powered off")
+	return cli.AddYesFlag(shutdown)
+}
+
+// AddDriversFlag gives an update command the flag for a driver pack.
+func AddDriversFlag(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().String("drivers", "", "the driver pack to install with the image, such as ringo.drivers")
+	return cmd
+}
+
+// ReadDrivers returns the pack that the flag names, or nil.
+func ReadDrivers(cmd *cobra.Command) ([]byte, error) {
+	name, err := cmd.Flags().GetString("drivers")
+	if name == "" {
+		return nil, err
+	}
+	pack, err := cli.ReadFile(cmd.Context(), name, limits.ImageFile)
+	if err != nil {
+		return nil, err
+	}
+	if err := driverpack.Verify(pack); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return pack, nil
+}
+
+// AdviseOnImage completes the refusal of an image that does not fit a slot: nodes of the
+// earlier releases, whose slots are the small ones, give no advice.
+func AdviseOnImage(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "larger than its place on the disk") || strings.Contains(err.Error(), "make release") {
+		return err
+	}
+	return fmt.Errorf("%w; send the smaller build/ringo-release (make release), or the file ringo of a package", err)
+}

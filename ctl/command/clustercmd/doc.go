@@ -1,0 +1,2 @@
+// Package clustercmd has ringoctl cluster and witness.
+package clustercmd

@@ -1,0 +1,2 @@
+// Package contextcmd has ringoctl context.
+package contextcmd

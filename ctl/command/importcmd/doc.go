@@ -1,0 +1,2 @@
+// Package importcmd has ringoctl vm import.
+package importcmd

@@ -1,0 +1,2 @@
+// Package keycmd has ringoctl init, key, certificate and secret.
+package keycmd

@@ -1,0 +1,74 @@
+package keycmd
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/internal/certfile"
+	"ringo/internal/limits"
+)
+
+func NewSecret() *cobra.Command {
+	all := &cobra.Command{Use: "secret", Short: "the passwords and keys with which the nodes reach other servers"}
+	var file string
+	set := &cobra.Command{
+		Use: "set NAME", Short: "store a secret on all nodes; it can never be read back", Args: cli.Exactly(1),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			value, err := cli.ReadSecret(cmd, file, "value of "+args[0])
+			if err != nil {
+				return err
+			}
+			return cli.Applied(cmd)(c.Secrets().Set(cmd.Context(), args[0], value))
+		}),
+	}
+	set.Flags().StringVarP(&file, "file", "f", "-", "the file with the value; - is the standard input")
+	all.AddCommand(
+		set,
+		cli.ListOf((*client.Client).Secrets, client.Secrets.List, "list the secrets, without their values",
+			[]any{"NAME", "CHANGED", "BY"}, func(s *v1.Secret) []any { return []any{s.Name, s.Changed.Local().Format(time.DateTime), s.User} }),
+		&cobra.Command{
+			Use: "delete NAME", Short: "delete a secret that is not in use", Args: cli.Exactly(1),
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return cli.Applied(cmd)(c.Secrets().Delete(cmd.Context(), args[0]))
+			}),
+		},
+	)
+	return all
+}
+
+func NewCertificate() *cobra.Command {
+	return cli.Group("certificate", "give browsers a TLS certificate of your own",
+		cli.ListOf((*client.Client).Access, client.Access.Certificates, "list the certificates", []any{"NAME", "HOSTS", "EXPIRES", "ISSUER"}, func(c *v1.Certificate) []any {
+			return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer}
+		}),
+		&cobra.Command{Use: "set CHAIN.pem [KEY.pem]", Short: "add or renew a certificate on all nodes of the cluster", Args: cli.Between(1, 2), RunE: cli.OnNode(setCertificate)},
+		&cobra.Command{Use: "remove NAME", Short: "remove a certificate", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			done, err := c.Access().RemoveCertificate(cmd.Context(), args[0])
+			cli.Warn(cmd, done.Warnings)
+			return err
+		})},
+	)
+}
+
+func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error {
+	var pem strings.Builder
+	for _, name := range files {
+		text, err := cli.ReadFile(cmd.Context(), name, limits.TextFile)
+		if err != nil {
+			return err
+		}
+		if plain, err := certfile.Read(text); err == nil { // else it has the key, or the node says what is wrong
+			text = []byte(plain)
+		}
+		pem.WriteString(string(bundle.ToUTF8(text)) + "\n")
+	}
+	done, err := c.Access().SetCertificate(cmd.Context(), pem.String())
+	cli.Warn(cmd, done.Warnings)
+	return err
+}

@@ -1,0 +1,2 @@
+// Package netcmd has ringoctl net and nic.
+package netcmd

@@ -1,0 +1,82 @@
+package netcmd
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/settingscmd"
+)
+
+func New() *cobra.Command {
+	return cli.Complete(cli.Group("net", "create, change, list and show the networks",
+		settingscmd.CreateEntry("create NAME", "add a network, on all nodes of the cluster", "networks", settingscmd.NetworkFlags),
+		settingscmd.SetEntry("change a network at once; what cuts the node off is rolled back", "networks", settingscmd.NetworkFlags),
+		settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks"),
+		&cobra.Command{Use: "list", Short: "list the networks and their ports", Args: cli.Exactly(0),
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+				all, err := c.Node().Networks(cmd.Context())
+				if err != nil {
+					return err
+				}
+				return cli.Show(cmd, all, func(row func(...any)) {
+					row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED")
+					for _, n := range all {
+						row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped)
+						for _, p := range n.Ports {
+							row(n.Name, p.Name, cli.UpDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped)
+						}
+					}
+				})
+			})},
+		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: cli.Exactly(1), RunE: cli.OnNode(showNetwork)}),
+		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed()})
+}
+
+func showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
+	all, err := c.Node().Networks(cmd.Context())
+	if err != nil {
+		return err
+	}
+	for _, n := range all {
+		if n.Name == args[0] {
+			return cli.Show(cmd, n, func(row func(...any)) { cli.FactRows(row).Network(&n) })
+		}
+	}
+	return &v1.Error{Status: http.StatusNotFound, Found: fmt.Sprintf("there is no network %q", args[0]), Do: "ringoctl net list shows them"}
+}
+
+func NewNIC() *cobra.Command {
+	return cli.Group("nic", "list the host's NICs and their neighbours", cli.ListOf((*client.Client).Node, client.Node.NICs, "list the machine's NICs",
+		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK"}, func(n *v1.NIC) []any {
+			return []any{n.Name, n.MAC, cli.UpDown(n.Up), n.Driver, n.Network}
+		}), neighbours())
+}
+
+func neighbours() *cobra.Command {
+	return &cobra.Command{Use: "neighbours", Short: "list the switches and ports that the cables lead to", Args: cli.Exactly(0),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			all, err := c.Node().NICs(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return cli.Show(cmd, all, func(row func(...any)) {
+				row("NAME", "NEIGHBOUR", "PORT", "VLAN", "WHAT")
+				for _, n := range all {
+					for _, o := range n.Neighbours {
+						vlan := ""
+						if o.VLAN != 0 {
+							vlan = fmt.Sprint(o.VLAN)
+						}
+						row(n.Name, cmp.Or(o.Name, o.Chassis), o.Port, vlan, o.About)
+					}
+				}
+			})
+		})}
+}

@@ -1,0 +1,2 @@
+// Package nodecmd has ringoctl node, pci, driver, task, events and top.
+package nodecmd

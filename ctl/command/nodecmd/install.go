@@ -1,0 +1,192 @@
+package nodecmd
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/try"
+	"ringo/internal/wait"
+)
+
+const (
+	StockImage = "ringo-stock.iso"
+	// answerTime is how long an adopted node may take to answer, and bootTime a server to boot.
+	answerTime = time.Minute
+	bootTime   = 15 * time.Minute
+)
+
+// installation is what the flags of an installation say.
+type installation struct {
+	v1.Install
+	image     string
+	noRestart bool
+}
+
+func (in *installation) flags(c *cobra.Command) {
+	f := cli.AddYesFlag(c).Flags()
+	f.StringVar(&in.image, "image", "", "the stock image (default: "+StockImage+" of the package)")
+	f.BoolVar(&in.Erase, "erase", false, "allow a disk that holds data, which is destroyed (default: ask on a terminal)")
+	f.StringVar(&in.Pool, "pool", "", "name of the pool on the disk (default main)")
+	f.StringVar(&in.Network, "network", "", "name of the network on the NIC by which the node is reached (default lan)")
+	f.StringVar(&in.Address, "address", "", "the node's address there, such as 192.168.1.11/24 (default: DHCP)")
+	f.StringVar(&in.Gateway, "gateway", "", "its gateway")
+	f.StringVar(&in.DNS, "dns", "", "its name server")
+	f.BoolVar(&in.noRestart, "no-restart", false, "do not restart the node from the disk")
+}
+
+// prepare checks what it can without the node.
+func (in *installation) prepare(cmd *cobra.Command) (err error) {
+	if in.Disk == "" {
+		for _, name := range []string{"image", "erase", "pool", "network", "address", "gateway", "dns", "no-restart"} {
+			if cmd.Flags().Changed(name) {
+				return fmt.Errorf("%w: --%s needs a disk to install on", cli.ErrUsage, name)
+			}
+		}
+		return nil
+	}
+	if _, err := netip.ParsePrefix(in.Address); err != nil && in.Address != "" {
+		return fmt.Errorf("%w: --address: found %q, expected an address with the length of its network, such as 192.168.1.11/24", cli.ErrUsage, in.Address)
+	}
+	if in.image == "" {
+		if in.image, err = try.Find(StockImage); err != nil {
+			return fmt.Errorf("%w; make it with make stock, or name it by --image", err)
+		}
+	}
+	if _, err := os.Stat(in.image); err != nil {
+		return fmt.Errorf("--image: %w", err)
+	}
+	return nil
+}
+
+func installCommand() *cobra.Command {
+	var in installation
+	c := &cobra.Command{
+		Use: "install DISK", Short: "erase a disk, put Ringo with the node's settings and a pool on it, and restart from it", Args: cli.Exactly(1),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			in.Disk = args[0]
+			if err := in.prepare(cmd); err != nil {
+				return err
+			}
+			n, err := in.write(cmd, c)
+			if err != nil {
+				return err
+			}
+			return bootInstalled(cmd, c, n, &in)
+		}),
+	}
+	in.flags(c)
+	return c
+}
+
+// write installs on the disk, and returns the node as it was before.
+func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, error) {
+	ctx := cmd.Context()
+	n, err := c.Node().Get(ctx)
+	if err != nil {
+		return n, err
+	}
+	plan, err := c.Node().PlanInstall(ctx, in.Install)
+	if err != nil {
+		return n, err
+	}
+	if err := in.confirm(cmd, n.Name, plan); err != nil {
+		return n, err
+	}
+	f, err := cli.OpenImage(in.image)
+	if err != nil {
+		return n, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return n, err
+	}
+	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
+		return n, err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, plan.Disk)
+	return n, nil
+}
+
+// confirm shows what is erased. Data is erased only by --erase, or by a person's yes.
+func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.InstallPlan) error {
+	out := cmd.ErrOrStderr()
+	if len(plan.Erases) == 0 {
+		fmt.Fprintf(out, "The disk %s of %s is empty.\n", plan.Disk, node)
+	} else {
+		fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", plan.Disk, node)
+	}
+	for _, line := range plan.Erases {
+		fmt.Fprintln(out, "  "+cli.OneLine(line))
+	}
+	if cli.Asks(cmd) {
+		in.Erase = in.Erase || len(plan.Erases) > 0
+		return cli.Confirm(cmd)
+	}
+	if len(plan.Erases) > 0 && !in.Erase {
+		return fmt.Errorf("%w: the disk holds data; add --erase", cli.ErrDeclined)
+	}
+	return nil
+}
+
+// bootInstalled restarts a node, and waits until it is back, at a new address if it has got one.
+func bootInstalled(cmd *cobra.Command, c *client.Client, n v1.Node, in *installation) error {
+	if in.noRestart {
+		fmt.Fprintln(cmd.ErrOrStderr(), "What is changed from now until the node boots from that disk is lost.")
+		return nil
+	}
+	if _, err := c.Node().Restart(cmd.Context(), n.Version); err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "The node restarts. Take the stick out, or have its firmware boot from that disk.")
+	if in.Address != "" {
+		if err := moveContext(cmd, n.Name, netip.MustParsePrefix(in.Address).Addr().String()); err != nil {
+			return err
+		}
+		var err error
+		if c, err = cli.Connect(cmd); err != nil {
+			return err
+		}
+		defer c.Close()
+	}
+	if err := awaitNode(cmd.Context(), c, n.Version, bootTime); err != nil {
+		return fmt.Errorf("%w\nif its console shows a code again, it has not booted from the disk", err)
+	}
+	return cli.Say(cmd, "%s: is up", n.Name)
+}
+
+// moveContext gives a node another address, and chooses it.
+func moveContext(cmd *cobra.Command, name, address string) error {
+	contexts, dir, err := cli.Contexts(cmd)
+	if err != nil {
+		return err
+	}
+	contexts.Nodes[name], cli.From(cmd).Node = address, name
+	return contexts.Save(dir)
+}
+
+// awaitNode waits until a node answers with another version than one.
+func awaitNode(ctx context.Context, c *client.Client, before string, limit time.Duration) error {
+	for end := time.Now().Add(limit); ; {
+		attempt, cancel := context.WithTimeout(ctx, 15*time.Second)
+		n, err := c.Node().Get(attempt)
+		cancel()
+		switch {
+		case err == nil && n.Version != before:
+			return nil
+		case time.Now().Before(end) && wait.Sleep(ctx, time.Second):
+		case err == nil:
+			return fmt.Errorf("node %s has not restarted", n.Name)
+		default:
+			return err
+		}
+	}
+}

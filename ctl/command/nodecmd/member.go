@@ -1,0 +1,81 @@
+package nodecmd
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/clustercmd"
+)
+
+// memberCommands join a node to a cluster, control its maintenance mode, and remove it.
+func memberCommands() []*cobra.Command {
+	var d v1.Drain
+	drain := &cobra.Command{
+		Use: "drain", Args: cli.Exactly(0), Short: "enter maintenance mode: migrate the node's HA VMs away, and place none on it until node resume",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			task, err := c.Cluster().Drain(cmd.Context(), d)
+			if err != nil {
+				return err
+			}
+			if err := cli.FollowResult(cmd, c, &task); err != nil {
+				return err
+			}
+			said := "the node has no VMs of the cluster, and gets none until: ringoctl node resume"
+			if d.Check {
+				said = "all VMs of the cluster can migrate to other nodes"
+			}
+			return cli.Say(cmd, "%s", said)
+		}),
+	}
+	var l v1.LeaveCluster
+	leave := &cobra.Command{
+		Use: "leave", Args: cli.Exactly(0), Short: "leave the cluster; the node must have no HA VMs",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if err := c.Cluster().Leave(cmd.Context(), l); err != nil {
+				return err
+			}
+			return cli.Say(cmd, "the node is in no cluster any more")
+		}),
+	}
+	leave.Flags().BoolVar(&l.Force, "force", false, "leave even if the cluster does not answer")
+	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
+	drain.Flags().BoolVar(&d.Force, "force", false, "let --check pass although a disk of the node has the only current copy of a volume")
+	return []*cobra.Command{
+		drain,
+		{
+			Use: "resume", Args: cli.Exactly(0), Short: "leave maintenance mode",
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+				if err := c.Cluster().Resume(cmd.Context()); err != nil {
+					return err
+				}
+				return cli.Say(cmd, "the node takes HA VMs again")
+			}),
+		},
+		{
+			Use: "join MEMBER", Args: cli.Exactly(1), Short: "join the node to another node's cluster",
+			Long: "Join the node to another node's cluster. MEMBER is any node of the cluster: a name of\n" +
+				"ringoctl context list, or an address at which this node reaches it.",
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				if err := c.Cluster().Join(cmd.Context(), cli.AddressOf(cmd, args[0])); err != nil {
+					return err
+				}
+				x, err := c.Cluster().Get(cmd.Context())
+				if err != nil {
+					return err
+				}
+				out := cmd.OutOrStdout()
+				fmt.Fprintf(out, "%s: has joined the cluster %s\n", x.Self, x.Name)
+				clustercmd.WriteArrival(out, &x)
+				if len(x.Members) == 2 {
+					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, quorum is lost and the HA VMs on the other one are paused too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
+				}
+				return nil
+			}),
+		},
+		leave,
+	}
+}

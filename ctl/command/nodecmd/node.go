@@ -1,0 +1,192 @@
+package nodecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/clustercmd"
+)
+
+func New() *cobra.Command {
+	all := &cobra.Command{Use: "node", Short: "adopt, install, show, drain, update, restart or power off a node"}
+	level := ""
+	log := &cobra.Command{Use: "log", Short: "print the node's log", Args: cli.Exactly(0)}
+	log.Flags().StringVar(&level, "level", "info", "least important level: debug, info, warn or error")
+	_ = log.RegisterFlagCompletionFunc("level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
+	log.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		entries, err := c.Node().Log(cmd.Context(), level)
+		if err != nil {
+			return err
+		}
+		if cli.Structured(cmd) {
+			return cli.Show(cmd, entries, nil)
+		}
+		for i := range entries {
+			printEntry(cmd.OutOrStdout(), &entries[i])
+		}
+		return nil
+	})
+	all.AddCommand(log, reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: cli.Exactly(0), RunE: cli.OnNode(showNode)})
+	all.AddCommand(clustercmd.AddDriversFlag(&cobra.Command{
+		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
+		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
+			"The next boot tries it. If it is healthy for a minute it is kept; otherwise the boot\n" +
+			"after that uses the old image again.",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			f, err := cli.OpenImage(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			i, err := f.Stat()
+			if err != nil {
+				return err
+			}
+			pack, err := clustercmd.ReadDrivers(cmd)
+			if err != nil {
+				return err
+			}
+			if err := c.Node().Update(cmd.Context(), io.MultiReader(f, bytes.NewReader(pack)), i.Size()+int64(len(pack))); err != nil {
+				return clustercmd.AdviseOnImage(err)
+			}
+			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
+		}),
+	}))
+	all.AddCommand(adoptCommand(), installCommand())
+	all.AddCommand(memberCommands()...)
+	for _, a := range []struct {
+		word, about  string
+		start, force func(client.Node, context.Context, string) (v1.Task, error)
+	}{
+		{"poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff, client.Node.ForcePowerOff},
+		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart},
+	} {
+		force := false
+		down := &cobra.Command{Use: a.word, Short: a.about, Args: cli.Exactly(0), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			n, err := c.Node().Get(cmd.Context())
+			if err != nil {
+				return err
+			}
+			start := a.start
+			if force {
+				start = a.force
+			}
+			t, err := start(c.Node(), cmd.Context(), n.Version)
+			if err != nil {
+				return err
+			}
+			if cli.Structured(cmd) {
+				return cli.Show(cmd, t, nil)
+			}
+			return cli.Say(cmd, "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on", n.Name, t.ID)
+		})}
+		down.Flags().BoolVar(&force, "force", false, "go on although a disk of the node has the only current copy of a volume")
+		all.AddCommand(down)
+	}
+	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes})
+}
+
+// printEntry prints an entry of the log; further lines of it are indented.
+func printEntry(out io.Writer, e *v1.LogEntry) {
+	at := e.Time.Local().Format("15:04:05.000")
+	for line := range strings.SplitSeq(e.Text, "\n") {
+		fmt.Fprintf(out, "%s %-5s %s\n", at, cli.OneLine(e.Level), cli.OneLine(line))
+		at = strings.Repeat(" ", len(at))
+	}
+	if e.Repeats > 0 {
+		fmt.Fprintf(out, "%s       (%d times more)\n", at, e.Repeats)
+	}
+}
+
+func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
+	n, err := c.Node().Get(cmd.Context())
+	if err != nil {
+		return err
+	}
+	return cli.Show(cmd, n, func(row func(...any)) {
+		row("name", n.Name)
+		row("software", "Ringo "+n.Software)
+		if n.Slot != "" {
+			row("started from", "image "+n.Slot+" of the disk")
+		}
+		row("processor", fmt.Sprintf("%s, %d CPUs at %d MHz, %d for VMs", n.Machine.Processor, n.Machine.CPUs, n.Machine.MHz, n.Machine.GuestCPUs))
+		if m := n.Machine.Microcode; m != nil {
+			row("microcode", strings.TrimSuffix(m.Revision+", "+m.Note, ", "))
+		}
+		row("backend", n.Machine.Backend)
+		if len(n.WWPNs) > 0 {
+			row("WWPNs", cli.Commas(n.WWPNs))
+		}
+		if n.Machine.IOMMU != "" {
+			row("IOMMU", n.Machine.IOMMU)
+		}
+		for _, m := range n.Machine.Mitigations {
+			row("mitigation", m)
+		}
+		row("memory", cli.Size(n.Machine.Memory))
+		for i, p := range n.Machine.NUMA {
+			row(fmt.Sprintf("NUMA node %d", i), fmt.Sprintf("%s, CPUs %s, distances %s", cli.Size(p.Memory), numbers(p.CPUs), numbers(p.Distance)))
+		}
+		row("for VMs", fmt.Sprintf("%s, %s free", cli.Size(n.Memory.Total), cli.Size(n.Memory.Free)))
+		if h := n.HostMemory; h.Limit > 0 {
+			row("for Ringo", fmt.Sprintf("%s of %s at most: VMs %s, pools %s, network %s, API %s, other %s",
+				cli.Size(h.Used), cli.Size(h.Limit), cli.Size(h.VMs), cli.Size(h.Pools), cli.Size(h.Network), cli.Size(h.API), cli.Size(h.Other)))
+		}
+		cli.FactRows(row).Overcommit(n.Memory, n.Load.Dynamic)
+		if n.UPS != "" {
+			row("UPS", n.UPS)
+		}
+		row("uptime", cli.Span(n.Uptime))
+		row("clock", n.Time.Local().Format(time.DateTime))
+		row("load", fmt.Sprintf("%.0f%% of one CPU", n.Load.CPU))
+		if n.Health.OK {
+			row("health", "good")
+		}
+		for _, p := range n.Health.Problems {
+			row("problem", p)
+		}
+	})
+}
+
+// numbers joins numbers by blanks.
+func numbers(all []int) string { return strings.Trim(fmt.Sprint(all), "[]") }
+
+// reportCommand is "node report". Its -o takes a file .
+func reportCommand() *cobra.Command {
+	file, log := "", false
+	c := &cobra.Command{
+		Use: "report", Short: "describe the machine, for a bug report", Args: cli.Exactly(0),
+		Long: "Describe the machine, for a bug report. Names of VMs, serial numbers\n" +
+			"and addresses are left out; with --log they are there, since the log has them.",
+	}
+	cli.OutputFileFlag(c, &file, "file to write; must not exist")
+	c.Flags().BoolVar(&log, "log", false, "also the first and the newest lines of the log, with all names in them")
+	c.RunE = cli.OnNode(func(cmd *cobra.Command, n *client.Client, _ []string) error {
+		var text strings.Builder
+		if err := n.Report(cmd.Context(), log, &text); err != nil {
+			return err
+		}
+		if file == "" {
+			_, err := io.WriteString(cmd.OutOrStdout(), text.String())
+			return err
+		}
+		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = io.WriteString(cli.TextOnly(f), text.String())
+		return errors.Join(err, f.Close())
+	})
+	return c
+}

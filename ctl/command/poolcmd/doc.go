@@ -1,0 +1,2 @@
+// Package poolcmd has ringoctl pool, disk and san.
+package poolcmd

@@ -1,0 +1,178 @@
+package poolcmd
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/settingscmd"
+	"ringo/ctl/command/volumecmd"
+	"ringo/internal/plural"
+)
+
+const (
+	maxLUNs = 64 // of one command
+	lunHelp = "A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
+)
+
+func New() *cobra.Command {
+	command := func(use, about string, args cobra.PositionalArgs, f func(*cobra.Command, *client.Client, []string) error) *cobra.Command {
+		return &cobra.Command{Use: use, Short: about, Args: args, RunE: cli.OnNode(f)}
+	}
+
+	var lun v1.AddLUN
+	add := command("add NAME LUN...", "add LUNs to a cluster pool", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		for _, lun.LUN = range args[1:] {
+			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: has %s now\n", args[0], lun.LUN)
+		}
+		return nil
+	})
+	add.Long = "Add LUNs to a cluster pool, one at a time.\n" + lunHelp
+	add.Flags().BoolVar(&lun.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
+
+	var options v1.PoolCheck
+	check := command("check NAME", "check a cluster pool while it is in use", cli.Exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		t, err := c.Pools().Check(cmd.Context(), args[0], options)
+		if err != nil {
+			return err
+		}
+		return cli.FollowResult(cmd, c, &t)
+	})
+	check.Flags().BoolVar(&options.Data, "data", false, "also read and compare the current copies of unused volumes")
+
+	var adoption v1.Adopt
+	adopt := command("adopt NAME LUN...", "take over the pool of a cluster that is gone", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		adoption.LUNs = args[1:]
+		t, err := c.Pools().Adopt(cmd.Context(), args[0], adoption)
+		if err != nil {
+			return err
+		}
+		return cli.FollowResult(cmd, c, &t)
+	})
+	adopt.Long = "Take over the pool of a cluster that is gone, and fence that cluster if it still runs. Its HA VMs are\n" +
+		"defined here, stopped. If a LUN is missing, repeat the command with that.\n" + lunHelp
+	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
+
+	return cli.Complete(cli.Group("pool", "make, show, change and check pools", createPoolCommand(), add, check, adopt,
+		command("remove NAME LUN", "remove a LUN from a cluster pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return c.Pools().Remove(cmd.Context(), args[0], args[1])
+		}),
+		cli.AddYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
+		settingscmd.DeleteEntry("detach NAME", "remove a local pool that is not in use; its data stays on the disk", "pools"),
+		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),
+		cli.ListOf((*client.Client).Volumes, client.Volumes.Pools, "list the pools",
+			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
+				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, p.Problem + p.Warning}
+				if !p.Cluster {
+					return append(line, "local", "", "")
+				}
+				return append(line, "cluster", p.Copies, p.DegradedVolumes)
+			})), cli.Names{"NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+}
+
+func createPoolCommand() *cobra.Command {
+	var n v1.NewClusterPool
+	var device, sector string
+	create := &cobra.Command{
+		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: cli.Between(1, 1+maxLUNs),
+		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
+	}
+	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
+	create.Flags().StringVar(&device, "device", "", "the disk or partition of a local pool that ringo.yaml does not have yet")
+	create.Flags().StringVar(&sector, "sector", "", "with --device: 512 gives volumes such sectors also on a 4Kn disk, as cloud images need (default: those of the disk)")
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes of a cluster pool: 1 to 3 (default: 1 with one SAN, else 2)")
+	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := volumecmd.CheckCopiesFlag(cmd, n.Copies); err != nil {
+			return err
+		}
+		if sector != "" && (device == "" || sector != "512" && sector != "disk") {
+			return fmt.Errorf("%w: --sector is 512 or disk, and needs --device", cli.ErrUsage)
+		}
+		if n.Name, n.LUNs = args[0], args[1:]; len(n.LUNs) == 0 {
+			if n.Copies != 0 {
+				return fmt.Errorf("%w: --copies is for a cluster pool; name its LUNs", cli.ErrUsage)
+			}
+			return createLocalPool(cmd, c, n.Name, device, sector, n.Erase)
+		}
+		if device != "" {
+			return fmt.Errorf("%w: --device is for a local pool, which has no LUNs", cli.ErrUsage)
+		}
+		p, err := c.Pools().Create(cmd.Context(), n)
+		if err != nil {
+			return err
+		}
+		return cli.Show(cmd, p, func(row func(...any)) {
+			row(fmt.Sprintf("%s: a cluster pool of %s; copies of new volumes: %d", p.Name, cli.Size(p.Size), p.Copies))
+		})
+	})
+	return create
+}
+
+// createLocalPool makes a pool of ringo.yaml. With a device it defines the pool first, and takes one
+// that lies there already.
+func createLocalPool(cmd *cobra.Command, c *client.Client, name, device, sector string, erase bool) error {
+	ctx := cmd.Context()
+	if device == "" {
+		return c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+	}
+	s, err := settingscmd.OwnText(cmd, c)
+	if err != nil {
+		return err
+	}
+	if s.Has("pools", name) {
+		return &v1.Error{Status: http.StatusConflict, Found: "pools has " + name + " already", Do: "leave --device out"}
+	}
+	entry := fmt.Appendf(nil, "name: %q\ndevice: %q\n", name, device)
+	if sector != "" {
+		entry = fmt.Appendf(entry, "sector: %s\n", sector)
+	}
+	if err := s.Put("pools", name, entry); err != nil {
+		return err
+	}
+	if err := settingscmd.StoreText(cmd, c, s, settingscmd.DeviceFlags, false); err != nil {
+		return err
+	}
+	if p, err := c.Pools().Get(ctx, name); err == nil && p.Size > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %s, which is used as it is\n", name, device, plural.Of(p.Volumes, "volume"))
+		return nil
+	}
+	failed := c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+	if failed == nil {
+		return nil
+	}
+	if s, err = settingscmd.OwnText(cmd, c); err == nil {
+		s.Delete("pools", name)
+		err = settingscmd.StoreText(cmd, c, s, nil, false)
+	}
+	return errors.Join(failed, err)
+}
+
+func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {
+	p, err := c.Pools().Get(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	if p.Cluster && p.Volumes == 0 && cli.Asks(cmd) { // the node refuses others
+		fmt.Fprintf(cmd.ErrOrStderr(), "The pool %s on %s will be deleted, with the volumes in its trash.\n", p.Name, p.Device)
+		if err := cli.Confirm(cmd); err != nil {
+			return err
+		}
+	}
+	return c.Pools().Delete(cmd.Context(), args[0])
+}
+
+func showPool(cmd *cobra.Command, c *client.Client, args []string) error {
+	p, err := c.Pools().Get(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	return cli.Show(cmd, p, func(row func(...any)) { cli.FactRows(row).Pool(&p) })
+}

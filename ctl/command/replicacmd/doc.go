@@ -1,0 +1,2 @@
+// Package replicacmd has ringoctl replica.
+package replicacmd

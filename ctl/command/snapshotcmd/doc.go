@@ -1,0 +1,2 @@
+// Package snapshotcmd has ringoctl snapshot.
+package snapshotcmd

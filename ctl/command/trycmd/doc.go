@@ -1,0 +1,2 @@
+// Package trycmd has ringoctl try.
+package trycmd

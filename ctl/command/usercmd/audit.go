@@ -1,0 +1,63 @@
+package usercmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+)
+
+func NewAudit() *cobra.Command {
+	var q v1.AuditQuery
+	var since string
+	c := &cobra.Command{Use: "audit", Short: "show the audit log of all nodes of the cluster", Args: cli.Exactly(0)}
+	f := c.Flags()
+	f.StringVar(&q.User, "user", "", "only what this user did")
+	f.StringVar(&q.Action, "action", "", "only this action, such as delete-vm")
+	f.StringVar(&q.Object, "object", "", "only objects with this in their names")
+	f.StringVar(&since, "since", "", "a date such as 2026-12-24, or a time before now such as 2h")
+	f.IntVarP(&q.Limit, "lines", "n", 50, "how many of the newest entries")
+	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+		if q.Since, err = parseSince(since); err != nil {
+			return err
+		}
+		log, err := c.Access().Audit(cmd.Context(), q)
+		if err != nil {
+			return err
+		}
+		defer cli.Warn(cmd, log.Warnings)
+		return cli.Show(cmd, log.Entries, func(row func(...any)) {
+			row("TIME", "NODE", "USER", "BY", "FROM", "ACTION", "OBJECT", "RESULT", "DETAIL")
+			for _, e := range slices.Backward(log.Entries) {
+				detail := strings.Trim(e.Detail+"; "+e.Error, "; ")
+				if e.Omitted > 0 {
+					detail += fmt.Sprintf(" (%d entries before it are left out)", e.Omitted)
+				}
+				row(e.Time.Local().Format(time.DateTime), e.Node, e.User, strings.TrimSpace(e.By+" "+e.Token), e.From, e.Action, e.Object, e.Result, detail)
+			}
+		})
+	})
+	return c
+}
+
+// parseSince reads --since; empty is the zero time.
+func parseSince(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return time.Now().Add(-d), nil
+	}
+	for _, layout := range []string{time.DateOnly, time.DateTime, time.RFC3339} {
+		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%w: --since: found %q, expected a date such as 2026-12-24, or a time before now such as 2h", cli.ErrUsage, text)
+}

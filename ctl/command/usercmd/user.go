@@ -1,0 +1,213 @@
+package usercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+)
+
+// accounts is where the user commands act: in the key folder, from where changes go to all nodes that
+// this PC knows; or, on a PC without it, on one node and its cluster.
+type accounts interface {
+	Users(ctx context.Context) ([]v1.User, error)
+	AddUser(ctx context.Context, u v1.NewUser) (v1.AccessChange, error)
+	ChangeUser(ctx context.Context, name string, c v1.UserChange) (v1.AccessChange, error)
+	RemoveUser(ctx context.Context, name string) (v1.AccessChange, error)
+}
+
+// folderAccounts are the accounts of the key folder.
+type folderAccounts struct{ *keys.Folder }
+
+func (f folderAccounts) Users(context.Context) (all []v1.User, _ error) {
+	for _, u := range f.Folder.Users() {
+		all = append(all, u.Describe())
+	}
+	return all, nil
+}
+
+func (f folderAccounts) AddUser(_ context.Context, u v1.NewUser) (done v1.AccessChange, err error) {
+	done.Password, err = f.Folder.Add(u)
+	return done, err
+}
+
+func (f folderAccounts) ChangeUser(_ context.Context, name string, c v1.UserChange) (done v1.AccessChange, err error) {
+	err = f.Folder.ChangeUser(name, func(u *keys.User) { done.Password = u.Apply(c) })
+	return done, err
+}
+
+func (f folderAccounts) RemoveUser(_ context.Context, name string) (v1.AccessChange, error) {
+	return v1.AccessChange{}, f.Folder.RemoveUser(name)
+}
+
+// withAccounts makes the function of a user command.
+func withAccounts(f func(*cobra.Command, accounts, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		_, err := synced(cmd, func(open *keys.Folder) error { return f(cmd, folderAccounts{open}, args) })
+		if errors.Is(err, keys.ErrNone) {
+			return cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return f(cmd, c.Access(), args)
+			})(cmd, args)
+		}
+		return err
+	}
+}
+
+// synced runs a function on the key folder, between two exchanges with the nodes. It prints warnings,
+// and reports whether there were any.
+func synced(cmd *cobra.Command, f func(*keys.Folder) error) (warned bool, err error) {
+	open, err := cli.OpenKeys(cmd)
+	if err != nil {
+		return false, err
+	}
+	s, err := NewUserSync(cmd, open)
+	if err != nil {
+		return false, err
+	}
+	defer s.Close()
+	if err := s.Pull(cmd.Context()); err != nil {
+		return false, err
+	}
+	if err = f(open); err == nil {
+		s.push(cmd.Context())
+	}
+	cli.Warn(cmd, s.warnings)
+	return len(s.warnings) > 0, err
+}
+
+// report prints the outcome of a change of a user.
+func report(cmd *cobra.Command, user string, done v1.AccessChange, err error) error {
+	if err != nil {
+		return err
+	}
+	if done.Password != "" {
+		fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, done.Password)
+		fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now.")
+	}
+	cli.Warn(cmd, done.Warnings)
+	return nil
+}
+
+// roleFlag adds --role to a command.
+func roleFlag(c *cobra.Command, role *string, usual string) {
+	c.Flags().StringVar(role, "role", usual, strings.Join(keys.Roles(), ", ")+": each may do what the ones before it may")
+	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
+}
+
+const tagHelp = "limit the role view or operate to the VMs with this tag; may be repeated"
+
+func New() *cobra.Command {
+	all := cli.Group("user", "add, change and remove users, at once on all nodes", addUserCommand(), listUsersCommand(), setUserCommand(), importUsersCommand(),
+		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's sessions and tokens", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+			done, err := a.ChangeUser(cmd.Context(), args[0], v1.UserChange{NewPassword: true})
+			return report(cmd, args[0], done, err)
+		})},
+		&cobra.Command{Use: "remove USER", Short: "remove a user, whose sessions, consoles, tokens and certificates end", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+			done, err := a.RemoveUser(cmd.Context(), args[0])
+			return report(cmd, args[0], done, err)
+		})},
+		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: cli.Exactly(2), RunE: func(cmd *cobra.Command, args []string) error {
+			return exportFolder(cmd, args[1], func(f *keys.Folder) error { return f.WriteUser(args[0], args[1]) })
+		}},
+		&cobra.Command{Use: "sync", Short: "exchange changes of users between the key folder and all nodes that this PC knows", Args: cli.Exactly(0), RunE: func(cmd *cobra.Command, _ []string) error {
+			warned, err := synced(cmd, func(*keys.Folder) error { return nil })
+			if err == nil && warned {
+				err = errors.New("not all nodes have stored the users")
+			}
+			return err
+		}},
+	)
+	return cli.Complete(all, cli.Names{"USER": userNames, "add USER": cli.Fixed()})
+}
+
+// userNames are those of the key folder.
+func userNames(cmd *cobra.Command, _ []string) (names []string, err error) {
+	f, err := cli.OpenKeys(cmd)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range f.Users() {
+		names = append(names, u.Name)
+	}
+	return names, nil
+}
+
+func addUserCommand() *cobra.Command {
+	var u v1.NewUser
+	var tags []string
+	var file string
+	c := &cobra.Command{Use: "add USER", Short: "add a user, with a generated password or a chosen one", Args: cli.Exactly(1)}
+	c.Flags().StringVar(&file, "password-file", "", "read the first password from this `FILE`; - asks for it, or reads the standard input")
+	roleFlag(c, &u.Role, v1.RoleView)
+	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
+	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+		if err := checkTags(cmd, tags); err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("password-file") {
+			var err error
+			if u.Password, err = cli.ReadSecret(cmd, file, "password of "+args[0]); err != nil {
+				return err
+			}
+			if u.Password == "" {
+				return errors.New("the password is empty")
+			}
+		}
+		u.Name, u.Tags = args[0], v1.NamesOf(tags...)
+		done, err := a.AddUser(cmd.Context(), u)
+		return report(cmd, u.Name, done, err)
+	})
+	return c
+}
+
+// checkTags refuses an empty --tag, as from a variable that is not set: the user would get all VMs.
+func checkTags(cmd *cobra.Command, tags []string) error {
+	if cmd.Flags().Changed("tag") && (len(tags) == 0 || slices.Contains(tags, "")) {
+		return fmt.Errorf("%w: --tag is empty", cli.ErrUsage)
+	}
+	return nil
+}
+
+func setUserCommand() *cobra.Command {
+	var change v1.UserChange
+	var tags []string
+	c := &cobra.Command{Use: "set USER", Short: "change a user's role, or turn the one-time codes off", Args: cli.Exactly(1)}
+	roleFlag(c, &change.Role, "")
+	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
+	c.Flags().BoolVar(&change.AllVMs, "all-vms", false, "remove that limit")
+	c.Flags().BoolVar(&change.ResetTOTP, "reset-totp", false, "let the user log in without a one-time code")
+	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+		if err := checkTags(cmd, tags); err != nil {
+			return err
+		}
+		if change.Tags = v1.NamesOf(tags...); change == (v1.UserChange{}) || change.Tags != "" && change.AllVMs {
+			return fmt.Errorf("%w: give --role, --reset-totp, or one of --tag and --all-vms", cli.ErrUsage)
+		}
+		done, err := a.ChangeUser(cmd.Context(), args[0], change)
+		return report(cmd, args[0], done, err)
+	})
+	return c
+}
+
+func listUsersCommand() *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "list the users", Args: cli.Exactly(0), RunE: withAccounts(func(cmd *cobra.Command, a accounts, _ []string) error {
+		users, err := a.Users(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return cli.Show(cmd, users, func(row func(...any)) {
+			row("USER", "ROLE", "TAGS", "TOTP")
+			for _, u := range users {
+				row(u.Name, u.Role, u.Tags, cli.YesNo(u.TOTP))
+			}
+		})
+	})}
+}

@@ -1,0 +1,2 @@
+// Package vmcmd has ringoctl vm and inventory.
+package vmcmd

@@ -1,0 +1,235 @@
+package vmcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/ctl/localfile"
+	"ringo/ctl/transfer"
+	"ringo/ctl/vmexport"
+)
+
+// exportVMCommand writes a VM to files that other hypervisors read.
+func exportVMCommand() *cobra.Command {
+	var skip []string
+	c := &cobra.Command{
+		Use: "export NAME FILE.ova|FILE.qcow2", Args: cli.Exactly(2),
+		Short: "write a VM to this PC as an OVA appliance, or its disks as qcow2 images",
+		Long: "Exports all disks at one instant, also while the VM runs. With several disks, the qcow2 images are\n" +
+			"FILE-disk0.qcow2 and so on. No file is overwritten.",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			e := &vmExport{cmd: cmd, vm: args[0], file: args[1], ova: strings.EqualFold(filepath.Ext(args[1]), ".ova")}
+			if !e.ova && !strings.EqualFold(filepath.Ext(e.file), ".qcow2") {
+				return fmt.Errorf("%w: found the file %q, expected one that ends in .ova or .qcow2", cli.ErrUsage, e.file)
+			}
+			skipped, err := ParseSkipped(skip, args[:1])
+			if err != nil {
+				return err
+			}
+			site, err := transfer.Survey(cmd.Context(), c)
+			if err == nil {
+				e.client, err = site.Locate(e.vm, cli.From(cmd).Via != "")
+			}
+			if err != nil {
+				return err
+			}
+			defer e.removeTemporary()
+			return e.run(skipped[e.vm])
+		}),
+	}
+	c.Flags().StringArrayVar(&skip, "skip-disk", nil, "leave out a disk, by its volume or its number from 0")
+	return c
+}
+
+// vmExport is one run of vm export. Files get their names when all are whole.
+type vmExport struct {
+	cmd       *cobra.Command
+	client    *client.Client
+	vm, file  string
+	ova       bool
+	temporary []*os.File
+}
+
+func (e *vmExport) run(skip v1.NewExport) error {
+	ctx := e.cmd.Context()
+	x, err := transfer.Open(ctx, e.client, e.vm, skip)
+	if err != nil {
+		return err
+	}
+	names, err := e.names(&x)
+	for i := 0; i < len(x.Disks) && err == nil; i++ {
+		err = e.download(&x, x.Disks[i])
+	}
+	if err = cmp.Or(err, transfer.Close(ctx, e.client, e.vm, &x)); err == nil && e.ova {
+		err = e.pack(&x)
+	}
+	if err != nil {
+		return err
+	}
+	if err := localfile.Publish(e.temporary[len(e.temporary)-len(names):], names); err != nil {
+		return err
+	}
+	fmt.Fprintln(e.cmd.OutOrStdout(), strings.Join(names, "\n"))
+	for _, what := range x.Omitted {
+		cli.Note(e.cmd, e.vm)("not in the export: %s", what)
+	}
+	if !e.ova {
+		cli.Note(e.cmd, e.vm)("not in the export: the VM's definition; an OVA has a part of it, and a backup all")
+	} else if keys := settingsNotInOVA(&x); keys != "" {
+		cli.Note(e.cmd, e.vm)("not in the export: %s", keys)
+	}
+	if e.ova && x.Definition.Firmware == "" {
+		cli.Note(e.cmd, e.vm)("the node loads its kernel; elsewhere it boots only if its first disk has a boot loader for BIOS")
+	}
+	return nil
+}
+
+// names gives the files that the user gets, none of which exists.
+func (e *vmExport) names(x *v1.Export) (all []string, err error) {
+	if len(x.Disks) == 0 {
+		return nil, fmt.Errorf("VM %s has no disk that can be exported: only volumes, LUNs and disks of the machine can", e.vm)
+	}
+	for _, d := range x.Disks {
+		if e.ova && (d.Size > vmexport.MaxVMDK || d.Sector != 512) {
+			return nil, fmt.Errorf("disk %d has %s in sectors of %d bytes, and an OVA takes at most 2T in sectors of 512; export to qcow2", d.Number, cli.Size(d.Size), d.Sector)
+		}
+		all = append(all, fmt.Sprintf("%s-disk%d.qcow2", strings.TrimSuffix(e.file, filepath.Ext(e.file)), d.Number))
+	}
+	if e.ova || len(all) == 1 {
+		all = []string{e.file}
+	}
+	for _, name := range all {
+		if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			return nil, cmp.Or(err, cli.ErrFileExists(name))
+		}
+	}
+	return all, nil
+}
+
+func (e *vmExport) create() (*os.File, error) {
+	f, err := os.CreateTemp(filepath.Dir(e.file), filepath.Base(e.file)+".*.tmp")
+	if err == nil {
+		e.temporary = append(e.temporary, f)
+	}
+	return f, err
+}
+
+func (e *vmExport) removeTemporary() {
+	for _, f := range e.temporary { // some were closed and renamed
+		_ = f.Close()
+		_ = os.Remove(f.Name())
+	}
+}
+
+func (e *vmExport) download(x *v1.Export, d v1.ExportDisk) error {
+	f, err := e.create()
+	if err != nil {
+		return err
+	}
+	image := vmexport.NewQcow2(f, d.Size)
+	if e.ova {
+		image = vmexport.NewVMDK(f, d.Size)
+	}
+	p := cli.NewProgress(e.cmd.ErrOrStderr(), d.Source)
+	defer p.End()
+	err = e.client.Exports().Download(e.cmd.Context(), e.vm, x.ID, d, 0, false, func(at, zeroes uint64, data []byte) error {
+		p.Show(at+zeroes+uint64(len(data)), d.Size)
+		return image.Write(at, zeroes, data)
+	})
+	if err != nil {
+		return err
+	}
+	return image.Finish()
+}
+
+// pack makes the appliance of the images.
+func (e *vmExport) pack(x *v1.Export) error {
+	var images []vmexport.File
+	for _, f := range e.temporary {
+		n, err := f.Seek(0, io.SeekEnd)
+		if err != nil {
+			return err
+		}
+		images = append(images, vmexport.File{ReaderAt: f, Size: n})
+	}
+	f, err := e.create()
+	if err != nil {
+		return err
+	}
+	return vmexport.WriteOVA(f, x, images)
+}
+
+// settingsNotInOVA names the settings of a VM that its OVA does not have.
+func settingsNotInOVA(x *v1.Export) string {
+	d := &x.Definition
+	var keys []string
+	add := func(prefix string, set map[string]bool) {
+		for key, isSet := range set {
+			if isSet {
+				keys = append(keys, prefix+key)
+			}
+		}
+	}
+	add("", map[string]bool{
+		"tags": len(d.Tags) > 0, "memory-min": d.MemoryMin != 0 && d.MemoryMin != d.Memory, "memory-max": d.MemoryMax > d.Memory, "memory-group": d.MemoryGroup != "",
+		"vcpus-max": d.VCPUsMax != 0, "cpu-cap": d.CPUCap != 0, "boot-order": len(d.BootOrder) > 0, "cmdline": d.Cmdline != "",
+		"on-crash": d.OnCrash != "" && d.OnCrash != "stop", "on-poweroff": d.OnPoweroff == "restart", "start-delay": d.StartDelay != 0,
+		"clock": d.Clock == "local" && d.OS != "windows", "clock-offset": d.ClockOffset != "" && d.ClockOffset != "0s",
+		"cloud-init": d.CloudInit != nil, "agent": d.Agent, "vsock": d.Vsock, "pci": len(d.PCI) > 0, "snapshot-every": d.SnapshotEvery != "",
+		"cpuid": len(d.CPUID.Hide) > 0 || d.CPUID.Baseline != "" && d.CPUID.Baseline != "host",
+	})
+	for _, exported := range x.Disks {
+		k := &d.Disks[exported.Number]
+		add(fmt.Sprintf("disks[%d].", exported.Number), map[string]bool{"read-only": k.ReadOnly, "serial": k.Serial != "", "iops": k.IOPS != 0, "rate": k.Rate != 0, "on-error": k.OnError == "hold"})
+	}
+	for i, n := range d.NICs {
+		add(fmt.Sprintf("nics[%d].", i), map[string]bool{
+			"mac": true, "vlan": n.VLAN != 0, "addresses": len(n.Addresses) > 0, "isolated": n.Isolated, "rate": n.Rate != 0,
+			"trunk": n.Trunk != "", "extra-macs": len(n.ExtraMACs) > 0, "promiscuous": n.Promiscuous,
+		})
+	}
+	slices.Sort(keys)
+	if d.Firmware == "uefi" {
+		keys = append(keys, "the UEFI variables")
+	}
+	if d.TPM != nil && *d.TPM {
+		keys = append(keys, "the TPM with its keys")
+	}
+	return strings.Join(keys, ", ")
+}
+
+// ParseSkipped takes the values of --skip-disk for some VMs. The name may be left out if there is one.
+func ParseSkipped(flags, vms []string) (map[string]v1.NewExport, error) {
+	all := map[string]v1.NewExport{}
+	for _, f := range flags {
+		vm, disk, named := strings.Cut(f, ":")
+		if !named && len(vms) == 1 {
+			vm, disk = vms[0], f
+		}
+		x := all[vm]
+		switch n, err := strconv.ParseUint(disk, 10, 8); {
+		case slices.Contains(vms, vm) && err == nil:
+			x.Skip = append(x.Skip, int(n))
+		case slices.Contains(vms, vm) && bundle.IsDiskName(disk) && (named || strings.Contains(disk, "/")):
+			x.SkipNamed = append(x.SkipNamed, disk)
+		default:
+			return nil, fmt.Errorf("%w: --skip-disk: found %q, expected one of the VMs and the volume or the number of its disk, such as web:1", cli.ErrUsage, f)
+		}
+		all[vm] = x
+	}
+	return all, nil
+}

@@ -1,0 +1,101 @@
+package vmcmd
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+)
+
+// moveCommand live-migrates a VM to another node.
+func moveCommand() *cobra.Command {
+	var m v1.Move
+	var limit string
+	move := &cobra.Command{
+		Use: "migrate NAME --to NODE", Aliases: []string{"move"}, Args: cli.Exactly(1),
+		Short: "live-migrate a VM to another node of the installation",
+	}
+	move.Flags().StringVar(&m.To, "to", "", "the other node: its name in the cluster or in ringoctl context list, or an address at which this node reaches it")
+	move.Flags().Float64Var(&m.Downtime, "downtime", 0, "longest downtime in seconds (0: 0.1)")
+	move.Flags().StringVar(&limit, "limit", "", "bandwidth limit in bytes a second while the guest runs, such as 50M (default: no limit)")
+	move.Flags().BoolVar(&m.PostCopy, "post-copy", false, "if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM")
+	move.Flags().BoolVar(&m.Check, "check", false, "only run the precheck")
+	move.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if m.To == "" {
+			return fmt.Errorf("%w: --to is missing, which says where the VM goes", cli.ErrUsage)
+		}
+		m := m
+		if limit != "" {
+			n, err := bundle.ParseSize(limit)
+			if err != nil {
+				return fmt.Errorf("%w: --limit: %w", cli.ErrUsage, err)
+			}
+			m.Limit = n
+		}
+		v, err := c.VMs().Get(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		if !v.Protected { // a cluster knows its nodes by name
+			m.To = cli.AddressOf(cmd, m.To)
+		}
+		task, err := c.VMs().Migrate(cmd.Context(), args[0], client.Any, m)
+		if err != nil {
+			return err
+		}
+		err = cli.Follow(cmd, c, &task)
+		switch {
+		case err != nil:
+			return err
+		case m.Check:
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the precheck has passed\n", args[0])
+		default:
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: runs on %s\n", args[0], m.To)
+		}
+		return err
+	})
+	return move
+}
+
+// moveDiskCommand moves a VM's disk to another backend.
+func moveDiskCommand() *cobra.Command {
+	var to v1.DiskMove
+	cmd := &cobra.Command{
+		Use: "move-disk NAME N", Args: cli.Exactly(2),
+		Short: "move a VM's disk to a new volume, a LUN or a device, also while it runs",
+		Long: "Copy disk N of a VM, counted from 0, and change the VM's definition. The guest runs on.\n" +
+			"After a failure or Ctrl-C the VM has its old disk.",
+	}
+	cmd.Flags().StringVar(&to.Volume, "to", "", "the volume to create, as POOL/NAME")
+	cmd.Flags().StringVar(&to.SAN, "to-lun", "", "a LUN, as SAN/NUMBER")
+	cmd.Flags().StringVar(&to.Device, "to-device", "", "a disk of the machine, or a partition")
+	cmd.Flags().BoolVar(&to.Erase, "erase", false, "allow a LUN or device that holds data, which is destroyed")
+	cmd.Flags().BoolVar(&to.DeleteSource, "delete-source", false, "move the source volume to the trash afterwards")
+	cmd.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		disk, err := strconv.Atoi(args[1])
+		if err != nil || disk < 0 {
+			return fmt.Errorf("%w: %q is not a disk number; the first one is 0", cli.ErrUsage, args[1])
+		}
+		if min(len(to.Volume), 1)+min(len(to.SAN), 1)+min(len(to.Device), 1) != 1 {
+			return fmt.Errorf("%w: give one of --to, --to-lun and --to-device", cli.ErrUsage)
+		}
+		v, err := c.VMs().Get(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		task, err := c.VMs().MoveDisk(cmd.Context(), args[0], v.Version, disk, to)
+		if err != nil {
+			return err
+		}
+		if err := cli.Follow(cmd, c, &task); err != nil {
+			return err
+		}
+		return cli.Say(cmd, "%s: disk %d is on %s", args[0], disk, cli.OneLine(to.Volume+to.SAN+to.Device))
+	})
+	return cmd
+}

@@ -1,0 +1,105 @@
+package vmcmd
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+)
+
+// protectFlags are the priority and the placement rules of an HA VM.
+type protectFlags struct {
+	v1.Protect
+	nodes []string
+	set   *pflag.FlagSet
+}
+
+func newProtectFlags() *protectFlags {
+	p := &protectFlags{set: pflag.NewFlagSet("", pflag.ContinueOnError)}
+	p.set.IntVar(&p.Priority, "priority", 0, "VMs with a higher priority restart first after a failover")
+	p.set.StringSliceVar(&p.nodes, "nodes", nil, "the nodes on which the VM runs if one is up and has room")
+	p.set.BoolVar(&p.Strict, "strict", false, "the VM never runs on a node that is not among --nodes")
+	p.set.StringVar(&p.Together, "together", "", "name of a group whose VMs run on one node where possible")
+	p.set.StringVar(&p.Site, "site", "", "the site in which the VM runs if a node there has room")
+	p.set.StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
+	p.set.StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")
+	return p
+}
+
+// over changes what the user has given, and reports whether there was any.
+func (p *protectFlags) over(x v1.Protect) (_ v1.Protect, given bool) {
+	p.set.VisitAll(func(f *pflag.Flag) {
+		if !f.Changed {
+			return
+		}
+		switch given = true; f.Name {
+		case "priority":
+			x.Priority = p.Priority
+		case "nodes":
+			x.Nodes = v1.NamesOf(p.nodes...)
+			x.Strict = x.Strict && x.Nodes != ""
+		case "strict":
+			x.Strict = p.Strict
+		case "together":
+			x.Together = p.Together
+		case "site":
+			x.Site = p.Site
+		default:
+			x.Apart = p.Apart
+		}
+	})
+	return x, given
+}
+
+// ProtectWords returns the flags that give a VM a protection.
+func ProtectWords(p v1.Protect) []string {
+	words := []string{"--priority", strconv.Itoa(p.Priority)}
+	for _, f := range [][2]string{{"--anti-affinity", p.Apart}, {"--site", p.Site}, {"--together", p.Together}, {"--nodes", strings.Join(p.Nodes.List(), ",")}} {
+		if f[1] != "" {
+			words = append(words, f[:]...)
+		}
+	}
+	if p.Strict {
+		words = append(words, "--strict")
+	}
+	return words
+}
+
+// protectCommands turn high availability on and off for a VM.
+func protectCommands() []*cobra.Command {
+	flags := newProtectFlags()
+	protect := &cobra.Command{
+		Use: "protect NAME", Args: cli.Exactly(1),
+		Short: "make a stopped VM an HA VM, which fails over when its node is lost; or change the rules of an HA VM",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, given := flags.over(v1.Protect{})
+			if now, absent := c.VMs().Protection(cmd.Context(), args[0]); absent == nil && given {
+				p, _ = flags.over(now)
+				if err := c.VMs().SetProtection(cmd.Context(), args[0], p); err != nil {
+					return err
+				}
+				return cli.Say(cmd, "%s: has %s; ringoctl cluster balance moves running VMs by their rules", args[0], cli.OneLine(strings.Join(ProtectWords(p), " ")))
+			}
+			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
+				return err
+			}
+			return cli.Say(cmd, "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s", args[0])
+		}),
+	}
+	protect.Flags().AddFlagSet(flags.set)
+	unprotect := &cobra.Command{
+		Use: "unprotect NAME", Args: cli.Exactly(1), Short: "make a stopped HA VM a local VM of this node",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
+				return err
+			}
+			return cli.Say(cmd, "%s: is the node's own", args[0])
+		}),
+	}
+	return []*cobra.Command{protect, unprotect}
+}

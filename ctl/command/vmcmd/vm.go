@@ -1,0 +1,189 @@
+package vmcmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/frontend/facts"
+)
+
+// vmActions are the commands that do something to a VM.
+var vmActions = []struct{ word, about, done string }{
+	{v1.ActionStart, "start a VM", "started"},
+	{v1.ActionShutdown, "have the guest shut down, by its agent or the power button", "the power button was pressed"},
+	{v1.ActionStop, "power a VM off at once; the guest may lose data", "turned off"},
+	{v1.ActionReset, "press the reset button; the guest may lose data", "reset"},
+	{v1.ActionPause, "pause a VM", "paused"},
+	{v1.ActionResume, "let a paused VM run on", "resumed"},
+	{v1.ActionNMI, "send a non-maskable interrupt to every vCPU", "an NMI was sent to every vCPU"},
+}
+
+// New makes the group, with more commands from other packages.
+func New(more ...*cobra.Command) *cobra.Command {
+	all := cli.Group("vm", "define, start, stop and migrate VMs, and use their consoles",
+		listVMsCommand(), createCommand(), exportVMCommand(), setCommand(), renameCommand(), cloneCommand(), deleteCommand(),
+		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: cli.Exactly(1), RunE: cli.OnNode(showVM)},
+		&cobra.Command{Use: "edit NAME", Short: "change a VM's definition in your editor ($EDITOR)", Args: cli.Exactly(1), RunE: cli.OnNode(editVM)},
+		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
+		cdromCommands(), resizeMemoryCommand(), moveCommand(), moveDiskCommand(), enrollCommand())
+	all.AddCommand(append(more, protectCommands()...)...)
+	for _, a := range vmActions {
+		all.AddCommand(&cobra.Command{
+			Use: a.word + " NAME", Short: a.about, Args: cli.Exactly(1),
+			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				v, err := c.VMs().Act(cmd.Context(), args[0], client.Any, a.word)
+				if err != nil {
+					return err
+				}
+				if cli.Structured(cmd) {
+					return cli.Show(cmd, v, nil)
+				}
+				done := a.done
+				if a.word == v1.ActionShutdown && v.Definition.Agent {
+					done = "the guest was asked to shut down"
+				}
+				return cli.Say(cmd, "%s: %s", v.Name, done)
+			}),
+		})
+	}
+	return cli.Complete(all, cli.Names{
+		"NAME": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
+		"--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
+		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
+	})
+}
+
+func percent(v *v1.VM) string {
+	if v.State != v1.StateRunning {
+		return ""
+	}
+	return fmt.Sprintf("%.0f%%", v.Load.CPU)
+}
+
+// Remark returns why a VM is stopped and whether it will restart, or what is pending and its first addresses.
+func Remark(v *v1.VM) string {
+	var all []string
+	if v.Waiting != "" {
+		all = append(all, v.Waiting)
+	}
+	if end := facts.LastEnd(v, facts.Ringoctl, cli.Size[uint64]); end != "" {
+		all = append(all, end)
+	}
+	if len(v.Pending) > 0 {
+		all = append(all, pendingHint(len(v.Pending)))
+	}
+	if len(v.Addresses) > 0 {
+		all = append(all, strings.Join(v.Addresses[:min(len(v.Addresses), 3)], " "))
+	}
+	return strings.Join(all, "; ")
+}
+
+func showVM(cmd *cobra.Command, c *client.Client, args []string) error {
+	v, err := c.VMs().Details(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	err = cli.Show(cmd, v, func(row func(...any)) {
+		cli.FactRows(row).VM(&v, facts.Ringoctl)
+		cli.FactRows(row).CPUTime(&v.CPU)
+	})
+	if err != nil || cli.Structured(cmd) || v.Report == "" {
+		return err
+	}
+	for line := range strings.Lines(v.Report) {
+		fmt.Fprintln(cmd.OutOrStdout(), strings.TrimRight(cli.OneLine(line), " "))
+	}
+	return nil
+}
+
+func listVMsCommand() *cobra.Command {
+	var tags []string
+	c := &cobra.Command{
+		Use: "list", Args: cli.Exactly(0), Short: "list the VMs of the whole cluster; with --on, or as JSON or YAML, those of one node",
+	}
+	c.Flags().StringSliceVar(&tags, "tag", nil, "only the VMs that have all these tags")
+	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		lacks := func(v v1.VM) bool {
+			return slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(v.Latest().Tags, tag) })
+		}
+		vms, err := c.VMs().List(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if cli.Structured(cmd) {
+			return cli.Show(cmd, slices.DeleteFunc(vms, lacks), nil)
+		}
+		all, err := placeVMs(cmd, c, vms)
+		if err != nil {
+			return err
+		}
+		return cli.WriteTable(cmd.OutOrStdout(), func(row func(...any)) {
+			row("NAME", "STATE", "VCPUS", "MEMORY", "CPU", "UPTIME", "REMARK", "NODE")
+			for _, x := range all {
+				if v := x.VM; !lacks(v) {
+					row(v.Name, v.State, v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), x.node)
+				}
+			}
+		})
+	})
+	return c
+}
+
+// maxPending bounds the count that another node reports.
+const maxPending = 999
+
+// placedVM is a VM with its node, which is empty for an HA VM that is off.
+type placedVM struct {
+	v1.VM
+	node string
+}
+
+// placeVMs appends the VMs of the rest of its cluster to those of a node.
+func placeVMs(cmd *cobra.Command, c *client.Client, own []v1.VM) (all []placedVM, err error) {
+	ctx := cmd.Context()
+	cluster, err := c.Cluster().Get(ctx)
+	if err != nil { // the node is in none, or cannot tell now
+		n, err := c.Node().Get(ctx)
+		if err != nil {
+			return nil, err
+		}
+		cluster = v1.Cluster{Self: n.Name}
+	}
+	for _, v := range own {
+		all = append(all, placedVM{v, cluster.Self})
+	}
+	for _, v := range cluster.VMs {
+		listed := (v.Node == cluster.Self || v.Protected) && slices.ContainsFunc(own, func(o v1.VM) bool { return o.Name == v.Name })
+		if !listed && cli.From(cmd).Via == "" {
+			all = append(all, placedVM{v1.VM{
+				Name: v.Name, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime, Load: v.Load, Protected: v.Protected,
+				Definition: v1.Definition{VCPUs: v.VCPUs, Memory: v.Memory, Tags: v.Tags},
+				Addresses:  v.Addresses, Pending: make([]v1.PendingChange, min(max(v.Pending, 0), maxPending)), // remark only counts them
+			}, v.Node})
+		}
+	}
+	return all, nil
+}
+
+// pendingHint is for a list of VMs.
+func pendingHint(n int) string {
+	if n == 1 {
+		return "1 change pending"
+	}
+	return fmt.Sprintf("%d changes pending", n)
+}
+
+// printPending lists what a change of a VM has left pending. The change is made in any case, so a
+// failure to ask is none of the command.
+func printPending(cmd *cobra.Command, c *client.Client, name string) {
+	v, _ := c.VMs().Get(cmd.Context(), name)
+	for _, change := range v.Pending {
+		fmt.Fprintln(cmd.OutOrStdout(), "  pending:", cli.OneLine(facts.Pending(change)))
+	}
+}

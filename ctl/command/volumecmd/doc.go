@@ -1,0 +1,2 @@
+// Package volumecmd has ringoctl volume.
+package volumecmd

@@ -1,0 +1,173 @@
+package volumecmd
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+	"ringo/frontend/facts"
+)
+
+func New() *cobra.Command {
+	change := func(use, about string, n int, f func(*cobra.Command, *client.Client, []string) error) *cobra.Command {
+		return &cobra.Command{Use: use, Short: about, Args: cli.Exactly(n), RunE: cli.OnNode(f)}
+	}
+	var format imageFormat
+	return cli.Complete(cli.Group("volume", "create, upload, download and delete volumes",
+		cli.ListOf((*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
+			return []any{v.Name, cli.Size(v.Size), cli.Size(v.Used), cli.YesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
+		}),
+		createVolumeCommand(), cloneVolumeCommand(),
+		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, showVolume),
+		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
+		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
+		change("salvage FROM TO", "make a new volume from a stale copy, when the current copies are lost", 2, salvage),
+		cli.AddYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
+		cli.AddYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
+		trashCommand(), restoreCommand(),
+		format.flag(change("import POOL/NAME FILE", "import a raw or qcow2 image from the node's bundle as a volume", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
+			t, err := c.Volumes().Import(cmd.Context(), v1.Import{Volume: args[0], File: args[1], Format: format.asked()})
+			if err != nil {
+				return err
+			}
+			p := cli.NewProgress(cmd.ErrOrStderr(), args[0])
+			defer p.End()
+			return c.Wait(cmd.Context(), t.ID, p.Show)
+		})),
+		uploadCommand(),
+		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
+	), cli.Names{"FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
+}
+
+func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	n, err := bundle.ParseSize(args[1])
+	if err != nil {
+		return fmt.Errorf("%w: %w", cli.ErrUsage, err)
+	}
+	v, err := c.Volumes().Get(cmd.Context(), args[0])
+	if err == nil && n < v.Size {
+		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", cli.Size(n)), shrinkCaveat)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Volumes().Resize(cmd.Context(), args[0], v.Version, n)
+}
+
+func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	v, err := c.Volumes().Get(cmd.Context(), args[0])
+	if err == nil && !v.InUse { // the node refuses one that is
+		err = confirmLoss(cmd, c, &v, "It will be deleted.", "")
+	}
+	if err != nil {
+		return err
+	}
+	return c.Volumes().Delete(cmd.Context(), args[0], v.Version)
+}
+
+// download writes a volume to a file, and leaves no partial file behind.
+func download(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+	f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if closed := f.Close(); err == nil {
+			err = closed
+		}
+		if err != nil {
+			os.Remove(args[1])
+		}
+	}()
+	p := cli.NewProgress(cmd.ErrOrStderr(), args[0])
+	defer p.End()
+	return c.DownloadFile(cmd.Context(), args[0], f, p.Show)
+}
+
+func createVolumeCommand() *cobra.Command {
+	var n v1.NewVolume
+	create := &cobra.Command{Use: "create POOL/NAME SIZE", Short: "create an empty volume; it takes space as it is written", Args: cli.Exactly(2)}
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies in a cluster pool: 1 to 3 (default: the pool's)")
+	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if n.Size, err = bundle.ParseSize(args[1]); err != nil {
+			return fmt.Errorf("%w: %w", cli.ErrUsage, err)
+		}
+		if err := CheckCopiesFlag(cmd, n.Copies); err != nil {
+			return err
+		}
+		n.Name = args[0]
+		return c.Volumes().CreateWith(cmd.Context(), n)
+	})
+	return create
+}
+
+// CheckCopiesFlag refuses --copies 0, which a request could not tell from no flag.
+func CheckCopiesFlag(cmd *cobra.Command, copies int) error {
+	if cmd.Flags().Changed("copies") && copies < 1 {
+		return fmt.Errorf("%w: --copies: want at least 1, not %d", cli.ErrUsage, copies)
+	}
+	return nil
+}
+
+func cloneVolumeCommand() *cobra.Command {
+	var to v1.VolumeClone
+	clone := &cobra.Command{Use: "clone FROM TO", Short: "copy a volume, or make a linked clone of a template", Args: cli.Exactly(2)}
+	clone.Flags().BoolVar(&to.Full, "full", false, "copy the data of a template too; a clone in another pool is always full")
+	clone.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		to.Name = args[1]
+		t, err := c.Volumes().Clone(cmd.Context(), args[0], to)
+		if err != nil {
+			return err
+		}
+		return cli.Follow(cmd, c, &t)
+	})
+	return clone
+}
+
+func salvage(cmd *cobra.Command, c *client.Client, args []string) error {
+	t, err := c.Volumes().Salvage(cmd.Context(), args[0], args[1])
+	if err != nil {
+		return err
+	}
+	return cli.Follow(cmd, c, &t)
+}
+
+func setCopies(cmd *cobra.Command, c *client.Client, args []string) error {
+	n, err := strconv.Atoi(args[1])
+	if err != nil {
+		return fmt.Errorf("%w: %q is not a number of copies", cli.ErrUsage, args[1])
+	}
+	return c.Volumes().SetCopies(cmd.Context(), args[0], client.Any, n)
+}
+
+func makeTemplate(cmd *cobra.Command, c *client.Client, args []string) error {
+	v, err := c.Volumes().Get(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	if v.Copies > 0 && !v.InUse && !v.Template && cli.Asks(cmd) { // the node refuses others, or has nothing to do
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s will be read-only. This cannot be undone.\n", v.Name)
+		if v.UsedBy != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "VMs that use it, and cannot start if they write to it: %s.\n", cli.OneLine(strings.Join(v.UsedBy.List(), ", ")))
+		}
+		if err := cli.Confirm(cmd); err != nil {
+			return err
+		}
+	}
+	return c.Volumes().MakeTemplate(cmd.Context(), args[0], v.Version)
+}
+
+func showVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	v, err := c.Volumes().Details(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	return cli.Show(cmd, v, func(row func(...any)) { cli.FactRows(row).Volume(&v) })
+}
