@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"ringo/api/v1"
-	"ringo/cluster/core/state"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/plural"
+	"ringo/internal/release"
 	"ringo/node/log"
 )
 
@@ -96,8 +96,8 @@ func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, 
 
 // Keep exempts a backup from pruning and deletion, or ends that.
 func (s *BackupTargets) Keep(ctx context.Context, name, id string, kept bool) (x v1.Backup, err error) {
-	if kept && s.member != nil && !s.member.AllKnow(state.FeatureRelease04) {
-		return x, fault.New(fault.Conflict, "a node of the cluster runs an earlier version, whose jobs would prune the backup nevertheless", "update all nodes first")
+	if err := s.node.Level().Require(release.Level04, "keeping a backup"); err != nil && kept {
+		return x, err
 	}
 	err = s.query(ctx, name, func(ctx context.Context, t *openTarget) error {
 		if err := t.Keep(ctx, id, kept); err != nil {

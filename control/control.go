@@ -17,6 +17,7 @@ import (
 	"ringo/control/outbound"
 	"ringo/control/replica"
 	"ringo/control/replicated"
+	"ringo/control/upgrade"
 	"ringo/control/users"
 	"ringo/node"
 	"ringo/node/ups"
@@ -57,6 +58,7 @@ type Control struct {
 	Balancer    *Balancer
 	Maintenance *Maintenance
 	Updater     *Updater
+	Finalizer   *upgrade.Finalizer
 	Shutdown    *Shutdown
 	Users       *users.Manager
 	Keys        *Keys
@@ -107,6 +109,10 @@ func New(c Config) *Control {
 		ups: &ups.Monitor{Dial: c.Dial, Node: e.node.Config.Node, Log: e.node.Log},
 	}
 	x.Host.shutdown = x.Shutdown
+	x.Finalizer = &upgrade.Finalizer{Node: e.node, Member: e.member, Cluster: func(ctx context.Context) (v1.Cluster, error) {
+		x.Overview.Invalidate()
+		return x.Overview.Get(ctx, e.systemUser())
+	}}
 	x.Exports = &Exports{env: e}
 	x.VMs.exports = x.Exports
 	e.node.OnClose(x.Exports.closeAll)

@@ -15,6 +15,7 @@ import (
 	"ringo/control/load"
 	"ringo/control/replica"
 	"ringo/control/volume"
+	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/node/health"
 	"ringo/node/install"
@@ -46,6 +47,7 @@ func (h *Host) Status() v1.Node {
 	b := n.Config.Bundle()
 	return v1.Node{
 		Name: n.Config.Node().Name, Version: h.local.boot, Software: h.software, Slot: n.Slot(),
+		Level: n.Level().String(), CanGoBack: n.Level() < release.Newest,
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),

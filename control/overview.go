@@ -87,7 +87,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 			n, vms, err := o.status(ctx, u, x.Name)
 			if x.Problem = fault.Summary(err); err == nil {
 				x.Software, x.Memory, x.Load, x.Health, found[i], links[i], moves[i] = n.Software, n.Memory, n.Load, n.Health, vms, n.Links, n.Moves
-				updates[i] = n.Update
+				updates[i], x.Level = n.Update, n.Level
 			}
 		})
 	}

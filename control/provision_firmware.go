@@ -5,12 +5,13 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/storage/part"
 )
 
-// newVMMachine returns the machine version of new VMs with firmware, or "" if a member of the cluster lacks it.
+// newVMMachine returns the machine version of new VMs with firmware, or "" if the level or a member lacks it.
 func (e *env) newVMMachine() string {
-	if e.member != nil && !e.member.AllKnow(state.FeatureRingo4) {
+	if e.node.Level() < release.Level03 || e.member != nil && !e.member.AllKnow(state.FeatureRingo4) {
 		return ""
 	}
 	return state.FeatureRingo4

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	v1 "ringo/api/v1"
-	"ringo/cluster/core/state"
 	"ringo/control/outbound"
 	"ringo/control/replica"
 )
@@ -14,7 +13,6 @@ func (c *Control) newReplicas(e *env, dial outbound.Dialer) *replica.Manager {
 	m := replica.New(replica.Env{
 		Self: e.keys.Name, Node: e.node, Tables: c.Tables, Tasks: e.local.Tasks, Events: e.local.Events, Heap: e.local.Heap, Dial: dial,
 		Secret: c.Secrets.Value, Members: e.otherNodes, IsRunning: e.isRunning,
-		AllUpgraded: func() bool { return e.member == nil || e.member.AllKnow(state.FeatureRelease04) },
 		DefineVM: func(r v1.RestoreVM) error {
 			_, err := c.Settings.RestoreVM(context.Background(), r) // only a replacement waits, or has notes
 			return err

@@ -21,6 +21,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/internal/limits"
+	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -242,7 +243,7 @@ func (s *Shared) Run(ctx context.Context) {
 			s.problem.Store(nil)
 		} else if current && (text != followed || own != s.node.Config.Bundle() || again && time.Since(tried) >= retryInterval) {
 			err := s.follow() // it is among the node's problems
-			again = errors.Is(err, errdefs.ErrInUse) || errors.Is(err, errdefs.ErrCutOff)
+			again = errors.Is(err, errdefs.ErrInUse) || errors.Is(err, errdefs.ErrCutOff) || errors.Is(err, release.ErrNotFinal)
 			followed, own, tried = text, s.node.Config.Bundle(), time.Now()
 		}
 		s.confirmByPeers(ctx)

@@ -6,13 +6,21 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/config/levels"
+	"ringo/internal/release"
 	"ringo/node/log"
 	"ringo/node/store"
 )
 
-// check refuses a changed ringo.yaml that takes away a network, a pool or a SAN that is in use.
+// check refuses a changed ringo.yaml that takes away a network, a pool or a SAN that is in use, or that
+// needs a higher level.
 func (n *Node) check(tx store.Tx, next *bundle.Bundle) error {
 	last := tx.Bundle()
+	if n.Level() < release.Newest {
+		if err := levels.Added(last.Config(), next.Config()).Check(n.Level()); err != nil {
+			return err
+		}
+	}
 	var networks, pools error
 	if !reflect.DeepEqual(last.Networks, next.Networks) {
 		networks = n.Rollback.Check(next.Networks)

@@ -92,6 +92,7 @@ func New(h Host) (*Node, error) {
 		Services: n.driverServices, PortAdded: func() { go n.addLatePorts() },
 	})
 	n.Pools = storage.NewPools(n.Disks, n.Memory)
+	n.Pools.Level = n.Level
 	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
 	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/boot/driverpack"
+	"ringo/internal/release"
 	"ringo/storage/medium"
 )
 
@@ -13,6 +14,9 @@ var ErrNoMedium = errors.New("this node was not started from a disk with two ima
 
 // Slot is where the image that runs lies on a disk with two; empty if it came another way.
 func (n *Node) Slot() string { return n.host.Slot }
+
+// Level is the release whose formats and features the node uses.
+func (n *Node) Level() release.Level { return n.Config.Store().Level() }
 
 // BootedByBIOS reports whether the machine was booted without UEFI.
 func (n *Node) BootedByBIOS() bool { return n.host.BIOS }

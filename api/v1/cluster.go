@@ -53,6 +53,7 @@ type Member struct {
 	Witness   bool     `json:"witness" doc:"a witness, which only votes"`
 	Problem   string   `json:"problem,omitempty" doc:"why the node does not answer"`
 	Software  string   `json:"software,omitempty" doc:"version of Ringo"`
+	Level     string   `json:"level,omitempty" doc:"as in its own status"`
 	CPUs      int      `json:"cpus" doc:"the CPUs that run VMs"`
 	Memory    Memory   `json:"memory"`
 	Load      Load     `json:"load"`

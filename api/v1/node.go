@@ -4,18 +4,20 @@ import "time"
 
 // Node is one machine.
 type Node struct {
-	Name     string    `json:"name" doc:"the node's name, from ringo.yaml"`
-	Version  string    `json:"version" doc:"for If-Match on a restart or power-off; changes with each boot"`
-	Software string    `json:"software" doc:"version of Ringo"`
-	Slot     string    `json:"slot,omitempty" doc:"the boot slot that is running: a or b"`
-	Time     time.Time `json:"time" doc:"the node's clock"`
-	Uptime   float64   `json:"uptime" doc:"seconds since the node has started"`
-	Machine  Machine   `json:"machine"`
-	Memory   Memory    `json:"memory"`
-	Load     Load      `json:"load"`
-	Health   Health    `json:"health"`
-	Links    []Link    `json:"links,omitempty" doc:"links to the other nodes of its cluster"`
-	Moves    []Moving  `json:"moves,omitempty" doc:"running live migrations from this node"`
+	Name      string    `json:"name" doc:"the node's name, from ringo.yaml"`
+	Version   string    `json:"version" doc:"for If-Match on a restart or power-off; changes with each boot"`
+	Software  string    `json:"software" doc:"version of Ringo"`
+	Level     string    `json:"level,omitempty" doc:"the release whose formats and features it uses, such as 0.3; absent up to that release"`
+	CanGoBack bool      `json:"can-go-back,omitempty" doc:"its upgrade is not final, so it can be updated to the release in level"`
+	Slot      string    `json:"slot,omitempty" doc:"the boot slot that is running: a or b"`
+	Time      time.Time `json:"time" doc:"the node's clock"`
+	Uptime    float64   `json:"uptime" doc:"seconds since the node has started"`
+	Machine   Machine   `json:"machine"`
+	Memory    Memory    `json:"memory"`
+	Load      Load      `json:"load"`
+	Health    Health    `json:"health"`
+	Links     []Link    `json:"links,omitempty" doc:"links to the other nodes of its cluster"`
+	Moves     []Moving  `json:"moves,omitempty" doc:"running live migrations from this node"`
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
 	// WWPNs are for the zoning and the host mapping of a SAN.

@@ -126,7 +126,7 @@ func TestEarlierVersionKeepsNewKeysOff(t *testing.T) {
 		require.NoError(t, a.Node.Editor.Apply([]byte(a.config+"networks: [{name: lan}]\n"), store.Any))
 		for key, value := range map[string]string{"trunk": "5", "extra-macs": "any", "promiscuous": "true", "disconnected": "false"} {
 			text := sized("x", 8) + "nics: [{network: lan}, {network: lan, " + key + ": " + value + "}]\n"
-			require.ErrorContains(t, a.CheckDefinition("x", []byte(text)), "does not know the key nics[1]."+key)
+			require.ErrorContains(t, a.CheckDefinition("x", []byte(text)), "does not know the key nics."+key)
 			require.ErrorIs(t, a.Define(t.Context(), state.VM{Name: "x", Definition: text}), member.ErrEarlierVersion)
 		}
 		for _, err := range []error{

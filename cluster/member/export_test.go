@@ -6,6 +6,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv/cpuid"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/storage/block"
 )
@@ -43,3 +44,11 @@ func ForgetFeatures(m *Member, name string) {
 
 // PeekNVRAM reads the NVRAM of a stopped VM as a status does.
 func (m *Member) PeekNVRAM(name string) ([]byte, error) { return m.session().PeekNVRAM(name) }
+
+// SetLevel gives a cluster any level, or none.
+func SetLevel(ctx context.Context, m *Member, l release.Level) error {
+	var p state.Policy
+	_ = m.View(func(v agent.View) { p = v.Policy })
+	p.Level = l
+	return m.propose(ctx, state.Change{Policy: &p})
+}

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/bundle"
 	"ringo/cluster/core/state"
-	"ringo/config/settings"
+	"ringo/config/levels"
 	"ringo/machine/nvram"
 	"ringo/node"
 )
@@ -17,12 +16,16 @@ import (
 // announceTime is how long a member that has just joined or started may take to announce its features.
 const announceTime = 3 * time.Second
 
-// require fails unless all members know a feature. lack ends the error: what an earlier version cannot do.
-func (s *session) require(feature, lack string) error {
-	var old []string
+// requireKnown fails unless all members know some features. lack ends the error: what an earlier version cannot do.
+func (s *session) requireKnown(lack string, features ...string) error {
 	for end := time.Now().Add(announceTime); ; time.Sleep(20 * time.Millisecond) {
-		s.host.view(func(st *state.State) { old = st.Lacking(feature) })
-		if len(old) == 0 {
+		var old []string
+		s.host.view(func(st *state.State) {
+			for _, f := range features {
+				old = append(old, st.Lacking(f)...)
+			}
+		})
+		if old = slices.Compact(slices.Sorted(slices.Values(old))); len(old) == 0 {
 			return nil
 		}
 		if time.Now().After(end) {
@@ -31,26 +34,34 @@ func (s *session) require(feature, lack string) error {
 	}
 }
 
-// AllKnow reports whether all members have announced a feature; true outside a cluster.
+// require is requireKnown for a feature, which also needs its level.
+func (s *session) require(feature, lack string) error {
+	if err := s.requireKnown(lack, feature); err != nil {
+		return err
+	}
+	return s.m.level().Require(state.LevelOf(feature), "that")
+}
+
+// requireNeed is require for a key or a value of ringo.yaml.
+func (s *session) requireNeed(n levels.Need) error {
+	if err := s.requireKnown("does not know "+n.What, state.FeaturesOf(n.Level)...); err != nil {
+		return err
+	}
+	return n.Check(s.m.level())
+}
+
+// AllKnow reports whether a feature can be used: the level allows it, and all members have announced it.
 func (m *Member) AllKnow(feature string) bool {
-	known := true
-	if s := m.session(); s != nil {
+	known := m.level() >= state.LevelOf(feature)
+	if s := m.session(); s != nil && known {
 		s.host.view(func(st *state.State) { known = len(st.Lacking(feature)) == 0 })
 	}
 	return known
 }
 
-// requireAgent is require for the key agent.
-func (s *session) requireAgent(d *bundle.VM) error {
-	if err := s.require(state.FeatureAgent, "does not know the key agent"); err != nil {
-		return fmt.Errorf("VM %s: %w", d.Name, err)
-	}
-	return nil
-}
-
-// requireTPM is require for a VM that has the key tpm, or an unused TPM in its NVRAM.
-func (s *session) requireTPM(name, definition string, content []byte) error {
-	if settings.LineOf([]byte(definition), "tpm") == 0 && !nvram.HasTPM(content) {
+// requireTPM is require for a VM that has a TPM in its NVRAM, which it may not use.
+func (s *session) requireTPM(name string, content []byte) error {
+	if !nvram.HasTPM(content) {
 		return nil
 	}
 	if err := s.require(state.FeatureTPM, "does not know the key tpm, and keeps no TPM"); err != nil {
@@ -59,62 +70,10 @@ func (s *session) requireTPM(name, definition string, content []byte) error {
 	return nil
 }
 
-// requireBackupDisks is require for a VM that has a disk of a backup.
-func (s *session) requireBackupDisks(d *bundle.VM) error {
-	if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Backup != "" }) {
-		return nil
-	}
-	return s.require(state.FeatureBackupJobs, "cannot give VM "+d.Name+" a disk of a backup")
-}
-
-// requireMachine is require for a machine version. The feature has its name.
-func (s *session) requireMachine(d *bundle.VM) error {
-	if !d.MachineAtLeast(state.FeatureRingo4) {
-		return nil
-	}
-	if err := s.require(state.FeatureRingo4, "has no machine ringo-4"); err != nil {
-		return fmt.Errorf("VM %s: %w", d.Name, err)
-	}
-	return nil
-}
-
-// requireCloudInitUser is require for the key cloud-init.user, if a definition has it.
-func (s *session) requireCloudInitUser(d *bundle.VM) error {
-	if d.CloudInit == nil || d.CloudInit.User == "" {
-		return nil
-	}
-	if err := s.require(state.FeatureCloudInitUser, "does not know the key cloud-init.user"); err != nil {
-		return fmt.Errorf("VM %s: %w", d.Name, err)
-	}
-	return nil
-}
-
-// requireLabels is require for the keys of state.FeatureLabels, if a definition has any.
-func (s *session) requireLabels(d *bundle.VM) error {
-	c := d.CloudInit
-	if len(d.Tags) == 0 && d.Notes == "" && (c == nil || c.InstanceName == "" && !strings.HasPrefix(c.Password, bundle.Yescrypt)) {
-		return nil
-	}
-	if err := s.require(state.FeatureLabels, "knows no tags, notes, cloud-init.instance-name or yescrypt hashes"); err != nil {
-		return fmt.Errorf("VM %s: %w", d.Name, err)
-	}
-	return nil
-}
-
-// requireNICModes is require for the keys of state.FeatureNICModes, if a definition has any. An earlier
-// version refuses them even with their default values.
-func (s *session) requireNICModes(d *bundle.VM, definition []byte) error {
-	for i := range d.NICs {
-		for _, name := range []string{"trunk", "extra-macs", "promiscuous", "disconnected"} {
-			key := fmt.Sprintf("nics[%d].%s", i, name)
-			if settings.LineOf(definition, key) == 0 {
-				continue
-			}
-			if err := s.require(state.FeatureNICModes, "does not know the key "+key); err != nil {
-				return fmt.Errorf("VM %s: %w", d.Name, err)
-			}
-			return nil
-		}
+// requireKeys is requireNeed for what a VM's definition has beyond its last one, which may be nil.
+func (s *session) requireKeys(name string, last *state.VM, definition []byte) error {
+	if err := s.requireNeed(levels.AddedToVM([]byte(cmp.Or(last, new(state.VM)).Definition), definition)); err != nil {
+		return fmt.Errorf("VM %s: %w", name, err)
 	}
 	return nil
 }
@@ -134,25 +93,11 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 			return err
 		}
 	}
-	if err := s.requireMachine(d); err != nil {
-		return err
-	}
-	if d.Agent {
-		if err := s.requireAgent(d); err != nil {
-			return err
-		}
-	}
-	if err := s.requireTPM(name, string(definition), nil); err != nil {
-		return err
-	}
-	if err := cmp.Or(s.requireNICModes(d, definition), s.requireBackupDisks(d), s.requireCloudInitUser(d)); err != nil {
-		return err
-	}
-	return s.requireLabels(d)
+	return s.requireKeys(name, m.VM(name), definition)
 }
 
-// featureSettle is how long all members must have known a feature before stored data depends on it. An
-// updated node may still fall back to its last image.
+// featureSettle is how long all members must have known a feature before stored data depends on it. Nodes
+// without node.state have no level to go by, and may still fall back to their last image.
 const featureSettle = 2 * node.ProofTime
 
 // settling tells when stored data may depend on a feature.

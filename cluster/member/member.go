@@ -184,7 +184,7 @@ func (m *Member) Create(name string) error {
 		return ErrAlreadyMember
 	}
 	first := state.New(m.self())
-	first.ID, first.Name = rand.Uint64()|1, name
+	first.ID, first.Name, first.Policy.Level = rand.Uint64()|1, name, m.level()
 	x, err := createLogVolume(m.c.Node)
 	if err != nil {
 		return err

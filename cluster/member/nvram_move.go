@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/machine/nvram"
 	"ringo/storage/block"
@@ -48,7 +49,7 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		if leads {
 			s.renameUnclaimedNVRAM(vms, disks)
 		}
-		if !begun && !settled {
+		if !begun && (!settled || s.m.level() < release.Level03) {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(vms)) {
@@ -116,7 +117,7 @@ func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, 
 		defer cancel()
 		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: n.Sum()}})
 		if err == nil {
-			s.m.c.Node.Log.Infof("VM %s: its UEFI variables and TPM are on a cluster volume now; earlier releases cannot be members any more", name)
+			s.m.c.Node.Log.Infof("VM %s: its UEFI variables and TPM are on a cluster volume now; releases before 0.3 cannot be members any more", name)
 		}
 		return err
 	})

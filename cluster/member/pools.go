@@ -6,11 +6,10 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/cluster/core/state"
-	"ringo/internal/wait"
+	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -27,7 +26,7 @@ func (s *session) startPools(cluster uint64) {
 		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
 		ResyncRate:          func() uint64 { return n.Config.Node().ResyncBytes() },
 		KnowsBadRanges:      func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
-		KnowsPartialExtents: s.partialExtents.Load,
+		KnowsPartialExtents: func() bool { return s.partialExtents.Load() && s.m.level() >= release.Level03 },
 		Account:             n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
 	})
 	n.Pools.SetCluster(s.pools)
@@ -133,13 +132,4 @@ func (s *session) checkNoStorage(alone bool) error {
 		}
 	}
 	return nil
-}
-
-// watchPoolFormat allows partial extents while that feature is settled.
-func (s *session) watchPoolFormat(ctx context.Context) {
-	for feature := (settling{feature: state.FeaturePartialExtents}); wait.Sleep(ctx, 2*time.Second); {
-		var settled bool
-		s.host.view(func(st *state.State) { _, settled = feature.observe(st) })
-		s.partialExtents.Store(settled)
-	}
 }

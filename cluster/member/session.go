@@ -27,7 +27,7 @@ import (
 
 // session is a running membership, from start or join until Close or Leave.
 type session struct {
-	partialExtents atomic.Bool // see watchPoolFormat
+	partialExtents atomic.Bool // that feature is settled
 
 	m          *Member
 	volume     *logVolume
@@ -137,7 +137,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
 	s.work.Go(func() { s.finishChanges(sessionCtx) })
 	s.work.Go(func() { s.placeNVRAMs(sessionCtx) })
-	s.work.Go(func() { s.watchPoolFormat(sessionCtx) })
+	s.work.Go(func() { s.followLevel(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	return s, nil
 }

@@ -92,42 +92,13 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err := s.checkRules(&v, cmp.Or(last, m.VM(replaces), &state.VM{})); err != nil {
 		return err
 	}
-	if (d.MemoryMin != 0 || d.MemoryMax != 0) && (last == nil || last.MemoryMin == 0) {
-		if err := s.require(state.FeatureMemory, "knows neither memory-min nor memory-max"); err != nil {
-			return fmt.Errorf("VM %s: %w", v.Name, err)
-		}
-	}
 	if v.NVRAM.Volume != 0 {
 		if err := s.require(state.FeatureNVRAMVolumes, "keeps no NVRAM on volumes"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
 	}
-	if d.SnapshotEvery != 0 {
-		if err := s.require(state.FeatureSnapshotSchedule, "does not know snapshot-every"); err != nil {
-			return fmt.Errorf("VM %s: %w", v.Name, err)
-		}
-	}
-	if err := cmp.Or(s.requireLabels(d), s.requireCloudInitUser(d)); err != nil {
+	if err := cmp.Or(s.requireTPM(v.Name, v.NVRAM.Content), s.requireKeys(v.Name, cmp.Or(last, m.VM(replaces)), []byte(v.Definition))); err != nil {
 		return err
-	}
-	if last == nil || last.Definition != v.Definition {
-		if err := s.requireTPM(v.Name, v.Definition, v.NVRAM.Content); err != nil {
-			return err
-		}
-		if err := s.requireNICModes(d, []byte(v.Definition)); err != nil {
-			return err
-		}
-		if err := s.requireBackupDisks(d); err != nil {
-			return err
-		}
-		if err := s.requireMachine(d); err != nil {
-			return err
-		}
-	}
-	if d.Agent && (last == nil || last.Definition != v.Definition) {
-		if err := s.requireAgent(d); err != nil {
-			return err
-		}
 	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
 		change := change

@@ -10,6 +10,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/hv"
+	"ringo/internal/release"
 	"ringo/memory/budget"
 	"ringo/node"
 	"ringo/node/admission"
@@ -48,6 +49,7 @@ var kinds = []struct {
 	{member.ErrSameNode, Conflict, ""},
 	{member.ErrLocal, Conflict, ""},
 	{member.ErrEarlierVersion, Conflict, "update all nodes and witnesses first"},
+	{release.ErrNotFinal, Conflict, "once the new version has proven itself: ringoctl cluster finalize"},
 	{state.ErrFull, Conflict, ""},
 	{secureboot.ErrStore, Conflict, "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables"},
 	{vm.ErrNVRAMSize, Conflict, ""},

@@ -21,6 +21,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/internal/limits"
+	"ringo/internal/release"
 	"ringo/memory/budget"
 	"ringo/node"
 )
@@ -47,8 +48,6 @@ type Env struct {
 	// Members names the other nodes of the cluster, and Answers reports whether one can sync replicas now.
 	Members func() []string
 	Answers func(ctx context.Context, node string) bool
-	// AllUpgraded reports whether all members keep recovery points.
-	AllUpgraded func() bool
 
 	// These are for VMs of this node, and for HA VMs.
 	DefineVM  func(v1.RestoreVM) error
@@ -226,7 +225,7 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 		return nil, fault.Field("proxy", "expected http://HOST:PORT")
 	}
 	if cmp.Or(s.KeepLast, s.KeepHourly, s.KeepDaily, s.HoldAbove) != nil {
-		if err := m.requireAllUpgraded("settings of recovery points"); err != nil {
+		if err := m.env.Node.Level().Require(release.Level04, "the retention of recovery points"); err != nil {
 			return nil, err
 		}
 	}
@@ -250,14 +249,6 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 	return &definition{
 		ReplicaSettings: s, Name: name, ID: random(6), Key: rand.Text(), Added: time.Now(), Node: m.env.Self, Shared: m.isShared(s.Pool),
 	}, nil
-}
-
-// requireAllUpgraded refuses what a member of an earlier release would ignore.
-func (m *Manager) requireAllUpgraded(what string) error {
-	if m.env.AllUpgraded() {
-		return nil
-	}
-	return fault.New(fault.Conflict, "a member runs an earlier version of Ringo, which ignores "+what, "update all members first")
 }
 
 func random(n int) string { return strings.ToLower(rand.Text()[:n]) }

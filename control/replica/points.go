@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/release"
 	"ringo/storage/pool"
 )
 
@@ -114,7 +115,7 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 	if err != nil {
 		return err
 	}
-	if err := m.requireAllUpgraded("holds of recovery points"); err != nil && hold {
+	if err := m.env.Node.Level().Require(release.Level04, "holding a recovery point"); err != nil && hold {
 		return err
 	}
 	h, err := m.hold(d)

@@ -55,6 +55,10 @@ func clusterRoutes(r *routes, c *control.Control) {
 			plan, err := c.Shutdown.Begin(ctx, userOf(ctx), in.Body)
 			return &body[v1.ShutdownPlan]{Body: plan}, err
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/finalize", "finalize-upgrade", "Make the upgrade of the cluster final, or that of a node without one"),
+		func(ctx context.Context, in *struct{ Body v1.Finalize }) (*body[v1.Finalization], error) {
+			return bodyOf(c.Finalizer.Finalize(ctx, in.Body.DryRun))
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "Leave maintenance mode"),
 		func(ctx context.Context, _ *nothing) (*nothing, error) {
 			return nil, c.Maintenance.Resume(ctx)

@@ -21,6 +21,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/frontend/server"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
@@ -58,6 +59,7 @@ type machine struct {
 
 	// released says that its next boot is of the released version. up is nil during such a boot.
 	released bool
+	level    release.Level // at its first boot; 0 is the newest
 	oldBoot  atomic.Pointer[releasedBoot]
 	oldLogs  []func() []string
 }
@@ -116,6 +118,9 @@ func (m *machine) start() {
 	m.installed = true
 	if first {
 		require.NoError(w.t, b.node.Pools.List()[0].Create(true))
+	}
+	if first && m.level != 0 {
+		require.NoError(w.t, b.node.Config.Store().SetLevel(m.level))
 	}
 	keys, err := w.keys.Node(m.name)
 	require.NoError(w.t, err)

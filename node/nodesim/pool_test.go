@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
+	"ringo/internal/release"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -111,7 +112,9 @@ func (w *world) build(l layout) {
 	for i := range l.nodes {
 		site := l.site(i, l.nodes)
 		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", "san:\n"+sans).Replace(settings))
-		m.released = l.released && i == l.nodes-1
+		if l.released { // the others have been updated
+			m.released, m.level = i == l.nodes-1, release.Newest-1
+		}
 		w.net.place(m.address, site)
 		w.machines = append(w.machines, m)
 		if l.kind == ownDisks {

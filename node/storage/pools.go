@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -18,6 +19,9 @@ import (
 
 // Pools are those of a node. Any goroutine may use them.
 type Pools struct {
+	// Level returns that of the node. It is set before the first use.
+	Level func() release.Level
+
 	disks  *hostdisk.Disks
 	memory *admission.Controller
 	swaps  sync.Map // the names of the volumes that are open as swap
@@ -142,8 +146,9 @@ func (s *Pools) Close() (err error) {
 // ImageProven says that the node will not fall back to an earlier image by itself.
 func (s *Pools) ImageProven() { s.proven.Store(true) }
 
-// AllowsPartialExtents reports whether local pools may take a format that earlier releases refuse.
+// AllowsPartialExtents reports whether local pools may take a format that releases before 0.3 refuse. A node
+// without node.state has the newest level at once, so its image must be proven too.
 func (s *Pools) AllowsPartialExtents() bool {
 	cluster := s.Cluster()
-	return s.proven.Load() && (cluster == nil || cluster.AllowsPartialExtents())
+	return s.proven.Load() && s.Level() >= release.Level03 && (cluster == nil || cluster.AllowsPartialExtents())
 }

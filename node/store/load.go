@@ -23,7 +23,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	b = b.AllowPools(c.knowsPool)
 	s, merged := &c.store, b
 	defer func() { c.current.Store(merged) }()
-	s.open(b, disks)
+	created := s.open(b, disks)
 	s.text, s.inventory, inv.Save = b.Config(), inv.Get(), s.saveInventory
 	var err error
 	if c.tree, err = settings.Read(b.Config()); err != nil {
@@ -31,6 +31,11 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	}
 	old, err := s.read()
 	inv.Lost = b.Node.State != "" && (s.disk == nil || err != nil)
+	if created {
+		s.saveInventory(inv.Get()) // with the newest level; an empty store is that of an earlier release
+	} else if s.disk != nil {
+		s.level.Store(int32(s.levelOf(old)))
+	}
 	if old == nil || err != nil {
 		return s.fail(err)
 	}
@@ -54,11 +59,11 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 }
 
 // open finds the store on the device in node.state, and creates one on an empty device.
-func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
+func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) (created bool) {
 	s.bundle = b
 	name := b.Node.State
 	if name == "" {
-		return
+		return false
 	}
 	s.seal = sealOf(b)
 	at, err := findDevice(disks, name, s.seal)
@@ -67,7 +72,7 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
 		d, err = disks.Open(s.restoreNames(disks, at), "the node's settings", false)
 	}
 	if err == nil {
-		s.disk, err = openOrCreate(qos.Priority(d))
+		s.disk, created, err = openOrCreate(qos.Priority(d))
 		if s.disk == nil {
 			err = errors.Join(err, d.Close())
 		}
@@ -81,6 +86,7 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
 	}
 	s.device = d
 	s.usable.Store(s.disk)
+	return created && err == nil
 }
 
 // restoreNames gives the disks the names that the record in a location remembers, and returns
@@ -97,18 +103,18 @@ func (s *Store) restoreNames(disks *hostdisk.Disks, at hostdisk.Location) hostdi
 	return at
 }
 
-func openOrCreate(d block.Disk) (*state.Store, error) {
+func openOrCreate(d block.Disk) (_ *state.Store, created bool, _ error) {
 	s, err := readStore(d)
 	if !errors.Is(err, state.ErrNone) {
-		return s, err
+		return s, false, err
 	}
 	if err := hostdisk.CheckEmpty(d); err != nil {
-		return nil, fmt.Errorf("%w; no settings of a node are there, and nothing is overwritten; clear it or name another device", err)
+		return nil, false, fmt.Errorf("%w; no settings of a node are there, and nothing is overwritten; clear it or name another device", err)
 	}
 	if s, err = state.Create(d); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return s, s.WriteSpare(make([]byte, s.SpareSize()), 0) // a wiped device has an old audit log there
+	return s, true, s.WriteSpare(make([]byte, s.SpareSize()), 0) // a wiped device has an old audit log there
 }
 
 // merge applies the node's stored changes to a bundle, and logs them.

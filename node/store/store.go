@@ -9,6 +9,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
+	"ringo/internal/release"
 	"ringo/internal/yamltext"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
@@ -43,6 +44,7 @@ type record struct {
 	Transfers   []Transfer          `yaml:"transfers,omitempty"`
 	Running     []string            `yaml:"running,omitempty"`
 	Tables      string              `yaml:"tables,omitempty"` // see sealedTables
+	Level       release.Level       `yaml:"level,omitempty"`
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -62,6 +64,7 @@ type Store struct {
 	flusher    flusher
 	tables     sealedTables
 	// These are read without mu, so that a disk that hangs does not hold logins up.
+	level     atomic.Int32 // a release.Level; replaced under mu
 	access    atomic.Pointer[string]
 	keys      atomic.Pointer[storedKeys]  // replaced under mu
 	transfers atomic.Pointer[[]Transfer]  // replaced under mu
@@ -124,7 +127,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	data, err := record{
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
-		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running,
+		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: s.Level(),
 	}.encode(s.bundle.Config(), text, s.tables.text())
 	if err != nil {
 		return err

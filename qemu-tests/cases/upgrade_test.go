@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/v1"
 	qt "ringo/qemu-tests"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/testkit/tier"
@@ -75,6 +76,44 @@ func TestUpgradePair(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestUpgradeBack updates a cluster of the last release, works with it, and goes back, before it does so for good.
+func TestUpgradeBack(t *testing.T) {
+	t.Parallel()
+	from := releases[0]
+	s := from.cluster(t, "nodes-upgrade-back", 2)
+	tie := serveQuorumDisk(t, &s)
+	from.run(t, s, func(u *upgrade) []upgradeStep {
+		one, two := u.nodes[0], u.nodes[1]
+		armed := upgradeStep{"the quorum disk is armed", func() error { return awaitArmed(u.ctx, tie) }}
+		update := func(what string, image []byte) upgradeStep {
+			return upgradeStep{what, func() error {
+				return inOrder(armed.do, func() error { return one.UpdateCluster(u.ctx, image, t.Logf) }, u.locate)
+			}}
+		}
+		return slices.Concat([]upgradeStep{
+			{"name the quorum disk", func() error { return one.Cluster().SetQuorumDisk(u.ctx, "tie/1") }},
+			armed,
+		}, u.populate(), []upgradeStep{
+			update("update", u.current),
+			{"take a snapshot with the new version", func() error { return u.snapshot("new") }},
+			{"a key of the new version is refused", func() error {
+				_, err := two.Alerts().SetReceiver(u.ctx, "pager", v1.Receiver{Webhook: "https://pager.invalid/", Template: `{"key": "{{id}}"}`})
+				if err == nil || !strings.Contains(err.Error(), "not final") {
+					return fmt.Errorf("the answer is: %v", err)
+				}
+				return nil
+			}},
+			update("go back", u.released),
+			{"the release reverts to that snapshot", func() error { return u.revertTo("new") }},
+			update("update again", u.current),
+		}, u.afterUpdate(
+			armed,
+			upgradeStep{"node2 cannot go back to the release", func() error { return u.refuseRelease(two) }},
+			armed,
+		))
+	})
 }
 
 // serveQuorumDisk gives the nodes the LUN tie/1. It is not on tgt, which has no COMPARE AND WRITE.

@@ -11,7 +11,7 @@ import (
 )
 
 // TestUpgradeAlone has a node of each release, with that release's slots, try the release image, roll back,
-// and keep it the second time. To a release without partial extents it can go back only while the pool has none.
+// and keep it the second time. It can go back with all its data until it finalizes the upgrade.
 func TestUpgradeAlone(t *testing.T) {
 	t.Parallel()
 	for _, from := range releases {
@@ -45,13 +45,12 @@ func aloneSteps(u *upgrade) []upgradeStep {
 		{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }},
 		{"revert to the release's snapshot", func() error { return u.revertRunning(keptSnapshot) }},
 		{"stop the VM", func() error { return n.Power(u.ctx, clusterVM, v1.ActionStop) }},
-		{"only a release with partial extents opens the pool", func() error { return u.tryRelease(!u.from.formats) }},
-		{"restart with the new image", func() error { return u.switchSlot(n) }},
-		{"delete the snapshot", func() error { return n.Snapshots().Delete(u.ctx, clusterVM, keptSnapshot) }},
-		{"the release opens the pool", func() error { return u.tryRelease(false) }},
+		{"the release opens the pool", u.tryRelease},
 		{"verify the users", func() error { return u.users.verify(n) }},
 		{"start the VM", u.resumeLocal},
 		{"verify the disk", func() error { return n.FinishGuest(u.ctx, clusterVM) }},
+		{"restart with the new image", func() error { return u.switchSlot(n) }},
+		{"finalize", u.finalize},
 	}
 }
 
@@ -78,13 +77,13 @@ func (u *upgrade) resumeLocal() error {
 	return u.resumed(u.nodes, "")
 }
 
-// tryRelease restarts the node with the release's image, and checks whether that refuses the pool.
-func (u *upgrade) tryRelease(refuses bool) error {
+// tryRelease restarts the node with the release's image, which must open the pool.
+func (u *upgrade) tryRelease() error {
 	if err := u.try(u.at, u.released); err != nil {
 		return err
 	}
 	pools, err := u.at.Volumes().Pools(u.ctx)
-	if err == nil && (len(pools) != 1 || (pools[0].Problem != "") != refuses) {
+	if err == nil && (len(pools) != 1 || pools[0].Problem != "") {
 		err = fmt.Errorf("its pools are %+v", pools)
 	}
 	return err

@@ -19,20 +19,20 @@ import (
 
 // release is an earlier version. scripts/released.sh builds its image and its ringoctl.
 type release struct {
-	name string
+	name, number string // its commit, and its level
 	// pools says that it has cluster pools, UEFI and backups. The VM then has a mirrored volume, and
 	// otherwise a LUN.
 	pools bool
 	// users says that its nodes store changes of users, and an audit log.
 	users bool
-	// formats says that it has NVRAM volumes and partial extents, so a node can go back to it after the upgrade.
+	// formats says that it has NVRAM volumes and partial extents.
 	formats bool
 }
 
 var releases = []release{
-	{name: "51955e2c", pools: true, users: true, formats: true},
-	{name: "140b9c87", pools: true, users: true},
-	{name: "d24fb62"},
+	{name: "51955e2c", number: "0.3", pools: true, users: true, formats: true},
+	{name: "140b9c87", number: "0.2", pools: true, users: true},
+	{name: "d24fb62", number: "0.1"},
 }
 
 // image is the release's image in the build folder.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/v1"
+	sources "ringo/internal/release"
 	qt "ringo/qemu-tests"
 )
 
@@ -46,25 +48,48 @@ func (u *upgrade) populate() []upgradeStep {
 	return steps
 }
 
-// afterUpdate checks that on a cluster whose nodes are all updated. The steps onVolume are taken once the
-// NVRAM has moved, if the release does not know NVRAM volumes.
-func (u *upgrade) afterUpdate(onVolume ...upgradeStep) []upgradeStep {
-	users := upgradeStep{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }}
+// afterUpdate finalizes the upgrade of a cluster whose nodes are all updated, takes some steps, and checks that.
+func (u *upgrade) afterUpdate(final ...upgradeStep) []upgradeStep {
+	steps := []upgradeStep{
+		{"verify users and audit log", func() error { return u.users.verifyUpdated(u.nodes) }},
+		{"finalize", u.finalize},
+	}
 	if !u.from.pools {
-		return []upgradeStep{users, {"verify the disk", func() error {
+		return append(steps, upgradeStep{"verify the disk", func() error {
 			return inOrder(u.locate, func() error { return u.at.FinishGuest(u.ctx, clusterVM) })
-		}}}
+		}})
 	}
-	steps := []upgradeStep{users}
 	if !u.from.formats {
-		steps = slices.Concat(steps, []upgradeStep{{"the NVRAM moves to a volume", u.awaitNVRAMVolume}}, onVolume)
+		steps = append(steps, upgradeStep{"the NVRAM moves to a volume", u.awaitNVRAMVolume})
 	}
-	return slices.Concat(steps, []upgradeStep{
+	return slices.Concat(steps, final, []upgradeStep{
 		{"failover from new to new", func() error { return inOrder(u.locate, func() error { return u.failOverFrom(u.at) }) }},
 		{"revert to the release's snapshot", func() error { return u.revertTo(keptSnapshot) }},
 		{"verify the disk", u.finish},
 		{"verify, continue and restore the backups", u.backups.verify},
 	})
+}
+
+// finalize requires that all nodes have kept the release's level until then.
+func (u *upgrade) finalize() error {
+	check := func(level string) error {
+		for _, n := range u.nodes {
+			if x, err := n.Node().Get(u.ctx); err != nil || x.Level != level {
+				return fmt.Errorf("%s has the level %q, expected %s: %v", n.Name, x.Level, level, err)
+			}
+		}
+		return nil
+	}
+	return inOrder(
+		func() error { return check(u.from.number) },
+		func() error {
+			return u.until("no image is on trial", func() bool {
+				return errorOf(u.nodes[0].Cluster().Finalize(u.ctx, v1.Finalize{DryRun: true})) == nil
+			})
+		},
+		func() error { return errorOf(currentRingoctl.at(u.ctx, u.nodes[0], "cluster", "finalize")) },
+		func() error { return check(sources.Number) },
+	)
 }
 
 // poolSteps have each version revert to a snapshot that the other has taken, and resync a copy that the

@@ -73,12 +73,12 @@ func (u *upgrade) awaitNVRAMVolume() error {
 	return u.until("the NVRAM is on a volume", func() bool {
 		return slices.ContainsFunc(u.nodes, func(n *qt.Managed) bool {
 			log, _ := client.Get[[]v1.LogEntry](u.ctx, n.Client, "/v1/log")
-			return slices.ContainsFunc(log, func(e v1.LogEntry) bool { return strings.Contains(e.Text, "earlier releases cannot be members") })
+			return slices.ContainsFunc(log, func(e v1.LogEntry) bool { return strings.Contains(e.Text, "cannot be members any more") })
 		})
 	})
 }
 
-// refuseRelease gives a node the release's image after that move. The node must not keep it, and its next
+// refuseRelease gives a node the release's image after the finalization. The node must not keep it, and its next
 // start must make it a member again.
 func (u *upgrade) refuseRelease(n *qt.Managed) error {
 	if err := u.try(n, u.released); err != nil {

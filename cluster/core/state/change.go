@@ -7,6 +7,7 @@ import (
 	"hash/crc64"
 	"slices"
 
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
 
@@ -121,10 +122,12 @@ const (
 	formatBase    = 1
 	formatStorage = 2 // with cluster pools
 	formatNVRAM   = 3 // with NVRAM on their volumes
+	// Each level from 0.4 on is a format too, so a finalization locks the earlier releases out.
+	formatNewest = byte(release.Newest)
 )
 
 func knownFormat(data []byte) bool {
-	return len(data) > 0 && data[0] >= formatBase && data[0] <= formatNVRAM
+	return len(data) > 0 && data[0] >= formatBase && data[0] <= formatNewest
 }
 
 var (
@@ -142,10 +145,13 @@ var (
 	ErrInvalid = errors.New("invalid change")
 )
 
-func encode(v any, storage, nvram bool) []byte {
+func encode(v any, storage, nvram bool, level release.Level) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // these types always marshal
+	}
+	if level >= release.Level04 {
+		return append([]byte{byte(level)}, data...)
 	}
 	if nvram {
 		return append([]byte{formatNVRAM}, data...)
@@ -158,7 +164,11 @@ func encode(v any, storage, nvram bool) []byte {
 
 // Encode returns the change as a log entry.
 func (c *Change) Encode() []byte {
-	return encode(c, c.Storage != nil || c.Claim != nil, c.MoveNVRAM != nil || c.Define != nil && c.Define.NVRAM.Volume != 0)
+	var level release.Level
+	if c.Policy != nil {
+		level = c.Policy.Level
+	}
+	return encode(c, c.Storage != nil || c.Claim != nil, c.MoveNVRAM != nil || c.Define != nil && c.Define.NVRAM.Volume != 0, level)
 }
 
 // DecodeChange is the inverse of Change.Encode.

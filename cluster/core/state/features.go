@@ -3,6 +3,8 @@ package state
 import (
 	"fmt"
 	"slices"
+
+	"ringo/internal/release"
 )
 
 // FeatureClusterPools is known to members that apply Change.Storage and Change.Claim.
@@ -83,18 +85,57 @@ const FeatureCloudInitUser = "cloud-init-user"
 // forward for the users of those directories.
 const FeatureLogins = "logins"
 
-// FeatureRelease04 is known to members that take all keys and formats that are new since release 0.3.
-const FeatureRelease04 = "0.4"
+// FeatureLevels is known to members that keep Policy.Level. It is the number of their newest level; what came
+// with release 0.4 or later has no feature of its own.
+const FeatureLevels = "0.4"
+
+// features has those of each release.
+var features = map[release.Level][]string{
+	release.Level02: {FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent, FeatureSettings},
+	release.Level03: {
+		FeatureCloudInitUser, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes, FeatureRingo4, FeatureNVRAMVolumes,
+		FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs, FeatureAlerts, FeatureLogins, FeaturePlacement,
+	},
+	release.Level04: {FeatureLevels},
+}
+
+// FeaturesOf returns those that came with a release.
+func FeaturesOf(l release.Level) []string { return features[l] }
+
+// LevelOf returns the release with which a feature came.
+func LevelOf(feature string) release.Level {
+	for l, some := range features {
+		if slices.Contains(some, feature) {
+			return l
+		}
+	}
+	return release.Level01
+}
 
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
-	return []string{
-		FeatureCloudInitUser,
-		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
-		FeatureSettings, FeatureBadRanges, FeatureReaderTokens, FeatureWWPNs, FeatureTPM, FeatureNICModes,
-		FeatureRingo4, FeatureNVRAMVolumes, FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs,
-		FeatureAlerts, FeatureLogins, FeaturePlacement, FeatureDefaultImage, FeatureRelease04,
+	all := []string{FeatureDefaultImage}
+	for l := release.Level01; l <= release.Newest; l++ {
+		all = append(all, features[l]...)
 	}
+	return all
+}
+
+// LevelFor returns the level of a member that has had another so far. Without Policy.Level, the cluster is of
+// release 0.3 at most, and of that if it has its formats.
+func (s *State) LevelFor(own release.Level) release.Level {
+	switch {
+	case s.Policy.Level != 0:
+		return s.Policy.Level
+	case s.hasNVRAMVolumes():
+		return release.Level03
+	}
+	for _, m := range s.Members {
+		if len(m.Features) > 0 && !slices.Contains(m.Features, FeatureNVRAMVolumes) { // one that starts has announced none yet
+			own = min(own, release.Level02)
+		}
+	}
+	return min(own, release.Level03)
 }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip

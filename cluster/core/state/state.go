@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
 
@@ -50,6 +51,8 @@ type Policy struct {
 	Settings string `json:"settings,omitempty"`
 	// Shutdown is nil while the cluster runs. It needs FeatureShutdown.
 	Shutdown *Shutdown `json:"shutdown,omitempty"`
+	// Level is that of all members; 0 until they have FeatureLevels, if an earlier release has made the cluster.
+	Level release.Level `json:"level,omitempty"`
 }
 
 // Member is a node of the cluster, or a witness.
@@ -183,7 +186,9 @@ func Decode(data []byte) (*State, error) {
 }
 
 // Encode serializes the state. Equal states give equal bytes.
-func (s *State) Encode() []byte { return encode(s, s.Storage != nil, s.hasNVRAMVolumes()) }
+func (s *State) Encode() []byte {
+	return encode(s, s.Storage != nil, s.hasNVRAMVolumes(), s.Policy.Level)
+}
 
 // Member finds a member by its Raft ID; nil if there is none.
 func (s *State) Member(id uint64) *Member {

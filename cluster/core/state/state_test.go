@@ -144,7 +144,7 @@ func TestEpochs(t *testing.T) {
 func TestOtherVersions(t *testing.T) {
 	_, err := Decode([]byte{9, '{', '}'})
 	require.ErrorIs(t, err, ErrFormat)
-	_, err = DecodeChange([]byte("\x04{}"))
+	_, err = DecodeChange([]byte{formatNewest + 1, '{', '}'})
 	require.ErrorIs(t, err, ErrFormat)
 	_, err = DecodeChange([]byte("\x01{"))
 	require.ErrorIs(t, err, ErrInvalid)

@@ -117,6 +117,9 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 	return cli.Show(cmd, n, func(row func(...any)) {
 		row("name", n.Name)
 		row("software", "Ringo "+n.Software)
+		if n.CanGoBack {
+			row("upgrade", "not final: it can go back to release "+n.Level+" until ringoctl cluster finalize")
+		}
 		if n.Slot != "" {
 			row("started from", "image "+n.Slot+" of the disk")
 		}

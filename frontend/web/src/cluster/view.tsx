@@ -3,6 +3,7 @@ import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, url, type Schema} from "../api"
 import {join, percent, size, span, to} from "../format"
 import {editSharedSettings} from "../node/settings"
+import {Upgrade} from "../node/upgrade"
 import {isOn, may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -115,6 +116,6 @@ export function ClusterView() {
 				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={shutDown}>Shut down</Change><Change run={leave}>Leave the cluster</Change>
 			</Menu>
 		</Buttons>}</Head>
-		{several && <ClusterMap c={c}/>}<Nodes c={c}/>{several && <Links c={c}/>}<VMs c={c}/>
+		<Upgrade/>{several && <ClusterMap c={c}/>}<Nodes c={c}/>{several && <Links c={c}/>}<VMs c={c}/>
 	</>
 }

@@ -13,6 +13,7 @@ import {DriverVMs} from "./drivers"
 import {installShown} from "./install"
 import {PCI} from "./pci"
 import {editSettings} from "./settings"
+import {Upgrade} from "./upgrade"
 
 const Health = ({health}: {health: Schema["Health"]}) => <Section title="Health">
 	{health.ok ? <p class="good">There are no problems.</p> : health.problems.length ? <ul class="wrong">{health.problems.map(p => <li>{p}</li>)}</ul> : <p class="wrong">The node has problems.</p>}
@@ -58,6 +59,7 @@ export function NodeView() {
 			{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}<Admin run={editSettings}>Edit ringo.yaml</Admin><Admin run={update}>Update</Admin>
 			<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin><Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
 		</Buttons></Head>
+		<Upgrade node={n}/>
 		<div class="columns">
 			<Section title="Machine"><Facts list={[
 				["Processor", `${n.machine.cpus} × ${n.machine.processor}`], ["Memory", size(n.machine.memory)],

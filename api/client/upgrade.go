@@ -1,0 +1,13 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+)
+
+// Finalize makes the upgrade of the cluster final, or that of a node without one.
+func (c Cluster) Finalize(ctx context.Context, f v1.Finalize) (v1.Finalization, error) {
+	return call[v1.Finalization](ctx, c.c, http.MethodPost, "/v1/cluster/finalize", "", f)
+}

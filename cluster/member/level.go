@@ -1,0 +1,76 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/internal/release"
+	"ringo/internal/wait"
+)
+
+// levelReview is how often a member compares its level with the cluster's.
+const levelReview = 2 * time.Second
+
+// level is this node's, which followLevel keeps equal to the cluster's.
+func (m *Member) level() release.Level { return m.c.Node.Level() }
+
+// followLevel gives this node the cluster's level. A cluster that earlier releases have made has none. Its
+// members then keep their own, and the leader records that once no member would drop it.
+func (s *session) followLevel(ctx context.Context) {
+	formats := settling{feature: state.FeaturePartialExtents}
+	for wait.Sleep(ctx, levelReview) {
+		var p state.Policy
+		var level release.Level
+		var settled, allKeep bool
+		s.host.view(func(st *state.State) {
+			if len(st.Members) > 0 { // else it has not learned the state yet
+				p, level, allKeep = st.Policy, st.LevelFor(s.m.level()), len(st.Lacking(state.FeatureLevels)) == 0
+			}
+			_, settled = formats.observe(st)
+		})
+		s.partialExtents.Store(settled)
+		if level != 0 && level != s.m.level() {
+			_ = s.m.c.Node.Config.Store().SetLevel(level) // the node reports a store that fails
+		}
+		if p.Level == 0 && allKeep && s.Leads() {
+			p.Level = level
+			_ = s.m.propose(ctx, state.Change{Policy: &p}) // else the next review does
+		}
+	}
+}
+
+// CheckFinalize says why the cluster's upgrade cannot be final yet.
+func (m *Member) CheckFinalize() error {
+	s := m.session()
+	if s == nil {
+		return ErrNoCluster
+	}
+	if err := s.requireKnown("would be locked out", state.FeatureLevels); err != nil {
+		return err
+	}
+	var onTrial []string
+	if s.host.view(func(st *state.State) { onTrial = st.Lacking(state.FeatureDefaultImage) }); len(onTrial) > 0 {
+		return fmt.Errorf("%w may return on %s, whose image is on trial, or was when that was last up", ErrEarlierVersion, strings.Join(onTrial, ", "))
+	}
+	return nil
+}
+
+// Finalize raises the cluster's level to the newest. The other members follow within levelReview.
+func (m *Member) Finalize(ctx context.Context) error {
+	s := m.session()
+	if err := m.CheckFinalize(); err != nil || s == nil {
+		return err
+	}
+	var p state.Policy
+	s.host.view(func(st *state.State) { p = st.Policy })
+	if p.Level != release.Newest {
+		p.Level = release.Newest
+		if err := m.propose(ctx, state.Change{Policy: &p}); err != nil {
+			return err
+		}
+	}
+	return m.c.Node.Config.Store().SetLevel(release.Newest)
+}

@@ -1,0 +1,67 @@
+package member_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/internal/release"
+)
+
+// cameFrom makes a cluster one that was updated from a release: its members have that level, and its state none.
+func cameFrom(t *testing.T, l release.Level, all ...*machine) {
+	for _, level := range []release.Level{l, 0} {
+		require.NoError(t, member.SetLevel(t.Context(), all[0].Member, level))
+		time.Sleep(5 * time.Second)
+	}
+	requireLevel(t, l, all...)
+}
+
+func requireLevel(t *testing.T, l release.Level, all ...*machine) {
+	t.Helper()
+	for _, m := range all {
+		require.Equal(t, l, m.Node.Level(), m.name)
+	}
+}
+
+func TestOnlyAFinalizationChangesFormats(t *testing.T) {
+	onPool(t, func(t *testing.T, x *array) {
+		x.a.protect("web", onVolumeWithTPM)
+		cameFrom(t, release.Level02, x.a, x.b, x.c)
+		final := func(want bool) {
+			t.Helper()
+			time.Sleep(3 * time.Minute)
+			require.Equal(t, want, x.a.Node.Pools.Cluster().AllowsPartialExtents(), "partial extents")
+			require.Equal(t, want, x.a.VM("web").NVRAM.Volume != 0, "NVRAM on a volume")
+		}
+		final(false)
+		x.c.cut()
+		require.NoError(t, x.a.Finalize(t.Context()))
+		final(true)
+		x.c.boot()
+		time.Sleep(15 * time.Second)
+		requireLevel(t, release.Newest, x.a, x.b, x.c)
+	})
+}
+
+func TestLaterKeysWaitForTheFinalization(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a, b := all[0], all[1]
+		requireLevel(t, release.Newest, all...)
+		cameFrom(t, release.Level02, all...)
+		const job = "backup-jobs: [{name: night, target: nas, at: '02:00', test-every: 7d}]"
+		vm := state.VM{Name: "web", Definition: "{name: web, memory: 8M, kernel: talk, machine: ringo-4}"}
+		require.ErrorIs(t, b.SetSettings(t.Context(), "", job), release.ErrNotFinal)
+		require.ErrorIs(t, b.Define(t.Context(), vm), release.ErrNotFinal)
+		require.False(t, b.AllKnow(state.FeatureShutdown))
+
+		member.ForgetFeatures(a.Member, "c")
+		require.ErrorIs(t, a.Finalize(t.Context()), member.ErrEarlierVersion)
+		require.NoError(t, b.Finalize(t.Context()))
+		require.NoError(t, b.SetSettings(t.Context(), "", job))
+		require.NoError(t, b.Define(t.Context(), vm))
+	})
+}

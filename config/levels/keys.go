@@ -1,0 +1,44 @@
+package levels
+
+import (
+	"regexp"
+
+	"ringo/internal/release"
+)
+
+// keys has those that release 0.1 lacks, without the indices of lists. A key stands for all below it.
+var keys = map[release.Level][]string{
+	release.Level02: {
+		"node.site", "node.resync-rate", "node.swap", "node.memory-unbacked",
+		"vms.tags", "vms.notes", "vms.uuid", "vms.os", "vms.memory-min", "vms.memory-max", "vms.memory-buffer", "vms.memory-weight",
+		"vms.memory-group", "vms.vcpus-max", "vms.firmware", "vms.secure-boot", "vms.boot-order", "vms.clock-offset", "vms.cloud-init-slot",
+		"vms.agent", "vms.snapshot-every", "vms.snapshot-keep", "vms.hyper-v", "vms.cdroms", "vms.cloud-init.instance-name",
+		"vms.disks.slot", "vms.disks.bus", "vms.disks.multi-writer", "vms.disks.iops", "vms.disks.rate", "vms.disks.burst",
+		"vms.nics.slot", "vms.nics.model", "networks.bond", "networks.lacp-rate", "networks.bond-hash", "san.site",
+	},
+	release.Level03: {
+		"node.ups", "node.drivers", "node.pci", "vms.tpm", "vms.ignore-msrs", "vms.pci", "vms.cloud-init.user",
+		"vms.disks.backup", "vms.disks.size", "vms.disks.sector",
+		"vms.nics.trunk", "vms.nics.extra-macs", "vms.nics.promiscuous", "vms.nics.disconnected",
+		"pools.sector", "san.wwpns", "san.sessions", "backup-targets", "backup-jobs", "alerts", "logins",
+	},
+	release.Level04: {
+		"node.ups.below-charge", "node.ups.after", "logins.parameters",
+		"backup-jobs.verify-within", "backup-jobs.test-every", "backup-jobs.test-pool",
+	},
+}
+
+// values has those that came later than their keys.
+var values = []struct {
+	level     release.Level
+	key, what string
+	pattern   *regexp.Regexp
+}{
+	{release.Level02, "vms.machine", "the machine ringo-3", regexp.MustCompile(`(?i)ringo-3`)},
+	{release.Level02, "vms.clock", "clock: local", regexp.MustCompile(`(?i)local`)},
+	{release.Level02, "vms.cloud-init.password", "a yescrypt hash in cloud-init.password", regexp.MustCompile(`^\$y\$`)},
+	{release.Level02, "san.target", "a SAN with NVMe/TCP", regexp.MustCompile(`^nqn\.`)},
+	{release.Level03, "vms.machine", "the machine ringo-4", regexp.MustCompile(`(?i)ringo-4`)},
+	{release.Level04, "backup-jobs.skip-disks", "the name of a disk in skip-disks", regexp.MustCompile(`:\d*[A-Za-z/]`)},
+	{release.Level04, "alerts.template", "a template with the fields of an event", regexp.MustCompile(`\{\{(id|event|action|kind|object)\}\}`)},
+}

@@ -1,0 +1,66 @@
+package levels
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/release"
+)
+
+func TestAdded(t *testing.T) {
+	const two = "vms: [{name: a, tpm: true}, {name: b}]"
+	for _, c := range []struct{ last, next, want string }{
+		{"", "vms: [{name: a, memory: 1G, notes-of-none: tpm}]", "0.0 "},
+		{"", two, "0.3 the key tpm"},
+		{two, "vms: [{name: a, tpm: true, memory: 1G}]", "0.0 "},
+		{two, "vms: [{name: a, tpm: true}, {name: b, tpm: true}]", "0.3 the key tpm"},
+		{"", "vms: [{tags: [a], machine: ringo-4}]", "0.3 the machine ringo-4"},
+		{"", "node.ups.after: 5m", "0.4 the key node.ups.after"},
+		{"", "backup-jobs: [{skip-disks: [db:1, web:12]}]", "0.3 the key backup-jobs"},
+		{"", "backup-jobs: [{skip-disks: 'db:1, db:main/scratch'}]", "0.4 the name of a disk in skip-disks"},
+		{"alerts: [{template: '{{text}}'}]", "alerts: [{template: '{{id}}'}]", "0.4 a template with the fields of an event"},
+	} {
+		n := Added([]byte(c.last), []byte(c.next))
+		require.Equal(t, c.want, fmt.Sprint(n.Level, " ", n.What), c.next)
+	}
+	require.Equal(t, release.Level03, AddedToVM(nil, []byte("cloud-init.user: ann")).Level)
+}
+
+// documented returns the keys in the reference of ringo.yaml, which a test of package bundle keeps complete.
+func documented(page string) (keys []string) {
+	section := ""
+	for _, m := range regexp.MustCompile("(?m)^(?:## `(\\S+)`$|\\| `([^`]+)` \\|)").FindAllStringSubmatch(page, -1) {
+		if m[1] != "" {
+			section = m[1]
+		} else {
+			keys = append(keys, section+"."+strings.TrimPrefix(strings.ReplaceAll(m[2], "[]", ""), section+"."))
+		}
+	}
+	return keys
+}
+
+// A key that the last release lacks must have the newest level, and no other key may.
+func TestEachNewKeyHasItsLevel(t *testing.T) {
+	const page = "docs/reference/bundle.md"
+	released, err := exec.Command("git", "show", "51955e2c:"+page).Output()
+	if err != nil {
+		t.Skipf("this checkout does not have the last release: %v", err)
+	}
+	now, err := os.ReadFile("../../" + page)
+	require.NoError(t, err)
+	old := documented(string(released))
+	require.Greater(t, len(old), 100)
+	for _, key := range documented(string(now)) {
+		if level := Added(nil, []byte(key+": x")).Level; level == release.Newest {
+			require.NotContains(t, old, key)
+		} else {
+			require.Contains(t, old, key, "keys.go lacks it")
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/internal/release"
+	"ringo/internal/wait"
+	"ringo/node"
+)
+
+// followTime is how long a finalization waits for the other nodes to take the new level, and followPoll how
+// often it asks them.
+const followTime, followPoll = 15 * time.Second, 500 * time.Millisecond
+
+// begins has what each level turns on by itself, or allows beside its keys.
+var begins = map[release.Level][]string{
+	release.Level02: {"cluster pools, sites and the cluster's settings can be used"},
+	release.Level03: {"pools get partial extents", "the UEFI variables and TPMs of HA VMs move to cluster volumes"},
+	release.Level04: {"backups can be kept, and the recovery points of replicas be configured and held"},
+}
+
+// Finalizer raises the level.
+type Finalizer struct {
+	Node   *node.Node
+	Member *member.Member // nil on a node that cannot be one
+	// Cluster asks all members for their present state.
+	Cluster func(context.Context) (v1.Cluster, error)
+}
+
+// Finalize raises the level of the node, or of its cluster, to the newest. With dryRun it only checks that.
+func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization, error) {
+	from := f.Node.Level()
+	x := v1.Finalization{From: from.String(), To: release.Newest.String()}
+	if from == release.Newest {
+		return x, nil
+	}
+	x.Effects = []string{fmt.Sprintf("no node can go back to release %v", from)}
+	for l := from + 1; l <= release.Newest; l++ {
+		x.Effects = append(x.Effects, begins[l]...)
+	}
+	x.Effects = append(x.Effects, fmt.Sprintf("all settings of release %v can be used", release.Newest))
+	if f.Node.ImageOnTrial() {
+		return x, fault.New(fault.Conflict, "this node's image is on trial, so its next boot uses another", "wait until the node has kept it, a minute after its start")
+	}
+	err := member.ErrNoCluster
+	if f.Member != nil {
+		err = f.Member.CheckFinalize()
+	}
+	alone := errors.Is(err, member.ErrNoCluster)
+	switch {
+	case alone:
+		err = f.Node.Config.Store().Err()
+	case err == nil:
+		err = f.checkNoUpdate(ctx)
+	}
+	if err != nil || dryRun {
+		return x, err
+	}
+	if alone {
+		err = f.Node.Config.Store().SetLevel(release.Newest)
+	} else if err = f.Member.Finalize(ctx); err == nil {
+		x.Behind = f.awaitMembers(ctx)
+	}
+	if err == nil {
+		f.Node.Log.Infof("the upgrade from release %v to %v is final", from, release.Newest)
+	}
+	return x, err
+}
+
+// checkNoUpdate refuses to finalize while the cluster may be on its way back.
+func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
+	c, err := f.Cluster(ctx)
+	if err == nil && c.Update != nil {
+		return fault.New(fault.Conflict, "node "+c.Update.Node+" is updating the cluster", "wait for the end of that")
+	}
+	return err
+}
+
+// awaitMembers waits until the nodes that answer have the newest level, and returns all that do not.
+func (f *Finalizer) awaitMembers(ctx context.Context) (behind []string) {
+	for end := time.Now().Add(followTime); ; {
+		c, err := f.Cluster(ctx)
+		following := err != nil
+		behind = nil
+		for _, m := range c.Members {
+			if !m.Witness && m.Level != release.Newest.String() {
+				behind, following = append(behind, m.Name), following || m.Problem == ""
+			}
+		}
+		if !following || time.Now().After(end) || !wait.Sleep(ctx, followPoll) {
+			return behind
+		}
+	}
+}

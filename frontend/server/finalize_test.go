@@ -1,0 +1,42 @@
+package server_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/v1"
+	"ringo/internal/release"
+)
+
+func TestFinalizeANodeWithoutACluster(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("alone"), t}
+		c, ctx := s.As("ann"), t.Context()
+		canGoBack := func() bool {
+			n, err := c.Node().Get(ctx)
+			require.NoError(t, err)
+			return n.CanGoBack
+		}
+		require.False(t, canGoBack(), "a new installation")
+		require.NoError(t, s.Node.Config.Store().SetLevel(release.Level02))
+		receiver := v1.Receiver{Webhook: "https://chat.example.com/hook"}
+		_, err := c.Alerts().SetReceiver(ctx, "chat", receiver)
+		e := new(v1.Error)
+		require.ErrorAs(t, err, &e)
+		require.Equal(t, http.StatusConflict, e.Status)
+		require.Contains(t, e.Found, "the key alerts is new in release 0.3")
+		require.Contains(t, e.Do, "ringoctl cluster finalize")
+
+		plan, err := c.Cluster().Finalize(ctx, v1.Finalize{DryRun: true})
+		require.NoError(t, err)
+		require.Contains(t, plan.Effects, "no node can go back to release 0.2")
+		require.True(t, canGoBack())
+		_, err = c.Cluster().Finalize(ctx, v1.Finalize{})
+		require.NoError(t, err)
+		require.False(t, canGoBack())
+		_, err = c.Alerts().SetReceiver(ctx, "chat", receiver)
+		require.NoError(t, err)
+	})
+}

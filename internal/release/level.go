@@ -1,0 +1,35 @@
+package release
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Level is the release whose formats and features a node or a cluster uses. An update keeps it, so that the way
+// back stays open, and only a finalization raises it. 0 is none.
+type Level int
+
+// The levels.
+const (
+	Level01 Level = iota + 1
+	Level02
+	Level03
+	Level04
+
+	// Newest is that of Number, and of a new installation.
+	Newest = Level04
+)
+
+// String returns the number of the release.
+func (l Level) String() string { return fmt.Sprintf("0.%d", int(l)) }
+
+// ErrNotFinal says that something needs a higher level.
+var ErrNotFinal = errors.New("the upgrade is not final")
+
+// Require fails if a level is below the one that something needs.
+func (l Level) Require(needed Level, what string) error {
+	if l >= needed {
+		return nil
+	}
+	return fmt.Errorf("%s is new in release %v, and %w: release %v could not go on with it", what, needed, ErrNotFinal, l)
+}
