@@ -3,10 +3,10 @@ package control
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/place"
@@ -89,7 +89,7 @@ func (a *autoBalancer) carryOut(ctx context.Context, u User, moves []v1.BalanceM
 		var done []string
 		return a.run(ctx, u, t, moves, func(m v1.BalanceMove) error {
 			if !a.inCharge() {
-				return errors.New("it was turned off, or another node leads the cluster now")
+				return errcode.Conflict.Errorf("it was turned off, or another node leads the cluster now")
 			}
 			done = append(done, fmt.Sprintf("%s from %s to %s", m.VM, m.From, m.To))
 			t.SetResult(done...)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
@@ -93,7 +94,7 @@ func (s *BackupDisks) open(ctx context.Context, d bundle.Disk) (_ storage.Backup
 		return nil, err
 	}
 	if r.disk = diskOf(r.backup, number); r.disk == nil || r.disk.Size != d.Size {
-		return nil, fmt.Errorf("it has no disk %d of %s", number, bundle.FormatSize(d.Size))
+		return nil, errcode.NotFound.Errorf("it has no disk %d of %s", number, bundle.FormatSize(d.Size))
 	}
 	return r, nil
 }

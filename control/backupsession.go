@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
@@ -67,7 +68,7 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 		s.asked = time.Now()
 	}
 	if i := slices.IndexFunc(s.remote, func(v remoteVM) bool { return v.Name == vm }); i >= 0 {
-		return fmt.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].node)
+		return errcode.Conflict.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].node)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,9 +31,10 @@ type Overview struct {
 	vms   *VMs
 	stale atomic.Bool
 
-	mu   oplock.Mutex // guards what follows
-	at   time.Time
-	last v1.Cluster
+	mu       oplock.Mutex // guards what follows
+	at       time.Time
+	last     v1.Cluster
+	versions map[string]uint64 // of the HA VMs in last
 }
 
 // Invalidate makes the next Get ask the nodes again.
@@ -49,7 +51,15 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL {
+	versions := map[string]uint64{}
+	_ = m.View(func(v agent.View) { // the next call reports its error
+		if v.State != nil {
+			for name, x := range v.VMs {
+				versions[name] = x.Version
+			}
+		}
+	})
+	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL && maps.Equal(versions, o.versions) {
 		return o.last, nil
 	}
 	c := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
@@ -99,14 +109,15 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	for i := range c.VMs {
 		v := &c.VMs[i]
 		if v.Protected && v.Node == "" {
-			v.Reason = cmp.Or(o.whyUnplaced(v.Name, c.Members), v.Reason)
+			why := o.whyUnplaced(v.Name, c.Members)
+			v.Unplaced, v.Reason = why != "", cmp.Or(why, v.Reason)
 		}
 		if v.Protected && (v.Node == "" || v.State == v1.StateUnknown) {
 			v.Tags = o.vms.Tags(v.Name)
 		}
 	}
 	compareProcessors(&c, m.Processors())
-	o.at, o.last = time.Now(), c
+	o.at, o.last, o.versions = time.Now(), c, versions
 	return c, nil
 }
 

@@ -8,21 +8,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/volume"
-	"ringo/internal/wait"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 )
-
-// replicationLag bounds the wait for this node to apply another node's change.
-const replicationLag = 2 * time.Second
 
 // Pools makes and changes the pools of the cluster. A LUN is SAN/NUMBER, or NODE:DISK for a node's own
 // disk, which that node adds.
@@ -38,26 +34,16 @@ func (p *Pools) manager() (*clusterpool.Manager, error) {
 	return nil, member.ErrNoCluster
 }
 
-// existing is manager for an operation on a pool, which may just have been made through another node.
-func (p *Pools) existing(ctx context.Context, name string) (*clusterpool.Manager, error) {
+// existing is manager for an operation on a pool.
+func (p *Pools) existing(name string) (*clusterpool.Manager, error) {
 	m, err := p.manager()
-	if err == nil && catchUp(ctx, func() bool { return m.Pool(name) != nil }) {
+	if err == nil && m.Pool(name) != nil {
 		return m, nil
 	}
 	if _, unknown := p.node.Pools.Find(name); unknown != nil {
 		return nil, unknown
 	}
 	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
-}
-
-// catchUp waits up to replicationLag for a condition.
-func catchUp(ctx context.Context, done func() bool) bool {
-	for end := time.Now().Add(replicationLag); !done(); {
-		if time.Now().After(end) || !wait.Sleep(ctx, 20*time.Millisecond) {
-			return false
-		}
-	}
-	return true
 }
 
 // Create makes a cluster pool of LUNs. If one of them fails, the pool is deleted again.
@@ -154,7 +140,7 @@ func (p *Pools) parseLUNs(names []string) (all []*catalog.LUN, err error) {
 func (p *Pools) Add(ctx context.Context, u User, pool string, a v1.AddLUN) error {
 	m, err := p.manager()
 	if !a.Adopt {
-		m, err = p.existing(ctx, pool)
+		m, err = p.existing(pool)
 	}
 	if err != nil {
 		return err
@@ -172,12 +158,12 @@ func (p *Pools) add(ctx context.Context, u User, m *clusterpool.Manager, pool st
 		if err := p.peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
 			e := fault.Describe("", err)
 			if !errors.As(err, new(*v1.Error)) {
-				e.Status, e.Do = fault.PeerFailed, "look at that node, or at the network between the nodes"
+				e.Status, e.Code, e.Do = fault.PeerFailed, errcode.PeerFailed, "look at that node, or at the network between the nodes"
 			}
 			e.Found = a.LUN + ": " + strings.TrimPrefix(e.Found, a.LUN+": ")
 			return e
 		}
-		catchUp(ctx, func() bool { return hasLUN(m, pool, l) })
+		_ = p.member.CatchUp(ctx) // the LUN is added in any case
 		return nil
 	}
 	n, err := p.member.NewLUN(l.Name, a.Erase)
@@ -196,7 +182,7 @@ func hasLUN(m *clusterpool.Manager, pool string, l *catalog.LUN) bool {
 
 // Remove takes a LUN out of a pool.
 func (p *Pools) Remove(ctx context.Context, pool, lun string) error {
-	m, err := p.existing(ctx, pool)
+	m, err := p.existing(pool)
 	if err != nil {
 		return err
 	}
@@ -205,7 +191,7 @@ func (p *Pools) Remove(ctx context.Context, pool, lun string) error {
 
 // Delete deletes a pool that has no volumes, with its trash.
 func (p *Pools) Delete(ctx context.Context, pool string) error {
-	m, err := p.existing(ctx, pool)
+	m, err := p.existing(pool)
 	if err != nil {
 		return err
 	}

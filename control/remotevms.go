@@ -3,10 +3,10 @@ package control
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 )
@@ -30,7 +30,7 @@ func (e *env) remoteVMs(ctx context.Context) (all []remoteVM, err error) {
 	asking.Wait()
 	for i, node := range nodes {
 		if errs[i] != nil {
-			err = cmp.Or(err, fmt.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", node, fault.Summary(errs[i])))
+			err = cmp.Or(err, errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", node, fault.Summary(errs[i])))
 		}
 		for _, v := range lists[i] {
 			if !v.Protected {

@@ -121,7 +121,7 @@ func updateError(err error) error {
 	if !errors.As(err, &refusal) {
 		return err
 	}
-	return fault.New(refusal.Status, strings.Replace(err.Error(), refusal.Error(), refusal.Found, 1), refusal.Do)
+	return &v1.Error{Status: refusal.Status, Code: refusal.Code, Found: fault.Text(strings.Replace(err.Error(), refusal.Error(), refusal.Found, 1)), Do: refusal.Do}
 }
 
 // report records and logs a step.

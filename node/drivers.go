@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/boot/driverpack"
 	"ringo/internal/passthrough"
 	"ringo/internal/wait"
@@ -115,7 +116,7 @@ func (n *Node) packOfVolume(b *bundle.Bundle) (*driverpack.Pack, error) {
 	defer volume.Close()
 	size := volume.Info().Size
 	if size > driverpack.MaxSize {
-		return nil, fmt.Errorf("it has %d MiB, and a driver pack has at most %d", size>>20, driverpack.MaxSize>>20)
+		return nil, errcode.Invalid.Errorf("it has %d MiB, and a driver pack has at most %d", size>>20, driverpack.MaxSize>>20)
 	}
 	data := make([]byte, size)
 	if err := block.ReadAt(volume, data, 0); err != nil {

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/internal/passthrough"
 )
 
@@ -12,15 +12,15 @@ import (
 func (n *Node) checkVFs(d passthrough.Device, e *bundle.PCIDevice) error {
 	const classNVMe, classNetwork = 0x0108, 0x02
 	if n.host.SRIOV == nil {
-		return errors.New("it has no SR-IOV")
+		return errcode.Conflict.Errorf("it has no SR-IOV")
 	}
 	switch err := n.host.SRIOV.CheckVFs(d.Address, e.VFs); {
 	case err != nil || d.Class>>8 == classNVMe:
 		return err
 	case d.Class>>16 != classNetwork:
-		return errors.New("only NVMe controllers and NICs can have virtual functions")
+		return errcode.Conflict.Errorf("only NVMe controllers and NICs can have virtual functions")
 	case d.Driver != "" && e.Use != bundle.UseDriverVM:
-		return fmt.Errorf("its driver %s has no SR-IOV; give it the use %s", d.Driver, bundle.UseDriverVM)
+		return errcode.Conflict.Errorf("its driver %s has no SR-IOV; give it the use %s", d.Driver, bundle.UseDriverVM)
 	}
 	return nil
 }

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/boot/driverpack"
 	"ringo/internal/release"
 	"ringo/storage/medium"
 )
 
 // ErrNoMedium says that another image of Ringo has no place to be put to.
-var ErrNoMedium = errors.New("this node was not started from a disk with two images of Ringo")
+var ErrNoMedium = errcode.Conflict.New("this node was not started from a disk with two images of Ringo", "")
 
 // Slot is where the image that runs lies on a disk with two; empty if it came another way.
 func (n *Node) Slot() string { return n.host.Slot }
@@ -104,7 +105,7 @@ func (n *Node) medium() (found *medium.Medium, disk string, err error) {
 				continue
 			}
 			if found != nil {
-				return nil, "", fmt.Errorf("%s and %s are both disks to start Ringo from, and it is not known which one was; take one out", disk, d.Name)
+				return nil, "", errcode.Conflict.Errorf("%s and %s are both disks to start Ringo from, and it is not known which one was; take one out", disk, d.Name)
 			}
 			found, disk = m, d.Name
 		}

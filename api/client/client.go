@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/api/v1"
 )
@@ -199,7 +200,7 @@ func refusal(a *http.Response, asked string) error {
 	}
 	var e v1.Error
 	if json.Unmarshal(text, &e) != nil || e.Found == "" {
-		e = v1.Error{Status: a.StatusCode, Asked: asked, Found: "the answer was " + a.Status}
+		e = v1.Error{Status: a.StatusCode, Code: errcode.OfStatus(a.StatusCode), Asked: asked, Found: "the answer was " + a.Status}
 	}
 	return &e
 }

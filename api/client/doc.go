@@ -3,7 +3,7 @@
 // The typed methods are grouped by resource: c.VMs().List(ctx), c.Cluster().Drain(ctx, d). Those that
 // return a v1.Task have only started it; Client.Wait waits for its end. Do and Get reach any route.
 //
-// Imports allowed: api/keys, api/v1, api/rolling, internal/wait, storage/sparse.
+// Imports allowed: api/errcode, api/keys, api/v1, api/rolling, internal/wait, storage/sparse.
 //
 // Sources: docs/reference/api.md.
 package client

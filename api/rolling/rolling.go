@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/internal/wait"
 )
@@ -47,7 +48,7 @@ type Plan struct {
 // Busy refuses a rolling update because of another one.
 func Busy(other *v1.RollingUpdate) *v1.Error {
 	return &v1.Error{
-		Status: http.StatusConflict, Asked: "rolling update", Found: "node " + other.Node + " runs a rolling update already",
+		Status: http.StatusConflict, Code: errcode.Conflict, Asked: "rolling update", Found: "node " + other.Node + " runs a rolling update already",
 		Do: "wait for its end, or cancel the task " + other.Task + " on that node",
 	}
 }

@@ -72,6 +72,7 @@ type ClusterVM struct {
 	Tags      []string `json:"tags,omitempty"`
 	State     string   `json:"state" doc:"the VM's state, or unknown"`
 	Reason    string   `json:"reason,omitempty" doc:"why it is off or paused"`
+	Unplaced  bool     `json:"unplaced,omitempty" doc:"it should run, and no node can take it"`
 	Failure   string   `json:"failure,omitempty" doc:"why its last start has failed"`
 	Waiting   string   `json:"waiting,omitempty" doc:"what the VM is waiting for"`
 	Uptime    float64  `json:"uptime" doc:"seconds since it was started"`

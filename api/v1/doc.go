@@ -7,7 +7,7 @@
 // ringo.yaml. Text that a guest or a user wrote is text: whoever shows it must not
 // interpret it.
 //
-// Imports allowed: none.
+// Imports allowed: api/errcode.
 //
 // Sources: docs/reference/api.md; docs/reference/bundle.md for the definitions.
 package v1

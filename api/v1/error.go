@@ -1,13 +1,24 @@
 package v1
 
-import "strings"
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"ringo/api/errcode"
+)
+
+// StaleHeader marks the answer of a member that could not confirm that its copy of the cluster state is current.
+const StaleHeader = "Ringo-Stale"
 
 // Error is the body of every answer that is no success.
 type Error struct {
-	Status int    `json:"status" doc:"the HTTP status"`
-	Asked  string `json:"asked" doc:"the operation that failed"`
-	Found  string `json:"found" doc:"the reason for the failure"`
-	Do     string `json:"do,omitempty" doc:"the suggested remedy"`
+	Status int          `json:"status" doc:"the HTTP status"`
+	Code   errcode.Code `json:"code,omitempty" doc:"the kind of the error, for programs; later versions may add codes"`
+	Asked  string       `json:"asked" doc:"the operation that failed"`
+	Found  string       `json:"found" doc:"the reason for the failure"`
+	Do     string       `json:"do,omitempty" doc:"the suggested remedy"`
 	// Problems is a pointer so that Error stays comparable.
 	Problems *[]Problem `json:"problems,omitempty" doc:"the faults of a definition, by line and field"`
 }
@@ -23,3 +34,21 @@ func (e *Error) Error() string {
 
 // GetStatus is the HTTP status.
 func (e *Error) GetStatus() int { return e.Status }
+
+// UnmarshalJSON derives the code of an error from a node of release 0.3 or earlier.
+func (e *Error) UnmarshalJSON(text []byte) error {
+	type plain Error
+	err := json.Unmarshal(text, (*plain)(e))
+	if e.Code == "" {
+		e.Code = errcode.OfReleased(e.Status, e.Found)
+	}
+	return err
+}
+
+// CodeOf returns the code of the Error in a chain, or "" if there is none.
+func CodeOf(err error) errcode.Code {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return cmp.Or(e.Code, errcode.OfReleased(e.Status, e.Found))
+	}
+	return ""
+}

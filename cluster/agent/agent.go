@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/agent/journal"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
@@ -41,7 +42,7 @@ type Config struct {
 const tickInterval = 100 * time.Millisecond
 
 // ErrStopped says that the agent has stopped.
-var ErrStopped = errors.New("this node takes no part in the cluster")
+var ErrStopped = errcode.Unavailable.New("this node takes no part in the cluster", "the node's log says why")
 
 // Agent runs the core of one node. Any goroutine may use it.
 type Agent struct {
@@ -173,6 +174,11 @@ func (a *Agent) Propose(ctx context.Context, change state.Change) error {
 	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.Propose(now, change) })
 }
 
+// CatchUp waits until this node has applied every change that was committed before the call.
+func (a *Agent) CatchUp(ctx context.Context) error {
+	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.ReadIndex(now) })
+}
+
 // CommitMigration commits a live migration, or aborts it if to is this node
 // (core.Core.CommitMigration). After an error nothing has changed, unless ctx has ended: then the
 // outcome is unknown.
@@ -225,13 +231,18 @@ func (a *Agent) run() {
 	}()
 	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
+	var last core.Time
+	next := func() core.Time { // a lease request is known by its time, so no two inputs have the same
+		last = max(a.now(), last+1)
+		return last
+	}
 	for {
 		select {
 		case do := <-a.inputs:
-			do(a.now())
+			do(next())
 		case <-tick.C:
-			a.core.Tick(a.now())
-			a.describe()
+			a.core.Tick(next())
+			a.describe(last)
 		case <-a.ctx.Done():
 			return
 		}
@@ -277,7 +288,7 @@ func (a *Agent) dispatch() {
 
 // describe announces this node's features and site, unless the cluster knows them. A snapshot from
 // a member of an earlier version lacks them.
-func (a *Agent) describe() {
+func (a *Agent) describe(now core.Time) {
 	m := a.core.Registered()
 	if m == nil || a.describing != 0 {
 		return
@@ -289,7 +300,7 @@ func (a *Agent) describe() {
 	if m.Site == a.c.Site && slices.Equal(m.Features, features) {
 		return
 	}
-	a.describing, _ = a.core.Propose(a.now(), state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features}})
+	a.describing, _ = a.core.Propose(now, state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features}})
 }
 
 func (a *Agent) swapRecord(s *core.Swap) {

@@ -20,5 +20,5 @@
 //
 // Package state has the replicated state, package place chooses nodes.
 //
-// Imports allowed: cluster/core/place, cluster/core/state, memory/backing.
+// Imports allowed: api/errcode, cluster/core/place, cluster/core/state, memory/backing.
 package core

@@ -8,6 +8,8 @@ type leaseState struct {
 	renewSent    Time // when the last request was sent
 	leaderMark   Mark // of the leader's last answer
 	pendingGrant *Grant
+	usedSent     Time   // when the request of the last grant in use was sent
+	reads        []read // the oldest first
 }
 
 // renewalsPerLease is how often a lease is renewed within its duration.
@@ -93,6 +95,7 @@ func (l *leaseState) use(c *Core) {
 		return
 	}
 	l.pendingGrant = nil
+	l.completeReads(c, g.Sent)
 	until := g.Sent + g.Lease - c.o.Margin
 	if until <= l.end || until <= c.now {
 		return

@@ -42,8 +42,11 @@ func (c *Core) Propose(now Time, change state.Change) (uint64, error) {
 	return id, nil
 }
 
-// Forget stops resending a change. It may still be committed.
-func (c *Core) Forget(id uint64) { delete(c.requests, id) }
+// Forget stops resending a change, which may still be committed, or gives a read up.
+func (c *Core) Forget(id uint64) {
+	delete(c.requests, id)
+	c.lease.reads = slices.DeleteFunc(c.lease.reads, func(r read) bool { return r.id == id })
+}
 
 func (q requests) submit(c *Core, change *state.Change) uint64 {
 	change.Request = c.o.Rand.Uint64() | 1

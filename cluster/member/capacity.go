@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core"
@@ -16,7 +17,7 @@ import (
 )
 
 // ErrFailoverCapacity says that a VM would take the room that is kept for the loss of a node.
-var ErrFailoverCapacity = errors.New("the cluster would lack failover capacity")
+var ErrFailoverCapacity = errcode.Conflict.New("the cluster would lack failover capacity", "make room, or give that capacity up with ringoctl cluster set --failover 0")
 
 // capacityInterval is how often the leader checks that the room is still there.
 const capacityInterval = 5 * time.Second

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/node"
 	"ringo/storage/block"
 	"ringo/storage/part"
@@ -25,9 +26,9 @@ const (
 
 var (
 	// ErrNoLogVolume says that the node has no disk for the log of a cluster.
-	ErrNoLogVolume = errors.New("the cluster's log has no place on this node")
+	ErrNoLogVolume = errcode.Conflict.New("the cluster's log has no place on this node", "define a pool in ringo.yaml, and make it with ringoctl pool create")
 	// ErrVolumeTaken says that a volume with other content has the name of the log volume.
-	ErrVolumeTaken = errors.New("it holds something else")
+	ErrVolumeTaken = errcode.Conflict.New("it holds something else", "rename or delete that volume")
 )
 
 // bootstrap is the configuration from which a node finds its cluster, even if the Raft log is lost.

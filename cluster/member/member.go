@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
@@ -47,11 +48,11 @@ type Config struct {
 
 var (
 	// ErrNoCluster says that the node is in no cluster.
-	ErrNoCluster = errors.New("this node is in no cluster")
+	ErrNoCluster = errcode.NoCluster.New("this node is in no cluster", "make a cluster with ringoctl cluster create, or join one with ringoctl node join")
 	// ErrAlreadyMember says that the node is in a cluster already.
-	ErrAlreadyMember = errors.New("this node is in a cluster already")
+	ErrAlreadyMember = errcode.Conflict.New("this node is in a cluster already", "leave it first, with ringoctl node leave")
 	// ErrNoAnswer says that the cluster has not answered in time.
-	ErrNoAnswer = errors.New("the cluster does not answer")
+	ErrNoAnswer = errcode.Timeout.New("the cluster does not answer", "look at the networks with the role heartbeat, and at the log of the other node")
 )
 
 // Member is a node's membership in a cluster, if it has one. Any goroutine may use it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
@@ -21,10 +22,10 @@ const (
 
 // ErrInDoubt says that a migration is in doubt: the VM stays frozen until a quorum decides where it
 // runs.
-var ErrInDoubt = errors.New("the cluster has not decided yet where the VM runs; it stays paused until there is quorum")
+var ErrInDoubt = errcode.Timeout.New("the cluster has not decided yet where the VM runs; it stays paused until there is quorum", "")
 
 // ErrSameNode says that the destination of a migration is its source.
-var ErrSameNode = errors.New("it runs on that node already")
+var ErrSameNode = errcode.Conflict.New("it runs on that node already", "")
 
 // Migrate live-migrates a running HA VM from this node to another member.
 func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Dialer, o migration.Options) error {

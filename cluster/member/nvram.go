@@ -3,12 +3,12 @@ package member
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/core/state"
 	"ringo/node/vm"
 )
@@ -22,7 +22,7 @@ const (
 )
 
 // ErrEarlierVersion says that a member has to be updated first.
-var ErrEarlierVersion = errors.New("an earlier version of Ringo")
+var ErrEarlierVersion = errcode.EarlierVersion.New("an earlier version of Ringo", "update all nodes and witnesses first")
 
 // checkUpgraded fails while a member is known that would drop NVRAM from its state, and let it
 // fill its log.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared"
 	"ringo/cluster/core"
@@ -30,7 +31,7 @@ const quorumDiskRetry = 5 * time.Second
 var (
 	errNoQuorumDisk = errors.New("the quorum disk is not there")
 	// ErrNotTwoNodes says that a quorum disk is for a cluster of two nodes.
-	ErrNotTwoNodes = errors.New("a quorum disk is for a cluster of two nodes")
+	ErrNotTwoNodes = errcode.Conflict.New("a quorum disk is for a cluster of two nodes", "")
 )
 
 // openQuorumDisk opens the LUN that the cluster's policy names, unless it is open.

@@ -3,13 +3,13 @@ package member
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core"
@@ -17,7 +17,7 @@ import (
 )
 
 // ErrSite says that a site cannot be preferred.
-var ErrSite = errors.New("cannot prefer the site")
+var ErrSite = errcode.Conflict.New("cannot prefer the site", "")
 
 // maxSiteRoundTrip is the round trip between sites above which a node's health warns.
 const maxSiteRoundTrip = 5 * time.Millisecond

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
+	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/node/vm"
@@ -44,23 +46,39 @@ func (m *Member) VM(name string) (vm *state.VM) {
 	return vm
 }
 
-// replicationLag is how long this node may take to apply a change that was just made through
-// another.
-const replicationLag = time.Second
+// catchUpTimeout is how long a read waits for the leader.
+const catchUpTimeout = time.Second
 
-// find is VM for a VM that should exist: it waits up to replicationLag.
-func (m *Member) find(name string) (*state.VM, error) {
-	for end := time.Now().Add(replicationLag); ; time.Sleep(20 * time.Millisecond) {
-		if v := m.VM(name); v != nil {
-			return v, nil
-		}
-		if m.session() == nil {
-			return nil, ErrNoCluster
-		}
-		if time.Now().After(end) {
-			return nil, fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
-		}
+// CatchUp waits until this node has every change that any member has confirmed. It fails promptly with
+// core.ErrNoQuorum if that cannot be known, and with ErrNoCluster outside a cluster.
+func (m *Member) CatchUp(ctx context.Context) error {
+	s := m.session()
+	if s == nil {
+		return ErrNoCluster
 	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if s.agent.CatchUp(ctx) != nil {
+		return core.ErrNoQuorum
+	}
+	return nil
+}
+
+// find is VM for a VM that should exist.
+func (m *Member) find(name string) (*state.VM, error) {
+	if v := m.VM(name); v != nil {
+		return v, nil
+	}
+	err := m.CatchUp(context.Background())
+	switch v := m.VM(name); {
+	case v != nil:
+		return v, nil
+	case errors.Is(err, ErrNoCluster):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("%w: VM %q; %v", state.ErrNotFound, name, err)
+	}
+	return nil, fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
 }
 
 // Define adds an HA VM or changes its definition.
@@ -271,7 +289,7 @@ func (m *Member) firstWriter(among func(*state.VM) bool, mentions *regexp.Regexp
 }
 
 // ErrLocal says that a VM cannot be an HA VM.
-var ErrLocal = errors.New("it is bound to this node")
+var ErrLocal = errcode.Conflict.New("it is bound to this node", "")
 
 // Delete removes a stopped HA VM, if it still has the version.
 func (m *Member) Delete(ctx context.Context, name string, version uint64) error {

@@ -15,12 +15,13 @@ import (
 	"regexp"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
 // ErrChecksum says that a file is not what the manifest describes.
-var ErrChecksum = errors.New("the checksum differs from the manifest's")
+var ErrChecksum = errcode.Invalid.New("the checksum differs from the manifest's", "")
 
 var (
 	manifestLine = regexp.MustCompile(`^(\w+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)

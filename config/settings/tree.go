@@ -9,12 +9,13 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/errcode"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 )
 
 // ErrText says that a text is not a YAML mapping.
-var ErrText = errors.New("not a mapping of keys to values")
+var ErrText = errcode.Invalid.New("not a mapping of keys to values", "")
 
 // Tree is a ringo.yaml.
 type Tree struct{ top *yaml.Node }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/hv/migrate"
 	"ringo/internal/limits"
@@ -36,9 +37,9 @@ const (
 // Text returns the text of an error as it may be shown and kept: printable, and cut to limits.ErrorText.
 func Text(s string) string { return log.Printable(limits.Cut(s, limits.ErrorText)) }
 
-// New makes a *v1.Error.
+// New makes a *v1.Error with the general code of its status.
 func New(status int, found, do string) error {
-	return &v1.Error{Status: status, Found: Text(found), Do: limits.Cut(do, limits.ProblemText)}
+	return &v1.Error{Status: status, Code: errcode.OfStatus(status), Found: Text(found), Do: limits.Cut(do, limits.ProblemText)}
 }
 
 // Describe classifies the error of the request asked. It lists no VMs.
@@ -52,33 +53,41 @@ func describe(asked string, err error, text string) *v1.Error {
 	if errors.As(err, &known) {
 		e := *known
 		e.Asked, e.Found, e.Do = asked, limits.Cut(e.Found, limits.ErrorText), limits.Cut(e.Do, limits.ProblemText)
+		e.Code = cmp.Or(e.Code, errcode.OfStatus(e.Status))
 		return &e
 	}
-	e := &v1.Error{Status: Internal, Asked: asked, Found: Text(text), Do: "the node's log may say more"}
-	var precheck migrate.PrecheckError
-	if errors.As(err, &precheck) {
-		e.Status, e.Do = Conflict, "fix that, or choose another node"
-		if strings.Contains(e.Found, bundle.ErrUnknownKey.Error()) {
-			e.Do = "the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key with ringoctl vm set --unset"
-		}
-		return e
-	}
-	var wrong bundle.Problems
-	if errors.As(err, &wrong) && len(wrong) > 0 {
-		e.Status, e.Do = Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
-		if wrong[0].Generated {
-			e.Do = "fix the keys that it names; docs/reference/bundle.md has all keys"
-		}
+	e := &v1.Error{Asked: asked, Found: Text(text)}
+	e.Code, e.Do = classify(err)
+	e.Status = e.Code.Status()
+	if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 && e.Code == errcode.Invalid {
 		e.Problems = new(shown(problemsOf(wrong)))
-		return e
+	}
+	return e
+}
+
+// classify returns the code and the remedy of an error.
+func classify(err error) (code errcode.Code, do string) {
+	if precheck, ok := errors.AsType[migrate.PrecheckError](err); ok {
+		if errcode.LacksKey(precheck.Error(), "") {
+			return errcode.Conflict, "the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key with ringoctl vm set --unset"
+		}
+		return errcode.Conflict, "fix that, or choose another node"
+	}
+	if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 {
+		if wrong[0].Generated {
+			return errcode.Invalid, "fix the keys that it names; docs/reference/bundle.md has all keys"
+		}
+		return errcode.Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
+	}
+	if e, ok := errors.AsType[*errcode.Error](err); ok {
+		return e.Code, e.Do
 	}
 	for _, k := range kinds {
 		if errors.Is(err, k.err) {
-			e.Status, e.Do = k.status, k.do
-			break
+			return k.code, k.do
 		}
 	}
-	return e
+	return errcode.Internal, "the node's log may say more"
 }
 
 // Summary is an error without request and advice; empty for nil.
@@ -99,8 +108,8 @@ func Summary(err error) string {
 // message is an error's text without the names of other VMs, which its reader may not be allowed to see.
 func message(err error) string {
 	text := err.Error()
-	if errors.Is(err, errdefs.ErrNoVM) {
-		text, _, _ = strings.Cut(text, "; there are: ")
+	if others, ok := errors.AsType[errdefs.OtherVMs](err); ok {
+		text, _, _ = strings.Cut(text, others.Error())
 	}
 	return text
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/node/log"
@@ -19,7 +20,7 @@ func Fields(all ...v1.Problem) error {
 	for _, p := range all {
 		lines = append(lines, p.String())
 	}
-	return &v1.Error{Status: Invalid, Found: limits.Cut(strings.Join(lines, "\n"), limits.ErrorText), Problems: &all}
+	return &v1.Error{Status: Invalid, Code: errcode.Invalid, Found: limits.Cut(strings.Join(lines, "\n"), limits.ErrorText), Problems: &all}
 }
 
 // shown returns problems as an answer has them: printable, short, and no more than a text can have,

@@ -4,132 +4,115 @@ import (
 	"context"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/boot/firmware/secureboot"
-	"ringo/cluster/agent"
-	"ringo/cluster/agent/shared"
-	"ringo/cluster/core/state"
-	"ringo/cluster/member"
 	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/hv/migrate"
+	"ringo/internal/limits"
+	"ringo/internal/passthrough"
 	"ringo/internal/release"
 	"ringo/memory/budget"
-	"ringo/node"
-	"ringo/node/admission"
-	"ringo/node/errdefs"
-	"ringo/node/install"
-	"ringo/node/migration"
-	"ringo/node/snapshot"
-	"ringo/node/storage"
-	"ringo/node/storage/hostdisk"
-	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/fenceprobe"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
+	"ringo/storage/iscsi"
 	"ringo/storage/medium"
+	"ringo/storage/nvmetcp"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
+	"ringo/storage/scsi"
+	"ringo/storage/sparse"
+	"ringo/storage/state"
 )
 
-// kinds maps known errors to a status and advice. The first match counts.
+// kinds has the codes and remedies for the errors of the layers below the API, which know neither.
+// The packages above declare theirs with errcode. The first match counts.
 var kinds = []struct {
-	err    error
-	status int
-	do     string
+	err  error
+	code errcode.Code
+	do   string
 }{
-	{member.ErrNoCluster, NotFound, "make a cluster with ringoctl cluster create, or join one with ringoctl node join"},
-	{member.ErrAlreadyMember, Conflict, "leave it first, with ringoctl node leave"},
-	{member.ErrNoLogVolume, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
-	{member.ErrFailoverCapacity, Conflict, "make room, or give that capacity up with ringoctl cluster set --failover 0"},
-	{member.ErrSite, Conflict, ""},
-	{state.ErrBound, Conflict, "ask one of its nodes, or change them with ringoctl vm protect --nodes"},
-	{member.ErrNotTwoNodes, Conflict, ""},
-	{shared.ErrForeign, Conflict, "take another LUN, or write zeros over it"},
-	{member.ErrSameNode, Conflict, ""},
-	{member.ErrLocal, Conflict, ""},
-	{member.ErrEarlierVersion, Conflict, "update all nodes and witnesses first"},
-	{release.ErrNotFinal, Conflict, "once the new version has proven itself: ringoctl cluster finalize"},
-	{state.ErrFull, Conflict, ""},
-	{secureboot.ErrStore, Conflict, "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables"},
-	{vm.ErrNVRAMSize, Conflict, ""},
-	{vm.ErrTPM, Conflict, "back the VM up, or have its recovery keys; then: ringoctl vm delete --discard-tpm"},
-	{member.ErrNoAnswer, Timeout, "look at the networks with the role heartbeat, and at the log of the other node"},
-	{state.ErrExists, Conflict, "choose another name"},
-	{state.ErrInUse, Conflict, ""},
-	{state.ErrInvalid, Invalid, ""},
-	{state.ErrNotFound, NotFound, ""},
-	{state.ErrStale, Conflict, "look at it again"},
-	{member.ErrVolumeTaken, Conflict, "rename or delete that volume"},
-	{clusterpool.ErrForeign, Conflict, ""},
-	{clusterpool.ErrIncomplete, Conflict, ""},
-	{storage.ErrVolumeName, Invalid, ""},
-	{catalog.ErrInvalid, Invalid, ""},
-	{catalog.ErrExists, Conflict, ""},
-	{catalog.ErrInUse, Conflict, ""},
-	{catalog.ErrNotFound, NotFound, ""},
-	{catalog.ErrStale, Conflict, "look at it again"},
-	{agent.ErrStopped, Unavailable, "the node's log says why"},
-	{context.DeadlineExceeded, Timeout, "the cluster needs quorum for this"},
-	{hv.ErrNoVsock, Conflict, "set vsock: true in its definition, and restart it"},
-	{hv.ErrNoScreen, Conflict, "use its serial console, or set machine: ringo-3 in its definition and restart it"},
-	{hv.ErrRefused, Conflict, "start the program in the guest; it must listen on AF_VSOCK"},
-	{hv.ErrReset, Conflict, "the guest's system has just started or ended; try again when it is up"},
-	{hv.ErrConnections, TooMany, "end some"},
-	{errdefs.ErrNoVM, NotFound, ""},
-	{snapshot.ErrQuota, Conflict, "ask one to delete snapshots or to enlarge the pool"},
-	{snapshot.ErrName, Invalid, ""},
-	{snapshot.ErrNotFound, NotFound, "look at the list of snapshots"},
-	{node.ErrNoMedium, Conflict, ""},
-	{medium.ErrNotRingo, Invalid, "send build/ringo-release, or the file ringo of a package"},
-	{medium.ErrDamaged, Invalid, "copy or build it again"},
-	{install.ErrRefused, Invalid, ""},
-	{medium.ErrTooLarge, Invalid, "send the smaller build/ringo-release (make release), or the file ringo of a package"},
-	{storage.ErrNoPool, NotFound, "define it in ringo.yaml, or make a cluster pool"},
-	{clusterpool.ErrUnavailable, Unavailable, "look at ringoctl pool show, and at the cluster's quorum"},
-	{errdefs.ErrNoDevice, NotFound, ""},
-	{pool.ErrAbsent, NotFound, "look at the list of volumes"},
-	{bundle.ErrNoFile, NotFound, "look at the list of files"},
-	{vm.ErrHA, Conflict, "stop it, and make it a local VM with ringoctl vm unprotect"},
-	{vm.ErrExists, Conflict, "choose another name"},
-	{vm.ErrNoDrive, NotFound, "add a drive to cdroms in its definition, such as {}, and restart it"},
-	{vm.ErrAssigned, Conflict, ""},
-	{vm.ErrRunning, Conflict, ""},
-	{vm.ErrCopying, Conflict, ""},
-	{vm.ErrMovingDisk, Conflict, ""},
-	{vm.ErrNoDisk, NotFound, ""},
-	{vm.ErrCannotMove, Conflict, ""},
-	{store.ErrChanged, Stale, "look at it again"},
-	{errdefs.ErrNoSettings, Unavailable, "start the node with a valid bundle"},
-	{store.ErrUnusable, Unavailable, "the node's log says what is wrong with the disk of the settings"},
-	{migration.ErrPostCopy, Conflict, "look at the VM on the destination, and start it there if it has crashed"},
-	{hv.ErrMoving, Conflict, "wait for the end of that task, or cancel it"},
-	{hv.ErrState, Conflict, "look at the VM's state"},
-	{admission.ErrTooLarge, Conflict, "give it less memory"},
-	{admission.ErrNoMemory, Conflict, "stop another VM, or give this one less memory"},
-	{budget.ErrExceeded, Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
-	{hostdisk.ErrNotEmpty, Conflict, "ask for it with erase if the data may be lost"},
-	{hostdisk.ErrNothingToWipe, Conflict, ""},
-	{errdefs.ErrInUse, Conflict, ""},
-	{errdefs.ErrCutOff, Conflict, ""},
-	{pool.ErrExists, Conflict, "choose another name, or delete the volume first"},
-	{pool.ErrInUse, Conflict, "stop the VM that has it, or wait for the end of what uses it"},
-	{pool.ErrNoPool, Conflict, "make the pool first"},
-	{pool.ErrReserve, NoSpace, "delete volumes, or take a larger pool; the space of this copy is free again"},
-	{block.ErrNoSpace, NoSpace, "delete volumes, or take a larger pool"},
-	{block.ErrRange, Invalid, ""},
-	{imagefile.ErrAppliance, Invalid, ""},
-	{imagefile.ErrFormat, Invalid, "do that, or take the file as it is with ringoctl's --format raw"},
-	{imagefile.ErrTruncated, Invalid, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
-	{imagefile.ErrSector, Invalid, "do that, or take a raw file as it is with ringoctl's --format raw"},
-	{diskimage.ErrIncomplete, Invalid, "download or copy the image again"},
-	{diskimage.ErrCorrupt, Invalid, "download or copy the image again, or check it with qemu-img check"},
-	{diskimage.ErrUnsupported, Invalid, "do that, and upload the result"},
-	{qcow2.ErrIncomplete, Invalid, "download or copy the image again"},
-	{qcow2.ErrCorrupt, Invalid, "check the image with qemu-img check"},
-	{qcow2.ErrUnsupported, Invalid, "convert the image with qemu-img convert -O raw"},
-	{errdefs.ErrClosing, Unavailable, ""},
-	{bundle.ErrValue, Conflict, "fix that, or change the VM's definition"},
-	{hv.ErrSwapStalled, Timeout, "see the node's health"},
-	{hv.ErrTimeout, Timeout, "the log may say what has not stopped"},
+	{release.ErrNotFinal, errcode.EarlierVersion, "once the new version has proven itself: ringoctl cluster finalize"},
+	{secureboot.ErrStore, errcode.Conflict, "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables"},
+	{clusterpool.ErrForeign, errcode.Conflict, ""},
+	{clusterpool.ErrIncomplete, errcode.Conflict, ""},
+	{catalog.ErrInvalid, errcode.Invalid, ""},
+	{catalog.ErrExists, errcode.Exists, ""},
+	{catalog.ErrInUse, errcode.InUse, ""},
+	{catalog.ErrNotFound, errcode.NotFound, ""},
+	{catalog.ErrStale, errcode.Conflict, "look at it again"},
+	{context.DeadlineExceeded, errcode.Timeout, "the cluster needs quorum for this"},
+	{hv.ErrNoVsock, errcode.Conflict, "set vsock: true in its definition, and restart it"},
+	{hv.ErrNoScreen, errcode.Conflict, "use its serial console, or set machine: ringo-3 in its definition and restart it"},
+	{hv.ErrRefused, errcode.Conflict, "start the program in the guest; it must listen on AF_VSOCK"},
+	{hv.ErrReset, errcode.Conflict, "the guest's system has just started or ended; try again when it is up"},
+	{hv.ErrConnections, errcode.TooMany, "end some"},
+	{medium.ErrNotRingo, errcode.Invalid, "send build/ringo-release, or the file ringo of a package"},
+	{medium.ErrDamaged, errcode.Invalid, "copy or build it again"},
+	{medium.ErrTooLarge, errcode.Invalid, "send the smaller build/ringo-release (make release), or the file ringo of a package"},
+	{clusterpool.ErrUnavailable, errcode.Unavailable, "look at ringoctl pool show, and at the cluster's quorum"},
+	{pool.ErrAbsent, errcode.NotFound, "look at the list of volumes"},
+	{bundle.ErrNoFile, errcode.NotFound, "look at the list of files"},
+	{vm.ErrAssigned, errcode.Conflict, ""},
+	{hv.ErrMoving, errcode.Conflict, "wait for the end of that task, or cancel it"},
+	{hv.ErrState, errcode.Conflict, "look at the VM's state"},
+	{budget.ErrExceeded, errcode.Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
+	{pool.ErrExists, errcode.Exists, "choose another name, or delete the volume first"},
+	{pool.ErrInUse, errcode.InUse, "stop the VM that has it, or wait for the end of what uses it"},
+	{pool.ErrNoPool, errcode.Conflict, "make the pool first"},
+	{pool.ErrReserve, errcode.NoSpace, "delete volumes, or take a larger pool; the space of this copy is free again"},
+	{block.ErrNoSpace, errcode.NoSpace, "delete volumes, or take a larger pool"},
+	{block.ErrRange, errcode.Invalid, ""},
+	{imagefile.ErrAppliance, errcode.Invalid, ""},
+	{imagefile.ErrFormat, errcode.Invalid, "do that, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrTruncated, errcode.Invalid, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrSector, errcode.Invalid, "do that, or take a raw file as it is with ringoctl's --format raw"},
+	{diskimage.ErrIncomplete, errcode.Invalid, "download or copy the image again"},
+	{diskimage.ErrCorrupt, errcode.Invalid, "download or copy the image again, or check it with qemu-img check"},
+	{diskimage.ErrUnsupported, errcode.Invalid, "do that, and upload the result"},
+	{qcow2.ErrIncomplete, errcode.Invalid, "download or copy the image again"},
+	{qcow2.ErrCorrupt, errcode.Invalid, "check the image with qemu-img check"},
+	{qcow2.ErrUnsupported, errcode.Invalid, "convert the image with qemu-img convert -O raw"},
+	{bundle.ErrValue, errcode.Conflict, "fix that, or change the VM's definition"},
+	{hv.ErrSwapStalled, errcode.Timeout, "see the node's health"},
+	{hv.ErrTimeout, errcode.Timeout, "the log may say what has not stopped"},
+	{bundle.ErrSyntax, errcode.Invalid, ""},
+	{bundle.ErrUnknownKey, errcode.Invalid, ""},
+	{bundle.ErrDuplicate, errcode.Invalid, ""},
+	{bundle.ErrType, errcode.Invalid, ""},
+	{bundle.ErrMissing, errcode.Invalid, ""},
+	{bundle.ErrTooMuch, errcode.Invalid, ""},
+	{limits.ErrTooLarge, errcode.Invalid, ""},
+	{qcow2.ErrNoImage, errcode.Invalid, ""},
+	{sparse.ErrRecord, errcode.Invalid, ""},
+	{medium.ErrNotStock, errcode.Invalid, ""},
+	{cpuid.ErrFeature, errcode.Invalid, ""},
+	{hv.ErrConfig, errcode.Conflict, ""},
+	{hv.ErrDisk, errcode.Conflict, ""},
+	{cpuid.ErrBaseline, errcode.Conflict, ""},
+	{cpuid.ErrDiffers, errcode.Conflict, ""},
+	{migrate.ErrNotConverging, errcode.Conflict, ""},
+	{passthrough.ErrRefused, errcode.Conflict, ""},
+	{medium.ErrNone, errcode.Conflict, ""},
+	{medium.ErrNoPackSlot, errcode.Conflict, ""},
+	{block.ErrReadOnly, errcode.Conflict, ""},
+	{block.ErrFenced, errcode.Conflict, ""},
+	{pool.ErrNewer, errcode.Conflict, ""},
+	{fenceprobe.ErrNoReservations, errcode.Conflict, ""},
+	{fenceprobe.ErrNotEnforced, errcode.Conflict, ""},
+	{fenceprobe.ErrRefused, errcode.Conflict, ""},
+	{iscsi.ErrAuth, errcode.Conflict, ""},
+	{iscsi.ErrTargetAuth, errcode.Conflict, ""},
+	{iscsi.ErrTarget, errcode.Conflict, ""},
+	{nvmetcp.ErrRefused, errcode.Conflict, ""},
+	{fenceprobe.ErrInUse, errcode.InUse, ""},
+	{scsi.ErrNoLUN, errcode.NotFound, ""},
+	{nvmetcp.ErrNoNamespace, errcode.NotFound, ""},
+	{catalog.ErrNoSpace, errcode.NoSpace, ""},
+	{state.ErrTooMuch, errcode.NoSpace, ""},
 }

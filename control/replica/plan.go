@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/limits"
@@ -146,7 +147,7 @@ func (h *held) verify(p *plan, x *instant, volumes, networks []string) error {
 		err = errors.New(wrong[0].Msg)
 	}
 	if err != nil {
-		return errors.New("this node cannot have the VM: " + log.Printable(limits.Cut(err.Error(), maxQuoted)))
+		return errcode.Conflict.Errorf("this node cannot have the VM: %s", log.Printable(limits.Cut(err.Error(), maxQuoted)))
 	}
 	want := make([]string, len(d.Disks))
 	for i, k := range x.Disks {

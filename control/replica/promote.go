@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
@@ -230,8 +231,8 @@ func (h *held) keepBase(ctx context.Context, x *instant) error {
 }
 
 var (
-	errChanged      = errors.New("the VM was started or changed during its promotion")
-	errEarlierPoint = errors.New("the source has a snapshot only of the newest recovery point, so ringoctl replica reverse needs --force")
+	errChanged      = errcode.Conflict.New("the VM was started or changed during its promotion", "")
+	errEarlierPoint = errcode.Conflict.New("the source has a snapshot only of the newest recovery point, so ringoctl replica reverse needs --force", "")
 )
 
 // differ reports whether two snapshots of a volume may have different contents.

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/outbound"
@@ -153,7 +154,7 @@ func (s *source) send(ctx context.Context, method, path string, in any) (io.Read
 	defer a.Body.Close()
 	var e v1.Error
 	_ = decode(a.Body, &e) // the status is enough
-	if strings.Contains(e.Found, "nothing at this path") {
+	if e.Code == errcode.NoRoute {
 		e.Found = "it runs a version of Ringo without replication"
 	}
 	return nil, &refusal{a.StatusCode, s.quote(cmp.Or(e.Found, http.StatusText(a.StatusCode)))}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/control/fault"
 	"ringo/internal/wait"
 )
@@ -191,7 +192,7 @@ func (t *Tables) hand() (sequence uint64, err error) {
 	all, sequence := t.since(0)
 	text, err := json.Marshal(all)
 	if uint64(len(text)) > t.room() {
-		err = fmt.Errorf("node.state has no room for %d KiB of replicated tables", len(text)>>10)
+		err = errcode.NoSpace.Errorf("node.state has no room for %d KiB of replicated tables", len(text)>>10)
 	}
 	if err == nil {
 		t.cfg.Storage.SetTables(text)

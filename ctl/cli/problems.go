@@ -3,11 +3,11 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 )
 
@@ -42,8 +42,7 @@ func InFile(name string) func(v1.Problem) string {
 
 // LacksRoute reports whether a node is too old for a request.
 func LacksRoute(err error) bool {
-	e, ok := errors.AsType[*v1.Error](err)
-	return ok && e.Status == http.StatusNotFound && strings.HasPrefix(e.Found, "there is nothing at this path")
+	return v1.CodeOf(err) == errcode.NoRoute
 }
 
 // NeedsUpdate explains that. Other errors stay.
@@ -56,13 +55,11 @@ func NeedsUpdate(err error) error {
 
 // ExplainVersion says so if a node has refused a request that its version does not know.
 func ExplainVersion(err error) error {
-	e, ok := errors.AsType[*v1.Error](err)
-	unknown := ok && e.Status == http.StatusUnprocessableEntity &&
-		(strings.Contains(e.Found, "; unexpected property (body.") || strings.Contains(e.Found, "; unknown query parameter ("))
+	e, _ := errors.AsType[*v1.Error](err)
 	switch {
 	case LacksRoute(err):
 		return errors.New(strings.Replace(err.Error(), e.Error(), "the node runs an earlier version of Ringo, which cannot do this; update it", 1))
-	case unknown:
+	case v1.CodeOf(err) == errcode.UnknownField:
 		return fmt.Errorf("the node runs an earlier version of Ringo, which lacks one of these options; update it, or leave that out: %s", OneLine(e.Found))
 	}
 	return err

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"ringo/api/client"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/backup"
 )
@@ -71,7 +71,7 @@ func Close(ctx context.Context, c *client.Client, vm string, x *v1.Export) error
 
 // ExplainOld replaces the answer of a node that lacks a route.
 func ExplainOld(err error) error {
-	if e, ok := errors.AsType[*v1.Error](err); ok && e.Status == http.StatusNotFound && strings.Contains(e.Found, "nothing at this path") {
+	if v1.CodeOf(err) == errcode.NoRoute {
 		return errors.New("the node runs a version of Ringo without backups and exports; update it first")
 	}
 	return err

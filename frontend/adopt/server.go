@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/internal/jsonscan"
@@ -133,5 +134,5 @@ func (s *Server) take(r *http.Request) error {
 func refuse(w http.ResponseWriter, status int, found string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v1.Error{Status: status, Found: limits.Cut(found, limits.ErrorText)}) // fails only if the client has gone
+	_ = json.NewEncoder(w).Encode(v1.Error{Status: status, Code: errcode.OfStatus(status), Found: limits.Cut(found, limits.ErrorText)}) // fails only if the client has gone
 }

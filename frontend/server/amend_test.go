@@ -29,7 +29,6 @@ func testAmend(t *testing.T) {
 		require.NoError(t, err)
 		return v
 	}
-	eventually(t, "the other node knows it", func() bool { return b.vm("web").Name != "" })
 
 	// It is off.
 	v := get(b)

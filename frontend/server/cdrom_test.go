@@ -193,7 +193,6 @@ func testMediaInACluster(t *testing.T) {
 	// As an HA VM it starts also on a node that lacks the medium.
 	b.act("desk", "stop")
 	require.NoError(t, b.do(http.MethodPost, "/v1/vms/desk/protect", v1.Protect{}, nil))
-	eventually(t, "the other node knows it", func() bool { return a.vm("desk").Name != "" })
 	late := v1.DefinedCDROM{Volume: "main/late"}
 	require.NoError(t, a.insert("desk", 0, late))
 	require.ErrorContains(t, a.insert("desk", 0, v1.DefinedCDROM{Device: "sda"}), "only this node reaches")

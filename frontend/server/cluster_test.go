@@ -85,7 +85,6 @@ func testCluster(t *testing.T) {
 	require.Equal(t, v1.StateStopped, a.vm("other").State)
 	for _, s := range []*site{b, c} {
 		require.NoError(t, s.Node.Editor.Delete("other", "*"))
-		eventually(t, s.Name+" knows the HA VM", func() bool { return s.do(http.MethodGet, "/v1/vms/other", nil, nil) == nil })
 	}
 	require.NoError(t, b.do(http.MethodPost, "/v1/vms/other/start", nil, nil))
 	eventually(t, "it runs", func() bool { return c.vm("other").State == v1.StateRunning })

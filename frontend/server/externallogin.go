@@ -94,7 +94,7 @@ func (s *Server) beforeLogin(w http.ResponseWriter, r *http.Request) {
 		_, err = s.concludeLogin(w, r, name, g, err)
 		backToPage(w, r, err)
 	default:
-		refuse(w, r, http.StatusNotFound, "there is nothing at this path, or not with this method", "/v1/openapi.json describes what there is")
+		noRoute(w, r)
 	}
 }
 

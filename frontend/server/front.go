@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/auth"
@@ -118,7 +119,12 @@ func (s *Server) recover(a *answer, r *http.Request) {
 
 // refuse answers with an error.
 func refuse(w http.ResponseWriter, r *http.Request, status int, found, do string) {
-	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: fault.Text(found), Do: do})
+	reply(w, status, &v1.Error{Status: status, Code: errcode.OfStatus(status), Asked: asked(r), Found: fault.Text(found), Do: do})
+}
+
+// noRoute answers a request for an unknown path. Released clients recognize its text.
+func noRoute(w http.ResponseWriter, r *http.Request) {
+	fail(w, r, errcode.NoRoute.New("there is nothing at this path, or not with this method", "the API is below /v1/; /v1/openapi.json describes it"))
 }
 
 // asked describes a request for errors and the log.
@@ -158,6 +164,7 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 	defer out.renew() // for what net/http flushes after the handler
 	who.Request = asked(r)
 	r = r.WithContext(auth.With(r.Context(), who))
+	s.catchUp(out, r, who)
 	if to, path := s.proxy.Route(r); to != "" {
 		s.forward(out, r, who, to, path)
 		return
@@ -171,7 +178,7 @@ func (s *Server) page(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		refuse(w, r, http.StatusMethodNotAllowed, "there is nothing to change here", "the API is below /v1/")
 	case s.cfg.Page == nil:
-		refuse(w, r, http.StatusNotFound, "there is nothing at this path", "the API is below /v1/; /v1/openapi.json describes it")
+		noRoute(w, r)
 	default:
 		w.Header().Del("Cache-Control")
 		s.cfg.Page.ServeHTTP(w, r)

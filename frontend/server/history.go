@@ -9,6 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/log"
@@ -52,7 +53,7 @@ func historyFilter(q url.Values) (wanted func(vm string) bool, week bool, err er
 				return nil, false, fault.New(http.StatusUnprocessableEntity, fmt.Sprintf("found %s=%q, expected true or false", key, q.Get(key)), "")
 			}
 		default:
-			return nil, false, fault.New(http.StatusUnprocessableEntity, "unknown query parameter "+log.Printable(key), "/v1/openapi.json describes what is expected")
+			return nil, false, errcode.UnknownField.New("unknown query parameter "+log.Printable(key), "/v1/openapi.json describes what is expected")
 		}
 	}
 	return func(vm string) bool { return vms && (!q.Has("vm") || slices.Contains(q["vm"], vm)) }, week, nil

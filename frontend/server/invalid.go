@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/validation"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/limits"
@@ -13,17 +15,20 @@ import (
 
 // invalid is an error that huma has found in what was sent. It names the first few fields.
 func invalid(asked string, status int, msg string, errs []error) *v1.Error {
-	found := []string{msg}
+	found, code := []string{msg}, errcode.OfStatus(status)
 	for i, err := range errs {
 		if i == limits.InvalidFields {
 			found = append(found, fmt.Sprintf("and %d more", len(errs)-i))
 			break
 		}
+		if d, ok := err.(*huma.ErrorDetail); ok && (d.Message == validation.MsgUnexpectedProperty || d.Message == "unknown query parameter") {
+			code = errcode.UnknownField
+		}
 		if err != nil {
 			found = append(found, limits.Cut(brief(err), limits.ProblemText))
 		}
 	}
-	return &v1.Error{Status: status, Asked: asked, Found: fault.Text(strings.Join(found, "; ")), Do: "/v1/openapi.json describes what is expected"}
+	return &v1.Error{Status: status, Code: code, Asked: asked, Found: fault.Text(strings.Join(found, "; ")), Do: "/v1/openapi.json describes what is expected"}
 }
 
 // brief is the text of an error with no more than the ends of a scalar value. huma's own has the
@@ -44,4 +49,12 @@ func brief(err error) string {
 		return d.Message
 	}
 	return d.Message + " (" + where + ")"
+}
+
+// listCodes adds the error codes to the OpenAPI description.
+func listCodes(s *huma.Schema) {
+	for _, d := range errcode.All() {
+		s.Enum = append(s.Enum, string(d.Code))
+		s.Description += fmt.Sprintf("\n- %s (%d): %s", d.Code, d.Status, d.Meaning)
+	}
 }

@@ -76,7 +76,6 @@ func TestAStrictVMBecomesNoLocalVMElsewhere(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, c.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "b", Strict: true}))
 		require.ErrorContains(t, c.VMs().Unprotect(ctx, "db", client.Any), "may run only on b")
-		eventually(t, "b knows the VM", func() bool { return c.On("b").Do(ctx, http.MethodGet, "/v1/vms/db", "", nil, nil) == nil })
 		require.NoError(t, c.On("b").VMs().Unprotect(ctx, "db", client.Any))
 	})
 }

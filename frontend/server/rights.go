@@ -120,10 +120,15 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 
 // errorFor describes the error of a user's request. Only one who sees all VMs gets their names.
 func errorFor(who *auth.Identity, err error) *v1.Error {
+	describe := fault.DescribeFully
 	if len(who.Tags) > 0 {
-		return fault.Describe(who.Request, err)
+		describe = fault.Describe
 	}
-	return fault.DescribeFully(who.Request, err)
+	e := describe(who.Request, err)
+	if who.Stale && e.Status == http.StatusNotFound {
+		e.Do = "this node is cut off, or the cluster has no quorum, so it may not know of it; ask another node"
+	}
+	return e
 }
 
 // seenVMs returns which VMs of this node a user sees.

@@ -34,7 +34,7 @@ func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 }
 
 func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
-	err := fmt.Errorf("%w: %q; there are: mail", errdefs.ErrNoVM, "web")
+	err := fmt.Errorf("%w: %q%w", errdefs.ErrNoVM, "web", errdefs.OtherVMs("mail"))
 	require.Equal(t, `no such VM: "web"`, errorFor(&auth.Identity{User: shopUser}, err).Found)
 }
 

@@ -73,9 +73,8 @@ func (s *Server) newRoutes() *routes {
 	} {
 		add(r, s.control)
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
-		refuse(w, q, http.StatusNotFound, "there is nothing at this path, or not with this method", "/v1/openapi.json describes what there is")
-	})
+	mux.HandleFunc("/", noRoute)
+	listCodes(schemas.Map()["Error"].Properties["code"])
 	r.text = sync.OnceValue(func() []byte {
 		text, _ := json.Marshal(r.api.OpenAPI()) // a test reads it
 		return text

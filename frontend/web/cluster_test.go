@@ -204,7 +204,7 @@ func TestBalance(t *testing.T) {
 	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(2, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })
-	c.VMs = append(c.VMs, v1.ClusterVM{Name: "giant", Protected: true, State: v1.StateStopped, Reason: "finds no node: it needs 1024 MiB of memory"})
+	c.VMs = append(c.VMs, v1.ClusterVM{Name: "giant", Protected: true, State: v1.StateStopped, Unplaced: true, Reason: "finds no node: it needs 1024 MiB of memory"})
 	shows(p, c)
 	p.Eval(`(() => {
 		const last = window.fetch

@@ -1,19 +1,19 @@
 package admission
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 
+	"ringo/api/errcode"
 	"ringo/memory/budget"
 )
 
 // ErrNoMemory says that the node has no memory left for a VM or for other new work.
-var ErrNoMemory = errors.New("not enough memory")
+var ErrNoMemory = errcode.NoMemory.New("not enough memory", "stop another VM, or give this one less memory")
 
 // ErrTooLarge is the ErrNoMemory of a VM that would not fit even alone.
-var ErrTooLarge = fmt.Errorf("%w", ErrNoMemory)
+var ErrTooLarge = errcode.NoMemory.Wrap(ErrNoMemory, "give it less memory")
 
 // The reserve of a machine is baseReserve and 1/reserveShare of its RAM. Stage-2 tables take
 // up to 1/tableShare of guest RAM out of it, and the heap has the rest.

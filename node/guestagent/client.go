@@ -3,18 +3,19 @@ package guestagent
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
+
+	"ringo/api/errcode"
 )
 
 // Errors of a Client.
 var (
-	ErrAbsent  = errors.New("the guest agent does not run")
-	ErrSilent  = errors.New("the guest agent does not answer")
-	ErrRefused = errors.New("the guest agent has refused")
-	ErrReply   = errors.New("the guest agent's answer is not valid")
+	ErrAbsent  = errcode.Conflict.New("the guest agent does not run", "")
+	ErrSilent  = errcode.Timeout.New("the guest agent does not answer", "")
+	ErrRefused = errcode.Conflict.New("the guest agent has refused", "")
+	ErrReply   = errcode.Conflict.New("the guest agent's answer is not valid", "")
 )
 
 // How long the agent may take.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/config/settings"
@@ -20,7 +21,7 @@ import (
 )
 
 // ErrRefused says that an installation cannot be done as it was asked for.
-var ErrRefused = errors.New("cannot install")
+var ErrRefused = errcode.Invalid.New("cannot install", "")
 
 // Placeholder is the bundle of a machine that has none: it asks for an address on each NIC.
 func Placeholder(nics []network.NIC) (*bundle.Bundle, error) {

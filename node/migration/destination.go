@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
@@ -86,7 +87,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
 		return err
 	}
 	if def.TPM && d.records.Device() == "" {
-		return fmt.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", h.VM, d.Name())
+		return errcode.Conflict.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", h.VM, d.Name())
 	}
 	r := store.Migration{ID: h.ID, VM: h.VM, Stage: store.Receiving, Node: h.From}
 	for i := range def.Disks {

@@ -1,17 +1,17 @@
 package migration
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv/migrate"
 	"ringo/node/vm"
 )
 
 // ErrPostCopy says that a migration has failed after its commit: the VM has left this node, and
 // cannot go on where it is.
-var ErrPostCopy = errors.New("the VM has left this node, but not all of its memory has followed")
+var ErrPostCopy = errcode.Conflict.New("the VM has left this node, but not all of its memory has followed", "look at the VM on the destination, and start it there if it has crashed")
 
 // preparePostCopy gives the options a page server if they allow post-copy. The caller closes the result.
 func (o *Options) preparePostCopy(dial Dialer) *migrate.PageServer {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv/migrate"
 	"ringo/node/log"
 	"ringo/node/store"
@@ -97,7 +98,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 		return err
 	}
 	if !v.IsHA() {
-		return fmt.Errorf("VM %s: the cluster does not have it", name)
+		return errcode.Conflict.Errorf("VM %s: the cluster does not have it", name)
 	}
 	o.spread(v, dial)
 	defer o.preparePostCopy(dial).Close()
@@ -155,7 +156,7 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 		return err
 	}
 	if !out.LockDefinition(described) { // the destination would open a disk that the VM has left
-		err := fmt.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
+		err := errcode.Conflict.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
 		return errors.Join(err, out.Stay(), out.ShutDownIfClosing())
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: migrates to %s", v.Name(), o.To)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/network/ether"
 	"ringo/network/stack"
 	vswitch "ringo/network/switch"
@@ -20,7 +21,7 @@ import (
 const OwnPort = "node"
 
 // ErrNoAddress says that the node has no address on a network with the role.
-var ErrNoAddress = errors.New("the node has no address for this")
+var ErrNoAddress = errcode.Conflict.New("the node has no address for this", "")
 
 // own is the node on a network.
 type own struct {

@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/node/storage"
 	"ringo/node/vm"
 	"ringo/storage/pool"
 )
 
 // ErrName says that a name is not one for a snapshot.
-var ErrName = errors.New("cannot name a snapshot")
+var ErrName = errcode.Invalid.New("cannot name a snapshot", "")
 
 // maxVolumeName is the length of the longest name in a pool.
 const maxVolumeName = 63

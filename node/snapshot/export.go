@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/internal/limits"
@@ -303,7 +304,7 @@ func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot s
 	}
 	_, from, ok := strings.Cut(about.Volumes[volume], "/")
 	if !ok {
-		return nil, nil, fmt.Errorf("the snapshot %s does not have it", base.Name)
+		return nil, nil, errcode.NotFound.Errorf("the snapshot %s does not have it", base.Name)
 	}
 	p, to, err := m.env.Pools.Volume(snapshot)
 	if err != nil {

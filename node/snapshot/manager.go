@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
 	"ringo/node/errdefs"
@@ -24,7 +25,7 @@ import (
 )
 
 // ErrNotFound says that a VM has no snapshot of that name.
-var ErrNotFound = errors.New("there is no such snapshot")
+var ErrNotFound = errcode.NotFound.New("there is no such snapshot", "look at the list of snapshots")
 
 // Snapshot describes one.
 type Snapshot struct {

@@ -1,16 +1,16 @@
 package snapshot
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/node/storage"
 	"ringo/storage/block"
 )
 
 // ErrQuota says that a snapshot would take more of a pool than its user may.
-var ErrQuota = errors.New("only an administrator may take this snapshot")
+var ErrQuota = errcode.Conflict.New("only an administrator may take this snapshot", "ask one to delete snapshots or to enlarge the pool")
 
 // The limits of a user who has only some VMs.
 const (

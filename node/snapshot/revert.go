@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/memory/budget"
@@ -82,16 +83,16 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
 	for name, want := range a.Files {
 		if sum, ok := m.env.Config.FileChecksum(name); !ok {
-			return fmt.Errorf("the node's bundle lacks the file %s", name)
+			return errcode.Conflict.Errorf("the node's bundle lacks the file %s", name)
 		} else if sum != want && a.Memory > 0 {
-			return fmt.Errorf("the file %s of the node's bundle is not the one that it ran with", name)
+			return errcode.Conflict.Errorf("the file %s of the node's bundle is not the one that it ran with", name)
 		}
 	}
 	if _, err := m.env.VMs.Validate(a.VM, []byte(a.Definition)); err != nil {
 		return err
 	}
 	if s.Problem != "" {
-		return errors.New(s.Problem)
+		return errcode.Conflict.New(s.Problem, "")
 	}
 	if v, err := m.env.VMs.Find(a.VM); err == nil {
 		if err := m.env.VMs.CheckRedefine(v, []byte(a.Definition)); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"ringo/api/errcode"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
 	"ringo/memory/budget"
@@ -15,7 +16,7 @@ import (
 )
 
 // ErrNoPool says that ringo.yaml defines no pool of that name.
-var ErrNoPool = errors.New("no such pool")
+var ErrNoPool = errcode.NotFound.New("no such pool", "define it in ringo.yaml, or make a cluster pool")
 
 // Pool is a pool of ringo.yaml: a disk of the host that holds volumes.
 type Pool struct {
@@ -65,7 +66,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 	p.absent = errors.Is(err, pool.ErrNoPool)
 	switch {
 	case p.absent:
-		err = fmt.Errorf("pool %s: there is none on %s yet; make it with: pool create %s", p.Name, p.Device, p.Name)
+		err = errcode.Conflict.Errorf("pool %s: there is none on %s yet; make it with: pool create %s", p.Name, p.Device, p.Name)
 	case err != nil:
 		err = fmt.Errorf("pool %s on %s: %w", p.Name, p.Device, err)
 	}

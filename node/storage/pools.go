@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/api/errcode"
 	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
@@ -71,7 +72,7 @@ func (s *Pools) Stores() (all []NamedStore) {
 }
 
 // ErrVolumeName follows a name that lacks its pool.
-var ErrVolumeName = errors.New("is no volume; give POOL/NAME")
+var ErrVolumeName = errcode.Invalid.New("is no volume; give POOL/NAME", "")
 
 // Volume splits POOL/NAME into the open pool and the name.
 func (s *Pools) Volume(full string) (Store, string, error) {

@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 )
 
 // OpenSwap opens a volume of one of the node's own pools as swap; see pool.Pool.Thick.
 func (s *Pools) OpenSwap(ctx context.Context, full string, size uint64) (*block.Handle, error) {
 	if s.ClusterPool(full) != nil {
-		return nil, fmt.Errorf("volume %s: a cluster pool cannot hold swap; name a pool of ringo.yaml, a LUN or a device", full)
+		return nil, errcode.Invalid.Errorf("volume %s: a cluster pool cannot hold swap; name a pool of ringo.yaml, a LUN or a device", full)
 	}
 	in, name, _ := strings.Cut(full, "/")
 	home, err := s.Find(in)

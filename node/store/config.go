@@ -3,12 +3,12 @@ package store
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
 	"ringo/node/errdefs"
@@ -16,7 +16,7 @@ import (
 )
 
 // ErrChanged says that a change is for another version than the current one.
-var ErrChanged = errors.New("somebody else has changed it")
+var ErrChanged = errcode.Stale.New("somebody else has changed it", "look at it again")
 
 // Any is the version for a change that replaces whatever is there.
 const Any = "*"

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/internal/oplock"
 )
 
@@ -12,7 +13,7 @@ import (
 const FlushTimeout = 5 * time.Second
 
 // ErrStateless says that a node stores nothing.
-var ErrStateless = errors.New("it has no node.state")
+var ErrStateless = errcode.Conflict.New("it has no node.state", "")
 
 // flusher lets all who wait share the next write, so that a hung disk accumulates no goroutines.
 type flusher struct {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
 	"ringo/internal/release"
@@ -19,7 +20,7 @@ import (
 )
 
 // ErrUnusable says that the settings on a disk cannot be used.
-var ErrUnusable = errors.New("the settings that this node has kept cannot be used")
+var ErrUnusable = errcode.Unavailable.New("the settings that this node has kept cannot be used", "the node's log says what is wrong with the disk of the settings")
 
 // formatVersion is that of record.
 const formatVersion = 1

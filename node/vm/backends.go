@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	hw "ringo/machine"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
@@ -135,7 +136,7 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 		return s.openClusterVolume(p, b, d, arriving)
 	}
 	if d.Volume != "" && s.owner.HA {
-		return nil, fmt.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
+		return nil, errcode.NotFound.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
 	}
 	if d.SAN == "" {
 		return s.env.Storage.Open(b, v, d, s.vm.heap)

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/config/settings"
 )
 
 // ErrNoDrive means that a VM has no CD drive with the given number.
-var ErrNoDrive = errors.New("no such CD drive")
+var ErrNoDrive = errcode.NotFound.New("no such CD drive", "add a drive to cdroms in its definition, such as {}, and restart it")
 
 // ChangeMedium stores the medium of a CD drive in a VM's definition, local or HA. A powered-on VM
 // gets it immediately, even if its guest has locked the tray. The zero value empties the drive.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/internal/oplock"
 	"ringo/node/storage"
@@ -128,7 +129,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 		return h, nil
 	}
 	if d.Format == bundle.FormatQcow2 {
-		return nil, fmt.Errorf("volume %s: a volume of a cluster pool is written as a raw disk only; upload the image without --format raw, which converts it", d.Volume)
+		return nil, errcode.Conflict.Errorf("volume %s: a volume of a cluster pool is written as a raw disk only; upload the image without --format raw, which converts it", d.Volume)
 	}
 	var disk *clusterpool.Disk
 	var err error

@@ -1,22 +1,26 @@
 package vm
 
-import "errors"
+import (
+	"errors"
+
+	"ringo/api/errcode"
+)
 
 var (
 	// ErrExists means that a VM with this name exists.
-	ErrExists = errors.New("it exists already")
+	ErrExists = errcode.Exists.New("it exists already", "choose another name")
 	// ErrRunning means that the operation needs a stopped VM.
-	ErrRunning = errors.New("it is on")
+	ErrRunning = errcode.Conflict.New("it is on", "")
 	// ErrHA means that the operation is not possible on an HA VM, which the cluster owns.
-	ErrHA = errors.New("it belongs to the cluster")
+	ErrHA = errcode.Conflict.New("it belongs to the cluster", "stop it, and make it a local VM with ringoctl vm unprotect")
 	// ErrCopying means that a VM must not run while its disks are copied.
-	ErrCopying = errors.New("it is being cloned")
+	ErrCopying = errcode.Conflict.New("it is being cloned", "")
 	// ErrMovingDisk means that a disk move blocks the operation.
-	ErrMovingDisk = errors.New("one of its disks is being moved")
+	ErrMovingDisk = errcode.Conflict.New("one of its disks is being moved", "")
 	// ErrNoDisk means that a VM has no disk with the given number.
-	ErrNoDisk = errors.New("no such disk")
+	ErrNoDisk = errcode.NotFound.New("no such disk", "")
 	// ErrCannotMove means that a disk cannot be moved as requested.
-	ErrCannotMove = errors.New("the disk cannot be moved")
+	ErrCannotMove = errcode.Conflict.New("the disk cannot be moved", "")
 	// ErrInDoubt means that a change of a definition has failed, but may have been stored.
 	ErrInDoubt = errors.New("the change may have been stored")
 )

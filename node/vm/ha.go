@@ -3,13 +3,13 @@ package vm
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv/cpuid"
 	"ringo/memory/backing"
 	"ringo/node/log"
@@ -165,7 +165,7 @@ func (h *HA) create(tx store.Tx, name string, definition []byte, ha *haState) (*
 // Receive creates the destination of a live migration of an HA VM, which the source owns in an epoch.
 func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Baseline) (*VM, *Incoming, error) {
 	if h.member() == nil {
-		return nil, nil, errors.New("this node is in no cluster")
+		return nil, nil, errcode.NoCluster.Errorf("this node is in no cluster")
 	}
 	tx := h.manager.env.Config.Lock()
 	v, err := h.create(tx, name, definition, &haState{cpu: cpu, from: epoch})

@@ -129,7 +129,7 @@ func (m *Manager) Find(name string) (*VM, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: %q; this node has none", errdefs.ErrNoVM, name)
 	}
-	return nil, fmt.Errorf("%w: %q; there are: %s", errdefs.ErrNoVM, name, strings.Join(names, ", "))
+	return nil, fmt.Errorf("%w: %q%w", errdefs.ErrNoVM, name, errdefs.OtherVMs(strings.Join(names, ", ")))
 }
 
 // lookup is Find without an error; nil if there is no such VM.

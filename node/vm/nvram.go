@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/internal/oplock"
 	"ringo/machine/nvram"
 	"ringo/node/log"
@@ -22,7 +23,7 @@ const (
 )
 
 // ErrNVRAMSize means that the content of a guest's flash is too large to be stored.
-var ErrNVRAMSize = errors.New("delete some in the guest")
+var ErrNVRAMSize = errcode.Conflict.New("delete some in the guest", "")
 
 // CheckNVRAM refuses content that is too large to be stored.
 func CheckNVRAM(content []byte) error {

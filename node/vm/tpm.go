@@ -1,10 +1,10 @@
 package vm
 
 import (
-	"errors"
 	"fmt"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/machine/nvram"
 	"ringo/node/log"
 	"ringo/node/store"
@@ -14,7 +14,7 @@ import (
 // stays in the NVRAM, unused.
 
 // ErrTPM means that a change would discard a TPM.
-var ErrTPM = errors.New("its TPM would be discarded, with the keys of disks that BitLocker or LUKS has bound to it")
+var ErrTPM = errcode.Conflict.New("its TPM would be discarded, with the keys of disks that BitLocker or LUKS has bound to it", "back the VM up, or have its recovery keys; then: ringoctl vm delete --discard-tpm")
 
 // CheckNoTPM refuses the deletion of a VM whose NVRAM has a TPM.
 func CheckNoTPM(name string, content []byte) error {
@@ -53,7 +53,7 @@ func (n *NVRAM) Revert(content []byte) error {
 func (v *VM) checkTPMIsDurable() error {
 	content, err := v.nvram.Get()
 	if config := v.manager.env.Config; err == nil && nvram.HasTPM(content) && config.Store().Device() == "" {
-		return fmt.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", v.Name(), config.Node().Name)
+		return errcode.Conflict.Errorf("VM %s: %s has no node.state, so it would lose the VM's TPM when it restarts", v.Name(), config.Node().Name)
 	}
 	return err
 }

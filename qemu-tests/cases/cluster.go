@@ -176,20 +176,10 @@ func begin(ctx context.Context, nodes []*qt.Managed) error {
 	if err == nil {
 		err = nodes[0].Do(ctx, http.MethodPost, path+"/protect", client.Any, v1.Protect{}, nil)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		err = nodes[1].Do(ctx, http.MethodPost, path+"/start", client.Any, nil, nil)
 	}
-	// The second node learns of the VM a moment after the first.
-	for {
-		if _, err = client.Get[v1.VM](ctx, nodes[1].Client, path); err == nil {
-			return nodes[1].Do(ctx, http.MethodPost, path+"/start", client.Any, nil, nil)
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
+	return err
 }
 
 // outlive has a VM run in the cluster, and takes its node the power or the network in turn,

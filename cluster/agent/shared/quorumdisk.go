@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/cluster/core"
 	"ringo/storage/block"
 )
@@ -26,7 +27,7 @@ const swapTimeout = 2 * time.Second
 
 var (
 	// ErrForeign says that the sector holds something else.
-	ErrForeign = errors.New("the place for the record that breaks the tie is in use")
+	ErrForeign = errcode.Conflict.New("the place for the record that breaks the tie is in use", "take another LUN, or write zeros over it")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )

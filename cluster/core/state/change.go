@@ -7,6 +7,7 @@ import (
 	"hash/crc64"
 	"slices"
 
+	"ringo/api/errcode"
 	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
@@ -134,15 +135,15 @@ var (
 	// ErrFormat says that a change or state is of another version of Ringo.
 	ErrFormat = errors.New("written by another version of Ringo")
 	// ErrStale says that a change is based on an outdated version, term or epoch.
-	ErrStale = errors.New("changed meanwhile")
+	ErrStale = errcode.Conflict.New("changed meanwhile", "look at it again")
 	// ErrNotFound says that there is no such member or VM.
-	ErrNotFound = errors.New("not in this cluster")
+	ErrNotFound = errcode.NotFound.New("not in this cluster", "")
 	// ErrInUse says that a member, a VM or a setting is still needed.
-	ErrInUse = errors.New("still in use")
+	ErrInUse = errcode.InUse.New("still in use", "")
 	// ErrExists says that a name is taken.
-	ErrExists = errors.New("already in this cluster")
+	ErrExists = errcode.Exists.New("already in this cluster", "choose another name")
 	// ErrInvalid says that a change is malformed.
-	ErrInvalid = errors.New("invalid change")
+	ErrInvalid = errcode.Invalid.New("invalid change", "")
 )
 
 func encode(v any, storage, nvram bool, level release.Level) []byte {

@@ -1,9 +1,9 @@
 package state
 
 import (
-	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/storage/catalog"
 )
 
@@ -29,7 +29,7 @@ type SetNVRAM struct {
 const maxNVRAMs = 4 << 20
 
 // ErrFull says that the state has no room for a change.
-var ErrFull = errors.New("the cluster has no room for it")
+var ErrFull = errcode.Conflict.New("the cluster has no room for it", "")
 
 func (s *State) setNVRAM(n *SetNVRAM) error {
 	v := s.VMs[n.VM]

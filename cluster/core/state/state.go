@@ -2,12 +2,12 @@ package state
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
@@ -156,7 +156,7 @@ func (v *VM) CheckNode(node string) error {
 }
 
 // ErrBound says that a VM is kept from a node.
-var ErrBound = errors.New("a placement rule forbids it")
+var ErrBound = errcode.Conflict.New("a placement rule forbids it", "ask one of its nodes, or change them with ringoctl vm protect --nodes")
 
 // TotalMemory is the most that the VM takes of a member's Memory when it starts.
 func (v *VM) TotalMemory() uint64 { return v.Memory + v.DeviceMemory }

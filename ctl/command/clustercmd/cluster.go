@@ -2,12 +2,12 @@ package clustercmd
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/boot/driverpack"
 	"ringo/ctl/cli"
@@ -128,7 +128,7 @@ func ReadDrivers(cmd *cobra.Command) ([]byte, error) {
 // AdviseOnImage completes the refusal of an image that does not fit a slot: nodes of the
 // earlier releases, whose slots are the small ones, give no advice.
 func AdviseOnImage(err error) error {
-	if err == nil || !strings.Contains(err.Error(), "larger than its place on the disk") || strings.Contains(err.Error(), "make release") {
+	if err == nil || !errcode.LacksImageAdvice(err.Error()) {
 		return err
 	}
 	return fmt.Errorf("%w; send the smaller build/ringo-release (make release), or the file ringo of a package", err)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/api/client"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/config/vmimport"
 	"ringo/ctl/cli"
@@ -136,7 +136,7 @@ func (p *CheckedPlan) describe() []byte {
 
 // LacksKey reports whether a node has refused a definition for a nested key that it does not know.
 func LacksKey(err error, key string) bool {
-	return err != nil && strings.Contains(err.Error(), "."+key+": "+bundle.ErrUnknownKey.Error())
+	return err != nil && errcode.LacksKey(err.Error(), "."+key)
 }
 
 // Check has the node judge the definition and the names, before anything is sent.

@@ -1,9 +1,7 @@
 package settingscmd
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -36,7 +34,7 @@ func NewApply() *cobra.Command {
 			return err
 		}
 		changes, err := c.Settings().Check(cmd.Context(), now.Version, string(text))
-		if e := (*v1.Error)(nil); errors.As(err, &e) && e.Status == http.StatusNotFound && strings.Contains(e.Found, "nothing at this path") {
+		if cli.LacksRoute(err) {
 			if dryRun {
 				fmt.Fprintln(cmd.ErrOrStderr(), "This node's version cannot check a file without applying it; these are the differences of the texts.")
 			}

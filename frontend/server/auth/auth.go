@@ -30,6 +30,7 @@ type Identity struct {
 	control.User
 	Method  string
 	Request string // method and path, for errors
+	Stale   bool   // the node could not confirm that its copy of the cluster state is current
 	Token   string // the name of the token, or its ID
 	TOTP    bool   // a login needs a one-time code
 

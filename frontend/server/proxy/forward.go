@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"net/http/httputil"
+	"strconv"
 	"strings"
 
 	"ringo/api/v1"
@@ -100,7 +102,7 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 			if a.StatusCode == http.StatusUnauthorized && who.External() { // the client would take its session for ended
 				return errNoAssertions
 			}
-			return p.noteTask(to, a)
+			return cmp.Or(addCode(a), p.noteTask(to, a))
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			fail(w, r, fault.New(http.StatusBadGateway, "node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
@@ -123,6 +125,26 @@ func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
 		return "", fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them")
 	}
 	return name, nil
+}
+
+// addCode completes the error of a node of release 0.3 or earlier.
+func addCode(a *http.Response) error {
+	if a.StatusCode < http.StatusBadRequest || a.ContentLength > maxReply {
+		return nil
+	}
+	text, err := io.ReadAll(io.LimitReader(a.Body, maxReply))
+	var e v1.Error
+	var sent struct{ Code string }
+	if json.Unmarshal(text, &sent) == nil && sent.Code == "" && json.Unmarshal(text, &e) == nil && e.Found != "" {
+		text, _ = json.Marshal(&e) // it cannot fail
+		a.ContentLength = int64(len(text))
+		a.Header.Set("Content-Length", strconv.Itoa(len(text)))
+	}
+	a.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(text), a.Body), a.Body}
+	return err
 }
 
 // noteTask remembers the node of a new task, so that requests about it are forwarded too.

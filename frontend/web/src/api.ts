@@ -104,7 +104,7 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 	} catch { /* what is no JSON comes from a proxy between here and the node */ }
 	if (answer.ok) return data
 	if (answer.status === 401 && !route.endsWith("/login")) target.loggedOut()
-	if (answer.status === 404 && data?.found?.includes("nothing at this path")) throw new Refused(404, {found: "The node runs an earlier version of Ringo, which cannot do that", do: "Update it first."})
+	if (data?.code === "no-route") throw new Refused(404, {found: "The node runs an earlier version of Ringo, which cannot do that", do: "Update it first."})
 	if (answer.status === 412) throw new Refused(412, conflict)
 	throw new Refused(answer.status, data?.found ? data : {found: `The answer is ${answer.status} ${answer.statusText}`}, answer.headers)
 }

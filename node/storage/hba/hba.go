@@ -3,11 +3,11 @@ package hba
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/drivers/scsi/ringdisk"
 	"ringo/internal/wait"
 	"ringo/storage/block"
@@ -58,7 +58,7 @@ type Config struct {
 }
 
 // ErrLocal says that a LUN cannot be opened, since the node uses it as a disk of its own.
-var ErrLocal = errors.New("this node uses the LUN as a local disk")
+var ErrLocal = errcode.Conflict.New("this node uses the LUN as a local disk", "")
 
 // Transient reports whether Open may succeed later, with the same configuration, after an error.
 func Transient(err error) bool { return !errors.Is(err, ErrLocal) && !errors.Is(err, scsi.ErrNoLUN) }
@@ -156,7 +156,7 @@ func (r *Registry) lend(ctx context.Context) (string, error) {
 			return portal, err
 		}
 		if !wait.Sleep(ctx, 50*time.Millisecond) {
-			return "", fmt.Errorf("the fencing probe needs two usable paths to the LUN, and this node has %d", len(usable))
+			return "", errcode.Conflict.Errorf("the fencing probe needs two usable paths to the LUN, and this node has %d", len(usable))
 		}
 	}
 }

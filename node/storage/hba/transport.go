@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringo/api/errcode"
 	"ringo/drivers/scsi/ringdisk"
 	"ringo/internal/scsiring"
 	"ringo/storage/block"
@@ -56,7 +57,7 @@ func (a *Adapters) newTransport(c Config, registry bool) (*transport, scsi.Confi
 		t.seen[r.portal], lun.Stale = l.target, append(lun.Stale, r.portal)
 	}
 	if lun.Portals, _ = t.portals(); len(lun.Portals) == 0 {
-		return nil, lun, errors.New("no adapter sees it at any of the SAN's ports; check the zoning and the array's host mapping")
+		return nil, lun, errcode.Conflict.Errorf("no adapter sees it at any of the SAN's ports; check the zoning and the array's host mapping")
 	}
 	return t, lun, nil
 }

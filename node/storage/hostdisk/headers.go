@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/errcode"
 	"ringo/internal/shell"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
@@ -263,4 +264,4 @@ func CheckEmpty(d block.Disk) error {
 }
 
 // ErrNotEmpty says that there is data where a pool or settings were to be created.
-var ErrNotEmpty = errors.New("the device is not empty")
+var ErrNotEmpty = errcode.Conflict.New("the device is not empty", "ask for it with erase if the data may be lost")

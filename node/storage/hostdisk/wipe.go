@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/node/errdefs"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/slab"
@@ -15,7 +16,7 @@ import (
 )
 
 // ErrNothingToWipe says that a device holds neither a pool nor a node's settings.
-var ErrNothingToWipe = errors.New("it holds neither a pool nor a node's settings")
+var ErrNothingToWipe = errcode.Conflict.New("it holds neither a pool nor a node's settings", "")
 
 // Wipe destroys the pools and settings on a disk or partition that is not open and that none of
 // pools, vms and the cluster has. It returns a description of the device.

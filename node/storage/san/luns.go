@@ -2,7 +2,6 @@ package san
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/node/errdefs"
 	"ringo/node/health"
 	"ringo/node/log"
@@ -21,7 +21,7 @@ import (
 )
 
 // ErrUnavailable says that a LUN cannot be opened now.
-var ErrUnavailable = errors.New("the SAN does not give it")
+var ErrUnavailable = errcode.Conflict.New("the SAN does not give it", "")
 
 // openTimeout is how long a VM's start waits for a LUN: after a power cut, the node may be up
 // before its networks and the SAN.

@@ -58,7 +58,7 @@ export function troubles({members, vms}: Schema["Cluster"], all: Wire[]): string
 	const between = all.filter(w => !w.ends.some(e => dead.has(e)))
 	return [
 		...[...dead].map(n => `${n} does not answer`),
-		...vms.filter(vm => vm.reason?.startsWith("finds no node")).map(vm => `${vm.name} ${vm.reason}`),
+		...vms.filter(vm => vm.unplaced).map(vm => `${vm.name} ${vm.reason}`),
 		...between.filter(w => w.state === "lost").map(w => `The link ${name(w)} is lost since ${clock(w.since)}`),
 		...vms.filter(vm => vm.failure).map(vm => `${vm.name} did not start: ${vm.failure}`),
 		...between.filter(w => w.state === "weak").map(w => `The link ${name(w)} loses ${Math.round(w.loss)} % of its packets`),

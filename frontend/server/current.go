@@ -1,0 +1,37 @@
+package server
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/cluster/core"
+	"ringo/frontend/server/auth"
+)
+
+// catchUp makes this node's copy of the cluster state current before a request that depends on it. Without
+// quorum the request is answered from that copy, and the answer says so.
+func (s *Server) catchUp(w http.ResponseWriter, r *http.Request, who *auth.Identity) {
+	if s.cfg.Cluster != nil && s.readsClusterState(r) && errors.Is(s.cfg.Cluster.CatchUp(r.Context()), core.ErrNoQuorum) {
+		who.Stale = true
+		w.Header().Set(v1.StaleHeader, "no quorum")
+	}
+}
+
+// readsClusterState reports whether this node answers or routes a request by the cluster's state.
+func (s *Server) readsClusterState(r *http.Request) bool {
+	path := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/v1/nodes/"+s.cfg.Keys.Name+"/"), "/v1/")
+	resource, rest, _ := strings.Cut(path, "/")
+	switch resource {
+	case "vms":
+		name, _, _ := strings.Cut(rest, "/")
+		_, absent := s.cfg.Node.VMs.Find(name)
+		return name != "" && absent != nil
+	case "cluster":
+		return r.Method == http.MethodGet
+	case "pools", "volumes":
+		return s.cfg.Node.Pools.Cluster() != nil
+	}
+	return false
+}
