@@ -76,17 +76,24 @@ export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>, target
 
 export const isBad = (s: Status): boolean => ["failed", "overdue", "damaged", "warning", "uncovered"].includes(s.state)
 
-export const age = (time: string): string => `${moment(time)}, ${span(Math.max(0, Date.now() - Date.parse(time)) / 1000)} ago`
+const ago = (time: string): string => `${span(Math.max(0, Date.now() - Date.parse(time)) / 1000)} ago`
+const share = (percent = 0): string => `${percent} % of the data`
+
+export const age = (time: string): string => `${moment(time)}, ${ago(time)}`
 
 // verified says when data was last read back, and how far that pass is.
-export const verified = (time?: string, percent = 0): string => time ? `${moment(time)}, ${percent} % of the data` : "never"
+export const verified = (time?: string, percent?: number): string => time ? `${moment(time)}, ${share(percent)}` : "never"
 
 const stateNames: Record<string, string> = {none: "not due yet", uncovered: "no job takes it"}
 
 export const StatusTable = ({all, none, changed}: {all: Status[], none: string, changed(): void}) =>
-	<Table head={["VM", "Job", "Last good backup", "Verified", "Next", "State", ""]} none={none} rows={all.map(s => [
-		s.vm === settings ? "The settings" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>, s.job, s.made ? age(s.made) : "none",
-		s.made && <>{verified(s.verified, s["verified-percent"])}{s.tested && <div class="hint">booted {moment(s.tested)}</div>}</>, s.job && <time>{moment(s.next)}</time>,
+	<Table head={["VM", "Job", "Last backup", "Verified", "Next", "State", ""]} none={none} rows={all.map(s => [
+		s.vm === settings ? "The settings" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>, s.job, s.made ? <><time>{moment(s.made)}</time><div class="hint">{ago(s.made)}</div></> : "none",
+		s.made && <>
+			{s.verified ? <><time>{moment(s.verified)}</time><div class="hint">{share(s["verified-percent"])}</div></> : "never"}
+			{s.tested && <div class="hint">tested <time>{moment(s.tested)}</time></div>}
+		</>,
+		s.job && <time>{moment(s.next)}</time>,
 		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{s.error ?? s.problem}</span></>,
 		s.job && <Admin label={`Back up ${s.vm} by ${s.job} now`} disabled={s.requested || s.state === "running"} run={() => run(s.job, [s.vm]).then(changed)}>Back up now</Admin>,
 	])}/>

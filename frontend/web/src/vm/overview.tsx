@@ -17,6 +17,12 @@ export const memoryUsage = (m?: Schema["DynamicMemory"]): Fact[] => !m ? [] : [
 	["Paging", `${size(m.evicted)} evicted, ${size(m.refaulted)} fetched back, stalled for ${m.stalled.toFixed(1)} s`],
 ]
 
+// backupFacts takes the details, since a backup sends no event of its VM.
+const backupFacts = (vm?: Schema["VMDetails"]): Fact[] => !vm ? [] : !vm["last-backup"] ? [["Last backup", "none by a job"]] : [
+	["Last backup", <span class={vm["backup-damaged"] ? "wrong" : ""}>{age(vm["last-backup"])}{vm["backup-damaged"] && ", damaged"}</span>],
+	["Last verified", verified(vm["last-verified"], vm["verified-percent"])],
+]
+
 export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMDetails"]}) {
 	const d = vm.definition, disks = d.disks ?? [], notes = latest(vm).notes
 	return <>
@@ -28,8 +34,7 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 			<Section title="Summary"><Facts list={[
 				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "None reported. The guest agent may not be running." : "Unknown without the guest agent; see Options."))],
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
-				["Last backup", vm["last-backup"] ? age(vm["last-backup"]) + (vm["backup-damaged"] ? ", damaged" : "") : "none by a job"],
-				["Last verified", !!vm["last-backup"] && verified(vm["last-verified"], vm["verified-percent"])], ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
+				...backupFacts(details), ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
 			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
 		</div>
