@@ -162,7 +162,7 @@ func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err erro
 		}
 	}
 	if len(kept) > 0 {
-		notes = append(notes, fmt.Sprintf("the disks of other recovery points stay in %d snapshots until you delete them, such as %s", len(kept), kept[len(kept)-1]))
+		notes = append(notes, fmt.Sprintf("the disks of other recovery points stay as snapshots until you delete them, such as %s (%d in all)", kept[len(kept)-1], len(kept)))
 	}
 	bare := *h.complete
 	bare.Others = nil

@@ -52,8 +52,8 @@ func (m *Manager) Problems() (all []health.Problem) {
 		}
 		for _, p := range r.Points {
 			if p.Reason != "" {
-				add(health.Critical, fmt.Sprint("/point-", p.Number), "holds its recovery point %d of %s UTC, since %s. If the VM is intact: ringoctl replica release %s %d",
-					p.Number, p.Taken.Format(time.DateTime), p.Reason, r.Name, p.Number)
+				add(health.Critical, fmt.Sprint("/point-", p.Number), "holds its recovery point %d of %s UTC, since %s. If the VM is intact: ringoctl replica release %[4]s %[1]d; "+
+					"if it is damaged: ringoctl replica promote %[4]s --point %[1]d", p.Number, p.Taken.Format(time.DateTime), p.Reason, r.Name)
 			}
 		}
 	}

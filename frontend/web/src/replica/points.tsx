@@ -3,11 +3,12 @@ import {api, type Schema} from "../api"
 import {join, moment} from "../format"
 import {warn} from "../ui/dialog"
 import type {Choice} from "../ui/form"
-import {Admin, Hint} from "../ui/parts"
+import {Admin, Buttons, Table} from "../ui/parts"
 
 type Point = Schema["RecoveryPoint"]
 
-const label = (p: Point): string => join(`${p.number}: ${moment(p.taken)}`, p.held && (p.reason ? "held by a sync" : "held by an administrator"))
+const holder = (p: Point): string => !p.held ? "" : p.reason ? "held by a sync" : "held by an administrator"
+const label = (p: Point): string => join(`${p.number}: ${moment(p.taken)}`, holder(p))
 
 export const pointChoices = (points?: Point[] | null): Choice[] => [["", "The newest"], ...(points ?? []).map(p => [String(p.number), label(p)] as const)]
 
@@ -19,11 +20,13 @@ const release = (name: string, {number: point}: Point) => warn(`Release point ${
 export function Points({r, reload}: {r: Schema["Replica"], reload(): void}) {
 	const action = (p: Point, text: string, run: (name: string, p: Point) => Promise<unknown>) =>
 		<Admin label={`${text} point ${p.number} of ${r.name}`} run={() => run(r.name, p).finally(reload)}>{text}</Admin>
-	return r.points?.length ? <details>
-		<summary>{r.points.length}</summary>
-		<ul>{r.points.map(p => <li key={p.number}>
-			{label(p)} {(!p.held || p.reason) && action(p, "Hold", hold)} {p.held && action(p, "Release", release)}
-			{p.reason && <Hint>{p.reason}</Hint>}
-		</li>)}</ul>
-	</details> : null
+	return r.points?.length ? <section class="points"><details open={r.points.some(p => p.reason)}>
+		<summary><h2>Recovery points of {r.name}</h2></summary>
+		<Table head={["Point", "Taken", "State", ""]} rows={r.points.map(p => [
+			p.number, <time>{moment(p.taken)}</time>, p.reason ? <span class="wrong">{holder(p)}: {p.reason}</span> : holder(p),
+			<Buttons>
+				{!p.held && action(p, "Hold", hold)}{p.reason && action(p, "Hold without the alert", hold)}{p.held && action(p, "Release", release)}
+			</Buttons>,
+		])}/>
+	</details></section> : null
 }

@@ -39,7 +39,7 @@ const endTest = ({name}: Replica) => warn(`End the test of ${name}?`, `The VM ${
 const promote = ({name, points}: Replica) => dialog({
 	title: `Promote ${name}?`, yes: "Promote", danger: true, values: {unplanned: false, force: false, point: ""},
 	body: f => <>
-		<p>The replica becomes a stopped VM, and the syncs end. Shut the VM down at the source first: a last sync brings all that it has written.</p>
+		<p>The replica becomes a stopped VM, and the syncs end. {f.values.unplanned ? "It lacks what was written after the recovery point." : "Shut the VM down at the source first: a last sync brings all that it has written."}</p>
 		{f.check("unplanned", "The source is lost or damaged: take a recovery point, without a last sync")}
 		{f.values.unplanned && f.select("point", "Recovery point", pointChoices(points))}
 		{f.values.unplanned && f.check("force", "Also if the source says that the VM is running")}
@@ -71,7 +71,7 @@ export function ReplicasView() {
 		<section class="replicas"><Await from={all}>{list => <Table head={["Name", "From", "Every", "Age", "Size", "Received", "Full copies", "Recovery points", "State", ""]}
 			none="A replica is a copy of a VM of another installation, which this one brings up to date every few minutes." rows={list.map(r => [
 				r.name, r.settings.from[0], span(r.settings.every ?? 0), r.taken && <time dateTime={r.taken} title={moment(r.taken)}>{span(r.age ?? 0)}</time>,
-				size(r.size), size(r.received), r["full-copies"], <Points r={r} reload={all.reload}/>, <State r={r}/>,
+				size(r.size), size(r.received), r["full-copies"], r.points?.length, <State r={r}/>,
 				<Buttons>
 					{may("operate") && action(r, "Sync", sync, Button)}
 					{r["needs-resync"] && action(r, "Resync", resync)}
@@ -79,5 +79,6 @@ export function ReplicasView() {
 					{action(r, "Change", editReplica)}{action(r, "Remove", remove)}
 				</Buttons>,
 			])}/>}</Await></section>
+		{all.data?.map(r => <Points key={r.name} r={r} reload={all.reload}/>)}
 	</>
 }
