@@ -21,6 +21,7 @@ type haState struct {
 	onStop   func(error) // nil until the cluster has added or adopted the VM
 	reported uint64      // the last run whose end was reported to onStop
 	idle     bool        // onStop was called, and the VM was not started since
+	leftOff  bool        // reportOff has called it: a Run that is still under way must not start the VM
 	outgoing *Outgoing   // a live migration whose outcome the cluster decides
 	incoming *Incoming   // likewise, once all of the VM has arrived
 }
@@ -57,6 +58,12 @@ func (s *haState) leaseExpired() bool {
 	return m.State() == hv.StatePaused && m.Reason().Cause == hv.CauseDeadline
 }
 
+func (s *haState) isLeftOff() bool {
+	s.vm.mu.Lock()
+	defer s.vm.mu.Unlock()
+	return s.leftOff
+}
+
 // ensureRunning resumes or starts the VM.
 func (s *haState) ensureRunning() {
 	v := s.vm
@@ -68,7 +75,7 @@ func (s *haState) ensureRunning() {
 			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
 				v.log.Logf(log.LevelError, "%v", err)
 			}
-		case v.manager.ha.isPinned(v.Name()):
+		case v.manager.ha.isPinned(v.Name()), s.isLeftOff():
 		case l.phase != restarting && !IsOn(state) && state != hv.StateCrashed:
 			v.policy.startOrRetry("the cluster wants it to run here")
 		}
@@ -135,7 +142,7 @@ func (s *haState) report(always bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && (always || l.starts != s.reported) {
-		s.reported, s.idle = l.starts, true
+		s.reported, s.idle, s.leftOff = l.starts, true, always
 		go s.onStop(nil)
 	}
 }

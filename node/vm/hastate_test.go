@@ -46,6 +46,7 @@ func TestWhatTheClusterDoesNotStart(t *testing.T) {
 		"":                   func(*VM, *fakeMachine) {},
 		"was given up":       func(v *VM, _ *fakeMachine) { v.life.deleted = true },
 		"is being reverted":  func(v *VM, _ *fakeMachine) { v.manager.ha.pinned = []string{v.Name()} },
+		"was left off":       func(v *VM, _ *fakeMachine) { v.ha.reportOff() },
 		"waits to restart":   func(v *VM, _ *fakeMachine) { v.life.phase = restarting },
 		"is kept as crashed": func(_ *VM, m *fakeMachine) { m.state = hv.StateCrashed },
 		"a user has paused":  func(_ *VM, m *fakeMachine) { m.state = hv.StatePaused },
@@ -56,7 +57,7 @@ func TestWhatTheClusterDoesNotStart(t *testing.T) {
 			v.ha.ensureRunning()
 			synctest.Wait()
 			require.Equal(t, why == "", m.state == hv.StateRunning, "a VM that %s", why)
-			require.Equal(t, why == "was given up", len(reports) > 0, "a VM that %s", why)
+			require.Equal(t, why == "was given up" || why == "was left off", len(reports) > 0, "a VM that %s", why)
 		})
 	}
 }

@@ -163,10 +163,16 @@ func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 		v, err = h.claim(name, x)
 	}
 	unpin = func() {
-		h.setPinned(name, false)
-		if v := m.lookup(name); v != nil && v.IsHA() {
-			_ = v.operate(func() error { v.ha.reportOff(); return nil })
+		v := m.lookup(name)
+		if v == nil || !v.IsHA() {
+			h.setPinned(name, false)
+			return
 		}
+		_ = v.operate(func() error { // in one step, or the cluster's Run could start it in between
+			h.setPinned(name, false)
+			v.ha.reportOff()
+			return nil
+		})
 	}
 	if err != nil {
 		unpin()

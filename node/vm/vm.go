@@ -171,7 +171,7 @@ func (v *VM) fire(e event) bool {
 	defer v.mu.Unlock()
 	ok := v.life.fire(e)
 	if e == started && v.ha != nil {
-		v.ha.idle = false
+		v.ha.idle, v.ha.leftOff = false, false
 	}
 	return ok
 }
