@@ -128,13 +128,16 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 		return err
 	}
 	x.Others = slices.Clone(x.Others)
+	was := &x.pointHold
 	if i := slices.IndexFunc(x.Others, func(p point) bool { return p.Number == number }); i >= 0 {
-		x.Others[i].pointHold = pointHold{Held: hold}
-	} else if number == x.Number {
-		x.pointHold = pointHold{Held: hold}
-	} else {
+		was = &x.Others[i].pointHold
+	} else if number != x.Number {
 		return errNoPoint(name, number)
 	}
+	if !hold && !was.Held {
+		return fault.New(fault.Conflict, fmt.Sprintf("the point %d of the replica %s is not held", number, name), "ringoctl replica points "+name+" shows which are")
+	}
+	*was = pointHold{Held: hold}
 	x.Others = d.retention().apply(x.points())
 	err = h.rewrite(*x)
 	status := h.storedStatus(d)

@@ -160,6 +160,7 @@ func TestHoldAndRelease(t *testing.T) {
 		require.Equal(t, []int{7, 4, 3, 2, 1}, standby.pointNumbers(), "syncs hold four points at most")
 		require.ErrorContains(t, replicas.Hold(ctx, "db", 5), "no recovery point 5")
 		require.ErrorContains(t, standby.nodes[0].As("oli").Replicas().Release(ctx, "db", 1), "role")
+		require.ErrorContains(t, replicas.Release(ctx, "db", 7), "is not held")
 		require.NoError(t, replicas.Hold(ctx, "db", 1))
 		require.NoError(t, replicas.Hold(ctx, "db", 7))
 		for _, n := range []int{2, 3, 4} {
