@@ -89,7 +89,9 @@ func (s *BackupTargets) StartDelete(u User, name, vm, time string) (*task.Task, 
 		if err == nil && slices.Contains(done.Locked, id) {
 			return fault.New(fault.Conflict, "the backup "+id+" is locked", "wait for the end of its lock")
 		}
-		work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
+		if len(done.Removed) > 0 {
+			work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
+		}
 		return explainTarget(name, err)
 	})
 }

@@ -145,7 +145,7 @@ func explainTarget(name string, err error) error {
 	case errors.Is(err, backup.ErrKept):
 		status = fault.Conflict
 	case errors.Is(err, backup.ErrDamaged):
-		status, do = fault.Conflict, "take another backup"
+		status, do = fault.Conflict, "choose another backup"
 	case errors.Is(err, context.DeadlineExceeded):
 		status = fault.Timeout
 	}

@@ -30,7 +30,7 @@ type restoring struct {
 	backup  *backup.Backup
 	plan    *backup.Plan
 	protect *v1.Protect // nil for a local VM
-	spared  []string    // notes about the volumes of a replaced VM that stay
+	effects []string    // what becomes of the volumes of a replaced VM
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -123,7 +123,7 @@ func (r *restoring) fit() error {
 	}
 	present, err := r.VMText(r.plan.Name)
 	if err == nil {
-		r.spared, err = r.plan.Fit(present.Text)
+		r.effects, err = r.plan.Fit(present.Text)
 	}
 	return err
 }
@@ -158,7 +158,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		d := &r.plan.Disks[i]
 		err := r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
 		if errors.Is(err, backup.ErrDamaged) {
-			err = fault.New(fault.Invalid, fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "take another backup")
+			err = fault.New(fault.Invalid, fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "restore an earlier backup")
 		}
 		if err != nil {
 			return errors.Join(err, r.discard(made))

@@ -35,7 +35,7 @@ func (s *Restores) Plan(ctx context.Context, u User, target string, q v1.TargetR
 	if err != nil {
 		return v1.RestorePlan{}, err
 	}
-	p := v1.RestorePlan{Text: r.plan.Text, Volumes: []string{}, Notes: append(r.plan.Notes, r.spared...)}
+	p := v1.RestorePlan{Text: r.plan.Text, Volumes: []string{}, Notes: append(r.plan.Notes, r.effects...)}
 	for _, v := range r.plan.Volumes {
 		p.Volumes = append(p.Volumes, v.Name)
 	}

@@ -125,7 +125,7 @@ func TestSkippedDisksAreNeitherConfusedNorDeleted(t *testing.T) {
 		ok(t, "volume", "create", added, "1M")
 		ok(t, "vm", "set", "demo", "--add-disk", added)
 		restore := slices.Concat([]string{"backup", "restore"}, from, []string{"demo", "--replace"})
-		require.Contains(t, notesOf(t, append(restore, "--dry-run")...), "the volume "+added+" stays")
+		require.Regexp(t, `(?s)is replaced; it goes to the trash.*the volume `+added+` stays`, notesOf(t, append(restore, "--dry-run")...))
 		require.Contains(t, notesOf(t, restore...), "the volume "+added+" stays")
 		require.Contains(t, ok(t, "volume", "list"), added+" ")
 	}

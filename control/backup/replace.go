@@ -12,8 +12,8 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Fit adapts a plan to the present definition of the VM that it replaces, and says which of its volumes
-// the backup has no content for. These stay out of the trash. Call it again once the volumes are restored,
+// Fit adapts a plan to the present definition of the VM that it replaces, and says what becomes of its
+// volumes. Those that the backup has no content for stay out of the trash. Call it again once the volumes are restored,
 // since the VM may have changed meanwhile.
 func (p *Plan) Fit(present string) (notes []string, err error) {
 	top, err := yamltext.Parse([]byte(present), limits.DefinitionValues)
@@ -21,6 +21,11 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 		return nil, fmt.Errorf("the definition of the VM %s: %w", p.Name, err)
 	}
 	disks, counterparts := get(top, "disks").Content, p.counterparts(diskNames(present))
+	for _, n := range counterparts {
+		if n >= 0 && word(disks[n], "volume") != "" {
+			notes = append(notes, "the volume "+word(disks[n], "volume")+" is replaced; it goes to the trash, unless the VM only reads it or another uses it")
+		}
+	}
 	if p.DisksOnly {
 		for i, n := range counterparts {
 			if d := p.Disks[i]; n < 0 {
@@ -30,7 +35,7 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 		}
 		text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
 		p.Text = string(text)
-		return nil, err
+		return notes, err
 	}
 	p.Keep = nil
 	after := diskNames(p.Text)

@@ -86,7 +86,7 @@ func (w vmWriter) state(v *v1.VM) {
 			made += ", damaged"
 		}
 		if !v.LastVerified.IsZero() {
-			verified = fmt.Sprintf("%s, %d %% of the data", v.LastVerified.UTC().Format(format), v.VerifiedPercent)
+			verified = fmt.Sprintf("%s, %d %% of the data read back", v.LastVerified.UTC().Format(format), v.VerifiedPercent)
 		}
 		w.value("last backup", made)
 		w.value("last verified", verified)

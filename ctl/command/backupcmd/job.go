@@ -130,6 +130,12 @@ func backupStatusCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			cluster, _ := c.Cluster().Get(cmd.Context()) // it is empty outside a cluster
+			for _, m := range cluster.Members {
+				if m.Problem != "" && !m.Witness {
+					cli.Note(cmd, "warning")("the node %s does not answer, so its local VMs that no job takes are missing", m.Name)
+				}
+			}
 			for _, vm := range vms {
 				if !slices.ContainsFunc(all, func(s v1.BackupStatus) bool { return s.VM == vm && s.State != v1.BackupUncovered }) {
 					err = errors.Join(err, fmt.Errorf("no job backs up %q", vm))

@@ -185,11 +185,11 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if slices.Contains(site.VMs(), name) && !o.replace && !p.DisksOnly { // on any node of the cluster
 		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or --replace that one"}
 	}
-	spared, err := fitPlan(ctx, c, p)
+	effects, err := fitPlan(ctx, c, p)
 	if err != nil {
 		return nil, err
 	}
-	p.Notes = append(p.Notes, spared...)
+	p.Notes = append(p.Notes, effects...)
 	check := p.RestoreVM
 	check.Check = true
 	return p, transfer.ExplainOld(c.Exports().Restore(ctx, check))

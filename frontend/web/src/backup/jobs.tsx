@@ -77,7 +77,7 @@ export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>, target
 export const isBad = (s: Status): boolean => ["failed", "overdue", "damaged", "warning", "uncovered"].includes(s.state)
 
 const ago = (time: string): string => `${span(Math.max(0, Date.now() - Date.parse(time)) / 1000)} ago`
-const share = (percent = 0): string => `${percent} % of the data`
+const share = (percent = 0): string => `${percent} % of the data read back`
 
 export const age = (time: string): string => `${moment(time)}, ${ago(time)}`
 
