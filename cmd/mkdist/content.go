@@ -52,7 +52,7 @@ func (r *release) collect(programs []program) (*content, error) {
 
 // readDocs reads the manual: the README, which is its table of contents, the pages, and the files that they link to.
 func (c *content) readDocs() error {
-	for _, root := range []string{"README.md", "docs", "LICENSE", "demo/tofu/main.tf"} {
+	for _, root := range []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "LICENSE", "demo/tofu/main.tf"} {
 		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return err

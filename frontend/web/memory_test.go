@@ -134,7 +134,7 @@ func TestFailoverCapacity(t *testing.T) {
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/other/start", client.Any, nil, nil))
 	p := logIn(t, s)
 	p.Click("Cluster")
-	p.Click("Keep room for the loss of a node")
+	p.Click("Admission control: reserve memory for one node failure")
 	p.See("The cluster lacks failover capacity: after the loss of node node1")
 	p.Picture("failover")
 	require.Equal(t, 1, s.Cluster(t).Failover)

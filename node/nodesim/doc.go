@@ -6,7 +6,7 @@
 // the processor (hvtest.Fake), and guests that write numbered, checksummed blocks.
 //
 // A seed chooses the cluster, an administrator's actions, the faults, and their times, and
-// gives the same history in every run (docs/internals/testing.md):
+// gives the same history in every run (docs/internals/simulations.md):
 //
 //	RINGO_SEED=17 go test -v -run TestSeeds ./node/nodesim
 package nodesim

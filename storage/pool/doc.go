@@ -3,7 +3,7 @@
 //
 // The extent maps are kept in memory and in a journal on the disk, which begins with the whole
 // state and continues with changes. When it is full, the state is written to a second area and the
-// journal continues there. Both areas are mirrored. docs/internals/storage.md has the format.
+// journal continues there. Both areas are mirrored. docs/internals/pool.md has the format.
 //
 // The order of writes: the content of new extents, a flush, the journal, a flush; and a freed
 // extent is reused only when the journal that frees it is stable. So a power cut at any moment

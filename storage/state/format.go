@@ -7,7 +7,7 @@ import (
 	"ringo/storage/block"
 )
 
-// The header of a slot; docs/internals/storage.md describes it.
+// The header of a slot; docs/internals/settings.md describes it.
 const (
 	magic      = "RINGOSET"
 	version    = 1

@@ -17,12 +17,19 @@ var (
 	docsInCode = regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
 )
 
-// BrokenLinks returns the links of README.md and docs/ whose file or heading does not exist, and
+// pages lists the manual: the Markdown files at the top and in docs/.
+func pages(fsys fs.FS) (all []string) {
+	for _, pattern := range []string{"*.md", "docs/*/*.md", "docs/*/*/*.md"} {
+		some, _ := fs.Glob(fsys, pattern) // the patterns are valid
+		all = append(all, some...)
+	}
+	return all
+}
+
+// BrokenLinks returns the links of the manual whose file or heading does not exist, and
 // the pages that source files name and that do not exist.
 func (t Tree) BrokenLinks(fsys fs.FS) (wrong []string) {
-	top, _ := fs.Glob(fsys, "docs/*/*.md") // the patterns are valid
-	deep, _ := fs.Glob(fsys, "docs/*/*/*.md")
-	for _, page := range slices.Concat([]string{"README.md"}, top, deep) {
+	for _, page := range pages(fsys) {
 		for _, m := range link.FindAllStringSubmatch(prose(fsys, page), -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")
 			target := page

@@ -158,7 +158,7 @@ func (s *Disks) idleUser(l Location, pools []bundle.Pool, vms []*bundle.VM) stri
 }
 
 const (
-	headerBytes   = 4096    // see docs/internals/storage.md for the places of the copies
+	headerBytes   = 4096    // see docs/internals/pool.md for the places of the copies
 	headerMagic   = "RINGO" // the headers of pools and of settings begin with it
 	bootCodeBytes = 440     // of an MBR
 )

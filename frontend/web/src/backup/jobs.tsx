@@ -36,7 +36,7 @@ function edit(targets: Target[], old?: Job) {
 			<div class="pair">{f.text("vms", "VMs")}{f.text("tags", "VMs with the tags")}</div>
 			<Hint>With neither, the job takes all VMs, also later ones.</Hint>
 			<div class="pair">{f.text("except-tags", "Except those with the tags")}{f.text("skip-disks", "Without the disks", {placeholder: "VM:VOLUME"})}</div>
-			{f.check("settings", "The settings too")}
+			{f.check("settings", "Include the host configuration")}
 			<div class="pair">{f.select("kind", "Runs", [["at", "At times of day"], ["every", "At an interval"]])}{f.text("zone", "Time zone")}</div>
 			{f.values.kind === "every" ? f.text("every", "Interval", {required: true})
 				: <div class="pair">{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}{f.text("days", "Days", {placeholder: "all, or mon, tue, …"})}</div>}

@@ -46,7 +46,7 @@ function Nodes({c}: Props) {
 		])}/>
 		<p><label class="check">
 			<input type="checkbox" checked={!!c.failover} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/failover", {body: {nodes: +e.currentTarget.checked}}).catch(say).finally(refresh)}/>
-			Keep room for the loss of a node
+			Admission control: reserve memory for one node failure
 		</label></p>
 		<p><label class="check">
 			<input type="checkbox" checked={!!c["auto-balance"]} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/balancing", {body: {auto: e.currentTarget.checked}}).catch(say).finally(refresh)}/>
