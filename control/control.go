@@ -2,29 +2,44 @@ package control
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"sync"
-	"time"
 
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control/auditlog"
 	"ringo/control/backup/target"
-	"ringo/control/fault"
+	"ringo/control/backupjob"
+	"ringo/control/backups"
+	"ringo/control/backuptarget"
+	"ringo/control/configuration"
+	"ringo/control/define"
+	"ringo/control/directories"
+	"ringo/control/exports"
+	"ringo/control/ha"
+	"ringo/control/host"
 	"ringo/control/load"
+	"ringo/control/maintenance"
+	"ringo/control/membership"
+	"ringo/control/migrations"
+	"ringo/control/nodekeys"
 	"ringo/control/outbound"
+	"ringo/control/overview"
+	"ringo/control/peers"
+	"ringo/control/placement"
+	"ringo/control/pools"
+	"ringo/control/power"
+	"ringo/control/receivers"
 	"ringo/control/replica"
 	"ringo/control/replicated"
+	"ringo/control/restore"
+	"ringo/control/secrets"
 	"ringo/control/upgrade"
 	"ringo/control/users"
-	"ringo/node"
+	"ringo/control/vms"
+	"ringo/node/health"
 	"ringo/node/ups"
 )
-
-// commitTimeout bounds the wait for the cluster to commit a change.
-const commitTimeout = 15 * time.Second
 
 // Config has the dependencies of a Control.
 type Config struct {
@@ -33,7 +48,7 @@ type Config struct {
 	Users *users.Registry
 	// Member is the node's part in its cluster; nil if it cannot be in one.
 	Member *member.Member
-	Peers  Peers
+	Peers  peers.Transport
 	// Dial reaches the servers that ringo.yaml names, such as that of the UPS.
 	Dial outbound.Dialer
 	// OpenTarget opens a backup target; nil is target.Open.
@@ -47,160 +62,154 @@ type Config struct {
 type Control struct {
 	*Local
 	Load        *load.Meter
-	Host        *Host
-	VMs         *VMs
-	Settings    *Settings
-	HA          *HA
-	Cluster     *Cluster
-	Pools       *Pools
-	Overview    *Overview
-	Migrations  *Migrations
-	Balancer    *Balancer
-	Maintenance *Maintenance
-	Updater     *Updater
+	Host        *host.Host
+	VMs         *vms.Manager
+	Power       *power.Manager
+	Editor      *define.Editor
+	Settings    *configuration.Settings
+	HA          *ha.Manager
+	Cluster     *membership.Manager
+	Pools       *pools.Manager
+	Overview    *overview.Collector
+	Migrations  *migrations.Manager
+	Balancer    *placement.Balancer
+	Maintenance *maintenance.Manager
+	Updater     *maintenance.Updater
 	Finalizer   *upgrade.Finalizer
-	Shutdown    *Shutdown
+	Shutdown    *maintenance.Shutdown
 	Users       *users.Manager
-	Keys        *Keys
-	Audit       *Audit
-	Shared      *Shared
-	Exports     *Exports
-	Restores    *Restores
+	Keys        *nodekeys.Manager
+	Audit       *auditlog.Reader
+	Shared      *configuration.Shared
+	Exports     *exports.Manager
+	Restores    *restore.Manager
 	Tables      *replicated.Tables
-	Secrets     *Secrets
-	Definitions *Definitions
+	Secrets     *secrets.Manager
 	Replicas    *replica.Manager
-	Alerts      *Alerts
-	Logins      *Logins
+	Alerts      *receivers.Manager
+	Logins      *directories.Directories
 
-	BackupTargets *BackupTargets
-	BackupJobs    *BackupJobs
-	BackupTests   *BackupTests
-	BackupDisks   *BackupDisks
+	BackupTargets *backuptarget.Manager
+	BackupJobs    *backups.Jobs
+	BackupTests   *restore.Tester
+	BackupDisks   *backuptarget.Disks
+
+	backupHost *backups.Host
 }
 
-// New puts the parts together. It starts no goroutine.
+// New puts the parts together, each from those before it. It starts no goroutine.
 func New(c Config) *Control {
-	e := &env{local: c.Local, node: c.Local.node, keys: c.Keys, users: c.Users, member: c.Member, peers: c.Peers}
-	x := &Control{Local: c.Local, Load: load.NewMeter(e.node, c.Local.Events), Cluster: &Cluster{e}}
-	c.Local.Tasks.IdentifyBy(e.userID)
-	x.VMs = &VMs{env: e, meter: x.Load}
-	x.Settings = &Settings{env: e, vms: x.VMs, guestCPUs: c.Machine.GuestCPUs}
-	x.Migrations = &Migrations{env: e, vms: x.VMs}
-	x.Host = &Host{env: e, meter: x.Load, migrations: x.Migrations, software: c.Software, machine: c.Machine}
-	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
-	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
-	x.VMs.ha = x.HA
-	x.Pools, x.Audit, x.Shared = &Pools{e}, &Audit{e}, &Shared{env: e}
-	x.Host.shared, x.Keys = x.Shared, &Keys{env: e}
-	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
-	if e.member != nil {
-		c.Local.Volumes.SetCluster(x.Pools)
-		e.node.VMs.SetRemoteUsers(e.remoteUsers)
-		e.node.Rollback.SetContacts(e.contacts)
+	if c.OpenTarget == nil {
+		c.OpenTarget = target.Open
 	}
-	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
-	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}
-	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
-	x.Host.updater, x.Maintenance.updater = x.Updater, x.Updater
-	e.node.OnClose(x.Updater.cancel)
-	x.Shutdown = &Shutdown{
-		env: e, overview: x.Overview, maintenance: x.Maintenance, batteryEnd: make(chan time.Time, 1),
-		ups: &ups.Monitor{Dial: c.Dial, Node: e.node.Config.Node, Log: e.node.Log},
+	l, n := c.Local, c.Local.Node
+	cluster := &peers.Cluster{Self: c.Keys.Name, Member: c.Member, Peers: c.Peers, Users: c.Users}
+	problems, rollout := new(health.Registry), &maintenance.Rollout{Tasks: l.Tasks}
+	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
+	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: openTables(l, cluster)}
+	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
+	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
+	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
+	x.Secrets = &secrets.Manager{Events: l.Events, Table: x.Tables.Table("secret")}
+	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
+	scheduler := backupjob.New(backupjob.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
+
+	x.VMs = &vms.Manager{
+		Local: l.Local, Cluster: cluster, Users: c.Users, Tasks: l.Tasks, Boot: l.boot, Snapshots: l.Snapshots, Meter: x.Load,
+		Scheduler: scheduler,
 	}
-	x.Host.shutdown = x.Shutdown
-	x.Finalizer = &upgrade.Finalizer{Node: e.node, Member: e.member, Cluster: func(ctx context.Context) (v1.Cluster, error) {
+	x.Exports = &exports.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, VMs: x.VMs}
+	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs}
+	x.Host = &host.Host{
+		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
+		Moves: x.Migrations.Outgoing, Update: rollout.Status, Software: c.Software, Machine: c.Machine,
+	}
+	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host}
+	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
+	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
+	x.Editor = &define.Editor{
+		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
+		Scheduler: scheduler, VMs: x.VMs, Host: x.Host, Power: x.Power, HA: x.HA,
+	}
+
+	x.Balancer = &placement.Balancer{
+		Node: n, Cluster: cluster, Tasks: l.Tasks, Migrations: x.Migrations, Overview: x.Overview, History: x.Tables.Table("balanced"),
+	}
+	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview}
+	x.Maintenance = &maintenance.Manager{
+		Node: n, Cluster: cluster, Tasks: l.Tasks, Log: l.Log, Boot: l.boot, Volumes: l.Volumes, Rollout: rollout, Drainer: drainer,
+	}
+	x.Updater = &maintenance.Updater{
+		Rollout: rollout, Node: n, Cluster: cluster, Heap: l.Heap, Log: l.Log, Overview: x.Overview, Maintenance: x.Maintenance,
+	}
+	x.Shutdown = &maintenance.Shutdown{Node: n, Cluster: cluster, Log: l.Log, UPS: battery, Overview: x.Overview, Maintenance: x.Maintenance}
+	x.Finalizer = &upgrade.Finalizer{Node: n, Member: c.Member, Cluster: func(ctx context.Context) (v1.Cluster, error) {
 		x.Overview.Invalidate()
-		return x.Overview.Get(ctx, e.systemUser())
+		return x.Overview.Get(ctx, cluster.SystemUser())
 	}}
-	x.Exports = &Exports{env: e}
-	x.VMs.exports = x.Exports
-	e.node.OnClose(x.Exports.closeAll)
-	x.Restores = &Restores{settings: x.Settings}
-	x.Tables, x.Definitions = e.openTables(), &Definitions{env: e, shared: x.Shared}
-	x.Snapshots.reverts.table.Store(new(x.Tables.Table("revert")))
-	x.Secrets = &Secrets{env: e, table: x.Tables.Table("secret")}
-	x.Balancer.history = x.Tables.Table("balanced")
-	x.Replicas = x.newReplicas(e, c.Dial)
-	x.Alerts = newAlerts(e, x, c.Dial)
-	x.Logins = newLogins(e, x, c.Dial)
-	x.Host.logins = x.Logins
-	x.addBackups(e, c)
+
+	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
+	x.Settings = &configuration.Settings{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, VMs: x.VMs, Shared: x.Shared}
+	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
+	x.Cluster = &membership.Manager{Node: n, Cluster: cluster, Users: c.Users, Shared: x.Shared}
+	x.Logins = directories.New(directories.Directories{Node: n, Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
+	x.Alerts = receivers.New(receivers.Manager{Node: n, Cluster: cluster, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
+
+	x.Replicas = x.newReplicas(cluster, c.Dial)
+	x.BackupTargets = &backuptarget.Manager{
+		Node: n, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
+		OpenStore: c.OpenTarget,
+	}
+	x.BackupDisks = &backuptarget.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
+	x.Restores = &restore.Manager{
+		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
+		Editor: x.Editor, Targets: x.BackupTargets,
+	}
+	x.BackupTests = &restore.Tester{
+		Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, Scheduler: scheduler, Restores: x.Restores,
+		Copies: x.Tables.Table("backup-test"),
+	}
+	x.BackupJobs = &backups.Jobs{
+		Scheduler: scheduler, Node: n, Cluster: cluster, Overview: x.Overview, Definitions: definitions, Tester: x.BackupTests,
+	}
+	x.backupHost = &backups.Host{
+		Node: n, Cluster: cluster, Users: c.Users, Heap: l.Heap, Volumes: l.Volumes, Snapshots: l.Snapshots, VMs: x.VMs,
+		Exports: x.Exports, Shared: x.Shared, Settings: x.Settings, Membership: x.Cluster, Targets: x.BackupTargets,
+		Tester: x.BackupTests,
+	}
+
+	problems.Add(x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
+	x.Secrets.AddUsers(x.Replicas.Using, x.Alerts.Needing, x.Logins.Needing, x.BackupTargets.Needing)
+	x.extendLocal(cluster)
 	return x
+}
+
+// extendLocal gives the node and Local, which run without keys too, what needs keys or a cluster.
+func (c *Control) extendLocal(cluster *peers.Cluster) {
+	c.Tasks.IdentifyBy(c.Users.UserID)
+	c.Snapshots.KeepRevertsIn(c.Tables.Table("revert"))
+	c.Volumes.SetReplicas(c.Replicas.Owner)
+	c.Node.Backends.SetBackupOpener(c.BackupDisks.Open)
+	c.Node.OnClose(c.Updater.Cancel)
+	c.Node.OnClose(c.Exports.CloseAll)
+	if cluster.Member != nil {
+		c.Volumes.SetCluster(c.Pools)
+		c.Node.VMs.SetRemoteUsers(cluster.RemoteUsers)
+		c.Node.Rollback.SetContacts(cluster.Contacts)
+	}
 }
 
 // Start samples the load, publishes the changes of VMs and cluster pools, and replicates users and
 // settings until ctx ends; wait waits for that. It also lets the node resolve in-doubt migrations.
 func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
-	running.Go(func() { c.Load.Run(ctx) })
-	running.Go(func() { c.VMs.watch(ctx) })
-	running.Go(func() { c.Volumes.Watch(ctx) })
-	running.Go(func() { c.Users.Run(ctx) })
-	running.Go(func() { c.Tables.Run(ctx) })
-	running.Go(func() { c.Shared.Run(ctx) })
-	running.Go(func() { c.Logins.Run(ctx) })
-	running.Go(func() { c.Replicas.Run(ctx) })
-	running.Go(func() { c.Alerts.Run(ctx) })
-	running.Go(func() { c.BackupJobs.Run(ctx) })
-	running.Go(func() { c.BackupTests.sweep(ctx) })
-	running.Go(func() { c.Balancer.runAuto(ctx) })
-	running.Go(func() { c.Shutdown.watchUPS(ctx) })
-	running.Go(func() { c.Shutdown.follow(ctx) })
-	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
+	for _, run := range []func(context.Context){
+		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
+		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run,
+	} {
+		running.Go(func() { run(ctx) })
+	}
+	running.Go(func() { c.BackupJobs.Run(ctx, c.backupHost) })
+	c.Node.Migrations.FollowUp(c.Migrations.SystemDialer)
 	return running.Wait
-}
-
-// env has the dependencies that all parts of a Control share.
-type env struct {
-	local  *Local
-	node   *node.Node
-	keys   *keys.Node // of the bundle; users has the present ones
-	users  *users.Registry
-	member *member.Member // nil if the node cannot be in a cluster
-	peers  Peers
-}
-
-// membership is member, or the error for an operation that needs it.
-func (e *env) membership() (*member.Member, error) {
-	if e.member == nil {
-		return nil, fault.New(fault.NotImplemented, "this node cannot be in a cluster", "")
-	}
-	return e.member, nil
-}
-
-// commit runs a change of the cluster's state within commitTimeout.
-func (e *env) commit(ctx context.Context, change func(context.Context, *member.Member) error) error {
-	m, err := e.membership()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	return change(ctx, m)
-}
-
-// systemUser is the administrator in whose name the node asks others for what no user may ask.
-func (e *env) systemUser() User {
-	u := User{Role: v1.RoleAdminister}
-	if names := e.users.Keys().Administrators(); len(names) > 0 {
-		u.Name = names[0]
-	}
-	return u
-}
-
-// userID returns the ID of the current user of a name, or "".
-func (e *env) userID(name string) string {
-	if u := e.users.Keys().User(name); u != nil {
-		return u.ID
-	}
-	return ""
-}
-
-// keyed turns the hash of something with secrets into a version against which no guess of
-// them can be tested.
-func (e *env) keyed(version string) string {
-	h := hmac.New(sha256.New, e.users.Keys().Secret)
-	h.Write([]byte("version " + version))
-	return hex.EncodeToString(h.Sum(nil)[:8])
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/control"
+	"ringo/control/maintenance"
 	"ringo/drivers/acpipm"
 	"ringo/drivers/cpupower"
 	"ringo/drivers/inventory"
@@ -27,7 +27,7 @@ type power struct {
 	button string // what a press does
 
 	// maintenance migrates HA VMs away before a power-off. It is nil on a node without keys.
-	maintenance atomic.Pointer[control.Maintenance]
+	maintenance atomic.Pointer[maintenance.Manager]
 }
 
 func startPower(policy cpupower.Policy) *power {

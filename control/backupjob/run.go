@@ -102,7 +102,7 @@ func (r *run) connect(ctx context.Context) (Session, error) {
 	for _, c := range r.records.all() {
 		hasBackups = hasBackups || c.Target == r.job.Target && c.Last != ""
 	}
-	return r.cfg.Host.Connect(ctx, r.job.Target, hasBackups)
+	return r.host.Connect(ctx, r.job.Target, hasBackups)
 }
 
 func (s *Scheduler) locked(f func()) {
@@ -213,7 +213,7 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 		}
 	})
 	if former != "" {
-		r.cfg.Host.DropBase(vm, former)
+		r.host.DropBase(vm, former)
 	}
 	id := ""
 	if err = ctx.Err(); err == nil {

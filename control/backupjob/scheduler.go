@@ -45,8 +45,6 @@ type Share struct {
 
 // Host is the node that a Scheduler works for.
 type Host interface {
-	// Jobs returns the present jobs, which are not changed in place.
-	Jobs() []bundle.BackupJob
 	Share() Share
 	// Connect opens a target. hasBackups says that it must not be empty.
 	Connect(ctx context.Context, target string, hasBackups bool) (Session, error)
@@ -72,7 +70,7 @@ type Session interface {
 // Config has the dependencies of a Scheduler.
 type Config struct {
 	Node   string
-	Host   Host
+	Jobs   func() []bundle.BackupJob // the present ones, which are not changed in place
 	Tables *replicated.Tables
 	Tasks  *task.Manager
 	Log    *log.Source
@@ -81,6 +79,7 @@ type Config struct {
 // Scheduler runs the jobs of one node. Any goroutine may use it.
 type Scheduler struct {
 	cfg      Config
+	host     Host // set by Run
 	records  records
 	requests replicated.Table // of users, by subject; each value is another
 	wake     chan struct{}
@@ -107,8 +106,9 @@ func New(c Config) *Scheduler {
 	}
 }
 
-// Run runs the jobs until ctx ends.
-func (s *Scheduler) Run(ctx context.Context) {
+// Run runs the jobs on a host until ctx ends.
+func (s *Scheduler) Run(ctx context.Context, h Host) {
+	s.host = h
 	var running sync.WaitGroup
 	defer running.Wait()
 	ticker, began := time.NewTicker(s.interval), time.Now()
@@ -135,10 +135,10 @@ func (s *Scheduler) Wake() {
 
 // look brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
 func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
-	jobs, known := s.cfg.Host.Jobs(), s.records.all()
+	jobs, known := s.cfg.Jobs(), s.records.all()
 	var share Share
 	if len(jobs)+len(known) > 0 {
-		share = s.cfg.Host.Share()
+		share = s.host.Share()
 	}
 	selected := selection(jobs, share.VMs)
 	disks := disksToSkip(selected, share)
@@ -162,6 +162,6 @@ func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
 	s.startTest(ctx, running)
 	s.mu.Unlock()
 	for _, b := range unused {
-		running.Go(func() { s.cfg.Host.DropBase(b.vm, b.owner) }) // its pool may hang
+		running.Go(func() { s.host.DropBase(b.vm, b.owner) }) // its pool may hang
 	}
 }

@@ -86,11 +86,11 @@ type testNode struct {
 func (s *site) start(name string) *testNode {
 	l := log.New().Source()
 	n := &testNode{site: s, name: name, tasks: task.NewManager(event.NewFeed(), (*budget.Account)(nil), l)}
-	n.Scheduler = New(Config{Node: name, Host: n, Tables: s.tables, Tasks: n.tasks, Log: l})
+	n.Scheduler = New(Config{Node: name, Jobs: n.Jobs, Tables: s.tables, Tasks: n.tasks, Log: l})
 	n.interval = s.tick
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.Run(ctx) })
+	running.Go(func() { n.Run(ctx, n) })
 	n.stop = func() {
 		cancel()
 		running.Wait()

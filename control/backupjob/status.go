@@ -19,7 +19,7 @@ func (s *Scheduler) Status() (all []v1.BackupStatus) {
 			known[subjectOf(name)] = record{}
 		}
 	}
-	jobs := s.cfg.Host.Jobs()
+	jobs := s.cfg.Jobs()
 	for x, r := range known {
 		i := slices.IndexFunc(jobs, func(j bundle.BackupJob) bool { return j.Name == x.job })
 		if i < 0 || s.leaving(x) {
@@ -42,7 +42,7 @@ func (s *Scheduler) leaving(x subject) (yes bool) {
 
 // lastOf returns the record with a VM's last backup. One that is not damaged goes first.
 func (s *Scheduler) lastOf(vm string) (last record) {
-	for _, j := range s.cfg.Host.Jobs() {
+	for _, j := range s.cfg.Jobs() {
 		r, _ := s.records.get(subject{j.Name, vm})
 		if r.Last != "" && (last.Last == "" || last.LastDamaged && !r.LastDamaged || last.LastDamaged == r.LastDamaged && r.Made > last.Made) {
 			last = r
@@ -73,7 +73,7 @@ func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err 
 
 // Forget takes note that a VM is deleted or renamed. A later VM of its name prunes none of its backups.
 func (s *Scheduler) Forget(vm string) {
-	for _, j := range s.cfg.Host.Jobs() {
+	for _, j := range s.cfg.Jobs() {
 		x := subject{j.Name, vm}
 		s.locked(func() {
 			if _, known := s.records.get(x); known {

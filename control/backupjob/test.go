@@ -46,7 +46,7 @@ func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 	running.Go(func() {
 		defer s.Wake()
 		defer s.locked(func() { s.testing = subject{} })
-		err := s.cfg.Host.Test(ctx, j, first.Last)
+		err := s.host.Test(ctx, j, first.Last)
 		if ctx.Err() != nil {
 			return
 		}

@@ -80,6 +80,21 @@ func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) 
 	return s.manager.start(user, s.vm, what, total, do)
 }
 
+// StartReserving is Start for work that needs more host memory than other tasks.
+func (s Starter) StartReserving(user, what string, bytes uint64, do Func) (*Task, error) {
+	if err := fault.Reserve(s.manager.heap, bytes, "the task"); err != nil {
+		return nil, err
+	}
+	t, err := s.Start(user, what, 0, func(ctx context.Context, t *Task) error {
+		defer s.manager.heap.Give(bytes)
+		return do(ctx, t)
+	})
+	if err != nil {
+		s.manager.heap.Give(bytes)
+	}
+	return t, err
+}
+
 // ForceStart is Start for work that frees memory: outgoing migration and power-off.
 func (s Starter) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
 	s.manager.heap.Force(taskBytes)

@@ -1,6 +1,9 @@
 package users
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -99,4 +102,20 @@ func (r *Registry) save() (warning string) {
 func (r *Registry) fits(d keys.Directory) bool {
 	text, err := json.Marshal(r.Changes().Merge(d).Pruned(time.Now()))
 	return err == nil && uint64(len(text)) <= min(maxBytes, r.store.Capacity()/4)
+}
+
+// UserID returns the ID of the current user of a name, or "".
+func (r *Registry) UserID(name string) string {
+	if u := r.Keys().User(name); u != nil {
+		return u.ID
+	}
+	return ""
+}
+
+// Keyed turns the hash of something with secrets into a version against which no guess of
+// them can be tested.
+func (r *Registry) Keyed(version string) string {
+	h := hmac.New(sha256.New, r.Keys().Secret)
+	h.Write([]byte("version " + version))
+	return hex.EncodeToString(h.Sum(nil)[:8])
 }

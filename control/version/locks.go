@@ -40,3 +40,6 @@ func (s *Locks) Lock(key string) (unlock func()) {
 		}
 	}
 }
+
+// VM waits for the lock of a VM.
+func (s *Locks) VM(name string) (unlock func()) { return s.Lock("vm " + name) }

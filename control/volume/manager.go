@@ -75,13 +75,21 @@ func (m *Manager) SetReplicas(replicaOf func(full string) string) {
 	m.replicaOf = replicaOf
 }
 
-// checkNoReplica refuses a change that would keep a replica from being synced or promoted.
-func (m *Manager) checkNoReplica(full string) error {
+// ReplicaOf names the replica to which a volume belongs, or returns "".
+func (m *Manager) ReplicaOf(full string) string {
 	m.mu.Lock()
 	replicaOf := m.replicaOf
 	m.mu.Unlock()
-	if replicaOf != nil && replicaOf(full) != "" {
-		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replicaOf(full), "ringoctl replica remove deletes all of that")
+	if replicaOf == nil {
+		return ""
+	}
+	return replicaOf(full)
+}
+
+// checkNoReplica refuses a change that would keep a replica from being synced or promoted.
+func (m *Manager) checkNoReplica(full string) error {
+	if replica := m.ReplicaOf(full); replica != "" {
+		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replica, "ringoctl replica remove deletes all of that")
 	}
 	return nil
 }

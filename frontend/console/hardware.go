@@ -8,7 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"ringo/control"
+	"ringo/control/host"
+	"ringo/control/networks"
 	"ringo/frontend/facts"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -108,7 +109,7 @@ func listNICs(_ context.Context, k *Console, _ []string) (result, error) {
 func listPCI(_ context.Context, k *Console, _ []string) (result, error) {
 	return result{text: table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, strings.Join(facts.PCIHead, "\t"))
-		for _, d := range control.DescribePCI(k.cfg.Node) {
+		for _, d := range host.DescribePCI(k.cfg.Node) {
 			cells := facts.PCIRow(&d)
 			for i := range cells {
 				cells[i] = orNone(cells[i])
@@ -169,7 +170,7 @@ func listNetworks(_ context.Context, k *Console, _ []string) (result, error) {
 func showNetwork(_ context.Context, k *Console, args []string) (result, error) {
 	for _, n := range k.cfg.Node.Networks.List() {
 		if n.Name == args[0] {
-			x := control.DescribeNetwork(n)
+			x := networks.Describe(n)
 			return factTable(func(w facts.Writer) { w.Network(&x) }), nil
 		}
 	}

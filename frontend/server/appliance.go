@@ -16,7 +16,7 @@ const (
 func applianceRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, appliancePath, applianceOperation, "Describe an OVA appliance, and show the definition and the volumes of its import"),
 		func(_ context.Context, in *body[v1.NewAppliancePlan]) (*body[v1.AppliancePlan], error) {
-			return bodyOf(c.PlanAppliance(in.Body))
+			return bodyOf(c.Editor.PlanAppliance(in.Body))
 		})
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"ringo/api/v1"
-	"ringo/control"
 	"ringo/control/task"
+	"ringo/control/users"
 	"ringo/frontend/server/auth"
 )
 
@@ -34,4 +34,4 @@ func taskBody(t *task.Task, err error) (*body[v1.Task], error) {
 }
 
 // userOf is the user of an authenticated request.
-func userOf(ctx context.Context) control.User { return auth.From(ctx).User }
+func userOf(ctx context.Context) users.User { return auth.From(ctx).User }

@@ -14,11 +14,11 @@ import (
 func defineRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not started")),
 		func(_ context.Context, in *newDefinition) (*body[v1.VM], error) {
-			text, err := c.Settings.TextOf(&in.Body, in.RawBody)
+			text, err := c.Editor.TextOf(&in.Body, in.RawBody)
 			if err != nil {
 				return nil, err
 			}
-			return bodyOf(c.Settings.CreateVM(in.Body.Name, text))
+			return bodyOf(c.Editor.CreateVM(in.Body.Name, text))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets at once what it can, and lists the rest as pending"),
 		func(ctx context.Context, in *struct {
@@ -29,11 +29,11 @@ func defineRoutes(r *routes, c *control.Control) {
 			if in.Body.Name != in.Name {
 				return nil, fault.New(http.StatusUnprocessableEntity, "the definition has the name "+in.Body.Name, "POST /v1/vms/NAME/rename gives a VM another name")
 			}
-			text, err := c.Settings.TextOf(&in.Body, in.RawBody)
+			text, err := c.Editor.TextOf(&in.Body, in.RawBody)
 			if err != nil {
 				return nil, err
 			}
-			v, err := c.Settings.ChangeVM(ctx, in.Name, text, in.check)
+			v, err := c.Editor.ChangeVM(ctx, in.Name, text, in.check)
 			return bodyOf(v, fault.WithoutLines(err, nil))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/vms/{name}", "delete-vm", "Delete a VM that is off, with its RAM disks; volumes stay"),
@@ -42,11 +42,11 @@ func defineRoutes(r *routes, c *control.Control) {
 			Change
 			DiscardTPM bool `query:"discard-tpm" doc:"also discard its TPM, permanently; without this a VM with a TPM is refused"`
 		}) (*nothing, error) {
-			return nil, c.Settings.DeleteVM(ctx, in.Name, in.DiscardTPM, in.check)
+			return nil, c.Editor.DeleteVM(ctx, in.Name, in.DiscardTPM, in.check)
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/text", "get-vm-text", "Show a VM's definition as it is written in ringo.yaml"),
 		func(ctx context.Context, in *Named) (*body[v1.Settings], error) {
-			text, err := c.Settings.VMText(in.Name)
+			text, err := c.Editor.VMText(in.Name)
 			if err != nil {
 				return nil, err
 			}
@@ -58,7 +58,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			Change
 			Body v1.NewSettings
 		}) (*body[v1.VM], error) {
-			return bodyOf(c.Settings.ChangeVM(ctx, in.Name, []byte(in.Body.Text), in.check))
+			return bodyOf(c.Editor.ChangeVM(ctx, in.Name, []byte(in.Body.Text), in.check))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/settings", "get-settings", "Export the node's ringo.yaml"),
 		func(ctx context.Context, _ *nothing) (*body[v1.Settings], error) {

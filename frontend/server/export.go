@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/exports"
 	"ringo/node/log"
 )
 
@@ -22,7 +23,7 @@ func (s *Server) exportRoutes(r *routes) {
 			Named
 			Body v1.NewExport
 		}) (*body[v1.Export], error) {
-			if err := control.CheckExport(userOf(ctx), in.Body); err != nil {
+			if err := exports.Check(userOf(ctx), in.Body); err != nil {
 				return nil, err
 			}
 			return bodyOf(c.Exports.Open(ctx, in.Name, in.Body))
@@ -57,7 +58,7 @@ func (s *Server) exportRoutes(r *routes) {
 func restoreRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM from a backup, with its UEFI variables, once its volumes are uploaded"),
 		func(ctx context.Context, in *struct{ Body v1.RestoreVM }) (*nothing, error) {
-			_, err := c.Settings.RestoreVM(ctx, in.Body)
+			_, err := c.Editor.RestoreVM(ctx, in.Body)
 			return nil, err
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/configuration", "download-cluster-configuration", "Export the cluster's policy and its HA VMs"),

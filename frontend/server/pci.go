@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/host"
 )
 
 // PCINamed is the input of the operations on one PCI device.
@@ -16,7 +16,7 @@ type PCINamed struct {
 func (s *Server) pciRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/node/pci", "list-pci", "List the machine's PCI devices, their owners, and why VMs cannot have them"),
 		func(_ context.Context, _ *nothing) (*body[[]v1.PCIDevice], error) {
-			return list(control.DescribePCI(s.cfg.Node)), nil
+			return list(host.DescribePCI(s.cfg.Node)), nil
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/node/pci/{device}", "set-pci", "Name a PCI device in node.pci, which takes it from Ringo's driver"),
 		func(_ context.Context, in *struct {

@@ -5,7 +5,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/vms"
 	"ringo/frontend/server/auth"
 )
 
@@ -20,7 +20,7 @@ func visible(ctx context.Context, v v1.VM) v1.VM {
 	if readsSecrets(ctx) {
 		return v
 	}
-	return control.RedactVM(v)
+	return vms.Redact(v)
 }
 
 // visibleText is ringo.yaml, or a VM's entry in it, as the user may see it.
@@ -28,5 +28,5 @@ func visibleText(ctx context.Context, s v1.Settings) (v1.Settings, error) {
 	if readsSecrets(ctx) {
 		return s, nil
 	}
-	return control.RedactSettings(s)
+	return vms.RedactSettings(s)
 }

@@ -14,8 +14,8 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control"
 	"ringo/control/fault"
+	"ringo/control/users"
 	"ringo/frontend/server/auth"
 )
 
@@ -132,7 +132,7 @@ func errorFor(who *auth.Identity, err error) *v1.Error {
 }
 
 // seenVMs returns which VMs of this node a user sees.
-func (s *Server) seenVMs(u control.User) func(vm string) bool {
+func (s *Server) seenVMs(u users.User) func(vm string) bool {
 	if len(u.Tags) == 0 {
 		return func(string) bool { return true }
 	}
@@ -145,12 +145,12 @@ func (s *Server) seenVMs(u control.User) func(vm string) bool {
 
 // seesTask limits a user with tags to the own tasks. Those of a removed user of the same name are not.
 // A directory user has no ID and may have taken another's name, so the task's VM must have a tag too.
-func seesTask(u control.User, t v1.Task, tagsOf func(vm string) []string) bool {
+func seesTask(u users.User, t v1.Task, tagsOf func(vm string) []string) bool {
 	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID && (!keys.IsExternal(u.Name) || u.Sees(tagsOf(t.VM)))
 }
 
 // nodeFor is a node without what names VMs, for a user with tags.
-func nodeFor(u control.User, n v1.Node) v1.Node {
+func nodeFor(u users.User, n v1.Node) v1.Node {
 	if len(u.Tags) > 0 {
 		n.Health, n.Moves, n.Update = briefHealth(n.Health), nil, nil
 	}
@@ -162,7 +162,7 @@ func briefHealth(h v1.Health) v1.Health {
 }
 
 // clusterFor is a copy of a cluster with the VMs that a user sees.
-func clusterFor(u control.User, c v1.Cluster) v1.Cluster {
+func clusterFor(u users.User, c v1.Cluster) v1.Cluster {
 	if len(u.Tags) == 0 {
 		return c
 	}
@@ -179,7 +179,7 @@ func clusterFor(u control.User, c v1.Cluster) v1.Cluster {
 
 // eventFilter limits an event stream to the VMs that a user sees.
 type eventFilter struct {
-	user   control.User
+	user   users.User
 	sent   map[string]bool // the VMs that the client knows
 	tagsOf func(vm string) []string
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/users"
 	"ringo/frontend/server/auth"
 	"ringo/node/errdefs"
 )
 
-var shopUser = control.User{Name: "oli", ID: "1", Tags: []string{"shop"}}
+var shopUser = users.User{Name: "oli", ID: "1", Tags: []string{"shop"}}
 
 func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 	n := nodeFor(shopUser, v1.Node{Health: v1.Health{Problems: []string{"VM mail has crashed"}}})
@@ -39,7 +39,7 @@ func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
 }
 
 func TestDirectoryUserSeesOwnTasksOfVMsWithItsTags(t *testing.T) {
-	ann := control.User{Name: "corp/ann", Tags: []string{"web"}}
+	ann := users.User{Name: "corp/ann", Tags: []string{"web"}}
 	tagsOf := func(vm string) []string { return []string{vm} }
 	require.True(t, seesTask(ann, v1.Task{User: ann.Name, VM: "web"}, tagsOf))
 	require.False(t, seesTask(ann, v1.Task{User: ann.Name, VM: "db"}, tagsOf))

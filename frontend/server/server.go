@@ -17,6 +17,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/control/backup/target"
+	"ringo/control/maintenance"
 	"ringo/control/users"
 	"ringo/frontend/screen"
 	"ringo/frontend/server/auth"
@@ -113,7 +114,7 @@ func New(c Config) *Server {
 }
 
 // Maintenance returns the operations that take the node out of service.
-func (s *Server) Maintenance() *control.Maintenance { return s.control.Maintenance }
+func (s *Server) Maintenance() *maintenance.Manager { return s.control.Maintenance }
 
 // Times of a connection.
 const (

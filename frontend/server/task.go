@@ -19,7 +19,7 @@ func taskRoutes(r *routes, c *control.Control) {
 		}) (*body[[]v1.Task], error) {
 			tasks := c.Tasks.List()
 			if in.All {
-				tasks = c.Audit.Tasks(in.Actions)
+				tasks = c.Audit.History(in.Actions)
 			}
 			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t, c.VMs.Tags) || in.VM != "" && t.VM != in.VM })), nil
 		})

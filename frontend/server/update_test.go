@@ -18,6 +18,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/frontend/server"
 	"ringo/node/log"
@@ -131,21 +132,21 @@ func TestRollingUpdateNamesTheNodeThatRefuses(t *testing.T) {
 
 // rebooting plays peers that come back from a restart with the other slot.
 type rebooting struct {
-	control.Peer // nil: an update needs no more
-	name         string
-	cluster      *rebootingCluster
+	peers.API // nil: an update needs no more
+	name      string
+	cluster   *rebootingCluster
 }
 
 type rebootingCluster struct {
-	control.Peers // nil likewise
-	mu            sync.Mutex
-	history       []string
-	rival         bool               // c starts an update of its own right after its first answer
-	asked         bool               // c has given that answer
-	migrating     func(control.User) // is called when a migration begins, which never ends
+	peers.Transport // nil likewise
+	mu              sync.Mutex
+	history         []string
+	rival           bool             // c starts an update of its own right after its first answer
+	asked           bool             // c has given that answer
+	migrating       func(users.User) // is called when a migration begins, which never ends
 }
 
-func (c *rebootingCluster) MigrationDialer(u control.User, _ string) migration.Dialer {
+func (c *rebootingCluster) MigrationDialer(u users.User, _ string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		c.migrating(u)
 		<-ctx.Done()
@@ -157,7 +158,7 @@ func (c *rebootingCluster) Exchange(context.Context, string, keys.Exchange) (key
 	return keys.Exchange{}, nil
 }
 
-func (c *rebootingCluster) API(_ control.User, name string) control.Peer {
+func (c *rebootingCluster) API(_ users.User, name string) peers.API {
 	return rebooting{name: name, cluster: c}
 }
 
@@ -207,7 +208,7 @@ func TestCoordinatorIsUpdatedLast(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers, restarted := &rebootingCluster{}, make(chan struct{})
 		b, c := coordinator(t, peers, func() { close(restarted) })
-		_, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		_, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
 		<-restarted
 		require.Equal(t, []string{"install a", "restart a", "rejoin a", "install c", "restart c", "rejoin c"}, peers.history)
@@ -220,7 +221,7 @@ func TestSimultaneousRollingUpdates(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{rival: true}
 		b, c := coordinator(t, peers, func() {})
-		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
 		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c runs a rolling update")
 		require.Empty(t, peers.history)
@@ -231,7 +232,7 @@ func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{}
 		b, c := coordinator(t, peers, func() {})
-		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
 		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "has expired")
 		require.Equal(t, []string{"install a", "restart a"}, peers.history)
@@ -242,11 +243,11 @@ func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
 func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		draining := make(chan struct{})
-		b, c := coordinator(t, &rebootingCluster{migrating: func(control.User) { close(draining) }}, func() { t.Error("b has restarted") })
+		b, c := coordinator(t, &rebootingCluster{migrating: func(users.User) { close(draining) }}, func() { t.Error("b has restarted") })
 		startHAVMOnEachNode(t, b)
 		answered, answer := context.WithCancel(t.Context())
 		answer()
-		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, false, nil)
+		restart, err := c.Maintenance.StartRestart(answered, users.User{Name: "ann"}, false, nil)
 		require.NoError(t, err)
 		<-draining
 		restart.Cancel()
@@ -259,12 +260,12 @@ func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 // HA VMs down.
 func TestDrainOutlastsItsCredentials(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		migrates := make(chan control.User, 1)
-		b, c := coordinator(t, &rebootingCluster{migrating: func(u control.User) { migrates <- u }}, func() {})
+		migrates := make(chan users.User, 1)
+		b, c := coordinator(t, &rebootingCluster{migrating: func(u users.User) { migrates <- u }}, func() {})
 		startHAVMOnEachNode(t, b)
-		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann", Expires: time.Now().Add(150 * time.Second)}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(150 * time.Second)}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
-		require.Equal(t, control.User{Name: "ann"}, <-migrates)
+		require.Equal(t, users.User{Name: "ann"}, <-migrates)
 		started.Cancel()
 		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "canceled")
 	})

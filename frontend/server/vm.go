@@ -43,7 +43,7 @@ func vmRoutes(r *routes, c *control.Control) {
 				Named
 				Change
 			}) (*body[v1.VM], error) {
-				return bodyOf(c.VMs.Act(ctx, userOf(ctx), in.Name, a.name, in.check))
+				return bodyOf(c.Power.Act(ctx, userOf(ctx), in.Name, a.name, in.check))
 			})
 	}
 	add(r, v1.RoleOperate, operation(http.MethodPut, "/v1/vms/{name}/memory", "resize-memory", "Ask a running guest to have more or less RAM, by hot-add"),

@@ -15,7 +15,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/users"
 )
 
 // Authentication methods.
@@ -27,7 +27,7 @@ const (
 
 // Identity is the authenticated user of one request.
 type Identity struct {
-	control.User
+	users.User
 	Method  string
 	Request string // method and path, for errors
 	Stale   bool   // the node could not confirm that its copy of the cluster state is current
@@ -42,7 +42,7 @@ type Identity struct {
 
 // identify makes the identity of a user.
 func identify(u *keys.User, method string) *Identity {
-	return &Identity{User: control.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
+	return &Identity{User: users.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
 type identityKey struct{}

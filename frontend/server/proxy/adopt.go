@@ -11,7 +11,7 @@ import (
 	"ringo/frontend/adopt"
 )
 
-// Adopt implements control.Peers.
+// Adopt implements peers.Transport.
 func (p *Proxy) Adopt(ctx context.Context, address, code string, k *keys.Node) error {
 	parsed, err := adopt.ParseCode(code)
 	if err != nil {

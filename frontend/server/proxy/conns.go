@@ -48,7 +48,7 @@ func (c openConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseUntrusted implements control.Peers.
+// CloseUntrusted implements peers.Transport.
 func (p *Proxy) CloseUntrusted() {
 	p.transport.CloseIdleConnections() // so that no request picks one that is closed below
 	p.open.mu.Lock()

@@ -1,4 +1,4 @@
 // Package proxy connects a node to the APIs of other nodes. It forwards requests, implements
-// control.Peers, and carries live migrations. A request goes with a token of its user, or
+// peers.Transport, and carries live migrations. A request goes with a token of its user, or
 // with a keys.Assertion for the user of a directory.
 package proxy

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"ringo/api/v1"
-	"ringo/control"
 	"ringo/control/fault"
+	"ringo/control/peers"
 	"ringo/frontend/server/auth"
 )
 
@@ -120,7 +120,7 @@ func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
 		}
 		return withPort(address), nil
 	}
-	name, _ := control.FindMember(p.cfg.Member, to)
+	name, _ := peers.FindMember(p.cfg.Member, to)
 	if name == "" {
 		return "", fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them")
 	}

@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/peers"
+	"ringo/control/users"
 	"ringo/internal/cork"
 	"ringo/node/migration"
 )
@@ -33,9 +34,9 @@ const (
 	migrationLifetime = 24 * time.Hour
 )
 
-// MigrationDialer implements control.Peers.
-func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
-	name, _ := control.FindMember(p.cfg.Member, to)
+// MigrationDialer implements peers.Transport.
+func (p *Proxy) MigrationDialer(who users.User, to string) migration.Dialer {
+	name, _ := peers.FindMember(p.cfg.Member, to)
 	to = withPort(to)
 	route := &memberRoute{proxy: p, user: who, name: name}
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {

@@ -11,116 +11,117 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/peers"
 	"ringo/control/replicated"
+	"ringo/control/users"
 )
 
 // peer is the API of one node, used on behalf of a user.
 type peer struct {
 	proxy *Proxy
-	user  control.User
+	user  users.User
 	node  string
 }
 
-// API implements control.Peers.
-func (p *Proxy) API(u control.User, node string) control.Peer {
-	if name, _ := control.FindMember(p.cfg.Member, node); name == "" {
+// API implements peers.Transport.
+func (p *Proxy) API(u users.User, node string) peers.API {
+	if name, _ := peers.FindMember(p.cfg.Member, node); name == "" {
 		node = withPort(node)
 	}
 	return peer{p, u, node}
 }
 
-// Status implements control.Peer.
+// Status implements peers.API.
 func (p peer) Status(ctx context.Context) (v1.Node, error) {
 	return call[v1.Node](ctx, p, http.MethodGet, "/v1/node", nil)
 }
 
-// Cluster implements control.Peer.
+// Cluster implements peers.API.
 func (p peer) Cluster(ctx context.Context) (v1.Cluster, error) {
 	return call[v1.Cluster](ctx, p, http.MethodGet, "/v1/cluster", nil)
 }
 
-// Install implements control.Peer.
+// Install implements peers.API.
 func (p peer) Install(ctx context.Context, image []byte) error {
 	return p.send(ctx, http.MethodPost, "/v1/node/update", http.Header{"Content-Type": {"application/octet-stream"}}, image, nil)
 }
 
-// Restart implements control.Peer.
+// Restart implements peers.API.
 func (p peer) Restart(ctx context.Context, current string) error {
 	return p.send(ctx, http.MethodPost, "/v1/node/restart", http.Header{"If-Match": {`"` + current + `"`}}, nil, nil)
 }
 
-// VMs implements control.Peer.
+// VMs implements peers.API.
 func (p peer) VMs(ctx context.Context) ([]v1.VM, error) {
 	return call[[]v1.VM](ctx, p, http.MethodGet, "/v1/vms", nil)
 }
 
-// Invite implements control.Peer.
+// Invite implements peers.API.
 func (p peer) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
 	return call[v1.Invitation](ctx, p, http.MethodPost, "/v1/cluster/members", m)
 }
 
-// CheckQuorumDisk implements control.Peer.
+// CheckQuorumDisk implements peers.API.
 func (p peer) CheckQuorumDisk(ctx context.Context, lun string) error {
 	return p.do(ctx, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: lun, Check: true}, nil)
 }
 
-// Pools implements control.Peer.
+// Pools implements peers.API.
 func (p peer) Pools(ctx context.Context) ([]v1.Pool, error) {
 	return call[[]v1.Pool](ctx, p, http.MethodGet, "/v1/pools", nil)
 }
 
-// LUNs implements control.Peer.
+// LUNs implements peers.API.
 func (p peer) LUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
 	return call[[]v1.PoolLUN](ctx, p, http.MethodGet, "/v1/pools/"+url.PathEscape(pool)+"/luns", nil)
 }
 
-// AddLUN implements control.Peer.
+// AddLUN implements peers.API.
 func (p peer) AddLUN(ctx context.Context, pool string, l v1.AddLUN) error {
 	return p.do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(pool)+"/add", l, nil)
 }
 
-// Migrate implements control.Peer.
+// Migrate implements peers.API.
 func (p peer) Migrate(ctx context.Context, name string, m v1.Move) (v1.Task, error) {
 	return call[v1.Task](ctx, p, http.MethodPost, "/v1/vms/"+url.PathEscape(name)+"/move", m)
 }
 
-// Task implements control.Peer.
+// Task implements peers.API.
 func (p peer) Task(ctx context.Context, id string) (v1.Task, error) {
 	return call[v1.Task](ctx, p, http.MethodGet, "/v1/tasks/"+id, nil)
 }
 
-// CancelTask implements control.Peer.
+// CancelTask implements peers.API.
 func (p peer) CancelTask(ctx context.Context, id string) error {
 	return p.do(ctx, http.MethodDelete, "/v1/tasks/"+id, nil, nil)
 }
 
-// Settings implements control.Peer.
+// Settings implements peers.API.
 func (p peer) Settings(ctx context.Context) (v1.Settings, error) {
 	return call[v1.Settings](ctx, p, http.MethodGet, "/v1/settings", nil)
 }
 
-// CheckShared implements control.Peer.
+// CheckShared implements peers.API.
 func (p peer) CheckShared(ctx context.Context, text string) (v1.SharedChanges, error) {
 	return call[v1.SharedChanges](ctx, p, http.MethodPost, "/v1/cluster/settings/check", v1.NewSettings{Text: text})
 }
 
-// NetworkChange implements control.Peer.
+// NetworkChange implements peers.API.
 func (p peer) NetworkChange(ctx context.Context) (v1.NetworkChange, error) {
 	return call[v1.NetworkChange](ctx, p, http.MethodGet, "/v1/networks/change", nil)
 }
 
-// Replicas implements control.Peer.
+// Replicas implements peers.API.
 func (p peer) Replicas(ctx context.Context) ([]v1.Replica, error) {
 	return call[[]v1.Replica](ctx, p, http.MethodGet, "/v1/replicas", nil)
 }
 
-// Audit implements control.Peer.
+// Audit implements peers.API.
 func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)
 }
 
-// Keys implements control.Peer.
+// Keys implements peers.API.
 func (p peer) Keys(ctx context.Context) (v1.NodeKeys, error) {
 	all, err := call[[]v1.NodeKeys](ctx, p, http.MethodGet, "/v1/keys?local=true", nil)
 	if err != nil {
@@ -158,13 +159,13 @@ func (p peer) send(ctx context.Context, method, path string, header http.Header,
 	return p.roundTrip(ctx, method, path, header, body, out)
 }
 
-// Exchange implements control.Peers.
+// Exchange implements peers.Transport.
 func (p *Proxy) Exchange(ctx context.Context, node string, x keys.Exchange) (answer keys.Exchange, err error) {
 	err = p.postAsSystem(ctx, node, "/v1/directory", x, &answer)
 	return answer, err
 }
 
-// ExchangeTables implements control.Peers.
+// ExchangeTables implements peers.Transport.
 func (p *Proxy) ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (answer replicated.Exchange, err error) {
 	err = p.postAsSystem(ctx, node, "/v1/directory/tables", x, &answer)
 	return answer, err

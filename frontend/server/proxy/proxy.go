@@ -13,7 +13,8 @@ import (
 
 	"ringo/api/keys"
 	"ringo/cluster/member"
-	"ringo/control"
+	"ringo/control/peers"
+	"ringo/control/users"
 	"ringo/frontend/server/auth"
 	"ringo/node/vm"
 )
@@ -76,7 +77,7 @@ func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) 
 
 func (p *Proxy) dialBy(ctx context.Context, dial dialer, network, to string) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(to)
-	name, addresses := control.FindMember(p.cfg.Member, name)
+	name, addresses := peers.FindMember(p.cfg.Member, name)
 	if name == "" {
 		addresses = []string{to}
 	}
@@ -148,7 +149,7 @@ func (p *Proxy) tlsConfig(name string) *tls.Config {
 }
 
 // token authenticates this node's requests as a user.
-func (p *Proxy) token(who control.User) (string, error) {
+func (p *Proxy) token(who users.User) (string, error) {
 	end := who.Expires
 	if end.IsZero() {
 		end = time.Now().Add(tokenLifetime)
@@ -156,7 +157,7 @@ func (p *Proxy) token(who control.User) (string, error) {
 	return p.tokenUntil(who, end)
 }
 
-func (p *Proxy) tokenUntil(who control.User, end time.Time) (string, error) {
+func (p *Proxy) tokenUntil(who users.User, end time.Time) (string, error) {
 	k := p.cfg.Keys()
 	if keys.IsExternal(who.Name) {
 		return k.Assert(keys.Assertion{Name: who.Name, Role: who.Role, Tags: who.Tags, Expires: end}), nil

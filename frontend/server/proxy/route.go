@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/control"
+	"ringo/control/users"
 )
 
 // routeTimeout is how long a member may take to list its migration addresses, and to answer at one.
@@ -21,7 +21,7 @@ const routeTimeout = 3 * time.Second
 // drain while its migration link is down.
 type memberRoute struct {
 	proxy *Proxy
-	user  control.User
+	user  users.User
 	name  string
 
 	lookup    sync.Once

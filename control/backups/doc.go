@@ -1,0 +1,2 @@
+// Package backups defines backup jobs, and does the work that package backupjob schedules.
+package backups

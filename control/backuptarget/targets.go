@@ -1,0 +1,192 @@
+package backuptarget
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/backup/target"
+	"ringo/control/backupjob"
+	"ringo/control/configuration"
+	"ringo/control/fault"
+	"ringo/control/outbound"
+	"ringo/control/secrets"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/internal/limits"
+	"ringo/memory/budget"
+	"ringo/node"
+)
+
+const (
+	targetsList = "backup-targets"
+	// targetTimeout bounds a request that waits for a target.
+	targetTimeout = 50 * time.Second
+	// listingHeap is the host memory for a listing of backups.
+	listingHeap = 16 << 20
+)
+
+// Manager has the places of the node's backups.
+type Manager struct {
+	Node        *node.Node
+	Tasks       *task.Manager
+	Heap        *budget.Account
+	Scheduler   *backupjob.Scheduler
+	Definitions *configuration.Definitions
+	Secrets     *secrets.Manager
+	Dial        outbound.Dialer
+	OpenStore   func(target.Config) (target.Store, error)
+}
+
+// Connection is a repository with its connections.
+type Connection struct {
+	*repository.Repository
+	name  string
+	store target.Store
+}
+
+// Close ends the connections.
+func (t *Connection) Close() { t.store.Close() }
+
+// List returns the definitions.
+func (s *Manager) List() (all []v1.BackupTarget) {
+	for _, t := range s.Node.Config.Bundle().BackupTargets {
+		all = append(all, v1.BackupTarget{
+			Name: t.Name, URL: t.URL, Secret: t.Secret, Key: t.Key, Region: t.Region, HostKey: t.HostKey, CA: t.CA, Proxy: t.Proxy, Lock: FormatTime(t.Lock),
+		})
+	}
+	return all
+}
+
+// Put adds or replaces a target that this node can open with its recovery key. It makes a repository in an
+// empty one.
+func (s *Manager) Put(ctx context.Context, u users.User, name string, t v1.BackupTarget) (v1.Applied, error) {
+	b, err := s.Definitions.Preview(func(tree *settings.Tree) error { return configuration.PutValue(tree, targetsList, name, t) })
+	if err != nil {
+		return v1.Applied{}, err
+	}
+	limited, cancel := context.WithTimeout(ctx, targetTimeout)
+	defer cancel()
+	open, err := s.connect(limited, b.BackupTarget(name), repository.OpenOrCreate)
+	if err != nil {
+		return v1.Applied{}, Explain(name, err)
+	}
+	open.Close()
+	done, err := s.Definitions.Put(ctx, u, targetsList, name, t)
+	if err == nil {
+		s.Scheduler.Opened(context.WithoutCancel(ctx), name, open.Owner())
+	}
+	return done, err
+}
+
+// Delete removes the definition of a target. Its backups stay.
+func (s *Manager) Delete(ctx context.Context, u users.User, name string) (v1.Applied, error) {
+	return s.Definitions.Delete(ctx, u, targetsList, name)
+}
+
+// Needing names the targets that need a secret.
+func (s *Manager) Needing(secret string) (all []string) {
+	for _, t := range s.Node.Config.Bundle().BackupTargets {
+		if t.Secret == secret || t.Key == secret {
+			all = append(all, "backup target "+t.Name)
+		}
+	}
+	return all
+}
+
+type opener func(context.Context, target.Store, string) (*repository.Repository, error)
+
+// Open connects to a target of ringo.yaml. The caller closes it.
+func (s *Manager) Open(ctx context.Context, name string, how opener) (*Connection, error) {
+	t := s.Node.Config.Bundle().BackupTarget(name)
+	if t == nil {
+		return nil, fault.New(fault.NotFound, "there is no backup target "+limits.Quote(name), "ringoctl backup target list shows them")
+	}
+	return s.connect(ctx, t, how)
+}
+
+func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opener) (*Connection, error) {
+	secret, err := s.Secrets.Value(t.Secret)
+	if err != nil {
+		return nil, err
+	}
+	key, err := s.Secrets.Value(t.Key)
+	if err != nil {
+		return nil, err
+	}
+	if err := repository.CheckKey(key); err != nil {
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("secret %s: %v", t.Key, err), "ringoctl backup key makes one")
+	}
+	store, err := s.OpenStore(target.Config{
+		URL: t.URL, Secret: secret, Region: t.Region, HostKey: t.HostKey, Lock: t.Lock, Outbound: outbound.Config{Dial: s.Dial, CA: t.CA, Proxy: t.Proxy},
+	})
+	if err != nil {
+		return nil, err
+	}
+	r, err := how(ctx, store, key)
+	if err != nil {
+		store.Close()
+		return nil, err
+	}
+	return &Connection{r, t.Name, store}, nil
+}
+
+// Explain gives a target's error its status.
+func Explain(name string, err error) error {
+	status, do := fault.PeerFailed, ""
+	switch _, known := errors.AsType[*v1.Error](err); {
+	case err == nil || known:
+		return err
+	case errors.Is(err, backup.ErrNotFound):
+		status, do = fault.NotFound, "see ringoctl backup list --target "+name
+		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // its own advice is for a PC that has the credentials
+			err = fmt.Errorf("%w: %q", backup.ErrNotFound, e.ID)
+		}
+	case errors.Is(err, repository.ErrWrongKey):
+		status, do = fault.Conflict, "give the recovery key with which the target was first added"
+	case errors.Is(err, backup.ErrKept):
+		status = fault.Conflict
+	case errors.Is(err, backup.ErrDamaged):
+		status, do = fault.Conflict, "choose another backup"
+	case errors.Is(err, context.DeadlineExceeded):
+		status = fault.Timeout
+	}
+	return fault.New(status, "backup target "+name+": "+err.Error(), do)
+}
+
+// query calls f with an open target, within the time and the memory of a request.
+func (s *Manager) query(ctx context.Context, name string, f func(context.Context, *Connection) error) error {
+	if err := fault.Reserve(s.Heap, listingHeap, "a list of backups"); err != nil {
+		return err
+	}
+	defer s.Heap.Give(listingHeap)
+	ctx, cancel := context.WithTimeout(ctx, targetTimeout)
+	defer cancel()
+	t, err := s.Open(ctx, name, repository.Open)
+	if err == nil {
+		defer t.Close()
+		err = f(ctx, t)
+	}
+	return Explain(name, err)
+}
+
+// FormatTime writes a duration as ringo.yaml takes it, in its largest whole unit; "" for 0.
+func FormatTime(d time.Duration) string {
+	switch {
+	case d == 0:
+		return ""
+	case d%(24*time.Hour) == 0:
+		return fmt.Sprintf("%dd", d/(24*time.Hour))
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d%time.Minute == 0:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	}
+	return d.String()
+}

@@ -1,0 +1,128 @@
+package configuration
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/peers"
+	"ringo/control/users"
+	"ringo/control/version"
+	"ringo/internal/limits"
+	"ringo/node"
+)
+
+// Definitions edits single entries of the lists of ringo.yaml that all nodes of a cluster should have
+// alike: in the cluster's text on a member, and else in the node's own.
+type Definitions struct {
+	Node    *node.Node
+	Cluster *peers.Cluster
+	Users   *users.Registry
+	Locks   *version.Locks
+	Events  *event.Feed
+	Shared  *Shared
+}
+
+// Put adds or replaces an entry. value is a struct whose JSON has the keys of ringo.yaml.
+func (d *Definitions) Put(ctx context.Context, u users.User, list, name string, value any) (v1.Applied, error) {
+	defer d.Locks.Lock("definitions")()
+	put := func(t *settings.Tree) error { return PutValue(t, list, name, value) }
+	if next, err := d.Preview(put); err == nil { // edit reports what is wrong
+		if err := d.Shared.checkNewBundle(next); err != nil {
+			return v1.Applied{}, byFields(err)
+		}
+	}
+	return d.edit(ctx, u, list, d.Cluster.Joined(), put)
+}
+
+// PutValue adds or replaces an entry of a list.
+func PutValue(t *settings.Tree, list, name string, value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return t.PutJSON(list, name, text)
+}
+
+// Preview returns what this node's ringo.yaml would be after a change.
+func (d *Definitions) Preview(change func(*settings.Tree) error) (*bundle.Bundle, error) {
+	text, _, err := d.Node.Config.Text()
+	if err != nil {
+		return nil, err
+	}
+	t, err := settings.Read(text)
+	if err == nil {
+		err = change(t)
+	}
+	if err == nil {
+		text, err = t.Text()
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, err := d.Node.Config.Bundle().With(text)
+	return b, byFields(err)
+}
+
+// Delete removes an entry, from where it is defined.
+func (d *Definitions) Delete(ctx context.Context, u users.User, list, name string) (v1.Applied, error) {
+	defer d.Locks.Lock("definitions")()
+	return d.edit(ctx, u, list, d.IsShared(list, name), func(t *settings.Tree) error {
+		if !t.Delete(list, name) {
+			return fault.New(fault.NotFound, list+" has no entry "+limits.Quote(name), "")
+		}
+		return nil
+	})
+}
+
+// IsShared reports whether the cluster defines an entry.
+func (d *Definitions) IsShared(list, name string) bool {
+	_, shared, err := d.Shared.sharedSettings()
+	return err == nil && shared.Line(list, name, "", "") != 0
+}
+
+func (d *Definitions) edit(ctx context.Context, u users.User, list string, shared bool, change func(*settings.Tree) error) (v1.Applied, error) {
+	defer d.Events.Changed(list)
+	if !shared {
+		defer d.Locks.Lock("settings")()
+		return v1.Applied{}, byFields(d.Node.Editor.Change(change))
+	}
+	last, next, err := d.Shared.sharedSettings()
+	if err == nil {
+		err = change(next.Tree)
+	}
+	if err != nil {
+		return v1.Applied{}, err
+	}
+	own, err := d.Shared.render(next)
+	if err == nil {
+		err = byFields(d.Node.Config.Validate(own.text))
+	}
+	if err != nil {
+		return v1.Applied{}, err
+	}
+	text, err := next.Text()
+	if err != nil {
+		return v1.Applied{}, err
+	}
+	done, err := d.Shared.Apply(ctx, u, text, func(current string) error {
+		if current != d.Users.Keyed(last) {
+			return fault.New(fault.Conflict, "the cluster's settings were changed meanwhile", "try again")
+		}
+		return nil
+	}, false)
+	return v1.Applied{Warnings: done.Warnings}, err
+}
+
+// byFields words the problems of a ringo.yaml for a user who has given only the fields of one entry.
+func byFields(err error) error {
+	return fault.WithoutLines(fault.InText(err), func(key string) string {
+		_, field, _ := strings.Cut(key, "].")
+		return field
+	})
+}

@@ -1,0 +1,116 @@
+package configuration
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/config/settings"
+	"ringo/control/fault"
+)
+
+// checkHAVMs refuses the deletion of what an HA VM uses, wherever that is.
+func (s *Shared) checkHAVMs(changes []settings.Change) error {
+	if !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Action == settings.Deleted }) {
+		return nil
+	}
+	known, _ := s.Cluster.HAVMs() // the commit fails without them
+	var vms []*bundle.VM
+	for name, v := range known {
+		if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+			vms = append(vms, d)
+		}
+	}
+	return refuseDeletions(fault.Conflict, changes, vms)
+}
+
+// checkSANs refuses the deletion of a SAN that has the quorum disk or a LUN of a cluster pool. The
+// nodes know only of the LUNs that they have open.
+func (s *Shared) checkSANs(changes []settings.Change) error {
+	users := map[string]string{} // by LUN
+	s.Cluster.View(func(v agent.View) {
+		if v.Policy.TieBreak {
+			users[v.Policy.QuorumDisk] = "is the quorum disk"
+		}
+		if v.Storage != nil {
+			for _, l := range v.Storage.LUNs {
+				users[l.String()] = "is in the pool " + l.Pool
+			}
+		}
+	})
+	for _, c := range changes {
+		for _, lun := range slices.Sorted(maps.Keys(users)) {
+			if c.Action == settings.Deleted && c.Key == "san" && strings.HasPrefix(lun, c.Name+"/") {
+				return fault.New(fault.Conflict, fmt.Sprintf("san: %s cannot be deleted, because %s %s", c.Name, lun, users[lun]), "")
+			}
+		}
+	}
+	return nil
+}
+
+// explainRefusal names the deletion if a ringo.yaml was refused because it lacks what the VMs use which it
+// leaves as they are. The node's own error has only the lines of those VMs.
+func (s *Shared) explainRefusal(text []byte, refusal error) error {
+	wrong, _ := errors.AsType[bundle.Problems](refusal)
+	if len(wrong.VMs()) == 0 {
+		return refusal
+	}
+	current, _, err := s.Node.Config.Text()
+	if err != nil {
+		return refusal
+	}
+	now, err := settings.Read(current)
+	next, unreadable := settings.Read(text)
+	if err != nil || unreadable != nil {
+		return refusal
+	}
+	changes, changed := settings.Diff(now, next), map[string]bool{}
+	for _, c := range changes {
+		if c.Key == "vms" {
+			changed[c.Name] = true
+		}
+	}
+	var vms []*bundle.VM
+	for _, v := range s.Node.Config.Bundle().VMs {
+		if !changed[v.Name] && !changed[""] { // the list as a whole, if an entry has no name
+			vms = append(vms, &v)
+		}
+	}
+	return cmp.Or(refuseDeletions(fault.Invalid, changes, vms), refusal)
+}
+
+// refuseDeletions names the VMs that use what a change deletes.
+func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) error {
+	for _, c := range changes {
+		if c.Action != settings.Deleted {
+			continue
+		}
+		var users []string
+		for _, d := range vms {
+			if uses(d, c) {
+				users = append(users, d.Name)
+			}
+		}
+		slices.Sort(users)
+		who := "the VM " + strings.Join(users, "") + " uses"
+		if len(users) > 1 {
+			who = "the VMs " + strings.Join(users, ", ") + " use"
+		}
+		if len(users) > 0 {
+			return fault.New(status, fmt.Sprintf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who), "")
+		}
+	}
+	return nil
+}
+
+func uses(d *bundle.VM, c settings.Change) bool {
+	inside := func(name string) bool { return strings.HasPrefix(name, c.Name+"/") }
+	return c.Key == "networks" && slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return n.Network == c.Name }) ||
+		c.Key == "san" && slices.ContainsFunc(d.DisksAndMedia(), func(k bundle.Disk) bool { return inside(k.SAN) }) ||
+		c.Key == "pools" && slices.ContainsFunc(d.Volumes(), inside)
+}

@@ -1,0 +1,50 @@
+package configuration
+
+import (
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/config/strict"
+	"ringo/control/peers"
+)
+
+// This file applies package strict to what users give the node. Restores and migrations do not pass here.
+
+// Strictly runs a check that allows the values which the node or its cluster has already.
+func Strictly(b *bundle.Bundle, cluster *peers.Cluster, check func(*strict.Checker) bundle.Problems) bundle.Problems {
+	c := new(strict.Checker)
+	if check(c) == nil {
+		return nil
+	}
+	c.Allow(b)
+	known, _ := cluster.HAVMs() // none outside a cluster
+	for _, ha := range known {
+		if v, err := b.ParseVM([]byte(ha.Definition)); err == nil {
+			c.AllowVM(v)
+		}
+	}
+	return check(c)
+}
+
+// checkNewValues refuses a ringo.yaml with a new damaged key or certificate. It leaves other problems to the editor.
+func (s *Shared) checkNewValues(text []byte) error {
+	b := s.Node.Config.Bundle()
+	if b == nil {
+		return nil
+	}
+	next, err := b.With(text)
+	if err != nil {
+		return nil
+	}
+	return s.checkNewBundle(next)
+}
+
+func (s *Shared) checkNewBundle(next *bundle.Bundle) error {
+	wrong := Strictly(s.Node.Config.Bundle(), s.Cluster, func(c *strict.Checker) bundle.Problems { return c.Check(next) })
+	if wrong == nil {
+		return nil
+	}
+	for _, p := range wrong {
+		p.Line = settings.LineOf(next.Config(), p.Key)
+	}
+	return wrong
+}

@@ -1,0 +1,151 @@
+package define
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/config/ovf"
+	"ringo/config/vmimport"
+	"ringo/control/fault"
+	"ringo/internal/limits"
+	"ringo/storage/diskimage"
+	"ringo/storage/imagefile"
+)
+
+// maxApplianceFile keeps the sum of a file's chunks from overflowing.
+const maxApplianceFile = 1 << 50
+
+// PlanAppliance reads the descriptor of an OVA whose disks the client has. It changes nothing.
+func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) {
+	a, err := readAppliance(n.Files)
+	if err != nil {
+		return v1.AppliancePlan{}, fault.New(fault.Invalid, limits.Cut(err.Error(), limits.ErrorText), "")
+	}
+	answer := describeAppliance(a)
+	if n.Choices == nil {
+		for _, d := range a.Detached { // the plan says so too, with the volume's name
+			answer.Notes = append(answer.Notes, fmt.Sprintf("the disk %.80q is not connected to the VM; it becomes a volume that the VM does not get", d.Name))
+		}
+		return answer, nil
+	}
+	plan, err := s.planAppliance(a, n.Choices)
+	if err != nil {
+		return v1.AppliancePlan{}, fault.New(fault.Invalid, limits.Cut(err.Error(), limits.ErrorText), "")
+	}
+	answer.Text, answer.Notes = string(plan.Definition), append(answer.Notes, plan.Notes...)
+	members := map[string]string{} // as the client names them
+	for _, f := range n.Files {
+		members[path.Clean(f.Name)] = f.Name
+	}
+	for _, v := range plan.Volumes {
+		if err := s.Volumes.Vacant(v.Volume); err != nil {
+			return v1.AppliancePlan{}, err
+		}
+		volume := v1.ApplianceVolume{Name: v.Volume, Size: vmimport.WholeSectors(cmp.Or(v.Size, v.Capacity)), Content: v.Content}
+		if v.Content == nil {
+			parts := a.Parts(v.Disk)
+			if len(parts) == 1 {
+				volume.Checksum = a.Checksum(parts[0])
+			}
+			for _, name := range parts {
+				volume.Files = append(volume.Files, members[path.Join(a.Folder(), name)])
+			}
+		}
+		answer.Volumes = append(answer.Volumes, volume)
+	}
+	return answer, nil
+}
+
+func (s *Editor) planAppliance(a *ovf.Appliance, choices *v1.ApplianceChoices) (*vmimport.Plan, error) {
+	o := vmimport.Options{
+		Name: choices.Name, Pool: choices.Pool, Machine: s.Host.NewVMMachine(), Properties: choices.Properties, Autostart: choices.Autostart,
+		Networks: vmimport.NetworkMap{Given: choices.Networks, Theirs: a.Networks()},
+	}
+	for _, n := range s.Node.Networks.List() {
+		o.Networks.Known = append(o.Networks.Known, n.Name)
+	}
+	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(a.Properties, o.Properties)); err != nil {
+		return nil, err
+	}
+	return vmimport.Make(&a.System, o)
+}
+
+// fileHead is a file of which only the beginning is known. The rest reads as zeroes.
+type fileHead []byte
+
+func (h fileHead) ReadAt(p []byte, offset int64) (int, error) {
+	clear(p[copy(p, h[min(offset, int64(len(h))):]):])
+	return len(p), nil
+}
+
+// readAppliance checks what the beginnings of the files show.
+func readAppliance(files []v1.ApplianceFile) (*ovf.Appliance, error) {
+	var archive diskimage.Archive
+	for _, f := range files {
+		kind := strings.ToLower(path.Ext(f.Name))
+		if (kind == ".ovf" || kind == ".mf") && uint64(len(f.Head)) != f.Size || f.Size > maxApplianceFile {
+			return nil, fmt.Errorf("%.80q is too large, or not whole; import the appliance with ringoctl vm import", f.Name)
+		}
+		archive = append(archive, diskimage.Member{Name: path.Clean(f.Name), File: diskimage.NewFile(fileHead(f.Head), f.Size)})
+	}
+	a, err := ovf.ReadMembers(archive, unicodeOnly)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range slices.Concat(a.Disks, a.Detached, a.CDROMs) {
+		if d.Name == "" {
+			continue
+		}
+		head, _ := io.ReadAll(io.LimitReader(d.File.Reader(), 1024)) // a fileHead does not fail
+		if diskimage.IsDescriptor(head) {
+			return nil, fmt.Errorf("the disk %.80q has several files; import the appliance with ringoctl vm import", d.Name)
+		}
+		if err := imagefile.CheckCapacity(d.File, d.Capacity); err != nil {
+			return nil, fmt.Errorf("%.80q: %w", d.Name, err)
+		}
+		if parts := a.Parts(d); len(parts) > 1 {
+			a.Notes = append(a.Notes, fmt.Sprintf("the checksums of the chunks of %.80q are not checked; ringoctl vm import does that", d.Name))
+		}
+	}
+	a.NoteUnusedFiles()
+	return a, a.VerifyDescriptor()
+}
+
+// unicodeOnly takes the place of package charset, whose tables the image has no room for.
+func unicodeOnly(text []byte) ([]byte, error) {
+	if text = bundle.ToUTF8(text); !utf8.Valid(text) {
+		return nil, errors.New("it is in neither UTF-8 nor UTF-16; import the appliance with ringoctl vm import")
+	}
+	return text, nil
+}
+
+func describeAppliance(a *ovf.Appliance) v1.AppliancePlan {
+	p := v1.AppliancePlan{
+		Name: vmimport.NameFrom(a.Name, vmimport.MaxName), Annotation: a.Annotation, VCPUs: a.VCPUs, Memory: a.Memory, OS: string(a.OS),
+		Firmware: string(a.Firmware), SecureBoot: a.SecureBoot, TPM: a.TPM, Networks: a.Networks(), Notes: a.Notes,
+	}
+	for _, d := range slices.Concat(a.Disks, a.Detached) {
+		p.Disks = append(p.Disks, cmp.Or(d.Size, d.Capacity, d.File.Size()))
+	}
+	for _, n := range a.NICs {
+		if n.Isolated && !slices.Contains(p.Isolated, n.Network) {
+			p.Isolated = append(p.Isolated, n.Network)
+		}
+	}
+	for _, x := range a.Properties {
+		if x.Configurable {
+			p.Properties = append(p.Properties, v1.ApplianceProperty{
+				Key: x.Key, Label: x.Label, Description: x.Description, Type: x.Type, Default: x.Value, Required: x.Required, Password: x.Password, Choices: x.Choices,
+			})
+		}
+	}
+	return p
+}

@@ -1,0 +1,80 @@
+package define
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/version"
+	"ringo/internal/plural"
+)
+
+// DeleteWithDisks deletes a stopped VM, and moves the volumes that only it writes to into the trash.
+func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWithDisks, pre version.Precondition) (all []v1.DeletedVolume, err error) {
+	defer s.Locks.VM(name)()
+	text, err := s.stoppedText(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.Node.VMs.Validate(name, text)
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := s.Node.Snapshots.List(name)
+	if err != nil {
+		return nil, err
+	}
+	if n := s.Node.Snapshots.Count(name); n > 0 && !o.Snapshots {
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", name, plural.Of(n, "snapshot")),
+			"delete its snapshots first, or with the VM: ringoctl vm delete --with-disks --with-snapshots")
+	}
+	for _, volume := range slices.Compact(slices.Sorted(slices.Values(d.Volumes()))) {
+		all = append(all, v1.DeletedVolume{Name: volume, Kept: s.whyKept(ctx, d, volume)})
+	}
+	if o.DryRun {
+		return all, nil
+	}
+	if err := s.checkNoTPM(name, o.DiscardTPM); err != nil {
+		return nil, err
+	}
+	for _, x := range snapshots {
+		if err := s.Snapshots.Delete(name, x.Name); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.deleteVM(ctx, name, nil); err != nil {
+		return nil, err
+	}
+	for i := range all {
+		if v := &all[i]; v.Kept == "" {
+			v.Kept = fault.Summary(s.Volumes.Delete(v.Name, nil))
+		}
+	}
+	return all, nil
+}
+
+// whyKept returns why a volume outlives its VM; empty if it does not.
+func (s *Editor) whyKept(ctx context.Context, d *bundle.VM, volume string) string {
+	if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == volume && !k.ReadOnly }) {
+		return "the VM only reads it"
+	}
+	v, err := s.Volumes.Details(volume)
+	if err != nil {
+		return fault.Summary(err)
+	}
+	if v.Template {
+		return "it is a template"
+	}
+	users, err := s.Node.VMs.OtherUsers(ctx, d.Name, []string{volume})
+	switch {
+	case len(users[volume]) > 0:
+		return "the VM " + strings.Join(users[volume], ", ") + " uses it"
+	case err != nil:
+		return err.Error()
+	}
+	return ""
+}

@@ -1,0 +1,2 @@
+// Package define creates, changes, renames and deletes the definitions of VMs.
+package define

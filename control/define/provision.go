@@ -1,0 +1,365 @@
+package define
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/config/settings"
+	"ringo/control/fault"
+	"ringo/control/snapshots"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/node/snapshot"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+// Defaults of a v1.Provision.
+const (
+	defaultMemory = 2 << 30
+	defaultDisk   = 32 << 30
+	// minVCPUsMax is the least default of vcpus-max, on a node that has so many CPUs.
+	minVCPUsMax = 8
+)
+
+// provisioning makes one VM with its disk.
+type provisioning struct {
+	*Editor
+	v1.Provision
+	disk   string // POOL/NAME of its first disk
+	upload string // of the volume that the client uploads
+	text   []byte
+	clone  *snapshot.Clone // nil without From
+	made   []string        // volumes to delete after a failure
+
+	autostart bool // as the definition has it
+}
+
+// CheckProvision returns what StartProvision would make, before the client uploads anything.
+func (s *Editor) CheckProvision(n v1.Provision) (v1.ProvisionPlan, error) {
+	p := &provisioning{Editor: s, Provision: n}
+	defer p.close()
+	err := p.plan(false)
+	return v1.ProvisionPlan{Text: string(p.text), Upload: p.upload}, fault.WithoutLines(err, p.fieldOf)
+}
+
+// StartProvision makes a VM in a task. After a failure only the uploaded volume is left, unless the
+// VM is complete and merely does not start.
+func (s *Editor) StartProvision(u users.User, n v1.Provision) (*task.Task, error) {
+	p := &provisioning{Editor: s, Provision: n}
+	if err := p.plan(true); err != nil {
+		p.close()
+		return nil, fault.WithoutLines(err, p.fieldOf)
+	}
+	t, err := s.Tasks.OfVM(n.Name).Start(u.Name, "create VM "+n.Name, 0, func(ctx context.Context, t *task.Task) error {
+		defer p.close()
+		if err := p.create(ctx, t); errors.Is(err, vm.ErrInDoubt) {
+			return err
+		} else if err != nil {
+			return errors.Join(err, s.Discard(p.made))
+		}
+		if p.clone != nil && !p.autostart && !n.Protect {
+			t.SetResult(snapshots.NoAutostart)
+		}
+		if !n.Start {
+			return nil
+		}
+		if _, err := s.Power.Act(ctx, u, n.Name, v1.ActionStart, nil); err != nil {
+			return fault.New(fault.Conflict, "the VM "+n.Name+" is created, but does not start: "+fault.Summary(err), "")
+		}
+		return nil
+	})
+	if err != nil {
+		p.close()
+	}
+	return t, err
+}
+
+func (p *provisioning) close() {
+	if p.clone != nil {
+		p.clone.Close()
+	}
+}
+
+// plan makes and checks the definition. uploaded says that the client has done its part.
+func (p *provisioning) plan(uploaded bool) error {
+	if len(slices.DeleteFunc([]string{p.Upload, p.ISO, p.Template, p.From}, func(s string) bool { return s == "" })) > 1 {
+		return fault.Field("", "give only one of an image, an ISO, a template and a VM to clone")
+	}
+	if p.KeepTPM && p.From == "" {
+		return fault.Field("keep-tpm", "it needs a VM to clone")
+	}
+	if err := p.CheckNameFree(p.Name); err != nil {
+		return err
+	}
+	if p.Protect && (p.Cluster.Member == nil || p.Cluster.Member.View(func(agent.View) {}) != nil) {
+		return fault.Field("protect", "the node is in no cluster")
+	}
+	open := p.Firmware == ""
+	base, edits, err := p.base()
+	if err != nil {
+		return err
+	}
+	if open && uploaded && p.Upload == v1.UploadImage && !p.needsUEFI() && p.bootsOnlyByBIOS(p.upload) {
+		p.Firmware = string(bundle.FirmwareBIOS)
+	}
+	password, err := passwordEdits(p.Password)
+	if err != nil {
+		return err
+	}
+	if p.text, err = edited(base, slices.Concat(edits, p.options(), p.Edits, password)); err != nil {
+		return err
+	}
+	d, err := p.parseAs(p.Name, p.text)
+	if err == nil {
+		d, err = p.withDefaults(d)
+	}
+	if err == nil && p.clone == nil {
+		if p.text, err = withTPM(p.text, d.vm, p.Edits); err == nil {
+			d, err = p.parseAs(p.Name, p.text)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	p.autostart = d.vm.Autostart
+	planned := []string{p.disk, p.upload}
+	if p.clone != nil {
+		p.clone.SetDefinition(p.text)
+		p.clone.KeepTPM = p.KeepTPM
+		if planned = p.clone.Volumes(); len(planned) > 0 {
+			p.disk = planned[0]
+		}
+	}
+	if err := cmp.Or(p.admit(d, p.obstacles(d, nil, planned), false), p.checkVolumes(uploaded)); err != nil {
+		return err
+	}
+	if p.Protect {
+		if err := p.Cluster.Member.CheckDefinition(p.Name, p.text); err != nil {
+			return fault.Field("protect", "%v", err)
+		}
+	} else if p.Start {
+		if err := p.Node.VMs.Fits(d.vm); err != nil {
+			return fault.Field("start", "%v", err)
+		}
+	}
+	return nil
+}
+
+// withDefaults gives a new VM the guest agent, vCPU hot-add and the newest machine, unless the user has set
+// them, or a member of the cluster does not know them. It removes agent: false, for the sake of those.
+func (p *provisioning) withDefaults(d *draft) (*draft, error) {
+	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
+	open := func(key string) bool {
+		return !has(key) && !slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == key })
+	}
+	var edits []v1.Edit
+	if has("agent") && !d.vm.Agent {
+		edits = append(edits, v1.Edit{Op: v1.EditRemove, Key: "agent"})
+	}
+	if p.clone == nil && (p.Cluster.Member == nil || p.Cluster.Member.AllKnow(state.FeatureAgent)) {
+		if open("agent") && d.vm.HasCards() {
+			edits = append(edits, setKey("agent", "true"))
+		}
+		if most := min(p.Host.Machine.GuestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs); open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
+			edits = append(edits, setKey("vcpus-max", strconv.Itoa(most)))
+		}
+	}
+	if m := p.Host.NewVMMachine(); m != "" && p.clone == nil && open("machine") && d.vm.HasChipset() {
+		edits = append(edits, setKey("machine", m))
+	}
+	if len(edits) == 0 {
+		return d, nil
+	}
+	var err error
+	if p.text, err = edited(p.text, edits); err != nil {
+		return nil, err
+	}
+	return p.parseAs(p.Name, p.text)
+}
+
+// base is the definition before the user's options: that of a clone, or the defaults.
+func (p *provisioning) base() (text []byte, edits []v1.Edit, err error) {
+	if p.From != "" {
+		if p.Pool != "" {
+			return nil, nil, fault.Field("pool", "the volumes of a clone lie in the pools of the original's")
+		}
+		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name); err != nil {
+			return nil, nil, fault.Field("from", "%v", err)
+		}
+		if original, absent := p.Node.VMs.Find(p.From); p.Start && absent == nil && original.Latest().Autostart { // it is meant to run beside it
+			edits = []v1.Edit{{Op: v1.EditRemove, Key: "autostart"}}
+		}
+		return p.clone.Definition(), edits, nil
+	}
+	pool, _, _ := strings.Cut(p.Template, "/")
+	if p.Template != "" {
+		if _, err := p.Volumes.Find(p.Template); err != nil {
+			return nil, nil, fault.Field("template", "%s", fault.Summary(err))
+		}
+	}
+	if p.Protect && p.Node.Pools.ClusterPool(pool) == nil {
+		pool = ""
+	}
+	if pool, err = p.choosePool(cmp.Or(p.Pool, pool), p.Protect); err != nil {
+		return nil, nil, err
+	}
+	if p.Network, err = p.chooseNetwork(); err != nil {
+		return nil, nil, err
+	}
+	p.disk, p.Memory, p.Firmware = volumeName(pool, p.Name, "-disk0"), cmp.Or(p.Memory, defaultMemory), cmp.Or(p.Firmware, string(bundle.FirmwareUEFI))
+	edits = []v1.Edit{setKey("name", p.Name), setKey("memory", ""), setKey("firmware", ""), withVolume("disks", p.disk)}
+	switch p.Upload {
+	case v1.UploadImage:
+		p.upload = p.disk
+	case v1.UploadISO:
+		p.upload = volumeName(pool, p.Name, "-iso")
+		p.ISO = p.upload
+	}
+	if p.ISO != "" {
+		edits = append(edits, withVolume("cdroms", p.ISO))
+	}
+	if (p.Upload == v1.UploadImage || p.Template != "") && p.OS != string(bundle.OSWindows) {
+		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: "cloud-init", Value: "{}", YAML: true})
+	}
+	return nil, edits, nil
+}
+
+func (p *provisioning) chooseNetwork() (string, error) {
+	var fit []string
+	for _, n := range p.Node.Config.Bundle().Networks {
+		if n.Has(bundle.RoleGuests) {
+			fit = append(fit, n.Name)
+		}
+	}
+	switch {
+	case p.Network != "" || len(fit) == 0:
+		return p.Network, nil
+	case len(fit) > 1:
+		return "", fault.Field("network", "say which one the VM is in, or %s; there are: %s", v1.NoNetwork, strings.Join(fit, ", "))
+	}
+	return fit[0], nil
+}
+
+func setKey(key, value string) v1.Edit { return v1.Edit{Op: v1.EditSet, Key: key, Value: value} }
+
+// options are the edits for the fields that are given.
+func (p *provisioning) options() (edits []v1.Edit) {
+	for _, k := range [][2]string{
+		{"memory", bundle.FormatSize(p.Memory)}, {"vcpus", strconv.Itoa(p.VCPUs)}, {"os", p.OS}, {"firmware", p.Firmware}, {"notes", p.Notes},
+	} {
+		if k[1] != "" && k[1] != "0" {
+			edits = append(edits, setKey(k[0], k[1]))
+		}
+	}
+	if p.User != "" {
+		edits = append(edits, setKey("cloud-init.user", p.User))
+	}
+	if p.Network == v1.NoNetwork {
+		edits = append(edits, setKey("nics", ""), v1.Edit{Op: v1.EditRemove, Key: "nics"})
+	} else if p.Network != "" {
+		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: "nics", Value: fmt.Sprintf("- {network: %q}", p.Network), YAML: true})
+	}
+	if p.VLAN != 0 {
+		edits = append(edits, setKey("nics[0].vlan", strconv.Itoa(p.VLAN)))
+	}
+	for _, l := range []struct {
+		key    string
+		values []string
+	}{{"tags", p.Tags}, {"cloud-init.ssh-keys", p.SSHKeys}, {"cloud-init.address", p.Address}, {"cloud-init.gateway", p.Gateway}, {"cloud-init.dns", p.DNS}} {
+		if len(l.values) > 0 {
+			edits = append(edits, v1.Edit{Op: v1.EditSet, Key: l.key, Value: "[]", YAML: true})
+		}
+		for _, value := range l.values {
+			edits = append(edits, v1.Edit{Op: v1.EditAdd, Key: l.key, Value: value})
+		}
+	}
+	return edits
+}
+
+// fieldOf returns the field of the request from which a key of the definition was made.
+func (p *provisioning) fieldOf(key string) string {
+	if slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == key }) {
+		return key
+	}
+	list, _, _ := strings.Cut(strings.TrimPrefix(key, "cloud-init."), "[")
+	switch {
+	case strings.HasSuffix(key, ".vlan"):
+		return "vlan"
+	case list == "disks" && p.From == "" && p.Pool == "":
+		return "name"
+	}
+	return cmp.Or(map[string]string{"nics": "network", "cdroms": "iso", "disks": "disk", "cloud-init": "address"}[list], list)
+}
+
+// checkVolumes checks the names of the new volumes, and the size of the disk.
+func (p *provisioning) checkVolumes(uploaded bool) error {
+	source := p.Template
+	for _, name := range []string{p.disk, p.upload} {
+		switch v, absent := p.Volumes.Find(name); {
+		case name == "":
+		case name == p.upload && uploaded && (absent != nil || v.UsedBy != ""):
+			return fault.Field("upload", "expected the file in the new volume %s", name)
+		case absent == nil && (name != p.upload || !uploaded):
+			return fault.New(fault.Conflict, "there is a volume "+name+" already", "give the VM another name, or delete the volume")
+		}
+	}
+	if p.clone != nil {
+		if source = p.clone.Original(p.disk); source == "" && p.Disk != 0 {
+			return fault.Field("disk", "the VM %s has no volume", p.From)
+		}
+	} else if p.Upload == v1.UploadImage {
+		source = p.upload
+	}
+	if v, err := p.Volumes.Find(source); err == nil && p.Disk != 0 && p.Disk < v.Size {
+		return fault.Field("disk", "found %s, and the image has %s", bundle.FormatSize(p.Disk), bundle.FormatSize(v.Size))
+	}
+	if pool, _, err := p.Node.Pools.Volume(p.disk); err == nil && p.Disk%uint64(pool.Sector()) != 0 {
+		return fault.Field("disk", "found %d, expected a multiple of %d bytes", p.Disk, pool.Sector())
+	}
+	return nil
+}
+
+// create makes the disk and the VM, or no VM.
+func (p *provisioning) create(ctx context.Context, t *task.Task) error {
+	defer p.Events.Changed("volumes")
+	var err error
+	volumes, made := p.Volumes, []string{p.disk}
+	switch {
+	case p.clone != nil:
+		made, err = p.clone.Volumes(), p.clone.Run(ctx, func(done uint64) { t.Progress(done, max(done, p.clone.Size())) })
+	case p.Template != "":
+		err = volumes.Clone(ctx, p.Template, v1.VolumeClone{Name: p.disk})
+	case p.Upload == v1.UploadImage:
+		made = nil
+	default:
+		err = volumes.Create(p.disk, cmp.Or(p.Disk, defaultDisk), 0)
+	}
+	if err != nil {
+		return err
+	}
+	if p.made = made; p.clone == nil {
+		if err := p.Node.Editor.Define(p.Name, p.text, ""); err != nil {
+			return err
+		}
+	}
+	if v, absent := volumes.Find(p.disk); absent == nil && v.Size < p.Disk {
+		err = volumes.Resize(p.disk, p.Disk, nil)
+	}
+	if err = cmp.Or(err, ctx.Err()); err == nil && p.Protect {
+		_, err = p.HA.Protect(ctx, p.Name, v1.Protect{}, nil)
+	}
+	if err != nil {
+		return errors.Join(err, p.Node.Editor.Delete(p.Name, store.Any))
+	}
+	return nil
+}

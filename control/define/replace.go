@@ -1,0 +1,109 @@
+package define
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/fault"
+	"ringo/internal/plural"
+	"ringo/node/vm"
+)
+
+// ErrReplaced marks a failure after which the VM may have the restored volumes, so they must stay.
+var ErrReplaced = errors.New("the restored volumes stay")
+
+// replaceVM gives a stopped VM the definition and the NVRAM of a backup, and moves the volumes that only
+// the old definition writes to into the trash, except those in r.Keep.
+// The definition changes in one step, so after any failure the VM
+// has either all old disks or all new ones. The caller holds the VM's lock.
+func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
+	text, err := s.stoppedText(r.Name, nil)
+	if err != nil {
+		return nil, err
+	}
+	if n := s.Node.Snapshots.Count(r.Name); n > 0 {
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
+	}
+	if err := s.checkTPMStays(r, content); err != nil && !r.DisksOnly {
+		return nil, err
+	}
+	if r.Check {
+		if err = s.checkRestore(r); err == nil && s.VMs.HAVM(r.Name) != nil {
+			err = s.Cluster.Member.CheckDefinition(r.Name, []byte(r.Text))
+		}
+		return nil, err
+	}
+	old, err := s.Node.VMs.Validate(r.Name, text)
+	if err != nil {
+		return nil, err
+	}
+	next, err := s.Node.VMs.Validate(r.Name, []byte(r.Text))
+	if err != nil {
+		return nil, err
+	}
+	bases, _ := s.Node.Snapshots.List(r.Name)
+	for _, base := range bases {
+		if err := s.Snapshots.Delete(r.Name, base.Name); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := s.changeVM(ctx, r.Name, []byte(r.Text), nil); err != nil {
+		if s.VMs.HAVM(r.Name) != nil { // the cluster may yet commit it
+			err = fmt.Errorf("%w; %w", err, ErrReplaced)
+		}
+		return nil, err
+	}
+	if !r.DisksOnly {
+		if err := s.replaceNVRAM(r.Name, content); err != nil {
+			return nil, fmt.Errorf("the VM %s has the disks of the backup, but not its UEFI variables and TPM: %w; %w", r.Name, err, ErrReplaced)
+		}
+	}
+	for _, volume := range slices.Compact(slices.Sorted(slices.Values(old.Volumes()))) {
+		if slices.Contains(next.Volumes(), volume) {
+			continue
+		} else if slices.Contains(r.Keep, volume) {
+			notes = append(notes, backup.NotReplaced(volume))
+			continue
+		}
+		why := s.whyKept(ctx, old, volume)
+		if why == "" {
+			why = fault.Summary(s.Volumes.Delete(volume, nil))
+		}
+		if why == "" {
+			notes = append(notes, "the volume "+volume+" is in the trash")
+		} else {
+			notes = append(notes, "the volume "+volume+" stays: "+why)
+		}
+	}
+	return notes, nil
+}
+
+func (s *Editor) replaceNVRAM(name string, content []byte) error {
+	if content == nil && s.VMs.HAVM(name) != nil {
+		if old, err := s.Node.VMs.HA().ReadNVRAM(name); err == nil && len(old) == 0 {
+			return nil
+		}
+	}
+	v, unpin, err := s.Node.VMs.Pin(name)
+	if err != nil {
+		return err
+	}
+	defer unpin()
+	return setNVRAM(v, content)
+}
+
+// setNVRAM stores the NVRAM of a stopped VM. UEFI variables that are too large to be stored are a problem
+// of the VM, as they were of the original.
+func setNVRAM(v *vm.VM, content []byte) error {
+	if err := v.NVRAM().Set(content); err != nil {
+		return err
+	}
+	if p := v.NVRAM().Problem(); p != nil && !errors.Is(p, vm.ErrNVRAMSize) {
+		return fmt.Errorf("VM %s %w", v.Name(), p)
+	}
+	return nil
+}

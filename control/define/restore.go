@@ -1,0 +1,85 @@
+package define
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/machine/nvram"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/pool"
+)
+
+// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing. The notes say what has become
+// of the volumes of a VM that it replaces.
+func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string, err error) {
+	defer s.Locks.VM(r.Name)()
+	if r.DisksOnly && !r.Replace {
+		if !r.Check {
+			return nil, fault.Field("disks-only", "it needs replace or check")
+		}
+		return nil, s.checkVolumes(r.Volumes)
+	}
+	if _, err := s.Node.VMs.Identity(r.Name); err == nil && !r.Replace {
+		return nil, fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
+	}
+	content, err := nvram.NewGeneration(r.NVRAM)
+	switch {
+	case err != nil:
+		return nil, fault.New(fault.Invalid, "nvram: "+err.Error(), "")
+	case r.Replace:
+		return s.replaceVM(ctx, r, content)
+	case r.DiscardTPM:
+		return nil, fault.Field("discard-tpm", "it needs replace")
+	case r.Check:
+		return nil, s.checkRestore(r)
+	}
+	if err := s.Node.Editor.Define(r.Name, []byte(r.Text), ""); err != nil {
+		return nil, err
+	}
+	v, err := s.Node.VMs.Find(r.Name)
+	if err == nil {
+		err = setNVRAM(v, content)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Node.Editor.Delete(r.Name, store.Any))
+	}
+	return nil, nil
+}
+
+// checkVolumes checks those that a restore will make.
+func (s *Editor) checkVolumes(all []v1.RestoreVolume) error {
+	for _, v := range all {
+		p, name, err := s.Node.Pools.Volume(v.Name)
+		if err != nil {
+			return err
+		}
+		if err := pool.CheckName(name); err != nil {
+			return fault.New(fault.Invalid, err.Error(), "give the VM a shorter name")
+		}
+		if p.Sector() != v.Sector {
+			return fault.New(fault.Invalid, fmt.Sprintf("volume %s would have sectors of %d bytes, and the guest has used %d", v.Name, p.Sector(), v.Sector), "choose another pool")
+		}
+	}
+	return nil
+}
+
+func (s *Editor) checkRestore(r v1.RestoreVM) error {
+	if err := s.checkVolumes(r.Volumes); err != nil {
+		return err
+	}
+	_, err := s.Node.VMs.Validate(r.Name, []byte(r.Text))
+	if wrong, ok := errors.AsType[bundle.Problems](err); ok { // their lines are of no text that the user has
+		var found []string
+		for _, p := range wrong {
+			found = append(found, p.Msg)
+		}
+		return fault.New(fault.Conflict, "this node cannot have the VM: "+strings.Join(found, "; "), "give the node what it lacks; a new identity avoids addresses that are taken")
+	}
+	return err
+}

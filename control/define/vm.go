@@ -1,0 +1,140 @@
+package define
+
+import (
+	"context"
+
+	v1 "ringo/api/v1"
+	"ringo/cluster/member"
+	"ringo/control/backupjob"
+	"ringo/control/event"
+	"ringo/control/ha"
+	"ringo/control/host"
+	"ringo/control/peers"
+	"ringo/control/power"
+	"ringo/control/snapshots"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/control/vms"
+	"ringo/control/volume"
+	"ringo/node"
+	"ringo/node/store"
+)
+
+// Editor changes the definitions of VMs. Those of HA VMs are in the cluster's state.
+type Editor struct {
+	Node      *node.Node
+	Cluster   *peers.Cluster
+	Locks     *version.Locks
+	Events    *event.Feed
+	Tasks     *task.Manager
+	Volumes   *volume.Manager
+	Snapshots *snapshots.Manager
+	Scheduler *backupjob.Scheduler
+	VMs       *vms.Manager
+	Host      *host.Host
+	Power     *power.Manager
+	HA        *ha.Manager
+}
+
+// VMText returns a VM's latest definition as YAML.
+func (s *Editor) VMText(name string) (v1.Settings, error) {
+	known := s.VMs.HAVM(name)
+	x, err := s.VMs.Find(name)
+	if err != nil {
+		return v1.Settings{}, err
+	}
+	if known != nil {
+		return v1.Settings{Text: known.Definition, Version: x.Version}, nil
+	}
+	text, _, err := s.Node.VMs.Text(name)
+	return v1.Settings{Text: string(text), Version: x.Version}, err
+}
+
+// CreateVM defines a VM on this node.
+func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
+	if d, err := s.parseAs(name, text); err == nil { // Define reports what is wrong
+		if err := s.checkNewVM(d); err != nil {
+			return v1.VM{}, err
+		}
+		if text, err = withTPM(text, d.vm, nil); err != nil {
+			return v1.VM{}, err
+		}
+	}
+	if err := s.Node.Editor.Define(name, text, ""); err != nil {
+		return v1.VM{}, err
+	}
+	return s.VMs.Find(name)
+}
+
+// ChangeVM replaces a VM's definition. For an HA VM that is one entry of the cluster's log, which is
+// refused after a concurrent change.
+func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
+	defer s.Locks.VM(name)()
+	if d, err := s.parseAs(name, text); err == nil { // changeVM reports what is wrong
+		if err := s.checkNewVM(d); err != nil {
+			return v1.VM{}, err
+		}
+	}
+	return s.changeVM(ctx, name, text, pre)
+}
+
+func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
+	known := s.VMs.HAVM(name)
+	if _, err := s.VMs.FindChecked(name, pre); err != nil {
+		return v1.VM{}, err
+	}
+	d, err := s.parseAs(name, text)
+	if err != nil {
+		return v1.VM{}, err
+	}
+	if text = d.Text; known == nil {
+		err = s.Node.Editor.Define(name, text, store.Any)
+	} else if text, err = s.Node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
+		ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
+		defer cancel()
+		known.Definition = string(text)
+		err = s.Cluster.Member.Define(ctx, *known)
+	}
+	if err != nil {
+		return v1.VM{}, d.locate(err)
+	}
+	if v, err := s.Node.VMs.Find(name); err == nil {
+		s.Node.VMs.AwaitHotplug(ctx, v)
+	}
+	return s.VMs.Find(name)
+}
+
+// DeleteVM deletes a stopped VM. Its volumes stay. One with a TPM needs discardTPM.
+func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre version.Precondition) error {
+	defer s.Locks.VM(name)()
+	if err := s.checkNoTPM(name, discardTPM); err != nil {
+		return err
+	}
+	return s.deleteVM(ctx, name, pre)
+}
+
+// Remove deletes a stopped VM that the node has made for itself, with its TPM.
+func (s *Editor) Remove(ctx context.Context, name string) error {
+	defer s.Locks.VM(name)()
+	return s.deleteVM(ctx, name, nil)
+}
+
+func (s *Editor) deleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
+	defer func() {
+		if err == nil {
+			s.Node.Snapshots.DeleteBackups(name)
+			s.Scheduler.Forget(name)
+		}
+	}()
+	known := s.VMs.HAVM(name)
+	if x, err := s.VMs.Unassigned(name); err == nil && known != nil {
+		if err := pre.Check(x.Version); err != nil {
+			return err
+		}
+		return s.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Delete(ctx, name, known.Version) })
+	}
+	if _, err := s.VMs.Checked(name, pre); err != nil {
+		return err
+	}
+	return s.Node.Editor.Delete(name, store.Any)
+}

@@ -1,0 +1,2 @@
+// Package exports opens VMs at one instant, for backups, replicas and downloads.
+package exports

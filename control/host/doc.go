@@ -1,0 +1,2 @@
+// Package host describes the node itself: its status, health and hardware.
+package host

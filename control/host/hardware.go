@@ -1,0 +1,104 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/control/volume"
+	"ringo/internal/limits"
+	"ringo/node"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/storage/hostdisk"
+)
+
+// pciClasses name the classes of devices by base class and subclass, or by base class alone (PCI Code
+// and ID Assignment Specification 1.16, chapter 1).
+var (
+	pciClasses = map[uint32]string{
+		0x0100: "SCSI", 0x0101: "IDE", 0x0104: "RAID", 0x0106: "SATA", 0x0107: "SAS", 0x0108: "NVMe", 0x0200: "Ethernet", 0x0207: "InfiniBand",
+		0x0401: "audio", 0x0403: "audio", 0x0c03: "USB", 0x0c04: "Fibre Channel", 0x0c05: "SMBus", 0x0c06: "InfiniBand",
+	}
+	pciBaseClasses = map[uint32]string{
+		0x01: "storage", 0x02: "network", 0x03: "display", 0x04: "multimedia", 0x05: "memory", 0x06: "bridge", 0x07: "communication",
+		0x08: "system", 0x09: "input", 0x0b: "processor", 0x0c: "serial bus", 0x0d: "wireless", 0x10: "encryption", 0x11: "signal processing", 0x12: "accelerator",
+	}
+)
+
+// DescribePCI lists a node's PCI devices.
+func DescribePCI(n *node.Node) (all []v1.PCIDevice) {
+	for _, d := range n.PCIDevices() {
+		x := v1.PCIDevice{Address: d.Address, Missing: d.Missing, Driver: d.Driver, Owner: d.Owner, VMs: d.VMs, Refusal: d.Refusal}
+		x.PF, x.VFs, x.MaxVFs, x.Remark = d.PF, d.VFs, d.MaxVFs, d.Remark
+		if e := d.Entry; e != nil {
+			x.Name, x.Use, x.ID, x.WantedVFs = e.Name, string(e.Use), e.ID, e.VFs
+		}
+		if !d.Missing {
+			x.ID, x.Class, x.Group, x.Reset = bundle.FormatPCIID(d.Vendor, d.Product), fmt.Sprintf("%06x", d.Class), new(d.Group), string(d.Reset)
+			x.Kind = cmp.Or(pciClasses[d.Class>>8], pciBaseClasses[d.Class>>16], "other")
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// scanPatience is how long the list of disks waits for a SAN's slow portal.
+const scanPatience = 2 * time.Second
+
+// Disks lists the host's disks with their partitions, and the LUNs of its SANs.
+func (h *Host) Disks(ctx context.Context) []v1.Disk {
+	ctx, cancel := context.WithTimeout(ctx, scanPatience)
+	defer cancel()
+	unused := h.Node.UnusedLUNs(ctx)
+	return describeDisks(append(h.Node.Devices(), unused...))
+}
+
+// SANs logs in at each portal, and says what it shows this node.
+func (h *Host) SANs(ctx context.Context) (all []v1.SANStatus) {
+	for _, s := range h.Node.SAN.Scan(ctx) {
+		all = append(all, v1.SANStatus{Name: s.Name, Portals: volume.DescribePaths(s.Portals), LUNs: describeDisks(s.LUNs)})
+	}
+	return all
+}
+
+func describeDisks(devices []hostdisk.Device) (all []v1.Disk) {
+	for _, d := range devices {
+		all = append(all, v1.Disk{
+			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
+			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label), Paths: volume.DescribePaths(d.Paths),
+		})
+	}
+	return all
+}
+
+// DriverVMs lists the node's driver VMs.
+func (h *Host) DriverVMs() (all []v1.DriverVM) {
+	for _, v := range h.Node.DriverVMs.VMs() {
+		s := v.Status()
+		x := v1.DriverVM{Name: v.Name, Linux: v.Pack.Release, Memory: v.Memory, VCPUs: v.VCPUs, Ready: s.Ready, Failures: s.Failures}
+		for _, d := range v.Devices {
+			x.Devices, x.Drivers = append(x.Devices, d.Address), append(x.Drivers, v.Pack.Driver(d.Vendor, d.Product))
+		}
+		if s.Failure != nil {
+			x.LastFailure = s.Failure.Error()
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// RestartDriverVM destroys a driver VM, as a crash would.
+func (h *Host) RestartDriverVM(name string) error {
+	for _, v := range h.Node.DriverVMs.VMs() {
+		if v.Name == name {
+			v.Restart(errors.New("an administrator has restarted it"))
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: there is no driver VM %s; driver list shows them", errdefs.ErrNoDevice, limits.Quote(name))
+}

@@ -1,0 +1,2 @@
+// Package maintenance takes nodes out of service: drain, restart, rolling update and shutdown.
+package maintenance

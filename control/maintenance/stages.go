@@ -1,0 +1,106 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/internal/wait"
+	"ringo/node/log"
+	"ringo/node/vm"
+)
+
+// stopping stops the guests of one node: HA VMs by ascending priority, in step with the other nodes, and then
+// local VMs by descending start order. Each stage gets an equal share of the time that is left.
+type stopping struct {
+	*Shutdown
+	plan     *state.Shutdown
+	together bool
+	off      time.Time // when the machine has to be off
+	left     int       // stages
+	reported int
+}
+
+func (x *stopping) run(ctx context.Context) {
+	orders, priorities := x.Node.VMs.BeginStopping(!x.together), x.priorities()
+	x.left = len(priorities) + max(len(orders), 1)
+	for i, p := range priorities {
+		known, _ := x.Cluster.HAVMs()
+		upTo := func(p int) func(*vm.VM) bool {
+			return func(v *vm.VM) bool { return v.IsHA() && known[v.Name()].Priority <= p }
+		}
+		x.stage(ctx, upTo(p), func(ctx context.Context) {
+			done := i + 1
+			for done < len(priorities) && !slices.ContainsFunc(x.Node.VMs.List(), upTo(priorities[done])) {
+				done++
+			}
+			x.keepStep(ctx, done, i+1)
+		})
+	}
+	for _, order := range orders {
+		x.stage(ctx, func(v *vm.VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order }, func(context.Context) {})
+	}
+	// The VMs of others may write to this node's disks, or through it.
+	x.stage(ctx, func(*vm.VM) bool { return true }, func(ctx context.Context) { x.keepStep(ctx, len(priorities)+1, len(priorities)+1) })
+}
+
+// priorities are the cluster's, or else those of the HA VMs on this node.
+func (x *stopping) priorities() (all []int) {
+	if x.together {
+		return x.plan.Priorities
+	}
+	for _, v := range x.Node.VMs.List() {
+		if v.IsHA() {
+			if k := x.Cluster.Member.VM(v.Name()); k != nil {
+				all = append(all, k.Priority)
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// stage stops some guests within their share of the time, and then calls after. Both may take a little longer,
+// since guests are powered off only then, but not so long that later stages get no time.
+func (x *stopping) stage(ctx context.Context, which func(*vm.VM) bool, after func(context.Context)) {
+	if ctx.Err() != nil {
+		return
+	}
+	share := max(time.Until(x.off)-closeTime, 0) / time.Duration(max(x.left, 1))
+	end, limit := time.Now().Add(share), x.off.Add(-closeTime/2)
+	if x.left--; x.left > 0 {
+		limit = end.Add(min(share/2, closeTime/2))
+	}
+	ctx, cancel := context.WithDeadline(ctx, limit)
+	defer cancel()
+	x.Node.VMs.StopGuests(ctx, end, which)
+	if x.together && !errors.Is(ctx.Err(), context.Canceled) {
+		after(ctx)
+	}
+}
+
+// keepStep reports the stages that this node has done, and waits until all nodes have done some, or ctx ends.
+func (x *stopping) keepStep(ctx context.Context, done, awaited int) {
+	var behind []string
+	for ok := true; ok; ok = wait.Sleep(ctx, 100*time.Millisecond) {
+		if !x.Cluster.Leased() {
+			continue
+		}
+		if done > x.reported && x.Cluster.Member.ReportStages(ctx, done) == nil {
+			x.reported = done
+		}
+		plan, _ := x.Cluster.Member.Shutdown()
+		if plan == nil {
+			return
+		}
+		if behind = plan.Behind(awaited); len(behind) == 0 {
+			return
+		}
+	}
+	if len(behind) > 0 {
+		x.Log.Logf(log.LevelWarn, "the shutdown goes on without waiting for %s", strings.Join(behind, ", "))
+	}
+}

@@ -1,0 +1,2 @@
+// Package migrations starts and tracks live migrations.
+package migrations

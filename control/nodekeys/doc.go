@@ -1,0 +1,2 @@
+// Package nodekeys describes the members' keys, and takes the steps of a key rotation.
+package nodekeys

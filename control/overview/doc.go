@@ -1,0 +1,2 @@
+// Package overview collects the status of all members of a cluster.
+package overview

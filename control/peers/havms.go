@@ -1,0 +1,54 @@
+package peers
+
+import (
+	"slices"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/node/log"
+)
+
+// HAVMs copies the HA VMs of the cluster's state.
+func (c *Cluster) HAVMs() (map[string]state.VM, error) {
+	known := map[string]state.VM{}
+	if c.Member == nil {
+		return known, member.ErrNoCluster
+	}
+	err := c.Member.View(func(v agent.View) {
+		if v.State != nil {
+			for name, x := range v.VMs {
+				known[name] = *x
+			}
+		}
+	})
+	return known, err
+}
+
+// WhyUnplaced returns why an HA VM that should run has no node; "" if it is about to get one.
+func (c *Cluster) WhyUnplaced(name string, members []v1.Member) (why string) {
+	c.View(func(v agent.View) {
+		if v.VMs[name] == nil || !v.VMs[name].On || v.VMs[name].Owner != "" {
+			return
+		}
+		why = core.WhyUnschedulable(v.State, v.VMs[name], func(node string) bool {
+			return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
+		})
+	})
+	if why != "" {
+		why = "finds no node: " + log.Printable(why)
+	}
+	return why
+}
+
+// CheckBound refuses to make an HA VM, or a copy that boots, a local VM of a node on which it must not run. v may be nil.
+func (c *Cluster) CheckBound(v *state.VM) error {
+	if v == nil || v.MayRunOn(c.Self) {
+		return nil
+	}
+	return fault.New(fault.Conflict, "the VM "+v.Name+" may run only on "+strings.Join(v.Nodes, ", "), "ask such a node, or remove that rule first")
+}

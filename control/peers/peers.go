@@ -1,0 +1,75 @@
+package peers
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/rolling"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/member"
+	"ringo/control/replicated"
+	"ringo/control/users"
+	"ringo/node/migration"
+)
+
+// Transport reaches other nodes. node is the name of a member, or the address of any node of the
+// installation. A refusal is a *v1.Error.
+type Transport interface {
+	// API is the management API of a node.
+	API(u users.User, node string) API
+	// MigrationDialer opens the connections of a live migration to a node.
+	MigrationDialer(u users.User, node string) migration.Dialer
+	// Exchange merges this node's changes of users with those of a member.
+	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
+	// ExchangeTables does the same for the replicated tables.
+	ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (replicated.Exchange, error)
+	// Adopt gives keys to the blank machine at an address that shows a code.
+	Adopt(ctx context.Context, address, code string, k *keys.Node) error
+	// CloseUntrusted ends the connections to nodes whose certificates the present keys refuse.
+	CloseUntrusted()
+}
+
+// API is the part of another node's API that this node uses.
+type API interface {
+	rolling.Node
+	VMs(ctx context.Context) ([]v1.VM, error)
+	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
+	CheckQuorumDisk(ctx context.Context, lun string) error
+	Pools(ctx context.Context) ([]v1.Pool, error)
+	LUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error)
+	AddLUN(ctx context.Context, pool string, l v1.AddLUN) error
+	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
+	Task(ctx context.Context, id string) (v1.Task, error)
+	CancelTask(ctx context.Context, id string) error
+	Settings(ctx context.Context) (v1.Settings, error)
+	CheckShared(ctx context.Context, text string) (v1.SharedChanges, error)
+	NetworkChange(ctx context.Context) (v1.NetworkChange, error)
+	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
+	Keys(ctx context.Context) (v1.NodeKeys, error)
+	Replicas(ctx context.Context) ([]v1.Replica, error)
+}
+
+// Timeout bounds the wait for another node's status.
+const Timeout = 2 * time.Second
+
+// FindMember returns the name and the API addresses of a member, ignoring letter case; "" if there is
+// none, or if cluster is nil.
+func FindMember(cluster *member.Member, name string) (exact string, api []string) {
+	if cluster == nil {
+		return "", nil
+	}
+	_ = cluster.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for _, m := range v.Members {
+			if m.Name == name || exact == "" && strings.EqualFold(m.Name, name) {
+				exact, api = m.Name, m.API
+			}
+		}
+	})
+	return exact, api
+}

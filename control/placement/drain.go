@@ -1,0 +1,147 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/cluster/core/place"
+	"ringo/cluster/core/state"
+	"ringo/control/fault"
+	"ringo/control/load"
+	"ringo/control/migrations"
+	"ringo/control/overview"
+	"ringo/control/peers"
+	"ringo/control/users"
+	"ringo/node"
+	"ringo/node/migration"
+	"ringo/node/vm"
+)
+
+// Drainer empties this node of HA VMs.
+type Drainer struct {
+	Node       *node.Node
+	Cluster    *peers.Cluster
+	Migrations *migrations.Manager
+	Overview   *overview.Collector
+}
+
+// Drain migrates this node's HA VMs to where the cluster's placement would start them. The error
+// names each VM that stays, and why.
+func (m *Drainer) Drain(ctx context.Context, u users.User, progress func(done, total uint64), check bool) error {
+	if !check {
+		if err := m.Node.VMs.AwaitPostCopy(ctx); err != nil {
+			return err
+		}
+	}
+	m.Overview.Invalidate()
+	c, err := m.Overview.Get(ctx, u)
+	if err != nil {
+		return nil // the node is in no cluster
+	}
+	known, err := m.Cluster.HAVMs()
+	if err != nil {
+		return err
+	}
+	nodes, vms := drainTargets(&c, known), m.evacuees(&c, known)
+	var stay []error
+	for i, v := range vms {
+		err := placeOn(ctx, nodes, v.need, companions(v.need, vms[i+1:]), func(to string) error {
+			return m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: check})
+		})
+		if err != nil {
+			stay = append(stay, fmt.Errorf("%s: %w", v.need.Name, err))
+		}
+		progress(uint64(i+1), uint64(len(vms)))
+	}
+	if len(stay) > 0 {
+		return fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")
+	}
+	return nil
+}
+
+// drainTargets are the other members that are fully up: they answer, hold a lease, and are not in
+// maintenance mode.
+func drainTargets(c *v1.Cluster, known map[string]state.VM) []*place.Node {
+	return slices.DeleteFunc(newPlacement(c, known).nodes, func(n *place.Node) bool {
+		return n.Name == c.Self || slices.ContainsFunc(c.Members, func(m v1.Member) bool { return m.Name == n.Name && m.Health.NotReady })
+	})
+}
+
+// evacuee is an HA VM that has to leave this node.
+type evacuee struct {
+	vm   *vm.VM
+	need *place.VM
+}
+
+// evacuees lists them in the order of place.Choose: high priority first, then large ones.
+func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM) (all []evacuee) {
+	average := map[string]float64{}
+	for _, v := range c.VMs {
+		if v.Node == c.Self {
+			average[v.Name] = v.Usual
+		}
+	}
+	var hosts map[string][]string
+	if pools := m.Node.Pools.Cluster(); pools != nil {
+		hosts = pools.State().Hosts()
+	}
+	for _, v := range m.Node.VMs.List() {
+		if k := known[v.Name()]; v.IsHA() {
+			need := &place.VM{Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Near: k.Near(hosts)}
+			setRules(need, &k)
+			setDynamic(need, load.DynamicMemory(v), &k)
+			all = append(all, evacuee{v, need})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b evacuee) int {
+		return cmp.Or(cmp.Compare(b.need.Priority, a.need.Priority), cmp.Compare(b.need.Memory, a.need.Memory))
+	})
+	return all
+}
+
+// companions returns the VMs of v's affinity group.
+func companions(v *place.VM, among []evacuee) (all []*place.VM) {
+	for _, e := range among {
+		if v.Affinity != "" && e.need.Affinity == v.Affinity {
+			all = append(all, e.need)
+		}
+	}
+	return all
+}
+
+// placeOn tries nodes, the best one first, until migrate succeeds, and adds the VM to that node. The best has
+// room for the VMs that will follow it. Nodes without room come last, so that their precheck says what is missing.
+func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, following []*place.VM, migrate func(to string) error) error {
+	left := slices.DeleteFunc(slices.Clone(nodes), func(n *place.Node) bool { return len(v.Nodes) > 0 && !slices.Contains(v.Nodes, n.Name) })
+	if len(left) == 0 && len(nodes) > 0 {
+		return errors.New("it may run only on " + strings.Join(v.Nodes, ", ") + ", of which no other answers and takes VMs")
+	}
+	if len(left) == 0 {
+		return errors.New("no other node of the cluster answers and takes VMs")
+	}
+	var failed []error
+	for len(left) > 0 {
+		var trial []*place.Node // Choose changes them
+		for _, n := range left {
+			trial = append(trial, n.Clone())
+		}
+		best := place.Choose(trial, append([]*place.VM{v}, following...))[v.Name]
+		i := max(0, slices.IndexFunc(left, func(n *place.Node) bool { return n.Name == best }))
+		err := migrate(left[i].Name)
+		if err == nil {
+			left[i].Add(v)
+			return nil
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		failed = append(failed, fmt.Errorf("to %s: %w", left[i].Name, err))
+		left = slices.Delete(left, i, i+1)
+	}
+	return errors.Join(failed...)
+}

@@ -1,0 +1,107 @@
+package pools
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/config/settings"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/internal/plural"
+	"ringo/storage/clusterpool"
+)
+
+// StartAdopt takes a pool over from a cluster that is gone, and defines the HA VMs that last had its
+// volumes, in a task. After a failure the pool keeps the LUNs that were taken, for another attempt.
+func (p *Manager) StartAdopt(ctx context.Context, u users.User, name string, a v1.Adopt) (*task.Task, error) {
+	m, err := p.manager()
+	if err != nil {
+		return nil, err
+	}
+	luns, err := p.parseLUNs(a.LUNs)
+	if err != nil {
+		return nil, err
+	}
+	if known := m.State().Pools[name]; known != nil && !known.Adopting {
+		return nil, fault.New(fault.Conflict, "name: the cluster has a pool "+name+" already", "choose another name")
+	}
+	if err := p.checkName(ctx, u, name); err != nil {
+		return nil, err
+	}
+	return p.Tasks.Start(u.Name, "adopt pool "+name, 0, func(ctx context.Context, t *task.Task) error {
+		for _, l := range luns {
+			if hasLUN(m, name, l) {
+				continue
+			}
+			if err := p.add(ctx, u, m, name, l, v1.AddLUN{Adopt: true}); err != nil {
+				return err
+			}
+		}
+		found, err := m.Adopt(ctx, name, a.Force)
+		if err != nil {
+			return err
+		}
+		lines := []string{fmt.Sprintf("%s: adopted, with %s", name, plural.Of(found.Volumes, "volume"))}
+		for _, warning := range found.Warnings {
+			lines = append(lines, "warning: "+warning)
+		}
+		lines = append(lines, p.defineAdopted(ctx, found)...)
+		for _, vm := range slices.Sorted(maps.Keys(p.Cluster.Member.UnclaimedNVRAM(name))) {
+			lines = append(lines, fmt.Sprintf("warning: the pool keeps the UEFI variables and TPM of VM %s; to use them, create that VM and protect it before its first start", vm))
+		}
+		t.SetResult(lines...)
+		return nil
+	})
+}
+
+// defineAdopted defines a stopped HA VM from the newest definition of each VM on the LUNs, and reports
+// the result.
+func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
+	seen, defined := map[string]bool{}, false
+	for _, text := range found.Definitions {
+		d, err := bundle.ReadDefinition([]byte(text))
+		if err != nil {
+			d = &bundle.Definition{}
+		}
+		switch _, absent := p.Node.VMs.Identity(d.Name); {
+		case seen[d.Name]:
+		case err == nil && absent == nil:
+			err = fault.New(fault.Conflict, "its name is taken", "")
+		case err == nil:
+			err = p.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error {
+				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
+			})
+			if err == nil {
+				lines, defined = append(lines, "VM "+d.Name+": defined, protected and stopped"), true
+				if v := p.Cluster.Member.VM(d.Name); v != nil && v.NVRAM.Volume == 0 && settings.LineOf([]byte(text), "tpm") != 0 {
+					lines = append(lines, fmt.Sprintf("warning: VM %s has no TPM state on these LUNs; BitLocker or LUKS may need a recovery key", d.Name))
+				}
+			}
+		}
+		if seen[d.Name] = true; err != nil {
+			lines = append(lines, fmt.Sprintf("warning: VM %s is not defined: %s", d.Name, fault.Summary(err)))
+			continue
+		}
+		for _, volume := range found.Carriers[text] {
+			if v := p.Cluster.Member.VM(d.Name); v != nil && !slices.Contains(v.Volumes, volume) {
+				lines = append(lines, fmt.Sprintf("warning: VM %s has used the volume %s, which its definition does not name; check its disks before you start it", d.Name, volume))
+			}
+		}
+	}
+	if defined {
+		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; set them with ringoctl vm protect before you start the VMs")
+	}
+	return lines
+}
+
+// SalvageNVRAM implements volume.Cluster.
+func (p *Manager) SalvageNVRAM(ctx context.Context, vm string) error {
+	return p.Cluster.Member.SalvageNVRAM(ctx, vm)
+}

@@ -1,0 +1,2 @@
+// Package pools makes and changes cluster pools.
+package pools

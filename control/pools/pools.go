@@ -1,0 +1,266 @@
+package pools
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/control/peers"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/control/volume"
+	"ringo/node"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+)
+
+// Manager makes and changes the pools of the cluster. A LUN is SAN/NUMBER, or NODE:DISK for a node's own
+// disk, which that node adds.
+type Manager struct {
+	Node    *node.Node
+	Cluster *peers.Cluster
+	Tasks   *task.Manager
+	Volumes *volume.Manager
+}
+
+func (p *Manager) manager() (*clusterpool.Manager, error) {
+	if _, err := p.Cluster.Membership(); err != nil {
+		return nil, err
+	}
+	if m := p.Node.Pools.Cluster(); m != nil {
+		return m, nil
+	}
+	return nil, member.ErrNoCluster
+}
+
+// existing is manager for an operation on a pool.
+func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
+	m, err := p.manager()
+	if err == nil && m.Pool(name) != nil {
+		return m, nil
+	}
+	if _, unknown := p.Node.Pools.Find(name); unknown != nil {
+		return nil, unknown
+	}
+	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
+}
+
+// Create makes a cluster pool of LUNs. If one of them fails, the pool is deleted again.
+func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool) error {
+	m, err := p.manager()
+	if err != nil {
+		return err
+	}
+	luns, err := p.parseLUNs(n.LUNs)
+	if err != nil {
+		return err
+	}
+	domains := map[string]bool{}
+	for _, l := range luns {
+		domains[l.Domain()] = true
+	}
+	copies := cmp.Or(n.Copies, min(len(domains), 2))
+	if copies > len(domains) {
+		return fault.New(fault.Invalid, fmt.Sprintf("copies: each of %d needs a SAN or a node of its own, and the LUNs are in %d", copies, len(domains)), "")
+	}
+	if err := p.checkName(ctx, u, n.Name); err != nil {
+		return err
+	}
+	if err := m.CreatePool(ctx, n.Name, copies); err != nil {
+		return err
+	}
+	for i, l := range luns {
+		if err := p.add(ctx, u, m, n.Name, l, v1.AddLUN{Erase: n.Erase}); err != nil {
+			return abandon(context.WithoutCancel(ctx), m, n.Name, n.LUNs[:i], err)
+		}
+	}
+	return nil
+}
+
+// abandon deletes a pool whose creation has failed after some LUNs were formatted.
+func abandon(ctx context.Context, m *clusterpool.Manager, name string, formatted []string, cause error) error {
+	e := fault.Describe("", cause)
+	if err := m.DeletePool(ctx, name); err != nil {
+		e.Found += fmt.Sprintf("; the pool %s stays without it: %s", name, fault.Summary(err))
+	} else if len(formatted) > 0 {
+		e.Found += "; the pool was not made, but another attempt has to erase " + strings.Join(formatted, ", ")
+	}
+	return e
+}
+
+// checkName refuses the name of a pool in the ringo.yaml of a member that answers.
+func (p *Manager) checkName(ctx context.Context, u users.User, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	nodes := p.Nodes()
+	taken := make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() {
+			var pools []v1.Pool
+			if n.Self {
+				pools = p.Volumes.Pools()
+			} else {
+				pools, _ = p.Cluster.Peers.API(u, n.Name).Pools(ctx) // one that is down reports the clash later, as a problem
+			}
+			if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == name && !x.Cluster }) {
+				taken[i] = fault.New(fault.Conflict, "name: the ringo.yaml of node "+n.Name+" has a pool "+name, "choose another name")
+			}
+		})
+	}
+	all.Wait()
+	return cmp.Or(taken...)
+}
+
+// parseLUNs fills in Name and Node of each LUN.
+func (p *Manager) parseLUNs(names []string) (all []*catalog.LUN, err error) {
+	for i, name := range names {
+		l := &catalog.LUN{Name: name}
+		node, disk, own := strings.Cut(name, ":")
+		switch {
+		case slices.Contains(names[:i], name):
+			return nil, fault.New(fault.Invalid, "lun: "+name+" is named twice", "")
+		case own && (disk == "" || strings.Contains(disk, "/")), !own && !strings.Contains(name, "/"):
+			return nil, fault.New(fault.Invalid, fmt.Sprintf("lun: %q is neither SAN/NUMBER nor NODE:DISK", name), "")
+		case own:
+			nodes := p.Nodes()
+			n := slices.IndexFunc(nodes, func(n volume.Node) bool { return strings.EqualFold(n.Name, node) })
+			if n < 0 {
+				return nil, fault.New(fault.NotFound, fmt.Sprintf("lun: %s: the cluster has no node %q", name, node), "ringoctl cluster show lists them")
+			}
+			l.Node, l.Name = nodes[n].Name, disk
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// Add adds a LUN to a pool.
+func (p *Manager) Add(ctx context.Context, u users.User, pool string, a v1.AddLUN) error {
+	m, err := p.manager()
+	if !a.Adopt {
+		m, err = p.existing(pool)
+	}
+	if err != nil {
+		return err
+	}
+	luns, err := p.parseLUNs([]string{a.LUN})
+	if err != nil {
+		return err
+	}
+	return p.add(ctx, u, m, pool, luns[0], a)
+}
+
+// add adds or adopts a LUN with the options of a, and returns when this node's catalog has it.
+func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager, pool string, l *catalog.LUN, a v1.AddLUN) error {
+	if a.LUN = l.String(); l.Node != "" && l.Node != p.Cluster.Self {
+		if err := p.Cluster.Peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
+			e := fault.Describe("", err)
+			if !errors.As(err, new(*v1.Error)) {
+				e.Status, e.Code, e.Do = fault.PeerFailed, errcode.PeerFailed, "look at that node, or at the network between the nodes"
+			}
+			e.Found = a.LUN + ": " + strings.TrimPrefix(e.Found, a.LUN+": ")
+			return e
+		}
+		_ = p.Cluster.Member.CatchUp(ctx) // the LUN is added in any case
+		return nil
+	}
+	n, err := p.Cluster.Member.NewLUN(l.Name, a.Erase)
+	switch {
+	case err != nil:
+		return err
+	case a.Adopt:
+		return m.AdoptLUN(ctx, pool, n)
+	}
+	return m.AddLUN(ctx, pool, n)
+}
+
+func hasLUN(m *clusterpool.Manager, pool string, l *catalog.LUN) bool {
+	return slices.ContainsFunc(m.State().LUNsOf(pool), func(o *catalog.LUN) bool { return o.String() == l.String() && o.Adder == "" })
+}
+
+// Remove takes a LUN out of a pool.
+func (p *Manager) Remove(ctx context.Context, pool, lun string) error {
+	m, err := p.existing(pool)
+	if err != nil {
+		return err
+	}
+	return m.RemoveLUN(ctx, pool, lun)
+}
+
+// Delete deletes a pool that has no volumes, with its trash.
+func (p *Manager) Delete(ctx context.Context, pool string) error {
+	m, err := p.existing(pool)
+	if err != nil {
+		return err
+	}
+	return m.DeletePool(ctx, pool)
+}
+
+// Nodes implements volume.Cluster.
+func (p *Manager) Nodes() (all []volume.Node) {
+	p.Cluster.View(func(v agent.View) {
+		for _, name := range v.Names() {
+			if m := v.Members[name]; !m.Witness {
+				all = append(all, volume.Node{Name: name, Site: m.Site, Self: name == p.Cluster.Self})
+			}
+		}
+	})
+	heard := map[string]bool{} // lacks the nodes whose links are not measured
+	for _, l := range p.Cluster.Member.Links() {
+		heard[l.Peer] = heard[l.Peer] || l.State != heartbeat.Lost
+	}
+	for i, n := range all {
+		up, measured := heard[n.Name]
+		all[i].Silent = measured && !up
+	}
+	return all
+}
+
+// Get describes a pool, with each node's own account of its routes. The catalog has only the last route
+// that a node took, and does not say that it has failed since.
+func (p *Manager) Get(ctx context.Context, u users.User, name string) (v1.PoolDetails, error) {
+	d, err := p.Volumes.Pool(name)
+	if err != nil || len(d.LUNs) == 0 {
+		return d, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for i, r := range slices.Clone(d.LUNs[0].Routes) { // all LUNs list the same nodes
+		if r.Node == p.Cluster.Self || r.Outdated {
+			continue
+		}
+		all.Go(func() {
+			own, err := p.Cluster.Peers.API(u, r.Node).LUNs(ctx, name)
+			for _, l := range d.LUNs {
+				if now, ok := routeOf(own, l.Name, r.Node); ok {
+					l.Routes[i] = now
+				} else if err != nil {
+					l.Routes[i].Outdated = true
+				}
+			}
+		})
+	}
+	all.Wait()
+	return d, nil
+}
+
+func routeOf(luns []v1.PoolLUN, lun, node string) (v1.Route, bool) {
+	for _, l := range luns {
+		if i := slices.IndexFunc(l.Routes, func(r v1.Route) bool { return r.Node == node }); l.Name == lun && i >= 0 {
+			return l.Routes[i], true
+		}
+	}
+	return v1.Route{}, false
+}

@@ -1,0 +1,182 @@
+package receivers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/control/alert"
+	"ringo/control/alert/notify"
+	"ringo/control/configuration"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/outbound"
+	"ringo/control/peers"
+	"ringo/control/replicated"
+	"ringo/control/secrets"
+	"ringo/control/users"
+	"ringo/internal/limits"
+	"ringo/node"
+	"ringo/node/health"
+	"ringo/node/log"
+)
+
+// receiverList is the key of the receivers in ringo.yaml.
+const receiverList = "alerts"
+
+// Manager connects the alert engine with the node and its cluster, and edits the receivers.
+type Manager struct {
+	*alert.Engine // set by New
+	Node          *node.Node
+	Cluster       *peers.Cluster
+	Events        *event.Feed
+	Log           *log.Source
+	Definitions   *configuration.Definitions
+	Secrets       *secrets.Manager
+}
+
+// New gives a manager its engine.
+func New(a Manager, tables *replicated.Tables, problems func() []health.Problem, dial outbound.Dialer) *Manager {
+	a.Engine = alert.New(alert.Config{
+		Node: a.Cluster.Self, Tables: tables, Cluster: a.describeCluster, Problems: problems, Ask: a.ask, Receivers: a.defined,
+		Send:    notify.Sender{Node: a.Cluster.Self, Dial: dial, Secret: a.Secrets.Value}.Send,
+		Warnf:   func(format string, args ...any) { a.Log.Logf(log.LevelWarn, format, args...) },
+		Changed: func() { a.Events.Changed(receiverList) },
+	})
+	return &a
+}
+
+func (a *Manager) defined() []bundle.Receiver {
+	if b := a.Node.Config.Bundle(); b != nil {
+		return b.Receivers
+	}
+	return nil
+}
+
+// Needing names the receivers that use a secret.
+func (a *Manager) Needing(secret string) (all []string) {
+	for _, r := range a.defined() {
+		if r.Secret == secret {
+			all = append(all, "receiver "+r.Name)
+		}
+	}
+	return all
+}
+
+// describeCluster implements alert.Config.Cluster.
+func (a *Manager) describeCluster() *alert.Cluster {
+	m := a.Cluster.Member
+	if m == nil {
+		return nil
+	}
+	c, heard := new(alert.Cluster), map[string]bool{m.Self(): true}
+	for _, l := range m.Links() {
+		heard[l.Peer] = heard[l.Peer] || l.State == heartbeat.Up
+	}
+	err := m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		c.ID, c.Name, c.Leader, c.Ready, c.Epoch = v.ID, v.Name, v.Leader, v.Leased, v.LastEpoch
+		vms := map[string]int{}
+		for _, x := range v.VMs {
+			if x.On {
+				vms[x.Owner]++
+			}
+		}
+		for _, name := range v.Names() {
+			if x := v.Members[name]; x.ID != 0 { // it has joined
+				c.Members = append(c.Members, alert.Member{
+					Name: name, Witness: x.Witness, Alerts: slices.Contains(x.Features, state.FeatureAlerts), Maintenance: x.Maintenance,
+					Heard: heard[name], VMs: vms[name],
+				})
+			}
+		}
+		for _, f := range v.Failovers {
+			c.Failovers = append(c.Failovers, alert.Failover{FailedOverVM: v1.FailedOverVM{Name: f.VM, From: f.From, To: f.To}, Epoch: f.Epoch})
+		}
+	})
+	healthy := m.Healthy()
+	if errors.Is(err, member.ErrNoCluster) && healthy {
+		return nil
+	}
+	plan, stops := m.Shutdown()
+	c.Ready, c.ShutDown, c.Stopping = c.Ready && healthy, plan != nil, stops
+	return c
+}
+
+// ask implements alert.Config.Ask. A member of an earlier version gives no details, so only its loss is an alert.
+func (a *Manager) ask(ctx context.Context, m alert.Member) (alert.Report, error) {
+	if m.Witness {
+		return alert.Report{}, peers.PingWitness(ctx, a.Cluster.Member, m.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	n, err := a.Cluster.Peers.API(a.Cluster.SystemUser(), m.Name).Status(ctx)
+	if err != nil {
+		return alert.Report{}, errors.New(fault.Summary(err))
+	}
+	r := alert.Report{Ready: !n.Health.NotReady, Uptime: time.Duration(n.Uptime * float64(time.Second))}
+	for _, p := range n.Health.Details {
+		r.Problems = append(r.Problems, health.Problem{Kind: health.Kind(p.Kind), Object: p.Object, Severity: health.Severity(p.Severity), Cluster: p.Cluster, Text: p.Text})
+	}
+	return r, nil
+}
+
+// PutReceiver adds or replaces a receiver, on all nodes of a cluster.
+func (a *Manager) PutReceiver(ctx context.Context, u users.User, name string, r v1.Receiver) (v1.Applied, error) {
+	done, err := a.Definitions.Put(ctx, u, receiverList, name, r)
+	if err == nil && r.Secret != "" {
+		if _, missing := a.Secrets.Value(r.Secret); missing != nil {
+			done.Warnings = append(done.Warnings, "the receiver gets nothing until its secret is set with ringoctl secret set")
+		}
+	}
+	return done, err
+}
+
+// DeleteReceiver removes a receiver, with the events that it has yet to get.
+func (a *Manager) DeleteReceiver(ctx context.Context, u users.User, name string) (v1.Applied, error) {
+	return a.Definitions.Delete(ctx, u, receiverList, name)
+}
+
+func (a *Manager) find(name string) (bundle.Receiver, error) {
+	for _, r := range a.defined() {
+		if r.Name == name {
+			return r, nil
+		}
+	}
+	return bundle.Receiver{}, fault.New(fault.NotFound, "there is no receiver "+limits.Quote(name), "ringoctl alert receiver list shows them")
+}
+
+// Receiver returns a definition, as PutReceiver takes it.
+func (a *Manager) Receiver(name string) (v1.Receiver, error) {
+	r, err := a.find(name)
+	x := v1.Receiver{
+		Mail: r.Mail, TLS: string(r.TLS), From: r.From, To: r.To, User: r.User, TokenURL: r.TokenURL, Client: r.Client, Scope: r.Scope,
+		Webhook: r.Webhook, Template: r.Template, Heartbeat: r.Heartbeat, Severity: r.Severity, Secret: r.Secret, CA: r.CA, Proxy: r.Proxy,
+	}
+	if r.Heartbeat != "" {
+		x.Severity, x.Every = "", r.Every.String()
+	}
+	return x, err
+}
+
+// TestReceiver sends a message from this node.
+func (a *Manager) TestReceiver(ctx context.Context, u users.User, name string) error {
+	r, err := a.find(name)
+	if err != nil {
+		return err
+	}
+	if err := a.Test(ctx, r, u.Name); err != nil {
+		return fault.New(fault.Conflict, fmt.Sprintf("node %s cannot deliver to %s: %v", a.Cluster.Self, name, err), "")
+	}
+	return nil
+}

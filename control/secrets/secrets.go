@@ -1,0 +1,87 @@
+package secrets
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/replicated"
+	"ringo/control/users"
+	"ringo/internal/limits"
+)
+
+// Manager has the passwords and keys with which the nodes reach other servers. Users write them, and only
+// the node reads them.
+type Manager struct {
+	Events *event.Feed
+	Table  replicated.Table
+
+	needs []func(secret string) []string
+}
+
+type storedSecret struct {
+	v1.Secret
+	Value string `json:"value"`
+}
+
+// AddUsers registers, before the first request, functions that name what needs a secret, such as "backup target nas".
+func (s *Manager) AddUsers(needs ...func(secret string) []string) {
+	s.needs = append(s.needs, needs...)
+}
+
+// Value returns a secret.
+func (s *Manager) Value(name string) (string, error) {
+	x, ok := replicated.Decode[storedSecret](s.Table, name)
+	if !ok {
+		return "", fault.New(fault.Conflict, "there is no secret "+limits.Quote(name), "set it with ringoctl secret set")
+	}
+	return x.Value, nil
+}
+
+// List describes the secrets, by name.
+func (s *Manager) List() (all []v1.Secret) {
+	for _, name := range slices.Sorted(maps.Keys(s.Table.All())) {
+		if x, ok := replicated.Decode[storedSecret](s.Table, name); ok {
+			all = append(all, x.Secret)
+		}
+	}
+	return all
+}
+
+// Set adds or replaces a secret.
+func (s *Manager) Set(ctx context.Context, u users.User, name, value string) (v1.Applied, error) {
+	switch {
+	case !bundle.IsName(name): // it is not quoted: the user may have mixed up the two
+		return v1.Applied{}, fault.New(fault.Invalid, "the name of a secret has 1 to 63 letters, digits, '.', '_' and '-'", "")
+	case value == "" || len(value) > v1.MaxSecret:
+		return v1.Applied{}, fault.New(fault.Invalid, fmt.Sprintf("value: it has %d bytes, expected 1 to %d", len(value), v1.MaxSecret), "")
+	}
+	text, _ := json.Marshal(storedSecret{v1.Secret{Name: name, Changed: time.Now().UTC().Truncate(time.Second), User: u.Name}, value}) // it cannot fail
+	warnings, err := s.Table.Set(context.WithoutCancel(ctx), name, text)
+	s.Events.Changed("secrets")
+	return v1.Applied{Warnings: warnings}, err
+}
+
+// Delete removes a secret that is not in use.
+func (s *Manager) Delete(ctx context.Context, name string) (v1.Applied, error) {
+	if _, ok := s.Table.Get(name); !ok {
+		return v1.Applied{}, fault.New(fault.NotFound, "there is no secret "+limits.Quote(name), "ringoctl secret list shows them")
+	}
+	var users []string
+	for _, needs := range s.needs {
+		users = append(users, needs(name)...)
+	}
+	if len(users) > 0 {
+		return v1.Applied{}, fault.New(fault.Conflict, fmt.Sprintf("the secret %s is in use: %s", name, strings.Join(users, ", ")), "remove that first, or set a new value")
+	}
+	defer s.Events.Changed("secrets")
+	return v1.Applied{Warnings: s.Table.Delete(context.WithoutCancel(ctx), name)}, nil
+}

@@ -1,0 +1,149 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/control/event"
+	"ringo/control/replicated"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/snapshot"
+)
+
+// Manager has the operations on snapshots and clones.
+type Manager struct {
+	Node   *node.Node
+	Events *event.Feed
+	Tasks  *task.Manager
+
+	reverts reverts
+}
+
+// KeepRevertsIn sets the table of the VMs' last reverts. A node without keys has none.
+func (s *Manager) KeepRevertsIn(t replicated.Table) { s.reverts.table.Store(&t) }
+
+// List returns a VM's snapshots, the oldest first.
+func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {
+	list, err := s.Node.Snapshots.List(vmName)
+	for _, x := range list {
+		all = append(all, v1.Snapshot{
+			Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Backup: x.Backup, Notes: log.Printable(x.Notes), Problem: log.Printable(x.Problem),
+		})
+	}
+	s.reverts.markParent(vmName, all)
+	return all, err
+}
+
+// Support reports whether a VM can have snapshots.
+func (s *Manager) Support(vmName string) (v1.SnapshotSupport, error) {
+	maxName, obstacle, err := s.Node.Snapshots.Support(vmName)
+	x := v1.SnapshotSupport{Possible: obstacle == nil, MaxName: maxName, Orphans: s.Node.Snapshots.Orphans(vmName)}
+	if p, ok := errors.AsType[*bundle.Problem](obstacle); ok {
+		x.Why = p.Msg
+	} else if obstacle != nil {
+		x.Why = obstacle.Error()
+	}
+	return x, err
+}
+
+// Take makes a snapshot.
+func (s *Manager) Take(ctx context.Context, vmName string, n v1.NewSnapshot, progress func(done uint64)) error {
+	return s.take(ctx, vmName, n, nil, progress)
+}
+
+func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *snapshot.Quota, progress func(done uint64)) error {
+	defer s.Events.Changed("volumes")
+	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Progress: progress, Quota: q})
+}
+
+// quotaOf returns the limits of a user's snapshots. tags returns those of a VM.
+func quotaOf(u users.User, tags func(vm string) []string) *snapshot.Quota {
+	switch {
+	case u.Role == v1.RoleAdminister:
+		return nil
+	case len(u.Tags) == 0:
+		return &snapshot.Quota{}
+	}
+	return &snapshot.Quota{Own: func(vm string) bool { return u.Sees(tags(vm)) }}
+}
+
+// StartTake is Take as a task, within the user's quota.
+func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags func(vm string) []string) (*task.Task, error) {
+	if err := s.Node.Snapshots.Check(vmName, n.Name, n.DisksOnly); err != nil {
+		return nil, err
+	}
+	total := uint64(0)
+	if v, err := s.Node.VMs.Find(vmName); err == nil { // else it is a stopped HA VM
+		total = v.Definition().Memory
+	}
+	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("snapshot %s of VM %s", n.Name, vmName), total, func(ctx context.Context, t *task.Task) error {
+		return s.take(ctx, vmName, n, quotaOf(u, tags), func(done uint64) { t.Progress(done, max(done, total)) })
+	})
+}
+
+// Revert returns a VM to a snapshot.
+func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func(done uint64)) error {
+	defer s.Events.Changed("volumes")
+	err := s.Node.Snapshots.Revert(ctx, vmName, name, progress)
+	if err == nil {
+		s.reverts.note(vmName, name)
+	}
+	return err
+}
+
+// StartRevert is Revert as a task.
+func (s *Manager) StartRevert(u users.User, vmName, name string) (*task.Task, error) {
+	if _, err := s.Node.VMs.Identity(vmName); err != nil {
+		return nil, err
+	}
+	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("VM %s revert to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
+		return s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
+	})
+}
+
+// Adopt assigns the snapshots of deleted VMs to a VM of the same name.
+func (s *Manager) Adopt(vmName string) error {
+	defer s.Events.Changed("volumes")
+	return s.Node.Snapshots.Adopt(vmName)
+}
+
+// Delete removes a snapshot.
+func (s *Manager) Delete(vmName, name string) error {
+	defer s.Events.Changed("volumes")
+	err := s.Node.Snapshots.Delete(vmName, name)
+	if err == nil && s.Node.Snapshots.Count(vmName) == 0 {
+		s.reverts.forget(vmName)
+	}
+	return err
+}
+
+// NoAutostart is in the result of a task that has made a copy of a VM.
+const NoAutostart = "it does not start with the node until autostart is turned on, since its original may run"
+
+// StartClone copies a VM and its volumes in a task.
+func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Task, error) {
+	c, err := s.Node.Snapshots.Clone(vmName, to.Name)
+	if err != nil {
+		return nil, err
+	}
+	c.KeepTPM = to.KeepTPM
+	total := c.Size()
+	t, err := s.Tasks.OfVM(vmName).Start(u.Name, "clone "+vmName+" to "+to.Name, total, func(ctx context.Context, t *task.Task) error {
+		defer s.Events.Changed("volumes")
+		err := c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
+		if err == nil {
+			t.SetResult(NoAutostart)
+		}
+		return err
+	})
+	if err != nil {
+		c.Close()
+	}
+	return t, err
+}

@@ -1,0 +1,39 @@
+package vms
+
+import (
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/config/settings"
+)
+
+// guestSecrets are the cloud-init keys that the role view may not read. All three documents can
+// hold passwords.
+var guestSecrets = []string{"password", "user-data", "meta-data", "network-config"}
+
+// Redact is a VM without the secrets of its guest.
+func Redact(v v1.VM) v1.VM {
+	hide := func(d v1.Definition) v1.Definition {
+		if d.CloudInit != nil {
+			c := *d.CloudInit
+			for _, s := range []*string{&c.Password, &c.UserData, &c.MetaData, &c.NetworkConfig} {
+				if *s != "" {
+					*s = bundle.HiddenSecret
+				}
+			}
+			d.CloudInit = &c
+		}
+		return d
+	}
+	v.Definition = hide(v.Definition)
+	if v.Next != nil {
+		next := hide(*v.Next)
+		v.Next = &next
+	}
+	return v
+}
+
+// RedactSettings is ringo.yaml, or a VM's entry in it, without the secrets of guests.
+func RedactSettings(s v1.Settings) (v1.Settings, error) {
+	text, err := settings.Redact([]byte(s.Text), "cloud-init", guestSecrets, bundle.HiddenSecret)
+	return v1.Settings{Text: string(text), Version: s.Version}, err
+}

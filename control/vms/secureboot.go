@@ -1,0 +1,50 @@
+package vms
+
+import (
+	"fmt"
+
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/version"
+)
+
+// missingCertificates is vm.Manager.MissingCertificates for a VM with Secure Boot.
+func (l *Local) missingCertificates(x *v1.VM) ([]string, error) {
+	if !x.Latest().SecureBoot {
+		return nil, nil
+	}
+	return l.Node.VMs.MissingCertificates(x.Name)
+}
+
+// EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023.
+func (s *Manager) EnrollCertificates(name string, o v1.EnrollCertificates, pre version.Precondition) (r v1.Enrollment, err error) {
+	defer s.Locks.VM(name)()
+	x, err := s.FindChecked(name, pre)
+	if err != nil {
+		return r, err
+	}
+	if !x.Latest().SecureBoot {
+		return r, fault.New(fault.Conflict, "the VM "+name+" has no Secure Boot", "set secure-boot: true in its definition")
+	}
+	isOn := fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+	if known, ok := s.Node.VMs.HA().Lookup(name); ok && x.Protected && known.On && known.Owner != s.Node.VMs.HA().Self() {
+		return r, isOn
+	}
+	switch r.Certificates, err = s.missingCertificates(&x); {
+	case err != nil:
+		return r, fmt.Errorf("VM %s: %w", name, err)
+	case r.Certificates == nil:
+		return r, nil
+	case x.State != v1.StateStopped && x.State != v1.StateCreated:
+		return v1.Enrollment{}, isOn
+	case o.DryRun:
+		return r, nil
+	}
+	v, unpin, err := s.Node.VMs.Pin(name)
+	if err != nil {
+		return v1.Enrollment{}, err
+	}
+	defer unpin()
+	r.Certificates, err = v.NVRAM().EnrollCertificates()
+	return r, err
+}

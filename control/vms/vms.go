@@ -1,0 +1,203 @@
+package vms
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
+	"ringo/control/backupjob"
+	"ringo/control/fault"
+	"ringo/control/load"
+	"ringo/control/peers"
+	"ringo/control/snapshots"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/control/version"
+	"ringo/node/vm"
+)
+
+// Manager describes the node's VMs, and the HA VMs that no node has.
+type Manager struct {
+	*Local
+	Cluster   *peers.Cluster
+	Users     *users.Registry
+	Tasks     *task.Manager
+	Boot      string // identifies this run of the node
+	Snapshots *snapshots.Manager
+	Meter     *load.Meter
+	Scheduler *backupjob.Scheduler
+}
+
+// List returns the VMs on this node.
+func (s *Manager) List() (all []v1.VM) {
+	offers := s.Cluster.Processors().Offers
+	for _, v := range s.Node.VMs.List() {
+		x := s.withoutLoad(v)
+		x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibleNodes(v, offers)
+		all = append(all, x)
+	}
+	return all
+}
+
+// Find returns a VM on this node, or an HA VM that no node has.
+func (s *Manager) Find(name string) (v1.VM, error) {
+	v, err := s.Node.VMs.Find(name)
+	if err != nil {
+		return s.fromClusterState(name, err)
+	}
+	return s.Describe(v), nil
+}
+
+// FindChecked is Find with a precondition on the VM's version.
+func (s *Manager) FindChecked(name string, pre version.Precondition) (v1.VM, error) {
+	x, err := s.Find(name)
+	if err != nil {
+		return x, err
+	}
+	return x, pre.Check(x.Version)
+}
+
+// Tags returns the tags of a VM's latest definition; none if there is no such VM here or in the cluster.
+func (s *Manager) Tags(name string) []string {
+	if v, err := s.Node.VMs.Find(name); err == nil {
+		return cmp.Or(v.Next(), v.Definition()).Tags
+	}
+	if s.Cluster.Member == nil {
+		return nil
+	}
+	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // saves parsing most
+		if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+			return d.Tags
+		}
+	}
+	return nil
+}
+
+// Details is Find with the VM's counters.
+func (s *Manager) Details(name string) (v1.VMDetails, error) {
+	v, err := s.Node.VMs.Find(name)
+	if err != nil {
+		x, err := s.fromClusterState(name, err)
+		d := emptyDetails(x)
+		d.MissingCertificates, _ = s.missingCertificates(&x) // unknown is none
+		return d, err
+	}
+	return s.withCounters(v, s.Describe(v)), nil
+}
+
+// StartClone copies a stopped or paused VM in a task.
+func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
+	if _, err := s.FindChecked(name, pre); err != nil {
+		return nil, err
+	}
+	return s.Snapshots.StartClone(u, name, to)
+}
+
+// Checked finds a VM on this node, and checks its version.
+func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error) {
+	v, err := s.Node.VMs.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	return v, pre.Check(s.Describe(v).Version)
+}
+
+// Unassigned returns an HA VM that is not on this node.
+func (s *Manager) Unassigned(name string) (v1.VM, error) {
+	_, none := s.Node.VMs.Find(name)
+	if none == nil {
+		return v1.VM{}, fault.New(fault.Conflict, "this node has the VM "+name+" as its own", "")
+	}
+	return s.fromClusterState(name, none)
+}
+
+// fromClusterState describes a VM from the cluster's state, even if it has arrived on this node since the
+// caller looked. The error is notFound if the state lacks it.
+func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
+	if s.Cluster.Member == nil {
+		return v1.VM{}, notFound
+	}
+	v := s.Cluster.Member.VM(name)
+	if v == nil {
+		return v1.VM{}, notFound
+	}
+	x := v1.VM{Name: name, State: v1.StateStopped, Protected: true, Definition: v1.Definition{Name: name, Memory: v.Memory, VCPUs: v.CPUs, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}}}
+	if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+		x.Definition = Definition(d)
+	}
+	if v.On {
+		x.Reason = cmp.Or(s.Cluster.WhyUnplaced(name, nil), "about to start")
+	}
+	x.Version = s.Users.Keyed(version.Of("cluster", x.Definition, v.On, v.Version))
+	s.Scheduler.Describe(&x)
+	return x, nil
+}
+
+// Watch publishes the changes of VMs until ctx ends.
+func (s *Manager) Watch(ctx context.Context) {
+	w := s.Node.VMs.Watch()
+	defer w.Close()
+	published := map[string]string{} // versions by name
+	for {
+		s.publishChanges(published)
+		select {
+		case <-w.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Manager) publishChanges(published map[string]string) {
+	defer s.Node.Log.Recover("the watch over the VMs")
+	exists := map[string]bool{}
+	for _, v := range s.List() {
+		exists[v.Name] = true
+		if now := v.Version + v.Waiting; published[v.Name] != now {
+			published[v.Name] = now
+			s.publish(v)
+		}
+	}
+	for name := range published {
+		if !exists[name] {
+			delete(published, name)
+			s.Events.Publish("vm "+name, v1.EventGone, v1.Gone{VM: name})
+		}
+	}
+}
+
+func (s *Manager) publish(v v1.VM) {
+	if v.Definition.CloudInit == nil && v.Next == nil {
+		s.Events.Publish("vm "+v.Name, v1.EventVM, v)
+		return
+	}
+	s.Events.PublishSecret("vm "+v.Name, v1.EventVM, v, Redact(v))
+}
+
+// IsRunning reports whether a VM is on here, or is an HA VM that is on anywhere or should be.
+func (s *Manager) IsRunning(name string) bool {
+	v, err := s.Node.VMs.Find(name)
+	if err == nil {
+		if s := v.Status(); vm.IsOn(s.State) || !s.RestartAt.IsZero() {
+			return true
+		}
+	}
+	if s.Cluster.Member == nil || err == nil && !v.IsHA() {
+		return false
+	}
+	ha := s.Cluster.Member.VM(name)
+	return ha != nil && ha.On
+}
+
+// HAVM returns the latest state of an HA VM; nil if the VM is not one.
+func (s *Manager) HAVM(name string) *state.VM {
+	if s.Cluster.Member == nil {
+		return nil
+	}
+	if v, err := s.Node.VMs.Find(name); err == nil && !v.IsHA() {
+		return nil
+	}
+	return s.Cluster.Member.Latest(name)
+}
