@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -138,7 +139,8 @@ func testCancelBalance(t *testing.T) {
 		eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
 	}
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: b.Address}, nil))
-	free.Store(1) // to look what is in the way
+	time.Sleep(3 * time.Second) // the exchange of users and tables has its connections
+	free.Store(1)               // to look what is in the way
 	var task v1.Task
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster/balance", nil, &task))
 	moves := func() (all []v1.Task) {
