@@ -21,7 +21,7 @@ func TestManual(t *testing.T) {
 		require.Contains(t, page, want)
 	}
 	for _, c := range cli.AllCommands(command.New(t.Context(), "", io.Discard, io.Discard)) {
-		if !c.HasSubCommands() && c.Name() != "help" {
+		if !c.HasSubCommands() && !c.Hidden && c.Name() != "help" {
 			require.Contains(t, page, ".SS \""+command.Roff(c.CommandPath()))
 		}
 	}

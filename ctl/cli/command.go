@@ -1,14 +1,12 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/bundle"
-	"ringo/api/client"
 )
 
 // AllCommands is a command with all below it.
@@ -41,26 +39,11 @@ func Between(least, most int) cobra.PositionalArgs {
 	}
 }
 
+// Group makes a command that only has others below it.
 func Group(use, about string, below ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: about}
 	c.AddCommand(below...)
 	return c
-}
-
-// ListOf makes a command that prints a list of the node's.
-func ListOf[API, T any](api func(*client.Client) API, list func(API, context.Context) ([]T, error), about string, head []any, line func(*T) []any) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: about, Args: Exactly(0), RunE: OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := list(api(c), cmd.Context())
-		if err != nil {
-			return err
-		}
-		return Show(cmd, all, func(row func(...any)) {
-			row(head...)
-			for i := range all {
-				row(line(&all[i])...)
-			}
-		})
-	})}
 }
 
 // SizeFlag is a flag whose value is a size such as 2G.

@@ -35,17 +35,19 @@ func Complete(group *cobra.Command, names Names) *cobra.Command {
 			}
 			return nil, false
 		}
-		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		register := func(f *pflag.Flag) {
 			if l, ok := find("--" + f.Name); ok {
 				_ = c.RegisterFlagCompletionFunc(f.Name, l.complete) // it refuses a second one
 			}
-		})
-		words, earlier := Placeholders(c), c.ValidArgsFunction
+		}
+		c.Flags().VisitAll(register)
+		c.PersistentFlags().VisitAll(register)
 		if c.HasSubCommands() {
 			continue
 		}
+		earlier := c.ValidArgsFunction
 		c.ValidArgsFunction = func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			i := len(args)
+			words, i := Placeholders(c), len(args)
 			if last := len(words) - 1; last >= 0 && strings.HasSuffix(words[last], "...") {
 				i = min(i, last)
 			}
@@ -171,7 +173,7 @@ func Nodes(cmd *cobra.Command, args []string) ([]string, error) {
 
 // CommonNames are the placeholders and flags that mean the same in all groups.
 var CommonNames = Names{
-	"VM": VMs, "POOL/NAME": Volumes, "LUN": Disks, "SAN/LUN": Disks, "DISK": Disks, "NODE": Nodes,
+	"VM": VMs, "create POOL/NAME": Fixed(), "POOL/NAME": Volumes, "LUN": Disks, "SAN/LUN": Disks, "DISK": Disks, "NODE": Nodes,
 	"FILE": nil, "FILE.png": nil, "FILE.ova": nil, "DIR": nil, "FOLDER": nil, "BUNDLE": nil, "SOURCE": nil, "CHAIN.pem": nil, "KEY.pem": nil,
 	"--node": ContextNames, "--on": Members, "--nodes": Members, "--of-node": Members, "--output": Fixed(formats...),
 	"--vm": VMs, "--tag": Tags, "--except-tag": Tags, "--pool": Pools, "--test-pool": Pools, "--network": Networks, "--secret": Listed("/v1/secrets"),

@@ -47,7 +47,7 @@ func TextOutput(c *cobra.Command) *cobra.Command {
 // formatted makes a command's standard output follow -o.
 func formatted(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		x, text := From(cmd), cmd.Annotations["output"] == "text"
+		x := From(cmd)
 		if f, ok := cmd.Flag("output").Value.(*outputFile); ok {
 			x.Output = cmp.Or(f.format, x.Output)
 		}
@@ -56,7 +56,7 @@ func formatted(run func(*cobra.Command, []string) error) func(*cobra.Command, []
 			return fmt.Errorf("%w: found the output %q, expected table, json or yaml", ErrUsage, x.Output)
 		case !Structured(cmd):
 			return run(cmd, args)
-		case text:
+		case cmd.Annotations["output"] == "text":
 			return fmt.Errorf("%w: this command has no output in %s; leave -o out", ErrUsage, strings.ToUpper(x.Output))
 		}
 		r := &result{Messages: []string{}, out: cmd.OutOrStdout(), format: x.Output}

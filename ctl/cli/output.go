@@ -154,3 +154,12 @@ func UpDown(up bool) string {
 	}
 	return "down"
 }
+
+// ShowPassword prints a user's generated password.
+func ShowPassword(cmd *cobra.Command, user, password string) error {
+	defer fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now.")
+	return Show(cmd, map[string]string{"user": user, "password": password}, func(row func(...any)) {
+		row("user", user)
+		row("password", password)
+	})
+}

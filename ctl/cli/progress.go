@@ -95,6 +95,16 @@ func FollowResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	return cmp.Or(err, unread)
 }
 
+// Await follows a task that a request has begun.
+func Await(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
+	return func(task v1.Task, err error) error {
+		if err != nil {
+			return err
+		}
+		return Follow(cmd, c, &task)
+	}
+}
+
 // FollowStarted follows a task that a request has begun, and prints its result.
 func FollowStarted(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
 	return func(task v1.Task, err error) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,6 +37,29 @@ func IsTerminal(stream any) bool {
 func Asks(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
 	return !yes && IsTerminal(cmd.InOrStdin()) && IsTerminal(cmd.ErrOrStderr())
+}
+
+// Ask prints a warning and asks whether to go on, if Asks.
+func Ask(cmd *cobra.Command, format string, args ...any) error {
+	if !Asks(cmd) {
+		return nil
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), fmt.Sprintf(format, args...))
+	return Confirm(cmd)
+}
+
+// Irreversible adds --yes to a command, and has it Ask before it runs: always, or if one of some
+// boolean flags is set, but not with --dry-run. In the warning, $1 and $2 stand for its arguments.
+func Irreversible(warning string, c *cobra.Command, flags ...string) *cobra.Command {
+	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		isSet := func(name string) bool { return cmd.Flag(name) != nil && cmd.Flag(name).Value.String() == "true" }
+		if len(flags) > 0 && !slices.ContainsFunc(flags, isSet) || isSet("dry-run") {
+			return nil
+		}
+		args = slices.Concat(args, []string{"", ""})
+		return Ask(cmd, "%s", OneLine(strings.NewReplacer("$1", args[0], "$2", args[1]).Replace(warning)))
+	}
+	return AddYesFlag(c)
 }
 
 // Confirm asks whether to go on.

@@ -64,6 +64,7 @@ func describe(b *strings.Builder, c *cobra.Command) {
 	}
 	fmt.Fprintf(b, ".SS \"%s\"\n%s\n", Roff(c.UseLine()), Roff(about))
 	verbatim(b, c.NonInheritedFlags().FlagUsages())
+	verbatim(b, c.Example)
 }
 
 // verbatim writes lines as they are.

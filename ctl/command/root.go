@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	_ "embed"
 	"io"
 	"os"
 	"os/signal"
@@ -76,7 +77,33 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 	root.AddCommand(manualCommand(version), versionCommand(version))
 	cli.Complete(root, cli.CommonNames)
 	root.InitDefaultCompletionCmd()
+	completion, _, _ := root.Find([]string{"completion"})
+	for _, c := range completion.Commands() {
+		cli.TextOutput(c).Args = cli.Exactly(0)
+	}
+	addExamples(root)
 	return root
+}
+
+//go:embed examples.txt
+var examples string
+
+// addExamples gives each line of examples.txt to its command, and the first ones to the groups above it.
+func addExamples(root *cobra.Command) {
+	for _, line := range strings.Split(strings.TrimSpace(examples), "\n")[1:] {
+		c := root
+		for word := range strings.FieldsSeq(line) { // cobra's Find would double the time of a start
+			if i := slices.IndexFunc(c.Commands(), func(c *cobra.Command) bool { return c.Name() == word }); i >= 0 {
+				c = c.Commands()[i]
+			}
+		}
+		first := c.Example == ""
+		for to := c; to != root; to = to.Parent() {
+			if to == c || first && strings.Count(to.Example, "\n") < 2 {
+				to.Example = strings.TrimPrefix(to.Example+"\n  ringoctl "+strings.TrimSpace(line), "\n")
+			}
+		}
+	}
 }
 
 func versionCommand(version string) *cobra.Command {

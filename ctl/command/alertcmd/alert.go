@@ -16,33 +16,29 @@ import (
 )
 
 func New() *cobra.Command {
-	silences := cli.ListOf((*client.Client).Alerts, client.Alerts.Silences, "list the silences that are in force",
+	silences := cli.TableOf((*client.Client).Alerts, client.Alerts.Silences,
 		[]any{"ID", "KIND", "OBJECT", "NODE", "UNTIL", "BY", "COMMENT"}, func(s *v1.Silence) []any {
 			return []any{s.ID, cmp.Or(s.Kind, "*"), cmp.Or(s.Object, "*"), cmp.Or(s.Node, "*"), s.Until.Local().Format(time.DateTime), s.User, s.Comment}
 		})
-	silences.Use = "silences"
-	return cli.Group("alert", "alerts by mail and webhook",
+	receivers := cli.TableOf((*client.Client).Alerts, client.Alerts.Receivers,
+		[]any{"NAME", "TYPE", "TARGET", "SEVERITY", "QUEUED", "PROBLEM"},
+		func(x *v1.ReceiverStatus) []any { return []any{x.Name, x.Type, x.Target, x.Least, x.Queued, x.Problem} })
+	end := func(use string) *cobra.Command {
+		return &cobra.Command{Use: use, Short: "end a silence", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return cli.Applied(cmd)(c.Alerts().EndSilence(cmd.Context(), args[0]))
+		})}
+	}
+	silence := silenceCommand("silence") // alone, it is its create
+	silence.AddCommand(silenceCommand("create"), silences.List("list", "list the silences that are in force"), silences.Show("show ID", "show one silence"), end("delete ID"))
+	oldList, oldDelete := silences.List("silences", "the same as alert silence list"), end("unsilence ID")
+	oldList.Hidden, oldDelete.Hidden = true, true
+	return cli.Complete(cli.Group("alert", "list and silence alerts, and send them by mail and webhook", silence, oldList, oldDelete,
 		&cobra.Command{Use: "list", Short: "list the open alerts", Args: cli.Exactly(0), RunE: cli.OnNode(listAlerts)},
 		&cobra.Command{Use: "history", Short: "list the recent events of alerts, the newest first", Args: cli.Exactly(0), RunE: cli.OnNode(alertHistory)},
 		&cobra.Command{Use: "test [RECEIVER...]", Short: "send a test message from this node; by default to all receivers", RunE: cli.OnNode(testReceivers)},
-		silenceCommand(), silences,
-		&cobra.Command{
-			Use: "unsilence ID", Short: "end a silence", Args: cli.Exactly(1),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				return cli.Applied(cmd)(c.Alerts().EndSilence(cmd.Context(), args[0]))
-			}),
-		},
-		cli.Group("receiver", "where alerts go",
-			cli.ListOf((*client.Client).Alerts, client.Alerts.Receivers, "list the receivers",
-				[]any{"NAME", "TYPE", "TARGET", "SEVERITY", "QUEUED", "PROBLEM"},
-				func(x *v1.ReceiverStatus) []any { return []any{x.Name, x.Type, x.Target, x.Least, x.Queued, x.Problem} }),
-			addReceiverCommand(),
-			&cobra.Command{
-				Use: "remove NAME", Short: "remove a receiver", Args: cli.Exactly(1),
-				RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-					return cli.Applied(cmd)(c.Alerts().DeleteReceiver(cmd.Context(), args[0]))
-				}),
-			}))
+		receivers.Group("receiver", "manage the mail addresses and webhooks that get alerts", "list the receivers", append(putReceiverCommands(receivers),
+			cli.DeleteOf((*client.Client).Alerts, client.Alerts.DeleteReceiver, "delete a receiver", "The receiver $1 is deleted, and gets no more alerts."))...),
+	), cli.Names{"ID": silences.Names, "RECEIVER": receivers.Names})
 }
 
 func severityOf(a v1.Alert) string {
@@ -89,7 +85,7 @@ func testReceivers(cmd *cobra.Command, c *client.Client, names []string) (failed
 		}
 	}
 	if len(names) == 0 {
-		return errors.New("there is no receiver; add one with ringoctl alert receiver add")
+		return errors.New("there is no receiver; add one with ringoctl alert receiver create")
 	}
 	for _, name := range names {
 		if err := c.Alerts().Test(cmd.Context(), name); err != nil {
@@ -101,13 +97,12 @@ func testReceivers(cmd *cobra.Command, c *client.Client, names []string) (failed
 	return failed
 }
 
-func silenceCommand() *cobra.Command {
+func silenceCommand(use string) *cobra.Command {
 	var s v1.NewSilence
 	var length string
 	var all bool
 	silence := &cobra.Command{
-		Use: "silence", Short: "keep alerts from the receivers for a time", Args: cli.Exactly(0),
-		Example: `  ringoctl alert silence --kind path-lost --object "lun array/*" --for 4h --comment "firmware update"`,
+		Use: use, Short: "keep alerts from the receivers for a time", Args: cli.Exactly(0),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if all == (s.Kind+s.Object+s.Node != "") {
 				return errors.New("give some of --kind, --object and --of-node, or else --all")
@@ -141,13 +136,11 @@ func silenceCommand() *cobra.Command {
 	return silence
 }
 
-func addReceiverCommand() *cobra.Command {
+func putReceiverCommands(table *cli.Table[v1.ReceiverStatus]) []*cobra.Command {
 	var x v1.Receiver
 	var ca string
 	add := &cobra.Command{
-		Use: "add NAME", Short: "add a receiver to all nodes, or replace the one of this name", Args: cli.Exactly(1),
-		Example: "  ringoctl alert receiver add ops --mail smtp.example.org --from ringo@example.org --to ops@example.org --login ringo --secret smtp\n" +
-			`  ringoctl alert receiver add chat --webhook '{{secret}}' --secret chat-url --template '{"text": "{{text}}"}'`,
+		Use: "create NAME", Short: "create a receiver on all nodes", Args: cli.Exactly(1),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if ca != "" {
 				var err error
@@ -175,5 +168,10 @@ func addReceiverCommand() *cobra.Command {
 	f.StringVar(&x.Secret, "secret", "", "the `NAME` of the secret with the password, the URL or a bearer token")
 	f.StringVar(&ca, "ca", "", "the `FILE` with the server's CA, if that is no public one")
 	f.StringVar(&x.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
-	return add
+	return table.CreateAndSet(add, func(cmd *cobra.Command, c *client.Client, old *v1.ReceiverStatus) (err error) {
+		if x, err = c.Alerts().Receiver(cmd.Context(), old.Name); f.Changed("ca") {
+			x.CA = ""
+		}
+		return err
+	})
 }

@@ -19,11 +19,12 @@ import (
 
 // New are the commands about backups.
 func New() *cobra.Command {
-	return cli.Group("backup", "back up VMs and settings into a folder, an S3 bucket or an SFTP server, and restore them",
+	return cli.Complete(cli.Group("backup", "back up VMs and settings into a folder, an S3 bucket or an SFTP server, and restore them",
 		backupCreateCommand(), orOnTarget(backupListCommand(), cobra.ArbitraryArgs, listOnTarget), orOnTarget(backupVerifyCommand(), cli.Between(1, 1<<16), verifyOnTarget),
 		backupRestoreCommand(), backupPruneCommand(), backupKeepCommand(), backupKeyCommand(),
 		backupTargetCommands(), backupJobCommands(), backupRunCommand(), backupStatusCommand(),
-		backupTestCommand(), backupAttachCommand(), backupDetachCommand(), backupDeleteCommand())
+		backupTestCommand(), backupAttachCommand(), backupDetachCommand(), backupDeleteCommand()),
+		cli.Names{"JOB": jobs.Names, "--target": targets.Names, "ID": backupIDs})
 }
 
 // folderAnd is for a command that takes a folder or a URL, and any number of names.
@@ -50,8 +51,6 @@ func backupCreateCommand() *cobra.Command {
 		Long: "Backs up each VM at one instant, also while it runs. Its snapshot stays on the node, so that the next\n" +
 			"backup into this folder reads only what has changed. An interrupted backup is completed first.\n" +
 			"With a recovery key the backups are encrypted. A URL needs one: s3://HOST/BUCKET or sftp://USER@HOST/PATH.",
-		Example: "  ringoctl backup create /mnt/backup\n  ringoctl backup create /mnt/backup db --skip-disk db:1\n" +
-			"  ringoctl backup create s3://s3.example.com/backups --key-file recovery.key --secret-file s3.txt",
 	}
 	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, skipDiskHelp)
 	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")

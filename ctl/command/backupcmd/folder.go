@@ -159,7 +159,6 @@ func backupPruneCommand() *cobra.Command {
 		Long: "A backup stays if any of the --keep flags keeps it. Each counts only the days, weeks, months or years\n" +
 			"in which the VM has a backup. Any backup can be removed without harm to later ones.\n" +
 			"The backups of the nodes' jobs stay, unless --with-jobs is given: each job prunes its own.",
-		Example: "  ringoctl backup prune /mnt/backup --keep-daily 7 --keep-weekly 4 --keep-monthly 12",
 	}
 	c.Flags().IntVar(&o.keep.Last, "keep-last", 0, "keep this many of the newest backups of each VM")
 	c.Flags().IntVar(&o.keep.Daily, "keep-daily", 0, "keep the newest backup of this many days")
@@ -169,7 +168,7 @@ func backupPruneCommand() *cobra.Command {
 	c.Flags().StringArrayVar(&o.delete, "delete", nil, "remove the backup with this ID, instead of going by --keep flags")
 	c.Flags().BoolVar(&o.withJobs, "with-jobs", false, "apply the --keep flags to the backups of the nodes' jobs too")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only print what would be removed")
-	return inBackups(c, o.access, o.run)
+	return inBackups(cli.Irreversible("This removes backups for good; --dry-run lists them.", c), o.access, o.run)
 }
 
 func (o *pruneOptions) access() (backup.Access, error) {
@@ -199,6 +198,7 @@ func (o *pruneOptions) run(cmd *cobra.Command, l transfer.Location, vms []string
 	if len(ids) == 0 && !o.withJobs && len(ofJobs) > 0 {
 		cli.Note(cmd, plural.Of(len(ofJobs), "backup"))("made by the nodes' jobs, and left to these; --with-jobs includes them")
 	}
+
 	result, err := l.Prune(cmd.Context(), all, repository.PruneOptions{Keep: o.keep, Zone: time.Local, AnyJob: o.withJobs, Delete: ids, DryRun: o.dryRun})
 	for _, damage := range result.Damaged {
 		cli.Note(cmd, "warning")("%v; it takes the place of no good backup", damage)

@@ -17,33 +17,26 @@ import (
 	"ringo/internal/wait"
 )
 
-// statusInterval is between two looks at a backup that was asked for.
+// statusInterval is how often the status of a requested backup is polled.
 const statusInterval = 250 * time.Millisecond
 
+var jobs = cli.TableOf((*client.Client).Backups, client.Backups.Jobs, []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS", "CHECKS"},
+	func(j *v1.BackupJob) []any {
+		return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j), jobChecks(j)}
+	})
+
 func backupJobCommands() *cobra.Command {
-	return cli.Group("job", "the schedules by which the nodes back up",
-		addJobCommand(),
-		cli.ListOf((*client.Client).Backups, client.Backups.Jobs, "list the jobs", []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS", "CHECKS"},
-			func(j *v1.BackupJob) []any {
-				return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j), jobChecks(j)}
-			}),
-		&cobra.Command{
-			Use: "remove NAME", Short: "remove a job; its backups stay", Args: cli.Exactly(1),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				return cli.Applied(cmd)(c.Backups().DeleteJob(cmd.Context(), args[0]))
-			}),
-		})
+	return jobs.Group("job", "manage the schedules by which the nodes back up", "list the jobs", append(putJobCommands(),
+		cli.DeleteOf((*client.Client).Backups, client.Backups.DeleteJob, "delete a job; its backups stay", "The job $1 is deleted, and makes no more backups."))...)
 }
 
-func addJobCommand() *cobra.Command {
+func putJobCommands() []*cobra.Command {
 	var j v1.BackupJob
 	var noSettings bool
 	c := &cobra.Command{
-		Use: "add NAME --target TARGET", Args: cli.Exactly(1),
-		Short: "define a job on all nodes, or replace it",
+		Use: "create NAME --target TARGET", Args: cli.Exactly(1),
+		Short: "define a job on all nodes",
 		Long:  "Without --vm and --tag a job takes all VMs, also later ones. Without a --keep flag all backups stay.",
-		Example: "  ringoctl backup job add nightly --target offsite --at 02:00 --zone Europe/Berlin --keep-daily 7 --keep-weekly 4\n" +
-			"  ringoctl backup job add hourly --target nas --tag db --every 1h --keep-last 24",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if j.Target == "" || (len(j.At) == 0) == (j.Every == "") {
 				return fmt.Errorf("%w: a job needs --target, and either --at or --every", cli.ErrUsage)
@@ -75,7 +68,15 @@ func addJobCommand() *cobra.Command {
 	f.StringVar(&j.VerifyWithin, "verify-within", "", "the time in which all data is read back, a share at each run; or never (default: 28d)")
 	f.StringVar(&j.TestEvery, "test-every", "", "restore and boot a copy of each VM at this interval, such as 7d")
 	f.StringVar(&j.TestPool, "test-pool", "", "the pool for those copies")
-	return c
+	return jobs.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupJob) error {
+		j, noSettings = *old, old.Settings != nil && !*old.Settings
+		if j.Settings = nil; f.Changed("every") {
+			j.At, j.Days = nil, nil
+		} else if f.Changed("at") {
+			j.Every = ""
+		}
+		return nil
+	})
 }
 
 func jobSelection(j *v1.BackupJob) string {

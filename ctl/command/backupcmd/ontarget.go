@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,7 +49,7 @@ func orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targetFunc, flags
 // checkTargetFlags refuses all of a command's own flags but some.
 func checkTargetFlags(cmd *cobra.Command, allowed ...string) (err error) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Changed && f.Name != "target" && !slices.Contains(allowed, f.Name) {
+		if f.Changed && f.Name != "target" && f.Name != "yes" && !slices.Contains(allowed, f.Name) {
 			err = fmt.Errorf("%w: --%s does not go with --target", cli.ErrUsage, f.Name)
 		}
 	})
@@ -139,10 +140,7 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 		}
 		return cmp.Or(err, cli.WriteSaved(cmd.OutOrStdout(), p.Text))
 	}
-	task, err := c.Backups().Restore(cmd.Context(), target, q)
-	if err == nil {
-		err = cli.FollowResult(cmd, c, &task)
-	}
+	err = cli.FollowStarted(cmd, c)(c.Backups().Restore(cmd.Context(), target, q))
 	if err == nil && (len(o.disks) == 0 || o.replace) {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored; start it with: ringoctl vm start %[1]s\n", cli.OneLine(name))
 	}
@@ -169,11 +167,7 @@ func backupTestCommand() *cobra.Command {
 		Long: "The test passes when the copy's guest agent answers. A VM without an agent must run for a minute.",
 	}, func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
 		q.Backup, q.Seconds = args[0], int((limit+time.Second-1)/time.Second)
-		task, err := c.Backups().Test(cmd.Context(), target, q)
-		if err != nil {
-			return err
-		}
-		return cli.FollowResult(cmd, c, &task)
+		return cli.FollowStarted(cmd, c)(c.Backups().Test(cmd.Context(), target, q))
 	})
 	c.Flags().StringVar(&q.Pool, "pool", "", "the pool for the copy's volumes")
 	c.Flags().DurationVar(&limit, "within", 0, "how long the agent may take to answer (default: 5m), or a VM without one must run (default: 1m)")
@@ -185,8 +179,7 @@ func backupAttachCommand() *cobra.Command {
 	var disks []int
 	c := onTarget(&cobra.Command{
 		Use: "attach VM [VM|ID]", Args: cli.Between(1, 2), Short: "give a VM the disks of a backup, read-only, to copy files from them",
-		Long:    "It takes the VM's own newest backup, unless another is named. The guest sees the serial numbers backup-0, backup-1 and so on.",
-		Example: "  ringoctl backup attach web\n  ringoctl backup attach rescue web/20260301T020000Z --disk 1",
+		Long: "It takes the VM's own newest backup, unless another is named. The guest sees the serial numbers backup-0, backup-1 and so on.",
 	}, func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
 		return reportDefined(cmd)(c.Backups().Attach(cmd.Context(), args[0], v1.AttachBackup{Target: target, Backup: args[len(args)-1], Disks: disks}))
 	})
@@ -204,17 +197,31 @@ func backupDetachCommand() *cobra.Command {
 }
 
 func backupDeleteCommand() *cobra.Command {
-	return onTarget(&cobra.Command{Use: "delete ID", Args: cli.Exactly(1), Short: "delete a backup on a target, and free the space that only it needs"},
+	return onTarget(cli.Irreversible("The backup $1 is deleted for good.", &cobra.Command{Use: "delete ID", Args: cli.Exactly(1), Short: "delete a backup on a target, and free the space that only it needs"}),
 		func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
 			if err := checkBackupID(args[0]); err != nil {
 				return err
 			}
-			task, err := c.Backups().Delete(cmd.Context(), target, args[0])
-			if err != nil {
-				return err
-			}
-			return cli.FollowResult(cmd, c, &task)
+			return cli.FollowStarted(cmd, c)(c.Backups().Delete(cmd.Context(), target, args[0]))
 		})
+}
+
+// backupIDs lists the backups on the target of --target, or on all.
+func backupIDs(cmd *cobra.Command, args []string) ([]string, error) {
+	chosen, _ := cmd.Flags().GetString("target")
+	return cli.FromNode(func(ctx context.Context, c *client.Client, _ []string) (ids []string, err error) {
+		all, err := c.Backups().Targets(ctx)
+		for _, t := range slices.DeleteFunc(all, func(t v1.BackupTarget) bool { return chosen != "" && t.Name != chosen }) {
+			vms, _ := c.Backups().Catalog(ctx, t.Name) // the others may answer
+			for _, vm := range vms {
+				backups, _ := c.Backups().List(ctx, t.Name, vm.Name)
+				for _, b := range backups {
+					ids = append(ids, b.ID)
+				}
+			}
+		}
+		return ids, err
+	})(cmd, args)
 }
 
 func checkBackupID(id string) error {
@@ -227,10 +234,7 @@ func checkBackupID(id string) error {
 // verifyOnTarget has a node read back some backups.
 func verifyOnTarget(cmd *cobra.Command, c *client.Client, target string, chosen []string) (failed error) {
 	for _, id := range chosen {
-		task, err := c.Backups().Verify(cmd.Context(), target, id)
-		if err == nil {
-			err = cli.FollowResult(cmd, c, &task)
-		}
+		err := cli.FollowStarted(cmd, c)(c.Backups().Verify(cmd.Context(), target, id))
 		if failed = errors.Join(failed, err); cmd.Context().Err() != nil {
 			break
 		}
@@ -251,8 +255,7 @@ func backupKeepCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use: "keep [FOLDER|URL] ID", Args: cli.Between(1, 2), Short: "exempt a backup from pruning and deletion",
-		Long:    "A kept backup does not count for the --keep flags of jobs and of backup prune.",
-		Example: "  ringoctl backup keep web/20260301T020000Z-1a2b3c4d\n  ringoctl backup keep /mnt/backup web/20260301T020000Z --release",
+		Long: "A kept backup does not count for the --keep flags of jobs and of backup prune.",
 	}
 	c.Flags().BoolVar(&release, "release", false, "end the exemption")
 	inFolder := inBackups(c, func() (backup.Access, error) { return backup.Remove, nil }, func(cmd *cobra.Command, l transfer.Location, ids []string) error {

@@ -32,19 +32,13 @@ type restoreOptions struct {
 
 func backupRestoreCommand() *cobra.Command {
 	o := restoreOptions{}
-	c := &cobra.Command{
+	c := cli.Irreversible("The definition of the VM is replaced for good, and with --discard-tpm its TPM. Its volumes go to the trash.", &cobra.Command{
 		Use: "restore FOLDER|URL VM|ID [NAME]", Args: cli.Between(2, 3),
 		Short: "restore a VM from a backup, or write out its disks or the settings",
 		Long: "Makes new volumes and a new VM, which is not started, or replaces one with --replace. With a VM's name it takes\n" +
 			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.\n" +
 			"With --into it needs no node, and writes disk images on this PC.",
-		Example: "  ringoctl backup restore /mnt/backup web\n" +
-			"  ringoctl backup restore /mnt/backup web/20260301T020000Z web-march --pool tank\n" +
-			"  ringoctl backup restore /mnt/backup web --key-file recovery.key --into web-disks\n" +
-			"  ringoctl backup restore --target offsite web --replace\n" +
-			"  ringoctl backup restore --target offsite db --disk 1 --replace\n" +
-			"  ringoctl backup restore /mnt/backup _settings --into settings",
-	}
+	}, "replace")
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
 	c.Flags().StringArrayVar(&o.networks, "network", nil, "OLD=NEW connects the NICs of a network to another one, NEW alone all others")
 	c.Flags().BoolVar(&o.keepIdentity, "keep-identity", false, "keep the UUID and the MAC addresses under another name too")

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,13 +19,14 @@ import (
 	"ringo/ctl/cli"
 )
 
+var targets = cli.TableOf((*client.Client).Backups, client.Backups.Targets, []any{"NAME", "URL", "LOCK", "SECRET", "KEY"},
+	func(t *v1.BackupTarget) []any { return []any{t.Name, t.URL, t.Lock, t.Secret, t.Key} })
+
 func backupTargetCommands() *cobra.Command {
-	return cli.Group("target", "the S3 buckets and SFTP directories to which the nodes back up",
-		addTargetCommand(),
-		cli.ListOf((*client.Client).Backups, client.Backups.Targets, "list the targets", []any{"NAME", "URL", "LOCK", "SECRET", "KEY"},
-			func(t *v1.BackupTarget) []any { return []any{t.Name, t.URL, t.Lock, t.Secret, t.Key} }),
-		&cobra.Command{
-			Use: "remove NAME", Short: "remove a target that no job uses; its backups stay", Args: cli.Exactly(1),
+	create, set := putTargetCommands()
+	return targets.Group("target", "manage the S3 buckets and SFTP directories to which the nodes back up", "list the targets", create, set,
+		cli.Irreversible("The target $1 is deleted, with the credentials and the recovery key that the nodes have for it.", &cobra.Command{
+			Use: "delete NAME", Aliases: []string{"remove"}, Short: "delete a target that no job uses; its backups stay", Args: cli.Exactly(1),
 			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				old, err := findTarget(cmd.Context(), c, args[0])
 				if err == nil {
@@ -35,26 +37,23 @@ func backupTargetCommands() *cobra.Command {
 				}
 				return err
 			}),
-		})
+		}))
 }
 
-// targetOptions are the flags of backup target add.
+// targetOptions are the flags of backup target create.
 type targetOptions struct {
 	v1.BackupTarget
 	keyFile, credentialsFile, caFile string
 	lockDays                         uint16
 }
 
-func addTargetCommand() *cobra.Command {
+func putTargetCommands() (create, set *cobra.Command) {
 	var o targetOptions
 	c := &cobra.Command{
-		Use: "add NAME URL", Args: cli.Exactly(2), RunE: cli.OnNode(o.run),
+		Use: "create NAME URL", Args: cli.Exactly(2), RunE: cli.OnNode(o.run),
 		Short: "check a target, and define it on all nodes",
 		Long: "Asks for the credentials: ACCESS-KEY:SECRET-KEY for S3, a password or a private key for SFTP. A target that\n" +
-			"has backups needs the recovery key with which it was first added. Adding a NAME again replaces its\n" +
-			"definition, and keeps the credentials and the key unless new ones are given.",
-		Example: "  ringoctl backup target add offsite s3://s3.example.com/backups --key-file recovery.key --lock-days 30\n" +
-			"  ringoctl backup target add nas sftp://ringo@nas/backups --key-file recovery.key --secret-file id_ed25519 --host-key SHA256:...",
+			"has backups needs the recovery key with which it was first added.",
 	}
 	f := c.Flags()
 	f.StringVar(&o.keyFile, "key-file", "", "the file with the recovery key; it is made if it does not exist")
@@ -64,13 +63,23 @@ func addTargetCommand() *cobra.Command {
 	f.StringVar(&o.caFile, "ca-file", "", "the file with the CA certificates of the S3 server (default: the public CAs)")
 	f.StringVar(&o.HostKey, "host-key", "", "the public key or the fingerprint of the SFTP server")
 	f.StringVar(&o.Proxy, "proxy", "", "connect through the proxy http://HOST:PORT")
-	return c
+	both := targets.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupTarget) error {
+		if o.BackupTarget = *old; f.Changed("lock-days") {
+			o.Lock = ""
+		}
+		if f.Changed("ca-file") {
+			o.CA = ""
+		}
+		return nil
+	})
+	both[1].Use, both[1].Args = "set NAME [URL]", cli.Between(1, 2)
+	return both[0], both[1]
 }
 
 // run stores new secrets under new names, so that a refused change leaves a working target as it is.
 func (o *targetOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	ctx, t := cmd.Context(), o.BackupTarget
-	if t.Name, t.URL = args[0], args[1]; o.lockDays > 0 {
+	if t.Name, t.URL = args[0], cmp.Or(append(args, "")[1], t.URL); o.lockDays > 0 {
 		t.Lock = fmt.Sprint(o.lockDays, "d")
 	}
 	if err := (target.Config{URL: t.URL}).Check(); err != nil {

@@ -200,6 +200,6 @@ func listParts(w io.Writer, b *bundle.Bundle) {
 }
 
 func NewFile() *cobra.Command {
-	return cli.Group("file", "list the bundle's files", cli.ListOf((*client.Client).Node, client.Node.Files, "list the files of the bundle that the node has booted with",
-		[]any{"FILE", "SIZE"}, func(f *v1.File) []any { return []any{f.Name, cli.Size(f.Size)} }))
+	return cli.Group("file", "list the bundle's files", cli.TableOf((*client.Client).Node, client.Node.Files,
+		[]any{"FILE", "SIZE"}, func(f *v1.File) []any { return []any{f.Name, cli.Size(f.Size)} }).List("list", "list the files of the bundle that the node has booted with"))
 }

@@ -29,7 +29,7 @@ func New() *cobra.Command {
 			return cli.Say(cmd, "%s: created; join the other nodes with: ringoctl --node OTHER node join ADDRESS", name)
 		}),
 	}
-	remove := &cobra.Command{
+	remove := cli.Irreversible("The node $1 is removed from the cluster.", &cobra.Command{
 		Use: "remove NODE", Args: cli.Exactly(1), Short: "remove a dead node; a live one leaves by ringoctl node leave",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
@@ -37,7 +37,7 @@ func New() *cobra.Command {
 			}
 			return cli.Say(cmd, "%s: is no member any more", args[0])
 		}),
-	}
+	})
 	update := &cobra.Command{
 		Use: "update FILE", Args: cli.Exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
 		Long: "Install an image of Ringo on all nodes, one at a time. Each moves its VMs to others and\n" +
@@ -56,7 +56,7 @@ func New() *cobra.Command {
 			}))
 		}),
 	}
-	return cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
+	return cli.Complete(cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
 		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, AddDriversFlag(update), finalizeCommand(),
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: cli.Exactly(1),
@@ -69,22 +69,16 @@ func New() *cobra.Command {
 				}
 				return cli.Say(cmd, "each node goes on without the other from now on")
 			}),
-		})
+		}), cli.Names{"NODE": cli.Members})
 }
 
 func clusterShutdownCommand() *cobra.Command {
 	within := 5 * time.Minute
-	shutdown := &cobra.Command{
+	shutdown := cli.Irreversible("All VMs shut down and all nodes power off. This cannot be canceled.", &cobra.Command{
 		Use: "shutdown", Args: cli.Exactly(0), Short: "shut all guests down in order and power all nodes off; what ran starts again with the nodes",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if within < time.Second {
 				return fmt.Errorf("--within: found %v, expected a time such as 5m", within)
-			}
-			if cli.Asks(cmd) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "All VMs shut down and all nodes power off. This cannot be canceled.")
-				if err := cli.Confirm(cmd); err != nil {
-					return err
-				}
 			}
 			plan, err := c.Cluster().Shutdown(cmd.Context(), v1.Shutdown{Within: int(within / time.Second)})
 			if err != nil {
@@ -98,9 +92,9 @@ func clusterShutdownCommand() *cobra.Command {
 				}
 			})
 		}),
-	}
+	})
 	shutdown.Flags().DurationVar(&within, "within", within, "the time until the nodes are off; guests that take longer than their share are powered off")
-	return cli.AddYesFlag(shutdown)
+	return shutdown
 }
 
 // AddDriversFlag gives an update command the flag for a driver pack.

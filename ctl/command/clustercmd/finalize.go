@@ -14,7 +14,6 @@ func finalizeCommand() *cobra.Command {
 	var f v1.Finalize
 	finalize := &cobra.Command{
 		Use: "finalize", Args: cli.Exactly(0), Short: "make an upgrade final, also on a node without a cluster; until then it can be undone",
-		Example: "  ringoctl cluster finalize --dry-run",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if !f.DryRun && cli.Asks(cmd) {
 				if err := confirmFinalize(cmd, c); err != nil {

@@ -100,11 +100,7 @@ func balanceCommand() *cobra.Command {
 			if err != nil || len(b.Moves) == 0 || !apply {
 				return err
 			}
-			task, err := c.Cluster().Balance(cmd.Context(), b.Version)
-			if err != nil {
-				return err
-			}
-			if err := cli.Follow(cmd, c, &task); err != nil || cli.Structured(cmd) {
+			if err := cli.Await(cmd, c)(c.Cluster().Balance(cmd.Context(), b.Version)); err != nil || cli.Structured(cmd) {
 				return err
 			}
 			return cli.Say(cmd, "\nAll of them were migrated.")

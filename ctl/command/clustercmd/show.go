@@ -2,9 +2,12 @@ package clustercmd
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -29,17 +32,31 @@ func showCluster(cmd *cobra.Command, c *client.Client, _ []string) error {
 	return WriteCluster(cmd.OutOrStdout(), &x)
 }
 
+// Nodes are the members of the cluster, or a node that is in none.
+var Nodes = cli.TableOf(func(c *client.Client) *client.Client { return c }, members,
+	[]any{"NODE", "STATE", "CPUS", "CPU", "FREE", "OF", "REMARK"}, func(m *v1.Member) []any {
+		state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
+		if m.Problem != "" {
+			state, load = "silent", ""
+		}
+		return []any{m.Name, state, m.CPUs, load, cli.Size(m.Memory.Free), cli.Size(m.Memory.Total), memberRemark(m)}
+	})
+
+func members(c *client.Client, ctx context.Context) ([]v1.Member, error) {
+	x, err := c.Cluster().Get(ctx)
+	if e, ok := errors.AsType[*v1.Error](err); !ok || e.Status != http.StatusNotFound && e.Status != http.StatusNotImplemented {
+		return x.Members, err
+	}
+	n, err := c.Node().Get(ctx)
+	return []v1.Member{{Name: n.Name, CPUs: n.Machine.GuestCPUs, Load: n.Load, Memory: n.Memory, Health: n.Health}}, err
+}
+
 // WriteCluster prints a cluster for people.
 func WriteCluster(out io.Writer, x *v1.Cluster) error {
 	err := cli.WriteTable(out, func(row func(...any)) {
-		row("NODE", "STATE", "CPUS", "CPU", "FREE", "OF", "REMARK")
+		row(Nodes.Head...)
 		for i := range x.Members {
-			m := &x.Members[i]
-			state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
-			if m.Problem != "" {
-				state, load = "silent", ""
-			}
-			row(m.Name, state, m.CPUs, load, cli.Size(m.Memory.Free), cli.Size(m.Memory.Total), memberRemark(m))
+			row(Nodes.Row(&x.Members[i])...)
 		}
 	})
 	if err == nil {

@@ -44,7 +44,7 @@ func New() *cobra.Command {
 				}
 			})
 		}},
-		&cobra.Command{Use: "set NODE ADDRESS", Short: "set a node's address, and make it the current context", Args: cli.Exactly(2), RunE: edit(func(c *workstation.Contexts, args []string) error {
+		&cobra.Command{Use: "set NODE ADDRESS", Aliases: []string{"create"}, Short: "set a node's address, and make it the current context", Args: cli.Exactly(2), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			if err := keys.CheckName(args[0]); err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ func New() *cobra.Command {
 			c.Current = args[0]
 			return known(c, args[0])
 		})},
-		&cobra.Command{Use: "remove NODE", Short: "forget a node", Args: cli.Exactly(1), RunE: edit(func(c *workstation.Contexts, args []string) error {
+		&cobra.Command{Use: "delete NODE", Aliases: []string{"remove"}, Short: "forget a node", Args: cli.Exactly(1), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			if err := known(c, args[0]); err != nil {
 				return err
 			}

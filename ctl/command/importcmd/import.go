@@ -55,8 +55,6 @@ func New() *cobra.Command {
 			"a name or the end of an inventory path, and may have wildcards. The disks become the volumes NAME-disk0\n" +
 			"and so on. The VM is not started, and does not start with the node. Without NAME it keeps its name.\n" +
 			"An import from vSphere or of a .vmx file that has broken off resumes when the command is run again.",
-		Example: "  ringoctl vm import router.ova --network 'VM Network=lan' --network DMZ=none --property hostname=gw\n" +
-			"  ringoctl vm import 'vsphere://ann@vsphere.local@vcenter.example.org/Production/*' --network lan --dry-run",
 	}
 	f := c.Flags()
 	f.StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the node's only one)")

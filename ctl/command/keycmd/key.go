@@ -45,10 +45,10 @@ func New() *cobra.Command {
 		Use: "resume", Short: "finish a rotation, or update the nodes that have missed a revocation", Args: cli.Exactly(0),
 		RunE: with("", func(ctx context.Context, x *rotation.Rotator, _ []string) error { return x.Resume(ctx) }),
 	}
-	revoke := &cobra.Command{
+	revoke := cli.Irreversible("The certificate of $1 is revoked for good.", &cobra.Command{
 		Use: "revoke NODE", Short: "revoke the certificate of a node that is gone", Args: cli.Exactly(1),
 		RunE: with("", func(ctx context.Context, x *rotation.Rotator, args []string) error { return x.Revoke(ctx, args[0]) }),
-	}
+	})
 	revoke.Flags().BoolVar(&o.Force, "force", false, "even if it answers")
 	readmit := cli.AddYesFlag(&cobra.Command{
 		Use: "readmit NODE", Short: "send the current keys to a node that has missed a rotation", Args: cli.Exactly(1),
@@ -202,12 +202,15 @@ func NewInit() *cobra.Command {
 				return err
 			}
 		}
-		fmt.Fprint(cmd.OutOrStdout(), login)
-		fmt.Fprintf(cmd.ErrOrStderr(), "The keys are in %s; back that folder up. The password is shown only now.\n"+
+		words := strings.Fields(login)
+		if err := cli.ShowPassword(cmd, user, words[len(words)-1]); err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "The keys are in %s; back that folder up.\n"+
 			"A node gets its keys from ringoctl node adopt, or in a bundle that is made from now on.\n", dir)
 		return nil
 	}
-	return c
+	return cli.Complete(c, cli.Names{"NODE": cli.Fixed()})
 }
 
 // checkNode validates the node's name, if one is given.

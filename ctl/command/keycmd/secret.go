@@ -15,10 +15,9 @@ import (
 )
 
 func NewSecret() *cobra.Command {
-	all := &cobra.Command{Use: "secret", Short: "the passwords and keys with which the nodes reach other servers"}
 	var file string
 	set := &cobra.Command{
-		Use: "set NAME", Short: "store a secret on all nodes; it can never be read back", Args: cli.Exactly(1),
+		Use: "set NAME", Aliases: []string{"create"}, Short: "store a secret on all nodes; it can never be read back", Args: cli.Exactly(1),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			value, err := cli.ReadSecret(cmd, file, "value of "+args[0])
 			if err != nil {
@@ -28,31 +27,24 @@ func NewSecret() *cobra.Command {
 		}),
 	}
 	set.Flags().StringVarP(&file, "file", "f", "-", "the file with the value; - is the standard input")
-	all.AddCommand(
-		set,
-		cli.ListOf((*client.Client).Secrets, client.Secrets.List, "list the secrets, without their values",
-			[]any{"NAME", "CHANGED", "BY"}, func(s *v1.Secret) []any { return []any{s.Name, s.Changed.Local().Format(time.DateTime), s.User} }),
-		&cobra.Command{
-			Use: "delete NAME", Short: "delete a secret that is not in use", Args: cli.Exactly(1),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				return cli.Applied(cmd)(c.Secrets().Delete(cmd.Context(), args[0]))
-			}),
-		},
+	table := cli.TableOf((*client.Client).Secrets, client.Secrets.List,
+		[]any{"NAME", "CHANGED", "BY"}, func(s *v1.Secret) []any { return []any{s.Name, s.Changed.Local().Format(time.DateTime), s.User} })
+	return table.Group("secret", "manage the passwords and keys with which the nodes reach other servers", "list the secrets, without their values", set,
+		cli.DeleteOf((*client.Client).Secrets, client.Secrets.Delete, "delete a secret that is not in use", "The secret $1 is deleted for good."),
 	)
-	return all
 }
 
 func NewCertificate() *cobra.Command {
-	return cli.Group("certificate", "give browsers a TLS certificate of your own",
-		cli.ListOf((*client.Client).Access, client.Access.Certificates, "list the certificates", []any{"NAME", "HOSTS", "EXPIRES", "ISSUER"}, func(c *v1.Certificate) []any {
-			return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer}
-		}),
-		&cobra.Command{Use: "set CHAIN.pem [KEY.pem]", Short: "add or renew a certificate on all nodes of the cluster", Args: cli.Between(1, 2), RunE: cli.OnNode(setCertificate)},
-		&cobra.Command{Use: "remove NAME", Short: "remove a certificate", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+	table := cli.TableOf((*client.Client).Access, client.Access.Certificates, []any{"NAME", "HOSTS", "EXPIRES", "ISSUER"}, func(c *v1.Certificate) []any {
+		return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer}
+	})
+	return table.Group("certificate", "install TLS certificates for the web page", "list the certificates",
+		&cobra.Command{Use: "set CHAIN.pem [KEY.pem]", Aliases: []string{"create"}, Short: "add or renew a certificate on all nodes of the cluster", Args: cli.Between(1, 2), RunE: cli.OnNode(setCertificate)},
+		cli.Irreversible("The certificate $1 and its private key are deleted from all nodes.", &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "delete a certificate", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			done, err := c.Access().RemoveCertificate(cmd.Context(), args[0])
 			cli.Warn(cmd, done.Warnings)
 			return err
-		})},
+		})}),
 	)
 }
 

@@ -18,7 +18,7 @@ func New() *cobra.Command {
 	return cli.Complete(cli.Group("net", "create, change, list and show the networks",
 		settingscmd.CreateEntry("create NAME", "add a network, on all nodes of the cluster", "networks", settingscmd.NetworkFlags),
 		settingscmd.SetEntry("change a network at once; what cuts the node off is rolled back", "networks", settingscmd.NetworkFlags),
-		settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks"),
+		cli.Irreversible("The network $1 is deleted, with the addresses that nodes have on it.", settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks")),
 		&cobra.Command{Use: "list", Short: "list the networks and their ports", Args: cli.Exactly(0),
 			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 				all, err := c.Node().Networks(cmd.Context())
@@ -53,10 +53,11 @@ func showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
 }
 
 func NewNIC() *cobra.Command {
-	return cli.Group("nic", "list the host's NICs and their neighbours", cli.ListOf((*client.Client).Node, client.Node.NICs, "list the machine's NICs",
+	table := cli.TableOf((*client.Client).Node, client.Node.NICs,
 		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK"}, func(n *v1.NIC) []any {
 			return []any{n.Name, n.MAC, cli.UpDown(n.Up), n.Driver, n.Network}
-		}), neighbours())
+		})
+	return table.Group("nic", "list the host's NICs and their neighbours", "list the machine's NICs", neighbours())
 }
 
 func neighbours() *cobra.Command {

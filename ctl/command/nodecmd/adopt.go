@@ -138,7 +138,7 @@ func knownNodes(ctx context.Context, f *keys.Folder, c *workstation.Contexts) ([
 // machine with the name of a member would take its place when it joins.
 func nameFor(c *workstation.Contexts, known []rotation.Node, address, asked string) (string, error) {
 	if at := c.Nodes[asked]; at != "" && at != address {
-		return "", fmt.Errorf("--name: the node %s is at %s; choose another name, or forget that one with ringoctl context remove %[1]s", asked, at)
+		return "", fmt.Errorf("--name: the node %s is at %s; choose another name, or forget that one with ringoctl context delete %[1]s", asked, at)
 	}
 	for name, at := range c.Nodes {
 		if at == address {

@@ -18,8 +18,7 @@ func NewPCI() *cobra.Command {
 	var vfs int
 	set := &cobra.Command{
 		Use: "set DEVICE", Args: cli.Exactly(1), Short: "name a device in node.pci, which takes it from Ringo's driver, or give it virtual functions",
-		Long:    "DEVICE is an address of pci list, or a name that the device has already.",
-		Example: "  ringoctl pci set 03:00.0 --name gpu\n  ringoctl vm set web --add-pci gpu\n  ringoctl pci set 04:00.0 --vfs 8",
+		Long: "DEVICE is an address of pci list, or a name that the device has already.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if cmd.Flags().Changed("vfs") {
 				e.VFs = &vfs
@@ -40,9 +39,9 @@ func NewPCI() *cobra.Command {
 			return c.Node().UnsetPCI(cmd.Context(), args[0])
 		}),
 	}
-	list := cli.ListOf((*client.Client).Node, client.Node.PCI, "list the machine's PCI devices, their owners, and why VMs cannot have them",
+	table := cli.TableOf((*client.Client).Node, client.Node.PCI,
 		anys(facts.PCIHead), func(d *v1.PCIDevice) []any { return anys(facts.PCIRow(d)) })
-	return cli.Group("pci", "list the host's PCI devices, and reserve them for VMs", list, set, unset)
+	return cli.Complete(table.Group("pci", "list the host's PCI devices, and reserve them for VMs", "list the machine's PCI devices, their owners, and why VMs cannot have them", set, unset), cli.Names{"DEVICE": table.Names})
 }
 
 func anys(texts []string) (all []any) {
@@ -60,12 +59,13 @@ func NewDriver() *cobra.Command {
 			return c.Node().RestartDriverVM(cmd.Context(), args[0])
 		}),
 	}
-	return cli.Complete(cli.Group("driver", "list and restart driver VMs", restart, cli.ListOf((*client.Client).Node, client.Node.DriverVMs, "list the driver VMs",
+	table := cli.TableOf((*client.Client).Node, client.Node.DriverVMs,
 		[]any{"NAME", "STATE", "DRIVER", "DEVICES", "FAILURES", "LAST FAILURE"}, func(v *v1.DriverVM) []any {
 			state := "starting"
 			if v.Ready {
 				state = "ready"
 			}
 			return []any{v.Name, state, strings.Join(slices.Compact(slices.Clone(v.Drivers)), " "), strings.Join(v.Devices, " "), v.Failures, v.LastFailure}
-		})), cli.Names{"NAME": cli.Listed("/v1/driver-vms")})
+		})
+	return table.Group("driver", "list and restart driver VMs", "list the driver VMs", restart)
 }

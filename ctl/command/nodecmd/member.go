@@ -17,11 +17,7 @@ func memberCommands() []*cobra.Command {
 	drain := &cobra.Command{
 		Use: "drain", Args: cli.Exactly(0), Short: "enter maintenance mode: migrate the node's HA VMs away, and place none on it until node resume",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			task, err := c.Cluster().Drain(cmd.Context(), d)
-			if err != nil {
-				return err
-			}
-			if err := cli.FollowResult(cmd, c, &task); err != nil {
+			if err := cli.FollowStarted(cmd, c)(c.Cluster().Drain(cmd.Context(), d)); err != nil {
 				return err
 			}
 			said := "the node has no VMs of the cluster, and gets none until: ringoctl node resume"
@@ -32,7 +28,7 @@ func memberCommands() []*cobra.Command {
 		}),
 	}
 	var l v1.LeaveCluster
-	leave := &cobra.Command{
+	leave := cli.Irreversible("The node leaves its cluster.", &cobra.Command{
 		Use: "leave", Args: cli.Exactly(0), Short: "leave the cluster; the node must have no HA VMs",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := c.Cluster().Leave(cmd.Context(), l); err != nil {
@@ -40,7 +36,7 @@ func memberCommands() []*cobra.Command {
 			}
 			return cli.Say(cmd, "the node is in no cluster any more")
 		}),
-	}
+	})
 	leave.Flags().BoolVar(&l.Force, "force", false, "leave even if the cluster does not answer")
 	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
 	drain.Flags().BoolVar(&d.Force, "force", false, "let --check pass although a disk of the node has the only current copy of a volume")

@@ -139,7 +139,7 @@ func NewTask() *cobra.Command {
 		}
 		return t.List(ctx)
 	}
-	list := cli.ListOf((*client.Client).Tasks, tasks, "list the tasks, the newest first",
+	table := cli.TableOf((*client.Client).Tasks, tasks,
 		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
@@ -147,9 +147,11 @@ func NewTask() *cobra.Command {
 			}
 			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime)}
 		})
+	list := table.List("list", "list the tasks, the newest first")
 	list.Flags().BoolVar(&all, "all", false, "include tasks that ended long ago, or before a restart")
-	return cli.Group("task", "list and cancel tasks", list,
+	show := cli.TableOf((*client.Client).Tasks, client.Tasks.History, table.Head, table.Row).Show("show ID", "show one task")
+	return cli.Complete(cli.Group("task", "list and cancel tasks", list, show,
 		&cobra.Command{Use: "cancel ID", Short: "end a task", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Tasks().Cancel(cmd.Context(), args[0])
-		})})
+		})}), cli.Names{"ID": table.Names})
 }

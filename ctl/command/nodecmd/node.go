@@ -63,7 +63,7 @@ func New() *cobra.Command {
 			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
 		}),
 	}))
-	all.AddCommand(adoptCommand(), installCommand())
+	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand())
 	all.AddCommand(memberCommands()...)
 	for _, a := range []struct {
 		word, about  string

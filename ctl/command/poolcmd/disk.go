@@ -15,7 +15,7 @@ import (
 )
 
 func NewDisk() *cobra.Command {
-	release := &cobra.Command{
+	release := cli.Irreversible("The reservations of $1 are removed. A VM that still runs on it elsewhere can then damage its data.", &cobra.Command{
 		Use: "release SAN/LUN", Short: "remove the reservation that a dead node or a former cluster has left on a LUN", Args: cli.Exactly(1),
 		Long: "Removes all persistent reservations from a LUN. Make sure that the VM which had it no longer runs:\n" +
 			"only VMs of this node and of its cluster are checked for.\n" +
@@ -23,11 +23,12 @@ func NewDisk() *cobra.Command {
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Node().ReleaseLUN(cmd.Context(), args[0])
 		}),
-	}
-	list := cli.ListOf((*client.Client).Node, client.Node.Disks, "list the machine's disks with their partitions, and the LUNs of its SANs",
+	})
+	table := cli.TableOf((*client.Client).Node, client.Node.Disks,
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
 			return []any{d.Name, cli.Size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+facts.Paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
 		})
+	list := table.List("list", "list the machine's disks with their partitions, and the LUNs of its SANs")
 	show := list.RunE
 	list.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		sans, err := c.Node().SANs(cmd.Context()) // first, since the list does not wait for slow portals
@@ -37,7 +38,7 @@ func NewDisk() *cobra.Command {
 		warnOfScan(cmd, sans, err, "")
 		return nil
 	})
-	return cli.Complete(cli.Group("disk", "list and wipe the host's disks, and release LUNs", release, wipeCommand(), list), cli.Names{"NAME": cli.Disks})
+	return cli.Complete(cli.Group("disk", "list and wipe the host's disks, and release LUNs", release, wipeCommand(), list, table.Show("show NAME", "show one disk, partition or LUN")), cli.Names{"NAME": cli.Disks})
 }
 
 func wipeCommand() *cobra.Command {
@@ -69,12 +70,11 @@ func confirmWipe(cmd *cobra.Command, c *client.Client, name string) error {
 			break
 		}
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "The pools, with all their volumes, and the settings on %s are lost for good.\n", name)
-	return cli.Confirm(cmd)
+	return cli.Ask(cmd, "The pools, with all their volumes, and the settings on %s are lost for good.", name)
 }
 
 func NewSAN() *cobra.Command {
-	add := settingscmd.CreateEntry("add NAME", "add a SAN, on all nodes of the cluster", "san", settingscmd.SanFlags)
+	add := settingscmd.CreateEntry("create NAME", "add a SAN, on all nodes of the cluster", "san", settingscmd.SanFlags)
 	set := settingscmd.SetEntry("change a SAN; open LUNs get new portals and secrets at once", "san", settingscmd.SanFlags)
 	add.PostRunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		sans, err := c.Node().SANs(cmd.Context())
@@ -82,8 +82,16 @@ func NewSAN() *cobra.Command {
 		return nil
 	})
 	set.PostRunE = add.PostRunE
-	return cli.Group("san", "add, change and remove iSCSI, NVMe/TCP, Fibre Channel and SAS arrays; ringoctl disk list shows their LUNs",
-		add, set, settingscmd.DeleteEntry("remove NAME", "remove a SAN that is not in use", "san"))
+	remove := cli.Irreversible("The definition of the SAN $1 is deleted, with its CHAP secrets.", settingscmd.DeleteEntry("delete NAME", "delete a SAN that is not in use", "san"))
+	add.Aliases, remove.Aliases = []string{"add"}, []string{"remove"}
+	table := cli.TableOf((*client.Client).Node, client.Node.SANs, []any{"NAME", "PORTALS", "LUNS"}, func(s *v1.SANStatus) []any {
+		var portals []string
+		for _, p := range s.Portals {
+			portals = append(portals, strings.TrimSuffix(p.Portal+" "+p.State+": "+p.Reason, ": "))
+		}
+		return []any{s.Name, strings.Join(portals, ", "), len(s.LUNs)}
+	})
+	return table.Group("san", "manage iSCSI, NVMe/TCP, Fibre Channel and SAS arrays; ringoctl disk list shows their LUNs", "list the SANs, with the state of their portals", add, set, remove)
 }
 
 // warnOfScan reports the portals that fail and the SANs without a LUN, or only those of one name. Neither

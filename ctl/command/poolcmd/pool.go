@@ -17,6 +17,7 @@ import (
 
 const (
 	maxLUNs = 64 // of one command
+	erases  = "All data on these LUNs or disks is destroyed."
 	lunHelp = "A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
 )
 
@@ -40,42 +41,36 @@ func New() *cobra.Command {
 
 	var options v1.PoolCheck
 	check := command("check NAME", "check a cluster pool while it is in use", cli.Exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
-		t, err := c.Pools().Check(cmd.Context(), args[0], options)
-		if err != nil {
-			return err
-		}
-		return cli.FollowResult(cmd, c, &t)
+		return cli.FollowStarted(cmd, c)(c.Pools().Check(cmd.Context(), args[0], options))
 	})
 	check.Flags().BoolVar(&options.Data, "data", false, "also read and compare the current copies of unused volumes")
 
 	var adoption v1.Adopt
 	adopt := command("adopt NAME LUN...", "take over the pool of a cluster that is gone", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
 		adoption.LUNs = args[1:]
-		t, err := c.Pools().Adopt(cmd.Context(), args[0], adoption)
-		if err != nil {
-			return err
-		}
-		return cli.FollowResult(cmd, c, &t)
+		return cli.FollowStarted(cmd, c)(c.Pools().Adopt(cmd.Context(), args[0], adoption))
 	})
 	adopt.Long = "Take over the pool of a cluster that is gone, and fence that cluster if it still runs. Its HA VMs are\n" +
 		"defined here, stopped. If a LUN is missing, repeat the command with that.\n" + lunHelp
 	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
 
-	return cli.Complete(cli.Group("pool", "make, show, change and check pools", createPoolCommand(), add, check, adopt,
-		command("remove NAME LUN", "remove a LUN from a cluster pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
+	return cli.Complete(cli.Group("pool", "create, show, change and check pools",
+		cli.Irreversible(erases, createPoolCommand(), "erase"), cli.Irreversible(erases, add, "erase"), check,
+		cli.Irreversible("The cluster that had the pool $1 is fenced, and loses it.", adopt),
+		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a LUN from a cluster pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])
-		}),
+		})),
 		cli.AddYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
 		settingscmd.DeleteEntry("detach NAME", "remove a local pool that is not in use; its data stays on the disk", "pools"),
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),
-		cli.ListOf((*client.Client).Volumes, client.Volumes.Pools, "list the pools",
+		cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
 			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
 				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, p.Problem + p.Warning}
 				if !p.Cluster {
 					return append(line, "local", "", "")
 				}
 				return append(line, "cluster", p.Copies, p.DegradedVolumes)
-			})), cli.Names{"NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+			}).List("list", "list the pools")), cli.Names{"NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
 }
 
 func createPoolCommand() *cobra.Command {
@@ -161,8 +156,7 @@ func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	if p.Cluster && p.Volumes == 0 && cli.Asks(cmd) { // the node refuses others
-		fmt.Fprintf(cmd.ErrOrStderr(), "The pool %s on %s will be deleted, with the volumes in its trash.\n", p.Name, p.Device)
-		if err := cli.Confirm(cmd); err != nil {
+		if err := cli.Ask(cmd, "The pool %s on %s will be deleted, with the volumes in its trash.", p.Name, p.Device); err != nil {
 			return err
 		}
 	}

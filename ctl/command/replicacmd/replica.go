@@ -18,7 +18,24 @@ import (
 	"ringo/internal/limits"
 )
 
+func printNotes(cmd *cobra.Command, x *v1.Replica) {
+	for _, text := range append([]string{x.Error, x.Obstacle}, x.Notes...) {
+		if text != "" {
+			cli.Note(cmd, x.Name)("%s", text)
+		}
+	}
+}
+
 func New() *cobra.Command {
+	replicas := cli.TableOf((*client.Client).Replicas, client.Replicas.List,
+		[]any{"NAME", "FROM", "NODE", "EVERY", "AGE", "SIZE", "RECEIVED", "FULL COPIES", "STATE"}, func(x *v1.Replica) []any {
+			age := "-"
+			if x.Age != nil {
+				age = (time.Duration(*x.Age) * time.Second).String()
+			}
+			return []any{x.Name, x.Settings.From[0], x.Node, time.Duration(x.Settings.Every) * time.Second, age, cli.Size(x.Size), cli.Size(x.Received), x.FullCopies, replicaState(x)}
+		})
+	replicas.Notes = printNotes
 	sync := &cobra.Command{Use: "sync NAME", Short: "bring a replica up to date now", Args: cli.Exactly(1),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return cli.FollowStarted(cmd, c)(c.Replicas().Sync(cmd.Context(), args[0]))
@@ -27,15 +44,14 @@ func New() *cobra.Command {
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return cli.FollowStarted(cmd, c)(c.Replicas().Resync(cmd.Context(), args[0]))
 		})}
-	remove := &cobra.Command{Use: "remove NAME", Short: "remove a replica; its volumes go to the trash, and its earlier recovery points are deleted", Args: cli.Exactly(1),
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return cli.Applied(cmd)(c.Replicas().Remove(cmd.Context(), args[0]))
-		})}
-	return cli.Group("replica", "keep copies of another installation's VMs, and take them over",
-		setReplicaCommand("add", "begin to pull a VM from another installation"), setReplicaCommand("set", "change the settings of a replica"),
-		listReplicasCommand(), listPointsCommand(), sync, resync,
+	remove := cli.DeleteOf((*client.Client).Replicas, client.Replicas.Remove, "delete a replica; its volumes go to the trash, and its earlier recovery points are deleted",
+		"The replica $1 is deleted. Its earlier recovery points are lost for good.")
+	return replicas.Group("replica", "keep copies of another installation's VMs, and take them over", "list the replicas, with their ages",
+		setReplicaCommand("create", "begin to pull a VM from another installation"), setReplicaCommand("set", "change the settings of a replica"),
+		listPointsCommand(), sync, resync,
 		holdCommand("hold", "keep a recovery point from expiring", client.Replicas.Hold),
-		holdCommand("release", "end the hold of a recovery point; it is deleted unless the retention keeps it", client.Replicas.Release),
+		cli.Irreversible("The recovery point $2 of $1 is deleted, unless the retention keeps it.",
+			holdCommand("release", "end the hold of a recovery point; it is deleted unless the retention keeps it", client.Replicas.Release)),
 		testReplicaCommand(), promoteReplicaCommand(), reverseReplicaCommand(), remove)
 }
 
@@ -101,19 +117,22 @@ func mappedNetworks(flags []string) map[string]string {
 
 func setReplicaCommand(verb, about string) *cobra.Command {
 	c := &cobra.Command{Use: verb + " NAME", Short: about, Args: cli.Exactly(1)}
+	if verb == "create" {
+		c.Aliases = []string{"add"}
+	}
 	change := replicaFlags(c)
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all, err := c.Replicas().List(cmd.Context())
 		if err != nil {
-			return cli.ExplainVersion(err)
+			return err
 		}
 		var s v1.ReplicaSettings
 		switch i := slices.IndexFunc(all, func(x v1.Replica) bool { return x.Name == args[0] }); {
-		case i >= 0 && verb == "add":
+		case i >= 0 && verb == "create":
 			return fmt.Errorf("there is a replica %s already; ringoctl replica set changes it", args[0])
 		case i >= 0:
 			s = all[i].Settings
-		case verb != "add":
+		case verb != "create":
 			return fmt.Errorf("there is no replica %s", args[0])
 		}
 		if err := change(&s); err != nil {
@@ -122,34 +141,6 @@ func setReplicaCommand(verb, about string) *cobra.Command {
 		return cli.Applied(cmd)(c.Replicas().Set(cmd.Context(), args[0], s))
 	})
 	return c
-}
-
-func listReplicasCommand() *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "list the replicas, with their ages", Args: cli.Exactly(0),
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Replicas().List(cmd.Context())
-			if err != nil {
-				return cli.ExplainVersion(err)
-			}
-			err = cli.Show(cmd, all, func(row func(...any)) {
-				row("NAME", "FROM", "NODE", "EVERY", "AGE", "SIZE", "RECEIVED", "FULL COPIES", "STATE")
-				for _, x := range all {
-					age := "-"
-					if x.Age != nil {
-						age = (time.Duration(*x.Age) * time.Second).String()
-					}
-					row(x.Name, x.Settings.From[0], x.Node, time.Duration(x.Settings.Every)*time.Second, age, cli.Size(x.Size), cli.Size(x.Received), x.FullCopies, replicaState(&x))
-				}
-			})
-			for _, x := range all {
-				for _, text := range append([]string{x.Error, x.Obstacle}, x.Notes...) {
-					if text != "" {
-						fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", x.Name, cli.OneLine(text))
-					}
-				}
-			}
-			return err
-		})}
 }
 
 func replicaState(x *v1.Replica) string {
@@ -188,7 +179,7 @@ func testReplicaCommand() *cobra.Command {
 
 func promoteReplicaCommand() *cobra.Command {
 	var p v1.PromoteReplica
-	c := &cobra.Command{Use: "promote NAME", Short: "make a replica a stopped VM, after a last sync of the source's VM, which must be off", Args: cli.Exactly(1)}
+	c := cli.Irreversible("$1 becomes a VM, and is no longer synced from its source.", &cobra.Command{Use: "promote NAME", Short: "make a replica a stopped VM, after a last sync of the source's VM, which must be off", Args: cli.Exactly(1)})
 	c.Flags().BoolVar(&p.Unplanned, "unplanned", false, "the source is lost: take the replica as it is")
 	c.Flags().BoolVar(&p.Force, "force", false, "with --unplanned or --point: also if the source says that the VM is running")
 	c.Flags().Var((*pointFlag)(&p.Point), "point", "the number of a recovery point, as replica points lists it; it implies --unplanned")
@@ -200,7 +191,7 @@ func promoteReplicaCommand() *cobra.Command {
 
 func reverseReplicaCommand() *cobra.Command {
 	var x v1.ReverseReplica
-	c := &cobra.Command{Use: "reverse VM", Short: "on the former source: make a stopped VM a replica of the VM that was promoted from it", Args: cli.Exactly(1)}
+	c := cli.Irreversible("The VM $1 becomes a replica. What it has written since the last common snapshot is lost.", &cobra.Command{Use: "reverse VM", Short: "on the former source: make a stopped VM a replica of the VM that was promoted from it", Args: cli.Exactly(1)})
 	change := replicaFlags(c)
 	c.Flags().BoolVar(&x.Force, "force", false, "also if the two have no common snapshot: delete this VM with its TPM, and copy all")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -233,7 +224,7 @@ func listPointsCommand() *cobra.Command {
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			all, err := c.Replicas().List(cmd.Context())
 			if err != nil {
-				return cli.ExplainVersion(err)
+				return err
 			}
 			i := slices.IndexFunc(all, func(x v1.Replica) bool { return x.Name == args[0] })
 			switch {
@@ -263,6 +254,6 @@ func holdCommand(verb, about string, do func(client.Replicas, context.Context, s
 			if err := point.Set(args[1]); err != nil {
 				return err
 			}
-			return cli.ExplainVersion(do(c.Replicas(), cmd.Context(), args[0], int(point)))
+			return do(c.Replicas(), cmd.Context(), args[0], int(point))
 		})}
 }

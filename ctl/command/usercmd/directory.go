@@ -19,23 +19,19 @@ import (
 )
 
 func NewDirectory() *cobra.Command {
-	return cli.Group("directory", "logins by LDAP, Active Directory and OIDC",
-		addDirectoryCommand(),
-		cli.ListOf((*client.Client).Logins, client.Logins.List, "list the directories",
-			[]any{"NAME", "SERVER", "GROUPS", "PROBLEM"}, func(d *v1.DirectoryStatus) []any {
-				var groups []string
-				for _, g := range d.Definition.Groups {
-					groups = append(groups, strings.TrimSuffix(g.Role+":"+strings.Join(g.Tags, ","), ":")+"="+g.Name)
-				}
-				return []any{d.Name, cmp.Or(d.Definition.OIDC, strings.Join(d.Definition.LDAP, ",")), strings.Join(groups, "; "), d.Problem}
-			}),
+	table := cli.TableOf((*client.Client).Logins, client.Logins.List,
+		[]any{"NAME", "SERVER", "GROUPS", "PROBLEM"}, func(d *v1.DirectoryStatus) []any {
+			var groups []string
+			for _, g := range d.Definition.Groups {
+				groups = append(groups, strings.TrimSuffix(g.Role+":"+strings.Join(g.Tags, ","), ":")+"="+g.Name)
+			}
+			return []any{d.Name, cmp.Or(d.Definition.OIDC, strings.Join(d.Definition.LDAP, ",")), strings.Join(groups, "; "), d.Problem}
+		})
+	put := putDirectoryCommands(table)
+	return table.Group("directory", "manage logins by LDAP, Active Directory and OIDC", "list the directories",
+		put[0], put[1],
 		&cobra.Command{Use: "test NAME [USER]", Short: "reach a directory from this node, and show what a user of LDAP would get", Args: cli.Between(1, 2), RunE: cli.OnNode(testDirectory)},
-		&cobra.Command{
-			Use: "remove NAME", Short: "remove a directory, which ends the sessions of its users", Args: cli.Exactly(1),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				return cli.Applied(cmd)(c.Logins().Delete(cmd.Context(), args[0]))
-			}),
-		},
+		cli.DeleteOf((*client.Client).Logins, client.Logins.Delete, "delete a directory, which ends the sessions of its users", "The directory $1 is deleted, and the sessions of its users end."),
 		&cobra.Command{
 			Use: "export DIR", Short: "write a folder for the --config of ringoctl login; it has no secret", Args: cli.Exactly(1),
 			RunE: func(cmd *cobra.Command, args []string) error {
@@ -73,17 +69,14 @@ func parseGroup(text string) (v1.DirectoryGroup, error) {
 	return v1.DirectoryGroup{Name: name, Role: role, Tags: tags}, nil
 }
 
-func addDirectoryCommand() *cobra.Command {
+func putDirectoryCommands(table *cli.Table[v1.DirectoryStatus]) []*cobra.Command {
 	var d v1.Directory
 	var ca string
 	var groups []string
 	add := &cobra.Command{
-		Use: "add NAME", Short: "add a directory to all nodes, or replace the one of this name", Args: cli.Exactly(1),
-		Example: "  ringoctl directory add corp --ldap ldaps://dc1.example.org --base dc=example,dc=org --login ringo@example.org --secret ldap \\\n" +
-			"      --group administer=cn=admins,ou=groups,dc=example,dc=org\n" +
-			"  ringoctl directory add sso --oidc https://id.example.org --client ringo --secret oidc --group operate:shop=shop-team",
+		Use: "create NAME", Short: "add a directory to all nodes", Args: cli.Exactly(1),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if len(groups) == 0 {
+			if len(groups)+len(d.Groups) == 0 {
 				return fmt.Errorf("%w: give at least one --group; nobody has access without", cli.ErrUsage)
 			}
 			for _, text := range groups {
@@ -121,7 +114,15 @@ func addDirectoryCommand() *cobra.Command {
 	f.StringVar(&d.Secret, "secret", "", "the `NAME` of the secret with the password or the client's secret")
 	f.StringVar(&ca, "ca", "", "the `FILE` with the servers' CA, if that is no public one")
 	f.StringVar(&d.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
-	return add
+	return table.CreateAndSet(add, func(_ *cobra.Command, _ *client.Client, old *v1.DirectoryStatus) error {
+		if d = old.Definition; f.Changed("group") {
+			d.Groups = nil
+		}
+		if f.Changed("ca") {
+			d.CA = ""
+		}
+		return nil
+	})
 }
 
 // sessionTarget returns the folder, and how to reach the chosen node without a token or a certificate.

@@ -17,16 +17,17 @@ import (
 
 // NewToken: "token" alone is "token create" without a name.
 func NewToken() *cobra.Command {
+	table := cli.TableOf((*client.Client).Access, client.Access.Tokens,
+		[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {
+			return []any{t.ID, t.Name, t.User, keys.LimitedRole(t.Role, t.Tags.List()), t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
+		})
 	all := createTokenCommand("token", "make, list and revoke tokens for programs, which send them as Authorization: Bearer TOKEN", 0)
 	all.AddCommand(
 		createTokenCommand("create NAME", "make a token, and show it once", 1),
-		cli.ListOf((*client.Client).Access, client.Access.Tokens, "list your valid tokens; for an administrator, those of all users",
-			[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {
-				return []any{t.ID, t.Name, t.User, keys.LimitedRole(t.Role, t.Tags.List()), t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
-			}),
-		&cobra.Command{Use: "revoke NAME|USER/NAME|ID", Short: "revoke a token on all nodes of the cluster", Args: cli.Exactly(1), RunE: cli.OnNode(revokeToken)},
+		table.List("list", "list your valid tokens; for an administrator, those of all users"), table.Show("show NAME|ID", "show one token, without its value"),
+		cli.Irreversible("The token $1 is revoked for good.", &cobra.Command{Use: "delete NAME|USER/NAME|ID", Aliases: []string{"revoke"}, Short: "revoke a token on all nodes of the cluster", Args: cli.Exactly(1), RunE: cli.OnNode(revokeToken)}),
 	)
-	return all
+	return cli.Complete(all, cli.Names{"NAME": table.Names, "create NAME": cli.Fixed()})
 }
 
 func createTokenCommand(use, about string, names int) *cobra.Command {

@@ -89,11 +89,10 @@ func report(cmd *cobra.Command, user string, done v1.AccessChange, err error) er
 		return err
 	}
 	if done.Password != "" {
-		fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, done.Password)
-		fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now.")
+		err = cli.ShowPassword(cmd, user, done.Password)
 	}
 	cli.Warn(cmd, done.Warnings)
-	return nil
+	return err
 }
 
 // roleFlag adds --role to a command.
@@ -105,15 +104,26 @@ func roleFlag(c *cobra.Command, role *string, usual string) {
 const tagHelp = "limit the role view or operate to the VMs with this tag; may be repeated"
 
 func New() *cobra.Command {
-	all := cli.Group("user", "add, change and remove users, at once on all nodes", addUserCommand(), listUsersCommand(), setUserCommand(), importUsersCommand(),
+	table := &cli.Table[v1.User]{
+		Head: []any{"USER", "ROLE", "TAGS", "TOTP"}, Row: func(u *v1.User) []any { return []any{u.Name, u.Role, u.Tags, cli.YesNo(u.TOTP)} },
+		Fetch: func(cmd *cobra.Command, args []string) (all []v1.User, err error) {
+			err = withAccounts(func(cmd *cobra.Command, a accounts, _ []string) (err error) {
+				all, err = a.Users(cmd.Context())
+				return err
+			})(cmd, args)
+			return all, err
+		},
+	}
+	all := cli.Group("user", "create, change and delete users, at once on all nodes",
+		table.List("list", "list the users"), table.Show("show USER", "show one user"), addUserCommand(), setUserCommand(), importUsersCommand(),
 		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's sessions and tokens", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 			done, err := a.ChangeUser(cmd.Context(), args[0], v1.UserChange{NewPassword: true})
 			return report(cmd, args[0], done, err)
 		})},
-		&cobra.Command{Use: "remove USER", Short: "remove a user, whose sessions, consoles, tokens and certificates end", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+		cli.Irreversible("The user $1 is deleted, with all sessions, tokens and certificates.", &cobra.Command{Use: "delete USER", Aliases: []string{"remove"}, Short: "delete a user, whose sessions, consoles, tokens and certificates end", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 			done, err := a.RemoveUser(cmd.Context(), args[0])
 			return report(cmd, args[0], done, err)
-		})},
+		})}),
 		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: cli.Exactly(2), RunE: func(cmd *cobra.Command, args []string) error {
 			return exportFolder(cmd, args[1], func(f *keys.Folder) error { return f.WriteUser(args[0], args[1]) })
 		}},
@@ -125,14 +135,14 @@ func New() *cobra.Command {
 			return err
 		}},
 	)
-	return cli.Complete(all, cli.Names{"USER": userNames, "add USER": cli.Fixed()})
+	return cli.Complete(all, cli.Names{"USER": userNames, "create USER": cli.Fixed()})
 }
 
-// userNames are those of the key folder.
-func userNames(cmd *cobra.Command, _ []string) (names []string, err error) {
+// userNames are those of the key folder, or else of the node.
+func userNames(cmd *cobra.Command, args []string) (names []string, err error) {
 	f, err := cli.OpenKeys(cmd)
 	if err != nil {
-		return nil, err
+		return cli.Listed("/v1/users")(cmd, args)
 	}
 	for _, u := range f.Users() {
 		names = append(names, u.Name)
@@ -144,7 +154,7 @@ func addUserCommand() *cobra.Command {
 	var u v1.NewUser
 	var tags []string
 	var file string
-	c := &cobra.Command{Use: "add USER", Short: "add a user, with a generated password or a chosen one", Args: cli.Exactly(1)}
+	c := &cobra.Command{Use: "create USER", Aliases: []string{"add"}, Short: "create a user, with a generated password or a chosen one", Args: cli.Exactly(1)}
 	c.Flags().StringVar(&file, "password-file", "", "read the first password from this `FILE`; - asks for it, or reads the standard input")
 	roleFlag(c, &u.Role, v1.RoleView)
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
@@ -195,19 +205,4 @@ func setUserCommand() *cobra.Command {
 		return report(cmd, args[0], done, err)
 	})
 	return c
-}
-
-func listUsersCommand() *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "list the users", Args: cli.Exactly(0), RunE: withAccounts(func(cmd *cobra.Command, a accounts, _ []string) error {
-		users, err := a.Users(cmd.Context())
-		if err != nil {
-			return err
-		}
-		return cli.Show(cmd, users, func(row func(...any)) {
-			row("USER", "ROLE", "TAGS", "TOTP")
-			for _, u := range users {
-				row(u.Name, u.Role, u.Tags, cli.YesNo(u.TOTP))
-			}
-		})
-	})}
 }

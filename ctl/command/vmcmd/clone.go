@@ -24,11 +24,7 @@ func cloneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			task, err := c.VMs().CloneWith(cmd.Context(), args[0], v.Version, v1.Clone{Name: args[1], KeepTPM: keepTPM})
-			if err != nil {
-				return err
-			}
-			if err := cli.Follow(cmd, c, &task); err != nil {
+			if err := cli.Await(cmd, c)(c.VMs().CloneWith(cmd.Context(), args[0], v.Version, v1.Clone{Name: args[1], KeepTPM: keepTPM})); err != nil {
 				return err
 			}
 			name, more := args[1], ""
@@ -38,7 +34,7 @@ func cloneCommand() *cobra.Command {
 			if tpm := v.Definition.TPM; tpm != nil && *tpm && !keepTPM {
 				more += fmt.Sprintf("\n%s: has a new TPM, so a disk that is bound to that of %s needs its recovery key; --keep-tpm copies the TPM", name, args[0])
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cloned; start it with: ringoctl vm start %[1]s%s\n", name, more)
+			err = cli.Say(cmd, "%s: cloned; start it with: ringoctl vm start %[1]s%s", name, more)
 			NoteAutostart(cmd, c, args[1])
 			return err
 		}),
@@ -64,11 +60,7 @@ func renameCommand() *cobra.Command {
 		Use: "rename NAME NEW", Args: cli.Exactly(2),
 		Short: "rename a stopped VM; its snapshots, volumes and identity stay",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			task, err := c.VMs().Rename(cmd.Context(), args[0], client.Any, args[1])
-			if err == nil {
-				err = cli.Follow(cmd, c, &task)
-			}
-			if err != nil {
+			if err := cli.Await(cmd, c)(c.VMs().Rename(cmd.Context(), args[0], client.Any, args[1])); err != nil {
 				return cli.Explain(cli.NeedsUpdate(err), func(v1.Problem) string { return "NEW" })
 			}
 			return cli.Say(cmd, "%s: is %s now", args[0], args[1])

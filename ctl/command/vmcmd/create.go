@@ -40,9 +40,6 @@ func createCommand() *cobra.Command {
 		Long: "With NAME, makes a VM with UEFI, one NIC and the volume NAME-disk0; a cloud image gets cloud-init.\n" +
 			"The node checks everything before the upload begins, and a failure leaves nothing behind.\n" +
 			"Without NAME, reads a definition with the keys of an entry of vms in ringo.yaml.",
-		Example: "  ringoctl vm create web --image debian.qcow2 --memory 2G --disk 20G --network lan --ssh-key ~/.ssh/id_ed25519.pub\n" +
-			"  ringoctl vm create win --iso windows.iso --os windows --memory 8G --disk 80G --start\n" +
-			"  ringoctl vm create -f web.yaml",
 	}
 	f := c.Flags()
 	f.StringVarP(&o.file, "file", "f", "-", "the definition; - reads the standard input")

@@ -138,7 +138,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	if bytes.Equal(bytes.TrimSpace(changed), bytes.TrimSpace(text)) {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: nothing was changed\n", args[0])
+		err = cli.Say(cmd, "%s: nothing was changed", args[0])
 		return errors.Join(err, os.Remove(name))
 	}
 	x, err := bundle.ReadDefinition(changed)

@@ -30,11 +30,14 @@ func deleteCommand() *cobra.Command {
 			return err
 		}
 		if tpm := v.Definition.TPM; tpm != nil && *tpm && !o.DiscardTPM && cli.Asks(cmd) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "The TPM of %s is discarded for good. Disks that are bound to it then need their recovery keys.\n", v.Name)
-			if err := cli.Confirm(cmd); err != nil {
+			if err := cli.Ask(cmd, "The TPM of %s is discarded for good. Disks that are bound to it then need their recovery keys.", v.Name); err != nil {
 				return err
 			}
 			o.DiscardTPM = true
+		} else if !disks {
+			if err := cli.Ask(cmd, "The definition of %s is deleted for good; its volumes stay.", v.Name); err != nil {
+				return err
+			}
 		}
 		var volumes []v1.DeletedVolume
 		switch {
@@ -50,7 +53,7 @@ func deleteCommand() *cobra.Command {
 		if err != nil {
 			return cli.NeedsUpdate(err)
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", v.Name)
+		err = cli.Say(cmd, "%s: deleted", v.Name)
 		listDeleted(cmd.OutOrStdout(), volumes, "in the trash; ringoctl volume restore brings it back")
 		return err
 	})

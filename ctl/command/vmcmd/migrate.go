@@ -44,18 +44,14 @@ func moveCommand() *cobra.Command {
 		if !v.Protected { // a cluster knows its nodes by name
 			m.To = cli.AddressOf(cmd, m.To)
 		}
-		task, err := c.VMs().Migrate(cmd.Context(), args[0], client.Any, m)
-		if err != nil {
-			return err
-		}
-		err = cli.Follow(cmd, c, &task)
+		err = cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
 		switch {
 		case err != nil:
 			return err
 		case m.Check:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the precheck has passed\n", args[0])
+			err = cli.Say(cmd, "%s: the precheck has passed", args[0])
 		default:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: runs on %s\n", args[0], m.To)
+			err = cli.Say(cmd, "%s: runs on %s", args[0], m.To)
 		}
 		return err
 	})
@@ -65,12 +61,12 @@ func moveCommand() *cobra.Command {
 // moveDiskCommand moves a VM's disk to another backend.
 func moveDiskCommand() *cobra.Command {
 	var to v1.DiskMove
-	cmd := &cobra.Command{
+	cmd := cli.Irreversible("All data on the LUN or the device is destroyed.", &cobra.Command{
 		Use: "move-disk NAME N", Args: cli.Exactly(2),
 		Short: "move a VM's disk to a new volume, a LUN or a device, also while it runs",
 		Long: "Copy disk N of a VM, counted from 0, and change the VM's definition. The guest runs on.\n" +
 			"After a failure or Ctrl-C the VM has its old disk.",
-	}
+	}, "erase")
 	cmd.Flags().StringVar(&to.Volume, "to", "", "the volume to create, as POOL/NAME")
 	cmd.Flags().StringVar(&to.SAN, "to-lun", "", "a LUN, as SAN/NUMBER")
 	cmd.Flags().StringVar(&to.Device, "to-device", "", "a disk of the machine, or a partition")
@@ -88,11 +84,7 @@ func moveDiskCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		task, err := c.VMs().MoveDisk(cmd.Context(), args[0], v.Version, disk, to)
-		if err != nil {
-			return err
-		}
-		if err := cli.Follow(cmd, c, &task); err != nil {
+		if err := cli.Await(cmd, c)(c.VMs().MoveDisk(cmd.Context(), args[0], v.Version, disk, to)); err != nil {
 			return err
 		}
 		return cli.Say(cmd, "%s: disk %d is on %s", args[0], disk, cli.OneLine(to.Volume+to.SAN+to.Device))

@@ -37,8 +37,6 @@ func setCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "set NAME [KEY=VALUE...]", Args: cli.Between(1, 256), RunE: cli.OnNode(o.run),
 		Short: "change keys of a VM's definition; the rest of its text and its comments stay",
-		Example: "  ringoctl vm set web --memory 4G --vcpus 2 --add-disk 50G --add-tag prod\n" +
-			"  ringoctl vm set web on-crash=restart 'disks[0].iops=500' --unset cpu-cap",
 	}
 	f := c.Flags()
 	f.String("memory", "", "RAM")

@@ -34,7 +34,7 @@ func New(more ...*cobra.Command) *cobra.Command {
 		cdromCommands(), resizeMemoryCommand(), moveCommand(), moveDiskCommand(), enrollCommand())
 	all.AddCommand(append(more, protectCommands()...)...)
 	for _, a := range vmActions {
-		all.AddCommand(&cobra.Command{
+		c := &cobra.Command{
 			Use: a.word + " NAME", Short: a.about, Args: cli.Exactly(1),
 			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				v, err := c.VMs().Act(cmd.Context(), args[0], client.Any, a.word)
@@ -50,7 +50,10 @@ func New(more ...*cobra.Command) *cobra.Command {
 				}
 				return cli.Say(cmd, "%s: %s", v.Name, done)
 			}),
-		})
+		}
+		if all.AddCommand(c); a.word == v1.ActionStop || a.word == v1.ActionReset {
+			cli.Irreversible("The guest of $1 is not shut down, and loses what it has not written.", c)
+		}
 	}
 	return cli.Complete(all, cli.Names{
 		"NAME": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,

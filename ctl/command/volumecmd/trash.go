@@ -41,16 +41,14 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, cavea
 }
 
 func trashCommand() *cobra.Command {
-	c := cli.ListOf((*client.Client).Volumes, client.Volumes.Trash, "list the deleted and shrunk volumes that can be restored",
+	return cli.TableOf((*client.Client).Volumes, client.Volumes.Trash,
 		[]any{"VOLUME", "WAS", "SIZE", "TAKES", "KEPT UNTIL", "ID"}, func(x *v1.Trashed) []any {
 			was := "deleted"
 			if x.Shrunk {
 				was = "shrunk"
 			}
 			return []any{x.Name, was, cli.Size(x.Size), cli.Size(x.Used), x.Expires.Local().Format(time.DateTime), x.ID}
-		})
-	c.Use = "trash"
-	return c
+		}).List("trash", "list the deleted and shrunk volumes that can be restored")
 }
 
 func restoreCommand() *cobra.Command {

@@ -21,10 +21,10 @@ func New() *cobra.Command {
 	}
 	var format imageFormat
 	return cli.Complete(cli.Group("volume", "create, upload, download and delete volumes",
-		cli.ListOf((*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
+		cli.TableOf((*client.Client).Volumes, client.Volumes.List, []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
 			return []any{v.Name, cli.Size(v.Size), cli.Size(v.Used), cli.YesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
-		}),
-		createVolumeCommand(), cloneVolumeCommand(),
+		}).List("list", "list the volumes"),
+		createVolumeCommand(), cloneVolumeCommand(), setCommand(),
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, showVolume),
 		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
 		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
@@ -43,7 +43,7 @@ func New() *cobra.Command {
 		})),
 		uploadCommand(),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
-	), cli.Names{"FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
+	), cli.Names{"import FILE": cli.Listed("/v1/files"), "FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
 }
 
 func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -122,21 +122,31 @@ func cloneVolumeCommand() *cobra.Command {
 	clone.Flags().BoolVar(&to.Full, "full", false, "copy the data of a template too; a clone in another pool is always full")
 	clone.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		to.Name = args[1]
-		t, err := c.Volumes().Clone(cmd.Context(), args[0], to)
-		if err != nil {
-			return err
-		}
-		return cli.Follow(cmd, c, &t)
+		return cli.Await(cmd, c)(c.Volumes().Clone(cmd.Context(), args[0], to))
 	})
 	return clone
 }
 
-func salvage(cmd *cobra.Command, c *client.Client, args []string) error {
-	t, err := c.Volumes().Salvage(cmd.Context(), args[0], args[1])
-	if err != nil {
+func setCommand() *cobra.Command {
+	set := cli.AddYesFlag(&cobra.Command{Use: "set POOL/NAME", Short: "change a volume's size or its number of copies", Args: cli.Exactly(1)})
+	size, copies := set.Flags().String("size", "", "its size, as for volume resize"), set.Flags().String("copies", "", "its copies in a cluster pool: 1 to 3")
+	set.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if *size == "" && *copies == "" {
+			return fmt.Errorf("%w: give --size or --copies", cli.ErrUsage)
+		}
+		if *size != "" {
+			err = resizeVolume(cmd, c, append(args, *size))
+		}
+		if *copies != "" && err == nil {
+			err = setCopies(cmd, c, append(args, *copies))
+		}
 		return err
-	}
-	return cli.Follow(cmd, c, &t)
+	})
+	return set
+}
+
+func salvage(cmd *cobra.Command, c *client.Client, args []string) error {
+	return cli.Await(cmd, c)(c.Volumes().Salvage(cmd.Context(), args[0], args[1]))
 }
 
 func setCopies(cmd *cobra.Command, c *client.Client, args []string) error {
