@@ -19,6 +19,7 @@ func TestAMemberKnowsWhatAnotherHasConfirmed(t *testing.T) {
 		nodes := i.NewRack().AddCluster(i, "a", "b")
 		a, b, c := nodes[0], nodes[1], nodes[0].As("ann")
 		ctx := t.Context()
+		i.DelayLinks(5 * time.Millisecond)
 		for i := range 10 {
 			name := fmt.Sprint("vm", i)
 			b.Cluster(t) // fills the cache

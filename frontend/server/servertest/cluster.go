@@ -107,6 +107,9 @@ func (i *Installation) addMemberInMemory(name string, change []func(*server.Conf
 	}))
 }
 
+// DelayLinks sets the one-way delay of the cluster's own connections in a Network. The API has none.
+func (i *Installation) DelayLinks(d time.Duration) { i.links.SetDelay("anonymous", "127.0.0.1", d) }
+
 // delayedSocket gives heartbeats a round-trip time above zero on a fake clock.
 type delayedSocket struct{ heartbeat.Socket }
 
