@@ -80,7 +80,6 @@ func TestUpgradePair(t *testing.T) {
 
 // TestUpgradeBack updates a cluster of the last release, works with it, and goes back, before it does so for good.
 func TestUpgradeBack(t *testing.T) {
-	t.Parallel()
 	from := releases[0]
 	s := from.cluster(t, "nodes-upgrade-back", 2)
 	tie := serveQuorumDisk(t, &s)
