@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/errcode"
@@ -65,6 +66,7 @@ type Client struct {
 	token string
 	retry time.Duration
 	http  *http.Client
+	stale *atomic.Bool
 }
 
 const (
@@ -89,7 +91,7 @@ func New(c Config) *Client {
 	if c.Dial == nil {
 		c.Dial = &net.Dialer{Timeout: dialTime}
 	}
-	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), http: &http.Client{Transport: &http.Transport{
+	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), stale: new(atomic.Bool), http: &http.Client{Transport: &http.Transport{
 		DialContext:     c.Dial.DialContext,
 		TLSClientConfig: c.tlsConfig(), TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
@@ -112,6 +114,9 @@ func (c *Config) tlsConfig() *tls.Config {
 
 // Close closes the connections that are not in use.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Stale reports whether a member without quorum has answered from a copy of the cluster's state that may be outdated.
+func (c *Client) Stale() bool { return c.stale.Load() }
 
 // Any is the version of a change that is made whatever is there now.
 const Any = "*"
@@ -147,6 +152,9 @@ func (c *Client) Do(ctx context.Context, method, path, version string, in, out a
 		return err
 	}
 	defer a.Body.Close()
+	if a.Header.Get(v1.StaleHeader) != "" {
+		c.stale.Store(true)
+	}
 	if out == nil || a.StatusCode == http.StatusNoContent {
 		return nil
 	}

@@ -151,7 +151,10 @@ func OnNode(f NodeFunc) func(*cobra.Command, []string) error {
 			return err
 		}
 		defer c.Close()
-		return suggestOtherNodes(cmd, f(cmd, c, args))
+		if err = f(cmd, c, args); c.Stale() {
+			Warn(cmd, []string{"the node has no quorum, so what it says of the cluster may be outdated"})
+		}
+		return suggestOtherNodes(cmd, err)
 	}
 }
 

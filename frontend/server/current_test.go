@@ -36,6 +36,12 @@ func TestAMemberKnowsWhatAnotherHasConfirmed(t *testing.T) {
 		browser, _ := s.login("vic", s.Passwords["vic"])
 		_, _, header := s.ask(browser, http.MethodGet, "/v1/vms/vm0", "")
 		require.Empty(t, header.Get(v1.StaleHeader))
+		user := b.As("vic")
+		stale := func() bool {
+			require.NoError(t, user.Do(ctx, http.MethodGet, "/v1/vms/vm0", "", nil, nil))
+			return user.Stale()
+		}
+		require.False(t, stale())
 		a.Fail()
 		time.Sleep(5 * time.Second)
 		began := time.Now()
@@ -44,5 +50,6 @@ func TestAMemberKnowsWhatAnotherHasConfirmed(t *testing.T) {
 		_, text, _ := s.ask(browser, http.MethodGet, "/v1/vms/absent", "")
 		require.Contains(t, text, "no quorum")
 		require.Less(t, time.Since(began), 100*time.Millisecond)
+		require.True(t, stale())
 	})
 }
