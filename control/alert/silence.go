@@ -77,7 +77,7 @@ func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v
 // End ends one early.
 func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
 	if _, ok := s.table.Get(id); !ok {
-		return v1.Applied{}, fault.New(fault.NotFound, "there is no silence "+limits.Quote(id), "ringoctl alert silences lists them")
+		return v1.Applied{}, fault.New(fault.NotFound, "there is no silence "+limits.Quote(id), "ringoctl alert silence list lists them")
 	}
 	return v1.Applied{Warnings: s.table.Delete(context.WithoutCancel(ctx), id)}, nil
 }

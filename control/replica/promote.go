@@ -78,13 +78,13 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	kept, err := h.keepPoints(x, o.Unplanned || x.Number != x.newestNumber())
 	if notes = append(notes, kept...); err != nil {
 		return notes, fault.New(fault.Conflict, "the VM is complete, but the other recovery points are not kept as snapshots yet: "+fault.Summary(err),
-			"repeat the promotion; or delete them, by: ringoctl replica remove "+h.Name)
+			"repeat the promotion; or delete them, by: ringoctl replica delete "+h.Name)
 	}
 	if err := h.keepBase(ctx, x); errors.Is(err, errChanged) || errors.Is(err, errEarlierPoint) {
 		notes = append(notes, "the way back will copy all: "+fault.Summary(err))
 	} else if err != nil {
 		return notes, fault.New(fault.Conflict, "the VM is complete, but has no snapshot for the way back yet: "+fault.Summary(err),
-			"repeat the promotion before you start it; or do without, by: ringoctl replica remove "+h.Name)
+			"repeat the promotion before you start it; or do without, by: ringoctl replica delete "+h.Name)
 	}
 	if err := h.dissolve(); err != nil {
 		return notes, fmt.Errorf("the VM is complete, but the replica is not removed yet: %w", err)

@@ -65,7 +65,7 @@ func (m *Manager) Reverse(ctx context.Context, name string, r v1.ReverseReplica)
 	}
 	notes, err := m.demote(ctx, d, seed)
 	if err != nil {
-		return done, fault.New(fault.Conflict, "the reversal is not complete: "+fault.Summary(err), "repeat it, or keep the VM by: ringoctl replica remove "+name)
+		return done, fault.New(fault.Conflict, "the reversal is not complete: "+fault.Summary(err), "repeat it, or keep the VM by: ringoctl replica delete "+name)
 	}
 	for _, volume := range own.Volumes() {
 		if seed.findDisk(func(k disk) bool { return k.Volume == volume }) == nil {

@@ -95,7 +95,7 @@ func (m *Manager) acquire(d *definition) (*held, error) {
 	}
 	h := &held{Manager: m, definition: d, home: home}
 	if h.lock, err = home.Volume(d.lockName()); absent(err) {
-		return nil, fmt.Errorf("the replica was added, promoted or removed only in part; remove it with ringoctl replica remove: %w", err)
+		return nil, fmt.Errorf("the replica was created, promoted or deleted only in part; delete it with ringoctl replica delete: %w", err)
 	} else if err != nil {
 		return nil, err
 	}

@@ -89,7 +89,7 @@ func (m *Manager) ReplicaOf(full string) string {
 // checkNoReplica refuses a change that would keep a replica from being synced or promoted.
 func (m *Manager) checkNoReplica(full string) error {
 	if replica := m.ReplicaOf(full); replica != "" {
-		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replica, "ringoctl replica remove deletes all of that")
+		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replica, "ringoctl replica delete deletes all of that")
 	}
 	return nil
 }
