@@ -23,23 +23,32 @@ func (s *session) followLevel(ctx context.Context) {
 	formats := settling{feature: state.FeaturePartialExtents}
 	for wait.Sleep(ctx, levelReview) {
 		var p state.Policy
-		var level release.Level
 		var settled, allKeep bool
+		level := s.takeLevel()
 		s.host.view(func(st *state.State) {
-			if len(st.Members) > 0 { // else it has not learned the state yet
-				p, level, allKeep = st.Policy, st.LevelFor(s.m.level()), len(st.Lacking(state.FeatureLevels)) == 0
-			}
+			p, allKeep = st.Policy, len(st.Lacking(state.FeatureLevels)) == 0
 			_, settled = formats.observe(st)
 		})
 		s.partialExtents.Store(settled)
-		if level != 0 && level != s.m.level() {
-			_ = s.m.c.Node.Config.Store().SetLevel(level) // the node reports a store that fails
-		}
-		if p.Level == 0 && allKeep && s.Leads() {
+		if p.Level == 0 && level != 0 && allKeep && s.Leads() {
 			p.Level = level
 			_ = s.m.propose(ctx, state.Change{Policy: &p}) // else the next review does
 		}
 	}
+}
+
+// takeLevel gives this node the cluster's level, and returns that; 0 if it has not learned the state yet.
+func (s *session) takeLevel() (level release.Level) {
+	own := s.m.level()
+	s.host.view(func(st *state.State) {
+		if len(st.Members) > 0 {
+			level = st.LevelFor(own)
+		}
+	})
+	if level != 0 && level != own {
+		s.m.c.Node.Config.Store().FollowLevel(level)
+	}
+	return level
 }
 
 // CheckFinalize says why the cluster's upgrade cannot be final yet.
@@ -72,5 +81,6 @@ func (m *Member) Finalize(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.c.Node.Config.Store().SetLevel(release.Newest)
+	m.c.Node.Config.Store().FollowLevel(release.Newest)
+	return nil
 }

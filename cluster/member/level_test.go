@@ -1,6 +1,8 @@
 package member_test
 
 import (
+	"cmp"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,5 +65,32 @@ func TestLaterKeysWaitForTheFinalization(t *testing.T) {
 		require.NoError(t, b.Finalize(t.Context()))
 		require.NoError(t, b.SetSettings(t.Context(), "", job))
 		require.NoError(t, b.Define(t.Context(), vm))
+	})
+}
+
+func TestAMemberWithAFailedStoreHasTheClustersLevel(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		c := all[2]
+		cameFrom(t, release.Level03, all...)
+		c.cut()
+		var err error
+		c.Node, err = c.host.NewNode(t, strings.Replace(c.config, "name: c}", "name: c, state: sdz}", 1))
+		require.Error(t, cmp.Or(err, c.Node.Config.Store().Err()))
+		c.begin()
+		time.Sleep(15 * time.Second)
+		requireLevel(t, release.Level03, all...)
+		require.ErrorIs(t, c.SetSettings(t.Context(), "", "backup-jobs: [{name: night, test-every: 7d}]"), release.ErrNotFinal)
+		require.NoError(t, c.Finalize(t.Context()))
+		requireLevel(t, release.Newest, c)
+	})
+}
+
+func TestANewMemberHasTheClustersLevelAtOnce(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		cameFrom(t, release.Level03, all...)
+		d := all[0].rack.add("d")
+		defer d.cut()
+		d.join(t, all[0])
+		requireLevel(t, release.Level03, d)
 	})
 }

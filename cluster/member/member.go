@@ -273,6 +273,7 @@ func (m *Member) Join(ctx context.Context, i *Invitation) error {
 		s.close()
 		return errors.Join(err, x.remove())
 	}
+	s.takeLevel()
 	s.reportProcessor(ctx, nil) // syncLoop retries
 	m.c.Node.Log.Infof("cluster %s: this node has joined", i.Name)
 	return nil

@@ -24,6 +24,7 @@ func TestAdded(t *testing.T) {
 		{"", "node.ups.after: 5m", "0.4 the key node.ups.after"},
 		{"", "backup-jobs: [{skip-disks: [db:1, web:12]}]", "0.3 the key backup-jobs"},
 		{"", "backup-jobs: [{skip-disks: 'db:1, db:main/scratch'}]", "0.4 the name of a disk in skip-disks"},
+		{"", "backup-jobs: [{skip-disks: [db:10-ssd/scratch]}]", "0.4 the name of a disk in skip-disks"},
 		{"alerts: [{template: '{{text}}'}]", "alerts: [{template: '{{id}}'}]", "0.4 a template with the fields of an event"},
 	} {
 		n := Added([]byte(c.last), []byte(c.next))

@@ -27,6 +27,13 @@ func (s *Store) SetLevel(l release.Level) error {
 	return nil
 }
 
+// FollowLevel takes the level of the node's cluster, even if it cannot be stored: the cluster keeps it too.
+func (s *Store) FollowLevel(l release.Level) {
+	if s.SetLevel(l) != nil {
+		s.level.Store(int32(l))
+	}
+}
+
 // levelOf returns the level in a record, which may be nil. Releases up to 0.3 store none, and are told apart by
 // what they have written: 0.1 has no seal, and before 0.3 the format came first.
 func (s *Store) levelOf(r *record) release.Level {

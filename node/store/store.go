@@ -65,7 +65,7 @@ type Store struct {
 	flusher    flusher
 	tables     sealedTables
 	// These are read without mu, so that a disk that hangs does not hold logins up.
-	level     atomic.Int32 // a release.Level; replaced under mu
+	level     atomic.Int32 // a release.Level
 	access    atomic.Pointer[string]
 	keys      atomic.Pointer[storedKeys]  // replaced under mu
 	transfers atomic.Pointer[[]Transfer]  // replaced under mu

@@ -122,12 +122,16 @@ func Features() []string {
 }
 
 // LevelFor returns the level of a member that has had another so far. Without Policy.Level, the cluster is of
-// release 0.3 at most, and of that if it has its formats.
+// release 0.3 at most, and of that if it has its formats or its nodes still run it.
 func (s *State) LevelFor(own release.Level) release.Level {
 	switch {
 	case s.Policy.Level != 0:
 		return s.Policy.Level
 	case s.hasNVRAMVolumes():
+		return release.Level03
+	}
+	if lacking := s.Lacking(FeatureLevels); len(s.Lacking(FeatureNVRAMVolumes)) == 0 &&
+		slices.ContainsFunc(lacking, func(name string) bool { return !s.Members[name].Witness }) {
 		return release.Level03
 	}
 	for _, m := range s.Members {
