@@ -52,3 +52,8 @@ func SetLevel(ctx context.Context, m *Member, l release.Level) error {
 	p.Level = l
 	return m.propose(ctx, state.Change{Policy: &p})
 }
+
+// WaitStopped waits for the end of a VM that nobody has asked to stop.
+func (m *Member) WaitStopped(ctx context.Context, name string) error {
+	return m.waitStopped(ctx, name, false)
+}

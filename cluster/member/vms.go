@@ -336,7 +336,7 @@ func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("VM %s: shall be off, and node %s has not said yet that it is", name, v.Owner)
+			return errcode.Timeout.Errorf("VM %s: shall be off, and node %s has not said yet that it is", name, v.Owner)
 		}
 	}
 	return nil
