@@ -60,7 +60,7 @@ func TestAllDataIsReadWithinAMonthOnAnySchedule(t *testing.T) {
 			vm := v1.VM{Name: "db"}
 			a.Describe(&vm)
 			require.WithinDuration(t, time.Now(), vm.LastVerified, 7*day)
-			require.WithinDuration(t, time.Now(), a.Status()[0].AllVerified, 28*day+time.Hour)
+			require.WithinDuration(t, time.Now(), b.Status()[0].AllVerified, 28*day+time.Hour) // the VM has just left a
 		})
 	}
 }
