@@ -1,10 +1,10 @@
 package member
 
 import (
-	"errors"
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/storage/catalog"
 )
 
@@ -16,7 +16,7 @@ const (
 	failedPeekLife = 5 * time.Second
 )
 
-var errPeekPending = errors.New("its NVRAM volume has not answered yet; try again")
+var errPeekPending = errcode.Unavailable.New("its NVRAM volume has not answered yet", "try again")
 
 // nvramPeeks are the recent reads of PeekNVRAM. Each costs entries in the cluster log, and any user can
 // ask for it.
