@@ -22,7 +22,7 @@ var notFileReaders = map[string]string{
 	"frontend/web":               "unpacks files of the image",
 	"boot/firmware":              "unpacks files of the image",
 	"hv/migrate":                 "reads a stream from another node",
-	"control":                    "writes archives; package backup reads them",
+	"control/restore":            "passes the entries of a tar stream on; package backup reads them",
 	"testkit/nucleusrules":       "checks the compiled nucleus",
 	"control/alert":              "reads what a node has compressed",
 	"control/backup/repository":  "unpacks only what the recovery key authenticates; its own tests damage that",
