@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 )
@@ -47,7 +48,7 @@ func (c *changer) failForGood() (end func()) {
 	return func() {}
 }
 
-// upgrade gives this version to the member that has the released one.
+// upgrade gives this version to the member that has the released one, and finalizes the upgrade.
 func (c *changer) upgrade() {
 	for _, m := range c.machines {
 		if m.released {
@@ -55,6 +56,13 @@ func (c *changer) upgrade() {
 			m.released = false
 			m.start()
 			c.settle()
+			if l := m.up.Load().node.Level(); l != release.Newest-1 {
+				c.failf("%s has the level %v before the finalization", m.name, l)
+			}
+			c.must(c.machines[0], http.MethodPost, "/v1/cluster/finalize", v1.Finalize{})
+			if l := m.up.Load().node.Level(); l != release.Newest {
+				c.failf("%s has the level %v after the finalization", m.name, l)
+			}
 		}
 	}
 }

@@ -101,6 +101,7 @@ func (w *world) checkSameState(old *releasedBoot, now *state.State) {
 	if err != nil || theirs.Sum != now.Sum {
 		return
 	}
+	theirs.Policy.Level = now.Policy.Level // it drops that, and no change depends on it
 	if a, b := theirs.Encode(), now.Encode(); !bytes.Equal(a, b) {
 		w.failf("the released version has the state\n%s\nand this one\n%s", a, b)
 	}
