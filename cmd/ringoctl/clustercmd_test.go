@@ -34,7 +34,14 @@ func TestClusterCommands(t *testing.T) {
 	require.Contains(t, ok(t, "--node", "a", "cluster", "create", "office"), "office: created")
 	require.Contains(t, ok(t, "node", "join", "a"), "b: has joined the cluster office\nWith two nodes only one of them votes")
 	require.NoError(t, b.Node.Editor.Delete("other", "*"))
+	code, _, errOut = call("--node", "b", "vm", "start", "other")
+	require.Equal(t, exitAbsent, code)
+	require.Contains(t, errOut, "give --on a")
 	require.Contains(t, ok(t, "--node", "a", "vm", "protect", "other"), "belongs to the cluster")
+	for _, args := range [][]string{{"migrate", "other", "--to", "b"}, {"memory", "other", "8M"}} {
+		_, _, errOut = call(append([]string{"--node", "b", "vm"}, args...)...)
+		require.Contains(t, errOut, "HA VM other is off")
+	}
 	t.Setenv("EDITOR", "sed -i s/8M/10M/")
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "--node", "b", "cluster", "show"), "other  stopped") }, time.Minute, 50*time.Millisecond)
 	require.Equal(t, "other: changed\n", ok(t, "--node", "b", "vm", "edit", "other"))

@@ -189,7 +189,9 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 		return all, err
 	}
 	changes, err := s.Node.Editor.Preview(r.text, r.seen)
-	if err != nil {
+	if errors.Is(err, release.ErrNotFinal) {
+		return all, err // it has its own code and advice
+	} else if err != nil {
 		return all, fault.New(fault.Invalid, s.explain(s.explainRefusal(r.text, err), shared, r.tree), "")
 	}
 	if r.withheld != "" {

@@ -56,7 +56,7 @@ var kinds = []struct {
 	{medium.ErrDamaged, errcode.Invalid, "copy or build it again"},
 	{medium.ErrTooLarge, errcode.Invalid, "send the smaller build/ringo-release (make release), or the file ringo of a package"},
 	{clusterpool.ErrUnavailable, errcode.Unavailable, "look at ringoctl pool show, and at the cluster's quorum"},
-	{pool.ErrAbsent, errcode.NotFound, "look at the list of volumes"},
+	{pool.ErrAbsent, errcode.NotFound, "ringoctl volume list shows them"},
 	{bundle.ErrNoFile, errcode.NotFound, "look at the list of files"},
 	{vm.ErrAssigned, errcode.Conflict, ""},
 	{hv.ErrMoving, errcode.Conflict, "wait for the end of that task, or cancel it"},

@@ -45,6 +45,9 @@ type Manager struct {
 
 // Start migrates a VM of this node in a task, or only runs the precheck.
 func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Precondition) (*task.Task, error) {
+	if err := m.VMs.CheckPlaced(name); err != nil {
+		return nil, err
+	}
 	v, err := m.VMs.Checked(name, pre)
 	if err != nil {
 		return nil, err
@@ -67,6 +70,9 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 
 // Precheck lists what prevents the migration of a VM to a node. It changes nothing.
 func (m *Manager) Precheck(ctx context.Context, u users.User, name, to string) ([]string, error) {
+	if err := m.VMs.CheckPlaced(name); err != nil {
+		return nil, err
+	}
 	v, err := m.Node.VMs.Find(name)
 	if err != nil {
 		return nil, err

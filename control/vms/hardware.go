@@ -1,6 +1,7 @@
 package vms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (l *Local) resizeMemory(name string, size uint64) error {
 func (s *Manager) ResizeMemory(name string, size uint64, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.FindChecked(name, pre)
-	if err == nil {
+	if err = cmp.Or(err, s.CheckPlaced(name)); err == nil {
 		err = s.resizeMemory(name, size)
 	}
 	if err != nil {

@@ -104,6 +104,16 @@ func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error)
 	return v, pre.Check(s.Describe(v).Version)
 }
 
+// CheckPlaced refuses an HA VM that is off and on no node, for an operation that needs it on one.
+func (s *Manager) CheckPlaced(name string) error {
+	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
+		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
+			return fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first")
+		}
+	}
+	return nil
+}
+
 // Unassigned returns an HA VM that is not on this node.
 func (s *Manager) Unassigned(name string) (v1.VM, error) {
 	_, none := s.Node.VMs.Find(name)

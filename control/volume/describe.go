@@ -38,7 +38,7 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	all := p.Volumes()
 	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
 	if i < 0 {
-		return v1.VolumeDetails{}, fault.New(fault.NotFound, pool.ErrAbsent.Error()+": "+full, "look at the list of volumes")
+		return v1.VolumeDetails{}, fault.New(fault.NotFound, pool.ErrAbsent.Error()+": "+full, "ringoctl volume list shows them")
 	}
 	return m.newIndex().details(full, all[i], all), nil
 }

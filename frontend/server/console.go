@@ -11,7 +11,6 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/frontend/server/auth"
 	"ringo/hv"
 	"ringo/internal/jsonscan"
@@ -46,13 +45,10 @@ type consoleClient struct {
 // findVM returns the VM of a request for its console, its screen or a vsock connection.
 func (s *Server) findVM(r *http.Request) (*vm.VM, error) {
 	name := r.PathValue("name")
-	v, err := s.cfg.Node.VMs.Find(name)
-	if err != nil && s.cfg.Cluster != nil {
-		if ha := s.cfg.Cluster.VM(name); ha != nil && !ha.On {
-			return nil, fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first")
-		}
+	if err := s.control.VMs.CheckPlaced(name); err != nil {
+		return nil, err
 	}
-	return v, err
+	return s.cfg.Node.VMs.Find(name)
 }
 
 // console answers GET /v1/vms/NAME/console.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/internal/release"
 )
@@ -38,5 +39,18 @@ func TestFinalizeANodeWithoutACluster(t *testing.T) {
 		require.False(t, canGoBack())
 		_, err = c.Alerts().SetReceiver(ctx, "chat", receiver)
 		require.NoError(t, err)
+	})
+}
+
+func TestAClusterThatIsNotFinalSaysHowToUseANewKey(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i := install(t)
+		a := i.NewRack().AddCluster(i, "a", "b")[0]
+		require.NoError(t, a.Node.Config.Store().SetLevel(release.Level02)) // until its next review
+		_, err := a.As("ann").Alerts().SetReceiver(t.Context(), "chat", v1.Receiver{Webhook: "https://chat.example.com/hook"})
+		e := new(v1.Error)
+		require.ErrorAs(t, err, &e)
+		require.Equal(t, errcode.EarlierVersion, e.Code)
+		require.Contains(t, e.Do, "ringoctl cluster finalize")
 	})
 }
