@@ -100,6 +100,9 @@ func (s *s3Store) translate(err error) error {
 	if err == nil {
 		return nil
 	}
+	if errors.Is(err, errTooLong) {
+		return transient{errTooLong}
+	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)
 	if !ok {
 		if inner, ok := errors.AsType[*url.Error](err); ok {

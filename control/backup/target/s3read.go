@@ -46,11 +46,11 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 	return n, describe(s, "read", name, err)
 }
 
-// maybeLost reports whether a read has failed transiently, and not by throttling.
+// maybeLost reports whether a read has failed transiently, and neither by throttling nor by an endless answer.
 func maybeLost(err error) bool {
 	_, is := errors.AsType[transient](err)
 	r, _ := errors.AsType[refusal](err)
-	return is && r.code != "SlowDown" && r.status/100 != 4
+	return is && r.code != "SlowDown" && r.status/100 != 4 && !errors.Is(err, errTooLong)
 }
 
 // lists reports whether the server answers a listing, and has an object in it.
