@@ -95,7 +95,8 @@ func TestResumedSourceGivesNoPages(t *testing.T) {
 	require.ErrorIs(t, err, ErrState)
 	m.Lose(err)
 	require.Contains(t, (<-w.stopped).String(), "the source of its post-copy migration is gone: 4 KiB of its memory have not arrived")
-	require.Empty(t, w.printed())
+	// A guest that was frozen between its load and its OUT prints that byte without the missing page.
+	require.LessOrEqual(t, len(w.printed()), 1)
 }
 
 func TestCancelEndsAnArrivalThatWaitsForFrames(t *testing.T) {
