@@ -55,14 +55,19 @@ const (
 
 // ownKeys are keys of a network.
 var ownKeys = []key[Network]{
+	// The node's own addresses: `dhcp`, `slaac`, or static ones with their prefix length.
 	{"addresses", func(f field, n *Network) {
 		for _, e := range f.words(maxOwn) {
 			e.own(&n.Own)
 		}
 	}},
+	// One default gateway for each IP version. It is in the network of an address, or that is a /32 or /128. Default: from DHCP or routers.
 	{"gateway", func(f field, n *Network) { n.Own.Gateways = f.unicastAddresses(2) }},
+	// The node's name servers. Default: from DHCP or routers.
 	{"dns", func(f field, n *Network) { n.Own.DNS = f.unicastAddresses(maxOwn) }},
+	// VLAN of the node's own traffic. Default: untagged.
 	{"vlan", func(f field, n *Network) { n.Own.VLAN = f.integer(1, MaxVLAN) }},
+	// The API is served where `management` is; VMs may have NICs where `guests` is. Default: `guests`; with `addresses` all.
 	{"roles", func(f field, n *Network) {
 		for _, e := range f.words(len(Roles())) {
 			n.Roles = append(n.Roles, choice(e, Roles()...))

@@ -69,7 +69,9 @@ func (r Receiver) PerEvent() bool {
 }
 
 var receiverKeys = []key[Receiver]{
+	// Unique in the bundle. Required.
 	{"name", func(f field, r *Receiver) { r.Name = f.word(63) }},
+	// An SMTP server. The port is 587, 465 or 25, according to `tls`.
 	{"mail", func(f field, r *Receiver) {
 		const what = "the name or IP address of an SMTP server, such as smtp.example.org or 192.168.1.9:25"
 		if s, ok := f.scalar(what); ok {
@@ -79,14 +81,19 @@ var receiverKeys = []key[Receiver]{
 			r.Mail = s
 		}
 	}},
+	// With `starttls`, a server that does not offer it gets nothing. Default: `starttls`; `implicit` on port 465.
 	{"tls", func(f field, r *Receiver) { r.TLS = choice(f, MailStartTLS, MailImplicit, MailPlain) }},
+	// The sender. Required with `mail`.
 	{"from", func(f field, r *Receiver) { r.From = f.mailAddress() }},
+	// The recipients. Required with `mail`.
 	{"to", func(f field, r *Receiver) {
 		for _, e := range f.words(maxRecipients) {
 			r.To = append(r.To, e.mailAddress())
 		}
 	}},
+	// The user on the SMTP server; it needs TLS and `secret`. Default: no login.
 	{"user", func(f field, r *Receiver) { r.User = f.loginText("a user name") }},
+	// The token endpoint for a login by OAuth; `secret` is then the client's. Default: a login by password.
 	{"token-url", func(f field, r *Receiver) {
 		const what = "a URL that begins with https://, without a user or a password"
 		var ok bool
@@ -95,15 +102,25 @@ var receiverKeys = []key[Receiver]{
 			f.problem(ErrValue, "expected %s", what)
 		}
 	}},
+	// The ID of the OAuth client. Required with `token-url`.
 	{"client", func(f field, r *Receiver) { r.Client = f.loginText("the ID of an OAuth client") }},
+	// The scope that it asks for.
 	{"scope", func(f field, r *Receiver) { r.Scope = f.loginText("an OAuth scope") }},
+	// Gets a POST with JSON. `{{secret}}` stands for a part of the URL, or all of it.
 	{"webhook", func(f field, r *Receiver) { r.Webhook = f.receiverURL() }},
+	// The webhook's body, at most 4 KiB. Default: Ringo's JSON.
 	{"template", func(f field, r *Receiver) { r.Template = f.template() }},
+	// Gets a GET while the cluster has quorum; `{{secret}}` as for `webhook`.
 	{"heartbeat", func(f field, r *Receiver) { r.Heartbeat = f.receiverURL() }},
+	// The heartbeat's interval. Default: `1m`.
 	{"every", func(f field, r *Receiver) { r.Every = f.durationFrom(10*time.Second, 24*time.Hour) }},
+	// The lowest severity that the receiver gets. Default: `warning`.
 	{"severity", func(f field, r *Receiver) { r.Severity = choice(f, "warning", "critical") }},
+	// The secret with the password of `user`, or with the value of `{{secret}}`, or else with a bearer token.
 	{"secret", func(f field, r *Receiver) { r.Secret = f.secretName() }},
+	// The CAs of the server. Default: the public CAs.
 	{"ca", func(f field, r *Receiver) { r.CA = f.certificates() }},
+	// A proxy that takes `CONNECT`.
 	{"proxy", func(f field, r *Receiver) { r.Proxy = f.proxy() }},
 }
 

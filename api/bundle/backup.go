@@ -92,44 +92,74 @@ func (b *Bundle) BackupTarget(name string) *BackupTarget {
 }
 
 var backupTargetKeys = []key[BackupTarget]{
+	// Unique in the bundle. Required.
 	{"name", func(f field, t *BackupTarget) { t.Name = f.word(63) }},
+	// `s3://HOST[:PORT]/BUCKET[/PREFIX]`, the same with `s3+http` for no TLS, or `sftp://USER@HOST[:PORT]/PATH`. Required.
 	{"url", func(f field, t *BackupTarget) { t.URL = f.targetURL() }},
+	// The secret with `ACCESS-KEY:SECRET-KEY` for S3, or with a password or a private key for SFTP. Required.
 	{"secret", func(f field, t *BackupTarget) { t.Secret = f.secretName() }},
+	// The secret with the recovery key. Default: `recovery-key`.
 	{"key", func(f field, t *BackupTarget) { t.Key = f.secretName() }},
+	// The region; S3 only. Default: the server's.
 	{"region", func(f field, t *BackupTarget) { t.Region = f.word(63) }},
+	// SFTP only: the server's public key, or its fingerprint. Without it the node does not log in.
 	{"host-key", func(f field, t *BackupTarget) {
 		t.HostKey, _ = f.scalar("the server's public key, or its fingerprint SHA256:...")
 	}},
+	// The CAs of the server; S3 only. Default: the public CAs.
 	{"ca", func(f field, t *BackupTarget) { t.CA = f.certificates() }},
+	// A proxy that takes `CONNECT`.
 	{"proxy", func(f field, t *BackupTarget) { t.Proxy = f.proxy() }},
+	// S3 only: how long nobody can delete a backup. The bucket needs Object Lock.
 	{"lock", func(f field, t *BackupTarget) { t.Lock = f.days(day, maxBackupTime) }},
 }
 
 var backupJobKeys = []key[BackupJob]{
+	// Unique in the bundle; required in a cluster's settings. Default: that of its target.
 	{"name", func(f field, j *BackupJob) { j.Name = f.word(63) }},
+	// One of `backup-targets`. Required.
 	{"target", func(f field, j *BackupJob) { j.Target = f.word(63) }},
+	// VMs to back up, whatever their tags.
 	{"vms", func(f field, j *BackupJob) { j.VMs = f.names(MaxVMs) }},
+	// Back up the VMs that have one of these tags.
 	{"tags", func(f field, j *BackupJob) { j.Tags = f.names(MaxTags) }},
+	// Leave out the VMs that have one of these tags.
 	{"except-tags", func(f field, j *BackupJob) { j.ExceptTags = f.names(MaxTags) }},
+	// Disks to leave out, by volume, LUN, device or number. A number counts from 0, and stays bound to the disk that first has it.
 	{"skip-disks", func(f field, j *BackupJob) { j.SkipDisks, j.SkipNamed = f.skippedDisks() }},
+	// Back up the settings too. Default: `true`.
 	{"settings", func(f field, j *BackupJob) { j.Settings = f.boolean() }},
+	// The times of day at which it runs. Required without `every`.
 	{"at", func(f field, j *BackupJob) { j.At = f.timesOfDay() }},
+	// The days for `at`. Default: all.
 	{"days", func(f field, j *BackupJob) { j.Days = f.weekdays() }},
+	// The interval, counted from midnight.
 	{"every", func(f field, j *BackupJob) { j.Every = f.days(MinBackupEvery, day) }},
+	// The time zone of schedule and retention. Default: `UTC`.
 	{"zone", func(f field, j *BackupJob) { j.Zone = f.zone() }},
+	// How many of a VM's newest backups are kept. If this and the next four are 0, all are. Default: 0.
 	{"keep-last", func(f field, j *BackupJob) { j.Keep.Last = f.integer(0, 1000) }},
+	// For how many days the last backup is kept. Default: 0.
 	{"keep-daily", func(f field, j *BackupJob) { j.Keep.Daily = f.integer(0, 1000) }},
+	// The same for weeks. Default: 0.
 	{"keep-weekly", func(f field, j *BackupJob) { j.Keep.Weekly = f.integer(0, 1000) }},
+	// The same for months. Default: 0.
 	{"keep-monthly", func(f field, j *BackupJob) { j.Keep.Monthly = f.integer(0, 1000) }},
+	// The same for years. Default: 0.
 	{"keep-yearly", func(f field, j *BackupJob) { j.Keep.Yearly = f.integer(0, 1000) }},
+	// The bytes per second that each node sends. Default: no limit.
 	{"rate", func(f field, j *BackupJob) { j.Rate = f.size(64<<10, MaxMemory, 1) }},
+	// How long a backup may be overdue before it is a problem of the node. Default: `12h`.
 	{"warn-after", func(f field, j *BackupJob) { j.WarnAfter = f.days(time.Minute, maxBackupTime) }},
+	// The period in which all its data is read back, or `never`. Default: `28d`.
 	{"verify-within", func(f field, j *BackupJob) {
 		if j.NoVerify = strings.EqualFold(f.node.Value, "never"); !j.NoVerify {
 			j.VerifyWithin = f.days(MinBackupEvery, 365*day)
 		}
 	}},
+	// How often it restores and boots a copy of each VM. Default: never.
 	{"test-every", func(f field, j *BackupJob) { j.TestEvery = f.days(time.Hour, 365*day) }},
+	// The pool for those copies. Default: as in the backup.
 	{"test-pool", func(f field, j *BackupJob) { j.TestPool = f.word(63) }},
 }
 

@@ -46,8 +46,11 @@ func (b Bond) Complete() Bond {
 }
 
 var bondKeys = []key[Network]{
+	// `active-backup` uses the first uplink that has a link; `lacp` uses all, in a port channel. Default: `active-backup`.
 	{"bond", func(f field, n *Network) { n.Bond.Mode = choice(f, BondActiveBackup, BondLACP) }},
+	// With `lacp`: the switch is asked for an LACPDU every 30 s, or every second. An uplink that misses three leaves the bond. Default: `slow`.
 	{"lacp-rate", func(f field, n *Network) { n.Bond.Rate = choice(f, LACPSlow, LACPFast) }},
+	// With `lacp`, what selects a frame's uplink: MAC addresses; MAC and IP addresses; IP addresses and ports. Default: `layer3+4`.
 	{"bond-hash", func(f field, n *Network) { n.Bond.Hash = choice(f, HashLayer2, HashLayer23, HashLayer34) }},
 }
 

@@ -41,20 +41,32 @@ const (
 )
 
 var cloudInitKeys = []key[CloudInit]{
+	// A cloud-config, which begins with `#cloud-config`, or a script. Default: made of `user` and `password`.
 	{"user-data", func(f field, c *CloudInit) {
 		c.UserData.Text = f.document()
 		f.noteIgnored(ignoredUserData([]byte(c.UserData.Text)))
 	}},
-	{"user-data" + cloudInitFile, func(f field, c *CloudInit) { c.UserData.File = f.documentFile(ignoredUserData) }},
+	// `user-data` from a file.
+	{"user-data-file", func(f field, c *CloudInit) { c.UserData.File = f.documentFile(ignoredUserData) }},
+	// The guest's identity. Default: made of `hostname` and `ssh-keys`, with an `instance-id`.
 	{"meta-data", func(f field, c *CloudInit) { c.MetaData.Text = f.document() }},
-	{"meta-data" + cloudInitFile, func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
+	// `meta-data` from a file.
+	{"meta-data-file", func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
+	// The guest's network, in version 1 or 2 of cloud-init's format. Default: made of `address`, `gateway` and `dns`, if there are any.
 	{"network-config", func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
-	{"network-config" + cloudInitFile, func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
+	// `network-config` from a file.
+	{"network-config-file", func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
+	// Stands for the VM's name in the instance ID and the default host name; `vm rename` sets it. Default: the VM's.
 	{"instance-name", func(f field, c *CloudInit) { c.InstanceName = f.word(63) }},
+	// Name of the guest. Default: the VM's name.
 	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
+	// Renames the image's default user, who keeps its groups and its right to `sudo`. `root` allows root's login by SSH key. Default: the image's, such as `debian` or `ubuntu`.
 	{"user", func(f field, c *CloudInit) { c.User = f.userName() }},
+	// Up to 64 public keys of that user. A node refuses a new key that is damaged.
 	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
+	// That user's password as a hash. The page and `ringoctl` take a plain one, and store its hash.
 	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
+	// Addresses of the first NIC. Default: by DHCP.
 	{"address", func(f field, c *CloudInit) {
 		for _, e := range f.words(maxAddresses) {
 			if p := e.interfaceAddress(); p.IsValid() {
@@ -62,12 +74,14 @@ var cloudInitKeys = []key[CloudInit]{
 			}
 		}
 	}},
+	// One default gateway for each IP version. It is in the network of an address, or that is a /32 or /128; the guest then gets a link route (not tried with a guest).
 	{"gateway", func(f field, c *CloudInit) {
 		c.Gateways = f.addresses(2)
 		if len(c.Gateways) == 2 && c.Gateways[0].Is4() == c.Gateways[1].Is4() {
 			f.problem(ErrValue, "found %v and %v, expected one gateway, or one for IPv4 and one for IPv6", c.Gateways[0], c.Gateways[1])
 		}
 	}},
+	// Name servers. Default: none, or by DHCP.
 	{"dns", func(f field, c *CloudInit) { c.DNS = f.addresses(maxAddresses) }},
 }
 

@@ -141,9 +141,13 @@ func (v *VM) DisksAndMedia() []Disk {
 }
 
 var cdromKeys = []key[CDROM]{
+	// An ISO in the bundle.
 	{"image", func(f field, c *CDROM) { c.Image = f.file() }},
+	// A disk or partition of the host.
 	{"device", func(f field, c *CDROM) { c.Device = f.device() }},
+	// A volume.
 	{"volume", func(f field, c *CDROM) { c.Volume = f.volume() }},
+	// A LUN.
 	{"san", func(f field, c *CDROM) { c.SAN = f.lun() }},
 }
 

@@ -117,23 +117,41 @@ const (
 )
 
 var diskKeys = []key[Disk]{
+	// A raw or qcow2 image in the bundle, with its backing files. Writes are kept in RAM until the node restarts.
 	{"image", func(f field, d *Disk) { d.Image = f.file() }},
+	// A disk or partition of the host.
 	{"device", func(f field, d *Disk) { d.Device = f.device() }},
+	// A volume of a pool.
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
+	// A LUN, such as `array/1`.
 	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
+	// An empty RAM disk.
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
+	// A read-only disk of a backup, as `ringoctl backup attach` writes it.
 	{"backup", func(f field, d *Disk) { d.Backup = f.backupDisk() }},
+	// The size of that disk. Required with `backup`.
 	{"size", func(f field, d *Disk) { d.Size = f.size(512, 1<<56, 512) }},
+	// The sector size of that disk. Default: `512`.
 	{"sector", func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) }},
+	// Its PCI slot; needs `ringo-3`. Default: its position from 1 on, or the lowest free one.
 	{"slot", func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
+	// The controller that the guest sees; virtio is the fastest. Default: `virtio`.
 	{"bus", func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) }},
+	// `auto` detects the format of the bundle's images, and takes all else as raw, because a guest can write any header. Default: `auto`.
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
+	// The guest cannot write. Default: `false`.
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
+	// A raw LUN is not reserved, so that VMs on several nodes share it with a cluster file system; not for protected VMs. Default: `false`.
 	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
+	// The serial number that the guest sees, as in `/dev/disk/by-id`.
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
+	// `report` passes errors to the guest; `hold` waits until the disk is back. Default: `report`.
 	{"on-error", func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
+	// Requests a second; flushes and discards count too. Default: no limit.
 	{"iops", func(f field, d *Disk) { d.IOPS = f.integer(1, MaxIOPS) }},
+	// Bytes a second, read and written together. Default: no limit.
 	{"rate", func(f field, d *Disk) { d.Rate = f.size(MinRate, MaxMemory, 1) }},
+	// How far a disk that was idle may run ahead of `iops` and `rate`. Default: `100ms`.
 	{"burst", func(f field, d *Disk) { d.Burst = f.durationFrom(DefaultBurst, MaxBurst) }},
 }
 
@@ -141,18 +159,24 @@ var diskKeys = []key[Disk]{
 var diskSources = []string{"image", "device", "volume", "san", "ram", "backup"}
 
 var networkKeys = slices.Concat([]key[Network]{
+	// Unique in the bundle. Required.
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
+	// NICs of the host, by name or MAC address. Several form a bond.
 	{"uplinks", func(f field, n *Network) {
 		for _, e := range f.words(MaxUplinks) {
 			n.Uplinks = append(n.Uplinks, e.uplink())
 		}
 	}},
+	// Largest packet. Default: 1500.
 	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
 }, bondKeys, ownKeys)
 
 var poolKeys = []key[Pool]{
+	// Unique in the bundle. Required.
 	{"name", func(f field, p *Pool) { p.Name = f.word(63) }},
+	// A disk or partition of the host. Required.
 	{"device", func(f field, p *Pool) { p.Device = f.device() }},
+	// The sector size of its volumes. Only `pool create` reads it. Default: `disk`.
 	{"sector", func(f field, p *Pool) {
 		if choice(f, "disk", "512") == "512" {
 			p.Sector = 512

@@ -61,14 +61,19 @@ var (
 )
 
 var loginKeys = []key[Login]{
+	// Unique in the bundle. Its users are called `NAME/USER`. Required.
 	{"name", func(f field, l *Login) { l.Name = f.word(63) }},
+	// Servers with the same data. `ldap://` uses StartTLS.
 	{"ldap", func(f field, l *Login) {
 		for _, e := range f.words(maxLDAPServers) {
 			l.LDAP = append(l.LDAP, e.ldapURL())
 		}
 	}},
+	// Users and groups are searched below it. Required with `ldap`.
 	{"base", func(f field, l *Login) { l.Base = f.directoryName("a DN") }},
+	// The account with which the nodes search; it needs `secret`. Default: anonymous searches.
 	{"user", func(f field, l *Login) { l.User = f.directoryName("a DN or a user principal name") }},
+	// The issuer, exactly as the provider writes it.
 	{"oidc", func(f field, l *Login) {
 		const what = "the issuer's URL, which begins with https:// and has no user, password or query"
 		var ok bool
@@ -77,31 +82,46 @@ var loginKeys = []key[Login]{
 			f.problem(ErrValue, "expected %s", what)
 		}
 	}},
+	// The client's ID. Required with `oidc`.
 	{"client", func(f field, l *Login) { l.Client = f.loginText("the ID of an OAuth client") }},
+	// The scopes besides `openid`. Default: those of `profile`, `email`, `offline_access` and `groups` that the
+	// provider lists; the first two if it lists neither, and the first three if it has no list.
 	{"scopes", func(f field, l *Login) {
 		for _, e := range f.words(maxScopes) {
 			l.Scopes = append(l.Scopes, e.loginText("an OAuth scope"))
 		}
 	}},
+	// Further parameters of the authorization request.
 	{"parameters", func(f field, l *Login) { l.Parameters = f.oauthParameters() }},
+	// Hosts of the provider's endpoints, besides the issuer's. A node connects to no other.
 	{"hosts", func(f field, l *Login) {
 		for _, e := range f.words(maxLoginHosts) {
 			l.Hosts = append(l.Hosts, e.loginHost())
 		}
 	}},
+	// The claim with a user's groups; dots lead into objects, as in `realm_access.roles`. Default: `groups`.
 	{"groups-claim", func(f field, l *Login) { l.GroupsClaim = f.loginText("the name of a claim") }},
+	// The attribute or claim with a user's name. Without the claim it is `sub`. Default: LDAP: `uid`; Active
+	// Directory: `sAMAccountName`; OIDC: `preferred_username`, else `email`.
 	{"name-from", func(f field, l *Login) { l.NameFrom = f.loginText("the name of an attribute or a claim") }},
+	// The groups that may log in, with at most 48 different tags in all. Required.
 	{"groups", func(f field, l *Login) {
 		l.Groups = unique(f, maxLoginGroups, loginGroupKeys, LoginGroup{}, []string{"name", "role"}, func(g *LoginGroup) string { return g.Name }, field.checkLoginGroup)
 	}},
+	// The secret with the password of `user`, or with the client's secret.
 	{"secret", func(f field, l *Login) { l.Secret = f.secretName() }},
+	// The CAs of the servers. Default: the public CAs.
 	{"ca", func(f field, l *Login) { l.CA = f.certificates() }},
+	// A proxy that takes `CONNECT`.
 	{"proxy", func(f field, l *Login) { l.Proxy = f.proxy() }},
 }
 
 var loginGroupKeys = []key[LoginGroup]{
+	// LDAP: the group's whole DN; OIDC: a value of the claim, in the same letter case. Required.
 	{"name", func(f field, g *LoginGroup) { g.Name = f.directoryName("the name of a group") }},
+	// The role of its members. Required.
 	{"role", func(f field, g *LoginGroup) { g.Role = choice(f, "monitor", "view", "operate", "administer") }},
+	// Limits `view` or `operate` to the VMs with one of these tags. Default: all VMs.
 	{"tags", func(f field, g *LoginGroup) { g.Tags = f.names(maxGroupTags) }},
 }
 

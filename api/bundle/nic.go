@@ -55,25 +55,37 @@ func (t Trunk) Has(vlan int) bool {
 }
 
 var nicKeys = []key[NIC]{
+	// One of `networks`. Required.
 	{"network", func(f field, n *NIC) { n.Network = f.word(63) }},
+	// Its PCI slot; needs `ringo-3`. Default: its position from 17 on, or the lowest free one.
 	{"slot", func(f field, n *NIC) { n.Slot = f.integer(FirstNICSlot, FirstNICSlot+MaxNICs-1) }},
+	// The device that the guest sees; virtio is the fastest. Default: `virtio`.
 	{"model", func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) }},
+	// The MAC address, unique in the bundle. Default: see below.
 	{"mac", func(f field, n *NIC) { n.MAC = f.mac() }},
+	// VLAN that the NIC is in; the guest sees no tags.
 	{"vlan", func(f field, n *NIC) { n.VLAN = f.nativeVLAN() }},
+	// VLANs that the guest uses with tags; `vlan` is the native one, and has no tag even if it is listed.
 	{"trunk", func(f field, n *NIC) {
 		for _, e := range f.words(MaxTrunk) {
 			n.Trunk = append(n.Trunk, e.vlanRange())
 		}
 	}},
+	// MAC addresses that the guest may use besides `mac`, or `any`; NICs may share them.
 	{"extra-macs", func(f field, n *NIC) { n.ExtraMACs = f.extraMACs() }},
+	// The guest gets copies of other NICs' frames in its VLANs. Default: `false`.
 	{"promiscuous", func(f field, n *NIC) { n.Promiscuous = f.boolean() }},
+	// Its link is down. Default: `false`.
 	{"disconnected", func(f field, n *NIC) { n.Disconnected = f.boolean() }},
+	// The only addresses that the guest may use; it then is neither a router nor a DHCP server. Default: any.
 	{"addresses", func(f field, n *NIC) {
 		for _, e := range f.words(MaxAddresses) {
 			n.Addresses = append(n.Addresses, e.prefix())
 		}
 	}},
+	// The guest reaches uplinks and NICs that are not isolated, but no other isolated one. Default: `false`.
 	{"isolated", func(f field, n *NIC) { n.Isolated = f.boolean() }},
+	// Bytes a second, each way. Default: no limit.
 	{"rate", func(f field, n *NIC) { n.Rate = f.size(MinRate, MaxMemory, 1) }},
 }
 

@@ -72,18 +72,28 @@ func (n Node) findPCI(is func(PCIDevice) bool) *PCIDevice {
 }
 
 var pciDeviceKeys = []key[PCIDevice]{
+	// The name by which VMs refer to it. Required.
 	{"name", func(f field, d *PCIDevice) { d.Name = f.word(63) }},
+	// The PCI address. Required.
 	{"address", func(f field, d *PCIDevice) { d.Address = f.pciAddress() }},
+	// The entry does not apply to another card at that address. Default: not checked.
 	{"id", func(f field, d *PCIDevice) { d.ID = f.pciID() }},
+	// Its owner. With `node` it has its usual driver. Default: `vm`; `node` with `vfs`.
 	{"use", func(f field, d *PCIDevice) { d.Use = choice(f, UseVM, UseDriverVM, UseNone, UseNode) }},
+	// Its virtual functions, from the node's next start on. Default: 0.
 	{"vfs", func(f field, d *PCIDevice) { d.VFs = f.integer(0, MaxVFs) }},
+	// RAM of its driver VM. Default: `512M`.
 	{"memory", func(f field, d *PCIDevice) { d.Memory = f.size(MinDriverVMMemory, MaxMemory, MemoryStep) }},
+	// vCPUs of its driver VM. Default: up to 2.
 	{"vcpus", func(f field, d *PCIDevice) { d.VCPUs = f.integer(1, MaxVCPUs) }},
 }
 
 var assignedPCIKeys = []key[AssignedPCI]{
+	// One of `node.pci` with `use: vm`. Required.
 	{"device", func(f field, a *AssignedPCI) { a.Device = f.word(63) }},
+	// With `none` it is not reset, and keeps what its last owner has left in it. Default: `auto`.
 	{"reset", func(f field, a *AssignedPCI) { a.NoReset = choice(f, "auto", "none") == "none" }},
+	// The guest may write the vendor's registers in configuration space, which can hang the node. Default: `false`.
 	{"trusted", func(f field, a *AssignedPCI) { a.Trusted = f.boolean() }},
 }
 

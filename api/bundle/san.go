@@ -63,25 +63,37 @@ const (
 )
 
 var sanKeys = []key[SAN]{
+	// Unique in the bundle. Required.
 	{"name", func(f field, s *SAN) { s.Name = f.word(63) }},
+	// The site in which the target stands, named as in `node.site`.
 	{"site", func(f field, s *SAN) { s.Site = f.word(maxSite) }},
+	// Each is one path. The default port is 3260 for iSCSI and 4420 for NVMe/TCP. Required without `wwpns`.
 	{"portals", func(f field, s *SAN) {
 		for _, e := range f.words(MaxPortals) {
 			s.Portals = append(s.Portals, e.portal())
 		}
 	}},
+	// The ports of a Fibre Channel or SAS array, as 16 hexadecimal digits with or without colons. Its only other keys are `name` and `site`.
 	{"wwpns", func(f field, s *SAN) {
 		for _, e := range f.words(MaxWWPNs) {
 			s.WWPNs = append(s.WWPNs, e.wwpn())
 		}
 	}},
+	// One that begins with `nqn.` selects NVMe/TCP. iSCSI names are sent in lower case and, if the target refuses that, as written. Required without `wwpns`.
 	{"target", func(f field, s *SAN) { s.Target, s.TargetAsWritten = f.sanName() }},
+	// This node's name at the target; unique among nodes. Default: `iqn.2026-01.local.ringo:` or `nqn.2026-01.local.ringo:`, and the node's name.
 	{"initiator", func(f field, s *SAN) { s.Initiator, s.InitiatorAsWritten = f.sanName() }},
+	// The node's CHAP user. This key and the next three are for iSCSI only.
 	{"user", func(f field, s *SAN) { s.User = f.secret(false) }},
+	// The user's secret.
 	{"secret", func(f field, s *SAN) { s.Secret = f.secret(true) }},
+	// The target's user, for mutual CHAP.
 	{"target-user", func(f field, s *SAN) { s.TargetUser = f.secret(false) }},
+	// Its secret, which must differ from the node's.
 	{"target-secret", func(f field, s *SAN) { s.TargetSecret = f.secret(true) }},
+	// Header and data digests. A target without them is refused unless this is `false`. Default: `true`.
 	{"digests", func(f field, s *SAN) { s.Digests = f.boolean() }},
+	// iSCSI sessions for each LUN and portal; at most 16 for a LUN. Default: 1.
 	{"sessions", func(f field, s *SAN) { s.Sessions = f.integer(1, maxSessions) }},
 }
 

@@ -26,9 +26,14 @@ func (s Swap) Disk() *Disk {
 func (s Swap) Source() string { return s.Disk().Source() }
 
 var swapKeys = []key[Swap]{
+	// Volume of one of the node's `pools` that takes pages evicted from dynamic VMs. `swap` has exactly one of
+	// `volume`, `san` and `device`, and no VM, pool or `state` may use the same. Default: no swap.
 	{"volume", func(f field, s *Swap) { s.Volume = f.volume() }},
+	// A multiple of 2M. The volume is created or grown to it, and fully allocated. Required with `volume`.
 	{"size", func(f field, s *Swap) { s.Size = f.size(MinSwap, MaxMemory, MemoryStep) }},
+	// A whole LUN, which is reserved for this node.
 	{"san", func(f field, s *Swap) { s.SAN = f.lun() }},
+	// A whole disk or partition of the machine.
 	{"device", func(f field, s *Swap) { s.Device = f.device() }},
 }
 

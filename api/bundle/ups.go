@@ -25,6 +25,7 @@ const (
 )
 
 var upsKeys = []key[UPS]{
+	// The NUT server, at port 3493 by default. Default: no UPS.
 	{"server", func(f field, u *UPS) {
 		const what = "the name or IP address of a NUT server, such as 192.168.1.9 or nas.example.org:3493"
 		if s, ok := f.scalar(what); ok {
@@ -33,11 +34,17 @@ var upsKeys = []key[UPS]{
 			}
 		}
 	}},
+	// The UPS on that server. Required.
 	{"name", func(f field, u *UPS) { u.Name = f.word(63) }},
+	// Turns TLS on, and verifies the server. The PEM text, not a file name. Default: no TLS.
 	{"ca", func(f field, u *UPS) { u.CA = f.certificates() }},
+	// The battery runtime below which the shutdown begins. Default: `10m`.
 	{"below", func(f field, u *UPS) { u.Below = f.duration(24 * time.Hour) }},
+	// The shutdown also begins on battery below this charge, in percent.
 	{"below-charge", func(f field, u *UPS) { u.BelowCharge = f.percent(1, 100) }},
+	// The shutdown also begins after this time on battery.
 	{"after", func(f field, u *UPS) { u.After = f.durationFrom(time.Second, 24*time.Hour) }},
+	// What shuts down; with `node`, its HA VMs migrate to the others first. Default: `cluster`.
 	{"scope", func(f field, u *UPS) { u.Scope = choice(f, UPSCluster, UPSNode) }},
 }
 

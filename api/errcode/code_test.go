@@ -1,7 +1,6 @@
 package errcode
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"testing"
@@ -9,15 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEveryCodeIsDescribedAndDocumented(t *testing.T) {
+func TestEveryCodeIsDescribed(t *testing.T) {
 	source, err := os.ReadFile("code.go")
 	require.NoError(t, err)
 	require.Len(t, regexp.MustCompile(` Code = "`).FindAll(source, -1), len(All()))
-	manual, err := os.ReadFile("../../docs/reference/api.md")
-	require.NoError(t, err)
-	for _, d := range All() {
-		require.Contains(t, string(manual), fmt.Sprintf("| `%s` | %d | %s |\n", d.Code, d.Code.Status(), d.Meaning))
-	}
 }
 
 func TestCodesOfReleasedNodes(t *testing.T) {

@@ -33,7 +33,7 @@ func TestAdded(t *testing.T) {
 	require.Equal(t, release.Level03, AddedToVM(nil, []byte("cloud-init.user: ann")).Level)
 }
 
-// documented returns the keys in the reference of ringo.yaml, which a test of package bundle keeps complete.
+// documented returns the keys in the reference of ringo.yaml, which is generated.
 func documented(page string) (keys []string) {
 	section := ""
 	for _, m := range regexp.MustCompile("(?m)^(?:## `(\\S+)`$|\\| `([^`]+)` \\|)").FindAllStringSubmatch(page, -1) {

@@ -2,7 +2,7 @@
 // A reader checks its limit while it reads, before it does the work.
 //
 // docs/reference/limits.md is generated from the constants: a block's comment is a heading, and a
-// constant's comment is its row. After a change, run "go test ./internal/limits -update".
+// constant's comment is its row. After a change, run "go test ./ctl/manualtest -update".
 //
 // Imports allowed: none.
 package limits

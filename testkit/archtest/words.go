@@ -3,6 +3,7 @@ package archtest
 import (
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -10,13 +11,16 @@ import (
 // wordBudgets has the most words of a page, by the start of its path.
 var wordBudgets = map[string]int{"docs/operate/": 1200, "docs/internals/": 2500, "docs/reference/benchmarks.md": 3000}
 
-// CountWords returns the words of the manual, and the pages that exceed their budget. The bars of tables and
-// other punctuation are no words.
+// generated matches a part of a page that ctl/manualtest writes.
+var generated = regexp.MustCompile(`(?s)<!-- generated: .*?<!-- end -->`)
+
+// CountWords returns the hand-written words of the manual, and the pages that exceed their budget. The bars of
+// tables and other punctuation are no words.
 func CountWords(fsys fs.FS) (total int, wrong []string) {
 	for _, page := range pages(fsys) {
 		text, _ := fs.ReadFile(fsys, page) // a page that cannot be read has no words
 		words := 0
-		for field := range strings.FieldsSeq(string(text)) {
+		for field := range strings.FieldsSeq(generated.ReplaceAllString(string(text), "")) {
 			if strings.ContainsFunc(field, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) {
 				words++
 			}

@@ -17,7 +17,7 @@ func TestPagesKeepTheirBudgets(t *testing.T) {
 
 func TestCountWords(t *testing.T) {
 	full := strings.Repeat("| word ", 1200)
-	total, wrong := CountWords(fstest.MapFS{"docs/operate/a.md": {Data: []byte(full)}, "docs/operate/b.md": {Data: []byte(full + "1")}})
+	total, wrong := CountWords(fstest.MapFS{"docs/operate/a.md": {Data: []byte(full + "<!-- generated: x -->\na b\n<!-- end -->")}, "docs/operate/b.md": {Data: []byte(full + "1")}})
 	require.Equal(t, 2401, total)
 	require.Equal(t, []string{"docs/operate/b.md has 1201 words; its budget is 1200"}, wrong)
 }
