@@ -43,7 +43,7 @@ func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []s
 	if err := t.set(name, value, false); err != nil {
 		return nil, err
 	}
-	return t.tables.publish(ctx), nil
+	return t.tables.peers.Publish(ctx, t.tables.save), nil
 }
 
 // SetLater is Set without the wait: the value is stored and sent within seconds. It is for a node's own
@@ -60,7 +60,7 @@ func (t Table) set(name string, value []byte, routine bool) error {
 // Delete removes a value, and waits as Set does.
 func (t Table) Delete(ctx context.Context, name string) (warnings []string) {
 	t.DeleteLater(name)
-	return t.tables.publish(ctx)
+	return t.tables.peers.Publish(ctx, t.tables.save)
 }
 
 // DeleteLater is Delete without the wait.

@@ -68,7 +68,7 @@ type key struct{ table, name string }
 type Tables struct {
 	cfg     Config
 	changed wait.Signal
-	peers   peers
+	peers   Peers
 	saving  sync.Mutex // held while the text is made and handed to the storage
 
 	mu       sync.Mutex
@@ -81,6 +81,7 @@ type Tables struct {
 // Open returns the tables that a stored text has. With an error they are empty. It starts no goroutine.
 func Open(c Config, text []byte) (t *Tables, err error) {
 	t = &Tables{cfg: c, entries: map[key]*Entry{}}
+	t.peers = Peers{Members: c.Members, Version: t.version, Exchange: t.exchange, Refusal: refusal}
 	var all []Entry
 	if len(text) > 0 {
 		err = json.Unmarshal(text, &all)

@@ -90,11 +90,11 @@ func (r *Registry) merge(d keys.Directory) bool {
 }
 
 // save stores the changes. The result is a warning if they will not outlast a restart.
-func (r *Registry) save() (warning string) {
+func (r *Registry) save() (warnings []string) {
 	if err := r.store.Flush(); err != nil {
-		return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %v", r.Keys().Name, err)
+		return []string{fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %v", r.Keys().Name, err)}
 	}
-	return ""
+	return nil
 }
 
 // fits reports whether more entries can be added. They get at most a quarter of the store, so that the

@@ -1,0 +1,137 @@
+package replicated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/internal/wait"
+)
+
+const (
+	// exchangeTimeout is how long another node may take, with the wait for its disk.
+	exchangeTimeout = 7 * time.Second
+	// retryTime is between two attempts to reach a node that lacks a change, and refusedTime the same for
+	// one whose version cannot take it.
+	retryTime   = 2 * time.Second
+	refusedTime = time.Minute
+)
+
+// Peers sends the changes of some state to each other member of a cluster: after the node's start and
+// after each change, until that has worked. Any goroutine may use it.
+type Peers struct {
+	Members func() []string // the other nodes
+	Version func() uint64   // of the state; it grows with each change
+	// Exchange sends a node what it may lack, merges its answer, and returns the version that it has sent.
+	Exchange func(ctx context.Context, node string, known Progress) (version uint64, warnings []string, err error)
+	// Refusal is the warning about a node that refuses an exchange.
+	Refusal func(node string) string
+
+	mu  sync.Mutex // guards all and its records
+	all map[string]*peer
+}
+
+// Progress is what another node is known to have.
+type Progress struct {
+	Version  uint64
+	Answered bool // since this node's start
+}
+
+type peer struct {
+	Progress
+	busy    bool // Run is in an exchange with it
+	refused time.Time
+}
+
+// Run catches up with the nodes that were not reached, until ctx ends.
+func (s *Peers) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for ok := true; ok; ok = wait.Sleep(ctx, retryTime) {
+		for node, p := range s.current() {
+			if s.claim(p) {
+				running.Go(func() {
+					s.exchange(ctx, node, p)
+					s.update(func() { p.busy = false })
+				})
+			}
+		}
+	}
+}
+
+// Publish sends the changes to all nodes that answer, while save stores them. It returns the warnings
+// of save, and those about the other nodes.
+func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
+	all := s.current()
+	warnings := make([][]string, 1+len(all))
+	var running sync.WaitGroup
+	for i, node := range slices.Sorted(maps.Keys(all)) {
+		running.Go(func() { warnings[1+i] = s.exchange(ctx, node, all[node]) })
+	}
+	warnings[0] = save()
+	running.Wait()
+	return slices.Concat(warnings...)
+}
+
+// heard reports whether another member has answered, if there is any.
+func (s *Peers) heard() (yes bool) {
+	all := slices.Collect(maps.Values(s.current()))
+	s.update(func() { yes = len(all) == 0 || slices.ContainsFunc(all, func(p *peer) bool { return p.Answered }) })
+	return yes
+}
+
+func (s *Peers) exchange(ctx context.Context, node string, p *peer) (warnings []string) {
+	var known Progress
+	s.update(func() { known = p.Progress })
+	if known.Answered && known.Version >= s.Version() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	version, warnings, err := s.Exchange(ctx, node, known)
+	if e, ok := errors.AsType[*v1.Error](err); ok && e.Status < fault.Internal {
+		s.update(func() { p.refused = time.Now() })
+		return []string{s.Refusal(node)}
+	} else if err != nil {
+		return []string{fmt.Sprintf("node %s gets the change as soon as it answers: %s", node, fault.Summary(err))}
+	}
+	s.update(func() { p.Progress = Progress{max(p.Version, version), true} })
+	return warnings
+}
+
+// current returns the records of the members, and forgets all others.
+func (s *Peers) current() map[string]*peer {
+	members := s.Members()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := make(map[string]*peer, len(members))
+	for _, name := range members {
+		if next[name] = s.all[name]; next[name] == nil {
+			next[name] = new(peer)
+		}
+	}
+	s.all = next
+	return next
+}
+
+// claim reports whether Run may begin an exchange with a node.
+func (s *Peers) claim(p *peer) (ok bool) {
+	s.update(func() {
+		if ok = !p.busy && time.Since(p.refused) >= refusedTime; ok {
+			p.busy = true
+		}
+	})
+	return ok
+}
+
+func (s *Peers) update(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
