@@ -10,16 +10,12 @@ import (
 )
 
 func alertRoutes(r *routes, c *control.Control) {
-	type byName struct {
-		Name string `path:"name"`
-	}
 	a := c.Alerts
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts", "list-alerts", "List the open alerts of the cluster, and the recent events"),
 		func(context.Context, *nothing) (*body[v1.Alerts], error) { return bodyOf(a.List(), nil) })
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/silences", "list-silences", "List the silences that are in force"),
-		func(context.Context, *nothing) (*body[[]v1.Silence], error) { return list(a.Silences.List()), nil })
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/silences", "list-silences", "List the silences that are in force"), listing(a.Silences.List))
 	add(r, v1.RoleOperate, created(operation(http.MethodPost, "/v1/alerts/silences", "add-silence", "Keep some alerts from the receivers for a time")),
-		func(ctx context.Context, in *struct{ Body v1.NewSilence }) (*body[v1.Silenced], error) {
+		func(ctx context.Context, in *body[v1.NewSilence]) (*body[v1.Silenced], error) {
 			return bodyOf(a.Silences.Add(ctx, userOf(ctx).Name, in.Body))
 		})
 	add(r, v1.RoleOperate, operation(http.MethodDelete, "/v1/alerts/silences/{id}", "end-silence", "End a silence"),
@@ -28,23 +24,19 @@ func alertRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Applied], error) {
 			return bodyOf(a.Silences.End(ctx, in.ID))
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/receivers", "list-receivers", "List the receivers of alerts"),
-		func(context.Context, *nothing) (*body[[]v1.ReceiverStatus], error) { return list(a.Receivers()), nil })
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/receivers", "list-receivers", "List the receivers of alerts"), listing(a.Receivers))
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/alerts/receivers/{name}", "get-receiver", "Get the definition of a receiver"),
-		func(_ context.Context, in *byName) (*body[v1.Receiver], error) { return bodyOf(a.Receiver(in.Name)) })
+		func(_ context.Context, in *entryName) (*body[v1.Receiver], error) { return bodyOf(a.Receiver(in.Name)) })
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/alerts/receivers/{name}", "set-receiver", "Add or replace a receiver on all nodes of the cluster"),
-		func(ctx context.Context, in *struct {
-			Name string `path:"name"`
-			Body v1.Receiver
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *entryBody[v1.Receiver]) (*body[v1.Applied], error) {
 			return bodyOf(a.PutReceiver(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/alerts/receivers/{name}", "delete-receiver", "Remove a receiver"),
-		func(ctx context.Context, in *byName) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *entryName) (*body[v1.Applied], error) {
 			return bodyOf(a.DeleteReceiver(ctx, userOf(ctx), in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/alerts/receivers/{name}/test", "test-receiver", "Send a test message from this node"),
-		func(ctx context.Context, in *byName) (*nothing, error) {
+		func(ctx context.Context, in *entryName) (*nothing, error) {
 			return &nothing{}, a.TestReceiver(ctx, userOf(ctx), in.Name)
 		})
 }

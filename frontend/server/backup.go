@@ -25,7 +25,7 @@ func (s *Server) backupRoutes(r *routes) {
 	r.stream(v1.RoleAdminister, get, s.downloadBackup)
 
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, restorePath, "restore-backup", "Restore a VM from a backup, in a task that requests the backup's files")),
-		func(ctx context.Context, in *struct{ Body v1.RestoreBackup }) (*body[v1.Task], error) {
+		func(ctx context.Context, in *body[v1.RestoreBackup]) (*body[v1.Task], error) {
 			return taskBody(s.control.Restores.Start(ctx, userOf(ctx), in.Body))
 		})
 	send := operation(http.MethodPatch, restorePath+"/{id}", "send-backup-files", "Send the files that a restore has requested, in order; the answer lists the next ones")

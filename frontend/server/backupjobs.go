@@ -13,15 +13,9 @@ import (
 
 func backupTargetRoutes(r *routes, c *control.Control) {
 	const path = "/v1/backup-targets/{name}"
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-targets", "list-backup-targets", "List the backup targets"),
-		func(context.Context, *nothing) (*body[[]v1.BackupTarget], error) {
-			return list(c.BackupTargets.List()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-targets", "list-backup-targets", "List the backup targets"), listing(c.BackupTargets.List))
 	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "put-backup-target", "Check a backup target, make a repository in an empty one, and define it on all nodes"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.BackupTarget
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *namedBody[v1.BackupTarget]) (*body[v1.Applied], error) {
 			return bodyOf(c.BackupTargets.Put(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "delete-backup-target", "Remove a backup target; its backups stay"),
@@ -35,13 +29,11 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, path+"/backups", "list-backed-up", "List the VMs of which a target has backups"),
 		func(ctx context.Context, in *Named) (*body[[]v1.BackedUp], error) {
-			all, err := c.BackupTargets.Catalog(ctx, in.Name)
-			return list(all), err
+			return listOf(c.BackupTargets.Catalog(ctx, in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, path+"/backups/{vm}", "list-backups", "List a VM's backups on a target"),
 		func(ctx context.Context, in *BackedUpVM) (*body[[]v1.Backup], error) {
-			all, err := c.BackupTargets.Backups(ctx, in.Name, in.VM)
-			return list(all), err
+			return listOf(c.BackupTargets.Backups(ctx, in.Name, in.VM))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodDelete, path+"/backups/{vm}/{time}", "delete-backup", "Delete a backup, in a task")),
 		func(ctx context.Context, in *OneBackup) (*body[v1.Task], error) {
@@ -55,38 +47,23 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.BackupTargets.Keep(ctx, in.Name, in.VM+"/"+in.Time, in.Body.Kept))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/verifications", "verify-backup", "Read back all data of a backup, or of all backups of a VM, in a task")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.BackupVerification
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.BackupVerification]) (*body[v1.Task], error) {
 			return taskBody(c.BackupTargets.StartVerify(userOf(ctx), in.Name, in.Body.Backup))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, path+"/restore-plans", "plan-restore", "Check a restore from a target, and say what it would do"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.TargetRestore
-		}) (*body[v1.RestorePlan], error) {
+		func(ctx context.Context, in *namedBody[v1.TargetRestore]) (*body[v1.RestorePlan], error) {
 			return bodyOf(c.Restores.Plan(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/restores", "restore-from-target", "Restore a VM from a target, in a task")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.TargetRestore
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.TargetRestore]) (*body[v1.Task], error) {
 			return taskBody(c.Restores.FromTarget(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/tests", "test-backup", "Restore a copy of a VM, boot it without a network, and delete it, in a task")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.BackupTest
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.BackupTest]) (*body[v1.Task], error) {
 			return taskBody(c.BackupTests.Start(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, vmPrefix+"/backup-disks", "attach-backup", "Give a VM the disks of a backup, read-only"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.AttachBackup
-		}) (*body[v1.Defined], error) {
+		func(ctx context.Context, in *namedBody[v1.AttachBackup]) (*body[v1.Defined], error) {
 			noteAudit(ctx, in.Name, "backup="+in.Body.Target+"/"+in.Body.Backup)
 			return bodyOf(c.BackupDisks.Attach(ctx, in.Name, in.Body))
 		})
@@ -110,13 +87,9 @@ type OneBackup struct {
 
 func backupJobRoutes(r *routes, c *control.Control) {
 	const path = "/v1/backup-jobs/{name}"
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-jobs", "list-backup-jobs", "List the backup jobs"),
-		func(context.Context, *nothing) (*body[[]v1.BackupJob], error) { return list(c.BackupJobs.List()), nil })
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-jobs", "list-backup-jobs", "List the backup jobs"), listing(c.BackupJobs.List))
 	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "put-backup-job", "Define a backup job on all nodes"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.BackupJob
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *namedBody[v1.BackupJob]) (*body[v1.Applied], error) {
 			return bodyOf(c.BackupJobs.Put(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "delete-backup-job", "Remove a backup job; its backups stay"),
@@ -124,10 +97,7 @@ func backupJobRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.BackupJobs.Delete(ctx, userOf(ctx), in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, path+"/runs", "run-backup-job", "Have a job back up its VMs now; /v1/backup-status shows how far it is"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.BackupRun
-		}) (*body[v1.BackupsRequested], error) {
+		func(ctx context.Context, in *namedBody[v1.BackupRun]) (*body[v1.BackupsRequested], error) {
 			return bodyOf(c.BackupJobs.RunNow(ctx, in.Name, in.Body))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/backup-status", "list-backup-status", "List each VM of each job, on all nodes, with its last good backup"),

@@ -9,7 +9,7 @@ import (
 	"ringo/frontend/server/auth"
 )
 
-// body is a JSON answer.
+// body is a JSON answer, or an input that has only a body.
 type body[T any] struct{ Body T }
 
 // list is a JSON array, never null.
@@ -19,6 +19,14 @@ func list[T any](all []T) *body[[]T] {
 	}
 	return &body[[]T]{all}
 }
+
+// listing is the handler of a list that has no input.
+func listing[T any](all func() []T) func(context.Context, *nothing) (*body[[]T], error) {
+	return func(context.Context, *nothing) (*body[[]T], error) { return list(all()), nil }
+}
+
+// listOf is list for a result that may have failed.
+func listOf[T any](all []T, err error) (*body[[]T], error) { return list(all), err }
 
 // nothing is an empty input or answer.
 type nothing struct{}

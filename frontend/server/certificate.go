@@ -16,12 +16,9 @@ import (
 
 func (s *Server) certificateRoutes(r *routes) {
 	users := s.control.Users
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/certificates", "list-certificates", "List the TLS certificates for browsers"),
-		func(context.Context, *nothing) (*body[[]v1.Certificate], error) {
-			return list(users.Certificates()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/certificates", "list-certificates", "List the TLS certificates for browsers"), listing(users.Certificates))
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/certificates", "set-certificate", "Add or renew a TLS certificate for browsers, on all nodes of the cluster")),
-		func(ctx context.Context, in *struct{ Body v1.NewCertificate }) (*body[v1.AccessChange], error) {
+		func(ctx context.Context, in *body[v1.NewCertificate]) (*body[v1.AccessChange], error) {
 			name, done, err := users.SetCertificate(ctx, in.Body.PEM)
 			noteAudit(ctx, name, "")
 			return bodyOf(done, err)

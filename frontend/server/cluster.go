@@ -15,19 +15,19 @@ func clusterRoutes(r *routes, c *control.Control) {
 			return bodyOf(clusterFor(userOf(ctx), all), err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster", "create-cluster", "Create a cluster with this node as its only member"),
-		func(_ context.Context, in *struct{ Body v1.NewCluster }) (*nothing, error) {
+		func(_ context.Context, in *body[v1.NewCluster]) (*nothing, error) {
 			return nil, c.Cluster.Create(in.Body.Name)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/join", "join-cluster", "Join this node to another node's cluster"),
-		func(ctx context.Context, in *struct{ Body v1.JoinCluster }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.JoinCluster]) (*nothing, error) {
 			return nil, c.Cluster.Join(ctx, userOf(ctx), in.Body.Member)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/leave", "leave-cluster", "Leave the cluster"),
-		func(ctx context.Context, in *struct{ Body v1.LeaveCluster }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.LeaveCluster]) (*nothing, error) {
 			return nil, c.Cluster.Leave(ctx, in.Body.Force)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/members", "invite-member", "For other nodes: request membership"),
-		func(ctx context.Context, in *struct{ Body v1.NewMember }) (*body[v1.Invitation], error) {
+		func(ctx context.Context, in *body[v1.NewMember]) (*body[v1.Invitation], error) {
 			return bodyOf(c.Cluster.Invite(ctx, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove-member", "Remove a dead node from the cluster"),
@@ -35,28 +35,27 @@ func clusterRoutes(r *routes, c *control.Control) {
 			return nil, c.Cluster.Remove(ctx, in.Name)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Set the quorum disk of a two-node cluster"),
-		func(ctx context.Context, in *struct{ Body v1.TieBreak }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.TieBreak]) (*nothing, error) {
 			return nil, c.Cluster.SetQuorumDisk(ctx, userOf(ctx), in.Body)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/preferred-site", "prefer-site", "Set the site that keeps quorum when the link between the sites is cut"),
-		func(ctx context.Context, in *struct{ Body v1.PreferredSite }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.PreferredSite]) (*nothing, error) {
 			return nil, c.Cluster.PreferSite(ctx, in.Body.Site)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/failover", "set-failover", "Set the number of node failures for which capacity is reserved"),
-		func(ctx context.Context, in *struct{ Body v1.Failover }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.Failover]) (*nothing, error) {
 			return nil, c.Cluster.SetFailover(ctx, in.Body.Nodes)
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's HA VMs away, and place none on it until it is resumed")),
-		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
+		func(ctx context.Context, in *body[v1.Drain]) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/shutdown", "shut-down-cluster", "Shut all guests down in order and power all nodes off; what ran starts again with them"),
-		func(ctx context.Context, in *struct{ Body v1.Shutdown }) (*body[v1.ShutdownPlan], error) {
-			plan, err := c.Shutdown.Begin(ctx, userOf(ctx), in.Body)
-			return &body[v1.ShutdownPlan]{Body: plan}, err
+		func(ctx context.Context, in *body[v1.Shutdown]) (*body[v1.ShutdownPlan], error) {
+			return bodyOf(c.Shutdown.Begin(ctx, userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/finalize", "finalize-upgrade", "Make the upgrade of the cluster final, or that of a node without one"),
-		func(ctx context.Context, in *struct{ Body v1.Finalize }) (*body[v1.Finalization], error) {
+		func(ctx context.Context, in *body[v1.Finalize]) (*body[v1.Finalization], error) {
 			return bodyOf(c.Finalizer.Finalize(ctx, in.Body.DryRun))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "Leave maintenance mode"),
@@ -72,11 +71,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 			return taskBody(c.Balancer.Start(ctx, userOf(ctx), in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/protect", "protect-vm", "Make a stopped VM an HA VM, which fails over when its node is lost"),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.Protect
-		}) (*body[v1.VM], error) {
+		func(ctx context.Context, in *namedChange[v1.Protect]) (*body[v1.VM], error) {
 			return bodyOf(c.HA.Protect(ctx, in.Name, in.Body, in.check))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/protection", "get-protection", "Show the priority and the placement rules of an HA VM"),
@@ -84,14 +79,11 @@ func clusterRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.HA.Protection(in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/protection", "set-protection", "Replace the priority and the placement rules of an HA VM"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.Protect
-		}) (*nothing, error) {
+		func(ctx context.Context, in *namedBody[v1.Protect]) (*nothing, error) {
 			return nil, c.HA.SetProtection(ctx, in.Name, in.Body)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/balancing", "set-balancing", "Turn automatic balancing on or off"),
-		func(ctx context.Context, in *struct{ Body v1.Balancing }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.Balancing]) (*nothing, error) {
 			return nil, c.Balancer.SetAuto(ctx, in.Body.Auto)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Make a stopped HA VM a local VM of this node"),

@@ -20,7 +20,7 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 			return list(c.Volumes.LUNs(in.Name)), nil
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/pools", "create-cluster-pool", "Create a cluster pool from LUNs or the nodes' disks")),
-		func(ctx context.Context, in *struct{ Body v1.NewClusterPool }) (*body[v1.PoolDetails], error) {
+		func(ctx context.Context, in *body[v1.NewClusterPool]) (*body[v1.PoolDetails], error) {
 			if err := c.Pools.Create(ctx, userOf(ctx), in.Body); err != nil {
 				return nil, err
 			}
@@ -31,17 +31,11 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 			return nil, c.Pools.Delete(ctx, in.Name)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/add", "add-lun", "Add a LUN to a cluster pool"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.AddLUN
-		}) (*nothing, error) {
+		func(ctx context.Context, in *namedBody[v1.AddLUN]) (*nothing, error) {
 			return nil, c.Pools.Add(ctx, userOf(ctx), in.Name, in.Body)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/remove", "remove-lun", "Remove a LUN from a cluster pool; volumes lose their copies on it"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.RemoveLUN
-		}) (*nothing, error) {
+		func(ctx context.Context, in *namedBody[v1.RemoveLUN]) (*nothing, error) {
 			return nil, c.Pools.Remove(ctx, in.Name, in.Body.LUN)
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/check", "check-pool", "Check a cluster pool; the task fails if it finds problems")),
@@ -52,10 +46,7 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 			return taskBody(c.Volumes.StartCheck(userOf(ctx).Name, in.Name, in.Body.Data))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/adopt", "adopt-pool", "Take over the pool of a cluster that is gone, with its volumes and HA VMs")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.Adopt
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.Adopt]) (*body[v1.Task], error) {
 			return taskBody(c.Pools.StartAdopt(ctx, userOf(ctx), in.Name, in.Body))
 		})
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"sync"
 )
 
@@ -31,14 +32,8 @@ func (t *consoleWriters) join(vm string, v *viewer) {
 func (t *consoleWriters) leave(vm string, v *viewer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var rest []*viewer
-	for _, x := range t.viewers[vm] {
-		if x != v {
-			rest = append(rest, x)
-		}
-	}
-	t.viewers[vm] = rest
-	if len(rest) == 0 {
+	t.viewers[vm] = slices.DeleteFunc(t.viewers[vm], func(x *viewer) bool { return x == v })
+	if len(t.viewers[vm]) == 0 {
 		delete(t.viewers, vm)
 	}
 	t.notify(vm)

@@ -53,11 +53,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			return bodyOf(visibleText(ctx, text))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; a running VM gets at once what it can, and lists the rest as pending"),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.NewSettings
-		}) (*body[v1.VM], error) {
+		func(ctx context.Context, in *namedChange[v1.NewSettings]) (*body[v1.VM], error) {
 			return bodyOf(c.Editor.ChangeVM(ctx, in.Name, []byte(in.Body.Text), in.check))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/settings", "get-settings", "Export the node's ringo.yaml"),
@@ -69,18 +65,11 @@ func defineRoutes(r *routes, c *control.Control) {
 			return bodyOf(visibleText(ctx, text))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/settings/check", "check-settings", "List what another ringo.yaml would change, or say why it would be refused"),
-		func(_ context.Context, in *struct {
-			Change
-			Body v1.NewSettings
-		}) (*body[[]v1.SettingsChange], error) {
-			all, err := c.Settings.Preview([]byte(in.Body.Text), in.check)
-			return list(all), err
+		func(_ context.Context, in *newSettings) (*body[[]v1.SettingsChange], error) {
+			return listOf(c.Settings.Preview([]byte(in.Body.Text), in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/settings", "apply-settings", "Replace the node's ringo.yaml"),
-		func(ctx context.Context, in *struct {
-			Change
-			Body v1.NewSettings
-		}) (*body[v1.Settings], error) {
+		func(ctx context.Context, in *newSettings) (*body[v1.Settings], error) {
 			changes, err := c.Settings.Preview([]byte(in.Body.Text), in.check)
 			if _, wrong := errors.AsType[bundle.Problems](err); wrong {
 				return nil, err
@@ -95,4 +84,9 @@ func defineRoutes(r *routes, c *control.Control) {
 type newDefinition struct {
 	Body    v1.Definition
 	RawBody []byte
+}
+
+type newSettings struct {
+	Change
+	Body v1.NewSettings
 }

@@ -19,20 +19,14 @@ func (s *Server) exportRoutes(r *routes) {
 	const all = "/v1/vms/{name}/exports"
 	c := s.control
 	add(r, v1.RoleExport, created(operation(http.MethodPost, all, "open-export", "Begin a point-in-time export of a VM")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.NewExport
-		}) (*body[v1.Export], error) {
+		func(ctx context.Context, in *namedBody[v1.NewExport]) (*body[v1.Export], error) {
 			if err := exports.Check(userOf(ctx), in.Body); err != nil {
 				return nil, err
 			}
 			return bodyOf(c.Exports.Open(ctx, in.Name, in.Body))
 		})
 	add(r, v1.RoleExport, operation(http.MethodPost, "/v1/vms/{name}/export-bases", "list-export-bases", "List or delete the snapshots that exports with a key have left"),
-		func(_ context.Context, in *struct {
-			Named
-			Body v1.ExportBases
-		}) (*body[v1.ExportSource], error) {
+		func(_ context.Context, in *namedBody[v1.ExportBases]) (*body[v1.ExportSource], error) {
 			return bodyOf(c.Exports.Bases(in.Name, in.Body))
 		})
 	add(r, v1.RoleExport, operation(http.MethodDelete, all+"/{id}", "close-export", "End an export; an error means that its disks may be inconsistent"),
@@ -57,7 +51,7 @@ func (s *Server) exportRoutes(r *routes) {
 
 func restoreRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM from a backup, with its UEFI variables, once its volumes are uploaded"),
-		func(ctx context.Context, in *struct{ Body v1.RestoreVM }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.RestoreVM]) (*nothing, error) {
 			_, err := c.Editor.RestoreVM(ctx, in.Body)
 			return nil, err
 		})

@@ -29,6 +29,29 @@ type Named struct {
 	Name string `path:"name" maxLength:"63"`
 }
 
+// namedBody is the input of such an operation with a body.
+type namedBody[T any] struct {
+	Named
+	Body T
+}
+
+// namedChange is the same for a conditional change.
+type namedChange[T any] struct {
+	Named
+	Change
+	Body T
+}
+
+// entryName names a receiver or a directory.
+type entryName struct {
+	Name string `path:"name"`
+}
+
+type entryBody[T any] struct {
+	Name string `path:"name"`
+	Body T
+}
+
 type identified struct {
 	ID string `path:"id" maxLength:"32"`
 }

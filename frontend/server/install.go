@@ -17,7 +17,7 @@ const installPath = "/v1/node/install"
 
 func (s *Server) installRoutes(r *routes) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/adoptions", "adopt-node", "Give a machine that has booted the stock image its name and the keys of this installation"),
-		func(ctx context.Context, in *struct{ Body v1.AdoptNode }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.AdoptNode]) (*nothing, error) {
 			noteAudit(ctx, in.Body.Name, "address="+in.Body.Address)
 			return nil, s.control.Cluster.AdoptNode(ctx, in.Body)
 		})

@@ -14,10 +14,7 @@ func (s *Server) keyRoutes(r *routes) {
 			return list(s.control.Keys.List(ctx, userOf(ctx), *q)), nil
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/keys/{name}", "update-keys", "Install signed keys on this node, or on a witness of its cluster"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.KeyUpdate
-		}) (*body[v1.NodeKeys], error) {
+		func(ctx context.Context, in *namedBody[v1.KeyUpdate]) (*body[v1.NodeKeys], error) {
 			k, err := s.control.Keys.Update(ctx, in.Name, in.Body)
 			if err == nil {
 				noteAudit(ctx, in.Name, fmt.Sprintf("generation=%d certificate=%s", k.Generation, k.Certificate))

@@ -13,17 +13,10 @@ import (
 )
 
 func (s *Server) loginRoutes(r *routes) {
-	type byName struct {
-		Name string `path:"name"`
-	}
 	logins := s.control.Logins
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/logins", "list-logins", "List the LDAP and OIDC directories whose users may log in"),
-		func(context.Context, *nothing) (*body[[]v1.DirectoryStatus], error) { return list(logins.List()), nil })
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/logins", "list-logins", "List the LDAP and OIDC directories whose users may log in"), listing(logins.List))
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/logins/{name}", "set-login", "Add or replace a directory on all nodes of the cluster"),
-		func(ctx context.Context, in *struct {
-			Name string `path:"name"`
-			Body v1.Directory
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *entryBody[v1.Directory]) (*body[v1.Applied], error) {
 			var roles []string
 			for _, g := range in.Body.Groups {
 				roles = append(roles, g.Role+"="+g.Name)
@@ -32,14 +25,11 @@ func (s *Server) loginRoutes(r *routes) {
 			return bodyOf(logins.Put(ctx, userOf(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/logins/{name}", "delete-login", "Remove a directory; the sessions of its users end"),
-		func(ctx context.Context, in *byName) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *entryName) (*body[v1.Applied], error) {
 			return bodyOf(logins.Delete(ctx, userOf(ctx), in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/logins/{name}/test", "test-login", "Reach a directory from this node, and look a user up"),
-		func(ctx context.Context, in *struct {
-			Name string `path:"name"`
-			Body v1.DirectoryTest
-		}) (*body[v1.DirectoryUser], error) {
+		func(ctx context.Context, in *entryBody[v1.DirectoryTest]) (*body[v1.DirectoryUser], error) {
 			return bodyOf(logins.Try(ctx, in.Name, in.Body.User))
 		})
 	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/session/token", "get-session-token", "Get a token that stands for a directory user's session, on this node")),

@@ -15,11 +15,7 @@ import (
 
 func (s *Server) migrationRoutes(r *routes) {
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Live-migrate a VM to another node, with its definition, volumes and RAM disks")),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.Move
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedChange[v1.Move]) (*body[v1.Task], error) {
 			return taskBody(s.control.Migrations.Start(userOf(ctx), in.Name, in.Body, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Run the precheck of a live migration"),
@@ -27,8 +23,7 @@ func (s *Server) migrationRoutes(r *routes) {
 			Named
 			To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
 		}) (*body[[]string], error) {
-			found, err := s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To)
-			return list(found), err
+			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
 		func(context.Context, *struct{}) (*body[[]string], error) {

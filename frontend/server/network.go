@@ -11,24 +11,13 @@ import (
 )
 
 func networkRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/nics", "list-nics", "List the machine's NICs"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.NIC], error) {
-			return list(c.Host.NICs()), nil
-		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/driver-vms", "list-driver-vms", "List the driver VMs"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.DriverVM], error) {
-			return list(c.Host.DriverVMs()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/nics", "list-nics", "List the machine's NICs"), listing(c.Host.NICs))
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/driver-vms", "list-driver-vms", "List the driver VMs"), listing(c.Host.DriverVMs))
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/driver-vms/{name}/restart", "restart-driver-vm", "Destroy a driver VM as a crash would, and start a new one"),
-		func(_ context.Context, in *struct {
-			Name string `path:"name" maxLength:"63"`
-		}) (*nothing, error) {
+		func(_ context.Context, in *Named) (*nothing, error) {
 			return nil, c.Host.RestartDriverVM(in.Name)
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Network], error) {
-			return list(c.Host.Networks()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports"), listing(c.Host.Networks))
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Show whether the last network change was kept or rolled back"),
 		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
 			return bodyOf(c.Host.NetworkChange(), nil)

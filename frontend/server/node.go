@@ -26,10 +26,7 @@ func (s *Server) nodeRoutes(r *routes) {
 		})
 	s.historyRoute(r)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log", "list-log", "List the entries of the log that are kept"), s.entries)
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/files", "list-files", "List the files of the bundle"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.File], error) {
-			return list(c.Host.Files()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/files", "list-files", "List the files of the bundle"), listing(c.Host.Files))
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/poweroff", "poweroff-node", "Power the machine off, after its guests have shut down")),
 		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartPowerOff(ctx, userOf(ctx), in.Force, in.check))

@@ -16,11 +16,7 @@ func provisionRoutes(r *routes, c *control.Control) {
 			return bodyOf(d, err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, "/v1/vms/{name}", "patch-vm", "Change keys of a VM's definition and keep the rest of its text, or only check that"),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.VMPatch
-		}) (*body[v1.Defined], error) {
+		func(ctx context.Context, in *namedChange[v1.VMPatch]) (*body[v1.Defined], error) {
 			return bodyOf(c.Editor.Patch(ctx, in.Name, in.Body, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/provision/check", "check-provision", "Show the definition of a new VM and the volume to upload, or say why it would be refused"),
@@ -32,20 +28,11 @@ func provisionRoutes(r *routes, c *control.Control) {
 			return taskBody(c.Editor.StartProvision(userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Rename a stopped VM; its snapshots and its identity stay")),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.Rename
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedChange[v1.Rename]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body.Name, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
-		func(ctx context.Context, in *struct {
-			Named
-			Change
-			Body v1.DeleteWithDisks
-		}) (*body[[]v1.DeletedVolume], error) {
-			all, err := c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check)
-			return list(all), err
+		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {
+			return listOf(c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check))
 		})
 }

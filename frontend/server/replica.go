@@ -13,13 +13,9 @@ const replicasPath = "/v1/replicas"
 
 func replicaRoutes(r *routes, c *control.Control) {
 	const one = replicasPath + "/{name}"
-	add(r, v1.RoleView, operation(http.MethodGet, replicasPath, "list-replicas", "List the replicas of other installations' VMs, with their ages and recovery points"),
-		func(context.Context, *nothing) (*body[[]v1.Replica], error) { return list(c.Replicas.List()), nil })
+	add(r, v1.RoleView, operation(http.MethodGet, replicasPath, "list-replicas", "List the replicas of other installations' VMs, with their ages and recovery points"), listing(c.Replicas.List))
 	add(r, v1.RoleAdminister, operation(http.MethodPut, one, "set-replica", "Add a replica, or change its settings"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.ReplicaSettings
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *namedBody[v1.ReplicaSettings]) (*body[v1.Applied], error) {
 			return bodyOf(c.Replicas.Put(ctx, in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "remove-replica", "Remove a replica; its volumes go to the trash"),
@@ -47,26 +43,17 @@ func replicaRoutes(r *routes, c *control.Control) {
 			return nil, c.Replicas.SetHold(ctx, in.Name, in.Point, false)
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/test", "test-replica", "Start the VM NAME-test on copies of a replica's volumes")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.TestReplica
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.TestReplica]) (*body[v1.Task], error) {
 			return taskBody(c.Replicas.Test(userOf(ctx).Name, in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, one+"/test", "end-replica-test", "Stop and delete the VM of a failover test, with its volumes"),
 		func(ctx context.Context, in *Named) (*nothing, error) { return nil, c.Replicas.EndTest(ctx, in.Name) })
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/promote", "promote-replica", "Make a replica a stopped VM")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.PromoteReplica
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.PromoteReplica]) (*body[v1.Task], error) {
 			return taskBody(c.Replicas.Promote(userOf(ctx).Name, in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, one+"/reverse", "reverse-replica", "Make a stopped VM a replica of the VM that was promoted from it"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.ReverseReplica
-		}) (*body[v1.Applied], error) {
+		func(ctx context.Context, in *namedBody[v1.ReverseReplica]) (*body[v1.Applied], error) {
 			return bodyOf(c.Replicas.Reverse(ctx, in.Name, in.Body))
 		})
 }

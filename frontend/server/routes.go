@@ -114,7 +114,7 @@ type whole struct{ Body any }
 
 // add makes an operation that answers with JSON: O is a body, or nothing.
 func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	need(&op, role)
+	mark(&op, roleKey, role)
 	op.Errors = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict}
 	op.MaxBodyBytes = -1 // admit has checked it
 	empty := reflect.TypeFor[O]().NumField() == 0
@@ -148,10 +148,6 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 	}
 }
 
-func need(op *huma.Operation, role string) {
-	mark(op, roleKey, role)
-}
-
 // mark gives an operation a property, which its description shows.
 func mark(op *huma.Operation, key string, value any) {
 	if op.Extensions == nil {
@@ -162,7 +158,7 @@ func mark(op *huma.Operation, key string, value any) {
 
 // stream makes an operation whose handler reads or writes by itself.
 func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
-	need(&op, role)
+	mark(&op, roleKey, role)
 	r.api.OpenAPI().AddOperation(&op)
 	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
 		if !r.allowed(w, q, &op) {

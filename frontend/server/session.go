@@ -18,10 +18,9 @@ import (
 func (s *Server) accessRoutes(r *routes) {
 	login := operation(http.MethodPost, "/v1/login", "login", "Log in with a password, and get a cookie")
 	login.Security = []map[string][]string{}
-	schema := func(v any) map[string]*huma.MediaType { return r.json(v) }
-	login.RequestBody = &huma.RequestBody{Required: true, Content: schema(v1.Login{})}
+	login.RequestBody = &huma.RequestBody{Required: true, Content: r.json(v1.Login{})}
 	login.Responses = map[string]*huma.Response{
-		"200": {Description: "logged in", Content: schema(v1.Session{})}, "default": {Description: "refused", Content: schema(v1.Error{})},
+		"200": {Description: "logged in", Content: r.json(v1.Session{})}, "default": {Description: "refused", Content: r.json(v1.Error{})},
 	}
 	r.api.OpenAPI().AddOperation(&login) // front serves it
 
@@ -44,7 +43,7 @@ func (s *Server) accessRoutes(r *routes) {
 	add(r, v1.RoleMonitor, personal(operation(http.MethodPut, "/v1/session/totp", "set-totp", "Turn one-time codes on or off for the user's logins")), s.setTOTP)
 }
 
-func (s *Server) changePassword(ctx context.Context, in *struct{ Body v1.PasswordChange }) (*body[v1.AccessChange], error) {
+func (s *Server) changePassword(ctx context.Context, in *body[v1.PasswordChange]) (*body[v1.AccessChange], error) {
 	who := auth.From(ctx)
 	if err := s.confirm(who, in.Body.Password, "", ""); err != nil {
 		return nil, err
@@ -53,7 +52,7 @@ func (s *Server) changePassword(ctx context.Context, in *struct{ Body v1.Passwor
 	return bodyOf(s.updateConfirmed(ctx, who, func(u *keys.User) { u.SetPassword(hash) }))
 }
 
-func (s *Server) setTOTP(ctx context.Context, in *struct{ Body v1.TOTPChange }) (*body[v1.AccessChange], error) {
+func (s *Server) setTOTP(ctx context.Context, in *body[v1.TOTPChange]) (*body[v1.AccessChange], error) {
 	who, c := auth.From(ctx), in.Body
 	if who.TOTP && c.Secret != "" { // or the password alone would replace the second factor
 		return nil, fault.New(http.StatusConflict, who.Name+" has one-time codes already", "turn them off first")

@@ -29,7 +29,7 @@ func sharedRoutes(r *routes, c *control.Control) {
 			return bodyOf(done, err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, path+"/check", "check-cluster-settings", "For other nodes: list what these definitions would change on this node"),
-		func(_ context.Context, in *struct{ Body v1.NewSettings }) (*body[v1.SharedChanges], error) {
+		func(_ context.Context, in *body[v1.NewSettings]) (*body[v1.SharedChanges], error) {
 			return bodyOf(c.Shared.Check([]byte(in.Body.Text)))
 		})
 }

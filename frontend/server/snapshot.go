@@ -19,18 +19,14 @@ func snapshotRoutes(r *routes, c *control.Control) {
 	const one = all + "/{snapshot}"
 	add(r, v1.RoleView, operation(http.MethodGet, all, "list-snapshots", "List the snapshots of a VM, the oldest first"),
 		func(_ context.Context, in *Named) (*body[[]v1.Snapshot], error) {
-			found, err := c.Snapshots.List(in.Name)
-			return list(found), err
+			return listOf(c.Snapshots.List(in.Name))
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/snapshot-support", "get-snapshot-support", "Show whether a VM can have snapshots, and why not"),
 		func(_ context.Context, in *Named) (*body[v1.SnapshotSupport], error) {
 			return bodyOf(c.Snapshots.Support(in.Name))
 		})
 	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, all, "take-snapshot", "Take a snapshot of a VM's definition and disks, and of its memory if it runs")),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.NewSnapshot
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *namedBody[v1.NewSnapshot]) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartTake(userOf(ctx), in.Name, in.Body, c.VMs.Tags))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),

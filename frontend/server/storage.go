@@ -18,7 +18,7 @@ func storageRoutes(r *routes, c *control.Control) {
 			return list(c.Host.SANs(ctx)), nil
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/release", "release-lun", "Remove the reservations from a LUN that no VM uses"),
-		func(ctx context.Context, in *struct{ Body v1.ReleaseLUN }) (*nothing, error) {
+		func(ctx context.Context, in *body[v1.ReleaseLUN]) (*nothing, error) {
 			return nil, c.Cluster.ReleaseLUN(ctx, in.Body.LUN)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/{name}/wipe", "wipe-disk", "Destroy the pool or the settings on a disk or partition that is not in use"),
@@ -27,10 +27,7 @@ func storageRoutes(r *routes, c *control.Control) {
 		}) (*nothing, error) {
 			return nil, c.Host.WipeDisk(in.Name)
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Pool], error) {
-			return list(c.Volumes.Pools()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"), listing(c.Volumes.Pools))
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a local pool on its device"),
 		func(_ context.Context, in *struct {
 			Named

@@ -15,7 +15,7 @@ const uploadPath = "/v1/uploads/"
 
 func uploadRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/uploads", "create-upload", "Begin to upload a disk image to a new volume")),
-		func(ctx context.Context, in *struct{ Body v1.NewUpload }) (*body[v1.Upload], error) {
+		func(ctx context.Context, in *body[v1.NewUpload]) (*body[v1.Upload], error) {
 			return uploadBody(c.Uploads.Start(userOf(ctx).Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/uploads", "list-uploads", "List the incomplete uploads"),

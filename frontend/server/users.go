@@ -21,20 +21,16 @@ import (
 
 func (s *Server) userRoutes(r *routes) {
 	users := s.control.Users
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/users", "list-users", "List the users"),
-		func(context.Context, *nothing) (*body[[]v1.User], error) { return list(users.List()), nil })
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/users", "list-users", "List the users"), listing(users.List))
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/users", "create-user", "Add a user on all nodes of the cluster")),
-		func(ctx context.Context, in *struct{ Body v1.NewUser }) (*body[v1.AccessChange], error) {
+		func(ctx context.Context, in *body[v1.NewUser]) (*body[v1.AccessChange], error) {
 			if err := notByToken(auth.From(ctx)); err != nil {
 				return nil, err
 			}
 			return bodyOf(users.Add(ctx, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, "/v1/users/{name}", "change-user", "Change a user on all nodes of the cluster"),
-		func(ctx context.Context, in *struct {
-			Named
-			Body v1.UserChange
-		}) (*body[v1.AccessChange], error) {
+		func(ctx context.Context, in *namedBody[v1.UserChange]) (*body[v1.AccessChange], error) {
 			if err := notByToken(auth.From(ctx)); err != nil {
 				return nil, err
 			}
@@ -53,7 +49,7 @@ func (s *Server) userRoutes(r *routes) {
 	s.keyRoutes(r)
 
 	op := operation(http.MethodPost, directoryPath, "exchange-directory", "Merge changes of users; for nodes and the key folder, with a system token")
-	need(&op, v1.RoleAdminister)
+	mark(&op, roleKey, v1.RoleAdminister)
 	op.Responses = map[string]*huma.Response{"200": {Description: "the changes that this node knows"}}
 	r.api.OpenAPI().AddOperation(&op) // front serves it
 }
@@ -61,7 +57,7 @@ func (s *Server) userRoutes(r *routes) {
 func (s *Server) tokenRoutes(r *routes) {
 	users := s.control.Users
 	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/tokens", "create-token", "Create a token for a program")),
-		func(ctx context.Context, in *struct{ Body v1.NewToken }) (*body[v1.Token], error) {
+		func(ctx context.Context, in *body[v1.NewToken]) (*body[v1.Token], error) {
 			who := auth.From(ctx)
 			if err := cmp.Or(onlyLocal(who), notByToken(who)); err != nil {
 				return nil, err

@@ -16,6 +16,17 @@ type VolumeName struct {
 
 func (v *VolumeName) full() string { return v.Pool + "/" + v.Volume }
 
+type volumeBody[T any] struct {
+	VolumeName
+	Body T
+}
+
+type volumeChange[T any] struct {
+	VolumeName
+	Change
+	Body T
+}
+
 const volumePath = "/v1/volumes/{pool}/{volume}"
 
 func volumeRoutes(r *routes, c *control.Control) {
@@ -41,15 +52,11 @@ func volumeRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.Volumes.Find(in.full()))
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/volumes", "create-volume", "Create an empty volume, which takes space as it is written")),
-		func(_ context.Context, in *struct{ Body v1.NewVolume }) (*body[v1.Volume], error) {
+		func(_ context.Context, in *body[v1.NewVolume]) (*body[v1.Volume], error) {
 			return after(in.Body.Name, c.Volumes.Create(in.Body.Name, in.Body.Size, in.Body.Copies))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, volumePath, "resize-volume", "Change the size of a volume"),
-		func(_ context.Context, in *struct {
-			VolumeName
-			Change
-			Body v1.VolumeChange
-		}) (*body[v1.Volume], error) {
+		func(_ context.Context, in *volumeChange[v1.VolumeChange]) (*body[v1.Volume], error) {
 			return after(in.full(), c.Volumes.Resize(in.full(), in.Body.Size, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, volumePath, "delete-volume", "Delete a volume, which goes to the trash"),
@@ -64,11 +71,7 @@ func volumeRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.Volumes.Details(in.full()))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, volumePath+"/copies", "set-volume-copies", "Set how many copies a volume of a cluster pool has"),
-		func(_ context.Context, in *struct {
-			VolumeName
-			Change
-			Body v1.Copies
-		}) (*body[v1.Volume], error) {
+		func(_ context.Context, in *volumeChange[v1.Copies]) (*body[v1.Volume], error) {
 			return after(in.full(), c.Volumes.SetCopies(in.full(), in.Body.Copies, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, volumePath+"/template", "make-template", "Make a volume of a cluster pool a template, which never changes again"),
@@ -79,32 +82,20 @@ func volumeRoutes(r *routes, c *control.Control) {
 			return after(in.full(), c.Volumes.MakeTemplate(in.full(), in.check))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/clone", "clone-volume", "Copy a volume, or make a linked clone of a template")),
-		func(ctx context.Context, in *struct {
-			VolumeName
-			Body v1.VolumeClone
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *volumeBody[v1.VolumeClone]) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartClone(userOf(ctx).Name, in.full(), in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a new volume from a stale copy, when the current copies are lost")),
-		func(ctx context.Context, in *struct {
-			VolumeName
-			Body v1.Salvage
-		}) (*body[v1.Task], error) {
+		func(ctx context.Context, in *volumeBody[v1.Salvage]) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartSalvage(userOf(ctx).Name, in.full(), in.Body.Name))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/imports", "import-volume", "Import a disk image from the bundle as a volume")),
-		func(ctx context.Context, in *struct{ Body v1.Import }) (*body[v1.Task], error) {
+		func(ctx context.Context, in *body[v1.Import]) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartImport(userOf(ctx).Name, in.Body))
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/trash", "list-trash", "List the deleted and shrunk volumes that can be restored, the oldest of each pool first"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Trashed], error) {
-			return list(c.Volumes.Trash()), nil
-		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/trash", "list-trash", "List the deleted and shrunk volumes that can be restored, the oldest of each pool first"), listing(c.Volumes.Trash))
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/trash/{pool}/{volume}/restore", "restore-volume", "Restore a volume from the trash")),
-		func(_ context.Context, in *struct {
-			VolumeName
-			Body v1.Restore
-		}) (*body[v1.Volume], error) {
+		func(_ context.Context, in *volumeBody[v1.Restore]) (*body[v1.Volume], error) {
 			return after(in.Body.Name, c.Volumes.Restore(in.full(), in.Body.Name))
 		})
 }
