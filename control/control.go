@@ -152,8 +152,8 @@ func New(c Config) *Control {
 	x.Settings = &configuration.Settings{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, VMs: x.VMs, Shared: x.Shared}
 	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
 	x.Cluster = &membership.Manager{Node: n, Cluster: cluster, Users: c.Users, Shared: x.Shared}
-	x.Logins = directories.New(directories.Directories{Node: n, Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
-	x.Alerts = receivers.New(receivers.Manager{Node: n, Cluster: cluster, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
+	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
+	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.BackupTargets = &backuptarget.Manager{
@@ -179,7 +179,7 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
-	x.Secrets.AddUsers(x.Replicas.Using, x.Alerts.Needing, x.Logins.Needing, x.BackupTargets.Needing)
+	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x
 }

@@ -147,6 +147,11 @@ func (c *Client) Do(ctx context.Context, method, path, version string, in, out a
 	default:
 		r.Header.Set("If-Match", `"`+version+`"`)
 	}
+	return c.roundTrip(r, out)
+}
+
+// roundTrip sends a request, and reads the answer into out unless that is nil.
+func (c *Client) roundTrip(r *http.Request, out any) error {
 	a, err := c.send(r)
 	if err != nil {
 		return err
@@ -158,10 +163,6 @@ func (c *Client) Do(ctx context.Context, method, path, version string, in, out a
 	if out == nil || a.StatusCode == http.StatusNoContent {
 		return nil
 	}
-	return decode(a, out)
-}
-
-func decode(a *http.Response, out any) error {
 	return json.NewDecoder(io.LimitReader(a.Body, maxAnswer)).Decode(out)
 }
 
@@ -176,8 +177,13 @@ func call[T any](ctx context.Context, c *Client, method, path, version string, i
 	return out, err
 }
 
-func (c *Client) get(ctx context.Context, path string, out any) error {
-	return c.Do(ctx, http.MethodGet, path, "", nil, out)
+// open begins to read what is at a path. The caller closes the body.
+func (c *Client) open(ctx context.Context, path string) (*http.Response, error) {
+	r, err := c.request(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return nil, err
+	}
+	return c.send(r)
 }
 
 // path leads to the node that shall answer.

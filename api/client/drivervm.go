@@ -9,9 +9,8 @@ import (
 )
 
 // DriverVMs lists the node's driver VMs.
-func (n Node) DriverVMs(ctx context.Context) (all []v1.DriverVM, err error) {
-	err = n.c.Do(ctx, http.MethodGet, "/v1/driver-vms", "", nil, &all)
-	return all, err
+func (n Node) DriverVMs(ctx context.Context) ([]v1.DriverVM, error) {
+	return Get[[]v1.DriverVM](ctx, n.c, "/v1/driver-vms")
 }
 
 // RestartDriverVM destroys a driver VM, as a crash would. It does not wait for the new one.

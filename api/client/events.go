@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 )
 
@@ -22,11 +21,7 @@ type Event struct {
 // Events gives each event to f, until that fails, ctx ends or the connection breaks.
 // The last entries of the log come first, as many as are asked for.
 func (c *Client) Events(ctx context.Context, log int, f func(Event) error) error {
-	r, err := c.request(ctx, http.MethodGet, fmt.Sprintf("/v1/events?log=%d", log), nil)
-	if err != nil {
-		return err
-	}
-	a, err := c.send(r)
+	a, err := c.open(ctx, fmt.Sprintf("/v1/events?log=%d", log))
 	if err != nil {
 		return err
 	}

@@ -37,11 +37,7 @@ func (x Exports) Download(ctx context.Context, vm, id string, d v1.ExportDisk, f
 	return x.c.persist(ctx, func() (bool, error) {
 		before := from
 		path := fmt.Sprintf("%s/exports/%s/content?disk=%d&offset=%d&changes=%t", vmPath(vm), url.PathEscape(id), d.Number, from, changes)
-		r, err := x.c.request(ctx, http.MethodGet, path, nil)
-		if err != nil {
-			return false, err
-		}
-		a, err := x.c.send(r)
+		a, err := x.c.open(ctx, path)
 		if err != nil {
 			return false, err
 		}

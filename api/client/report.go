@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"io"
-	"net/http"
 )
 
 // Report writes what the node says of its machine, with the first and the newest lines of
@@ -13,11 +12,7 @@ func (c *Client) Report(ctx context.Context, log bool, to io.Writer) error {
 	if log {
 		path += "?log=1"
 	}
-	r, err := c.request(ctx, http.MethodGet, path, nil)
-	if err != nil {
-		return err
-	}
-	a, err := c.send(r)
+	a, err := c.open(ctx, path)
 	if err != nil {
 		return err
 	}

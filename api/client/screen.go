@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"net/http"
 
 	"github.com/coder/websocket"
 )
@@ -26,11 +25,7 @@ func (c *Client) Screen(ctx context.Context, vm string, watch bool) (net.Conn, e
 
 // Screenshot gives the screen of a VM as a PNG file.
 func (v VMs) Screenshot(ctx context.Context, name string) ([]byte, error) {
-	r, err := v.c.request(ctx, http.MethodGet, vmPath(name)+"/screenshot", nil)
-	if err != nil {
-		return nil, err
-	}
-	a, err := v.c.send(r)
+	a, err := v.c.open(ctx, vmPath(name)+"/screenshot")
 	if err != nil {
 		return nil, err
 	}

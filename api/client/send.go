@@ -1,11 +1,12 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"strconv"
 	"time"
+
+	"ringo/internal/wait"
 )
 
 const (
@@ -34,7 +35,7 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 		if !ok || tries == busyTries || r.Body != nil && r.GetBody == nil {
 			return a, err
 		}
-		if sleep(r.Context(), busy.after) != nil {
+		if !wait.Sleep(r.Context(), busy.after) {
 			return nil, errors.Join(err, r.Context().Err())
 		}
 		if r = r.Clone(r.Context()); r.GetBody != nil {
@@ -58,14 +59,4 @@ func (c *Client) sendOnce(r *http.Request) (*http.Response, error) {
 		err = busyError{err, time.Duration(min(max(seconds, 1), longestRetryAfter)) * c.retry}
 	}
 	return nil, err
-}
-
-// sleep returns the error of ctx if that ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/wait"
 	"ringo/storage/sparse"
 )
 
@@ -17,6 +18,8 @@ const (
 	partSize = 16 << 20
 	// retries is how often a transfer goes on after breaks without any progress.
 	retries = 10
+	// pollInterval is how often the state of a task is read.
+	pollInterval = 300 * time.Millisecond
 )
 
 // Upload makes a volume of a disk image, raw, qcow2 or in one of the node's UploadFormats, and
@@ -38,7 +41,7 @@ func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.Re
 		_ = c.Do(giveUp, http.MethodDelete, "/v1/uploads/"+u.ID, "", nil, nil)
 		return err
 	}
-	return c.wait(ctx, u.Task, progress)
+	return c.Wait(ctx, u.Task, progress)
 }
 
 // BeginUpload opens an upload for ResumeUpload.
@@ -52,7 +55,7 @@ func (c *Client) ResumeUpload(ctx context.Context, u v1.Upload, file io.ReaderAt
 	if err := c.sendUpload(ctx, u, file, progress); err != nil {
 		return err
 	}
-	return c.wait(ctx, u.Task, progress)
+	return c.Wait(ctx, u.Task, progress)
 }
 
 func (c *Client) sendUpload(ctx context.Context, u v1.Upload, file io.ReaderAt, progress func(done, total uint64)) error {
@@ -63,9 +66,9 @@ func (c *Client) sendUpload(ctx context.Context, u v1.Upload, file io.ReaderAt, 
 			if err := c.part(ctx, path, &u, file); err != nil {
 				// What has arrived is the node's to say. If the upload is gone, its task
 				// knows whether it succeeded.
-				switch again := c.get(ctx, path, &u); {
+				switch again := c.Do(ctx, http.MethodGet, path, "", nil, &u); {
 				case gone(again):
-					return false, c.wait(ctx, u.Task, nil)
+					return false, c.Wait(ctx, u.Task, nil)
 				case refused(again):
 					return false, again
 				}
@@ -92,12 +95,7 @@ func (c *Client) part(ctx context.Context, path string, u *v1.Upload, file io.Re
 	}
 	r.ContentLength = length
 	r.Header.Set("Content-Type", kind)
-	a, err := c.send(r)
-	if err != nil {
-		return err
-	}
-	defer a.Body.Close()
-	return decode(a, u)
+	return c.roundTrip(r, u)
 }
 
 // Send sends a file in one piece, and reads the answer into out unless that is nil.
@@ -108,15 +106,7 @@ func (c *Client) Send(ctx context.Context, method, path string, file io.Reader, 
 	}
 	r.ContentLength = size
 	r.Header.Set("Content-Type", "application/octet-stream")
-	a, err := c.send(r)
-	if err != nil {
-		return err
-	}
-	defer a.Body.Close()
-	if out == nil || a.StatusCode == http.StatusNoContent {
-		return nil
-	}
-	return decode(a, out)
+	return c.roundTrip(r, out)
 }
 
 // persist repeats a transfer that breaks off, until it stops to get anywhere.
@@ -133,8 +123,8 @@ func (c *Client) persist(ctx context.Context, f func() (progress bool, err error
 			return fmt.Errorf("given up after %d tries: %w", tries, err)
 		}
 		busy, _ := errors.AsType[busyError](err)
-		if err := sleep(ctx, max(time.Duration(tries)*c.retry, busy.after)); err != nil {
-			return err
+		if !wait.Sleep(ctx, max(time.Duration(tries)*c.retry, busy.after)) {
+			return ctx.Err()
 		}
 	}
 }
@@ -164,14 +154,8 @@ func gone(err error) bool {
 
 // Wait waits for the end of a task, and gives its error. progress may be nil.
 func (c *Client) Wait(ctx context.Context, task string, progress func(done, total uint64)) error {
-	return c.wait(ctx, task, progress)
-}
-
-const lookTime = 300 * time.Millisecond
-
-func (c *Client) wait(ctx context.Context, id string, progress func(done, total uint64)) error {
 	for {
-		t, err := c.Tasks().Get(ctx, id)
+		t, err := c.Tasks().Get(ctx, task)
 		if isBusy(err) && ctx.Err() == nil {
 			continue // the task goes on
 		}
@@ -184,8 +168,8 @@ func (c *Client) wait(ctx context.Context, id string, progress func(done, total 
 		if over, err := t.End(); over {
 			return err
 		}
-		if err := sleep(ctx, lookTime); err != nil {
-			return err
+		if !wait.Sleep(ctx, pollInterval) {
+			return ctx.Err()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package backupjob
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -159,9 +160,7 @@ func (t *records) all() map[subject]record {
 			all[subjectOf(name)] = r
 		}
 	}
-	for s, r := range t.overflow {
-		all[s] = r
-	}
+	maps.Copy(all, t.overflow)
 	return all
 }
 

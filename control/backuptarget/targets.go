@@ -90,16 +90,6 @@ func (s *Manager) Delete(ctx context.Context, u users.User, name string) (v1.App
 	return s.Definitions.Delete(ctx, u, targetsList, name)
 }
 
-// Needing names the targets that need a secret.
-func (s *Manager) Needing(secret string) (all []string) {
-	for _, t := range s.Node.Config.Bundle().BackupTargets {
-		if t.Secret == secret || t.Key == secret {
-			all = append(all, "backup target "+t.Name)
-		}
-	}
-	return all
-}
-
 type opener func(context.Context, target.Store, string) (*repository.Repository, error)
 
 // Open connects to a target of ringo.yaml. The caller closes it.

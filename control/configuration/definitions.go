@@ -1,6 +1,7 @@
 package configuration
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -125,4 +126,30 @@ func byFields(err error) error {
 		_, field, _ := strings.Cut(key, "].")
 		return field
 	})
+}
+
+// Current is the configuration in effect. It is empty if the node has none.
+func (d *Definitions) Current() *bundle.Bundle {
+	return cmp.Or(d.Node.Config.Bundle(), &bundle.Bundle{})
+}
+
+// Needing names the entries that use a secret.
+func (d *Definitions) Needing(secret string) (all []string) {
+	b := d.Current()
+	for _, r := range b.Receivers {
+		if r.Secret == secret {
+			all = append(all, "receiver "+r.Name)
+		}
+	}
+	for _, l := range b.Logins {
+		if l.Secret == secret {
+			all = append(all, "directory "+l.Name)
+		}
+	}
+	for _, t := range b.BackupTargets {
+		if t.Secret == secret || t.Key == secret {
+			all = append(all, "backup target "+t.Name)
+		}
+	}
+	return all
 }

@@ -15,7 +15,6 @@ import (
 	"ringo/control/secrets"
 	"ringo/control/users"
 	"ringo/internal/limits"
-	"ringo/node"
 	"ringo/node/health"
 	"ringo/node/log"
 )
@@ -26,7 +25,6 @@ const loginList = "logins"
 // Directories connects the logins by LDAP and OIDC with the node, and edits their definitions.
 type Directories struct {
 	*login.Manager // set by New
-	Node           *node.Node
 	Cluster        *peers.Cluster
 	Log            *log.Source
 	Definitions    *configuration.Definitions
@@ -42,22 +40,7 @@ func New(l Directories, dial outbound.Dialer) *Directories {
 	return &l
 }
 
-func (l *Directories) defined() []bundle.Login {
-	if b := l.Node.Config.Bundle(); b != nil {
-		return b.Logins
-	}
-	return nil
-}
-
-// Needing names the directories that use a secret.
-func (l *Directories) Needing(secret string) (all []string) {
-	for _, d := range l.defined() {
-		if d.Secret == secret {
-			all = append(all, "directory "+d.Name)
-		}
-	}
-	return all
-}
+func (l *Directories) defined() []bundle.Login { return l.Definitions.Current().Logins }
 
 // List describes the directories.
 func (l *Directories) List() (all []v1.DirectoryStatus) {

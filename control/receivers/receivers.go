@@ -24,7 +24,6 @@ import (
 	"ringo/control/secrets"
 	"ringo/control/users"
 	"ringo/internal/limits"
-	"ringo/node"
 	"ringo/node/health"
 	"ringo/node/log"
 )
@@ -35,7 +34,6 @@ const receiverList = "alerts"
 // Manager connects the alert engine with the node and its cluster, and edits the receivers.
 type Manager struct {
 	*alert.Engine // set by New
-	Node          *node.Node
 	Cluster       *peers.Cluster
 	Events        *event.Feed
 	Log           *log.Source
@@ -54,22 +52,7 @@ func New(a Manager, tables *replicated.Tables, problems func() []health.Problem,
 	return &a
 }
 
-func (a *Manager) defined() []bundle.Receiver {
-	if b := a.Node.Config.Bundle(); b != nil {
-		return b.Receivers
-	}
-	return nil
-}
-
-// Needing names the receivers that use a secret.
-func (a *Manager) Needing(secret string) (all []string) {
-	for _, r := range a.defined() {
-		if r.Secret == secret {
-			all = append(all, "receiver "+r.Name)
-		}
-	}
-	return all
-}
+func (a *Manager) defined() []bundle.Receiver { return a.Definitions.Current().Receivers }
 
 // describeCluster implements alert.Config.Cluster.
 func (a *Manager) describeCluster() *alert.Cluster {

@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/config/vmimport"
 	"ringo/ctl/cli"
 	"ringo/internal/limits"
 )
@@ -85,7 +86,7 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 			"from": func() { to.From = s.From }, "source-vm": func() { to.VM = s.VM }, "secret": func() { to.Secret = s.Secret },
 			"proxy": func() { to.Proxy = s.Proxy }, "pool": func() { to.Pool = s.Pool }, "rate": func() { to.Rate = s.Rate },
 			"every": func() { to.Every = int(every.Seconds()) }, "max-age": func() { to.MaxAge = int(maxAge.Seconds()) },
-			"allow-files": func() { to.AllowFiles = s.AllowFiles }, "network": func() { to.Networks = mappedNetworks(*networks) },
+			"allow-files": func() { to.AllowFiles = s.AllowFiles }, "network": func() { to.Networks = vmimport.ParseNetworks(*networks) },
 			"keep-last": func() { to.KeepLast = last }, "keep-hourly": func() { to.KeepHourly = hourly },
 			"keep-daily": func() { to.KeepDaily = daily }, "hold-above": func() { to.HoldAbove = holdAbove },
 		} {
@@ -101,18 +102,6 @@ func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 		}
 		return nil
 	}
-}
-
-func mappedNetworks(flags []string) map[string]string {
-	all := map[string]string{}
-	for _, text := range flags {
-		if from, to, ok := strings.Cut(text, "="); ok {
-			all[from] = to
-		} else {
-			all[""] = text
-		}
-	}
-	return all
 }
 
 func setReplicaCommand(verb, about string) *cobra.Command {

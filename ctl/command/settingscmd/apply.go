@@ -1,6 +1,7 @@
 package settingscmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,7 +60,7 @@ func NewApply() *cobra.Command {
 		if err != nil || dryRun || !slices.ContainsFunc(changes, altersNetwork) {
 			return err
 		}
-		return awaitOwnNetworks(cmd, c)
+		return followTrials(cmd, c, nil)
 	})
 	return apply
 }
@@ -95,29 +96,21 @@ func confirmDeletions(cmd *cobra.Command, changes []v1.SettingsChange) error {
 }
 
 func NewExport() *cobra.Command {
-	return &cobra.Command{
-		Use: "export", Args: cli.Exactly(0), Short: "print the node's ringo.yaml with all that was changed on it",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			now, err := c.Settings().Get(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return cli.WriteSaved(cmd.OutOrStdout(), now.Text)
-		}),
-	}
+	return exportCommand("print the node's ringo.yaml with all that was changed on it", client.Settings.Get)
 }
 
 func NewClusterExport() *cobra.Command {
-	return &cobra.Command{
-		Use: "export", Short: "print the networks, SANs and pools that the cluster defines for all nodes", Args: cli.Exactly(0),
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			s, err := c.Settings().Shared(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return cli.WriteSaved(cmd.OutOrStdout(), s.Text)
-		}),
-	}
+	return exportCommand("print the networks, SANs and pools that the cluster defines for all nodes", client.Settings.Shared)
+}
+
+func exportCommand(about string, get func(client.Settings, context.Context) (v1.Settings, error)) *cobra.Command {
+	return &cobra.Command{Use: "export", Short: about, Args: cli.Exactly(0), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		now, err := get(c.Settings(), cmd.Context())
+		if err != nil {
+			return err
+		}
+		return cli.WriteSaved(cmd.OutOrStdout(), now.Text)
+	})}
 }
 
 func NewClusterApply() *cobra.Command {

@@ -251,7 +251,7 @@ func StoreText(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []De
 		if err := c.Settings().Apply(ctx, s.version, string(text)); err != nil || !existing {
 			return byFlags(err, flags)
 		}
-		return awaitOwnNetworks(cmd, c)
+		return followTrials(cmd, c, nil)
 	}
 	done, err := c.Settings().ApplyShared(ctx, s.version, string(text), false)
 	if err != nil {

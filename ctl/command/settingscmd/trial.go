@@ -35,11 +35,6 @@ func altersNetwork(c v1.SettingsChange) bool {
 	return c.Key == "networks" && c.Action != settings.Added
 }
 
-// awaitOwnNetworks is awaitNetworks for a change of one node's ringo.yaml.
-func awaitOwnNetworks(cmd *cobra.Command, c *client.Client) error {
-	return followTrials(cmd, c, nil)
-}
-
 // awaitNetworks waits until the nodes have kept a change of the cluster's networks.
 func awaitNetworks(cmd *cobra.Command, c *client.Client, changes []v1.NodeChange) error {
 	var nodes []string
@@ -54,6 +49,7 @@ func awaitNetworks(cmd *cobra.Command, c *client.Client, changes []v1.NodeChange
 	return followTrials(cmd, c, nodes)
 }
 
+// followTrials waits for the trials on some members; without any, for that of the node's own ringo.yaml.
 func followTrials(cmd *cobra.Command, c *client.Client, nodes []string) error {
 	config, err := cli.ClientConfig(cmd)
 	if err != nil {
