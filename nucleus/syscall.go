@@ -8,7 +8,7 @@ import (
 )
 
 // System calls: what the Go runtime and the standard library make, and our
-// own. docs/internals/runtime-calls.md lists each with what is served and refused.
+// own. docs/internals/runtime-calls.md says how they differ from Linux.
 
 func errno(e syscall.Errno) uint64 { return uint64(-int64(e)) }
 

@@ -8,6 +8,9 @@ import (
 	"unicode"
 )
 
+// manualBudget is the most hand-written words of all pages together.
+const manualBudget = 80_000
+
 // wordBudgets has the most words of a page, by the start of its path.
 var wordBudgets = map[string]int{"docs/operate/": 1200, "docs/internals/": 2500, "docs/reference/benchmarks.md": 3000}
 
@@ -31,6 +34,9 @@ func CountWords(fsys fs.FS) (total int, wrong []string) {
 			}
 		}
 		total += words
+	}
+	if total > manualBudget {
+		wrong = append(wrong, fmt.Sprintf("the manual has %d hand-written words; its budget is %d", total, manualBudget))
 	}
 	return total, wrong
 }
