@@ -6,7 +6,7 @@
 // who is connected) is immutable or atomic, so senders do not wait for each other;
 // one lock serves all who change something.
 //
-// docs/internals/network.md has the rules and the counters.
+// docs/internals/network.md has the rules.
 //
 // Imports allowed: network/ether, network/offload, network/packet.
 //

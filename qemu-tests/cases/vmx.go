@@ -49,7 +49,7 @@ func vmxImage() []qt.Case {
 
 // optional are the features that vmx uses where they are there, but for the
 // preemption timer, without which Bochs' processor does not leave a guest that
-// has its interrupts disabled (docs/internals/vmx.md).
+// has its interrupts disabled (docs/internals/emulators.md).
 const optional = "acknowledge-interrupt-on-exit,vpid,rdtscp,invpcid,wbinvd-exiting,pause-loop-exiting,pml,tsc-scaling," +
 	"virtualize-apic-accesses,virtualize-x2apic-mode,apic-register-virtualization,virtual-interrupt-delivery," +
 	"2-mbyte-ept-pages,1-gbyte-ept-pages,ept-accessed-and-dirty-flags,single-context-invept"

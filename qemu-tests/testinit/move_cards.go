@@ -26,7 +26,7 @@ const (
 
 // checkMoveCards is for a guest that is moved while it reads and writes its first disk
 // and sends frames by its first NIC. It has no 32-bit program: where so many
-// interrupts come, Bochs' SYSRET breaks its stack (docs/internals/vmx.md).
+// interrupts come, Bochs' SYSRET breaks its stack (docs/internals/emulators.md).
 func checkMoveCards() error {
 	f, err := await("/dev/vda", os.O_RDWR|syscall.O_DIRECT)
 	if err != nil {

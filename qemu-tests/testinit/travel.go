@@ -98,7 +98,7 @@ func (c *connection) trip() error {
 }
 
 // checkTravelVendors is the same between machines of two vendors, without the 32-bit
-// program, whose stack Bochs' SYSRET breaks (docs/internals/vmx.md), and without a look at the
+// program, whose stack Bochs' SYSRET breaks (docs/internals/emulators.md), and without a look at the
 // real-time clock: a second takes Bochs a minute, so the two machines disagree on it.
 func checkTravelVendors() error {
 	rtcFile = "/proc/sys/kernel/pid_max" // a number that stays
