@@ -19,6 +19,7 @@ import (
 	"ringo/control/ha"
 	"ringo/control/host"
 	"ringo/control/load"
+	"ringo/control/locate"
 	"ringo/control/maintenance"
 	"ringo/control/membership"
 	"ringo/control/migrations"
@@ -70,6 +71,7 @@ type Control struct {
 	HA          *ha.Manager
 	Cluster     *membership.Manager
 	Pools       *pools.Manager
+	Locator     *locate.Locator
 	Overview    *overview.Collector
 	Migrations  *migrations.Manager
 	Balancer    *placement.Balancer
@@ -124,7 +126,8 @@ func New(c Config) *Control {
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
 		Moves: x.Migrations.Outgoing, Update: rollout.Status, Software: c.Software, Machine: c.Machine,
 	}
-	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host}
+	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
+	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
 	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
@@ -153,7 +156,7 @@ func New(c Config) *Control {
 	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
 	x.Cluster = &membership.Manager{Node: n, Cluster: cluster, Users: c.Users, Shared: x.Shared}
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
-	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
+	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.BackupTargets = &backuptarget.Manager{
@@ -205,7 +208,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	for _, run := range []func(context.Context){
 		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
-		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run,
+		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run,
 	} {
 		running.Go(func() { run(ctx) })
 	}

@@ -61,12 +61,13 @@ func (f *dialFunc) DialContext(ctx context.Context, network, address string) (ne
 
 // Client talks to one node. Any goroutine may use it.
 type Client struct {
-	host  string
-	via   string
-	token string
-	retry time.Duration
-	http  *http.Client
-	stale *atomic.Bool
+	host    string
+	via     string
+	token   string
+	retry   time.Duration
+	http    *http.Client
+	stale   *atomic.Bool
+	missing *atomic.Pointer[string]
 }
 
 const (
@@ -91,7 +92,7 @@ func New(c Config) *Client {
 	if c.Dial == nil {
 		c.Dial = &net.Dialer{Timeout: dialTime}
 	}
-	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), stale: new(atomic.Bool), http: &http.Client{Transport: &http.Transport{
+	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), stale: new(atomic.Bool), missing: new(atomic.Pointer[string]), http: &http.Client{Transport: &http.Transport{
 		DialContext:     c.Dial.DialContext,
 		TLSClientConfig: c.tlsConfig(), TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
@@ -117,6 +118,20 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Stale reports whether a member without quorum has answered from a copy of the cluster's state that may be outdated.
 func (c *Client) Stale() bool { return c.stale.Load() }
+
+// Missing names the members that a list of the cluster has lacked, since they did not answer; "" if none has.
+func (c *Client) Missing() string { return *cmp.Or(c.missing.Load(), new("")) }
+
+// listCluster reads a list of all members. It has only one node's part if the client names a node, or if the
+// node's release is 0.3 or earlier. path ends with ? or &.
+func listCluster[T any](ctx context.Context, c *Client, path string) ([]T, error) {
+	if c.via == "" {
+		if all, err := Get[[]T](ctx, c, path+"cluster=true"); v1.CodeOf(err) != errcode.UnknownField {
+			return all, err
+		}
+	}
+	return Get[[]T](ctx, c, path[:len(path)-1])
+}
 
 // Any is the version of a change that is made whatever is there now.
 const Any = "*"
@@ -159,6 +174,9 @@ func (c *Client) roundTrip(r *http.Request, out any) error {
 	defer a.Body.Close()
 	if a.Header.Get(v1.StaleHeader) != "" {
 		c.stale.Store(true)
+	}
+	if missing := a.Header.Get(v1.MissingHeader); missing != "" {
+		c.missing.Store(&missing)
 	}
 	if out == nil || a.StatusCode == http.StatusNoContent {
 		return nil

@@ -24,6 +24,14 @@ func (t Tasks) History(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks?all=true")
 }
 
+// ListCluster is List, or History, for the whole cluster; see VMs.ListCluster and Client.Missing.
+func (t Tasks) ListCluster(ctx context.Context, history bool) ([]v1.Task, error) {
+	if history {
+		return listCluster[v1.Task](ctx, t.c, "/v1/tasks?all=true&")
+	}
+	return listCluster[v1.Task](ctx, t.c, "/v1/tasks?")
+}
+
 // Get returns one task.
 func (t Tasks) Get(ctx context.Context, id string) (v1.Task, error) {
 	return Get[v1.Task](ctx, t.c, "/v1/tasks/"+url.PathEscape(id))

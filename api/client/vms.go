@@ -20,6 +20,12 @@ func (v VMs) List(ctx context.Context) ([]v1.VM, error) {
 	return Get[[]v1.VM](ctx, v.c, "/v1/vms")
 }
 
+// ListCluster returns the VMs of the whole cluster, each with its node. With Config.Via, and for a node of release
+// 0.3 or earlier, it is List.
+func (v VMs) ListCluster(ctx context.Context) ([]v1.VM, error) {
+	return listCluster[v1.VM](ctx, v.c, "/v1/vms?")
+}
+
 // Get returns one VM.
 func (v VMs) Get(ctx context.Context, name string) (v1.VM, error) {
 	return Get[v1.VM](ctx, v.c, vmPath(name))

@@ -12,6 +12,9 @@ import (
 // StaleHeader marks the answer of a member that could not confirm that its copy of the cluster state is current.
 const StaleHeader = "Ringo-Stale"
 
+// MissingHeader names the members that a list of the cluster lacks, since they have not answered.
+const MissingHeader = "Ringo-Missing"
+
 // Error is the body of every answer that is no success.
 type Error struct {
 	Status int          `json:"status" doc:"the HTTP status"`

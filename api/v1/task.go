@@ -18,6 +18,7 @@ type Task struct {
 	ID      string     `json:"id"`
 	What    string     `json:"what" doc:"such as: import main/web"`
 	VM      string     `json:"vm,omitempty" doc:"the VM that it concerns"`
+	Node    string     `json:"node,omitempty" doc:"in the list of a cluster: the node that runs it"`
 	User    string     `json:"user" doc:"the user who started the task"`
 	UserID  string     `json:"user-id,omitempty" doc:"distinguishes the user from earlier ones of the same name"`
 	State   string     `json:"state" enum:"running,done,failed,canceled"`

@@ -26,7 +26,7 @@ const (
 type VM struct {
 	Name       string          `json:"name"`
 	Version    string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
-	State      string          `json:"state" enum:"created,running,paused,stopped,crashed"`
+	State      string          `json:"state" enum:"created,running,paused,stopped,crashed,unknown" doc:"unknown only in the list of a cluster, if the node does not answer"`
 	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
 	Failure    string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
 	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
@@ -47,6 +47,10 @@ type VM struct {
 	LastVerified    time.Time `json:"last-verified,omitzero" doc:"when that job has last read back data of its backups"`
 	VerifiedPercent int       `json:"verified-percent,omitempty" doc:"how much of the current pass over all their data was done then"`
 	Barred          []string  `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
+
+	Node        string `json:"node,omitempty" doc:"in the list of a cluster: its node; absent for an HA VM that is off"`
+	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
+	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
 }
 
 // Latest is the definition that was last given: Next if there is one.

@@ -34,9 +34,8 @@ func TestClusterCommands(t *testing.T) {
 	require.Contains(t, ok(t, "--node", "a", "cluster", "create", "office"), "office: created")
 	require.Contains(t, ok(t, "node", "join", "a"), "b: has joined the cluster office\nWith two nodes only one of them votes")
 	require.NoError(t, b.Node.Editor.Delete("other", "*"))
-	code, _, errOut = call("--node", "b", "vm", "start", "other")
-	require.Equal(t, exitAbsent, code)
-	require.Contains(t, errOut, "give --on a")
+	require.Contains(t, ok(t, "--node", "b", "vm", "list", "-o", "json"), `"node": "a"`)
+	require.Contains(t, ok(t, "--node", "b", "vm", "show", "other"), "other")
 	require.Contains(t, ok(t, "--node", "a", "vm", "protect", "other"), "belongs to the cluster")
 	for _, args := range [][]string{{"migrate", "other", "--to", "b"}, {"memory", "other", "8M"}} {
 		_, _, errOut = call(append([]string{"--node", "b", "vm"}, args...)...)

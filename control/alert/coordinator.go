@@ -45,8 +45,9 @@ type Member struct {
 	Witness     bool
 	Alerts      bool // its version has them
 	Maintenance bool
-	Heard       bool // it is this node, or its heartbeats arrive
-	VMs         int  // the HA VMs that it should run
+	Heard       bool     // it is this node, or its heartbeats arrive
+	VMs         int      // the HA VMs that it should run
+	LocalVMs    []string // its VMs without HA
 }
 
 // Failover is the move of a VM away from a lost node.
@@ -180,10 +181,23 @@ func lost(a answer) health.Problem {
 		return health.Warningf(health.NodeLost, "", "the witness %s does not answer", a.Name)
 	case a.Heard:
 		return health.Warningf(health.NodeLost, "", "node %s sends heartbeats, but its API does not answer, so its problems are not known: %v", a.Name, a.err)
-	case a.VMs > 0:
-		return health.Criticalf(health.NodeLost, "", "node %s does not answer, and %d of its HA VMs have no other node", a.Name, a.VMs)
 	}
-	return health.Criticalf(health.NodeLost, "", "node %s does not answer", a.Name)
+	text := "node " + a.Name + " does not answer"
+	if a.VMs > 0 {
+		text += fmt.Sprintf(", and %d of its HA VMs have no other node", a.VMs)
+	}
+	if len(a.LocalVMs) > 0 {
+		text += "; its VMs without HA do not fail over: " + firstOf(a.LocalVMs, 20)
+	}
+	return health.Criticalf(health.NodeLost, "", "%s", text)
+}
+
+// firstOf lists the first n items, and counts the others.
+func firstOf(items []string, n int) string {
+	if len(items) > n {
+		items = append(items[:n:n], fmt.Sprintf("and %d more", len(items)-n))
+	}
+	return strings.Join(items, ", ")
 }
 
 // recordFailovers adds an event for each node whose VMs have failed over since the ledger's epoch, and names these nodes.
@@ -197,18 +211,14 @@ func recordFailovers(l *ledger, c *Cluster, r round) []string {
 	l.Epoch = max(l.Epoch, c.Epoch)
 	nodes := slices.Sorted(maps.Keys(byNode))
 	for _, node := range nodes {
-		const named = 5
 		vms := byNode[node]
 		var moves []string
-		for _, v := range vms[:min(len(vms), named)] {
+		for _, v := range vms {
 			moves = append(moves, v.Name+" to "+v.To)
-		}
-		if len(vms) > named {
-			moves = append(moves, fmt.Sprintf("and %d more", len(vms)-named))
 		}
 		a := v1.Alert{
 			Kind: FailoverKind, Object: "node " + node, Node: node, Severity: critical, Since: stamp(r.now),
-			Text: notify.Line(fmt.Sprintf("HA VMs of the lost node %s fail over: %s", node, strings.Join(moves, ", ")), maxText),
+			Text: notify.Line(fmt.Sprintf("HA VMs of the lost node %s fail over: %s", node, firstOf(moves, 5)), maxText),
 		}
 		a.Silenced = r.silenced(a)
 		l.record(v1.AlertOccurred, a, r.now).VMs = vms[:min(len(vms), maxVMs)]

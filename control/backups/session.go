@@ -30,7 +30,7 @@ const remoteVMsTTL = time.Minute
 type backupSession struct {
 	*Host
 	*backuptarget.Connection
-	remote []peers.RemoteVM
+	remote []v1.VM
 	asked  time.Time
 }
 
@@ -71,7 +71,7 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 		s.remote, _ = s.Cluster.RemoteVMs(ctx) // a node that does not answer stops no backups
 		s.asked = time.Now()
 	}
-	if i := slices.IndexFunc(s.remote, func(v peers.RemoteVM) bool { return v.Name == vm }); i >= 0 {
+	if i := slices.IndexFunc(s.remote, func(v v1.VM) bool { return v.Name == vm }); i >= 0 {
 		return errcode.Conflict.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].Node)
 	}
 	return nil

@@ -11,10 +11,10 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/agent"
-	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/host"
+	"ringo/control/locate"
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/control/vms"
@@ -31,6 +31,7 @@ type Collector struct {
 	Cluster *peers.Cluster
 	VMs     *vms.Manager
 	Host    *host.Host
+	Locator *locate.Locator
 
 	stale    atomic.Bool
 	mu       oplock.Mutex // guards what follows
@@ -63,7 +64,6 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 		return o.last, nil
 	}
 	c := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
-	var protected []state.VM
 	err = m.View(func(v agent.View) {
 		if v.State == nil {
 			return
@@ -75,9 +75,6 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 				Name: name, Addresses: append([]string{}, x.API...), Leads: v.Leader == name, Votes: slices.Contains(v.Voters, name),
 				Site: x.Site, Away: x.Maintenance, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
 			})
-		}
-		for _, x := range v.VMs {
-			protected = append(protected, *x)
 		}
 	})
 	if err != nil {
@@ -103,19 +100,9 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	}
 	all.Wait()
 	c.Update, c.Shortfall = cmp.Or(updates...), log.Printable(m.LostCapacity())
-	c.VMs = mergeVMs(c.Members, found, protected)
+	c.VMs = o.summarize(c.Members, found)
 	c.Links = append(c.Links, slices.Concat(links...)...)
 	c.Moves = append(c.Moves, slices.Concat(moves...)...)
-	for i := range c.VMs {
-		v := &c.VMs[i]
-		if v.Protected && v.Node == "" {
-			why := o.Cluster.WhyUnplaced(v.Name, c.Members)
-			v.Unplaced, v.Reason = why != "", cmp.Or(why, v.Reason)
-		}
-		if v.Protected && (v.Node == "" || v.State == v1.StateUnknown) {
-			v.Tags = o.VMs.Tags(v.Name)
-		}
-	}
 	compareProcessors(&c, m.Processors())
 	o.at, o.last, o.versions = time.Now(), c, versions
 	return c, nil
@@ -135,35 +122,31 @@ func (o *Collector) status(ctx context.Context, u users.User, name string) (n v1
 	return n, vms, err
 }
 
-// mergeVMs joins the VMs that each member reports with the HA VMs of the cluster's state.
-func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.ClusterVM {
-	all := []v1.ClusterVM{}
-	for i, vms := range found {
-		for _, v := range vms {
-			owned := slices.ContainsFunc(protected, func(p state.VM) bool { return p.Name == v.Name && p.Owner == members[i].Name })
-			all = append(all, v1.ClusterVM{
-				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
-				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
-				Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure,
-			})
+// summarize lists the cluster's VMs, given those that each member has reported.
+func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.ClusterVM {
+	found := map[string][]v1.VM{}
+	for i, m := range members {
+		if m.Problem == "" {
+			found[m.Name] = reported[i]
 		}
 	}
-	for _, p := range protected {
-		if i := slices.IndexFunc(all, func(v v1.ClusterVM) bool { return v.Protected && v.Name == p.Name }); i >= 0 {
-			all[i].Site, all[i].Protection = p.Site, new(vms.Protection(&p))
-			continue
+	merged, all := o.Locator.Merge(found), []v1.ClusterVM{}
+	ha, _ := o.Cluster.HAVMs()
+	for _, v := range merged {
+		x := v1.ClusterVM{
+			Name: v.Name, Node: v.Node, Protected: v.Protected, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
+			VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
+			Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure,
 		}
-		x := v1.ClusterVM{Name: p.Name, Site: p.Site, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory, Protection: new(vms.Protection(&p))}
-		i := slices.IndexFunc(members, func(m v1.Member) bool { return m.Name == p.Owner })
-		switch {
-		case i >= 0 && members[i].Problem != "":
-			x.State, x.Reason = v1.StateUnknown, "its node does not answer"
-		case p.On:
-			x.Reason = "about to start"
+		if p, ok := ha[v.Name]; ok && v.Protected {
+			x.Site, x.Protection = p.Site, new(vms.Protection(&p))
+		}
+		if v.Protected && v.Node == "" {
+			why := o.Cluster.WhyUnplaced(v.Name, members)
+			x.Unplaced, x.Reason = why != "", cmp.Or(why, v.Reason)
 		}
 		all = append(all, x)
 	}
-	slices.SortFunc(all, func(a, b v1.ClusterVM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return all
 }
 

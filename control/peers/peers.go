@@ -36,6 +36,8 @@ type Transport interface {
 type API interface {
 	rolling.Node
 	VMs(ctx context.Context) ([]v1.VM, error)
+	VM(ctx context.Context, name string) (v1.VM, error)
+	Tasks(ctx context.Context, query string) ([]v1.Task, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error
 	Pools(ctx context.Context) ([]v1.Pool, error)

@@ -4,40 +4,25 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 
 	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/fault"
 )
 
-// RemoteVM is a local VM of another node. The cluster's state knows nothing of these.
-type RemoteVM struct {
-	v1.VM
-	Node string
-}
-
-// RemoteVMs asks the other members for their local VMs. After an error it has those of the nodes that answered.
-func (c *Cluster) RemoteVMs(ctx context.Context) (all []RemoteVM, err error) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
-	nodes := c.OtherNodes()
-	lists, errs := make([][]v1.VM, len(nodes)), make([]error, len(nodes))
-	var asking sync.WaitGroup
-	for i, node := range nodes {
-		asking.Go(func() { lists[i], errs[i] = c.Peers.API(c.SystemUser(), node).VMs(ctx) })
-	}
-	asking.Wait()
-	for i, node := range nodes {
-		if errs[i] != nil {
-			err = cmp.Or(err, errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", node, fault.Summary(errs[i])))
+// RemoteVMs asks the other members for their VMs without HA. After an error it has those of the nodes that answered.
+func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
+	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs(ctx) }) {
+		if a.Err != nil {
+			err = errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
 		}
-		for _, v := range lists[i] {
-			if !v.Protected {
-				all = append(all, RemoteVM{v, node})
+		for _, v := range a.Value {
+			if v.Node = a.Node; !v.Protected {
+				all = append(all, v)
 			}
 		}
 	}
+	slices.SortStableFunc(all, func(a, b v1.VM) int { return cmp.Compare(a.Node, b.Node) })
 	return all, err
 }
 

@@ -18,6 +18,7 @@ import (
 	"ringo/control/configuration"
 	"ringo/control/event"
 	"ringo/control/fault"
+	"ringo/control/locate"
 	"ringo/control/outbound"
 	"ringo/control/peers"
 	"ringo/control/replicated"
@@ -35,6 +36,7 @@ const receiverList = "alerts"
 type Manager struct {
 	*alert.Engine // set by New
 	Cluster       *peers.Cluster
+	Locator       *locate.Locator
 	Events        *event.Feed
 	Log           *log.Source
 	Definitions   *configuration.Definitions
@@ -87,6 +89,11 @@ func (a *Manager) describeCluster() *alert.Cluster {
 			c.Failovers = append(c.Failovers, alert.Failover{FailedOverVM: v1.FailedOverVM{Name: f.VM, From: f.From, To: f.To}, Epoch: f.Epoch})
 		}
 	})
+	for i := range c.Members {
+		for _, v := range a.Locator.Recorded(c.Members[i].Name) {
+			c.Members[i].LocalVMs = append(c.Members[i].LocalVMs, v.Name)
+		}
+	}
 	healthy := m.Healthy()
 	if errors.Is(err, member.ErrNoCluster) && healthy {
 		return nil

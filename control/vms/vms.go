@@ -62,8 +62,13 @@ func (s *Manager) FindChecked(name string, pre version.Precondition) (v1.VM, err
 // Tags returns the tags of a VM's latest definition; none if there is no such VM here or in the cluster.
 func (s *Manager) Tags(name string) []string {
 	if v, err := s.Node.VMs.Find(name); err == nil {
-		return cmp.Or(v.Next(), v.Definition()).Tags
+		return v.Latest().Tags
 	}
+	return s.ClusterTags(name)
+}
+
+// ClusterTags returns the tags of an HA VM.
+func (s *Manager) ClusterTags(name string) []string {
 	if s.Cluster.Member == nil {
 		return nil
 	}

@@ -29,6 +29,7 @@ func (s *Manager) Describe(v *vm.VM) v1.VM {
 func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := statusOf(v, st)
+	x.Incoming, x.MigratingTo = s.Node.Migrations.Role(x.Name)
 	s.Scheduler.Describe(&x)
 	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt))
 	return x

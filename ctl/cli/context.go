@@ -16,9 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
 	"ringo/ctl/workstation"
 )
 
@@ -156,26 +154,11 @@ func OnNode(f NodeFunc) func(*cobra.Command, []string) error {
 		if err = f(cmd, c, args); c.Stale() {
 			Warn(cmd, []string{"the node has no quorum, so what it says of the cluster may be outdated"})
 		}
-		return suggestOtherNodes(cmd, suggestOwner(cmd, c, args, err))
-	}
-}
-
-// suggestOwner adds its node to the error for a local VM of another member.
-func suggestOwner(cmd *cobra.Command, c *client.Client, args []string, err error) error {
-	e, ok := errors.AsType[*v1.Error](err)
-	if !ok || e.Code != errcode.NoVM || len(args) == 0 {
-		return err
-	}
-	cluster, none := c.Cluster().Get(cmd.Context())
-	if none != nil {
-		return err
-	}
-	for _, v := range cluster.VMs {
-		if v.Name == args[0] && !v.Protected && v.Node != cluster.Self {
-			return fmt.Errorf("%w\n%s is a local VM of another node; give --on %s", err, v.Name, v.Node)
+		if missing := c.Missing(); missing != "" {
+			Warn(cmd, []string{"the list lacks the nodes that do not answer: " + missing})
 		}
+		return suggestOtherNodes(cmd, err)
 	}
-	return err
 }
 
 // suggestOtherNodes adds the other contexts to the error of a default node that is unreachable.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -27,11 +28,20 @@ func (s *Server) readsClusterState(r *http.Request) bool {
 	case "vms":
 		name, _, _ := strings.Cut(rest, "/")
 		_, absent := s.cfg.Node.VMs.Find(name)
-		return name != "" && absent != nil
+		return name != "" && absent != nil || r.URL.Query().Has("cluster")
 	case "cluster":
 		return r.Method == http.MethodGet
 	case "pools", "volumes":
 		return s.cfg.Node.Pools.Cluster() != nil
 	}
 	return false
+}
+
+type headerKey struct{}
+
+// markPartial names the members that an answer lacks, if there are any.
+func markPartial(ctx context.Context, missing []string) {
+	if h, ok := ctx.Value(headerKey{}).(http.Header); ok && len(missing) > 0 {
+		h.Set(v1.MissingHeader, strings.Join(missing, ", "))
+	}
 }

@@ -165,11 +165,14 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 	who.Request = asked(r)
 	r = r.WithContext(auth.With(r.Context(), who))
 	s.catchUp(out, r, who)
-	if to, path := s.proxy.Route(r); to != "" {
+	switch to, path, err := s.route(r, who); {
+	case err != nil:
+		fail(out, r, err)
+	case to != "":
 		s.forward(out, r, who, to, path)
-		return
+	default:
+		s.api().mux.ServeHTTP(out, r)
 	}
-	s.api().mux.ServeHTTP(out, r)
 }
 
 // page serves the web page, or says that there is none.

@@ -202,7 +202,7 @@ func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Ope
 	b := &buffer{header: w.Header(), status: http.StatusOK}
 	request, share, err := s.admit(op, q)
 	defer share.Release()
-	inner := q.WithContext(users.WithGuard(q.Context(), func() error { return s.checkAccess(who, vm) }))
+	inner := q.WithContext(users.WithGuard(context.WithValue(q.Context(), headerKey{}, b.header), func() error { return s.checkAccess(who, vm) }))
 	inner.Body = io.NopCloser(bytes.NewReader(request))
 	record := func(_ []byte, _ int, _ []byte) {}
 	if audited(op) {

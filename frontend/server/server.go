@@ -103,7 +103,7 @@ func New(c Config) *Server {
 	s.certs.present, s.certs.own.present = registry.Keys, registry.Keys
 	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
 	s.proxy = proxy.New(proxy.Config{
-		Keys: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ReplicaNode: s.replicaNode, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		Keys: registry.Keys, Member: c.Cluster, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{

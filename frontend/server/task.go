@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"ringo/api/v1"
@@ -13,6 +14,7 @@ import (
 func taskRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks", "list-tasks", "List the tasks, the newest first")),
 		func(ctx context.Context, in *struct {
+			Cluster bool   `query:"cluster" doc:"include the other members; the header Ringo-Missing names those that do not answer"`
 			All     bool   `query:"all" doc:"include tasks that ended long ago, or before a restart"`
 			Actions bool   `query:"actions" doc:"with all: include the starts, stops and other power actions of VMs, which have no ID"`
 			VM      string `query:"vm" maxLength:"63" doc:"only those that concern this VM"`
@@ -21,7 +23,19 @@ func taskRoutes(r *routes, c *control.Control) {
 			if in.All {
 				tasks = c.Audit.History(in.Actions)
 			}
-			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t, c.VMs.Tags) || in.VM != "" && t.VM != in.VM })), nil
+			tasks = slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t, c.VMs.Tags) })
+			if in.Cluster {
+				query := url.Values{} // without what a member of an earlier release might not know
+				for name, set := range map[string]bool{"all": in.All, "actions": in.Actions} {
+					if set {
+						query.Set(name, "true")
+					}
+				}
+				var missing []string
+				tasks, missing = c.Locator.Tasks(ctx, userOf(ctx), tasks, query.Encode())
+				markPartial(ctx, missing)
+			}
+			return list(slices.DeleteFunc(tasks, func(t v1.Task) bool { return in.VM != "" && t.VM != in.VM })), nil
 		})
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks/{id}", "get-task", "Show a task")),
 		func(ctx context.Context, in *identified) (*body[v1.Task], error) {

@@ -22,10 +22,20 @@ var actions = []struct {
 	{v1.ActionNMI, "Send a non-maskable interrupt to every vCPU"},
 }
 
+// clusterWide is the input of a list that can cover the cluster.
+type clusterWide struct {
+	Cluster bool `query:"cluster" doc:"include the other members of the cluster"`
+}
+
 func vmRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs")),
-		func(ctx context.Context, _ *nothing) (*body[[]v1.VM], error) {
-			all := slices.DeleteFunc(c.VMs.List(), func(v v1.VM) bool { return !userOf(ctx).Sees(v.Latest().Tags) })
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs of the node, or of its cluster")),
+		func(ctx context.Context, in *clusterWide) (*body[[]v1.VM], error) {
+			var all []v1.VM
+			if in.Cluster {
+				all = c.Locator.List(ctx, userOf(ctx))
+			} else {
+				all = slices.DeleteFunc(c.VMs.List(), func(v v1.VM) bool { return !userOf(ctx).Sees(v.Latest().Tags) })
+			}
 			for i := range all {
 				all[i] = visible(ctx, all[i])
 			}

@@ -43,6 +43,20 @@ func New(env Env) *Manager {
 	return m
 }
 
+// Role returns this node's part in the migration of a VM without HA: it is the destination before the commit,
+// or the source from the switchover on.
+func (m *Manager) Role(name string) (incoming bool, destination string) {
+	for _, r := range m.records.MigrationsOf(name) {
+		switch r.Stage {
+		case store.Receiving:
+			incoming = true
+		case store.InDoubt, store.Committed:
+			destination = r.Node
+		}
+	}
+	return incoming, destination
+}
+
 // Dialer opens a connection to the other node, which it has authenticated.
 type Dialer func(context.Context) (io.ReadWriteCloser, error)
 

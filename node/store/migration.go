@@ -89,3 +89,10 @@ func (s *Store) Migrations(stage Stage) (some []Migration) {
 	}
 	return some
 }
+
+// MigrationsOf are the records of a VM.
+func (s *Store) MigrationsOf(vm string) []Migration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.migrations), func(m Migration) bool { return m.VM != vm })
+}

@@ -133,23 +133,19 @@ func LoadRows(l *v1.Loads, row func(...any)) {
 
 func NewTask() *cobra.Command {
 	var all bool
-	tasks := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) {
-		if all {
-			return t.History(ctx)
-		}
-		return t.List(ctx)
-	}
+	tasks := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) { return t.ListCluster(ctx, all) }
+	history := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) { return t.ListCluster(ctx, true) }
 	table := cli.TableOf((*client.Client).Tasks, tasks,
-		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED"}, func(t *v1.Task) []any {
+		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED", "NODE"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
 				done = fmt.Sprintf("%.0f%%", 100*float64(t.Done)/float64(t.Total))
 			}
-			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime)}
+			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime), t.Node}
 		})
-	list := table.List("list", "list the tasks, the newest first")
+	list := table.List("list", "list the tasks of the whole cluster, the newest first")
 	list.Flags().BoolVar(&all, "all", false, "include tasks that ended long ago, or before a restart")
-	show := cli.TableOf((*client.Client).Tasks, client.Tasks.History, table.Head, table.Row).Show("show ID", "show one task")
+	show := cli.TableOf((*client.Client).Tasks, history, table.Head, table.Row).Show("show ID", "show one task")
 	return cli.Complete(cli.Group("task", "list and cancel tasks", list, show,
 		&cobra.Command{Use: "cancel ID", Short: "end a task", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Tasks().Cancel(cmd.Context(), args[0])

@@ -2,7 +2,9 @@ package vmcmd
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -37,14 +39,11 @@ func moveCommand() *cobra.Command {
 			}
 			m.Limit = n
 		}
-		v, err := c.VMs().Get(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		if !v.Protected { // a cluster knows its nodes by name
+		cluster, _ := c.Cluster().Get(cmd.Context()) // the node may be in none
+		if !slices.ContainsFunc(cluster.Members, func(x v1.Member) bool { return strings.EqualFold(x.Name, m.To) }) {
 			m.To = cli.AddressOf(cmd, m.To)
 		}
-		err = cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
+		err := cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
 		switch {
 		case err != nil:
 			return err

@@ -108,30 +108,22 @@ func showVM(cmd *cobra.Command, c *client.Client, args []string) error {
 func listVMsCommand() *cobra.Command {
 	var tags []string
 	c := &cobra.Command{
-		Use: "list", Args: cli.Exactly(0), Short: "list the VMs of the whole cluster; with --on, or as JSON or YAML, those of one node",
+		Use: "list", Args: cli.Exactly(0), Short: "list the VMs of the whole cluster; with --on, those of one node",
 	}
 	c.Flags().StringSliceVar(&tags, "tag", nil, "only the VMs that have all these tags")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		lacks := func(v v1.VM) bool {
 			return slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(v.Latest().Tags, tag) })
 		}
-		vms, err := c.VMs().List(cmd.Context())
+		all, err := listVMs(cmd, c)
 		if err != nil {
 			return err
 		}
-		if cli.Structured(cmd) {
-			return cli.Show(cmd, slices.DeleteFunc(vms, lacks), nil)
-		}
-		all, err := placeVMs(cmd, c, vms)
-		if err != nil {
-			return err
-		}
-		return cli.WriteTable(cmd.OutOrStdout(), func(row func(...any)) {
+		all = slices.DeleteFunc(all, lacks)
+		return cli.Show(cmd, all, func(row func(...any)) {
 			row("NAME", "STATE", "VCPUS", "MEMORY", "CPU", "UPTIME", "REMARK", "NODE")
-			for _, x := range all {
-				if v := x.VM; !lacks(v) {
-					row(v.Name, v.State, v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), x.node)
-				}
+			for _, v := range all {
+				row(v.Name, v.State, v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), v.Node)
 			}
 		})
 	})
@@ -141,34 +133,34 @@ func listVMsCommand() *cobra.Command {
 // maxPending bounds the count that another node reports.
 const maxPending = 999
 
-// placedVM is a VM with its node, which is empty for an HA VM that is off.
-type placedVM struct {
-	v1.VM
-	node string
-}
-
-// placeVMs appends the VMs of the rest of its cluster to those of a node.
-func placeVMs(cmd *cobra.Command, c *client.Client, own []v1.VM) (all []placedVM, err error) {
+// listVMs returns the VMs of the cluster, or with --on those of one node.
+func listVMs(cmd *cobra.Command, c *client.Client) ([]v1.VM, error) {
 	ctx := cmd.Context()
-	cluster, err := c.Cluster().Get(ctx)
-	if err != nil { // the node is in none, or cannot tell now
-		n, err := c.Node().Get(ctx)
-		if err != nil {
-			return nil, err
+	all, err := c.VMs().ListCluster(ctx)
+	if err != nil || slices.ContainsFunc(all, func(v v1.VM) bool { return v.Node != "" }) {
+		return all, err
+	}
+	// The list may be that of one node. One of release 0.3 or earlier has a summary of the others.
+	n, err := c.Node().Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := range all {
+		if !all[i].Protected || all[i].Starts > 0 {
+			all[i].Node = n.Name
 		}
-		cluster = v1.Cluster{Self: n.Name}
 	}
-	for _, v := range own {
-		all = append(all, placedVM{v, cluster.Self})
+	if cli.From(cmd).Via != "" || cli.Structured(cmd) {
+		return all, nil
 	}
+	cluster, _ := c.Cluster().Get(ctx) // the node may be in none
 	for _, v := range cluster.VMs {
-		listed := (v.Node == cluster.Self || v.Protected) && slices.ContainsFunc(own, func(o v1.VM) bool { return o.Name == v.Name })
-		if !listed && cli.From(cmd).Via == "" {
-			all = append(all, placedVM{v1.VM{
-				Name: v.Name, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime, Load: v.Load, Protected: v.Protected,
+		if !slices.ContainsFunc(all, func(o v1.VM) bool { return o.Name == v.Name && (v.Protected || v.Node == o.Node) }) {
+			all = append(all, v1.VM{
+				Name: v.Name, Node: v.Node, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime, Load: v.Load,
 				Definition: v1.Definition{VCPUs: v.VCPUs, Memory: v.Memory, Tags: v.Tags},
-				Addresses:  v.Addresses, Pending: make([]v1.PendingChange, min(max(v.Pending, 0), maxPending)), // remark only counts them
-			}, v.Node})
+				Addresses:  v.Addresses, Pending: make([]v1.PendingChange, min(max(v.Pending, 0), maxPending)), // Remark only counts them
+			})
 		}
 	}
 	return all, nil

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// forwardedHeader marks a request from another node. It is never forwarded again.
+	// forwardedHeader marks a request from another node.
 	forwardedHeader = "Ringo-Forwarded"
 	// nodesPrefix begins the path of a request for a named node.
 	nodesPrefix = "/v1/nodes/"
@@ -28,39 +28,8 @@ const (
 
 var errNoAssertions = errors.New("it refuses users of directories, as earlier versions do")
 
-// Route returns the node that has to answer a request, and the path there; "" for this node. It
-// rewrites the path of a request that names this node.
-func (p *Proxy) Route(r *http.Request) (to, path string) {
-	if p.cfg.Member == nil || r.Header.Get(forwardedHeader) != "" {
-		return "", ""
-	}
-	if rest, ok := strings.CutPrefix(r.URL.Path, nodesPrefix); ok {
-		name, rest, _ := strings.Cut(rest, "/")
-		if name != p.cfg.Keys().Name {
-			return name, "/v1/" + rest
-		}
-		r.URL.Path, r.URL.RawPath = "/v1/"+rest, LocalPath(r.URL.RawPath)
-		return "", ""
-	}
-	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/tasks/"); ok {
-		return p.taskNode(id), r.URL.Path
-	}
-	if node := p.cfg.ReplicaNode(r); node != "" && node != p.cfg.Keys().Name {
-		return node, r.URL.Path
-	}
-	rest, ok := strings.CutPrefix(r.URL.Path, "/v1/vms/")
-	if !ok {
-		return "", ""
-	}
-	name, _, _ := strings.Cut(rest, "/")
-	if _, err := p.cfg.VMs.Find(name); err == nil {
-		return "", ""
-	}
-	if v := p.cfg.Member.VM(name); v != nil && v.Owner != "" && v.Owner != p.cfg.Keys().Name {
-		return v.Owner, r.URL.Path
-	}
-	return "", ""
-}
+// IsForwarded reports whether a request comes from another node. It is never forwarded again.
+func IsForwarded(r *http.Request) bool { return r.Header.Get(forwardedHeader) != "" }
 
 // LocalPath is a path without the prefix that names a node.
 func LocalPath(path string) string {
@@ -170,7 +139,8 @@ func (p *Proxy) noteTask(node string, a *http.Response) error {
 	return nil
 }
 
-func (p *Proxy) taskNode(id string) string {
+// TaskNode returns the node of a task that was started through this one; "" for any other.
+func (p *Proxy) TaskNode(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.tasks[id]

@@ -56,6 +56,16 @@ func (p peer) VMs(ctx context.Context) ([]v1.VM, error) {
 	return call[[]v1.VM](ctx, p, http.MethodGet, "/v1/vms", nil)
 }
 
+// VM implements peers.API.
+func (p peer) VM(ctx context.Context, name string) (v1.VM, error) {
+	return call[v1.VM](ctx, p, http.MethodGet, "/v1/vms/"+url.PathEscape(name), nil)
+}
+
+// Tasks implements peers.API.
+func (p peer) Tasks(ctx context.Context, query string) ([]v1.Task, error) {
+	return call[[]v1.Task](ctx, p, http.MethodGet, "/v1/tasks?"+query, nil)
+}
+
 // Invite implements peers.API.
 func (p peer) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
 	return call[v1.Invitation](ctx, p, http.MethodPost, "/v1/cluster/members", m)
@@ -88,7 +98,7 @@ func (p peer) Migrate(ctx context.Context, name string, m v1.Move) (v1.Task, err
 
 // Task implements peers.API.
 func (p peer) Task(ctx context.Context, id string) (v1.Task, error) {
-	return call[v1.Task](ctx, p, http.MethodGet, "/v1/tasks/"+id, nil)
+	return call[v1.Task](ctx, p, http.MethodGet, "/v1/tasks/"+url.PathEscape(id), nil)
 }
 
 // CancelTask implements peers.API.

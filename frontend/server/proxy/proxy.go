@@ -16,7 +16,6 @@ import (
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/frontend/server/auth"
-	"ringo/node/vm"
 )
 
 const (
@@ -36,9 +35,6 @@ type Config struct {
 	// Keys gives the present keys and users.
 	Keys   func() *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
-	VMs    *vm.Manager
-	// ReplicaNode names the node that has to answer a request about a replica, or is "".
-	ReplicaNode func(*http.Request) string
 	// DialAPI connects to other nodes. For a migration, DialMigration connects over the migration
 	// networks, and DialMember to a member's API.
 	DialAPI, DialMember, DialMigration dialer

@@ -1,0 +1,40 @@
+package locate
+
+import (
+	"context"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/control/peers"
+	"ringo/control/users"
+)
+
+// NodeOfTask returns the other member that has a task; "" if none that answers does.
+func (l *Locator) NodeOfTask(ctx context.Context, id string) string {
+	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.Task, error) { return api.Task(ctx, id) }) {
+		if a.Err == nil {
+			return a.Node
+		}
+	}
+	return ""
+}
+
+// Tasks adds the tasks of the other members to this node's, the newest first. query is that of GET /v1/tasks.
+// missing are the members that have not answered.
+func (l *Locator) Tasks(ctx context.Context, u users.User, own []v1.Task, query string) (all []v1.Task, missing []string) {
+	add := func(node string, tasks []v1.Task) {
+		for _, t := range tasks {
+			t.Node = node
+			all = append(all, t)
+		}
+	}
+	add(l.Cluster.Self, own)
+	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Task, error) { return api.Tasks(ctx, query) }) {
+		if add(a.Node, a.Value); a.Err != nil {
+			missing = append(missing, a.Node)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b v1.Task) int { return b.Started.Compare(a.Started) })
+	slices.Sort(missing)
+	return all, missing
+}
