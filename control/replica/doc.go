@@ -4,5 +4,5 @@
 //
 // Each recovery point has a manifest and a snapshot of each disk. The newest complete manifest lists the other
 // points and their holds, so one commit adds a point, holds its predecessor and expires others. Release 0.3
-// ignores that list: it continues from the newest point, and deletes the others.
+// ignores that list: it continues from the newest point, and deletes the others. So there are none below level 0.4.
 package replica

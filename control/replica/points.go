@@ -65,6 +65,9 @@ func (h *held) at(number int) (*instant, error) {
 	number = cmp.Or(number, h.complete.Number)
 	i := slices.IndexFunc(all, func(p point) bool { return p.Number == number })
 	if i < 0 {
+		if err := h.checkEarlierPoints(); err != nil && number < h.complete.Number {
+			return nil, err
+		}
 		return nil, errNoPoint(h.Name, number)
 	}
 	x := new(*h.complete)

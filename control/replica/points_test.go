@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/testkit/tier"
 )
@@ -318,5 +319,26 @@ func TestASwapDiskDoesNotUseUpTheHolds(t *testing.T) {
 		source.write(0, 0, 768<<10)
 		standby.sync()
 		require.NotEqual(t, before, standby.problems())
+	})
+}
+
+func TestEarlierPointsWaitForTheFinalization(t *testing.T) {
+	twoSides(t, false, func(t *testing.T, source, standby *side) {
+		store := standby.nodes[0].Node.Config.Store()
+		require.NoError(t, store.SetLevel(release.Level03))
+		standby.add()
+		source.write(1, 0, 256<<10) // enough for a hold
+		standby.sync()
+		require.Equal(t, []int{2}, standby.pointNumbers())
+		standby.requireNoLeftovers()
+		_, err := standby.finish(standby.c.Replicas().Promote(t.Context(), "db", v1.PromoteReplica{Point: 1, Force: true}))
+		require.ErrorContains(t, err, "keeping earlier recovery points is new in release 0.4")
+
+		require.NoError(t, store.SetLevel(release.Newest))
+		standby.sync()
+		require.Equal(t, []int{3, 2}, standby.pointNumbers())
+		require.NoError(t, store.SetLevel(release.Level03))
+		standby.sync()
+		require.Equal(t, []int{4, 3, 2}, standby.pointNumbers(), "a lower level deletes none")
 	})
 }

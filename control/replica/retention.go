@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/release"
 )
 
 // crowdedPool is the number of volumes and snapshots from which a local pool gets no more recovery points. The
@@ -67,12 +68,17 @@ func (r retention) dropOne(others []point, now time.Time) []point {
 // isCrowded reports whether the replica's pool is near its limit of volumes.
 func (h *held) isCrowded() bool { return !h.isShared(h.Pool) && len(h.home.Volumes()) >= crowdedPool }
 
+// checkEarlierPoints fails while the node can go back to release 0.3, which deletes all points but the newest.
+func (m *Manager) checkEarlierPoints() error {
+	return m.env.Node.Level().Require(release.Level04, "keeping earlier recovery points")
+}
+
 // succeed makes an instant whose snapshots exist the successor of the complete one: it gets the next number, and
 // the points that stay.
 func (h *held) succeed(x *instant) {
 	all := h.complete.points()
 	x.Number = h.complete.newestNumber() + 1
-	if len(all) == 0 {
+	if len(all) == 0 || len(all) == 1 && !all[0].Held && h.checkEarlierPoints() != nil { // a level deletes none that exist
 		return
 	}
 	h.holdIfOverwritten(all, x)

@@ -222,6 +222,9 @@ func listPointsCommand() *cobra.Command {
 			case all[i].Age != nil && len(all[i].Points) == 0:
 				return fmt.Errorf("the node runs an earlier version of Ringo, which has only the last sync of the replica %s", args[0])
 			}
+			if n, err := c.Node().Get(cmd.Context()); err == nil && n.CanGoBack {
+				cli.Warn(cmd, []string{"a replica keeps only its newest point until ringoctl cluster finalize"})
+			}
 			points := append([]v1.RecoveryPoint{}, all[i].Points...)
 			return cli.Show(cmd, points, func(row func(...any)) {
 				row("POINT", "TAKEN (UTC)", "HELD")
