@@ -11,6 +11,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/limits"
+	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 )
@@ -21,7 +22,12 @@ const (
 	maxError = 300
 	// progressUnit is a task's progress for one VM.
 	progressUnit = 1000
+	// migrationPatience is how long a backup waits for the end of its VM's migration.
+	migrationPatience = time.Minute
 )
+
+// ErrMigrating is a Session's error for a VM that is being migrated, or has just left.
+var ErrMigrating = errors.New("the VM is busy, or has left the node")
 
 var errMoved = errors.New("the VM has left the node, or the job")
 
@@ -215,9 +221,16 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	if former != "" {
 		r.host.DropBase(vm, former)
 	}
-	id := ""
-	if err = ctx.Err(); err == nil {
+	id, patientUntil := "", time.Now().Add(migrationPatience)
+	for ; ; wait.Sleep(ctx, time.Second) {
+		if err = ctx.Err(); err != nil {
+			break
+		}
 		id, summary, err = session.Backup(ctx, j, vm, series, skip, progress)
+		if !errors.Is(err, ErrMigrating) || time.Now().After(patientUntil) {
+			break
+		}
+		r.Wake() // it abandons a VM that has left, whose new node then serves the request
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)

@@ -231,6 +231,28 @@ func TestTheNewNodeTakesOverABackup(t *testing.T) {
 	})
 }
 
+func TestARequestOutlastsAMigration(t *testing.T) {
+	for _, endsOn := range []string{"a", "b"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, map[string]string{"db": "a"}, nightly("night", "s3"))
+			s.takes, s.failing["db"] = 0, ErrMigrating
+			a, _ := s.start("a"), s.start("b")
+			require.NoError(t, a.Request(t.Context(), "night", []string{"db"}))
+			s.after(15500 * time.Millisecond)
+			require.True(t, a.Status()[0].Requested)
+			s.with(func() {
+				if s.placed["db"] = endsOn; endsOn == "a" {
+					clear(s.failing)
+				}
+			})
+			made := s.after(3 * time.Second)
+			s.with(func() { clear(s.failing) })
+			require.Equal(t, []string{"00:00 " + endsOn + " night/db"}, append(made, s.after(time.Minute)...))
+			require.Equal(t, []string{"db ok"}, a.states())
+		})
+	}
+}
+
 func TestFailuresBecomeProblemsAndAreRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, map[string]string{"db": "a", "web": "a"}, nightly("far", "s3"), nightly("near", "nas"))

@@ -109,7 +109,7 @@ func (h *Host) disksOf(name string) (names []string, known bool) {
 // Test implements backupjob.Host.
 func (h *Host) Test(ctx context.Context, j *bundle.BackupJob, id string) error {
 	ended := make(chan error, 1)
-	t, err := h.Tester.StartNotifying(ctx, h.Cluster.SystemUser(), j.Target, v1.BackupTest{Backup: id, Pool: j.TestPool}, func(err error) { ended <- err })
+	t, err := h.Tester.StartForJob(ctx, j, id, func(err error) { ended <- err })
 	if err != nil {
 		return err
 	}

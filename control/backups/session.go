@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,10 +16,12 @@ import (
 	"ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
+	"ringo/control/backupjob"
 	"ringo/control/backuptarget"
 	"ringo/control/exports"
 	"ringo/control/fault"
 	"ringo/control/peers"
+	"ringo/hv"
 	"ringo/node/snapshot"
 	"ringo/storage/sparse"
 )
@@ -39,7 +42,16 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	if vm == backup.SettingsName {
 		return s.saveSettings(ctx, series)
 	}
+	defer func() {
+		isVM := func(v backupjob.VM) bool { return v.Name == vm }
+		if errors.Is(err, hv.ErrMoving) || err != nil && !slices.ContainsFunc(s.Share().VMs, isVM) {
+			err = fmt.Errorf("%w: %w", backupjob.ErrMigrating, err)
+		}
+	}()
 	if err := s.checkNoNamesake(ctx, vm); err != nil {
+		if v, absent := s.Node.VMs.Find(vm); absent == nil {
+			err = cmp.Or(v.Busy(), err) // both nodes of a migration list the VM
+		}
 		return "", "", err
 	}
 	if err := fault.Reserve(s.Heap, repository.BackupHeap, "a backup"); err != nil {
@@ -67,11 +79,12 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 
 // checkNoNamesake refuses a VM whose backups would be mixed with those of another node's local VM.
 func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
-	if time.Since(s.asked) >= remoteVMsTTL {
+	isNamesake := func(v v1.VM) bool { return v.Name == vm }
+	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // it may have migrated since
 		s.remote, _ = s.Cluster.RemoteVMs(ctx) // a node that does not answer stops no backups
 		s.asked = time.Now()
 	}
-	if i := slices.IndexFunc(s.remote, func(v v1.VM) bool { return v.Name == vm }); i >= 0 {
+	if i := slices.IndexFunc(s.remote, isNamesake); i >= 0 {
 		return errcode.Conflict.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].Node)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
@@ -62,11 +63,16 @@ func (s *Tester) IsCopy(name string) bool {
 
 // Start checks a test, and begins its task.
 func (s *Tester) Start(ctx context.Context, u users.User, target string, q v1.BackupTest) (*task.Task, error) {
-	return s.StartNotifying(ctx, u, target, q, func(error) {})
+	return s.start(ctx, u, u.Name, "", target, q, func(error) {})
 }
 
-// StartNotifying is Start with a function that gets the outcome of the task.
-func (s *Tester) StartNotifying(ctx context.Context, u users.User, target string, q v1.BackupTest, ended func(error)) (*task.Task, error) {
+// StartForJob is Start for a job, whose tasks have no user. ended gets the outcome.
+func (s *Tester) StartForJob(ctx context.Context, j *bundle.BackupJob, id string, ended func(error)) (*task.Task, error) {
+	return s.start(ctx, s.Cluster.SystemUser(), "", "backup job "+j.Name+": ", j.Target, v1.BackupTest{Backup: id, Pool: j.TestPool}, ended)
+}
+
+// start runs a test with the rights of u, as a task of owner whose title begins with prefix.
+func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target string, q v1.BackupTest, ended func(error)) (*task.Task, error) {
 	b, err := s.Restores.Targets.FindVM(ctx, target, q.Backup)
 	if err != nil {
 		return nil, err
@@ -79,7 +85,7 @@ func (s *Tester) StartNotifying(ctx context.Context, u users.User, target string
 	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, NewIdentity: true, Isolated: true}, false); err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(b.Name).StartReserving(u.Name, "test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	return s.Tasks.OfVM(b.Name).StartReserving(owner, prefix+"test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
 		err := errdefs.ErrInternal // after a panic
 		defer func() { ended(err) }()
 		if err = s.run(ctx, t, r, target, q); err == nil {
