@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringo/api/v1"
 )
@@ -43,8 +44,24 @@ func InitRoot(ctx context.Context, root *cobra.Command, out, errOut io.Writer) {
 	f.StringVar(&x.Via, "on", "", "forward the request to this node of the cluster")
 	f.StringVarP(&x.Output, "output", "o", "table", "table, json or yaml")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return cmp.Or(unknownCommand(cmd, cmd.Flags().Args()), fmt.Errorf("%w: %w", ErrUsage, err))
+		return cmp.Or(unknownCommand(cmd, cmd.Flags().Args()), fmt.Errorf("%w: %w", ErrUsage, suggestFlag(cmd, err)))
 	})
+}
+
+// suggestFlag adds what may be meant to the error for an unknown flag.
+func suggestFlag(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || len(unknown.GetSpecifiedName()) < 2 {
+		return err
+	}
+	names := &cobra.Command{SuggestionsMinimumDistance: 2} // cobra compares only the names of commands
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		names.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, Run: func(*cobra.Command, []string) {}})
+	})
+	if meant := names.SuggestionsFor(unknown.GetSpecifiedName()); len(meant) > 0 {
+		return fmt.Errorf("%w; did you mean --%s?", err, strings.Join(meant, " or --"))
+	}
+	return err
 }
 
 // Execute runs a command line, and returns the exit code.

@@ -35,7 +35,7 @@ func ReadFile(name string, most int64) ([]byte, error) {
 func ReadAll(r io.Reader, size, most int64) (data []byte, err error) {
 	switch r = io.LimitReader(r, most+1); {
 	case size > most:
-		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %s", ErrTooLarge, size, formatBytes(most))
+		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %s", ErrTooLarge, size, FormatBytes(most))
 	case size > 0:
 		b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
 		_, err = b.ReadFrom(r)
@@ -44,14 +44,14 @@ func ReadAll(r io.Reader, size, most int64) (data []byte, err error) {
 		data, err = io.ReadAll(r)
 	}
 	if int64(len(data)) > most {
-		return nil, fmt.Errorf("%w: it has more than the limit of %s", ErrTooLarge, formatBytes(most))
+		return nil, fmt.Errorf("%w: it has more than the limit of %s", ErrTooLarge, FormatBytes(most))
 	}
 	return data, err
 }
 
-// formatBytes writes a limit in the largest unit that divides it.
-func formatBytes(n int64) string {
-	units := []string{"bytes", "KiB", "MiB", "GiB"}
+// FormatBytes writes a size in the largest unit that divides it.
+func FormatBytes[N int64 | uint64](n N) string {
+	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB", "PiB"}
 	for len(units) > 1 && n >= KiB && n%KiB == 0 {
 		n, units = n/KiB, units[1:]
 	}

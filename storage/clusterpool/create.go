@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/layer"
@@ -41,7 +42,7 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 		return 0, fmt.Errorf("%w: size: want a multiple of %d bytes, not %d", catalog.ErrInvalid, p.Sector(), d.Size)
 	}
 	if most := pool.MaxSize(maxExtent); d.Size > most {
-		return 0, fmt.Errorf("%w: size: want at most %d bytes, not %d", catalog.ErrInvalid, most, d.Size)
+		return 0, fmt.Errorf("%w: size: want at most %s, not %s", catalog.ErrInvalid, limits.FormatBytes(most), limits.FormatBytes(d.Size))
 	}
 	capacity, _ := p.Space()
 	d.Extent = cmp.Or(d.Extent, min(pool.DefaultExtent(cmp.Or(d.Size, capacity)), maxExtent))

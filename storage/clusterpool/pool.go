@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
@@ -233,9 +234,9 @@ func (p *Pool) ResizeKeeping(name string, size uint64) error {
 	case err != nil || size == v.Size:
 		return err
 	case size < v.Size:
-		return fmt.Errorf("%w: size: volume %s has %d bytes, and a volume of a cluster pool does not shrink", catalog.ErrInvalid, v.FullName(), v.Size)
+		return fmt.Errorf("%w: size: volume %s has %s, and a volume of a cluster pool does not shrink", catalog.ErrInvalid, v.FullName(), limits.FormatBytes(v.Size))
 	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
-		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %d for volume %s", catalog.ErrInvalid, p.Sector(), pool.MaxSize(v.Extent), v.FullName())
+		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %s for volume %s", catalog.ErrInvalid, p.Sector(), limits.FormatBytes(pool.MaxSize(v.Extent)), v.FullName())
 	}
 	if err := p.manager.edit(v, catalog.Edit{Grow: size}); err != nil || v.User() != "" {
 		return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/storage/block"
 )
@@ -42,8 +43,11 @@ func (dv *device) writable() error {
 // checkSize validates the size of a volume.
 func (dv *device) checkSize(size uint64) error {
 	sector := uint64(dv.below.Info().Sector)
-	if most := maxExtents * dv.extent; size == 0 || size%sector != 0 || size > most {
-		return sizeError(fmt.Sprintf("%d bytes: the size must be a multiple of %d, and at most %d", size, sector, most))
+	if most := maxExtents * dv.extent; size > most {
+		return sizeError(fmt.Sprintf("%s: a volume of this pool has at most %s", limits.FormatBytes(size), limits.FormatBytes(most)))
+	}
+	if size == 0 || size%sector != 0 {
+		return sizeError(fmt.Sprintf("%d bytes: the size must be a multiple of %d, and not 0", size, sector))
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func New() *cobra.Command {
 		}
 		return nil
 	})
-	all.AddCommand(log, reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: cli.Exactly(0), RunE: cli.OnNode(showNode)})
+	all.AddCommand(log, reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
 	all.AddCommand(clustercmd.AddDriversFlag(&cobra.Command{
 		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
 		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
@@ -192,4 +192,12 @@ func reportCommand() *cobra.Command {
 		return errors.Join(err, f.Close())
 	})
 	return c
+}
+
+// noNodeName refuses arguments, and says how another node is named.
+func noNodeName(cmd *cobra.Command, args []string) error {
+	if len(args) == 1 {
+		return fmt.Errorf("%w: for another node of the cluster, write %s --on %s", cli.ErrUsage, cmd.CommandPath(), args[0])
+	}
+	return cli.Exactly(0)(cmd, args)
 }
