@@ -57,7 +57,7 @@ func TestAlerts(t *testing.T) {
 	works.Store(true)
 	p.Click("Test alive")
 	p.See("The test was delivered to alive.")
-	p.Click("Remove alive")
+	p.Click("Delete alive")
 	submit(p)
 	p.See("There is no receiver")
 }

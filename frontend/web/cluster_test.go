@@ -58,6 +58,19 @@ func logIn(t *testing.T, s *servertest.Site) *browser.Page {
 	return p
 }
 
+func TestANodeWithoutQuorumSaysSo(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	all := office(t)
+	p := logIn(t, all[0])
+	p.Click("Cluster")
+	p.See("Cluster office")
+	require.NotContains(t, p.Eval("document.body.innerText"), "may be outdated")
+	all[1].Fail()
+	all[2].Fail()
+	p.See("what it shows of the cluster may be outdated")
+}
+
 // TestDrag moves a VM with the mouse.
 func TestDrag(t *testing.T) {
 	tier.Long(t)

@@ -145,7 +145,7 @@ func TestNodeDialogs(t *testing.T) {
 	p.Fill("Only VMs with one of these tags", "lab")
 	submit(p)
 	p.Wait(`document.querySelector("main .tag")?.textContent === "lab"`)
-	confirm(p, "Remove vic")
+	confirm(p, "Delete vic")
 	gone(p, "lab")
 
 	p.Click("Storage")
@@ -167,7 +167,7 @@ func TestNodeDialogs(t *testing.T) {
 	p.Wait(`!document.querySelector("[data-pool]").innerText.includes("imported")`)
 	confirm(p, "Disks of the node", "Wipe old")
 	require.NoError(t, s.Node.Editor.Delete("demo", "*"))
-	confirm(p, "Pools", "More", "Remove the pool")
+	confirm(p, "Pools", "More", "Delete the pool")
 	require.Empty(t, s.Node.Config.Bundle().Pools)
 	requireDone(t, s, "wipe-disk")
 
@@ -300,7 +300,7 @@ func TestSharedStorageDialogs(t *testing.T) {
 	settings, err := r.Nodes[2].As("ann").Settings().Get(ctx)
 	require.NoError(t, err)
 	require.Contains(t, settings.Text, "org.example:d")
-	confirm(heir, "Remove west")
+	confirm(heir, "Delete west")
 	gone(heir, "org.example:west")
 	require.Empty(t, append(p.Errors(), heir.Errors()...))
 }

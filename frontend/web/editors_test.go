@@ -163,7 +163,7 @@ func TestSettingsEditors(t *testing.T) {
 	p.Fill("MTU", "1400")
 	submit(p)
 	require.Contains(t, settings(), "mtu: 1400")
-	p.Click("Remove dmz")
+	p.Click("Delete dmz")
 	submit(p)
 	require.Equal(t, before, settings())
 
@@ -213,7 +213,7 @@ func TestSharedNetwork(t *testing.T) {
 	p.Fill("MTU", "1400")
 	submit(p)
 	require.YAMLEq(t, "networks: [{name: dmz, mtu: 1400, nodes: {node1: {addresses: [10.0.0.3/24]}}}]", shared())
-	p.Click("Remove dmz")
+	p.Click("Delete dmz")
 	p.See("from all nodes?")
 	submit(p)
 	require.NotContains(t, shared(), "dmz")

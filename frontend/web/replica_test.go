@@ -108,7 +108,7 @@ func TestReplicaPage(t *testing.T) {
 	fillSource(t, first, standby, p)
 	first.Click("dialog .danger")
 	first.Wait(synced)
-	first.Click("Remove")
+	first.Click("Delete")
 	first.Click("dialog .danger")
 	first.See("A replica is a copy of a VM")
 	require.Empty(t, p.Errors())

@@ -43,8 +43,9 @@ export const any = "*"
 // serving stands for the node that serves the page.
 export const serving = ""
 
-// target.node is the node that the page shows; the serving node forwards the requests to it.
-export const target = {node: sessionStorage.getItem("node") ?? serving, loggedOut() {}}
+// target.node is the node that the page shows; the serving node forwards the requests to it. target.stale
+// says that its last overview of the cluster was made without quorum.
+export const target = {node: sessionStorage.getItem("node") ?? serving, stale: false, loggedOut() {}}
 
 // Logins and users are those of the serving node.
 const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|audit)/
@@ -98,6 +99,7 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 	} catch {
 		throw new Refused(0, {found: "The node does not answer", do: "Look at its console, or at the network between it and this browser."})
 	}
+	if (route === "GET /v1/cluster") target.stale = answer.headers.has("Ringo-Stale")
 	let data = null
 	try {
 		data = text ? JSON.parse(text) : null

@@ -92,7 +92,7 @@ const test = ({name, definition}: Directory): Promise<unknown> => definition.oid
 	submit: v => reach(name, text(v.user)),
 })
 
-const remove = ({name}: Directory) => warn(`Remove the directory ${name}?`, "The sessions and consoles of its users end, on all nodes.", "Remove",
+const remove = ({name}: Directory) => warn(`Delete the directory ${name}?`, "The sessions and consoles of its users end, on all nodes.", "Delete",
 	() => api("DELETE /v1/logins/{name}", {name}).then(reportChange))
 
 export function Directories() {
@@ -104,7 +104,7 @@ export function Directories() {
 			<Buttons>
 				<Button label={`Test ${d.name}`} run={() => test(d).finally(directories.reload)}>Test</Button>
 				<Button label={`Edit ${d.name}`} run={() => edit(valuesOf(d)).then(directories.reload)}>Edit</Button>
-				<Button label={`Remove ${d.name}`} run={() => remove(d).then(directories.reload)}>Remove</Button>
+				<Button label={`Delete ${d.name}`} run={() => remove(d).then(directories.reload)}>Delete</Button>
 			</Buttons>,
 		])}/>}</Await>
 		<Hint>Users of LDAP, Active Directory or an OpenID provider get the roles of their groups.</Hint>

@@ -44,7 +44,7 @@ const edit = ({name, role, tags, totp}: User) => dialog({
 	submit: async v => reportChange(await api("PATCH /v1/users/{name}", {name, body: {role: v.role, tags: tagsOf(v), "all-vms": !tagsOf(v), "new-password": v.password, "reset-totp": v.totp}}), name),
 })
 
-const remove = ({name}: User) => warn(`Remove the user ${name}?`, "The user's sessions, consoles and tokens end at once, on all nodes.", "Remove",
+const remove = ({name}: User) => warn(`Delete the user ${name}?`, "The user's sessions, consoles and tokens end at once, on all nodes.", "Delete",
 	() => api("DELETE /v1/users/{name}", {name}).then(reportChange))
 
 export function UsersView() {
@@ -53,7 +53,7 @@ export function UsersView() {
 		<Head title="Users"><Buttons><Button run={() => add().then(users.reload)}>New user</Button></Buttons></Head>
 		<section><Await from={users}>{all => <Table head={["Name", "Role", "VMs", "Two-factor", ""]} rows={all.map(u => [
 			u.name, roleName(u.role), u.tags?.length ? <Tags tags={u.tags}/> : u.role === "monitor" ? "none" : "all", u.totp ? "TOTP" : "no", <Buttons>
-				<Button label={`Edit ${u.name}`} run={() => edit(u).then(users.reload)}>Edit</Button><Button label={`Remove ${u.name}`} run={() => remove(u).then(users.reload)}>Remove</Button>
+				<Button label={`Edit ${u.name}`} run={() => edit(u).then(users.reload)}>Edit</Button><Button label={`Delete ${u.name}`} run={() => remove(u).then(users.reload)}>Delete</Button>
 			</Buttons>,
 		])}/>}</Await></section>
 		{/* They come with the users, so that no button moves under the pointer. */}

@@ -61,7 +61,7 @@ async function change({name, type}: Schema["ReceiverStatus"]) {
 
 const test = (name: string) => api("POST /v1/alerts/receivers/{name}/test", {name}).then(() => say(`The test was delivered to ${name}.`))
 
-const remove = (name: string) => warn(`Remove the receiver ${name}?`, "It gets no more alerts, not even those that are queued for it.", "Remove",
+const remove = (name: string) => warn(`Delete the receiver ${name}?`, "It gets no more alerts, not even those that are queued for it.", "Delete",
 	() => api("DELETE /v1/alerts/receivers/{name}", {name}).then(reportChange))
 
 export function Receivers({every}: {every: number}) {
@@ -72,7 +72,7 @@ export function Receivers({every}: {every: number}) {
 			<Buttons>
 				<Admin label={`Test ${r.name}`} run={() => test(r.name).finally(receivers.reload)}>Test</Admin>
 				<Admin label={`Edit ${r.name}`} run={() => change(r).then(receivers.reload)}>Edit</Admin>
-				<Admin label={`Remove ${r.name}`} run={() => remove(r.name).then(receivers.reload)}>Remove</Admin>
+				<Admin label={`Delete ${r.name}`} run={() => remove(r.name).then(receivers.reload)}>Delete</Admin>
 			</Buttons>,
 		])}/>}</Await>
 	</Section>

@@ -55,7 +55,7 @@ function edit(targets: Target[], old?: Job) {
 	})
 }
 
-const remove = (j: Job) => warn(`Remove the backup job ${j.name}?`, "Its backups stay, and nothing prunes them.", "Remove", () => api("DELETE /v1/backup-jobs/{name}", {name: j.name!}).then(reportChange))
+const remove = (j: Job) => warn(`Delete the backup job ${j.name}?`, "Its backups stay, and nothing prunes them.", "Delete", () => api("DELETE /v1/backup-jobs/{name}", {name: j.name!}).then(reportChange))
 
 async function run(name: string, vms?: string[]): Promise<void> {
 	await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms}})
@@ -69,7 +69,7 @@ export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>, target
 			<Buttons>
 				<Admin label={`Run ${j.name} now`} run={() => run(j.name!).then(changed)}>Run now</Admin>
 				<Admin label={`Edit the job ${j.name}`} run={() => edit(targets, j).then(changed)}>Edit</Admin>
-				<Admin label={`Remove the job ${j.name}`} run={() => remove(j).then(changed)}>Remove</Admin>
+				<Admin label={`Delete the job ${j.name}`} run={() => remove(j).then(changed)}>Delete</Admin>
 			</Buttons>,
 		])}/>}</Await>
 	</Section>

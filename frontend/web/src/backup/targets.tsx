@@ -77,7 +77,7 @@ const edit = (old?: Target) => dialog({
 	},
 })
 
-const remove = (t: Target) => warn(`Remove the backup target ${t.name}?`, "Its backups stay. To read them again, you need the credentials and the recovery key.", "Remove", async () => {
+const remove = (t: Target) => warn(`Delete the backup target ${t.name}?`, "Its backups stay. To read them again, you need the credentials and the recovery key.", "Delete", async () => {
 	reportChange(await api("DELETE /v1/backup-targets/{name}", {name: t.name!}))
 	await deleteSecrets(t)
 })
@@ -89,7 +89,7 @@ export const Targets = ({targets}: {targets: Loaded<Target[]>}) =>
 			may("administer") && <Buttons>
 				<a class="button" href={to("backups", t.name!)} aria-label={`Backups on ${t.name}`}>Browse</a>
 				<Button label={`Edit the target ${t.name}`} run={() => edit(t).then(targets.reload)}>Edit</Button>
-				<Button label={`Remove the target ${t.name}`} run={() => remove(t).then(targets.reload)}>Remove</Button>
+				<Button label={`Delete the target ${t.name}`} run={() => remove(t).then(targets.reload)}>Delete</Button>
 			</Buttons>,
 		])}/>}</Await>
 	</Section>

@@ -56,8 +56,8 @@ export function NetworkView() {
 				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
 					{entry.scope && <span class="tag">all nodes</span>}
 					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
-					<Admin label={`Remove ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
-						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : "Its uplinks become free.")}>Remove</Admin>
+					<Admin label={`Delete ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
+						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : "Its uplinks become free.")}>Delete</Admin>
 				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n}/></Section>
 			})}
 			{!networks.length && <p class="none">There is no network yet.</p>}

@@ -82,7 +82,7 @@ export async function editEntry<V extends Record<string, string>>(list: List, wh
 
 export async function removeEntry(list: List, what: string, name: string, outcome: string): Promise<void> {
 	const shared = (await load(list)).all.get(name)?.scope
-	await warn(`Remove the ${what} ${name}${shared ? " from all nodes" : ""}?`, outcome, "Remove", () => store(list, name, null))
+	await warn(`Delete the ${what} ${name}${shared ? " from all nodes" : ""}?`, outcome, "Delete", () => store(list, name, null))
 }
 
 async function confirmDeletions(changes: Schema["SettingsChange"][]): Promise<void> {

@@ -50,7 +50,7 @@ const promote = ({name, points}: Replica) => dialog({
 	},
 })
 
-const remove = ({name}: Replica) => warn(`Remove the replica ${name}?`, "Its volumes go to the trash, and its earlier recovery points are deleted, also the held ones. The source's VM stays as it is.", "Remove",
+const remove = ({name}: Replica) => warn(`Delete the replica ${name}?`, "Its volumes go to the trash, and its earlier recovery points are deleted, also the held ones. The source's VM stays as it is.", "Delete",
 	async () => showNotes(`The replica ${name} is removed`, (await api("DELETE /v1/replicas/{name}", {name})).warnings))
 
 function State({r}: {r: Replica}) {
@@ -76,7 +76,7 @@ export function ReplicasView() {
 					{may("operate") && action(r, "Sync", sync, Button)}
 					{r["needs-resync"] && action(r, "Resync", resync)}
 					{r["test-node"] ? action(r, "End the test", endTest) : r.taken && <>{action(r, "Test", test)}{action(r, "Promote", promote)}</>}
-					{action(r, "Change", editReplica)}{action(r, "Remove", remove)}
+					{action(r, "Change", editReplica)}{action(r, "Delete", remove)}
 				</Buttons>,
 			])}/>}</Await></section>
 		{all.data?.map(r => <Points key={r.name} r={r} reload={all.reload}/>)}

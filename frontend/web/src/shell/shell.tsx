@@ -5,6 +5,7 @@ import {AccountView} from "../access/account"
 import {AuditView} from "../access/audit"
 import {UsersView} from "../access/users"
 import {AlertsView} from "../alert/view"
+import {target} from "../api"
 import {BackupsView} from "../backup/view"
 import {ClusterView} from "../cluster/view"
 import {percent, roleName, size, to} from "../format"
@@ -98,6 +99,7 @@ export function Shell({logout}: {logout(): void}) {
 		<div class="work">
 			<nav aria-label="Views">{allowed.map(v => <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
 			<Warnings/>
+			<Stale/>
 			<Mount make={() => ({element: errors})}/>
 			<main id="main" tabIndex={-1} key={node}>
 				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View path={view.id === path[0] ? path.slice(1) : []}/>}
@@ -120,4 +122,9 @@ function Warnings() {
 	if (state.node?.adopted && !state.lost) return <p class="lost" role="status">This node is not installed, and forgets everything at its restart. <Admin run={installShown}>Install on a disk</Admin></p>
 	const text = state.lost ? "No connection to the node. This page reconnects automatically." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
 	return text ? <p class="lost" role="status">{text}</p> : null
+}
+
+function Stale() {
+	useEvents("connection", "polled")
+	return target.stale && !state.lost ? <p class="lost stale" role="status">The node has no quorum, so what it shows of the cluster may be outdated.</p> : null
 }

@@ -32,7 +32,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 				<Menu label="More">
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
 					{p.cluster ? <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>
-						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.")}>Remove the pool</Admin>}
+						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.")}>Delete the pool</Admin>}
 				</Menu>
 			</Buttons>}
 		</div>
@@ -82,7 +82,7 @@ function SANs() {
 			<Await from={sans}>{all => <Table head={["Name", "Protocol", "Portals", "Target", "Nodes", ""]} none="No SAN is defined." rows={all.map(s => [
 				s.name, s.wwpns ? "Fibre Channel or SAS" : s.target?.startsWith("nqn.") ? "NVMe/TCP" : "iSCSI", s.wwpns ?? s.portals, s.target, s.scope ? "all" : state.node?.name, <Buttons>
 					<Admin label={`Edit ${s.name}`} run={() => editSAN(s)}>Edit</Admin>
-					<Admin label={`Remove ${s.name}`} run={() => removeEntry("san", "SAN", s.name, "The data on its LUNs stays.")}>Remove</Admin>
+					<Admin label={`Delete ${s.name}`} run={() => removeEntry("san", "SAN", s.name, "The data on its LUNs stays.")}>Delete</Admin>
 				</Buttons>,
 			])}/>}</Await>
 			<SANProblems/>
