@@ -7,7 +7,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/levels"
-	"ringo/internal/release"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -16,7 +15,7 @@ import (
 // needs a higher level.
 func (n *Node) check(tx store.Tx, next *bundle.Bundle) error {
 	last := tx.Bundle()
-	if n.Level() < release.Newest {
+	if n.CanGoBack() { // a store that cannot be read refuses all changes
 		if err := levels.Added(last.Config(), next.Config()).Check(n.Level()); err != nil {
 			return err
 		}

@@ -26,3 +26,14 @@ func TestTheLevelOutlastsARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeThatCannotReadItsStoreUsesNoNewFormat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := nodetest.NewMachine(t, 64*mib).NewNode(t, "node: {state: sdz}\n")
+		require.Error(t, n.Config.Store().Err())
+		n.Prove(func() bool { return true })
+		require.Equal(t, release.Level01, n.Level())
+		require.False(t, n.Pools.AllowsPartialExtents())
+		require.False(t, n.CanGoBack(), "it may have been finalized")
+	})
+}

@@ -19,6 +19,9 @@ func (n *Node) Slot() string { return n.host.Slot }
 // Level is the release whose formats and features the node uses.
 func (n *Node) Level() release.Level { return n.Config.Store().Level() }
 
+// CanGoBack reports whether the node's upgrade is known not to be final.
+func (n *Node) CanGoBack() bool { return n.Level() < release.Newest && n.Config.Store().KnowsLevel() }
+
 // BootedByBIOS reports whether the machine was booted without UEFI.
 func (n *Node) BootedByBIOS() bool { return n.host.BIOS }
 

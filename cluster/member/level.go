@@ -39,14 +39,18 @@ func (s *session) followLevel(ctx context.Context) {
 
 // takeLevel gives this node the cluster's level, and returns that; 0 if it has not learned the state yet.
 func (s *session) takeLevel() (level release.Level) {
-	own := s.m.level()
+	store, own := s.m.c.Node.Config.Store(), s.m.level()
+	known := store.KnowsLevel()
+	if !known {
+		own = release.Newest // it sets no bound
+	}
 	s.host.view(func(st *state.State) {
 		if len(st.Members) > 0 {
 			level = st.LevelFor(own)
 		}
 	})
-	if level != 0 && level != own {
-		s.m.c.Node.Config.Store().FollowLevel(level)
+	if level != 0 && (level != own || !known) {
+		store.FollowLevel(level)
 	}
 	return level
 }

@@ -94,3 +94,25 @@ func TestANewMemberHasTheClustersLevelAtOnce(t *testing.T) {
 		requireLevel(t, release.Level03, d)
 	})
 }
+
+func TestANewMemberOfAClusterWithoutALevelHasThatOfItsInviter(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a, d := all[0], all[0].rack.add("d")
+		defer d.cut()
+		cameFrom(t, release.Level01, all...)
+		all[2].cut()
+		defer all[2].boot()
+		member.ForgetFeatures(a.Member, "c")
+		member.ForgetFeatures(all[1].Member, "c")
+		time.Sleep(15 * time.Second)
+		require.NoError(t, member.SetLevel(t.Context(), a.Member, 0))
+		require.Error(t, d.Join(t.Context(), &member.Invitation{Cluster: 1, Name: "absent", Level: release.Level01}))
+		requireLevel(t, release.Newest, d)
+
+		i, err := a.Invite(t.Context(), state.Member{Name: "d", Endpoints: state.Endpoints{Addresses: []string{d.at().IP.String()}}})
+		require.NoError(t, err)
+		i.Level = a.Node.Level()
+		require.NoError(t, d.Join(t.Context(), i))
+		requireLevel(t, release.Level01, d)
+	})
+}

@@ -19,6 +19,7 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/internal/oplock"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/network"
 	"ringo/storage/block"
@@ -213,6 +214,9 @@ type Invitation struct {
 	Cluster uint64
 	Name    string
 	Members map[string][]string // addresses by name
+	// Level is that of the member that has invited; 0 if it is not known. The state of a cluster of release 0.1
+	// does not tell it.
+	Level release.Level
 }
 
 // Invite admits a node or a witness as a member, or readmits one that has lost its disk.
@@ -243,11 +247,19 @@ func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, err
 const joinTimeout = 20 * time.Second
 
 // Join makes the node a member of a cluster that has invited it.
-func (m *Member) Join(ctx context.Context, i *Invitation) error {
+func (m *Member) Join(ctx context.Context, i *Invitation) (err error) {
 	m.change.Lock()
 	defer m.change.Unlock()
 	if m.session() != nil {
 		return ErrAlreadyMember
+	}
+	if own := m.level(); i.Level != 0 && i.Level < own {
+		m.c.Node.Config.Store().FollowLevel(i.Level)
+		defer func() {
+			if err != nil {
+				m.c.Node.Config.Store().FollowLevel(own)
+			}
+		}()
 	}
 	x, err := createLogVolume(m.c.Node)
 	if err != nil {

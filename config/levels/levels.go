@@ -38,6 +38,17 @@ func Added(last, next []byte) Need { return added("", last, next) }
 // AddedToVM is Added for the definition of one VM.
 func AddedToVM(last, next []byte) Need { return added("vms", last, next) }
 
+// Above names all that a ringo.yaml has beyond a level.
+func Above(l release.Level, text []byte) (all []string) {
+	for n := range needsOf("", text) {
+		if n.Level > l {
+			all = append(all, n.What)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
 func added(path string, last, next []byte) Need {
 	before, after := needsOf(path, last), needsOf(path, next)
 	maps.DeleteFunc(after, func(n Need, count int) bool { return count <= before[n] })

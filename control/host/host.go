@@ -51,7 +51,7 @@ func (h *Host) Status() v1.Node {
 	b := n.Config.Bundle()
 	return v1.Node{
 		Name: n.Config.Node().Name, Version: h.Boot, Software: h.Software, Slot: n.Slot(),
-		Level: n.Level().String(), CanGoBack: n.Level() < release.Newest,
+		Level: n.Level().String(), CanGoBack: n.CanGoBack(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.Machine,
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),

@@ -9,11 +9,13 @@ import (
 	"strconv"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/config/levels"
 	"ringo/control/configuration"
 	"ringo/control/fault"
 	"ringo/control/peers"
@@ -60,20 +62,33 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		self.Processor = &v1.Processor{Vendor: own.Vendor, AddressBits: int(own.PhysAddrBits), Features: own.Features}
 	}
 	peer := c.Cluster.Peers.API(u, to)
+	level, err := peer.Level(ctx)
+	if err != nil {
+		return errCannotJoin(to, err)
+	}
+	if later := levels.Above(level, c.Node.Config.Bundle().Config()); len(later) > 0 {
+		return errcode.EarlierVersion.New(
+			fmt.Sprintf("the cluster has the level of release %v, which does not know what this node's ringo.yaml has: %s", level, strings.Join(later, ", ")),
+			"remove that, or first make the cluster's upgrade final: ringoctl cluster finalize")
+	}
 	i, err := peer.Invite(ctx, self)
 	if e := (*v1.Error)(nil); errors.As(err, &e) && e.Status == fault.Invalid {
 		self.Processor = nil // an earlier version does not know of it
 		i, err = peer.Invite(ctx, self)
 	}
 	if err != nil {
-		return fault.New(fault.PeerFailed, fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
-			"give an address at which the joining node reaches a member; ringoctl cluster create makes the first member")
+		return errCannotJoin(to, err)
 	}
 	id, err := strconv.ParseUint(i.Cluster, 16, 64)
 	if err != nil {
 		return err
 	}
-	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members})
+	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
+}
+
+func errCannotJoin(to string, err error) error {
+	return fault.New(fault.PeerFailed, fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
+		"give an address at which the joining node reaches a member; ringoctl cluster create makes the first member")
 }
 
 // Invite admits another node.

@@ -12,6 +12,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/replicated"
 	"ringo/control/users"
+	"ringo/internal/release"
 	"ringo/node/migration"
 )
 
@@ -38,6 +39,8 @@ type API interface {
 	VMs(ctx context.Context) ([]v1.VM, error)
 	VM(ctx context.Context, name string) (v1.VM, error)
 	Tasks(ctx context.Context, query string) ([]v1.Task, error)
+	// Level is the node's level, or its release if that has no levels.
+	Level(ctx context.Context) (release.Level, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error
 	Pools(ctx context.Context) ([]v1.Pool, error)

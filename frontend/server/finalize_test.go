@@ -3,6 +3,7 @@ package server_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -52,5 +53,27 @@ func TestAClusterThatIsNotFinalSaysHowToUseANewKey(t *testing.T) {
 		require.ErrorAs(t, err, &e)
 		require.Equal(t, errcode.EarlierVersion, e.Code)
 		require.Contains(t, e.Do, "ringoctl cluster finalize")
+	})
+}
+
+func TestANodeWithLaterKeysJoinsOnlyAfterTheFinalization(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		a := i.AddMember("a")
+		require.NoError(t, a.Node.Config.Store().SetLevel(release.Level02))
+		require.NoError(t, a.As("ann").Cluster().Create(ctx, "office"))
+		i.More = "  - {name: later, memory: 8M, kernel: talk, ignore-msrs: true, machine: ringo-4}\n"
+		b := i.AddMember("b").As("ann").Cluster()
+		e := new(v1.Error)
+		require.ErrorAs(t, b.Join(ctx, a.Address), &e)
+		require.Equal(t, errcode.EarlierVersion, e.Code)
+		require.Contains(t, e.Found, "the key ignore-msrs, the machine ringo-4")
+		require.Contains(t, e.Do, "ringoctl cluster finalize")
+		require.Len(t, a.Cluster(t).Members, 1)
+
+		time.Sleep(5 * time.Second)
+		_, err := a.As("ann").Cluster().Finalize(ctx, v1.Finalize{})
+		require.NoError(t, err)
+		require.NoError(t, b.Join(ctx, a.Address))
 	})
 }

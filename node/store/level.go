@@ -8,9 +8,17 @@ import (
 	"ringo/internal/release"
 )
 
+// unknownLevel is that of a node that cannot read its node.state.
+const unknownLevel = -1
+
 // Level is the release whose formats and features the node uses. One without node.state cannot remember it,
-// and begins each start with the newest.
-func (s *Store) Level() release.Level { return cmp.Or(release.Level(s.level.Load()), release.Newest) }
+// and begins each start with the newest. One that does not know it has the lowest, which all releases read.
+func (s *Store) Level() release.Level {
+	return max(cmp.Or(release.Level(s.level.Load()), release.Newest), release.Level01)
+}
+
+// KnowsLevel is false if the node cannot read its node.state, and no cluster has told it the level.
+func (s *Store) KnowsLevel() bool { return s.level.Load() != unknownLevel }
 
 // SetLevel stores another level.
 func (s *Store) SetLevel(l release.Level) error {

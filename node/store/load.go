@@ -33,6 +33,8 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	inv.Lost = b.Node.State != "" && (s.disk == nil || err != nil)
 	if created {
 		s.saveInventory(inv.Get()) // with the newest level; an empty store is that of an earlier release
+	} else if inv.Lost {
+		s.level.Store(unknownLevel)
 	} else if s.disk != nil {
 		s.level.Store(int32(s.levelOf(old)))
 	}

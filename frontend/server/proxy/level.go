@@ -1,0 +1,37 @@
+package proxy
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/errcode"
+	"ringo/api/v1"
+	"ringo/internal/release"
+)
+
+// Level implements peers.API.
+func (p peer) Level(ctx context.Context) (release.Level, error) {
+	n, err := p.Status(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return levelOf(n, func(path string) error { return p.do(ctx, http.MethodGet, path, nil, nil) })
+}
+
+// levelOf tells the releases up to 0.3, which report no level, by the routes that they have.
+func levelOf(n v1.Node, get func(path string) error) (release.Level, error) {
+	if n.Level != "" {
+		l := release.Level01
+		for l < release.Newest && l.String() != n.Level { // a later one counts as the newest
+			l++
+		}
+		return l, nil
+	}
+	if err := get("/v1/backup-jobs"); v1.CodeOf(err) != errcode.NoRoute {
+		return release.Level03, err
+	}
+	if err := get("/v1/cluster/settings"); v1.CodeOf(err) != errcode.NoRoute {
+		return release.Level02, err
+	}
+	return release.Level01, nil
+}
