@@ -167,7 +167,7 @@ func TestNodeDialogs(t *testing.T) {
 	p.Wait(`!document.querySelector("[data-pool]").innerText.includes("imported")`)
 	confirm(p, "Disks of the node", "Wipe old")
 	require.NoError(t, s.Node.Editor.Delete("demo", "*"))
-	confirm(p, "Pools", "More", "Delete the pool")
+	confirm(p, "Pools", "More", "Detach the pool")
 	require.Empty(t, s.Node.Config.Bundle().Pools)
 	requireDone(t, s, "wipe-disk")
 

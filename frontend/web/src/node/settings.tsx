@@ -80,9 +80,9 @@ export async function editEntry<V extends Record<string, string>>(list: List, wh
 	return saved
 }
 
-export async function removeEntry(list: List, what: string, name: string, outcome: string): Promise<void> {
+export async function removeEntry(list: List, what: string, name: string, outcome: string, verb = "Delete"): Promise<void> {
 	const shared = (await load(list)).all.get(name)?.scope
-	await warn(`Delete the ${what} ${name}${shared ? " from all nodes" : ""}?`, outcome, "Delete", () => store(list, name, null))
+	await warn(`${verb} the ${what} ${name}${shared ? " from all nodes" : ""}?`, outcome, verb, () => store(list, name, null))
 }
 
 async function confirmDeletions(changes: Schema["SettingsChange"][]): Promise<void> {

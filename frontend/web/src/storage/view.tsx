@@ -32,7 +32,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 				<Menu label="More">
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
 					{p.cluster ? <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>
-						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.")}>Delete the pool</Admin>}
+						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.", "Detach")}>Detach the pool</Admin>}
 				</Menu>
 			</Buttons>}
 		</div>
