@@ -14,13 +14,11 @@ import (
 func TestAdoptionTakesNoNameTwice(t *testing.T) {
 	i := servertest.Install(t)
 	one, two := i.AddMember("node1"), i.AddMember("node2")
-	require.NoError(t, one.As("ann").Cluster().Create(t.Context(), "office"))
-	require.NoError(t, two.As("ann").Cluster().Join(t.Context(), one.Address))
+	one.FormCluster(two)
 	require.NoError(t, os.Remove(filepath.Join(i.Keys.Path, "nodes", "node2.pem")), "it was adopted on the page")
 	_, err := i.Keys.Node("node3") // for a bundle
 	require.NoError(t, err)
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	ok(t, "context", "set", "node1", one.Address)
 	b := i.AddBlank()
 
@@ -32,17 +30,14 @@ func TestAdoptionTakesNoNameTwice(t *testing.T) {
 		require.Equal(t, []string{"node1", "node3"}, names)
 	})
 	for _, name := range []string{"node2", "Node2"} {
-		code, _, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--name", name)
-		require.Equal(t, exitFailed, code)
-		require.Contains(t, said, "--name: the node node2 is running")
+		refusedWith(t, exitFailed, "--name: the node node2 is running", "node", "adopt", b.Address, "--code", b.Code.String(), "--name", name)
 	}
 	require.Equal(t, "node4: adopted\n", ok(t, "node", "adopt", b.Address, "--code", b.Code.String()))
 }
 
 func TestFailedInstallationNamesTheNextStep(t *testing.T) {
 	i := servertest.Install(t)
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	b, image := i.AddBlank(), filepath.Join(t.TempDir(), nodecmd.StockImage)
 	require.NoError(t, os.WriteFile(image, nil, 0o600))
 	code, out, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--install", "/dev/sdz", "--image", image)

@@ -14,15 +14,8 @@ import (
 func TestAlertCommands(t *testing.T) {
 	i := servertest.Install(t)
 	a := i.AddMember("a")
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	t.Setenv("RINGO_NODE", "a="+a.Address)
-	fails := func(want string, args ...string) {
-		t.Helper()
-		code, _, errOut := call(args...)
-		require.NotEqual(t, exitOK, code)
-		require.Contains(t, errOut, want)
-	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -30,16 +23,16 @@ func TestAlertCommands(t *testing.T) {
 	smtp := new(smtptest.Model)
 	go smtp.Serve(l)
 
-	fails("there is no receiver", "alert", "test")
+	refused(t, "there is no receiver", "alert", "test")
 	add := []string{"alert", "receiver", "add", "ops", "--mail", net.JoinHostPort("localhost", port), "--tls", "none", "--from", "ringo@example.org"}
-	fails("mail needs it", add...)
+	refused(t, "mail needs it", add...)
 	ok(t, append(add, "--to", "ann@example.org,bob@example.org")...)
 	require.Contains(t, ok(t, "alert", "receiver", "list"), "ann@example.org, bob@example.org by localhost")
 	require.Equal(t, "ops: delivered\n", ok(t, "alert", "test"))
 	require.Contains(t, smtp.Mails()[0], "ann is testing this receiver")
 	ok(t, "alert", "receiver", "remove", "ops")
 
-	fails("or else --all", "alert", "silence")
+	refused(t, "or else --all", "alert", "silence")
 	id := strings.Fields(ok(t, "alert", "silence", "--kind", "path-lost", "--for", "2d", "--comment", "new switch"))[1]
 	require.Regexp(t, id+` +path-lost .* ann +new switch`, ok(t, "alert", "silences"))
 	ok(t, "alert", "unsilence", id)

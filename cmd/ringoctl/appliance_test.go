@@ -29,9 +29,7 @@ func installWithFirmware(t *testing.T) *servertest.Installation {
 }
 
 func nodeWithFirmware(t *testing.T) *servertest.Site {
-	s := installWithFirmware(t).Add(servertest.Name)
-	at(t, s, "ann")
-	return s
+	return at(t, installWithFirmware(t).Add(servertest.Name), "ann")
 }
 
 // filesIn writes files to a new folder, and returns a function for their paths.
@@ -43,14 +41,6 @@ func filesIn(t *testing.T, files map[string]string) func(name string) string {
 		require.NoError(t, os.WriteFile(in(name), []byte(content), 0o600))
 	}
 	return in
-}
-
-// succeeds runs a command that must exit with 0, and returns all its output.
-func succeeds(t *testing.T, args ...string) string {
-	t.Helper()
-	code, out, errOut := call(args...)
-	require.Equal(t, exitOK, code, errOut)
-	return out + errOut
 }
 
 func flatDescriptor(encoding, extent string) string {
@@ -71,10 +61,8 @@ second line</Annotation></AnnotationSection><VirtualHardwareSection>
 <Item><ResourceType>19</ResourceType><HostResource>ovf:disk/b</HostResource></Item>` + more + `</VirtualHardwareSection></VirtualSystem></Envelope>`})("m.ovf")
 	}
 	const nic = "<Item><ResourceType>10</ResourceType></Item>"
-	code, _, errOut := call("vm", "import", appliance("16", strings.Repeat(nic, 10)))
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "10 NICs, and a VM at most 8; leave those of a network out with --network THEIRS=none")
-	_, _, errOut = call("vm", "import", appliance("16", nic), "--network", "wan")
+	refusedWith(t, exitFailed, "10 NICs, and a VM at most 8; leave those of a network out with --network THEIRS=none", "vm", "import", appliance("16", strings.Repeat(nic, 10)))
+	_, _, errOut := call("vm", "import", appliance("16", nic), "--network", "wan")
 	require.Contains(t, errOut, `no network "wan"`)
 	require.NotContains(t, errOut, "ringo.yaml:")
 
@@ -139,9 +127,7 @@ func TestUploadOfDescriptorsInOtherEncodings(t *testing.T) {
 	}
 	in := filesIn(t, map[string]string{"Büro": data, "a.vmdk": flatDescriptor("UTF-8", "B\xfcro"), "empty.iso": "", "ctk": "\xa2\x72\x19\xf6\x01\x00\x00\x00", "dump": "VMA\x00\x00\x00\x00\x01 "})
 	for file, want := range map[string]string{"a.vmdk": "convert it to UTF-8", "empty.iso": "empty.iso: the file is empty", "ctk": "change tracking", "dump": "vma extract"} {
-		code, _, errOut := call("volume", "upload", in(file))
-		require.Equal(t, exitFailed, code)
-		require.Contains(t, errOut, want)
+		refusedWith(t, exitFailed, want, "volume", "upload", in(file))
 	}
 }
 

@@ -27,27 +27,15 @@ func requireContent(t *testing.T, want, volume string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "volume")
 	ok(t, "volume", "download", volume, file)
-	got, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.True(t, want == string(got), "the content of %s", volume)
-}
-
-// refusedWith runs a command line that must fail.
-func refusedWith(t *testing.T, want int, text string, args ...string) {
-	t.Helper()
-	code, _, errOut := call(args...)
-	require.Equal(t, want, code, errOut)
-	require.Contains(t, errOut, text)
+	requireFile(t, want, file)
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	s, dir := servertest.New(t), filepath.Join(t.TempDir(), "backup")
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), filepath.Join(t.TempDir(), "backup")
 	ok(t, "volume", "upload", write(t, someDisk), "main/data")
 	ok(t, "volume", "upload", write(t, someDisk[:4096]), "main/shared")
 	ok(t, "vm", "create", "-f", write(t, "{name: efi, memory: 64M, firmware: uefi, disks: [{volume: main/shared, read-only: true}]}"))
-	efi, err := s.Node.VMs.Find("efi")
-	require.NoError(t, err)
+	efi := s.FindVM("efi")
 	variables, err := (&nvram.Record{ClockOffset: time.Hour, ClockSet: true}).Encode()
 	require.NoError(t, err)
 	require.NoError(t, efi.NVRAM().Set(variables))
@@ -58,9 +46,7 @@ func TestBackupAndRestore(t *testing.T) {
 	require.Equal(t, 5, strings.Count(ok(t, "backup", "verify", dir), ": good\n"))
 
 	macOf := func(s *servertest.Site, vm string) string {
-		v, err := s.Node.VMs.Find(vm)
-		require.NoError(t, err)
-		mac, _, _ := v.Backends().NICStats(0)
+		mac, _, _ := s.FindVM(vm).Backends().NICStats(0)
 		return mac.String()
 	}
 	refusedWith(t, exitConflict, "another NAME", "backup", "restore", dir, "demo")
@@ -79,8 +65,7 @@ func TestBackupAndRestore(t *testing.T) {
 	ok(t, "vm", "start", "moved")
 	ok(t, "backup", "restore", dir, "efi")
 	requireContent(t, someDisk[:4096], "main/shared")
-	restored, err := elsewhere.Node.VMs.Find("efi")
-	require.NoError(t, err)
+	restored := elsewhere.FindVM("efi")
 	require.Equal(t, efi.Definition().UUID, restored.Definition().UUID)
 	kept, err := restored.NVRAM().Get()
 	require.NoError(t, err)
@@ -99,8 +84,7 @@ func TestFailedRestoreLeavesNothing(t *testing.T) {
 	ok(t, "vm", "create", "-f", write(t, "{name: db, memory: 8M, kernel: talk, disks: [{volume: main/empty}, {volume: main/data}]}"))
 	ok(t, "backup", "create", dir, "db", "--no-base")
 	manifest, _ := filepath.Glob(filepath.Join(dir, "backups/db/*.json"))
-	text, err := os.ReadFile(manifest[0])
-	require.NoError(t, err)
+	text := read(t, manifest[0])
 	chunks, _ := filepath.Glob(filepath.Join(dir, "chunks/*/*"))
 	for _, name := range chunks {
 		if !bytes.Contains(text, []byte(filepath.Base(name))) { // not a page of the index
@@ -139,8 +123,7 @@ func TestBackupInACluster(t *testing.T) {
 		return from, to
 	}
 	from, to := owner()
-	v, err := from.Node.VMs.Find("db")
-	require.NoError(t, err)
+	v := from.FindVM("db")
 	changed := strings.Repeat("x", 4096)
 	require.NoError(t, block.WriteAt(v.Backends().Disk(0), []byte(changed), 0))
 
@@ -250,8 +233,7 @@ func TestExport(t *testing.T) {
 }
 
 func TestSnapshotIsRefusedBeforeItsTask(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	refusedWith(t, exitFailed, `"vor Änderung" cannot name a snapshot`, "snapshot", "create", "other", "vor Änderung")
 	require.NotContains(t, ok(t, "task", "list"), "snapshot")
 	require.NoError(t, s.Node.Editor.Define("raw", []byte("{name: raw, memory: 8M, kernel: talk, disks: [{device: sdb}]}"), ""))
@@ -264,7 +246,6 @@ func TestDownloadOfADiskInUseFailsAtOnce(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	ok(t, "volume", "create", "main/data", "1M")
 	ok(t, "vm", "start", "demo")
-	code, _, errOut := call("volume", "download", "main/data", filepath.Join(t.TempDir(), "x"))
-	require.Equal(t, exitConflict, code)
+	errOut := errorOf(t, exitConflict, "volume", "download", "main/data", filepath.Join(t.TempDir(), "x"))
 	require.NotContains(t, errOut, "tries")
 }

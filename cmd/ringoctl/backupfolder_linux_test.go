@@ -113,7 +113,5 @@ func TestExportKeepsAFileThatAppearsMeanwhile(t *testing.T) {
 	require.NoError(t, os.WriteFile(names[1], []byte("mine"), 0o600))
 	require.ErrorContains(t, localfile.Publish(temporary, names), "there is a file")
 	require.NoFileExists(t, names[0])
-	kept, err := os.ReadFile(names[1])
-	require.NoError(t, err)
-	require.Equal(t, "mine", string(kept))
+	require.Equal(t, "mine", string(read(t, names[1])))
 }

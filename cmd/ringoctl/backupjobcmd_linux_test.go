@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -77,8 +76,7 @@ func TestRefusedTargetChangesNothing(t *testing.T) {
 func TestRestoreReplacesVM(t *testing.T) {
 	s, _, _ := backedUpDemo(t)
 	ok(t, "vm", "start", "demo")
-	demo, err := s.Node.VMs.Find("demo")
-	require.NoError(t, err)
+	demo := s.FindVM("demo")
 	require.NoError(t, block.WriteAt(demo.Backends().Disk(0), make([]byte, 4096), 0))
 	refusedWith(t, exitFailed, "replace that one", "backup", "restore", "--target", "offsite", "demo")
 	refusedWith(t, exitConflict, "demo", "backup", "restore", "--target", "offsite", "demo", "--replace")
@@ -99,8 +97,7 @@ func TestAttachBackup(t *testing.T) {
 	s, _, _ := backedUpDemo(t)
 	ok(t, "backup", "attach", "other", "demo")
 	ok(t, "vm", "start", "other")
-	other, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
+	other := s.FindVM("other")
 	got := make([]byte, len(someDisk))
 	require.NoError(t, block.ReadAt(other.Backends().Disk(0), got, 0))
 	require.True(t, someDisk == string(got))
@@ -126,8 +123,7 @@ func TestNewClusterRestoresFromTargetAndKey(t *testing.T) {
 		r := i.NewRack()
 		r.Serve = servertest.WithTarget(bucket)
 		nodes := r.AddCluster(i, names...)
-		require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-		t.Setenv("RINGO_CONFIG", i.Keys.Path)
+		useKeyFolder(t, i.Keys)
 		ok(t, "context", "set", names[0], nodes[0].Address)
 		ok(t, "pool", "create", "tank", "east/1")
 		addTarget(t, key)
@@ -146,9 +142,8 @@ func TestNewClusterRestoresFromTargetAndKey(t *testing.T) {
 	require.NotEmpty(t, mac)
 
 	visible := ok(t, "cluster", "export") + ok(t, "node", "report") + ok(t, "node", "log") + ok(t, "audit") + ok(t, "task", "list") + ok(t, "-o", "json", "backup", "target", "list")
-	text, err := os.ReadFile(key)
-	require.NoError(t, err)
-	for _, secret := range []string{"backup-password", regexp.MustCompile(`AGE-SECRET-KEY-\S+`).FindString(string(text))} {
+	text := string(read(t, key))
+	for _, secret := range []string{"backup-password", regexp.MustCompile(`AGE-SECRET-KEY-\S+`).FindString(text)} {
 		require.NotContains(t, visible, secret)
 	}
 	for _, s := range old {

@@ -14,11 +14,9 @@ import (
 )
 
 func TestRestoreLeavesOutVariablesThatNoNodeStores(t *testing.T) {
-	s, dir := servertest.New(t), t.TempDir()
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), t.TempDir()
 	ok(t, "vm", "create", "-f", write(t, "{name: efi, memory: 64M, firmware: uefi}"))
-	efi, err := s.Node.VMs.Find("efi")
-	require.NoError(t, err)
+	efi := s.FindVM("efi")
 	full := nvram.Record{Variables: make([]byte, nvram.VariablesSize), ClockOffset: time.Hour, ClockSet: true}
 	rand.Read(full.Variables)
 	content, err := full.Encode()
@@ -27,11 +25,8 @@ func TestRestoreLeavesOutVariablesThatNoNodeStores(t *testing.T) {
 
 	ok(t, "backup", "create", dir, "efi")
 	require.Contains(t, ok(t, "backup", "list", dir), "the UEFI variables")
-	code, _, errOut := call("backup", "restore", dir, "efi", "copy")
-	require.Equal(t, exitOK, code, errOut)
-	require.Contains(t, errOut, "UEFI variables are left out")
-	restored, err := s.Node.VMs.Find("copy")
-	require.NoError(t, err)
+	require.Contains(t, errorOf(t, exitOK, "backup", "restore", dir, "efi", "copy"), "UEFI variables are left out")
+	restored := s.FindVM("copy")
 	require.NoError(t, restored.NVRAM().Problem())
 	content, err = restored.NVRAM().Get()
 	require.NoError(t, err)
@@ -42,8 +37,7 @@ func TestRestoreLeavesOutVariablesThatNoNodeStores(t *testing.T) {
 
 // Two VMs and their volumes have names of 63 characters, which differ only at the end.
 func TestBackupOfTheLongestNames(t *testing.T) {
-	s, dir := servertest.New(t), t.TempDir()
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), t.TempDir()
 	long := strings.Repeat("x", 62)
 	for _, name := range []string{long + "a", long + "b"} {
 		ok(t, "volume", "upload", write(t, someDisk), "main/"+name)

@@ -20,9 +20,7 @@ func newRecoveryKey(t *testing.T) string {
 
 func requireFile(t *testing.T, want, file string) {
 	t.Helper()
-	got, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.True(t, want == string(got), "the content of %s", file)
+	require.True(t, want == string(read(t, file)), "the content of %s", file)
 }
 
 // useEncryptedBackups runs each command on a location. The restores have only that and the key.
@@ -65,8 +63,7 @@ func TestEncryptedFolder(t *testing.T) { useEncryptedBackups(t, filepath.Join(t.
 
 func TestAKeyNeverLeadsToAPlainBackup(t *testing.T) {
 	plain, encrypted, key := t.TempDir(), t.TempDir(), newRecoveryKey(t)
-	text, err := os.ReadFile(key)
-	require.NoError(t, err)
+	text := read(t, key)
 	refusedWith(t, exitFailed, "already", "backup", "key", key)
 	requireFile(t, string(text), key)
 	at(t, servertest.New(t), "ann")
@@ -84,8 +81,7 @@ func TestAKeyNeverLeadsToAPlainBackup(t *testing.T) {
 	refusedWith(t, exitUsage, "takes no --dry-run", "backup", "restore", plain, "demo", "--into", plain+"-more", "--dry-run")
 
 	packs, _ := filepath.Glob(encrypted + "/packs/*/*/000")
-	pack, err := os.ReadFile(packs[0])
-	require.NoError(t, err)
+	pack := read(t, packs[0])
 	pack[0] ^= 1
 	require.NoError(t, os.WriteFile(packs[0], pack, 0o600))
 	refusedWith(t, exitFailed, "fails its authentication", "backup", "restore", encrypted, "demo", "--into", plain+"-damaged")

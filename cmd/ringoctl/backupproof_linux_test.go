@@ -12,14 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// notesOf is ok that also returns what the command has written to standard error.
-func notesOf(t *testing.T, args ...string) string {
-	t.Helper()
-	code, out, notes := call(args...)
-	require.Equal(t, exitOK, code, "%v: %s", args, notes)
-	return out + notes
-}
-
 func TestAJobFindsDamageAndStoresTheDataAgain(t *testing.T) {
 	_, bucket, _ := backedUpDemo(t)
 	require.Regexp(t, `last verified +20.*100 % of the data`, ok(t, "vm", "show", "demo"))
@@ -34,7 +26,7 @@ func TestAJobFindsDamageAndStoresTheDataAgain(t *testing.T) {
 	require.Equal(t, 2, strings.Count(ok(t, "backup", "list", "--target", "offsite", "demo"), "damaged: "))
 	refusedWith(t, exitConflict, "2 of 2 backups cannot be restored", "backup", "verify", "--target", "offsite", "demo")
 
-	require.Contains(t, notesOf(t, "backup", "run", "nightly", "demo"), "the last one is not affected")
+	require.Contains(t, succeeds(t, "backup", "run", "nightly", "demo"), "the last one is not affected")
 	ok(t, "backup", "restore", "--target", "offsite", "demo", "copy")
 	requireContent(t, someDisk, "main/copy-data")
 	ok(t, "backup", "delete", regexp.MustCompile(`demo/\S+`).FindString(ok(t, "backup", "list", "--target", "offsite", "demo")))
@@ -115,18 +107,18 @@ func TestSkippedDisksAreNeitherConfusedNorDeleted(t *testing.T) {
 	ok(t, "backup", "run", "nightly", "demo")
 	ok(t, "backup", "create", folder, "demo", "--skip-disk", "demo:1")
 	ok(t, "vm", "set", "demo", "--remove-disk", "main/scratch")
-	require.Contains(t, notesOf(t, "backup", "run", "nightly", "demo"), "demo:1 stands for main/scratch")
+	require.Contains(t, succeeds(t, "backup", "run", "nightly", "demo"), "demo:1 stands for main/scratch")
 	require.NotContains(t, ok(t, "backup", "list", "--target", "offsite", "demo"), "main/logs: it was skipped")
 	refusedWith(t, exitFailed, "that number is main/logs now", "backup", "create", folder, "demo", "--skip-disk", "demo:1")
-	require.Contains(t, notesOf(t, "backup", "create", folder, "demo", "--skip-disk", "demo:main/logs"), "main/logs: it was skipped")
+	require.Contains(t, succeeds(t, "backup", "create", folder, "demo", "--skip-disk", "demo:main/logs"), "main/logs: it was skipped")
 
 	for i, from := range [][]string{{"--target", "offsite"}, {folder}} {
 		added := []string{"main/new", "main/newer"}[i]
 		ok(t, "volume", "create", added, "1M")
 		ok(t, "vm", "set", "demo", "--add-disk", added)
 		restore := slices.Concat([]string{"backup", "restore"}, from, []string{"demo", "--replace"})
-		require.Regexp(t, `(?s)is replaced; it goes to the trash.*the volume `+added+` stays`, notesOf(t, append(restore, "--dry-run")...))
-		require.Contains(t, notesOf(t, restore...), "the volume "+added+" stays")
+		require.Regexp(t, `(?s)is replaced; it goes to the trash.*the volume `+added+` stays`, succeeds(t, append(restore, "--dry-run")...))
+		require.Contains(t, succeeds(t, restore...), "the volume "+added+" stays")
 		require.Contains(t, ok(t, "volume", "list"), added+" ")
 	}
 }

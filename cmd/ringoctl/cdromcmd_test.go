@@ -9,8 +9,7 @@ import (
 )
 
 func TestCDROMCommands(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	s.AddISO("debian", "Debian")
 	require.NoError(t, s.Node.Editor.Define("desk", []byte("{name: desk, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}, {}]}"), ""))
 	require.Equal(t, "desk: cdrom 0: volume main/debian\n", ok(t, "vm", "cdrom", "insert", "desk", "main/debian"))

@@ -24,13 +24,10 @@ func clustered(t *testing.T, i *servertest.Installation, name string) *servertes
 
 func TestClusterCommands(t *testing.T) {
 	i := servertest.Install(t)
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	clustered(t, i, "a")
 	b := clustered(t, i, "b")
-	code, _, errOut := call("cluster", "show")
-	require.Equal(t, exitAbsent, code)
-	require.Contains(t, errOut, "ringoctl cluster create")
+	refusedWith(t, exitAbsent, "ringoctl cluster create", "cluster", "show")
 	require.Contains(t, ok(t, "--node", "a", "cluster", "create", "office"), "office: created")
 	require.Contains(t, ok(t, "node", "join", "a"), "b: has joined the cluster office\nWith two nodes only one of them votes")
 	require.NoError(t, b.Node.Editor.Delete("other", "*"))
@@ -38,16 +35,14 @@ func TestClusterCommands(t *testing.T) {
 	require.Contains(t, ok(t, "--node", "b", "vm", "show", "other"), "other")
 	require.Contains(t, ok(t, "--node", "a", "vm", "protect", "other"), "belongs to the cluster")
 	for _, args := range [][]string{{"migrate", "other", "--to", "b"}, {"memory", "other", "8M"}} {
-		_, _, errOut = call(append([]string{"--node", "b", "vm"}, args...)...)
-		require.Contains(t, errOut, "HA VM other is off")
+		refused(t, "HA VM other is off", append([]string{"--node", "b", "vm"}, args...)...)
 	}
 	t.Setenv("EDITOR", "sed -i s/8M/10M/")
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "--node", "b", "cluster", "show"), "other  stopped") }, time.Minute, 50*time.Millisecond)
 	require.Equal(t, "other: changed\n", ok(t, "--node", "b", "vm", "edit", "other"))
 	require.Equal(t, "other: nothing was changed\n", ok(t, "--node", "b", "vm", "edit", "other"))
 	t.Setenv("EDITOR", "sed -i s/10M/3M/")
-	_, _, errOut = call("--node", "b", "vm", "edit", "other")
-	require.Contains(t, errOut, "your text is in")
+	refused(t, "your text is in", "--node", "b", "vm", "edit", "other")
 	require.Equal(t, exitAbsent, first(call("--node", "b", "vm", "edit", "none")))
 	require.Equal(t, "other: started\n", ok(t, "vm", "start", "other"))
 	require.Eventually(t, func() bool {
@@ -78,7 +73,7 @@ func TestClusterCommands(t *testing.T) {
 	end()
 	require.Equal(t, exitOK, <-done)
 	require.Contains(t, ok(t, "__complete", "cluster", "remove", ""), "a\nb\nwitness\n")
-	code, _, errOut = call("node", "leave")
+	code, _, errOut := call("node", "leave")
 	if code == exitOK {
 		return // the VM is on the other one
 	}

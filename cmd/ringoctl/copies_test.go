@@ -12,8 +12,7 @@ import (
 
 // TestCopiesDoNotAutostart: only a VM that replaces its original, or is started at once, starts with the node.
 func TestCopiesDoNotAutostart(t *testing.T) {
-	s, dir := servertest.New(t), t.TempDir()
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), t.TempDir()
 	starts := func(want bool, name string, args ...string) {
 		t.Helper()
 		out := succeeds(t, args...)
@@ -76,6 +75,5 @@ func TestAdviceOnVolumes(t *testing.T) {
 
 	ok(t, "volume", "create", "main/data", "1M")
 	ok(t, "volume", "delete", "main/data", "--yes")
-	_, _, errOut = call("vm", "start", "demo")
-	require.Contains(t, errOut, "volume restore main/data")
+	refused(t, "volume restore main/data", "vm", "start", "demo")
 }

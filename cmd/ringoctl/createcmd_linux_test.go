@@ -21,14 +21,6 @@ import (
 	"ringo/node/health"
 )
 
-// refused runs a command line that must fail with a message.
-func refused(t *testing.T, message string, args ...string) {
-	t.Helper()
-	code, _, errOut := call(args...)
-	require.NotEqual(t, exitOK, code, args)
-	require.Contains(t, errOut, message, args)
-}
-
 func textOf(t *testing.T, s *servertest.Site, vm string) string {
 	t.Helper()
 	text, err := s.As("ann").VMs().Text(t.Context(), vm)
@@ -37,8 +29,7 @@ func textOf(t *testing.T, s *servertest.Site, vm string) string {
 }
 
 func TestCreateChoosesFirmwareByPartitionTable(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	const ntfs, efi = 0x07, 0xEF
 	for name, c := range map[string]struct {
 		kind  byte
@@ -58,8 +49,7 @@ func TestCreateChoosesFirmwareByPartitionTable(t *testing.T) {
 }
 
 func TestCreateInOneLine(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	image, key := write(t, strings.Repeat("disk", 1<<19)), write(t, "# mine\r\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc\r\n")
 	create := func(name string, more ...string) []string {
 		return append([]string{"vm", "create", name, "--memory", "32M"}, more...)
@@ -142,8 +132,7 @@ func TestErrorsNameTheUsersLines(t *testing.T) {
 }
 
 func TestSetKeepsTheText(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	ok(t, "vm", "create", "-f", write(t, "name: web\n# enough\nmemory: 8M # so far\nkernel: talk\ntags: a, b\n"))
 	ok(t, "vm", "set", "web", "--memory", "16M", "on-crash=restart", "--remove-tag", "a", "--add-tag", "c", "--notes", "[1] a: #b", "--add-disk", "1M", "--add-cdrom", "none")
 	text := "name: web\n# enough\nmemory: 16M # so far\nkernel: talk\ntags: [b, c]\non-crash: restart\nnotes: '[1] a: #b'\n"
@@ -170,17 +159,14 @@ func TestSetKeepsTheText(t *testing.T) {
 }
 
 func TestRename(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	ok(t, "volume", "create", "main/data", "1M")
 	ok(t, "vm", "set", "demo", "cloud-init={}", "clock=local")
 	ok(t, "vm", "start", "demo")
 	was, err := s.As("ann").VMs().Details(t.Context(), "demo")
 	require.NoError(t, err)
 	seed := func(name string) []byte {
-		v, err := s.Node.VMs.Find(name)
-		require.NoError(t, err)
-		image, err := cloudinit.Disk(v.Definition(), "", os.ReadFile)
+		image, err := cloudinit.Disk(s.FindVM(name).Definition(), "", os.ReadFile)
 		require.NoError(t, err)
 		return image
 	}
@@ -200,8 +186,7 @@ func TestRename(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, v1.StateRunning, is.State)
 	require.Equal(t, was.NICs[0].MAC, is.NICs[0].MAC)
-	v, err := s.Node.VMs.Find("shop")
-	require.NoError(t, err)
+	v := s.FindVM("shop")
 	require.Equal(t, hv.DefaultUUID("demo"), v.Definition().UUIDBytes())
 
 	ok(t, "vm", "stop", "shop")
@@ -239,8 +224,7 @@ func TestOneLineCommandsInACluster(t *testing.T) {
 }
 
 func TestFailedAutostartIsAProblem(t *testing.T) {
-	s := servertest.New(t) // the volume of demo is missing
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann") // the volume of demo is missing
 	s.Node.VMs.Autostart()
 	require.Regexp(t, `demo +created .*did not start with the node: .*data`, ok(t, "vm", "list"))
 	require.Equal(t, health.Autostart, s.Node.Problems()[0].Kind)

@@ -26,8 +26,7 @@ func TestDefineCommands(t *testing.T) {
 	require.Contains(t, ok(t, "export"), "# the shop")
 	require.Equal(t, exitFailed, first(call("vm", "create", "-f", web)), "it exists")
 	require.Equal(t, exitUsage, first(call("vm", "create", "-f", write(t, "memory: 8M"))))
-	_, _, errOut := call("vm", "create", "-f", write(t, "name: bad\nmemory: 8M\nkernel: none"))
-	require.Contains(t, errOut, "no such file in the bundle")
+	refused(t, "no such file in the bundle", "vm", "create", "-f", write(t, "name: bad\nmemory: 8M\nkernel: none"))
 
 	if runtime.GOOS != "windows" {
 		t.Setenv("EDITOR", "sed -i s/8M/16M/")
@@ -35,11 +34,9 @@ func TestDefineCommands(t *testing.T) {
 		require.Regexp(t, `web +created +1 +16M`, ok(t, "vm", "list"))
 		require.Contains(t, ok(t, "vm", "edit", "web"), "nothing was changed")
 		t.Setenv("EDITOR", "sed -i s/16M/3M/")
-		_, _, errOut = call("vm", "edit", "web")
-		require.Contains(t, errOut, "your text is in")
+		refused(t, "your text is in", "vm", "edit", "web")
 		t.Setenv("EDITOR", "no-such-editor")
-		_, _, errOut = call("vm", "edit", "web")
-		require.Contains(t, errOut, "choose another one by EDITOR")
+		refused(t, "choose another one by EDITOR", "vm", "edit", "web")
 	}
 	require.Equal(t, exitAbsent, first(call("vm", "edit", "none")))
 	ok(t, "vm", "delete", "web")
@@ -59,8 +56,7 @@ func TestCloneCommand(t *testing.T) {
 	require.Regexp(t, `cloud-init +seed disk for web2, 10.0.0.1/24`, ok(t, "vm", "show", "web2"))
 	require.Equal(t, exitConflict, first(call("vm", "clone", "web", "web2")))
 	ok(t, "vm", "start", "web")
-	_, _, errOut := call("vm", "clone", "web", "web3")
-	require.Contains(t, errOut, "shut it down or pause it first")
+	refused(t, "shut it down or pause it first", "vm", "clone", "web", "web3")
 }
 
 func TestMigrateCommand(t *testing.T) {

@@ -15,8 +15,7 @@ func TestDirectoryCommands(t *testing.T) {
 	require.NoError(t, err)
 	dc, s := lt.ServeController(t, l), servertest.New(t)
 	dc.Set("eve", lt.Account{GUID: "1", Control: "512", Groups: []string{lt.GroupDN("ops")}})
-	require.NoError(t, s.Keys.WriteUser("ann", s.Keys.Path))
-	t.Setenv("RINGO_CONFIG", s.Keys.Path)
+	useKeyFolder(t, s.Keys)
 	ok(t, "context", "set", s.Name, s.Address)
 	ok(t, "secret", "set", "ldap", "-f", write(t, lt.ReaderPassword))
 	add := []string{"directory", "add", "corp", "--ldap", "ldaps://" + l.Addr().String(), "--base", lt.Base, "--login", lt.Reader, "--secret", "ldap", "--ca", write(t, dc.CA), "--group"}
@@ -47,8 +46,7 @@ func TestDirectoryCommands(t *testing.T) {
 }
 
 func TestParametersOfOIDC(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	add := []string{"directory", "add", "sso", "--oidc", "https://id.invalid", "--client", "ringo", "--group", "view=ops", "--parameter"}
 	refusedWith(t, exitFailed, "decides scope itself", append(add, "scope=a")...)
 	ok(t, append(add, "prompt=login consent", "--parameter", "hint=a,b")...)

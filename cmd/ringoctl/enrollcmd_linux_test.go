@@ -14,8 +14,7 @@ import (
 )
 
 func TestEnrollCertificates(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	content, err := (&nvram.Record{Variables: firmwaretest.Variables2011(), SecureBoot: true, TPM: bytes.Repeat([]byte{7}, nvram.TPMSize)}).Encode()
 	require.NoError(t, err)
 	require.NoError(t, s.As("ann").Exports().Restore(t.Context(), v1.RestoreVM{Name: "win", Text: "{name: win, memory: 16M, firmware: uefi, secure-boot: true}", NVRAM: content}))
@@ -29,9 +28,7 @@ func TestEnrollCertificates(t *testing.T) {
 	require.Regexp(t, `certificates +Secure Boot lacks Windows UEFI CA 2023, .*enroll-certificates`, ok(t, "vm", "show", "win"))
 	refused(t, "shut it down first", append(enroll, "--yes")...)
 	ok(t, "vm", "stop", "win")
-	v, err := s.Node.VMs.Find("win")
-	require.NoError(t, err)
-	v.NVRAM().Flush()
+	s.FindVM("win").NVRAM().Flush()
 
 	refused(t, "has no Secure Boot", "vm", "enroll-certificates", "demo")
 	refused(t, "needs --yes", enroll...)

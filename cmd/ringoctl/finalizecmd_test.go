@@ -10,17 +10,11 @@ import (
 )
 
 func TestFinalizeCommand(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
-	out := func(args ...string) string {
-		code, text, errOut := call(args...)
-		require.Equal(t, exitOK, code, errOut)
-		return text
-	}
+	s := at(t, servertest.New(t), "ann")
 	require.NoError(t, s.Node.Config.Store().SetLevel(release.Level03))
-	require.Contains(t, out("cluster", "finalize", "--dry-run"), "no node can go back to release 0.3")
-	require.Contains(t, out("node", "show"), "can go back to release 0.3")
-	require.Contains(t, out("cluster", "finalize"), "0.4, raised from 0.3")
-	require.NotContains(t, out("node", "show"), "can go back")
-	require.Contains(t, out("cluster", "finalize"), "final already")
+	require.Contains(t, ok(t, "cluster", "finalize", "--dry-run"), "no node can go back to release 0.3")
+	require.Contains(t, ok(t, "node", "show"), "can go back to release 0.3")
+	require.Contains(t, ok(t, "cluster", "finalize"), "0.4, raised from 0.3")
+	require.NotContains(t, ok(t, "node", "show"), "can go back")
+	require.Contains(t, ok(t, "cluster", "finalize"), "final already")
 }

@@ -13,8 +13,7 @@ import (
 )
 
 func TestGuestPasswordIsStoredAsHash(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	vms := s.As("ann").VMs()
 	create := func(more ...string) []string {
 		return append([]string{"vm", "create", "web", "--memory", "32M", "--disk", "1M"}, more...)

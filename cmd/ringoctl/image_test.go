@@ -17,9 +17,7 @@ func TestUploadOfAForeignFormat(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	file := filepath.Join(t.TempDir(), "disk.img")
 	require.NoError(t, os.WriteFile(file, []byte("QED\x00"), 0o600))
-	code, _, errOut := call("volume", "upload", file)
-	require.Equal(t, exitFailed, code)
-	require.Regexp(t, `disk.img: .* QED .*qemu-img convert -f qed .*--format raw`, errOut)
+	require.Regexp(t, `disk.img: .* QED .*qemu-img convert -f qed .*--format raw`, errorOf(t, exitFailed, "volume", "upload", file))
 	require.Equal(t, exitUsage, first(call("volume", "upload", "--format", "vhdx", file)))
 	require.Equal(t, "main/disk\n", ok(t, "volume", "upload", "--format", "raw", file))
 	ok(t, "volume", "import", "--format", "raw", "main/talk", "talk")
@@ -42,9 +40,7 @@ func TestBundleWithAForeignImage(t *testing.T) {
 		require.NoError(t, bundle.Write(&archive, []bundle.File{{Name: "ringo.yaml", Data: []byte(config)}, {Name: "disk", Data: []byte(content)}}))
 		write("old", archive.Bytes())
 		for _, args := range [][]string{{"bundle", "make", "-o", out, dir}, {"bundle", "check", filepath.Join(dir, "old")}} {
-			code, _, errOut := call(args...)
-			require.Equal(t, exitFailed, code)
-			require.Regexp(t, `ringo.yaml:4: vms\[0\].disks\[1\].image: .*`+says, errOut)
+			require.Regexp(t, `ringo.yaml:4: vms\[0\].disks\[1\].image: .*`+says, errorOf(t, exitFailed, args...))
 		}
 		write("ringo.yaml", []byte(config+"    format: raw\n"))
 		ok(t, "bundle", "make", "-o", out, dir)
@@ -60,9 +56,7 @@ func TestBundleCheckAgreesWithUpload(t *testing.T) {
 	disk, base := filepath.Join(dir, "disk"), filepath.Join(dir, "base")
 	qemu := func(command string) { run("qemu-img " + command) }
 	refuses := func(says string, args ...string) {
-		code, _, errOut := call(args...)
-		require.Equal(t, exitFailed, code, says)
-		require.Regexp(t, says, errOut)
+		require.Regexp(t, says, errorOf(t, exitFailed, args...))
 	}
 	pack := []string{"bundle", "make", "-o", filepath.Join(dir, "out"), dir}
 	bothRefuse := func(says string) {
@@ -80,8 +74,7 @@ func TestBundleCheckAgreesWithUpload(t *testing.T) {
 
 	qemu("convert -O qcow2 -c raw disk")
 	ok(t, pack...)
-	file, err := os.ReadFile(disk)
-	require.NoError(t, err)
+	file := read(t, disk)
 	clear(file[5<<16:][:64]) // the first cluster, behind five of metadata
 	require.NoError(t, os.WriteFile(disk, file, 0o600))
 	bothRefuse("corrupt: the compressed cluster")

@@ -42,9 +42,7 @@ func TestImport(t *testing.T) {
 	write("m.ovf", []byte(descriptor))
 	var manifest []byte
 	for _, name := range []string{"m.ovf", "a.vmdk", "b.vmdk.gz", "c.iso"} {
-		data, err := os.ReadFile(in(name))
-		require.NoError(t, err)
-		manifest = fmt.Appendf(manifest, "SHA256(%s)= %x\n", name, sha256.Sum256(data))
+		manifest = fmt.Appendf(manifest, "SHA256(%s)= %x\n", name, sha256.Sum256(read(t, in(name))))
 	}
 	write("m.mf", manifest)
 	run("tar -cf m.ova m.ovf m.mf a.vmdk b.vmdk.gz c.iso")

@@ -37,9 +37,7 @@ scsi0:1.fileName = "D:\VMs\two.vmdk"
 	}
 	refuses := func(says string) {
 		t.Helper()
-		code, _, errOut := call("vm", "import", dir)
-		require.Equal(t, exitFailed, code, errOut)
-		require.Regexp(t, says, errOut)
+		require.Regexp(t, says, errorOf(t, exitFailed, "vm", "import", dir))
 		require.NotContains(t, ok(t, "volume", "list"), "main/")
 	}
 	vmx("Split-000001.vmdk", "")
@@ -78,9 +76,7 @@ func TestImportGivesPropertiesToTheGuest(t *testing.T) {
 		`no property "ip0"`:                    {"--property", "ip0=10.0.0.1"},
 		`must be one of ["a b" "c"]`:           {"--property", "vami.ip0.gw=10.0.0.1", "--property", "root=x", "--property", "vami.mode.gw=a"},
 	} {
-		code, _, errOut := call(append([]string{"vm", "import", in("m.ovf")}, flags...)...)
-		require.NotEqual(t, exitOK, code)
-		require.Contains(t, errOut, want)
+		refused(t, want, append([]string{"vm", "import", in("m.ovf")}, flags...)...)
 	}
 	out := succeeds(t, "vm", "import", in("m.ovf"), "--property", "vami.ip0.gw=10.0.0.1", "--property-file", in("secrets"))
 	require.Contains(t, out, "may not look there")

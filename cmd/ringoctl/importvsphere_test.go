@@ -25,13 +25,6 @@ func smallVCenter(t *testing.T, vms int) *vcenter {
 	return newVCenter(t, model)
 }
 
-func fails(t *testing.T, args ...string) string {
-	t.Helper()
-	code, out, errOut := call(args...)
-	require.NotEqual(t, exitOK, code, errOut)
-	return out + errOut
-}
-
 func TestImportFromVSphere(t *testing.T) {
 	s, v := nodeWithFirmware(t), smallVCenter(t, 2)
 	data, system, other := noise(1, 64<<10), noise(2, 1<<20), noise(3, 8192)

@@ -37,7 +37,7 @@ func TestInventoryInAnsible(t *testing.T) {
 	at(t, i.NewRack().AddCluster(i, servertest.Name, "b")[0], "ann")
 	const notes = "{{ 6 * 7 }} {% if 1 %}yes{% endif %}"
 	ok(t, "--on", "b", "vm", "create", "shop", "--memory", "32M", "--disk", "1M", "--tag", "eu-west,007", "--notes", notes, "--user", "bea", "--address", "10.0.0.7/24")
-	require.Equal(t, exitOK, first(call("vm", "set", "other", "--add-tag", "ha")))
+	ok(t, "vm", "set", "other", "--add-tag", "ha")
 	ok(t, "vm", "rename", "other", "spare")
 	ok(t, "vm", "protect", "spare")
 

@@ -29,8 +29,7 @@ func TestSSHKeyFiles(t *testing.T) {
 }
 
 func TestOnlyNewDamagedSSHKeysAreRefused(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	c, ctx := s.As("ann"), t.Context()
 	vm := func(name, key string) string {
 		return "name: " + name + "\nmemory: 32M\nfirmware: bios\nautostart: false\ncloud-init:\n  ssh-keys:\n  - " + key + "\n"

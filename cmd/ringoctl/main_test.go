@@ -39,16 +39,65 @@ func call(args ...string) (code int, out, errOut string) {
 	return code, o.String(), e.String()
 }
 
+func first(code int, _, _ string) int { return code }
+
+// ok runs a command line that must exit with 0, and returns its standard output.
+func ok(t *testing.T, args ...string) string {
+	t.Helper()
+	code, out, errOut := call(args...)
+	require.Equal(t, exitOK, code, "%v: %s", args, errOut)
+	return out
+}
+
+// succeeds is ok that also returns the standard error.
+func succeeds(t *testing.T, args ...string) string {
+	t.Helper()
+	code, out, errOut := call(args...)
+	require.Equal(t, exitOK, code, "%v: %s", args, errOut)
+	return out + errOut
+}
+
+// fails is succeeds for any other exit code.
+func fails(t *testing.T, args ...string) string {
+	t.Helper()
+	code, out, errOut := call(args...)
+	require.NotEqual(t, exitOK, code, "%v: %s", args, errOut)
+	return out + errOut
+}
+
+// refused runs a command line that must fail with a message.
+func refused(t *testing.T, message string, args ...string) {
+	t.Helper()
+	code, _, errOut := call(args...)
+	require.NotEqual(t, exitOK, code, args)
+	require.Contains(t, errOut, message, args)
+}
+
+// refusedWith is refused with a certain exit code.
+func refusedWith(t *testing.T, want int, message string, args ...string) {
+	t.Helper()
+	require.Contains(t, errorOf(t, want, args...), message, args)
+}
+
+// errorOf runs a command line that must exit with a code, and returns its standard error.
+func errorOf(t *testing.T, want int, args ...string) string {
+	t.Helper()
+	code, _, errOut := call(args...)
+	require.Equal(t, want, code, "%v: %s", args, errOut)
+	return errOut
+}
+
+func read(t *testing.T, file string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(file)
+	require.NoError(t, err)
+	return content
+}
+
 // sources makes a folder with ringo.yaml and its files.
 func sources(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	write := func(name, text string) {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
-	write("ringo.yaml", "vms:\n- name: demo\n  memory: 256M\n  kernel: vmlinuz\n")
-	write("vmlinuz", "kernel")
-	return dir
+	return filesIn(t, map[string]string{"ringo.yaml": "vms:\n- name: demo\n  memory: 256M\n  kernel: vmlinuz\n", "vmlinuz": "kernel"})("")
 }
 
 func TestWrongCalls(t *testing.T) {
@@ -84,23 +133,17 @@ func TestHelp(t *testing.T) {
 	_, out, _ := call("help", "bundle")
 	require.NotContains(t, out, "version")
 	for _, name := range []string{"check", "list"} {
-		code, out, _ := call("bundle", name, "x", "-h")
-		require.Equal(t, exitOK, code)
-		require.Contains(t, out, "ringoctl bundle "+name+" FILE")
+		require.Contains(t, ok(t, "bundle", name, "x", "-h"), "ringoctl bundle "+name+" FILE")
 	}
-	code, _, errOut := call("bundel", "-h")
-	require.Equal(t, exitUsage, code)
-	require.Contains(t, errOut, `there is no command "bundel"`)
-	code, _, errOut = call("bundle", "mke")
-	require.Equal(t, exitUsage, code)
+	refusedWith(t, exitUsage, `there is no command "bundel"`, "bundel", "-h")
+	errOut := errorOf(t, exitUsage, "bundle", "mke")
 	require.Contains(t, errOut, "did you mean this?\n  ringoctl bundle make\n")
 	require.NotContains(t, errOut, "ringoctl version")
 }
 
 func TestVersion(t *testing.T) {
 	for _, word := range []string{"version", "--version", "-v"} {
-		code, out, _ := call(word)
-		require.Equal(t, exitOK, code, word)
+		out := ok(t, word)
 		require.Regexp(t, `^ringoctl 0\.\d+\S*, machine versions: ringo-1`, out)
 	}
 }
@@ -108,26 +151,18 @@ func TestVersion(t *testing.T) {
 func TestMakeCheckList(t *testing.T) {
 	dir := sources(t)
 	file := filepath.Join(t.TempDir(), "demo.bundle")
-	code, _, errOut := call("bundle", "make", dir, "-o", file)
-	require.Equal(t, exitOK, code, errOut)
-	first, err := os.ReadFile(file)
-	require.NoError(t, err)
+	ok(t, "bundle", "make", dir, "-o", file)
+	first := read(t, file)
 
-	code, _, errOut = call("bundle", "make", "-o", file, filepath.Join(dir, "ringo.yaml"))
-	require.Equal(t, exitOK, code, errOut)
-	second, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.Equal(t, first, second, "the same sources give the same bundle")
+	ok(t, "bundle", "make", "-o", file, filepath.Join(dir, "ringo.yaml"))
+	require.Equal(t, first, read(t, file), "the same sources give the same bundle")
 	left, err := os.ReadDir(filepath.Dir(file))
 	require.NoError(t, err)
 	require.Len(t, left, 1, "no temporary file stays")
 
-	code, out, _ := call("bundle", "check", file)
-	require.Equal(t, exitOK, code)
-	require.Contains(t, out, "sound; node ringo, 1 VMs, 256M of memory")
+	require.Contains(t, ok(t, "bundle", "check", file), "sound; node ringo, 1 VMs, 256M of memory")
 
-	code, out, _ = call("bundle", "list", file)
-	require.Equal(t, exitOK, code)
+	out := ok(t, "bundle", "list", file)
 	require.Contains(t, out, "demo")
 	require.Contains(t, out, "vmlinuz")
 }
@@ -136,8 +171,7 @@ func TestFilesElsewhere(t *testing.T) {
 	dir, files := sources(t), t.TempDir()
 	require.NoError(t, os.Rename(filepath.Join(dir, "vmlinuz"), filepath.Join(files, "vmlinuz")))
 	file := filepath.Join(t.TempDir(), "demo.bundle")
-	code, _, errOut := call("bundle", "make", "-files", files, "-o", file, dir)
-	require.Equal(t, exitOK, code, errOut)
+	ok(t, "bundle", "make", "-files", files, "-o", file, dir)
 	ok(t, "bundle", "check", file)
 	ok(t, "bundle", "make", "-files="+files, "--keys", "none", "--o", file, dir)
 }
@@ -146,9 +180,7 @@ func TestFailures(t *testing.T) {
 	dir := sources(t)
 	require.NoError(t, os.Remove(filepath.Join(dir, "vmlinuz")))
 	file := filepath.Join(t.TempDir(), "demo.bundle")
-	code, _, errOut := call("bundle", "make", "-o", file, dir)
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "ringo.yaml:4: vms[0].kernel: no such file")
+	refusedWith(t, exitFailed, "ringo.yaml:4: vms[0].kernel: no such file", "bundle", "make", "-o", file, dir)
 	require.NoFileExists(t, file)
 
 	broken := filepath.Join(t.TempDir(), "broken")
@@ -158,8 +190,7 @@ func TestFailures(t *testing.T) {
 		{"bundle", "make", "-o", file, filepath.Join(dir, "absent")},
 		{"bundle", "make", "-o", filepath.Join(dir, "no", "such", "folder"), sources(t)},
 	} {
-		code, _, errOut := call(args...)
-		require.Equal(t, exitFailed, code, args)
+		errOut := errorOf(t, exitFailed, args...)
 		require.NotEmpty(t, errOut, args)
 	}
 }
@@ -176,13 +207,8 @@ func TestWriteWholeKeepsTheOldFile(t *testing.T) {
 func TestWrongFiles(t *testing.T) {
 	dir := sources(t)
 	good := filepath.Join(t.TempDir(), "demo.bundle")
-	code, _, errOut := call("bundle", "make", "-o", good, dir)
-	require.Equal(t, exitOK, code, errOut)
-	write := func(name, text string) string {
-		path := filepath.Join(t.TempDir(), name)
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
-		return path
-	}
+	ok(t, "bundle", "make", "-o", good, dir)
+	write := func(name, text string) string { return filesIn(t, map[string]string{name: text})(name) }
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "boot"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "boot", "Kernel"), []byte("kernel"), 0o644))
 	yaml := filepath.Join(dir, "ringo.yaml")
@@ -207,15 +233,12 @@ func TestWrongFiles(t *testing.T) {
 			write("ringo.yaml", "vms:\n- name: demo\n  memory: 256M\n  kernel: Boot\\kernel\n")}},
 		{"ringo.yaml:1: not valid YAML: column 6 has the byte 0xe4", []string{"make", "-o", good, write("ringo.yaml", "# Ger\xe4te")}},
 	} {
-		before, err := os.ReadFile(good)
-		require.NoError(t, err)
+		before := read(t, good)
 		code, out, errOut := call(append([]string{"bundle"}, c.args...)...)
 		require.Equal(t, exitFailed, code, c.args)
 		require.Empty(t, out)
 		require.Contains(t, errOut, c.want)
-		after, err := os.ReadFile(good)
-		require.NoError(t, err)
-		require.Equal(t, before, after)
+		require.Equal(t, before, read(t, good))
 	}
 }
 
@@ -225,8 +248,6 @@ func TestNotes(t *testing.T) {
 	require.NoError(t, os.WriteFile(yaml, []byte("vms:\n- name: demo\n  memory: 256M\n  kernel: vmlinuz\n  cmdline: “quiet”\n"), 0o644))
 	file := filepath.Join(t.TempDir(), "demo.bundle")
 	for _, args := range [][]string{{"make", "-o", file, dir}, {"check", file}} {
-		code, out, errOut := call(append([]string{"bundle"}, args...)...)
-		require.Equal(t, exitOK, code, errOut)
-		require.Contains(t, out, `ringo.yaml:5: vms[0].cmdline: note: character 1 is a curly quote, U+201C; the kernel gets "quiet".`)
+		require.Contains(t, ok(t, append([]string{"bundle"}, args...)...), `ringo.yaml:5: vms[0].cmdline: note: character 1 is a curly quote, U+201C; the kernel gets "quiet".`)
 	}
 }

@@ -44,15 +44,13 @@ func TestMicrocode(t *testing.T) {
 				return
 			}
 			require.Equal(t, exitOK, code, errOut)
-			code, out, errOut := call("bundle", "list", file)
-			require.Equal(t, exitOK, code, errOut)
+			out := ok(t, "bundle", "list", file)
 			for _, name := range c.want {
 				require.Contains(t, out, name+" ")
 			}
 			require.NotContains(t, out, "README")
 			require.NotContains(t, out, ".asc")
-			code, _, errOut = call("bundle", "check", file)
-			require.Equal(t, exitOK, code, errOut)
+			ok(t, "bundle", "check", file)
 		})
 	}
 }

@@ -17,23 +17,17 @@ import (
 // onRack makes a cluster with storage for cluster pools the one that ringoctl talks to.
 func onRack(t *testing.T, i *servertest.Installation, nodes ...string) *servertest.Rack {
 	r := i.NewRack()
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	ok(t, "context", "set", nodes[0], r.AddCluster(i, nodes...)[0].Address)
 	return r
 }
 
 func TestClusterPoolCommands(t *testing.T) {
 	r := onRack(t, servertest.Install(t), "a", "b")
-	fails := func(want int, args ...string) {
-		t.Helper()
-		code, _, errOut := call(args...)
-		require.Equal(t, want, code, "%v: %s", args, errOut)
-	}
-	fails(exitUsage, "pool", "create", "tank", "--copies", "2")
-	fails(exitUsage, "pool", "create", "tank", "east/1", "--copies", "0")
-	fails(exitUsage, "pool", "add", "tank")
-	fails(exitAbsent, "pool", "show", "tank")
+	require.Equal(t, exitUsage, first(call("pool", "create", "tank", "--copies", "2")))
+	require.Equal(t, exitUsage, first(call("pool", "create", "tank", "east/1", "--copies", "0")))
+	require.Equal(t, exitUsage, first(call("pool", "add", "tank")))
+	require.Equal(t, exitAbsent, first(call("pool", "show", "tank")))
 	require.Contains(t, ok(t, "pool", "create", "tank", "east/1", "b:data"), "copies of new volumes: 2")
 	require.Equal(t, "tank: has a:data now\n", ok(t, "pool", "add", "tank", "a:data"))
 	ok(t, "pool", "remove", "tank", "a:data")
@@ -50,12 +44,11 @@ func TestClusterPoolCommands(t *testing.T) {
 	ok(t, "volume", "clone", "tank/base", "tank/whole", "--full")
 	ok(t, "volume", "create", "tank/one", "1M", "--copies", "1")
 	require.Regexp(t, `tank/base .* 2/2 +template\ntank/linked .* 2/2 +linked clone of tank/base\ntank/one .* 1/1 +-\ntank/whole .* 2/2 +-\n`, ok(t, "volume", "list"))
-	fails(exitUsage, "volume", "copies", "tank/one", "two")
+	require.Equal(t, exitUsage, first(call("volume", "copies", "tank/one", "two")))
 	ok(t, "volume", "copies", "tank/one", "2")
 	require.Regexp(t, `copies +\d/2`, ok(t, "volume", "show", "tank/one"))
 	require.Contains(t, ok(t, "__complete", "pool", "show", "t"), "tank\n")
-	_, _, errOut := call("volume", "salvage", "tank/whole", "tank/saved")
-	require.Contains(t, errOut, "has no stale copy")
+	refused(t, "has no stale copy", "volume", "salvage", "tank/whole", "tank/saved")
 
 	require.Contains(t, ok(t, "pool", "check", "tank", "--data"), "4 volumes checked, 0 problems")
 	require.NoError(t, r.Targets["east"].Unit.View(func(data []byte) error {
@@ -66,7 +59,7 @@ func TestClusterPoolCommands(t *testing.T) {
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, out, "\nvolume ")
 
-	fails(exitConflict, "pool", "delete", "tank")
+	require.Equal(t, exitConflict, first(call("pool", "delete", "tank")))
 	for _, name := range []string{"one", "whole", "linked", "base"} {
 		ok(t, "volume", "delete", "tank/"+name)
 	}
@@ -82,9 +75,7 @@ func TestOnlyCopyNeedsForce(t *testing.T) {
 	ok(t, "pool", "create", "tank", "a:data")
 	ok(t, "volume", "create", "tank/x", "1M")
 	for _, args := range [][]string{{"node", "drain", "--check"}, {"node", "restart"}, {"node", "poweroff"}} {
-		code, _, errOut := call(args...)
-		require.Equal(t, exitConflict, code)
-		require.Contains(t, errOut, "only current copy of tank/x")
+		refusedWith(t, exitConflict, "only current copy of tank/x", args...)
 	}
 	require.Contains(t, ok(t, "node", "drain", "--check", "--force"), "warning: ")
 	ok(t, "task", "cancel", regexp.MustCompile(`task cancel (\w+)`).FindStringSubmatch(ok(t, "node", "poweroff", "--force"))[1])

@@ -18,8 +18,7 @@ import (
 // TestProcessors: a node with an older processor joins a cluster in which a VM runs.
 func TestProcessors(t *testing.T) {
 	i := servertest.Install(t)
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	i.Customize = func(h *node.Host) {
 		old := h.HV.CPUID
 		h.HV.CPUID = func(leaf, sub uint32) (a, b, c, d uint32) {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -69,9 +68,7 @@ func (a *releasedAPI) strip(value any, s *schema) (unknown []string) {
 // release lacks, in the release's words, and leaves such fields out of the answers.
 func serveAsReleased(t *testing.T, s *servertest.Site) (address string) {
 	var api releasedAPI
-	text, err := os.ReadFile("../../frontend/server/testdata/openapi-d24fb62.json")
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(text, &api))
+	require.NoError(t, json.Unmarshal(read(t, "../../frontend/server/testdata/openapi-d24fb62.json"), &api))
 	answer := func(w http.ResponseWriter, status int, body any) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
@@ -132,17 +129,10 @@ func serveAsReleased(t *testing.T, s *servertest.Site) (address string) {
 func TestDailyCommandsWithAReleasedNode(t *testing.T) {
 	for _, clustered := range []bool{false, true} {
 		s := servertest.Install(t).AddMember("a")
-		require.NoError(t, s.Keys.WriteUser("ann", s.Keys.Path))
-		t.Setenv("RINGO_CONFIG", s.Keys.Path)
+		useKeyFolder(t, s.Keys)
 		t.Setenv("RINGO_NODE", "a="+serveAsReleased(t, s))
 		if clustered {
 			ok(t, "cluster", "create", "office")
-		}
-		warns := func(want string, args ...string) {
-			t.Helper()
-			code, _, errOut := call(args...)
-			require.Equal(t, exitOK, code, errOut)
-			require.Contains(t, errOut, want, args)
 		}
 
 		ok(t, "vm", "create", "-f", write(t, "name: web\nmemory: 8M\nkernel: talk\n"))
@@ -157,8 +147,8 @@ func TestDailyCommandsWithAReleasedNode(t *testing.T) {
 		ok(t, "node", "show")
 		ok(t, "snapshot", "list", "web")
 		ok(t, "net", "create", "lab")
-		warns("at its next start", "net", "set", "lab", "--mtu", "1400")
-		warns("goes by its bundle: it has an earlier version", "user", "add", "otto")
+		require.Contains(t, errorOf(t, exitOK, "net", "set", "lab", "--mtu", "1400"), "at its next start")
+		require.Contains(t, errorOf(t, exitOK, "user", "add", "otto"), "goes by its bundle: it has an earlier version")
 		require.Contains(t, ok(t, "token"), "ringo_")
 
 		dir := t.TempDir()
@@ -167,8 +157,7 @@ func TestDailyCommandsWithAReleasedNode(t *testing.T) {
 			{"vm", "delete", "web", "--with-disks"}, {"token", "create", "ci"}, {"token", "list"}, {"token", "revoke", "ci"},
 			{"backup", "create", dir}, {"backup", "create", dir, "web"}, {"audit"}, {"task", "list", "--all"}, {"cluster", "export"},
 		} {
-			code, _, errOut := call(args...)
-			require.Equal(t, exitFailed, code, "%v: %s", args, errOut)
+			errOut := errorOf(t, exitFailed, args...)
 			require.Regexp(t, `runs an? (earlier )?version of Ringo.*; update it`, errOut, args)
 		}
 		require.Equal(t, "web: deleted\n", ok(t, "vm", "delete", "web"))

@@ -19,31 +19,27 @@ import (
 )
 
 // at makes the node of a site the one that ringoctl talks to, as a user.
-func at(t *testing.T, s *servertest.Site, user string) {
+func at(t *testing.T, s *servertest.Site, user string) *servertest.Site {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, s.Keys.WriteUser(user, dir))
 	t.Setenv("RINGO_CONFIG", dir)
-	require.Equal(t, exitOK, first(call("context", "set", servertest.Name, s.Address)))
+	ok(t, "context", "set", servertest.Name, s.Address)
+	return s
 }
 
-func first(code int, _, _ string) int { return code }
-
-// ok runs a command line that must do well.
-func ok(t *testing.T, args ...string) string {
+// useKeyFolder gives ringoctl the key folder of an installation, with ann as its user.
+func useKeyFolder(t *testing.T, f *keys.Folder) {
 	t.Helper()
-	code, out, errOut := call(args...)
-	require.Equal(t, exitOK, code, "%v: %s", args, errOut)
-	return out
+	require.NoError(t, f.WriteUser("ann", f.Path))
+	t.Setenv("RINGO_CONFIG", f.Path)
 }
 
 func TestVMCommands(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "oli")
+	s := at(t, servertest.New(t), "oli")
 	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK +NODE\n(.*\n)*other +created +1 +8M`, ok(t, "vm", "list"))
 	require.Equal(t, "other: started\n", ok(t, "vm", "start", "other"))
-	guest, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
+	guest := s.FindVM("other")
 	require.Eventually(t, func() bool {
 		p := make([]byte, 64)
 		n, _ := guest.Terminal().Read(p, 0)
@@ -78,11 +74,8 @@ func TestStorageCommands(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "-my disk.raw"), make([]byte, 512), 0o600))
 	require.Equal(t, "main/my-disk\n", ok(t, "volume", "upload", filepath.Join(dir, "-my disk.raw")))
 	ok(t, "volume", "download", "main/web", copied)
-	was, err := os.ReadFile(image)
-	require.NoError(t, err)
-	is, err := os.ReadFile(copied)
-	require.NoError(t, err)
-	require.Equal(t, string(was), string(is[:len(was)]))
+	was := read(t, image)
+	require.Equal(t, string(was), string(read(t, copied)[:len(was)]))
 	require.Equal(t, exitFailed, first(call("volume", "download", "main/web", copied)), "the file is there")
 	ok(t, "volume", "resize", "main/web", "2M")
 	ok(t, "volume", "import", "main/talk", "talk")
@@ -99,13 +92,11 @@ func TestStorageCommands(t *testing.T) {
 }
 
 func TestNobodyAnswers(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "vic")
+	s := at(t, servertest.New(t), "vic")
 	require.Equal(t, exitUnreachable, first(call("vm", "list", "--node", "web=127.0.0.1:1")))
 	require.Equal(t, exitFailed, first(call("vm", "list", "--node", "db")), "no such node is known")
 	t.Setenv("RINGO_CONFIG", t.TempDir())
-	_, _, errOut := call("vm", "list", "--node", "web="+s.Address)
-	require.Contains(t, errOut, "ringoctl init")
+	refused(t, "ringoctl init", "vm", "list", "--node", "web="+s.Address)
 }
 
 func TestInit(t *testing.T) {
@@ -123,9 +114,7 @@ func TestInit(t *testing.T) {
 	t.Setenv("RINGO_CONFIG", dir)
 	made := filepath.Join(dir, "bundle")
 	ok(t, "bundle", "make", "-o", made, sources(t))
-	text, err := os.ReadFile(made)
-	require.NoError(t, err)
-	b, err := bundle.Parse(text)
+	b, err := bundle.Parse(read(t, made))
 	require.NoError(t, err)
 	n, err := keys.Parse(b.Keys())
 	require.NoError(t, err)
@@ -135,9 +124,7 @@ func TestInit(t *testing.T) {
 	require.Zero(t, info.Mode().Perm()&0o077, "it holds secrets")
 
 	ok(t, "bundle", "make", "-o", made, "-keys", "none", sources(t))
-	text, err = os.ReadFile(made)
-	require.NoError(t, err)
-	b, err = bundle.Parse(text)
+	b, err = bundle.Parse(read(t, made))
 	require.NoError(t, err)
 	require.Nil(t, b.Keys())
 	require.Equal(t, exitFailed, first(call("bundle", "make", "-o", made, "-keys", t.TempDir(), sources(t))))
@@ -157,9 +144,7 @@ func TestHelpOfNewCommands(t *testing.T) {
 	require.Contains(t, ok(t, "help"), "\n  vm ")
 	require.Contains(t, ok(t, "help", "vm"), "console")
 	require.Contains(t, ok(t, "help", "vm", "start"), "--node")
-	code, _, errOut := call("vm")
-	require.Equal(t, exitUsage, code)
-	require.Contains(t, errOut, "Usage:")
+	refusedWith(t, exitUsage, "Usage:", "vm")
 }
 
 func TestUnreachableNodeSuggestsOthers(t *testing.T) {
@@ -175,9 +160,7 @@ func TestUnreachableNodeSuggestsOthers(t *testing.T) {
 	}()
 	ok(t, "context", "set", "node2", l.Addr().String())
 	ok(t, "context", "set", "node1", l.Addr().String())
-	code, _, said := call("cluster", "show")
-	require.Equal(t, exitUnreachable, code)
-	require.Contains(t, said, "node1 is unreachable; choose another node with --node or ringoctl context use: node2")
-	_, _, said = call("cluster", "show", "--node", "node2")
+	refusedWith(t, exitUnreachable, "node1 is unreachable; choose another node with --node or ringoctl context use: node2", "cluster", "show")
+	_, _, said := call("cluster", "show", "--node", "node2")
 	require.NotContains(t, said, "choose another node")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -11,8 +10,7 @@ import (
 )
 
 func TestReportCommand(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "vic")
+	s := at(t, servertest.New(t), "vic")
 	s.Node.Log.Errorf("VM payroll has crashed")
 	out := ok(t, "node", "report")
 	require.Contains(t, out, "\nlog\n")
@@ -21,10 +19,6 @@ func TestReportCommand(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "report.txt")
 	require.Empty(t, ok(t, "node", "report", "-o", file))
-	text, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.Equal(t, out, string(text))
-	code, _, errOut := call("node", "report", "-o", file)
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "exists")
+	require.Equal(t, out, string(read(t, file)))
+	refusedWith(t, exitFailed, "exists", "node", "report", "-o", file)
 }

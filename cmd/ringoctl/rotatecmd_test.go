@@ -15,8 +15,7 @@ import (
 func TestKeyCommands(t *testing.T) {
 	i := servertest.Install(t)
 	a := i.AddMember("a")
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	ok(t, "context", "set", "a", a.Address)
 	require.Regexp(t, `NODE +PHASE +GENERATION +EXPIRES +CA +CA EXPIRES +REMARK\na +one CA +0 +20\d\d-`, ok(t, "key", "status"))
 	require.Equal(t, exitUsage, first(call("key", "rotate")))
@@ -32,9 +31,7 @@ func TestKeyCommands(t *testing.T) {
 	release.StartTLS()
 	defer release.Close()
 	old := "--node=release=" + release.Listener.Addr().String()
-	code, _, said := call("key", "rotate-ca", old)
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, said, "nothing was changed, since these nodes do not take part:\n  release: its version cannot rotate keys\n")
+	refusedWith(t, exitFailed, "nothing was changed, since these nodes do not take part:\n  release: its version cannot rotate keys\n", "key", "rotate-ca", old)
 
 	before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
 	ok(t, "user", "export", "vic", before)
@@ -53,6 +50,5 @@ func TestKeyCommands(t *testing.T) {
 	ok(t, "user", "sync")
 	require.Regexp(t, `a +one CA +6 `, ok(t, "key", "status", "--config="+after, onA))
 	require.Equal(t, exitUnreachable, first(call("vm", "list", "--config="+before, onA)))
-	_, _, said = call("key", "rotate-ca", "--config="+after)
-	require.Contains(t, said, "this needs the key folder")
+	refused(t, "this needs the key folder", "key", "rotate-ca", "--config="+after)
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/bits"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,16 +20,14 @@ import (
 )
 
 func TestScreenshot(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "vic")
+	s := at(t, servertest.New(t), "vic")
 	s.AddDesktop("desk")
 	file := filepath.Join(t.TempDir(), "desk.png")
 	require.Equal(t, exitConflict, first(call("vm", "screenshot", "other", file)))
 	require.Equal(t, exitConflict, first(call("vm", "vnc", "other")))
 	require.NoFileExists(t, file)
 	ok(t, "vm", "screenshot", "desk", file)
-	saved, err := os.ReadFile(file)
-	require.NoError(t, err)
+	saved := read(t, file)
 	require.Equal(t, string(saved), ok(t, "vm", "screenshot", "desk", "-"))
 	picture, err := png.Decode(strings.NewReader(string(saved)))
 	require.NoError(t, err)
@@ -89,8 +86,7 @@ func TestVNC(t *testing.T) {
 	i := servertest.Install(t)
 	a, b := i.AddMember(servertest.Name), i.AddMember("second")
 	admin := a.As("ann")
-	require.NoError(t, admin.Cluster().Create(t.Context(), "office"))
-	require.NoError(t, b.As("ann").Cluster().Join(t.Context(), a.Address))
+	a.FormCluster(b)
 	a.AddDesktop("desk").VGA().Fill(10, 10, 1, 1, 0x123456)
 	at(t, a, "oli")
 

@@ -17,10 +17,9 @@ import (
 func TestPrintedYAMLKeepsDirectionalMarks(t *testing.T) {
 	const notes = "שרת\u200f web"
 	at(t, servertest.New(t), "ann")
-	require.Equal(t, exitOK, first(call("vm", "create", "-f", write(t, "name: a\nmemory: 8M\nkernel: talk\nnotes: "+notes+"\n"))))
+	ok(t, "vm", "create", "-f", write(t, "name: a\nmemory: 8M\nkernel: talk\nnotes: "+notes+"\n"))
 	for _, args := range [][]string{{"vm", "show", "a", "-o", "yaml"}, {"vm", "set", "a", "--memory", "16M", "--dry-run"}} {
-		code, out, errOut := call(args...)
-		require.Equal(t, exitOK, code, errOut)
+		out := ok(t, args...)
 		var vm struct {
 			Notes      string
 			Definition struct{ Notes string }

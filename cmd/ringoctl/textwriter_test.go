@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -48,7 +47,7 @@ func TestForeignTextStaysText(t *testing.T) {
 		requireText(t, out+errOut)
 	}
 
-	require.Equal(t, exitOK, first(call("vm", "create", "-f", write(t, `{name: a, memory: 8M, kernel: talk, notes: "`+inYAML+`"}`))))
+	ok(t, "vm", "create", "-f", write(t, `{name: a, memory: 8M, kernel: talk, notes: "`+inYAML+`"}`))
 	for format, decode := range map[string]func([]byte, any) error{"json": json.Unmarshal, "yaml": yaml.Unmarshal} {
 		_, out, _ := call("vm", "show", "a", "-o", format)
 		requireText(t, out)
@@ -68,8 +67,7 @@ func TestFewPlacesBypassTheFilter(t *testing.T) {
 	}
 	var found []string
 	for _, name := range files {
-		source, err := os.ReadFile(name)
-		require.NoError(t, err)
+		source := read(t, name)
 		if !strings.HasSuffix(name, "_test.go") && regexp.MustCompile(`Unfiltered\(|os\.Std(out|err)|fmt\.Print|log\.Print`).Match(source) {
 			found = append(found, strings.TrimPrefix(name, "../../ctl/"))
 		}

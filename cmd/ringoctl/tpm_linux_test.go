@@ -36,8 +36,7 @@ func TestTPMIsTheDefaultForNewWindowsVMs(t *testing.T) {
 }
 
 func TestTPMThroughCloneBackupAndDeletion(t *testing.T) {
-	s, dir := servertest.New(t), t.TempDir()
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), t.TempDir()
 	ok(t, "vm", "create", "win", "--memory", "16M", "--disk", "1M", "--tpm", "--start")
 	nodetest.AskTPM(t, s.Node, "win", tpmtest.Write, "key")
 	secret := func(name string) string {
@@ -63,8 +62,7 @@ func TestTPMThroughCloneBackupAndDeletion(t *testing.T) {
 }
 
 func TestOnlyAdministratorsReadTheTPM(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	ok(t, "vm", "create", "win", "--memory", "16M", "--disk", "1M", "--tpm", "--start")
 	nodetest.AskTPM(t, s.Node, "win", tpmtest.Write, "key")
 	ok(t, "snapshot", "create", "win", "first")
@@ -86,8 +84,7 @@ func TestOnlyAdministratorsReadTheTPM(t *testing.T) {
 }
 
 func TestReplaceDiscardsATPMOnlyOnRequest(t *testing.T) {
-	s, dir := servertest.New(t), t.TempDir()
-	at(t, s, "ann")
+	s, dir := at(t, servertest.New(t), "ann"), t.TempDir()
 	// The storage seed is where the reference implementation has it.
 	state := func(seed, counter string) string {
 		return strings.Repeat(counter, 376) + "\x40\x00" + strings.Repeat(seed, 64)

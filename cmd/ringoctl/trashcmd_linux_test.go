@@ -58,8 +58,7 @@ func TestDestructiveCommandsAsk(t *testing.T) {
 }
 
 func TestRestore(t *testing.T) {
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	dir, data := t.TempDir(), bytes.Repeat([]byte("data"), 1<<18)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "web"), data, 0o600))
 	ok(t, "volume", "upload", filepath.Join(dir, "web"))
@@ -74,8 +73,6 @@ func TestRestore(t *testing.T) {
 	at(t, s, "ann")
 	ok(t, "volume", "restore", "main/web", "main/whole")
 	ok(t, "volume", "download", "main/whole", filepath.Join(dir, "whole"))
-	got, err := os.ReadFile(filepath.Join(dir, "whole"))
-	require.NoError(t, err)
-	require.True(t, bytes.Equal(data, got))
+	require.True(t, bytes.Equal(data, read(t, filepath.Join(dir, "whole"))))
 	require.Equal(t, exitAbsent, first(call("volume", "restore", "main/web", "main/again")))
 }

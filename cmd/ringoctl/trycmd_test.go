@@ -44,9 +44,7 @@ func TestTry(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, ok(t, "context", "list", "--config", filepath.Join(data, "keys")), "web")
 
-	text, err := os.ReadFile(filepath.Join(data, "node.bundle"))
-	require.NoError(t, err)
-	b, err := bundle.Parse(text)
+	b, err := bundle.Parse(read(t, filepath.Join(data, "node.bundle")))
 	require.NoError(t, err)
 	k, err := keys.Parse(b.Keys())
 	require.NoError(t, err)
@@ -71,11 +69,8 @@ func passwordIn(t *testing.T, out string) string {
 
 func TestTryWithoutQEMU(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	code, _, errOut := call("try")
-	require.Equal(t, exitFailed, code)
+	errOut := errorOf(t, exitFailed, "try")
 	require.Contains(t, errOut, "there is no qemu-system-x86_64 on this PC")
 	require.Contains(t, errOut, "apt install qemu-system-x86")
-	code, _, errOut = call("try", "--qemu", fakeQEMU(t))
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "say by --image")
+	refusedWith(t, exitFailed, "say by --image", "try", "--qemu", fakeQEMU(t))
 }

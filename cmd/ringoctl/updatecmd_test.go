@@ -18,12 +18,9 @@ func TestUpdateCommand(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	file := filepath.Join(t.TempDir(), "ringo")
 	require.NoError(t, os.WriteFile(file, mediumtest.Image(7, 9<<20), 0o600))
-	code, _, errOut := call("node", "update", file)
-	require.Equal(t, exitConflict, code)
-	require.Contains(t, errOut, "not started from a disk with two images")
+	refusedWith(t, exitConflict, "not started from a disk with two images", "node", "update", file)
 	require.NoError(t, os.WriteFile(file, make([]byte, 9000), 0o600))
-	_, _, errOut = call("node", "update", file)
-	require.Contains(t, errOut, "this is no image of Ringo")
+	refused(t, "this is no image of Ringo", "node", "update", file)
 	require.NotEqual(t, exitOK, first(call("node", "update", file+"2")))
 }
 

@@ -54,8 +54,7 @@ func requireVolume(t *testing.T, s *servertest.Site, name string, want []byte) {
 
 func TestUploadConverts(t *testing.T) {
 	dir, run := imageTools(t)
-	s := servertest.New(t)
-	at(t, s, "ann")
+	s := at(t, servertest.New(t), "ann")
 	disk := rawDisk(t, dir)
 	for _, c := range []struct{ file, options string }{
 		{"a.vmdk", "vmdk -o subformat=streamOptimized"},
@@ -79,9 +78,7 @@ func TestUploadConverts(t *testing.T) {
 	}
 
 	refuses := func(file, says string) {
-		code, _, errOut := call("volume", "upload", filepath.Join(dir, file))
-		require.Equal(t, exitFailed, code)
-		require.Regexp(t, says, errOut)
+		require.Regexp(t, says, errorOf(t, exitFailed, "volume", "upload", filepath.Join(dir, file)))
 		require.NotContains(t, ok(t, "volume", "list"), "main/")
 	}
 	require.NoError(t, os.Truncate(filepath.Join(dir, "b-flat.vmdk"), 1<<20))
@@ -114,13 +111,9 @@ func TestNodeThatDoesNotConvert(t *testing.T) {
 
 	dir, run := imageTools(t)
 	run("qemu-img create -f vdi disk 1M")
-	code, _, errOut := call("volume", "upload", filepath.Join(dir, "disk"), "main/x")
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "qemu-img convert -f vdi")
+	refusedWith(t, exitFailed, "qemu-img convert -f vdi", "volume", "upload", filepath.Join(dir, "disk"), "main/x")
 
 	const minimal = "<Envelope><VirtualSystem><VirtualHardwareSection><Item><ResourceType>4</ResourceType><VirtualQuantity>8</VirtualQuantity></Item></VirtualHardwareSection></VirtualSystem></Envelope>"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.ovf"), []byte(minimal), 0o600))
-	code, _, errOut = call("vm", "import", filepath.Join(dir, "a.ovf"))
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, errOut, "version d24fb62, which cannot import")
+	refusedWith(t, exitFailed, "version d24fb62, which cannot import", "vm", "import", filepath.Join(dir, "a.ovf"))
 }

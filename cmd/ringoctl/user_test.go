@@ -14,8 +14,7 @@ import (
 func TestUserCommandsActAtOnce(t *testing.T) {
 	i := servertest.Install(t)
 	a, b := i.AddMember("a"), i.AddMember("b") // not in one cluster
-	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
-	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	useKeyFolder(t, i.Keys)
 	ok(t, "context", "set", "b", b.Address)
 	ok(t, "context", "set", "a", a.Address)
 	onA, onB := "--node=a="+a.Address, "--node=b="+b.Address
@@ -34,9 +33,7 @@ func TestUserCommandsActAtOnce(t *testing.T) {
 	require.Regexp(t, `tim +operate +shop`, ok(t, "user", "list", otto, onB))
 
 	ok(t, "context", "set", "down", "127.0.0.1:1")
-	code, _, warnings := call("user", "remove", "otto")
-	require.Equal(t, exitOK, code)
-	require.Contains(t, warnings, "node down does not answer")
+	require.Contains(t, errorOf(t, exitOK, "user", "remove", "otto"), "node down does not answer")
 	require.Equal(t, exitFailed, first(call("user", "sync")))
 	for _, node := range []string{onA, onB} {
 		require.Equal(t, exitForbidden, first(call("vm", "list", otto, node)))
@@ -53,8 +50,7 @@ func TestUserCommandsActAtOnce(t *testing.T) {
 func TestUserWithAMailAddressAndAChosenPassword(t *testing.T) {
 	const name, password = "eve+ops@example.org", "chosen by the administrator"
 	s := servertest.New(t)
-	require.NoError(t, s.Keys.WriteUser("ann", s.Keys.Path))
-	t.Setenv("RINGO_CONFIG", s.Keys.Path)
+	useKeyFolder(t, s.Keys)
 	ok(t, "context", "set", s.Name, s.Address)
 	refusedWith(t, exitFailed, "expected 12 to 256", "user", "add", name, "--password-file", write(t, "short\n"))
 	refusedWith(t, exitFailed, "is empty", "user", "add", name, "--password-file", write(t, "\n"))
@@ -77,7 +73,5 @@ func TestTokenCommands(t *testing.T) {
 	require.Equal(t, exitUsage, first(call("token", "revok")))
 	ok(t, "token", "revoke", "grafana")
 	t.Setenv("RINGO_TOKEN", token)
-	code, _, errOut := call("vm", "list")
-	require.Equal(t, exitForbidden, code)
-	require.Contains(t, errOut, "revoked")
+	refusedWith(t, exitForbidden, "revoked", "vm", "list")
 }

@@ -39,9 +39,7 @@ func TestUsersComeBackFromABackup(t *testing.T) {
 		ok(t, args...)
 		out := filepath.Join(t.TempDir(), "out")
 		require.Regexp(t, `(?s)cluster apply -f .*user import .*users.json\n$`, ok(t, "backup", "restore", dir, "_settings", "--into", out))
-		text, err := os.ReadFile(filepath.Join(out, "users.json"))
-		require.NoError(t, err)
-		require.Equal(t, secrets, strings.Contains(string(text), i.Keys.Users()[0].Password))
+		require.Equal(t, secrets, strings.Contains(string(read(t, filepath.Join(out, "users.json"))), i.Keys.Users()[0].Password))
 
 		a.Close()
 		i.Keys, err = keys.Open(old)

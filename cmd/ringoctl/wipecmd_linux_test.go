@@ -17,8 +17,7 @@ func TestDiskWipe(t *testing.T) {
 	require.NoError(t, pool.Create(old, 0))
 	i := servertest.Install(t)
 	i.Customize = func(h *node.Host) { h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Disk: old}) }
-	s := i.Add(servertest.Name)
-	at(t, s, "oli")
+	s := at(t, i.Add(servertest.Name), "oli")
 	require.Equal(t, exitForbidden, first(call("disk", "wipe", "sdb")))
 	at(t, s, "ann")
 	require.Equal(t, exitConflict, first(call("disk", "wipe", "sda")))

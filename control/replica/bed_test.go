@@ -254,8 +254,7 @@ func (s *side) settings() v1.ReplicaSettings {
 // add adds the replica db, and syncs it.
 func (s *side) add() {
 	s.t.Helper()
-	_, err := s.c.Replicas().Set(s.t.Context(), "db", s.settings())
-	require.NoError(s.t, err)
+	s.set()
 	s.sync()
 }
 
@@ -268,20 +267,23 @@ func (s *side) finish(task v1.Task, err error) (string, error) {
 	return task.Result, err
 }
 
-func (s *side) trySync() (string, error) { return s.finish(s.c.Replicas().Sync(s.t.Context(), "db")) }
-
-func (s *side) sync() (notes string) {
+// must returns the notes of an operation that has to succeed.
+func (s *side) must(notes string, err error) string {
 	s.t.Helper()
-	notes, err := s.trySync()
 	require.NoError(s.t, err)
 	return notes
 }
 
+func (s *side) trySync() (string, error) { return s.finish(s.c.Replicas().Sync(s.t.Context(), "db")) }
+
+func (s *side) sync() (notes string) {
+	s.t.Helper()
+	return s.must(s.trySync())
+}
+
 func (s *side) resync() (notes string) {
 	s.t.Helper()
-	notes, err := s.finish(s.c.Replicas().Resync(s.t.Context(), "db"))
-	require.NoError(s.t, err)
-	return notes
+	return s.must(s.finish(s.c.Replicas().Resync(s.t.Context(), "db")))
 }
 
 func (s *side) promote(p v1.PromoteReplica) (string, error) {
@@ -340,7 +342,7 @@ func (s *side) lose(n *servertest.Site) {
 // write gives a range of a disk of the running VM db new random content.
 func (s *side) write(number int, at, n uint64) {
 	s.t.Helper()
-	v, _ := s.nodeOf("db").Node.VMs.Find("db")
+	v := s.nodeOf("db").FindVM("db")
 	data := make([]byte, n)
 	for i := range data {
 		data[i] = byte(s.rand.Uint32())
@@ -353,7 +355,7 @@ func (s *side) write(number int, at, n uint64) {
 func (s *side) setNVRAM(text string) {
 	content, err := (&nvram.Record{Variables: append([]byte(text), make([]byte, nvram.VariablesSize-len(text))...), TPM: append([]byte(text), make([]byte, nvram.TPMSize-len(text))...)}).Encode()
 	require.NoError(s.t, err)
-	v, _ := s.nodeOf("db").Node.VMs.Find("db")
+	v := s.nodeOf("db").FindVM("db")
 	require.NoError(s.t, v.NVRAM().Set(content))
 }
 
@@ -371,7 +373,7 @@ func (a state) equal(b state) bool {
 // state reads a running VM.
 func (s *side) state(name string) (x state) {
 	s.t.Helper()
-	v, _ := s.nodeOf(name).Node.VMs.Find(name)
+	v := s.nodeOf(name).FindVM(name)
 	for i := range v.Definition().Disks {
 		d := v.Backends().Disk(i)
 		x.disks = append(x.disks, make([]byte, d.Info().Size))
@@ -390,8 +392,7 @@ func (s *side) replicated() state { return s.replicatedAt(0) }
 
 func (s *side) replicatedAt(point int) state {
 	s.t.Helper()
-	_, err := s.finish(s.c.Replicas().Test(s.t.Context(), "db", v1.TestReplica{Point: point}))
-	require.NoError(s.t, err)
+	s.must(s.finish(s.c.Replicas().Test(s.t.Context(), "db", v1.TestReplica{Point: point})))
 	x := s.state("db-test")
 	require.NoError(s.t, s.c.Replicas().EndTest(s.t.Context(), "db"))
 	return x

@@ -102,12 +102,9 @@ func TestFullPool(t *testing.T) {
 
 func TestInterruptedFirstSyncGoesOn(t *testing.T) {
 	twoSides(t, false, func(t *testing.T, source, standby *side) {
-		s := standby.settings()
-		s.Rate = 64 << 10
-		_, err := standby.c.Replicas().Set(t.Context(), "db", s)
-		require.NoError(t, err)
+		standby.set(slowly)
 		time.Sleep(15 * time.Second)
-		_, err = standby.promote(v1.PromoteReplica{Unplanned: true, Force: true}) // it interrupts the sync
+		_, err := standby.promote(v1.PromoteReplica{Unplanned: true, Force: true}) // it interrupts the sync
 		require.ErrorContains(t, err, "no complete copy yet")
 		source.write(0, 0, page)
 		require.Empty(t, standby.requireCurrent())

@@ -53,8 +53,7 @@ func TestReplicaOfRelease51955e2cGoesOn(t *testing.T) {
 
 		// The source of this test has other keys than that of the files.
 		standby.storeToken()
-		_, err = standby.c.Replicas().Set(t.Context(), "db", standby.settings())
-		require.NoError(t, err)
+		standby.set()
 		if v, _ := source.c.VMs().Get(t.Context(), "db"); v.State != v1.StateRunning {
 			source.act(v1.ActionStart)
 		}

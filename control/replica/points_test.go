@@ -26,13 +26,19 @@ func (s *side) pointNumbers() (all []int) {
 	return all
 }
 
-func (s *side) set(change func(*v1.ReplicaSettings)) {
+// set defines the replica db with the usual settings, after some changes.
+func (s *side) set(changes ...func(*v1.ReplicaSettings)) {
 	s.t.Helper()
 	x := s.settings()
-	change(&x)
+	for _, change := range changes {
+		change(&x)
+	}
 	_, err := s.c.Replicas().Set(s.t.Context(), "db", x)
 	require.NoError(s.t, err)
 }
+
+// slowly makes a full sync of db take 13 s.
+func slowly(s *v1.ReplicaSettings) { s.Rate = 64 << 10 }
 
 // problems are those of replicas, as "SEVERITY OBJECT".
 func (s *side) problems() (all []string) {
@@ -96,16 +102,14 @@ func TestEachPointCanBeTestedAndPromoted(t *testing.T) {
 		require.ErrorContains(t, err, "is running at the source")
 
 		source.act(v1.ActionStop)
-		notes, err := standby.promote(v1.PromoteReplica{Point: 1})
-		require.NoError(t, err)
+		notes := standby.must(standby.promote(v1.PromoteReplica{Point: 1}))
 		require.Contains(t, notes, "reverse needs --force")
 		for _, later := range states[1:] {
 			require.True(t, has(standby.keptDisks(), later.disks[0]) && has(standby.keptDisks(), later.disks[1]), "the later points are not lost")
 		}
 		standby.act(v1.ActionStart)
 		require.True(t, states[0].equal(standby.state("db")))
-		_, err = source.reverse(true)
-		require.NoError(t, err)
+		source.must(source.reverse(true))
 		source.requireCurrent()
 	})
 }
@@ -114,7 +118,7 @@ func TestRansomwareDoesNotReplaceTheLastGoodState(t *testing.T) {
 	for name, damage := range map[string]func(*side){
 		"encrypted": func(s *side) { s.write(0, 0, 768<<10) },
 		"discarded": func(s *side) {
-			v, _ := s.nodeOf("db").Node.VMs.Find("db")
+			v := s.nodeOf("db").FindVM("db")
 			require.NoError(s.t, block.Do(v.Backends().Disk(0), &block.Request{Op: block.WriteZeroes, Length: 1 << 20, Unmap: true}))
 		},
 		"replaced": func(s *side) {
@@ -140,8 +144,7 @@ func TestRansomwareDoesNotReplaceTheLastGoodState(t *testing.T) {
 				require.True(t, good.equal(standby.replicatedAt(2)))
 
 				source.act(v1.ActionStop)
-				_, err := standby.promote(v1.PromoteReplica{})
-				require.NoError(t, err)
+				standby.must(standby.promote(v1.PromoteReplica{}))
 				require.True(t, has(standby.keptDisks(), good.disks[0]), "a promotion of the newest point keeps it too")
 			})
 		})
@@ -153,7 +156,7 @@ func TestHoldAndRelease(t *testing.T) {
 		ctx, replicas := t.Context(), standby.c.Replicas()
 		standby.add()
 		standby.set(func(s *v1.ReplicaSettings) { s.KeepLast, s.KeepHourly, s.KeepDaily = new(1), new(0), new(0) })
-		standby.set(func(*v1.ReplicaSettings) {}) // as a client does that does not know these
+		standby.set() // as a client does that does not know these
 		for range 6 {
 			source.write(0, 0, 768<<10)
 			standby.sync()
@@ -254,7 +257,7 @@ func TestInterruptedResyncGoesOnAndSharesItsSpace(t *testing.T) {
 	twoSides(t, false, func(t *testing.T, source, standby *side) {
 		standby.add()
 		require.NoError(t, source.c.Snapshots().Delete(t.Context(), "db", source.snapshots()[0].Name))
-		standby.set(func(s *v1.ReplicaSettings) { s.Rate = 64 << 10 })
+		standby.set(slowly)
 		p, _, _ := standby.nodes[0].Node.Pools.Volume("main/any")
 		_, before := p.Space()
 		_, err := standby.c.Replicas().Resync(t.Context(), "db")

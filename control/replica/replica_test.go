@@ -48,7 +48,7 @@ func TestReplicaFollowsItsSource(t *testing.T) {
 		standby.add()
 		require.NotEmpty(t, source.state("db").tpm)
 		source.write(0, 5*page, page)
-		v, _ := source.nodeOf("db").Node.VMs.Find("db")
+		v := source.nodeOf("db").FindVM("db")
 		require.NoError(t, block.Do(v.Backends().Disk(1), &block.Request{Op: block.WriteZeroes, Length: 256 << 10, Unmap: true}))
 		require.Empty(t, standby.requireCurrent())
 		require.EqualValues(t, page, standby.list()[0].Received)
@@ -108,8 +108,7 @@ func TestFailoverAndBack(t *testing.T) {
 		b.link.down.Store(true)
 		a.write(0, 0, 3*page)
 		diverged := a.state("db")
-		notes, err := b.promote(v1.PromoteReplica{Unplanned: true})
-		require.NoError(t, err)
+		notes := b.must(b.promote(v1.PromoteReplica{Unplanned: true}))
 		require.Contains(t, notes, "cannot be asked whether the VM is running")
 		require.Empty(t, b.list())
 		require.Equal(t, identity, b.identity())
@@ -119,8 +118,7 @@ func TestFailoverAndBack(t *testing.T) {
 		b.link.down.Store(false)
 
 		a.act(v1.ActionStop)
-		notes, err = a.reverse(false)
-		require.NoError(t, err)
+		notes = a.must(a.reverse(false))
 		require.NotContains(t, notes, "disk 1")
 		_, kept, _ := strings.Cut(notes, "the snapshot ")
 		require.Equal(t, diverged.disks[0], a.download(strings.Fields(kept)[0]))
@@ -132,13 +130,11 @@ func TestFailoverAndBack(t *testing.T) {
 		b.write(1, 0, page)
 		want = b.state("db")
 		b.act(v1.ActionStop)
-		_, err = a.promote(v1.PromoteReplica{})
-		require.NoError(t, err)
+		a.must(a.promote(v1.PromoteReplica{}))
 		a.act(v1.ActionStart)
 		require.True(t, want.equal(a.state("db")))
 		require.Equal(t, identity, a.identity())
-		notes, err = b.reverse(false)
-		require.NoError(t, err)
+		notes = b.must(b.reverse(false))
 		require.Empty(t, notes)
 		a.write(0, 0, page)
 		require.Empty(t, b.requireCurrent())
@@ -171,14 +167,12 @@ func TestReverseNeedsACommonSnapshot(t *testing.T) {
 	twoSides(t, false, func(t *testing.T, a, b *side) {
 		b.add()
 		a.act(v1.ActionStop)
-		_, err := b.promote(v1.PromoteReplica{})
-		require.NoError(t, err)
+		b.must(b.promote(v1.PromoteReplica{}))
 		require.NoError(t, b.c.Snapshots().Delete(t.Context(), "db", b.snapshots()[0].Name))
 		b.act(v1.ActionStart)
-		_, err = a.reverse(false)
+		_, err := a.reverse(false)
 		require.ErrorContains(t, err, "common snapshot is gone")
-		notes, err := a.reverse(true)
-		require.NoError(t, err)
+		notes := a.must(a.reverse(true))
 		require.Contains(t, notes, "main/db-0 stays as it is")
 		a.requireCurrent()
 	})
@@ -186,10 +180,7 @@ func TestReverseNeedsACommonSnapshot(t *testing.T) {
 
 func TestScheduleAgeAndRate(t *testing.T) {
 	twoSides(t, false, func(t *testing.T, source, standby *side) {
-		s := standby.settings()
-		s.Every, s.Rate = 300, 64<<10
-		_, err := standby.c.Replicas().Set(t.Context(), "db", s)
-		require.NoError(t, err)
+		standby.set(func(s *v1.ReplicaSettings) { s.Every, s.Rate = 300, 64<<10 })
 		time.Sleep(15 * time.Second)
 		require.Nil(t, standby.list()[0].Age, "832 KiB take 13 s, after a tick")
 		time.Sleep(10 * time.Second)
@@ -217,9 +208,8 @@ func TestScheduleAgeAndRate(t *testing.T) {
 }
 
 func (s *side) metrics() string {
-	token, err := s.c.Node().NewToken(s.t.Context(), v1.NewToken{Role: v1.RoleMonitor})
-	require.NoError(s.t, err)
-	_, text := s.ask(token.Token, http.MethodGet, "/metrics")
+	_, token := s.byToken(v1.NewToken{Role: v1.RoleMonitor})
+	_, text := s.ask(token, http.MethodGet, "/metrics")
 	return text
 }
 
@@ -248,22 +238,18 @@ func TestFailuresOfNodes(t *testing.T) {
 			to = source.nodes[2]
 		}
 		source.write(0, 0, page)
-		_, err := source.finish(source.c.VMs().Migrate(t.Context(), "db", client.Any, v1.Move{To: to.Name}))
-		require.NoError(t, err)
+		source.must(source.finish(source.c.VMs().Migrate(t.Context(), "db", client.Any, v1.Move{To: to.Name})))
 		time.Sleep(3 * time.Second)
 		source.write(0, 40*page, page)
 		require.Empty(t, standby.requireCurrent(), "after a migration")
 		require.LessOrEqual(t, standby.list()[0].Received, uint64(128<<10))
 
 		// Both sides lose the node that is at work, in the middle of a sync.
-		s := standby.settings()
-		s.Rate = 64 << 10
-		_, err = standby.c.Replicas().Set(t.Context(), "db", s)
-		require.NoError(t, err)
+		standby.set(slowly)
 		for _, lost := range []*side{source, standby} {
 			before := source.state("db")
 			source.write(0, 0, 768<<10)
-			_, err = standby.c.Replicas().Sync(t.Context(), "db")
+			_, err := standby.c.Replicas().Sync(t.Context(), "db")
 			require.NoError(t, err)
 			time.Sleep(5 * time.Second)
 			if lost == source {
@@ -279,8 +265,7 @@ func TestFailuresOfNodes(t *testing.T) {
 		require.Equal(t, "b", standby.list()[0].Node)
 		want := source.state("db")
 		standby.link.down.Store(true)
-		_, err = standby.promote(v1.PromoteReplica{Unplanned: true})
-		require.NoError(t, err)
+		standby.must(standby.promote(v1.PromoteReplica{Unplanned: true}))
 		standby.act(v1.ActionStart)
 		require.True(t, want.equal(standby.state("db")))
 	})
@@ -297,8 +282,7 @@ func TestQEMUFindsTheCopyEqual(t *testing.T) {
 		standby.add()
 		source.write(0, 9*page, 2*page)
 		source.act(v1.ActionStop)
-		_, err := standby.promote(v1.PromoteReplica{})
-		require.NoError(t, err)
+		standby.must(standby.promote(v1.PromoteReplica{}))
 		for i, s := range []*side{source, standby} {
 			v, err := s.c.VMs().Get(t.Context(), "db")
 			require.NoError(t, err)

@@ -35,8 +35,7 @@ func TestShortSyncsFollowEachOther(t *testing.T) {
 		for i := range 13 {
 			name := fmt.Sprint("r", i)
 			standby.addOf(name, "diskless", 0)
-			_, err := standby.finish(standby.c.Replicas().Sync(t.Context(), name))
-			require.NoError(t, err)
+			standby.must(standby.finish(standby.c.Replicas().Sync(t.Context(), name)))
 		}
 		time.Sleep(68 * time.Second) // all were due at once
 		for _, r := range standby.list() {
@@ -86,10 +85,7 @@ func TestPromotionDoesNotWaitForQueuedSyncs(t *testing.T) {
 	requests := func(queued int) (n int64) {
 		twoSides(t, false, func(t *testing.T, source, standby *side) {
 			standby.add()
-			s := standby.settings()
-			s.Rate = 64 << 10
-			_, err := standby.c.Replicas().Set(t.Context(), "db", s)
-			require.NoError(t, err)
+			standby.set(slowly)
 			source.write(0, 0, 768<<10)
 			for range 1 + queued {
 				_, err := standby.c.Replicas().Sync(t.Context(), "db")
@@ -97,8 +93,7 @@ func TestPromotionDoesNotWaitForQueuedSyncs(t *testing.T) {
 			}
 			time.Sleep(2 * time.Second)
 			before := standby.disk.requests.Load()
-			_, err = standby.promote(v1.PromoteReplica{Unplanned: true, Force: true})
-			require.NoError(t, err)
+			standby.must(standby.promote(v1.PromoteReplica{Unplanned: true, Force: true}))
 			n = standby.disk.requests.Load() - before
 		})
 		return n

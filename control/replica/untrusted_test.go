@@ -30,11 +30,7 @@ func tlsFor(k *keys.Node) *tls.Config {
 func (s *side) byToken(n v1.NewToken) (*client.Client, string) {
 	token, err := s.c.Node().NewToken(s.t.Context(), n)
 	require.NoError(s.t, err)
-	k, err := s.Keys.Node("a")
-	require.NoError(s.t, err)
-	c := client.New(client.Config{Address: s.nodes[0].Address, Node: "a", Authority: k.Authority, Token: token.Token, Dial: client.DialWith(s.Network.Dial)})
-	s.t.Cleanup(c.Close)
-	return c, token.Token
+	return s.nodes[0].As("ann", func(c *client.Config) { c.User, c.Token = nil, token.Token }), token.Token
 }
 
 func TestRoleExportDoesNothingElse(t *testing.T) {
@@ -80,8 +76,7 @@ func TestRoleExportDoesNothingElse(t *testing.T) {
 
 		// The tags of a token hold on the node to which a request is forwarded.
 		if len(s.nodes) > 1 && s.nodeOf("db") == s.nodes[0] {
-			_, err := s.finish(s.c.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: "b"}))
-			require.NoError(t, err)
+			s.must(s.finish(s.c.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: "b"})))
 		}
 		limited, _ := s.byToken(v1.NewToken{Role: v1.RoleExport, Tags: v1.NamesOf("shop", "mail"), Name: "standby"})
 		_, err = limited.Exports().Bases(ctx, "db", v1.ExportBases{Key: "mine"})
@@ -126,8 +121,7 @@ func TestSourceIsUntrusted(t *testing.T) {
 				_ = json.NewEncoder(w).Encode(export)
 			}
 		})
-		_, err := standby.c.Replicas().Set(ctx, "db", standby.settings())
-		require.NoError(t, err)
+		standby.set()
 		const head = "name: x\nmemory: 8M\n"
 		for text, obstacle := range map[string]string{
 			"kernel: talk\ndisks: [{volume: main/x}, {volume: main/private}]":                    "disk 1 that the source has not sent",
@@ -153,7 +147,7 @@ func TestSourceIsUntrusted(t *testing.T) {
 				continue
 			}
 			require.NoError(t, err, text)
-			v, _ := standby.nodes[0].Node.VMs.Find("db-test")
+			v := standby.nodes[0].FindVM("db-test")
 			d := v.Definition()
 			require.Regexp(t, `^main/db-\w+-test-0$`, strings.Join(d.Volumes(), " "), text)
 			require.False(t, d.Autostart || len(d.PCI) > 0 || d.MemoryGroup != "" || len(d.NICs) > 0 && (!d.NICs[0].Disconnected || d.NICs[0].Promiscuous), text)
@@ -161,7 +155,7 @@ func TestSourceIsUntrusted(t *testing.T) {
 		}
 		s := standby.settings()
 		s.AllowFiles, export.Text = false, head+"kernel: talk\ndisks: [{volume: main/x}]"
-		_, err = standby.c.Replicas().Set(ctx, "db", s)
+		_, err := standby.c.Replicas().Set(ctx, "db", s)
 		require.NoError(t, err)
 		standby.sync()
 		require.Contains(t, standby.list()[0].Obstacle, "--allow-files")

@@ -274,10 +274,8 @@ func TestCredentialsOfUsers(t *testing.T) {
 		requireStatus(t, http.StatusUnauthorized, err)
 		_, err = s.withToken(n, s.Keys.SystemToken()).Access().Exchange(ctx, keys.Directory{})
 		require.NoError(t, err)
-		own, err := client.Keys(old.Path)
-		require.NoError(t, err)
-		own.Authority = s.Keys.Authority()
-		requireStatus(t, http.StatusUnauthorized, s.ping(s.connect(n, own)))
+		former := n.From(old.Path, func(c *client.Config) { c.Authority = s.Keys.Authority() })
+		requireStatus(t, http.StatusUnauthorized, s.ping(former))
 		login := v1.Login{User: "ann", Password: s.Passwords["ann"]}
 		require.NoError(t, s.withToken(n, "").Do(ctx, http.MethodPost, "/v1/login", "", login, nil))
 

@@ -172,17 +172,7 @@ func reboot(n *servertest.Site, k *keys.Node) {
 
 // withToken is a client that trusts what the folder does, and has no certificate.
 func (s *site) withToken(n *servertest.Site, token string) *client.Client {
-	c, err := client.Keys(s.Keys.Path)
-	require.NoError(s.t, err)
-	c.User, c.Token = nil, token
-	return s.connect(n, c)
-}
-
-func (s *site) connect(n *servertest.Site, c client.Config) *client.Client {
-	c.Address, c.Node, c.Dial = n.Address, n.Name, client.DialWith(s.Network.Dial)
-	x := client.New(c)
-	s.t.Cleanup(x.Close)
-	return x
+	return n.From(s.Keys.Path, func(c *client.Config) { c.User, c.Token = nil, token })
 }
 
 func (s *site) ping(c *client.Client) error {

@@ -2,7 +2,6 @@ package transfer_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -124,11 +123,7 @@ func (b *bed) newFolder() {
 func (b *bed) act(action string) { require.NoError(b, b.site.Control.Act("demo", action)) }
 
 // guest is the disk of the running VM.
-func (b *bed) guest() block.Disk {
-	v, err := b.site.Node.VMs.Find("demo")
-	require.NoError(b, err)
-	return v.Backends().Disk(0)
-}
+func (b *bed) guest() block.Disk { return b.site.FindVM("demo").Backends().Disk(0) }
 
 func (b *bed) write(at, n, value uint64) {
 	require.NoError(b, block.WriteAt(b.guest(), bytes.Repeat(binary.LittleEndian.AppendUint64(nil, value), int(n/8)), at))
@@ -277,15 +272,7 @@ func TestInterruptedBackupGoesOn(t *testing.T) {
 	b := newBed(t, size)
 	interrupt := func(value uint64) {
 		b.write(0, size, value)
-		ctx, cancel := context.WithCancel(t.Context())
-		j := b.job
-		j.Progress = func(_ int, done, _ uint64) {
-			if done > 6<<20 {
-				cancel()
-			}
-		}
-		_, err := transfer.Run(ctx, b.client, j)
-		require.ErrorContains(t, err, "the same command goes on")
+		require.ErrorContains(t, b.runUntil(6<<20), "the same command goes on")
 		b.write(0, page, 9)
 	}
 	for value := range uint64(2) { // a full one, then an incremental one

@@ -5,15 +5,11 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
-
-	"ringo/node/nodetest"
 )
 
 func TestCDROMCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: [{name: desk, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}, {image: talk}]}]")
-		require.NoError(t, err)
-		r := newRig(t, n)
+		r := newRig(t, newNode(t, "vms: [{name: desk, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}, {image: talk}]}]"))
 		r.step("start")
 		for _, x := range [][2]string{
 			{"cdrom insert desk image:talk", "desk: cdrom 0: image talk"},

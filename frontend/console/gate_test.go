@@ -11,15 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/node/nodetest"
 )
 
 // TestGate: nobody sees or does anything before he has logged in, and after "logout" the
 // next one is asked again.
 func TestGate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: [{name: web, memory: 8M, kernel: talk}]")
-		require.NoError(t, err)
+		n := newNode(t, "vms: [{name: web, memory: 8M, kernel: talk}]")
 		in, keys := io.Pipe()
 		defer keys.Close()
 		var screen screenBuffer

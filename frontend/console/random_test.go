@@ -25,12 +25,11 @@ var lines = []string{
 // TestRandomKeys has two consoles of one node do anything at once. It is for the
 // race detector; whatever was typed, the prompt comes back.
 func TestRandomKeys(t *testing.T) {
-	n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, `
+	n := newNode(t, `
 vms:
   - {name: a, memory: 8M, kernel: talk, on-crash: restart, console: {scrollback: 16K}}
   - {name: b, memory: 8M, kernel: talk, on-crash: keep}
 `)
-	require.NoError(t, err)
 	go n.Autostart()
 	seed := nodetest.Seed(t)
 	var users sync.WaitGroup

@@ -5,14 +5,11 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
-
-	"ringo/node/nodetest"
 )
 
 func TestResizeMemoryCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: [{name: desk, memory: 8M, memory-max: 16M, kernel: talk}]")
-		require.NoError(t, err)
+		n := newNode(t, "vms: [{name: desk, memory: 8M, memory-max: 16M, kernel: talk}]")
 		r := newRig(t, n)
 		r.step("start")
 		for _, x := range [][2]string{

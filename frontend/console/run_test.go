@@ -13,7 +13,6 @@ import (
 
 	"ringo/node"
 	"ringo/node/log"
-	"ringo/node/nodetest"
 )
 
 // slowScreen is a serial line of about 100,000 baud.
@@ -34,9 +33,7 @@ func (s *screenBuffer) has(text string) bool {
 // TestFloodingGuest: the escape key and commands work while a guest prints
 // faster than the line, and memory stays bounded.
 func TestFloodingGuest(t *testing.T) {
-	n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t,
-		"vms: [{name: flood, memory: 8M, kernel: talk, console: {scrollback: 4K}}]")
-	require.NoError(t, err)
+	n := newNode(t, "vms: [{name: flood, memory: 8M, kernel: talk, console: {scrollback: 4K}}]")
 	require.NoError(t, n.VMs.List()[0].Start())
 	in, keys := io.Pipe()
 	var screen slowScreen
@@ -70,8 +67,7 @@ func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("the cable
 
 func TestRunEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: []")
-		require.NoError(t, err)
+		n := newNode(t, "vms: []")
 
 		c := New(Config{In: strings.NewReader("help\r"), Out: io.Discard, Node: n})
 		require.NoError(t, c.Run(context.Background()), "at the end of the input")
@@ -92,8 +88,7 @@ func TestRunEnds(t *testing.T) {
 
 func TestEscapeKeyOfTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: [{name: demo, memory: 8M, kernel: talk}]")
-		require.NoError(t, err)
+		n := newNode(t, "vms: [{name: demo, memory: 8M, kernel: talk}]")
 		n.Autostart()
 		synctest.Wait()
 		in, keys := io.Pipe()
@@ -160,8 +155,7 @@ func TestScreenKeepsTheFirstError(t *testing.T) {
 // typed.
 func TestPanicOnTheScreen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, "vms: []")
-		require.NoError(t, err)
+		n := newNode(t, "vms: []")
 		in, keys := io.Pipe()
 		var out screenBuffer
 		k := New(Config{In: in, Out: &out, Node: n})

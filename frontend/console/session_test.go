@@ -105,6 +105,13 @@ func (s *screenBuffer) Write(p []byte) (int, error) {
 	return s.b.Write(p)
 }
 
+func newNode(t *testing.T, config string) *node.Node {
+	t.Helper()
+	n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, config)
+	require.NoError(t, err)
+	return n
+}
+
 func newRig(t *testing.T, n *node.Node) *rig {
 	r := &rig{t: t, node: n}
 	r.in, r.keys = io.Pipe()
@@ -157,11 +164,7 @@ func (r *rig) unquote(s string) string {
 // again at once does not count: whether it comes at all depends on whether the
 // log or the command is faster.
 func (r *rig) take() string {
-	r.screen.mu.Lock()
-	defer r.screen.mu.Unlock()
-	s := r.screen.b.String()
-	r.screen.b.Reset()
-	s = strings.ReplaceAll(s, "\r"+prompt+eraseRight+"\r"+eraseRight, "")
+	s := strings.ReplaceAll(r.screen.take(), "\r"+prompt+eraseRight+"\r"+eraseRight, "")
 	return report.ReplaceAllString(s, "(report)")
 }
 

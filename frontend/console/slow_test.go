@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/frontend/tty"
 	"ringo/node"
-	"ringo/node/nodetest"
 	"ringo/node/vm"
 )
 
@@ -46,14 +46,6 @@ func (s *gatedScreen) stopAfter(text string) {
 // read has it read again.
 func (s *gatedScreen) read() { s.gate <- struct{}{} }
 
-// take returns what was shown since the last call.
-func (s *gatedScreen) take() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	defer s.b.Reset()
-	return s.b.String()
-}
-
 // stuckRig is a console with VMs whose terminal can stop to read.
 type stuckRig struct {
 	t      *testing.T
@@ -63,8 +55,7 @@ type stuckRig struct {
 }
 
 func newStuckRig(t *testing.T, config string) *stuckRig {
-	n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t, config)
-	require.NoError(t, err)
+	n := newNode(t, config)
 	in, keys := io.Pipe()
 	r := &stuckRig{t: t, node: n, keys: keys}
 	r.screen.gate = make(chan struct{}, 1)
@@ -97,7 +88,7 @@ func (r *stuckRig) near(text string) {
 	shown := r.screen.take()
 	at := strings.Index(shown, text)
 	require.GreaterOrEqual(r.t, at, 0, "%q is not in %q", text, shown)
-	require.LessOrEqual(r.t, at, pieceSize+len(abort+restoreFunctions), "%q", shown)
+	require.LessOrEqual(r.t, at, pieceSize+len(tty.Abort+tty.RestoreFunctions), "%q", shown)
 }
 
 const talker = "vms: [{name: demo, memory: 8M, kernel: talk}]"

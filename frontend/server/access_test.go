@@ -59,30 +59,29 @@ func (s *site) ask(b *http.Client, method, path, body string, headers ...string)
 	return a.StatusCode, string(text), a.Header
 }
 
+// read returns the body of a GET that must succeed.
+func (s *site) read(b *http.Client, path string, headers ...string) string {
+	s.t.Helper()
+	status, text, _ := s.ask(b, http.MethodGet, path, "", headers...)
+	require.Equal(s.t, http.StatusOK, status, text)
+	return text
+}
+
 func (s *site) login(user, password string) (*http.Client, int) {
 	s.t.Helper()
 	b := s.browser()
-	text, err := json.Marshal(v1.Login{User: user, Password: password})
-	require.NoError(s.t, err)
-	status, _, _ := s.ask(b, http.MethodPost, "/v1/login", string(text))
-	return b, status
+	return b, s.send(b, http.MethodPost, "/v1/login", v1.Login{User: user, Password: password})
 }
 
 func TestLogin(t *testing.T) {
 	s := newSite(t)
 	b, status := s.login("oli", s.Passwords["oli"])
 	require.Equal(t, http.StatusOK, status)
-	status, text, _ := s.ask(b, http.MethodGet, "/v1/session", "")
-	require.Equal(t, http.StatusOK, status)
-	require.Contains(t, text, `"role":"operate"`)
-	status, _, _ = s.ask(b, http.MethodPost, "/v1/vms/demo/nmi", "", "If-Match", "*", "Sec-Fetch-Site", "cross-site")
-	require.Equal(t, http.StatusUnauthorized, status, "another site's page")
-	status, _, _ = s.ask(b, http.MethodPost, "/v1/vms/demo/nmi", "", "If-Match", "*", "Sec-Fetch-Site", "same-origin")
-	require.Equal(t, http.StatusConflict, status, "its own, but the VM is off")
-	status, _, _ = s.ask(b, http.MethodPost, "/v1/logout", "")
-	require.Equal(t, http.StatusNoContent, status)
-	status, _, _ = s.ask(b, http.MethodGet, "/v1/session", "")
-	require.Equal(t, http.StatusUnauthorized, status)
+	require.Contains(t, s.read(b, "/v1/session"), `"role":"operate"`)
+	require.Equal(t, http.StatusUnauthorized, s.statusOf(b, http.MethodPost, "/v1/vms/demo/nmi", "", "If-Match", "*", "Sec-Fetch-Site", "cross-site"), "another site's page")
+	require.Equal(t, http.StatusConflict, s.statusOf(b, http.MethodPost, "/v1/vms/demo/nmi", "", "If-Match", "*", "Sec-Fetch-Site", "same-origin"), "its own, but the VM is off")
+	require.Equal(t, http.StatusNoContent, s.statusOf(b, http.MethodPost, "/v1/logout", ""))
+	require.Equal(t, http.StatusUnauthorized, s.statusOf(b, http.MethodGet, "/v1/session", ""))
 }
 
 func TestTheCookieIsForTheNodeAlone(t *testing.T) {
@@ -109,13 +108,10 @@ func TestWrongPasswords(t *testing.T) {
 func TestNoLogins(t *testing.T) {
 	s := newSite(t)
 	for _, body := range []string{"", "{", `{"user":1}`, "[]", strings.Repeat(" ", 2000) + "{}"} {
-		status, _, _ := s.ask(s.browser(), http.MethodPost, "/v1/login", body)
-		require.Contains(t, []int{http.StatusBadRequest, http.StatusUnsupportedMediaType}, status, body)
+		require.Contains(t, []int{http.StatusBadRequest, http.StatusUnsupportedMediaType}, s.statusOf(s.browser(), http.MethodPost, "/v1/login", body), body)
 	}
-	status, _, _ := s.ask(s.browser(), http.MethodPost, "/v1/login", "{}", "Origin", "https://elsewhere.example")
-	require.Equal(t, http.StatusForbidden, status)
-	status, _, _ = s.ask(s.browser(), http.MethodGet, "/v1/login", "")
-	require.Equal(t, http.StatusMethodNotAllowed, status)
+	require.Equal(t, http.StatusForbidden, s.statusOf(s.browser(), http.MethodPost, "/v1/login", "{}", "Origin", "https://elsewhere.example"))
+	require.Equal(t, http.StatusMethodNotAllowed, s.statusOf(s.browser(), http.MethodGet, "/v1/login", ""))
 }
 
 // description is what a program gets to know of the API.
@@ -128,8 +124,7 @@ type description struct {
 
 func (s *site) description() (d description) {
 	s.t.Helper()
-	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/openapi.json", "")
-	require.Equal(s.t, http.StatusOK, status)
+	text := s.read(s.browser(), "/v1/openapi.json")
 	require.NoError(s.t, json.Unmarshal([]byte(text), &d))
 	return d
 }
@@ -158,12 +153,10 @@ func TestEveryOperationHasItsRole(t *testing.T) {
 			target := strings.NewReplacer("{name}", "demo", "{pool}", "main", "{volume}", "x", "{id}", "x").Replace(path)
 			method = strings.ToUpper(method)
 			require.Contains(t, allRoles, op.Role, target)
-			status, _, _ := s.ask(stranger, method, target, "")
-			require.Equal(t, http.StatusUnauthorized, status, "%s %s", method, target)
+			require.Equal(t, http.StatusUnauthorized, s.statusOf(stranger, method, target, ""), "%s %s", method, target)
 			for user, role := range map[string]string{"vic": v1.RoleView, "oli": v1.RoleOperate} {
 				if !keys.Allows(role, op.Role) {
-					status, _, _ := s.ask(users[user], method, target, "")
-					require.Equal(t, http.StatusForbidden, status, "%s %s by %s", method, target, user)
+					require.Equal(t, http.StatusForbidden, s.statusOf(users[user], method, target, ""), "%s %s by %s", method, target, user)
 				}
 			}
 		}
@@ -173,15 +166,12 @@ func TestEveryOperationHasItsRole(t *testing.T) {
 
 func TestWhatNeedsNoLogin(t *testing.T) {
 	s := newSite(t)
-	status, text, _ := s.ask(s.browser(), http.MethodGet, "/healthz", "")
-	require.Equal(t, http.StatusOK, status)
+	text := s.read(s.browser(), "/healthz")
 	require.Equal(t, "ok\n", text)
 	for _, path := range []string{"/", "/index.html", "/v2/node", "//v1/vms", "/v1", "/metrics/"} {
-		status, _, _ = s.ask(s.browser(), http.MethodGet, path, "")
-		require.Equal(t, http.StatusNotFound, status, path)
+		require.Equal(t, http.StatusNotFound, s.statusOf(s.browser(), http.MethodGet, path, ""), path)
 	}
-	status, _, _ = s.ask(s.browser(), http.MethodPost, "/", "")
-	require.Equal(t, http.StatusMethodNotAllowed, status)
+	require.Equal(t, http.StatusMethodNotAllowed, s.statusOf(s.browser(), http.MethodPost, "/", ""))
 }
 
 func TestTokens(t *testing.T) {
@@ -190,19 +180,14 @@ func TestTokens(t *testing.T) {
 	c := s.As("oli")
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/tokens", "", v1.NewToken{Role: v1.RoleView}, &made))
 	refused(t, http.StatusForbidden, c.Do(t.Context(), http.MethodPost, "/v1/tokens", "", v1.NewToken{Role: v1.RoleAdminister}, nil))
-	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/session", "", "Authorization", "Bearer "+made.Token)
-	require.Equal(t, http.StatusOK, status)
-	require.Contains(t, text, `"role":"view"`)
-	status, _, _ = s.ask(s.browser(), http.MethodPost, "/v1/tokens", "{}", "Authorization", "Bearer "+made.Token)
-	require.Equal(t, http.StatusForbidden, status, "a token makes no tokens")
-	status, _, _ = s.ask(s.browser(), http.MethodGet, "/v1/session", "", "Authorization", "Bearer "+made.Token+"x")
-	require.Equal(t, http.StatusUnauthorized, status)
+	require.Contains(t, s.read(s.browser(), "/v1/session", "Authorization", "Bearer "+made.Token), `"role":"view"`)
+	require.Equal(t, http.StatusForbidden, s.statusOf(s.browser(), http.MethodPost, "/v1/tokens", "{}", "Authorization", "Bearer "+made.Token), "a token makes no tokens")
+	require.Equal(t, http.StatusUnauthorized, s.statusOf(s.browser(), http.MethodGet, "/v1/session", "", "Authorization", "Bearer "+made.Token+"x"))
 }
 
 func TestCertificates(t *testing.T) {
 	s := newSite(t)
-	who, err := client.Get[v1.Session](t.Context(), s.As("ann"), "/v1/session")
-	require.NoError(t, err)
+	who := fetch[v1.Session](t, s.As("ann"), "/v1/session")
 	require.Equal(t, v1.Session{User: "ann", Role: v1.RoleAdminister, By: "certificate"}, who)
 
 	// Somebody else's installation has an ann too.
@@ -240,8 +225,7 @@ func TestAPanicFailsOneRequest(t *testing.T) {
 	status, text, _ := s.ask(s.browser(), http.MethodGet, "/bad", "")
 	require.Equal(t, http.StatusInternalServerError, status)
 	require.NotContains(t, text, "fault", "strangers do not see why")
-	status, text, _ = s.ask(s.browser(), http.MethodGet, "/", "")
-	require.Equal(t, http.StatusOK, status)
+	text = s.read(s.browser(), "/")
 	require.Equal(t, "page", text)
 	require.True(t, slices.ContainsFunc(s.Node.Log.Since(0), func(e log.Entry) bool {
 		return strings.Contains(e.Text, "a fault?[2J") && strings.Contains(e.Text, "access_test.go")

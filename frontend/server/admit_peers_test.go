@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
 	"ringo/api/v1"
@@ -18,8 +17,7 @@ func TestBusyNodesStillAnswerEachOther(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		i := install(t)
 		nodes := []*servertest.Site{i.AddMember("a"), i.AddMember("b")}
-		require.NoError(t, nodes[0].As("ann").Cluster().Create(t.Context(), "lab"))
-		require.NoError(t, nodes[1].As("ann").Cluster().Join(t.Context(), nodes[0].Address))
+		nodes[0].FormCluster(nodes[1])
 		time.Sleep(5 * time.Second)
 		var asking sync.WaitGroup
 		for n := range 8 {

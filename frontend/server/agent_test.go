@@ -32,22 +32,19 @@ func TestAgentServesSnapshotsClonesAndReverts(t *testing.T) {
 	withAgent(t, func(t *testing.T, s *site, a *agenttest.Agent, stop func()) {
 		c := s.As("ann")
 		require.Equal(t, []string{"192.0.2.7", "2001:db8::7"}, s.details("db").Addresses)
-		_, err := finish(t, c)(c.VMs().Clone(t.Context(), "db", client.Any, "copy"))
-		require.NoError(t, err)
+		completes(t, c)(c.VMs().Clone(t.Context(), "db", client.Any, "copy"))
 		require.Equal(t, freezeAndThaw, a.Commands())
 		require.Equal(t, "main/copy-root", s.details("copy").Definition.Disks[0].Volume)
 		left, err := c.Snapshots().List(t.Context(), "db")
 		require.NoError(t, err)
 		require.Empty(t, left)
 
-		_, err = finish(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "one"}))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "one"}))
 		require.Equal(t, freezeAndThaw, a.Commands())
 		stop()
 		time.Sleep(time.Minute)
 		require.Empty(t, s.details("db").Addresses, "the agent is silent")
-		_, err = finish(t, c)(c.Snapshots().Revert(t.Context(), "db", "one"))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Revert(t.Context(), "db", "one"))
 		s.RunAgent("db", a)
 		time.Sleep(10 * time.Second)
 		require.Equal(t, []string{"guest-fsfreeze-thaw", "guest-set-time"}, a.Commands(), "the snapshot is of a frozen guest")
@@ -60,8 +57,7 @@ func TestGuestIsThawedAfterAFreezeWithoutAnswer(t *testing.T) {
 	withAgent(t, func(t *testing.T, s *site, a *agenttest.Agent, _ func()) {
 		c := s.As("ann")
 		a.Override("guest-fsfreeze-freeze", "")
-		_, err := finish(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "late", DisksOnly: true}))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "late", DisksOnly: true}))
 		time.Sleep(2 * time.Second)
 		require.Equal(t, freezeAndThaw, a.Commands())
 
@@ -96,15 +92,13 @@ func TestAgentWithBlockedCommands(t *testing.T) {
 		for _, command := range freezeAndThaw {
 			a.Override(command, `{"error": {"class": "CommandNotFound", "desc": "the command has been disabled"}}`+"\n")
 		}
-		_, err := finish(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "one"}))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "one"}))
 		a.Override("guest-network-get-interfaces", `{"return": [{"ip-addresses": [{"ip-address": "192.0.2.8"}]}]}`+"\n")
 		time.Sleep(20 * time.Second)
 		require.Equal(t, []string{"192.0.2.8"}, s.details("db").Addresses)
 
 		stop()
-		_, err = finish(t, c)(c.Snapshots().Revert(t.Context(), "db", "one"))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Revert(t.Context(), "db", "one"))
 		a.Override("guest-set-time", "")
 		s.RunAgent("db", a)
 		time.Sleep(20 * time.Second)

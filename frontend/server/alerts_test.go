@@ -64,9 +64,7 @@ func TestAlertsOfACluster(t *testing.T) {
 		expect(2*time.Minute, "cleared node-lost node a")
 
 		for _, path := range []string{"/v1/alerts", "/v1/alerts/receivers", "/v1/audit", "/v1/log", "/v1/settings", "/v1/node"} {
-			var answer json.RawMessage
-			require.NoError(t, c.Do(ctx, http.MethodGet, path, "", nil, &answer), path)
-			require.NotContains(t, string(answer), "hunter2", path)
+			require.NotContains(t, string(fetch[json.RawMessage](t, c, path)), "hunter2", path)
 		}
 		_, err = c.Alerts().DeleteReceiver(ctx, "chat")
 		require.NoError(t, err)

@@ -20,18 +20,12 @@ func testAmend(t *testing.T) {
 	var config *server.Config
 	a := clustered(t, i, "a", func(c *server.Config) { config = c })
 	b := clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
+	a.FormCluster(b.Site)
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "web", Memory: 8 * mib, Kernel: "talk"}, nil))
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms/web/protect", v1.Protect{Priority: 3}, nil))
-	get := func(s *site) v1.VM {
-		v, err := client.Get[v1.VM](t.Context(), s.As("ann"), "/v1/vms/web")
-		require.NoError(t, err)
-		return v
-	}
 
 	// It is off.
-	v := get(b)
+	v := b.details("web")
 	d := v.Definition
 	require.Empty(t, d.CPUID.Baseline, "it still has that of the cluster when this is sent back")
 	d.Memory = 10 * mib
@@ -46,9 +40,9 @@ func testAmend(t *testing.T) {
 	refused(t, http.StatusUnprocessableEntity, put(b, client.Any))
 
 	// It is on, and gets it when it starts the next time. It moves meanwhile.
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/web/start", nil, nil))
+	a.act("web", "start")
 	eventually(t, "it runs", func() bool { return a.vm("web").State == v1.StateRunning && b.vm("web").State == v1.StateRunning })
-	old := get(b)
+	old := b.details("web")
 	d.Memory = 12 * mib
 	require.NoError(t, put(b, old.Version))
 	require.EqualValues(t, 10*mib, v.Definition.Memory)
@@ -58,24 +52,20 @@ func testAmend(t *testing.T) {
 	if a.vm("web").Node == "b" {
 		from, to = b, a
 	}
-	var task v1.Task
-	require.NoError(t, from.do(http.MethodPost, "/v1/vms/web/move", v1.Move{To: to.Name}, &task))
-	require.NoError(t, from.As("ann").Wait(t.Context(), task.ID, nil))
+	from.runTask("/v1/vms/web/move", v1.Move{To: to.Name})
 	eventually(t, "the node to which it has moved knows of the change", func() bool {
-		v := get(from)
+		v := from.details("web")
 		return v.State == v1.StateRunning && v.Definition.Memory == 10*mib && v.Next != nil && v.Next.Memory == 12*mib
 	})
 
 	// As text, and by a whole ringo.yaml.
-	text, err := client.Get[v1.Settings](t.Context(), a.As("ann"), "/v1/vms/web/text")
-	require.NoError(t, err)
+	text := fetch[v1.Settings](t, a.As("ann"), "/v1/vms/web/text")
 	require.Contains(t, text.Text, "memory: 12M")
 	next := v1.NewSettings{Text: strings.Replace(text.Text, "12M", "14M", 1)}
 	require.NoError(t, a.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/web/text", text.Version, next, &v))
 	require.EqualValues(t, 14*mib, v.Next.Memory)
 	refused(t, http.StatusPreconditionFailed, a.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/web/text", text.Version, next, nil))
-	whole, err := client.Get[v1.Settings](t.Context(), a.As("ann"), "/v1/settings")
-	require.NoError(t, err)
+	whole := fetch[v1.Settings](t, a.As("ann"), "/v1/settings")
 	require.NotContains(t, whole.Text, "web")
 	apply := func(memory string) error {
 		entry := "vms:\n- {name: web, kernel: talk, memory: " + memory + "}\n"
@@ -83,14 +73,13 @@ func testAmend(t *testing.T) {
 	}
 	require.Contains(t, refused(t, http.StatusUnprocessableEntity, apply("3M")).Found, "vms[0].memory")
 	require.NoError(t, apply("16M"))
-	now, err := client.Get[v1.Settings](t.Context(), a.As("ann"), "/v1/settings")
-	require.NoError(t, err)
+	now := fetch[v1.Settings](t, a.As("ann"), "/v1/settings")
 	require.Equal(t, whole.Text, now.Text)
-	eventually(t, "it is changed", func() bool { v := get(b); return v.Next != nil && v.Next.Memory == 16*mib })
-	require.NoError(t, b.do(http.MethodPost, "/v1/vms/web/stop", nil, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/vms/web/start", nil, nil))
+	eventually(t, "it is changed", func() bool { v := b.details("web"); return v.Next != nil && v.Next.Memory == 16*mib })
+	b.act("web", "stop")
+	b.act("web", "start")
 	eventually(t, "it has what was changed last", func() bool {
-		v := get(b)
+		v := b.details("web")
 		return v.State == v1.StateRunning && v.Definition.Memory == 16*mib && v.Next == nil
 	})
 	require.Equal(t, 3, config.Cluster.VM("web").Priority)

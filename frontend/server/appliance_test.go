@@ -2,9 +2,7 @@ package server_test
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -60,15 +58,11 @@ func TestUploadWithAChecksum(t *testing.T) {
 	t.Parallel()
 	c := servertest.New(t).As("ann")
 	raw := append(bytes.Repeat([]byte("a"), 100<<10), make([]byte, 100<<10)...)
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	_, err := w.Write(raw)
-	require.NoError(t, errors.Join(err, w.Close()))
 	image, err := diskimage.Pack(diskimage.FileOf([]byte("# Disk DescriptorFile\nRW 400 FLAT \"a\" 0\n")), func(string) (diskimage.File, error) { return diskimage.FileOf(raw), nil })
 	require.NoError(t, err)
 	vmdk, err := io.ReadAll(image.Reader())
 	require.NoError(t, err)
-	for name, file := range map[string][]byte{"main/raw": raw, "main/gzip": packed.Bytes(), "main/vmdk": vmdk} {
+	for name, file := range map[string][]byte{"main/raw": raw, "main/gzip": gzipped(t, raw), "main/vmdk": vmdk} {
 		upload := func(sum [32]byte) error {
 			u, err := c.BeginUpload(t.Context(), v1.NewUpload{Volume: name, Size: uint64(len(file)), Checksum: fmt.Sprintf("sha256:%x", sum)})
 			require.NoError(t, err)

@@ -46,7 +46,7 @@ func TestAuditLog(t *testing.T) {
 			{func() { a.login("vic", "wrong") }, []string{"a login vic refused"}},
 			{func() { a.login("a password", "") }, []string{"a login refused"}},
 			{func() { a.login("vic", a.Passwords["vic"]) }, []string{"a vic session login vic done"}},
-			{func() { a.console("oli", "other", 0) }, []string{"a oli certificate open-console other started"}},
+			{func() { openConsole(t, a.As("oli"), "other") }, []string{"a oli certificate open-console other started"}},
 			{func() {
 				s, _ := ann.Settings().Get(t.Context())
 				require.NoError(t, ann.Settings().Apply(t.Context(), client.Any, strings.Replace(s.Text, "name: other", "name: third", 1)))

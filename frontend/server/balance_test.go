@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/testkit/memnet"
@@ -27,11 +26,9 @@ func testBalance(t *testing.T) {
 	i := install(t)
 	i.CPUs = 64 // memory decides, however busy the test's own machine is
 	a, b := clustered(t, i, "a"), clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+	a.FormCluster()
 	proposal := func(s *site) v1.Balance {
-		p, err := client.Get[v1.Balance](t.Context(), s.As("ann"), "/v1/cluster/balance")
-		require.NoError(t, err)
-		return p
+		return fetch[v1.Balance](t, s.As("ann"), "/v1/cluster/balance")
 	}
 	require.Contains(t, proposal(a).Why, "fewer than two nodes")
 	refused(t, http.StatusConflict, a.do(http.MethodPost, "/v1/cluster/balance", nil, nil))
@@ -39,11 +36,10 @@ func testBalance(t *testing.T) {
 		name := fmt.Sprint("vm", i)
 		require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 16 * mib, Kernel: "talk"}, nil))
 		require.NoError(t, a.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}, nil))
-		require.NoError(t, a.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
+		a.act(name, "start")
 	}
 	on := func(node string) (names []string) {
-		c, err := client.Get[v1.Cluster](t.Context(), b.As("vic"), "/v1/cluster")
-		require.NoError(t, err)
+		c := b.Cluster(t)
 		for _, v := range c.VMs {
 			if v.Protected && v.Node == node && v.State == v1.StateRunning {
 				names = append(names, v.Name)
@@ -131,12 +127,9 @@ func testCancelBalance(t *testing.T) {
 			return i.Network.Dial(ctx, network, address)
 		}
 	})
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+	b.FormCluster()
 	for _, name := range []string{"x", "y"} {
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 24 * mib, Kernel: "talk"}, nil))
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}, nil))
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
-		eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
+		b.runHAVM(name, 24*mib, v1.Protect{})
 	}
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: b.Address}, nil))
 	time.Sleep(3 * time.Second) // the exchange of users and tables has its connections
@@ -144,8 +137,7 @@ func testCancelBalance(t *testing.T) {
 	var task v1.Task
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster/balance", nil, &task))
 	moves := func() (all []v1.Task) {
-		list, err := client.Get[[]v1.Task](t.Context(), b.As("ann"), "/v1/tasks")
-		require.NoError(t, err)
+		list := fetch[[]v1.Task](t, b.As("ann"), "/v1/tasks")
 		return slices.DeleteFunc(list, func(t v1.Task) bool { return t.What != "move x to a" })
 	}
 	eventually(t, "the other node is asked", func() bool { return len(moves()) == 1 })

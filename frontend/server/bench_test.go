@@ -23,14 +23,12 @@ func BenchmarkAdministrators(b *testing.B) {
 	c := s.As("vic")
 	b.Run("list", func(b *testing.B) {
 		for b.Loop() {
-			all, err := client.Get[[]v1.VM](b.Context(), c, "/v1/vms")
-			require.NoError(b, err)
+			all := fetch[[]v1.VM](b, c, "/v1/vms")
 			require.Len(b, all, 200)
 		}
 	})
 	b.Run("event", func(b *testing.B) {
-		v, err := s.Node.VMs.Find("other")
-		require.NoError(b, err)
+		v := s.FindVM("other")
 		require.NoError(b, v.Start())
 		states := make(chan string, 1000)
 		ctx, cancel := context.WithCancel(b.Context())

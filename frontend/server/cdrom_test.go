@@ -146,9 +146,7 @@ func testGuestEjects(t *testing.T) {
 	s := withISOs(t)
 	s.addWithDrives("desk", debian)
 	s.act("desk", "start")
-	var task v1.Task
-	require.NoError(t, s.do(http.MethodPost, "/v1/vms/desk/snapshots", v1.NewSnapshot{Name: "before"}, &task))
-	require.NoError(t, s.As("ann").Wait(t.Context(), task.ID, nil))
+	s.runTask("/v1/vms/desk/snapshots", v1.NewSnapshot{Name: "before"})
 	s.Drive("desk", 0).Eject()
 	eventually(t, "the definition follows", func() bool { return s.details("desk").Definition.CDROMs[0] == noMedium })
 	s.act("desk", "stop")
@@ -156,8 +154,7 @@ func testGuestEjects(t *testing.T) {
 	require.Empty(t, s.Drive("desk", 0).Label())
 
 	s.act("desk", "stop")
-	require.NoError(t, s.do(http.MethodPost, "/v1/vms/desk/snapshots/before/revert", nil, &task))
-	require.NoError(t, s.As("ann").Wait(t.Context(), task.ID, nil))
+	s.runTask("/v1/vms/desk/snapshots/before/revert", nil)
 	require.Equal(t, "Debian", s.Drive("desk", 0).Label())
 
 	// The definition cannot change while the VM is copied, and follows afterwards.
@@ -173,10 +170,7 @@ func testGuestEjects(t *testing.T) {
 func TestMediaInACluster(t *testing.T) { onFakeClock(t, testMediaInACluster) }
 
 func testMediaInACluster(t *testing.T) {
-	i := install(t)
-	a, b := clustered(t, i, "a"), clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
+	a, b := twoMembers(t, install(t))
 	a.AddISO("debian", "Debian")
 	a.AddISO("tools", "Tools")
 	a.addWithDrives("desk", tools)

@@ -27,13 +27,29 @@ func (s *site) do(method, path string, in, out any) error {
 
 // vm is a VM as a node sees it in its cluster.
 func (s *site) vm(name string) v1.ClusterVM {
-	c, err := client.Get[v1.Cluster](s.t.Context(), s.As("vic"), "/v1/cluster")
-	require.NoError(s.t, err)
+	c := s.Cluster(s.t)
 	i := slices.IndexFunc(c.VMs, func(v v1.ClusterVM) bool { return v.Name == name && v.Protected })
 	if i < 0 {
 		return v1.ClusterVM{}
 	}
 	return c.VMs[i]
+}
+
+// runHAVM defines an HA VM, and waits until it runs.
+func (s *site) runHAVM(name string, memory uint64, p v1.Protect) {
+	s.t.Helper()
+	require.NoError(s.t, s.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: memory, Kernel: "talk"}, nil))
+	require.NoError(s.t, s.do(http.MethodPost, "/v1/vms/"+name+"/protect", p, nil))
+	s.act(name, "start")
+	eventually(s.t, name+" runs", func() bool { return s.vm(name).State == v1.StateRunning })
+}
+
+// runTask starts a task by a POST, and waits until it has succeeded.
+func (s *site) runTask(path string, in any) {
+	s.t.Helper()
+	var task v1.Task
+	require.NoError(s.t, s.do(http.MethodPost, path, in, &task))
+	require.NoError(s.t, s.As("ann").Wait(s.t.Context(), task.ID, nil))
 }
 
 func TestCluster(t *testing.T) { onFakeClock(t, testCluster) }
@@ -53,8 +69,7 @@ func testCluster(t *testing.T) {
 
 	for _, s := range all {
 		eventually(t, "all see each other", func() bool {
-			x, err := client.Get[v1.Cluster](t.Context(), s.As("vic"), "/v1/cluster")
-			require.NoError(t, err)
+			x := s.Cluster(t)
 			require.Equal(t, s.Name, x.Self)
 			return len(x.Members) == 3 && !slices.ContainsFunc(x.Members, func(m v1.Member) bool { return m.Problem != "" || !m.Votes }) && len(x.VMs) == 6
 		})
@@ -62,8 +77,7 @@ func testCluster(t *testing.T) {
 
 	// Any node answers for any other one.
 	for _, s := range all {
-		var n v1.Node
-		require.NoError(t, a.do(http.MethodGet, "/v1/nodes/"+s.Name+"/node", nil, &n))
+		n := fetch[v1.Node](t, a.As("ann"), "/v1/nodes/"+s.Name+"/node")
 		require.Equal(t, s.Name, n.Name)
 	}
 	refused(t, http.StatusNotFound, a.do(http.MethodGet, "/v1/nodes/d/node", nil, nil))
@@ -76,7 +90,7 @@ func testCluster(t *testing.T) {
 	e = refused(t, http.StatusConflict, a.do(http.MethodPost, "/v1/vms/giant/start", nil, nil))
 	require.Contains(t, e.Found, "no node that is up has room for the VM giant; it finds no node: it needs 1024 MiB of memory, and the most that a node has left is ")
 	require.Contains(t, b.vm("giant").Reason, "it needs 1024 MiB of memory")
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/giant/stop", nil, nil))
+	a.act("giant", "stop")
 	require.NoError(t, a.do(http.MethodDelete, "/v1/vms/giant", nil, nil))
 
 	// The cluster gets a VM, which everybody can use wherever it is.
@@ -86,11 +100,11 @@ func testCluster(t *testing.T) {
 	for _, s := range []*site{b, c} {
 		require.NoError(t, s.Node.Editor.Delete("other", "*"))
 	}
-	require.NoError(t, b.do(http.MethodPost, "/v1/vms/other/start", nil, nil))
+	b.act("other", "start")
 	eventually(t, "it runs", func() bool { return c.vm("other").State == v1.StateRunning })
 	owner := all[slices.IndexFunc(all, func(s *site) bool { return s.Name == c.vm("other").Node })]
 	away := all[slices.IndexFunc(all, func(s *site) bool { return s != owner })]
-	screen := away.console("ann", "other", 10)
+	screen := openConsole(t, away.As("ann"), "other")
 	screen.shows("ready")
 	screen.types("hello")
 	screen.shows("hello")
@@ -101,12 +115,10 @@ func testCluster(t *testing.T) {
 	// It moves, asked for by any node.
 	to := all[slices.IndexFunc(all, func(s *site) bool { return s != owner && s != away })]
 	for _, check := range []bool{true, false} {
-		var task v1.Task
-		require.NoError(t, away.do(http.MethodPost, "/v1/vms/other/move", v1.Move{To: to.Name, Check: check}, &task))
-		require.NoError(t, away.As("ann").Wait(t.Context(), task.ID, nil))
+		away.runTask("/v1/vms/other/move", v1.Move{To: to.Name, Check: check})
 	}
 	eventually(t, "it is there", func() bool { return c.vm("other").Node == to.Name })
-	screen = away.console("ann", "other", 10)
+	screen = openConsole(t, away.As("ann"), "other")
 	screen.types("still here")
 	screen.shows("still here")
 	require.NotContains(t, screen.text, "ready", "it has not started anew")
@@ -116,9 +128,7 @@ func testCluster(t *testing.T) {
 
 	// Maintenance: its VMs go, and none come.
 	for _, check := range []bool{true, false} {
-		var task v1.Task
-		require.NoError(t, owner.do(http.MethodPost, "/v1/cluster/drain", v1.Drain{Check: check}, &task))
-		require.NoError(t, owner.As("ann").Wait(t.Context(), task.ID, nil))
+		owner.runTask("/v1/cluster/drain", v1.Drain{Check: check})
 	}
 	eventually(t, "it has gone", func() bool { v := c.vm("other"); return v.Node != owner.Name && v.State == v1.StateRunning })
 	require.NoError(t, owner.do(http.MethodPost, "/v1/cluster/resume", nil, nil))
@@ -132,16 +142,13 @@ func testCluster(t *testing.T) {
 		v := away.vm("other")
 		return v.State == v1.StateRunning && v.Node != owner.Name
 	})
-	x, err := client.Get[v1.Cluster](t.Context(), away.As("vic"), "/v1/cluster")
-	require.NoError(t, err)
+	x := away.Cluster(t)
 	require.NotEmpty(t, x.Members[slices.IndexFunc(x.Members, func(m v1.Member) bool { return m.Name == owner.Name })].Problem)
 
-	require.NoError(t, away.do(http.MethodPost, "/v1/vms/other/stop", nil, nil))
+	away.act("other", "stop")
 	require.NoError(t, away.do(http.MethodDelete, "/v1/cluster/members/"+owner.Name, nil, nil))
 	require.NoError(t, away.do(http.MethodPost, "/v1/vms/other/unprotect", nil, nil))
-	v, err := away.Node.VMs.Find("other")
-	require.NoError(t, err)
-	require.False(t, v.IsHA())
+	require.False(t, away.FindVM("other").IsHA())
 	text, err := json.Marshal(away.vm("other"))
 	require.NoError(t, err)
 	require.Contains(t, string(text), `"protected":false`)
@@ -151,17 +158,8 @@ func testCluster(t *testing.T) {
 func TestEventsOfAnotherNode(t *testing.T) { onFakeClock(t, testEventsOfAnotherNode) }
 
 func testEventsOfAnotherNode(t *testing.T) {
-	i := install(t)
-	a, b := clustered(t, i, "a"), clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
-	dir := t.TempDir()
-	require.NoError(t, i.Keys.WriteUser("ann", dir))
-	k, err := client.Keys(dir)
-	require.NoError(t, err)
-	k.Address, k.Node, k.Via, k.Dial = a.Address, "a", "b", client.DialWith(i.Network.Dial)
-	c := client.New(k)
-	defer c.Close()
+	a, b := twoMembers(t, install(t))
+	c := a.As("ann", func(k *client.Config) { k.Via = "b" })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	b.Node.Log.Infof("said by b")

@@ -68,11 +68,12 @@ func finish(t *testing.T, c *client.Client) func(v1.Task, error) (result string,
 	}
 }
 
-func (r *rack) succeed(c *client.Client) func(v1.Task, error) string {
+// completes is finish for a task that must succeed.
+func completes(t *testing.T, c *client.Client) func(v1.Task, error) (result string) {
 	return func(task v1.Task, err error) string {
-		r.t.Helper()
-		result, err := finish(r.t, c)(task, err)
-		require.NoError(r.t, err)
+		t.Helper()
+		result, err := finish(t, c)(task, err)
+		require.NoError(t, err)
 		return result
 	}
 }
@@ -155,7 +156,7 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 		require.NoError(t, pools.Remove(ctx, "tank", "c:data"))
 		refused(t, http.StatusNotFound, pools.Remove(ctx, "tank", "c:data"))
 		r.upload(r.a, "tank/x")
-		require.Contains(t, r.succeed(r.c)(r.c.Pools().Check(ctx, "tank", v1.PoolCheck{Data: true})), "1 volumes checked, 0 problems")
+		require.Contains(t, completes(t, r.c)(r.c.Pools().Check(ctx, "tank", v1.PoolCheck{Data: true})), "1 volumes checked, 0 problems")
 		refused(t, http.StatusConflict, pools.Delete(ctx, "tank"))
 		require.NoError(t, r.a.Volumes().Delete(ctx, "tank/x", client.Any))
 		require.NoError(t, pools.Delete(ctx, "tank"))
@@ -193,7 +194,7 @@ func TestClusterVolumesThroughAnyNode(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, r.c.Volumes().Restore(ctx, trash[0].ID, "tank/y"))
 		r.requireContent(r.a, "tank/y")
-		r.succeed(r.b)(r.b.Volumes().Import(ctx, v1.Import{Volume: "tank/kernel", File: "talk", Format: v1.FormatRaw}))
+		completes(t, r.b)(r.b.Volumes().Import(ctx, v1.Import{Volume: "tank/kernel", File: "talk", Format: v1.FormatRaw}))
 		require.NotZero(t, r.volume(r.c, "tank/kernel").Used)
 
 		r.protect(r.a, "tank/y")
@@ -228,7 +229,7 @@ func TestTemplatesAndClones(t *testing.T) {
 			{"main/local", v1.VolumeClone{Name: "main/twin"}, ""},
 			{"main/twin", v1.VolumeClone{Name: "tank/back"}, ""},
 		} {
-			r.succeed(r.a)(volumes.Clone(ctx, c.from, c.to))
+			completes(t, r.a)(volumes.Clone(ctx, c.from, c.to))
 			require.Equal(t, c.base, r.volume(r.a, c.to.Name).Base)
 			r.requireContent(r.a, c.to.Name)
 		}
@@ -283,9 +284,7 @@ func TestRoutesAndDegradedVolumes(t *testing.T) {
 		})
 		x := r.pool(r.c).Degraded[0]
 		require.Equal(t, []any{"tank/x", 1, 2}, []any{x.Name, x.CurrentCopies, x.Copies})
-		b := &site{r.Nodes[1], t}
-		session, _ := b.login("vic", b.Passwords["vic"])
-		_, metrics, _ := b.ask(session, http.MethodGet, "/metrics", "")
+		metrics := (&site{r.Nodes[1], t}).metricsPage()
 		require.Subset(t, strings.Split(metrics, "\n"), []string{
 			`ringo_pool_degraded_volumes{pool="tank"} 1`, `ringo_lun_route{pool="tank",lun="east/1",state="direct"} 0`,
 			`ringo_lun_route{pool="tank",lun="east/1",state="redirected"} 1`, `ringo_lun_route{pool="tank",lun="west/1",state="none"} 1`,
@@ -323,7 +322,7 @@ func TestSalvage(t *testing.T) {
 		each(r.Connect, "west")
 		_, err := volumes.Salvage(ctx, "tank/x", "main/saved")
 		refused(t, http.StatusUnprocessableEntity, err)
-		r.succeed(r.a)(volumes.Salvage(ctx, "tank/x", "tank/saved"))
+		completes(t, r.a)(volumes.Salvage(ctx, "tank/x", "tank/saved"))
 		require.EqualValues(t, len(poolData), r.volume(r.b, "tank/saved").Size)
 		r.requireContent(r.b, "tank/saved")
 	}, "east/1", "west/1")
@@ -341,14 +340,14 @@ func TestOnlyCopyKeepsItsNodeUp(t *testing.T) {
 		refused(t, http.StatusConflict, err)
 		_, err = finish(t, c)(c.Cluster().Drain(ctx, v1.Drain{Check: true}))
 		refused(t, http.StatusConflict, err)
-		require.Contains(t, r.succeed(c)(c.Cluster().Drain(ctx, v1.Drain{Check: true, Force: true})), "warning: a disk of node "+holder)
+		require.Contains(t, completes(t, c)(c.Cluster().Drain(ctx, v1.Drain{Check: true, Force: true})), "warning: a disk of node "+holder)
 		task, err := c.Node().ForceRestart(ctx, client.Any)
 		require.NoError(t, err)
 		require.NoError(t, c.Tasks().Cancel(ctx, task.ID))
 
 		require.NoError(t, r.c.Volumes().SetCopies(ctx, "tank/x", client.Any, 2))
 		eventually(t, "x has two copies", func() bool { return r.volume(c, "tank/x").CurrentCopies == 2 })
-		require.Empty(t, r.succeed(c)(c.Cluster().Drain(ctx, v1.Drain{Check: true})))
+		require.Empty(t, completes(t, c)(c.Cluster().Drain(ctx, v1.Drain{Check: true})))
 	}, "a:data", "b:data")
 }
 
@@ -366,7 +365,7 @@ func TestPoolIsAdopted(t *testing.T) {
 		d := heir.As("ann")
 		_, err := finish(t, d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1"}}))
 		require.Contains(t, refused(t, http.StatusConflict, err).Found, "adopt its other LUNs too")
-		result := r.succeed(d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1", "west/1"}}))
+		result := completes(t, d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1", "west/1"}}))
 		require.Contains(t, result, "adopted, with 1 volume")
 		require.Contains(t, result, "warning: VM db is not defined", "it names tank/x")
 		require.NotContains(t, result, "placement rules")
@@ -376,7 +375,7 @@ func TestPoolIsAdopted(t *testing.T) {
 
 		heir = r.AddCluster(heir.Installation, "e")[0]
 		e := heir.As("ann")
-		require.Regexp(t, "(?s)VM db: defined.*placement rules", r.succeed(e)(e.Pools().Adopt(ctx, "tank", v1.Adopt{LUNs: []string{"east/1", "west/1"}})))
+		require.Regexp(t, "(?s)VM db: defined.*placement rules", completes(t, e)(e.Pools().Adopt(ctx, "tank", v1.Adopt{LUNs: []string{"east/1", "west/1"}})))
 		require.Equal(t, v1.StateStopped, (&site{heir, t}).vm("db").State)
 		require.Equal(t, v1.NamesOf("db"), r.volume(e, "tank/x").UsedBy)
 	}, "east/1", "west/1")

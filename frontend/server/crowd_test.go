@@ -21,8 +21,7 @@ import (
 // nobody out who has a key, and the VMs run on.
 func TestACrowd(t *testing.T) {
 	s := servertest.New(t)
-	vm, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
+	vm := s.FindVM("other")
 	require.NoError(t, vm.Start())
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

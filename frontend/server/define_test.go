@@ -43,8 +43,7 @@ func TestDefine(t *testing.T) {
 	require.NoError(t, c.Do(t.Context(), http.MethodDelete, "/v1/vms/least", client.Any, nil, nil))
 	v, err := act(t, c, "new", "pause", client.Any)
 	refused(t, http.StatusConflict, err)
-	d0, err := client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/new")
-	require.NoError(t, err)
+	d0 := fetch[v1.VMDetails](t, c, "/v1/vms/new")
 	v = d0.VM
 
 	// What was answered can be sent back, and says the same.
@@ -52,16 +51,14 @@ func TestDefine(t *testing.T) {
 	require.NoError(t, c.Do(t.Context(), http.MethodPut, "/v1/vms/new", v.Version, same, &v))
 	require.Equal(t, same, v.Definition)
 
-	_, err = act(t, c, "new", v1.ActionStart, client.Any)
-	require.NoError(t, err)
+	s.act("new", v1.ActionStart)
 	refused(t, http.StatusPreconditionFailed, c.Do(t.Context(), http.MethodPut, "/v1/vms/new", v.Version, same, &v))
 	d.Memory = 16 * mib
 	require.NoError(t, c.Do(t.Context(), http.MethodPut, "/v1/vms/new", client.Any, d, &v))
 	require.EqualValues(t, 8*mib, v.Definition.Memory)
 	require.EqualValues(t, 16*mib, v.Next.Memory)
 	refused(t, http.StatusConflict, c.Do(t.Context(), http.MethodDelete, "/v1/vms/new", client.Any, nil, nil))
-	_, err = act(t, c, "new", v1.ActionStop, client.Any)
-	require.NoError(t, err)
+	s.act("new", v1.ActionStop)
 
 	d.Memory = 3 * mib
 	e := refused(t, http.StatusUnprocessableEntity, c.Do(t.Context(), http.MethodPut, "/v1/vms/new", client.Any, d, &v))
@@ -74,17 +71,14 @@ func TestDefine(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
-	s := newSite(t)
-	c := s.As("ann")
-	x, err := client.Get[v1.Settings](t.Context(), c, "/v1/settings")
-	require.NoError(t, err)
+	c := newSite(t).As("ann")
+	x := fetch[v1.Settings](t, c, "/v1/settings")
 	require.Contains(t, x.Text, "name: demo")
 	next := v1.NewSettings{Text: strings.Replace(x.Text, "name: other", "name: another", 1)}
 	var y v1.Settings
 	require.NoError(t, c.Do(t.Context(), http.MethodPut, "/v1/settings", x.Version, next, &y))
 	refused(t, http.StatusPreconditionFailed, c.Do(t.Context(), http.MethodPut, "/v1/settings", x.Version, next, &y))
-	_, err = client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/another")
-	require.NoError(t, err)
+	fetch[v1.VMDetails](t, c, "/v1/vms/another")
 	e := refused(t, http.StatusUnprocessableEntity, c.Do(t.Context(), http.MethodPut, "/v1/settings", client.Any, v1.NewSettings{Text: "vms: 3"}, &y))
 	require.Contains(t, e.Found, "ringo.yaml:1: vms")
 }

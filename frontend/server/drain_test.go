@@ -8,11 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 )
+
+// twoMembers makes a cluster of the nodes a and b.
+func twoMembers(t *testing.T, i *servertest.Installation) (a, b *site) {
+	a, b = clustered(t, i, "a"), clustered(t, i, "b")
+	a.FormCluster(b.Site)
+	return a, b
+}
 
 // threeMembers makes a cluster of the nodes a, b and c.
 func threeMembers(t *testing.T, i *servertest.Installation, change ...func(*server.Config)) map[string]*site {
@@ -20,10 +26,7 @@ func threeMembers(t *testing.T, i *servertest.Installation, change ...func(*serv
 	for _, name := range []string{"a", "b", "c"} {
 		all[name] = clustered(t, i, name, change...)
 	}
-	require.NoError(t, all["a"].do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	for _, name := range []string{"b", "c"} {
-		require.NoError(t, all[name].do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: all["a"].Address}, nil))
-	}
+	all["a"].FormCluster(all["b"].Site, all["c"].Site)
 	eventually(t, "all are ready", func() bool {
 		members := all["a"].Cluster(t).Members
 		return len(members) == 3 && !slices.ContainsFunc(members, func(m v1.Member) bool { return !m.Votes || m.Health.NotReady })
@@ -37,10 +40,7 @@ func TestDrainKeepsAntiAffinity(t *testing.T) {
 		all := threeMembers(t, install(t))
 		a := all["a"]
 		for _, name := range []string{"db1", "db2"} {
-			require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
-			require.NoError(t, a.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "db"}, nil))
-			require.NoError(t, a.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
-			eventually(t, "it runs", func() bool { return a.vm(name).State == v1.StateRunning })
+			a.runHAVM(name, 8*mib, v1.Protect{Apart: "db"})
 		}
 		source := all[a.vm("db1").Node]
 		delete(all, source.Name)
@@ -48,11 +48,9 @@ func TestDrainKeepsAntiAffinity(t *testing.T) {
 		require.Len(t, all, 1)
 		third := slices.Collect(maps.Values(all))[0]
 		require.NoError(t, third.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "ballast", Memory: 24 * mib, Kernel: "talk"}, nil))
-		require.NoError(t, third.do(http.MethodPost, "/v1/vms/ballast/start", nil, nil))
+		third.act("ballast", "start")
 
-		var drain v1.Task
-		require.NoError(t, source.do(http.MethodPost, "/v1/cluster/drain", v1.Drain{}, &drain))
-		require.NoError(t, source.As("ann").Wait(t.Context(), drain.ID, nil))
+		source.runTask("/v1/cluster/drain", v1.Drain{})
 		eventually(t, "it has left", func() bool { return a.vm("db1").Node != source.Name })
 		require.Equal(t, third.Name, a.vm("db1").Node)
 	})
@@ -62,9 +60,7 @@ func TestDrainKeepsAntiAffinity(t *testing.T) {
 func TestNodeWithoutLeaseIsNotReady(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		health := func(s *site) v1.Health {
-			n, err := client.Get[v1.Node](t.Context(), s.As("vic"), "/v1/node")
-			require.NoError(t, err)
-			return n.Health
+			return fetch[v1.Node](t, s.As("vic"), "/v1/node").Health
 		}
 		i := install(t)
 		require.False(t, health(clustered(t, i, "alone")).NotReady)

@@ -25,10 +25,7 @@ func testClusterOfDynamicVMs(t *testing.T) {
 	}
 	a, ctx := &site{all[0], t}, t.Context()
 	cluster := a.As("ann").Cluster()
-	require.NoError(t, cluster.Create(ctx, "office"))
-	for _, s := range all[1:] {
-		require.NoError(t, s.As("ann").Cluster().Join(ctx, a.Address))
-	}
+	a.FormCluster(all[1:]...)
 	time.Sleep(10 * time.Second)
 	require.ErrorContains(t, cluster.SetFailover(ctx, 2), "nodes")
 	require.Error(t, a.As("oli").Cluster().SetFailover(ctx, 1))

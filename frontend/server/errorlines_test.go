@@ -73,11 +73,8 @@ func TestErrorsOfHAVMsNameNoLine(t *testing.T) { onFakeClock(t, testErrorsOfHAVM
 
 func testErrorsOfHAVMs(t *testing.T) {
 	a := clustered(t, install(t), "a")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "db", Memory: 8 * mib, Kernel: "talk"}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/db/protect", v1.Protect{}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/db/start", nil, nil))
-	eventually(t, "db runs", func() bool { return a.vm("db").State == v1.StateRunning })
+	a.FormCluster()
+	a.runHAVM("db", 8*mib, v1.Protect{})
 	_, err := a.As("ann").VMs().ResizeMemory(t.Context(), "db", client.Any, 16*mib)
 	require.ErrorContains(t, err, "memory-max: bad value: VM db")
 	require.NotRegexp(t, anyLine, err.Error())

@@ -17,8 +17,7 @@ import (
 func (s *site) send(b *http.Client, method, path string, body any, headers ...string) int {
 	text, err := json.Marshal(body)
 	require.NoError(s.t, err)
-	status, _, _ := s.ask(b, method, path, string(text), headers...)
-	return status
+	return s.statusOf(b, method, path, string(text), headers...)
 }
 
 // What a token made would outlast its revocation.

@@ -40,7 +40,7 @@ func sendExcess(t *testing.T, stride int) {
 		i := install(t)
 		i.Customize = func(h *node.Host) { h.Memory = 400 << 20 }
 		s := &site{i.Add("web"), t}
-		b, token := s.browser(), s.tokenOf("ann")
+		b, token := s.browser(), s.token("ann", v1.NewToken{}).Token
 		_, text, _ := s.ask(b, http.MethodGet, "/v1/openapi.json", "")
 		api := parseAPI(t, text)
 		known, paths := schemas(api["components"].(object)["schemas"].(object)), api["paths"].(object)
@@ -64,12 +64,6 @@ func sendExcess(t *testing.T, stride int) {
 		}
 		require.Greater(t, sent, 2000)
 	})
-}
-
-func (s *site) tokenOf(user string) string {
-	var made v1.Token
-	require.NoError(s.t, s.As(user).Do(s.t.Context(), http.MethodPost, "/v1/tokens", "", v1.NewToken{}, &made))
-	return made.Token
 }
 
 var anyParameter = regexp.MustCompile(`{\w+}`)
@@ -135,7 +129,7 @@ func TestARefusalNamesTheFirstFields(t *testing.T) {
 func TestStalledBodiesLockNobodyOut(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		s := &site{install(t).Add("web"), t}
-		c, token, before := s.As("ann"), s.tokenOf("ann"), s.Control.Heap.Used()
+		c, token, before := s.As("ann"), s.token("ann", v1.NewToken{}).Token, s.Control.Heap.Used()
 		const clients, connection = 40, 64 << 10
 		for range clients {
 			conn, _ := s.dialTLS()
@@ -167,8 +161,7 @@ func TestARequestThatDoesNotFitIsToldWhenToReturn(t *testing.T) {
 	require.Contains(t, answer, "not enough memory")
 	require.Equal(t, "5", header.Get("Retry-After"))
 	for _, path := range []string{"/v1/node", "/v1/vms", "/v1/log", "/v1/audit", "/v1/node/report", "/v1/settings", "/metrics"} {
-		status, _, _ := s.ask(b, http.MethodGet, path, "")
-		require.Equal(t, http.StatusOK, status, path)
+		require.Equal(t, http.StatusOK, s.statusOf(b, http.MethodGet, path, ""), path)
 	}
 }
 
@@ -189,7 +182,7 @@ func TestStalledReadersLockNobodyOut(t *testing.T) {
 		s := &site{install(t).Add("web"), t}
 		text := "{name: other, memory: 8M, kernel: talk, cloud-init: {meta-data: " + strings.Repeat("a", 900<<10) + "}}"
 		require.NoError(t, s.Node.Editor.Define("other", []byte(text), store.Any))
-		c, token, before := s.As("ann"), s.tokenOf("oli"), s.Control.Heap.Used()
+		c, token, before := s.As("ann"), s.token("oli", v1.NewToken{}).Token, s.Control.Heap.Used()
 		const clients, each = 4, 192 << 10 // a connection and a stream
 		var stalled []<-chan struct{}
 		for range clients {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,31 +77,24 @@ func newRig(t *testing.T, proxied bool, change ...func(*node.Host)) *rig {
 	r.entry, i.Customize = r.site, nil
 	if proxied {
 		r.entry, r.prefix = clustered(t, i, "entry"), "/v1/nodes/target/"
-		require.NoError(t, r.entry.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-		require.NoError(t, r.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: r.entry.Address}, nil))
+		r.entry.FormCluster(r.Site)
 	}
 	return r
 }
 
 // client is the administrator's client. The channel receives each connection it opens.
 func (r *rig) client() (*client.Client, chan *memnet.Conn) {
-	dir := r.t.TempDir()
-	require.NoError(r.t, r.Keys.WriteUser("ann", dir))
-	k, err := client.Keys(dir)
-	require.NoError(r.t, err)
-	k.Address, k.Node = r.entry.Address, r.entry.Name
-	if r.entry != r.site {
-		k.Via = r.Name
-	}
 	conns := make(chan *memnet.Conn, 100)
-	k.Dial = client.DialWith(func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c := r.entry.dial()
-		conns <- c
-		return c, nil
-	})
-	c := client.New(k)
-	r.t.Cleanup(c.Close)
-	return c, conns
+	return r.entry.As("ann", func(k *client.Config) {
+		if r.entry != r.site {
+			k.Via = r.Name
+		}
+		k.Dial = client.DialWith(func(context.Context, string, string) (net.Conn, error) {
+			c := r.entry.dial()
+			conns <- c
+			return c, nil
+		})
+	}), conns
 }
 
 // dial opens a connection without TLS.
@@ -123,15 +115,13 @@ func (s *site) dialTLS() (*tls.Conn, *memnet.Conn) {
 
 // head is the head of an administrator's request, with further header lines.
 func (r *rig) head(method, path, lines string) string {
-	var made v1.Token
-	require.NoError(r.t, r.entry.do(http.MethodPost, "/v1/tokens", v1.NewToken{}, &made))
+	made := r.entry.token("ann", v1.NewToken{})
 	return method + " " + r.prefix + path + " HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer " + made.Token + "\r\n" + lines + "\r\n"
 }
 
 // start starts a VM of the answering node.
 func (r *rig) start(name string) *vm.VM {
-	v, err := r.Node.VMs.Find(name)
-	require.NoError(r.t, err)
+	v := r.FindVM(name)
 	require.NoError(r.t, v.Start())
 	return v
 }

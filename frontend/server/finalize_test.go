@@ -25,9 +25,7 @@ func TestFinalizeANodeWithoutACluster(t *testing.T) {
 		require.NoError(t, s.Node.Config.Store().SetLevel(release.Level02))
 		receiver := v1.Receiver{Webhook: "https://chat.example.com/hook"}
 		_, err := c.Alerts().SetReceiver(ctx, "chat", receiver)
-		e := new(v1.Error)
-		require.ErrorAs(t, err, &e)
-		require.Equal(t, http.StatusConflict, e.Status)
+		e := refused(t, http.StatusConflict, err)
 		require.Contains(t, e.Found, "the key alerts is new in release 0.3")
 		require.Contains(t, e.Do, "ringoctl cluster finalize")
 

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/testkit/tier"
@@ -36,8 +34,7 @@ func TestGeneratedClient(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
-	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/openapi.json", "")
-	require.Equal(t, http.StatusOK, status)
+	text := s.read(s.browser(), "/v1/openapi.json")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "openapi.json"), []byte(text), 0o600))
 	in := func(program string, args ...string) string {
 		t.Helper()
@@ -50,8 +47,7 @@ func TestGeneratedClient(t *testing.T) {
 	in(generator, "-generate", "types,client", "-package", "main", "-o", "client.go", "openapi.json")
 
 	require.NoError(t, s.Keys.WriteUser("ann", dir))
-	var made v1.Token
-	require.NoError(t, s.As("ann").Do(t.Context(), http.MethodPost, "/v1/tokens", client.Any, v1.NewToken{Role: v1.RoleAdminister, Days: 1}, &made))
+	made := s.token("ann", v1.NewToken{Role: v1.RoleAdminister, Days: 1})
 	in("go", "build", "-o", "generated", ".")
 	out := in("./generated", s.Address, filepath.Join(dir, keys.AuthorityFile), made.Token)
 	require.Equal(t, "made running", strings.TrimSpace(out))

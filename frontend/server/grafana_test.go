@@ -41,10 +41,8 @@ func testDashboard(t *testing.T) {
 		l := s.Cluster(t).Links
 		return len(l) == 2 && l[0].RoundTrip > 0
 	})
-	v, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
-	require.NoError(t, v.Start())
-	_, err = s.As("ann").Alerts().SetReceiver(t.Context(), "chat", v1.Receiver{Webhook: "{{secret}}", Secret: "chat"})
+	require.NoError(t, s.FindVM("other").Start())
+	_, err := s.As("ann").Alerts().SetReceiver(t.Context(), "chat", v1.Receiver{Webhook: "{{secret}}", Secret: "chat"})
 	require.NoError(t, err)
 	dynamic, _ := dynamicSite(t)
 	page := s.metricsPage() + dynamic.metricsPage() + bondedSite(t).metricsPage() + queuedSite(t).metricsPage() + droppingSite(t).metricsPage()

@@ -17,9 +17,7 @@ import (
 
 func machineOf(t testing.TB, s *servertest.Site, vm string) *hv.VM {
 	t.Helper()
-	v, err := s.Node.VMs.Find(vm)
-	require.NoError(t, err)
-	return v.Machine().(*hv.VM)
+	return s.FindVM(vm).Machine().(*hv.VM)
 }
 
 // pluggedVM is a running VM "hot", with the test as its guest.
@@ -109,10 +107,8 @@ func TestHotplugKeepsSlots(t *testing.T) {
 
 		// The snapshot is taken while a change waits, so its definition is none that the user wrote.
 		require.Len(t, p.define(last+"\nvsock: true"), 1)
-		_, err := finish(t, c)(c.Snapshots().Take(t.Context(), "hot", v1.NewSnapshot{Name: "s"}))
-		require.NoError(t, err)
-		_, err = finish(t, c)(c.Snapshots().Revert(t.Context(), "hot", "s"))
-		require.NoError(t, err)
+		completes(t, c)(c.Snapshots().Take(t.Context(), "hot", v1.NewSnapshot{Name: "s"}))
+		completes(t, c)(c.Snapshots().Revert(t.Context(), "hot", "s"))
 		check(p)
 		require.NoError(t, c.Snapshots().Delete(t.Context(), "hot", "s"))
 		for _, action := range []string{"reset", "stop", "start"} {

@@ -74,9 +74,7 @@ func TestUploadsAreWholeOrRefused(t *testing.T) {
 			all, err := client.Get[[]v1.Upload](t.Context(), c, "/v1/uploads")
 			return err == nil && len(all) == 0
 		})
-		all, err := client.Get[[]v1.Volume](t.Context(), c, "/v1/volumes")
-		require.NoError(t, err)
-		require.Empty(t, all)
+		require.Empty(t, fetch[[]v1.Volume](t, c, "/v1/volumes"))
 	}
 
 	initrd := gzipped(t, append([]byte("070701"), noise(t, 2*mib)...))

@@ -17,7 +17,7 @@ func TestLinks(t *testing.T) { onFakeClock(t, testLinks) }
 func testLinks(t *testing.T) {
 	i := install(t)
 	a, b, c := clustered(t, i, "a"), clustered(t, i, "b"), clustered(t, i, "c")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+	a.FormCluster()
 	require.Empty(t, a.Cluster(t).Links)
 	for _, s := range []*site{b, c} {
 		require.NoError(t, s.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
@@ -41,8 +41,7 @@ func testLinks(t *testing.T) {
 			return slices.Equal(links(s), []string{"a-b lost", "a-c up", "c-a up", "c-b lost"})
 		})
 	}
-	browser, _ := a.login("vic", a.Passwords["vic"])
-	_, page, _ := a.ask(browser, http.MethodGet, "/metrics", "")
+	page := a.metricsPage()
 	require.Regexp(t, `(?m)^ringo_link_up\{peer="b",address="127.0.0.1:\d+",network=""\} 0$`, page)
 	require.Regexp(t, `(?m)^ringo_link_loss_ratio\{peer="b",.*\} 1$`, page)
 	require.NotRegexp(t, `(?m)^ringo_link_round_trip_seconds\{peer="b"`, page)

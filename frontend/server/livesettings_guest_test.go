@@ -67,11 +67,7 @@ func (p *tunedVM) parse(keys string) *bundle.VM {
 	return d
 }
 
-func (p *tunedVM) vm() *vm.VM {
-	v, err := p.Node.VMs.Find("hot")
-	require.NoError(p.t, err)
-	return v
-}
+func (p *tunedVM) vm() *vm.VM { return p.FindVM("hot") }
 
 func (p *tunedVM) machine() *hv.VM { return machineOf(p.t, p.Site, "hot") }
 

@@ -27,8 +27,7 @@ func TestDirectoryNamesakeSeesNoTasksBeyondItsTags(t *testing.T) {
 		dc.Set("ann", successor)
 		second, _ := r.login("corp/ann", lt.Password("ann"))
 		for _, path := range []string{"/v1/tasks", "/v1/tasks?all=true"} {
-			status, text, _ := r.ask(second, http.MethodGet, path, "")
-			require.Equal(t, http.StatusOK, status)
+			text := r.read(second, path)
 			require.NotContains(t, text, "payroll")
 		}
 		r.tag("other", "shop")

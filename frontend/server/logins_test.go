@@ -50,9 +50,7 @@ func (s *site) statusOf(b *http.Client, method, path, body string, headers ...st
 }
 
 func (s *site) auditText() string {
-	var text json.RawMessage
-	require.NoError(s.t, s.do(http.MethodGet, "/v1/audit", nil, &text))
-	return string(text)
+	return string(fetch[json.RawMessage](s.t, s.As("ann"), "/v1/audit"))
 }
 
 // openStreams opens each kind of stream, and returns the names of those that are still open.
@@ -152,11 +150,7 @@ func TestFailingDirectoryRaisesAnAlert(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		s := newRig(t, false).entry
 		dc := s.addCorp()
-		alerts := func() string {
-			var text json.RawMessage
-			require.NoError(t, s.do(http.MethodGet, "/v1/alerts", nil, &text))
-			return string(text)
-		}
+		alerts := func() string { return string(fetch[json.RawMessage](t, s.As("ann"), "/v1/alerts")) }
 		dc.Fail(lt.Hang)
 		time.Sleep(10 * time.Minute)
 		require.Contains(t, alerts(), "cannot ask the directory corp")
@@ -224,8 +218,7 @@ func TestDirectoryUserMigratesAVM(t *testing.T) {
 		var task v1.Task
 		require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/other/move", client.Any, v1.Move{To: r.entry.Name}, &task))
 		time.Sleep(30 * time.Second)
-		task, err = client.Get[v1.Task](t.Context(), c, "/v1/tasks/"+task.ID)
-		require.NoError(t, err)
+		task = fetch[v1.Task](t, c, "/v1/tasks/"+task.ID)
 		require.Equal(t, "done corp/ann", task.State+" "+task.User, task.Error)
 	})
 }

@@ -112,8 +112,7 @@ func TestOpenStreamKeepsSession(t *testing.T) {
 		open, _ := r.login("vic", r.Passwords["vic"])
 		idle, _ := r.login("vic", r.Passwords["vic"])
 		require.Equal(t, 61*time.Minute, r.watch(open, 61*time.Minute))
-		status, _, _ := r.ask(idle, http.MethodGet, "/v1/session", "")
-		require.Equal(t, http.StatusUnauthorized, status)
+		require.Equal(t, http.StatusUnauthorized, r.statusOf(idle, http.MethodGet, "/v1/session", ""))
 		require.InDelta(t, 12*60-61, r.watch(open, 13*time.Hour).Minutes(), 1)
 	})
 }
@@ -135,10 +134,7 @@ func TestConsoleOutlivesTimeouts(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		r.start("other")
 		c, _ := r.client()
-		socket, err := c.Console(t.Context(), "other", 10, false)
-		require.NoError(t, err)
-		defer socket.CloseNow()
-		s := &screen{t: t, socket: socket}
+		s := openConsole(t, c, "other")
 		s.shows("ready")
 		defer time.AfterFunc(long, func() { s.types("much later") }).Stop()
 		s.shows("much later")
@@ -151,14 +147,11 @@ func TestConsoleSurvivesBlockedInput(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		v := r.start("other")
 		c, _ := r.client()
-		socket, err := c.Console(t.Context(), "other", 10, false)
-		require.NoError(t, err)
-		defer socket.CloseNow()
-		s := &screen{t: t, socket: socket}
+		s := openConsole(t, c, "other")
 		s.shows("ready")
 		require.NoError(t, v.Pause(t.Context()))
 		for range 30 {
-			require.NoError(t, socket.Write(t.Context(), websocket.MessageBinary, bytes.Repeat([]byte("x"), 4000)))
+			require.NoError(t, s.socket.Write(t.Context(), websocket.MessageBinary, bytes.Repeat([]byte("x"), 4000)))
 		}
 		defer time.AfterFunc(4*time.Minute, func() { _ = v.Stop() }).Stop()
 		s.until("is stopped", func() bool { return s.last.State == v1.StateStopped })
@@ -229,8 +222,7 @@ func TestSlowAnswer(t *testing.T) {
 		for i := range 60 {
 			r.Node.Log.Source().Logf(log.LevelInfo, "%d %s", i, strings.Repeat(`"`, 8000)) // JSON makes 2 bytes of each
 		}
-		var whole json.RawMessage
-		require.NoError(t, r.do(http.MethodGet, "/v1/log", nil, &whole))
+		whole := fetch[json.RawMessage](t, r.As("ann"), "/v1/log")
 		r.slowly(len(whole), func(c *client.Client) error {
 			_, err := client.Get[[]v1.LogEntry](t.Context(), c, "/v1/log")
 			return err
@@ -300,8 +292,6 @@ func TestSlowMigration(t *testing.T) {
 			}
 			return c.Wait(t.Context(), task.ID, nil)
 		})
-		v, err := destination.Node.VMs.Find("guest")
-		require.NoError(t, err)
-		require.Equal(t, v1.StateRunning, v.Status().State.String())
+		require.Equal(t, v1.StateRunning, destination.FindVM("guest").Status().State.String())
 	})
 }

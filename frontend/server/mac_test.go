@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	"ringo/api/v1"
 )
 
@@ -15,7 +14,7 @@ func TestProtectedVMKeepsWhatItHas(t *testing.T) { onFakeClock(t, testProtectedV
 
 func testProtectedVMKeepsWhatItHas(t *testing.T) {
 	s := clustered(t, install(t), "a")
-	require.NoError(t, s.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+	s.FormCluster()
 	lan := v1.DefinedNIC{Network: "lan"}
 	d := v1.Definition{Name: "web", Memory: 8 * mib, Kernel: "talk", NICs: []v1.DefinedNIC{lan}}
 	nics := func(method, path string, in any) []v1.DefinedNIC {
@@ -25,9 +24,7 @@ func testProtectedVMKeepsWhatItHas(t *testing.T) {
 	}
 	first := nics(http.MethodPost, "/v1/vms", d)
 	require.NotEmpty(t, first[0].MAC)
-	var task v1.Task
-	require.NoError(t, s.do(http.MethodPost, "/v1/vms/web/snapshots", v1.NewSnapshot{Name: "before"}, &task))
-	require.NoError(t, s.As("ann").Wait(t.Context(), task.ID, nil))
+	s.runTask("/v1/vms/web/snapshots", v1.NewSnapshot{Name: "before"})
 	require.Equal(t, first, nics(http.MethodPost, "/v1/vms/web/protect", v1.Protect{}))
 
 	d.NICs = append(d.NICs, lan)
@@ -35,8 +32,7 @@ func testProtectedVMKeepsWhatItHas(t *testing.T) {
 	require.Equal(t, first[0], both[0])
 	require.NotEmpty(t, both[1].MAC)
 
-	whole, err := client.Get[v1.Settings](t.Context(), s.As("ann"), "/v1/settings")
-	require.NoError(t, err)
+	whole := fetch[v1.Settings](t, s.As("ann"), "/v1/settings")
 	entry := "vms:\n- {name: web, kernel: talk, memory: 10M, nics: [{network: lan}, {network: lan}]}\n"
 	next := v1.NewSettings{Text: strings.Replace(whole.Text, "vms:\n", entry, 1)}
 	var changes []v1.SettingsChange

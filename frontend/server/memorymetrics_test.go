@@ -19,7 +19,7 @@ func dynamicSite(t *testing.T) (*site, *servertest.Swap) {
 	i.More = servertest.DynamicVM("dyn")
 	s := &site{i.Add("web"), t}
 	for _, name := range []string{"dyn", "other"} {
-		require.NoError(t, s.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
+		s.act(name, "start")
 	}
 	return s, swap
 }
@@ -34,24 +34,18 @@ func TestDynamicMemoryIsVisible(t *testing.T) { onFakeClock(t, testDynamicMemory
 
 func testDynamicMemoryIsVisible(t *testing.T) {
 	s, swap := dynamicSite(t)
-	get := func(name string) (v v1.VM) {
-		require.NoError(t, s.do(http.MethodGet, "/v1/vms/"+name, nil, &v))
-		return v
-	}
-	require.NotNil(t, get("dyn").Load.Dynamic, "before the first sample")
-	require.Nil(t, get("other").Load.Dynamic)
+	require.NotNil(t, s.details("dyn").Load.Dynamic, "before the first sample")
+	require.Nil(t, s.details("other").Load.Dynamic)
 	time.Sleep(time.Minute)
-	d := get("dyn").Load.Dynamic
+	d := s.details("dyn").Load.Dynamic
 	require.Equal(t, []uint64{256 << 20, 64 << 20, 256 << 20}, []uint64{d.Size, d.Reserved, d.SwapBacking})
 	require.NotZero(t, d.Swapped)
 
-	var n v1.Node
-	require.NoError(t, s.do(http.MethodGet, "/v1/node", nil, &n))
+	n := fetch[v1.Node](t, s.As("ann"), "/v1/node")
 	require.EqualValues(t, 512<<20, n.Memory.Overcommit.Swap)
 	require.Equal(t, d.Size, n.Load.Dynamic.Size)
 
-	var h v1.History
-	require.NoError(t, s.do(http.MethodGet, "/v1/history", nil, &h))
+	h := fetch[v1.History](t, s.As("ann"), "/v1/history")
 	require.Nil(t, h.VMs["other"].Dynamic)
 	for _, series := range []v1.Series{h.Node, h.VMs["dyn"]} {
 		require.Len(t, series.Dynamic.Swapped, len(series.CPU))
@@ -62,9 +56,9 @@ func testDynamicMemoryIsVisible(t *testing.T) {
 	release := swap.Hold()
 	defer release()
 	require.NoError(t, s.do(http.MethodPost, "/v1/vms/dyn/nmi", nil, nil)) // its handler is in swap
-	eventually(t, "it waits", func() bool { return get("dyn").Waiting == v1.WaitingForMemory })
-	require.Equal(t, v1.StateRunning, get("dyn").State)
+	eventually(t, "it waits", func() bool { return s.details("dyn").Waiting == v1.WaitingForMemory })
+	require.Equal(t, v1.StateRunning, s.details("dyn").State)
 	require.Contains(t, s.metricsPage(), `ringo_vm_memory_waiting{vm="dyn"} 1`)
 	release()
-	eventually(t, "it goes on", func() bool { return get("dyn").Waiting == "" })
+	eventually(t, "it goes on", func() bool { return s.details("dyn").Waiting == "" })
 }

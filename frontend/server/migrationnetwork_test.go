@@ -5,17 +5,14 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/frontend/server"
-	"ringo/node/log"
 )
 
 // TestMigrationNetwork: live migrations within a cluster take it, and management while it is down.
@@ -50,22 +47,15 @@ func testMigrationNetwork(t *testing.T) {
 	}
 	a := all["a"]
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "web", Memory: 8 * mib, Kernel: "talk"}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/web/start", nil, nil))
-	migrate := func(from *site, to string) {
-		task, err := from.As("ann").VMs().Migrate(t.Context(), "web", client.Any, v1.Move{To: to})
-		require.NoError(t, err)
-		require.NoError(t, from.As("ann").Wait(t.Context(), task.ID, nil))
-	}
-	migrate(a, "b")
+	a.act("web", "start")
+	require.NoError(t, a.migrate("web", "b"))
 	require.NotZero(t, overMigration.Load())
 	require.Zero(t, overManagement.Load())
 
 	down.Store(true)
-	migrate(all["b"], "c")
+	require.NoError(t, all["b"].migrate("web", "c"))
 	require.NotZero(t, overManagement.Load())
-	require.True(t, slices.ContainsFunc(all["b"].Node.Log.Since(0), func(e log.Entry) bool {
-		return strings.Contains(e.Text, "node c does not answer on its migration network")
-	}))
+	require.True(t, all["b"].logHas("node c does not answer on its migration network"))
 
 	there := *a.Site
 	there.Address = own("a").String() + ":443"

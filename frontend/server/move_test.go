@@ -22,21 +22,15 @@ func TestMove(t *testing.T) {
 	stranger := newSite(t) // of another installation
 	c := first.As("ann")
 	d := map[string]any{"name": "guest", "memory": 8 * mib, "kernel": "talk", "disks": []any{map[string]any{"volume": "main/guest"}}}
-	p, err := first.Node.Pools.Find("main")
-	require.NoError(t, err)
-	open, err := p.Use()
-	require.NoError(t, err)
-	require.NoError(t, open.Create("guest", mib))
+	require.NoError(t, first.As("ann").Volumes().Create(t.Context(), "main/guest", mib))
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms", "", d, nil))
-	_, err = act(t, c, "guest", v1.ActionStart, client.Any)
-	require.NoError(t, err)
+	first.act("guest", v1.ActionStart)
 
 	move := func(to string) v1.Task {
 		var task v1.Task
 		require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/guest/move", client.Any, v1.Move{To: to}, &task))
 		eventually(t, "the end of the move", func() bool {
-			task, err = client.Get[v1.Task](t.Context(), c, "/v1/tasks/"+task.ID)
-			require.NoError(t, err)
+			task = fetch[v1.Task](t, c, "/v1/tasks/"+task.ID)
 			return task.State != v1.TaskRunning
 		})
 		return task
@@ -44,16 +38,14 @@ func TestMove(t *testing.T) {
 	task := move(stranger.Address)
 	require.Equal(t, v1.TaskFailed, task.State)
 	require.Contains(t, task.Error.Found, "certificate")
-	v, err := client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/guest")
-	require.NoError(t, err)
+	v := fetch[v1.VMDetails](t, c, "/v1/vms/guest")
 	require.Equal(t, v1.StateRunning, v.State)
 
 	task = move(second.Address)
 	require.Equal(t, v1.TaskDone, task.State, "%v", task.Error)
-	_, err = client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/guest")
+	_, err := client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/guest")
 	refused(t, http.StatusNotFound, err)
-	w, err := second.Node.VMs.Find("guest")
-	require.NoError(t, err)
+	w := second.FindVM("guest")
 	require.Equal(t, v1.StateRunning, w.Status().State.String())
 
 	refused(t, http.StatusForbidden, first.As("oli").Do(t.Context(), http.MethodPost, "/v1/vms/demo/move", client.Any, v1.Move{To: "x"}, nil))

@@ -23,9 +23,7 @@ func TestNamesakesInheritNothing(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.act("other", v1.ActionStop)
 		history := func() map[string]v1.Series {
-			h, err := client.Get[v1.History](ctx, ann, "/v1/history")
-			require.NoError(t, err)
-			return h.VMs
+			return fetch[v1.History](t, ann, "/v1/history").VMs
 		}
 		require.Contains(t, history(), "other")
 		require.NoError(t, ann.VMs().Delete(ctx, "other", client.Any))

@@ -70,7 +70,7 @@ func droppingSite(t *testing.T) *site {
 	s := &site{install(t).Add("dropping"), t}
 	d := v1.Definition{Name: "fw", Memory: 8 * mib, Kernel: "talk", NICs: []v1.DefinedNIC{{Network: "lan", MAC: guestMAC.String()}}}
 	require.NoError(t, s.do(http.MethodPost, "/v1/vms", d, nil))
-	require.NoError(t, s.do(http.MethodPost, "/v1/vms/fw/start", nil, nil))
+	s.act("fw", "start")
 	p := portOf(t, s.Node, "fw")
 	sendFrame(p, virtualMAC, ether.Broadcast, 0)
 	sendFrame(p, virtualMAC, ether.Broadcast, 0)
@@ -81,14 +81,12 @@ func droppingSite(t *testing.T) *site {
 func TestDropsHaveReasons(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		s := droppingSite(t)
-		var v v1.VMDetails
-		require.NoError(t, s.do(http.MethodGet, "/v1/vms/fw", nil, &v))
+		v := fetch[v1.VMDetails](t, s.As("ann"), "/v1/vms/fw")
 		require.Equal(t, []any{uint64(3), v1.Drops{MAC: 2, VLAN: 1}}, []any{v.NICs[0].Dropped, v.NICs[0].Drops})
 		require.Contains(t, s.metricsPage(), `ringo_network_dropped_frames_total{network="lan",port="fw/0",reason="mac-not-allowed"} 2`)
 
 		logged := func() (lines []string) {
-			all, err := client.Get[[]v1.LogEntry](t.Context(), s.As("ann"), "/v1/log")
-			require.NoError(t, err)
+			all := fetch[[]v1.LogEntry](t, s.As("ann"), "/v1/log")
 			for _, e := range all {
 				if _, text, ok := strings.Cut(e.Text, "VM fw: NIC 0: dropped "); ok {
 					lines = append(lines, text)

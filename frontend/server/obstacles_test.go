@@ -14,14 +14,8 @@ import (
 func TestObstacles(t *testing.T) { onFakeClock(t, testObstacles) }
 
 func testObstacles(t *testing.T) {
-	i := install(t)
-	a, b := clustered(t, i, "a"), clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "web", Memory: 8 << 20, Kernel: "talk"}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/web/protect", v1.Protect{}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/web/start", nil, nil))
-	eventually(t, "it runs", func() bool { return a.vm("web").State == v1.StateRunning })
+	a, b := twoMembers(t, install(t))
+	a.runHAVM("web", 8*mib, v1.Protect{})
 	from, to, away := a.vm("web").Node, b, a
 	if from == "b" {
 		to, away = a, b

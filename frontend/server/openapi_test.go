@@ -3,7 +3,6 @@ package server_test
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"reflect"
 	"slices"
@@ -35,8 +34,7 @@ func parseAPI(t *testing.T, text string) (api object) {
 func TestReleasedAPIStays(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/openapi.json", "")
-	require.Equal(t, http.StatusOK, status)
+	text := s.read(s.browser(), "/v1/openapi.json")
 	for _, release := range []string{"d24fb62", "140b9c87", "51955e2c"} {
 		require.Empty(t, breakingChanges(parseAPI(t, apiOfRelease(t, release)), parseAPI(t, text)), release)
 	}

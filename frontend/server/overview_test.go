@@ -3,7 +3,6 @@ package server_test
 import (
 	"context"
 	"net"
-	"net/http"
 	"testing"
 	"time"
 
@@ -21,19 +20,14 @@ func TestWhoeverGoesAway(t *testing.T) {
 	i := servertest.Install(t)
 	dials, goOn := make(chan struct{}, 100), make(chan struct{})
 	a := clustered(t, i, "a", func(c *server.Config) {
-		dial := c.DialNode
-		if dial == nil {
-			dial = new(net.Dialer).DialContext
-		}
 		c.DialNode = func(ctx context.Context, network, address string) (net.Conn, error) {
 			dials <- struct{}{}
 			<-goOn
-			return dial(ctx, network, address)
+			return new(net.Dialer).DialContext(ctx, network, address)
 		}
 	})
 	b := clustered(t, i, "b")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
+	a.FormCluster(b.Site)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	gone := make(chan error, 1)

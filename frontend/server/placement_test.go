@@ -29,12 +29,7 @@ func ruledCluster(t *testing.T) (c *client.Client, start func(string, v1.Protect
 		}
 		return ""
 	}
-	return c, func(name string, p v1.Protect) {
-		require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 16 * mib, Kernel: "talk"}, nil))
-		require.NoError(t, c.VMs().Protect(t.Context(), name, client.Any, p))
-		require.NoError(t, a.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
-		eventually(t, name+" runs", func() bool { return nodeOf(name) != "" })
-	}, nodeOf
+	return c, func(name string, p v1.Protect) { a.runHAVM(name, 16*mib, p) }, nodeOf
 }
 
 func TestStrictNodes(t *testing.T) {
@@ -93,8 +88,7 @@ func TestTheBackupOfAStrictVMIsTestedOnlyOnItsNodes(t *testing.T) {
 		require.NoError(t, err)
 		s.backUp("db")
 		require.NoError(t, c.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "b", Strict: true}))
-		all, err := client.Get[[]v1.Backup](ctx, c, "/v1/backup-targets/offsite/backups/db")
-		require.NoError(t, err)
+		all := fetch[[]v1.Backup](t, c, "/v1/backup-targets/offsite/backups/db")
 		test := func(node string) error {
 			return c.On(node).Do(ctx, http.MethodPost, "/v1/backup-targets/offsite/tests", client.Any, v1.BackupTest{Backup: all[0].ID, Seconds: 1}, nil)
 		}

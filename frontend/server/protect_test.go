@@ -16,7 +16,7 @@ func TestProtectNeedsStoredSettings(t *testing.T) {
 		i := install(t)
 		i.Stateless = true
 		a := clustered(t, i, "a")
-		require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+		a.FormCluster()
 		e := refused(t, http.StatusConflict, a.do(http.MethodPost, "/v1/vms/other/protect", v1.Protect{}, nil))
 		require.Contains(t, e.Found, "node: {state: DEVICE}")
 		require.Empty(t, a.vm("other").Name)

@@ -19,13 +19,13 @@ func TestViewReadsNoGuestSecrets(t *testing.T) { onFakeClock(t, testViewReadsNoG
 
 func testViewReadsNoGuestSecrets(t *testing.T) {
 	s := clustered(t, install(t), "a")
-	require.NoError(t, s.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
+	s.FormCluster()
 	define := func(name, cloudInit string) {
 		require.NoError(t, s.Node.Editor.Define(name, []byte("name: "+name+"\nmemory: 8M\nkernel: talk\n"+cloudInit), store.Any))
 	}
 	define("own", "cloud-init:\n  # password: $6$a$SECRET\n  password: $6$b$SECRET\n  hostname: shop")
 	define("changed", "")
-	require.NoError(t, s.do(http.MethodPost, "/v1/vms/changed/start", nil, nil))
+	s.act("changed", "start")
 	define("changed", "cloud-init.user-data: SECRET")
 	define("shared", "cloud-init: {user-data: SECRET, meta-data: SECRET, network-config: SECRET}")
 	require.NoError(t, s.do(http.MethodPost, "/v1/vms/shared/protect", v1.Protect{}, nil))
@@ -65,8 +65,7 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 		"/v1/settings", "/v1/vms", "/v1/vms/own", "/v1/vms/changed", "/v1/vms/shared", "/v1/vms/own/text", "/v1/vms/shared/text", "event own", "event changed",
 	})
 
-	shown, err := client.Get[v1.Settings](t.Context(), s.As("vic"), "/v1/settings")
-	require.NoError(t, err)
+	shown := fetch[v1.Settings](t, s.As("vic"), "/v1/settings")
 	require.Contains(t, shown.Text, "hostname: shop")
 	_, plainHash, err := s.Node.Config.Text()
 	require.NoError(t, err)

@@ -20,6 +20,5 @@ func TestCertificateOfARemovedUser(t *testing.T) {
 	s := i.Add(servertest.Name)
 	_, err = client.Get[v1.Session](t.Context(), s.From(old), "/v1/session")
 	refused(t, http.StatusUnauthorized, err)
-	_, err = client.Get[v1.Session](t.Context(), s.As("vic"), "/v1/session")
-	require.NoError(t, err)
+	fetch[v1.Session](t, s.As("vic"), "/v1/session")
 }

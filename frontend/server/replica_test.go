@@ -25,8 +25,6 @@ func standbySite(t *testing.T) *site {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: k.Authority.Raw})
 	_, err = c.Replicas().Set(t.Context(), "copy", v1.ReplicaSettings{From: []string{s.Address}, VM: "db", CA: string(ca), Secret: "source"})
 	require.NoError(t, err)
-	task, err := c.Replicas().Sync(t.Context(), "copy")
-	require.NoError(t, err)
-	require.NoError(t, c.Wait(t.Context(), task.ID, nil))
+	completes(t, c)(c.Replicas().Sync(t.Context(), "copy"))
 	return s
 }

@@ -15,8 +15,7 @@ func TestReport(t *testing.T) {
 	i := servertest.Install(t)
 	i.Customize = func(h *node.Host) { h.Report = func() string { return "Ringo report 1\n" } }
 	s := &site{i.Add("web"), t}
-	status, _, _ := s.ask(s.browser(), http.MethodGet, "/v1/node/report", "")
-	require.Equal(t, http.StatusUnauthorized, status)
+	require.Equal(t, http.StatusUnauthorized, s.statusOf(s.browser(), http.MethodGet, "/v1/node/report", ""))
 
 	b, status := s.login("vic", i.Passwords["vic"])
 	require.Less(t, status, http.StatusBadRequest)

@@ -63,8 +63,7 @@ func TestLateBodyNeedsTheAccessOfItsHead(t *testing.T) {
 		secret, _ := keys.NewTOTP("max")
 		browser, _ := s.login("max", s.Passwords["max"])
 		text, _ := json.Marshal(v1.TOTPChange{Password: s.Passwords["max"], Secret: secret, Code: keys.TOTPCode(secret, time.Now())})
-		status, _, _ := s.ask(browser, http.MethodPut, "/v1/session/totp", string(text), "Content-Type", "application/json")
-		require.Equal(t, http.StatusOK, status)
+		require.Equal(t, http.StatusOK, s.statusOf(browser, http.MethodPut, "/v1/session/totp", string(text), "Content-Type", "application/json"))
 	}
 	spare := v1.NewUser{Name: "spare", Role: v1.RoleAdminister}
 	for name, c := range map[string]struct {
@@ -119,8 +118,7 @@ func TestLateBodyIsNotForwardedAfterALogout(t *testing.T) {
 		r := newRig(t, true)
 		browser, _ := r.entry.login("ann", r.entry.Passwords["ann"])
 		r.entry.withLateBody(browser, http.MethodPost, r.prefix+"users", v1.NewUser{Name: "spare", Role: v1.RoleAdminister}, func() {
-			status, _, _ := r.entry.ask(browser, http.MethodPost, "/v1/logout", "")
-			require.Equal(t, http.StatusNoContent, status)
+			require.Equal(t, http.StatusNoContent, r.entry.statusOf(browser, http.MethodPost, "/v1/logout", ""))
 		})
 		_, err := r.entry.As("ann").Access().RemoveUser(t.Context(), "spare")
 		refused(t, http.StatusNotFound, err)

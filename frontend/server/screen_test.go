@@ -142,10 +142,7 @@ func TestScreenViewersAreBounded(t *testing.T) {
 
 func TestScreenOfMigratedVM(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		i := install(t)
-		a, b := clustered(t, i, "a"), clustered(t, i, "b")
-		require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-		require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
+		a, b := twoMembers(t, install(t))
 		a.AddDesktop("desk").VGA().Fill(10, 10, 1, 1, 0x123456)
 		_, viewer := openScreen(t, a.As("oli"), false)
 		press(t, viewer, 0x2A)

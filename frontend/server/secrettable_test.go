@@ -31,9 +31,7 @@ func TestSecretsReachAllNodesAndNoUser(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		for _, path := range []string{"/v1/secrets", "/v1/audit", "/v1/log", "/v1/settings", "/v1/cluster/settings"} {
-			var answer json.RawMessage
-			require.NoError(t, a.Do(t.Context(), http.MethodGet, path, "", nil, &answer), path)
-			require.NotContains(t, string(answer), "hunter2", path)
+			require.NotContains(t, string(fetch[json.RawMessage](t, a, path)), "hunter2", path)
 		}
 
 		_, err = b.Secrets().Delete(t.Context(), "s3")

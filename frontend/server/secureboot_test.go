@@ -29,7 +29,7 @@ func TestEnrollCertificatesOfAnHAVM(t *testing.T) {
 			return s.As(user).VMs().EnrollCertificates(t.Context(), "win", client.Any, v1.EnrollCertificates{})
 		}
 		start := func() *site {
-			require.NoError(t, a.do(http.MethodPost, "/v1/vms/win/start", nil, nil))
+			a.act("win", "start")
 			eventually(t, "it runs", func() bool { return a.vm("win").State == v1.StateRunning })
 			return all[a.vm("win").Node]
 		}
@@ -47,7 +47,7 @@ func TestEnrollCertificatesOfAnHAVM(t *testing.T) {
 		require.Len(t, missing(owner), 4)
 		_, err = enroll(owner, "ann")
 		refused(t, http.StatusConflict, err)
-		require.NoError(t, owner.do(http.MethodPost, "/v1/vms/win/stop", nil, nil))
+		owner.act("win", "stop")
 		released()
 		require.Len(t, missing(c), 4)
 		_, err = enroll(b, "oli")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
@@ -22,6 +23,14 @@ type site struct {
 func newSite(t testing.TB, change ...func(*server.Config)) *site {
 	t.Helper()
 	return &site{servertest.New(t, change...), t}
+}
+
+// fetch reads what must be at a path.
+func fetch[T any](t testing.TB, c *client.Client, path string) T {
+	t.Helper()
+	v, err := client.Get[T](t.Context(), c, path)
+	require.NoError(t, err, path)
+	return v
 }
 
 // refused checks that the node refuses something with a status.

@@ -102,10 +102,7 @@ func TestSANOfAClusterPoolStays(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		const east = "san:\n  - {name: east, portals: 10.1.0.2:3260, target: \"iqn.2026-01.org.example:east\", site: east}\n"
 		const west = "  - {name: west, portals: 10.1.0.3:3260, target: \"iqn.2026-01.org.example:west\", site: west}\n"
-		apply := func(text string) error {
-			_, err := r.a.Settings().ApplyShared(t.Context(), client.Any, text, false)
-			return err
-		}
+		apply := (&site{r.Nodes[0], t}).share
 		require.NoError(t, apply(east+west))
 		require.Equal(t, "san: east cannot be deleted, because east/1 is in the pool tank", refused(t, http.StatusConflict, apply("san:\n"+west)).Found)
 		require.NoError(t, apply(east))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/control/event"
 	"ringo/frontend/console"
@@ -31,8 +30,7 @@ func TestConsoleSharesControl(t *testing.T) {
 			})
 		}
 		run("volume create main/shop 1M")
-		seen, err := client.Get[v1.Volume](t.Context(), s.As("vic"), "/v1/volumes/main/shop")
-		require.NoError(t, err)
+		seen := fetch[v1.Volume](t, s.As("vic"), "/v1/volumes/main/shop")
 
 		run("volume delete main/shop")
 		run("volume restore main/shop")

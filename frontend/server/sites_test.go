@@ -18,10 +18,7 @@ func testSites(t *testing.T) {
 	i := install(t)
 	i.Sites = map[string]string{"a": "east", "b": "east", "c": "west", "d": "west"}
 	a := clustered(t, i, "a")
-	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	for _, name := range []string{"b", "c", "d"} {
-		require.NoError(t, clustered(t, i, name).do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
-	}
+	a.FormCluster(i.AddMember("b"), i.AddMember("c"), i.AddMember("d"))
 	cluster := a.As("ann").Cluster()
 	await := func(site string) (x v1.Cluster) {
 		eventually(t, site+" leads, has the majority, and is warned of", func() bool {
@@ -43,7 +40,7 @@ func testSites(t *testing.T) {
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "db", Memory: 8 << 20, Kernel: "talk"}, nil))
 	refused(t, http.StatusConflict, a.do(http.MethodPost, "/v1/vms/db/protect", v1.Protect{Site: "north"}, nil))
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms/db/protect", v1.Protect{Site: "west"}, nil))
-	require.NoError(t, a.do(http.MethodPost, "/v1/vms/db/start", nil, nil))
+	a.act("db", "start")
 	on := func(node string) {
 		eventually(t, "db runs on "+node, func() bool { v := a.vm("db"); return v.Node == node && v.State == v1.StateRunning && v.Site == "west" })
 	}
@@ -54,8 +51,7 @@ func testSites(t *testing.T) {
 	on("a")
 	require.NoError(t, a.do(http.MethodPost, "/v1/nodes/c/cluster/resume", nil, nil))
 	eventually(t, "its return is proposed", func() bool {
-		var b v1.Balance
-		require.NoError(t, a.do(http.MethodGet, "/v1/cluster/balance", nil, &b))
+		b := fetch[v1.Balance](t, a.As("ann"), "/v1/cluster/balance")
 		return slices.Contains(b.Moves, v1.BalanceMove{VM: "db", From: "a", To: "c"})
 	})
 }

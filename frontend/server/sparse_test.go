@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/storage/block"
 	"ringo/storage/qcow2"
@@ -124,20 +123,16 @@ func TestSparseAndPlainRequests(t *testing.T) {
 	require.Equal(t, records(t, 0, want[102:]), text)
 	require.Equal(t, "512", h.Get(v1.VolumeSizeHeader))
 	for query, want := range map[string]int{"?offset=513": http.StatusRequestedRangeNotSatisfiable, "?offset=x": http.StatusBadRequest} {
-		status, _, _ := s.ask(b, http.MethodGet, path+query, "", "Accept", v1.SparseType)
-		require.Equal(t, want, status)
+		require.Equal(t, want, s.statusOf(b, http.MethodGet, path+query, "", "Accept", v1.SparseType))
 	}
-	status, _, _ := s.ask(b, http.MethodGet, path, "", "Accept", v1.SparseType, "If-Match", `"other"`)
-	require.Equal(t, http.StatusPreconditionFailed, status)
+	require.Equal(t, http.StatusPreconditionFailed, s.statusOf(b, http.MethodGet, path, "", "Accept", v1.SparseType, "If-Match", `"other"`))
 
 	for name, body := range map[string]string{"main/long": records(t, 512, "a"), "main/more": records(t, 512, "") + records(t, 1, "")} {
 		require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: name, Size: 512}, &u))
 		send("0", body, v1.SparseType, http.StatusUnprocessableEntity)
 		require.Error(t, c.Wait(t.Context(), u.Task, nil))
 	}
-	all, err := client.Get[[]v1.Volume](t.Context(), c, "/v1/volumes")
-	require.NoError(t, err)
-	require.Len(t, all, 1)
+	require.Len(t, fetch[[]v1.Volume](t, c, "/v1/volumes"), 1)
 }
 
 func emptyFile(t *testing.T) *os.File {

@@ -27,9 +27,7 @@ func newEvictingSite(t *testing.T, i *servertest.Installation) *evictingSite {
 	s.site = &site{i.AddMember("a"), t}
 	require.NoError(t, s.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "web", Memory: 128 * mib, MemoryMin: 64 * mib, Kernel: "talk"}, nil))
 	s.act("web", v1.ActionStart)
-	var err error
-	s.vm, err = s.Node.VMs.Find("web")
-	require.NoError(t, err)
+	s.vm = s.FindVM("web")
 	time.Sleep(time.Second)
 	return s
 }

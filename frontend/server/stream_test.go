@@ -40,9 +40,7 @@ func TestEvents(t *testing.T) {
 		if !started && slices.Contains(seen, "before") && slices.Contains(seen, "other created") {
 			started = true
 			s.Node.Log.Infof("line one\nline two")
-			v, err := s.Node.VMs.Find("other")
-			require.NoError(t, err)
-			require.NoError(t, v.Start())
+			require.NoError(t, s.FindVM("other").Start())
 		}
 		if slices.Contains(seen, "other running") && slices.Contains(seen, "line one\nline two") {
 			return errEnough
@@ -58,10 +56,8 @@ func TestLoad(t *testing.T) { onFakeClock(t, testLoad) }
 func testLoad(t *testing.T) {
 	s := &site{install(t).Add(servertest.Name), t}
 	c := s.As("vic")
-	v, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
-	require.NoError(t, v.Start())
-	err = c.Events(t.Context(), 0, func(e client.Event) error {
+	require.NoError(t, s.FindVM("other").Start())
+	err := c.Events(t.Context(), 0, func(e client.Event) error {
 		var l v1.Loads
 		if e.Name == v1.EventLoad {
 			require.NoError(t, json.Unmarshal(e.Data, &l))
@@ -72,9 +68,7 @@ func testLoad(t *testing.T) {
 		return nil
 	})
 	require.ErrorIs(t, err, errEnough)
-	h, err := client.Get[v1.History](t.Context(), c, "/v1/history")
-	require.NoError(t, err)
-	require.NotEmpty(t, h.Node.CPU)
+	require.NotEmpty(t, fetch[v1.History](t, c, "/v1/history").Node.CPU)
 }
 
 // screen is a console as a client has it.
@@ -85,12 +79,12 @@ type screen struct {
 	last   v1.ConsoleMessage
 }
 
-func (s *site) console(user, vm string, lines int) *screen {
-	s.t.Helper()
-	socket, err := s.As(user).Console(s.t.Context(), vm, lines, false)
-	require.NoError(s.t, err)
-	s.t.Cleanup(func() { _ = socket.CloseNow() })
-	return &screen{t: s.t, socket: socket}
+func openConsole(t testing.TB, c *client.Client, vm string) *screen {
+	t.Helper()
+	socket, err := c.Console(t.Context(), vm, 10, false)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = socket.CloseNow() })
+	return &screen{t: t, socket: socket}
 }
 
 // until reads messages until something is true.
@@ -120,16 +114,15 @@ func (c *screen) types(text string) {
 
 func TestConsole(t *testing.T) {
 	s := newSite(t)
-	v, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
-	first := s.console("oli", "other", 10)
+	v := s.FindVM("other")
+	first := openConsole(t, s.As("oli"), "other")
 	first.until("is created", func() bool { return first.last.State == v1.StateCreated && first.last.Keyboard })
 	require.NoError(t, v.Start())
 	first.shows("ready\r\n")
 	first.types("abc")
 	first.shows("abc")
 
-	second := s.console("ann", "other", 10)
+	second := openConsole(t, s.As("ann"), "other")
 	second.shows("ready\r\nabc")
 	second.until("sees who types", func() bool { return second.last.Typist == "oli" && !second.last.Keyboard })
 	second.types("no")
@@ -140,7 +133,7 @@ func TestConsole(t *testing.T) {
 	second.shows("abcxyz")
 	first.shows("abcxyz")
 
-	watcher := s.console("vic", "other", 10)
+	watcher := openConsole(t, s.As("vic"), "other")
 	require.NoError(t, watcher.socket.Write(t.Context(), websocket.MessageText, []byte(`{"take":true}`)))
 	watcher.types("Q")
 	watcher.shows("abcxyz")
@@ -178,11 +171,8 @@ func TestStreamsEndWithTheSession(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	s := newSite(t)
 	b, _ := s.login("vic", s.Passwords["vic"])
-	v, err := s.Node.VMs.Find("other")
-	require.NoError(t, err)
-	require.NoError(t, v.Start())
-	status, text, _ := s.ask(b, http.MethodGet, "/metrics", "")
-	require.Equal(t, http.StatusOK, status)
+	require.NoError(t, s.FindVM("other").Start())
+	text := s.read(b, "/metrics")
 	for _, line := range []string{`ringo_vm_running{vm="other"} 1`, `ringo_vm_running{vm="demo"} 0`, `ringo_vm_disk_throttled_seconds_total{vm="other"} 0`, `ringo_pool_bytes{pool="main",kind="total"} `, "# TYPE ringo_vm_cpu_seconds_total counter"} {
 		require.Contains(t, text, "\n"+line)
 	}

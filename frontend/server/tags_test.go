@@ -90,8 +90,7 @@ func TestViewerChangesNothingByAnyRoute(t *testing.T) {
 						continue
 					}
 					target := strings.NewReplacer("/v1/", prefix, "{name}", "demo-on", "{pool}", "main", "{volume}", "data").Replace(path)
-					status, _, _ := s.ask(browser, strings.ToUpper(method), target, "", "If-Match", "*")
-					assert.Equal(t, http.StatusForbidden, status, "%s %s", method, target)
+					assert.Equal(t, http.StatusForbidden, s.statusOf(browser, strings.ToUpper(method), target, "", "If-Match", "*"), "%s %s", method, target)
 					asked++
 				}
 			}
@@ -152,11 +151,9 @@ func TestOperatorsLeaveRoomInAPool(t *testing.T) {
 						break
 					}
 				}
-				demo, err := s.Node.VMs.Find("demo")
-				require.NoError(t, err)
+				demo := s.FindVM("demo")
 				require.NoError(t, block.WriteAt(demo.Backends().Disk(0), bytes.Repeat([]byte{1}, c.room), 0))
-				_, err = finish(t, ann)(ann.Snapshots().Take(ctx, "other", v1.NewSnapshot{Name: "more", DisksOnly: true}))
-				require.NoError(t, err)
+				completes(t, ann)(ann.Snapshots().Take(ctx, "other", v1.NewSnapshot{Name: "more", DisksOnly: true}))
 			})
 		})
 	}
@@ -168,8 +165,7 @@ func TestScreenshotIsAudited(t *testing.T) {
 		s.AddDesktop("desk")
 		browser, _ := s.login("oli", s.Passwords["oli"])
 		since := time.Now()
-		status, _, _ := s.ask(browser, http.MethodGet, "/v1/vms/desk/screenshot", "")
-		require.Equal(t, http.StatusOK, status)
+		require.Equal(t, http.StatusOK, s.statusOf(browser, http.MethodGet, "/v1/vms/desk/screenshot", ""))
 		require.Contains(t, strings.Join(s.audited(since), "\n"), "get-screenshot desk")
 	})
 }

@@ -55,9 +55,7 @@ func TestUploadNeedsOnlyItsOwnName(t *testing.T) {
 		require.NoError(t, c.Upload(t.Context(), name, bytes.NewReader(file), int64(len(file)), nil))
 		require.Equal(t, cluster, content(t, c, name))
 	}
-	all, err := client.Get[[]v1.Volume](t.Context(), c, "/v1/volumes")
-	require.NoError(t, err)
-	require.Len(t, all, 3)
+	require.Len(t, fetch[[]v1.Volume](t, c, "/v1/volumes"), 3)
 }
 
 func TestUploadLargerThanAnyVolume(t *testing.T) {
@@ -101,14 +99,9 @@ func TestAnswerToTheLastPartIsLost(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		r, data := newRig(t, false), noise(t, 512)
 		var lose atomic.Bool
-		dir := t.TempDir()
-		require.NoError(t, r.Keys.WriteUser("ann", dir))
-		k, err := client.Keys(dir)
-		require.NoError(t, err)
-		k.Address, k.Node = r.Address, r.Name
-		k.Dial = client.DialWith(func(context.Context, string, string) (net.Conn, error) { return losing{r.dial(), &lose}, nil })
-		c := client.New(k)
-		defer c.Close()
+		c := r.As("ann", func(k *client.Config) {
+			k.Dial = client.DialWith(func(context.Context, string, string) (net.Conn, error) { return losing{r.dial(), &lose}, nil })
+		})
 		require.NoError(t, c.Upload(t.Context(), "main/x", noticed{bytes.NewReader(data), &lose}, 512, nil))
 		require.Equal(t, data, content(t, c, "main/x"))
 	})

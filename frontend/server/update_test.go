@@ -118,8 +118,7 @@ func TestRollingUpdateNamesTheNodeThatRefuses(t *testing.T) {
 		b := clustered(t, i, "b")
 		i.WithBootDisk(t, func() { t.Error("a has restarted") })
 		a := clustered(t, i, "a")
-		require.NoError(t, a.As("ann").Cluster().Create(t.Context(), "office"))
-		require.NoError(t, b.As("ann").Cluster().Join(t.Context(), a.Address))
+		a.FormCluster(b.Site)
 		image := mediumtest.Image(7, 4096)
 		_, err := b.startUpdate("ann", image)
 		require.Contains(t, refused(t, http.StatusConflict, err).Found, "not started from a disk with two images")
@@ -273,9 +272,6 @@ func TestDrainOutlastsItsCredentials(t *testing.T) {
 
 func startHAVMOnEachNode(t *testing.T, b *site) {
 	for _, name := range []string{"ha1", "ha2", "ha3"} {
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "all"}, nil))
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
-		eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
+		b.runHAVM(name, 8*mib, v1.Protect{Apart: "all"})
 	}
 }

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ func TestRollingUpdateWaitsForARestartInProgress(t *testing.T) {
 		i.WithBootDisk(t, func() { restarts.Add(1) })
 		nodes := threeMembers(t, i)
 		a, b, c := nodes["a"], nodes["b"], nodes["c"]
-		require.NoError(t, b.do(http.MethodPost, "/v1/vms/slow/start", nil, nil))
+		b.act("slow", "start")
 		image := mediumtest.Image(7, 9000)
 		first, err := a.startUpdate("ann", image)
 		require.NoError(t, err)

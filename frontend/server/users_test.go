@@ -26,8 +26,7 @@ import (
 
 // status is that of a GET with a token.
 func (s *site) status(token, path string) int {
-	status, _, _ := s.ask(s.browser(), http.MethodGet, path, "", "Authorization", "Bearer "+token)
-	return status
+	return s.statusOf(s.browser(), http.MethodGet, path, "", "Authorization", "Bearer "+token)
 }
 
 func (s *site) token(user string, n v1.NewToken) v1.Token {
@@ -73,18 +72,15 @@ func TestRemovedUserIsOutOnAllNodes(t *testing.T) {
 		_, err := certificate.VMs().List(t.Context())
 		refused(t, http.StatusUnauthorized, err)
 		require.Equal(t, http.StatusUnauthorized, c.status(token.Token, "/v1/vms"))
-		status, _, _ := c.ask(browser, http.MethodGet, "/v1/vms", "")
-		require.Equal(t, http.StatusUnauthorized, status)
-		_, status = c.login("oli", c.Passwords["oli"])
+		require.Equal(t, http.StatusUnauthorized, c.statusOf(browser, http.MethodGet, "/v1/vms", ""))
+		_, status := c.login("oli", c.Passwords["oli"])
 		require.Equal(t, http.StatusUnauthorized, status)
 
 		browser, status = c.login("oli", added.Password)
 		require.Equal(t, http.StatusOK, status)
-		status, _, _ = c.ask(browser, http.MethodGet, "/v1/nodes/b/users", "")
-		require.Equal(t, http.StatusOK, status)
+		require.Equal(t, http.StatusOK, c.statusOf(browser, http.MethodGet, "/v1/nodes/b/users", ""))
 		succeeds(t)(all["b"].As("ann").Access().ChangeUser(t.Context(), "oli", v1.UserChange{Role: v1.RoleView}))
-		status, _, _ = c.ask(browser, http.MethodGet, "/v1/users", "")
-		require.Equal(t, http.StatusForbidden, status, "the open session has the new role")
+		require.Equal(t, http.StatusForbidden, c.statusOf(browser, http.MethodGet, "/v1/users", ""), "the open session has the new role")
 
 		_, err = a.As("ann").Access().RemoveUser(t.Context(), "ann")
 		require.Contains(t, refused(t, http.StatusConflict, err).Found, "only administrator")
@@ -282,8 +278,7 @@ func TestLoginWithOneTimeCodes(t *testing.T) {
 		require.Equal(t, http.StatusOK, status)
 
 		require.NoError(t, vic.Do(t.Context(), http.MethodPut, "/v1/session/password", "", v1.PasswordChange{Password: password, New: "one that I chose"}, nil))
-		status, _, _ = s.ask(browser, http.MethodGet, "/v1/vms", "")
-		require.Equal(t, http.StatusUnauthorized, status)
+		require.Equal(t, http.StatusUnauthorized, s.statusOf(browser, http.MethodGet, "/v1/vms", ""))
 		_, status = s.login("vic", "one that I chose")
 		require.Equal(t, http.StatusOK, status)
 	})

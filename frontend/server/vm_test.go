@@ -19,19 +19,14 @@ func act(t testing.TB, c *client.Client, vm, action, version string) (v v1.VM, e
 func TestVMs(t *testing.T) {
 	s := newSite(t)
 	c := s.As("oli")
-	p, err := s.Node.Pools.Find("main")
-	require.NoError(t, err)
-	open, err := p.Use()
-	require.NoError(t, err)
-	require.NoError(t, open.Create("data", mib))
+	require.NoError(t, s.As("ann").Volumes().Create(t.Context(), "main/data", mib))
 
-	vms, err := client.Get[[]v1.VM](t.Context(), c, "/v1/vms")
-	require.NoError(t, err)
+	vms := fetch[[]v1.VM](t, c, "/v1/vms")
 	require.Len(t, vms, 2)
 	require.Equal(t, v1.StateCreated, vms[0].State)
 	require.Equal(t, "main/data", vms[0].Definition.Disks[0].Volume)
 
-	_, err = act(t, c, "demo", v1.ActionStart, "")
+	_, err := act(t, c, "demo", v1.ActionStart, "")
 	e := refused(t, http.StatusPreconditionRequired, err)
 	require.Contains(t, e.Do, vms[0].Version)
 	v, err := act(t, c, "demo", v1.ActionStart, vms[0].Version)
@@ -53,8 +48,7 @@ func TestVMs(t *testing.T) {
 		require.NoError(t, err, step.action)
 		require.Equal(t, step.state, v.State, step.action)
 	}
-	d, err := client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/demo")
-	require.NoError(t, err)
+	d := fetch[v1.VMDetails](t, c, "/v1/vms/demo")
 	require.Equal(t, "demo", d.Name)
 	require.Len(t, d.Disks, 1)
 	require.Len(t, d.NICs, 1)

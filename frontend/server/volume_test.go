@@ -53,14 +53,11 @@ func TestVolumes(t *testing.T) {
 }
 
 func TestImport(t *testing.T) {
-	s := newSite(t)
-	c := s.As("ann")
+	c := newSite(t).As("ann")
 	var task v1.Task
 	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: "main/copy", File: "talk"}, &task))
 	require.NoError(t, c.Wait(t.Context(), task.ID, nil))
-	v, err := client.Get[v1.Volume](t.Context(), c, "/v1/volumes/main/copy")
-	require.NoError(t, err)
-	require.NotZero(t, v.Size)
+	require.NotZero(t, fetch[v1.Volume](t, c, "/v1/volumes/main/copy").Size)
 	refused(t, http.StatusConflict, c.Do(t.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: "main/copy", File: "talk"}, nil))
 	refused(t, http.StatusNotFound, c.Do(t.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: "main/keys", File: "ringo.keys"}, nil))
 }
@@ -83,8 +80,7 @@ func content(t testing.TB, c *client.Client, volume string) []byte {
 }
 
 func TestUpload(t *testing.T) {
-	s := newSite(t)
-	c := s.As("ann")
+	c := newSite(t).As("ann")
 	image := noise(t, 3*mib+77)
 	var last uint64
 	require.NoError(t, c.Upload(t.Context(), "main/raw", bytes.NewReader(image), int64(len(image)), func(done, total uint64) {
@@ -116,8 +112,7 @@ func packed(t testing.TB, data []byte) []byte {
 }
 
 func TestUploadOfAQcow2Image(t *testing.T) {
-	s := newSite(t)
-	c := s.As("ann")
+	c := newSite(t).As("ann")
 	data := noise(t, 64<<10)
 	image := packed(t, data)
 	require.NoError(t, c.Upload(t.Context(), "main/web", bytes.NewReader(image), int64(len(image)), nil))
@@ -127,9 +122,7 @@ func TestUploadOfAQcow2Image(t *testing.T) {
 
 	broken := append([]byte("QFI\xfb"), make([]byte, 1<<20)...)
 	require.ErrorContains(t, c.Upload(t.Context(), "main/broken", bytes.NewReader(broken), int64(len(broken)), nil), "qcow2")
-	all, err := client.Get[[]v1.Volume](t.Context(), c, "/v1/volumes")
-	require.NoError(t, err)
-	require.Len(t, all, 1, "nothing is left of what failed, nor of the packed image")
+	require.Len(t, fetch[[]v1.Volume](t, c, "/v1/volumes"), 1, "nothing is left of what failed, nor of the packed image")
 }
 
 // torn is a file that breaks off the connection at some places, once at each.
@@ -167,8 +160,7 @@ func TestTransfersGoOnAfterABreak(t *testing.T) {
 	require.Equal(t, http.StatusPartialContent, status)
 	require.Equal(t, string(image[1000001:1000011]), text)
 	require.NoError(t, c.Do(t.Context(), http.MethodPatch, "/v1/volumes/main/torn", client.Any, v1.VolumeChange{Size: mib}, nil))
-	status, _, _ = s.ask(b, http.MethodGet, path, "", "Range", "bytes=5-", "If-Match", h.Get("ETag"))
-	require.Equal(t, http.StatusPreconditionFailed, status, "it is not the same volume any more")
+	require.Equal(t, http.StatusPreconditionFailed, s.statusOf(b, http.MethodGet, path, "", "Range", "bytes=5-", "If-Match", h.Get("ETag")), "it is not the same volume any more")
 }
 
 func TestUploadsGivenUp(t *testing.T) {
@@ -203,23 +195,18 @@ func TestUploadsGivenUp(t *testing.T) {
 		all, err := client.Get[[]v1.Upload](t.Context(), c, "/v1/uploads")
 		return err == nil && len(all) == 0
 	})
-	all, err := client.Get[[]v1.Volume](t.Context(), c, "/v1/volumes")
-	require.NoError(t, err)
-	require.Empty(t, all)
-	task, err := client.Get[v1.Task](t.Context(), c, "/v1/tasks/"+u.Task)
-	require.NoError(t, err)
+	require.Empty(t, fetch[[]v1.Volume](t, c, "/v1/volumes"))
+	task := fetch[v1.Task](t, c, "/v1/tasks/"+u.Task)
 	require.Equal(t, v1.TaskCanceled, task.State)
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	large := begin()
-	_ = large
+	begin()
 	require.Error(t, c.Upload(ctx, "main/x", bytes.NewReader(nil), 10, nil), "there is one already")
 }
 
 func TestAFullPoolEndsAnUpload(t *testing.T) {
-	s := newSite(t)
-	c := s.As("ann")
+	c := newSite(t).As("ann")
 	image := noise(t, 17*mib) // the disk has 16
 	err := c.Upload(t.Context(), "main/large", bytes.NewReader(image), int64(len(image)), nil)
 	refused(t, http.StatusInsufficientStorage, err)

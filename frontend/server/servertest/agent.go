@@ -18,9 +18,7 @@ import (
 func (s *Site) RunAgent(vm string, a *agenttest.Agent) (stop func()) {
 	const multiport, controlIn, controlOut, in, out = 1 << 1, 2, 3, 4, 5
 	t := s.t
-	v, err := s.Node.VMs.Find(vm)
-	require.NoError(t, err)
-	space, _, mmio := v.Machine().(*hv.VM).Buses()
+	space, _, mmio := s.FindVM(vm).Machine().(*hv.VM).Buses()
 	d := virtiotest.AttachECAM(t, space, mmio, uint64(layout.Q35ECAMBase)+2<<12, 26, 4<<20)
 	d.Start(multiport, 16)
 	inbox, outbox := map[int]virtio.Buffer{controlIn: d.Room(64), in: d.Room(32)}, d.Room(4096)

@@ -136,6 +136,15 @@ func ports(fail func(...any)) (net.Listener, net.PacketConn) {
 	return nil, nil
 }
 
+// FormCluster creates the cluster "office" on the node, and has others join it.
+func (s *Site) FormCluster(others ...*Site) {
+	s.t.Helper()
+	require.NoError(s.t, s.As("ann").Cluster().Create(s.t.Context(), "office"))
+	for _, o := range others {
+		require.NoError(s.t, o.As("ann").Cluster().Join(s.t.Context(), s.Address))
+	}
+}
+
 // Cluster is the node's cluster as it answers.
 func (s *Site) Cluster(t testing.TB) v1.Cluster {
 	t.Helper()

@@ -33,9 +33,7 @@ func (s *Site) AddDesktop(name string) Desktop {
 // Desktop finds one, also after it has migrated to this node.
 func (s *Site) Desktop(name string) Desktop {
 	s.t.Helper()
-	v, err := s.Node.VMs.Find(name)
-	require.NoError(s.t, err)
-	return Desktop{v, s}
+	return Desktop{s.FindVM(name), s}
 }
 
 // VGA is that of the current run.

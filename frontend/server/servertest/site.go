@@ -22,6 +22,7 @@ import (
 	"ringo/frontend/server"
 	"ringo/node"
 	"ringo/node/nodetest"
+	"ringo/node/vm"
 	"ringo/testkit/memnet"
 )
 
@@ -196,22 +197,33 @@ func (s *Site) listen() net.Listener {
 	return l
 }
 
-// As gives a client with the certificate of a user.
-func (s *Site) As(user string) *client.Client {
+// FindVM returns a VM that the node must have.
+func (s *Site) FindVM(name string) *vm.VM {
+	s.t.Helper()
+	v, err := s.Node.VMs.Find(name)
+	require.NoError(s.t, err)
+	return v
+}
+
+// As gives a client with the certificate of a user. change may alter its configuration.
+func (s *Site) As(user string, change ...func(*client.Config)) *client.Client {
 	s.t.Helper()
 	dir := s.t.TempDir()
 	require.NoError(s.t, s.Keys.WriteUser(user, dir))
-	return s.From(dir)
+	return s.From(dir, change...)
 }
 
 // From gives a client with the keys of a folder.
-func (s *Site) From(dir string) *client.Client {
+func (s *Site) From(dir string, change ...func(*client.Config)) *client.Client {
 	s.t.Helper()
 	k, err := client.Keys(dir)
 	require.NoError(s.t, err)
 	k.Address, k.Node, k.Retry = s.Address, s.Name, time.Millisecond
 	if s.Network != nil {
 		k.Dial = client.DialWith(s.Network.Dial)
+	}
+	for _, f := range change {
+		f(&k)
 	}
 	c := client.New(k)
 	s.t.Cleanup(c.Close)
