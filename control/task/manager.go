@@ -29,6 +29,7 @@ type Func func(ctx context.Context, t *Task) error
 
 // Manager holds the tasks of a node. A task outlives the request that started it.
 type Manager struct {
+	Starter // of the tasks that concern no single VM
 	// Ended, if it is set before the first task, is told of each end. It must not wait.
 	Ended func(v1.Task)
 
@@ -43,7 +44,9 @@ type Manager struct {
 
 // NewManager makes a manager that charges its tasks to heap.
 func NewManager(events *event.Feed, heap *budget.Account, log *log.Source) *Manager {
-	return &Manager{events: events, heap: heap, log: log}
+	m := &Manager{events: events, heap: heap, log: log}
+	m.Starter = m.OfVM("")
+	return m
 }
 
 // IdentifyBy sets the function that returns the ID of a task's user. It must not wait.
@@ -61,16 +64,6 @@ type Starter struct {
 
 // OfVM returns the Starter of a VM's tasks.
 func (m *Manager) OfVM(name string) Starter { return Starter{m, name} }
-
-// Start runs a task that concerns no single VM.
-func (m *Manager) Start(user, what string, total uint64, do Func) (*Task, error) {
-	return m.OfVM("").Start(user, what, total, do)
-}
-
-// ForceStart runs a task that concerns no single VM.
-func (m *Manager) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
-	return m.OfVM("").ForceStart(user, what, total, do)
-}
 
 // Start runs a task for a user, if the node has memory for it.
 func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) {

@@ -49,7 +49,7 @@ func (a *answers) follow(p []byte, now time.Time) {
 // unterminated reply ends at a control character that follows a pause, which counts as Ctrl-C.
 func (a *answers) drop(p []byte, now time.Time) []byte {
 	stuck := a.state == answerText && now.Sub(a.last) >= answerGap
-	if stuck && len(p) > 0 && p[0] < ' ' && p[0] != esc {
+	if stuck && len(p) > 0 && p[0] < ' ' && p[0] != tty.ESC {
 		a.state = noAnswer
 		return append([]byte{byte(keyCtrlC)}, a.take(p[1:], now)...)
 	}
@@ -76,9 +76,9 @@ func (a *answers) byte(b byte) {
 			a.state = noAnswer
 		}
 	case was == answerEscape:
-		a.introduce(esc, b)
-	case was == answerUTF8 && b >= c1First && b <= c1Last:
-		a.introduce(0xC2, b-c1ToEscape)
+		a.introduce(tty.ESC, b)
+	case was == answerUTF8 && b >= tty.C1First && b <= tty.C1Last:
+		a.introduce(0xC2, b-tty.C1ToEscape)
 	case was == answerUTF8:
 		a.got = append(a.got, 0xC2)
 		a.byte(b)
@@ -94,12 +94,12 @@ func (a *answers) byte(b byte) {
 func (a *answers) text(b byte) {
 	a.need = tty.Continuations(b)
 	switch {
-	case b == esc:
+	case b == tty.ESC:
 		a.state = answerEscape
 	case b == 0xC2:
 		a.state = answerUTF8
-	case b >= c1First && b <= c1Last:
-		a.introduce(0, b-c1ToEscape)
+	case b >= tty.C1First && b <= tty.C1Last:
+		a.introduce(0, b-tty.C1ToEscape)
 	default:
 		a.got = append(a.got, b)
 	}
@@ -111,21 +111,21 @@ func (a *answers) introduce(lead, b byte) {
 	switch b {
 	case 'P', ']', 'X', '^', '_':
 		a.state, a.lead, a.bell = answerText, lead, b == ']'
-	case esc:
+	case tty.ESC:
 		a.state = answerEscape
 	default:
-		a.got = append(a.got, esc, b)
+		a.got = append(a.got, tty.ESC, b)
 	}
 }
 
 // ends reports whether a byte of a string is its last one.
 func (a *answers) ends(b byte) bool {
 	switch {
-	case b == bel:
+	case b == tty.BEL:
 		return a.bell
 	case b == '\\':
-		return a.prev == esc
-	case b == st:
+		return a.prev == tty.ESC
+	case b == tty.ST:
 		return a.lead == 0 || a.lead == 0xC2 && a.prev == 0xC2
 	}
 	return false

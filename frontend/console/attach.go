@@ -136,7 +136,7 @@ func (k *Console) output(w *view, n uint64) {
 	got, first := w.vm.Terminal().Read(p[:min(n, pieceSize)], w.at)
 	if lost := first - w.at; lost > 0 {
 		w.filter.Cut()
-		k.out.raw(abort)
+		k.out.raw(tty.Abort)
 		k.out.text(fmt.Sprintf("\n[%d bytes of output are lost]\n", lost))
 	}
 	w.at = first + uint64(got)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"ringo/control"
+	"ringo/frontend/tty"
 	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/log"
@@ -63,9 +65,7 @@ type Console struct {
 
 // New makes a console.
 func New(c Config) *Console {
-	if c.Escape == 0 {
-		c.Escape = defaultEscape
-	}
+	c.Escape = cmp.Or(c.Escape, defaultEscape)
 	if c.Control == nil {
 		c.Control = control.NewLocal(c.Node)
 	}
@@ -214,7 +214,7 @@ func (k *Console) reset() {
 	k.view, k.ahead = nil, nil
 	k.editor = editor{complete: k.complete}
 	k.out.cut()
-	k.out.raw(restoreFunctions)
+	k.out.raw(tty.RestoreFunctions)
 	k.out.text("\nthe console failed inside Ringo; see log\n")
 	if k.job == nil {
 		k.promptAfterGuest()

@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -103,7 +104,7 @@ func (e *editor) insert(s string) {
 		return
 	}
 	atEnd := e.at == len(e.line)
-	e.line = append(e.line[:e.at], append([]byte(s), e.line[e.at:]...)...)
+	e.line = slices.Insert(e.line, e.at, []byte(s)...)
 	e.at += len(s)
 	if atEnd && len(e.line) <= visible {
 		e.out.WriteString(s)
@@ -128,7 +129,7 @@ func (e *editor) remove(from, to int) {
 		e.out.WriteString(bell)
 		return
 	}
-	e.line = append(e.line[:from], e.line[to:]...)
+	e.line = slices.Delete(e.line, from, to)
 	e.at = from
 	e.draw()
 }

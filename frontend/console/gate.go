@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,10 +159,7 @@ func (t *typed) Read(p []byte) (int, error) {
 		select {
 		case t.rest = <-t.keys:
 		case err := <-t.broken:
-			if err == nil {
-				err = io.EOF
-			}
-			return 0, err
+			return 0, cmp.Or(err, io.EOF)
 		case <-t.ctx.Done():
 			return 0, io.EOF
 		}

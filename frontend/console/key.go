@@ -1,5 +1,7 @@
 package console
 
+import "cmp"
+
 // key is one press of a key: a byte, or one of the keys below.
 type key int
 
@@ -119,17 +121,9 @@ func (k *keyboard) sequence(b byte) key {
 	}
 	k.state = stateGround
 	if b == '~' {
-		if found, ok := numbered[k.number]; ok {
-			return found
-		}
-		return keyNone
+		return cmp.Or(numbered[k.number], keyNone)
 	}
 	return final(b)
 }
 
-func final(b byte) key {
-	if found, ok := finals[b]; ok {
-		return found
-	}
-	return keyNone
-}
+func final(b byte) key { return cmp.Or(finals[b], keyNone) }

@@ -1,11 +1,13 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime/debug"
 	"strings"
 
+	"ringo/frontend/tty"
 	"ringo/node/log"
 )
 
@@ -74,16 +76,14 @@ func (s *screen) flush() {
 // done records the result of a write.
 func (s *screen) done(err error) {
 	s.writing = false
-	if s.err == nil {
-		s.err = err
-	}
+	s.err = cmp.Or(s.err, err)
 }
 
 // cut drops what was not handed over, perhaps in the middle of a control
 // function.
 func (s *screen) cut() {
 	if len(s.waiting) > 0 {
-		s.waiting = []byte(abort)
+		s.waiting = []byte(tty.Abort)
 	}
 }
 

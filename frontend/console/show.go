@@ -69,9 +69,4 @@ func showVM(_ context.Context, k *Console, args []string) (result, error) {
 	return result{text: table(func(w *tabwriter.Writer) { memoryFacts(w).VM(&v, facts.Console) }) + v.Report}, nil
 }
 
-func orNone(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func orNone(s string) string { return cmp.Or(s, "-") }
