@@ -61,8 +61,8 @@ type Config struct {
 	// SyncNVRAM, if set, makes the VM's NVRAM durable. Its TPM answers a command that has changed it only
 	// after that. It runs on a goroutine of its own, possibly after the VM has stopped.
 	SyncNVRAM func() error
-	// DurableVariables makes a write of a UEFI variable wait for SyncNVRAM too.
-	DurableVariables bool
+	// DurableVariables reports whether a write of a UEFI variable waits for SyncNVRAM too. It may be nil.
+	DurableVariables func() bool
 
 	// Kernel, Initrd, Cmdline and Protocol are the arguments of boot.Load. The bytes are read again at
 	// every reset and must not change.

@@ -17,7 +17,7 @@ const (
 // has returned. After an error they go on, and the caller of that retries.
 func (b *board) commitVariables() {
 	vm, n := b.vm, &b.vm.nvram
-	if !vm.cfg.DurableVariables {
+	if durable := vm.cfg.DurableVariables; durable == nil || !durable() {
 		return
 	}
 	defer b.kickAll()

@@ -25,14 +25,17 @@ var errNoLease = errors.New("this node's lease has run out")
 
 var _ san.Guard = (*host)(nil)
 
-// Fence implements agent.Host, for a VM that is frozen at the end of a live migration. One
+// Fence implements agent.Host, for a VM that is frozen at the end of a live migration or a transfer. One
 // that is off gets its LUNs by Reserve.
 func (h *host) Fence(v *state.VM) error {
-	g := h.lockVM(v)
-	defer g.op.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
-	var err error
+	err := h.awaitTransfer(ctx, v.Name)
+	if err != nil {
+		return err
+	}
+	g := h.lockVM(v)
+	defer g.op.Unlock()
 	for _, d := range h.node.SAN.Writable(v.Name) {
 		if err = h.fenceLUN(ctx, v.Name, d, v.Epoch); err != nil {
 			break

@@ -75,6 +75,13 @@ func (h *host) lookup(name string) *haVM {
 	return g
 }
 
+// find returns a VM that the cluster has assigned to this node, or nil.
+func (h *host) find(name string) *haVM {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.vms[name]
+}
+
 // lockVM returns a VM with op locked, and sets its epoch to that of v.
 func (h *host) lockVM(v *state.VM) *haVM {
 	h.mu.Lock()
@@ -171,9 +178,7 @@ func (h *host) forget(g *haVM) {
 // evict turns off a VM that cannot use its storage here, so that it fails over. A VM between two
 // epochs is turned off by Run, since the cluster would ignore the release now.
 func (h *host) evict(name string, why error) {
-	h.mu.Lock()
-	g := h.vms[name]
-	h.mu.Unlock()
+	g := h.find(name)
 	if g == nil {
 		return
 	}
@@ -197,9 +202,7 @@ func (h *host) destroyAndRelease(name string, g *haVM, why error) {
 
 // Halt implements agent.Host.
 func (h *host) Halt(name string) {
-	h.mu.Lock()
-	g := h.vms[name]
-	h.mu.Unlock()
+	g := h.find(name)
 	if g == nil {
 		return
 	}

@@ -187,9 +187,7 @@ func (g *haVM) closeNVRAM() {
 
 // releaseNVRAM closes the NVRAM volume of a VM on this node, so that the leader can move it.
 func (h *host) releaseNVRAM(ctx context.Context, name string) {
-	h.mu.Lock()
-	g := h.vms[name]
-	h.mu.Unlock()
+	g := h.find(name)
 	if g == nil || ctx.Err() != nil {
 		return
 	}

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/node/store"
 	"ringo/node/vm"
 )
@@ -16,20 +18,54 @@ import (
 // stores a store.Transfer, under which the node's copy of the VM neither starts nor changes, and removes
 // it when exactly one of the two has the VM. After a failure in between, finishTransfers does the rest.
 
-// Protect makes a stopped local VM an HA VM with the priority and the placement rules of x.
+// Protect makes a local VM an HA VM with the priority and the placement rules of x.
 func (m *Member) Protect(ctx context.Context, x state.VM) error {
 	t := store.Transfer{VM: x.Name, Stage: store.Protecting, Priority: x.Priority, Apart: x.AntiAffinity, Site: x.Site}
 	t.Together, t.Nodes, t.Preferred = x.Affinity, strings.Join(x.Nodes, " "), strings.Join(x.Preferred, " ")
-	return m.transfer(ctx, t, nil)
+	if v, err := m.c.Node.VMs.Find(x.Name); err == nil && vm.IsOn(v.Machine().State()) {
+		if err := m.checkProtectRunning(v, x); err != nil {
+			return err
+		}
+	}
+	return m.transfer(ctx, t, 0, nil)
 }
 
-// Unprotect makes a stopped HA VM this node's own, if it still has the version of x.
+// checkProtectRunning finds the refusals for which a VM need not be paused.
+func (m *Member) checkProtectRunning(v *vm.VM, x state.VM) error {
+	if err := cmp.Or(m.checkSwitch(), x.CheckNode(m.Self())); err != nil {
+		return err
+	}
+	inEffect, err := m.c.Node.VMs.TextInEffect(v)
+	if err == nil {
+		x.Definition = string(inEffect)
+		_, err = m.validate(&x, x.Name)
+	}
+	return err
+}
+
+// checkSwitch fails if HA cannot be turned on or off for a VM that is on.
+func (m *Member) checkSwitch() error {
+	if plan, _ := m.Shutdown(); plan != nil {
+		return ErrShuttingDown
+	}
+	return m.level().Require(release.Level04, "turning HA on or off while the VM is on")
+}
+
+// Unprotect makes an HA VM this node's own, if it still has the version of x. It is off, or on this node.
 func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
-	n := m.c.Node
-	return m.transfer(ctx, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}, func(t *store.Transfer) error {
-		content, err := n.HA.ReadNVRAM(x.Name)
-		if err != nil {
+	n, t := m.c.Node, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}
+	if x.Owner == m.Self() {
+		if err := m.checkSwitch(); err != nil {
 			return err
+		}
+		t.Epoch = x.Epoch
+	}
+	return m.transfer(ctx, t, x.Previous, func(t *store.Transfer) (err error) {
+		var content []byte
+		if t.Epoch == 0 {
+			if content, err = n.HA.ReadNVRAM(x.Name); err != nil {
+				return err
+			}
 		}
 		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), content); err != nil {
 			return err
@@ -48,7 +84,7 @@ func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
 }
 
 // transfer stores a record, lets prepare do its part, and commits.
-func (m *Member) transfer(ctx context.Context, t store.Transfer, prepare func(*store.Transfer) error) error {
+func (m *Member) transfer(ctx context.Context, t store.Transfer, previous uint64, prepare func(*store.Transfer) error) error {
 	s := m.session()
 	if s == nil {
 		return ErrNoCluster
@@ -61,7 +97,9 @@ func (m *Member) transfer(ctx context.Context, t store.Transfer, prepare func(*s
 	if err := s.agent.Propose(ctx, state.Change{Receipt: t.Receipt}); err != nil {
 		return noAnswer(ctx)
 	}
-	if err := m.c.Node.HA.BeginTransfer(t); err != nil {
+	begin := func() error { return m.c.Node.HA.BeginTransfer(t, previous) }
+	if err := s.host.detach(t.VM, t.Epoch, begin); err != nil {
+		s.host.readopt(t.VM)
 		return err
 	}
 	if prepare != nil {
@@ -80,6 +118,9 @@ func (s *session) commitTransfer(ctx context.Context, t store.Transfer, first bo
 		err = s.defineLocal(ctx, t, change)
 	} else {
 		change.Delete = &state.Delete{VM: t.VM, Version: t.Version}
+		if t.Epoch != 0 {
+			change.RunsOn, change.InEpoch = s.m.Self(), t.Epoch
+		}
 		err = s.agent.Propose(ctx, change)
 	}
 	refused := errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrNotFound) || errors.Is(err, state.ErrInUse) ||
@@ -110,6 +151,9 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
 		return err
 	}
+	if v.IsSwitching() {
+		x.On, x.Owner, change.RunsOn = true, s.m.Self(), s.m.Self()
+	}
 	return s.m.define(ctx, x, change, x.Name)
 }
 
@@ -131,15 +175,77 @@ func (s *session) wasCommitted(t store.Transfer) (done bool) {
 	return done
 }
 
-// endTransfer deletes the node's copy of the VM if the cluster has it, and then the record.
+// endTransfer leaves the VM to the side that has it, and deletes the record.
 func (s *session) endTransfer(t store.Transfer, done bool) error {
 	n := s.m.c.Node
-	if v, err := n.VMs.Find(t.VM); err == nil && !v.IsHA() && done == (t.Stage == store.Protecting) {
+	switch v, err := n.VMs.Find(t.VM); {
+	case err != nil || v.IsHA():
+	case done == (t.Stage == store.Protecting):
 		if err := n.Editor.HandOver(t.VM); err != nil {
 			return err
 		}
+	default:
+		v.KeepLocal()
 	}
+	s.host.readopt(t.VM)
 	return n.Config.Store().EndTransfer(t.VM)
+}
+
+// detach calls begin. If epoch is not 0, the VM runs here in that epoch, and the host lets go of it.
+func (h *host) detach(name string, epoch uint64, begin func() error) error {
+	if epoch == 0 {
+		return begin()
+	}
+	g := h.find(name)
+	if g == nil {
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+	}
+	g.op.Lock()
+	defer g.op.Unlock()
+	v := g.vm
+	if g.halted || v == nil || g.epoch != epoch || g.ranEpoch != epoch {
+		return fmt.Errorf("%w: VM %q is being started or stopped", state.ErrStale, name)
+	}
+	err := begin()
+	if v.IsSwitching() {
+		h.forget(g)
+	}
+	return err
+}
+
+// readopt takes a VM back that was detached, and that the cluster still wants here in the same epoch.
+func (h *host) readopt(name string) {
+	var record *state.VM
+	h.view(func(st *state.State) {
+		if v := st.VMs[name]; v != nil {
+			record = new(*v)
+		}
+	})
+	g := h.find(name)
+	if v, err := h.node.VMs.Find(name); err != nil || !v.IsSwitching() || g == nil || record == nil {
+		return
+	}
+	g.op.Lock()
+	defer g.op.Unlock()
+	if g.epoch == record.Epoch && g.ranEpoch == g.epoch {
+		h.run(g, record)
+	}
+}
+
+// awaitTransfer waits until a VM that the cluster has given to this node has left ringo.yaml.
+func (h *host) awaitTransfer(ctx context.Context, name string) error {
+	w := h.node.VMs.Watch()
+	defer w.Close()
+	for {
+		if v, err := h.node.VMs.Find(name); err != nil || v.IsHA() || !v.IsSwitching() {
+			return nil
+		}
+		select {
+		case <-w.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // finishTransfers completes the transfers that have had no answer, or that a restart has interrupted.

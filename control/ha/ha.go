@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
@@ -16,8 +17,8 @@ import (
 	"ringo/control/version"
 	"ringo/control/vms"
 	"ringo/internal/limits"
+	"ringo/internal/wait"
 	"ringo/node"
-	"ringo/node/vm"
 )
 
 // Manager hands VMs over to the cluster and back.
@@ -29,7 +30,7 @@ type Manager struct {
 	Overview *overview.Collector
 }
 
-// Protect makes a stopped VM an HA VM.
+// Protect makes a VM an HA VM.
 func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre version.Precondition) (v1.VM, error) {
 	m, err := h.Cluster.Membership()
 	if err != nil {
@@ -42,9 +43,6 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	}
 	if v.IsHA() {
 		return v1.VM{}, fault.New(fault.Conflict, "the cluster has the VM "+name+" already", "")
-	}
-	if vm.IsOn(v.Status().State) {
-		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first; the cluster then starts it")
 	}
 	if why := h.Node.Config.WouldReturn(name); why != "" {
 		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" cannot be protected: "+why, "")
@@ -61,6 +59,8 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if err != nil {
 		return v1.VM{}, err
 	}
+	for v.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // the cluster resumes it
+	}
 	return h.VMs.Find(name)
 }
 
@@ -76,23 +76,20 @@ func (h *Manager) runsElsewhere(ctx context.Context, name string) string {
 	return ""
 }
 
-// Unprotect makes a stopped HA VM this node's own.
+// Unprotect turns HA off for a VM that is on this node, or that is off and then stays here.
 func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precondition) (v1.VM, error) {
 	m, err := h.Cluster.Membership()
 	if err != nil {
 		return v1.VM{}, err
 	}
 	defer h.Locks.VM(name)()
-	v := m.VM(name) // before the precondition, so that a later change makes Delete fail
-	x, err := h.VMs.Unassigned(name)
+	v := m.Latest(name) // before the precondition, so that a later change makes Delete fail
+	x, err := h.VMs.FindChecked(name, pre)
 	if err != nil {
-		if v, no := h.Node.VMs.Find(name); no == nil && v.IsHA() {
-			err = fault.New(fault.Conflict, "the VM "+name+" is on", "stop it first")
-		}
 		return v1.VM{}, err
 	}
-	if err := pre.Check(x.Version); err != nil {
-		return v1.VM{}, err
+	if !x.Protected {
+		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is no HA VM", "")
 	}
 	if v == nil {
 		return v1.VM{}, fmt.Errorf("%w: VM %q has only now come to the cluster", state.ErrStale, name)

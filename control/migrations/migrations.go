@@ -19,6 +19,7 @@ import (
 	"ringo/control/version"
 	"ringo/control/vms"
 	"ringo/hv/migrate"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/migration"
 	"ringo/node/vm"
@@ -94,6 +95,7 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	to, _ := peers.FindMember(m.Cluster.Member, o.To)
 	defer m.outgoing.begin(v1.Moving{VM: v.Name(), From: m.Cluster.Self, To: cmp.Or(to, o.To), Task: taskID}, &o)()
 	if !v.IsHA() {
+		o.SharesStorage = to != "" && m.Node.Level() >= release.Level04
 		return m.Node.Migrations.Migrate(ctx, v.Name(), dial, o)
 	}
 	if to == "" {

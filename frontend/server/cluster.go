@@ -70,7 +70,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
 			return taskBody(c.Balancer.Start(ctx, userOf(ctx), in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/protect", "protect-vm", "Make a stopped VM an HA VM, which fails over when its node is lost"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/protect", "protect-vm", "Turn HA on for a VM, also while it runs: it then fails over when its node is lost"),
 		func(ctx context.Context, in *namedChange[v1.Protect]) (*body[v1.VM], error) {
 			return bodyOf(c.HA.Protect(ctx, in.Name, in.Body, in.check))
 		})
@@ -86,7 +86,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.Balancing]) (*nothing, error) {
 			return nil, c.Balancer.SetAuto(ctx, in.Body.Auto)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Make a stopped HA VM a local VM of this node"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Turn HA off for a VM; one that is off stays on this node"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/hv"
+	"ringo/hv/cpuid"
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
@@ -61,7 +62,11 @@ func (d *destination) Prepare(h *migrate.Hello) (migrate.Incoming, error) {
 	if h.Epoch != 0 {
 		prepare = d.prepareHA
 	}
-	if err := prepare(h, in); err != nil {
+	var t hv.Traits
+	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
+		return nil, fmt.Errorf("%w: %w", migrate.ErrProtocol, err)
+	}
+	if err := prepare(h, t.CPU, in); err != nil {
 		return nil, err
 	}
 	d.Log.Infof("VM %s: live migration from %s has begun", h.VM, h.From)
@@ -71,17 +76,13 @@ func (d *destination) Prepare(h *migrate.Hello) (migrate.Incoming, error) {
 	return in, nil
 }
 
-func (d *destination) prepareHA(h *migrate.Hello, in *incoming) (err error) {
-	var t hv.Traits
-	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
-		return fmt.Errorf("%w: %w", migrate.ErrProtocol, err)
-	}
-	in.vm, in.Incoming, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, clusterBaseline(h, &t))
+func (d *destination) prepareHA(h *migrate.Hello, cpu *cpuid.Baseline, in *incoming) (err error) {
+	in.vm, in.Incoming, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, cpu)
 	return err
 }
 
 // prepareLocal stores the record first, so that a restart finds all that was created.
-func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
+func (d *destination) prepareLocal(h *migrate.Hello, cpu *cpuid.Baseline, in *incoming) (err error) {
 	def, err := d.VMs.Validate(h.VM, []byte(h.Definition))
 	if err != nil {
 		return err
@@ -120,8 +121,11 @@ func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
 	if err := d.Editor.Restore(h.VM, []byte(h.Definition), ""); err != nil {
 		return err
 	}
-	if in.vm, err = d.VMs.Find(h.VM); err == nil {
-		in.Incoming, err = in.vm.Arrive()
+	if in.vm, err = d.VMs.Find(h.VM); err == nil && cpu != nil && def.CPUID.Baseline == "" {
+		err = in.vm.SetBaseline(cpu, []byte(h.Definition))
+	}
+	if err == nil {
+		in.Incoming, err = in.vm.ArriveFromPeer()
 	}
 	return err
 }

@@ -10,7 +10,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
-	"ringo/hv/cpuid"
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
@@ -20,7 +19,7 @@ import (
 )
 
 // hello describes a VM to the destination. It is also the source's part of the precheck.
-func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
+func (m *Manager) hello(v *vm.VM, sharesStorage bool) (*migrate.Hello, error) {
 	d := v.Definition()
 	if len(d.PCI) > 0 {
 		return nil, migrate.PrecheckError{fmt.Sprintf("it has the PCI device %s of this machine, and %v", d.PCI[0].Device, vm.ErrAssigned)}
@@ -44,14 +43,12 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 	for i := range d.Disks {
 		switch k := &d.Disks[i]; {
 		case k.Device != "":
-			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; a local VM migrates with volumes, images and RAM disks", i, k.Device))
-		case m.env.VMs.InClusterPool(*k) && (v.IsHA() || k.ReadOnly): // both nodes reach it
-		case m.env.VMs.InClusterPool(*k):
-			found = append(found, fmt.Sprintf("its disk %d is %s of a cluster pool, with which only HA VMs migrate; stop it and protect it", i, k.Volume))
-		case k.SAN != "" && v.IsHA(): // both nodes reach it, and the cluster fences it
+			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; move that disk to a pool first", i, k.Device))
+		case m.env.VMs.InClusterPool(*k) && k.ReadOnly:
+		case m.env.VMs.IsShared(*k) && sharesStorage:
 			h.SharedImages = h.SharedImages || vm.IsSharedImage(*k)
-		case k.SAN != "":
-			found = append(found, fmt.Sprintf("its disk %d is the LUN %s, with which only HA VMs migrate; a local VM migrates with volumes, images and RAM disks", i, k.SAN))
+		case m.env.VMs.IsShared(*k):
+			found = append(found, fmt.Sprintf("its disk %d is %s on shared storage, with which it migrates only within its cluster, and once the upgrade is final", i, k.Volume+k.SAN))
 		case !k.ReadOnly || k.Volume != "":
 			h.Disks[i] = v.Backends().DiskSize(i)
 		}
@@ -122,10 +119,15 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 		found.add("%v: %v", migrate.ErrProtocol, err)
 		return found
 	}
-	if def.CPUID.Baseline != "" || clusterBaseline(h, &t) == nil {
+	if def.CPUID.Baseline != "" || t.CPU == nil {
 		found = append(found, dry.Misses(&t)...)
 	} else {
 		found = append(found, d.checkBaseline(h, &t)...)
+	}
+	if h.Epoch == 0 && slices.ContainsFunc(def.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && d.VMs.InClusterPool(k) }) {
+		if err := d.VMs.HA().Confirm(d.Life); err != nil {
+			found.add("its volumes of cluster pools cannot be handed over: %v", err)
+		}
 	}
 	return slices.Concat(found, d.checkDisks(h, def), d.checkMedia(h, def))
 }
@@ -154,15 +156,7 @@ func (d *destination) awaitName(name string) bool {
 	}
 }
 
-// clusterBaseline is the CPU baseline that the cluster has given a VM; nil for a local VM.
-func clusterBaseline(h *migrate.Hello, t *hv.Traits) *cpuid.Baseline {
-	if h.Epoch == 0 {
-		return nil
-	}
-	return t.CPU
-}
-
-// checkBaseline is hv.VM.Misses for a VM with a clusterBaseline.
+// checkBaseline is hv.VM.Misses for a VM with the CPU baseline of a cluster.
 func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
 	own, err := d.VMs.Offer()
 	if err != nil {

@@ -24,6 +24,8 @@ type Options struct {
 	Check bool   // only run the precheck
 	// AllowPostCopy lets a migration that does not converge switch to post-copy.
 	AllowPostCopy bool
+	// SharesStorage says that the destination is a member of the same cluster, and can take shared disks over.
+	SharesStorage bool
 	// Abandoned tells, after the commit, whether the VM has ended on the destination. It may be nil.
 	Abandoned func() bool
 }
@@ -67,7 +69,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		o.ReportDowntime = func(t time.Duration) {
 			v.Log().Logf(log.LevelInfo, "VM %s: downtime of its migration: %v", name, t.Round(100*time.Microsecond))
 		}
-		err := migrate.Send(ctx, conn, *h, out, o.Options)
+		err := migrate.Send(ctx, conn, *h, vm.Handover{Outgoing: out}, o.Options)
 		if errors.Is(err, migrate.ErrInDoubt) {
 			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stays paused until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
@@ -137,7 +139,7 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 		}
 	}
 	described := v.Definition()
-	h, err := m.hello(v)
+	h, err := m.hello(v, o.SharesStorage || v.IsHA())
 	if err != nil {
 		return err
 	}

@@ -41,6 +41,7 @@ func (c *changer) randomChange(v *modelVM) change {
 	x := pick(c.world, []func(*modelVM) change{
 		c.changeProtection, c.changeProtection, c.changeProtection, c.rename, c.rename, c.edit, c.addDisk, c.removeDisk, c.moveVolume,
 		c.snapshot, c.snapshot, c.snapshot, c.revert, c.revert, c.deleteSnapshot, c.backUp, c.backUp, c.backUp, c.deletePart,
+		c.migrate, c.migrate, c.migrate,
 	})(v)
 	if x.send == nil {
 		return c.randomChange(v)
@@ -65,19 +66,32 @@ func (c *changer) namesakeLeftCheckpoints(v *modelVM) bool {
 }
 
 func (c *changer) changeProtection(v *modelVM) change {
-	running := c.rand.IntN(8) == 0
+	running := c.rand.IntN(2) == 0
+	refused := running && c.layout.released // it needs the newest level
 	switch {
 	case v.node == "":
 		return change{
-			what: "unprotect", runs: running, refused: running, again: c.changeProtection, send: c.request(http.MethodPost, v.path()+"/unprotect", nil),
+			what: "unprotect", runs: running, refused: refused, again: c.changeProtection, send: c.request(http.MethodPost, v.path()+"/unprotect", nil),
 			apply: func(v *modelVM, m *machine) { v.node = m.name },
 		}
 	case c.hasNamesake(v) || c.namesakeLeftCheckpoints(v):
 		return change{}
 	}
 	return change{
-		what: "protect", runs: running, refused: running, send: c.request(http.MethodPost, v.path()+"/protect", v1.Protect{}),
+		what: "protect", runs: running, refused: refused, send: c.request(http.MethodPost, v.path()+"/protect", v1.Protect{}),
 		apply: func(v *modelVM, _ *machine) { v.node = "" },
+	}
+}
+
+// migrate moves a VM without HA, whose disks are shared.
+func (c *changer) migrate(v *modelVM) change {
+	to := pick(c.world, c.current()).name
+	if v.node == "" || v.node == to || c.hasNamesake(v) || len(v.snapshots) > 0 {
+		return change{}
+	}
+	return change{
+		what: "migrate to " + to, runs: true, refused: c.layout.released, send: c.request(http.MethodPost, v.path()+"/move", v1.Move{To: to}),
+		apply: func(v *modelVM, _ *machine) { v.node = to },
 	}
 }
 

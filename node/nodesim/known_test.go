@@ -31,7 +31,7 @@ var knownFaults = []struct {
 		without("node/vm/ha.go", `!v.IsHA() && c != nil &&`, `false && c != nil &&`),
 	}},
 	{"the cluster adopts a VM that has arrived in part", 0, []deterministic.Edit{
-		without("node/vm/hastate.go", ` || s.incoming == nil ||`, ` ||`),
+		without("node/vm/hastate.go", ` || s.incoming == nil && s.vm.life.job != switching ||`, ` ||`),
 	}},
 	{"a reservation that an array has dropped stays lost", 0, []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),

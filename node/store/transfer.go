@@ -11,6 +11,7 @@ type Transfer struct {
 	Receipt uint64 `yaml:"receipt"`
 
 	Version uint64 `yaml:"version,omitempty"` // of the HA VM that is unprotected
+	Epoch   uint64 `yaml:"epoch,omitempty"`   // in which that runs on this node; 0 if it is off
 
 	// These are for the HA VM that a local one becomes.
 	Priority int    `yaml:"priority,omitempty"`

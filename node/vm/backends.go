@@ -54,7 +54,8 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	arriving := s.vm.state().job == incoming
+	l := s.vm.state()
+	arriving := l.job == incoming
 	if arriving && len(v.PCI) > 0 {
 		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", ErrAssigned)
 	}
@@ -64,13 +65,13 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	for i := range v.Disks {
 		d := &v.Disks[i]
 		var disk *block.Handle
-		if arriving && IsSharedImage(*d) {
+		if l.fromPeer && IsSharedImage(*d) {
 			var p *pendingImage
 			if p, err = s.openPending(b, d); err == nil {
 				disk, pending = block.NewHandle(p, false, p.Close), append(pending, p)
 			}
 		} else {
-			disk, err = s.openDisk(b, v, d, arriving)
+			disk, err = s.openDisk(b, v, d, l.fromPeer)
 		}
 		if err != nil {
 			return c, backendProblem(v, "disks", i, err)
@@ -79,8 +80,8 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 			disk = relocate.Emulate(disk)
 		}
 		disks = append(disks, disk)
-		backend, l := s.diskBackend(v, i, disk)
-		c.Disks, limiters[backend.Slot] = append(c.Disks, backend), l
+		backend, limiter := s.diskBackend(v, i, disk)
+		c.Disks, limiters[backend.Slot] = append(c.Disks, backend), limiter
 	}
 	if v.CloudInit != nil {
 		disk, err := s.openCloudInit(b, v)
@@ -135,7 +136,7 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 	if p := s.env.Storage.Pools().ClusterPool(d.Volume); p != nil {
 		return s.openClusterVolume(p, b, d, arriving)
 	}
-	if d.Volume != "" && s.owner.HA {
+	if d.Volume != "" && s.vm.IsHA() {
 		return nil, errcode.NotFound.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
 	}
 	if d.SAN == "" {

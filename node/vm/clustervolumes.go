@@ -19,8 +19,7 @@ import (
 )
 
 // clusterVolumes are the volumes of cluster pools that a VM has open for writing. A live migration
-// does not copy them: the source freezes them, and the cluster log entry that commits the migration
-// hands them over.
+// does not copy them: the source freezes them, and an entry of the cluster log hands them over.
 type clusterVolumes struct {
 	mu   sync.Mutex // protects open
 	open []clusterVolume
@@ -114,6 +113,9 @@ func (m *Manager) InClusterPool(d bundle.Disk) bool {
 	return d.Volume != "" && m.env.Storage.Pools().ClusterPool(d.Volume) != nil
 }
 
+// IsShared reports whether a disk is one that other nodes reach: a LUN, or a volume of a cluster pool.
+func (m *Manager) IsShared(d bundle.Disk) bool { return d.SAN != "" || m.InClusterPool(d) }
+
 // openClusterVolume opens a volume of a cluster pool for the VM.
 func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	_, name, _ := strings.Cut(d.Volume, "/")
@@ -134,11 +136,11 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	var disk *clusterpool.Disk
 	var err error
 	holder, definition := catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, ""
-	if s.owner.HA {
+	if s.vm.IsHA() {
 		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.latest().text)
 	}
-	if arriving && s.owner.HA && !s.vm.ha.adopted() {
-		disk, err = p.OpenArriving(name, holder.Name, definition)
+	if arriving {
+		disk, err = p.OpenArriving(name, holder, definition)
 	} else {
 		disk, err = p.OpenForVM(name, holder, definition)
 	}

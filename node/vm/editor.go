@@ -1,7 +1,6 @@
 package vm
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -54,32 +53,8 @@ func (e *Editor) Revert(v *VM, definition []byte) error {
 	return e.amend(v, true, func(now []byte) ([]byte, error) { return settings.CopyKeys(definition, now, "tags") })
 }
 
-// TakeOver defines a VM that was an HA VM. It keeps its MAC addresses, its NVRAM and its
-// snapshots.
-func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
-	if err := e.define(name, definition, "", keepMACs|keepIdentity|transferring); err != nil {
-		return err
-	}
-	v, err := e.VMs.Find(name)
-	if err == nil {
-		err = v.nvram.Set(nvram)
-	}
-	if err == nil && v.nvram.Problem() != nil {
-		err = fmt.Errorf("VM %s %w", name, v.nvram.Problem())
-	}
-	if err != nil {
-		return errors.Join(err, e.HandOver(name))
-	}
-	return nil
-}
-
 // Delete removes a stopped VM with its RAM disks. Its other disks stay.
 func (e *Editor) Delete(name, seen string) error { return e.remove(name, seen, 0) }
-
-// HandOver is Delete for a VM that becomes an HA VM.
-func (e *Editor) HandOver(name string) error {
-	return e.remove(name, store.Any, keepIdentity|transferring)
-}
 
 func (e *Editor) define(name string, definition []byte, seen string, mode editMode) error {
 	return e.edit(name, seen, mode, func([]byte) ([]byte, error) { return definition, nil })
@@ -111,7 +86,11 @@ func (e *Editor) edit(name, seen string, mode editMode, change func([]byte) ([]b
 	if err != nil {
 		return err
 	}
-	return e.commitVM(tx, name, mode, func(t *settings.Tree) error { return t.Put("vms", name, text) })
+	return e.commitVM(tx, name, mode, putVM(name, text))
+}
+
+func putVM(name string, definition []byte) store.Change {
+	return func(t *settings.Tree) error { return t.Put("vms", name, definition) }
 }
 
 // editable returns the definition of a local VM, unless it has another version than seen.
@@ -194,7 +173,7 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := prepare(e.VMs, d, deletable)
+	p, err := prepare(e.VMs, d, 0, deletable)
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +244,7 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 			return err
 		}
 	}
-	p, err := prepare(e.VMs, d, markDeleted)
+	p, err := prepare(e.VMs, d, mode, markDeleted)
 	if err != nil {
 		return err
 	}
@@ -273,6 +252,9 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 		if i := v.instances.latest(); i.text == nil {
 			i.text, _, _ = tx.VMText(v.Name()) // Draft has read the same text
 		}
+	}
+	if v := p.switched; v != nil && !v.IsHA() {
+		v.instances.latest().text, _, _ = tx.VMText(v.Name())
 	}
 	d.KeepNVRAM = mode&keepNVRAM != 0
 	last := tx.Current()

@@ -98,7 +98,7 @@ func (v *VM) IsTwin() bool {
 // attach gives the VM its NVRAM. A stopped VM cannot be found before it has returned.
 func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error), attach func(*VM) error) (*VM, error) {
 	m := h.manager
-	if v := m.lookup(name); v != nil && v.IsHA() && v.ha.adopt(previous, onStop) {
+	if v := m.lookup(name); v.haState().adopt(previous, onStop) {
 		// The VM arrived with the definition in effect, and a change may be pending.
 		if err := h.Redefine(v, definition); err != nil {
 			v.log.Logf(log.LevelError, "VM %s: this node cannot have it as it was changed: %v", name, err)
@@ -176,7 +176,7 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Ba
 	if err != nil {
 		return nil, nil, err
 	}
-	in, err := v.Arrive()
+	in, err := v.ArriveFromPeer()
 	if err != nil {
 		h.Destroy(v)
 		return nil, nil, err
@@ -187,17 +187,18 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Ba
 // Decided waits for the cluster's decision on a VM of Receive, and reports whether it stays. One
 // that Add has adopted stays regardless of later decisions: only the cluster removes it then.
 func (h *HA) Decided(v *VM) bool {
-	if c := h.member(); c != nil && c.Decided(v.Name(), v.ha.from) {
+	ha := v.ha.Load()
+	if c := h.member(); ha == nil || c != nil && c.Decided(v.Name(), ha.from) {
 		return !v.state().deleted
 	}
-	return !v.ha.abandon()
+	return !ha.abandon()
 }
 
 // CancelIncoming ends a live migration to this node that began before an epoch, unless Add has
 // adopted the VM.
 func (h *HA) CancelIncoming(name string, before uint64) {
-	if v := h.manager.lookup(name); v != nil && v.IsHA() && v.ha.from < before && v.ha.abandon() {
-		h.Destroy(v)
+	if ha := h.manager.lookup(name).haState(); ha != nil && ha.from < before && ha.abandon() {
+		h.Destroy(ha.vm)
 	}
 }
 
@@ -224,17 +225,23 @@ func (h *HA) Redefine(v *VM, definition []byte) error {
 // Lease sets the time at which the VM is paused, even if the node hangs. A VM that was paused at the
 // end of its last lease resumes.
 func (h *HA) Lease(v *VM, t time.Time) {
+	ha := v.ha.Load()
+	if ha == nil || !ha.adopted() { // a transfer has taken it
+		return
+	}
 	v.instances.setLease(t)
-	if time.Now().Before(t) && v.ha.leaseExpired() {
-		go v.ha.ensureRunning()
+	if time.Now().Before(t) && v.leaseExpired() {
+		go ha.ensureRunning()
 	}
 }
 
 // Run lets the VM run on this node, within its lease. It resumes one that was migrating in or out,
 // and starts any other. A start that fails is retried.
 func (h *HA) Run(v *VM) {
-	v.ha.finishMigration()
-	v.ha.ensureRunning()
+	if ha := v.ha.Load(); ha != nil {
+		ha.finishMigration()
+		ha.ensureRunning()
+	}
 }
 
 // Destroy powers an HA VM off and removes it. When it returns, the VM writes to no disk any more.
@@ -250,9 +257,14 @@ func (h *HA) Destroy(v *VM) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	m.mu.Lock()
-	m.clustered = slices.DeleteFunc(slices.Clone(m.clustered), func(o *VM) bool { return o == v })
+	m.clustered = without(m.clustered, v)
 	m.mu.Unlock()
 	m.changed.Notify()
+}
+
+// without returns a copy of a list that lacks a VM.
+func without(all []*VM, v *VM) []*VM {
+	return slices.DeleteFunc(slices.Clone(all), func(o *VM) bool { return o == v })
 }
 
 // GiveUp is Destroy for a VM whose onStop was called. If the VM has been started since, it stays and
@@ -261,7 +273,7 @@ func (h *HA) Destroy(v *VM) {
 func (h *HA) GiveUp(v *VM) bool {
 	v.op.Lock()
 	v.mu.Lock()
-	idle := v.ha.idle && !IsOn(v.machine().State())
+	idle := v.ha.Load().idle && !IsOn(v.machine().State())
 	v.life.deleted = v.life.deleted || idle
 	v.mu.Unlock()
 	v.op.Unlock()

@@ -26,11 +26,22 @@ type haState struct {
 	incoming *Incoming   // likewise, once all of the VM has arrived
 }
 
-// adopt hands a VM that has completely migrated in from an epoch over to the cluster.
+// haState is nil for a VM of ringo.yaml, and for none.
+func (v *VM) haState() *haState {
+	if v == nil {
+		return nil
+	}
+	return v.ha.Load()
+}
+
+// adopt hands a VM over to the cluster that has completely migrated in from an epoch, or is switching. s may be nil.
 func (s *haState) adopt(from uint64, onStop func(error)) bool {
+	if s == nil {
+		return false
+	}
 	s.vm.mu.Lock()
 	defer s.vm.mu.Unlock()
-	if s.onStop != nil || s.vm.life.deleted || s.incoming == nil || s.from != from {
+	if s.onStop != nil || s.vm.life.deleted || s.incoming == nil && s.vm.life.job != switching || s.from != from {
 		return false
 	}
 	s.onStop = onStop
@@ -39,6 +50,9 @@ func (s *haState) adopt(from uint64, onStop func(error)) bool {
 
 // adopted is false for the destination of a live migration that is not committed yet.
 func (s *haState) adopted() bool {
+	if s == nil {
+		return false
+	}
 	s.vm.mu.Lock()
 	defer s.vm.mu.Unlock()
 	return s.onStop != nil
@@ -53,8 +67,8 @@ func (s *haState) abandon() bool {
 }
 
 // leaseExpired reports whether the VM is paused because its lease has run out.
-func (s *haState) leaseExpired() bool {
-	m := s.vm.machine()
+func (v *VM) leaseExpired() bool {
+	m := v.machine()
 	return m.State() == hv.StatePaused && m.Reason().Cause == hv.CauseDeadline
 }
 
@@ -71,7 +85,8 @@ func (s *haState) ensureRunning() {
 		switch l, state := v.state(), v.machine().State(); {
 		case l.deleted: // its live migration was canceled just now
 			s.reportStartFailure(fmt.Errorf("%w: %q", errdefs.ErrNoVM, v.Name()))
-		case s.leaseExpired():
+		case l.job == switching:
+		case v.leaseExpired():
 			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
 				v.log.Logf(log.LevelError, "%v", err)
 			}
@@ -83,7 +98,7 @@ func (s *haState) ensureRunning() {
 	})
 }
 
-// finishMigration resumes a VM on this node that was migrating in or out.
+// finishMigration resumes a VM on this node that was migrating in or out, or switching.
 func (s *haState) finishMigration() {
 	v := s.vm
 	var out *Outgoing
@@ -95,10 +110,11 @@ func (s *haState) finishMigration() {
 		v.mu.Unlock()
 		switch {
 		case out != nil:
-			v.backends.volumes.thaw()
 			return out.stay()
 		case in != nil:
 			return resumeIncoming(in)
+		case s.adopted():
+			v.endSwitch(v.instances.leaseEnd())
 		}
 		return nil
 	})
@@ -114,10 +130,7 @@ func (s *haState) finishMigration() {
 // started again. The caller holds op.
 func resumeIncoming(in *Incoming) error {
 	defer in.End()
-	err := in.vm.backends.volumes.arrived()
-	if err == nil {
-		err = in.vm.backends.loadPending()
-	}
+	err := in.takeDisks()
 	if err == nil {
 		err = in.activate(in.run)
 	}
@@ -161,14 +174,14 @@ func (s *haState) reportStartFailure(why error) {
 	}
 }
 
-// Handover is the source side of the live migration of an HA VM.
+// Handover is the source side of a live migration.
 type Handover struct{ *Outgoing }
 
 // AwaitCluster leaves the outcome to the cluster: HA.Run resumes the VM here, and HA.Destroy removes it.
 func (o *Outgoing) AwaitCluster() Handover {
 	o.vm.mu.Lock()
 	defer o.vm.mu.Unlock()
-	o.vm.ha.outgoing = o
+	o.vm.ha.Load().outgoing = o
 	return Handover{o}
 }
 
@@ -187,11 +200,11 @@ func (h Handover) Freeze(ctx context.Context) error {
 }
 
 // Ran reports whether the VM was running, or was paused only because this node's lease had expired.
-func (h Handover) Ran() bool { return h.Outgoing.Ran() || h.vm.ha.leaseExpired() }
+func (h Handover) Ran() bool { return h.Outgoing.Ran() || h.vm.leaseExpired() }
 
 // AwaitCluster marks an HA VM as completely received. HA.Run activates it, running or paused.
 func (in *Incoming) AwaitCluster(run bool) {
 	in.vm.mu.Lock()
 	defer in.vm.mu.Unlock()
-	in.run, in.vm.ha.incoming = run, in
+	in.run, in.vm.ha.Load().incoming = run, in
 }

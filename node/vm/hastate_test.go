@@ -14,15 +14,15 @@ import (
 func newFakeHA(t *testing.T) (*VM, *fakeMachine, chan error) {
 	v, m := newFake(t, bundle.CrashStop)
 	reports := make(chan error, 10)
-	v.ha = &haState{vm: v, onStop: func(why error) { reports <- why }}
+	v.ha.Store(&haState{vm: v, onStop: func(why error) { reports <- why }})
 	return v, m, reports
 }
 
 func TestArrivalIsAdoptedOnceOrAbandoned(t *testing.T) {
 	arrived := func() *haState {
 		v, _, _ := newFakeHA(t)
-		v.ha.onStop, v.ha.incoming, v.ha.from = nil, &Incoming{}, 5
-		return v.ha
+		v.ha.Load().onStop, v.ha.Load().incoming, v.ha.Load().from = nil, &Incoming{}, 5
+		return v.ha.Load()
 	}
 	onStop := func(error) {}
 	s := arrived()
@@ -46,7 +46,7 @@ func TestWhatTheClusterDoesNotStart(t *testing.T) {
 		"":                   func(*VM, *fakeMachine) {},
 		"was given up":       func(v *VM, _ *fakeMachine) { v.life.deleted = true },
 		"is being reverted":  func(v *VM, _ *fakeMachine) { v.manager.ha.pinned = []string{v.Name()} },
-		"was left off":       func(v *VM, _ *fakeMachine) { v.ha.reportOff() },
+		"was left off":       func(v *VM, _ *fakeMachine) { v.ha.Load().reportOff() },
 		"waits to restart":   func(v *VM, _ *fakeMachine) { v.life.phase = restarting },
 		"is kept as crashed": func(_ *VM, m *fakeMachine) { m.state = hv.StateCrashed },
 		"a user has paused":  func(_ *VM, m *fakeMachine) { m.state = hv.StatePaused },
@@ -54,7 +54,7 @@ func TestWhatTheClusterDoesNotStart(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			v, m, reports := newFakeHA(t)
 			spoil(v, m)
-			v.ha.ensureRunning()
+			v.ha.Load().ensureRunning()
 			synctest.Wait()
 			require.Equal(t, why == "", m.state == hv.StateRunning, "a VM that %s", why)
 			require.Equal(t, why == "was given up" || why == "was left off", len(reports) > 0, "a VM that %s", why)
@@ -70,12 +70,12 @@ func TestOnlyAVMThatStaysOffIsReported(t *testing.T) {
 		"is kept as crashed": func(_ *VM, m *fakeMachine) { m.state = hv.StateCrashed },
 		"is being reverted":  func(v *VM, _ *fakeMachine) { v.manager.ha.pinned = []string{v.Name()} },
 		"was given up":       func(v *VM, _ *fakeMachine) { v.life.deleted = true },
-		"is not adopted":     func(v *VM, _ *fakeMachine) { v.ha.onStop = nil },
+		"is not adopted":     func(v *VM, _ *fakeMachine) { v.ha.Load().onStop = nil },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			v, m, reports := newFakeHA(t)
 			spoil(v, m)
-			v.ha.reportOff()
+			v.ha.Load().reportOff()
 			synctest.Wait()
 			require.Equal(t, why == "", len(reports) > 0, "a VM that %s", why)
 		})
@@ -85,7 +85,7 @@ func TestOnlyAVMThatStaysOffIsReported(t *testing.T) {
 func TestVMThatMayRunIsNotGivenUp(t *testing.T) {
 	v, m, _ := newFakeHA(t)
 	require.False(t, v.manager.ha.GiveUp(v), "it is about to start")
-	v.ha.idle, m.state = true, hv.StateRunning
+	v.ha.Load().idle, m.state = true, hv.StateRunning
 	require.False(t, v.manager.ha.GiveUp(v))
 	require.False(t, v.state().deleted)
 	v.life.deleted = true

@@ -170,7 +170,9 @@ func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 		}
 		_ = v.operate(func() error { // in one step, or the cluster's Run could start it in between
 			h.setPinned(name, false)
-			v.ha.reportOff()
+			if ha := v.ha.Load(); ha != nil {
+				ha.reportOff()
+			}
 			return nil
 		})
 	}
@@ -191,7 +193,7 @@ func (h *HA) claim(name string, x ClusterVM) (*VM, error) {
 		return nil, err
 	}
 	for timeout := time.After(claimTimeout); ; {
-		if v := h.manager.lookup(name); v != nil && v.IsHA() && v.ha.adopted() {
+		if v := h.manager.lookup(name); v.haState().adopted() {
 			return v, nil
 		}
 		select {

@@ -80,12 +80,8 @@ type instance struct {
 // in b, since each change of the settings parses all of them again.
 func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, error) {
 	b, d := b.FilesOnly(), new(*definition)
-	var cpu *cpuid.Baseline
-	if v.ha != nil {
-		cpu = v.ha.cpu
-	}
 	env := &v.manager.env
-	c := configOf(env.Storage, b, d, cpu)
+	c := configOf(env.Storage, b, d, v.cpu)
 	c.Budget = budget.Fixed(overheadOf(d))
 	if d.HasCards() || d.HasChipset() {
 		c.Backends = func() (*hw.Backends, error) {
@@ -98,7 +94,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	}
 	c.OnNVRAM, c.OnEject = v.nvram.changed, v.hotplug.start
 	c.SyncNVRAM = func() error { return v.guard(v.nvram.Sync) }
-	c.DurableVariables = v.ha != nil
+	c.DurableVariables = v.IsHA
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.policy.onStop(r) }
 	h := env.HV
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
@@ -162,6 +158,12 @@ func (s *instances) setLease(t time.Time) {
 	s.current.Load().machine.Lease(t)
 }
 
+func (s *instances) leaseEnd() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lease
+}
+
 func (s *instances) stuckMachines() []machine {
 	if all := s.stuck.Load(); all != nil {
 		return *all
@@ -191,6 +193,23 @@ func (v *VM) redefine(next *instance) {
 		return nil
 	})
 	v.hotplug.start()
+}
+
+// SetBaseline gives a stopped VM of ringo.yaml the CPU features that it has seen on the source of its migration,
+// where it was an HA VM when it started.
+func (v *VM) SetBaseline(cpu *cpuid.Baseline, definition []byte) error {
+	tx := v.manager.env.Config.Lock()
+	defer tx.Unlock()
+	b, d, err := tx.ParseVM(v.Name(), definition)
+	if err != nil {
+		return err
+	}
+	v.cpu = cpu
+	next, err := newInstance(v, b, d)
+	if err == nil {
+		v.redefine(next)
+	}
+	return err
 }
 
 // ApplyPending applies the pending changes of a stopped VM immediately.

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/node/log"
 )
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
@@ -120,6 +123,7 @@ func (o *Outgoing) ShutDownIfClosing() error {
 
 func (o *Outgoing) stay() error {
 	defer o.End()
+	o.vm.backends.volumes.thaw()
 	return o.Departure.Stay()
 }
 
@@ -142,7 +146,12 @@ type Incoming struct {
 }
 
 // Arrive admits a stopped VM and makes it ready for its content.
-func (v *VM) Arrive() (*Incoming, error) {
+func (v *VM) Arrive() (*Incoming, error) { return v.arrive(false) }
+
+// ArriveFromPeer is Arrive for a live migration, whose source has the shared disks until the commit.
+func (v *VM) ArriveFromPeer() (*Incoming, error) { return v.arrive(true) }
+
+func (v *VM) arrive(fromPeer bool) (*Incoming, error) {
 	in := &Incoming{vm: v}
 	err := v.operate(func() error {
 		if v.state().deleted {
@@ -155,6 +164,7 @@ func (v *VM) Arrive() (*Incoming, error) {
 		if err != nil {
 			return err
 		}
+		v.update(func(l *lifecycle) { l.fromPeer = fromPeer })
 		v.applyNext()
 		if err = v.memory.reserve(); err == nil {
 			in.Arrival, err = v.machine().Arrive()
@@ -174,7 +184,7 @@ func (v *VM) Arrive() (*Incoming, error) {
 // State restores the state of vCPUs and devices, once the disks' content is stable. LUNs and cluster
 // volumes still belong to the source.
 func (in *Incoming) State(p []byte) error {
-	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" && !in.vm.manager.InClusterPool(d) })); err != nil {
+	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return !in.vm.manager.IsShared(d) })); err != nil {
 		return err
 	}
 	if err := in.Arrival.State(p); err != nil {
@@ -196,9 +206,39 @@ func (in *Incoming) ExpectAddresses(p []byte) error {
 	return in.vm.manager.env.Networks.Expect(in.vm.Definition(), p)
 }
 
-// Activate makes it a running or paused VM, and ends the job.
+// Activate makes it a running or paused VM, and ends the job. A source cannot take shared disks back, so a VM
+// that has any is restarted here if it cannot be resumed.
 func (in *Incoming) Activate(run bool) error {
-	return in.vm.operate(func() error { return in.activate(run) })
+	v := in.vm
+	return v.operate(func() error {
+		if !v.state().fromPeer || !slices.ContainsFunc(v.Definition().Disks, v.manager.IsShared) {
+			return in.activate(run)
+		}
+		in.run = run
+		if err := resumeIncoming(in); err != nil {
+			v.log.Logf(log.LevelError, "VM %s: %v", v.Name(), err)
+			v.policy.startOrRetry("it has migrated here")
+		}
+		return nil
+	})
+}
+
+// takeoverTimeout is how long a VM without HA waits for its LUNs after its migration.
+const takeoverTimeout = 20 * time.Second
+
+// takeDisks makes this node the writer of the shared disks. The cluster has fenced the LUNs of an HA VM.
+func (in *Incoming) takeDisks() error {
+	s := &in.vm.backends
+	err := s.volumes.arrived()
+	if err == nil && !in.vm.IsHA() {
+		ctx, cancel := context.WithTimeout(context.Background(), takeoverTimeout)
+		defer cancel()
+		err = s.env.SAN.TakeOver(ctx, &s.owner)
+	}
+	if err != nil {
+		return err
+	}
+	return s.loadPending()
 }
 
 func (in *Incoming) activate(run bool) error {

@@ -44,15 +44,18 @@ const (
 	incoming       // it is the destination of a live migration, or of a revert with memory
 	inDoubt        // the node has restarted during a live migration, whose outcome it does not know yet
 	movingDisk     // one of its disks moves to another backend
+	switching      // HA is turned on or off while it is on
 )
 
 // lifecycle is the state machine of a VM. VM.mu guards it.
 type lifecycle struct {
-	phase   phase
-	job     job
-	copies  int  // that overlap, while job is copying
-	leaving bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
-	deleted bool // or about to be; a change of the settings that fails takes it back
+	phase    phase
+	job      job
+	copies   int  // that overlap, while job is copying
+	leaving  bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
+	fromPeer bool // the incoming job is a live migration, whose source has the shared disks
+	transfer liveTransfer
+	deleted  bool // or about to be; a change of the settings that fails takes it back
 
 	starts, ends uint64
 	startedAt    time.Time
@@ -103,5 +106,5 @@ func (l *lifecycle) end(j job) {
 			return
 		}
 	}
-	l.job, l.leaving = noJob, false
+	l.job, l.leaving, l.fromPeer = noJob, false, false
 }

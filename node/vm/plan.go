@@ -17,12 +17,15 @@ type plan struct {
 	added   []*VM
 	changed map[*VM]*instance
 	gone    []*VM
+	// switched is the VM whose transfer adds it to ringo.yaml or removes it, while it stays on this node.
+	switched *VM
+	mode     editMode
 }
 
 // prepare compares a new ringo.yaml with the VMs, and does the part of the change that can fail.
 // remove is called for the VMs that it lacks.
-func prepare(m *Manager, d *store.Draft, remove func(*VM) error) (*plan, error) {
-	p := &plan{manager: m, changed: map[*VM]*instance{}}
+func prepare(m *Manager, d *store.Draft, mode editMode, remove func(*VM) error) (*plan, error) {
+	p := &plan{manager: m, mode: mode, changed: map[*VM]*instance{}}
 	b, last := d.Bundle, m.env.Config.Bundle()
 	local, defined := m.Local(), b.VMs
 	var behind []*VM
@@ -46,7 +49,7 @@ func prepare(m *Manager, d *store.Draft, remove func(*VM) error) (*plan, error) 
 		delete(named, defined[i].Name)
 	}
 	for _, v := range local {
-		if named[v.Name()] == nil {
+		if named[v.Name()] == nil || p.switches(v) {
 			continue
 		}
 		if err := remove(v); err != nil {
@@ -70,7 +73,7 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM, v *VM) (err error) {
 			return err
 		}
 		p.added = append(p.added, v)
-	case v.IsHA():
+	case v.IsHA() && !p.switches(v):
 		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)
 	case v.Latest().Same(d):
 	case v.state().leaving:
@@ -84,6 +87,14 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM, v *VM) (err error) {
 	}
 	p.vms = append(p.vms, v)
 	return nil
+}
+
+// switches reports whether the change is the step of a transfer in which a VM changes its side.
+func (p *plan) switches(v *VM) bool {
+	if p.mode&transferring != 0 && v.IsSwitching() {
+		p.switched = v
+	}
+	return p.switched == v
 }
 
 // abort undoes prepare. None of the new instances has run, so closing them cannot fail.
@@ -104,6 +115,9 @@ func (p *plan) deleted() (names []string) {
 	for _, v := range p.gone {
 		names = append(names, v.Name())
 	}
+	if v := p.switched; v != nil && !v.IsHA() {
+		names = append(names, v.Name())
+	}
 	return names
 }
 
@@ -120,6 +134,9 @@ func (p *plan) apply() {
 	}
 	for _, v := range p.added { // one that was renamed, or could not be loaded, has a record
 		v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
+	}
+	if p.switched != nil {
+		m.switchSide(p.switched, p.vms)
 	}
 	m.mu.Lock()
 	m.local = p.vms

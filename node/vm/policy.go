@@ -119,8 +119,8 @@ func (pol *policy) startOrRetry(why string) {
 	}
 	v.log.Logf(log.LevelError, "%v", err)
 	pol.scheduleRestart(why)
-	if v.ha != nil {
-		v.ha.reportStartFailure(err)
+	if ha := v.ha.Load(); ha != nil {
+		ha.reportStartFailure(err)
 	}
 }
 

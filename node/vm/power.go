@@ -82,7 +82,7 @@ func (v *VM) powerOn() error {
 func errDeleted(v *VM) error { return fmt.Errorf("%w: %q; it was deleted", errdefs.ErrNoVM, v.Name()) }
 
 func errCannotStart(v *VM, j job) error {
-	if j == noJob || j == copying || j == movingDisk {
+	if j == noJob || j == copying || j == movingDisk || j == switching {
 		return errBusy(v, j)
 	}
 	return fmt.Errorf("VM %s: cannot start: %w; it is not certain yet on which node it runs", v.Name(), hv.ErrMoving)
@@ -95,6 +95,8 @@ func errBusy(v *VM, j job) error {
 		return nil
 	case copying:
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrCopying)
+	case switching:
+		return errSwitching(v.Name())
 	case movingDisk:
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrMovingDisk)
 	}
@@ -202,8 +204,8 @@ func (v *VM) Pause(ctx context.Context) error {
 // Resume resumes a paused VM.
 func (v *VM) Resume() error {
 	return v.request("resume", func() error {
-		if v.state().job == copying {
-			return errBusy(v, copying)
+		if j := v.state().job; j == copying || j == switching {
+			return errBusy(v, j)
 		}
 		return v.machine().Resume()
 	})

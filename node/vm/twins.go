@@ -9,7 +9,6 @@ import (
 	"ringo/hv"
 	"ringo/internal/wait"
 	"ringo/node/log"
-	"ringo/node/store"
 )
 
 // A twin is a local VM with the same name as a VM of the cluster. It may be the same VM: one whose
@@ -43,48 +42,6 @@ func (h *HA) Self() string {
 func (h *HA) Leads() bool {
 	c := h.member()
 	return c != nil && c.Leads()
-}
-
-// BeginTransfer stores the record of a transfer. The VM is stopped and idle for store.Protecting, and
-// otherwise not on this node.
-func (h *HA) BeginTransfer(t store.Transfer) error {
-	m := h.manager
-	tx := m.env.Config.Lock()
-	defer tx.Unlock()
-	v := m.lookup(t.VM)
-	if err := m.checkTransfer(t.VM); err != nil {
-		return err
-	}
-	if t.Stage != store.Protecting {
-		if v != nil {
-			return fmt.Errorf("VM %s: %w on this node", t.VM, ErrExists)
-		}
-		return m.env.Config.Store().SetTransfer(t)
-	}
-	if v == nil {
-		_, err := m.Find(t.VM)
-		return err
-	}
-	return v.operate(func() error {
-		if IsOn(v.machine().State()) {
-			return fmt.Errorf("VM %s: %w; shut it down first", t.VM, ErrRunning)
-		}
-		if err := v.Busy(); err != nil {
-			return err
-		}
-		return m.env.Config.Store().SetTransfer(t)
-	})
-}
-
-// checkTransfer fails while it is undecided whether a VM belongs to this node or to the cluster.
-func (m *Manager) checkTransfer(name string) error {
-	if m.env.Config == nil {
-		return nil
-	}
-	if _, open := m.env.Config.Store().Transfer(name); open {
-		return fmt.Errorf("VM %s: %w: its protection is being changed, which ends when this node has quorum", name, hv.ErrState)
-	}
-	return nil
 }
 
 // checkName refuses to start a local VM that is a twin, or may be one.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -27,7 +28,8 @@ type VM struct {
 	terminal *terminal.Terminal
 	heap     *budget.Account
 	log      *log.Source
-	ha       *haState // nil for a VM of ringo.yaml
+	ha       atomic.Pointer[haState] // nil for a VM of ringo.yaml; a transfer changes it
+	cpu      *cpuid.Baseline         // for a definition without one; nil: the host's. The config store's lock guards it
 
 	instances instances
 	backends  Backends
@@ -48,12 +50,12 @@ type VM struct {
 
 // newVM makes a stopped VM. ha is nil for one of ringo.yaml.
 func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
-	v := &VM{manager: m, ha: ha, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
+	v := &VM{manager: m, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
+	if v.ha.Store(ha); ha != nil {
+		ha.vm, v.cpu = v, ha.cpu
+	}
 	v.backends.init(v, d.Name)
 	v.linkParts()
-	if ha != nil {
-		ha.vm = v
-	}
 	first, err := newInstance(v, b, d)
 	if err != nil {
 		return nil, err
@@ -103,7 +105,7 @@ func (v *VM) Latest() *bundle.VM { return v.instances.latest().def }
 func (v *VM) CPU() *cpuid.Baseline { return v.instances.current.Load().cpu }
 
 // IsHA reports whether the cluster owns the VM.
-func (v *VM) IsHA() bool { return v.ha != nil }
+func (v *VM) IsHA() bool { return v.ha.Load() != nil }
 
 // Terminal returns the VM's serial console.
 func (v *VM) Terminal() *terminal.Terminal { return v.terminal }
@@ -170,8 +172,8 @@ func (v *VM) fire(e event) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	ok := v.life.fire(e)
-	if e == started && v.ha != nil {
-		v.ha.idle, v.ha.leftOff = false, false
+	if ha := v.ha.Load(); e == started && ha != nil {
+		ha.idle, ha.leftOff = false, false
 	}
 	return ok
 }
@@ -189,8 +191,8 @@ func (v *VM) operate(f func() error) error {
 	defer v.manager.changed.Notify()
 	defer v.op.Unlock()
 	err := errors.Join(v.guard(f), v.guard(v.policy.handleEnd))
-	if v.ha != nil {
-		v.ha.reportStopped()
+	if ha := v.ha.Load(); ha != nil {
+		ha.reportStopped()
 	}
 	return err
 }

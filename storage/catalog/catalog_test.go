@@ -34,7 +34,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 		e.Volume, e.Epoch = v, s.Volumes[v].Epoch
 		do("b", Change{Edit: &e})
 	}
-	acquire := func(h Holder) { do("a", Change{Acquire: &Acquire{v, s.Volumes[v].Epoch, h}}) }
+	acquire := func(h Holder) { do("a", Change{Acquire: &Acquire{Volume: v, Epoch: s.Volumes[v].Epoch, Holder: h}}) }
 
 	do("a", Change{Enroll: true})
 	do("a", Change{CreatePool: &Pool{ID: 1, Name: "p", Copies: 2, Era: 1, Adopting: true}})

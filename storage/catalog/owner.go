@@ -12,6 +12,9 @@ type Acquire struct {
 	Volume ID     `json:"volume"`
 	Epoch  uint64 `json:"epoch"`
 	Holder Holder `json:"holder"`
+	// Frozen says that the owner has it for the same local VM, which has migrated to the proposer: no write is
+	// in flight. It needs level 0.4.
+	Frozen bool `json:"frozen,omitempty"`
 }
 
 func (s *State) acquire(from string, a *Acquire) error {
@@ -21,6 +24,9 @@ func (s *State) acquire(from string, a *Acquire) error {
 		return fmt.Errorf("the volume: %w", ErrNotFound)
 	case v.Epoch != a.Epoch || repair && v.Owner != "":
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
+	case a.Frozen && a.Holder.Kind == LocalVM && v.Holder == a.Holder:
+		s.handOver(s.editVolume(v.ID), from, a.Holder, true)
+		return nil
 	case !repair && v.User() != "":
 		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
 	case v.Sealed && (a.Holder.Kind == HAVM || a.Holder.Kind == LocalVM):
@@ -223,6 +229,15 @@ func (s *State) MoveVMs(to map[string]string, drained bool) {
 			s.takeOver(v, to[v.Holder.Name], v.Holder)
 		}
 	})
+}
+
+// SetHolderKind follows a VM on a node whose HA is turned on or off. Its volumes stay open, in their epochs.
+func (s *State) SetHolderKind(node string, was Holder, kind HolderKind) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	s.each(func(v *Volume) bool { return v.Owner == node && v.Holder == was }, func(v *Volume) { v.Holder.Kind = kind })
 }
 
 // hasTask reports whether a node holds a volume for itself, and not for a VM.

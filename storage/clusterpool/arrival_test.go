@@ -83,7 +83,7 @@ func TestArrivalFailsWithoutItsLUN(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		b.create("a", "v")
 		b.luns[x].SetPower(false)
-		_, err := b.pool("b").OpenArriving("v", "v", "")
+		_, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "")
 		require.Error(b, err)
 	})
 }
@@ -91,7 +91,7 @@ func TestArrivalFailsWithoutItsLUN(t *testing.T) {
 func TestRequestsWaitWhileTheTakeoverFails(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
-		to, err := b.pool("b").OpenArriving("v", "v", "name: changed") // so the headers are written
+		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: changed") // so the headers are written
 		require.NoError(b, err)
 		b.disks = append(b.disks, to)
 		fault.Store(&writeFault{"", []byte("RINGOLEG")})
@@ -111,7 +111,7 @@ func TestRequestsWaitWhileTheTakeoverFails(t *testing.T) {
 func TestLateTakeoverGetsNoVolumeThatHasBeenElsewhere(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
-		to, err := b.pool("b").OpenArriving("v", "v", "name: changed") // so the headers are written
+		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: changed") // so the headers are written
 		require.NoError(b, err)
 		b.disks = append(b.disks, to)
 		fault.Store(&writeFault{"", []byte("RINGOLEG")})

@@ -250,7 +250,7 @@ func (b *bed) failOver(to string) *clusterpool.Disk {
 
 func (b *bed) arrive(node string) *clusterpool.Disk {
 	b.Helper()
-	d, err := b.pool(node).OpenArriving("v", "v", "name: v")
+	d, err := b.pool(node).OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: v")
 	require.NoError(b, err)
 	b.disks = append(b.disks, d)
 	return d

@@ -11,14 +11,16 @@ import (
 	"ringo/storage/catalog"
 )
 
-// Freeze prepares all volumes of a paused HA VM for their handover: afterwards no write is in flight,
+// Freeze prepares all volumes of a paused VM for their handover: afterwards no write is in flight,
 // and none begins before Thaw. Thaw is called after an error too.
 func Freeze(ctx context.Context, disks []*Disk) error {
 	if len(disks) == 0 {
 		return nil
 	}
-	m, holder := disks[0].manager, disks[0].owned.holder
-	for _, v := range selectVolumes(m.State(), func(v *catalog.Volume) bool { return v.Owner == m.env.Node && v.Holder == holder }) {
+	m, vm := disks[0].manager, disks[0].owned.holder.Name
+	for _, v := range selectVolumes(m.State(), func(v *catalog.Volume) bool {
+		return v.Owner == m.env.Node && v.Holder.Name == vm && (v.Holder.Kind == catalog.HAVM || v.Holder.Kind == catalog.LocalVM)
+	}) {
 		if !slices.ContainsFunc(disks, func(d *Disk) bool { return d.owned.legs.id == v.ID && d.owned.legs.epoch.Load() == v.Epoch }) {
 			return fmt.Errorf("volume %s, which the VM has had before, is not released yet; try again", v.FullName())
 		}

@@ -14,8 +14,8 @@ import (
 func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) (*owned, error) {
 	defer m.lock(id)()
 	if o := m.lookup(id); o != nil {
-		if holder.Kind != catalog.Task && holder != o.holder {
-			return nil, inUse(m.State().Volumes[id])
+		if v := m.State().Volumes[id]; holder.Kind != catalog.Task && (v == nil || holder != v.Holder) {
+			return nil, inUse(v)
 		}
 		o.users++
 		return o, nil

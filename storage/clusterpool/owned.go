@@ -24,8 +24,8 @@ const closeTimeout = 10 * time.Second
 type owned struct {
 	manager *Manager
 	legs    *legSet
-	holder  catalog.Holder
-	content *content // nil for a repair
+	holder  catalog.Holder // when it was opened; the kind of a VM may have changed since
+	content *content       // nil for a repair
 	space   space
 	freezer freezer
 	work    sync.WaitGroup // what maintain has started

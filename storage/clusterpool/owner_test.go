@@ -34,7 +34,7 @@ func TestVMGetsNoVolumeThatItMayNotWrite(t *testing.T) {
 		for _, name := range []string{"absent", "v@s"} {
 			_, err := b.pool("b").OpenForVM(name, haVM("v"), "")
 			require.Error(b, err)
-			_, err = b.pool("b").OpenArriving(name, "v", "")
+			_, err = b.pool("b").OpenArriving(name, catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "")
 			require.Error(b, err)
 		}
 	})

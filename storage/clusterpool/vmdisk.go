@@ -18,6 +18,10 @@ import (
 // catchUpInterval is how often the destination of a live migration reads the journal's tail.
 const catchUpInterval = 250 * time.Millisecond
 
+// claimWait is how long Arrived waits for a claim. Afterwards the source closes the volume, which the destination
+// then has to fence and check as after a crash.
+const claimWait = 5 * time.Second
+
 // Disk is a volume that a VM writes to. At the destination of a live migration it holds its requests
 // until it has taken the volume over.
 type Disk struct {
@@ -38,6 +42,8 @@ type arrival struct {
 	follower *pool.Follower
 	arrived  context.CancelFunc
 	epoch    atomic.Uint64 // in which the volume came with the VM; 0 if it has not
+	starts   uint64        // the volume's, while the source has it
+	claimed  chan struct{} // closed when claim has returned
 	done     chan struct{} // closed when the volume is active, or never will be
 }
 
@@ -72,16 +78,16 @@ func diskInfo(sector uint32, v *catalog.Volume) block.Info {
 	}
 }
 
-// OpenArriving opens a volume of an HA VM that migrates to this node. It reads the volume's map now
+// OpenArriving opens a volume of a VM that migrates to this node. It reads the volume's map now
 // and its changes from then on, so that Arrived has little to do.
-func (p *Pool) OpenArriving(name, vm, definition string) (*Disk, error) {
+func (p *Pool) OpenArriving(name string, holder catalog.Holder, definition string) (*Disk, error) {
 	m := p.manager
 	v, err := p.findWritable(name)
 	if err != nil {
 		return nil, err
 	}
-	o := m.newOwned(m.newLegSet(m.State(), v), catalog.Holder{Kind: catalog.HAVM, Name: vm})
-	a := &arrival{done: make(chan struct{})}
+	o := m.newOwned(m.newLegSet(m.State(), v), holder)
+	a := &arrival{starts: v.Starts, claimed: make(chan struct{}), done: make(chan struct{})}
 	if a.follower, err = o.follow(v); err != nil {
 		o.legs.close()
 		o.content.close()
@@ -121,6 +127,9 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 	m, o, follower := d.manager, d.owned, d.arrival.follower
 	defer m.lock(o.legs.id)()
+	if o.holder.Kind == catalog.LocalVM {
+		d.claim()
+	}
 	for {
 		v := d.assigned()
 		if o.legs.life.Err() != nil || v == nil || v.Epoch != d.arrival.epoch.Load() {
@@ -156,6 +165,26 @@ func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 	}
 }
 
+// claim has the catalog give this node the volume of a VM without HA, whose migration is committed. The source
+// has it frozen, or has let it go. It gives up if any VM has opened the volume since.
+func (d *Disk) claim() {
+	m, o := d.manager, d.owned
+	defer close(d.arrival.claimed)
+	for o.legs.life.Err() == nil {
+		if v := d.assigned(); v != nil {
+			d.arrival.epoch.Store(v.Epoch)
+			return
+		}
+		v := m.State().Volumes[o.legs.id]
+		if v == nil || v.Starts != d.arrival.starts {
+			return
+		}
+		if m.propose(o.legs.life, &catalog.Change{Acquire: &catalog.Acquire{Volume: v.ID, Epoch: v.Epoch, Holder: o.holder, Frozen: true}}) != nil {
+			wait.Sleep(o.legs.life, catchUpInterval)
+		}
+	}
+}
+
 // activate passes the held requests on, or fails them.
 func (d *Disk) activate(h *block.Handle, err error) {
 	d.mu.Lock()
@@ -181,10 +210,18 @@ func (d *Disk) assigned() *catalog.Volume {
 	return v
 }
 
-// Arrived begins the takeover. The cluster has given the VM to this node. It fails if the volume has not
-// come with the VM, whose memory may not match it then.
+// Arrived begins the takeover. The VM is this node's now. It fails if the volume has not come with an HA VM,
+// whose memory may not match it then.
 func (d *Disk) Arrived() error {
 	if d.arrival == nil {
+		return nil
+	}
+	if d.owned.holder.Kind == catalog.LocalVM {
+		d.arrival.arrived()
+		select {
+		case <-d.arrival.claimed:
+		case <-time.After(claimWait):
+		}
 		return nil
 	}
 	defer d.arrival.arrived()

@@ -34,9 +34,12 @@ type Change struct {
 	Describe       *Describe       `json:"describe,omitempty"`
 	Policy         *Policy         `json:"policy,omitempty"`
 
-	Define   *VM       `json:"define,omitempty"`   // a VM, or its new definition
-	InEpoch  uint64    `json:"in-epoch,omitempty"` // if not 0, Define fails unless the VM has this epoch
-	Delete   *Delete   `json:"delete,omitempty"`
+	Define  *VM     `json:"define,omitempty"`   // a VM, or its new definition
+	InEpoch uint64  `json:"in-epoch,omitempty"` // if not 0, Define fails unless the VM has this epoch
+	Delete  *Delete `json:"delete,omitempty"`
+	// RunsOn is the node on which a VM runs while its HA is turned on by Define, or off by Delete in InEpoch. It
+	// needs level 0.4.
+	RunsOn   string    `json:"runs-on,omitempty"`
 	SetPower *SetPower `json:"turn,omitempty"`
 	SetNVRAM *SetNVRAM `json:"nvram,omitempty"`
 
@@ -226,6 +229,10 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return nil, s.applyStorage(c.Storage)
 	case c.Policy != nil:
 		return nil, s.setPolicy(*c.Policy)
+	case c.Define != nil && c.RunsOn != "":
+		return []string{c.Define.Name}, s.defineRunning(*c.Define, c.RunsOn)
+	case c.Delete != nil && c.RunsOn != "":
+		return []string{c.Delete.VM}, s.deleteRunning(c.Delete, c.RunsOn, c.InEpoch)
 	case c.Define != nil:
 		return []string{c.Define.Name}, s.define(*c.Define, c.InEpoch)
 	case c.Delete != nil:

@@ -1,6 +1,10 @@
 package state
 
-import "fmt"
+import (
+	"fmt"
+
+	"ringo/storage/catalog"
+)
 
 func (s *State) define(v VM, epoch uint64) error {
 	if v.Name == "" {
@@ -39,12 +43,49 @@ func (s *State) delete(d *Delete) error {
 	case v.On || v.Owner != "":
 		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, d.VM)
 	}
+	return s.remove(v)
+}
+
+// defineRunning adds a VM that a node has without HA so far.
+func (s *State) defineRunning(v VM, node string) error {
+	if v.Version != 0 || s.Members[node] == nil {
+		return fmt.Errorf("%w: VM %q on node %q", ErrStale, v.Name, node)
+	}
+	if err := v.CheckNode(node); err != nil {
+		return err
+	}
+	v.On = true
+	if err := s.define(v, 0); err != nil {
+		return err
+	}
+	s.setOwner(s.VMs[v.Name], node)
+	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.LocalVM, Name: v.Name}, catalog.HAVM)
+	return nil
+}
+
+// deleteRunning leaves a VM to the node that owns it in an epoch.
+func (s *State) deleteRunning(d *Delete, node string, epoch uint64) error {
+	v, err := s.vm(d.VM, d.Version)
+	if err != nil {
+		return err
+	}
+	if v.Owner != node || v.Epoch != epoch {
+		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, d.VM, v.Owner, v.Epoch)
+	}
+	if err := s.remove(v); err != nil {
+		return err
+	}
+	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.HAVM, Name: v.Name}, catalog.LocalVM)
+	return nil
+}
+
+func (s *State) remove(v *VM) error {
 	if err := s.deleteNVRAMVolume(v); err != nil {
 		return err
 	}
-	delete(s.VMs, d.VM)
+	delete(s.VMs, v.Name)
 	for _, other := range s.VMs {
-		if other.Replaces.VM == d.VM {
+		if other.Replaces.VM == v.Name {
 			other.Replaces = Delete{}
 		}
 	}

@@ -75,7 +75,7 @@ func protectCommands() []*cobra.Command {
 	flags := newProtectFlags()
 	protect := &cobra.Command{
 		Use: "protect NAME", Args: cli.Exactly(1),
-		Short: "make a stopped VM an HA VM, which fails over when its node is lost; or change the rules of an HA VM",
+		Short: "turn HA on, also for a running VM: it fails over when its node is lost; or change the rules of an HA VM",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, given := flags.over(v1.Protect{})
 			if now, absent := c.VMs().Protection(cmd.Context(), args[0]); absent == nil && given {
@@ -88,17 +88,17 @@ func protectCommands() []*cobra.Command {
 			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
 				return err
 			}
-			return cli.Say(cmd, "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s", args[0])
+			return cli.Say(cmd, "%s: belongs to the cluster, and fails over when its node is lost", args[0])
 		}),
 	}
 	protect.Flags().AddFlagSet(flags.set)
 	unprotect := &cobra.Command{
-		Use: "unprotect NAME", Args: cli.Exactly(1), Short: "make a stopped HA VM a local VM of this node",
+		Use: "unprotect NAME", Args: cli.Exactly(1), Short: "turn HA off; a VM that is off stays on this node",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
 				return err
 			}
-			return cli.Say(cmd, "%s: is the node's own", args[0])
+			return cli.Say(cmd, "%s: is the node's own, and does not fail over", args[0])
 		}),
 	}
 	return []*cobra.Command{protect, unprotect}

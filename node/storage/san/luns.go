@@ -59,7 +59,7 @@ func NewManager(env Env) *Manager {
 // Owner is a VM as the user of LUNs. Its address tells it from another VM of the same name.
 type Owner struct {
 	VM string
-	HA bool
+	HA bool // Manager.mu guards it
 }
 
 // lun is one that is open, or being opened.
@@ -72,10 +72,11 @@ type lun struct {
 	aborting   atomic.Bool // it is only open for an abort that is running
 
 	// Manager.mu guards the rest.
-	device device // nil while it is being opened
-	disk   disk   // the same, unless it is open as a block.Registry
-	writer *Owner // that writes to it, under a reservation; nil if nobody does
-	lost   error  // why it lacks that reservation now
+	device      device       // nil while it is being opened
+	disk        disk         // the same, unless it is open as a block.Registry
+	writer      *Owner       // that writes to it, under a reservation; nil if nobody does
+	reservation *reservation // of the writer
+	lost        error        // why it lacks that reservation now
 }
 
 // unit identifies a LUN, whatever ringo.yaml calls it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -60,8 +61,8 @@ func (m *Manager) guardOf(v *Owner, u *lun) Guard {
 }
 
 // OpenForVM opens the LUN of a disk, reserved unless it is read-only or multi-writer. While the
-// VM arrives by live migration, the source keeps the reservation: the cluster takes it later,
-// by Writable.
+// VM arrives by live migration, the source keeps the reservation: TakeOver takes it later, or
+// the cluster by Writable.
 func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	name := v.VM
 	u, err := m.open(m.env.Life, d.SAN, hostdisk.VMUser(name))
@@ -78,7 +79,7 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 		}
 	}
 	m.mu.Lock()
-	u.writer = v
+	u.writer, u.reservation = v, r
 	m.mu.Unlock()
 	return block.NewHandle(u.disk, false, r.close), nil
 }
@@ -97,7 +98,8 @@ func (m *Manager) OpenReserved(ctx context.Context, name, user string) (*block.H
 }
 
 func (m *Manager) newReservation(u *lun, vm string, g Guard) *reservation {
-	r := &reservation{manager: m, lun: u, vm: vm, guard: g}
+	r := &reservation{manager: m, lun: u, vm: vm}
+	r.guard.Store(&g)
 	r.life, r.end = context.WithCancel(context.Background())
 	u.disk.OnFenced(r.lost)
 	return r
@@ -133,7 +135,7 @@ func (m *Manager) OpenReadOnly(name, user string) (*block.Handle, error) {
 // in a crash is removed: this node has the LUN open only once, so that VM does not run.
 func (r *reservation) reserve(ctx context.Context) error {
 	d := r.lun.disk
-	err := r.guard.Reserve(ctx, r.vm, d)
+	err := r.keeper().Reserve(ctx, r.vm, d)
 	if !errors.Is(err, block.ErrFenced) {
 		return err
 	}
@@ -147,7 +149,7 @@ func (r *reservation) reserve(ctx context.Context) error {
 	if err := d.Unfence(ctx); err != nil {
 		return err
 	}
-	return r.guard.Reserve(ctx, r.vm, d)
+	return r.keeper().Reserve(ctx, r.vm, d)
 }
 
 // Writable are the LUNs that a VM of the cluster has open for writing.
@@ -178,12 +180,14 @@ func (m *Manager) Sever(v *Owner) {
 type reservation struct {
 	manager *Manager
 	lun     *lun
-	vm      string // empty for the node itself
-	guard   Guard
-	life    context.Context // ends when the VM closes the LUN
+	vm      string                // empty for the node itself
+	guard   atomic.Pointer[Guard] // changes under op
+	life    context.Context       // ends when the VM closes the LUN
 	end     context.CancelFunc
 	op      oplock.Mutex // held during Restore and Release, so that none follows the release
 }
+
+func (r *reservation) keeper() Guard { return *r.guard.Load() }
 
 // lost is called when the target no longer has the reservation.
 func (r *reservation) lost(why error) {
@@ -212,7 +216,7 @@ func (r *reservation) restore() {
 		case errors.Is(err, block.ErrFenced):
 			r.setLost(err)
 			r.manager.env.Log.Errorf("%s: cannot write to %s any more: %v", r.lun.user, r.lun.name, err)
-			r.guard.Lost(r.vm, fmt.Errorf("%s: %w", r.lun.name, err))
+			r.keeper().Lost(r.vm, fmt.Errorf("%s: %w", r.lun.name, err))
 			return
 		}
 		select {
@@ -230,7 +234,7 @@ func (r *reservation) attempt() error {
 	}
 	ctx, cancel := context.WithTimeout(r.life, reserveTime)
 	defer cancel()
-	return r.guard.Restore(ctx, r.vm, r.lun.disk)
+	return r.keeper().Restore(ctx, r.vm, r.lun.disk)
 }
 
 // close releases the reservation and closes the LUN.
@@ -243,7 +247,7 @@ func (r *reservation) close() error {
 	if usablePaths(r.lun.disk.Paths()) == 0 {
 		cancel() // the VM's end does not wait for a path
 	}
-	r.guard.Release(ctx, r.vm, r.lun.disk)
+	r.keeper().Release(ctx, r.vm, r.lun.disk)
 	return r.manager.close(r.lun)
 }
 

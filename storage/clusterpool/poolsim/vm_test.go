@@ -154,7 +154,7 @@ func (v *vm) migrate(m *machine) {
 	if v.runsOn(n) || !v.catchUp(n) {
 		return
 	}
-	d, err := n.Pool(poolName).OpenArriving(v.volume, v.name, v.name)
+	d, err := n.Pool(poolName).OpenArriving(v.volume, catalog.Holder{Kind: catalog.HAVM, Name: v.name}, v.name)
 	if !v.note(err, "begins to migrate from %s to %s", g.node.Name, m.name) {
 		return
 	}
