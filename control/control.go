@@ -138,7 +138,7 @@ func New(c Config) *Control {
 	x.Balancer = &placement.Balancer{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Migrations: x.Migrations, Overview: x.Overview, History: x.Tables.Table("balanced"),
 	}
-	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview}
+	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview, Drained: x.Tables.Table("drained")}
 	x.Maintenance = &maintenance.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Log: l.Log, Boot: l.boot, Volumes: l.Volumes, Rollout: rollout, Drainer: drainer,
 	}

@@ -65,7 +65,7 @@ func (x Cluster) SetFailover(ctx context.Context, nodes int) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/failover", "", v1.Failover{Nodes: nodes}, nil)
 }
 
-// Drain puts the node into maintenance mode, and starts to migrate its HA VMs away.
+// Drain puts the node into maintenance mode, and starts to migrate its VMs away.
 func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/drain", "", d)
 }
@@ -73,6 +73,11 @@ func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
 // Shutdown begins to shut all guests down and to power all nodes off. It also works on a node without a cluster.
 func (x Cluster) Shutdown(ctx context.Context, s v1.Shutdown) (v1.ShutdownPlan, error) {
 	return call[v1.ShutdownPlan](ctx, x.c, http.MethodPost, "/v1/cluster/shutdown", "", s)
+}
+
+// Failback ends the node's maintenance mode, and starts to bring back the VMs of its last drain or restart.
+func (x Cluster) Failback(ctx context.Context) (v1.Task, error) {
+	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/failback", "", nil)
 }
 
 // Resume ends the node's maintenance mode.

@@ -151,8 +151,10 @@ type Failover struct {
 
 // Drain is the body of POST /v1/cluster/drain.
 type Drain struct {
-	Check bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
-	Force bool `json:"force,omitempty" doc:"let the check pass although a disk of the node has the only current copy of a volume"`
+	Check   bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
+	Force   bool `json:"force,omitempty" doc:"let the check pass although a disk of the node has the only current copy of a volume"`
+	HAOnly  bool `json:"ha-only,omitempty" doc:"leave the VMs without HA on the node"`
+	Stopped bool `json:"stopped,omitempty" doc:"also migrate the VMs that are off"`
 }
 
 // Protect is the body of POST /v1/vms/NAME/protect, and the protection of an HA VM.

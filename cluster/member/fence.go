@@ -30,12 +30,18 @@ var _ san.Guard = (*host)(nil)
 func (h *host) Fence(v *state.VM) error {
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
-	err := h.awaitTransfer(ctx, v.Name)
-	if err != nil {
+	if err := h.awaitTransfer(ctx, v.Name); err != nil {
 		return err
 	}
 	g := h.lockVM(v)
 	defer g.op.Unlock()
+	return h.fence(g, v)
+}
+
+// fence is Fence for a caller that holds op.
+func (h *host) fence(g *haVM, v *state.VM) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
+	defer cancel()
 	for _, d := range h.node.SAN.Writable(v.Name) {
 		if err = h.fenceLUN(ctx, v.Name, d, v.Epoch); err != nil {
 			break

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
@@ -222,12 +223,16 @@ func (h *host) readopt(name string) {
 		}
 	})
 	g := h.find(name)
-	if v, err := h.node.VMs.Find(name); err != nil || !v.IsSwitching() || g == nil || record == nil {
+	if v, err := h.node.VMs.Find(name); err != nil || !v.IsHA() || !v.IsSwitching() || g == nil || record == nil {
 		return
 	}
 	g.op.Lock()
 	defer g.op.Unlock()
-	if g.epoch == record.Epoch && g.ranEpoch == g.epoch {
+	switch {
+	case g.halted || g.vm != nil || g.epoch != record.Epoch || g.ranEpoch != g.epoch:
+	case h.fence(g, record) != nil:
+		time.AfterFunc(time.Second, func() { h.readopt(name) })
+	default:
 		h.run(g, record)
 	}
 }

@@ -25,17 +25,18 @@ type Locator struct {
 }
 
 // NodeOf returns the other member that has a VM. It is "" if this node has to answer for the VM: it has one
-// of that name, the VM is an HA VM on no node, or there is none.
-func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (string, error) {
+// of that name, the VM is an HA VM on no node, or there is none. In the last case, silent are the members
+// that have not answered.
+func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
 	self, found := l.Cluster.Self, map[string][]v1.VM{}
 	if own, err := l.Node.VMs.Find(name); err == nil {
 		incoming, to := l.Node.Migrations.Role(name)
 		if own.IsHA() || !incoming && to == "" {
-			return "", nil
+			return "", nil, nil
 		}
 		found[self] = []v1.VM{{Name: name, Incoming: incoming, MigratingTo: to}}
 	} else if ha := l.Cluster.Member.VM(name); ha != nil {
-		return l.other(ha.Owner), nil
+		return l.other(ha.Owner), nil, nil
 	}
 	awaited := l.recordedOn(u, name)
 	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VM(ctx, name) }) {
@@ -44,6 +45,8 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (string
 		}
 		if a.Err == nil || v1.CodeOf(a.Err).Status() == errcode.NoVM.Status() {
 			delete(awaited, a.Node)
+		} else {
+			silent = append(silent, a.Node)
 		}
 		if at := localVMs(found); len(awaited) == 0 && len(at) > 0 && at[0].MigratingTo == "" {
 			break // a lost node must not delay what concerns others
@@ -54,18 +57,19 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (string
 		nodes = append(nodes, v.Node)
 	}
 	if slices.Contains(nodes, self) || len(nodes) == 0 && found[self] != nil {
-		return "", nil
+		return "", nil, nil
 	}
 	lost := slices.Sorted(maps.Keys(awaited))
 	switch all := slices.Sorted(slices.Values(slices.Concat(nodes, lost))); {
 	case len(all) > 1:
-		return "", errcode.Conflict.New("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, "name one: ringoctl --on "+all[0]+", or the path /v1/nodes/"+all[0])
+		return "", nil, errcode.Conflict.New("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, "name one: ringoctl --on "+all[0]+", or the path /v1/nodes/"+all[0])
 	case len(lost) == 1:
-		return "", errcode.PeerFailed.New("the VM "+name+" is on node "+lost[0]+", which does not answer", "look at that node; without HA the VM does not fail over")
+		return "", nil, errcode.PeerFailed.New("the VM "+name+" is on node "+lost[0]+", which does not answer", "look at that node; without HA the VM does not fail over")
 	case len(nodes) == 1:
-		return nodes[0], nil
+		return nodes[0], nil, nil
 	}
-	return "", nil
+	slices.Sort(silent)
+	return "", silent, nil
 }
 
 func (l *Locator) other(node string) string {

@@ -40,30 +40,35 @@ type Manager struct {
 	Drainer *placement.Drainer
 }
 
-// StartDrain puts the node into maintenance mode, and migrates its HA VMs away in a task. With
+// StartDrain puts the node into maintenance mode, and migrates its VMs away in a task. With
 // Check it only runs their prechecks, and checkCopies unless Force is set.
 func (m *Manager) StartDrain(ctx context.Context, u users.User, d v1.Drain) (*task.Task, error) {
 	if _, err := m.Cluster.Membership(); err != nil {
 		return nil, err
 	}
-	what := "look whether " + m.Cluster.Self + " can be drained"
+	if d.HAOnly && d.Stopped {
+		return nil, fault.Field("stopped", "it contradicts ha-only")
+	}
+	what := "precheck the drain of " + m.Cluster.Self
 	if !d.Check {
 		what = "drain " + m.Cluster.Self
+		m.Drainer.Begin()
 		if err := m.setMode(ctx, true); err != nil {
 			return nil, err
 		}
 	}
 	return m.Tasks.ForceStart(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
-		err := m.Drainer.Drain(ctx, u, t.Progress, d.Check)
+		report, err := m.Drainer.Drain(ctx, u, d, t.Progress)
 		switch sole := m.checkCopies(); {
 		case sole == nil:
 		case !d.Check || d.Force:
-			t.SetResult("warning: " + fault.Summary(sole))
+			report = strings.TrimSpace(report + "\nwarning: " + fault.Summary(sole))
 		case err == nil:
 			err = sole
 		default:
 			err = fault.New(fault.Conflict, fault.Summary(err)+"\n"+fault.Summary(sole), "")
 		}
+		t.SetResult(report)
 		return err
 	})
 }
@@ -85,6 +90,18 @@ func (m *Manager) checkCopies() error {
 
 // Resume ends maintenance mode.
 func (m *Manager) Resume(ctx context.Context) error { return m.setMode(ctx, false) }
+
+// StartFailback ends maintenance mode, and migrates the VMs back in a task.
+func (m *Manager) StartFailback(ctx context.Context, u users.User) (*task.Task, error) {
+	if err := m.Resume(ctx); err != nil {
+		return nil, err
+	}
+	return m.Tasks.ForceStart(u.Name, "failback to "+m.Cluster.Self, 0, func(ctx context.Context, t *task.Task) error {
+		report, err := m.Drainer.Failback(ctx, u, t.Progress)
+		t.SetResult(report)
+		return err
+	})
+}
 
 func (m *Manager) setMode(ctx context.Context, on bool) error {
 	return m.Cluster.Commit(ctx, func(ctx context.Context, c *member.Member) error { return c.SetMaintenance(ctx, c.Self(), on) })
@@ -138,12 +155,13 @@ func (m *Manager) shutDown(ctx context.Context, u users.User, progress func(done
 	return last(ctx)
 }
 
-// evacuate drains a node that is about to go down. VMs that stay are shut down with it.
+// evacuate migrates the HA VMs of a node that is about to go down. VMs that stay are shut down with it.
 func (m *Manager) evacuate(ctx context.Context, u users.User, progress func(done, total uint64)) {
 	u.Expires = time.Time{} // the node goes down even if the credentials expire, so its migrations must go on too
 	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)
 	defer cancel()
-	if err := m.Drainer.Drain(ctx, u, progress, false); err != nil {
+	m.Drainer.Begin()
+	if _, err := m.Drainer.Drain(ctx, u, v1.Drain{HAOnly: true}, progress); err != nil {
 		m.Log.Logf(log.LevelWarn, "some HA VMs could not be migrated, and are restarted on other nodes: %v", err)
 	}
 }

@@ -16,52 +16,85 @@ import (
 	"ringo/control/migrations"
 	"ringo/control/overview"
 	"ringo/control/peers"
+	"ringo/control/replicated"
 	"ringo/control/users"
 	"ringo/node"
 	"ringo/node/migration"
 	"ringo/node/vm"
 )
 
-// Drainer empties this node of HA VMs.
+// Drainer empties this node of VMs, and brings them back.
 type Drainer struct {
 	Node       *node.Node
 	Cluster    *peers.Cluster
 	Migrations *migrations.Manager
 	Overview   *overview.Collector
+	Drained    replicated.Table // for each node, where its VMs have gone
 }
 
-// Drain migrates this node's HA VMs to where the cluster's placement would start them. The error
-// names each VM that stays, and why.
-func (m *Drainer) Drain(ctx context.Context, u users.User, progress func(done, total uint64), check bool) error {
-	if !check {
+// Drain migrates this node's VMs to where the cluster's placement would start them. The report names those that
+// move, and those that were not to. The error names each one that cannot, and why.
+func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress func(done, total uint64)) (report string, err error) {
+	if !d.Check {
 		if err := m.Node.VMs.AwaitPostCopy(ctx); err != nil {
-			return err
+			return "", err
 		}
 	}
 	m.Overview.Invalidate()
 	c, err := m.Overview.Get(ctx, u)
 	if err != nil {
-		return nil // the node is in no cluster
+		return "", nil // the node is in no cluster
 	}
 	known, err := m.Cluster.HAVMs()
 	if err != nil {
-		return err
+		return "", err
 	}
-	nodes, vms := drainTargets(&c, known), m.evacuees(&c, known)
+	leaving, lines := m.choose(d)
+	nodes, vms, drained := drainTargets(&c, known), m.evacuees(&c, known, leaving), m.drained()
 	var stay []error
 	for i, v := range vms {
+		name := v.need.Name
 		err := placeOn(ctx, nodes, v.need, companions(v.need, vms[i+1:]), func(to string) error {
-			return m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: check})
+			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check})
+			if err == nil && d.Check {
+				lines = append(lines, name+": can migrate to "+to)
+			} else if err == nil {
+				lines, drained[name] = append(lines, name+": migrated to "+to), to
+				m.setDrained(drained)
+			}
+			return err
 		})
 		if err != nil {
-			stay = append(stay, fmt.Errorf("%s: %w", v.need.Name, err))
+			stay = append(stay, fmt.Errorf("%s: %w", name, err))
 		}
 		progress(uint64(i+1), uint64(len(vms)))
 	}
 	if len(stay) > 0 {
-		return fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")
+		err = fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")
 	}
-	return nil
+	return strings.Join(lines, "\n"), err
+}
+
+// choose returns the VMs that a drain moves, and a line about the others of each kind.
+func (m *Drainer) choose(d v1.Drain) (leaving []*vm.VM, lines []string) {
+	var on, off []string
+	for _, v := range m.Node.VMs.List() {
+		switch isOn := vm.IsOn(v.Machine().State()); {
+		case v.IsHA(), !d.HAOnly && (isOn || d.Stopped):
+			leaving = append(leaving, v)
+		case isOn:
+			on = append(on, v.Name())
+		default:
+			off = append(off, v.Name())
+		}
+	}
+	if len(on) > 0 {
+		lines = append(lines, "still running here, without HA: "+strings.Join(on, ", "))
+	}
+	if len(off) > 0 {
+		lines = append(lines, "off, and staying here: "+strings.Join(off, ", "))
+	}
+	return leaving, lines
 }
 
 // drainTargets are the other members that are fully up: they answer, hold a lease, and are not in
@@ -72,14 +105,14 @@ func drainTargets(c *v1.Cluster, known map[string]state.VM) []*place.Node {
 	})
 }
 
-// evacuee is an HA VM that has to leave this node.
+// evacuee is a VM that has to leave this node.
 type evacuee struct {
 	vm   *vm.VM
 	need *place.VM
 }
 
 // evacuees lists them in the order of place.Choose: high priority first, then large ones.
-func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM) (all []evacuee) {
+func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM, leaving []*vm.VM) (all []evacuee) {
 	average := map[string]float64{}
 	for _, v := range c.VMs {
 		if v.Node == c.Self {
@@ -90,13 +123,18 @@ func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM) (all []evac
 	if pools := m.Node.Pools.Cluster(); pools != nil {
 		hosts = pools.State().Hosts()
 	}
-	for _, v := range m.Node.VMs.List() {
-		if k := known[v.Name()]; v.IsHA() {
-			need := &place.VM{Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Near: k.Near(hosts)}
-			setRules(need, &k)
-			setDynamic(need, load.DynamicMemory(v), &k)
-			all = append(all, evacuee{v, need})
+	for _, v := range leaving {
+		k := state.VM{Volumes: v.Definition().Volumes()}
+		if v.IsHA() {
+			k = known[v.Name()]
 		}
+		need := &place.VM{Name: v.Name(), CPUs: milliCPUs(average[v.Name()]), Near: k.Near(hosts)}
+		if v.IsHA() || vm.IsOn(v.Machine().State()) {
+			need.Memory = v.Definition().TotalMemory()
+		}
+		setRules(need, &k)
+		setDynamic(need, load.DynamicMemory(v), &k)
+		all = append(all, evacuee{v, need})
 	}
 	slices.SortStableFunc(all, func(a, b evacuee) int {
 		return cmp.Or(cmp.Compare(b.need.Priority, a.need.Priority), cmp.Compare(b.need.Memory, a.need.Memory))

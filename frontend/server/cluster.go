@@ -46,7 +46,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.Failover]) (*nothing, error) {
 			return nil, c.Cluster.SetFailover(ctx, in.Body.Nodes)
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's HA VMs away, and place none on it until it is resumed")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's VMs away, and place none on it until it is resumed")),
 		func(ctx context.Context, in *body[v1.Drain]) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))
 		})
@@ -61,6 +61,10 @@ func clusterRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "Leave maintenance mode"),
 		func(ctx context.Context, _ *nothing) (*nothing, error) {
 			return nil, c.Maintenance.Resume(ctx)
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/failback", "fail-back", "Leave maintenance mode, and migrate the VMs of this node's last drain or restart back")),
+		func(ctx context.Context, _ *nothing) (*body[v1.Task], error) {
+			return taskBody(c.Maintenance.StartFailback(ctx, userOf(ctx)))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/balance", "propose-balance", "Propose live migrations of HA VMs that balance the load"),
 		func(ctx context.Context, _ *nothing) (*body[v1.Balance], error) {

@@ -110,7 +110,6 @@ func testCluster(t *testing.T) {
 	screen.shows("hello")
 	require.NoError(t, screen.socket.CloseNow())
 	refused(t, http.StatusConflict, away.do(http.MethodDelete, "/v1/vms/other", nil, nil))
-	refused(t, http.StatusConflict, away.do(http.MethodPost, "/v1/vms/other/unprotect", nil, nil))
 
 	// It moves, asked for by any node.
 	to := all[slices.IndexFunc(all, func(s *site) bool { return s != owner && s != away })]

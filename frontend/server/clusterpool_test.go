@@ -347,7 +347,7 @@ func TestOnlyCopyKeepsItsNodeUp(t *testing.T) {
 
 		require.NoError(t, r.c.Volumes().SetCopies(ctx, "tank/x", client.Any, 2))
 		eventually(t, "x has two copies", func() bool { return r.volume(c, "tank/x").CurrentCopies == 2 })
-		require.Empty(t, completes(t, c)(c.Cluster().Drain(ctx, v1.Drain{Check: true})))
+		require.NotContains(t, completes(t, c)(c.Cluster().Drain(ctx, v1.Drain{Check: true})), "warning")
 	}, "a:data", "b:data")
 }
 

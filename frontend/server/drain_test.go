@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
@@ -70,4 +71,32 @@ func TestNodeWithoutLeaseIsNotReady(t *testing.T) {
 		eventually(t, "the lease ends", func() bool { return health(all["a"]).NotReady })
 		require.Empty(t, health(all["a"]).Cluster, "it is too early for a problem")
 	})
+}
+
+func TestDrainMovesOrNamesEveryVMAndBringsThemBack(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		r.startDB()
+		r.advance(0, 0)
+		for _, s := range r.Nodes {
+			createOn(t, s, "router")
+		}
+		_, err := r.a.VMs().Act(ctx, "router", client.Any, v1.ActionStart)
+		require.NoError(t, err)
+		drain := func(d v1.Drain) (string, error) { return finish(t, r.a)(r.a.Cluster().Drain(ctx, d)) }
+
+		report, err := drain(v1.Drain{HAOnly: true})
+		require.NoError(t, err)
+		require.Contains(t, report, "still running here, without HA: db, router")
+		report, err = drain(v1.Drain{})
+		require.ErrorContains(t, err, "this node has a VM router already")
+		require.Regexp(t, "off, and staying here: .*other", report)
+		require.Regexp(t, "db: migrated to [bc]", report)
+		require.NotContains(t, placements(t, r.Nodes[0]), "db@a:running")
+
+		require.Equal(t, "db: is back", completes(t, r.a)(r.a.Cluster().Failback(ctx)))
+		r.advance(0, 1)
+		require.False(t, r.Nodes[0].Cluster(t).Members[0].Away)
+		require.Contains(t, completes(t, r.a)(r.a.Cluster().Failback(ctx)), "no VM has left")
+	}, "east/1")
 }

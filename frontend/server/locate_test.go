@@ -96,6 +96,8 @@ func TestTheVMsOfALostNodeStayListed(t *testing.T) {
 		_, err = ann.VMs().Get(ctx, "db")
 		refused(t, http.StatusBadGateway, err)
 		require.ErrorContains(t, err, "is on node b, which does not answer")
+		_, err = ann.VMs().Get(ctx, "new")
+		require.Contains(t, refused(t, http.StatusNotFound, err).Do, "a node that does not answer: b")
 		require.Equal(t, []string{"db@b:unknown"}, placements(t, a))
 		require.True(t, slices.ContainsFunc(a.Cluster(t).VMs, func(v v1.ClusterVM) bool { return v.Name == "db" && v.State == v1.StateUnknown }))
 		_, err = ann.Tasks().ListCluster(ctx, true)

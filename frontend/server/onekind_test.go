@@ -117,7 +117,7 @@ func TestAVMWithoutHAMigratesWithSharedDisks(t *testing.T) {
 		ctx := t.Context()
 		r.startDB()
 		r.advance(0, 0)
-		migrate := func(to string) { r.succeed(r.a)(r.a.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: to})) }
+		migrate := func(to string) { completes(t, r.a)(r.a.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: to})) }
 		migrate("b")
 		r.advance(1, 1)
 		migrate("a")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -127,6 +128,8 @@ func errorFor(who *auth.Identity, err error) *v1.Error {
 	e := describe(who.Request, err)
 	if who.Stale && e.Status == http.StatusNotFound {
 		e.Do = "this node is cut off, or the cluster has no quorum, so it may not know of it; ask another node"
+	} else if len(who.Unheard) > 0 && e.Code == errcode.NoVM {
+		e.Do = "it may be on a node that does not answer: " + strings.Join(who.Unheard, ", ")
 	}
 	return e
 }

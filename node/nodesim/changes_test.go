@@ -70,8 +70,12 @@ func (c *changer) changeProtection(v *modelVM) change {
 	refused := running && c.layout.released // it needs the newest level
 	switch {
 	case v.node == "":
+		again := c.changeProtection
+		if running { // the VM may have failed over, and would stay there
+			again = nil
+		}
 		return change{
-			what: "unprotect", runs: running, refused: refused, again: c.changeProtection, send: c.request(http.MethodPost, v.path()+"/unprotect", nil),
+			what: "unprotect", runs: running, refused: refused, again: again, send: c.request(http.MethodPost, v.path()+"/unprotect", nil),
 			apply: func(v *modelVM, m *machine) { v.node = m.name },
 		}
 	case c.hasNamesake(v) || c.namesakeLeftCheckpoints(v):

@@ -51,8 +51,8 @@ var knownFaults = []struct {
 		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(sessionCtx) })\n", ""),
 	}},
 	{"a migrated VM never releases its reservation", 0, []deterministic.Edit{
-		without("node/storage/san/reservation.go", "\tu.writer = v\n\tm.mu.Unlock()\n",
-			"\tu.writer = v\n\tm.mu.Unlock()\n\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n"),
+		without("node/storage/san/reservation.go", "\tu.writer, u.reservation = v, r\n\tm.mu.Unlock()\n",
+			"\tu.writer, u.reservation = v, r\n\tm.mu.Unlock()\n\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n"),
 	}},
 	{"a second quorum disk disarms the tie-break", 0, []deterministic.Edit{
 		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),

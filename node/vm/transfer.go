@@ -25,8 +25,8 @@ type liveTransfer struct {
 }
 
 // BeginTransfer stores the record of a transfer. The VM is idle, or for an HA VM that is off not on this
-// node. previous is an HA VM's epoch before the present one. An HA VM is no longer adopted afterwards, even
-// after an error.
+// node. previous is an HA VM's epoch before the present one. An HA VM that is switching afterwards, even
+// after an error, has to be fenced and adopted again.
 func (h *HA) BeginTransfer(t store.Transfer, previous uint64) error {
 	m := h.manager
 	tx := m.env.Config.Lock()
@@ -49,11 +49,11 @@ func (h *HA) BeginTransfer(t store.Transfer, previous uint64) error {
 		if err == nil && (v.IsHA() || IsOn(v.machine().State())) {
 			err = v.beginSwitch(previous)
 		}
-		if err != nil {
-			return err
+		if err == nil {
+			err = m.env.Config.Store().SetTransfer(t)
 		}
-		if err = m.env.Config.Store().SetTransfer(t); err != nil && !v.IsHA() {
-			v.endSwitch(time.Time{})
+		if err != nil && !v.IsHA() {
+			v.keepLocal()
 		}
 		return err
 	})
@@ -65,9 +65,6 @@ func (v *VM) beginSwitch(previous uint64) error {
 	defer cancel()
 	if err := v.AwaitMemory(ctx); err != nil {
 		return fmt.Errorf("VM %s: %w", v.Name(), hv.ErrMoving)
-	}
-	if err := v.manager.env.SAN.CheckReserved(ctx, &v.backends.owner); err != nil {
-		return fmt.Errorf("VM %s: %w", v.Name(), err)
 	}
 	if v.state().phase != running {
 		return fmt.Errorf("VM %s: %w: it is shutting down or restarting; try again", v.Name(), hv.ErrState)
@@ -86,6 +83,9 @@ func (v *VM) beginSwitch(previous uint64) error {
 	v.instances.setLease(time.Unix(1, 0)) // whatever else is asked of it, no instruction runs
 	if v.IsHA() {
 		v.ha.Store(&haState{vm: v, from: previous})
+	}
+	if err := v.manager.env.SAN.Unreserve(ctx, &v.backends.owner); err != nil {
+		return fmt.Errorf("VM %s: %w", v.Name(), err)
 	}
 	return nil
 }
@@ -110,11 +110,17 @@ func (v *VM) IsSwitching() bool { return v.state().job == switching }
 
 // KeepLocal ends the transfer of a VM that is in ringo.yaml, and stays there.
 func (v *VM) KeepLocal() {
-	v.reserveLUNsAs(false)
 	_ = v.operate(func() error {
-		v.endSwitch(time.Time{})
+		v.keepLocal()
 		return nil
 	})
+}
+
+func (v *VM) keepLocal() {
+	if v.IsSwitching() {
+		v.reserveLUNsAs(false)
+		v.endSwitch(time.Time{})
+	}
 }
 
 // reserveLUNsAs changes the kind of the reservations on the VM's LUNs.

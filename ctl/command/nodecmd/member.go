@@ -15,14 +15,14 @@ import (
 func memberCommands() []*cobra.Command {
 	var d v1.Drain
 	drain := &cobra.Command{
-		Use: "drain", Args: cli.Exactly(0), Short: "enter maintenance mode: migrate the node's HA VMs away, and place none on it until node resume",
+		Use: "drain", Args: cli.Exactly(0), Short: "enter maintenance mode: migrate the node's running VMs away, and place none on it until node resume",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := cli.FollowStarted(cmd, c)(c.Cluster().Drain(cmd.Context(), d)); err != nil {
 				return err
 			}
-			said := "the node has no VMs of the cluster, and gets none until: ringoctl node resume"
+			said := "the node is in maintenance mode until: ringoctl node resume [--failback]"
 			if d.Check {
-				said = "all VMs of the cluster can migrate to other nodes"
+				said = "the precheck has passed"
 			}
 			return cli.Say(cmd, "%s", said)
 		}),
@@ -40,17 +40,26 @@ func memberCommands() []*cobra.Command {
 	leave.Flags().BoolVar(&l.Force, "force", false, "leave even if the cluster does not answer")
 	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
 	drain.Flags().BoolVar(&d.Force, "force", false, "let --check pass although a disk of the node has the only current copy of a volume")
+	drain.Flags().BoolVar(&d.HAOnly, "ha-only", false, "leave the VMs without HA on the node")
+	drain.Flags().BoolVar(&d.Stopped, "stopped", false, "also migrate the VMs that are off")
+	var failback bool
+	resume := &cobra.Command{
+		Use: "resume", Args: cli.Exactly(0), Short: "leave maintenance mode",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+			if failback {
+				err = cli.NeedsUpdate(cli.FollowStarted(cmd, c)(c.Cluster().Failback(cmd.Context())))
+			} else {
+				err = c.Cluster().Resume(cmd.Context())
+			}
+			if err != nil {
+				return err
+			}
+			return cli.Say(cmd, "the node takes HA VMs again")
+		}),
+	}
+	resume.Flags().BoolVar(&failback, "failback", false, "migrate the VMs of the last drain or restart back")
 	return []*cobra.Command{
-		drain,
-		{
-			Use: "resume", Args: cli.Exactly(0), Short: "leave maintenance mode",
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-				if err := c.Cluster().Resume(cmd.Context()); err != nil {
-					return err
-				}
-				return cli.Say(cmd, "the node takes HA VMs again")
-			}),
-		},
+		drain, resume,
 		{
 			Use: "join MEMBER", Args: cli.Exactly(1), Short: "join the node to another node's cluster",
 			Long: "Join the node to another node's cluster. MEMBER is any node of the cluster: a name of\n" +

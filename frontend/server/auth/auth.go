@@ -29,10 +29,11 @@ const (
 type Identity struct {
 	users.User
 	Method  string
-	Request string // method and path, for errors
-	Stale   bool   // the node could not confirm that its copy of the cluster state is current
-	Token   string // the name of the token, or its ID
-	TOTP    bool   // a login needs a one-time code
+	Request string   // method and path, for errors
+	Stale   bool     // the node could not confirm that its copy of the cluster state is current
+	Unheard []string // the members that were asked for the request's VM, and have not answered
+	Token   string   // the name of the token, or its ID
+	TOTP    bool     // a login needs a one-time code
 
 	account   *keys.User // as it was when the request came
 	session   string

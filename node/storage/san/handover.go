@@ -22,36 +22,36 @@ func (m *Manager) reservationsOf(v *Owner) (all []*reservation) {
 	return all
 }
 
-// CheckReserved fails if a VM writes to a LUN whose reservation cannot be read, as on a target without any.
-func (m *Manager) CheckReserved(ctx context.Context, v *Owner) error {
+// Unreserve releases the LUNs of a paused VM whose HA is turned on or off: neither kind of owner preempts the
+// other's key, so a crash must not leave it. It fails on a target without reservations, which failover needs.
+func (m *Manager) Unreserve(ctx context.Context, v *Owner) error {
 	for _, r := range m.reservationsOf(v) {
-		if _, err := r.lun.disk.Fences(ctx); err != nil {
-			return fmt.Errorf("the reservation of its LUN %s, which failover needs: %w", r.lun.name, err)
+		r.op.Lock()
+		_, err := r.lun.disk.Fences(ctx)
+		if err == nil {
+			err = r.lun.disk.Unfence(ctx)
+		}
+		if r.op.Unlock(); err != nil {
+			return fmt.Errorf("the reservation of its LUN %s: %w", r.lun.name, err)
 		}
 	}
 	return nil
 }
 
-// SetHA changes the kind of a paused VM's reservations. It leaves the LUNs of an HA VM unreserved, for the
-// cluster to take by Writable.
+// SetHA follows Unreserve. It reserves the LUNs of a VM without HA, and leaves those of an HA VM to the
+// cluster; see Writable.
 func (m *Manager) SetHA(ctx context.Context, v *Owner, ha bool) {
 	m.mu.Lock()
-	was := v.HA
 	v.HA = ha
 	m.mu.Unlock()
-	if was == ha {
-		return
-	}
 	for _, r := range m.reservationsOf(v) {
 		guard := m.guardOf(v, r.lun)
 		r.op.Lock()
-		r.guard.Store(&guard)
-		err := r.lun.disk.Unfence(ctx)
-		if !ha {
+		var err error
+		if r.guard.Store(&guard); !ha {
 			err = guard.Reserve(ctx, r.vm, r.lun.disk)
 		}
-		r.op.Unlock()
-		if err != nil && !ha {
+		if r.op.Unlock(); err != nil {
 			r.lost(err)
 		}
 	}

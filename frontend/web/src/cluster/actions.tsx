@@ -68,14 +68,40 @@ export async function balance(): Promise<void> {
 	if (task) await finished(task).then(() => say("The cluster is balanced."))
 }
 
-// drain sends a node's VMs away, after all have been asked whether they can go.
+// drain migrates a node's VMs away, after the precheck of all of them.
 export async function drain({name: node}: Member): Promise<void> {
-	const send = async (check: boolean, force?: boolean) => finished((await api("POST /v1/cluster/drain", {node, body: {check, force}})).id, node)
+	let options: Schema["Drain"] = {}
+	const send = async (check: boolean, force?: boolean) => finished((await api("POST /v1/cluster/drain", {node, body: {...options, check, force}})).id, node)
 	// The only copy of a volume is no obstacle to a drain, but is worth a warning.
 	const check = () => send(true).catch(e => send(true, true).then(() => say(e), () => { throw e }))
-	if (!await ask(`Drain ${node}?`, "It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.", "Drain", check)) return
+	if (!await dialog({
+		title: `Drain ${node}?`, yes: "Drain", values: {running: true, stopped: false},
+		body: f => <>
+			<p>It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.</p>
+			{f.check("running", "Migrate VMs without HA too, with their local disks")}
+			{f.values.running && f.check("stopped", "Migrate VMs that are off")}
+		</>,
+		submit(v) {
+			options = {"ha-only": !v.running || undefined, stopped: v.running && v.stopped || undefined}
+			return check()
+		},
+	})) return
 	say(`${node} is being drained.`)
-	await send(false)
+	const {result} = await send(false)
+	if (result) say(result)
+}
+
+export async function resume({name: node}: Member): Promise<void> {
+	let task: Schema["Task"] | undefined
+	await dialog({
+		title: `Resume ${node}?`, yes: "Resume", values: {failback: false},
+		body: f => <><p>It leaves maintenance mode.</p>{f.check("failback", "Migrate its VMs back")}</>,
+		async submit(v) {
+			if (v.failback) task = await api("POST /v1/cluster/failback", {node})
+			else await api("POST /v1/cluster/resume", {node})
+		},
+	})
+	if (task) say((await finished(task.id, node)).result ?? "")
 }
 
 export const update = (c: Cluster) => dialog({

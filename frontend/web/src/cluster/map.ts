@@ -183,7 +183,7 @@ const arriving = (m: Move) => h("span", {class: "chip arriving", "data-move": ke
 
 function chip(c: Cluster, vm: VM, map: Owner, spot: boolean): HTMLElement {
 	const leaves = moves.has(key(vm.name, vm.node ?? ""))
-	const movable = vm.state === "running" && (vm.protected || vm.node === c.self) && may("administer") && !leaves
+	const movable = vm.state === "running" && may("administer") && !leaves
 	const e = button(vm.name, () => visit(vm.node ?? c.self, to("vms", vm.name)), {
 		class: `chip state ${vm.failure ? "crashed" : vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`, disabled: vm.state === "unknown",
 		title: `${vm.name}: ${stateOf(vm)}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,

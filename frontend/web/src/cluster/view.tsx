@@ -4,7 +4,7 @@ import {api, url, type Schema} from "../api"
 import {join, percent, size, span, to} from "../format"
 import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
-import {isOn, may, poll, state, visit} from "../state"
+import {may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
@@ -12,7 +12,7 @@ import {migrate} from "../vm/actions"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
 import {protect, unprotect} from "../vm/protection"
-import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, shutDown, update} from "./actions"
+import {balance, create, drain, resume, joinCluster, leave, preferSite, quorumDisk, remove, shutDown, update} from "./actions"
 import {addNode} from "./add"
 import {clusterMap} from "./map"
 import {condition, wires} from "./wires"
@@ -42,7 +42,7 @@ function Nodes({c}: Props) {
 			!m.problem && percent(m.load.cpu / Math.max(1, m.cpus)), m.problem ? size(m.memory.total) : `${size(m.memory.free)} of ${size(m.memory.total)} free`,
 			join(m.leads ? "leader" : m.witness ? "witness" : m.votes && "voter", m.away && "in maintenance mode"),
 			m.problem ? <Change run={() => remove(m)}>Remove</Change> : !m.witness && c.members.length > 1 && (m.away
-				? <Change run={() => api("POST /v1/cluster/resume", {node: m.name})}>Resume</Change> : <Change run={() => drain(m)}>Drain</Change>),
+				? <Change run={() => resume(m)}>Resume</Change> : <Change run={() => drain(m)}>Drain</Change>),
 		])}/>
 		<p><label class="check">
 			<input type="checkbox" checked={!!c.failover} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/failover", {body: {nodes: +e.currentTarget.checked}}).catch(say).finally(refresh)}/>
@@ -81,8 +81,8 @@ function VMs({c}: Props) {
 		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [
 			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, vm.protected && "protected", size(vm.memory), <Buttons>
 				{vm.state === "running" && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
-				{waits(vm) ? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button> : !isOn(vm) && vm.state !== "unknown" && (vm.protected
-					? <><Power vm={vm} only={["start"]}/><Change run={() => unprotect(vm)}>Unprotect</Change></> : vm.node === c.self && <Change run={() => protect(vm)}>Protect</Change>)}
+				{waits(vm) ? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button> : vm.state !== "unknown" && (vm.protected
+					? <><Power vm={vm} only={["start"]}/><Change run={() => unprotect(vm)}>Unprotect</Change></> : <Change run={() => protect(vm)}>Protect</Change>)}
 			</Buttons>,
 		])}/>
 		{c.vms.length > mostVMs && <Hint>And {c.vms.length - mostVMs} more, in the <a href={to("vms")}>list of VMs</a>.</Hint>}

@@ -30,10 +30,10 @@ function fields(f: Form<Values>) {
 	</>
 }
 
-export const protect = ({name}: {name: string}) => dialog({
+export const protect = ({name, node}: {name: string, node?: string}) => dialog({
 	title: `Make ${name} an HA VM`, yes: "Protect", values: valuesOf({}),
 	body: f => <><p>The cluster restarts it on another node if its node fails. All nodes must reach its disks.</p>{fields(f)}</>,
-	submit: v => api("POST /v1/vms/{name}/protect", {name, version: any, body: protectionOf(v)}).then(poll),
+	submit: v => api("POST /v1/vms/{name}/protect", {name, ...node && {node}, version: any, body: protectionOf(v)}).then(poll),
 })
 
 const edit = async (name: string) => dialog({
@@ -42,8 +42,8 @@ const edit = async (name: string) => dialog({
 	submit: v => api("PUT /v1/vms/{name}/protection", {name, body: protectionOf(v)}).then(poll),
 })
 
-export const unprotect = ({name}: {name: string}) => warn(`Unprotect ${name}?`, `It becomes a local VM of ${state.node?.name}, which the cluster does not restart.`, "Unprotect",
-	() => api("POST /v1/vms/{name}/unprotect", {name, version: any}).then(poll))
+export const unprotect = ({name, node}: {name: string, node?: string}) => warn(`Unprotect ${name}?`, `It stays on ${node || state.node?.name}, and is not restarted elsewhere if that node fails.`, "Unprotect",
+	() => api("POST /v1/vms/{name}/unprotect", {name, ...node && {node}, version: any}).then(poll))
 
 // Placement shows the rules of an HA VM.
 export function Placement({name}: {name: string}) {

@@ -33,7 +33,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 			{!stopped && !state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
 			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
-			{state.cluster && <Admin disabled={!stopped} title={whyNot} run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
+			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
 			<Admin disabled={!stopped} title={whyNot} run={() => remove(vm)}>Delete</Admin>
 		</Menu>}
 	</Buttons>
