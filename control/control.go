@@ -128,7 +128,7 @@ func New(c Config) *Control {
 	}
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
-	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
+	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
@@ -197,6 +197,7 @@ func (c *Control) extendLocal(cluster *peers.Cluster) {
 	c.Node.OnClose(c.Exports.CloseAll)
 	if cluster.Member != nil {
 		c.Volumes.SetCluster(c.Pools)
+		c.Volumes.SetRemoteVMs(cluster.RemoteVMs)
 		c.Node.VMs.SetRemoteUsers(cluster.RemoteUsers)
 		c.Node.Rollback.SetContacts(cluster.Contacts)
 	}

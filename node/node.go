@@ -113,6 +113,7 @@ func New(h Host) (*Node, error) {
 	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.applied}
 	n.Rollback = rollback.New(rollback.Env{Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change})
 	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Heap: n.Memory.Account(admission.VMs)})
+	n.VMs.SetSavedStates(n.Snapshots)
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
 		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: n.Backends,

@@ -106,9 +106,9 @@ func TestShutdownWhileTheGuestBoots(t *testing.T) {
 		require.NoError(t, b.Reset(), "a guest that somebody resets is to stay")
 		synctest.Wait()
 		listen(b)
-		time.Sleep(vm.ShutdownTimeout)
+		time.Sleep(bundle.DefaultShutdownTimeout)
 		listen(c)
-		time.Sleep(vm.ShutdownTimeout)
+		time.Sleep(bundle.DefaultShutdownTimeout)
 		synctest.Wait()
 		for _, v := range []*vm.VM{b, c} {
 			require.Equal(t, hv.StateRunning, v.Status().State)
@@ -208,7 +208,7 @@ vms:
 		}, states(n))
 		begin := time.Now()
 		require.ErrorIs(t, n.PowerOff(t.Context()), node.ErrStillOn)
-		require.Equal(t, vm.ShutdownTimeout+nodetest.PowerOffTime, time.Since(begin), "deaf is given its time")
+		require.Equal(t, bundle.DefaultShutdownTimeout+nodetest.PowerOffTime, time.Since(begin), "deaf is given its time")
 		require.EqualValues(t, 1, m.PowerOffs.Load())
 		require.EqualValues(t, 64*mib, n.Memory.Usage().Free)
 		for i, want := range []hv.Cause{hv.CausePowerOff, hv.CausePowerOff} {

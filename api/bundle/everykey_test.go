@@ -175,6 +175,8 @@ vms:
   - name: texts
     snapshot-every: 1h
     snapshot-keep: 24
+    shutdown-timeout: 10m
+    delete-protection: true
     memory: 4M
     kernel: initrd
     cloud-init:

@@ -115,10 +115,14 @@ var vmKeys = []key[VM]{
 	{"boot-protocol", func(f field, v *VM) { v.BootProtocol = choice(f, BootAuto, BootLinux, BootPVH, BootMultiboot) }},
 	// Start when the node has booted. Default: `true`.
 	{"autostart", func(f field, v *VM) { v.Autostart = f.boolean() }},
-	// Lower starts first; equal ones as in the file. Default: 100.
+	// Lower starts first and shuts down last; equal ones start as in the file. Default: 100.
 	{"start-order", func(f field, v *VM) { v.StartOrder = f.integer(0, 1<<20) }},
 	// Wait before this VM starts. Default: `0s`.
 	{"start-delay", func(f field, v *VM) { v.StartDelay = f.duration(24 * time.Hour) }},
+	// How long the guest has to shut down, for `vm shutdown --wait`, `vm reboot` and a restart of its node. Default: `1m`.
+	{"shutdown-timeout", func(f field, v *VM) { v.ShutdownTimeout = f.durationFrom(time.Second, MaxShutdownTimeout) }},
+	// Refuses to delete or replace the VM or a disk that it writes to. Default: `false`.
+	{"delete-protection", func(f field, v *VM) { v.DeleteProtection = f.boolean() }},
 	// After a triple fault, a shutdown or a fault of Ringo that the VM caused; `keep` leaves it for inspection. Default: `stop`.
 	{"on-crash", func(f field, v *VM) { v.OnCrash = choice(f, CrashStop, CrashRestart, CrashKeep) }},
 	// After the guest has powered itself off. Default: `stop`.

@@ -48,6 +48,9 @@ type VM struct {
 	VerifiedPercent int       `json:"verified-percent,omitempty" doc:"how much of the current pass over all their data was done then"`
 	Barred          []string  `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 
+	Hibernated   bool `json:"hibernated,omitempty" doc:"it is stopped, and its next start resumes it from its saved memory"`
+	AgentAnswers bool `json:"agent-answers,omitempty" doc:"the guest's agent has answered its last poll"`
+
 	Node        string `json:"node,omitempty" doc:"in the list of a cluster: its node; absent for an HA VM that is off"`
 	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
 	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
@@ -181,6 +184,9 @@ type Definition struct {
 	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`
 	NICs          []DefinedNIC    `json:"nics" required:"false"`
 	PCI           []DefinedPCI    `json:"pci,omitempty" doc:"PCI devices of the node that the guest drives itself"`
+
+	ShutdownTimeout  string `json:"shutdown-timeout,omitempty" doc:"how long the guest has to shut down, such as 10m. Default: 1m"`
+	DeleteProtection bool   `json:"delete-protection,omitempty" doc:"neither the VM nor its disks can be deleted or replaced"`
 
 	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"interval of scheduled disk snapshots while the VM is on, such as 1h"`
 	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"number of scheduled snapshots to keep"`

@@ -65,6 +65,26 @@ func TestVMCommands(t *testing.T) {
 	require.Equal(t, exitForbidden, first(call("volume", "create", "main/x", "1M")))
 }
 
+func TestPowerCommandsTakeSeveralVMs(t *testing.T) {
+	i := servertest.Install(t)
+	i.More = "  - {name: deaf, memory: 8M, kernel: deaf}\n"
+	at(t, i.Add(servertest.Name), "oli")
+	code, out, errOut := call("vm", "start", "other", "none", "deaf")
+	require.Equal(t, []any{exitAbsent, "other: started\ndeaf: started\n"}, []any{code, out})
+	require.Contains(t, errOut, "none")
+	var all []v1.VM
+	require.NoError(t, json.Unmarshal([]byte(ok(t, "vm", "wait", "other", "deaf", "-o", "json")), &all))
+	require.Len(t, all, 2)
+	require.Contains(t, fails(t, "vm", "wait", "deaf", "--for", "stopped", "--timeout", "1ms"), "the VM deaf is running")
+	require.Contains(t, fails(t, "vm", "wait", "deaf", "--for", "address"), "has no guest agent")
+	require.Equal(t, exitUsage, first(call("vm", "wait", "deaf", "--for", "ever")))
+	_, _, errOut = call("vm", "shutdown", "deaf", "--timeout", "1s")
+	require.Contains(t, errOut, "the guest of deaf has not shut down in 1s")
+	require.Equal(t, "deaf: rebooted; the guest has not shut down, and was powered off\n", ok(t, "vm", "reboot", "deaf", "--timeout", "1s", "--force"))
+	require.Equal(t, "other: is off\n", ok(t, "vm", "shutdown", "other", "--wait"))
+	ok(t, "vm", "wait", "other", "--for", "stopped")
+}
+
 func TestStorageCommands(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	dir := t.TempDir()

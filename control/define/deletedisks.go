@@ -1,6 +1,7 @@
 package define
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ import (
 func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWithDisks, pre version.Precondition) (all []v1.DeletedVolume, err error) {
 	defer s.Locks.VM(name)()
 	text, err := s.stoppedText(name, pre)
-	if err != nil {
+	if err = cmp.Or(s.Node.VMs.CheckDeletable(name, "delete it"), err); err != nil {
 		return nil, err
 	}
 	d, err := s.Node.VMs.Validate(name, text)

@@ -1,6 +1,7 @@
 package define
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ var ErrReplaced = errors.New("the restored volumes stay")
 // has either all old disks or all new ones. The caller holds the VM's lock.
 func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
 	text, err := s.stoppedText(r.Name, nil)
-	if err != nil {
+	if err = cmp.Or(s.Node.VMs.CheckDeletable(r.Name, "replace it or its disks"), err); err != nil {
 		return nil, err
 	}
 	if n := s.Node.Snapshots.Count(r.Name); n > 0 {

@@ -1,6 +1,7 @@
 package define
 
 import (
+	"cmp"
 	"context"
 
 	v1 "ringo/api/v1"
@@ -18,6 +19,7 @@ import (
 	"ringo/control/volume"
 	"ringo/node"
 	"ringo/node/store"
+	"ringo/node/vm"
 )
 
 // Editor changes the definitions of VMs. Those of HA VMs are in the cluster's state.
@@ -87,6 +89,11 @@ func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre ver
 	if err != nil {
 		return v1.VM{}, err
 	}
+	if was := s.Node.VMs.Stored(name); was != nil {
+		if err := vm.CheckKeepsDisks(was, d.vm); err != nil {
+			return v1.VM{}, err
+		}
+	}
 	if text = d.Text; known == nil {
 		err = s.Node.Editor.Define(name, text, store.Any)
 	} else if text, err = s.Node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
@@ -107,7 +114,7 @@ func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre ver
 // DeleteVM deletes a stopped VM. Its volumes stay. One with a TPM needs discardTPM.
 func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre version.Precondition) error {
 	defer s.Locks.VM(name)()
-	if err := s.checkNoTPM(name, discardTPM); err != nil {
+	if err := cmp.Or(s.Node.VMs.CheckDeletable(name, "delete it"), s.checkNoTPM(name, discardTPM)); err != nil {
 		return err
 	}
 	return s.deleteVM(ctx, name, pre)

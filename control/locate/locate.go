@@ -118,6 +118,8 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		if _, answered := found[p.Owner]; answered || p.Owner == "" {
 			if v.State, v.Reason = v1.StateStopped, ""; p.On {
 				v.Reason = "about to start"
+			} else if v.Hibernated = l.Node.VMs.IsHibernated(name); v.Hibernated {
+				v.Reason = v1.ReasonHibernated
 			}
 		}
 		all = append(all, v)

@@ -25,8 +25,9 @@ type stopping struct {
 }
 
 func (x *stopping) run(ctx context.Context) {
-	orders, priorities := x.Node.VMs.BeginStopping(!x.together), x.priorities()
-	x.left = len(priorities) + max(len(orders), 1)
+	x.Node.VMs.BeginStopping(!x.together)
+	local, priorities := x.Node.VMs.LocalStages(), x.priorities()
+	x.left = len(priorities) + max(len(local), 1)
 	for i, p := range priorities {
 		known, _ := x.Cluster.HAVMs()
 		upTo := func(p int) func(*vm.VM) bool {
@@ -40,11 +41,11 @@ func (x *stopping) run(ctx context.Context) {
 			x.keepStep(ctx, done, i+1)
 		})
 	}
-	for _, order := range orders {
-		x.stage(ctx, func(v *vm.VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order }, func(context.Context) {})
+	for _, which := range local {
+		x.stage(ctx, which, func(context.Context) {})
 	}
 	// The VMs of others may write to this node's disks, or through it.
-	x.stage(ctx, func(*vm.VM) bool { return true }, func(ctx context.Context) { x.keepStep(ctx, len(priorities)+1, len(priorities)+1) })
+	x.stage(ctx, vm.AllVMs, func(ctx context.Context) { x.keepStep(ctx, len(priorities)+1, len(priorities)+1) })
 }
 
 // priorities are the cluster's, or else those of the HA VMs on this node.
@@ -65,7 +66,7 @@ func (x *stopping) priorities() (all []int) {
 
 // stage stops some guests within their share of the time, and then calls after. Both may take a little longer,
 // since guests are powered off only then, but not so long that later stages get no time.
-func (x *stopping) stage(ctx context.Context, which func(*vm.VM) bool, after func(context.Context)) {
+func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context.Context)) {
 	if ctx.Err() != nil {
 		return
 	}

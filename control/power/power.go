@@ -10,6 +10,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/overview"
 	"ringo/control/peers"
+	"ringo/control/task"
 	"ringo/control/users"
 	"ringo/control/version"
 	"ringo/control/vms"
@@ -21,6 +22,7 @@ type Manager struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
 	Locks    *version.Locks
+	Tasks    *task.Manager
 	VMs      *vms.Manager
 	Exports  *exports.Manager
 	Overview *overview.Collector

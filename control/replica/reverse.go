@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,7 +25,7 @@ func (m *Manager) Reverse(ctx context.Context, name string, r v1.ReverseReplica)
 	}
 	defer end()
 	own, err := m.stoppedVM(name)
-	if err != nil {
+	if err = cmp.Or(err, m.env.Node.VMs.CheckDeletable(name, "replace it by a replica")); err != nil {
 		return done, err
 	}
 	if i := slices.IndexFunc(own.Disks, func(k bundle.Disk) bool { return k.Volume != "" && !k.ReadOnly }); i >= 0 && r.Settings.Pool == "" {

@@ -14,6 +14,7 @@ import (
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/snapshot"
+	"ringo/node/vm"
 )
 
 // Manager has the operations on snapshots and clones.
@@ -146,4 +147,10 @@ func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Ta
 		c.Close()
 	}
 	return t, err
+}
+
+// Hibernate saves the memory of a VM within the user's quota, and powers it off.
+func (s *Manager) Hibernate(ctx context.Context, u users.User, v *vm.VM, tags func(vm string) []string, progress func(done uint64)) error {
+	defer s.Events.Changed("volumes")
+	return s.Node.Snapshots.Hibernate(ctx, v, snapshot.Options{Progress: progress, Quota: quotaOf(u, tags)})
 }

@@ -34,6 +34,9 @@ func Definition(d *bundle.VM) v1.Definition {
 	if d.SnapshotEvery != 0 {
 		x.SnapshotEvery, x.SnapshotKeep = d.SnapshotEvery.String(), d.SnapshotKeep
 	}
+	if x.DeleteProtection = d.DeleteProtection; d.ShutdownTimeout != 0 {
+		x.ShutdownTimeout = d.ShutdownTimeout.String()
+	}
 	if d.ClockOffset != 0 {
 		x.ClockOffset = d.ClockOffset.String()
 	}

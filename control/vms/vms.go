@@ -142,6 +142,9 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 	if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
 		x.Definition = Definition(d)
 	}
+	if x.Hibernated = s.Node.VMs.IsHibernated(name); x.Hibernated {
+		x.Reason = v1.ReasonHibernated
+	}
 	if v.On {
 		x.Reason = cmp.Or(s.Cluster.WhyUnplaced(name, nil), "about to start")
 	}

@@ -40,10 +40,13 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(),
-		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()),
+		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()), AgentAnswers: v.Agent().HasAnswered(),
 	}
 	if st.State != hv.StateRunning {
 		x.Reason = log.Printable(st.Reason.String())
+	}
+	if x.Hibernated = v.IsHibernated(); x.Hibernated {
+		x.Reason = v1.ReasonHibernated
 	}
 	if why := v.AutostartFailure(); why != nil {
 		x.Reason = log.Printable(why.Error())

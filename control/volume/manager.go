@@ -1,8 +1,10 @@
 package volume
 
 import (
+	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	v1 "ringo/api/v1"
 	"ringo/control/event"
@@ -25,6 +27,8 @@ type Manager struct {
 	tasks  *task.Manager
 	locks  version.Locks // by full name
 	isos   isoCache
+
+	remoteVMs atomic.Pointer[RemoteVMs]
 
 	mu          sync.Mutex               // guards what follows
 	cluster     Cluster                  // nil if the node cannot be in one
@@ -65,6 +69,14 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 	if err := m.checkNoReplica(full); err != nil {
 		return err
 	}
+	if err := m.node.Snapshots.CheckNotSaved(full, "resize the volume "+full); err != nil {
+		return err
+	}
+	if v, err := m.Find(full); err == nil && size < v.Size {
+		if err := m.checkUnprotected(full, "shrink the volume "+full); err != nil {
+			return err
+		}
+	}
 	return m.change(full, pre, func(p storage.Store, name string) error { return p.ResizeKeeping(name, size) })
 }
 
@@ -99,7 +111,10 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 	if err := m.checkNoReplica(full); err != nil {
 		return err
 	}
-	if err := m.node.Snapshots.CheckDeleteVolume(full); err != nil {
+	if err := m.checkUnprotected(full, "delete the volume "+full); err != nil {
+		return err
+	}
+	if err := cmp.Or(m.node.Snapshots.CheckNotSaved(full, "delete the volume "+full), m.node.Snapshots.CheckDeleteVolume(full)); err != nil {
 		return err
 	}
 	return m.change(full, pre, storage.Store.MoveToTrash)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringo/node/vm"
+	"ringo/api/bundle"
 )
 
 // logLines is how many lines "log" shows by default.
@@ -20,7 +20,7 @@ var nodeCommands = []command{
 	{name: "report", args: []arg{{"log", argOther}}, help: "describes the machine, to send when something does not work; log adds the log", run: showReport},
 	{name: "logout", help: "lets the next user log in, if the console asks for a login", run: logOut},
 	{name: "poweroff", help: "shuts the VMs down, then turns the machine off",
-		note: fmt.Sprintf("the VMs have %s to shut down; Ctrl-C gives up\n", vm.ShutdownTimeout), run: powerOff},
+		note: fmt.Sprintf("each VM has its shutdown-timeout, by default %s; Ctrl-C gives up\n", bundle.DefaultShutdownTimeout), run: powerOff},
 }
 
 // showLog is "log".

@@ -61,7 +61,7 @@ func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) 
 	done := "the power button was pressed"
 	// This comes first, since a guest that has shut down does not listen either.
 	if v, err := k.cfg.Node.VMs.Find(args[0]); err == nil && v.Status().State == hv.StateRunning && !v.Machine().Listens() {
-		done = fmt.Sprintf("the guest does not listen yet; its power button is pressed again for %s", vm.ShutdownTimeout)
+		done = fmt.Sprintf("the guest does not listen yet; its power button is pressed again for %s", v.Definition().TimeToShutDown())
 	}
 	return act(v1.ActionShutdown, done)(ctx, k, args)
 }

@@ -147,6 +147,10 @@ func (w vmWriter) boot(d *v1.Definition) {
 	w.value("autostart", autostart)
 	w.value("on-crash", d.OnCrash)
 	w.value("on-poweroff", d.OnPoweroff)
+	w.row("shutdown-timeout", d.ShutdownTimeout)
+	if d.DeleteProtection {
+		w.value("delete-protection", "yes")
+	}
 }
 
 func (w vmWriter) options(d *v1.Definition) {

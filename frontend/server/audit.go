@@ -148,6 +148,8 @@ func conclude(e *v1.AuditEntry, status int, answer []byte) {
 	switch {
 	case status == http.StatusAccepted:
 		e.Result, e.Task = v1.AuditStarted, decoded[v1.Task](answer).ID
+	case status < http.StatusBadRequest && e.Action == v1.ActionShutdown+"-vm": // the guest may ignore it
+		e.Result = v1.AuditStarted
 	case status < http.StatusBadRequest:
 		e.Result = v1.AuditDone
 	case status == http.StatusForbidden:

@@ -197,5 +197,5 @@ func (p *tunedVM) scheduledSnapshots() any {
 
 func (p *tunedVM) nodeKeys() any {
 	d := p.vm().Definition()
-	return []any{d.Tags, d.Notes, d.Autostart, d.StartOrder, d.StartDelay}
+	return []any{d.Tags, d.Notes, d.Autostart, d.StartOrder, d.StartDelay, d.ShutdownTimeout, d.DeleteProtection}
 }

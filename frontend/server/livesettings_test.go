@@ -67,7 +67,7 @@ var liveSettings = []liveSetting{
 		volumeKeys, volumeKeys + "snapshot-every: 5m\nsnapshot-keep: 2", volumeKeys + "snapshot-every: 5m\nsnapshot-keep: 1",
 	}},
 	{name: "keys that the node looks up", effect: (*tunedVM).nodeKeys, values: []string{
-		"", "tags: [a]\nnotes: b\nautostart: false\nstart-order: 3\nstart-delay: 5s", "tags: [c, d]\nstart-order: 1",
+		"", "tags: [a]\nnotes: b\nautostart: false\nstart-order: 3\nstart-delay: 5s\nshutdown-timeout: 5m\ndelete-protection: true", "tags: [c, d]\nstart-order: 1",
 	}},
 }
 

@@ -56,6 +56,7 @@ func vmRoutes(r *routes, c *control.Control) {
 				return bodyOf(c.Power.Act(ctx, userOf(ctx), in.Name, a.name, in.check))
 			})
 	}
+	powerRoutes(r, c)
 	add(r, v1.RoleOperate, operation(http.MethodPut, "/v1/vms/{name}/memory", "resize-memory", "Ask a running guest to have more or less RAM, by hot-add"),
 		func(_ context.Context, in *struct {
 			Named

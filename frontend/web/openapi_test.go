@@ -42,6 +42,7 @@ func TestWriteDescription(t *testing.T) {
 
 // notOnThePage are the operations that the page does not call, by their IDs, with the reason.
 var notOnThePage = map[string]string{
+	"shutdown-vm":              "the page waits, by shut-down-vm",
 	"receive-vm":               "only nodes call it",
 	"check-cluster-settings":   "only nodes call it",
 	"exchange-directory":       "only nodes and the key folder call it",

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/migrate"
 	"ringo/node"
@@ -186,7 +187,7 @@ func TestWhileMemoryFollows(t *testing.T) {
 		require.ErrorIs(t, h.second.Migrations.Migrate(short, "web", nil, migration.Options{}), context.DeadlineExceeded)
 		off := make(chan error, 1)
 		go func() { off <- h.first.VMs.ShutDown(t.Context()) }()
-		time.Sleep(2 * vm.ShutdownTimeout)
+		time.Sleep(2 * bundle.DefaultShutdownTimeout)
 		require.Empty(t, off)
 		require.Empty(t, done)
 

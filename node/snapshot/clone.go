@@ -155,7 +155,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "name":
 			value.Value = c.name
-		case "uuid", "autostart", "cloud-init.instance-name":
+		case "uuid", "autostart", "delete-protection", "cloud-init.instance-name":
 			return false
 		case "nics":
 			for _, nic := range value.Content {

@@ -38,6 +38,9 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	if isBackup(name) {
 		return fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vmName, name, errdefs.ErrInUse)
 	}
+	if name != v1.SavedState && m.IsHibernated(vmName) {
+		return vm.ErrHibernated(vmName, "revert to "+name)
+	}
 	p, volume, err := m.env.Pools.Volume(s.volume)
 	if err != nil {
 		return err
@@ -51,13 +54,11 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	if err == nil {
 		err = m.checkRevert(ctx, s, &f.About)
 	}
-	if err == nil && f.About.State > ordinaryState {
-		if cost := hv.StateCost(f.About.State); m.env.Heap.TakeBlock(cost) {
-			defer m.env.Heap.Give(cost)
-		} else {
-			err = fmt.Errorf("%w: its state needs %d MiB", budget.ErrExceeded, cost>>20)
-		}
+	release := func() {}
+	if err == nil {
+		release, err = m.chargeState(&f.About)
 	}
+	defer release()
 	var v *vm.VM
 	if err == nil {
 		var unpin func()
@@ -66,21 +67,35 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 			err = m.revertDisks(v, &f.About)
 		}
 	}
-	if err == nil && f.About.Memory > 0 {
+	withMemory := err == nil && f.About.Memory > 0 && name != v1.SavedState // a hibernated VM stays so
+	if withMemory {
 		err = restoreMemory(ctx, v, f, progress)
 	}
 	if err != nil {
 		return fmt.Errorf("VM %s: revert to snapshot %s: %w", vmName, name, err)
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: was reverted to snapshot %s", vmName, name)
-	if f.About.Memory > 0 && !v.Agent().SetClock() {
+	if withMemory && !v.Agent().SetClock() {
 		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
 	}
 	return nil
 }
 
-// checkRevert finds what would make a revert fail, before anything is changed.
-func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
+// chargeState takes host memory for a large state of a checkpoint. release is never nil.
+func (m *Manager) chargeState(a *checkpoint.About) (release func(), err error) {
+	cost := hv.StateCost(a.State)
+	switch {
+	case a.State <= ordinaryState:
+	case m.env.Heap.TakeBlock(cost):
+		return func() { m.env.Heap.Give(cost) }, nil
+	default:
+		err = fmt.Errorf("%w: its state needs %d MiB", budget.ErrExceeded, cost>>20)
+	}
+	return func() {}, err
+}
+
+// checkFiles fails if the node's bundle lacks a file that a snapshot needs.
+func (m *Manager) checkFiles(a *checkpoint.About) error {
 	for name, want := range a.Files {
 		if sum, ok := m.env.Config.FileChecksum(name); !ok {
 			return errcode.Conflict.Errorf("the node's bundle lacks the file %s", name)
@@ -88,7 +103,21 @@ func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.Ab
 			return errcode.Conflict.Errorf("the file %s of the node's bundle is not the one that it ran with", name)
 		}
 	}
-	if _, err := m.env.VMs.Validate(a.VM, []byte(a.Definition)); err != nil {
+	return nil
+}
+
+// checkRevert finds what would make a revert fail, before anything is changed.
+func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
+	if err := m.checkFiles(a); err != nil {
+		return err
+	}
+	then, err := m.env.VMs.Validate(a.VM, []byte(a.Definition))
+	if now := m.env.VMs.Stored(a.VM); err == nil && now != nil {
+		then = new(*then)
+		then.DeleteProtection = now.DeleteProtection // a revert keeps it
+		err = vm.CheckKeepsDisks(now, then)
+	}
+	if err != nil {
 		return err
 	}
 	if s.Problem != "" {

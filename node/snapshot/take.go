@@ -28,7 +28,8 @@ type Options struct {
 	Progress func(n uint64)
 	Quota    *Quota // nil for an administrator, and for the node itself
 
-	own bool // the node has made the name
+	own       bool // the node has made the name
+	hibernate bool // the VM does not run on, and is powered off
 }
 
 // taking is a snapshot in progress.
@@ -70,12 +71,17 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 		return err
 	}
 	t.home = m.homeFor(*home, slices.Collect(maps.Keys(t.about.Volumes)))
+	if o.hibernate {
+		if err := t.checkHibernation(); err != nil {
+			return err
+		}
+	}
 	p, err := o.Quota.limit(t, &t.home)
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
 	}
 	volume := checkpointName(vmName, name)
-	if vm.IsOn(v.Machine().State()) {
+	if vm.IsOn(v.Machine().State()) || o.hibernate {
 		err = t.live(ctx, p, volume)
 	} else {
 		err = t.stopped(p, volume)
@@ -202,7 +208,9 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 			size = lastRound
 		}
 		last := hv.NewBuffered(f, size)
-		thaw = sync.OnceFunc(out.FreezeFileSystems(ctx))
+		if !t.options.hibernate {
+			thaw = sync.OnceFunc(out.FreezeFileSystems(ctx))
+		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -225,6 +233,9 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		if err == nil {
 			err = t.capture()
 		}
+		if t.options.hibernate && err == nil {
+			return state, last.Flush()
+		}
 		err = errors.Join(err, resume())
 		v.Log().Logf(log.LevelInfo, "VM %s: was paused for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
 		if thaw(); err == nil {
@@ -232,6 +243,11 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		}
 		return state, err
 	})
+	if t.options.hibernate && err == nil {
+		if err = v.Stop(); !vm.IsOn(v.Machine().State()) {
+			return nil // its state is saved, whoever has stopped it
+		}
+	}
 	return errors.Join(err, resume())
 }
 

@@ -154,11 +154,11 @@ func (m *Manager) seesAllPools() bool {
 	return !m.hasUnusablePool()
 }
 
-// DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted.
+// DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
 func (m *Manager) DeleteBackups(vm string) {
 	kept, _ := m.List(vm) // those of a twin
 	for _, c := range m.checkpoints() {
-		if _, ok := nameIn(vm, c.Info); !ok || !isBackup(c.name) || slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
+		if _, ok := nameIn(vm, c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState || slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
 			continue
 		}
 		about, _ := m.header(c.pool, c.full(), c.Name) // remove reports an error

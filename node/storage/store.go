@@ -14,6 +14,8 @@ type Store interface {
 	Sector() uint32
 	Space() (all, free uint64)
 	Volumes() []pool.Info
+	// Has reports whether a volume exists. Unlike Volumes it waits for no disk.
+	Has(name string) bool
 	Volume(name string) (block.Disk, error)
 
 	Create(name string, size uint64) error
@@ -65,6 +67,11 @@ func (s localStore) Capture(list ...pool.Pair) (Capture, error) {
 }
 
 type clusterStore struct{ *clusterpool.Pool }
+
+func (s clusterStore) Has(name string) bool {
+	_, _, err := s.Find(name)
+	return err == nil
+}
 
 func (s clusterStore) Capture(list ...pool.Pair) (Capture, error) {
 	c, err := s.Pool.Capture(list...)

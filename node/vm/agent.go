@@ -34,6 +34,7 @@ type agentRun struct {
 	run       uint64
 	clockDue  atomic.Bool
 	obeyed    atomic.Bool // it has accepted the last request to shut down
+	answered  atomic.Bool // the last poll
 	addresses atomic.Pointer[[]netip.Addr]
 }
 
@@ -66,6 +67,7 @@ func (a *agentRun) watch() error {
 		switch {
 		case !a.client.Listens():
 			asked = time.Time{}
+			a.answered.Store(false)
 			a.setAddresses(nil)
 		case a.reachable(): // a guest may block single commands, which must not starve the others
 			if err := a.client.Thaw(ctx); !errors.Is(err, guestagent.ErrSilent) && a.clockDue.Load() && a.reachable() {
@@ -73,6 +75,7 @@ func (a *agentRun) watch() error {
 			}
 			if time.Since(asked) >= addressInterval && a.reachable() {
 				found, err := a.client.Addresses(ctx)
+				a.answered.Store(err == nil || errors.Is(err, guestagent.ErrRefused))
 				if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
 					a.setAddresses(found)
 				}
@@ -113,6 +116,12 @@ func (g *Agent) Addresses() []netip.Addr {
 		return *a.addresses.Load()
 	}
 	return nil
+}
+
+// HasAnswered reports whether the agent of a running VM has answered its last poll. It does not wait.
+func (g *Agent) HasAnswered() bool {
+	a := g.run.Load()
+	return a.reachable() && a.answered.Load()
 }
 
 // Answers reports whether the agent of a running VM answers now.

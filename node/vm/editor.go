@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -48,9 +49,11 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 }
 
 // Revert is Restore for an existing VM, local or HA. The VM keeps its tags, since they control
-// access to it.
+// access to it, and its delete-protection.
 func (e *Editor) Revert(v *VM, definition []byte) error {
-	return e.amend(v, true, func(now []byte) ([]byte, error) { return settings.CopyKeys(definition, now, "tags") })
+	return e.amend(v, true, func(now []byte) ([]byte, error) {
+		return settings.CopyKeys(definition, now, "tags", "delete-protection")
+	})
 }
 
 // Delete removes a stopped VM with its RAM disks. Its other disks stay.
@@ -150,7 +153,7 @@ func (e *Editor) replacement(tx store.Tx, text []byte, seen string) (*store.Draf
 	d, err := draft(tx, 0, change)
 	if err == nil {
 		d.Bundle.UseLinesOf(written, tx.Bundle())
-		err = e.checkTPMsStay(tx, d)
+		err = cmp.Or(checkProtectedStay(tx.Bundle(), d.Bundle), e.checkTPMsStay(tx, d))
 	}
 	return d, err
 }

@@ -154,7 +154,7 @@ func (s *haState) report(always bool) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && (always || l.starts != s.reported) {
+	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && l.resuming == nil && (always || l.starts != s.reported) {
 		s.reported, s.idle, s.leftOff = l.starts, true, always
 		go s.onStop(nil)
 	}

@@ -227,6 +227,12 @@ func (v *VM) ApplyPending() {
 
 // applyNext switches to a changed definition if the VM is stopped. The caller holds op.
 func (v *VM) applyNext() {
+	if v.state().resuming == nil { // that needs the definition of its saved state
+		v.switchToNext()
+	}
+}
+
+func (v *VM) switchToNext() {
 	last, next := v.instances.current.Load(), v.instances.next.Load()
 	if s := last.machine.State(); IsOn(s) || s == hv.StateCrashed || next == nil {
 		return

@@ -57,6 +57,8 @@ type lifecycle struct {
 	transfer liveTransfer
 	deleted  bool // or about to be; a change of the settings that fails takes it back
 
+	resuming *resumption // nil unless it starts from a saved state
+
 	starts, ends uint64
 	startedAt    time.Time
 	restart      *restart // set exactly while the phase is restarting

@@ -46,6 +46,7 @@ type Env struct {
 type Manager struct {
 	env      Env
 	ha       HA
+	saved    SavedStates
 	changed  wait.Signal
 	stopping atomic.Bool // since BeginStopping
 	keepsHA  atomic.Bool // the cluster is not told of HA VMs that stop
@@ -175,6 +176,7 @@ func (m *Manager) Autostart() {
 			return
 		}
 		err := v.policy.autostart(sanDown)
+		_ = v.state().resuming.wait() // for the start order; it reports its own failure
 		sanDown = sanDown || errors.Is(err, san.ErrUnavailable)
 		switch {
 		case errors.Is(err, errdefs.ErrClosing):

@@ -112,11 +112,24 @@ func (pol *policy) scheduleRestart(why string) {
 
 // startOrRetry starts the VM, or schedules another attempt. The caller holds op.
 func (pol *policy) startOrRetry(why string) {
+	if err := pol.vm.start(); err != nil {
+		pol.retry(why, err)
+	}
+}
+
+// startAgain completes a reboot. It retries for an HA VM, and after a job that was in the way. The caller holds op.
+func (pol *policy) startAgain() error {
 	v := pol.vm
 	err := v.start()
-	if err == nil {
-		return
+	if err != nil && !v.state().deleted && (v.IsHA() || v.Busy() != nil) {
+		pol.retry("to complete its reboot", err)
 	}
+	return err
+}
+
+// retry schedules another attempt after a start has failed. The caller holds op.
+func (pol *policy) retry(why string, err error) {
+	v := pol.vm
 	v.log.Logf(log.LevelError, "%v", err)
 	pol.scheduleRestart(why)
 	if ha := v.ha.Load(); ha != nil {

@@ -12,42 +12,57 @@ import (
 	"ringo/node/log"
 )
 
-// ShutdownTimeout is how long a guest has to shut down. Its power button is pressed again
-// meanwhile.
-const ShutdownTimeout = time.Minute
-
-// pressEvery is the time between two presses of the power button. A guest loses presses while it
-// boots: its kernel drops early ones, and then no program may listen yet.
-const pressEvery = 5 * time.Second
-
 // uefiMemory is enough RAM for OVMF. With 32 MiB it hangs before it shows anything.
 const uefiMemory = 64 << 20
 
-// Start powers the VM on.
+// Start powers the VM on, or resumes it if it is hibernated.
 func (v *VM) Start() error {
 	if err := v.manager.ha.admitLocal(v); err != nil {
 		return err
 	}
-	return v.request("start", func() error {
+	var resuming *resumption
+	err := v.request("start", func() error {
 		v.fire(restartCanceled)
 		v.policy.backoff = backoff{}
+		defer func() { resuming = v.state().resuming }()
 		return v.start()
 	})
+	if err != nil {
+		return err
+	}
+	return resuming.wait()
 }
 
-// start admits the VM and powers it on, or notes why that has failed. The caller holds op.
+// start admits the VM and powers it on, or notes why that has failed. A hibernated VM resumes in the
+// background. The caller holds op.
 func (v *VM) start() error {
-	err := v.powerOn()
+	if v.state().resuming != nil {
+		return nil
+	}
+	err := v.checkStart()
+	switch {
+	case err != nil:
+	case v.IsHibernated():
+		v.beginResuming()
+	default:
+		err = v.boot()
+	}
+	v.noteStart(err)
+	return err
+}
+
+// noteStart keeps the result of a start for StartFailure.
+func (v *VM) noteStart(err error) {
 	if err == nil || IsOn(v.machine().State()) {
 		v.policy.startErr.Store(nil)
 	} else {
 		v.policy.startErr.Store(&err)
 		v.manager.changed.Notify()
 	}
-	return err
 }
 
-func (v *VM) powerOn() error {
+// checkStart returns what keeps the VM from starting now.
+func (v *VM) checkStart() error {
 	if err := v.manager.Open(); err != nil {
 		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
 	}
@@ -55,9 +70,11 @@ func (v *VM) powerOn() error {
 	if l.deleted {
 		return errDeleted(v)
 	}
-	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v), v.manager.ha.checkReturned(v)); err != nil {
-		return err
-	}
+	return errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v), v.manager.ha.checkReturned(v))
+}
+
+// boot powers the VM on with its latest definition. The caller holds op.
+func (v *VM) boot() error {
 	v.memory.discardCrash()
 	v.applyNext()
 	if err := v.memory.reserve(); err != nil {
@@ -103,54 +120,6 @@ func errBusy(v *VM, j job) error {
 	return fmt.Errorf("VM %s: %w", v.Name(), hv.ErrMoving)
 }
 
-// Shutdown asks the guest's agent, or else presses the ACPI power button. It presses that again for
-// ShutdownTimeout until the guest has powered off.
-// The VM then stays stopped whatever its on-poweroff policy says.
-func (v *VM) Shutdown() error {
-	return v.request("shutdown", func() error {
-		if v.fire(restartCanceled) {
-			return nil
-		}
-		if !v.agent.shutDown(false) {
-			if err := v.machine().PowerButton(); err != nil {
-				return err
-			}
-		}
-		v.fire(shutdownAsked)
-		v.button.pressLater(v.state().starts, time.Now().Add(ShutdownTimeout))
-		return nil
-	})
-}
-
-// powerButton repeats a request to shut down. VM.op guards it.
-type powerButton struct {
-	vm    *VM
-	timer *time.Timer // of the next press, or nil
-}
-
-// pressLater schedules the next press of the power button for one run of the VM, since a reset may
-// interrupt its shutdown. The caller holds op.
-func (b *powerButton) pressLater(run uint64, end time.Time) {
-	v := b.vm
-	if b.timer != nil {
-		b.timer.Stop()
-	}
-	if time.Until(end) <= pressEvery {
-		return
-	}
-	press := func() error {
-		l, s := v.state(), v.machine().State()
-		if l.starts != run || l.phase != shuttingDown || !IsOn(s) {
-			return nil
-		}
-		if b.pressLater(run, end); s == hv.StatePaused || v.agent.shutDown(true) { // it may have started only now
-			return nil
-		}
-		return v.machine().PowerButton()
-	}
-	b.timer = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
-}
-
 // powerOffGrace is how long a power-off lets another operation wait for memory before it aborts that wait.
 const powerOffGrace = 10 * time.Second
 
@@ -172,6 +141,7 @@ func (v *VM) turnOff(f func() error) error {
 func (v *VM) Stop() error {
 	v.log.Logf(log.LevelDebug, "VM %s: stop was asked for", v.Name())
 	return v.turnOff(func() error {
+		v.button.reboot = nil
 		canceled := v.fire(restartCanceled)
 		err := v.machine().Stop()
 		if canceled && errors.Is(err, hv.ErrState) {

@@ -1,12 +1,12 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringo/hv"
@@ -46,25 +46,24 @@ func (m *Manager) beginClosing() {
 	}
 }
 
-// ShutDown asks all guests to shut down, and powers off those that have not after
-// ShutdownTimeout. No VM starts afterwards, unless ctx ends first. It waits for post-copy
+// ShutDown shuts the guests down: the HA VMs first, and then the LocalStages. Each is powered off after its
+// shutdown-timeout. No VM starts afterwards, unless ctx ends first. It waits for post-copy
 // migrations from this node.
 func (m *Manager) ShutDown(ctx context.Context) error {
 	if err := m.AwaitPostCopy(ctx); err != nil {
 		return err
 	}
 	m.beginClosing()
-	all := func(*VM) bool { return true }
-	if err := m.askAndWait(ctx, time.Now().Add(ShutdownTimeout), all); err != nil {
-		m.closing.Store(false)
-		return err
+	stages := slices.Concat([]Stage{(*VM).IsHA}, m.LocalStages(), []Stage{AllVMs}) // a live migration may have brought more
+	for _, which := range stages {
+		if m.StopGuests(ctx, time.Time{}, which); ctx.Err() != nil {
+			m.closing.Store(false)
+			return ctx.Err()
+		}
 	}
 	if err := m.AwaitPostCopy(ctx); err != nil { // one may have switched over meanwhile
 		m.closing.Store(false)
 		return err
-	}
-	if left := m.namesOn(all); len(left) > 0 {
-		m.env.Log.Warnf("turned off, since they did not shut down in %s: %s", ShutdownTimeout, strings.Join(left, ", "))
 	}
 	for _, v := range m.List() {
 		if err := v.close(); err != nil {
@@ -78,15 +77,14 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 const recordTime = 2 * time.Second
 
 // BeginStopping prevents all further starts and incoming migrations, and stores which local VMs are on, so that
-// they start with the node. It returns their start orders, the highest first. alone says that the cluster goes on,
-// for which an HA VM that stops would count as turned off.
-func (m *Manager) BeginStopping(alone bool) (orders []int) {
+// they start with the node. alone says that the cluster goes on, for which an HA VM that stops would count as turned off.
+func (m *Manager) BeginStopping(alone bool) {
 	m.keepsHA.Store(alone)
 	m.stopping.Store(true)
 	var names []string
 	for _, v := range m.Local() {
-		if IsOn(v.machine().State()) || v.state().phase == restarting {
-			names, orders = append(names, v.Name()), append(orders, v.Definition().StartOrder)
+		if v.isActive() {
+			names = append(names, v.Name())
 		}
 	}
 	stored := make(chan struct{})
@@ -103,58 +101,97 @@ func (m *Manager) BeginStopping(alone bool) (orders []int) {
 	case <-time.After(recordTime):
 		m.env.Log.Warnf("the list of running VMs is not stored yet, so only those with autostart may start with the node")
 	}
-	slices.Sort(orders)
-	slices.Reverse(orders)
-	return slices.Compact(orders)
 }
 
-// StopGuests asks some guests to shut down, and powers off those that have not by a time. It waits for that until
-// the deadline of ctx. If ctx is canceled, the guests stay on.
-func (m *Manager) StopGuests(ctx context.Context, end time.Time, which func(*VM) bool) {
-	if errors.Is(m.askAndWait(ctx, end, which), context.Canceled) {
-		return
-	}
-	if left := m.namesOn(which); len(left) > 0 {
-		m.env.Log.Warnf("turned off, since they did not shut down in time: %s", strings.Join(left, ", "))
-	}
-	var all sync.WaitGroup
-	for _, v := range m.List() {
-		if which(v) && (IsOn(v.machine().State()) || v.state().phase == restarting) {
-			all.Go(func() {
-				if err := v.Stop(); err != nil && !errors.Is(err, hv.ErrState) {
-					v.log.Logf(log.LevelError, "%v", err)
-				}
-			})
+// isActive reports whether the VM is on, or about to restart.
+func (v *VM) isActive() bool { return IsOn(v.machine().State()) || v.state().phase == restarting }
+
+// Stage selects the VMs that shut down together.
+type Stage func(*VM) bool
+
+// AllVMs is the last Stage.
+func AllVMs(*VM) bool { return true }
+
+// LocalStages returns a Stage for each start-order of the local VMs that are on, the highest first.
+func (m *Manager) LocalStages() (stages []Stage) {
+	var orders []int
+	for _, v := range m.Local() {
+		if v.isActive() {
+			orders = append(orders, v.Definition().StartOrder)
 		}
 	}
-	off := make(chan struct{})
-	go func() { all.Wait(); close(off) }()
-	select {
-	case <-off:
-	case <-ctx.Done():
+	slices.Sort(orders)
+	for _, order := range slices.Backward(slices.Compact(orders)) {
+		stages = append(stages, func(v *VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order })
 	}
+	return stages
 }
 
-// askAndWait asks some guests to shut down, and returns when they are off, or at a time.
-func (m *Manager) askAndWait(ctx context.Context, end time.Time, which func(*VM) bool) error {
-	w := m.Watch()
+// StopGuests asks some guests to shut down, and powers each off after its shutdown-timeout. end, unless it is zero,
+// is the latest time for that, and replaces the default timeout. With an end, the deadline of ctx limits the wait
+// for power-offs. If ctx ends otherwise, the guests stay on.
+func (m *Manager) StopGuests(ctx context.Context, end time.Time, which Stage) {
+	w, begin := m.Watch(), time.Now()
 	defer w.Close()
+	timeOf := func(v *VM) time.Duration {
+		d := v.Definition()
+		switch {
+		case !IsOn(v.machine().State()): // only its restart is canceled
+			return 0
+		case end.IsZero():
+			return d.TimeToShutDown()
+		}
+		return min(cmp.Or(d.ShutdownTimeout, end.Sub(begin)), end.Sub(begin))
+	}
 	askAll(ctx, slices.DeleteFunc(m.List(), func(v *VM) bool { return !which(v) }))
-	timeout := time.NewTimer(time.Until(end))
-	defer timeout.Stop()
-	for len(m.namesOn(which)) > 0 {
+	stops := map[*VM]chan struct{}{}
+	awaited := func() []*VM {
+		return slices.DeleteFunc(m.List(), func(v *VM) bool { return !which(v) || !v.isActive() || stops[v] != nil })
+	}
+	for left := awaited(); len(left) > 0; left = awaited() {
+		limit := timeOf(slices.MinFunc(left, func(a, b *VM) int { return cmp.Compare(timeOf(a), timeOf(b)) }))
 		select {
 		case <-w.C: // a live migration that began earlier may have brought a VM
-			askAll(ctx, slices.DeleteFunc(m.List(), func(v *VM) bool {
-				return !which(v) || v.state().phase != running || v.machine().State() != hv.StateRunning
+			askAll(ctx, slices.DeleteFunc(awaited(), func(v *VM) bool {
+				return v.state().phase != running || v.machine().State() != hv.StateRunning
 			}))
-		case <-timeout.C:
-			return nil
+			continue
+		case <-time.After(limit - time.Since(begin)):
 		case <-ctx.Done():
-			return ctx.Err()
+		}
+		if errors.Is(ctx.Err(), context.Canceled) || ctx.Err() != nil && end.IsZero() {
+			return
+		}
+		var late []string
+		for _, v := range awaited() {
+			if on := IsOn(v.machine().State()); timeOf(v) <= limit || ctx.Err() != nil {
+				if stops[v] = stopInBackground(v); on {
+					late = append(late, v.Name())
+				}
+			}
+		}
+		if len(late) > 0 {
+			m.env.Log.Warnf("turned off, since they did not shut down in %s: %s", limit.Round(time.Second), strings.Join(late, ", "))
 		}
 	}
-	return nil
+	for _, off := range stops {
+		select {
+		case <-off:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// stopInBackground powers a VM off, and then closes the result.
+func stopInBackground(v *VM) chan struct{} {
+	off := make(chan struct{})
+	go func() {
+		defer close(off)
+		if err := v.Stop(); err != nil && !errors.Is(err, hv.ErrState) {
+			v.log.Logf(log.LevelError, "%v", err)
+		}
+	}()
+	return off
 }
 
 // askAll asks one guest after the other to shut down.
@@ -184,15 +221,6 @@ func (m *Manager) Close() (err error) {
 		m.env.Storage.FreeRAMDisks(v.Definition())
 	}
 	return err
-}
-
-func (m *Manager) namesOn(which func(*VM) bool) (names []string) {
-	for _, v := range m.List() {
-		if which(v) && IsOn(v.machine().State()) {
-			names = append(names, v.Name())
-		}
-	}
-	return names
 }
 
 // askToShutDown is Shutdown for any state. A paused guest must run to shut down.

@@ -190,7 +190,7 @@ func (v *VM) operate(f func() error) error {
 	v.op.Lock()
 	defer v.manager.changed.Notify()
 	defer v.op.Unlock()
-	err := errors.Join(v.guard(f), v.guard(v.policy.handleEnd))
+	err := errors.Join(v.guard(f), v.guard(v.policy.handleEnd), v.guard(v.button.settle))
 	if ha := v.ha.Load(); ha != nil {
 		ha.reportStopped()
 	}

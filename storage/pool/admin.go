@@ -29,6 +29,15 @@ func (p *Pool) Volumes() []Info {
 	return list
 }
 
+// Has reports whether a volume exists and is complete.
+func (p *Pool) Has(name string) (has bool) {
+	p.meta.locked(func() {
+		v := p.meta.state.byName(name)
+		has = v != nil && v.flags&flagImport == 0
+	})
+	return has
+}
+
 // Create makes an empty volume.
 func (p *Pool) Create(name string, size uint64) error {
 	p.admin.Lock()

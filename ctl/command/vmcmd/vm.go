@@ -13,17 +13,6 @@ import (
 	"ringo/frontend/facts"
 )
 
-// vmActions are the commands that do something to a VM.
-var vmActions = []struct{ word, about, done string }{
-	{v1.ActionStart, "start a VM", "started"},
-	{v1.ActionShutdown, "have the guest shut down, by its agent or the power button", "the power button was pressed"},
-	{v1.ActionStop, "power a VM off at once; the guest may lose data", "turned off"},
-	{v1.ActionReset, "press the reset button; the guest may lose data", "reset"},
-	{v1.ActionPause, "pause a VM", "paused"},
-	{v1.ActionResume, "let a paused VM run on", "resumed"},
-	{v1.ActionNMI, "send a non-maskable interrupt to every vCPU", "an NMI was sent to every vCPU"},
-}
-
 // New makes the group, with more commands from other packages.
 func New(more ...*cobra.Command) *cobra.Command {
 	all := cli.Group("vm", "define, start, stop and migrate VMs, and use their consoles",
@@ -33,31 +22,10 @@ func New(more ...*cobra.Command) *cobra.Command {
 		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
 		cdromCommands(), resizeMemoryCommand(), moveCommand(), moveDiskCommand(), enrollCommand())
 	all.AddCommand(append(more, protectCommands()...)...)
-	for _, a := range vmActions {
-		c := &cobra.Command{
-			Use: a.word + " NAME", Short: a.about, Args: cli.Exactly(1),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				v, err := c.VMs().Act(cmd.Context(), args[0], client.Any, a.word)
-				if err != nil {
-					return err
-				}
-				if cli.Structured(cmd) {
-					return cli.Show(cmd, v, nil)
-				}
-				done := a.done
-				if a.word == v1.ActionShutdown && v.Definition.Agent {
-					done = "the guest was asked to shut down"
-				}
-				return cli.Say(cmd, "%s: %s", v.Name, done)
-			}),
-		}
-		if all.AddCommand(c); a.word == v1.ActionStop || a.word == v1.ActionReset {
-			cli.Irreversible("The guest of $1 is not shut down, and loses what it has not written.", c)
-		}
-	}
+	all.AddCommand(powerCommands()...)
 	return cli.Complete(all, cli.Names{
 		"NAME": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
-		"--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
+		"--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
 	})
 }

@@ -69,4 +69,6 @@ const roleNames: Record<string, string> = {administer: "Administrator", operate:
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
 // stateOf is the state of a VM as lists show it.
-export const stateOf = (vm: {state: string, failure?: string}): string => vm.failure ? "start failed" : stateName(vm.state)
+export const stateOf = (vm: {state: string, failure?: string, reason?: string}): string => vm.failure ? "start failed" : isHibernated(vm) ? "hibernated" : stateName(vm.state)
+
+export const isHibernated = (vm: {state: string, reason?: string, hibernated?: boolean}): boolean => !!vm.hibernated || vm.reason === "hibernated"

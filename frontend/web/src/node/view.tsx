@@ -29,7 +29,7 @@ export function HealthView() {
 const turn = (route: "POST /v1/node/restart" | "POST /v1/node/poweroff", yes: string) => dialog({
 	title: `${yes} ${state.node?.name}?`, yes, danger: true, values: {refused: false, force: false},
 	body: f => <>
-		<p>All VMs are asked to shut down first. Those that have not after a minute are stopped.</p>
+		<p>The VMs shut down first, in reverse start order. Each is stopped after its shutdown timeout.</p>
 		{f.values.refused && f.check("force", "Also if its disk has the only current copy of a volume")}
 	</>,
 	submit: (v, f) => api(route, {query: {force: v.force || undefined}, version: any}).catch(e => {

@@ -57,7 +57,7 @@ export function Bulk({vms}: {vms: Listed[]}) {
 	const running = vms.filter(isOn), stopped = vms.filter(vm => !isOn(vm))
 	return <div class="buttons bulk" role="toolbar" aria-label="Bulk actions">
 		<span class="sum">{vms.length} selected</span>
-		{may("operate") && (["start", "shutdown", "stop"] as const).map(a => {
+		{may("operate") && (["start", "shutdown", "reboot", "stop"] as const).map(a => {
 			const able = vms.filter(actions[a].can)
 			return <Button label={`${actions[a].label} the selected VMs`} disabled={!able.length} run={() => power(able, a)}>{actions[a].label}</Button>
 		})}

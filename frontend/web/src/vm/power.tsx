@@ -1,21 +1,27 @@
 // Starting and stopping VMs.
-import {any, api} from "../api"
-import {sentence, to} from "../format"
+import {any, api, finished} from "../api"
+import {isHibernated, sentence, to} from "../format"
 import {isOn, may, poll, state} from "../state"
-import {warn} from "../ui/dialog"
+import {dialog, warn} from "../ui/dialog"
+import {say} from "../ui/notes"
 import {Button} from "../ui/parts"
 
 export interface Target {
 	name: string
 	state: string
 	node?: string
+	reason?: string
 	"restart-at"?: string
 }
 
 const table = {
 	start: {label: "Start", route: "POST /v1/vms/{name}/start", can: (vm: Target) => !isOn(vm) && vm.state !== "unknown"},
 	resume: {label: "Resume", route: "POST /v1/vms/{name}/resume", can: (vm: Target) => vm.state === "paused"},
-	shutdown: {label: "Shut down", route: "POST /v1/vms/{name}/shutdown", can: (vm: Target) => vm.state === "running" || !!vm["restart-at"]},
+	shutdown: {label: "Shut down", route: "POST /v1/vms/{name}/shutdown-and-wait", can: (vm: Target) => vm.state === "running" || !!vm["restart-at"]},
+	reboot: {label: "Reboot", route: "POST /v1/vms/{name}/reboot", can: (vm: Target) => vm.state === "running"},
+	hibernate: {label: "Hibernate", route: "POST /v1/vms/{name}/hibernate", can: isOn},
+	discard: {label: "Discard saved state", route: "DELETE /v1/vms/{name}/saved-state", can: isHibernated,
+		risk: "Its next start is a boot as after a power cut: the guest may lose data."},
 	pause: {label: "Pause", route: "POST /v1/vms/{name}/pause", can: (vm: Target) => vm.state === "running"},
 	stop: {label: "Stop", route: "POST /v1/vms/{name}/stop", can: (vm: Target) => isOn(vm) || vm.state === "crashed", risk: "It is as if the power cable were pulled: the guest may lose data."},
 	reset: {label: "Reset", route: "POST /v1/vms/{name}/reset", can: isOn, risk: "The guest starts again without shutting down, and may lose data."},
@@ -29,8 +35,29 @@ export const actions: Record<Action, {label: string, can(vm: Target): boolean, r
 // nodeOf is the node to ask about a VM; nothing: the one that is shown.
 export const nodeOf = (vm: {node?: string}): string | undefined => vm.node && vm.node !== state.node?.name ? vm.node : undefined
 
-// act applies to the VM in whatever state it has got to meanwhile.
-export const act = (vm: Target, action: Action) => api(table[action].route, {name: vm.name, node: nodeOf(vm), version: any})
+// act applies to the VM in whatever state it has got to meanwhile. It waits for a task, and returns its result.
+export async function act(vm: Target, action: Action, force = false): Promise<string | undefined> {
+	const which = {name: vm.name, node: nodeOf(vm), version: any}
+	if (action === "shutdown" || action === "reboot") return (await finished((await api(table[action].route, {...which, body: {force}})).id, which.node)).result
+	if (action === "hibernate") await finished((await api(table[action].route, which)).id, which.node)
+	else await api(table[action].route, which)
+	return undefined
+}
+
+// shutDown closes its dialog at once, since a guest may take minutes.
+const shutDown = (vm: Target, action: "shutdown" | "reboot") => dialog({
+	title: `${table[action].label} ${vm.name}?`, yes: table[action].label, values: {force: false},
+	body: f => <>
+		<p>{action === "reboot" ? "The guest shuts down, and starts again with its pending changes." : "The guest is asked to shut down."}</p>
+		{f.check("force", "Stop it if it has not shut down after its shutdown timeout; it may lose data")}
+	</>,
+	submit({force}) {
+		say(`Waiting for ${vm.name} to shut down.`)
+		void act(vm, action, force)
+			.then(result => say(`${vm.name} ${action === "reboot" ? "has rebooted" : "is off"}${result ? `: ${result}` : ""}.`), say)
+			.then(() => state.cluster && poll()).catch(() => {})
+	},
+})
 
 // start leaves a failure to the VM's own view, if that is open and shows it.
 export async function start(vm: Target): Promise<void> {
@@ -48,7 +75,8 @@ export async function start(vm: Target): Promise<void> {
 async function confirmAndAct(vm: Target, action: Action): Promise<void> {
 	const {label, risk} = actions[action]
 	if (action === "start") return start(vm)
-	await (risk ? warn(`${label}${action === "nmi" ? " to" : ""} ${vm.name}?`, risk, label, () => act(vm, action)) : act(vm, action))
+	if (action === "shutdown" || action === "reboot") return void await shutDown(vm, action)
+	await (risk ? warn(`${label}${action === "nmi" ? " to" : action === "discard" ? " of" : ""} ${vm.name}?`, risk, label, () => act(vm, action)) : act(vm, action))
 	if (state.cluster) await poll()
 }
 

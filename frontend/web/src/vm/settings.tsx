@@ -118,13 +118,16 @@ export function editOptions(vm: VM) {
 		values: {
 			agent: !!d.agent, autostart: !!d.autostart, "start-order": String(d["start-order"] ?? ""), "start-delay": d["start-delay"] ? `${d["start-delay"]}s` : "",
 			"on-crash": d["on-crash"] ?? "stop", "on-poweroff": d["on-poweroff"] ?? "stop",
+			"shutdown-timeout": d["shutdown-timeout"] ?? "", "delete-protection": !!d["delete-protection"],
 		},
 		body: f => <>
 			{f.check("agent", "Guest agent: qemu-guest-agent reports addresses, and freezes file systems for snapshots")}
-			{f.check("autostart", "Start with the node")}{f.number("start-order", "Start order", 0, 2 ** 20, {placeholder: "100", help: "Lower starts first."})}
+			{f.check("autostart", "Start with the node")}{f.number("start-order", "Start order", 0, 2 ** 20, {placeholder: "100", help: "Lower starts first, and shuts down last."})}
 			{f.text("start-delay", "Start delay", {placeholder: "such as 30s"})}
+			{f.text("shutdown-timeout", "Shutdown timeout", {placeholder: "1m", help: "How long the guest has to shut down, also when its node restarts."})}
 			{f.select("on-crash", "After a crash", [["stop", "Stop"], ["restart", "Restart"], ["keep", "Keep it for inspection"]])}
 			{f.select("on-poweroff", "After the guest has powered off", [["stop", "Stop"], ["restart", "Restart"]])}
+			{f.check("delete-protection", "Delete protection: neither the VM nor its disks can be deleted or replaced")}
 		</>,
 		stored: v => ({...v, machine: v.agent && !hasScreen(d.machine) ? "ringo-3" : d.machine ?? ""}),
 	})

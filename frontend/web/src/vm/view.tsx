@@ -23,18 +23,19 @@ const tabs = {overview: "Overview", screen: "Screen", console: "Serial console",
 
 function Actions({vm}: {vm: Schema["VM"]}) {
 	const stopped = !isOn(vm), whyNot = stopped ? undefined : "The VM must be stopped."
+	const undeletable = !!(vm.next ?? vm.definition)["delete-protection"]
 	return <Buttons>
-		<Power vm={vm} only={["start", "resume", "shutdown", "stop"]}/>
+		<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]}/>
 		{!stopped && state.cluster && <Admin run={() => migrate(vm)}>Migrate</Admin>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
-			<Power vm={vm} only={["pause", "reset", "nmi"]}/>
+			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
 			{!stopped && !state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
 			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
-			<Admin disabled={!stopped} title={whyNot} run={() => remove(vm)}>Delete</Admin>
+			<Admin disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Admin>
 		</Menu>}
 	</Buttons>
 }

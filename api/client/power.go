@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	v1 "ringo/api/v1"
+)
+
+// ShutDown starts a task that is done when the guest has shut down.
+func (v VMs) ShutDown(ctx context.Context, name, version string, o v1.GuestShutdown) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/shutdown-and-wait", version, o)
+}
+
+// Reboot starts a task that shuts the guest down, and starts it with its pending changes.
+func (v VMs) Reboot(ctx context.Context, name, version string, o v1.GuestShutdown) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/reboot", version, o)
+}
+
+// Hibernate starts a task that saves a VM's memory, and powers it off. Its next start resumes it.
+func (v VMs) Hibernate(ctx context.Context, name, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/hibernate", version, nil)
+}
+
+// DiscardSavedState makes the next start of a hibernated VM a boot. The guest may lose data.
+func (v VMs) DiscardSavedState(ctx context.Context, name, version string) error {
+	return v.c.Do(ctx, http.MethodDelete, vmPath(name)+"/saved-state", version, nil, nil)
+}

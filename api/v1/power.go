@@ -1,0 +1,13 @@
+package v1
+
+// GuestShutdown is the body of POST /v1/vms/NAME/shutdown-and-wait and /v1/vms/NAME/reboot.
+type GuestShutdown struct {
+	Timeout int  `json:"timeout,omitempty" minimum:"0" maximum:"7200" doc:"seconds that the guest has to shut down. Default: the VM's shutdown-timeout"`
+	Force   bool `json:"force,omitempty" doc:"power the VM off after the timeout, instead of failing; the guest may lose data"`
+}
+
+// SavedState is the name of the snapshot from which a hibernated VM resumes.
+const SavedState = "saved+state"
+
+// ReasonHibernated is the reason of a VM that is hibernated.
+const ReasonHibernated = "hibernated"

@@ -1,0 +1,38 @@
+package volume
+
+import (
+	"context"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/node/vm"
+)
+
+// RemoteVMs returns the VMs without HA of the other nodes.
+type RemoteVMs func(context.Context) ([]v1.VM, error)
+
+// SetRemoteVMs sets the function that asks the other members of a cluster.
+func (m *Manager) SetRemoteVMs(f RemoteVMs) { m.remoteVMs.Store(&f) }
+
+// checkUnprotected refuses an operation that destroys data in a disk of a VM with delete-protection. It leaves out
+// the VMs of nodes that do not answer, so that a lost node blocks no other volumes.
+func (m *Manager) checkUnprotected(full, operation string) error {
+	for _, name := range m.node.VMs.VolumeUsers()[full] {
+		d := m.node.VMs.Stored(name)
+		if d != nil && d.DeleteProtection && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == full && !k.ReadOnly }) {
+			return vm.ErrDeleteProtected(name, operation)
+		}
+	}
+	ask := m.remoteVMs.Load()
+	if ask == nil || m.node.Pools.ClusterPool(full) == nil {
+		return nil
+	}
+	remote, _ := (*ask)(context.Background())
+	for _, v := range remote {
+		if d := v.Latest(); d.DeleteProtection && slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == full && !k.ReadOnly }) {
+			return vm.ErrDeleteProtected(v.Name, operation)
+		}
+	}
+	return nil
+}

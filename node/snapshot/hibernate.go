@@ -1,0 +1,236 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/hv"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/node/vm"
+	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
+)
+
+// A hibernated VM has the snapshot v1.SavedState, with memory. It is deleted before the guest runs on, so a state is
+// never resumed twice. The snapshots of the disks tell whether something else has written to those meanwhile.
+
+// probe names the snapshots of volumes that are compared with those of the saved state. It is no longer than that name.
+const probe = "saved+probe"
+
+// Hibernate saves the memory and devices of a VM that is on, and powers it off.
+func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
+	if err := m.CheckHibernate(v); err != nil {
+		return err
+	}
+	o.own, o.hibernate, o.DisksOnly, o.Notes = true, true, false, "its next start resumes from this"
+	err := m.take(ctx, v, v1.SavedState, o)
+	if err == nil || !vm.IsOn(v.Machine().State()) {
+		return err
+	}
+	if left := m.Delete(v.Name(), v1.SavedState); !errors.Is(left, ErrNotFound) { // the guest has run on
+		err = errors.Join(err, left)
+	}
+	return err
+}
+
+// CheckHibernate finds what would make Hibernate fail at once.
+func (m *Manager) CheckHibernate(v *vm.VM) error {
+	d := v.Definition()
+	switch {
+	case len(d.PCI) > 0:
+		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, vm.ErrAssigned)
+	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
+		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
+	case m.IsHibernated(d.Name):
+		return errcode.Conflict.New("a pool has a saved state of a VM "+d.Name+" already", "look at the list of snapshots, or of volumes")
+	}
+	return cmp.Or(v.Busy(), checkDisks(d), checkName(v1.SavedState, maxNameOf(d), true))
+}
+
+func isWritableImage(k bundle.Disk) bool {
+	return k.Volume != "" && k.Format == bundle.FormatQcow2 && !k.ReadOnly
+}
+
+// checkHibernation refuses a planned hibernation from which the VM could not resume.
+func (t *taking) checkHibernation() error {
+	switch {
+	case !vm.IsOn(t.vm.Machine().State()):
+		return fmt.Errorf("VM %s: %w: it is off", t.about.VM, hv.ErrState)
+	case t.vm.IsHA() && t.manager.env.Pools.ClusterPool(t.home.Name) == nil:
+		return errcode.Conflict.New("the HA VM "+t.about.VM+" needs a cluster pool for its memory", "make one with ringoctl pool create")
+	}
+	return nil
+}
+
+// IsHibernated implements vm.SavedStates.
+func (m *Manager) IsHibernated(vm string) bool {
+	return slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool { return p.Has(checkpointName(vm, v1.SavedState)) })
+}
+
+// Discard deletes the saved state of a VM, so that its next start is a boot as after a power cut.
+func (m *Manager) Discard(vm string) error {
+	defer m.env.VMs.Notify()
+	err := m.Delete(vm, v1.SavedState)
+	if errors.Is(err, ErrNotFound) {
+		return errcode.Conflict.New("the VM "+vm+" is not hibernated", "")
+	}
+	return err
+}
+
+// ResumeHibernated implements vm.SavedStates.
+func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
+	defer m.jobs.begin(v.Name())()
+	s, err := m.find(v.Name(), v1.SavedState)
+	switch {
+	case errors.Is(err, ErrNotFound): // it is that of a namesake
+		return false, nil
+	case err != nil:
+		return false, err
+	case s.about != nil && (s.foreign || s.partial):
+		v.Log().Logf(log.LevelWarn, "VM %s: boots anew: its saved state is of an earlier VM, or a failure has left only a part of it", v.Name())
+		return false, m.Delete(v.Name(), v1.SavedState)
+	case s.Problem != "":
+		err = errcode.Conflict.New(s.Problem, discardAdvice(v.Name()))
+	default:
+		err = m.resume(v, s)
+	}
+	if err != nil {
+		return false, fmt.Errorf("VM %s cannot resume from hibernation: %w", v.Name(), err)
+	}
+	v.Log().Logf(log.LevelInfo, "VM %s: has resumed from hibernation", v.Name())
+	if !v.Agent().SetClock() {
+		v.Log().Logf(log.LevelInfo, "VM %s: has no guest agent that would set its clock", v.Name())
+	}
+	return true, nil
+}
+
+func discardAdvice(vm string) string {
+	return "boot it anew after: ringoctl vm hibernate --discard " + vm
+}
+
+func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
+	if err := m.checkFiles(s.about); err != nil {
+		return err
+	}
+	in, err := v.ArriveAs([]byte(s.about.Definition))
+	if err != nil {
+		return err
+	}
+	if err = m.checkUnchanged(s.about); err == nil { // the VM has its volumes now, so they stay as they are
+		err = m.load(in, s.volume)
+	}
+	if err == nil {
+		err = m.env.VMs.Open()
+	}
+	if err == nil {
+		err = m.remove(s.volume)
+	}
+	if err == nil {
+		err = in.Activate(true)
+	}
+	if err != nil {
+		err = errors.Join(err, in.Cancel())
+		in.End()
+	}
+	return err
+}
+
+// load gives a VM the memory and the devices of a checkpoint.
+func (m *Manager) load(in *vm.Incoming, full string) error {
+	p, volume, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return err
+	}
+	d, err := p.Volume(volume)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	f, err := checkpoint.Open(d)
+	if err != nil {
+		return err
+	}
+	release, err := m.chargeState(&f.About)
+	if err != nil {
+		return err
+	}
+	defer release()
+	state, err := f.Restore(in, func(uint64) error { return m.env.VMs.Open() })
+	if err != nil {
+		return err
+	}
+	return in.State(state)
+}
+
+// checkUnchanged fails if a volume differs from its snapshot in a saved state. The guest's caches would corrupt it.
+func (m *Manager) checkUnchanged(a *checkpoint.About) error {
+	for _, volume := range slices.Sorted(maps.Keys(a.Volumes)) {
+		switch changed, err := m.differs(volume, a.Volumes[volume]); {
+		case err != nil:
+			return err
+		case changed:
+			return errcode.Conflict.New("its volume "+volume+" was changed meanwhile",
+				fmt.Sprintf("undo that with: ringoctl snapshot revert %s %s; or %s", a.VM, v1.SavedState, discardAdvice(a.VM)))
+		}
+	}
+	return nil
+}
+
+// differs compares a volume with a snapshot of it, without reading their data.
+func (m *Manager) differs(full, snapshot string) (changed bool, err error) {
+	p, volume, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return false, err
+	}
+	_, base, _ := strings.Cut(snapshot, "/")
+	now := volume + "@" + probe
+	remove := func() error { return m.env.Pools.DeleteVolumes([]string{full + "@" + probe}) }
+	if err := remove(); err != nil { // a failure may have left one
+		return false, err
+	}
+	c, err := p.Capture(pool.Pair{Volume: volume, Snapshot: now})
+	if err == nil {
+		err = c.Commit()
+	}
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, remove()) }()
+	changes, err := p.Compare(base, now)
+	if err != nil {
+		return false, err
+	}
+	defer changes.Close()
+	sizes := map[string]uint64{}
+	for _, v := range p.Volumes() {
+		sizes[v.Name] = v.Size
+	}
+	_, n := changes.Next(0)
+	return n != 0 || sizes[base] != sizes[now], nil
+}
+
+// CheckNotSaved refuses an operation on a volume that the saved state of a hibernated VM depends on.
+func (m *Manager) CheckNotSaved(full, operation string) error {
+	p, volume, err := m.env.Pools.Volume(full)
+	if err != nil || !p.Has(volume+"@"+v1.SavedState) {
+		return nil // the operation reports the error
+	}
+	for _, c := range m.checkpoints() {
+		if c.name != v1.SavedState {
+			continue
+		}
+		if a, err := m.header(c.pool, c.full(), c.Name); err == nil && a.Volumes[full] != "" {
+			return vm.ErrHibernated(a.VM, operation)
+		}
+	}
+	return nil
+}

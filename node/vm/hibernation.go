@@ -1,0 +1,143 @@
+package vm
+
+import (
+	"errors"
+	"fmt"
+
+	"ringo/api/errcode"
+	"ringo/node/log"
+	"ringo/storage/clusterpool"
+)
+
+// SavedStates has the memory and devices of hibernated VMs.
+type SavedStates interface {
+	// IsHibernated reports whether a pool has a saved state under a VM's name. It waits for no disk.
+	IsHibernated(vm string) bool
+	// ResumeHibernated lets a VM run from its saved state, and deletes that. It returns false without an error
+	// if there is none after all.
+	ResumeHibernated(v *VM) (resumed bool, err error)
+}
+
+// SetSavedStates is called once, before any VM starts.
+func (m *Manager) SetSavedStates(s SavedStates) { m.saved = s }
+
+// IsHibernated reports whether the next start of a VM, which may be an HA VM on no node, resumes a saved state.
+func (m *Manager) IsHibernated(name string) bool { return m.saved != nil && m.saved.IsHibernated(name) }
+
+// IsHibernated reports whether the VM is off, and has a saved state.
+func (v *VM) IsHibernated() bool {
+	return !IsOn(v.machine().State()) && v.manager.IsHibernated(v.Name())
+}
+
+// ErrHibernated returns the error for an operation that the saved state of a VM does not allow.
+func ErrHibernated(vm, operation string) error {
+	return errcode.Conflict.New(fmt.Sprintf("cannot %s: the VM %s is hibernated", operation, vm),
+		"start it first, or give up its memory with: ringoctl vm hibernate --discard "+vm)
+}
+
+// resumption is a start from a saved state. It reads the guest's memory, so it runs without VM.op.
+type resumption struct {
+	done chan struct{}
+	err  error // is set before done is closed
+}
+
+// wait returns the result of the start. r may be nil.
+func (r *resumption) wait() error {
+	if r == nil {
+		return nil
+	}
+	<-r.done
+	return r.err
+}
+
+// beginResuming starts a hibernated VM in the background. The caller holds op.
+func (v *VM) beginResuming() {
+	r := &resumption{done: make(chan struct{})}
+	v.update(func(l *lifecycle) { l.resuming = r })
+	go func() {
+		defer close(r.done)
+		resumed := false
+		err := v.guard(func() (err error) {
+			resumed, err = v.manager.saved.ResumeHibernated(v)
+			return err
+		})
+		r.err = v.operate(func() error { return v.endResuming(resumed, err) })
+		if resumed {
+			v.applyLiveChanges()
+		}
+	}()
+}
+
+// endResuming boots a VM that had no saved state, and treats a failure as that of a start. The caller holds op.
+func (v *VM) endResuming(resumed bool, err error) error {
+	v.update(func(l *lifecycle) { l.resuming = nil })
+	if !resumed && err == nil {
+		if err = v.checkStart(); err == nil {
+			err = v.boot()
+		}
+	}
+	switch v.noteStart(err); {
+	case err == nil || v.state().deleted:
+	case v.IsHA() && !v.manager.ha.isPinned(v.Name()):
+		v.policy.retry("the cluster wants it to run here", err)
+	case errors.Is(err, clusterpool.ErrUnavailable):
+		v.policy.retry("until its SAN is there", err)
+	default:
+		v.log.Logf(log.LevelError, "%v", err)
+	}
+	return err
+}
+
+// applyLiveChanges gives a VM that has resumed those changes of its definition that need no restart.
+func (v *VM) applyLiveChanges() {
+	tx := v.manager.env.Config.Lock()
+	defer tx.Unlock()
+	if next := v.instances.next.Load(); next != nil {
+		v.redefine(next)
+	}
+}
+
+// ArriveAs is Arrive for SavedStates, with the definition that the VM had when it was saved. What has changed
+// since becomes pending.
+func (v *VM) ArriveAs(definition []byte) (*Incoming, error) {
+	if err := v.goBackTo(definition); err != nil {
+		return nil, err
+	}
+	return v.Arrive()
+}
+
+func (v *VM) goBackTo(definition []byte) error {
+	tx := v.manager.env.Config.Lock()
+	defer tx.Unlock()
+	stored := v.instances.latest().text
+	if !v.IsHA() {
+		var err error
+		if stored, _, err = tx.VMText(v.Name()); err != nil {
+			return err
+		}
+	}
+	var pair [2]*instance
+	for i, text := range [][]byte{definition, stored} {
+		b, d, err := tx.ParseVM(v.Name(), text)
+		if err == nil {
+			pair[i], err = newInstance(v, b, d)
+		}
+		if err != nil {
+			return err
+		}
+		pair[i].text = text
+	}
+	return v.operate(func() error {
+		if err := v.checkStart(); err != nil {
+			return err
+		}
+		v.memory.discardCrash()
+		v.instances.next.Store(pair[0])
+		if v.switchToNext(); !pair[0].def.Same(pair[1].def) {
+			v.instances.next.Store(pair[1])
+		} else {
+			pair[0].text = stored
+		}
+		return nil
+	})
+}
