@@ -35,6 +35,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/restore"
 	"ringo/control/secrets"
+	"ringo/control/thresholds"
 	"ringo/control/upgrade"
 	"ringo/control/users"
 	"ringo/control/vms"
@@ -89,6 +90,7 @@ type Control struct {
 	Secrets     *secrets.Manager
 	Replicas    *replica.Manager
 	Alerts      *receivers.Manager
+	Thresholds  *thresholds.Rules
 	Logins      *directories.Directories
 
 	BackupTargets *backuptarget.Manager
@@ -158,6 +160,8 @@ func New(c Config) *Control {
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
 	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
 
+	x.Thresholds = &thresholds.Rules{Node: n, Table: x.Tables.Table("alert-rule"), Meter: x.Load, Pools: l.Volumes.Pools, Machine: c.Machine}
+
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.BackupTargets = &backuptarget.Manager{
 		Node: n, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
@@ -181,7 +185,7 @@ func New(c Config) *Control {
 		Tester: x.BackupTests,
 	}
 
-	problems.Add(x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
+	problems.Add(x.Thresholds.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
 	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x
@@ -194,6 +198,7 @@ func (c *Control) extendLocal(cluster *peers.Cluster) {
 	c.Volumes.SetReplicas(c.Replicas.Owner)
 	c.Node.Backends.SetBackupOpener(c.BackupDisks.Open)
 	c.Node.OnClose(c.Updater.Cancel)
+	c.Node.OnClose(c.Load.Close)
 	c.Node.OnClose(c.Exports.CloseAll)
 	if cluster.Member != nil {
 		c.Volumes.SetCluster(c.Pools)

@@ -34,6 +34,21 @@ func (a Alerts) EndSilence(ctx context.Context, id string) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/silences/"+url.PathEscape(id), "", nil)
 }
 
+// Rules lists the rules for alerts on load.
+func (a Alerts) Rules(ctx context.Context) ([]v1.AlertRule, error) {
+	return Get[[]v1.AlertRule](ctx, a.c, "/v1/alerts/rules")
+}
+
+// PutRule adds or replaces one.
+func (a Alerts) PutRule(ctx context.Context, name string, r v1.AlertRule) (v1.Applied, error) {
+	return call[v1.Applied](ctx, a.c, http.MethodPut, "/v1/alerts/rules/"+url.PathEscape(name), "", r)
+}
+
+// DeleteRule removes one.
+func (a Alerts) DeleteRule(ctx context.Context, name string) (v1.Applied, error) {
+	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/rules/"+url.PathEscape(name), "", nil)
+}
+
 // Receivers lists the receivers.
 func (a Alerts) Receivers(ctx context.Context) ([]v1.ReceiverStatus, error) {
 	return Get[[]v1.ReceiverStatus](ctx, a.c, "/v1/alerts/receivers")

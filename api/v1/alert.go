@@ -120,3 +120,16 @@ type Silenced struct {
 	Silence
 	Warnings []string `json:"warnings,omitempty" doc:"about nodes that do not have the silence yet"`
 }
+
+// AlertRule raises an alert when a load exceeds a threshold. It has exactly one of CPU, Memory, Latency and Pool.
+type AlertRule struct {
+	Name     string  `json:"name,omitempty" doc:"that of the path counts"`
+	CPU      float64 `json:"cpu,omitempty" minimum:"0" maximum:"99" doc:"percent of a VM's vCPUs, or of a node's CPUs"`
+	Memory   float64 `json:"memory,omitempty" minimum:"0" maximum:"99" doc:"with nodes: percent of a node's memory that its VMs use"`
+	Latency  float64 `json:"latency,omitempty" minimum:"0" maximum:"600000" doc:"milliseconds for a disk request"`
+	Pool     float64 `json:"pool,omitempty" minimum:"0" maximum:"99" doc:"percent of a pool's space"`
+	For      int     `json:"for,omitempty" minimum:"0" maximum:"7200" doc:"seconds over which the load is averaged; 0: 300"`
+	Nodes    bool    `json:"nodes,omitempty" doc:"it watches the nodes instead of the VMs"`
+	Tag      string  `json:"tag,omitempty" maxLength:"63" doc:"it watches only the VMs with this tag"`
+	Severity string  `json:"severity,omitempty" enum:"warning,critical"`
+}

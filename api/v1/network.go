@@ -5,6 +5,7 @@ type NIC struct {
 	Name    string `json:"name" doc:"eth0, eth1, ..."`
 	MAC     string `json:"mac"`
 	Up      bool   `json:"up" doc:"the link is up"`
+	Speed   int    `json:"speed,omitempty" doc:"of the link in Mbit/s; absent if it is down, or the driver does not know it"`
 	Driver  string `json:"driver"`
 	Network string `json:"network,omitempty" doc:"the network that it is an uplink of"`
 	// Neighbours is empty for a card that no network uses.

@@ -36,6 +36,8 @@ type Node struct {
 
 // Machine describes the node's hardware.
 type Machine struct {
+	Model     string `json:"model,omitempty" doc:"the server's maker and model, as its firmware names them"`
+	Serial    string `json:"serial,omitempty" doc:"its serial number"`
 	Processor string `json:"processor" doc:"the processor's name"`
 	CPUs      int    `json:"cpus" doc:"logical processors"`
 	GuestCPUs int    `json:"guest-cpus" doc:"the CPUs that run VMs"`
@@ -110,6 +112,8 @@ type Load struct {
 	Written  float64 `json:"written" doc:"bytes a second to disks"`
 	Received float64 `json:"received" doc:"bytes a second from networks"`
 	Sent     float64 `json:"sent" doc:"bytes a second to networks"`
+	IOPS     float64 `json:"iops,omitempty" doc:"disk reads and writes a second"`
+	Latency  float64 `json:"latency,omitempty" doc:"seconds that a disk request takes, in the mean of a sample; without the wait for the VM's own limits"`
 
 	Dynamic *DynamicMemory `json:"dynamic,omitempty" doc:"dynamic memory of a running VM, or the sum for a node"`
 }
@@ -131,6 +135,8 @@ type Series struct {
 	Written  []float32 `json:"written" doc:"bytes a second to disks"`
 	Received []float32 `json:"received" doc:"bytes a second from networks"`
 	Sent     []float32 `json:"sent" doc:"bytes a second to networks"`
+	IOPS     []float32 `json:"iops,omitempty" doc:"disk reads and writes a second"`
+	Latency  []float32 `json:"latency,omitempty" doc:"seconds that a disk request takes"`
 
 	Dynamic *DynamicSeries `json:"dynamic,omitempty" doc:"absent if no sample had dynamic memory"`
 }

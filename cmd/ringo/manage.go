@@ -13,10 +13,12 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control"
+	"ringo/drivers/inventory"
 	"ringo/frontend/server"
 	"ringo/frontend/web"
 	"ringo/internal/release"
 	"ringo/node"
+	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/nucleus"
 	"ringo/vcpu"
@@ -167,6 +169,8 @@ func machine(b vcpu.Backend, iommu string) v1.Machine {
 		MHz: int(nucleus.TSCFrequency() / 1_000_000), Memory: nucleus.Memory().Total, IOMMU: iommu,
 		Microcode: runningMicrocode(),
 	}
+	model, serial := inventory.System(nucleus.SMBIOS())
+	m.Model, m.Serial = log.Printable(model), log.Printable(serial)
 	for _, n := range nucleus.Nodes() {
 		m.NUMA = append(m.NUMA, v1.NUMANode{CPUs: n.CPUs, Memory: n.Memory, Distance: n.Distance})
 	}

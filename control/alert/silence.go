@@ -88,7 +88,8 @@ func (s Silences) matcher() func(v1.Alert) bool {
 	return func(a v1.Alert) bool {
 		return slices.ContainsFunc(all, func(x v1.Silence) bool {
 			prefix, open := strings.CutSuffix(x.Object, "*")
-			object := x.Object == "" || x.Object == a.Object || strings.HasPrefix(a.Object, x.Object+" job ") || open && strings.HasPrefix(a.Object, prefix)
+			object := x.Object == "" || x.Object == a.Object || strings.HasPrefix(a.Object, x.Object+" job ") || strings.HasPrefix(a.Object, x.Object+" rule ") ||
+				open && strings.HasPrefix(a.Object, prefix)
 			return object && (x.Kind == "" || x.Kind == a.Kind) && (x.Node == "" || x.Node == a.Node)
 		})
 	}

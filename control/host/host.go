@@ -136,7 +136,7 @@ func (h *Host) NICs() (all []v1.NIC) {
 		}
 	}
 	for _, c := range h.Node.Networks.NICs() {
-		x := v1.NIC{Name: c.Name, MAC: c.MAC.String(), Up: c.Up(), Driver: c.Driver, Network: users[c.Name]}
+		x := v1.NIC{Name: c.Name, MAC: c.MAC.String(), Up: c.Up(), Speed: c.Speed(), Driver: c.Driver, Network: users[c.Name]}
 		for _, q := range c.Queues() {
 			x.Queues = append(x.Queues, v1.NICQueue(q))
 		}

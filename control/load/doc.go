@@ -1,2 +1,2 @@
-// Package load samples what the VMs of a node use, and keeps two hours of history.
+// Package load samples what the VMs of a node use, and keeps a history of two hours and one of a week.
 package load

@@ -19,7 +19,7 @@ import (
 const (
 	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
 	// and a map entry with the name.
-	historyBytesPerVM = 9472 + 256
+	historyBytesPerVM = 12288 + 256
 	// historyBytesPerDynamicVM come on top of that for a VM that was dynamic.
 	historyBytesPerDynamicVM = 10240
 	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
@@ -45,9 +45,23 @@ type track struct {
 	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
 
-type point struct{ cpu, memory, read, written, received, sent gauge }
+// point has the figures of a v1.Load, in the order of lists.
+type point [8]gauge
 
-type dynamicPoint struct{ size, demand, assigned, ballooned, compressed, shared, swapped gauge }
+// dynamicPoint has those of a v1.DynamicMemory, in the order of plotted.
+type dynamicPoint [7]gauge
+
+func lists(s *v1.Series) [len(point{})]*[]float32 {
+	return [...]*[]float32{&s.CPU, &s.Memory, &s.Read, &s.Written, &s.Received, &s.Sent, &s.IOPS, &s.Latency}
+}
+
+// microseconds is the unit of a point's latency, since a gauge has no small numbers.
+const microseconds = 1e6
+
+func (p *point) load() v1.Load {
+	f := func(i int) float64 { return float64(p[i].value()) }
+	return v1.Load{CPU: f(0), Memory: uint64(f(1)), Read: f(2), Written: f(3), Received: f(4), Sent: f(5), IOPS: f(6), Latency: f(7) / microseconds}
+}
 
 // gauge is a number in 16 bits: 6 of exponent and 10 of mantissa. From 2^-12 to 2^51 it is
 // within 0.05 %; less is 0.
@@ -151,14 +165,16 @@ func (t *track) set(sample int, l v1.Load) {
 func (t *track) store(sample int, l v1.Load) {
 	t.values[sample%historySize] = point{
 		newGauge(l.CPU), newGauge(float64(l.Memory)), newGauge(l.Read), newGauge(l.Written), newGauge(l.Received), newGauge(l.Sent),
+		newGauge(l.IOPS), newGauge(l.Latency * microseconds),
 	}
 	switch d := l.Dynamic; {
 	case d != nil:
 		if t.dynamic == nil {
 			t.dynamic = new([historySize]dynamicPoint)
 		}
-		g := func(bytes uint64) gauge { return newGauge(float64(bytes)) }
-		t.dynamic[sample%historySize] = dynamicPoint{g(d.Size), g(d.Demand), g(d.Assigned), g(d.Ballooned), g(d.Compressed), g(d.Shared), g(d.Swapped)}
+		for i, figure := range plotted(d) {
+			t.dynamic[sample%historySize][i] = newGauge(float64(*figure))
+		}
 	case t.dynamic != nil:
 		t.dynamic[sample%historySize] = dynamicPoint{}
 	}
@@ -169,19 +185,29 @@ const averageWindow = 10 * time.Minute
 
 // Average is a VM's mean CPU load over averageWindow, as v1.Load.CPU; 0 if it is new.
 func (m *Meter) Average(name string) float64 {
+	mean, _ := m.Mean(name, averageWindow)
+	return mean.CPU
+}
+
+// Mean is the mean load of a VM, or for "" of the node, over a time of up to two hours. whole is false if the VM
+// has not been on for that long.
+func (m *Meter) Mean(name string, window time.Duration) (mean v1.Load, whole bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := &m.history
 	t := h.vms[name]
+	if name == "" {
+		t = h.node
+	}
 	if t == nil || t.last != h.samples {
-		return 0
+		return mean, false
 	}
-	n := min(t.last-t.first+1, int(averageWindow/historyInterval), historySize)
-	all := 0.0
+	wanted := min(max(int(window/historyInterval), 1), historySize)
+	n := min(t.last-max(t.first, 1)+1, wanted)
 	for i := range n {
-		all += float64(t.values[(t.last-i)%historySize].cpu.value())
+		mean = sum(mean, t.values[(t.last-i)%historySize].load())
 	}
-	return all / float64(n)
+	return divided(mean, n), n == wanted
 }
 
 // series fills s with the samples of a track up to the one numbered newest. Those that the ring
@@ -195,12 +221,12 @@ func (h *history) series(s *v1.Series, t *track, newest int) {
 			(*list)[sample-(newest-n)-1] = f(sample % historySize).value()
 		}
 	}
-	pick(&s.CPU, func(i int) gauge { return t.values[i].cpu })
-	pick(&s.Memory, func(i int) gauge { return t.values[i].memory })
-	pick(&s.Read, func(i int) gauge { return t.values[i].read })
-	pick(&s.Written, func(i int) gauge { return t.values[i].written })
-	pick(&s.Received, func(i int) gauge { return t.values[i].received })
-	pick(&s.Sent, func(i int) gauge { return t.values[i].sent })
+	for figure, list := range lists(s) {
+		pick(list, func(i int) gauge { return t.values[i][figure] })
+	}
+	for i := range s.Latency {
+		s.Latency[i] /= microseconds
+	}
 	if t == nil || t.dynamic == nil {
 		s.Dynamic = nil
 		return
@@ -208,13 +234,10 @@ func (h *history) series(s *v1.Series, t *track, newest int) {
 	if s.Dynamic == nil {
 		s.Dynamic = &v1.DynamicSeries{}
 	}
-	pick(&s.Dynamic.Size, func(i int) gauge { return t.dynamic[i].size })
-	pick(&s.Dynamic.Demand, func(i int) gauge { return t.dynamic[i].demand })
-	pick(&s.Dynamic.Assigned, func(i int) gauge { return t.dynamic[i].assigned })
-	pick(&s.Dynamic.Ballooned, func(i int) gauge { return t.dynamic[i].ballooned })
-	pick(&s.Dynamic.Compressed, func(i int) gauge { return t.dynamic[i].compressed })
-	pick(&s.Dynamic.Shared, func(i int) gauge { return t.dynamic[i].shared })
-	pick(&s.Dynamic.Swapped, func(i int) gauge { return t.dynamic[i].swapped })
+	d := s.Dynamic
+	for figure, list := range []*[]float32{&d.Size, &d.Demand, &d.Assigned, &d.Ballooned, &d.Compressed, &d.Shared, &d.Swapped} {
+		pick(list, func(i int) gauge { return t.dynamic[i][figure] })
+	}
 }
 
 // WriteHistory writes a v1.History of two hours, or of a week, as JSON. It holds one series at a time,

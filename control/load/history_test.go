@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -60,7 +61,7 @@ func TestHistoryOfSomeVMs(t *testing.T) {
 		if vms > 0 {
 			require.Equal(t, v1.Series{
 				CPU: []float32{0, 2}, Memory: []float32{0, 1 << 40}, Read: []float32{0, 2},
-				Written: []float32{0, 3}, Received: []float32{0, 4}, Sent: []float32{0, 5},
+				Written: []float32{0, 3}, Received: []float32{0, 4}, Sent: []float32{0, 5}, IOPS: []float32{0, 0}, Latency: []float32{0, 0},
 			}, h.VMs["b"])
 		}
 	}
@@ -150,4 +151,31 @@ func TestWeekHasMeans(t *testing.T) {
 	require.Equal(t, []float32{1 << 40, 1 << 40}, h.VMs["always"].Memory)
 	require.Equal(t, []float32{10, 0}, h.VMs["brief"].CPU)
 	require.Equal(t, []float32{100, 0}, h.VMs["brief"].Dynamic.Demand)
+}
+
+func TestHistoryOutlastsARestart(t *testing.T) {
+	var before, after Meter
+	began := time.Unix(1_800_000_000, 0)
+	for i := range historySize + 5 {
+		l := sampleOf(float64(i%100), "a", "b")
+		l.Time, l.VMs["b"] = began, v1.Load{IOPS: 64, Latency: 0.000128, Dynamic: &v1.DynamicMemory{Demand: 1 << 20}}
+		before.history.add(l)
+	}
+	before.history.claim(map[string]identity{"a": {uuid: "first"}})
+	data, whole := before.history.encode(nil, 1<<20)
+	require.True(t, whole)
+	after.history.decode(bytes.NewReader(data), began.Add(3*historyInterval), historyInterval)
+	for i := range 3 {
+		before.history.add(v1.Loads{Time: began.Add(time.Duration(i+1) * historyInterval)})
+	}
+	got := historyOf(t, &after, everyVM, func([]byte) {})
+	require.Equal(t, historyOf(t, &before, everyVM, func([]byte) {}), got)
+	require.InEpsilon(t, 0.000128, got.VMs["b"].Latency[0], 0.001)
+	require.Equal(t, []string{"a"}, after.history.claim(map[string]identity{"a": {uuid: "second"}}))
+
+	data, whole = before.history.encode(nil, 30<<10)
+	require.False(t, whole)
+	var partial Meter
+	partial.history.decode(bytes.NewReader(data), began, historyInterval)
+	require.Len(t, partial.history.vms, 1)
 }

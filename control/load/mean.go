@@ -58,7 +58,7 @@ func total(a, b v1.Load) v1.Load {
 }
 
 func divided(l v1.Load, by int) v1.Load {
-	for _, figure := range []*float64{&l.CPU, &l.Read, &l.Written, &l.Received, &l.Sent} {
+	for _, figure := range []*float64{&l.CPU, &l.Read, &l.Written, &l.Received, &l.Sent, &l.IOPS} {
 		*figure /= float64(by)
 	}
 	l.Memory /= uint64(by)

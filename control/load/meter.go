@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/event"
+	"ringo/internal/oplock"
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/network"
@@ -19,12 +20,16 @@ const (
 	historyInterval = 10 * time.Second // between the samples of the history
 	historySize     = 720              // two hours
 	weekSamples     = 90               // of the history in one of the week, which thus has 7.5 days
+	timedRequests   = 16               // of each disk, for each sample
 )
 
 // Meter samples the load of a node's VMs.
 type Meter struct {
 	node   *node.Node
 	events *event.Feed
+
+	saving oplock.Mutex // guards warned
+	warned bool         // that not all is saved
 
 	mu      sync.Mutex // guards what follows
 	loads   v1.Loads
@@ -43,6 +48,8 @@ type Counters struct {
 	Starts                        uint64
 	Ticks                         uint64
 	Read, Written, Received, Sent uint64 // bytes
+	Reads, Writes                 uint64
+	Latency                       block.Latency
 	Memory                        uint64
 	Throttled                     vm.Throttled
 	Dynamic                       *v1.DynamicMemory
@@ -59,21 +66,36 @@ func (m *Meter) Run(ctx context.Context) {
 	t := time.NewTicker(sampleInterval)
 	defer t.Stop()
 	var short, long sampler
+	m.restore(time.Now())
 	m.sample(&short, &long, time.Now())
-	for {
+	var saves sync.WaitGroup
+	defer saves.Wait()
+	for saved := m.weekSamples(); ; {
 		select {
 		case now := <-t.C:
-			m.sample(&short, &long, now)
+			if m.sample(&short, &long, now); m.weekSamples() != saved {
+				saved = m.weekSamples()
+				saves.Go(func() { m.save(true) }) // the disk may be slow
+			}
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
+func (m *Meter) weekSamples() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.week.samples
+}
+
 // sample measures once, and keeps some of it for the history.
 func (m *Meter) sample(short, long *sampler, now time.Time) {
 	defer m.node.Log.Recover("management API: the measuring of the load")
 	all := m.Counters()
+	for _, v := range m.node.VMs.List() {
+		v.Backends().TimeRequests(timedRequests)
+	}
 	hz := m.node.TSCHz()
 	loads := short.next(all, now, hz)
 	loads.Node.Dynamic, loads.Warnings = describeDynamic(m.node.Overcommit.Status().VMs), Warnings(m.node)
@@ -141,11 +163,12 @@ func (m *Meter) Counters() map[string]Counters {
 		st := v.Machine().Stats()
 		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled(), Dynamic: DynamicMemory(v)}
 		for _, d := range v.Backends().DiskCounts(block.Read) {
-			c.Read += d.Bytes
+			c.Read, c.Reads = c.Read+d.Bytes, c.Reads+d.Requests
 		}
 		for _, d := range v.Backends().DiskCounts(block.Write) {
-			c.Written += d.Bytes
+			c.Written, c.Writes = c.Written+d.Bytes, c.Writes+d.Requests
 		}
+		c.Latency = v.Backends().DiskLatency()
 		all[v.Name()] = c
 	}
 	for _, w := range n.Networks.List() {
@@ -175,6 +198,10 @@ func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loa
 			x.CPU = 100 * rate(c.Ticks, was.Ticks, seconds) / float64(max(hz, 1))
 			x.Read, x.Written = rate(c.Read, was.Read, seconds), rate(c.Written, was.Written, seconds)
 			x.Received, x.Sent = rate(c.Received, was.Received, seconds), rate(c.Sent, was.Sent, seconds)
+			x.IOPS = rate(c.Reads+c.Writes, was.Reads+was.Writes, seconds)
+			if took := c.Latency.Total - was.Latency.Total; took > 0 && c.Latency.Requests >= was.Latency.Requests {
+				x.Latency = took.Seconds() / float64(max(c.Latency.Requests-was.Latency.Requests, 1))
+			}
 		}
 		l.VMs[name] = x
 		l.Node = sum(l.Node, x)
@@ -191,8 +218,16 @@ func rate(now, was uint64, seconds float64) float64 {
 	return float64(now-was) / seconds
 }
 
+// sum adds loads. Their latency is the mean by requests, in which a disk that hangs counts with one a second.
 func sum(a, b v1.Load) v1.Load {
+	weight := func(l v1.Load) float64 {
+		if l.Latency == 0 {
+			return 0
+		}
+		return max(l.IOPS, 1)
+	}
 	return v1.Load{
+		IOPS: a.IOPS + b.IOPS, Latency: (a.Latency*weight(a) + b.Latency*weight(b)) / max(weight(a)+weight(b), 1),
 		CPU: a.CPU + b.CPU, Memory: a.Memory + b.Memory, Read: a.Read + b.Read, Written: a.Written + b.Written,
 		Received: a.Received + b.Received, Sent: a.Sent + b.Sent,
 	}

@@ -163,6 +163,17 @@ func (c *card) Up() bool {
 	return status&statusLU != 0 && !c.device.Gone()
 }
 
+// Speed implements ether.Rated.
+func (c *card) Speed() int {
+	switch status := c.regs.Load32(regSTATUS); {
+	case status&status1000 != 0:
+		return 1000
+	case status&status100 != 0:
+		return 100
+	}
+	return 10
+}
+
 // Failed implements nicio.Hardware: such a card just stops.
 func (c *card) Failed() bool { return c.device.DMA().Strayed() }
 

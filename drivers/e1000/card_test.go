@@ -60,6 +60,7 @@ func TestSend(t *testing.T) {
 	on(t, func(t *testing.T, f *fake, c *nicio.Card) {
 		require.Equal(t, macA, c.MAC())
 		require.True(t, c.Up())
+		require.Equal(t, 1000, c.Speed())
 		for i := range 3 * ringSize {
 			require.Equal(t, 2, c.Send([]ether.Frame{frame(i, 1500), frame(i, 10)}))
 			sent := f.take()

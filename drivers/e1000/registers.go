@@ -42,6 +42,7 @@ const (
 	ctrlRST    = 1 << 26
 
 	statusLU   = 1 << 1
+	status100  = 1 << 6 // Linux: E1000_STATUS_SPEED_100
 	status1000 = 1 << 7 // Linux: E1000_STATUS_SPEED_1000
 
 	// Causes of interrupts. The last three are what the 82574L calls the others when

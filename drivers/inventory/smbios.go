@@ -20,18 +20,28 @@ var smbiosLines = []struct {
 // Machine writes the maker and model of the machine and its board, and the firmware's version.
 func Machine(t *Text, smbios []byte) {
 	for _, l := range smbiosLines {
-		fields, texts := structure(smbios, l.kind)
-		var words []string
-		for _, at := range l.offsets {
-			if at < len(fields) && fields[at] != 0 && int(fields[at]) <= len(texts) {
-				words = append(words, strings.Join(strings.Fields(texts[fields[at]-1]), " "))
-			}
-		}
+		words := stringsAt(smbios, l.kind, l.offsets...)
 		if words == nil {
 			words = []string{"not named by SMBIOS"}
 		}
 		t.Line(l.key, "%.200s", strings.Join(words, ", "))
 	}
+}
+
+// System returns the machine's maker and model, and its serial number.
+func System(smbios []byte) (model, serial string) {
+	return strings.Join(stringsAt(smbios, 1, 4, 5), " "), strings.Join(stringsAt(smbios, 1, 7), "")
+}
+
+// stringsAt returns the strings that some fields of the first structure of a type refer to.
+func stringsAt(smbios []byte, kind byte, offsets ...int) (words []string) {
+	fields, texts := structure(smbios, kind)
+	for _, at := range offsets {
+		if at < len(fields) && fields[at] != 0 && int(fields[at]) <= len(texts) {
+			words = append(words, strings.Join(strings.Fields(texts[fields[at]-1]), " "))
+		}
+	}
+	return words
 }
 
 // structure returns the first structure of a type with its strings, or nothing.

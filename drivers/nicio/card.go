@@ -16,6 +16,7 @@ type Card struct {
 	out      []*sendQueue
 
 	up      atomic.Bool
+	speed   atomic.Int64
 	looking sync.Mutex // held from reading the link to telling of it
 	changed atomic.Pointer[func()]
 	resets  atomic.Uint32
@@ -67,6 +68,9 @@ func (c *Card) Queues() []ether.QueueStats {
 // Up reports whether the other end of the wire is there.
 func (c *Card) Up() bool { return c.up.Load() }
 
+// Speed implements ether.Rated.
+func (c *Card) Speed() int { return int(c.speed.Load()) }
+
 // OnChange says whom to call when that changes.
 func (c *Card) OnChange(f func()) { c.changed.Store(&f) }
 
@@ -75,7 +79,11 @@ func (c *Card) OnChange(f func()) { c.changed.Store(&f) }
 func (c *Card) look() {
 	c.looking.Lock()
 	defer c.looking.Unlock()
-	up := c.hw.Up()
+	up, speed := c.hw.Up(), 0
+	if r, ok := c.hw.(ether.Rated); ok && up {
+		speed = r.Speed()
+	}
+	c.speed.Store(int64(speed))
 	if c.up.Swap(up) == up {
 		return
 	}

@@ -183,6 +183,9 @@ func (c *card) activate() error {
 // Up implements nicio.Hardware.
 func (c *card) Up() bool { return c.command(cmdGetLink)&1 != 0 && !c.device.Gone() }
 
+// Speed implements ether.Rated.
+func (c *card) Speed() int { return int(c.command(cmdGetLink) >> 16) }
+
 // Failed implements nicio.Hardware.
 func (c *card) Failed() bool {
 	c.takeEvents()

@@ -148,6 +148,7 @@ func TestQueuesAndInterrupts(t *testing.T) {
 						m.with(func() { m.down = down; m.event(4) })
 						synctest.Wait()
 						require.Equal(t, !down, c.Up())
+						require.Equal(t, map[bool]int{false: 10000}[down], c.Speed())
 						require.Zero(t, m.word(696).Load())
 					}
 				})

@@ -24,6 +24,15 @@ func alertRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Applied], error) {
 			return bodyOf(a.Silences.End(ctx, in.ID))
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/rules", "list-alert-rules", "List the rules for alerts on load"), listing(c.Thresholds.List))
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/alerts/rules/{name}", "set-alert-rule", "Add or replace a rule on all nodes of the cluster"),
+		func(ctx context.Context, in *entryBody[v1.AlertRule]) (*body[v1.Applied], error) {
+			return bodyOf(c.Thresholds.Put(ctx, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/alerts/rules/{name}", "delete-alert-rule", "Remove a rule"),
+		func(ctx context.Context, in *entryName) (*body[v1.Applied], error) {
+			return bodyOf(c.Thresholds.Delete(ctx, in.Name))
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/receivers", "list-receivers", "List the receivers of alerts"), listing(a.Receivers))
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/alerts/receivers/{name}", "get-receiver", "Get the definition of a receiver"),
 		func(_ context.Context, in *entryName) (*body[v1.Receiver], error) { return bodyOf(a.Receiver(in.Name)) })

@@ -80,6 +80,12 @@ type Port interface {
 	Features() Features
 }
 
+// Rated is a Link that may know its speed.
+type Rated interface {
+	// Speed is in Mbit/s; 0 if it is not known.
+	Speed() int
+}
+
 // Link is a port with an end of its own, such as a NIC or a port of
 // the switch: it gives frames too.
 type Link interface {

@@ -58,6 +58,7 @@ const (
 	Membership      Kind = "membership"       // the node has no lease, or cannot write the cluster log
 	NodeLost        Kind = "node-lost"        // a member does not answer
 	Sites           Kind = "sites"            // the cluster would not survive the loss of a site
+	Threshold       Kind = "threshold"        // a load exceeds an alert rule
 	HostMemory      Kind = "host-memory"      // Ringo's own memory is near its limit
 	NVRAM           Kind = "nvram"            // a VM's UEFI variables cannot be stored
 	MemoryShort     Kind = "memory-short"     // dynamic VMs need nearly all memory of the node, or more
@@ -92,7 +93,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
-		QuorumDisk, Membership, NodeLost, Sites, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
+		QuorumDisk, Membership, NodeLost, Sites, Threshold, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
 		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

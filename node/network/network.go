@@ -32,6 +32,14 @@ func (n *NIC) Queues() []ether.QueueStats {
 	return nil
 }
 
+// Speed is that of the NIC's link in Mbit/s; 0 if its driver does not know it.
+func (n *NIC) Speed() int {
+	if r, ok := n.Link.(ether.Rated); ok {
+		return r.Speed()
+	}
+	return 0
+}
+
 // Network is a switch with its definition. A change of that makes another Network, with the same
 // Switch.
 type Network struct {

@@ -231,6 +231,26 @@ func (s *Backends) DiskCounts(o block.Op) (all []block.Count) {
 	return all
 }
 
+// DiskLatency sums the timed requests of the disks since the last start.
+func (s *Backends) DiskLatency() (sum block.Latency) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.disks {
+		l := d.Latency()
+		sum.Requests, sum.Total = sum.Requests+l.Requests, sum.Total+l.Total
+	}
+	return sum
+}
+
+// TimeRequests has the next n requests of each disk timed.
+func (s *Backends) TimeRequests(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.disks {
+		d.TimeRequests(n)
+	}
+}
+
 // NICStats returns the address and the counters of a NIC; ok is false while the VM is stopped.
 func (s *Backends) NICStats(i int) (mac ether.MAC, stats vswitch.Stats, ok bool) {
 	return s.env.Networks.NICStats(s.vm.Definition(), i)

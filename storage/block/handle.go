@@ -14,6 +14,7 @@ type Handle struct {
 	readOnly bool
 	counts   [WriteZeroes + 1]struct{ requests, bytes atomic.Uint64 }
 	watch    atomic.Pointer[Changes] // nil unless the disk is being copied
+	timer    timer
 
 	mu       sync.Mutex // protects the fields below, and serializes changes of backend
 	closed   bool
@@ -97,6 +98,9 @@ func (h *Handle) Info() Info {
 // Submit passes requests to the disk. A read-only handle fails all but reads and flushes.
 func (h *Handle) Submit(queue int, batch []*Request) {
 	h.count(batch)
+	if h.timer.armed.Load() {
+		batch = h.timer.wrap(batch)
+	}
 	if c := h.watch.Load(); c != nil {
 		batch = c.track(batch)
 	}

@@ -101,9 +101,12 @@ func (f *trackedRequest) Complete(r *Request, more bool) {
 // Guarded implements Guard.
 func (f *trackedRequest) Guarded(do func()) { Guarded(f.original, do) }
 
-// original unwraps a trackedRequest.
+// original unwraps a trackedRequest and a timedRequest.
 func original(r *Request) *Request {
 	if f, ok := r.Done.(*trackedRequest); ok {
+		r = f.original
+	}
+	if f, ok := r.Done.(*timedRequest); ok {
 		return f.original
 	}
 	return r

@@ -28,16 +28,22 @@ func (s *Store) ReadSpare(p []byte, offset uint64) error {
 
 // WriteSpare writes to the spare area, and waits for stable storage.
 func (s *Store) WriteSpare(p []byte, offset uint64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case offset+uint64(len(p)) > s.SpareSize():
-		return block.ErrRange
-	case s.second > s.spareStart()-slotSize(s.disk)-unit:
-		return ErrSpareTaken
-	}
-	if err := block.WriteAt(s.disk, p, s.spareStart()+offset); err != nil {
+	if err := s.writeBehindText(1, p, offset); err != nil {
 		return err
 	}
 	return block.Sync(s.disk)
+}
+
+// writeBehindText writes to the last SpareSize bytes of a slot, unless its text reaches there.
+func (s *Store) writeBehindText(slot int, p []byte, offset uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	start := slotSize(s.disk) - s.SpareSize()
+	switch {
+	case offset+uint64(len(p)) > s.SpareSize():
+		return block.ErrRange
+	case s.lengths[slot] > start-unit:
+		return ErrSpareTaken
+	}
+	return block.WriteAt(s.disk, p, uint64(slot)*slotSize(s.disk)+start+offset)
 }

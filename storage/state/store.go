@@ -31,8 +31,8 @@ type Store struct {
 	text []byte
 	at   int // the slot that holds it
 	slot slot
-	// second is the length of the text that the second slot may hold.
-	second uint64
+	// lengths are those of the texts that the slots may hold.
+	lengths [2]uint64
 }
 
 // Create makes a store with an empty text, overwriting the disk.
@@ -75,7 +75,7 @@ func Open(d block.Disk) (*Store, error) {
 		if slots[i].generation == 0 {
 			continue
 		}
-		s := &Store{disk: d, at: i, slot: slots[i], second: slots[1].length}
+		s := &Store{disk: d, at: i, slot: slots[i], lengths: [2]uint64{slots[0].length, slots[1].length}}
 		err := s.read()
 		if err == nil {
 			return s, errors.Join(errs...)
@@ -141,9 +141,7 @@ func (s *Store) Save(text []byte) error {
 	to := 1 - s.at
 	next := slot{version, s.slot.generation + 1, uint64(len(text)), crc32.Checksum(text, castagnoli)}
 	start := uint64(to) * size
-	if to == 1 {
-		s.second = max(s.second, next.length)
-	}
+	s.lengths[to] = max(s.lengths[to], next.length)
 	whole := make([]byte, aligned(uint64(len(text))))
 	if copy(whole, text) > 0 {
 		if err := block.WriteAt(s.disk, whole, start+unit); err != nil {
@@ -160,8 +158,6 @@ func (s *Store) Save(text []byte) error {
 		return err
 	}
 	s.text, s.at, s.slot = whole[:len(text):len(text)], to, next
-	if to == 1 {
-		s.second = next.length
-	}
+	s.lengths[to] = next.length
 	return nil
 }

@@ -32,7 +32,7 @@ func New() *cobra.Command {
 	silence.AddCommand(silenceCommand("create"), silences.List("list", "list the silences that are in force"), silences.Show("show ID", "show one silence"), end("delete ID"))
 	oldList, oldDelete := silences.List("silences", "the same as alert silence list"), end("unsilence ID")
 	oldList.Hidden, oldDelete.Hidden = true, true
-	return cli.Complete(cli.Group("alert", "list and silence alerts, and send them by mail and webhook", silence, oldList, oldDelete,
+	return cli.Complete(cli.Group("alert", "list and silence alerts, and send them by mail and webhook", silence, oldList, oldDelete, ruleCommands(),
 		&cobra.Command{Use: "list", Short: "list the open alerts", Args: cli.Exactly(0), RunE: cli.OnNode(listAlerts)},
 		&cobra.Command{Use: "history", Short: "list the recent events of alerts, the newest first", Args: cli.Exactly(0), RunE: cli.OnNode(alertHistory)},
 		&cobra.Command{Use: "test [RECEIVER...]", Short: "send a test message from this node; by default to all receivers", RunE: cli.OnNode(testReceivers)},

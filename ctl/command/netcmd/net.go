@@ -54,8 +54,12 @@ func showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
 
 func NewNIC() *cobra.Command {
 	table := cli.TableOf((*client.Client).Node, client.Node.NICs,
-		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK"}, func(n *v1.NIC) []any {
-			return []any{n.Name, n.MAC, cli.UpDown(n.Up), n.Driver, n.Network}
+		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK", "SPEED"}, func(n *v1.NIC) []any {
+			speed := ""
+			if n.Speed > 0 {
+				speed = fmt.Sprint(n.Speed, " Mbit/s")
+			}
+			return []any{n.Name, n.MAC, cli.UpDown(n.Up), n.Driver, n.Network, speed}
 		})
 	return table.Group("nic", "list the host's NICs and their neighbours", "list the machine's NICs", neighbours())
 }

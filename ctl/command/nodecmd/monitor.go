@@ -112,15 +112,15 @@ func NewTop() *cobra.Command {
 
 // LoadRows lists the VMs by CPU use, highest first. More columns follow if one of them is dynamic.
 func LoadRows(l *v1.Loads, row func(...any)) {
-	extended := func(more []string, cells ...any) {
+	extended := func(more []string, iops, latency string, cells ...any) {
 		for i := 0; l.Node.Dynamic != nil && i < len(more); i++ {
 			cells = append(cells, more[i])
 		}
-		row(cells...)
+		row(append(cells, iops, latency)...)
 	}
-	extended(facts.MemoryColumns(), "NAME", "CPU", "MEMORY", "READ/S", "WRITTEN/S", "RECEIVED/S", "SENT/S")
+	extended(facts.MemoryColumns(), "IOPS", "LATENCY", "NAME", "CPU", "MEMORY", "READ/S", "WRITTEN/S", "RECEIVED/S", "SENT/S")
 	line := func(name string, x v1.Load) {
-		extended(facts.MemoryCells(x.Dynamic, cli.Size[uint64]),
+		extended(facts.MemoryCells(x.Dynamic, cli.Size[uint64]), fmt.Sprintf("%.0f", x.IOPS), fmt.Sprintf("%.2f ms", 1000*x.Latency),
 			name, fmt.Sprintf("%.0f%%", x.CPU), cli.Size(x.Memory), cli.Size(x.Read), cli.Size(x.Written), cli.Size(x.Received), cli.Size(x.Sent))
 	}
 	names := slices.Sorted(maps.Keys(l.VMs))

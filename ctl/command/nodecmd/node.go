@@ -123,6 +123,10 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if n.Slot != "" {
 			row("started from", "image "+n.Slot+" of the disk")
 		}
+		if n.Machine.Model+n.Machine.Serial != "" {
+			row("server", n.Machine.Model)
+			row("serial number", n.Machine.Serial)
+		}
 		row("processor", fmt.Sprintf("%s, %d CPUs at %d MHz, %d for VMs", n.Machine.Processor, n.Machine.CPUs, n.Machine.MHz, n.Machine.GuestCPUs))
 		if m := n.Machine.Microcode; m != nil {
 			row("microcode", strings.TrimSuffix(m.Revision+", "+m.Note, ", "))

@@ -5,6 +5,7 @@ import {may} from "../state"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Head, Section, Table} from "../ui/parts"
 import {Receivers} from "./receivers"
+import {Rules} from "./rules"
 import {silence, Silences} from "./silences"
 
 const every = 5000 // ms
@@ -29,6 +30,7 @@ export function AlertsView() {
 			])}/>}</Await>
 		</Section>
 		<Silences from={silences} changed={reload}/>
+		<Rules every={every}/>
 		<Receivers every={every}/>
 		<Section title="History">
 			{alerts.data && <Table head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]} none="No alert was raised so far." rows={alerts.data.history.map(e => [

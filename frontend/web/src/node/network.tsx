@@ -62,7 +62,7 @@ export function NetworkView() {
 			})}
 			{!networks.length && <p class="none">There is no network yet.</p>}
 			<Section title="NICs of the node"><Table head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]} none="No driver has found a NIC in this machine."
-				rows={nics.map(n => [n.name, n.mac, n.up ? "up" : "down", n.driver, n.network, n.neighbours?.map(neighbour).join("; ")])}/></Section>
+				rows={nics.map(n => [n.name, n.mac, n.up ? `up${n.speed ? `, ${n.speed < 1000 ? `${n.speed} Mbit/s` : `${n.speed / 1000} Gbit/s`}` : ""}` : "down", n.driver, n.network, n.neighbours?.map(neighbour).join("; ")])}/></Section>
 		</>}</Await>
 	</>
 }

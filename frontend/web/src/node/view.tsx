@@ -62,6 +62,7 @@ export function NodeView() {
 		<Upgrade node={n}/>
 		<div class="columns">
 			<Section title="Machine"><Facts list={[
+				["Server", n.machine.model], ["Serial number", n.machine.serial],
 				["Processor", `${n.machine.cpus} × ${n.machine.processor}`], ["Memory", size(n.machine.memory)],
 				["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`], ["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
 				["Uptime", span(n.uptime)], ["Clock", clock(n.time)], ["Ringo", n.software], ["UPS", n.ups],

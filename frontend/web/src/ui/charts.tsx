@@ -1,12 +1,12 @@
 // The load of a VM or of the node: its history, which the events continue.
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
-import {percent, rate, size} from "../format"
+import {count, percent, rate, size} from "../format"
 import {idleLoad, listen, state} from "../state"
 import {useLoad} from "./hooks"
 import {Plot, type Series} from "./plot"
 
-const figures = ["cpu", "memory", "read", "written", "received", "sent"] as const
+const figures = ["cpu", "memory", "read", "written", "received", "sent", "iops", "latency"] as const
 const dynamicFigures = ["size", "demand", "assigned", "ballooned", "compressed", "shared", "swapped"] as const
 type Figure = typeof figures[number] | typeof dynamicFigures[number]
 
@@ -27,7 +27,7 @@ async function history(vm?: string, week?: true, node?: string): Promise<Samples
 	const s = vm ? all.vms[vm] : all.node
 	return s && {
 		times: s.cpu.map((_, i) => Date.parse(all.until) / 1000 - (s.cpu.length - 1 - i) * all.step),
-		points: s.cpu.map((_, i) => Object.fromEntries([...figures.map(f => [f, s[f][i]]), ...dynamicFigures.map(f => [f, s.dynamic?.[f][i]])])),
+		points: s.cpu.map((_, i) => Object.fromEntries([...figures.map(f => [f, s[f]?.[i]]), ...dynamicFigures.map(f => [f, s.dynamic?.[f][i]])])),
 	}
 }
 
@@ -88,6 +88,8 @@ export function Charts({vm, roams = false, cpus, memory}: {vm?: string, roams?: 
 		<Plot {...axes} binary={false} title="CPU" write={percent} least={100 * cpus} series={[{...of("cpu"), name: "used"}]}/>
 		<Plot {...axes} title="Memory" write={size} least={memory} series={[{...of("memory"), name: "used"}]}/>
 		<Plot {...axes} title="Disks" write={rate} least={4096} series={[of("read"), of("written", "two")]}/>
+		<Plot {...axes} binary={false} title="Disk IOPS" write={n => count(Math.round(n))} least={10} series={[{...of("iops"), name: "requests a second"}]}/>
+		<Plot {...axes} binary={false} title="Disk latency" write={ms => `${+ms.toPrecision(3)} ms`} least={1} series={[{...of("latency"), values: points.map(p => 1000 * (p.latency ?? 0))}]}/>
 		<Plot {...axes} title="Network" write={rate} least={4096} series={[of("received"), of("sent", "two")]}/>
 	</div>
 }

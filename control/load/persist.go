@@ -1,0 +1,171 @@
+package load
+
+import (
+	"bytes"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// The histories outlast a restart in the cache of node.state. It has storedFormat, and then the week and perhaps
+// the two hours, each a historyHead with its tracks. A track is a trackHead, the VM's name, its UUID, and the
+// rings. The node's own has no name. A cache of another format is dropped.
+const storedFormat = 1
+
+type historyHead struct {
+	Until           int64 // in Unix milliseconds
+	Samples, Tracks uint32
+}
+
+type trackHead struct {
+	First, Last uint32
+	Name, UUID  uint8 // their lengths
+	Dynamic     bool
+}
+
+// closeTimeout is how long a node that goes down waits for its plots to be stored.
+const closeTimeout = 5 * time.Second
+
+// Close stores both histories.
+func (m *Meter) Close() {
+	saved := make(chan struct{})
+	go func() {
+		defer close(saved)
+		m.save(false)
+	}()
+	select {
+	case <-saved:
+	case <-time.After(closeTimeout):
+	}
+}
+
+// save stores the histories, as far as there is room. The week alone is less wear.
+func (m *Meter) save(weekOnly bool) {
+	disk := m.node.Config.Store().Disk()
+	if disk == nil || m.Latest().Time.IsZero() { // Run has not restored them
+		return
+	}
+	m.saving.Lock()
+	defer m.saving.Unlock()
+	m.mu.Lock()
+	data, whole := m.week.encode([]byte{storedFormat}, disk.CacheCapacity())
+	if !weekOnly {
+		data, _ = m.history.encode(data, disk.CacheCapacity())
+	}
+	m.mu.Unlock()
+	err := disk.WriteCache(data)
+	switch {
+	case m.warned:
+	case err != nil:
+		m.node.Log.Warnf("the plots will not outlast a restart: %v", err)
+	case !whole:
+		m.node.Log.Infof("node.state has no room for the plots of all VMs; some will not outlast a restart")
+	}
+	m.warned = err != nil || !whole
+}
+
+// restore reads what save has stored. The time since then has no load.
+func (m *Meter) restore(now time.Time) {
+	disk := m.node.Config.Store().Disk()
+	if disk == nil {
+		return
+	}
+	r := bytes.NewReader(disk.ReadCache())
+	if format, _ := r.ReadByte(); format != storedFormat {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.week.decode(r, now, weekSamples*historyInterval)
+	m.history.decode(r, now, historyInterval)
+}
+
+// encode appends the tracks that fit into a length, and reports whether that are all.
+func (h *history) encode(data []byte, limit int) (_ []byte, whole bool) {
+	head, start := historyHead{Until: h.until.UnixMilli(), Samples: uint32(h.samples)}, len(data)
+	if start+binary.Size(head) > limit {
+		return data, false
+	}
+	data, whole = append(data, make([]byte, binary.Size(head))...), true
+	for _, name := range append([]string{""}, slices.Sorted(maps.Keys(h.vms))...) {
+		t := h.vms[name]
+		if name == "" {
+			t = h.node
+		}
+		if t == nil {
+			break
+		}
+		longer := t.encode(data, name)
+		if whole = len(longer) <= limit; !whole {
+			break
+		}
+		data = longer
+		head.Tracks++
+	}
+	_, _ = binary.Encode(data[start:], binary.LittleEndian, head) // it has its room
+	return data, whole
+}
+
+func (t *track) encode(data []byte, name string) []byte {
+	var uuid string
+	if t.owner != nil {
+		uuid = t.owner.uuid
+	}
+	data, _ = binary.Append(data, binary.LittleEndian, trackHead{uint32(t.first), uint32(t.last), uint8(len(name)), uint8(len(uuid)), t.dynamic != nil})
+	data = append(append(data, name...), uuid...)
+	t.eachGauge(func(g *gauge) { data = binary.LittleEndian.AppendUint16(data, uint16(*g)) })
+	return data
+}
+
+func (t *track) eachGauge(f func(*gauge)) {
+	for i := range historySize {
+		for j := range t.values[i] {
+			f(&t.values[i][j])
+		}
+		for j := 0; t.dynamic != nil && j < len(t.dynamic[i]); j++ {
+			f(&t.dynamic[i][j])
+		}
+	}
+}
+
+// decode reads an empty history, and adds a sample without load for each step until now.
+func (h *history) decode(r *bytes.Reader, now time.Time, step time.Duration) {
+	var head historyHead
+	if binary.Read(r, binary.LittleEndian, &head) != nil {
+		return
+	}
+	vms := map[string]*track{}
+	for range head.Tracks {
+		var x trackHead
+		if binary.Read(r, binary.LittleEndian, &x) != nil {
+			return
+		}
+		t, names := &track{first: int(x.First), last: int(x.Last)}, make([]byte, int(x.Name)+int(x.UUID))
+		_, _ = r.Read(names) // the cache has a checksum
+		if x.UUID > 0 {
+			t.owner = &identity{uuid: string(names[x.Name:])}
+		}
+		if x.Dynamic {
+			t.dynamic = new([historySize]dynamicPoint)
+		}
+		t.eachGauge(func(g *gauge) {
+			low, _ := r.ReadByte()
+			high, _ := r.ReadByte()
+			*g = gauge(low) | gauge(high)<<8
+		})
+		vms[string(names[:x.Name])] = t
+	}
+	until := time.UnixMilli(head.Until)
+	gap := int(now.Sub(until) / step)
+	if vms[""] == nil || gap >= historySize {
+		return
+	}
+	h.node, h.vms, h.samples, h.until = vms[""], vms, int(head.Samples), until
+	delete(vms, "")
+	for i := range gap {
+		h.add(v1.Loads{Time: until.Add(time.Duration(i+1) * step)})
+	}
+}
