@@ -37,7 +37,7 @@ func (receiver) Name() string                      { return "there" }
 func (receiver) Obstacles(*migrate.Hello) []string { return nil }
 func (receiver) Ended(*migrate.Hello, bool)        {}
 
-func (r receiver) Prepare(*migrate.Hello) (migrate.Incoming, error) {
+func (r receiver) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, error) {
 	a, err := r.vm.Arrive()
 	if r.prepared != nil {
 		r.prepared()

@@ -117,7 +117,7 @@ func New(h Host) (*Node, error) {
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
 		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: n.Backends,
-		Snapshots: n.Snapshots.Count, Heap: n.Memory.Account(admission.VMs),
+		Snapshots: n.Snapshots, Heap: n.Memory.Account(admission.VMs),
 	})
 	n.DiskMoves = &diskmove.Manager{
 		Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Disks: n.Disks, Snapshots: n.Snapshots.Count,

@@ -114,6 +114,9 @@ type Move struct {
 	Limit    uint64  `json:"limit,omitempty" doc:"bandwidth limit in bytes a second while the guest runs. Default: none"`
 	Check    bool    `json:"check,omitempty" doc:"only run the precheck"`
 	PostCopy bool    `json:"post-copy,omitempty" doc:"if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM"`
+
+	Pools    []string `json:"pools,omitempty" maxItems:"64" doc:"the other node's pools for local volumes and snapshots: FROM=TO, or a name for all others. Default: the same names"`
+	Networks []string `json:"networks,omitempty" maxItems:"64" doc:"the other node's networks for the NICs, likewise"`
 }
 
 // DiskTraffic counts what the guest asked of a disk since the last start.

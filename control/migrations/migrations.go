@@ -53,24 +53,31 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 	if err != nil {
 		return nil, err
 	}
+	o, err := optionsOf(move)
+	if err != nil {
+		return nil, err
+	}
 	what := "move " + name + " to "
 	if move.Check {
 		what = "look whether " + name + " can migrate to "
 	}
 	return m.Tasks.OfVM(name).ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
-		return m.Migrate(ctx, u, v, t.ID(), migration.Options{
-			To: move.To, Check: move.Check, AllowPostCopy: move.PostCopy,
-			Options: migrate.Options{
-				Downtime: time.Duration(move.Downtime * float64(time.Second)),
-				Limit:    move.Limit,
-				Progress: t.Progress,
-			},
-		})
+		o.Progress = t.Progress
+		return m.Migrate(ctx, u, v, t.ID(), o)
 	})
 }
 
+func optionsOf(move v1.Move) (o migration.Options, err error) {
+	o.To, o.Check, o.AllowPostCopy = move.To, move.Check, move.PostCopy
+	o.Downtime, o.Limit = time.Duration(move.Downtime*float64(time.Second)), move.Limit
+	if o.Pools, err = migration.ParseMapping("pools", move.Pools); err == nil {
+		o.Networks, err = migration.ParseMapping("networks", move.Networks)
+	}
+	return o, err
+}
+
 // Precheck lists what prevents the migration of a VM to a node. It changes nothing.
-func (m *Manager) Precheck(ctx context.Context, u users.User, name, to string) ([]string, error) {
+func (m *Manager) Precheck(ctx context.Context, u users.User, name string, move v1.Move) ([]string, error) {
 	if err := m.VMs.CheckPlaced(name); err != nil {
 		return nil, err
 	}
@@ -78,9 +85,14 @@ func (m *Manager) Precheck(ctx context.Context, u users.User, name, to string) (
 	if err != nil {
 		return nil, err
 	}
+	move.Check = true
+	o, err := optionsOf(move)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, precheckTimeout)
 	defer cancel()
-	err = m.Migrate(ctx, u, v, "", migration.Options{To: to, Check: true})
+	err = m.Migrate(ctx, u, v, "", o)
 	var found migrate.PrecheckError
 	if err == nil || errors.As(err, &found) {
 		return found, nil

@@ -14,16 +14,18 @@ import (
 )
 
 func (s *Server) migrationRoutes(r *routes) {
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Live-migrate a VM to another node, with its definition, volumes and RAM disks")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Migrate a running or stopped VM to another node, with its definition, local disks and snapshots")),
 		func(ctx context.Context, in *namedChange[v1.Move]) (*body[v1.Task], error) {
 			return taskBody(s.control.Migrations.Start(userOf(ctx), in.Name, in.Body, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Run the precheck of a live migration"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Run the precheck of a migration"),
 		func(ctx context.Context, in *struct {
 			Named
-			To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
+			To       string   `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
+			Pools    []string `query:"pools" maxItems:"64" doc:"as for the migration"`
+			Networks []string `query:"networks" maxItems:"64" doc:"as for the migration"`
 		}) (*body[[]string], error) {
-			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To))
+			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: in.Pools, Networks: in.Networks}))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
 		func(context.Context, *struct{}) (*body[[]string], error) {

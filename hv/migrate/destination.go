@@ -37,8 +37,8 @@ type Host interface {
 	Name() string
 	// Obstacles is the precheck: it returns all reasons why the VM cannot run here.
 	Obstacles(*Hello) []string
-	// Prepare allocates the VM's resources.
-	Prepare(*Hello) (Incoming, error)
+	// Prepare allocates the VM's resources, and takes all its parts.
+	Prepare(*Hello, NextPart) (Incoming, error)
 	// Hold makes a fully received HA VM ready, so that the cluster may resume it from now on.
 	// Decided waits for the cluster log, and reports whether the VM is this node's.
 	Hold(h *Hello, run bool)
@@ -240,11 +240,11 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	if h.Version != h.version() {
 		obstacles = append(obstacles, fmt.Sprintf("this node speaks version %d of the protocol, the other one %d; update the older one", Version, h.Version))
 	}
-	a := answer{Obstacles: obstacles, SharedImages: h.SharedImages, PostCopy: h.PostCopy}
+	a := answer{Obstacles: obstacles, SharedImages: h.SharedImages, PostCopy: h.PostCopy, Manifest: h.Needs != ""}
 	if len(obstacles) > 0 || h.Check {
 		return l.sendJSON(kindAnswer, a)
 	}
-	vm, err := t.Host.Prepare(h)
+	vm, err := t.Host.Prepare(h, l.partReceiver(a))
 	if err != nil {
 		a.Obstacles = []string{err.Error()}
 		return errors.Join(err, l.sendJSON(kindAnswer, a))

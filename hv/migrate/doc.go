@@ -6,6 +6,9 @@
 // sends the data dirtied during the one before. When a round would fit into the allowed downtime,
 // the VM is frozen, and the remaining data and its state follow.
 //
+// Data that does not change, such as snapshots, goes before the first round (Part). A stopped VM has no
+// rounds, and its state is its NVRAM.
+//
 // Exactly one side resumes the VM:
 //
 //   - Until the source has sent "go", the destination never runs the VM, and discards it when the

@@ -84,7 +84,7 @@ type largePlace struct {
 	to *largeCopy
 }
 
-func (p largePlace) Prepare(*Hello) (Incoming, error) { return p.to, nil }
+func (p largePlace) Prepare(*Hello, NextPart) (Incoming, error) { return p.to, nil }
 
 // slow is a connection that takes its time for each write, and like a node's ends when it is idle.
 type slow struct {

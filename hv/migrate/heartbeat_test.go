@@ -36,8 +36,8 @@ type starving struct {
 	canceled chan struct{}
 }
 
-func (s *starving) Prepare(*Hello) (Incoming, error) { return s, nil }
-func (s *starving) MayWait() bool                    { return true }
+func (s *starving) Prepare(*Hello, NextPart) (Incoming, error) { return s, nil }
+func (s *starving) MayWait() bool                              { return true }
 
 func (s *starving) Cancel() error {
 	s.once.Do(func() { close(s.canceled) })

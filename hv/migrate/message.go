@@ -40,6 +40,8 @@ const (
 	kindForget     kind = 'f' // question as JSON: the source will not ask again; answered
 	kindAlive      kind = 'l' // a heartbeat of a side that waits for memory, or of a connection without content
 
+	kindPart kind = 'k' // after disk messages of a Part; 1: it ends, 0: more follows; answered
+
 	// Several connections.
 	kindJoin    kind = 'j' // question as JSON: the connection is for content; answered
 	kindBarrier kind = 'y' // their number 1: the content of a round ends on this one

@@ -107,13 +107,13 @@ type place struct {
 	forgot    []string
 }
 
-func (p *place) Name() string                     { return "here" }
-func (p *place) Forget(id string) error           { p.forgot = append(p.forgot, id); return nil }
-func (p *place) Hold(*Hello, bool)                {}
-func (p *place) Decided(*Hello) bool              { return false }
-func (p *place) Obstacles(*Hello) []string        { return p.obstacles }
-func (p *place) Prepare(*Hello) (Incoming, error) { return p.vm, nil }
-func (p *place) Ended(_ *Hello, runs bool)        { p.ended = append(p.ended, runs) }
+func (p *place) Name() string                               { return "here" }
+func (p *place) Forget(id string) error                     { p.forgot = append(p.forgot, id); return nil }
+func (p *place) Hold(*Hello, bool)                          {}
+func (p *place) Decided(*Hello) bool                        { return false }
+func (p *place) Obstacles(*Hello) []string                  { return p.obstacles }
+func (p *place) Prepare(*Hello, NextPart) (Incoming, error) { return p.vm, nil }
+func (p *place) Ended(_ *Hello, runs bool)                  { p.ended = append(p.ended, runs) }
 
 // cut is a connection that breaks after so many bytes in either direction.
 type cut struct {

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,9 @@ const Version = 3
 // postCopyVersion is in the Hello of a migration that may use post-copy, so that a destination without
 // it refuses before it prepares anything.
 const postCopyVersion = 4
+
+// manifestVersion is in a Hello whose Manifest must not be ignored.
+const manifestVersion = 5
 
 // Hello describes the VM to the destination.
 type Hello struct {
@@ -49,6 +53,12 @@ type Hello struct {
 	// FanOutHeartbeats says that it takes heartbeats on each of them. Without that, a destination that may
 	// wait for frames allows only one.
 	FanOutHeartbeats bool `json:"fanOutHeartbeats,omitempty"`
+	// Stopped says that the VM is off, and stays so. Machine is empty.
+	Stopped bool `json:"stopped,omitempty"`
+	// Manifest is for the Host, and describes what comes with the VM. Earlier versions ignore it.
+	Manifest json.RawMessage `json:"manifest,omitempty"`
+	// Needs says, in words, what of the VM a destination that ignores Manifest would lose.
+	Needs string `json:"needs,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -65,6 +75,8 @@ type answer struct {
 	Heartbeats bool `json:"heartbeats,omitempty"`
 	// FanOut confirms Hello.FanOut.
 	FanOut bool `json:"fanOut,omitempty"`
+	// Manifest says that the destination knows Hello.Manifest.
+	Manifest bool `json:"manifest,omitempty"`
 }
 
 // question is about one migration, and names its destination: the address may belong to another
@@ -108,6 +120,9 @@ type Options struct {
 	// Connections is how many may carry the rounds, unless there is a Limit. Dial opens the further ones.
 	Connections int
 	Dial        func(context.Context) (io.ReadWriteCloser, error)
+	// Parts go first, and have about PartBytes of data.
+	Parts     []Part
+	PartBytes uint64
 	// PostCopy, if set, serves the memory of a guest that does not converge, after the switchover.
 	PostCopy *PageServer
 	// Progress is called now and then with the bytes sent and a lower bound of the total.
@@ -154,6 +169,9 @@ func handshake(l *stream, h Hello) (answer, error) {
 		return answer{}, err
 	}
 	a, err := l.expectOK()
+	if h.Needs != "" && !a.Manifest && errors.As(err, new(PrecheckError)) {
+		return a, PrecheckError{"the other node's version of Ringo cannot receive " + h.Needs + "; update that node first"}
+	}
 	if h.PostCopy && !a.PostCopy && errors.As(err, new(PrecheckError)) {
 		return a, PrecheckError{"the other node's version of Ringo has no post-copy migration; update that node first, or migrate without post-copy"}
 	}
@@ -164,6 +182,9 @@ func handshake(l *stream, h Hello) (answer, error) {
 }
 
 func (h *Hello) version() int {
+	if h.Needs != "" {
+		return manifestVersion
+	}
 	if h.PostCopy {
 		return postCopyVersion
 	}
@@ -190,12 +211,15 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	size := vm.Size
 	l.progress = func(sent uint64) {
 		if o.Progress != nil {
-			o.Progress(sent, max(sent, size()))
+			o.Progress(sent, max(sent, o.PartBytes+size()))
 		}
 	}
 	h.PostCopy, h.FanOut = o.PostCopy != nil, o.Connections > 1 && o.Limit == 0
 	h.FanOutHeartbeats = h.FanOut
 	a, err := handshake(l, h)
+	if err == nil {
+		a, err = sendParts(ctx, l, a, &o)
+	}
 	if err != nil {
 		return err
 	}
@@ -213,8 +237,10 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	if h.PostCopy {
 		postpone = func() error { return o.PostCopy.start(ctx, vm.Postpone(), question{ID: h.ID, Node: a.Node}) }
 	}
-	if err := precopy(ctx, l, vm, &o, postpone); err != nil {
-		return err
+	if !h.Stopped {
+		if err := precopy(ctx, l, vm, &o, postpone); err != nil {
+			return err
+		}
 	}
 	if o.BeforeFreeze != nil {
 		if err := o.BeforeFreeze(a.Node); err != nil {

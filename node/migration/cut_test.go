@@ -19,6 +19,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/migration"
 	"ringo/node/nodetest"
+	"ringo/node/snapshot"
 	"ringo/node/store"
 	"ringo/storage/block"
 )
@@ -125,17 +126,19 @@ func TestPowerIsCutAtEachStepOfAMove(t *testing.T) {
 			if testing.Short() && victims != "source" && victims != "target" {
 				t.Skip("takes some seconds")
 			}
-			here, there := 0, 0
-			for step := 1; cutAt(t, victims, step, &here, &there); step++ {
+			for _, stopped := range []bool{false, true} {
+				here, there := 0, 0
+				for step := 1; cutAt(t, victims, stopped, step, &here, &there); step++ {
+				}
+				require.Greater(t, here, 5)
+				require.Positive(t, there)
 			}
-			require.Greater(t, here, 5)
-			require.Positive(t, there)
 		})
 	}
 }
 
-// cutAt is false if the VM has moved before that step came.
-func cutAt(t *testing.T, victims string, step int, here, there *int) (came bool) {
+// cutAt is false if the VM has moved before that step came. A stopped VM has a snapshot.
+func cutAt(t *testing.T, victims string, stopped bool, step int, here, there *int) (came bool) {
 	synctest.Test(t, func(t *testing.T) {
 		source, target := newSite(t, nodetest.Source, "web"), newSite(t, nodetest.Destination)
 		content := bytes.Repeat([]byte("0123456789abcdef"), 1024)
@@ -148,7 +151,13 @@ func cutAt(t *testing.T, victims string, step int, here, there *int) (came bool)
 		require.NoError(t, d.Close())
 		v, err := source.node.VMs.Find("web")
 		require.NoError(t, err)
-		require.NoError(t, v.Start())
+		volumes := []string{"web"}
+		if stopped {
+			require.NoError(t, source.node.Snapshots.Take(t.Context(), "web", "s", snapshot.Options{}))
+			volumes = append(volumes, "web@s", "web@s+vm")
+		} else {
+			require.NoError(t, v.Start())
+		}
 		synctest.Wait()
 
 		var mu sync.Mutex
@@ -200,12 +209,16 @@ func cutAt(t *testing.T, victims string, step int, here, there *int) (came bool)
 		}
 		v, err = owner.node.VMs.Find("web")
 		require.NoError(t, err, what)
+		if stopped && v.Status().State != hv.StateRunning { // it starts with its node
+			require.NoError(t, v.Start(), what)
+		}
 		require.Equal(t, hv.StateRunning, v.Status().State, what)
+		require.Equal(t, len(volumes)/3, owner.node.Snapshots.Count("web"), what)
 		_, err = other.node.VMs.Find("web")
 		require.ErrorIs(t, err, errdefs.ErrNoVM, what)
 		require.EqualValues(t, 64*mib, other.node.Memory.Usage().Free+usedByOwn(other), what)
 		require.Empty(t, volumesOf(t, other), what)
-		require.Equal(t, []string{"web"}, volumesOf(t, owner), what)
+		require.Equal(t, volumes, volumesOf(t, owner), what)
 
 		require.NoError(t, v.Stop())
 		p, name, err = owner.node.Pools.Volume("main/web")

@@ -8,6 +8,7 @@ import (
 	"ringo/hv/migrate"
 	"ringo/memory/budget"
 	"ringo/node/log"
+	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/store"
 	"ringo/node/vm"
@@ -15,16 +16,15 @@ import (
 
 // Env is what live migration needs of its node.
 type Env struct {
-	Life    context.Context // ends when the node begins to power off
-	Log     *log.Log
-	Config  *store.Config
-	VMs     *vm.Manager
-	Editor  *vm.Editor
-	Pools   *storage.Pools
-	Storage *storage.Backends
-	Heap    *budget.Account // is charged for the messages of incoming migrations
-	// Snapshots counts those of a VM.
-	Snapshots func(vm string) int
+	Life      context.Context // ends when the node begins to power off
+	Log       *log.Log
+	Config    *store.Config
+	VMs       *vm.Manager
+	Editor    *vm.Editor
+	Pools     *storage.Pools
+	Storage   *storage.Backends
+	Heap      *budget.Account // is charged for the messages of incoming migrations
+	Snapshots *snapshot.Manager
 }
 
 // Manager migrates VMs to other nodes and from them. Any goroutine may use it.

@@ -24,7 +24,7 @@ func fingerprint(vms *vm.Manager, d *bundle.VM, drive int) (string, error) {
 }
 
 // describeMedia is the source's part of the precheck. Files of the bundle are compared already.
-func (m *Manager) describeMedia(h *migrate.Hello, d *bundle.VM) (found migrate.PrecheckError) {
+func (m *Manager) describeMedia(h *migrate.Hello, d *bundle.VM) (found findings) {
 	h.Media = map[int]string{}
 	for i, c := range d.CDROMs {
 		if c.Device != "" {

@@ -127,12 +127,10 @@ vms:
   - {name: own, memory: 8M, kernel: deaf}
 `)
 		v, _ := first.VMs.Find("web")
-		err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
-		require.ErrorIs(t, err, hv.ErrState, "it is off")
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		var o migrate.PrecheckError
-		err = first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
+		err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "lacks the file talk")
 		require.Equal(t, hv.StateRunning, v.Status().State)

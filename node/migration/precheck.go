@@ -1,11 +1,11 @@
 package migration
 
 import (
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -13,68 +13,10 @@ import (
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
-	"ringo/internal/plural"
+	"ringo/node/snapshot"
 	"ringo/node/vm"
 	"ringo/storage/pool"
 )
-
-// hello describes a VM to the destination. It is also the source's part of the precheck.
-func (m *Manager) hello(v *vm.VM, sharesStorage bool) (*migrate.Hello, error) {
-	d := v.Definition()
-	if len(d.PCI) > 0 {
-		return nil, migrate.PrecheckError{fmt.Sprintf("it has the PCI device %s of this machine, and %v", d.PCI[0].Device, vm.ErrAssigned)}
-	}
-	traits, err := v.Machine().Traits()
-	if err != nil {
-		return nil, err
-	}
-	text, _, err := m.env.VMs.Text(d.Name)
-	if err != nil {
-		return nil, err
-	}
-	h := &migrate.Hello{ID: rand.Text(), From: m.env.Config.Node().Name, VM: d.Name, Definition: string(text), Disks: map[int]uint64{}, Files: map[string]string{}}
-	if h.Machine, err = json.Marshal(traits); err != nil {
-		return nil, err
-	}
-	var found migrate.PrecheckError
-	if !v.IsHA() {
-		found = m.checkLocal(v)
-	}
-	for i := range d.Disks {
-		switch k := &d.Disks[i]; {
-		case k.Device != "":
-			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; move that disk to a pool first", i, k.Device))
-		case m.env.VMs.InClusterPool(*k) && k.ReadOnly:
-		case m.env.VMs.IsShared(*k) && sharesStorage:
-			h.SharedImages = h.SharedImages || vm.IsSharedImage(*k)
-		case m.env.VMs.IsShared(*k):
-			found = append(found, fmt.Sprintf("its disk %d is %s on shared storage, with which it migrates only within its cluster, and once the upgrade is final", i, k.Volume+k.SAN))
-		case !k.ReadOnly || k.Volume != "":
-			h.Disks[i] = v.Backends().DiskSize(i)
-		}
-	}
-	if found = append(found, m.describeMedia(h, d)...); len(found) > 0 {
-		return nil, found
-	}
-	for _, name := range d.Files() {
-		h.Files[name], _ = m.env.Config.FileChecksum(name)
-	}
-	return h, nil
-}
-
-// checkLocal finds what a VM of ringo.yaml would leave behind.
-func (m *Manager) checkLocal(v *vm.VM) (found migrate.PrecheckError) {
-	if why := m.env.Config.WouldReturn(v.Name()); why != "" {
-		found = append(found, why)
-	}
-	if n := m.env.Snapshots(v.Name()); n > 0 {
-		found = append(found, fmt.Sprintf("it has %s, which would stay here; delete its snapshots first", plural.Of(n, "snapshot")))
-	}
-	if v.Next() != nil {
-		found = append(found, "its definition was changed since it was started; restart it, or change it back")
-	}
-	return found
-}
 
 // findings are the result of the destination's precheck.
 type findings []string
@@ -102,34 +44,23 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 		return found
 	}
 	def, dry, err := d.VMs.DryRun(h.VM, []byte(h.Definition), nil)
-	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
-		for _, p := range wrong {
-			found.add("%v: %s", p.Err, p.Msg)
-		}
-		return found
-	} else if err != nil {
-		return []string{err.Error()}
+	if err != nil {
+		return problemsOf(err)
 	}
 	defer dry.Close()
-	if err := d.VMs.Fits(def); err != nil {
-		found.add("%v", err)
+	m, err := manifestOf(h)
+	if err != nil {
+		return []string{err.Error()}
 	}
-	var t hv.Traits
-	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
-		found.add("%v: %v", migrate.ErrProtocol, err)
-		return found
-	}
-	if def.CPUID.Baseline != "" || t.CPU == nil {
-		found = append(found, dry.Misses(&t)...)
-	} else {
-		found = append(found, d.checkBaseline(h, &t)...)
+	if d.addDisks(m, h, def); !h.Stopped {
+		found = d.checkMachine(h, def, dry)
 	}
 	if h.Epoch == 0 && slices.ContainsFunc(def.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && d.VMs.InClusterPool(k) }) {
 		if err := d.VMs.HA().Confirm(d.Life); err != nil {
 			found.add("its volumes of cluster pools cannot be handed over: %v", err)
 		}
 	}
-	return slices.Concat(found, d.checkDisks(h, def), d.checkMedia(h, def))
+	return slices.Compact(slices.Concat(found, d.checkDisks(h, m, def), d.checkLater(h, m), d.checkMedia(h, def)))
 }
 
 // staleTime is how long a migration waits for an earlier instance of its HA VM to go: a node that
@@ -173,7 +104,7 @@ func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
 	return dry.Misses(t)
 }
 
-func (d *destination) checkDisks(h *migrate.Hello, def *bundle.VM) (found findings) {
+func (d *destination) checkDisks(h *migrate.Hello, m *manifest, def *bundle.VM) (found findings) {
 	if h.Epoch != 0 && !h.SharedImages && slices.ContainsFunc(def.Disks, vm.IsSharedImage) {
 		found.add("the version of Ringo on %s would lose writes to the VM's qcow2 image on a LUN; shut the VM down and start it here", h.From)
 	}
@@ -182,23 +113,117 @@ func (d *destination) checkDisks(h *migrate.Hello, def *bundle.VM) (found findin
 			found.add("it boots from a volume that does not go with it: %v", err)
 		}
 	}
-	for i := range def.Disks {
-		name := def.Disks[i].Volume
-		if name == "" {
+	for _, k := range def.Disks {
+		if k.Volume == "" || m.volume(k.Volume) != nil {
 			continue
 		}
-		_, copied := h.Disks[i]
-		if p, volume, err := d.Pools.Volume(name); err != nil {
+		if _, _, err := d.Pools.Volume(k.Volume); err != nil {
 			found.add("%v", err)
-		} else if shared := d.VMs.InClusterPool(def.Disks[i]); shared == copied {
-			found.add("the pool of its volume %s is a cluster pool on one of the two nodes only", name)
-		} else if shared {
+		} else if !d.VMs.InClusterPool(k) {
+			found.add("the pool of its volume %s is a cluster pool on one of the two nodes only", k.Volume)
+		}
+	}
+	return append(found, d.checkVolumes(h, m)...)
+}
+
+// checkVolumes looks whether the volumes and checkpoints of a VM can be made here.
+func (d *destination) checkVolumes(h *migrate.Hello, m *manifest) (found findings) {
+	need := map[string]uint64{}
+	for _, s := range m.Snapshots {
+		if !s.Stays {
+			need[s.Pool] += s.Bytes
+		}
+	}
+	for _, v := range m.Volumes {
+		p, _, err := d.Pools.Volume(v.To)
+		name := snapshot.PoolOf(v.To)
+		switch {
+		case err != nil:
+			found.add("%v", err)
 			continue
-		} else if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == volume }) {
-			found.add("this node has a volume %s already", name)
-		} else if _, free := p.Space(); h.Disks[i] > free {
-			found.add("the volume %s needs up to %d MiB, and the pool has %d MiB free", name, h.Disks[i]>>20, free>>20)
+		case d.Pools.ClusterPool(name) != nil && (v.From == v.To || v.From == ""):
+			found.add("the pool of its volume %s is a cluster pool on one of the two nodes only", v.To)
+		case d.Pools.ClusterPool(name) != nil:
+			found.add("%s is a cluster pool; move the VM's disks there first, with: ringoctl vm move-disk %s --all --pool %[1]s", name, h.VM)
+		case v.Sector != 0 && v.Sector != p.Sector() && (!v.Live || len(v.History) > 0):
+			found.add("its volume %s has sectors of %d bytes and the pool %s of %d, which its guest would not understand", v.From, v.Sector, name, p.Sector())
+		}
+		for _, l := range v.Layers() {
+			if slices.ContainsFunc(p.Volumes(), func(x pool.Info) bool { return name+"/"+x.Name == l.To }) {
+				found.add("this node has a volume %s already", l.To)
+			}
+		}
+		if _, free := p.Space(); v.Live && v.Size > free {
+			found.add("the volume %s needs up to %d MiB, and the pool has %d MiB free", v.To, v.Size>>20, free>>20)
+		} else {
+			need[name] += v.Space()
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(need)) {
+		if p, _, err := d.Pools.Volume(name + "/"); err != nil {
+			found.add("%v", err)
+		} else if _, free := p.Space(); need[name] > free {
+			found.add("its volumes and snapshots need at least %d MiB, and the pool %s has %d MiB free", need[name]>>20, name, free>>20)
 		}
 	}
 	return found
+}
+
+// checkLater looks whether the VM could have its pending changes here, and be reverted to its snapshots.
+func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings) {
+	check := func(what, definition string) {
+		_, err := d.VMs.Validate(h.VM, []byte(definition))
+		for _, problem := range problemsOf(err) {
+			found.add("%s: %s", what, problem)
+		}
+	}
+	if m.Pending != "" {
+		check("its pending changes", m.Pending)
+	}
+	for _, s := range m.Snapshots {
+		if s.Usable {
+			check("its snapshot "+s.Snapshot, s.Definition)
+		}
+		for name, want := range s.Files {
+			if sum, ok := d.Config.FileChecksum(name); ok && sum != want {
+				found.add("its snapshot %s: the file %s of this node's bundle has another content", s.Snapshot, name)
+			}
+		}
+	}
+	for _, volume := range d.Snapshots.Strangers(h.VM, m.checkpointsIn(d.Pools)) {
+		if slices.ContainsFunc(m.Snapshots, func(s movingSnapshot) bool {
+			return m.Identity == nil || *m.Identity == "" || strings.Contains(volume, "@"+s.Snapshot+"+")
+		}) {
+			found.add("this node has the volume %s, of a snapshot of an earlier VM %s; delete it first", volume, h.VM)
+		}
+	}
+	return found
+}
+
+// problemsOf lists what is wrong with a definition, without its lines.
+func problemsOf(err error) (found findings) {
+	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
+		for _, p := range wrong {
+			found.add("%v: %s", p.Err, p.Msg)
+		}
+	} else if err != nil {
+		found.add("%v", err)
+	}
+	return found
+}
+
+// checkMachine looks whether a VM that is on can go on here.
+func (d *destination) checkMachine(h *migrate.Hello, def *bundle.VM, dry *hv.VM) (found findings) {
+	if err := d.VMs.Fits(def); err != nil {
+		found.add("%v", err)
+	}
+	var t hv.Traits
+	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
+		found.add("%v: %v", migrate.ErrProtocol, err)
+		return found
+	}
+	if def.CPUID.Baseline != "" || t.CPU == nil {
+		return append(found, dry.Misses(&t)...)
+	}
+	return append(found, d.checkBaseline(h, &t)...)
 }

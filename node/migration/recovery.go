@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"ringo/hv/migrate"
@@ -57,7 +58,7 @@ func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (run
 
 // cleanupSource deletes a VM that runs at its destination, with its volumes. v and out may be nil.
 // After an error, the rest is deleted at the node's next start.
-func (m *Manager) cleanupSource(v *vm.VM, out *vm.Outgoing, dial Dialer, r *store.Migration) error {
+func (m *Manager) cleanupSource(v *vm.VM, out departure, dial Dialer, r *store.Migration) error {
 	known, err := m.records.SetStage(r.ID, store.Committed)
 	if out != nil {
 		err = errors.Join(err, out.Leave(r.Address))
@@ -69,7 +70,7 @@ func (m *Manager) cleanupSource(v *vm.VM, out *vm.Outgoing, dial Dialer, r *stor
 		}
 	}
 	if known {
-		err = errors.Join(err, m.env.Pools.DeleteVolumes(r.Volumes))
+		err = errors.Join(err, m.deleteVolumes(r))
 	}
 	if err != nil {
 		return err
@@ -79,6 +80,14 @@ func (m *Manager) cleanupSource(v *vm.VM, out *vm.Outgoing, dial Dialer, r *stor
 	}
 	go m.ack(dial, r)
 	return nil
+}
+
+// deleteVolumes deletes those of a VM that is not here, except what another VM has.
+func (m *Manager) deleteVolumes(r *store.Migration) error {
+	users := m.env.VMs.VolumeUsers()
+	return m.env.Pools.DeleteVolumes(slices.DeleteFunc(slices.Clone(r.Volumes), func(volume string) bool {
+		return slices.ContainsFunc(users[volume], func(user string) bool { return user != r.VM })
+	}))
 }
 
 // ack lets the destination delete its record.
@@ -99,7 +108,7 @@ func (m *Manager) ack(dial Dialer, r *store.Migration) {
 func (m *Manager) Recover() {
 	for _, stage := range []store.Stage{store.Receiving, store.Committed} {
 		for _, r := range m.records.Migrations(stage) {
-			err := m.env.Pools.DeleteVolumes(r.Volumes)
+			err := m.deleteVolumes(&r)
 			if err == nil && stage == store.Receiving {
 				err = m.records.DeleteMigration(r.ID)
 			} else if err == nil {

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"runtime"
-	"slices"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/hv/migrate"
 	"ringo/node/log"
@@ -26,6 +25,8 @@ type Options struct {
 	AllowPostCopy bool
 	// SharesStorage says that the destination is a member of the same cluster, and can take shared disks over.
 	SharesStorage bool
+	// Pools and Networks map those of a VM without HA to the destination's.
+	Pools, Networks Mapping
 	// Abandoned tells, after the commit, whether the VM has ended on the destination. It may be nil.
 	Abandoned func() bool
 }
@@ -42,8 +43,8 @@ func (o *Options) spread(v *vm.VM, dial Dialer) {
 	}
 }
 
-// Migrate sends a running local VM to another node, with its definition and its local disks. An
-// error of the type migrate.PrecheckError has all that the precheck has found. After any error but
+// Migrate sends a local VM, running or stopped, to another node, with its definition, its local disks and
+// its snapshots. An error of the type migrate.PrecheckError has all that the precheck has found. After any error but
 // errdefs.ErrClosing and ErrPostCopy the VM is here as before.
 func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Options) error {
 	v, err := m.env.VMs.Find(name)
@@ -53,23 +54,41 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 	if v.IsHA() {
 		return fmt.Errorf("VM %s: %w, which migrates it by itself", name, vm.ErrHA)
 	}
-	o.spread(v, dial)
-	defer o.preparePostCopy(dial).Close()
-	return m.begin(ctx, v, 0, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
-		r := &store.Migration{ID: h.ID, VM: name, Stage: store.InDoubt, Address: o.To}
-		for _, i := range slices.Sorted(maps.Keys(h.Disks)) {
-			if volume := v.Definition().Disks[i].Volume; volume != "" {
-				r.Volumes = append(r.Volumes, volume)
-			}
+	if !o.Check {
+		defer m.env.Snapshots.BeginMove(name)()
+	}
+	p, err := m.plan(ctx, v, &o)
+	if err != nil {
+		return err
+	}
+	if !p.hello.Stopped {
+		o.spread(v, dial)
+		defer o.preparePostCopy(dial).Close()
+	}
+	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out departure) error {
+		r := &store.Migration{ID: p.hello.ID, VM: name, Stage: store.InDoubt, Address: o.To, Volumes: p.leaving()}
+		if err := m.env.Snapshots.DeleteSuperseded(name); err != nil {
+			return errors.Join(err, m.abort(v, out, r, err))
 		}
+		p.dropSplitBases()
+		o.Parts, o.PartBytes = p.parts()
 		o.BeforeFreeze = func(destination string) error {
+			if err := p.checkSizes(); err != nil {
+				return err
+			}
 			r.Node = destination
 			return m.records.AddMigration(*r)
 		}
 		o.ReportDowntime = func(t time.Duration) {
 			v.Log().Logf(log.LevelInfo, "VM %s: downtime of its migration: %v", name, t.Round(100*time.Microsecond))
 		}
-		err := migrate.Send(ctx, conn, *h, vm.Handover{Outgoing: out}, o.Options)
+		var sent migrate.Outgoing = out
+		if live, ok := out.(*vm.Outgoing); ok {
+			sent = vm.Handover{Outgoing: live}
+		} else {
+			o.ReportDowntime = nil
+		}
+		err := migrate.Send(ctx, conn, p.hello, sent, o.Options)
 		if errors.Is(err, migrate.ErrInDoubt) {
 			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stays paused until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
@@ -80,7 +99,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 				err = nil
 			}
 		}
-		if err != nil {
+		if p.unlock(); err != nil {
 			return errors.Join(err, m.abort(v, out, r, err))
 		}
 		if o.PostCopy.Remainder() != nil {
@@ -102,9 +121,14 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	if !v.IsHA() {
 		return errcode.Conflict.Errorf("VM %s: the cluster does not have it", name)
 	}
+	p, err := m.plan(ctx, v, &o)
+	if err != nil {
+		return err
+	}
+	p.hello.Epoch = epoch
 	o.spread(v, dial)
 	defer o.preparePostCopy(dial).Close()
-	return m.begin(ctx, v, epoch, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
+	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out departure) error {
 		proposed := false
 		o.Commit = func(ctx context.Context, why error) error {
 			proposed = true
@@ -113,7 +137,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 		o.ReportDowntime = func(t time.Duration) {
 			m.env.Log.Infof("VM %s: was paused for some %v until the cluster had committed its migration to %s", name, t.Round(100*time.Microsecond), o.To)
 		}
-		err := migrate.Send(ctx, conn, *h, out.AwaitCluster(), o.Options)
+		err := migrate.Send(ctx, conn, p.hello, out.(*vm.Outgoing).AwaitCluster(), o.Options)
 		if err != nil {
 			v.Log().Logf(log.LevelWarn, "VM %s: live migration has failed: %v", name, err)
 		}
@@ -131,19 +155,18 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	})
 }
 
+// departure is a VM that has the job of leaving: a *vm.Outgoing, or a vm.StoppedOutgoing.
+type departure interface {
+	migrate.Outgoing
+	LockDefinition(described *bundle.VM) bool
+	Stay() error
+	ShutDownIfClosing() error
+	Leave(address string) error
+}
+
 // begin connects, and then runs either the precheck or send.
-func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer, o Options, send func(io.ReadWriter, *migrate.Hello, *vm.Outgoing) error) error {
-	if !o.Check {
-		if err := v.AwaitMemory(ctx); err != nil {
-			return err
-		}
-	}
-	described := v.Definition()
-	h, err := m.hello(v, o.SharesStorage || v.IsHA())
-	if err != nil {
-		return err
-	}
-	h.Epoch, h.PostCopy = epoch, o.AllowPostCopy
+func (m *Manager) begin(ctx context.Context, p *plan, dial Dialer, o Options, send func(io.ReadWriter, departure) error) error {
+	v := p.vm
 	conn, err := dial(ctx)
 	if err != nil {
 		return fmt.Errorf("VM %s: migrate to %s: %w", v.Name(), o.To, err)
@@ -151,22 +174,32 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	if o.Check {
-		return migrate.Check(conn, *h)
+		return migrate.Check(conn, p.hello)
 	}
-	out, err := v.Depart(slices.Sorted(maps.Keys(h.Disks)))
+	var out departure
+	if p.hello.Stopped {
+		out, err = v.DepartStopped(p.disks())
+	} else {
+		out, err = v.Depart(p.disks())
+	}
 	if err != nil {
 		return err
 	}
-	if !out.LockDefinition(described) { // the destination would open a disk that the VM has left
-		err := errcode.Conflict.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
+	defer p.unlock()
+	if !out.LockDefinition(p.latest) || v.Definition() != p.now { // the destination would open a disk that the VM has left
+		err = errcode.Conflict.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
+	} else {
+		err = p.lock()
+	}
+	if err != nil {
 		return errors.Join(err, out.Stay(), out.ShutDownIfClosing())
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: migrates to %s", v.Name(), o.To)
-	return send(conn, h, out)
+	return send(conn, out)
 }
 
 // abort lets a VM run on here whose migration has failed.
-func (m *Manager) abort(v *vm.VM, out *vm.Outgoing, r *store.Migration, why error) error {
+func (m *Manager) abort(v *vm.VM, out departure, r *store.Migration, why error) error {
 	v.Log().Logf(log.LevelWarn, "VM %s: stays here: %v", v.Name(), why)
 	err := out.Stay()
 	if r.Node != "" { // the record was stored

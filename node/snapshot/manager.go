@@ -62,6 +62,7 @@ type Manager struct {
 	headers map[string]header // a cache by POOL/NAME
 
 	jobs      jobs
+	moving    sync.Map                        // its values are the names of the VMs of BeginMove
 	exporting sync.Map                        // the names of the temporary snapshots of open exports
 	suspects  atomic.Pointer[map[string]bool] // the leftovers of renames that the last Tidy has seen
 	problems  atomic.Pointer[[]health.Problem]
@@ -123,9 +124,15 @@ func errForeign(vm, name string) error {
 
 // listByName lists the snapshots of all VMs that have had a name, except those of namesakes.
 func (m *Manager) listByName(vm string) ([]Snapshot, error) {
+	all, _, err := m.listCheckpoints(vm)
+	return all, err
+}
+
+// listCheckpoints is listByName, and also returns the superseded checkpoints.
+func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 	o, err := m.owner(vm)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var all []Snapshot
 	have := map[string]bool{}
@@ -153,7 +160,8 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 		all[i].findMissing(have)
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
-	return all, nil
+	all, others := o.split(all)
+	return all, others, nil
 }
 
 // findMissing notes a part that is not among the volumes.
@@ -232,6 +240,14 @@ func (m *Manager) Delete(vm, name string) error {
 	s, err := m.find(vm, name)
 	if err != nil {
 		return err
+	}
+	if !isBackup(name) {
+		if err = ErrMoving; !m.isMoving(vm) {
+			err = m.deleteSupersededIfDecided(vm)
+		}
+		if err != nil {
+			return fmt.Errorf("VM %s: %w", vm, err)
+		}
 	}
 	if user, _ := m.namesakeUsing(vm, s.about); user != "" { // as far as the nodes answer
 		return fmt.Errorf("VM %s: snapshot %s is %w by VM %s, which has its volumes", vm, name, errdefs.ErrInUse, user)

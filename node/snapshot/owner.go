@@ -50,9 +50,9 @@ func (o *owner) leavesToNamesake(a *checkpoint.About) bool {
 }
 
 // namesakeUsing names a namesake that has a volume of a snapshot, of which the VM has none. It is for the
-// checkpoints that do not tell whose they are, as those of earlier versions. The VM may be gone.
+// checkpoints that do not tell whose they are, as those of earlier versions and of VMs that have migrated. The VM may be gone.
 func (m *Manager) namesakeUsing(vm string, a *checkpoint.About) (string, error) {
-	if o, _ := m.owner(vm); a == nil || o.hasVolumeOf(a) || a.Node != "" && a.Node == m.env.VMs.HA().Self() {
+	if o, _ := m.owner(vm); a == nil || o.hasVolumeOf(a) {
 		return "", nil
 	}
 	volumes := slices.Sorted(maps.Keys(a.Volumes))

@@ -38,6 +38,7 @@ func (m *Manager) Tidy() {
 			}
 		})
 	}
+	m.tidyMoves()
 	m.deleteOrphans()
 }
 
@@ -166,7 +167,7 @@ func (m *Manager) DeleteBackups(vm string) {
 		if user != "" {
 			continue
 		}
-		if err == nil || about.Node == "" {
+		if err == nil || about.Node == "" || about.Node == m.env.VMs.HA().Self() {
 			err = m.remove(c.full())
 		}
 		if err != nil {

@@ -85,8 +85,9 @@ func (v *VM) Depart(disks []int) (*Outgoing, error) {
 // LockDefinition refuses changes of a local VM's definition until the job ends, since the
 // destination would not get them. It returns false if the definition has changed since it was
 // described.
-func (o *Outgoing) LockDefinition(described *bundle.VM) bool {
-	v := o.vm
+func (o *Outgoing) LockDefinition(described *bundle.VM) bool { return o.vm.lockDefinition(described) }
+
+func (v *VM) lockDefinition(described *bundle.VM) bool {
 	if v.IsHA() { // the cluster tells the destination
 		return v.Definition() == described
 	}

@@ -68,10 +68,17 @@ func (f *File) Finish(state []byte) error {
 		return fmt.Errorf("the VM's state is too large to be kept: %d bytes", len(state))
 	}
 	f.State = uint64(len(state))
-	b, err := f.format()
-	if err == nil && len(state) > 0 {
-		err = block.WriteAt(f.disk, append(bytes.Clone(state), make([]byte, -len(state)&4095)...), stateAt)
+	if len(state) > 0 {
+		if err := block.WriteAt(f.disk, append(bytes.Clone(state), make([]byte, -len(state)&4095)...), stateAt); err != nil {
+			return err
+		}
 	}
+	return f.WriteHeader()
+}
+
+// WriteHeader makes all stable, and then writes About.
+func (f *File) WriteHeader() error {
+	b, err := f.format()
 	if err == nil {
 		err = block.Sync(f.disk)
 	}

@@ -51,7 +51,9 @@ type About struct {
 	Node string `json:"node,omitempty"`
 	// Renamed is set in the copy that a rename of the VM has made.
 	Renamed Rename `json:"renamed,omitzero"`
-	Notes   string `json:"notes,omitempty"`
+	// Moved is set in the copy that the move of a disk or of the VM has made.
+	Moved Move   `json:"moved,omitzero"`
+	Notes string `json:"notes,omitempty"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
 }
@@ -60,6 +62,13 @@ type About struct {
 type Rename struct {
 	From string `json:"from"`
 	Node string `json:"node,omitempty"`
+}
+
+// Move tells a copy from its original.
+type Move struct {
+	Count int `json:"count"` // of the copies since the snapshot was taken
+	// To is the destination of a migration that has made the copy in a cluster pool.
+	To string `json:"to,omitempty"`
 }
 
 // memoryEnd is the highest address that memory can reach.

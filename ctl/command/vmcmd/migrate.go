@@ -14,15 +14,17 @@ import (
 	"ringo/ctl/cli"
 )
 
-// moveCommand live-migrates a VM to another node.
+// moveCommand migrates a VM to another node.
 func moveCommand() *cobra.Command {
 	var m v1.Move
 	var limit string
 	move := &cobra.Command{
 		Use: "migrate NAME --to NODE", Aliases: []string{"move"}, Args: cli.Exactly(1),
-		Short: "live-migrate a VM to another node of the installation",
+		Short: "migrate a running or stopped VM, with its snapshots, to another node of the installation",
 	}
 	move.Flags().StringVar(&m.To, "to", "", "the other node: its name in the cluster or in ringoctl context list, or an address at which this node reaches it")
+	move.Flags().StringSliceVar(&m.Pools, "pool", nil, "the other node's pool for the VM's local volumes, or FROM=TO for those of one pool (default: the same names)")
+	move.Flags().StringSliceVar(&m.Networks, "network", nil, "the other node's network for the VM's NICs, or FROM=TO for those on one network (default: the same names)")
 	move.Flags().Float64Var(&m.Downtime, "downtime", 0, "longest downtime in seconds (0: 0.1)")
 	move.Flags().StringVar(&limit, "limit", "", "bandwidth limit in bytes a second while the guest runs, such as 50M (default: no limit)")
 	move.Flags().BoolVar(&m.PostCopy, "post-copy", false, "if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM")
@@ -43,12 +45,15 @@ func moveCommand() *cobra.Command {
 		if !slices.ContainsFunc(cluster.Members, func(x v1.Member) bool { return strings.EqualFold(x.Name, m.To) }) {
 			m.To = cli.AddressOf(cmd, m.To)
 		}
+		before, _ := c.VMs().Get(cmd.Context(), args[0]) // the migration reports an error
 		err := cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
 		switch {
 		case err != nil:
 			return err
 		case m.Check:
 			err = cli.Say(cmd, "%s: the precheck has passed", args[0])
+		case before.State == "stopped":
+			err = cli.Say(cmd, "%s: is on %s, stopped", args[0], m.To)
 		default:
 			err = cli.Say(cmd, "%s: runs on %s", args[0], m.To)
 		}

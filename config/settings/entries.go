@@ -1,0 +1,38 @@
+package settings
+
+import (
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// EditEntries calls edit for each entry of a list that a definition has, with a function that returns the entry's
+// values, and sets the keys that it returns. Without any, the result is the definition itself.
+func EditEntries(definition []byte, list string, edit func(get func(key string) string) map[string]string) ([]byte, error) {
+	top, err := read(definition)
+	if err != nil {
+		return nil, err
+	}
+	all, changed := value(top, list), false
+	if all == nil || all.Kind != yaml.SequenceNode {
+		return definition, nil
+	}
+	for _, entry := range all.Content {
+		get := func(key string) string {
+			if v := value(entry, key); v != nil {
+				return strings.TrimSpace(v.Value)
+			}
+			return ""
+		}
+		for key, text := range edit(get) {
+			if text != "" && text != get(key) && entry.Kind == yaml.MappingNode {
+				set(entry, key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text})
+				changed = true
+			}
+		}
+	}
+	if !changed {
+		return definition, nil
+	}
+	return write(top)
+}

@@ -1,0 +1,199 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/api/errcode"
+	"ringo/node/storage"
+	"ringo/storage/block"
+	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
+	"ringo/storage/relocate"
+)
+
+// Snapshots move with their VM or with one of its disks. A checkpoint never changes, so it is copied with the new
+// names in it. See superseded.go for the time in which both exist.
+
+// ErrMoving says that a snapshot must stay until it has moved.
+var ErrMoving = errcode.Conflict.New("its snapshots are being moved", "wait for the end of that, or cancel the task")
+
+// Checkpoint describes the volume that has a snapshot's definition and memory.
+type Checkpoint struct {
+	Snapshot   string
+	Volume     string // POOL/NAME
+	Size, Used uint64
+	About      *checkpoint.About // nil if it cannot be read
+	Problem    string
+}
+
+// Checkpoints lists those of a VM's snapshots, the oldest first. The bases of backups do not move: without one,
+// the next backup is a full one.
+func (m *Manager) Checkpoints(vm string) (all []Checkpoint, err error) {
+	list, err := m.List(vm)
+	for _, s := range list {
+		if isBackup(s.Name) {
+			continue
+		}
+		c := Checkpoint{Snapshot: s.Name, Volume: s.volume, Used: s.Takes, About: s.about, Problem: s.Problem}
+		if s.about != nil {
+			c.Size = s.about.Size()
+		}
+		all = append(all, c)
+	}
+	return all, err
+}
+
+// Check says why the snapshot cannot move.
+func (c *Checkpoint) Check(vm string) error {
+	if c.Problem == "" {
+		return nil
+	}
+	return errcode.Conflict.Errorf("its snapshot %s is incomplete: %s; delete it with: ringoctl snapshot delete %s %[1]s", c.Snapshot, c.Problem, vm)
+}
+
+// Parts returns the snapshots of one volume, in the order of the checkpoints.
+func Parts(all []Checkpoint, volume string) (parts []string) {
+	for _, c := range all {
+		if part := c.About.Volumes[volume]; part != "" {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+// BeginMove keeps users and the clean-up from deleting the snapshots of a VM, until end is called.
+func (m *Manager) BeginMove(vm string) (end func()) {
+	done, move := m.jobs.begin(vm), new(int)
+	m.moving.Store(move, vm)
+	return func() {
+		m.moving.Delete(move)
+		done()
+	}
+}
+
+func (m *Manager) isMoving(vm string) (is bool) {
+	m.moving.Range(func(_, name any) bool {
+		is = name == vm
+		return !is
+	})
+	return is
+}
+
+// SendCheckpoint gives a sink the content of a checkpoint.
+func (m *Manager) SendCheckpoint(ctx context.Context, full string, size uint64, to relocate.Sink) error {
+	p, name, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return err
+	}
+	d, err := p.Volume(name)
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", full, err)
+	}
+	return errors.Join(relocate.Send(ctx, d, 0, size, to), d.Close())
+}
+
+// Copy describes the copy of a checkpoint.
+type Copy struct {
+	Snapshot   string            `json:"snapshot"`
+	Pool       string            `json:"pool"`
+	Size       uint64            `json:"size"`
+	Definition string            `json:"definition"`
+	Volumes    map[string]string `json:"volumes,omitempty"`
+}
+
+// NameOf returns an unused POOL/NAME for the copy.
+func (m *Manager) NameOf(vm string, c *Copy) (string, error) {
+	usual := c.Pool + "/" + checkpointName(vm, c.Snapshot)
+	p, _, err := m.env.Pools.Volume(usual)
+	if err != nil {
+		return "", err
+	}
+	all := p.Volumes()
+	for _, letter := range lastLetters {
+		full := usual[:len(usual)-1] + string(letter)
+		if !slices.ContainsFunc(all, func(v pool.Info) bool { return c.Pool+"/"+v.Name == full }) {
+			return full, nil
+		}
+	}
+	return "", fmt.Errorf("volume %s: %w", usual, pool.ErrExists)
+}
+
+// Destination says why a checkpoint is copied.
+type Destination int
+
+// The reasons.
+const (
+	DiskOfLocalVM Destination = iota // one of its volumes moves
+	DiskOfHAVM
+	ThisNode // its VM migrates here
+)
+
+// WriteCopy makes the copy of a checkpoint under a name, from what SendCheckpoint gives to fill's sink.
+func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(relocate.Sink) error) error {
+	p, name, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return err
+	}
+	home := m.homeFor(storage.NamedStore{Name: c.Pool, Store: p}, slices.Collect(maps.Keys(c.Volumes)))
+	return home.Keep(name, c.Size, func(d block.Disk) error {
+		m.forgetHeader(full)
+		if err := fill(&relocate.Updater{Disk: d}); err != nil {
+			return err
+		}
+		f, err := checkpoint.Open(d)
+		if err != nil {
+			return err
+		}
+		f.Definition, f.Volumes, f.Node, f.Renamed = c.Definition, c.Volumes, "", checkpoint.Rename{}
+		f.Moved = checkpoint.Move{Count: f.Moved.Count + 1}
+		if self := m.env.VMs.HA().Self(); why != DiskOfHAVM && m.env.Pools.ClusterPool(c.Pool) != nil {
+			if f.Node = self; why == ThisNode {
+				f.Moved.To = self
+			}
+		}
+		return f.WriteHeader()
+	})
+}
+
+// Strangers returns the checkpoints that a VM without an identity would take for its own on this node, except some.
+func (m *Manager) Strangers(vm string, except []string) (all []string) {
+	for _, c := range m.checkpoints() {
+		if _, ok := nameIn(vm, c.Info); !ok || isBackup(c.name) || slices.Contains(except, c.full()) {
+			continue
+		}
+		if m.env.Pools.ClusterPool(c.pool.Name) != nil {
+			if a, err := m.header(c.pool, c.full(), c.Name); err != nil || a.Node != m.env.VMs.HA().Self() || a.Moved.To != "" {
+				continue
+			}
+		}
+		all = append(all, c.full())
+	}
+	return all
+}
+
+// DeleteBases deletes those bases of a VM's backups for which lost returns true, given their checkpoint and their
+// volumes. One that a backup reads stays.
+func (m *Manager) DeleteBases(vm string, lost func(volumes []string) bool) {
+	all, _ := m.List(vm)
+	for _, s := range all {
+		if _, open := m.exporting.Load(s.Name); open || !isBackup(s.Name) || s.about == nil {
+			continue
+		}
+		if lost(append(slices.Collect(maps.Keys(s.about.Volumes)), s.volume)) {
+			if err := m.remove(s.volume); err != nil {
+				m.env.Log.Warnf("VM %s: its snapshot %s stays: %v", vm, s.Name, err)
+			}
+		}
+	}
+}
+
+// PoolOf returns the first part of POOL/NAME.
+func PoolOf(volume string) string {
+	name, _, _ := strings.Cut(volume, "/")
+	return name
+}

@@ -1,0 +1,184 @@
+package chain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/node/storage"
+	"ringo/storage/block"
+	"ringo/storage/pool"
+	"ringo/storage/relocate"
+)
+
+// Chain describes the copy of a volume. All names are POOL/NAME.
+type Chain struct {
+	Layer           // the volume itself
+	Sector  uint32  `json:"sector"`
+	History []Layer `json:"history,omitempty"` // its snapshots, the oldest first
+}
+
+// Layer is a volume or one of its snapshots.
+type Layer struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+	Size uint64 `json:"size"`
+	// Bytes estimates the data that is read to copy it. It changes while a VM runs.
+	Bytes uint64 `json:"bytes"`
+}
+
+// SnapshotOf returns the name that a snapshot has as one of another volume.
+func SnapshotOf(volume, snapshot string) string {
+	return volume + snapshot[strings.LastIndex(snapshot, "@"):]
+}
+
+// Plan describes the copy of a volume and of some of its snapshots, the oldest first.
+func Plan(pools *storage.Pools, from, to string, snapshots []string) (*Chain, error) {
+	p, _, err := pools.Volume(from)
+	if err != nil {
+		return nil, err
+	}
+	all := p.Volumes()
+	layer := func(from, to string) Layer {
+		i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == nameIn(from) })
+		if i < 0 {
+			err = fmt.Errorf("volume %s: %w", from, pool.ErrAbsent)
+			return Layer{}
+		}
+		return Layer{from, to, all[i].Size, all[i].Used}
+	}
+	c := &Chain{Layer: layer(from, to), Sector: p.Sector()}
+	for _, s := range snapshots {
+		c.History = append(c.History, layer(s, SnapshotOf(to, s)))
+	}
+	for i := 1; i < len(c.History) && err == nil; i++ {
+		changed := uint64(0)
+		err = c.eachChange(p, i, func(_, n uint64) error { changed += n; return nil })
+		c.History[i].Bytes = min(c.History[i].Bytes, changed)
+	}
+	return c, err
+}
+
+func nameIn(full string) string {
+	_, name, _ := strings.Cut(full, "/")
+	return name
+}
+
+// Layers returns the snapshots, and then the volume.
+func (c *Chain) Layers() []Layer { return append(slices.Clip(c.History), c.Layer) }
+
+// HistoryBytes estimates the data of the snapshots.
+func (c *Chain) HistoryBytes() (n uint64) {
+	for _, l := range c.History {
+		n += l.Bytes
+	}
+	return n
+}
+
+// Space is the least that the copy takes in a pool.
+func (c *Chain) Space() uint64 { return max(c.Bytes, c.HistoryBytes()) }
+
+// base returns the snapshot on which layer i is built: the last one that is not larger, since a volume of a
+// cluster pool does not shrink. It is -1 for the first layer.
+func (c *Chain) base(i int) int {
+	size := c.Layers()[i].Size
+	for b := i - 1; b >= 0; b-- {
+		if c.History[b].Size <= size {
+			return b
+		}
+	}
+	return i - 1
+}
+
+// eachChange calls f for the ranges in which snapshot i may differ from its base.
+func (c *Chain) eachChange(p storage.Store, i int, f func(at, n uint64) error) error {
+	if i == 0 {
+		return f(0, c.History[i].Size)
+	}
+	changes, err := p.Compare(nameIn(c.History[c.base(i)].From), nameIn(c.History[i].From))
+	if err != nil {
+		return err
+	}
+	defer changes.Close()
+	for at, n := changes.Next(0); n > 0 && err == nil; at, n = changes.Next(at + n) {
+		err = f(at, n)
+	}
+	return err
+}
+
+// Send gives a sink what Build needs for snapshot i.
+func (c *Chain) Send(ctx context.Context, pools *storage.Pools, i int, to relocate.Sink) error {
+	p, name, err := pools.Volume(c.History[i].From)
+	if err != nil {
+		return err
+	}
+	d, err := p.Volume(name)
+	if err == nil {
+		err = c.eachChange(p, i, func(at, n uint64) error { return relocate.Send(ctx, d, at, n, to) })
+		err = errors.Join(err, d.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("snapshot %s: %w", c.History[i].From, err)
+	}
+	return nil
+}
+
+// FirstSize is the size with which the copy is created.
+func (c *Chain) FirstSize() uint64 { return c.Layers()[0].Size }
+
+// Build gives the copy, which exists and is empty, its snapshots and its size. fill passes on what Send gives. The
+// result names the snapshots that were made, also after an error. The volume has the content of one of them
+// afterwards.
+func (c *Chain) Build(pools *storage.Pools, fill func(i int, to relocate.Sink) error) (made []string, err error) {
+	p, volume, err := pools.Volume(c.To)
+	if err != nil {
+		return nil, err
+	}
+	for i, l := range c.Layers() {
+		b := c.base(i)
+		if b != i-1 {
+			err = p.Revert(pool.Pair{Volume: volume, Snapshot: nameIn(c.History[b].To)})
+		}
+		if err == nil && b >= 0 && c.History[b].Size != l.Size {
+			err = p.ResizeKeeping(volume, l.Size)
+		}
+		if err != nil || i == len(c.History) {
+			break
+		}
+		if err = c.Update(pools, func(to relocate.Sink) error { return fill(i, to) }); err != nil {
+			break
+		}
+		var capture storage.Capture
+		if capture, err = p.Capture(pool.Pair{Volume: volume, Snapshot: nameIn(l.To)}); err == nil {
+			err = capture.Commit()
+		}
+		if err == nil || errors.Is(err, pool.ErrMayExist) {
+			made = append(made, l.To)
+		}
+		if err != nil {
+			break
+		}
+	}
+	return made, err
+}
+
+// Update writes to the copy where it differs from what fill gives, and makes that stable.
+func (c *Chain) Update(pools *storage.Pools, fill func(relocate.Sink) error) error {
+	p, name, err := pools.Volume(c.To)
+	if err != nil {
+		return err
+	}
+	d, err := p.Volume(name)
+	if err != nil {
+		return err
+	}
+	if err = fill(&relocate.Updater{Disk: d}); err == nil {
+		err = block.Sync(d)
+	}
+	if err = errors.Join(err, d.Close()); err != nil {
+		return fmt.Errorf("volume %s: %w", c.To, err)
+	}
+	return nil
+}

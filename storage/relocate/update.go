@@ -1,0 +1,117 @@
+package relocate
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"ringo/storage/block"
+)
+
+// compareUnit is the unit in which data is compared with what a destination has.
+const compareUnit = 16 << 10
+
+// Sink takes ranges of a disk.
+type Sink interface {
+	Write(at uint64, p []byte) error
+	Zero(at, n uint64) error
+}
+
+// Send gives a sink a range of a disk, and does not read its holes.
+func Send(ctx context.Context, d block.Disk, at, length uint64, to Sink) error {
+	end := at + length
+	buf := make([]byte, min(length, maxCopy))
+	for data := (span{}); at < end; {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if data.end <= at {
+			data = nextData(d, at, end)
+		}
+		var n uint64
+		var err error
+		if at < data.start {
+			n = min(data.start, end) - at
+			err = to.Zero(at, n)
+		} else if n = min(data.end, end, at+maxCopy) - at; n > 0 {
+			if err = block.ReadAt(d, buf[:n], at); err == nil {
+				err = to.Write(at, buf[:n])
+			}
+		}
+		if err != nil {
+			return err
+		}
+		at += n
+	}
+	return nil
+}
+
+// Updater is a Sink that writes only what differs from the content of a disk. So a volume goes on sharing the
+// rest with its snapshots. One goroutine at a time may use it.
+type Updater struct {
+	Disk block.Disk
+	old  []byte
+}
+
+// Write implements Sink.
+func (u *Updater) Write(at uint64, p []byte) error {
+	if len(u.old) < len(p) {
+		u.old = make([]byte, len(p))
+	}
+	old := u.old[:len(p)]
+	if err := block.ReadAt(u.Disk, old, at); err != nil {
+		return err
+	}
+	return eachDifference(old, p, func(from, to int) error { return block.WriteAt(u.Disk, p[from:to], at+uint64(from)) })
+}
+
+// Zero implements Sink.
+func (u *Updater) Zero(at, n uint64) error {
+	end := at + n
+	if end < at || end > u.Disk.Info().Size {
+		return fmt.Errorf("zeroes at byte %d: %w", at, block.ErrRange)
+	}
+	for {
+		data := nextData(u.Disk, at, end)
+		if at = max(at, data.start); at >= end {
+			return nil
+		}
+		n := min(data.end, end, (at/maxZero+1)*maxZero) - at
+		if err := u.zero(at, n); err != nil {
+			return err
+		}
+		at += n
+	}
+}
+
+// zero leaves a short range alone that reads as zeroes: it may lie in an extent that has other data.
+func (u *Updater) zero(at, n uint64) error {
+	if n < maxCopy*2 {
+		old := make([]byte, n)
+		if err := block.ReadAt(u.Disk, old, at); err != nil || bytes.Count(old, []byte{0}) == len(old) {
+			return err
+		}
+	}
+	return block.Do(u.Disk, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
+}
+
+// eachDifference calls f for the runs of units in which two slices of one length differ.
+func eachDifference(old, p []byte, f func(from, to int) error) error {
+	differs := func(at int) bool {
+		end := min(at+compareUnit, len(p))
+		return !bytes.Equal(old[at:end], p[at:end])
+	}
+	for from := 0; from < len(p); from += compareUnit {
+		to := from
+		for to < len(p) && differs(to) {
+			to += compareUnit
+		}
+		if to > from {
+			if err := f(from, min(to, len(p))); err != nil {
+				return err
+			}
+			from = to
+		}
+	}
+	return nil
+}
