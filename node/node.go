@@ -120,7 +120,7 @@ func New(h Host) (*Node, error) {
 		Snapshots: n.Snapshots, Heap: n.Memory.Account(admission.VMs),
 	})
 	n.DiskMoves = &diskmove.Manager{
-		Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Disks: n.Disks, Snapshots: n.Snapshots.Count,
+		Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Disks: n.Disks, Snapshots: n.Snapshots,
 	}
 	return n, nil
 }

@@ -87,7 +87,12 @@ func (v VMs) MoveDisk(ctx context.Context, name, version string, disk int, to v1
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/disks/"+strconv.Itoa(disk)+"/move", version, to)
 }
 
-// Migrate starts a live migration, or its precheck.
+// MoveStorage starts to move all volumes of a VM, with their snapshots, to a pool.
+func (v VMs) MoveStorage(ctx context.Context, name, version string, to v1.StorageMove) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/move-storage", version, to)
+}
+
+// Migrate starts a migration, or its precheck.
 func (v VMs) Migrate(ctx context.Context, name, version string, m v1.Move) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/move", version, m)
 }

@@ -107,6 +107,12 @@ type DiskMove struct {
 	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volume to the trash afterwards"`
 }
 
+// StorageMove is the body of POST /v1/vms/NAME/move-storage.
+type StorageMove struct {
+	Pool         string `json:"pool" minLength:"1" maxLength:"63" pattern:"^[^/]+$" doc:"the pool for all volumes of the VM, and for their snapshots"`
+	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volumes to the trash afterwards"`
+}
+
 // Move is the body of POST /v1/vms/NAME/move.
 type Move struct {
 	To       string  `json:"to" maxLength:"255" doc:"address of the other node: HOST or HOST:PORT"`
@@ -115,8 +121,8 @@ type Move struct {
 	Check    bool    `json:"check,omitempty" doc:"only run the precheck"`
 	PostCopy bool    `json:"post-copy,omitempty" doc:"if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM"`
 
-	Pools    []string `json:"pools,omitempty" maxItems:"64" doc:"the other node's pools for local volumes and snapshots: FROM=TO, or a name for all others. Default: the same names"`
-	Networks []string `json:"networks,omitempty" maxItems:"64" doc:"the other node's networks for the NICs, likewise"`
+	Pools    Names `json:"pools,omitempty" doc:"the other node's pools for local volumes and snapshots: FROM=TO, or a name for all others. Default: the same names"`
+	Networks Names `json:"networks,omitempty" doc:"the other node's networks for the NICs, likewise"`
 }
 
 // DiskTraffic counts what the guest asked of a disk since the last start.

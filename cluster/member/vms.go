@@ -200,7 +200,12 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.Volume != "" && !m.c.Node.VMs.InClusterPool(*k) || k.Device != "" {
-			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has volumes of cluster pools, LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
+			how := "--all --pool POOL"
+			if k.Volume == "" {
+				how = fmt.Sprintf("%d --to POOL/NAME", i)
+			}
+			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has volumes of cluster pools, LUNs, RAM disks, or images of the bundle; "+
+				"move it to a cluster pool with: ringoctl vm move-disk %[1]s %[5]s", v.Name, ErrLocal, i, k.Volume+k.Device, how)
 		}
 		if k.MultiWriter {
 			return nil, fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)

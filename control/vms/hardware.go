@@ -3,7 +3,6 @@ package vms
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"ringo/api/bundle"
@@ -13,7 +12,6 @@ import (
 	"ringo/control/users"
 	"ringo/control/version"
 	"ringo/node/diskmove"
-	"ringo/node/errdefs"
 )
 
 // ChangeMedium puts a medium into a CD drive of a VM, or empties it for the zero value.
@@ -82,17 +80,38 @@ func (l *Local) planDiskMove(name string, disk int, to v1.DiskMove) (*diskmove.M
 // StartDiskMove is Local.MoveDisk as a task.
 func (s *Manager) StartDiskMove(u users.User, name string, disk int, to v1.DiskMove, pre version.Precondition) (*task.Task, error) {
 	defer s.Locks.VM(name)()
-	if _, err := s.Checked(name, pre); errors.Is(err, errdefs.ErrNoVM) && s.Cluster.Member != nil && s.Cluster.Member.VM(name) != nil {
-		return nil, fault.New(fault.Conflict, "the protected VM "+name+" does not run on this node", "start it first, and ask the node that has it")
-	} else if err != nil {
+	if _, err := s.FindChecked(name, pre); err != nil {
 		return nil, err
 	}
 	m, err := s.planDiskMove(name, disk, to)
 	if err != nil {
 		return nil, err
 	}
-	what := fmt.Sprintf("move disk %d of VM %s to %s", disk, name, m.To.Source())
-	t, err := s.Tasks.OfVM(name).Start(u.Name, what, m.Info().Size, func(ctx context.Context, t *task.Task) error {
+	return s.startMove(u, name, fmt.Sprintf("move disk %d of VM %s to %s", disk, name, m.To.Source()), m)
+}
+
+// StartStorageMove moves all volumes of a VM to a pool, in a task.
+func (s *Manager) StartStorageMove(u users.User, name string, to v1.StorageMove, pre version.Precondition) (*task.Task, error) {
+	defer s.Locks.VM(name)()
+	if _, err := s.FindChecked(name, pre); err != nil {
+		return nil, err
+	}
+	m, err := s.Node.DiskMoves.PlanAll(name, to.Pool, to.DeleteSource)
+	if err != nil {
+		return nil, err
+	}
+	return s.startMove(u, name, fmt.Sprintf("move the storage of VM %s to pool %s", name, to.Pool), m)
+}
+
+// plannedMove is a diskmove.Move or a diskmove.StorageMove.
+type plannedMove interface {
+	Size() uint64
+	Run(ctx context.Context, progress func(done, total uint64)) error
+	Close()
+}
+
+func (s *Manager) startMove(u users.User, name, what string, m plannedMove) (*task.Task, error) {
+	t, err := s.Tasks.OfVM(name).Start(u.Name, what, m.Size(), func(ctx context.Context, t *task.Task) error {
 		defer s.Events.Changed("volumes")
 		return m.Run(ctx, t.Progress)
 	})

@@ -113,7 +113,7 @@ func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error)
 func (s *Manager) CheckPlaced(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
-			return fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first")
+			return fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first; the cluster then chooses its node")
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func (s *Server) migrationRoutes(r *routes) {
 			Pools    []string `query:"pools" maxItems:"64" doc:"as for the migration"`
 			Networks []string `query:"networks" maxItems:"64" doc:"as for the migration"`
 		}) (*body[[]string], error) {
-			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: in.Pools, Networks: in.Networks}))
+			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: v1.NamesOf(in.Pools...), Networks: v1.NamesOf(in.Networks...)}))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
 		func(context.Context, *struct{}) (*body[[]string], error) {

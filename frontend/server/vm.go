@@ -91,4 +91,8 @@ func vmRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Task], error) {
 			return taskBody(c.VMs.StartDiskMove(userOf(ctx), in.Name, in.Disk, in.Body, in.check))
 		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move-storage", "move-storage", "Move all volumes of a VM, with their snapshots, to a pool, also while it runs")),
+		func(ctx context.Context, in *namedChange[v1.StorageMove]) (*body[v1.Task], error) {
+			return taskBody(c.VMs.StartStorageMove(userOf(ctx), in.Name, in.Body, in.check))
+		})
 }

@@ -195,7 +195,7 @@ func TestMoveDiskRefusals(t *testing.T) {
 		require.Equal(t, "main/web", v.Latest().Disks[0].Volume)
 
 		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "one", snapshot.Options{Progress: func(uint64) {}}))
-		require.ErrorContains(t, moveDisk(t.Context(), n, 0, to), "it has snapshots")
+		require.ErrorContains(t, moveDisk(t.Context(), n, 0, diskmove.Options{Device: "sdc", Erase: true}), "it has snapshots")
 	})
 }
 

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync"
 
 	"ringo/api/bundle"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/node/snapshot"
 	"ringo/node/storage"
+	"ringo/node/storage/chain"
 	"ringo/node/storage/hostdisk"
 	"ringo/node/store"
 	"ringo/node/vm"
@@ -20,14 +22,13 @@ import (
 
 // Manager moves the disks of a node's VMs. Any goroutine may use it.
 type Manager struct {
-	Log    *log.Log
-	Config *store.Config
-	VMs    *vm.Manager
-	Editor *vm.Editor
-	Pools  *storage.Pools
-	Disks  *hostdisk.Disks
-	// Snapshots counts those of a VM.
-	Snapshots func(vm string) int
+	Log       *log.Log
+	Config    *store.Config
+	VMs       *vm.Manager
+	Editor    *vm.Editor
+	Pools     *storage.Pools
+	Disks     *hostdisk.Disks
+	Snapshots *snapshot.Manager
 }
 
 // Options say where a disk goes: to one of Volume, SAN and Device.
@@ -45,24 +46,55 @@ type Move struct {
 	manager *Manager
 	name    string // of the VM
 	options Options
+	vm      *vm.VM
+	release func()
+
+	checkpoints []snapshot.Checkpoint // of the snapshots that move with the disk
+	chain       *chain.Chain          // nil without any
 }
+
+// find returns a VM of this node. A stopped HA VM comes here until unpin is called.
+func (m *Manager) find(name string) (v *vm.VM, unpin func(), err error) {
+	if v, err = m.VMs.Find(name); err == nil {
+		return v, func() {}, nil
+	}
+	if v, unpin, err = m.VMs.Pin(name); err != nil {
+		return nil, nil, err
+	}
+	return v, sync.OnceFunc(unpin), nil
+}
+
+// Close ends the move.
+func (m *Move) Close() { m.release() }
+
+// Size is the total of Run's progress.
+func (m *Move) Size() uint64 { return m.snapshotBytes() + m.Info().Size }
 
 // Plan checks a move, and keeps other jobs from the VM until its end.
 func (m *Manager) Plan(name string, disk int, o Options) (*Move, error) {
-	v, err := m.VMs.Find(name)
+	v, unpin, err := m.find(name)
 	if err != nil {
 		return nil, err
 	}
+	v.ApplyPending()
 	job, err := m.Editor.MoveDisk(v, disk, bundle.Disk{Volume: o.Volume, SAN: o.SAN, Device: o.Device})
 	if err != nil {
+		unpin()
 		return nil, err
 	}
-	move := &Move{job, m, name, o}
+	end := m.Snapshots.BeginMove(name)
+	move := &Move{DiskMove: job, manager: m, name: name, options: o, vm: v, release: sync.OnceFunc(func() { end(); job.Close(); unpin() })}
 	if err = move.checkSource(); err == nil {
 		err = move.checkDestination()
 	}
+	if err == nil {
+		err = m.Snapshots.DeleteSuperseded(name)
+	}
+	if err == nil {
+		err = move.planSnapshots()
+	}
 	if err != nil {
-		job.Close()
+		move.Close()
 		return nil, fmt.Errorf("VM %s: disk %d: %w", name, disk, err)
 	}
 	return move, nil
@@ -77,22 +109,16 @@ func (m *Move) hasVolume(full string, matches func(other, name string) bool) (bo
 	return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return matches(v.Name, name) }), nil
 }
 
-func (m *Move) checkSource() (err error) {
+func (m *Move) checkSource() error {
 	from := m.From
-	snapshots := from.SAN == "" && from.Device == "" && m.manager.Snapshots(m.name) > 0
-	if from.Volume != "" && snapshots {
-		snapshots, err = m.hasVolume(from.Volume, func(other, name string) bool { return strings.HasPrefix(other, name+"@") })
-	}
 	switch {
-	case snapshots:
-		return fmt.Errorf("%w: it has snapshots, which cannot move with it, and a revert would take the VM back to %s; delete them first", vm.ErrCannotMove, from.Source())
 	case !m.options.DeleteSource:
 	case from.SAN != "" || from.Device != "":
 		return fmt.Errorf("%w: delete-source: only a volume can go to the trash, and this is %s", vm.ErrCannotMove, from.Source())
-	case from.Volume != "" && err == nil:
+	case from.Volume != "":
 		return m.checkUnshared(context.Background())
 	}
-	return err
+	return nil
 }
 
 // checkUnshared fails unless it is certain that no other VM on any node names the source volume.
@@ -118,6 +144,9 @@ func (m *Move) create() error {
 	// A size that the pool takes; other sectors are refused when both disks are open.
 	sector := uint64(p.Sector())
 	size := (m.Info().Size + sector - 1) / sector * sector
+	if m.chain != nil {
+		size = m.chain.FirstSize()
+	}
 	if shared := pools.ClusterPool(m.To.Volume); shared != nil {
 		return shared.CreateWith(name, size, shared.CopiesFor(pools.Copies(m.From.Volume)))
 	}
@@ -152,7 +181,7 @@ func (m *Move) checkDestination() error {
 	return nil
 }
 
-// Run moves the disk. After an error, or when ctx ends first, the VM has its source and the new
+// Run moves the disk with its snapshots. After an error, or when ctx ends first, the VM has its source and the new
 // volume is gone; but see vm.ErrInDoubt.
 func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error {
 	defer m.Close()
@@ -162,15 +191,18 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 			return err
 		}
 	}
-	switch err := m.DiskMove.Run(ctx, m.checkEmpty, progress); {
+	switch err := m.copy(ctx, progress); {
 	case errors.Is(err, vm.ErrInDoubt):
 		return fmt.Errorf("VM %s has %s or %s, which are equal; its definition will tell: %w", m.name, m.From.Source(), m.To.Source(), err)
 	case err != nil && m.To.Volume != "" && len(m.manager.VMs.VolumeUsers()[m.To.Volume]) == 0:
-		return errors.Join(err, pools.DeleteVolumes([]string{m.To.Volume}))
+		return errors.Join(err, m.manager.Snapshots.DeleteSuperseded(m.name), pools.DeleteVolumes([]string{m.To.Volume}))
 	case err != nil:
 		return err
 	}
 	m.manager.Log.Infof("VM %s: its disk has moved from %s to %s", m.name, m.From.Source(), m.To.Source())
+	if err := m.manager.Snapshots.DeleteSuperseded(m.name); err != nil {
+		return fmt.Errorf("the disk has moved, but %s is still there with its snapshots: %v", m.From.Source(), err)
+	}
 	if !m.options.DeleteSource || m.From.Volume == "" {
 		return nil
 	}
@@ -185,6 +217,16 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 		return fmt.Errorf("the disk has moved, but volume %s is still there: %v", m.From.Volume, err) // it is no refusal
 	}
 	return nil
+}
+
+func (m *Move) copy(ctx context.Context, progress func(done, total uint64)) error {
+	first, size := m.snapshotBytes(), m.Size()
+	if m.KeepEqual = m.chain != nil; m.KeepEqual {
+		if err := m.copySnapshots(ctx, func(done uint64) { progress(min(done, first), size) }); err != nil {
+			return err
+		}
+	}
+	return m.DiskMove.Run(ctx, m.checkEmpty, func(done, total uint64) { progress(first+done, first+total) })
 }
 
 func (m *Move) checkEmpty(d block.Disk) error {

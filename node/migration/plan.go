@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/hv/migrate"
 	"ringo/node/snapshot"
@@ -148,6 +149,9 @@ func (p *plan) describeSnapshots() error {
 			p.found.add("its snapshot %s is on a cluster pool, with which it migrates only within its cluster, and once the upgrade is final", c.Snapshot)
 		}
 		s.Stays = !p.isLocal(c.Volume) && recognized && s.Definition == a.Definition
+		if c.Snapshot == v1.SavedState && !p.isLocal(c.Volume) && !s.Stays { // its checkpoint cannot have another name
+			p.found.add("it is hibernated, and its saved state on the cluster pool %s cannot be adapted to the other node; start it first", s.Pool)
+		}
 		p.checkpoints, p.manifest.Snapshots = append(p.checkpoints, c), append(p.manifest.Snapshots, s)
 	}
 	return err

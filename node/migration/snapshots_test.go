@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv"
+	"ringo/machine/nvram"
 	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
@@ -47,7 +48,7 @@ var otherNames = migration.Options{To: "second", Pools: migration.Mapping{"": "f
 func withLargePool(t *testing.T, config string) *node.Node {
 	m := nodetest.NewMachine(t, 64*mib)
 	m.Host.Disks = nil
-	m.AddDisk(256 * mib)
+	m.AddDisk(32 * mib)
 	m.AddDisk(1 * mib)
 	n, _ := m.NewNode(t, config)
 	require.NoError(t, n.Pools.List()[0].Create(false))
@@ -134,7 +135,7 @@ func TestSnapshotsMigrate(t *testing.T) {
 			require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), otherNames))
 			synctest.Wait()
 			require.Empty(t, main.Volumes())
-			require.LessOrEqual(t, usedSpace(second), used+2*mib)
+			require.LessOrEqual(t, usedSpace(second), used+mib/2)
 			w := findVM(t, second)
 			if require.Equal(t, running, vm.IsOn(w.Status().State)); running {
 				require.NoError(t, w.Stop())
@@ -158,16 +159,15 @@ func TestSnapshotsMigrate(t *testing.T) {
 // TestStoppedVMKeepsItsState: its NVRAM and its RAM disk come along, and it cannot start meanwhile.
 func TestStoppedVMKeepsItsState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config := strings.Replace(nodetest.Source, "kernel: talk,", "kernel: talk, machine: ringo-2,", 1)
-		first, second := nodetest.WithPool(t, config, "web"), nodetest.WithPool(t, nodetest.Destination)
+		first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		v, content := findVM(t, first), bytes.Repeat([]byte("RAM."), 1024)
 		require.NoError(t, v.Start())
 		require.NoError(t, block.WriteAt(v.Backends().Disk(1), content, 8192))
 		require.NoError(t, v.Stop())
-		require.NoError(t, v.NVRAM().SetCopy(nil))
-		nvram, err := v.NVRAM().Get()
+		variables, err := (&nvram.Record{Generation: [16]byte{1}}).Encode()
 		require.NoError(t, err)
-		require.NotEmpty(t, nvram)
+		require.NotEmpty(t, variables)
+		require.NoError(t, v.NVRAM().Set(variables))
 		var started error
 		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", func(ctx context.Context) (io.ReadWriteCloser, error) {
 			conn, err := nodetest.Dialer(second, nil)(ctx)
@@ -180,11 +180,30 @@ func TestStoppedVMKeepsItsState(t *testing.T) {
 		synctest.Wait()
 		require.ErrorIs(t, started, hv.ErrMoving)
 		require.ErrorIs(t, v.Start(), errdefs.ErrNoVM)
-		require.Equal(t, nvram, second.Config.Store().NVRAM("web"))
+		require.Equal(t, variables, second.Config.Store().NVRAM("web"))
 		w, got := findVM(t, second), make([]byte, len(content))
 		require.NoError(t, w.Start())
 		require.NoError(t, block.ReadAt(w.Backends().Disk(1), got, 8192))
 		require.Equal(t, content, got)
+	})
+}
+
+// TestHibernatedVMMigrates, and resumes on the destination.
+func TestHibernatedVMMigrates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := withLargePool(t, withSnapshots), withLargePool(t, withOtherNames)
+		require.NoError(t, first.Pools.Stores()[0].Create("web", 4*mib))
+		scribble(t, first, "main/web", mib, 4096)
+		v := findVM(t, first)
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		require.NoError(t, first.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), otherNames))
+		w := findVM(t, second)
+		require.NoError(t, w.Start())
+		w.Terminal().Type([]byte("x"))
+		synctest.Wait()
+		require.Equal(t, "x", nodetest.Output(w))
 	})
 }
 

@@ -87,14 +87,14 @@ func (c *changer) changeProtection(v *modelVM) change {
 	}
 }
 
-// migrate moves a VM without HA, whose disks are shared.
+// migrate moves a VM without HA, whose disks and snapshots are shared.
 func (c *changer) migrate(v *modelVM) change {
 	to := pick(c.world, c.current()).name
-	if v.node == "" || v.node == to || c.hasNamesake(v) || len(v.snapshots) > 0 {
+	if v.node == "" || v.node == to || c.hasNamesake(v) {
 		return change{}
 	}
 	return change{
-		what: "migrate to " + to, runs: true, refused: c.layout.released, send: c.request(http.MethodPost, v.path()+"/move", v1.Move{To: to}),
+		what: "migrate to " + to, runs: c.rand.IntN(2) == 0, refused: c.layout.released, send: c.request(http.MethodPost, v.path()+"/move", v1.Move{To: to}),
 		apply: func(v *modelVM, _ *machine) { v.node = to },
 	}
 }
@@ -162,8 +162,16 @@ func (c *changer) removeDisk(v *modelVM) change {
 func (c *changer) moveVolume(v *modelVM) change {
 	to := v1.DiskMove{Volume: c.unique(poolName + "/v"), DeleteSource: c.rand.IntN(2) == 0}
 	return change{
-		what: "move a disk", runs: true, refused: len(v.snapshots) > 0, send: c.request(http.MethodPost, v.path()+"/disks/0/move", to),
-		apply: func(v *modelVM, _ *machine) { v.disks[0] = to.Volume },
+		what: "move a disk", runs: c.layout.released || c.rand.IntN(2) == 0, refused: len(v.snapshots) > 0 && c.layout.released, send: c.request(http.MethodPost, v.path()+"/disks/0/move", to),
+		apply: func(v *modelVM, _ *machine) {
+			for name, then := range v.taken {
+				if then.disks[0] == v.disks[0] {
+					v.taken[name] = then.clone()
+					v.taken[name].disks[0] = to.Volume
+				}
+			}
+			v.disks[0] = to.Volume
+		},
 	}
 }
 

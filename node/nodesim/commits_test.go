@@ -14,14 +14,15 @@ func TestFaultAtEachCommit(t *testing.T) {
 		local, quick bool
 		make         maker
 	}{
-		"protect":   {true, true, (*changer).changeProtection},
-		"unprotect": {false, true, (*changer).changeProtection},
-		"rename":    {false, false, (*changer).rename},
-		"snapshot":  {false, false, (*changer).snapshot},
-		"revert":    {false, false, (*changer).revert},
-		"delete":    {false, false, (*changer).deleteSnapshot},
-		"move":      {false, false, (*changer).moveVolume},
-		"backup":    {false, false, (*changer).backUp},
+		"protect":              {true, true, (*changer).changeProtection},
+		"unprotect":            {false, true, (*changer).changeProtection},
+		"rename":               {false, false, (*changer).rename},
+		"snapshot":             {false, false, (*changer).snapshot},
+		"revert":               {false, false, (*changer).revert},
+		"delete":               {false, false, (*changer).deleteSnapshot},
+		"move":                 {false, false, (*changer).moveVolume},
+		"move with a snapshot": {false, false, (*changer).moveVolume},
+		"backup":               {false, false, (*changer).backUp},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !x.quick {
@@ -39,7 +40,7 @@ func TestFaultAtEachCommit(t *testing.T) {
 				}
 				prepare := func() {
 					snapshots := 0
-					if name == "rename" || name == "revert" || name == "delete" {
+					if name == "rename" || name == "revert" || name == "delete" || name == "move with a snapshot" {
 						snapshots = 1
 					}
 					for len(v.snapshots) > snapshots && !w.failed.Load() {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"ringo/storage/checkpoint"
 )
 
 // While a snapshot moves it has two checkpoints, and a failure may leave both. What commits the move of the disk or
@@ -23,7 +25,12 @@ func (o *owner) prefersCopy(copied, original *Snapshot) bool {
 	if (copied.Problem == "") != (original.Problem == "") {
 		return copied.Problem == ""
 	}
-	return slices.ContainsFunc(o.volumes, func(v string) bool { return copied.about.Volumes[v] != "" && original.about.Volumes[v] == "" })
+	return slices.ContainsFunc(o.volumes, func(v string) bool { return Names(copied.about, v) && !Names(original.about, v) })
+}
+
+// Names reports whether a volume is a disk in a snapshot, even if that lacks its content.
+func Names(a *checkpoint.About, volume string) bool {
+	return a.Volumes[volume] != "" || slices.Contains(DiskVolumes(a), volume)
 }
 
 // superseded is a checkpoint that does not count, with the snapshots of disks that only it has.

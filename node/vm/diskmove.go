@@ -24,6 +24,8 @@ const quiesceTimeout = 10 * time.Second
 // DiskMove is the job of moving one disk of a VM to another backend. The VM may be on.
 type DiskMove struct {
 	From, To bundle.Disk
+	// KeepEqual is that of relocate.Move.
+	KeepEqual bool
 
 	editor *Editor
 	vm     *VM
@@ -161,6 +163,7 @@ func (m *DiskMove) Run(ctx context.Context, check func(block.Disk) error, progre
 	if err != nil {
 		return err
 	}
+	move.KeepEqual = m.KeepEqual
 	if err = move.Copy(ctx, progress); errors.Is(err, relocate.ErrClosed) {
 		err = fmt.Errorf("VM %s: %w: it was turned off meanwhile", m.vm.Name(), hv.ErrState)
 	}

@@ -121,7 +121,7 @@ func (m *Move) copy(op *operation, s span, buf []byte) error {
 		if err := m.start(op, m.from, transfer(block.Read, p, at)).wait(); err != nil {
 			return fmt.Errorf("the source: read at byte %d: %w", at, err)
 		}
-		if err := m.write(op, p, at); err != nil {
+		if err := m.update(op, p, at); err != nil {
 			return err
 		}
 		at += uint64(len(p))
@@ -131,6 +131,18 @@ func (m *Move) copy(op *operation, s span, buf []byte) error {
 
 func transfer(op block.Op, p []byte, at uint64) block.Request {
 	return block.Request{Op: op, Offset: at, Length: uint64(len(p)), Pieces: [][]byte{p}}
+}
+
+// update is write for the parts that KeepEqual does not spare.
+func (m *Move) update(op *operation, p []byte, at uint64) error {
+	if !m.KeepEqual {
+		return m.write(op, p, at)
+	}
+	old := make([]byte, len(p))
+	if err := m.start(op, m.to, transfer(block.Read, old, at)).wait(); err != nil {
+		return fmt.Errorf("the destination: read at byte %d: %w", at, err)
+	}
+	return eachDifference(old, p, func(from, to int) error { return m.write(op, p[from:to], at+uint64(from)) })
 }
 
 // write writes data to the destination, whose holes stay where the data is zeroes.

@@ -16,6 +16,9 @@ var ErrClosed = errors.New("the disk was closed")
 
 // Move is a disk on its way to another backend.
 type Move struct {
+	// KeepEqual, set before Copy, leaves alone what the destination has already: it shares that with snapshots.
+	KeepEqual bool
+
 	handle   *block.Handle
 	from, to *block.Handle
 	info     block.Info // of the source, at the start

@@ -84,15 +84,19 @@ func (u *Updater) Zero(at, n uint64) error {
 	}
 }
 
-// zero leaves a short range alone that reads as zeroes: it may lie in an extent that has other data.
+// zero leaves a range alone that reads as zeroes: it may lie in an extent that has other data.
 func (u *Updater) zero(at, n uint64) error {
-	if n < maxCopy*2 {
-		old := make([]byte, n)
-		if err := block.ReadAt(u.Disk, old, at); err != nil || bytes.Count(old, []byte{0}) == len(old) {
+	old := make([]byte, min(n, maxCopy))
+	for done := uint64(0); done < n; done += maxCopy {
+		p := old[:min(n-done, maxCopy)]
+		if err := block.ReadAt(u.Disk, p, at+done); err != nil {
 			return err
 		}
+		if bytes.Count(p, []byte{0}) != len(p) {
+			return block.Do(u.Disk, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
+		}
 	}
-	return block.Do(u.Disk, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
+	return nil
 }
 
 // eachDifference calls f for the runs of units in which two slices of one length differ.

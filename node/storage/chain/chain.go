@@ -25,6 +25,8 @@ type Layer struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 	Size uint64 `json:"size"`
+	// Base is the index of the snapshot on which it is built, unless it is the first layer.
+	Base int `json:"base"`
 	// Bytes estimates the data that is read to copy it. It changes while a VM runs.
 	Bytes uint64 `json:"bytes"`
 }
@@ -47,18 +49,53 @@ func Plan(pools *storage.Pools, from, to string, snapshots []string) (*Chain, er
 			err = fmt.Errorf("volume %s: %w", from, pool.ErrAbsent)
 			return Layer{}
 		}
-		return Layer{from, to, all[i].Size, all[i].Used}
+		return Layer{From: from, To: to, Size: all[i].Size, Bytes: all[i].Used}
 	}
 	c := &Chain{Layer: layer(from, to), Sector: p.Sector()}
 	for _, s := range snapshots {
 		c.History = append(c.History, layer(s, SnapshotOf(to, s)))
 	}
 	for i := 1; i < len(c.History) && err == nil; i++ {
-		changed := uint64(0)
-		err = c.eachChange(p, i, func(_, n uint64) error { changed += n; return nil })
-		c.History[i].Bytes = min(c.History[i].Bytes, changed)
+		err = c.chooseBase(p, i)
+	}
+	if c.Base = len(c.History) - 1; c.Base >= 0 {
+		c.Base = c.candidates(len(c.History))[0]
 	}
 	return c, err
+}
+
+// maxCandidates bounds the comparisons for one snapshot.
+const maxCandidates = 8
+
+// candidates returns the snapshots on which layer i may be built, the newest first. If possible they are not
+// larger, since a volume of a cluster pool does not shrink.
+func (c *Chain) candidates(i int) (all []int) {
+	size := c.Layers()[i].Size
+	for b := i - 1; b >= 0 && len(all) < maxCandidates; b-- {
+		if c.History[b].Size <= size {
+			all = append(all, b)
+		}
+	}
+	if len(all) == 0 {
+		return []int{i - 1}
+	}
+	return all
+}
+
+// chooseBase finds the snapshot from which snapshot i differs least. After a revert that is not the one before.
+func (c *Chain) chooseBase(p storage.Store, i int) error {
+	l, least := &c.History[i], ^uint64(0)
+	for _, b := range c.candidates(i) {
+		changed := uint64(0)
+		if err := c.eachChange(p, b, i, func(_, n uint64) error { changed += n; return nil }); err != nil {
+			return err
+		}
+		if changed < least {
+			l.Base, least = b, changed
+		}
+	}
+	l.Bytes = min(l.Bytes, least)
+	return nil
 }
 
 func nameIn(full string) string {
@@ -80,24 +117,12 @@ func (c *Chain) HistoryBytes() (n uint64) {
 // Space is the least that the copy takes in a pool.
 func (c *Chain) Space() uint64 { return max(c.Bytes, c.HistoryBytes()) }
 
-// base returns the snapshot on which layer i is built: the last one that is not larger, since a volume of a
-// cluster pool does not shrink. It is -1 for the first layer.
-func (c *Chain) base(i int) int {
-	size := c.Layers()[i].Size
-	for b := i - 1; b >= 0; b-- {
-		if c.History[b].Size <= size {
-			return b
-		}
-	}
-	return i - 1
-}
-
-// eachChange calls f for the ranges in which snapshot i may differ from its base.
-func (c *Chain) eachChange(p storage.Store, i int, f func(at, n uint64) error) error {
+// eachChange calls f for the ranges in which snapshot i may differ from snapshot b.
+func (c *Chain) eachChange(p storage.Store, b, i int, f func(at, n uint64) error) error {
 	if i == 0 {
 		return f(0, c.History[i].Size)
 	}
-	changes, err := p.Compare(nameIn(c.History[c.base(i)].From), nameIn(c.History[i].From))
+	changes, err := p.Compare(nameIn(c.History[b].From), nameIn(c.History[i].From))
 	if err != nil {
 		return err
 	}
@@ -116,7 +141,7 @@ func (c *Chain) Send(ctx context.Context, pools *storage.Pools, i int, to reloca
 	}
 	d, err := p.Volume(name)
 	if err == nil {
-		err = c.eachChange(p, i, func(at, n uint64) error { return relocate.Send(ctx, d, at, n, to) })
+		err = c.eachChange(p, c.History[i].Base, i, func(at, n uint64) error { return relocate.Send(ctx, d, at, n, to) })
 		err = errors.Join(err, d.Close())
 	}
 	if err != nil {
@@ -137,7 +162,12 @@ func (c *Chain) Build(pools *storage.Pools, fill func(i int, to relocate.Sink) e
 		return nil, err
 	}
 	for i, l := range c.Layers() {
-		b := c.base(i)
+		b := l.Base
+		if i == 0 {
+			b = -1
+		} else if b < 0 || b >= i {
+			return made, fmt.Errorf("volume %s: its base %d: %w", l.To, b, pool.ErrAbsent)
+		}
 		if b != i-1 {
 			err = p.Revert(pool.Pair{Volume: volume, Snapshot: nameIn(c.History[b].To)})
 		}

@@ -13,6 +13,7 @@ export interface Move {
 	part: number // from 0 to 1
 	told?: boolean // by the cluster
 	postCopy?: boolean
+	stopped?: boolean
 }
 
 // moves are by their key.
@@ -32,12 +33,12 @@ export function onMoves(f: (ended: boolean) => void): () => void {
 
 const tell = (end: boolean) => { for (const f of [...listeners]) f(end) }
 
-// send moves a running VM to another node. It returns when that has begun.
-export async function send({name: vm, node}: {name: string, node?: string}, body: Schema["Move"]): Promise<void> {
+// send moves a VM to another node. It returns when that has begun.
+export async function send({name: vm, node}: {name: string, node?: string}, body: Schema["Move"], stopped = false): Promise<void> {
 	const task = await api("POST /v1/vms/{name}/move", {name: vm, node, body, version: any})
 	const from = node ?? state.node?.name ?? ""
 	const k = key(vm, from)
-	const m = {vm, from, to: body.to, task: task.id, asked: node ?? target.node, part: 0, postCopy: body["post-copy"]}
+	const m = {vm, from, to: body.to, task: task.id, asked: node ?? target.node, part: 0, postCopy: body["post-copy"], stopped}
 	moves.set(k, m)
 	tell(false)
 	follow(m).catch(say).finally(() => {
@@ -70,7 +71,7 @@ async function follow(m: Move & {task: string}): Promise<void> {
 			if (hasStatus(e, 404) || ++silent > 20) throw e
 			continue // the node may be busy
 		}
-		if (task.state === "done") return say(`${m.vm} runs on ${m.to}.`)
+		if (task.state === "done") return say(`${m.vm} ${m.stopped ? "is" : "runs"} on ${m.to}.`)
 		if (task.state === "canceled") return say(`${m.vm} stays where it is.`)
 		if (task.state === "failed") throw new Error(`${m.vm} ${m.postCopy ? "was not migrated in full" : "stays where it is"}: ${task.error?.found ?? "the migration has failed"}`)
 		m.part = task.total ? task.done / task.total : 0

@@ -8,7 +8,7 @@ import {may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
-import {migrate} from "../vm/actions"
+import {canMigrate, migrate} from "../vm/migrate"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
 import {protect, unprotect} from "../vm/protection"
@@ -80,7 +80,7 @@ function VMs({c}: Props) {
 	return <Section title="VMs">
 		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [
 			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, vm.protected && "protected", size(vm.memory), <Buttons>
-				{vm.state === "running" && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
+				{canMigrate(vm) && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
 				{waits(vm) ? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button> : vm.state !== "unknown" && (vm.protected
 					? <><Power vm={vm} only={["start"]}/><Change run={() => unprotect(vm)}>Unprotect</Change></> : <Change run={() => protect(vm)}>Protect</Change>)}
 			</Buttons>,

@@ -1,8 +1,7 @@
 // The dialogs for what is done to a VM as a whole.
 import {any, api, finished, hasStatus, type Schema} from "../api"
-import {send} from "../cluster/moves"
-import {size, to} from "../format"
-import {changed, latest, poll, state} from "../state"
+import {to} from "../format"
+import {changed, latest, poll} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
@@ -10,27 +9,6 @@ import {Hint, Table} from "../ui/parts"
 import {nodeOf} from "./power"
 
 type VM = Schema["VM"]
-
-// migrate sends a running VM to another node, after that has said that nothing is in the way.
-export function migrate(vm: {name: string, node?: string, protected?: boolean}) {
-	const others = state.cluster?.members.filter(m => m.name !== (vm.node ?? state.node?.name) && !m.witness && !m.problem) ?? []
-	return dialog({
-		title: `Migrate ${vm.name} to another node`, yes: "Migrate", values: {to: others[0]?.name ?? localStorage.getItem("moved to") ?? "", postCopy: false},
-		body: f => <>
-			{others.length ? f.select("to", "Target node", others.map(m => [m.name, `${m.name}, ${size(m.memory.free)} free`]))
-				: f.text("to", "Target node", {required: true, placeholder: "address of the node"})}
-			{f.check("postCopy", "Use post-copy if the migration does not converge; the VM then crashes if either node fails")}
-			<Hint>The VM keeps running.{!vm.protected && " Its volumes and its definition go with it."}</Hint>
-		</>,
-		async submit(v) {
-			const body = {to: v.to.trim(), "post-copy": v.postCopy || undefined}
-			await finished((await api("POST /v1/vms/{name}/move", {name: vm.name, node: vm.node, body: {...body, check: true}, version: any})).id, vm.node)
-			if (!others.length) localStorage.setItem("moved to", body.to)
-			await send(vm, body)
-			say(`${vm.name} is being migrated.`)
-		},
-	})
-}
 
 export function clone(vm: VM) {
 	const address = latest(vm)["cloud-init"]?.address, tpm = latest(vm).tpm

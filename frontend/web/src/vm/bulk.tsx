@@ -7,6 +7,7 @@ import {say} from "../ui/notes"
 import {Admin, Button, Hint} from "../ui/parts"
 import {deleteVM} from "./actions"
 import type {Listed} from "./inventory"
+import {canMigrate} from "./migrate"
 import {act, actions, nodeOf, type Action} from "./power"
 
 const atOnce = 4
@@ -33,7 +34,7 @@ function power(vms: Listed[], action: Action) {
 
 const migrate = (vms: Listed[], nodes: string[]) => dialog({
 	title: `Migrate ${counted(vms)}`, yes: "Migrate", values: {to: ""},
-	body: f => <>{names(vms)}{f.select("to", "Target node", nodes, {required: true, help: "They migrate live, one after the other, while this page stays open."})}</>,
+	body: f => <>{names(vms)}{f.select("to", "Target node", nodes, {required: true, help: "They migrate one after the other, while this page stays open."})}</>,
 	submit: ({to}) => void forEach(vms.filter(vm => vm.node !== to), "Migrate", async ({name, node}) =>
 		finished((await api("POST /v1/vms/{name}/move", {name, node, body: {to}, version: any})).id, node), 1),
 })
@@ -54,14 +55,14 @@ const remove = (vms: Listed[]) => dialog({
 // Bulk has the buttons. Each applies to those of the VMs whose state allows it.
 export function Bulk({vms}: {vms: Listed[]}) {
 	const nodes = state.cluster?.members.filter(m => !m.witness && !m.problem && !m.away).map(m => m.name) ?? []
-	const running = vms.filter(isOn), stopped = vms.filter(vm => !isOn(vm))
+	const movable = vms.filter(canMigrate), stopped = vms.filter(vm => !isOn(vm))
 	return <div class="buttons bulk" role="toolbar" aria-label="Bulk actions">
 		<span class="sum">{vms.length} selected</span>
 		{may("operate") && (["start", "shutdown", "reboot", "stop"] as const).map(a => {
 			const able = vms.filter(actions[a].can)
 			return <Button label={`${actions[a].label} the selected VMs`} disabled={!able.length} run={() => power(able, a)}>{actions[a].label}</Button>
 		})}
-		{nodes.length > 1 && <Admin label="Migrate the selected VMs" disabled={!running.length} run={() => migrate(running, nodes)}>Migrate</Admin>}
+		{nodes.length > 1 && <Admin label="Migrate the selected VMs" disabled={!movable.length} run={() => migrate(movable, nodes)}>Migrate</Admin>}
 		<Admin run={() => tag(vms)}>Add tags</Admin>
 		<Admin label="Delete the selected VMs" disabled={!stopped.length} run={() => remove(stopped)}>Delete</Admin>
 	</div>

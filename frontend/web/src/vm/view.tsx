@@ -9,10 +9,11 @@ import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
-import {clone, migrate, remove, rename} from "./actions"
+import {clone, remove, rename} from "./actions"
 import {backUp} from "./backup"
 import {terminal} from "./console"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
+import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {Overview} from "./overview"
 import {Power} from "./power"
 import {Placement, protect, unprotect} from "./protection"
@@ -26,12 +27,13 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 	const undeletable = !!(vm.next ?? vm.definition)["delete-protection"]
 	return <Buttons>
 		<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]}/>
-		{!stopped && state.cluster && <Admin run={() => migrate(vm)}>Migrate</Admin>}
+		{state.cluster && <Admin disabled={!canMigrate(vm)} title={canMigrate(vm) ? undefined : offHA} run={() => migrate(vm)}>Migrate</Admin>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
 			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
-			{!stopped && !state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
+			{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
+			<Admin run={() => moveStorage(vm)}>Move storage</Admin>
 			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
