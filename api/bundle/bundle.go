@@ -140,7 +140,7 @@ func (b *Bundle) Files() []File {
 func (b *Bundle) MemoryNeeded() uint64 {
 	var sum uint64
 	for i := range b.VMs {
-		if b.VMs[i].Autostart {
+		if b.VMs[i].StartsWithNode() {
 			sum += b.VMs[i].LeastMemory()
 		}
 	}
@@ -152,7 +152,7 @@ func (b *Bundle) MemoryNeeded() uint64 {
 func (b *Bundle) StartOrder() []int {
 	var order []int
 	for i := range b.VMs {
-		if b.VMs[i].Autostart {
+		if b.VMs[i].StartsWithNode() {
 			order = append(order, i)
 		}
 	}

@@ -148,6 +148,7 @@ vms:
         burst: 30s
       - san: array/1
         multi-writer: true
+        snapshot: false
       - ram: 1G
       - backup: offsite/web/20260301T020000Z/0
         size: 8G
@@ -173,6 +174,7 @@ vms:
       gateway: 10.0.0.1
       dns: [10.0.0.1, 10.0.0.2]
   - name: texts
+    template: true
     snapshot-every: 1h
     snapshot-keep: 24
     shutdown-timeout: 10m

@@ -30,6 +30,8 @@ type Disk struct {
 	OnError  ErrorPolicy
 	// MultiWriter leaves a LUN without a reservation, for guests with a cluster file system.
 	MultiWriter bool
+	// NoSnapshot leaves the disk out of the snapshots that users and schedules take.
+	NoSnapshot bool
 
 	// Limits for reads and writes together; 0: none.
 	IOPS int    // requests a second
@@ -143,6 +145,8 @@ var diskKeys = []key[Disk]{
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
 	// A raw LUN is not reserved, so that VMs on several nodes share it with a cluster file system; not for protected VMs. Default: `false`.
 	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
+	// `false` leaves the disk out of snapshots, so a revert does not change it; they then have no memory either. Backups still have it. Default: `true`.
+	{"snapshot", func(f field, d *Disk) { d.NoSnapshot = !f.boolean() }},
 	// The serial number that the guest sees, as in `/dev/disk/by-id`.
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
 	// `report` passes errors to the guest; `hold` waits until the disk is back. Default: `report`.

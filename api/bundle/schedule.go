@@ -1,6 +1,9 @@
 package bundle
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Limits of scheduled snapshots.
 const (
@@ -9,8 +12,13 @@ const (
 	MaxSnapshotKeep  = 100
 )
 
-// checkSchedule finds what keeps the node from taking a VM's scheduled snapshots.
+// checkSchedule finds what keeps the node from taking a VM's snapshots as they are defined.
 func (v *VM) checkSchedule(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
+	for i := range v.Disks {
+		if d := &v.Disks[i]; d.NoSnapshot && d.Name() == "" {
+			complain(fmt.Sprintf("disks[%d]", i), ErrValue, "only a volume, a LUN or a device can have snapshot: false")
+		}
+	}
 	switch every, keep := lines["snapshot-every"] != 0, lines["snapshot-keep"] != 0; {
 	case every && !keep:
 		complain("snapshot-every", ErrValue, "say how many snapshots stay, such as with snapshot-keep: 24")
@@ -18,8 +26,8 @@ func (v *VM) checkSchedule(lines map[string]int, complain func(key string, err e
 		complain("snapshot-keep", ErrValue, "say how often a snapshot is taken, such as with snapshot-every: 1h")
 	case every:
 		for i := range v.Disks {
-			if d := &v.Disks[i]; d.NeedsPowerOff() {
-				complain("snapshot-every", ErrValue, "disk %d is %s, of which there are no snapshots; take a volume", i, d.Source())
+			if d := &v.Disks[i]; d.NeedsPowerOff() && !d.NoSnapshot {
+				complain("snapshot-every", ErrValue, "disk %d is %s, of which there are no snapshots; take a volume, or set disks[%[1]d].snapshot to false", i, d.Source())
 			}
 		}
 	}

@@ -69,6 +69,8 @@ var vmKeys = []key[VM]{
 	{"tags", func(f field, v *VM) { v.Tags = f.names(MaxTags) }},
 	// Up to 4096 bytes, which every user who sees the VM can read.
 	{"notes", func(f field, v *VM) { v.Notes = f.notes() }},
+	// The VM is a template: it does not start, and new VMs are cloned from it. Default: `false`.
+	{"template", func(f field, v *VM) { v.Template = f.boolean() }},
 	// `ringo-2` adds disks, NICs, `cloud-init`, a virtio console and `vsock`; `ringo-3` firmware, a screen and emulated devices;
 	// `ringo-4` what Windows and the BSDs expect. Default: the oldest that fits; `vm create`, `vm import` and the page write the newest.
 	{"machine", func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},

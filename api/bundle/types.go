@@ -48,6 +48,7 @@ type VM struct {
 	Name          string
 	Tags          []string // for searches, and for roles that are limited to some VMs
 	Notes         string   // free text for people
+	Template      bool     // it does not start; other VMs are cloned from it
 	Machine       string   // machine version, one of Machines()
 	UUID          string   // in lower case; "": one made of the name
 	OS            OS       // "": OSLinux
@@ -100,6 +101,9 @@ type VM struct {
 
 	at position
 }
+
+// StartsWithNode reports whether the node starts the VM when it has booted.
+func (v *VM) StartsWithNode() bool { return v.Autostart && !v.Template }
 
 // Same reports whether two definitions are equal, ignoring their position in ringo.yaml.
 func (v *VM) Same(other *VM) bool {

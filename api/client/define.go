@@ -27,6 +27,21 @@ func (v VMs) Provision(ctx context.Context, p v1.Provision) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/provision", "", p)
 }
 
+// CheckProvisionFrom is CheckProvision for a clone, on the node that has its original.
+func (v VMs) CheckProvisionFrom(ctx context.Context, from string, p v1.Provision) (v1.ProvisionPlan, error) {
+	return call[v1.ProvisionPlan](ctx, v.c, http.MethodPost, vmPath(from)+"/provision/check", "", p)
+}
+
+// ProvisionFrom is Provision for a clone, on the node that has its original.
+func (v VMs) ProvisionFrom(ctx context.Context, from string, p v1.Provision) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(from)+"/provision", "", p)
+}
+
+// Convert makes a stopped VM a template, or a template a VM.
+func (v VMs) Convert(ctx context.Context, name, version string, template bool) (v1.VM, error) {
+	return call[v1.VM](ctx, v.c, http.MethodPut, vmPath(name)+"/template", version, v1.Conversion{Template: template})
+}
+
 // Rename starts to give a stopped VM another name.
 func (v VMs) Rename(ctx context.Context, name, version, to string) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, v1.Rename{Name: to})

@@ -19,6 +19,14 @@ func (s Snapshots) List(ctx context.Context, vm string) ([]v1.Snapshot, error) {
 	return Get[[]v1.Snapshot](ctx, s.c, snapshotsPath(vm))
 }
 
+// ListAll returns the snapshots of all VMs of the node, or of its cluster.
+func (s Snapshots) ListAll(ctx context.Context, cluster bool) ([]v1.Snapshot, error) {
+	if cluster {
+		return Get[[]v1.Snapshot](ctx, s.c, "/v1/snapshots?cluster=true")
+	}
+	return Get[[]v1.Snapshot](ctx, s.c, "/v1/snapshots")
+}
+
 // Take starts to make a snapshot.
 func (s Snapshots) Take(ctx context.Context, vm string, n v1.NewSnapshot) (v1.Task, error) {
 	return call[v1.Task](ctx, s.c, http.MethodPost, snapshotsPath(vm), Any, n)

@@ -66,7 +66,7 @@ func (v VMs) Act(ctx context.Context, name, version, action string) (v1.VM, erro
 	return call[v1.VM](ctx, v.c, http.MethodPost, vmPath(name)+"/"+url.PathEscape(action), version, nil)
 }
 
-// Clone starts to copy a stopped or paused VM.
+// Clone starts to copy a VM.
 func (v VMs) Clone(ctx context.Context, name, version, to string) (v1.Task, error) {
 	return v.CloneWith(ctx, name, version, v1.Clone{Name: to})
 }

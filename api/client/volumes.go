@@ -55,6 +55,11 @@ func (v Volumes) SetCopies(ctx context.Context, name, version string, copies int
 	return v.c.Do(ctx, http.MethodPut, "/v1/volumes/"+inPool(name)+"/copies", version, v1.Copies{Copies: copies}, nil)
 }
 
+// Rename gives a volume another name in its pool.
+func (v Volumes) Rename(ctx context.Context, name, version, to string) (v1.RenamedVolume, error) {
+	return call[v1.RenamedVolume](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/rename", version, v1.VolumeRename{Name: to})
+}
+
 // MakeTemplate makes a volume of a cluster pool a template, for good.
 func (v Volumes) MakeTemplate(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/volumes/"+inPool(name)+"/template", version, nil, nil)

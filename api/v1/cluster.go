@@ -71,6 +71,8 @@ type ClusterVM struct {
 	Site      string   `json:"site,omitempty" doc:"preferred site"`
 	Tags      []string `json:"tags,omitempty"`
 	State     string   `json:"state" doc:"the VM's state, or unknown"`
+	Template  bool     `json:"template,omitempty"`
+	Reverting bool     `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
 	Reason    string   `json:"reason,omitempty" doc:"why it is off or paused"`
 	Unplaced  bool     `json:"unplaced,omitempty" doc:"it should run, and no node can take it"`
 	Failure   string   `json:"failure,omitempty" doc:"why its last start has failed"`

@@ -76,14 +76,17 @@ const (
 // NoNetwork in a Provision leaves the NIC out.
 const NoNetwork = "none"
 
-// Provision is the body of POST /v1/provision: a new VM with its disk. It has at most one of Upload,
+// Provision is the body of POST /v1/provision and /v1/vms/FROM/provision: a new VM with its disk. It has at most one of Upload,
 // ISO, Template and From.
 type Provision struct {
 	Name     string `json:"name" maxLength:"63"`
 	Upload   string `json:"upload,omitempty" enum:"image,iso" doc:"a file that the client uploads to the volume that the check names, before it creates the VM"`
+	FileName string `json:"file-name,omitempty" maxLength:"255" doc:"of an uploaded ISO. The check names the volume after it; the creation takes that volume's name here. Default: NAME-iso"`
 	ISO      string `json:"iso,omitempty" maxLength:"127" doc:"POOL/NAME of an installation medium"`
 	Template string `json:"template,omitempty" maxLength:"127" doc:"POOL/NAME of a cloud image, of which the disk is a copy or a linked clone"`
-	From     string `json:"from,omitempty" maxLength:"63" doc:"a stopped or paused VM to clone; omitted fields keep its values"`
+	From     string `json:"from,omitempty" maxLength:"63" doc:"a VM or a template to clone; omitted fields keep its values"`
+	Snapshot string `json:"snapshot,omitempty" maxLength:"63" doc:"with from: clone this snapshot, without its memory"`
+	Linked   bool   `json:"linked,omitempty" doc:"with from, of a template: share its data instead of copying it"`
 	KeepTPM  bool   `json:"keep-tpm,omitempty" doc:"with from: copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
 
 	Memory   uint64   `json:"memory,omitempty" doc:"bytes. Default: 2 GiB"`

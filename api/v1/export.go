@@ -16,6 +16,7 @@ type NewExport struct {
 	Base      SnapshotRef `json:"base,omitzero" doc:"an earlier snapshot of the owner, to compare with"`
 	Skip      []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
 	SkipNamed []string    `json:"skip-named,omitempty" maxItems:"64" doc:"volumes, LUNs and devices of disks to leave out"`
+	Snapshot  string      `json:"snapshot,omitempty" maxLength:"63" doc:"export this snapshot that a user or a schedule has taken; not with owner, key, resume or base"`
 }
 
 // ExportBases is the body of POST /v1/vms/NAME/export-bases.

@@ -12,13 +12,21 @@ type Snapshot struct {
 	Parent  bool      `json:"parent,omitempty" doc:"the VM's present state stems from it: it was taken or reverted to last"`
 	Backup  bool      `json:"backup,omitempty" doc:"the base of the next incremental backup or sync; the VM cannot be reverted to it"`
 	Problem string    `json:"problem,omitempty" doc:"why the VM cannot be reverted to it, such as a missing volume"`
+
+	WasOn    bool      `json:"was-on,omitempty" doc:"the VM was running or paused"`
+	DiskData uint64    `json:"disk-data,omitempty" doc:"bytes of data on its disks, which it shares with the VM until that changes them"`
+	LeftOut  string    `json:"left-out,omitempty" doc:"the disks that it lacks since they have snapshot: false; a revert leaves them as they are"`
+	Expires  time.Time `json:"expires,omitzero" doc:"when the node deletes it"`
+	VM       string    `json:"vm,omitempty" doc:"in the list of all VMs' snapshots"`
+	Node     string    `json:"node,omitempty" doc:"in that list: the VM's node; absent for an HA VM that is off"`
 }
 
 // NewSnapshot is the body of POST /v1/vms/{name}/snapshots.
 type NewSnapshot struct {
-	Name      string `json:"name" minLength:"1" maxLength:"57"`
-	Notes     string `json:"notes,omitempty" maxLength:"1024"`
-	DisksOnly bool   `json:"disks-only,omitempty" doc:"leave out the memory of a VM that is on; after a revert it starts as after a power cut"`
+	Name      string  `json:"name" minLength:"1" maxLength:"57"`
+	Notes     string  `json:"notes,omitempty" maxLength:"1024"`
+	DisksOnly bool    `json:"disks-only,omitempty" doc:"leave out the memory of a VM that is on; after a revert it starts as after a power cut"`
+	Keep      float64 `json:"keep,omitempty" minimum:"0" maximum:"315360000" doc:"seconds after which the node deletes it. Default: it stays"`
 }
 
 // ClockAfterRevert is the notice for the user after a revert to a snapshot with memory.

@@ -144,3 +144,14 @@ const (
 	// VolumeSizeHeader has the volume's size in bytes, in a download of that type.
 	VolumeSizeHeader = "Ringo-Volume-Size"
 )
+
+// VolumeRename is the body of POST /v1/volumes/POOL/NAME/rename.
+type VolumeRename struct {
+	Name string `json:"name" maxLength:"127" doc:"the new name, with or without its pool"`
+}
+
+// RenamedVolume is the answer to VolumeRename.
+type RenamedVolume struct {
+	Name  string   `json:"name" doc:"POOL/NAME"`
+	Notes []string `json:"notes,omitempty" doc:"what else was changed"`
+}

@@ -30,6 +30,7 @@ type VM struct {
 	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
 	Failure    string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
 	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
+	Reverting  bool            `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
 	Uptime     float64         `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
 	Starts     uint64          `json:"starts" doc:"number of starts"`
 	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
@@ -94,8 +95,16 @@ type CPUTime struct {
 
 // Clone is the body of POST /v1/vms/NAME/clone.
 type Clone struct {
-	Name    string `json:"name" maxLength:"63" doc:"name of the new VM"`
-	KeepTPM bool   `json:"keep-tpm,omitempty" doc:"copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
+	Name     string `json:"name" maxLength:"63" doc:"name of the new VM"`
+	KeepTPM  bool   `json:"keep-tpm,omitempty" doc:"copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
+	Snapshot string `json:"snapshot,omitempty" maxLength:"63" doc:"clone this snapshot, without its memory. Default: the VM as it is"`
+	Pool     string `json:"pool,omitempty" maxLength:"63" doc:"the pool of the new volumes. Default: those of the originals"`
+	Linked   bool   `json:"linked,omitempty" doc:"of a template: share its data instead of copying it"`
+}
+
+// Conversion is the body of PUT /v1/vms/NAME/template.
+type Conversion struct {
+	Template bool `json:"template" doc:"true makes the VM a template, false makes the template a VM"`
 }
 
 // DiskMove is the body of POST /v1/vms/NAME/disks/N/move. It has one of Volume, SAN and Device.
@@ -150,6 +159,7 @@ type Definition struct {
 	Name          string          `json:"name" maxLength:"63"`
 	Tags          []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
 	Notes         string          `json:"notes,omitempty" doc:"free text"`
+	Template      bool            `json:"template,omitempty" doc:"a template: it does not start, and new VMs are cloned from it"`
 	Machine       string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
 	UUID          string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one from machine ringo-3 on, else one derived from the name"`
 	OS            string          `json:"os,omitempty" enum:"linux,windows" doc:"windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults"`
@@ -256,7 +266,8 @@ type DefinedDisk struct {
 	Serial   string `json:"serial,omitempty"`
 	OnError  string `json:"on-error,omitempty" enum:"report,hold"`
 
-	MultiWriter bool `json:"multi-writer,omitempty" doc:"do not reserve the LUN, so that several VMs can write to it"`
+	MultiWriter bool  `json:"multi-writer,omitempty" doc:"do not reserve the LUN, so that several VMs can write to it"`
+	Snapshot    *bool `json:"snapshot,omitempty" doc:"false leaves the disk out of snapshots. Default: true"`
 
 	IOPS  int    `json:"iops,omitempty" doc:"requests a second; 0: no limit"`
 	Rate  uint64 `json:"rate,omitempty" doc:"bytes a second, read and written together; 0: no limit"`

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -314,6 +315,9 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if plan, _ := m.Shutdown(); plan != nil && on {
 			return ErrShuttingDown
 		}
+		if on && m.IsTemplate(v) {
+			return fmt.Errorf("VM %s: %w", name, vm.ErrTemplate)
+		}
 		if v.On == on {
 			return m.waitStopped(ctx, name, on)
 		}
@@ -378,4 +382,13 @@ func (m *Member) propose(ctx context.Context, c state.Change) error {
 		return ErrNoCluster
 	}
 	return s.agent.Propose(ctx, c)
+}
+
+// IsTemplate reports whether an HA VM is a template. v may be nil.
+func (m *Member) IsTemplate(v *state.VM) bool {
+	if v == nil || !strings.Contains(v.Definition, "template") { // saves parsing most
+		return false
+	}
+	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
+	return err == nil && d.Template
 }

@@ -239,7 +239,7 @@ func TestSnapshotIsRefusedBeforeItsTask(t *testing.T) {
 	require.NoError(t, s.Node.Editor.Define("raw", []byte("{name: raw, memory: 8M, kernel: talk, disks: [{device: sdb}]}"), ""))
 	support, err := s.As("vic").Snapshots().Support(t.Context(), "raw")
 	require.NoError(t, err)
-	require.Equal(t, v1.SnapshotSupport{Why: "sdb is a disk of the machine, of which there are no snapshots; take a volume", MaxName: 55}, support)
+	require.Equal(t, v1.SnapshotSupport{Why: "sdb is a disk of the machine, of which there are no snapshots; take a volume, or set disks[0].snapshot to false", MaxName: 55}, support)
 }
 
 func TestDownloadOfADiskInUseFailsAtOnce(t *testing.T) {

@@ -84,7 +84,7 @@ func TestCreateInOneLine(t *testing.T) {
 	ok(t, create("setup", "--iso", image, "--disk", "2M", "--network", "none")...)
 	require.NotRegexp(t, "nics|cloud-init", textOf(t, s, "setup"))
 	require.Regexp(t, `(?s)copy-disk0 +6M.*`, ok(t, "volume", "list"))
-	require.Equal(t, "setup: deleted\nmain/setup-disk0: in the trash; ringoctl volume restore brings it back\nmain/setup-iso: stays: the VM only reads it\n",
+	require.Equal(t, "setup: deleted\nmain/"+filepath.Base(image)+": stays: the VM only reads it\nmain/setup-disk0: in the trash; ringoctl volume restore brings it back\n",
 		ok(t, "vm", "delete", "setup", "--with-disks"))
 
 	// No pool can hold this disk, which shows only after the upload.

@@ -56,7 +56,7 @@ func TestCloneCommand(t *testing.T) {
 	require.Regexp(t, `cloud-init +seed disk for web2, 10.0.0.1/24`, ok(t, "vm", "show", "web2"))
 	require.Equal(t, exitConflict, first(call("vm", "clone", "web", "web2")))
 	ok(t, "vm", "start", "web")
-	refused(t, "shut it down or pause it first", "vm", "clone", "web", "web3")
+	ok(t, "vm", "clone", "web", "web3")
 }
 
 func TestMigrateCommand(t *testing.T) {

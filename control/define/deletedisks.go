@@ -67,8 +67,11 @@ func (s *Editor) whyKept(ctx context.Context, d *bundle.VM, volume string) strin
 	if err != nil {
 		return fault.Summary(err)
 	}
-	if v.Template {
+	if v.Template && !d.Template {
 		return "it is a template"
+	}
+	if clones := s.Node.Pools.LinkedClones(volume); len(clones) > 0 {
+		return "its linked clones need it: " + strings.Join(clones, ", ")
 	}
 	users, err := s.Node.VMs.OtherUsers(ctx, d.Name, []string{volume})
 	switch {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ func (s *Editor) CheckProvision(n v1.Provision) (v1.ProvisionPlan, error) {
 }
 
 // StartProvision makes a VM in a task. After a failure only the uploaded volume is left, unless the
-// VM is complete and merely does not start.
+// VM is complete, merely does not start, and is no clone of a template.
 func (s *Editor) StartProvision(u users.User, n v1.Provision) (*task.Task, error) {
 	p := &provisioning{Editor: s, Provision: n}
 	if err := p.plan(true); err != nil {
@@ -67,13 +68,15 @@ func (s *Editor) StartProvision(u users.User, n v1.Provision) (*task.Task, error
 		} else if err != nil {
 			return errors.Join(err, s.Discard(p.made))
 		}
-		if p.clone != nil && !p.autostart && !n.Protect {
-			t.SetResult(snapshots.NoAutostart)
+		if p.clone != nil {
+			t.SetResult(snapshots.CloneResult(p.clone, !p.autostart && !n.Protect && !p.fromTemplate()))
 		}
 		if !n.Start {
 			return nil
 		}
-		if _, err := s.Power.Act(ctx, u, n.Name, v1.ActionStart, nil); err != nil {
+		if _, err := s.Power.Act(ctx, u, n.Name, v1.ActionStart, nil); err != nil && p.fromTemplate() {
+			return p.undo(ctx, u, err)
+		} else if err != nil {
 			return fault.New(fault.Conflict, "the VM "+n.Name+" is created, but does not start: "+fault.Summary(err), "")
 		}
 		return nil
@@ -95,8 +98,16 @@ func (p *provisioning) plan(uploaded bool) error {
 	if len(slices.DeleteFunc([]string{p.Upload, p.ISO, p.Template, p.From}, func(s string) bool { return s == "" })) > 1 {
 		return fault.Field("", "give only one of an image, an ISO, a template and a VM to clone")
 	}
-	if p.KeepTPM && p.From == "" {
+	switch {
+	case p.FileName != "" && p.Upload != v1.UploadISO:
+		return fault.Field("file-name", "it needs an ISO to upload")
+	case p.From != "":
+	case p.KeepTPM:
 		return fault.Field("keep-tpm", "it needs a VM to clone")
+	case p.Snapshot != "":
+		return fault.Field("snapshot", "it needs a VM to clone")
+	case p.Linked:
+		return fault.Field("linked", "it needs a template to clone")
 	}
 	if err := p.CheckNameFree(p.Name); err != nil {
 		return err
@@ -105,7 +116,7 @@ func (p *provisioning) plan(uploaded bool) error {
 		return fault.Field("protect", "the node is in no cluster")
 	}
 	open := p.Firmware == ""
-	base, edits, err := p.base()
+	base, edits, err := p.base(uploaded)
 	if err != nil {
 		return err
 	}
@@ -188,13 +199,18 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 }
 
 // base is the definition before the user's options: that of a clone, or the defaults.
-func (p *provisioning) base() (text []byte, edits []v1.Edit, err error) {
+func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err error) {
 	if p.From != "" {
 		if p.Pool != "" {
-			return nil, nil, fault.Field("pool", "the volumes of a clone lie in the pools of the original's")
+			if _, err := p.choosePool(p.Pool, p.Protect); err != nil {
+				return nil, nil, err
+			}
 		}
-		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name); err != nil {
-			return nil, nil, fault.Field("from", "%v", err)
+		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked}); err != nil {
+			return nil, nil, fault.Field("from", "%s", fault.Summary(err))
+		}
+		if p.fromTemplate() {
+			return p.clone.Definition(), nil, p.planFromTemplate()
 		}
 		if original, absent := p.Node.VMs.Find(p.From); p.Start && absent == nil && original.Latest().Autostart { // it is meant to run beside it
 			edits = []v1.Edit{{Op: v1.EditRemove, Key: "autostart"}}
@@ -222,7 +238,7 @@ func (p *provisioning) base() (text []byte, edits []v1.Edit, err error) {
 	case v1.UploadImage:
 		p.upload = p.disk
 	case v1.UploadISO:
-		p.upload = volumeName(pool, p.Name, "-iso")
+		p.upload = p.isoVolume(pool, uploaded)
 		p.ISO = p.upload
 	}
 	if p.ISO != "" {
@@ -232,6 +248,25 @@ func (p *provisioning) base() (text []byte, edits []v1.Edit, err error) {
 		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: "cloud-init", Value: "{}", YAML: true})
 	}
 	return nil, edits, nil
+}
+
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+
+// isoVolume names the volume of an ISO after its file. Before the upload it avoids the names that are taken.
+func (p *provisioning) isoVolume(pool string, uploaded bool) string {
+	name := strings.TrimLeft(notInNames.ReplaceAllString(p.FileName, "-"), "._-")
+	if name == "" {
+		return volumeName(pool, p.Name, "-iso")
+	}
+	stem, extension := name, ""
+	if i := strings.LastIndex(strings.ToLower(name), ".iso"); i >= 0 { // also of FILE.iso.xz, which is unpacked
+		stem, extension = strings.TrimRight(name[:i], "-"), ".iso"
+	}
+	volume := volumeName(pool, stem, extension)
+	for n := 2; !uploaded && (volume == p.disk || p.Volumes.Vacant(volume) != nil) && n < 100; n++ {
+		volume = volumeName(pool, stem, fmt.Sprint("-", n, extension))
+	}
+	return volume
 }
 
 func (p *provisioning) chooseNetwork() (string, error) {

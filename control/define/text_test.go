@@ -72,7 +72,11 @@ func TestEachSettingIsInTheAPI(t *testing.T) {
 		if field, ok := leaves(reflect.ValueOf(&d).Elem(), "", map[string]reflect.Value{})[path]; ok {
 			change(t, field)
 		}
-		return leaves(reflect.ValueOf(new(vms.Definition(&d))).Elem(), "", map[string]reflect.Value{})
+		x := vms.Definition(&d)
+		if x.Disks[0].Snapshot == nil { // its default
+			x.Disks[0].Snapshot = new(true)
+		}
+		return leaves(reflect.ValueOf(&x).Elem(), "", map[string]reflect.Value{})
 	}
 	base, from := converted(""), map[string]string{}
 	for setting := range leaves(reflect.ValueOf(&bundle.VM{}).Elem(), "", map[string]reflect.Value{}) {
@@ -132,7 +136,7 @@ vms:
   - {image: file, format: raw, read-only: true, slot: 5}
   - {device: nvme1, bus: sata, serial: "007", on-error: hold}
   - {volume: main/a, iops: 100, rate: 1M, burst: 3s}
-  - {san: array/1, multi-writer: true}
+  - {san: array/1, multi-writer: true, snapshot: false}
   - {ram: 1M}
   - {backup: offsite/a/20260101T020000Z/0, size: 1M, sector: 4096}
   cdroms: [{image: file}, {device: nvme2}, {volume: main/b}, {san: array/2}]
@@ -149,6 +153,9 @@ vms:
     gateway: [192.0.2.1]
     dns: [192.0.2.1]
 - name: windows
+  template: true
+  delete-protection: true
+  shutdown-timeout: 5m
   os: windows
   memory: 64M
   secure-boot: true
@@ -205,7 +212,7 @@ func deleteUsed(paths map[string]reflect.Value, v reflect.Value, path string) {
 		for _, element := range v.Seq2() {
 			deleteUsed(paths, element, path)
 		}
-	case v.Kind() == reflect.Pointer:
+	case v.Kind() == reflect.Pointer && v.Elem().Kind() != reflect.Bool: // an explicit false counts
 		deleteUsed(paths, v.Elem(), path)
 	default:
 		delete(paths, path)

@@ -82,10 +82,14 @@ func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre ver
 
 func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	known := s.VMs.HAVM(name)
-	if _, err := s.VMs.FindChecked(name, pre); err != nil {
+	last, err := s.VMs.FindChecked(name, pre)
+	if err != nil {
 		return v1.VM{}, err
 	}
 	d, err := s.parseAs(name, text)
+	if err == nil && d.vm.Template != last.Latest().Template {
+		err = s.prepareConversion(d.vm)
+	}
 	if err != nil {
 		return v1.VM{}, err
 	}

@@ -121,6 +121,7 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 			} else if v.Hibernated = l.Node.VMs.IsHibernated(name); v.Hibernated {
 				v.Reason = v1.ReasonHibernated
 			}
+			v.Definition.Template = l.VMs.IsHATemplate(name)
 		}
 		all = append(all, v)
 	}

@@ -39,6 +39,7 @@ type API interface {
 	VMs(ctx context.Context) ([]v1.VM, error)
 	VM(ctx context.Context, name string) (v1.VM, error)
 	Tasks(ctx context.Context, query string) ([]v1.Task, error)
+	Snapshots(ctx context.Context) ([]v1.Snapshot, error)
 	// Level is the node's level, or its release if that has no levels.
 	Level(ctx context.Context) (release.Level, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)

@@ -42,7 +42,7 @@ func (h *held) plan(x *instant, name string, volumes []string, networks map[stri
 	set(top, "autostart", "false")
 	if name != h.Name {
 		set(top, "notes", h.testNotes())
-		remove(top, "snapshot-every", "snapshot-keep", "tags")
+		remove(top, "snapshot-every", "snapshot-keep", "tags", "template")
 	}
 	if init := get(top, "cloud-init"); name != h.VM && init.Kind == yaml.MappingNode && get(init, "instance-name").Value == "" {
 		set(init, "instance-name", h.VM) // else the guest would take itself for a new machine

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
@@ -11,6 +14,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/control/users"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/snapshot"
@@ -35,6 +39,7 @@ func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {
 	for _, x := range list {
 		all = append(all, v1.Snapshot{
 			Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Backup: x.Backup, Notes: log.Printable(x.Notes), Problem: log.Printable(x.Problem),
+			WasOn: x.WasOn, DiskData: x.DiskData, LeftOut: log.Printable(strings.Join(x.LeftOut, "; ")), Expires: x.Expires,
 		})
 	}
 	s.reverts.markParent(vmName, all)
@@ -60,7 +65,8 @@ func (s *Manager) Take(ctx context.Context, vmName string, n v1.NewSnapshot, pro
 
 func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *snapshot.Quota, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
-	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Progress: progress, Quota: q})
+	keep := time.Duration(n.Keep * float64(time.Second))
+	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
 }
 
 // quotaOf returns the limits of a user's snapshots. tags returns those of a VM.
@@ -79,13 +85,37 @@ func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags 
 	if err := s.Node.Snapshots.Check(vmName, n.Name, n.DisksOnly); err != nil {
 		return nil, err
 	}
+	if n.Keep > 0 { // an earlier release would keep it
+		if err := s.Node.Pools.Level().Require(release.Level04, "the expiry of a snapshot"); err != nil {
+			return nil, err
+		}
+	}
 	total := uint64(0)
 	if v, err := s.Node.VMs.Find(vmName); err == nil { // else it is a stopped HA VM
 		total = v.Definition().Memory
 	}
 	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("snapshot %s of VM %s", n.Name, vmName), total, func(ctx context.Context, t *task.Task) error {
-		return s.take(ctx, vmName, n, quotaOf(u, tags), func(done uint64) { t.Progress(done, max(done, total)) })
+		err := s.take(ctx, vmName, n, quotaOf(u, tags), func(done uint64) { t.Progress(done, max(done, total)) })
+		if err == nil {
+			t.SetResult(s.leftOut(vmName, n.Name, "the snapshot leaves out ", !n.DisksOnly))
+		}
+		return err
 	})
+}
+
+// leftOut has a line for each disk that a snapshot lacks, and one if that has cost it the memory that was wanted.
+func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
+	var lines []string
+	all, _ := s.Node.Snapshots.List(vmName) // the VM may be deleted by now
+	if i := slices.IndexFunc(all, func(x snapshot.Snapshot) bool { return x.Name == name }); i >= 0 {
+		for _, disk := range all[i].LeftOut {
+			lines = append(lines, prefix+disk)
+		}
+		if wanted && all[i].WasOn && !all[i].Memory {
+			lines = append(lines, "so it has no memory either: after a revert the VM starts as after a power cut")
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // Revert returns a VM to a snapshot.
@@ -104,7 +134,11 @@ func (s *Manager) StartRevert(u users.User, vmName, name string) (*task.Task, er
 		return nil, err
 	}
 	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("VM %s revert to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
-		return s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
+		err := s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
+		if err == nil {
+			t.SetResult(s.leftOut(vmName, name, "not reverted, since the snapshot leaves it out: ", false))
+		}
+		return err
 	})
 }
 
@@ -127,9 +161,18 @@ func (s *Manager) Delete(vmName, name string) error {
 // NoAutostart is in the result of a task that has made a copy of a VM.
 const NoAutostart = "it does not start with the node until autostart is turned on, since its original may run"
 
+// CloneResult is the result of a task that has made a clone.
+func CloneResult(c *snapshot.Clone, noAutostart bool) string {
+	lines := slices.Clone(c.Notes())
+	if noAutostart {
+		lines = append(lines, NoAutostart)
+	}
+	return strings.Join(lines, "\n")
+}
+
 // StartClone copies a VM and its volumes in a task.
 func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Task, error) {
-	c, err := s.Node.Snapshots.Clone(vmName, to.Name)
+	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked})
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +182,7 @@ func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Ta
 		defer s.Events.Changed("volumes")
 		err := c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
 		if err == nil {
-			t.SetResult(NoAutostart)
+			t.SetResult(CloneResult(c, !c.Source().Template))
 		}
 		return err
 	})

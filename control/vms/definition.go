@@ -12,7 +12,7 @@ import (
 // Definition converts a VM's definition for the API.
 func Definition(d *bundle.VM) v1.Definition {
 	x := v1.Definition{
-		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
+		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Template: d.Template, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		VCPUsMax: d.VCPUsMax, Agent: d.Agent, CloudInitSlot: d.CloudInitSlot,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
@@ -69,6 +69,9 @@ func Definition(d *bundle.VM) v1.Definition {
 			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM, Backup: k.Backup, Size: k.Size, Sector: k.Sector,
 			Bus: string(k.Bus), Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
 			Slot: k.Slot, MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
+		}
+		if k.NoSnapshot {
+			disk.Snapshot = new(false)
 		}
 		if k.Burst != 0 {
 			disk.Burst = k.Burst.String()

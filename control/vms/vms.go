@@ -80,6 +80,11 @@ func (s *Manager) ClusterTags(name string) []string {
 	return nil
 }
 
+// IsHATemplate reports whether the cluster has a template of a name.
+func (s *Manager) IsHATemplate(name string) bool {
+	return s.Cluster.Member != nil && s.Cluster.Member.IsTemplate(s.Cluster.Member.VM(name))
+}
+
 // Details is Find with the VM's counters.
 func (s *Manager) Details(name string) (v1.VMDetails, error) {
 	v, err := s.Node.VMs.Find(name)
@@ -92,7 +97,7 @@ func (s *Manager) Details(name string) (v1.VMDetails, error) {
 	return s.withCounters(v, s.Describe(v)), nil
 }
 
-// StartClone copies a stopped or paused VM in a task.
+// StartClone copies a VM in a task.
 func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
 	if _, err := s.FindChecked(name, pre); err != nil {
 		return nil, err

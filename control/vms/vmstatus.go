@@ -31,7 +31,7 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	x := statusOf(v, st)
 	x.Incoming, x.MigratingTo = s.Node.Migrations.Role(x.Name)
 	s.Scheduler.Describe(&x)
-	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt))
+	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
 	return x
 }
 
@@ -39,10 +39,10 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
-		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(),
+		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(), Reverting: v.IsReverting(),
 		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()), AgentAnswers: v.Agent().HasAnswered(),
 	}
-	if st.State != hv.StateRunning {
+	if st.State != hv.StateRunning && !x.Reverting {
 		x.Reason = log.Printable(st.Reason.String())
 	}
 	if x.Hibernated = v.IsHibernated(); x.Hibernated {

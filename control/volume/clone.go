@@ -2,13 +2,12 @@ package volume
 
 import (
 	"context"
-	"io"
 	"strings"
-	"sync"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/node/storage"
 	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
@@ -28,62 +27,11 @@ func (m *Manager) StartClone(user, from string, to v1.VolumeClone) (*task.Task, 
 
 func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) error) error {
 	defer m.changed(to.Name)
-	source, name, err := m.node.Pools.Volume(from)
-	if err != nil {
-		return err
+	kind := storage.LinkedIfTemplate
+	if to.Full {
+		kind = storage.Full
 	}
-	target, clone, err := m.node.Pools.Volume(to.Name)
-	switch shared := m.node.Pools.ClusterPool(from); {
-	case err != nil:
-		return err
-	case source == target && shared != nil && to.Full:
-		return shared.CopyWhole(name, clone, pool.CopyOptions{Progress: progress})
-	case source == target:
-		return source.Copy(name, clone, pool.CopyOptions{Progress: progress})
-	}
-	d, err := source.Volume(name)
-	if err != nil {
-		return err
-	}
-	closeSource := sync.OnceValue(d.Close)
-	defer closeSource()
-	return m.node.Pools.FillVolume(to.Name, d, func(r io.Reader) io.Reader {
-		return countedReader{&confirmedReader{r, d.Info().Size, closeSource}, progress}
-	})
-}
-
-// confirmedReader withholds its last bytes unless confirm succeeds. What was read from a cluster volume
-// is valid only if that can be closed.
-type confirmedReader struct {
-	io.Reader
-	left    uint64
-	confirm func() error
-}
-
-// Read implements io.Reader.
-func (c *confirmedReader) Read(p []byte) (int, error) {
-	n, err := c.Reader.Read(p)
-	if c.left -= uint64(n); c.left == 0 {
-		if err := c.confirm(); err != nil {
-			return 0, err
-		}
-	}
-	return n, err
-}
-
-// countedReader reports the bytes that it reads, and fails if the report does.
-type countedReader struct {
-	io.Reader
-	progress func(uint64) error
-}
-
-// Read implements io.Reader.
-func (c countedReader) Read(p []byte) (int, error) {
-	n, err := c.Reader.Read(p)
-	if stop := c.progress(uint64(n)); stop != nil {
-		return 0, stop
-	}
-	return n, err
+	return m.node.Pools.CopyVolume(from, to.Name, kind, pool.CopyOptions{Progress: progress})
 }
 
 // StartSalvage makes the volume to of a stale copy of a volume of a cluster pool, in a task.
@@ -129,7 +77,7 @@ func (m *Manager) startCopy(user, verb, from, to string, run func(progress func(
 	return m.tasks.Start(user, verb+" "+from+" to "+to, v.Used, func(ctx context.Context, t *task.Task) error {
 		done, total := uint64(0), v.Used
 		return run(func(n uint64) error {
-			if done += n; done > total { // holes are read too, or the data of a template
+			if done += n; done > total { // the data of a template is read too
 				total = max(v.Size, done)
 			}
 			t.Progress(done, total)

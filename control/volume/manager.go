@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/fault"
@@ -66,7 +67,7 @@ func (m *Manager) Create(full string, size uint64, copies int) error {
 
 // Resize changes a volume's size. A shrink leaves a copy in the trash.
 func (m *Manager) Resize(full string, size uint64, pre version.Precondition) error {
-	if err := m.checkNoReplica(full); err != nil {
+	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
 		return err
 	}
 	if err := m.node.Snapshots.CheckNotSaved(full, "resize the volume "+full); err != nil {
@@ -106,9 +107,24 @@ func (m *Manager) checkNoReplica(full string) error {
 	return nil
 }
 
+// checkNoTemplate refuses a change of a disk of a template that this node knows.
+func (m *Manager) checkNoTemplate(full string) error {
+	for _, name := range m.node.VMs.VolumeUsers()[full] {
+		v, end, err := m.node.VMs.Inspect(name)
+		if err != nil {
+			continue // it runs on another node
+		}
+		end()
+		if d := v.Latest(); d.Template && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == full }) {
+			return fault.New(fault.Conflict, "the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
+		}
+	}
+	return nil
+}
+
 // Delete moves a volume to the trash.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
-	if err := m.checkNoReplica(full); err != nil {
+	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
 		return err
 	}
 	if err := m.checkUnprotected(full, "delete the volume "+full); err != nil {

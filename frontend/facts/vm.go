@@ -49,6 +49,17 @@ func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x.devices(v)
 }
 
+// State is the state of a VM as lists show it.
+func State(v *v1.VM) string {
+	switch {
+	case v.Reverting:
+		return "reverting"
+	case v.Definition.Template && v.State != v1.StateUnknown:
+		return "template"
+	}
+	return v.State
+}
+
 // CPUTime describes a VM's CPU time and its exits by reason.
 func (w Writer) CPUTime(t *v1.CPUTime) {
 	w.row("cpu time", fmt.Sprintf("%.3gs in the guest, %.3gs for it", t.Guest, t.Host))
@@ -69,7 +80,7 @@ func (w vmWriter) state(v *v1.VM) {
 	for line := range strings.Lines(v.Latest().Notes) {
 		w.value("notes", strings.TrimSpace(line))
 	}
-	state, end := v.State, LastEnd(v, w.style, w.size)
+	state, end := State(v), LastEnd(v, w.style, w.size)
 	if w.style == Console || v.Waiting == v1.WaitingForMemory {
 		state = join(", ", state, v.Waiting)
 	} else {
@@ -199,6 +210,9 @@ func (w vmWriter) disk(d *v1.DefinedDisk) string {
 	text = join(", ", text, unlessVirtio(d.Bus))
 	if d.ReadOnly {
 		text += ", read-only"
+	}
+	if d.Snapshot != nil && !*d.Snapshot {
+		text += ", not in snapshots"
 	}
 	return text
 }

@@ -20,6 +20,7 @@ import (
 	"ringo/hv/hvtest"
 	"ringo/memory"
 	"ringo/node"
+	"ringo/node/snapshot"
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/testkit/memnet"
@@ -193,6 +194,15 @@ func (p *tunedVM) scheduledSnapshots() any {
 		require.NoError(p.t, p.As("ann").Snapshots().Delete(p.t.Context(), "hot", s.Name))
 	}
 	return len(all)
+}
+
+func (p *tunedVM) snapshottedDisks() any {
+	snapshots := p.Node.Snapshots
+	require.NoError(p.t, snapshots.Take(p.t.Context(), "hot", "s", snapshot.Options{DisksOnly: true}))
+	all, err := snapshots.List("hot")
+	require.NoError(p.t, err)
+	require.NoError(p.t, snapshots.Delete("hot", "s"))
+	return len(all[0].LeftOut)
 }
 
 func (p *tunedVM) nodeKeys() any {

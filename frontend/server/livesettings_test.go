@@ -66,6 +66,7 @@ var liveSettings = []liveSetting{
 	{name: "snapshot schedule", effect: (*tunedVM).scheduledSnapshots, values: []string{
 		volumeKeys, volumeKeys + "snapshot-every: 5m\nsnapshot-keep: 2", volumeKeys + "snapshot-every: 5m\nsnapshot-keep: 1",
 	}},
+	{name: "disks in snapshots", effect: (*tunedVM).snapshottedDisks, values: []string{volumeKeys, "disks: [{volume: main/one, snapshot: false}]"}},
 	{name: "keys that the node looks up", effect: (*tunedVM).nodeKeys, values: []string{
 		"", "tags: [a]\nnotes: b\nautostart: false\nstart-order: 3\nstart-delay: 5s\nshutdown-timeout: 5m\ndelete-protection: true", "tags: [c, d]\nstart-order: 1",
 	}},
@@ -143,9 +144,9 @@ func (s liveSetting) compare(t *testing.T) {
 func TestEverySettingIsLiveOrWaits(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		i := install(t)
-		i.NewRack()   // for a SAN
-		i.WithBonds() // for another network
-		p, covered := newTunedVM(t, i), map[string]bool{"Name": true}
+		i.NewRack()                                                                     // for a SAN
+		i.WithBonds()                                                                   // for another network
+		p, covered := newTunedVM(t, i), map[string]bool{"Name": true, "Template": true} // a running VM can change neither
 		for _, s := range liveSettings {
 			for _, keys := range s.values[1:] {
 				changedFields(covered, "", reflect.ValueOf(*p.parse(s.values[0])), reflect.ValueOf(*p.parse(keys)))

@@ -6,6 +6,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/fault"
 )
 
 func provisionRoutes(r *routes, c *control.Control) {
@@ -27,6 +28,26 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.Provision]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartProvision(userOf(ctx), in.Body))
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/provision/check", "check-provision-from", "Show the definition of a new VM from this template or VM, or say why it would be refused"),
+		func(_ context.Context, in *namedBody[v1.Provision]) (*body[v1.ProvisionPlan], error) {
+			n, err := provisionFrom(in)
+			if err != nil {
+				return nil, err
+			}
+			return bodyOf(c.Editor.CheckProvision(n))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/provision", "provision-vm-from", "Create a VM as a full or linked clone of this template or VM, on its node")),
+		func(ctx context.Context, in *namedBody[v1.Provision]) (*body[v1.Task], error) {
+			n, err := provisionFrom(in)
+			if err != nil {
+				return nil, err
+			}
+			return taskBody(c.Editor.StartProvision(userOf(ctx), n))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/template", "convert-vm", "Convert a stopped VM to a template, or a template to a VM"),
+		func(ctx context.Context, in *namedChange[v1.Conversion]) (*body[v1.VM], error) {
+			return bodyOf(c.Editor.Convert(ctx, in.Name, in.Body.Template, in.check))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Rename a stopped VM; its snapshots and its identity stay")),
 		func(ctx context.Context, in *namedChange[v1.Rename]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body.Name, in.check))
@@ -35,4 +56,14 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {
 			return listOf(c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check))
 		})
+}
+
+// provisionFrom returns the request with the VM of its path as the original.
+func provisionFrom(in *namedBody[v1.Provision]) (v1.Provision, error) {
+	n := in.Body
+	if n.From != "" && n.From != in.Name {
+		return n, fault.Field("from", "found %s, and the path has %s", n.From, in.Name)
+	}
+	n.From = in.Name
+	return n, nil
 }

@@ -17,6 +17,12 @@ type SnapshotName struct {
 func snapshotRoutes(r *routes, c *control.Control) {
 	const all = "/v1/vms/{name}/snapshots"
 	const one = all + "/{snapshot}"
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/snapshots", "list-all-snapshots", "List the snapshots of all VMs of the node, or of its cluster, the oldest first")),
+		func(ctx context.Context, in *clusterWide) (*body[[]v1.Snapshot], error) {
+			snapshots, missing := c.Locator.Snapshots(ctx, userOf(ctx), in.Cluster)
+			markPartial(ctx, missing)
+			return list(snapshots), nil
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, all, "list-snapshots", "List the snapshots of a VM, the oldest first"),
 		func(_ context.Context, in *Named) (*body[[]v1.Snapshot], error) {
 			return listOf(c.Snapshots.List(in.Name))

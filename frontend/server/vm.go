@@ -74,7 +74,7 @@ func vmRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Enrollment], error) {
 			return bodyOf(c.VMs.EnrollCertificates(in.Name, in.Body, in.check))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started, and has autostart off")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a VM, a snapshot or a template with its volumes; the clone is not started")),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -66,6 +66,10 @@ func volumeRoutes(r *routes, c *control.Control) {
 		}) (*nothing, error) {
 			return nil, c.Volumes.Delete(in.full(), in.check)
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, volumePath+"/rename", "rename-volume", "Rename a volume with its snapshots; the stopped VMs that name it follow"),
+		func(ctx context.Context, in *volumeChange[v1.VolumeRename]) (*body[v1.RenamedVolume], error) {
+			return bodyOf(c.Editor.RenameVolume(ctx, in.full(), in.Body.Name, in.check))
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, volumePath+"/details", "get-volume-details", "Show a volume with its copies, snapshots and linked clones"),
 		func(_ context.Context, in *VolumeName) (*body[v1.VolumeDetails], error) {
 			return bodyOf(c.Volumes.Details(in.full()))

@@ -79,8 +79,8 @@ func TestClusterPoolDialogs(t *testing.T) {
 
 	p.Click("VMs")
 	p.Click("New VM")
-	p.Choose("Install from", "Template or image in a pool")
-	p.Choose("Template", "tank/base, 10 MiB, template")
+	p.Choose("Install from", "Image in a pool")
+	p.Choose("Image", "tank/base, 10 MiB, template")
 	p.Wait(`[...document.querySelectorAll("dialog select")].some(s => s.value === "tank")`)
 	p.Click("Cancel")
 

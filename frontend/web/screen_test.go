@@ -140,7 +140,7 @@ func TestInstallForm(t *testing.T) {
 	v, err := vms.Get(t.Context(), "win")
 	require.NoError(t, err)
 	d := v.Definition
-	require.Equal(t, []any{"windows", "uefi", true, 2, "", "main/win-disk0", "nvme", []v1.DefinedCDROM{{Volume: "main/win-iso"}}},
+	require.Equal(t, []any{"windows", "uefi", true, 2, "", "main/win-disk0", "nvme", []v1.DefinedCDROM{{Volume: "main/setup.iso"}}},
 		[]any{d.OS, d.Firmware, d.SecureBoot, d.VCPUs, d.Kernel, d.Disks[0].Volume, d.Disks[0].Bus, d.CDROMs})
 
 	d.BootOrder, d.ClockOffset, d.HyperV, d.CDROMs = []string{"cdrom0", "disk"}, "2h0m0s", new(false), append(d.CDROMs, v1.DefinedCDROM{})

@@ -41,7 +41,7 @@ func (c *changer) randomChange(v *modelVM) change {
 	x := pick(c.world, []func(*modelVM) change{
 		c.changeProtection, c.changeProtection, c.changeProtection, c.rename, c.rename, c.edit, c.addDisk, c.removeDisk, c.moveVolume,
 		c.snapshot, c.snapshot, c.snapshot, c.revert, c.revert, c.deleteSnapshot, c.backUp, c.backUp, c.backUp, c.deletePart,
-		c.migrate, c.migrate, c.migrate,
+		c.migrate, c.migrate, c.migrate, c.renameVolume, c.cloneTemplate,
 	})(v)
 	if x.send == nil {
 		return c.randomChange(v)

@@ -27,6 +27,9 @@ func (m *Manager) Support(vmName string) (maxName int, obstacle, err error) {
 	}
 	end() // only its definition is used
 	d := v.Definition()
+	if !vm.IsOn(v.Machine().State()) {
+		d = v.Latest()
+	}
 	if maxName, obstacle = maxNameOf(d), checkDisks(d); obstacle != nil {
 		return maxName, obstacle, nil
 	}
@@ -98,15 +101,18 @@ func checkName(name string, maxName int, own bool) error {
 	return nil
 }
 
-// checkDisks refuses a VM that writes to a disk without snapshots.
+// checkDisks refuses a VM that writes to a disk without snapshots, and a template.
 func checkDisks(d *bundle.VM) error {
+	if d.Template {
+		return fmt.Errorf("VM %s: %w", d.Name, vm.ErrTemplate)
+	}
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case !x.NeedsPowerOff():
+		case !x.NeedsPowerOff(), x.NoSnapshot:
 		case x.Device != "":
-			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume", x.Device)
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume, or set disks[%d].snapshot to false", x.Device, i)
 		default:
-			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, of which this node makes no snapshots; take a volume", x.SAN)
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, of which this node makes no snapshots; take a volume, or set disks[%d].snapshot to false", x.SAN, i)
 		}
 	}
 	return nil

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"go.yaml.in/yaml/v4"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/hv"
-	"ringo/internal/yamltext"
 	"ringo/machine/nvram"
+	"ringo/node/storage"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
 
@@ -27,7 +27,12 @@ type Clone struct {
 
 	manager    *Manager
 	env        *Env
-	live       *bundle.VM // the definition of a running VM, which is copied from a snapshot; else nil
+	options    CloneOptions
+	source     *bundle.VM        // the definition that is cloned
+	about      *checkpoint.About // of the snapshot that is copied, if any
+	live       bool              // the VM runs, so the clone takes a snapshot of it
+	leftOut    []int             // disks that the snapshot lacks
+	notes      []string
 	of         *vm.VM
 	release    func()
 	end        func() error // of the visit
@@ -40,11 +45,21 @@ type Clone struct {
 type copied struct {
 	from, to string
 	readOnly bool
+	kind     storage.CopyKind
 }
 
-// Clone plans the copy of a VM, which must be stopped or paused until the end, unless it has a
-// guest agent.
-func (m *Manager) Clone(of, name string) (*Clone, error) {
+// CloneOptions say what is cloned, and how.
+type CloneOptions struct {
+	Snapshot string // "": the VM as it is
+	Pool     string // of the new volumes; "": those of the originals
+	Linked   bool   // share the data of a template
+}
+
+// CrashConsistent is among the Notes of a clone whose original was on, and had not frozen its file systems.
+const CrashConsistent = "its disks are crash-consistent, as after a power cut: no guest agent froze the original's file systems"
+
+// Clone plans the copy of a VM. One that is stopped or paused stays so until the end, unless a snapshot is cloned.
+func (m *Manager) Clone(of, name string, o CloneOptions) (*Clone, error) {
 	if _, err := m.env.VMs.Identity(name); err == nil {
 		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
 	}
@@ -52,9 +67,9 @@ func (m *Manager) Clone(of, name string) (*Clone, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Clone{manager: m, env: &m.env, of: v, release: func() {}, end: sync.OnceValue(end), name: name}
-	if d := v.Definition(); d.Agent && v.Machine().State() == hv.StateRunning {
-		c.live = d
+	c := &Clone{manager: m, env: &m.env, options: o, of: v, end: sync.OnceValue(end), name: name}
+	if c.live = o.Snapshot == "" && v.Machine().State() == hv.StateRunning; c.live || o.Snapshot != "" {
+		c.release = m.jobs.begin(of) // the snapshot does not expire meanwhile
 	} else if c.release, err = v.Hold(); err != nil {
 		return nil, errors.Join(err, end())
 	}
@@ -72,115 +87,11 @@ func (c *Clone) Close() {
 	_ = c.end() // Run has reported it
 }
 
-// plan names the clone's volumes and validates its definition.
-func (c *Clone) plan() error {
-	d := c.of.Latest()
-	if c.of.IsHA() || c.live != nil {
-		d = c.of.Definition() // as TextInEffect has it
-	}
-	if len(d.PCI) > 0 {
-		return d.Problem("pci", bundle.ErrValue, "%s is a PCI device of the machine, which cannot be copied; VM %s can be cloned without it", d.PCI[0].Device, d.Name)
-	}
-	for i := range d.Disks {
-		k := &d.Disks[i]
-		if k.SAN != "" {
-			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, which only one VM can have; VM %s can be cloned when the disk is a volume", k.SAN, d.Name)
-		}
-		if k.Device != "" {
-			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, which only one VM can have; VM %s can be cloned when the disk is a volume", k.Device, d.Name)
-		}
-		if k.Volume == "" {
-			continue
-		}
-		to, err := c.copyName(k.Volume)
-		if err != nil {
-			return err
-		}
-		c.volumes = append(c.volumes, copied{k.Volume, to, k.ReadOnly})
-	}
-	text, _, err := c.env.VMs.Text(d.Name)
-	if c.of.IsHA() || c.live != nil {
-		text, err = c.env.VMs.TextInEffect(c.of)
-	}
-	if err == nil {
-		c.definition, err = c.rename(text)
-	}
-	if err != nil {
-		return err
-	}
-	_, err = c.env.VMs.Validate(c.name, c.definition)
-	return err
-}
+// Source is the definition of the original.
+func (c *Clone) Source() *bundle.VM { return c.source }
 
-// copyName finds an unused name for the copy of a volume: the clone's name replaces that of the
-// original in it, or goes before it.
-func (c *Clone) copyName(volume string) (string, error) {
-	p, name, err := c.env.Pools.Volume(volume)
-	if err != nil {
-		return "", err
-	}
-	rest, ok := strings.CutPrefix(name, c.of.Name())
-	if !ok {
-		rest = "-" + name
-	}
-	in := strings.TrimSuffix(volume, name)
-	for n, to := 2, c.name+rest; ; n++ {
-		taken := slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == to }) ||
-			slices.ContainsFunc(c.volumes, func(x copied) bool { return x.to == in+to })
-		if !taken {
-			return in + to, nil
-		}
-		to = fmt.Sprintf("%s%s-%d", c.name, rest, n)
-	}
-}
-
-// rename makes the clone's definition from the original's. It loses its UUID and its MAC addresses, so
-// that it gets new ones. It does not start with the node, since the guest still has the original's IP
-// addresses and jobs.
-func (c *Clone) rename(text []byte) ([]byte, error) {
-	top, err := yamltext.Parse(text, yamltext.ConfigValues(text))
-	if err != nil {
-		return nil, err
-	}
-	each := func(m *yaml.Node, f func(key string, value *yaml.Node) (keep bool)) {
-		var kept []*yaml.Node
-		for i := 0; i+1 < len(m.Content); i += 2 {
-			if f(m.Content[i].Value, m.Content[i+1]) {
-				kept = append(kept, m.Content[i], m.Content[i+1])
-			}
-		}
-		m.Content = kept
-	}
-	each(top, func(key string, value *yaml.Node) bool {
-		switch key {
-		case "name":
-			value.Value = c.name
-		case "uuid", "autostart", "delete-protection", "cloud-init.instance-name":
-			return false
-		case "nics":
-			for _, nic := range value.Content {
-				each(nic, func(key string, _ *yaml.Node) bool { return key != "mac" })
-			}
-		case "cloud-init":
-			each(value, func(key string, host *yaml.Node) bool {
-				return key != "instance-name" && (key != "hostname" || host.Value != bundle.HostName(c.of.Name()))
-			})
-		case "disks":
-			for _, disk := range value.Content {
-				each(disk, func(key string, name *yaml.Node) bool {
-					i := slices.IndexFunc(c.volumes, func(x copied) bool { return x.from == strings.TrimSpace(name.Value) })
-					if key == "volume" && i >= 0 {
-						name.Value = c.volumes[i].to
-					}
-					return true
-				})
-			}
-		}
-		return true
-	})
-	top.Content = append(top.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "autostart"}, &yaml.Node{Kind: yaml.ScalarNode, Value: "false"})
-	return yaml.Dump(top, yaml.WithLineWidth(-1))
-}
+// Notes are what the user has to know of the clone, after Run.
+func (c *Clone) Notes() []string { return c.notes }
 
 // Definition is that of the clone.
 func (c *Clone) Definition() []byte { return c.definition }
@@ -204,11 +115,19 @@ func (c *Clone) Original(volume string) string {
 	return ""
 }
 
+// partOf returns the volume or the snapshot that is read for a copy.
+func (c *Clone) partOf(x copied) string {
+	if c.about != nil && !x.readOnly {
+		return c.about.Volumes[x.from]
+	}
+	return x.from
+}
+
 // Size is how many bytes are to be copied.
 func (c *Clone) Size() (sum uint64) {
 	for _, x := range c.volumes {
-		p, name, err := c.env.Pools.Volume(x.from)
-		if err != nil {
+		p, name, err := c.env.Pools.Volume(c.partOf(x))
+		if err != nil || x.kind == storage.Linked {
 			continue
 		}
 		for _, v := range p.Volumes() {
@@ -235,29 +154,30 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 			}
 		}
 	}()
-	at := "" // the snapshot that is copied
-	if c.live != nil && len(c.volumes) > 0 {
-		if at, err = c.snapshot(ctx); err != nil {
-			return err
-		}
-		defer func() {
-			if err := c.manager.Delete(c.of.Name(), at); err != nil {
-				c.env.Log.Warnf("VM %s: its snapshot %s stays: %v", c.of.Name(), at, err)
-			}
-		}()
-	}
-	done := uint64(0)
-	for _, x := range c.volumes {
-		p, from, err := c.env.Pools.Volume(x.from)
+	state := c.of.Machine().State()
+	if c.live && len(c.volumes) > 0 {
+		name, err := c.snapshot(ctx)
 		if err != nil {
 			return err
 		}
-		_, to, _ := strings.Cut(x.to, "/")
-		if at != "" && !x.readOnly {
-			from += "@" + at
+		defer func() {
+			if err := c.manager.Delete(c.of.Name(), name); err != nil {
+				c.env.Log.Warnf("VM %s: its snapshot %s is deleted later: %v", c.of.Name(), name, err)
+			}
+		}()
+		if c.about, err = c.manager.about(c.of.Name(), name); err != nil {
+			return err
 		}
-		s := c.of.Machine().State()
-		err = p.Copy(from, to, pool.CopyOptions{Resting: at != "" || s == hv.StatePaused || s == hv.StateCrashed, Progress: func(n uint64) error {
+	} else if c.about == nil && vm.IsOn(state) && len(c.volumes) > 0 {
+		c.notes = append(c.notes, CrashConsistent)
+	}
+	if err := c.manager.seal(c.of.Name(), c.volumes); err != nil {
+		return err
+	}
+	done := uint64(0)
+	for _, x := range c.volumes {
+		resting := c.about != nil || state == hv.StatePaused || state == hv.StateCrashed
+		err := c.env.Pools.CopyVolume(c.partOf(x), x.to, x.kind, pool.CopyOptions{Resting: resting, Progress: func(n uint64) error {
 			done += n
 			progress(done)
 			return ctx.Err()
@@ -267,7 +187,7 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		}
 		made = append(made, x)
 	}
-	content, err := c.nvram(at)
+	content, err := c.nvram()
 	if err = errors.Join(err, c.end()); err != nil {
 		return err
 	}
@@ -281,25 +201,25 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 	return nil
 }
 
-// snapshot takes one of the running original's disks, with its file systems frozen.
+// snapshot takes one of the running original's disks. It expires, in case the node fails before it is deleted.
 func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
-	if !vm.SameDevices(c.live, c.of.Definition()) {
+	if !vm.SameDevices(c.source, c.of.Definition()) {
 		return "", fmt.Errorf("VM %s: %w: it was changed just now; try again", c.of.Name(), hv.ErrState)
 	}
-	name = "clone-" + strings.ToLower(rand.Text()[:4])
-	return name, c.manager.take(ctx, c.of, name, Options{DisksOnly: true})
+	name, frozen := "clone-"+strings.ToLower(rand.Text()[:4]), false
+	err = c.manager.take(ctx, c.of, name, Options{DisksOnly: true, Keep: time.Hour, whole: true, frozen: &frozen})
+	if !frozen {
+		c.notes = append(c.notes, CrashConsistent)
+	}
+	return name, err
 }
 
-// nvram returns the original's NVRAM at the time of its disks: that of the snapshot, if there is one.
-func (c *Clone) nvram(snapshot string) ([]byte, error) {
-	if snapshot == "" {
-		return c.of.NVRAM().Get()
+// nvram returns the original's NVRAM at the time of its disks.
+func (c *Clone) nvram() ([]byte, error) {
+	if c.about != nil {
+		return c.about.NVRAM, nil
 	}
-	a, err := c.manager.about(c.of.Name(), snapshot)
-	if err != nil {
-		return nil, err
-	}
-	return a.NVRAM, nil
+	return c.of.NVRAM().Get()
 }
 
 func (c *Clone) setNVRAM(content []byte) error {

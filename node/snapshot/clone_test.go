@@ -10,6 +10,7 @@ import (
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
+	"ringo/node/snapshot"
 	"ringo/node/vm"
 )
 
@@ -35,10 +36,9 @@ func TestClone(t *testing.T) {
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.ErrorIs(t, nodetest.Clone(t, n, "web", "new"), vm.ErrRunning)
 		require.NoError(t, v.Pause(t.Context()))
 
-		c, err := n.Snapshots.Clone("web", "new")
+		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		require.ErrorIs(t, v.Resume(), vm.ErrCopying)
 		var done uint64
@@ -79,7 +79,7 @@ func TestCloneIsCanceled(t *testing.T) {
 		n := nodetest.WithPool(t, original, "web", "web-data", "data")
 		nodetest.Mark(t, n, "main/web", 1)
 		nodetest.Mark(t, n, "main/data", 2)
-		c, err := n.Snapshots.Clone("web", "new")
+		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		v, _ := n.VMs.Find("web")
 		require.ErrorIs(t, v.Start(), vm.ErrCopying)

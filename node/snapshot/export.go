@@ -73,6 +73,9 @@ func isBackup(name string) bool { return strings.HasPrefix(name, v1.BackupSnapsh
 
 // Export opens a VM for a backup. The caller closes the result.
 func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ *Export, err error) {
+	if o.Snapshot != "" && o.Owner+o.Resume.Name+o.Base.Name != "" {
+		return nil, errcode.Invalid.Errorf("snapshot: it does not go with owner, key, resume or base")
+	}
 	v, end, err := m.env.VMs.Visit(vmName)
 	if err != nil {
 		return nil, err
@@ -84,7 +87,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 		}
 	}()
 	v.ApplyPending()
-	held, err := e.hold(v, o)
+	held, err := m.hold(e, v, o)
 	if e.Holds = held; held {
 		e.closers = append(e.closers, end)
 	} else {
@@ -109,6 +112,8 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 			e.omit("disk %d, %s: it lies in the node's memory", i, d.Source())
 		case d.Backup != "":
 			e.omit("disk %d, %s: it is a backup itself", i, d.Source())
+		case o.Snapshot != "" && d.NoSnapshot && !d.ReadOnly:
+			e.omit("disk %d, %s: the snapshot leaves it out", i, d.Source())
 		case d.NeedsPowerOff() && !held:
 			return nil, errNeedsPowerOff(e.VM, i)
 		default:
@@ -147,8 +152,15 @@ func skips(o v1.NewExport, i int, d *bundle.Disk) bool {
 }
 
 // hold keeps a stopped VM off if it has disks that are read without a snapshot.
-func (e *Export) hold(v *vm.VM, o v1.NewExport) (held bool, err error) {
+func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err error) {
 	d, direct := v.Definition(), false
+	if o.Snapshot != "" {
+		end := m.jobs.begin(d.Name) // it does not expire meanwhile
+		e.closers = append(e.closers, func() error { end(); return nil })
+		if d, _, err = m.definitionOf(v, o.Snapshot); err != nil {
+			return false, err
+		}
+	}
 	for _, i := range o.Skip {
 		if i < 0 || i >= len(d.Disks) {
 			return false, fmt.Errorf("skip disk %d of VM %s: %w: it has %d, counted from 0", i, d.Name, vm.ErrNoDisk, len(d.Disks))
@@ -162,13 +174,13 @@ func (e *Export) hold(v *vm.VM, o v1.NewExport) (held bool, err error) {
 	on := vm.IsOn(v.Machine().State())
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case skips(o, i, x) || x.Image != "" || x.RAM != 0 || x.Backup != "":
+		case skips(o, i, x) || x.Image != "" || x.RAM != 0 || x.Backup != "" || o.Snapshot != "" && x.NoSnapshot && !x.ReadOnly:
 		case x.MultiWriter:
 			return false, fmt.Errorf("VM %s: disk %d, %s, is multi-writer and may be %w elsewhere; back it up on its array, and leave it out with --skip-disk %[1]s:%[2]d",
 				d.Name, i, x.Source(), errdefs.ErrInUse)
 		case x.NeedsPowerOff() && on:
 			return false, errNeedsPowerOff(d, i)
-		case x.NeedsPowerOff() || x.ReadOnly:
+		case x.NeedsPowerOff() || x.ReadOnly || m.env.Pools.IsSealed(x.Volume):
 			direct = true
 		}
 	}
@@ -190,7 +202,10 @@ func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExpo
 		e.Snapshot = o.Resume
 		return m.referred(vmName, o.Resume)
 	}
-	if !slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.Volume != "" && !d.ReadOnly }) {
+	if o.Snapshot != "" {
+		return m.usable(vmName, o.Snapshot)
+	}
+	if !slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.Volume != "" && !d.ReadOnly && !m.env.Pools.IsSealed(d.Volume) }) {
 		text, err := m.env.VMs.TextInEffect(v)
 		if err != nil {
 			return nil, err

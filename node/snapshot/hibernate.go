@@ -31,7 +31,7 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 	if err := m.CheckHibernate(v); err != nil {
 		return err
 	}
-	o.own, o.hibernate, o.DisksOnly, o.Notes = true, true, false, "its next start resumes from this"
+	o.own, o.hibernate, o.whole, o.DisksOnly, o.Notes = true, true, true, false, "its next start resumes from this"
 	err := m.take(ctx, v, v1.SavedState, o)
 	if err == nil || !vm.IsOn(v.Machine().State()) {
 		return err
@@ -50,6 +50,8 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, vm.ErrAssigned)
 	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
+	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):
+		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a LUN or a disk of the machine, whose changes would go unnoticed", "move that disk to a volume")
 	case m.IsHibernated(d.Name):
 		return errcode.Conflict.New("a pool has a saved state of a VM "+d.Name+" already", "look at the list of snapshots, or of volumes")
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
@@ -38,6 +39,11 @@ type Snapshot struct {
 	// Problem says which part it lacks, so that the VM cannot be reverted to it.
 	Problem string
 
+	WasOn    bool
+	DiskData uint64    // bytes in the snapshots of its disks
+	LeftOut  []string  // the disks with snapshot: false
+	Expires  time.Time // zero if it stays
+
 	volume  string            // POOL/NAME of the checkpoint
 	about   *checkpoint.About // nil if that cannot be read
 	foreign bool              // of an earlier VM of the same name
@@ -63,6 +69,7 @@ type Manager struct {
 
 	jobs      jobs
 	moving    sync.Map                        // its values are the names of the VMs of BeginMove
+	sealing   oplock.Mutex                    // held while the volumes of a template are sealed
 	exporting sync.Map                        // the names of the temporary snapshots of open exports
 	suspects  atomic.Pointer[map[string]bool] // the leftovers of renames that the last Tidy has seen
 	problems  atomic.Pointer[[]health.Problem]
@@ -135,10 +142,10 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 		return nil, nil, err
 	}
 	var all []Snapshot
-	have := map[string]bool{}
+	used := map[string]uint64{}
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
-			have[p.Name+"/"+v.Name] = true
+			used[p.Name+"/"+v.Name] = v.Used
 			name, ok := nameIn(vm, v)
 			if !ok {
 				continue
@@ -151,31 +158,33 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 				continue
 			default:
 				s.about, s.Made, s.Memory, s.foreign = a, a.Made, a.Memory > 0, o.identity != "" && a.Identity != o.identity
-				s.Notes = a.Notes
+				s.Notes, s.WasOn, s.LeftOut, s.Expires = a.Notes, a.On || a.Ran || a.Memory > 0, a.LeftOut, a.Expires
 			}
 			all = append(all, s)
 		}
 	}
 	for i := range all {
-		all[i].findMissing(have)
+		all[i].findParts(used)
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
 	all, others := o.split(all)
 	return all, others, nil
 }
 
-// findMissing notes a part that is not among the volumes.
-func (s *Snapshot) findMissing(have map[string]bool) {
+// findParts sums up the snapshots of the disks, and notes one that is not among the volumes.
+func (s *Snapshot) findParts(used map[string]uint64) {
 	if s.about == nil {
 		return
 	}
 	for _, volume := range slices.Sorted(maps.Keys(s.about.Volumes)) {
-		missing := volume
-		if have[volume] {
-			missing = s.about.Volumes[volume]
+		part := volume
+		_, hasVolume := used[volume]
+		if hasVolume {
+			part = s.about.Volumes[volume]
 		}
-		if !have[missing] {
-			s.Problem, s.partial = fmt.Sprintf("the volume %s is not there any more", missing), s.partial || have[volume]
+		n, hasPart := used[part]
+		if s.DiskData += n; !hasPart {
+			s.Problem, s.partial = fmt.Sprintf("the volume %s is not there any more", part), s.partial || hasVolume
 		}
 	}
 }
@@ -233,6 +242,32 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 		return nil, fmt.Errorf("VM %s: %w: it has none", vm, ErrNotFound)
 	}
 	return nil, fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
+}
+
+// usable describes a snapshot that a user or a schedule has taken, and that has all its parts.
+func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
+	switch s, err := m.find(vm, name); {
+	case err != nil:
+		return nil, err
+	case s.foreign:
+		return nil, errForeign(vm, name)
+	case s.Backup:
+		return nil, fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vm, name, errdefs.ErrInUse)
+	case s.Problem != "":
+		return nil, errcode.Conflict.Errorf("VM %s: snapshot %s: %s", vm, name, s.Problem)
+	default:
+		return s.about, nil
+	}
+}
+
+// definitionOf is usable with the snapshot's definition.
+func (m *Manager) definitionOf(v *vm.VM, name string) (*bundle.VM, *checkpoint.About, error) {
+	about, err := m.usable(v.Name(), name)
+	if err != nil {
+		return nil, nil, err
+	}
+	d, err := m.definitionIn(about, v)
+	return d, about, err
 }
 
 // Delete removes a snapshot with the snapshots of its disks.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	v1 "ringo/api/v1"
 	"ringo/node/errdefs"
 	"ringo/node/storage"
 	"ringo/storage/checkpoint"
@@ -118,4 +119,36 @@ func (m *Manager) checkpoints() (all []listed) {
 		}
 	}
 	return all
+}
+
+// ReleaseVolume prepares the rename of a volume. It refuses one that the snapshot of a VM names, and otherwise
+// deletes the bases of backups that have it. It returns the VMs of those.
+func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
+	var bases []string
+	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
+		a, err := m.header(c.pool, c.full(), c.Name)
+		if err != nil {
+			continue // no VM can be reverted to it
+		}
+		named := a.Volumes[full] != ""
+		if !named && !isBackup(c.name) && strings.Contains(a.Definition, full) {
+			d, err := m.env.VMs.Validate(a.VM, []byte(a.Definition))
+			named = err != nil || slices.Contains(d.Volumes(), full)
+		}
+		switch {
+		case !named:
+		case strings.HasPrefix(c.name, v1.BackupSnapshot+keyed):
+			return nil, fmt.Errorf("volume %s is %w by a replica of VM %s, whose base is the snapshot %s", full, errdefs.ErrInUse, a.VM, c.name)
+		case !isBackup(c.name):
+			return nil, fmt.Errorf("volume %s is %w by the snapshot %s of VM %s; delete that first", full, errdefs.ErrInUse, c.name, a.VM)
+		default:
+			bases, vms = append(bases, c.full()), append(vms, a.VM)
+		}
+	}
+	for _, base := range bases {
+		if err := m.remove(base); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Compact(vms), nil
 }

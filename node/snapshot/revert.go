@@ -21,6 +21,9 @@ import (
 	"ringo/storage/pool"
 )
 
+// ErrStopped says that a VM was stopped while it got the memory of a snapshot.
+var ErrStopped = errcode.Conflict.New("the VM was stopped meanwhile; it has the snapshot's disks, but not its memory", "start it, or revert again")
+
 // ordinaryState is the length of a state that the charge of its task covers.
 const ordinaryState = 2 << 20
 
@@ -64,6 +67,8 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 		var unpin func()
 		if v, unpin, err = m.env.VMs.Pin(vmName); err == nil {
 			defer unpin()
+			v.SetReverting(true)
+			defer v.SetReverting(false)
 			err = m.revertDisks(v, &f.About)
 		}
 	}
@@ -235,7 +240,10 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 		err = in.Activate(f.Ran)
 	}
 	if err != nil {
-		err = errors.Join(err, in.Cancel())
+		stopped := ctx.Err() == nil && !vm.IsOn(v.Machine().State())
+		if err = errors.Join(err, in.Cancel()); stopped {
+			err = ErrStopped
+		}
 		in.End()
 	}
 	return err

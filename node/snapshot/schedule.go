@@ -20,11 +20,11 @@ const (
 	scheduleTime = time.Minute
 )
 
-// Run takes the scheduled snapshots of this node's VMs and tidies up, until ctx ends.
+// Run takes the scheduled snapshots of this node's VMs, deletes expired ones and tidies up, until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
 	for wait.Sleep(ctx, scheduleTime) {
 		m.Tidy()
-		var problems []health.Problem
+		problems := m.expire()
 		for _, v := range m.env.VMs.List() {
 			if err := m.followSchedule(ctx, v); err != nil {
 				p := health.Warningf(health.Snapshot, "vm "+v.Name(), "the snapshot schedule of VM %s fails: %v", v.Name(), err)
@@ -38,7 +38,7 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 }
 
-// Problems lists the schedules whose last turn has failed.
+// Problems lists the schedules whose last turn has failed, and the expired snapshots that cannot be deleted.
 func (m *Manager) Problems() []health.Problem {
 	if all := m.problems.Load(); all != nil {
 		return *all
@@ -80,4 +80,27 @@ func (m *Manager) followSchedule(ctx context.Context, v *vm.VM) error {
 		}
 	}
 	return nil
+}
+
+// expire deletes the snapshots whose time is over, of the VMs that this node looks after.
+func (m *Manager) expire() (problems []health.Problem) {
+	for _, c := range m.checkpoints() {
+		if !m.looksAfter(c.vm) || m.unreachable(c) {
+			continue
+		}
+		if a, err := m.header(c.pool, c.full(), c.Name); err != nil || a.Expires.IsZero() || time.Now().Before(a.Expires) {
+			continue
+		}
+		m.jobs.ifIdle(c.vm, func() {
+			if s, err := m.find(c.vm, c.name); err != nil || s.volume != c.full() { // a namesake's
+				return
+			}
+			if err := m.Delete(c.vm, c.name); err != nil {
+				problems = append(problems, health.Warningf(health.Snapshot, "vm "+c.vm+" snapshot "+c.name, "the snapshot %s of VM %s has expired, and cannot be deleted: %v", c.name, c.vm, err))
+			} else {
+				m.env.Log.Infof("VM %s: snapshot %s has expired, and was deleted", c.vm, c.name)
+			}
+		})
+	}
+	return problems
 }

@@ -92,3 +92,22 @@ func TestSnapshotsOfExportsAreTidiedUp(t *testing.T) {
 		require.NotContains(t, fmt.Sprint(n.Pools.Stores()[0].Volumes()), "@")
 	})
 }
+
+func TestExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "")
+		for name, keep := range map[string]time.Duration{"short": time.Hour, "long": 3 * time.Hour, "kept": 0} {
+			require.NoError(t, n.Snapshots.Take(t.Context(), "web", name, snapshot.Options{Keep: keep}))
+		}
+		time.Sleep(59 * time.Minute)
+		require.Len(t, names(t, n), 3)
+		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{Snapshot: "short"})
+		require.NoError(t, err)
+		time.Sleep(5 * time.Minute)
+		require.Len(t, names(t, n), 3, "it is being cloned")
+		c.Close()
+		time.Sleep(2 * time.Minute)
+		require.ElementsMatch(t, []string{"long", "kept"}, names(t, n))
+		require.Len(t, n.Pools.Stores()[0].Volumes(), 5)
+	})
+}

@@ -2,12 +2,15 @@ package snapshot_test
 
 import (
 	"context"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/nodetest"
 	"ringo/node/snapshot"
@@ -118,5 +121,72 @@ func TestCanceledRevert(t *testing.T) {
 		require.ErrorIs(t, n.Snapshots.Revert(ctx, "web", "new", func(uint64) { cancel() }), context.Canceled)
 		require.Equal(t, hv.StateStopped, v.Status().State)
 		require.NoError(t, v.Start())
+	})
+}
+
+func TestStopDuringARevert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, nodetest.WithVolumes, "web", "data")
+		v, _ := n.VMs.Find("web")
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		require.NoError(t, nodetest.Take(t, n, "web", "new", false))
+		stop := sync.OnceFunc(func() {
+			require.True(t, v.IsReverting())
+			require.NoError(t, v.Stop())
+		})
+		err := n.Snapshots.Revert(t.Context(), "web", "new", func(uint64) { stop() })
+		require.ErrorIs(t, err, snapshot.ErrStopped)
+		require.NotContains(t, err.Error(), "GPA")
+		require.False(t, v.IsReverting())
+		require.NoError(t, v.Start())
+	})
+}
+
+func TestDisksLeftOutOfSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.WithPool(t, strings.NewReplacer("main/data}", "main/data, snapshot: false}", "{device: sdb}", "{device: sdb, snapshot: false}").Replace(nodetest.WithVolumes), "web", "data")
+		require.NoError(t, nodetest.Take(t, n, "own", "s", false), "a host disk is no obstacle")
+		nodetest.Mark(t, n, "main/web", 1)
+		nodetest.Mark(t, n, "main/data", 1)
+		require.NoError(t, nodetest.Take(t, n, "web", "s", false))
+		nodetest.Mark(t, n, "main/web", 2)
+		nodetest.Mark(t, n, "main/data", 2)
+		require.NoError(t, nodetest.Revert(t, n, "web", "s"))
+		require.EqualValues(t, 1, nodetest.Mark(t, n, "main/web", 0))
+		require.EqualValues(t, 2, nodetest.Mark(t, n, "main/data", 0))
+		list, _ := n.Snapshots.List("web")
+		require.Equal(t, []string{"disk 1, volume main/data"}, list[0].LeftOut)
+
+		for snapshot, disks := range map[string]int{"": 2, "s": 1} {
+			x, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Snapshot: snapshot})
+			require.NoError(t, err)
+			require.Len(t, x.Disks, disks)
+			require.NoError(t, x.Close())
+		}
+
+		nodetest.Mark(t, n, "main/web", 3)
+		c, err := n.Snapshots.Clone("web", "then", snapshot.CloneOptions{Snapshot: "s"})
+		require.NoError(t, err)
+		require.NoError(t, c.Run(t.Context(), func(uint64) {}))
+		require.Equal(t, []string{"main/then"}, c.Volumes())
+		require.Contains(t, c.Notes()[0], "it lacks disk 1")
+		require.EqualValues(t, 1, nodetest.Mark(t, n, "main/then", 0))
+
+		v, _ := n.VMs.Find("web")
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		c, err = n.Snapshots.Clone("web", "now", snapshot.CloneOptions{})
+		require.NoError(t, err)
+		require.NoError(t, c.Run(t.Context(), func(uint64) {}))
+		require.Equal(t, []string{snapshot.CrashConsistent}, c.Notes())
+		require.EqualValues(t, 3, nodetest.Mark(t, n, "main/now", 0))
+		require.EqualValues(t, 2, nodetest.Mark(t, n, "main/now-data", 0))
+		require.Equal(t, []string{"s"}, nodetest.Snapshots(t, n, "web"))
+
+		time.Sleep(time.Second)
+		require.NoError(t, nodetest.Take(t, n, "web", "live", false))
+		list, _ = n.Snapshots.List("web")
+		require.True(t, list[1].WasOn && !list[1].Memory)
 	})
 }

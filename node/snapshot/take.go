@@ -27,9 +27,13 @@ type Options struct {
 	// Progress gets the bytes that were written so far.
 	Progress func(n uint64)
 	Quota    *Quota // nil for an administrator, and for the node itself
+	// Keep is the time after which the node deletes it; 0: it stays.
+	Keep time.Duration
 
-	own       bool // the node has made the name
-	hibernate bool // the VM does not run on, and is powered off
+	own       bool  // the node has made the name
+	hibernate bool  // the VM does not run on, and is powered off
+	whole     bool  // it has the volumes with snapshot: false too
+	frozen    *bool // if not nil, is set when the guest's agent has frozen the file systems
 }
 
 // taking is a snapshot in progress.
@@ -114,12 +118,18 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		VM: d.Name, Identity: id, Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
 		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
 	}
+	if t.options.Keep > 0 {
+		t.about.Expires = t.about.Made.Add(t.options.Keep)
+	}
 	for _, f := range d.Files() {
 		t.about.Files[f], _ = env.Config.FileChecksum(f)
 	}
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case x.ReadOnly, x.NeedsPowerOff():
+		case x.ReadOnly, isBackup(name) && env.Pools.IsSealed(x.Volume):
+		case x.NoSnapshot && !t.options.whole && !isBackup(name):
+			t.about.LeftOut = append(t.about.LeftOut, fmt.Sprintf("disk %d, %s", i, x.Source()))
+		case x.NeedsPowerOff():
 		case x.Volume != "":
 			p, volume, err := env.Pools.Volume(x.Volume)
 			if err != nil {
@@ -176,9 +186,12 @@ func (t *taking) stopped(p storage.Store, volume string) error {
 
 // live snapshots a VM that is on. It pre-copies the memory, and pauses the VM for the last round.
 func (t *taking) live(ctx context.Context, p storage.Store, volume string) error {
+	if len(t.about.LeftOut) > 0 { // a resumed guest would have stale caches of these disks, and damage them
+		t.options.DisksOnly = true
+	}
 	v, disksOnly := t.vm, t.options.DisksOnly
 	var ramDisks []int
-	if disksOnly {
+	if t.about.On = true; disksOnly {
 		t.about.Disks = nil
 	} else {
 		t.about.Memory, ramDisks = v.Definition().Memory, t.ramDisks
@@ -209,7 +222,10 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		}
 		last := hv.NewBuffered(f, size)
 		if !t.options.hibernate {
-			thaw = sync.OnceFunc(out.FreezeFileSystems(ctx))
+			unfreeze, frozen := out.FreezeFileSystems(ctx)
+			if thaw = sync.OnceFunc(unfreeze); t.options.frozen != nil {
+				*t.options.frozen = frozen
+			}
 		}
 		if err := ctx.Err(); err != nil {
 			return nil, err

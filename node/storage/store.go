@@ -17,6 +17,7 @@ type Store interface {
 	// Has reports whether a volume exists. Unlike Volumes it waits for no disk.
 	Has(name string) bool
 	Volume(name string) (block.Disk, error)
+	OpenResting(name string) (block.Disk, error)
 
 	Create(name string, size uint64) error
 	Import(name string, size uint64, r io.Reader) error
@@ -25,6 +26,7 @@ type Store interface {
 	Keep(name string, size uint64, fill func(block.Disk) error) error
 	Copy(from, to string, o pool.CopyOptions) error
 	ResizeKeeping(name string, size uint64) error
+	RenameWithSnapshots(name, next string) error
 
 	Capture(list ...pool.Pair) (Capture, error)
 	Revert(list ...pool.Pair) error

@@ -143,15 +143,15 @@ func (g *Agent) SetClock() bool {
 // FreezeFileSystems makes the agent of a running VM flush and freeze the guest's file systems until
 // thaw is called. A failure is only logged: a copy of the disks is then crash-consistent. watch
 // thaws file systems that may have stayed frozen, also on another node or after a revert.
-func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
+func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func(), frozen bool) {
 	v := o.vm
 	a := v.agent.run.Load()
 	if !a.current() || v.machine().State() != hv.StateRunning {
-		return func() {}
+		return func() {}, false
 	}
 	if err := a.client.Freeze(ctx); err != nil {
 		v.log.Logf(log.LevelWarn, "VM %s: its file systems are not frozen: %v", v.Name(), err)
-		return func() {}
+		return func() {}, false
 	}
 	v.log.Logf(log.LevelInfo, "VM %s: its file systems are frozen", v.Name())
 	return func() {
@@ -161,7 +161,7 @@ func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
 		if err := a.client.Thaw(context.Background()); err != nil {
 			v.log.Logf(log.LevelWarn, "VM %s: its file systems are not thawed yet: %v", v.Name(), err)
 		}
-	}
+	}, true
 }
 
 // shutDown asks the agent in the background, and presses the power button if that fails. It returns

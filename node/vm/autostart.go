@@ -11,7 +11,7 @@ import (
 // autostart has been turned off.
 func (v *VM) AutostartFailure() error {
 	why := v.policy.autostartErr.Load()
-	if why == nil || v.state().starts > 0 || !v.Latest().Autostart {
+	if why == nil || v.state().starts > 0 || !v.Latest().StartsWithNode() {
 		return nil
 	}
 	return fmt.Errorf("did not start with the node: %w", withoutLine(*why))

@@ -13,6 +13,8 @@ var (
 	ErrRunning = errcode.Conflict.New("it is on", "")
 	// ErrHA means that the operation is not possible on an HA VM, which the cluster owns.
 	ErrHA = errcode.Conflict.New("it belongs to the cluster", "stop it, and make it a local VM with ringoctl vm unprotect")
+	// ErrTemplate means that the operation is not possible on a template.
+	ErrTemplate = errcode.Conflict.New("it is a template", "create a VM from it, or convert it to a VM first")
 	// ErrCopying means that a VM must not run while its disks are copied.
 	ErrCopying = errcode.Conflict.New("it is being cloned", "")
 	// ErrMovingDisk means that a disk move blocks the operation.

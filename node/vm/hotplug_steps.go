@@ -154,7 +154,7 @@ func changeStep(last, next *instance, was, is device) (step, bool) {
 		v.backends.setLimits(is.slot, &disk)
 		return nil
 	}
-	old.IOPS, old.Rate, old.Burst = disk.IOPS, disk.Rate, disk.Burst
+	old.IOPS, old.Rate, old.Burst, old.NoSnapshot = disk.IOPS, disk.Rate, disk.Burst, disk.NoSnapshot
 	return s, ok && old == disk && !was.equal(is)
 }
 

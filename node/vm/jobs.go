@@ -270,5 +270,14 @@ func (in *Incoming) End() { in.vm.endJob(incoming) }
 // IsArriving reports whether the VM is the destination of a live migration, or of a revert with memory.
 func (v *VM) IsArriving() bool { return v.state().job == incoming }
 
+// SetReverting marks the VM for the time of a revert.
+func (v *VM) SetReverting(on bool) {
+	v.update(func(l *lifecycle) { l.reverting = on })
+	v.manager.changed.Notify()
+}
+
+// IsReverting reports whether the VM is being reverted to a snapshot.
+func (v *VM) IsReverting() bool { return v.state().reverting }
+
 // Busy returns an error that names the job in progress; nil if there is none.
 func (v *VM) Busy() error { return errBusy(v, v.state().job) }

@@ -49,13 +49,14 @@ const (
 
 // lifecycle is the state machine of a VM. VM.mu guards it.
 type lifecycle struct {
-	phase    phase
-	job      job
-	copies   int  // that overlap, while job is copying
-	leaving  bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
-	fromPeer bool // the incoming job is a live migration, whose source has the shared disks
-	transfer liveTransfer
-	deleted  bool // or about to be; a change of the settings that fails takes it back
+	phase     phase
+	job       job
+	copies    int  // that overlap, while job is copying
+	leaving   bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
+	fromPeer  bool // the incoming job is a live migration, whose source has the shared disks
+	transfer  liveTransfer
+	reverting bool
+	deleted   bool // or about to be; a change of the settings that fails takes it back
 
 	resuming *resumption // nil unless it starts from a saved state
 

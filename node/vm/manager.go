@@ -83,7 +83,7 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 		}
 	}
 	ran := m.env.Config.Store().Running()
-	order := slices.DeleteFunc(slices.Clone(all), func(v *VM) bool { return !v.Definition().Autostart && !slices.Contains(ran, v.Name()) })
+	order := slices.DeleteFunc(slices.Clone(all), func(v *VM) bool { return !v.Definition().StartsWithNode() && !slices.Contains(ran, v.Name()) })
 	slices.SortStableFunc(order, func(a, b *VM) int { return a.Definition().StartOrder - b.Definition().StartOrder })
 	m.mu.Lock()
 	defer m.mu.Unlock()

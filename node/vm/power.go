@@ -17,6 +17,9 @@ const uefiMemory = 64 << 20
 
 // Start powers the VM on, or resumes it if it is hibernated.
 func (v *VM) Start() error {
+	if v.Latest().Template { // which is no failure of a start
+		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)
+	}
 	if err := v.manager.ha.admitLocal(v); err != nil {
 		return err
 	}
@@ -76,7 +79,9 @@ func (v *VM) checkStart() error {
 // boot powers the VM on with its latest definition. The caller holds op.
 func (v *VM) boot() error {
 	v.memory.discardCrash()
-	v.applyNext()
+	if v.applyNext(); v.Definition().Template {
+		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)
+	}
 	if err := v.memory.reserve(); err != nil {
 		return err
 	}

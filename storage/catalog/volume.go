@@ -52,7 +52,7 @@ type Description struct {
 	Copies int    `json:"copies"`
 	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
 	Base   ID     `json:"base,omitempty"`   // the template of a linked clone
-	Sealed bool   `json:"sealed,omitempty"` // it is never written again
+	Sealed bool   `json:"sealed,omitempty"` // it is not written, and can have linked clones
 }
 
 // BadRange is sectors of a volume's private pool that only one leg may hold, since it could not be read
@@ -206,6 +206,9 @@ type Edit struct {
 	Trash   int64  `json:"trash,omitempty"`   // the time
 	Restore string `json:"restore,omitempty"` // under this name
 	Delete  bool   `json:"delete,omitempty"`
+	// These need level 0.4.
+	Unseal bool   `json:"unseal,omitempty"`
+	Rename string `json:"rename,omitempty"`
 }
 
 func (s *State) edit(e *Edit) error {
@@ -226,11 +229,18 @@ func (s *State) edit(e *Edit) error {
 		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
 	case v.Epoch != e.Epoch:
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
-	case e.Restore != "" && s.Find(v.Pool, e.Restore) != nil:
-		return fmt.Errorf("volume %s/%s: %w", v.Pool, e.Restore, ErrExists)
+	case e.Restore+e.Rename != "" && s.Find(v.Pool, e.Restore+e.Rename) != nil:
+		return fmt.Errorf("volume %s/%s: %w", v.Pool, e.Restore+e.Rename, ErrExists)
+	case (e.Unseal || e.Rename != "") && (!v.Listed() || v.Incomplete):
+		return fmt.Errorf("the volume: %w", ErrNotFound)
+	case e.Rename != "": // linked clones name their template by its ID
+		v = s.editVolume(v.ID)
+		s.takeOver(v, "", Holder{})
+		v.Name = e.Rename
+		return nil
 	}
 	if e.Restore == "" {
-		if err := s.checkNoClones(v, e.Delete); err != nil {
+		if err := s.checkNoClones(v, e.Delete || e.Unseal); err != nil {
 			return err
 		}
 	} else if base := s.Volumes[v.Base]; base != nil && !base.Listed() {
@@ -242,6 +252,8 @@ func (s *State) edit(e *Edit) error {
 	case e.Restore != "":
 		v.Name, v.Trashed = e.Restore, 0
 		s.raiseBase(v)
+	case e.Unseal:
+		v.Sealed = false
 	case e.Delete:
 		v.condemn()
 	default:
@@ -250,8 +262,8 @@ func (s *State) edit(e *Edit) error {
 	return nil
 }
 
-// checkNoClones refuses to take a template from its clones. Those in the trash count only if it is
-// to go for good.
+// checkNoClones refuses to take a template from its clones. Those in the trash count only if its
+// content is to go for good.
 func (s *State) checkNoClones(v *Volume, forGood bool) error {
 	var names []string
 	for _, c := range s.VolumesOf(v.Pool) {

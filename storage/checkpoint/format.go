@@ -56,6 +56,11 @@ type About struct {
 	Notes string `json:"notes,omitempty"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
+	// On says that the VM was running or paused. Releases up to 0.3 did not set it.
+	On      bool      `json:"on,omitempty"`
+	Expires time.Time `json:"expires,omitzero"`
+	// LeftOut describes the disks that the VM's definition excludes from snapshots.
+	LeftOut []string `json:"left-out,omitempty"`
 }
 
 // Rename names the earlier name of a VM, and the node that has changed it; empty outside a cluster.

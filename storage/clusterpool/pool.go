@@ -174,6 +174,15 @@ func (p *Pool) OpenReadOnly(name string) (block.Disk, error) {
 	return disk(p.open(v, snapshot, reading, false))
 }
 
+// OpenResting is pool.Pool.OpenResting, for a user on this node. What was read may be wrong if closing it fails.
+func (p *Pool) OpenResting(name string) (block.Disk, error) {
+	v, snapshot, err := p.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	return disk(p.open(v, snapshot, resting, true))
+}
+
 func disk(h *block.Handle, err error) (block.Disk, error) {
 	if err != nil {
 		return nil, err
@@ -258,31 +267,6 @@ func (p *Pool) SetCopies(name string, copies int) error {
 	return p.manager.edit(v, catalog.Edit{Copies: copies})
 }
 
-// Seal makes a template of an unused volume: it never changes again, and can have linked clones.
-func (p *Pool) Seal(name string) error {
-	v, err := p.findVolume(name)
-	switch {
-	case err != nil || v.Sealed:
-		return err
-	case v.Base != 0:
-		return fmt.Errorf("%w: volume %s is a linked clone; make a template of a full copy of it", catalog.ErrInvalid, v.FullName())
-	}
-	o, err := p.manager.hold(v.ID, task, "")
-	if err != nil {
-		return err
-	}
-	defer o.release()
-	h, err := o.content.open("", writing, func() {})
-	if err != nil || o.holder != task {
-		if err == nil {
-			_ = h.Close()
-		}
-		return inUse(p.manager.State().Volumes[v.ID])
-	}
-	defer h.Close()
-	return o.change(catalog.Update{Seal: true}, func(*pool.Pool) error { return block.Sync(h) })
-}
-
 // Delete removes a volume or a snapshot for good.
 func (p *Pool) Delete(name string) error {
 	v, snapshot, err := p.Find(name)
@@ -334,14 +318,29 @@ func (p *Pool) Restore(id, name string) error {
 	}
 	for _, v := range p.manager.State().VolumesOf(p.name) {
 		if v.Trashed != 0 && trashID(v) == id {
-			err := p.manager.edit(v, catalog.Edit{Restore: name})
-			if err == nil { // the headers get its name, and after an adoption the catalog its snapshots
-				_ = p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil }) // else its next owner does that
-			}
-			return err
+			return p.editAndStamp(v, catalog.Edit{Restore: name})
 		}
 	}
 	return fmt.Errorf("%w in the trash: %s/%s", pool.ErrAbsent, p.name, id)
+}
+
+// RenameWithSnapshots gives an unused volume and its snapshots another name. It needs level 0.4.
+func (p *Pool) RenameWithSnapshots(name, next string) error {
+	v, err := p.findVolume(name)
+	if err = cmp.Or(err, checkPlainName(next)); err != nil {
+		return err
+	}
+	return p.editAndStamp(v, catalog.Edit{Rename: next})
+}
+
+// editAndStamp is edit for a change that the headers of the legs repeat. After an adoption it also gives the
+// catalog the volume's snapshots.
+func (p *Pool) editAndStamp(v *catalog.Volume, e catalog.Edit) error {
+	err := p.manager.edit(v, e)
+	if err == nil {
+		_ = p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil }) // else its next owner does that
+	}
+	return err
 }
 
 // checkPlainName refuses what cannot name a volume that a user makes.

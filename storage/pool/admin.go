@@ -2,6 +2,7 @@ package pool
 
 import (
 	"fmt"
+	"strings"
 
 	"ringo/storage/block"
 )
@@ -82,6 +83,37 @@ func (p *Pool) Rename(name, next string) error {
 	p.meta.record(v, func(*pendingChanges) {
 		v.name = next
 		p.meta.recordVolume(v)
+	})
+	return p.commits.commit()
+}
+
+// RenameWithSnapshots gives an unused volume and its snapshots NAME@... another name, all or none.
+func (p *Pool) RenameWithSnapshots(name, next string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	v, err := p.meta.findUnused("rename", name)
+	if err != nil {
+		return err
+	}
+	all := []*volume{v}
+	for _, s := range p.meta.state.sorted() {
+		if s.flags&flagSnapshot != 0 && strings.HasPrefix(s.name, name+"@") {
+			all = append(all, s)
+		}
+	}
+	for _, v := range all {
+		if err := p.meta.checkNameFree(next + v.name[len(name):]); err != nil {
+			return fmt.Errorf("rename volume %q: %w", v.name, err)
+		}
+	}
+	p.meta.record(nil, func(*pendingChanges) {
+		for _, v := range all {
+			v.name = next + v.name[len(name):]
+			p.meta.recordVolume(v)
+		}
 	})
 	return p.commits.commit()
 }

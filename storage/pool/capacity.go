@@ -88,8 +88,8 @@ func (ad *admission) admitsSnapshots(snapshots, runs int) bool {
 	return (ad.elastic != nil || ad.fitsPlain(2*runs)) && ad.admits(snapshots, runs)
 }
 
-// admitsRepeats reports whether the worst case fits after a revert, or with a volume restored from
-// the trash. runs are those of the snapshots to revert to. The caller holds Pool.admin.
+// admitsRepeats reports whether the worst case fits after a revert, or with a linked clone or a volume
+// restored from the trash. runs are those of the snapshots to revert to. The caller holds Pool.admin.
 func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 	if ad.elastic != nil {
 		return ad.growJournal(0, runs, repeats)
@@ -135,7 +135,7 @@ func (ad *admission) demand(repeats int) demand {
 }
 
 // countRepeats returns demand.repeats as it would be with these volumes reverted to these
-// snapshots, and with one restored from the trash. Nothing else raises it. The caller holds Pool.admin
+// snapshots, and with one linked or restored. Nothing else raises it. The caller holds Pool.admin
 // or has exclusive use of the pool.
 func (ad *admission) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
 	ad.meta.mu.Lock()

@@ -67,3 +67,43 @@ func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
 	}
 	return nil
 }
+
+// OpenResting opens a volume for reading. It may be in use, if its user writes nothing until the disk is closed.
+func (p *Pool) OpenResting(name string) (block.Disk, error) {
+	d, done, err := p.source(name, true)
+	if err != nil {
+		return nil, err
+	}
+	return block.NewHandle(d, true, func() error { done(); return nil }), nil
+}
+
+// Link makes a linked clone: a writable volume that shares all extents of another one until either is written
+// there. Each can be deleted without the other. The source must not be written meanwhile.
+func (p *Pool) Link(from, to string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	if err := p.meta.checkNameFree(to); err != nil {
+		return fmt.Errorf("clone volume %q: %w", from, err)
+	}
+	if len(p.meta.state.volumes) >= maxVolumes {
+		return fmt.Errorf("clone volume %q: there would be more than %d volumes", from, maxVolumes)
+	}
+	v, err := p.capture(from, false)
+	if err != nil {
+		return fmt.Errorf("clone volume %q: %w", from, err)
+	}
+	c := Capture{pool: p, volumes: []*volume{v}}
+	defer c.Drop()
+	if !p.admission.admitsRepeats(p.admission.countRepeats(nil, v), v.packedRuns(), v) {
+		return fragmented(fmt.Sprintf("clone volume %q", from))
+	}
+	if err := p.commits.upgrade(); err != nil {
+		return err
+	}
+	c.volumes = nil
+	p.meta.record(nil, func(*pendingChanges) { p.meta.addCopy(v, to, 0) })
+	return p.commits.commit()
+}

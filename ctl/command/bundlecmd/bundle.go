@@ -145,7 +145,7 @@ func bundleList(_ *cobra.Command, name string, out io.Writer) error {
 	fmt.Fprintln(w, "VM\tMACHINE\tMEMORY\tVCPUS\tSTART\tKERNEL\tINITRD")
 	for _, v := range b.VMs {
 		start := "no"
-		if v.Autostart {
+		if v.StartsWithNode() {
 			start = strconv.Itoa(v.StartOrder)
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", v.Name, v.Machine,

@@ -3,6 +3,8 @@ package snapshotcmd
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +16,7 @@ import (
 // New are the commands about snapshots.
 func New() *cobra.Command {
 	table := &cli.Table[v1.Snapshot]{
-		Head: []any{"NAME", "MADE", "VM WAS", "TAKES", "NOTES"},
+		Head: []any{"NAME", "MADE", "VM WAS", "TAKES", "NOTES", "EXPIRES"},
 		Fetch: func(cmd *cobra.Command, args []string) (all []v1.Snapshot, err error) {
 			err = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 				all, err = c.Snapshots().List(cmd.Context(), args[0])
@@ -24,35 +26,53 @@ func New() *cobra.Command {
 		},
 		Row: func(s *v1.Snapshot) []any {
 			was := "off"
-			if s.Memory {
+			if s.Memory || s.WasOn {
 				was = "on"
 			}
-			return []any{s.Name, cli.LocalTime(s.Made), was, cli.Size(s.Takes), s.Notes}
+			return []any{s.Name, cli.LocalTime(s.Made), was, cli.Size(s.Takes), s.Notes, expiry(s)}
 		},
 		Notes: func(cmd *cobra.Command, s *v1.Snapshot) {
 			if s.Problem != "" {
 				cli.Note(cmd, "warning")("snapshot %s cannot be used: %s", s.Name, s.Problem)
 			}
+			if s.LeftOut != "" {
+				cli.Note(cmd, s.Name)("leaves out %s", s.LeftOut)
+			}
 		},
 	}
-	list, show := table.List("list VM", "list the snapshots of a VM, the oldest first"), table.Show("show VM NAME", "show one snapshot")
+	list, show := table.List("list [VM]", "list the snapshots of a VM, or of the whole cluster, the oldest first"), table.Show("show VM NAME", "show one snapshot")
+	listOne := list.RunE
+	list.Args, list.RunE = cli.Between(0, 1), func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return cli.OnNode(listAll)(cmd, args)
+		}
+		return listOne(cmd, args)
+	}
 
 	var n v1.NewSnapshot
+	var keep string
 	create := &cobra.Command{Use: "create VM NAME", Args: cli.Exactly(2),
 		Short: "take a snapshot of a VM's definition and disks, and of its memory if it runs",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			n.Name = args[1]
-			if err := cli.Await(cmd, c)(c.Snapshots().Take(cmd.Context(), args[0], n)); err != nil {
+			if n.Name = args[1]; cmd.Flags().Changed("keep") {
+				d, err := cli.ParseLength("--keep", keep)
+				if err != nil {
+					return err
+				}
+				n.Keep = d.Seconds()
+			}
+			if err := awaitNoting(cmd, c, args[0])(c.Snapshots().Take(cmd.Context(), args[0], n)); err != nil {
 				return err
 			}
 			return cli.Say(cmd, "%s: snapshot %s was made", args[0], args[1])
 		})}
 	create.Flags().StringVar(&n.Notes, "notes", "", "a description")
+	create.Flags().StringVar(&keep, "keep", "", "delete it after this time, such as 12h or 7d (default: never)")
 	create.Flags().BoolVar(&n.DisksOnly, "disks-only", false, "leave out the memory of a VM that is on")
 	revert := cli.Irreversible("$1 is reverted to $2. Its current state is lost for good.", &cobra.Command{Use: "revert VM NAME", Args: cli.Exactly(2),
 		Short: "revert a VM to a snapshot; its current state is lost",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := cli.Await(cmd, c)(c.Snapshots().Revert(cmd.Context(), args[0], args[1])); err != nil {
+			if err := awaitNoting(cmd, c, args[0])(c.Snapshots().Revert(cmd.Context(), args[0], args[1])); err != nil {
 				return err
 			}
 			err := cli.Say(cmd, "%s: reverted to %s", args[0], args[1])
@@ -72,4 +92,50 @@ func New() *cobra.Command {
 			return c.Snapshots().Adopt(cmd.Context(), args[0])
 		})}
 	return cli.Complete(cli.Group("snapshot", "take snapshots of VMs, and revert to them", list, show, create, revert, remove, adopt), cli.Names{"NAME": table.Names, "create NAME": cli.Fixed()})
+}
+
+// awaitNoting follows a task, and prints its result as remarks on a VM.
+func awaitNoting(cmd *cobra.Command, c *client.Client, vm string) func(v1.Task, error) error {
+	return func(task v1.Task, err error) error {
+		if err := cli.Await(cmd, c)(task, err); err != nil {
+			return err
+		}
+		task, _ = c.Tasks().Get(cmd.Context(), task.ID) // it is done in any case
+		for line := range strings.Lines(task.Result) {
+			cli.Note(cmd, vm)("%s", strings.TrimSpace(line))
+		}
+		return nil
+	}
+}
+
+func expiry(s *v1.Snapshot) any {
+	if s.Expires.IsZero() {
+		return ""
+	}
+	return cli.LocalTime(s.Expires)
+}
+
+// listAll lists the snapshots of the cluster, or with --on those of one node.
+func listAll(cmd *cobra.Command, c *client.Client, _ []string) error {
+	all, err := c.Snapshots().ListAll(cmd.Context(), cli.From(cmd).Via == "")
+	if err != nil {
+		return err
+	}
+	return cli.Show(cmd, all, func(row func(...any)) {
+		row("VM", "NAME", "AGE", "TAKES", "DISK DATA", "EXPIRES", "NODE", "NOTES")
+		for _, s := range all {
+			row(s.VM, s.Name, age(time.Since(s.Made)), cli.Size(s.Takes), cli.Size(s.DiskData), expiry(&s), s.Node, s.Notes)
+		}
+	})
+}
+
+// age has only the largest unit.
+func age(d time.Duration) string {
+	switch {
+	case d >= 48*time.Hour:
+		return fmt.Sprintf("%dd", int(d.Hours())/24)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%dh", int(d.Hours()))
+	}
+	return fmt.Sprintf("%dm", max(int(d.Minutes()), 0))
 }

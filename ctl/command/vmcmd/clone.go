@@ -2,6 +2,7 @@ package vmcmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,35 +13,81 @@ import (
 
 // cloneCommand clones a VM.
 func cloneCommand() *cobra.Command {
-	var keepTPM bool
+	var to v1.Clone
 	clone := &cobra.Command{
-		Use: "clone NAME NEW", Args: cli.Exactly(2),
-		Short: "clone a VM with its volumes",
-		Long: "Copy a VM that is off or paused, or runs with a guest agent. The new one is off, does\n" +
-			"not start with the node, and has its own MAC addresses; its RAM disks begin as the first start finds\n" +
-			"them. What a paused guest has not written yet is missing in the copies, as after a power cut.",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		Use: "clone NAME[@SNAPSHOT] NEW", Args: cli.Exactly(2),
+		Short: "clone a VM, a snapshot or a template with its volumes",
+		Long: "The clone is off, and has its own MAC addresses; its RAM disks begin as the first start finds them.\n" +
+			"That of a VM that is on is crash-consistent, unless a guest agent freezes its file systems.\n" +
+			"vm create --from also changes the clone's settings.",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+			if args[0], to.Snapshot, err = cutSnapshot(args[0]); err != nil {
+				return err
+			}
 			v, err := c.VMs().Get(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			if err := cli.Await(cmd, c)(c.VMs().CloneWith(cmd.Context(), args[0], v.Version, v1.Clone{Name: args[1], KeepTPM: keepTPM})); err != nil {
+			to.Name = args[1]
+			task, err := c.VMs().CloneWith(cmd.Context(), args[0], v.Version, to)
+			if err = cli.Await(cmd, c)(task, err); err != nil {
 				return err
 			}
 			name, more := args[1], ""
-			if init := v.Definition.CloudInit; init != nil && len(init.Address) > 0 {
+			if init := v.Definition.CloudInit; init != nil && len(init.Address) > 0 && !v.Definition.Template {
 				more = fmt.Sprintf("\n%s: has the addresses of %s; change them before it starts: ringoctl vm edit %[1]s", name, args[0])
 			}
-			if tpm := v.Definition.TPM; tpm != nil && *tpm && !keepTPM {
+			if tpm := v.Definition.TPM; tpm != nil && *tpm && !to.KeepTPM {
 				more += fmt.Sprintf("\n%s: has a new TPM, so a disk that is bound to that of %s needs its recovery key; --keep-tpm copies the TPM", name, args[0])
 			}
 			err = cli.Say(cmd, "%s: cloned; start it with: ringoctl vm start %[1]s%s", name, more)
-			NoteAutostart(cmd, c, args[1])
+			noteClone(cmd, c, task, name)
+			NoteAutostart(cmd, c, name)
 			return err
 		}),
 	}
-	clone.Flags().BoolVar(&keepTPM, "keep-tpm", false, "copy the TPM with its identity and keys (default: the clone gets a new one)")
+	clone.Flags().BoolVar(&to.KeepTPM, "keep-tpm", false, "copy the TPM with its identity and keys (default: the clone gets a new one)")
+	clone.Flags().StringVar(&to.Pool, "pool", "", "the pool for its volumes (default: those of the originals)")
+	clone.Flags().BoolVar(&to.Linked, "linked", false, "of a template: share its data instead of copying it")
 	return clone
+}
+
+// cutSnapshot splits VM or VM@SNAPSHOT.
+func cutSnapshot(arg string) (vm, snapshot string, err error) {
+	vm, snapshot, found := strings.Cut(arg, "@")
+	if found && (vm == "" || snapshot == "") {
+		return "", "", fmt.Errorf("%w: found %q, expected VM or VM@SNAPSHOT", cli.ErrUsage, arg)
+	}
+	return vm, snapshot, nil
+}
+
+// noteClone prints the result of the task that has made a clone, but for what NoteAutostart says.
+func noteClone(cmd *cobra.Command, c *client.Client, task v1.Task, name string) {
+	task, _ = c.Tasks().Get(cmd.Context(), task.ID) // the clone is made in any case
+	for line := range strings.Lines(task.Result) {
+		if !strings.Contains(line, "autostart") {
+			cli.Note(cmd, name)("%s", strings.TrimSpace(line))
+		}
+	}
+}
+
+func templateCommand() *cobra.Command {
+	var off bool
+	c := &cobra.Command{
+		Use: "template NAME", Args: cli.Exactly(1),
+		Short: "convert a stopped VM to a template, from which vm create --from makes VMs",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if _, err := c.VMs().Convert(cmd.Context(), args[0], client.Any, !off); err != nil {
+				return err
+			}
+			if off {
+				return cli.Say(cmd, "%s: is a VM; start it with: ringoctl vm start %[1]s", args[0])
+			}
+			return cli.Say(cmd, "%s: is a template; make a VM with: ringoctl vm create NEW --from %[1]s", args[0])
+		}),
+	}
+	c.Flags().BoolVar(&off, "off", false, "convert the template back to a VM")
+	return c
 }
 
 // NoteAutostart says whether a copy of a VM starts with the node. The copy is made in any case, so a

@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/localfile"
@@ -30,6 +31,7 @@ type createOptions struct {
 	passwordFile   string
 	keyFiles, sets []string
 	dryRun         bool
+	unrouted       bool // the node has release 0.3 or earlier, and clones only its own VMs
 }
 
 func createCommand() *cobra.Command {
@@ -46,7 +48,8 @@ func createCommand() *cobra.Command {
 	f.StringVar(&o.image, "image", "", "a cloud image on this PC, in any format that volume upload takes")
 	f.StringVar(&o.ISO, "iso", "", "an installation medium: a file on this PC, or POOL/NAME")
 	f.StringVar(&o.Template, "template", "", "a volume with a cloud image, as POOL/NAME; the disk is a clone of it")
-	f.StringVar(&o.From, "from", "", "a VM to clone; a running one needs a guest agent")
+	f.StringVar(&o.From, "from", "", "a template, a VM or VM@SNAPSHOT to clone; the other flags change the clone")
+	f.BoolVar(&o.Linked, "linked", false, "with --from TEMPLATE: share its data instead of copying it")
 	f.BoolVar(&o.KeepTPM, "keep-tpm", false, "with --from: copy the TPM with its identity and keys")
 	f.Var((*cli.SizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
 	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")
@@ -56,7 +59,7 @@ func createCommand() *cobra.Command {
 	f.StringVar(&o.Firmware, "firmware", "", "uefi or bios (default: uefi)")
 	f.Bool("tpm", false, "a TPM 2.0 (default: for Windows with UEFI; --tpm=false leaves it out)")
 	f.Var((*cli.SizeFlag)(&o.Disk), "disk", "the size of the disk (default: that of the image, or 32G)")
-	f.StringVar(&o.Pool, "pool", "", "the pool for the disk (default: the only one)")
+	f.StringVar(&o.Pool, "pool", "", "the pool for the disk (default: that of the original, or the only one)")
 	f.StringVar(&o.Network, "network", "", "the network of the NIC, or none (default: the only one)")
 	f.IntVar(&o.VLAN, "vlan", 0, "the VLAN of the NIC")
 	f.StringSliceVar(&o.Address, "address", nil, "the guest's address, such as 192.168.1.7/24 (default: DHCP)")
@@ -76,7 +79,7 @@ func createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", cli.ErrUsage, name)
 			}
@@ -108,7 +111,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		}
 		localfile.WarnOfOverlays(cmd, path)
 	}
-	plan, err := c.VMs().CheckProvision(cmd.Context(), o.Provision)
+	plan, err := o.check(cmd.Context(), c)
 	if err != nil {
 		return cli.Explain(cli.NeedsUpdate(err), o.flagOf)
 	}
@@ -128,9 +131,32 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	return err
 }
 
+// check has the node check the request, and adapts that to a node of an earlier release.
+func (o *createOptions) check(ctx context.Context, c *client.Client) (plan v1.ProvisionPlan, err error) {
+	if o.From != "" {
+		plan, err = c.VMs().CheckProvisionFrom(ctx, o.From, o.Provision)
+		if o.unrouted = cli.LacksRoute(err); !o.unrouted {
+			return plan, err
+		}
+	}
+	plan, err = c.VMs().CheckProvision(ctx, o.Provision)
+	switch {
+	case o.FileName == "":
+	case v1.CodeOf(err) == errcode.UnknownField:
+		o.FileName = ""
+		return o.check(ctx, c)
+	default:
+		_, o.FileName, _ = strings.Cut(plan.Upload, "/")
+	}
+	return plan, err
+}
+
 // complete turns flags into the fields of the request, and gives the file to upload, if any.
 func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	if o.Edits, err = assignments(o.sets); err != nil {
+		return "", err
+	}
+	if o.From, o.Snapshot, err = cutSnapshot(o.From); err != nil {
 		return "", err
 	}
 	for _, name := range o.keyFiles {
@@ -145,7 +171,7 @@ func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	case o.image != "":
 		o.Upload, path = v1.UploadImage, o.image
 	case o.ISO != "" && (absent == nil || strings.Count(o.ISO, "/") != 1):
-		o.Upload, path, o.ISO = v1.UploadISO, o.ISO, ""
+		o.Upload, path, o.ISO, o.FileName = v1.UploadISO, o.ISO, "", filepath.Base(o.ISO)
 	default:
 		return "", nil
 	}
@@ -207,11 +233,16 @@ func (o *createOptions) provision(cmd *cobra.Command, c *client.Client, volume s
 		}
 	}
 	var task v1.Task
-	if err == nil {
+	if o.From != "" && !o.unrouted {
+		task, err = c.VMs().ProvisionFrom(cmd.Context(), o.From, o.Provision)
+	} else if err == nil {
 		task, err = c.VMs().Provision(cmd.Context(), o.Provision)
 	}
 	if err == nil {
 		err = cli.Follow(cmd, c, &task)
+	}
+	if err == nil && o.From != "" {
+		noteClone(cmd, c, task, o.Name)
 	}
 	if err != nil && volume != "" {
 		if task.ID != "" {
@@ -240,7 +271,7 @@ func (o *createOptions) flagOf(p v1.Problem) string {
 		return "--password-file"
 	case "tags", "ssh-keys":
 		return "--" + strings.TrimSuffix(p.Field, "s")
-	case "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "user", "notes", "protect", "start", "iso", "template", "from":
+	case "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "user", "notes", "protect", "start", "iso", "template", "from", "linked":
 		return "--" + p.Field
 	}
 	return p.Field

@@ -27,16 +27,20 @@ import (
 func exportVMCommand() *cobra.Command {
 	var skip []string
 	c := &cobra.Command{
-		Use: "export NAME FILE.ova|FILE.qcow2", Args: cli.Exactly(2),
-		Short: "write a VM to this PC as an OVA appliance, or its disks as qcow2 images",
+		Use: "export NAME[@SNAPSHOT] FILE.ova|FILE.qcow2", Args: cli.Exactly(2),
+		Short: "write a VM or a snapshot to this PC as an OVA appliance, or its disks as qcow2 images",
 		Long: "Exports all disks at one instant, also while the VM runs. With several disks, the qcow2 images are\n" +
 			"FILE-disk0.qcow2 and so on. No file is overwritten.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			e := &vmExport{cmd: cmd, vm: args[0], file: args[1], ova: strings.EqualFold(filepath.Ext(args[1]), ".ova")}
+			name, snapshot, err := cutSnapshot(args[0])
+			if err != nil {
+				return err
+			}
+			e := &vmExport{cmd: cmd, vm: name, file: args[1], ova: strings.EqualFold(filepath.Ext(args[1]), ".ova")}
 			if !e.ova && !strings.EqualFold(filepath.Ext(e.file), ".qcow2") {
 				return fmt.Errorf("%w: found the file %q, expected one that ends in .ova or .qcow2", cli.ErrUsage, e.file)
 			}
-			skipped, err := ParseSkipped(skip, args[:1])
+			skipped, err := ParseSkipped(skip, []string{name})
 			if err != nil {
 				return err
 			}
@@ -48,7 +52,9 @@ func exportVMCommand() *cobra.Command {
 				return err
 			}
 			defer e.removeTemporary()
-			return e.run(skipped[e.vm])
+			n := skipped[name]
+			n.Snapshot = snapshot
+			return e.run(n)
 		}),
 	}
 	c.Flags().StringArrayVar(&skip, "skip-disk", nil, "leave out a disk, by its volume or its number from 0")

@@ -16,7 +16,7 @@ import (
 // New makes the group, with more commands from other packages.
 func New(more ...*cobra.Command) *cobra.Command {
 	all := cli.Group("vm", "define, start, stop and migrate VMs, and use their consoles",
-		listVMsCommand(), createCommand(), exportVMCommand(), setCommand(), renameCommand(), cloneCommand(), deleteCommand(),
+		listVMsCommand(), createCommand(), exportVMCommand(), setCommand(), renameCommand(), cloneCommand(), templateCommand(), deleteCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: cli.Exactly(1), RunE: cli.OnNode(showVM)},
 		&cobra.Command{Use: "edit NAME", Short: "change a VM's definition in your editor ($EDITOR)", Args: cli.Exactly(1), RunE: cli.OnNode(editVM)},
 		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
@@ -24,7 +24,7 @@ func New(more ...*cobra.Command) *cobra.Command {
 	all.AddCommand(append(more, protectCommands()...)...)
 	all.AddCommand(powerCommands()...)
 	return cli.Complete(all, cli.Names{
-		"NAME": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
+		"NAME": cli.VMs, "NAME[@SNAPSHOT]": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
 		"--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
 	})
@@ -91,7 +91,7 @@ func listVMsCommand() *cobra.Command {
 		return cli.Show(cmd, all, func(row func(...any)) {
 			row("NAME", "STATE", "VCPUS", "MEMORY", "CPU", "UPTIME", "REMARK", "NODE")
 			for _, v := range all {
-				row(v.Name, v.State, v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), v.Node)
+				row(v.Name, facts.State(&v), v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), v.Node)
 			}
 		})
 	})

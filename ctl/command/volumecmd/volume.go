@@ -28,6 +28,7 @@ func New() *cobra.Command {
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, showVolume),
 		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
 		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
+		change("rename POOL/NAME NEW", "rename a volume with its snapshots; the stopped VMs that name it follow", 2, renameVolume),
 		change("salvage FROM TO", "make a new volume from a stale copy, when the current copies are lost", 2, salvage),
 		cli.AddYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		cli.AddYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
@@ -44,6 +45,17 @@ func New() *cobra.Command {
 		uploadCommand(),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
 	), cli.Names{"import FILE": cli.Listed("/v1/files"), "FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
+}
+
+func renameVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	r, err := c.Volumes().Rename(cmd.Context(), args[0], client.Any, args[1])
+	if err != nil {
+		return cli.Explain(err, func(v1.Problem) string { return "NEW" })
+	}
+	for _, note := range r.Notes {
+		cli.Note(cmd, r.Name)("%s", note)
+	}
+	return cli.Say(cmd, "%s: is %s now", args[0], r.Name)
 }
 
 func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {

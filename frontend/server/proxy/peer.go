@@ -66,6 +66,11 @@ func (p peer) Tasks(ctx context.Context, query string) ([]v1.Task, error) {
 	return call[[]v1.Task](ctx, p, http.MethodGet, "/v1/tasks?"+query, nil)
 }
 
+// Snapshots implements peers.API.
+func (p peer) Snapshots(ctx context.Context) ([]v1.Snapshot, error) {
+	return call[[]v1.Snapshot](ctx, p, http.MethodGet, "/v1/snapshots", nil)
+}
+
 // Invite implements peers.API.
 func (p peer) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
 	return call[v1.Invitation](ctx, p, http.MethodPost, "/v1/cluster/members", m)

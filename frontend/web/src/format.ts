@@ -69,6 +69,18 @@ const roleNames: Record<string, string> = {administer: "Administrator", operate:
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
 // stateOf is the state of a VM as lists show it.
-export const stateOf = (vm: {state: string, failure?: string, reason?: string}): string => vm.failure ? "start failed" : isHibernated(vm) ? "hibernated" : stateName(vm.state)
+export const stateOf = (vm: Marked & {failure?: string, reason?: string}): string =>
+	isTemplate(vm) ? "template" : vm.reverting ? "reverting" : vm.failure ? "start failed" : isHibernated(vm) ? "hibernated" : stateName(vm.state)
+
+// Marked is a VM of a node, or of the cluster's overview.
+export interface Marked {
+	state: string
+	template?: boolean
+	reverting?: boolean
+	definition?: {template?: boolean}
+}
+
+export const isTemplate = (vm: Marked): boolean => !!(vm.template ?? vm.definition?.template)
+
 
 export const isHibernated = (vm: {state: string, reason?: string, hibernated?: boolean}): boolean => !!vm.hibernated || vm.reason === "hibernated"

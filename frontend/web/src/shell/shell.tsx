@@ -23,6 +23,7 @@ import {Admin, Button, Mount} from "../ui/parts"
 import {createVM} from "../vm/create"
 import {VMList} from "../vm/list"
 import {Screen} from "../vm/screen"
+import {AllSnapshots} from "../vm/allsnapshots"
 import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
@@ -31,6 +32,7 @@ const views: {id: string, label: string, View: FunctionComponent<{path: string[]
 	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
 	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
 	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
+	{id: "snapshots", label: "Snapshots", View: AllSnapshots, allowed: () => may("view")},
 	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
@@ -91,7 +93,7 @@ export function Shell({logout}: {logout(): void}) {
 			<a class="brand" href={to("vms")}><img src="icon.svg" alt=""/><strong>{node ?? "Ringo"}</strong></a>
 			<Usage/>
 			<span class="who">
-				<Admin look="main" run={createVM}>New VM</Admin>
+				<Admin look="main" run={() => createVM()}>New VM</Admin>
 				<a href={to("account")}>{state.session?.user} ({roleName(state.session?.role)})</a><Button look="quiet" run={logout}>Log out</Button>
 			</span>
 		</header>

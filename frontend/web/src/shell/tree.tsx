@@ -1,6 +1,6 @@
 // The nodes of the cluster with their VMs, beside every view.
 import {useState} from "preact/hooks"
-import {stateOf, to} from "../format"
+import {isTemplate, stateOf, to} from "../format"
 import {state, visit} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
@@ -47,7 +47,7 @@ export function Tree({vm: current, chosen}: {vm?: string, chosen(): void}) {
 					<small>{r.vms.some(isDown) && <span class="wrong">{r.vms.filter(isDown).length} failed, </span>}{r.vms.length}</small>
 				</li>
 				: <li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
-					<span class={`dot ${r.failure ? "crashed" : r.state}`} role="img" aria-label={stateOf(r)} title={stateOf(r)}/><VMLink vm={r}/><Tags tags={r.tags}/>
+					<span class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : r.state}`} role="img" aria-label={stateOf(r)} title={stateOf(r)}/><VMLink vm={r}/>{isTemplate(r) && <span class="tag ha">template</span>}<Tags tags={r.tags}/>
 				</li>)}
 			</ul>
 			{!rows.length && wanted && <p class="none">Nothing matches.</p>}

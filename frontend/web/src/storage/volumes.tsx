@@ -70,6 +70,15 @@ export const resize = (v: Volume) => dialog({
 
 const remove = (v: Volume) => warn(`Delete ${v.name}?`, aftermath(v), "Delete", () => api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(v.name), version: v.version}))
 
+const rename = (v: Volume) => dialog({
+	title: `Rename ${v.name}`, yes: "Rename", values: {name: inPool(v.name).volume},
+	body: f => f.text("name", "Name", {...asName, help: v["used-by"] && `VMs that get the new name: ${v["used-by"].join(", ")}.`}),
+	async submit(body) {
+		const {name, notes = []} = await api("POST /v1/volumes/{pool}/{volume}/rename", {...inPool(v.name), body, version: v.version})
+		say([`${v.name} is ${name} now`, ...notes].join("; ") + ".")
+	},
+})
+
 const setCopies = (v: Volume) => dialog({
 	title: `Copies of ${v.name}`, yes: "Change", values: {copies: String(v.copies)}, body: f => copiesField(f),
 	submit: ({copies}) => api("PUT /v1/volumes/{pool}/{volume}/copies", {...inPool(v.name), body: {copies: +copies}, version: any}),
@@ -121,6 +130,7 @@ export function Actions({v, pools}: {v: Volume, pools: string[]}) {
 		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
 		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}
 		{!!v.copies && free && !v.snapshot && !v.template && !v.base && <Admin label={`Make ${v.name} a template`} run={() => makeTemplate(v)}>Make a template</Admin>}
+		{free && !v.snapshot && <Admin label={`Rename ${v.name}`} run={() => rename(v)}>Rename</Admin>}
 		{free && <Admin label={`Delete ${v.name}`} run={() => remove(v)}>Delete</Admin>}
 	</Buttons>
 }

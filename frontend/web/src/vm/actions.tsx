@@ -1,8 +1,9 @@
 // The dialogs for what is done to a VM as a whole.
 import {any, api, finished, hasStatus, type Schema} from "../api"
 import {to} from "../format"
-import {changed, latest, poll} from "../state"
-import {dialog, warn} from "../ui/dialog"
+import {changed, isOn, latest, poll} from "../state"
+import {resources} from "../storage/resources"
+import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {Hint, Table} from "../ui/parts"
@@ -10,19 +11,35 @@ import {nodeOf} from "./power"
 
 type VM = Schema["VM"]
 
-export function clone(vm: VM) {
-	const address = latest(vm)["cloud-init"]?.address, tpm = latest(vm).tpm
+export async function clone(vm: VM, snapshot?: string) {
+	const {pools} = await resources(), {template, tpm} = latest(vm), address = !template && latest(vm)["cloud-init"]?.address
 	return dialog({
-		title: `Clone ${vm.name}`, yes: "Clone", values: {name: `${vm.name}-2`, keepTPM: false},
+		title: `Clone ${vm.name}${snapshot ? ` as of ${snapshot}` : ""}`, yes: "Clone", values: {name: `${vm.name}-2`, keepTPM: false, mode: "full", pool: ""},
 		body: f => <>
-			{f.text("name", "Name", asName)}<Hint>It gets copies of the volumes, and is stopped at first. It does not start with the node until you turn that on under Options.</Hint>
+			{f.text("name", "Name", asName)}{template && f.select("mode", "Mode", cloneModes)}
+			{f.values.mode === "full" && f.select("pool", "Pool", [["", "Same as source"], ...pools])}
+			<Hint>It is stopped at first.{!template && " It does not start with the node until you turn that on under Options."}</Hint>
+			{!snapshot && isOn(vm) && <Hint>{vm.name} is on. Unless a guest agent freezes its file systems, the clone is crash-consistent, as after a power cut.</Hint>}
 			{address && <Hint>It has the same address, {address.join(", ")}. Change that before it starts.</Hint>}
 			{tpm && <>{f.check("keepTPM", "Copy the TPM")}<Hint>Otherwise it gets a new one, and disks that are bound to the TPM need their recovery keys.</Hint></>}
 		</>,
-		async submit({name, keepTPM}) {
-			await api("POST /v1/vms/{name}/clone", {name: vm.name, body: {name, "keep-tpm": keepTPM || undefined}, version: any})
+		async submit({name, keepTPM, mode, pool}) {
+			const body = {name, snapshot, "keep-tpm": keepTPM || undefined, ...mode === "linked" ? {linked: true} : {pool: pool || undefined}}
+			await api("POST /v1/vms/{name}/clone", {name: vm.name, body, version: any})
 			say(`${name} is being made.`)
 		},
+	})
+}
+
+export const cloneModes = [["full", "Full clone"], ["linked", "Linked clone"]] as const
+
+export function convert({name, definition}: VM) {
+	const template = !definition.template
+	return ask(`Convert ${name} to a ${template ? "template" : "VM"}?`, template ? "A template does not start, and its disks do not change. New VMs are made from it as full or linked clones."
+		: "It can be started and changed again. Its linked clones that are in the trash of a cluster pool are lost.", "Convert", async () => {
+		await api("PUT /v1/vms/{name}/template", {name, body: {template}, version: any})
+		changed("edited")
+		await poll()
 	})
 }
 

@@ -1,6 +1,6 @@
 // The dialog that creates a VM with its disk.
-import {any, api, finished, inPool, Refused, type Schema} from "../api"
-import {GiB, lines, MiB, size, to, words} from "../format"
+import {any, api, finished, hasStatus, inPool, Refused, type Schema} from "../api"
+import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
 import {poll, state} from "../state"
 import {isos, resources, type Resources} from "../storage/resources"
 import {upload, uploads} from "../storage/upload"
@@ -10,13 +10,15 @@ import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Hint} from "../ui/parts"
 import {yamlField} from "../ui/text"
+import {cloneModes} from "./actions"
 import {set, unset} from "./edit"
+import {allVMs} from "./inventory"
 import {act} from "./power"
 import {firmwares, memoryStep, systems} from "./settings"
 
 const sources = [
-	["upload-iso", "ISO from this PC"], ["iso", "ISO in a pool"], ["upload-image", "Disk or cloud image from this PC"], ["template", "Template or image in a pool"],
-	["from", "Clone of a VM"], ["empty", "No medium"], ["yaml", "Definition in YAML"],
+	["upload-iso", "ISO from this PC"], ["iso", "ISO in a pool"], ["upload-image", "Disk or cloud image from this PC"], ["template", "Image in a pool"],
+	["from-template", "From template"], ["from", "Clone of a VM"], ["empty", "No medium"], ["yaml", "Definition in YAML"],
 ] as const
 
 // fittingMemory is 2 GiB, or less if the node has not so much free. An eighth stays for the VM's devices.
@@ -29,7 +31,7 @@ function fittingMemory(): number {
 const fittingDisk = (r: Resources, pool: string): number => Math.max(1, Math.min(32, Math.floor((r.free[pool] ?? Infinity) / GiB))) * GiB
 
 const initial = (r: Resources) => ({
-	name: "", tags: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
+	name: "", tags: "", mode: "full", clonePool: "", cloneNetwork: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
 	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
 	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
 	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
@@ -38,6 +40,44 @@ type Values = ReturnType<typeof initial>
 
 const isImage = (v: Values): boolean => v.source === "upload-image" || v.source === "template"
 const mayCloudInit = (v: Values): boolean => isImage(v) && v.os !== "windows"
+
+const isClone = (v: Values): boolean => v.source === "from" || v.source === "from-template"
+
+// originals are the templates, or the VMs, of the whole cluster.
+const originals = (templates: boolean) => allVMs().filter(vm => vm.state !== "unknown" && isTemplate(vm) === templates)
+
+// nodeOfOriginal is the node that has the VM to clone, and gets the new one.
+const nodeOfOriginal = (v: Values): string | undefined => state.vms.has(v.from) ? undefined : allVMs().find(vm => vm.name === v.from)?.node || undefined
+
+const guestFields = (f: Form<Values>, unchanged: string) => <>
+	<div class="pair">{f.text("user", "User", {placeholder: unchanged, autocomplete: "off"})}{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}</div>
+	{f.area("ssh-keys", "SSH public keys", 2, {placeholder: "ssh-ed25519 AAAA… ann@pc"})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
+	{f.values.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
+</>
+
+const guestOf = (v: Values) => ({user: v.user.trim(), password: v.password, "ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}})
+
+// lookAtTemplate offers cloud-init if the template has it.
+async function lookAtTemplate(v: Values): Promise<Partial<Values>> {
+	const {definition} = await api("GET /v1/vms/{name}", {name: v.from, node: nodeOfOriginal(v)})
+	const init = definition["cloud-init"]
+	return {cloudInit: !!init && !init["user-data"] && !init["user-data-file"], ...init?.["ssh-keys"] && {"ssh-keys": init["ssh-keys"].join("\n")}}
+}
+
+function cloneFields(f: Form<Values>, r: Resources) {
+	const v = f.values, template = v.source === "from-template"
+	return <>
+		<fieldset><legend>Clone</legend>
+			{template && f.select("mode", "Mode", cloneModes, {help: v.mode === "linked" ? "It shares the template's data, and takes space only for its changes." : undefined})}
+			{(!template || v.mode === "full") && f.select("clonePool", "Pool", [["", "Same as source"], ...r.pools], {field: "pool"})}
+			{f.select("cloneNetwork", "Network", [["", "Same as source"], ...r.networks, ["none", "No NIC"]], {field: "network"})}
+			{v.cloneNetwork !== "none" && f.number("vlan", "VLAN", 1, 4094, {placeholder: v.cloneNetwork ? "untagged" : "same as source"})}
+		</fieldset>
+		{template && <fieldset><legend>Cloud-init</legend>
+			{f.check("cloudInit", "Configure the guest by cloud-init")}{v.cloudInit && guestFields(f, "as in the template")}
+		</fieldset>}
+	</>
+}
 
 function UploadProgress() {
 	useEvents("tray")
@@ -51,7 +91,7 @@ const choices = (f: Form<Values>) => <>
 
 function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 	const v = f.values
-	const source = f.select("source", "Install from", sources, {then: source => source === "from" && f.set({autostart: false})})
+	const source = f.select("source", "Install from", sources, {then: source => f.set({from: "", autostart: source !== "from"})})
 	if (v.source === "yaml") return <>{source}{yamlField(f)}</>
 	const volumes = (v.source === "iso" ? media : r.volumes.filter(x => (x.template || !x["used-by"]) && !media.some(m => m.name === x.name))).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
 	return <div class="groups">
@@ -59,11 +99,13 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 			{f.text("name", "Name", asName)}{source}
 			{v.source.startsWith("upload") && f.files("files", "File", {multiple: isImage(v), field: "upload", help: isImage(v) ? "raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed." : undefined})}
 			{v.source === "iso" && f.select("iso", "ISO", volumes, {required: true})}
-			{v.source === "template" && f.select("template", "Template", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
-			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused."})}
+			{v.source === "template" && f.select("template", "Image", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
+			{v.source === "from" && f.select("from", "VM to clone", originals(false).map(vm => vm.name), {required: true, help: "Without a guest agent, the clone of a running VM is crash-consistent."})}
+			{v.source === "from-template" && f.select("from", "Template", originals(true).map(vm => vm.name), {required: true, then: from => void lookAtTemplate({...v, from}).then(f.set, say),
+				help: originals(true).length ? undefined : "There is none yet. Convert a stopped VM under More."})}
 			{f.text("tags", "Tags")}<UploadProgress/>
 		</fieldset>
-		{v.source !== "from" && <>
+		{isClone(v) ? cloneFields(f, r) : <>
 			<fieldset><legend>System</legend>
 				<div class="pair">
 					{/* Windows 11 asks for so much. */}
@@ -83,11 +125,7 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 		</>}
 		{mayCloudInit(v) && <fieldset><legend>Cloud-init</legend>
 			{f.check("cloudInit", "Configure the guest by cloud-init")}
-			{v.cloudInit && <>
-				<div class="pair">{f.text("user", "User", {placeholder: "as in the image", autocomplete: "off"})}{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}</div>
-				{f.area("ssh-keys", "SSH public keys", 2, {placeholder: "ssh-ed25519 AAAA… ann@pc"})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
-				{v.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
-			</>}
+			{v.cloudInit && guestFields(f, "as in the image")}
 		</fieldset>}
 		{!r.pools.length && <div class="whole"><Hint>There is no pool for its disk yet. Add one under Storage.</Hint></div>}
 	</div>
@@ -96,7 +134,13 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 function request(v: Values, r: Resources): Schema["Provision"] {
 	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
 	const autostart = v.protect ? [] : v.autostart ? unset("autostart") : [set("autostart", "false")]
-	if (v.source === "from") return {...general, from: v.from, edits: autostart}
+	if (isClone(v)) {
+		const template = v.source === "from-template"
+		return {
+			...general, from: v.from, edits: autostart, network: v.cloneNetwork || undefined, vlan: v.cloneNetwork === "none" ? 0 : +v.vlan,
+			...template && v.mode === "linked" ? {linked: true} : {pool: v.clonePool || undefined}, ...template && v.cloudInit && guestOf(v),
+		}
+	}
 	const nic = v.network !== "none"
 	// Without a firmware the node takes UEFI, unless the image has an MBR that only a BIOS boots.
 	const firmware = v.source === "upload-image" && v.firmware === "uefi" ? undefined : v.firmware
@@ -104,7 +148,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware, pool: v.pool, disk: v.disk || (isImage(v) ? 0 : fittingDisk(r, v.pool)), network: v.network, vlan: nic ? +v.vlan : 0,
 		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
 		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
-		...mayCloudInit(v) && v.cloudInit && {user: v.user.trim(), password: v.password, "ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
+		...mayCloudInit(v) && v.cloudInit && guestOf(v),
 		edits: [
 			...autostart, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
 			...v.firmware ? [set("tpm", String(v.tpm))] : [],
@@ -114,17 +158,27 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 	}
 }
 
-const exists = (name: string): Promise<boolean> => api("GET /v1/vms/{name}", {name}).then(() => true, () => false)
+const exists = (name: string, node?: string): Promise<boolean> => api("GET /v1/vms/{name}", {name, node}).then(() => true, () => false)
+
+// check also puts the name of an ISO's volume into the request. An older node of the cluster names it after the VM.
+async function check(v: Values, body: Schema["Provision"], node?: string): Promise<Schema["ProvisionPlan"]> {
+	const file = v.source === "upload-iso" && v.files[0]?.name, template = v.source === "from-template"
+	const plan = file && await api("POST /v1/provision/check", {node, body: {...body, "file-name": file}}).catch(e => hasStatus(e, 422) ? undefined : Promise.reject(e))
+	if (!plan) return template ? api("POST /v1/vms/{name}/provision/check", {name: v.from, node, body}) : api("POST /v1/provision/check", {node, body})
+	body["file-name"] = inPool(plan.upload!).volume
+	return plan
+}
 
 // provision leaves no uploaded volume behind if it makes no VM.
 async function provision(v: Values, r: Resources): Promise<void> {
-	const body = request(v, r)
-	const plan = await api("POST /v1/provision/check", {body})
+	const body = request(v, r), node = isClone(v) ? nodeOfOriginal(v) : undefined
+	const plan = await check(v, body, node)
 	if (plan.upload) await upload(v.files, plan.upload)
 	try {
-		await finished((await api("POST /v1/provision", {body})).id)
+		const task = v.source === "from-template" ? api("POST /v1/vms/{name}/provision", {name: v.from, node, body}) : api("POST /v1/provision", {node, body})
+		await finished((await task).id, node)
 	} catch (e) {
-		if (!(e instanceof Refused) && await exists(v.name)) return // it only does not start, which its view reports
+		if (!(e instanceof Refused) && await exists(v.name, node)) return // it only does not start, which its view reports
 		if (plan.upload) await api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(plan.upload), version: any}).catch(say)
 		throw e
 	}
@@ -137,11 +191,14 @@ async function define(v: Values): Promise<string> {
 	return name
 }
 
-export async function createVM(): Promise<void> {
+// createVM begins with a template, if one is given.
+export async function createVM(from?: string): Promise<void> {
 	const [r, media] = await Promise.all([resources(), isos(), poll()])
+	const values = initial(r)
+	if (from) Object.assign(values, {source: "from-template", from}, await lookAtTemplate({...values, from}))
 	let address = ""
 	const done = await dialog({
-		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values: initial(r), body: f => fields(f, r, media), footer: choices,
+		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values, body: f => fields(f, r, media), footer: choices,
 		async submit(v) {
 			if (v.source === "yaml") return address = to("vms", await define(v))
 			await provision(v, r)

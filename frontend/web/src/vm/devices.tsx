@@ -74,11 +74,13 @@ export async function addDisk(vm: VM): Promise<void> {
 
 export const editDisk = (vm: VM, d: Disk, i: number) => editKeys(vm, {
 	title: `Edit disk ${i} of ${vm.name}`, prefix: `disks[${i}].`,
-	values: {bus: d.bus ?? "virtio", "read-only": !!d["read-only"], serial: d.serial ?? "", iops: String(d.iops ?? ""), rate: d.rate ?? 0, "on-error": d["on-error"] ?? "report"},
+	values: {bus: d.bus ?? "virtio", "read-only": !!d["read-only"], serial: d.serial ?? "", iops: String(d.iops ?? ""), rate: d.rate ?? 0, "on-error": d["on-error"] ?? "report", snapshot: d.snapshot ?? true},
+	stored: v => ({...v, snapshot: v.snapshot ? "" : "false"}),
 	body: f => <>
 		{f.select("bus", "Bus", buses)}{f.text("serial", "Serial number", {maxLength: 20})}
 		{f.number("iops", "IOPS limit", 1, 1e7, {placeholder: "none"})}{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none", unit: MiB})}
 		{f.select("on-error", "On an I/O error", [["report", "Report it to the guest"], ["hold", "Wait until the disk is back"]])}{f.check("read-only", "Read-only")}
+		{f.check("snapshot", "Include in snapshots")}
 	</>,
 })
 

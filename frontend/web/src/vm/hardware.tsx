@@ -48,7 +48,7 @@ export function Hardware({vm}: Props) {
 		["Boot", join(d.os === "windows" && "Windows", bootOf(d), `machine ${d.machine}`), <Edit what="boot" run={() => editBoot(vm)}/>],
 		...disks.map((disk, i) => [
 			`Disk ${i} (${diskName(disks, i).replace(/^\d+, /, "")})`,
-			<>{join(sourceOf(disk), sizeOf(disk.volume), disk["read-only"] && "read-only", disk.iops && `${disk.iops} IOPS`, disk.rate && rate(disk.rate))}{mark(disk.volume)}</>,
+			<>{join(sourceOf(disk), sizeOf(disk.volume), disk["read-only"] && "read-only", disk.snapshot === false && "not in snapshots", disk.iops && `${disk.iops} IOPS`, disk.rate && rate(disk.rate))}{mark(disk.volume)}</>,
 			<Buttons>
 				<Edit what={`disk ${i}`} run={() => editDisk(vm, disk, i)}/>
 				{disk.volume && !isMissing(disk.volume) && <Admin label={`Resize disk ${i}`} run={() => resizeDisk(disk.volume!)}>Resize</Admin>}

@@ -1,22 +1,21 @@
 // Starting and stopping VMs.
 import {any, api, finished} from "../api"
-import {isHibernated, sentence, to} from "../format"
+import {isHibernated, isTemplate, sentence, to, type Marked} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"
 import {Button} from "../ui/parts"
 
-export interface Target {
+export interface Target extends Marked {
 	name: string
-	state: string
 	node?: string
 	reason?: string
 	"restart-at"?: string
 }
 
 const table = {
-	start: {label: "Start", route: "POST /v1/vms/{name}/start", can: (vm: Target) => !isOn(vm) && vm.state !== "unknown"},
-	resume: {label: "Resume", route: "POST /v1/vms/{name}/resume", can: (vm: Target) => vm.state === "paused"},
+	start: {label: "Start", route: "POST /v1/vms/{name}/start", can: (vm: Target) => !isOn(vm) && vm.state !== "unknown" && !isTemplate(vm) && !vm.reverting},
+	resume: {label: "Resume", route: "POST /v1/vms/{name}/resume", can: (vm: Target) => vm.state === "paused" && !vm.reverting},
 	shutdown: {label: "Shut down", route: "POST /v1/vms/{name}/shutdown-and-wait", can: (vm: Target) => vm.state === "running" || !!vm["restart-at"]},
 	reboot: {label: "Reboot", route: "POST /v1/vms/{name}/reboot", can: (vm: Target) => vm.state === "running"},
 	hibernate: {label: "Hibernate", route: "POST /v1/vms/{name}/hibernate", can: isOn},

@@ -6,29 +6,35 @@ import {asName} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
+import {clone} from "./actions"
 import {editSchedule} from "./settings"
 
 type VM = Schema["VM"]
 
+const excludes = (vm: VM): boolean => !!vm.definition.disks?.some(d => d.snapshot === false && !d["read-only"])
+const mayHaveMemory = (vm: VM): boolean => !vm.definition.pci && !excludes(vm)
+
 const take = (vm: VM, maxLength: number) => dialog({
-	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), notes: "", memory: !vm.definition.pci},
+	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), notes: "", keep: "", memory: mayHaveMemory(vm)},
 	body: f => <>
 		{f.text("name", "Name", {...asName, maxLength, help: `${asName.title}.`})}{f.text("notes", "Description", {maxLength: 1024})}
-		{isOn(vm) && !vm.definition.pci && f.check("memory", "Include the memory")}
-		<Hint>It has the definition and the disks. A running VM runs on meanwhile.</Hint>
+		{isOn(vm) && mayHaveMemory(vm) && f.check("memory", "Include the memory")}
+		{f.select("keep", "Delete it after", [["", "Never"], ["1", "1 day"], ["3", "3 days"], ["7", "7 days"], ["30", "30 days"]])}
+		<Hint>It has the definition and the disks{excludes(vm) && ", except those that are excluded from snapshots, and therefore no memory"}. A running VM runs on meanwhile.</Hint>
 	</>,
-	async submit({name, notes, memory}) {
-		await api("POST /v1/vms/{name}/snapshots", {name: vm.name, body: {name, notes: notes || undefined, "disks-only": !memory || undefined}})
+	async submit({name, notes, memory, keep}) {
+		await api("POST /v1/vms/{name}/snapshots", {name: vm.name, body: {name, notes: notes || undefined, keep: +keep * 86400 || undefined, "disks-only": !memory || undefined}})
 		say(`The snapshot of ${vm.name} is being made.`)
 	},
 })
 
 const revert = ({name}: VM, s: Schema["Snapshot"]) => warn(`Revert ${name} to ${s.name}?`, "All that was changed since then is lost: definition, disks and memory." +
+	(s["left-out"] ? ` Not reverted: ${s["left-out"]}.` : "") +
 	(s.memory ? " Without a guest agent, the guest's clock will be behind by the age of the snapshot." : ""), "Revert",
 () => api("POST /v1/vms/{name}/snapshots/{snapshot}/revert", {name, snapshot: s.name}).then(() => say(`${name} goes back to ${s.name}.`)))
 
-const remove = ({name}: VM, snapshot: string) => warn(`Delete the snapshot ${snapshot}?`, `${name} stays as it is.`, "Delete",
-	() => api("DELETE /v1/vms/{name}/snapshots/{snapshot}", {name, snapshot}))
+export const removeSnapshot = ({name, node}: {name: string, node?: string}, snapshot: string) => warn(`Delete the snapshot ${snapshot}?`, `${name} stays as it is.`, "Delete",
+	() => api("DELETE /v1/vms/{name}/snapshots/{snapshot}", {name, node, snapshot}))
 
 const adopt = ({name}: VM) => ask("Adopt snapshots?", `${name} gets the snapshots that earlier VMs of this name have left.`, "Adopt", () => api("POST /v1/vms/{name}/snapshots/adopt", {name}))
 
@@ -48,8 +54,10 @@ export function Snapshots({vm}: {vm: VM}) {
 		<Await from={all}>{list => <Table head={["Name", "Description", "Taken", "Memory", "Used", ""]} none="No snapshots" rows={list.map(s => [
 			<>{s.name}{s.parent && <span class="tag ha" title="The VM's present state stems from this snapshot.">current</span>}{s.problem && <Hint>It cannot be used: {s.problem}</Hint>}</>,
 			s.backup ? <span class="hint">The base of the next incremental backup or sync. Without it, that one reads the whole disks.</span> : <span class="long">{s.notes}</span>,
-			<time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
-			<Buttons>{!s.backup && <Admin disabled={!!s.problem} run={() => revert(vm, s)}>Revert</Admin>}<Admin label={`Delete ${s.name}`} run={() => remove(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
+			<><time>{moment(s.made)}</time>{s.expires && <Hint>expires {moment(s.expires)}</Hint>}</>, s.memory ? "included" : "no", size(s.takes),
+			<Buttons>{!s.backup && <>
+				<Admin disabled={!!s.problem} run={() => revert(vm, s)}>Revert</Admin><Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>Clone</Admin>
+			</>}<Admin label={`Delete ${s.name}`} run={() => removeSnapshot(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
 		])}/>}</Await>
 	</Section>
 }

@@ -2,16 +2,17 @@
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, url, type Schema} from "../api"
 import {VMBackups} from "../backup/view"
-import {sentence, span, stateName, to} from "../format"
+import {isTemplate, sentence, span, stateName, to} from "../format"
 import {VMLog} from "../node/log"
 import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
-import {clone, remove, rename} from "./actions"
+import {clone, convert, remove, rename} from "./actions"
 import {backUp} from "./backup"
 import {terminal} from "./console"
+import {createVM} from "./create"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {Overview} from "./overview"
@@ -28,13 +29,15 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 	return <Buttons>
 		<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]}/>
 		{state.cluster && <Admin disabled={!canMigrate(vm)} title={canMigrate(vm) ? undefined : offHA} run={() => migrate(vm)}>Migrate</Admin>}
+		{isTemplate(vm) && <Admin look="main" run={() => createVM(vm.name)}>New VM from template</Admin>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
 			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
 			{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
 			<Admin run={() => moveStorage(vm)}>Move storage</Admin>
-			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
+			<Admin run={() => clone(vm)}>Clone</Admin>
+			<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>{isTemplate(vm) ? "Convert to VM" : "Convert to template"}</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
 			<Admin disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Admin>
@@ -59,7 +62,7 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 		location.hash = to("vms")
 	}
 	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
-	const reason = isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateName(vm.state) && vm.reason
+	const reason = vm.reverting || isTemplate(vm) ? "" : isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateName(vm.state) && vm.reason
 	const offered = (id: string) => id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode()
 	return <>
 		<div class="top">

@@ -1,0 +1,129 @@
+package define
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/version"
+)
+
+// follower is a VM that names a volume, with its definition after the volume's rename.
+type follower struct {
+	name string
+	text []byte
+}
+
+// RenameVolume gives a volume another name in its pool, and in the definitions of the stopped VMs that name it.
+// If a failure leaves the volume renamed and a VM unchanged, the same request completes it.
+func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.Precondition) (r v1.RenamedVolume, err error) {
+	r.Name = s.interruptedRename(full, to)
+	resumed := r.Name != ""
+	if !resumed {
+		if r.Name, err = s.Volumes.CheckRename(full, to, pre); err != nil {
+			return r, err
+		}
+	}
+	remote, err := s.Node.VMs.RemoteUsers(ctx, []string{full})
+	if len(remote[full]) > 0 {
+		return r, fault.New(fault.Conflict, "the VM "+strings.Join(remote[full], ", ")+" names the volume "+full, "rename it through that node: ringoctl --on NODE")
+	} else if err != nil {
+		return r, err
+	}
+	var followers []follower
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(s.Node.VMs.VolumeUsers()[full]))) {
+		defer s.Locks.VM(name)()
+		f, err := s.planFollower(name, full, r.Name, resumed)
+		if err != nil {
+			return r, err
+		}
+		followers, r.Notes = append(followers, f), append(r.Notes, "the VM "+name+" has the new name of the volume")
+	}
+	defer s.Events.Changed("volumes")
+	if resumed {
+		return r, s.follow(ctx, followers, full, r.Name)
+	}
+	rebased, err := s.Node.Snapshots.ReleaseVolume(full)
+	for _, name := range rebased {
+		r.Notes = append(r.Notes, "the next backup of the VM "+name+" reads its whole disks")
+	}
+	if err == nil {
+		err = s.Volumes.Rename(full, r.Name)
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, s.follow(ctx, followers, full, r.Name)
+}
+
+// interruptedRename returns the POOL/NAME of to if that exists, while full is gone and VMs still name it.
+func (s *Editor) interruptedRename(full, to string) string {
+	in, _, _ := strings.Cut(full, "/")
+	to = in + "/" + strings.TrimPrefix(to, in+"/")
+	if v, err := s.Volumes.Find(to); err != nil || v.Snapshot || s.Volumes.Vacant(full) != nil || len(s.Node.VMs.VolumeUsers()[full]) == 0 {
+		return ""
+	}
+	return to
+}
+
+func (s *Editor) planFollower(name, from, to string, resumed bool) (follower, error) {
+	text, err := s.stoppedText(name, nil)
+	if err != nil {
+		return follower{}, err
+	}
+	last, err := s.parseAs(name, text)
+	if err == nil {
+		text, err = edited(text, renamedIn(last.vm, from, to))
+	}
+	var next *draft
+	if err == nil {
+		next, err = s.parseAs(name, text)
+	}
+	if err == nil && resumed { // the volume may be another VM's
+		err = s.admit(next, s.obstacles(next, last.vm, nil), false)
+	}
+	return follower{name, text}, fault.WithoutLines(err, nil)
+}
+
+// renamedIn returns the edits that give a volume another name in a definition.
+func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
+	_, name, _ := strings.Cut(from, "/")
+	for i, k := range d.Disks {
+		if k.Volume != from {
+			continue
+		}
+		edits = append(edits, setKey(fmt.Sprintf("disks[%d].volume", i), to))
+		if k.Serial == "" && k.Bus != bundle.BusSATA && k.Bus != bundle.BusNVMe { // it defaults to the name, and guests mount by it
+			edits = append(edits, setKey(fmt.Sprintf("disks[%d].serial", i), name[:min(len(name), bundle.MaxSerial)]))
+		}
+	}
+	for i, c := range d.CDROMs {
+		if c.Volume == from {
+			edits = append(edits, setKey(fmt.Sprintf("cdroms[%d].volume", i), to))
+		}
+	}
+	sources := map[string]string{"kernel": d.Kernel, "initrd": d.Initrd}
+	for i, m := range d.Modules {
+		sources[fmt.Sprintf("modules[%d].file", i)] = m.File
+	}
+	for key, source := range sources {
+		if volume, ok := bundle.VolumeOf(source); ok && volume == from {
+			edits = append(edits, setKey(key, strings.TrimSuffix(source, from)+to))
+		}
+	}
+	return edits
+}
+
+// follow changes the definitions after a volume's rename.
+func (s *Editor) follow(ctx context.Context, followers []follower, from, to string) error {
+	for _, f := range followers {
+		if _, err := s.changeVM(context.WithoutCancel(ctx), f.name, f.text, nil); err != nil {
+			return fault.New(fault.Unavailable, fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")
+		}
+	}
+	return nil
+}

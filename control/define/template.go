@@ -1,0 +1,72 @@
+package define
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/users"
+	"ringo/control/version"
+)
+
+// Convert makes a stopped VM a template, or a template a VM.
+func (s *Editor) Convert(ctx context.Context, name string, template bool, pre version.Precondition) (v1.VM, error) {
+	edits := []v1.Edit{setKey("template", "true")}
+	if !template {
+		edits = append(edits, v1.Edit{Op: v1.EditRemove, Key: "template"})
+	}
+	if _, err := s.Patch(ctx, name, v1.VMPatch{Edits: edits}, pre); err != nil {
+		return v1.VM{}, err
+	}
+	return s.VMs.Find(name)
+}
+
+// prepareConversion is the part of a change of the key template that comes before it is stored.
+func (s *Editor) prepareConversion(d *bundle.VM) error {
+	if _, err := s.stoppedText(d.Name, nil); err != nil {
+		return err
+	}
+	if d.Template {
+		return s.Node.Snapshots.CheckTemplate(d)
+	}
+	defer s.Events.Changed("volumes")
+	return s.Node.Snapshots.Unseal(d)
+}
+
+func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.Source().Template }
+
+// planFromTemplate completes the request for a clone of a template.
+func (p *provisioning) planFromTemplate() error {
+	// The VM is made on the template's node, which the user has not chosen.
+	others, _ := p.Cluster.RemoteVMs(context.Background()) // as far as the nodes answer
+	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name }); i >= 0 {
+		return fault.Field("name", "the node %s has a VM %s already", others[i].Node, p.Name)
+	}
+	init := p.clone.Source().CloudInit
+	if init == nil || len(p.Gateway) > 0 {
+		return nil
+	}
+	for _, gateway := range init.Gateways {
+		if slices.ContainsFunc(p.Address, func(address string) bool {
+			network, err := netip.ParsePrefix(address)
+			return err == nil && network.Contains(gateway)
+		}) {
+			p.Gateway = append(p.Gateway, gateway.String())
+		}
+	}
+	return nil
+}
+
+// undo deletes a clone of a template that does not start. An HA VM may be waiting for a node.
+func (p *provisioning) undo(ctx context.Context, u users.User, why error) error {
+	ctx = context.WithoutCancel(ctx)
+	_, _ = p.Power.Act(ctx, u, p.Name, v1.ActionStop, nil) // else it is off
+	if err := p.Remove(ctx, p.Name); err != nil {
+		return fault.New(fault.Conflict, "the VM "+p.Name+" does not start: "+fault.Summary(why)+"; it stays, since it cannot be deleted: "+fault.Summary(err), "")
+	}
+	return errors.Join(fault.New(fault.Conflict, "the VM "+p.Name+" is not created, since it does not start: "+fault.Summary(why), ""), p.Discard(p.made))
+}

@@ -1,0 +1,66 @@
+package volume
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/control/fault"
+	"ringo/control/version"
+	"ringo/internal/release"
+	"ringo/node/storage"
+	"ringo/storage/pool"
+)
+
+// CheckRename says why a volume cannot get another name, leaving VMs and their snapshots aside. It returns
+// that name with its pool, which to may have too.
+func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string, error) {
+	v, err := m.Find(full)
+	if err != nil {
+		return "", err
+	}
+	in, _, _ := strings.Cut(full, "/")
+	name := strings.TrimPrefix(to, in+"/")
+	switch {
+	case strings.Contains(name, "/"):
+		return "", fault.Field("name", "a volume is renamed within its pool %s; a clone or a disk move takes it to another", in)
+	case strings.Contains(name, "@") || pool.CheckName(name) != nil:
+		return "", fault.Field("name", "found %q, expected at most 63 letters, digits, '.', '_' and '-', beginning with a letter or digit", name)
+	case v.Snapshot:
+		return "", fault.New(fault.Conflict, full+" is a snapshot", "rename its volume, or clone it")
+	case v.InUse:
+		return "", fault.New(fault.Conflict, "the volume "+full+" is in use by "+cmp.Or(strings.Join(v.UsedBy.List(), ", "), "the node, a task or its linked clones"), "shut down the VMs that use it, or eject it")
+	}
+	if m.node.Pools.ClusterPool(full) != nil {
+		err = m.node.Pools.Level().Require(release.Level04, "renaming a volume of a cluster pool")
+	}
+	return in + "/" + name, cmp.Or(err, pre.Check(v.Version), m.checkNoReplica(full), m.checkNotInSettings(full), m.Vacant(in+"/"+name))
+}
+
+// checkNotInSettings refuses a volume that the node's settings name outside its VMs.
+func (m *Manager) checkNotInSettings(full string) error {
+	b, user := m.node.Config.Bundle(), ""
+	if b.Node.Drivers == full {
+		user = "node.drivers"
+	}
+	if b.Node.Swap != nil && b.Node.Swap.Volume == full {
+		user = "node.swap"
+	}
+	for _, j := range b.BackupJobs {
+		if slices.ContainsFunc(j.SkipNamed, func(d bundle.NamedDisk) bool { return d.Name == full }) {
+			user = "skip-disks of the backup job " + j.Name
+		}
+	}
+	if user != "" {
+		return fault.New(fault.Conflict, user+" names the volume "+full, "change that first")
+	}
+	return nil
+}
+
+// Rename gives a volume and its snapshots the POOL/NAME of CheckRename. It changes no VM.
+func (m *Manager) Rename(full, to string) error {
+	defer m.changed(to)
+	_, next, _ := strings.Cut(to, "/")
+	return m.change(full, nil, func(p storage.Store, name string) error { return p.RenameWithSnapshots(name, next) })
+}

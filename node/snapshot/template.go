@@ -1,0 +1,78 @@
+package snapshot
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/node/storage"
+)
+
+// A template is a VM with the key template. A linked clone in a local pool shares extents with it, and does not
+// depend on it. One in a cluster pool reads from the template's volume, which its first linked clone seals.
+
+// seal seals the cluster volumes of a template that get linked clones.
+func (m *Manager) seal(template string, volumes []copied) error {
+	m.sealing.Lock()
+	defer m.sealing.Unlock()
+	for _, x := range volumes {
+		p := m.env.Pools.ClusterPool(x.from)
+		if x.kind != storage.Linked || p == nil || m.env.Pools.IsSealed(x.from) {
+			continue
+		}
+		// A sealed volume gets no new base of a backup, and cannot lose the last one while it has readers.
+		all, err := m.List(template)
+		for i := 0; i < len(all) && err == nil; i++ {
+			if all[i].Backup {
+				err = m.Delete(template, all[i].Name)
+			}
+		}
+		if _, name, _ := strings.Cut(x.from, "/"); err == nil {
+			err = p.Seal(name)
+		}
+		if err != nil {
+			return fmt.Errorf("template %s: %w", template, err)
+		}
+	}
+	return nil
+}
+
+// CheckTemplate says why a VM cannot become a template with a definition.
+func (m *Manager) CheckTemplate(d *bundle.VM) error {
+	if i := slices.IndexFunc(d.Disks, func(k bundle.Disk) bool { return k.SAN+k.Device != "" }); i >= 0 {
+		return errcode.Conflict.New(fmt.Sprintf("disk %d of VM %s is %s, which cannot be cloned", i, d.Name, d.Disks[i].Source()), "move the disk to a volume, or remove it")
+	}
+	if len(d.PCI) > 0 {
+		return errcode.Conflict.New("VM "+d.Name+" has the PCI device "+d.PCI[0].Device+", which cannot be cloned", "remove it")
+	}
+	all, err := m.List(d.Name)
+	var names []string
+	for _, s := range all {
+		if !s.Backup {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) > 0 {
+		return errcode.Conflict.New("a template has no snapshots, and VM "+d.Name+" has: "+strings.Join(names, ", "), "delete them, or convert a clone of the VM")
+	}
+	return err
+}
+
+// Unseal makes the disks of a template writable, unless linked clones need one of them.
+func (m *Manager) Unseal(d *bundle.VM) error {
+	disks := slices.DeleteFunc(slices.Clone(d.Disks), func(k bundle.Disk) bool { return k.ReadOnly })
+	for _, k := range disks {
+		if clones := m.env.Pools.LinkedClones(k.Volume); len(clones) > 0 {
+			return errcode.Conflict.New("the linked clones "+strings.Join(clones, ", ")+" need the disk "+k.Volume+" of the template "+d.Name,
+				"delete or move these disks, or make a full clone of the template and change that")
+		}
+	}
+	for _, k := range disks {
+		if err := m.env.Pools.Unseal(k.Volume); err != nil {
+			return err
+		}
+	}
+	return nil
+}
