@@ -26,6 +26,7 @@ import (
 	"ringo/control/nodekeys"
 	"ringo/control/outbound"
 	"ringo/control/overview"
+	"ringo/control/owners"
 	"ringo/control/peers"
 	"ringo/control/placement"
 	"ringo/control/pools"
@@ -91,6 +92,7 @@ type Control struct {
 	Replicas    *replica.Manager
 	Alerts      *receivers.Manager
 	Thresholds  *thresholds.Rules
+	Owners      *owners.Manager
 	Logins      *directories.Directories
 
 	BackupTargets *backuptarget.Manager
@@ -111,7 +113,7 @@ func New(c Config) *Control {
 	problems, rollout := new(health.Registry), &maintenance.Rollout{Tasks: l.Tasks}
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
 	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: openTables(l, cluster)}
-	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
+	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
 	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
 	x.Secrets = &secrets.Manager{Events: l.Events, Table: x.Tables.Table("secret")}
@@ -171,6 +173,10 @@ func New(c Config) *Control {
 	x.Restores = &restore.Manager{
 		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
 		Editor: x.Editor, Targets: x.BackupTargets,
+	}
+	x.Owners = &owners.Manager{
+		Node: n, Cluster: cluster, Users: c.Users, VMs: x.VMs, Volumes: l.Volumes, Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
+		Restores: x.Restores,
 	}
 	x.BackupTests = &restore.Tester{
 		Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, Scheduler: scheduler, Restores: x.Restores,

@@ -120,8 +120,8 @@ var loginGroupKeys = []key[LoginGroup]{
 	// LDAP: the group's whole DN; OIDC: a value of the claim, in the same letter case. Required.
 	{"name", func(f field, g *LoginGroup) { g.Name = f.directoryName("the name of a group") }},
 	// The role of its members. Required.
-	{"role", func(f field, g *LoginGroup) { g.Role = choice(f, "monitor", "view", "operate", "administer") }},
-	// Limits `view` or `operate` to the VMs with one of these tags. Default: all VMs.
+	{"role", func(f field, g *LoginGroup) { g.Role = choice(f, "monitor", "view", "operate", "own", "administer") }},
+	// Limits `view`, `operate` or `own`, which needs that, to the VMs with one of these tags. Default: all VMs.
 	{"tags", func(f field, g *LoginGroup) { g.Tags = f.names(maxGroupTags) }},
 }
 
@@ -177,7 +177,9 @@ func (f field) checkLDAP(l *Login, lines map[string]int) {
 
 func (f field) checkLoginGroup(g *LoginGroup, lines map[string]int) {
 	if g.Role == "monitor" || g.Role == "administer" {
-		f.refuse(lines, "only the roles view and operate can be limited to some VMs", "tags")
+		f.refuse(lines, "only the roles view, operate and own can be limited to some VMs", "tags")
+	} else if g.Role == "own" && len(g.Tags) == 0 {
+		f.badKey(lines, "role", "the role own needs tags")
 	} else if lines["tags"] != 0 && len(g.Tags) == 0 {
 		f.badKey(lines, "tags", "expected at least one tag; without the key the role holds for all VMs")
 	}

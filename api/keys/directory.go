@@ -67,13 +67,13 @@ func (d Directory) Active() (all []User) {
 	return all
 }
 
-// Administrators are the names of the users who have that role, the one that was added first at the
+// Administrators are the names of the users who have that role for good, the one that was added first at the
 // front: nodes of an earlier version know only the users of their bundles.
 func (d Directory) Administrators() (names []string) {
 	all := d.Active()
 	slices.SortStableFunc(all, func(a, b User) int { return cmp.Compare(a.Changed.Added, b.Changed.Added) })
 	for _, u := range all {
-		if u.Role == v1.RoleAdminister {
+		if u.Role == v1.RoleAdminister && !u.Disabled && u.Expires == 0 {
 			names = append(names, u.Name)
 		}
 	}
@@ -130,7 +130,7 @@ func (d Directory) Pruned(now time.Time) Directory {
 func (d Directory) forEarlierVersions() []User {
 	all := []User{}
 	for _, u := range d.Active() {
-		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 && !u.hasAddress() {
+		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 && !u.hasAddress() && !u.IsNew() {
 			all = append(all, User{Name: u.Name, Role: u.Role, Password: u.Password, ID: u.ID})
 		}
 	}

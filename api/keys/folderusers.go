@@ -75,7 +75,7 @@ func (f *Folder) Add(n v1.NewUser) (password string, err error) {
 	if err != nil {
 		return "", err
 	}
-	u, err := NewUser(n.Name, n.Role, n.Tags.List(), hash)
+	u, err := UserOf(n, hash)
 	if err != nil {
 		return "", err
 	}
@@ -109,7 +109,11 @@ func (f *Folder) ChangeUser(name string, change func(*User)) error {
 	if err := u.Check(); err != nil {
 		return err
 	}
-	return f.Merge(Directory{Users: []User{u}})
+	next := Directory{Users: []User{u}}
+	if u.Login != old.Login && len(f.users.Administrators()) > 0 && len(f.users.Merge(next).Administrators()) == 0 {
+		return fmt.Errorf("%s is the only administrator who is neither disabled nor expires", name)
+	}
+	return f.Merge(next)
 }
 
 // NewPassword gives a user another password, which ends the user's tokens.

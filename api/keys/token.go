@@ -30,7 +30,7 @@ const (
 )
 
 // tokenRoles never change their places.
-var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor, v1.RoleExport}
+var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor, v1.RoleExport, v1.RoleOwn}
 
 // LimitedRole is the role of a token with the tags that limit it, as NewToken takes it. Only the role
 // export has tags of its own. They are part of the role's text, which earlier versions keep in a Token.
@@ -161,6 +161,8 @@ func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, en
 		return u, "", end, ErrRevoked
 	}
 	switch {
+	case role == v1.RoleOwn && u.Role == v1.RoleAdminister: // it has no tags to own VMs by
+		role = v1.RoleOperate
 	case Allows(u.Role, role):
 	case role == v1.RoleExport: // no lower role is a part of it
 		return nil, "", end, ErrToken

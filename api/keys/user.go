@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,18 +26,42 @@ type User struct {
 	// Tags limit the role to the VMs that have one of them; none: no limit.
 	Tags []string `json:"tags,omitempty"`
 	// TOTP is the secret of the one-time codes that a login by password needs; empty: none.
-	TOTP string `json:"totp,omitempty"`
+	TOTP  string   `json:"totp,omitempty"`
+	Quota v1.Quota `json:"quota,omitzero"`
+	Login
 	// Removed is final. The entry stays, so that no older copy brings the user back.
 	Removed bool   `json:"removed,omitempty"`
 	Changed Stamps `json:"changed,omitzero"`
 }
+
+// Login restricts how a user gets in. Releases before 0.4 ignore it.
+type Login struct {
+	Disabled    bool  `json:"disabled,omitempty"`
+	Expires     int64 `json:"expires,omitempty"` // in seconds since 1970; 0: never
+	RequireTOTP bool  `json:"require-totp,omitempty"`
+}
+
+// ErrDisabled says that a user's credentials are right, and refused.
+var ErrDisabled = errors.New("the user is disabled, or has expired")
+
+// CheckEnabled fails for a user who is disabled, or has expired.
+func (u *User) CheckEnabled(now time.Time) error {
+	if u.Disabled || u.Expires != 0 && now.Unix() >= u.Expires {
+		return ErrDisabled
+	}
+	return nil
+}
+
+// IsNew reports whether a user has something that releases before 0.4 do not know.
+func (u User) IsNew() bool { return u.Role == v1.RoleOwn || u.Login != Login{} }
 
 // Stamps order the changes of a user, each part by itself: a new password does not undo a change of
 // the role that was made elsewhere meanwhile. They are 0 in what a version without them has written.
 type Stamps struct {
 	Added    Stamp `json:"added,omitempty"`
 	Password Stamp `json:"password,omitempty"`
-	Rights   Stamp `json:"rights,omitempty"` // Role and Tags
+	Rights   Stamp `json:"rights,omitempty"` // Role, Tags and Quota
+	Login    Stamp `json:"login,omitempty"`
 	TOTP     Stamp `json:"totp,omitempty"`
 }
 
@@ -48,9 +73,14 @@ func (s Stamp) next() Stamp { return max(s+1, Stamp(time.Now().UnixMicro())) }
 
 // NewUser makes a user with a new ID. password is a hash.
 func NewUser(name, role string, tags []string, password string) (User, error) {
+	return UserOf(v1.NewUser{Name: name, Role: role, Tags: v1.NamesOf(tags...)}, password)
+}
+
+// UserOf is NewUser for a request, whose own password it ignores.
+func UserOf(n v1.NewUser, password string) (User, error) {
 	now := Stamp(0).next()
-	u := User{Name: name, Role: role, Password: password, ID: rand.Text(), Changed: Stamps{Added: now, Password: now, Rights: now}}
-	u.Tags = append(u.Tags, tags...) // nil for none, as after a way through JSON
+	u := User{Name: n.Name, Role: n.Role, Quota: n.Quota, Password: password, ID: rand.Text(), Changed: Stamps{Added: now, Password: now, Rights: now}}
+	u.Tags = append(u.Tags, n.Tags.List()...) // nil for none, as after a way through JSON
 	return u, u.Check()
 }
 
@@ -75,8 +105,20 @@ func (u *User) Apply(c v1.UserChange) (password string) {
 	} else if c.AllVMs {
 		tags = nil
 	}
-	if role != u.Role || !slices.Equal(tags, u.Tags) {
+	quota := *cmp.Or(c.Quota, &u.Quota)
+	if role != v1.RoleOwn && c.Quota == nil {
+		quota = v1.Quota{}
+	}
+	if role != u.Role || !slices.Equal(tags, u.Tags) || quota != u.Quota {
+		u.Quota = quota
 		u.SetRights(role, tags)
+	}
+	login := Login{*cmp.Or(c.Disabled, &u.Disabled), u.Expires, *cmp.Or(c.RequireTOTP, &u.RequireTOTP)}
+	if c.Expires != nil {
+		login.Expires = max(c.Expires.Unix(), 0)
+	}
+	if login != u.Login {
+		u.Login, u.Changed.Login = login, u.Changed.Login.next()
 	}
 	if c.ResetTOTP {
 		u.SetTOTP("")
@@ -91,7 +133,11 @@ func (u *User) Apply(c v1.UserChange) (password string) {
 
 // Describe is the user without secrets.
 func (u *User) Describe() v1.User {
-	return v1.User{Name: u.Name, Role: u.Role, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != ""}
+	x := v1.User{Name: u.Name, Role: u.Role, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != "", Quota: u.Quota, Disabled: u.Disabled, RequireTOTP: u.RequireTOTP}
+	if u.Expires != 0 {
+		x.Expires = time.Unix(u.Expires, 0).UTC()
+	}
+	return x
 }
 
 // merge takes the newer parts of another copy of the user.
@@ -103,8 +149,11 @@ func (u User) merge(o User) User {
 	if newer(o.Changed.Password, u.Changed.Password, o.Password, u.Password) {
 		u.Password, u.Changed.Password = o.Password, o.Changed.Password
 	}
-	if newer(o.Changed.Rights, u.Changed.Rights, fmt.Sprint(o.Role, o.Tags), fmt.Sprint(u.Role, u.Tags)) {
-		u.Role, u.Tags, u.Changed.Rights = o.Role, o.Tags, o.Changed.Rights
+	if newer(o.Changed.Rights, u.Changed.Rights, fmt.Sprint(o.Role, o.Tags, o.Quota), fmt.Sprint(u.Role, u.Tags, u.Quota)) {
+		u.Role, u.Tags, u.Quota, u.Changed.Rights = o.Role, o.Tags, o.Quota, o.Changed.Rights
+	}
+	if newer(o.Changed.Login, u.Changed.Login, fmt.Sprint(o.Login), fmt.Sprint(u.Login)) {
+		u.Login, u.Changed.Login = o.Login, o.Changed.Login
 	}
 	if newer(o.Changed.TOTP, u.Changed.TOTP, o.TOTP, u.TOTP) {
 		u.TOTP, u.Changed.TOTP = o.TOTP, o.Changed.TOTP
@@ -125,7 +174,7 @@ func (u *User) Owns(c *x509.Certificate) bool {
 
 // Roles are those there are, from least to most.
 func Roles() []string {
-	return []string{v1.RoleMonitor, v1.RoleView, v1.RoleOperate, v1.RoleAdminister}
+	return []string{v1.RoleMonitor, v1.RoleView, v1.RoleOperate, v1.RoleOwn, v1.RoleAdminister}
 }
 
 // Allows says whether a role may do what needs another.
@@ -183,6 +232,9 @@ func (u *User) Check() error {
 	if err := u.checkTags(); err != nil {
 		return fmt.Errorf("user %s: tags: %w", u.Name, err)
 	}
+	if err := u.checkQuota(); err != nil {
+		return fmt.Errorf("user %s: quota: %w", u.Name, err)
+	}
 	if u.Password == "" {
 		return nil
 	}
@@ -195,10 +247,25 @@ func (u *User) Check() error {
 // checkTags refuses a limit that would not hold: an administrator could give a VM the disks of any
 // other, and the metrics name all VMs.
 func (u *User) checkTags() error {
-	if len(u.Tags) > 0 && u.Role != v1.RoleView && u.Role != v1.RoleOperate {
-		return fmt.Errorf("the role %s cannot be limited to some VMs; %s and %s can", u.Role, v1.RoleView, v1.RoleOperate)
+	switch {
+	case len(u.Tags) == 0 && u.Role == v1.RoleOwn:
+		return errors.New("the role own needs the tag of the VMs that the user owns")
+	case len(u.Tags) > 0 && (u.Role == v1.RoleMonitor || u.Role == v1.RoleAdminister):
+		return fmt.Errorf("the role %s cannot be limited to some VMs; %s, %s and %s can", u.Role, v1.RoleView, v1.RoleOperate, v1.RoleOwn)
 	}
 	return CheckTags(u.Tags)
+}
+
+func (u *User) checkQuota() error {
+	switch q := u.Quota; {
+	case q == v1.Quota{}:
+		return nil
+	case u.Role != v1.RoleOwn:
+		return errors.New("only the role own has one")
+	case q.VCPUs <= 0 || q.Memory == 0 || q.Space == 0:
+		return errors.New("it needs all of vcpus, memory and space")
+	}
+	return CheckTags(u.Quota.Networks.List())
 }
 
 // CheckTags says why some tags cannot limit a role.

@@ -7,6 +7,7 @@ const (
 	RoleMonitor    = "monitor"    // read metrics and health
 	RoleView       = "view"       // look at everything but users
 	RoleOperate    = "operate"    // turn VMs on and off, and type at their consoles
+	RoleOwn        = "own"        // of some VMs: revert, restore and delete them, change their CDs, and create more within a quota
 	RoleAdminister = "administer" // all else
 )
 
@@ -27,17 +28,18 @@ const CodeHeader = "Ringo-Code-Needed"
 // Session describes the authenticated user, and when the session expires.
 type Session struct {
 	User      string     `json:"user"`
-	Role      string     `json:"role" enum:"monitor,view,operate,administer,export"`
+	Role      string     `json:"role" enum:"monitor,view,operate,own,administer,export"`
 	By        string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires   *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
 	Tags      Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP      bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
+	NeedsTOTP bool       `json:"needs-totp,omitempty" doc:"the session can only set up one-time codes, which the user must have"`
 	Directory string     `json:"directory,omitempty" doc:"the entry of logins that has authenticated the user; none for a local user"`
 }
 
 // NewToken is the body of POST /v1/tokens.
 type NewToken struct {
-	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer,export" doc:"at most the user's role. Default: the user's role"`
+	Role string `json:"role,omitempty" enum:"monitor,view,operate,own,administer,export" doc:"at most the user's role. Default: the user's role"`
 	Days int    `json:"days,omitempty" minimum:"1" maximum:"3650" doc:"lifetime in days. Default: 90"`
 	Name string `json:"name,omitempty" maxLength:"63" doc:"for lists and the audit log"`
 	Tags Names  `json:"tags,omitempty" doc:"limit the role export to VMs with one of these tags"`
@@ -48,7 +50,7 @@ type NewToken struct {
 type Token struct {
 	Token   string    `json:"token"`
 	User    string    `json:"user"`
-	Role    string    `json:"role" enum:"monitor,view,operate,administer,export"`
+	Role    string    `json:"role" enum:"monitor,view,operate,own,administer,export"`
 	Expires time.Time `json:"expires"`
 	ID      string    `json:"id,omitempty"`
 	Name    string    `json:"name,omitempty"`
@@ -59,7 +61,7 @@ type ListedToken struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name,omitempty"`
 	User    string    `json:"user"`
-	Role    string    `json:"role" enum:"monitor,view,operate,administer,export"`
+	Role    string    `json:"role" enum:"monitor,view,operate,own,administer,export"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
 	Tags    Names     `json:"tags,omitempty" doc:"the role export is limited to VMs with one of these tags"`
@@ -68,26 +70,56 @@ type ListedToken struct {
 // User is an account.
 type User struct {
 	Name string `json:"name"`
-	Role string `json:"role" enum:"monitor,view,operate,administer"`
+	Role string `json:"role" enum:"monitor,view,operate,own,administer"`
 	Tags Names  `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP bool   `json:"totp,omitempty" doc:"a login needs a one-time code"`
+
+	Quota       Quota     `json:"quota,omitzero"`
+	Disabled    bool      `json:"disabled,omitempty" doc:"the user's password, certificates and tokens are refused"`
+	Expires     time.Time `json:"expires,omitzero" doc:"from then on the user counts as disabled"`
+	RequireTOTP bool      `json:"require-totp,omitempty" doc:"after a login by password the user must set up one-time codes first"`
+}
+
+// Resources are what a quota counts.
+type Resources struct {
+	VCPUs  int    `json:"vcpus,omitempty" minimum:"0"`
+	Memory uint64 `json:"memory,omitempty" doc:"bytes"`
+	Space  uint64 `json:"space,omitempty" doc:"the size of the disks, in bytes"`
+}
+
+// Quota lets a user with the role own create VMs from templates. It counts all VMs that have one of the user's tags.
+type Quota struct {
+	Resources
+	Networks Names `json:"networks,omitempty" doc:"those that new VMs may be in"`
+}
+
+// QuotaUsage is the answer of GET /v1/session/quota.
+type QuotaUsage struct {
+	Quota Quota     `json:"quota"`
+	Used  Resources `json:"used"`
 }
 
 // NewUser is the body of POST /v1/users.
 type NewUser struct {
 	Name     string `json:"name" maxLength:"63"`
-	Role     string `json:"role" enum:"monitor,view,operate,administer"`
-	Tags     Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	Role     string `json:"role" enum:"monitor,view,operate,own,administer"`
+	Tags     Names  `json:"tags,omitempty" doc:"limit the role view, operate or own to VMs with one of these tags"`
 	Password string `json:"password,omitempty" doc:"the first password, of 12 to 256 characters. Default: a generated one"`
+	Quota    Quota  `json:"quota,omitzero" doc:"for the role own"`
 }
 
 // UserChange is the body of PATCH /v1/users/NAME. What it leaves out stays.
 type UserChange struct {
-	Role        string `json:"role,omitempty" enum:"monitor,view,operate,administer"`
-	Tags        Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	Role        string `json:"role,omitempty" enum:"monitor,view,operate,own,administer"`
+	Tags        Names  `json:"tags,omitempty" doc:"limit the role view, operate or own to VMs with one of these tags"`
 	AllVMs      bool   `json:"all-vms,omitempty" doc:"remove the limit to tags"`
 	NewPassword bool   `json:"new-password,omitempty" doc:"generate a password, which ends the user's sessions and tokens"`
 	ResetTOTP   bool   `json:"reset-totp,omitempty" doc:"let the user log in without a one-time code"`
+
+	Quota       *Quota     `json:"quota,omitempty" doc:"replaces the quota; an empty one removes it"`
+	Disabled    *bool      `json:"disabled,omitempty"`
+	Expires     *time.Time `json:"expires,omitempty" doc:"0001-01-01T00:00:00Z: never"`
+	RequireTOTP *bool      `json:"require-totp,omitempty"`
 }
 
 // AccessChange is the answer to a change of users, tokens or certificates.

@@ -102,6 +102,7 @@ type BackedUp struct {
 // Backup describes a backup on a target.
 type Backup struct {
 	ID      string       `json:"id" doc:"NAME/TIME"`
+	Target  string       `json:"target,omitempty" doc:"in the list of a VM: where it is"`
 	Origin  string       `json:"origin" doc:"the cluster or node that has made it"`
 	Made    time.Time    `json:"made"`
 	Disks   []BackupDisk `json:"disks"`
@@ -129,8 +130,15 @@ type TargetRestore struct {
 	Local       bool              `json:"local,omitempty" doc:"make an HA VM a local one"`
 	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash"`
 	Disks       []int             `json:"disks,omitempty" maxItems:"64" doc:"restore only these disks, by their numbers in the backup, as new volumes. With replace they take the place of that VM's disks, which otherwise stays as it is"`
+	KeepTags    bool              `json:"keep-tags,omitempty" doc:"with replace: the VM keeps its present tags"`
 	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
+}
+
+// RestoreInPlace is the body of POST /v1/vms/NAME/restore.
+type RestoreInPlace struct {
+	Backup string `json:"backup,omitempty" maxLength:"127" doc:"its ID. Default: the newest"`
+	Target string `json:"target,omitempty" maxLength:"63" doc:"Default: any that has it"`
 }
 
 // RestorePlan is what a TargetRestore would do.

@@ -12,7 +12,7 @@ import (
 // StaleHeader marks the answer of a member that could not confirm that its copy of the cluster state is current.
 const StaleHeader = "Ringo-Stale"
 
-// MissingHeader names the members that a list of the cluster lacks, since they have not answered.
+// MissingHeader names the members or backup targets that a list lacks, since they have not answered.
 const MissingHeader = "Ringo-Missing"
 
 // Error is the body of every answer that is no success.

@@ -30,8 +30,8 @@ type Directory struct {
 // DirectoryGroup gives a role to the members of a group.
 type DirectoryGroup struct {
 	Name string   `json:"name" doc:"for LDAP the group's DN"`
-	Role string   `json:"role" enum:"monitor,view,operate,administer"`
-	Tags []string `json:"tags,omitempty" minItems:"1" doc:"limit the role view or operate to VMs with one of these tags"`
+	Role string   `json:"role" enum:"monitor,view,operate,own,administer"`
+	Tags []string `json:"tags,omitempty" minItems:"1" doc:"limit the role view, operate or own to VMs with one of these tags"`
 }
 
 // DirectoryStatus is a directory as one node sees it.

@@ -42,5 +42,6 @@ var values = []struct {
 	{release.Level02, "san.target", "a SAN with NVMe/TCP", regexp.MustCompile(`^nqn\.`)},
 	{release.Level03, "vms.machine", "the machine ringo-4", regexp.MustCompile(`(?i)ringo-4`)},
 	{release.Level04, "backup-jobs.skip-disks", "the name of a disk in skip-disks", regexp.MustCompile(`:[\d_.-]*[A-Za-z/]`)},
+	{release.Level04, "logins.groups.role", "the role own", regexp.MustCompile(`(?i)^own$`)},
 	{release.Level04, "alerts.template", "a template with the fields of an event", regexp.MustCompile(`\{\{(id|event|action|kind|object)\}\}`)},
 }

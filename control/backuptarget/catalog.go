@@ -44,6 +44,21 @@ func (s *Manager) Backups(ctx context.Context, name, vm string) (all []v1.Backup
 	return all, err
 }
 
+// Select lists the readable backups of a name that a function wants, each with its target.
+func (s *Manager) Select(ctx context.Context, name, vm string, wanted func(*backup.Backup) bool) (all []v1.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
+		good, _, err := t.List(ctx, vm)
+		for _, b := range good {
+			if x := describeBackup(b); wanted(b) {
+				x.Target = name
+				all = append(all, x)
+			}
+		}
+		return err
+	})
+	return all, err
+}
+
 func describeBackup(b *backup.Backup) v1.Backup {
 	x := v1.Backup{ID: b.ID, Origin: b.Origin, Made: b.Made, Damage: log.Printable(b.Damage), Kept: b.Kept, Disks: []v1.BackupDisk{}}
 	if b.VM == nil {

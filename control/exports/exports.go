@@ -17,7 +17,6 @@ import (
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/control/vms"
-	"ringo/hv"
 	"ringo/internal/wait"
 	"ringo/memory/budget"
 	"ringo/node"
@@ -105,9 +104,7 @@ func (s *Manager) describe(x *snapshot.Export) {
 	if x.Disks == nil {
 		x.Disks = []v1.ExportDisk{}
 	}
-	if u := hv.DefaultUUID(x.VM.Name); x.Definition.UUID == "" {
-		x.Definition.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-	}
+	x.Definition.UUID = vms.UUIDOf(&x.Definition)
 	for i := range x.Definition.NICs {
 		mac, _ := network.MACOf(x.VM, i) // the definition was checked
 		x.Definition.NICs[i].MAC = mac.String()

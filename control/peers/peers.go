@@ -42,6 +42,7 @@ type API interface {
 	Snapshots(ctx context.Context) ([]v1.Snapshot, error)
 	// Level is the node's level, or its release if that has no levels.
 	Level(ctx context.Context) (release.Level, error)
+	Volumes(ctx context.Context) ([]v1.Volume, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error
 	Pools(ctx context.Context) ([]v1.Pool, error)

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"ringo/api/v1"
+	"ringo/config/settings"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backuptarget"
@@ -49,10 +50,11 @@ type Manager struct {
 // restoring is one restore.
 type restoring struct {
 	*Manager
-	backup  *backup.Backup
-	plan    *backup.Plan
-	protect *v1.Protect // nil for a local VM
-	effects []string    // what becomes of the volumes of a replaced VM
+	backup   *backup.Backup
+	plan     *backup.Plan
+	protect  *v1.Protect // nil for a local VM
+	effects  []string    // what becomes of the volumes of a replaced VM
+	keepTags bool        // of a replaced VM
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -146,6 +148,11 @@ func (r *restoring) fit() error {
 	present, err := r.Editor.VMText(r.plan.Name)
 	if err == nil {
 		r.effects, err = r.plan.Fit(present.Text)
+	}
+	if err == nil && r.keepTags {
+		var text []byte
+		text, err = settings.CopyKeys([]byte(r.plan.Text), []byte(present.Text), "tags")
+		r.plan.Text = string(text)
 	}
 	return err
 }
@@ -283,7 +290,10 @@ func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target st
 	}
 	to := backup.Target{Name: cmp.Or(q.Name, b.Name), Pool: q.Pool, Networks: q.Networks, Replace: q.Replace, DiscardTPM: q.DiscardTPM, Disks: q.Disks}
 	to.NewIdentity = *cmp.Or(q.NewIdentity, new(to.Name != b.Name))
-	r := &restoring{Manager: s, backup: b}
+	if q.KeepTags && !q.Replace {
+		return nil, fault.Field("keep-tags", "it needs replace")
+	}
+	r := &restoring{Manager: s, backup: b, keepTags: q.KeepTags}
 	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.Cluster.Joined()); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package users
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,13 +12,15 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/oplock"
+	"ringo/internal/release"
 )
 
 // Manager has the operations on users, tokens and certificates. Any goroutine may use it.
 type Manager struct {
 	*Registry
 	*Replicator
-	mu oplock.Mutex // one change at a time, with its checks
+	Level func() release.Level
+	mu    oplock.Mutex // one change at a time, with its checks
 }
 
 var errFull = fault.New(fault.NoSpace, "the node has no room for more users, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
@@ -44,7 +47,18 @@ func (m *Manager) Import(ctx context.Context, d keys.Directory) (x keys.Exchange
 		news = differences(k.Directory, k.Merge(d))
 		return d, nil
 	})
+	if err := m.checkLevel(d); err != nil { // the key folder has changed already
+		done.Warnings = append(done.Warnings, err.Error())
+	}
 	return keys.Exchange{Changes: m.Changes(), Warnings: done.Warnings}, news
+}
+
+// checkLevel fails for users with something that a node of an earlier release would ignore.
+func (m *Manager) checkLevel(change keys.Directory) error {
+	if !slices.ContainsFunc(change.Users, keys.User.IsNew) {
+		return nil
+	}
+	return m.Level().Require(release.Level04, "an owner, or a user who is disabled, expires or must have TOTP,")
 }
 
 // differences has the actions of the API that would have done the same to the users.
@@ -69,6 +83,12 @@ func differences(before, after keys.Directory) (all []v1.AuditEntry) {
 		}
 		if old.Role != u.Role || !slices.Equal(old.Tags, u.Tags) {
 			note("change-user", u.Name, rights)
+		}
+		if old.Quota != u.Quota {
+			note("change-user", u.Name, fmt.Sprintf("vcpus=%d memory=%d space=%d networks=%s", u.Quota.VCPUs, u.Quota.Memory, u.Quota.Space, strings.Join(u.Quota.Networks.List(), ",")))
+		}
+		if old.Login != u.Login {
+			note("change-user", u.Name, fmt.Sprintf("disabled=%t expires=%d require-totp=%t", u.Disabled, u.Expires, u.RequireTOTP))
 		}
 		if old.Password != u.Password {
 			note("change-user", u.Name, "new-password=true")
@@ -95,7 +115,7 @@ func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error
 		return v1.AccessChange{}, fault.Field("password", "%v", err)
 	}
 	done, err := m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
-		u, err := keys.NewUser(n.Name, n.Role, n.Tags.List(), hash)
+		u, err := keys.UserOf(n, hash)
 		change := keys.Directory{Users: []keys.User{u}}
 		switch {
 		case err != nil:
@@ -105,7 +125,7 @@ func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error
 		case !m.fits(change):
 			return change, errFull
 		}
-		return change, nil
+		return change, m.checkLevel(change)
 	})
 	done.Password = password
 	return done, err
@@ -132,6 +152,11 @@ func (m *Manager) Update(ctx context.Context, name string, f func(*keys.User)) (
 			return keys.Directory{}, fault.New(fault.Invalid, err.Error(), "")
 		}
 		change := keys.Directory{Users: []keys.User{u}}
+		if u.IsNew() && (u.Role != old.Role || u.Login != old.Login) {
+			if err := m.checkLevel(change); err != nil {
+				return change, err
+			}
+		}
 		return change, keepsAdministrator(k, change)
 	})
 }
@@ -153,7 +178,7 @@ func noUser(name string) error {
 
 func keepsAdministrator(k *keys.Node, change keys.Directory) error {
 	if before := k.Administrators(); len(before) > 0 && len(k.Merge(change).Administrators()) == 0 {
-		return fault.New(fault.Conflict, before[0]+" is the only administrator", "give another user the role administer first")
+		return fault.New(fault.Conflict, before[0]+" is the only administrator who is neither disabled nor expires", "give another user the role administer first")
 	}
 	return nil
 }

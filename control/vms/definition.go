@@ -1,12 +1,14 @@
 package vms
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
+	"ringo/hv"
 )
 
 // Definition converts a VM's definition for the API.
@@ -108,4 +110,10 @@ func Protection(v *state.VM) v1.Protect {
 		Priority: v.Priority, Apart: v.AntiAffinity, Together: v.Affinity, Site: v.Site,
 		Nodes: v1.NamesOf(slices.Concat(v.Nodes, v.Preferred)...), Strict: len(v.Nodes) > 0,
 	}
+}
+
+// UUIDOf is the UUID that a guest sees: that of its definition, or else one made of its name.
+func UUIDOf(d *v1.Definition) string {
+	u := hv.DefaultUUID(d.Name)
+	return cmp.Or(d.UUID, fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:]))
 }

@@ -155,7 +155,7 @@ func OnNode(f NodeFunc) func(*cobra.Command, []string) error {
 			Warn(cmd, []string{"the node has no quorum, so what it says of the cluster may be outdated"})
 		}
 		if missing := c.Missing(); missing != "" {
-			Warn(cmd, []string{"the list lacks the nodes that do not answer: " + missing})
+			Warn(cmd, []string{"the list is partial, since these do not answer: " + missing})
 		}
 		return suggestOtherNodes(cmd, err)
 	}

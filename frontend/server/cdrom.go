@@ -20,8 +20,8 @@ type Drive struct {
 
 func cdromRoutes(r *routes, c *control.Control) {
 	const path = "/v1/vms/{name}/cdroms/{drive}"
-	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "insert-medium", "Insert a medium into a VM's CD drive, also while it runs"),
-		func(_ context.Context, in *struct {
+	add(r, v1.RoleOwn, operation(http.MethodPut, path, "insert-medium", "Insert a medium into a VM's CD drive, also while it runs"),
+		func(ctx context.Context, in *struct {
 			Drive
 			Body v1.DefinedCDROM
 		}) (*body[v1.VM], error) {
@@ -35,9 +35,12 @@ func cdromRoutes(r *routes, c *control.Control) {
 			if full := in.Body.Volume + in.Body.SAN; full != "" && !strings.Contains(full, "/") {
 				return nil, fault.New(fault.Invalid, fmt.Sprintf("%q is no volume or LUN", full), "give volume as POOL/NAME, or san as SAN/NUMBER")
 			}
+			if err := c.Owners.CheckMedium(userOf(ctx), in.Body); err != nil {
+				return nil, err
+			}
 			return bodyOf(c.VMs.ChangeMedium(in.Name, in.Number, in.Body, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "eject-medium", "Empty a VM's CD drive, also if its guest has locked it"),
+	add(r, v1.RoleOwn, operation(http.MethodDelete, path, "eject-medium", "Empty a VM's CD drive, also if its guest has locked it"),
 		func(_ context.Context, in *Drive) (*body[v1.VM], error) {
 			return bodyOf(c.VMs.ChangeMedium(in.Name, in.Number, v1.DefinedCDROM{}, in.check))
 		})

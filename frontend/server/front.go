@@ -158,6 +158,10 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if path := r.URL.Path; who.NeedsTOTP() && path != "/v1/session" && path != "/v1/session/totp" && path != "/v1/logout" {
+		refuse(w, r, http.StatusForbidden, who.Name+" must have one-time codes", "set them up on the web page, or by /v1/session/totp")
+		return
+	}
 	s.noteReached(r, who)
 	w.Header().Del("Connection")
 	out := newStallWriter(w)

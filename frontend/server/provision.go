@@ -28,21 +28,21 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.Provision]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartProvision(userOf(ctx), in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/provision/check", "check-provision-from", "Show the definition of a new VM from this template or VM, or say why it would be refused"),
-		func(_ context.Context, in *namedBody[v1.Provision]) (*body[v1.ProvisionPlan], error) {
+	add(r, v1.RoleOwn, onTemplate(operation(http.MethodPost, "/v1/vms/{name}/provision/check", "check-provision-from", "Show the definition of a new VM from this template or VM, or say why it would be refused")),
+		func(ctx context.Context, in *namedBody[v1.Provision]) (*body[v1.ProvisionPlan], error) {
 			n, err := provisionFrom(in)
 			if err != nil {
 				return nil, err
 			}
-			return bodyOf(c.Editor.CheckProvision(n))
+			return bodyOf(c.Owners.CheckProvision(ctx, userOf(ctx), n))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/provision", "provision-vm-from", "Create a VM as a full or linked clone of this template or VM, on its node")),
+	add(r, v1.RoleOwn, onTemplate(accepted(operation(http.MethodPost, "/v1/vms/{name}/provision", "provision-vm-from", "Create a VM as a full or linked clone of this template or VM, on its node"))),
 		func(ctx context.Context, in *namedBody[v1.Provision]) (*body[v1.Task], error) {
 			n, err := provisionFrom(in)
 			if err != nil {
 				return nil, err
 			}
-			return taskBody(c.Editor.StartProvision(userOf(ctx), n))
+			return taskBody(c.Owners.StartProvision(ctx, userOf(ctx), n))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/template", "convert-vm", "Convert a stopped VM to a template, or a template to a VM"),
 		func(ctx context.Context, in *namedChange[v1.Conversion]) (*body[v1.VM], error) {
@@ -52,7 +52,7 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedChange[v1.Rename]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body.Name, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
+	add(r, v1.RoleOwn, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
 		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {
 			return listOf(c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check))
 		})

@@ -24,7 +24,9 @@ import (
 // those with a scopeKey. All others are refused, also new ones that nobody has thought about.
 const (
 	scopeKey = "x-ringo-scope"
-	vmPrefix = "/v1/vms/{name}"
+	// onTemplateKey marks the operations of the role own that an owner may call on a template.
+	onTemplateKey = "x-ringo-template"
+	vmPrefix      = "/v1/vms/{name}"
 )
 
 // receiveOperation is the destination's side of a live migration.
@@ -39,6 +41,11 @@ func personal(op huma.Operation) huma.Operation {
 // filtered marks an operation whose handler leaves out the VMs that the user does not see.
 func filtered(op huma.Operation) huma.Operation {
 	mark(&op, scopeKey, "filtered")
+	return op
+}
+
+func onTemplate(op huma.Operation) huma.Operation {
+	mark(&op, onTemplateKey, true)
 	return op
 }
 
@@ -60,7 +67,14 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 			why += " or " + v1.RoleAdminister
 		}
 	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && who.Sees(r.server.control.VMs.Tags(vm)):
-		return true
+		if role != v1.RoleOwn || op.Extensions[onTemplateKey] != nil {
+			return true
+		}
+		err := r.server.control.Owners.CheckChange(who.User, vm)
+		if err == nil {
+			return true
+		}
+		why = fault.Summary(err)
 	default:
 		why = "the role of " + who.Name + " is limited to the VMs with the tag " + strings.Join(who.Tags, " or ")
 	}
@@ -100,7 +114,7 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 			vms = w.C
 		}
 		var beat <-chan time.Time
-		if who.External() { // nothing announces the end of that access
+		if who.CanExpire() { // nothing announces the end of that access
 			beat = time.Tick(beatTime)
 		}
 		for !s.auth.Revoked(who) && (!limited || who.Sees(s.control.VMs.Tags(vm))) {

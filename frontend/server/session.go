@@ -57,6 +57,9 @@ func (s *Server) setTOTP(ctx context.Context, in *body[v1.TOTPChange]) (*body[v1
 	if who.TOTP && c.Secret != "" { // or the password alone would replace the second factor
 		return nil, fault.New(http.StatusConflict, who.Name+" has one-time codes already", "turn them off first")
 	}
+	if who.RequiresTOTP() && c.Secret == "" {
+		return nil, fault.New(http.StatusForbidden, who.Name+" must have one-time codes", "for a new phone, ask an administrator to reset them")
+	}
 	if err := s.confirm(who, c.Password, cmp.Or(c.Secret, who.Secret()), c.Code); err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedBody[v1.NewSnapshot]) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartTake(userOf(ctx), in.Name, in.Body, c.VMs.Tags))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
+	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot))
 		})
@@ -43,7 +43,7 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *Named) (*nothing, error) {
 			return nil, c.Snapshots.Adopt(in.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "delete-snapshot", "Delete a snapshot; the VM stays as it is"),
+	add(r, v1.RoleOwn, operation(http.MethodDelete, one, "delete-snapshot", "Delete a snapshot; the VM stays as it is"),
 		func(_ context.Context, in *SnapshotName) (*nothing, error) {
 			return nil, c.Snapshots.Delete(in.Name, in.Snapshot)
 		})

@@ -65,6 +65,9 @@ func (s *Server) tokenRoutes(r *routes) {
 			if in.Body.Role = cmp.Or(in.Body.Role, who.Role); !keys.Allows(who.Role, in.Body.Role) {
 				return nil, fault.New(http.StatusForbidden, who.Name+" has the role "+who.Role+", and asked for "+in.Body.Role, "")
 			}
+			if in.Body.Role == v1.RoleOwn && who.Role != v1.RoleOwn {
+				return nil, fault.Field("role", "only a user with the role own has such tokens")
+			}
 			t, err := users.NewToken(ctx, who.Name, in.Body)
 			noteAudit(ctx, cmp.Or(in.Body.Name, t.ID), "")
 			return bodyOf(t, err)

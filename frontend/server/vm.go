@@ -58,11 +58,14 @@ func vmRoutes(r *routes, c *control.Control) {
 	}
 	powerRoutes(r, c)
 	add(r, v1.RoleOperate, operation(http.MethodPut, "/v1/vms/{name}/memory", "resize-memory", "Ask a running guest to have more or less RAM, by hot-add"),
-		func(_ context.Context, in *struct {
+		func(ctx context.Context, in *struct {
 			Named
 			Change
 			Body v1.MemorySize
 		}) (*body[v1.VM], error) {
+			if err := c.Owners.CheckResize(ctx, userOf(ctx), in.Name, in.Body.Size); err != nil {
+				return nil, err
+			}
 			return bodyOf(c.VMs.ResizeMemory(in.Name, in.Body.Size, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/enroll-certificates", "enroll-certificates",

@@ -1,6 +1,7 @@
 package usercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,11 +102,13 @@ func roleFlag(c *cobra.Command, role *string, usual string) {
 	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
 }
 
-const tagHelp = "limit the role view or operate to the VMs with this tag; may be repeated"
+const tagHelp = "limit the role view, operate or own to the VMs with this tag; may be repeated"
 
 func New() *cobra.Command {
 	table := &cli.Table[v1.User]{
-		Head: []any{"USER", "ROLE", "TAGS", "TOTP"}, Row: func(u *v1.User) []any { return []any{u.Name, u.Role, u.Tags, cli.YesNo(u.TOTP)} },
+		Head: []any{"USER", "ROLE", "TAGS", "TOTP", "STATUS", "QUOTA"}, Row: func(u *v1.User) []any {
+			return []any{u.Name, u.Role, u.Tags, totpOf(u), statusOf(u), quotaText(u.Quota)}
+		},
 		Fetch: func(cmd *cobra.Command, args []string) (all []v1.User, err error) {
 			err = withAccounts(func(cmd *cobra.Command, a accounts, _ []string) (err error) {
 				all, err = a.Users(cmd.Context())
@@ -115,7 +118,7 @@ func New() *cobra.Command {
 		},
 	}
 	all := cli.Group("user", "create, change and delete users, at once on all nodes",
-		table.List("list", "list the users"), table.Show("show USER", "show one user"), addUserCommand(), setUserCommand(), importUsersCommand(),
+		table.List("list", "list the users"), table.Show("show USER", "show one user"), addUserCommand(), setUserCommand(), importUsersCommand(), quotaCommand(),
 		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's sessions and tokens", Args: cli.Exactly(1), RunE: withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 			done, err := a.ChangeUser(cmd.Context(), args[0], v1.UserChange{NewPassword: true})
 			return report(cmd, args[0], done, err)
@@ -154,9 +157,11 @@ func addUserCommand() *cobra.Command {
 	var u v1.NewUser
 	var tags []string
 	var file string
+	var quota quotaFlags
 	c := &cobra.Command{Use: "create USER", Aliases: []string{"add"}, Short: "create a user, with a generated password or a chosen one", Args: cli.Exactly(1)}
 	c.Flags().StringVar(&file, "password-file", "", "read the first password from this `FILE`; - asks for it, or reads the standard input")
 	roleFlag(c, &u.Role, v1.RoleView)
+	quota.addTo(c)
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
 	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 		if err := checkTags(cmd, tags); err != nil {
@@ -171,7 +176,7 @@ func addUserCommand() *cobra.Command {
 				return errors.New("the password is empty")
 			}
 		}
-		u.Name, u.Tags = args[0], v1.NamesOf(tags...)
+		u.Name, u.Tags, u.Quota = args[0], v1.NamesOf(tags...), *cmp.Or(quota.over(cmd, v1.Quota{}), &v1.Quota{})
 		done, err := a.AddUser(cmd.Context(), u)
 		return report(cmd, u.Name, done, err)
 	})
@@ -189,17 +194,44 @@ func checkTags(cmd *cobra.Command, tags []string) error {
 func setUserCommand() *cobra.Command {
 	var change v1.UserChange
 	var tags []string
-	c := &cobra.Command{Use: "set USER", Short: "change a user's role, or turn the one-time codes off", Args: cli.Exactly(1)}
+	c := &cobra.Command{Use: "set USER", Short: "change a user's role, quota or one-time codes, or disable the user", Args: cli.Exactly(1)}
 	roleFlag(c, &change.Role, "")
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
 	c.Flags().BoolVar(&change.AllVMs, "all-vms", false, "remove that limit")
 	c.Flags().BoolVar(&change.ResetTOTP, "reset-totp", false, "let the user log in without a one-time code")
+	var quota quotaFlags
+	quota.addTo(c)
+	f := c.Flags()
+	noQuota := f.Bool("no-quota", false, "remove the quota, so that the user creates no VMs")
+	disable := f.Bool("disable", false, "refuse the user's password, certificates and tokens, and end the sessions")
+	enable := f.Bool("enable", false, "accept them again")
+	expires := f.String("expires", "", "the user's last `DAY`, such as 2027-03-31, or never")
+	requireTOTP := f.Bool("require-totp", false, "have the user set up one-time codes at the next login by password; --require-totp=false ends that")
+	c.MarkFlagsMutuallyExclusive("disable", "enable")
+	for _, name := range []string{"vcpus", "memory", "space", "network"} {
+		c.MarkFlagsMutuallyExclusive("no-quota", name)
+	}
 	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
-		if err := checkTags(cmd, tags); err != nil {
+		present, err := quotaOf(cmd.Context(), a, args[0])
+		if err = cmp.Or(checkTags(cmd, tags), err); err != nil {
 			return err
 		}
+		if change.Quota = quota.over(cmd, present); *noQuota {
+			change.Quota = new(v1.Quota)
+		}
+		if *disable || *enable {
+			change.Disabled = disable
+		}
+		if f.Changed("require-totp") {
+			change.RequireTOTP = requireTOTP
+		}
+		if f.Changed("expires") {
+			if change.Expires, err = parseExpiry(*expires); err != nil {
+				return err
+			}
+		}
 		if change.Tags = v1.NamesOf(tags...); change == (v1.UserChange{}) || change.Tags != "" && change.AllVMs {
-			return fmt.Errorf("%w: give --role, --reset-totp, or one of --tag and --all-vms", cli.ErrUsage)
+			return fmt.Errorf("%w: give what changes, such as --role, --disable, or one of --tag and --all-vms", cli.ErrUsage)
 		}
 		done, err := a.ChangeUser(cmd.Context(), args[0], change)
 		return report(cmd, args[0], done, err)

@@ -85,7 +85,22 @@ func cdromCommands() *cobra.Command {
 	for _, cmd := range []*cobra.Command{insert, eject} {
 		cmd.Flags().IntVar(&drive, "drive", 0, "the drive's index in cdroms, from 0")
 	}
-	return cli.Group("cdrom", "insert and eject the media of a VM's CD drives", insert, eject)
+	media := &cobra.Command{
+		Use: "media NAME", Short: "list the ISO images that a VM can have", Args: cli.Exactly(1),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			all, err := c.VMs().Media(cmd.Context(), args[0])
+			if err != nil {
+				return cli.NeedsUpdate(err)
+			}
+			return cli.Show(cmd, all, func(row func(...any)) {
+				row("MEDIUM")
+				for _, name := range all {
+					row(name)
+				}
+			})
+		}),
+	}
+	return cli.Group("cdrom", "insert and eject the media of a VM's CD drives", insert, eject, media)
 }
 
 func resizeMemoryCommand() *cobra.Command {

@@ -21,7 +21,7 @@ func New(more ...*cobra.Command) *cobra.Command {
 		&cobra.Command{Use: "edit NAME", Short: "change a VM's definition in your editor ($EDITOR)", Args: cli.Exactly(1), RunE: cli.OnNode(editVM)},
 		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
 		cdromCommands(), resizeMemoryCommand(), moveCommand(), moveDiskCommand(), enrollCommand())
-	all.AddCommand(append(more, protectCommands()...)...)
+	all.AddCommand(slices.Concat(more, protectCommands(), backupCommands())...)
 	all.AddCommand(powerCommands()...)
 	return cli.Complete(all, cli.Names{
 		"NAME": cli.VMs, "NAME[@SNAPSHOT]": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,

@@ -46,6 +46,17 @@ func identify(u *keys.User, method string) *Identity {
 	return &Identity{User: users.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
+// NeedsTOTP reports whether a session has to set up one-time codes before anything else.
+func (who *Identity) NeedsTOTP() bool {
+	return who.Method == BySession && who.RequiresTOTP() && !who.TOTP
+}
+
+// RequiresTOTP reports whether the user must have one-time codes.
+func (who *Identity) RequiresTOTP() bool { return who.account != nil && who.account.RequireTOTP }
+
+// CanExpire reports whether the access can end without a change of the users.
+func (who *Identity) CanExpire() bool { return who.External() || who.account.Expires != 0 }
+
 type identityKey struct{}
 
 // With adds an identity to a context.
@@ -106,6 +117,14 @@ func CheckOrigin(r *http.Request) error {
 // Authenticate identifies the user of a request. Beside an error it may give whose credentials were
 // refused.
 func (a *Authenticator) Authenticate(r *http.Request) (*Identity, error) {
+	who, err := a.identifyRequest(r)
+	if err == nil && who.account != nil {
+		err = who.account.CheckEnabled(time.Now())
+	}
+	return who, err
+}
+
+func (a *Authenticator) identifyRequest(r *http.Request) (*Identity, error) {
 	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		return a.byToken(text)
 	}
@@ -176,7 +195,7 @@ func (a *Authenticator) Revoked(who *Identity) bool {
 	}
 	k, was := a.keys(), who.account
 	u := k.User(who.Name)
-	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) {
+	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) || u.CheckEnabled(time.Now()) != nil {
 		return true
 	}
 	switch who.Method {

@@ -48,6 +48,8 @@ func (a *Authenticator) Login(l *v1.Login, from string) (*keys.User, error) {
 	switch {
 	case !keys.CheckPassword(l.Password, hash) || u == nil || u.Password == "":
 		err = ErrPassword
+	case u.CheckEnabled(now) != nil:
+		return u, keys.ErrDisabled
 	case u.TOTP != "" && l.Code == "":
 		return u, ErrCodeNeeded
 	case u.TOTP != "":

@@ -66,7 +66,7 @@ func (a *Authenticator) beginSession(w http.ResponseWriter, u *keys.User, g *log
 
 // Describe is the identity as the API shows it.
 func (who *Identity) Describe() v1.Session {
-	s := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP}
+	s := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP, NeedsTOTP: who.NeedsTOTP()}
 	if !who.Expires.IsZero() {
 		s.Expires = &who.Expires
 	}

@@ -71,6 +71,11 @@ func (p peer) Snapshots(ctx context.Context) ([]v1.Snapshot, error) {
 	return call[[]v1.Snapshot](ctx, p, http.MethodGet, "/v1/snapshots", nil)
 }
 
+// Volumes implements peers.API.
+func (p peer) Volumes(ctx context.Context) ([]v1.Volume, error) {
+	return call[[]v1.Volume](ctx, p, http.MethodGet, "/v1/volumes", nil)
+}
+
 // Invite implements peers.API.
 func (p peer) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
 	return call[v1.Invitation](ctx, p, http.MethodPost, "/v1/cluster/members", m)

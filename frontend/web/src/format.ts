@@ -65,7 +65,7 @@ export function dropped(t: {dropped: number, drops?: Record<string, number | und
 // sentence begins a message of the node with a capital letter, unless it begins with a name or a key.
 export const sentence = (text: string): string => text.replace(/^[a-z](?=[a-z]*( |$))/, c => c.toUpperCase())
 
-const roleNames: Record<string, string> = {administer: "Administrator", operate: "Operator", view: "Viewer", monitor: "Monitor"}
+const roleNames: Record<string, string> = {administer: "Administrator", own: "Owner", operate: "Operator", view: "Viewer", monitor: "Monitor"}
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
 // stateOf is the state of a VM as lists show it.

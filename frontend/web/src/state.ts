@@ -134,10 +134,10 @@ export function visit(node: string, view = location.hash): void {
 	location.hash = view
 }
 
-export const roles = ["monitor", "view", "operate", "administer"] as const
+export const roles = ["monitor", "view", "operate", "own", "administer"] as const
 export type Role = typeof roles[number]
 
-export const may = (role: Role): boolean => !!state.session && roles.indexOf(state.session.role as Role) >= roles.indexOf(role)
+export const may = (role: Role): boolean => !!state.session && !state.session["needs-totp"] && roles.indexOf(state.session.role as Role) >= roles.indexOf(role)
 
 // seesNode is false for a role that is limited to some VMs, which gets no storage, networks, settings or log.
 export const seesNode = (): boolean => may("view") && !state.session?.tags?.length

@@ -5,6 +5,7 @@ import {dialog, inform} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Await, Button, Buttons, Facts, Head, Hint, Section} from "../ui/parts"
+import {Usage} from "../vm/owner"
 import {reportChange, Secret} from "./change"
 import {Tokens} from "./tokens"
 
@@ -41,16 +42,23 @@ async function showSessionToken(): Promise<void> {
 	await inform("Token for ringoctl", <><Secret text={token}/><Hint>Give it to <code>ringoctl login</code> for this node. It ends with this session.</Hint></>)
 }
 
+function Quota() {
+	const usage = useLoad(() => api("GET /v1/session/quota"))
+	return <Section title="Quota"><Await from={usage}>{u => u.quota.vcpus ? <Usage {...u}/> : <Hint>You have none, so you create no VMs.</Hint>}</Await></Section>
+}
+
 export function AccountView() {
 	const session = useLoad(() => api("GET /v1/session"))
 	return <><Head title="My account"/><Await from={session}>{s => <>
+		{s["needs-totp"] && <Hint>You must set up two-factor authentication before anything else.</Hint>}
 		<Section title={s.user} actions={s.directory ? <Button run={showSessionToken}>Token for ringoctl</Button> : <Buttons>
 			<Button run={() => changePassword().then(session.reload)}>Change password</Button>
-			<Button run={() => setTOTP(!s.totp).then(session.reload)}>{s.totp ? "Turn two-factor off" : "Set up two-factor"}</Button>
+			<Button run={() => setTOTP(!s.totp).then(s["needs-totp"] ? () => location.reload() : session.reload)}>{s.totp ? "Turn two-factor off" : "Set up two-factor"}</Button>
 		</Buttons>}><Facts list={[
 			["Role", roleName(s.role)], ["Limited to VMs with the tags", s.tags?.join(", ")],
 			s.directory ? ["Directory", s.directory] : ["Two-factor authentication", s.totp ? "on (TOTP)" : "off"], ["Session ends by", s.expires && moment(s.expires)],
 		]}/></Section>
-		{!s.directory && <Tokens user={s.user} changes={s}/>}
+		{s.role === "own" && <Quota/>}
+		{!s.directory && !s["needs-totp"] && <Tokens user={s.user} changes={s}/>}
 	</>}</Await></>
 }

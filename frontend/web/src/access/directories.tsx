@@ -19,7 +19,7 @@ const blank = {
 }
 type Values = typeof blank
 
-const mayBeLimited = (role: Role): boolean => role === "view" || role === "operate"
+const mayBeLimited = (role: Role): boolean => role === "view" || role === "operate" || role === "own"
 const text = (s: string): string | undefined => s.trim() || undefined
 const list = (s: string): string[] | undefined => words(s).length ? words(s) : undefined
 

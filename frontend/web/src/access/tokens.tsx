@@ -7,7 +7,7 @@ import {Await, Button, Section, Table, Tags} from "../ui/parts"
 import {reportChange, showOnce} from "./change"
 
 export const roleChoices: [Role, string][] = [
-	["monitor", "Monitor: metrics and health"], ["view", "Viewer: sees everything but users"], ["operate", "Operator: start, stop, consoles"], ["administer", "Administrator: everything"],
+	["monitor", "Monitor: metrics and health"], ["view", "Viewer: sees everything but users"], ["operate", "Operator: start, stop, consoles"], ["own", "Owner: also revert, restore, create from templates"], ["administer", "Administrator: everything"],
 ]
 
 const create = () => dialog({

@@ -19,7 +19,8 @@ import {StorageView} from "../storage/view"
 import {closeDialogs} from "../ui/dialog"
 import {useEvents, useInterval} from "../ui/hooks"
 import {errors} from "../ui/notes"
-import {Admin, Button, Mount} from "../ui/parts"
+import {Admin, Button, Mount, Owner} from "../ui/parts"
+import {createOwn} from "../vm/owner"
 import {createVM} from "../vm/create"
 import {VMList} from "../vm/list"
 import {Screen} from "../vm/screen"
@@ -42,7 +43,7 @@ const views: {id: string, label: string, View: FunctionComponent<{path: string[]
 	{id: "log", label: "Log", View: LogView, allowed: seesNode},
 	{id: "users", label: "Users", View: UsersView, allowed: () => may("administer")},
 	{id: "audit", label: "Audit log", View: AuditView, allowed: () => may("administer")},
-	{id: "health", label: "Health", View: HealthView, allowed: () => !may("view")},
+	{id: "health", label: "Health", View: HealthView, allowed: () => may("monitor") && !may("view")},
 	{id: "account", label: "My account", View: AccountView, allowed: () => true},
 ]
 
@@ -93,7 +94,7 @@ export function Shell({logout}: {logout(): void}) {
 			<a class="brand" href={to("vms")}><img src="icon.svg" alt=""/><strong>{node ?? "Ringo"}</strong></a>
 			<Usage/>
 			<span class="who">
-				<Admin look="main" run={() => createVM()}>New VM</Admin>
+				<Owner look="main" run={() => may("administer") ? createVM() : createOwn()}>New VM</Owner>
 				<a href={to("account")}>{state.session?.user} ({roleName(state.session?.role)})</a><Button look="quiet" run={logout}>Log out</Button>
 			</span>
 		</header>

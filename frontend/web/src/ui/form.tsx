@@ -36,7 +36,7 @@ export class Form<V> {
 		}).join("\n")
 	}
 
-	text(key: KeyOf<V, string>, label: string, o: Extras & Partial<typeof asName> & {type?: "text" | "password" | "number", autocomplete?: string, min?: number, max?: number} = {}) {
+	text(key: KeyOf<V, string>, label: string, o: Extras & Partial<typeof asName> & {type?: "text" | "password" | "number" | "date", autocomplete?: string, min?: number, max?: number} = {}) {
 		const {help: _, field: __, type, ...attributes} = o
 		return this.field(key, label, o, <input type={type as "text"} {...verbatim} {...attributes} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
 	}

@@ -24,6 +24,8 @@ export const Button = (p: ButtonProps) =>
 // Admin is a Button that only administrators see.
 export const Admin = (p: ButtonProps) => may("administer") ? <Button {...p}/> : null
 
+export const Owner = (p: ButtonProps) => may("own") ? <Button {...p}/> : null
+
 export const Buttons = (p: {children: Content}) => <span class="buttons">{p.children}</span>
 
 // Menu holds the actions that are rare or risky.

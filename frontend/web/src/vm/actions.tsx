@@ -1,7 +1,7 @@
 // The dialogs for what is done to a VM as a whole.
 import {any, api, finished, hasStatus, type Schema} from "../api"
 import {to} from "../format"
-import {changed, isOn, latest, poll} from "../state"
+import {changed, isOn, latest, may, poll} from "../state"
 import {resources} from "../storage/resources"
 import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -70,12 +70,12 @@ export async function remove(vm: VM): Promise<void> {
 		api("GET /v1/vms/{name}/snapshots", {name}).catch(() => []),
 	])
 	const done = await dialog({
-		title: `Delete ${name}?`, yes: "Delete", danger: true, values: {disks: false, tpm: false},
+		title: `Delete ${name}?`, yes: "Delete", danger: true, values: {disks: !may("administer"), tpm: false},
 		body: f => <>
 			<p>Its definition and its RAM disks are lost.</p>
 			{vm.definition.tpm && <>{f.check("tpm", "Discard its TPM for good")}<Hint>Disks that are bound to it then need their recovery keys.</Hint></>}
 			{volumes.length > 0 && <>
-				{f.check("disks", snapshots.length ? "Delete its disks too, and its snapshots for good" : "Delete its disks too")}
+				{may("administer") && f.check("disks", snapshots.length ? "Delete its disks too, and its snapshots for good" : "Delete its disks too")}
 				<Table head={["Volume", ""]} rows={volumes.map(v => [v.name, !f.values.disks ? "stays" : v.kept ? `stays: ${v.kept}` : "goes to the trash"])}/>
 			</>}
 		</>,

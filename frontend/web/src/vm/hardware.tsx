@@ -1,10 +1,11 @@
 // The tabs that show a VM's definition, with a button for each part that can be changed.
 import {api, type Schema} from "../api"
 import {join, rate, size, span} from "../format"
-import {isOn, latest, seesNode} from "../state"
+import {isOn, latest, may, seesNode} from "../state"
 import {MissingVolume} from "../storage/trash"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, Facts, Hint, Section, Table, type Content} from "../ui/parts"
+import {Admin, Await, Buttons, Facts, Hint, Owner, Section, Table, type Content} from "../ui/parts"
+import {insertOwn} from "./owner"
 import {editText} from "../ui/text"
 import {addDisk, addDrive, addNIC, defaultModel, diskName, editDisk, editNIC, eject, insert, moveDisk, nicModels, nicPort, removeDevice, resizeDisk, sourceOf} from "./devices"
 import {addPCI, editPCI} from "./pci"
@@ -57,7 +58,7 @@ export function Hardware({vm}: Props) {
 			</Buttons>,
 		]),
 		...(d.cdroms ?? []).map((drive, i) => [`CD drive ${i}`, <><span class="medium">{sourceOf(drive) || "empty"}</span>{mark(drive.volume)}</>, <Buttons>
-			<Admin run={() => insert(vm, i)}>Insert</Admin>{sourceOf(drive) && <Admin run={() => eject(vm, i)}>Eject</Admin>}
+			<Owner run={() => (may("administer") ? insert : insertOwn)(vm, i)}>Insert</Owner>{sourceOf(drive) && <Owner run={() => eject(vm, i)}>Eject</Owner>}
 			<Remove what={`CD drive ${i}`} run={() => removeDevice(vm, "cdroms", i, `CD drive ${i}`, "The ISO stays where it is.")}/>
 		</Buttons>]),
 		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nicPort(nic)}`, nic.mac, nicModels[nic.model ?? defaultModel(d)], nic.isolated && "isolated", nic.rate && rate(nic.rate)), <Buttons>

@@ -5,7 +5,7 @@ import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
+import {Admin, Await, Button, Buttons, Hint, Owner, Section, Table} from "../ui/parts"
 import {clone} from "./actions"
 import {editSchedule} from "./settings"
 
@@ -56,8 +56,8 @@ export function Snapshots({vm}: {vm: VM}) {
 			s.backup ? <span class="hint">The base of the next incremental backup or sync. Without it, that one reads the whole disks.</span> : <span class="long">{s.notes}</span>,
 			<><time>{moment(s.made)}</time>{s.expires && <Hint>expires {moment(s.expires)}</Hint>}</>, s.memory ? "included" : "no", size(s.takes),
 			<Buttons>{!s.backup && <>
-				<Admin disabled={!!s.problem} run={() => revert(vm, s)}>Revert</Admin><Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>Clone</Admin>
-			</>}<Admin label={`Delete ${s.name}`} run={() => removeSnapshot(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
+				<Owner disabled={!!s.problem} run={() => revert(vm, s)}>Revert</Owner><Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>Clone</Admin>
+			</>}<Owner label={`Delete ${s.name}`} run={() => removeSnapshot(vm, s.name).then(all.reload)}>Delete</Owner></Buttons>,
 		])}/>}</Await>
 	</Section>
 }

@@ -8,7 +8,7 @@ import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
+import {Admin, Buttons, Head, Menu, Mount, Owner, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
 import {clone, convert, remove, rename} from "./actions"
 import {backUp} from "./backup"
 import {terminal} from "./console"
@@ -17,6 +17,7 @@ import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {Overview} from "./overview"
 import {Power} from "./power"
+import {createOwn, restoreInPlace} from "./owner"
 import {Placement, protect, unprotect} from "./protection"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
@@ -29,7 +30,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 	return <Buttons>
 		<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]}/>
 		{state.cluster && <Admin disabled={!canMigrate(vm)} title={canMigrate(vm) ? undefined : offHA} run={() => migrate(vm)}>Migrate</Admin>}
-		{isTemplate(vm) && <Admin look="main" run={() => createVM(vm.name)}>New VM from template</Admin>}
+		{isTemplate(vm) && <Owner look="main" run={() => (may("administer") ? createVM : createOwn)(vm.name)}>New VM from template</Owner>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
 			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
@@ -40,7 +41,8 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 			<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>{isTemplate(vm) ? "Convert to VM" : "Convert to template"}</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
-			<Admin disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Admin>
+			<Owner disabled={!stopped} title={whyNot} run={() => restoreInPlace(vm)}>Restore a backup</Owner>
+			<Owner disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Owner>
 		</Menu>}
 	</Buttons>
 }

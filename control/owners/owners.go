@@ -1,0 +1,110 @@
+package owners
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"ringo/api/errcode"
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backuptarget"
+	"ringo/control/define"
+	"ringo/control/fault"
+	"ringo/control/locate"
+	"ringo/control/peers"
+	"ringo/control/restore"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/control/vms"
+	"ringo/control/volume"
+	"ringo/node"
+)
+
+// Manager runs the operations of owners. Any goroutine may use it.
+type Manager struct {
+	Node     *node.Node
+	Cluster  *peers.Cluster
+	Users    *users.Registry
+	VMs      *vms.Manager
+	Volumes  *volume.Manager
+	Locator  *locate.Locator
+	Editor   *define.Editor
+	Targets  *backuptarget.Manager
+	Restores *restore.Manager
+
+	mu       sync.Mutex            // held while a quota is checked and used; guards creating
+	creating map[string]*task.Task // the last creation of each owner on this node
+}
+
+func isOwner(u users.User) bool { return u.Role != v1.RoleAdminister }
+
+func forbid(found string) error { return errcode.Forbidden.New(found, "ask an administrator") }
+
+// CheckChange refuses that an owner changes a template: its tags only offer it for cloning.
+func (m *Manager) CheckChange(u users.User, name string) error {
+	if !isOwner(u) {
+		return nil
+	}
+	if v, err := m.VMs.Find(name); err == nil && v.Latest().Template {
+		return forbid(name + " is a template, from which an owner only creates VMs")
+	}
+	return nil
+}
+
+// Media lists the ISO images that an owner may insert.
+func (m *Manager) Media() (names []string) {
+	for _, v := range m.Volumes.ISOs(true) {
+		names = append(names, v.Name)
+	}
+	return names
+}
+
+// CheckMedium refuses an owner all media but those of Media. Any other could be another VM's disk.
+func (m *Manager) CheckMedium(u users.User, c v1.DefinedCDROM) error {
+	if isOwner(u) && !slices.Contains(m.Media(), c.Volume) {
+		return forbid("an owner inserts only ISO images in pools; ringoctl vm cdrom media lists them")
+	}
+	return nil
+}
+
+// isOf reports whether a backup is of a VM, and not of another that had its name.
+func isOf(b *backup.Backup, v *v1.VM) bool {
+	return b.VM != nil && b.Name == v.Name && b.VM.UUID == vms.UUIDOf(v.Latest())
+}
+
+// Backups lists those of a VM on all targets, the newest first. missing are the targets that have failed.
+func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, missing []string, err error) {
+	v, err := m.VMs.Find(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range m.Targets.List() {
+		some, err := m.Targets.Select(ctx, t.Name, name, func(b *backup.Backup) bool { return isOf(b, &v) })
+		if err != nil {
+			missing = append(missing, "backup target "+t.Name)
+		}
+		all = append(all, some...)
+	}
+	slices.SortStableFunc(all, func(a, b v1.Backup) int { return b.Made.Compare(a.Made) })
+	return all, missing, nil
+}
+
+// StartRestore replaces a stopped VM by one of its backups, in a task. The VM keeps its tags.
+func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
+	all, missing, err := m.Backups(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(b v1.Backup) bool {
+		return b.ID == cmp.Or(q.Backup, b.ID) && b.Target == cmp.Or(q.Target, b.Target)
+	})
+	switch {
+	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the newest may be there
+		return nil, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
+	case i < 0:
+		return nil, fault.New(fault.NotFound, "the VM "+name+" has no such backup", "ringoctl vm backups "+name+" lists them")
+	}
+	return m.Restores.FromTarget(ctx, u, all[i].Target, v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true})
+}

@@ -1,0 +1,33 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+func ownerRoutes(r *routes, c *control.Control) {
+	add(r, v1.RoleOwn, personal(operation(http.MethodGet, "/v1/session/quota", "get-quota", "Show the user's quota, and how much of it is used")),
+		func(ctx context.Context, _ *nothing) (*body[v1.QuotaUsage], error) {
+			return bodyOf(c.Owners.Usage(ctx, userOf(ctx)))
+		})
+	add(r, v1.RoleOwn, operation(http.MethodGet, vmPrefix+"/media", "list-media", "List the ISO images in the pools of a VM's node"),
+		func(_ context.Context, in *Named) (*body[[]string], error) {
+			if _, err := c.VMs.Find(in.Name); err != nil {
+				return nil, err
+			}
+			return list(c.Owners.Media()), nil
+		})
+	add(r, v1.RoleOwn, operation(http.MethodGet, vmPrefix+"/backups", "list-vm-backups", "List a VM's backups on all targets, the newest first"),
+		func(ctx context.Context, in *Named) (*body[[]v1.Backup], error) {
+			all, missing, err := c.Owners.Backups(ctx, in.Name)
+			markPartial(ctx, missing)
+			return listOf(all, err)
+		})
+	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, vmPrefix+"/restore", "restore-in-place", "Replace a stopped VM by one of its backups; it keeps its tags, and its disks go to the trash")),
+		func(ctx context.Context, in *namedBody[v1.RestoreInPlace]) (*body[v1.Task], error) {
+			return taskBody(c.Owners.StartRestore(ctx, userOf(ctx), in.Name, in.Body))
+		})
+}
