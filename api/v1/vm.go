@@ -100,6 +100,8 @@ type Clone struct {
 	Snapshot string `json:"snapshot,omitempty" maxLength:"63" doc:"clone this snapshot, without its memory. Default: the VM as it is"`
 	Pool     string `json:"pool,omitempty" maxLength:"63" doc:"the pool of the new volumes. Default: those of the originals"`
 	Linked   bool   `json:"linked,omitempty" doc:"of a template: share its data instead of copying it"`
+	To       string `json:"to,omitempty" maxLength:"255" doc:"the clone's node, as for a migration; pool is then one of that node. Default: the original's"`
+	Networks Names  `json:"networks,omitempty" doc:"with to: that node's networks for the NICs, as for a migration"`
 }
 
 // Conversion is the body of PUT /v1/vms/NAME/template.

@@ -1,2 +1,2 @@
-// Package migrations starts and tracks live migrations.
+// Package migrations starts and tracks migrations, also those of clones to their nodes.
 package migrations

@@ -170,8 +170,11 @@ func CloneResult(c *snapshot.Clone, noAutostart bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// StartClone copies a VM and its volumes in a task.
-func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Task, error) {
+// AfterClone is a further step in the task of a clone, which has these volumes.
+type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
+
+// StartClone copies a VM and its volumes in a task. then may be nil.
+func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then AfterClone) (*task.Task, error) {
 	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked})
 	if err != nil {
 		return nil, err
@@ -181,6 +184,9 @@ func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone) (*task.Ta
 	t, err := s.Tasks.OfVM(vmName).Start(u.Name, "clone "+vmName+" to "+to.Name, total, func(ctx context.Context, t *task.Task) error {
 		defer s.Events.Changed("volumes")
 		err := c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
+		if err == nil && then != nil {
+			err = then(ctx, t, c.Volumes())
+		}
 		if err == nil {
 			t.SetResult(CloneResult(c, !c.Source().Template))
 		}

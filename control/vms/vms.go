@@ -98,11 +98,11 @@ func (s *Manager) Details(name string) (v1.VMDetails, error) {
 }
 
 // StartClone copies a VM in a task.
-func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
+func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition, then snapshots.AfterClone) (*task.Task, error) {
 	if _, err := s.FindChecked(name, pre); err != nil {
 		return nil, err
 	}
-	return s.Snapshots.StartClone(u, name, to)
+	return s.Snapshots.StartClone(u, name, to, then)
 }
 
 // Checked finds a VM on this node, and checks its version.

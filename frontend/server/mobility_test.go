@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -161,5 +162,28 @@ func TestMovingItsStorageMakesAVMFitForHA(t *testing.T) {
 		for _, volume := range r.volumesOf(0) {
 			require.NotRegexp(t, "^(slow|tank)/", volume)
 		}
+	}, "east/1")
+}
+
+func TestCloneToAnotherNode(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		r.addLocal(0, "slow", "front")
+		r.addLocal(1, "fast", "dmz")
+		r.upload(r.a, "tank/db")
+		_, err := r.a.VMs().Create(ctx, v1.Definition{Name: "db", Memory: 8 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{Volume: "tank/db"}}, NICs: []v1.DefinedNIC{{Network: "front"}}})
+		require.NoError(t, err)
+		to, before := v1.Clone{Name: "db2", To: "b", Pool: "fast"}, r.volumesOf(0)
+		_, err = finish(t, r.c)(r.c.VMs().CloneWith(ctx, "db", client.Any, to))
+		require.ErrorContains(t, err, "the clone db2 cannot go to b")
+		require.Equal(t, before, r.volumesOf(0))
+
+		to.Networks = v1.NamesOf("dmz")
+		completes(t, r.c)(r.c.VMs().CloneWith(ctx, "db", client.Any, to))
+		require.Equal(t, before, r.volumesOf(0))
+		r.requireContent(r.b, "fast/db2")
+		require.NoError(t, r.b.Do(ctx, http.MethodPost, "/v1/vms/db2/start", client.Any, nil, nil))
+		_, err = r.Nodes[1].Node.VMs.Find("db2")
+		require.NoError(t, err)
 	}, "east/1")
 }

@@ -83,7 +83,7 @@ func vmRoutes(r *routes, c *control.Control) {
 			Change
 			Body v1.Clone
 		}) (*body[v1.Task], error) {
-			return taskBody(c.VMs.StartClone(userOf(ctx), in.Name, in.Body, in.check))
+			return taskBody(c.Migrations.StartClone(userOf(ctx), in.Name, in.Body, in.check))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/disks/{disk}/move", "move-disk", "Move a VM's disk to a new volume, a LUN or a device, also while it runs")),
 		func(ctx context.Context, in *struct {

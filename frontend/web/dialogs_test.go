@@ -213,6 +213,10 @@ func TestClusterDialogs(t *testing.T) {
 	p.Wait(`document.querySelector("main .state.stopped")`)
 	confirm(p, "More", "Unprotect (HA)")
 	gone(p, "HA VM")
+	p.Click("Migrate")
+	p.See("The VM stays off.")
+	p.See("Compatibility checks succeeded.")
+	p.Click("Cancel")
 
 	p.Click("Cluster")
 	p.Click("More")

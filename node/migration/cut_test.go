@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -127,6 +128,9 @@ func TestPowerIsCutAtEachStepOfAMove(t *testing.T) {
 				t.Skip("takes some seconds")
 			}
 			for _, stopped := range []bool{false, true} {
+				if stopped && strings.Contains(victims, " ") {
+					continue // it has the same records
+				}
 				here, there := 0, 0
 				for step := 1; cutAt(t, victims, stopped, step, &here, &there); step++ {
 				}

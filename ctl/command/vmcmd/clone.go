@@ -14,6 +14,7 @@ import (
 // cloneCommand clones a VM.
 func cloneCommand() *cobra.Command {
 	var to v1.Clone
+	var networks []string
 	clone := &cobra.Command{
 		Use: "clone NAME[@SNAPSHOT] NEW", Args: cli.Exactly(2),
 		Short: "clone a VM, a snapshot or a template with its volumes",
@@ -28,7 +29,10 @@ func cloneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			to.Name = args[1]
+			to, found := to, true // by this node, afterwards
+			if to.Name, to.Networks = args[1], v1.NamesOf(networks...); to.To != "" {
+				to.To, found = destinationOf(cmd, c, to.To)
+			}
 			task, err := c.VMs().CloneWith(cmd.Context(), args[0], v.Version, to)
 			if err = cli.Await(cmd, c)(task, err); err != nil {
 				return err
@@ -40,6 +44,9 @@ func cloneCommand() *cobra.Command {
 			if tpm := v.Definition.TPM; tpm != nil && *tpm && !to.KeepTPM {
 				more += fmt.Sprintf("\n%s: has a new TPM, so a disk that is bound to that of %s needs its recovery key; --keep-tpm copies the TPM", name, args[0])
 			}
+			if !found {
+				return cli.Say(cmd, "%s: cloned to %s%s", name, to.To, more)
+			}
 			err = cli.Say(cmd, "%s: cloned; start it with: ringoctl vm start %[1]s%s", name, more)
 			noteClone(cmd, c, task, name)
 			NoteAutostart(cmd, c, name)
@@ -48,6 +55,8 @@ func cloneCommand() *cobra.Command {
 	}
 	clone.Flags().BoolVar(&to.KeepTPM, "keep-tpm", false, "copy the TPM with its identity and keys (default: the clone gets a new one)")
 	clone.Flags().StringVar(&to.Pool, "pool", "", "the pool for its volumes (default: those of the originals)")
+	clone.Flags().StringVar(&to.To, "to", "", "the clone's node, as for vm migrate; --pool is then one of that node (default: the original's)")
+	clone.Flags().StringSliceVar(&networks, "network", nil, "with --to: that node's network for the NICs, or FROM=TO (default: the same names)")
 	clone.Flags().BoolVar(&to.Linked, "linked", false, "of a template: share its data instead of copying it")
 	return clone
 }

@@ -46,10 +46,7 @@ func moveCommand() *cobra.Command {
 			}
 			m.Limit = n
 		}
-		cluster, _ := c.Cluster().Get(cmd.Context()) // the node may be in none
-		if !slices.ContainsFunc(cluster.Members, func(x v1.Member) bool { return strings.EqualFold(x.Name, m.To) }) {
-			m.To = cli.AddressOf(cmd, m.To)
-		}
+		m.To, _ = destinationOf(cmd, c, m.To)
 		before, _ := c.VMs().Get(cmd.Context(), args[0]) // the migration reports an error
 		err := cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
 		switch {
@@ -57,7 +54,7 @@ func moveCommand() *cobra.Command {
 			return err
 		case m.Check:
 			err = cli.Say(cmd, "%s: the precheck has passed", args[0])
-		case before.State == "stopped":
+		case before.State == "stopped" || before.State == "created":
 			err = cli.Say(cmd, "%s: is on %s, stopped", args[0], m.To)
 		default:
 			err = cli.Say(cmd, "%s: runs on %s", args[0], m.To)
@@ -65,6 +62,15 @@ func moveCommand() *cobra.Command {
 		return err
 	})
 	return move
+}
+
+// destinationOf returns the name of a member as it is, and for any other node its address.
+func destinationOf(cmd *cobra.Command, c *client.Client, to string) (_ string, member bool) {
+	cluster, _ := c.Cluster().Get(cmd.Context()) // the node may be in none
+	if slices.ContainsFunc(cluster.Members, func(x v1.Member) bool { return strings.EqualFold(x.Name, to) }) {
+		return to, true
+	}
+	return cli.AddressOf(cmd, to), false
 }
 
 // moveDiskCommand moves a VM's disk to another backend.

@@ -4,27 +4,38 @@ import {to} from "../format"
 import {changed, isOn, latest, may, poll} from "../state"
 import {resources} from "../storage/resources"
 import {ask, dialog, warn} from "../ui/dialog"
-import {asName} from "../ui/form"
+import {asName, type Form} from "../ui/form"
+import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Hint, Table} from "../ui/parts"
+import {otherNodes} from "./migrate"
 import {nodeOf} from "./power"
 
 type VM = Schema["VM"]
 
+// ClonePool offers the pools of the clone's node.
+function ClonePool({f, own}: {f: Form<{name: string, keepTPM: boolean, mode: string, pool: string, node: string}>, own: string[]}) {
+	const {node} = f.values
+	const others = useLoad(async () => node ? api("GET /v1/pools", {node}) : [], [node]).data ?? []
+	return f.select("pool", "Pool", [["", "Same as source"], ...node ? others.filter(p => !p.problem).map(p => p.name) : own])
+}
+
 export async function clone(vm: VM, snapshot?: string) {
 	const {pools} = await resources(), {template, tpm} = latest(vm), address = !template && latest(vm)["cloud-init"]?.address
+	const others = otherNodes(nodeOf(vm) || undefined)
 	return dialog({
-		title: `Clone ${vm.name}${snapshot ? ` as of ${snapshot}` : ""}`, yes: "Clone", values: {name: `${vm.name}-2`, keepTPM: false, mode: "full", pool: ""},
+		title: `Clone ${vm.name}${snapshot ? ` as of ${snapshot}` : ""}`, yes: "Clone", values: {name: `${vm.name}-2`, keepTPM: false, mode: "full", pool: "", node: ""},
 		body: f => <>
 			{f.text("name", "Name", asName)}{template && f.select("mode", "Mode", cloneModes)}
-			{f.values.mode === "full" && f.select("pool", "Pool", [["", "Same as source"], ...pools])}
+			{others.length > 0 && f.select("node", "Target node", [["", "Same as source"], ...others], {field: "to", then: () => f.set({pool: ""})})}
+			{f.values.mode === "full" && <ClonePool f={f} own={pools}/>}
 			<Hint>It is stopped at first.{!template && " It does not start with the node until you turn that on under Options."}</Hint>
 			{!snapshot && isOn(vm) && <Hint>{vm.name} is on. Unless a guest agent freezes its file systems, the clone is crash-consistent, as after a power cut.</Hint>}
 			{address && <Hint>It has the same address, {address.join(", ")}. Change that before it starts.</Hint>}
 			{tpm && <>{f.check("keepTPM", "Copy the TPM")}<Hint>Otherwise it gets a new one, and disks that are bound to the TPM need their recovery keys.</Hint></>}
 		</>,
-		async submit({name, keepTPM, mode, pool}) {
-			const body = {name, snapshot, "keep-tpm": keepTPM || undefined, ...mode === "linked" ? {linked: true} : {pool: pool || undefined}}
+		async submit({name, keepTPM, mode, pool, node}) {
+			const body = {name, snapshot, to: node || undefined, "keep-tpm": keepTPM || undefined, ...mode === "linked" ? {linked: true} : {pool: pool || undefined}}
 			await api("POST /v1/vms/{name}/clone", {name: vm.name, body, version: any})
 			say(`${name} is being made.`)
 		},

@@ -1,0 +1,78 @@
+package migrations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/peers"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/control/version"
+	"ringo/node/migration"
+	"ringo/node/store"
+)
+
+// StartClone clones a VM in a task. A clone for another node is made here, and then migrates.
+func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
+	o, err := optionsOf(v1.Move{To: to.To, Networks: to.Networks})
+	if err != nil {
+		return nil, err
+	}
+	if member, _ := peers.FindMember(m.Cluster.Member, to.To); to.To == "" || member != "" && member == m.Cluster.Self {
+		if len(o.Networks) > 0 {
+			return nil, fault.New(fault.Invalid, "networks are those of another node, and none is named", "to change the network of a clone on this node, use ringoctl vm create --from")
+		}
+		return m.VMs.StartClone(u, name, to, pre, nil)
+	}
+	if to.Pool != "" && m.Node.Pools.ClusterPool(to.Pool) == nil {
+		o.Pools = migration.Mapping{"": to.Pool}
+		if to.Pool, err = m.interimPool(name); err != nil {
+			return nil, err
+		}
+	}
+	return m.VMs.StartClone(u, name, to, pre, func(ctx context.Context, t *task.Task, volumes []string) error {
+		o.Progress = t.Progress
+		return m.migrateClone(ctx, u, to.Name, volumes, o)
+	})
+}
+
+// interimPool returns the pool for a clone whose volumes go to a local pool of another node; "" if those of the
+// original will do.
+func (m *Manager) interimPool(name string) (string, error) {
+	if d := m.Node.VMs.Stored(name); d == nil || !slices.ContainsFunc(d.Disks, m.Node.VMs.InClusterPool) {
+		return "", nil
+	}
+	best, most := "", uint64(0)
+	for _, p := range m.Node.Pools.Stores() {
+		if _, free := p.Space(); m.Node.Pools.ClusterPool(p.Name) == nil && free > most {
+			best, most = p.Name, free
+		}
+	}
+	if best == "" {
+		return "", fault.New(fault.Conflict, "the clone is made on this node first, which has no local pool for it", "clone it without a pool, and then use ringoctl vm move-disk --all")
+	}
+	return best, nil
+}
+
+// migrateClone deletes a clone, with its volumes, if it does not reach its node.
+func (m *Manager) migrateClone(ctx context.Context, u users.User, name string, volumes []string, o migration.Options) error {
+	v, err := m.Node.VMs.Find(name)
+	if err != nil {
+		return err
+	}
+	if err = m.Migrate(ctx, u, v, "", o); err == nil {
+		return nil
+	}
+	if here, _ := m.Node.VMs.Find(name); here != v || v.Busy() != nil { // it has left, or may have
+		return err
+	}
+	left := m.Node.Editor.Delete(name, store.Any)
+	if left == nil {
+		left = m.Node.Pools.DeleteVolumes(volumes)
+	}
+	return errors.Join(fmt.Errorf("the clone %s cannot go to %s: %w", name, o.To, err), left)
+}
