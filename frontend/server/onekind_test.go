@@ -146,3 +146,24 @@ func TestAVMWithoutHAMigratesWithSharedDisks(t *testing.T) {
 		r.advance(at, 5)
 	}, "east/1")
 }
+
+func TestMemoryOutlastsTheSwitchOfHA(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		r.upload(r.a, "tank/db")
+		_, err := r.a.VMs().Create(ctx, v1.Definition{Name: "db", Memory: 8 * mib, Kernel: "talk", Disks: sharedDisks[:1]})
+		require.NoError(t, err)
+		r.act(v1.ActionStart)
+		completes(t, r.a)(r.a.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "without"}))
+		r.act(v1.ActionStop)
+		require.NoError(t, r.a.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "a", Strict: true}))
+		r.act(v1.ActionStart)
+		time.Sleep(time.Second)
+		completes(t, r.a)(r.a.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "with"}))
+		completes(t, r.a)(r.a.Snapshots().Revert(ctx, "db", "without"))
+		require.Nil(t, r.db(0).CPU())
+		require.NoError(t, r.a.VMs().Unprotect(ctx, "db", client.Any))
+		completes(t, r.a)(r.a.Snapshots().Revert(ctx, "db", "with"))
+		require.NotNil(t, r.db(0).CPU())
+	}, "east/1")
+}

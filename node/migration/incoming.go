@@ -129,7 +129,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, cpu *cpuid.Baseline, in *in
 		return err
 	}
 	if cpu != nil && def.CPUID.Baseline == "" {
-		if err := in.vm.SetBaseline(cpu, []byte(h.Definition)); err != nil {
+		if err := in.vm.SetBaseline(cpu); err != nil {
 			return err
 		}
 	}

@@ -123,6 +123,9 @@ func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
 	if err := m.checkFiles(s.about); err != nil {
 		return err
 	}
+	if err := restoreCPU(v, s.about); err != nil {
+		return err
+	}
 	in, err := v.ArriveAs([]byte(s.about.Definition))
 	if err != nil {
 		return err

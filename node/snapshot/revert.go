@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/hv"
+	"ringo/hv/cpuid"
 	"ringo/memory/budget"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -217,7 +219,19 @@ func (m *Manager) revertVolumes(v *vm.VM, a *checkpoint.About) (begun bool, err 
 }
 
 // restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.
+// restoreCPU gives a stopped VM the CPU features of a checkpoint. HA may have been turned on or off since.
+func restoreCPU(v *vm.VM, a *checkpoint.About) error {
+	var cpu *cpuid.Baseline
+	if json.Unmarshal(a.CPU, &cpu) != nil {
+		return nil // it does not say
+	}
+	return v.SetBaseline(cpu)
+}
+
 func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress func(n uint64)) error {
+	if err := restoreCPU(v, &f.About); err != nil {
+		return err
+	}
 	in, err := v.Arrive()
 	if err != nil {
 		return err

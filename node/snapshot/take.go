@@ -3,6 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -195,6 +196,7 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		t.about.Disks = nil
 	} else {
 		t.about.Memory, ramDisks = v.Definition().Memory, t.ramDisks
+		t.about.CPU, _ = json.Marshal(v.CPU()) // it cannot fail
 	}
 	out, err := v.Depart(ramDisks)
 	if err != nil {

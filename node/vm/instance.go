@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -195,18 +196,26 @@ func (v *VM) redefine(next *instance) {
 	v.hotplug.start()
 }
 
-// SetBaseline gives a stopped VM of ringo.yaml the CPU features that it has seen on the source of its migration,
-// where it was an HA VM when it started.
-func (v *VM) SetBaseline(cpu *cpuid.Baseline, definition []byte) error {
+// SetBaseline gives a stopped VM the CPU features that its guest has seen, before it gets that guest's memory. They
+// depend on whether it was an HA VM when it started. nil selects the host's processor.
+func (v *VM) SetBaseline(cpu *cpuid.Baseline) error {
 	tx := v.manager.env.Config.Lock()
 	defer tx.Unlock()
-	b, d, err := tx.ParseVM(v.Name(), definition)
+	if reflect.DeepEqual(cpu, v.cpu) || v.Latest().CPUID.Baseline != "" {
+		return nil
+	}
+	text := v.instances.latest().text
+	if !v.IsHA() {
+		text, _, _ = tx.VMText(v.Name())
+	}
+	b, d, err := tx.ParseVM(v.Name(), text)
 	if err != nil {
 		return err
 	}
 	v.cpu = cpu
 	next, err := newInstance(v, b, d)
 	if err == nil {
+		next.text = text
 		v.redefine(next)
 	}
 	return err

@@ -56,6 +56,8 @@ type About struct {
 	Notes string `json:"notes,omitempty"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
+	// CPU is the baseline that the guest has seen, or null for the host's processor. Releases up to 0.3 did not set it.
+	CPU json.RawMessage `json:"cpu,omitempty"`
 	// On says that the VM was running or paused. Releases up to 0.3 did not set it.
 	On      bool      `json:"on,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
