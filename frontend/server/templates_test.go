@@ -270,3 +270,19 @@ func TestAnUploadedISOKeepsItsName(t *testing.T) {
 		}
 	})
 }
+
+func TestATemplateMoves(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		r.defineOn("main", "debian")
+		require.NoError(t, r.convert("debian", true))
+		completes(t, r.a)(r.a.VMs().MoveStorage(ctx, "debian", client.Any, v1.StorageMove{Pool: "tank"}))
+		completes(t, r.a)(r.a.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "web", Linked: true, Start: true}))
+		completes(t, r.a)(r.a.VMs().Migrate(ctx, "debian", client.Any, v1.Move{To: "b"}))
+		time.Sleep(time.Second)
+		completes(t, r.c)(r.c.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "web2", Linked: true}))
+		require.True(t, r.definition("debian").Template)
+		require.Equal(t, "tank/debian", r.volume(r.a, "tank/web2").Base)
+		r.requireContent(r.b, "tank/web2")
+	}, "east/1")
+}

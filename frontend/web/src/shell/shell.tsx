@@ -29,11 +29,11 @@ import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
 
-const views: {id: string, label: string, View: FunctionComponent<{path: string[]}>, allowed(): boolean}[] = [
+const views: {id: string, label: string, View: FunctionComponent<{path: string[]}>, allowed(): boolean, unlisted?: boolean}[] = [
 	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
 	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
 	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
-	{id: "snapshots", label: "Snapshots", View: AllSnapshots, allowed: () => may("view")},
+	{id: "snapshots", label: "Snapshots", View: AllSnapshots, allowed: () => may("view"), unlisted: true},
 	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
@@ -100,7 +100,7 @@ export function Shell({logout}: {logout(): void}) {
 		</header>
 		{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)}/>}
 		<div class="work">
-			<nav aria-label="Views">{allowed.map(v => <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
+			<nav aria-label="Views">{allowed.filter(v => !v.unlisted).map(v => <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
 			<Warnings/>
 			<Stale/>
 			<Mount make={() => ({element: errors})}/>

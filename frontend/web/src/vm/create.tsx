@@ -91,7 +91,7 @@ const choices = (f: Form<Values>) => <>
 
 function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 	const v = f.values
-	const source = f.select("source", "Install from", sources, {then: source => f.set({from: "", autostart: source !== "from"})})
+	const source = f.select("source", "Install from", sources, {then: source => f.set({from: "", ...source === "from" && {autostart: false}})})
 	if (v.source === "yaml") return <>{source}{yamlField(f)}</>
 	const volumes = (v.source === "iso" ? media : r.volumes.filter(x => (x.template || !x["used-by"]) && !media.some(m => m.name === x.name))).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
 	return <div class="groups">
@@ -102,7 +102,7 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 			{v.source === "template" && f.select("template", "Image", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
 			{v.source === "from" && f.select("from", "VM to clone", originals(false).map(vm => vm.name), {required: true, help: "Without a guest agent, the clone of a running VM is crash-consistent."})}
 			{v.source === "from-template" && f.select("from", "Template", originals(true).map(vm => vm.name), {required: true, then: from => void lookAtTemplate({...v, from}).then(f.set, say),
-				help: originals(true).length ? undefined : "There is none yet. Convert a stopped VM under More."})}
+				help: originals(true).length ? nodeOfOriginal(v) && `The VM is made on the template's node, ${nodeOfOriginal(v)}.` : "There is none yet. Convert a stopped VM under More."})}
 			{f.text("tags", "Tags")}<UploadProgress/>
 		</fieldset>
 		{isClone(v) ? cloneFields(f, r) : <>

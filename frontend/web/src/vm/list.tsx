@@ -1,7 +1,7 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
 import {api} from "../api"
-import {percent, rate, size, span, stateOf} from "../format"
+import {percent, rate, size, span, stateOf, to} from "../format"
 import {isOn, may, seesNode, state} from "../state"
 import {useEvents, useLoad, useWindow} from "../ui/hooks"
 import {Admin, Buttons, Head, Search, Status, Tags, type Content} from "../ui/parts"
@@ -75,7 +75,7 @@ export function VMList() {
 			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
 			{selected.length > 0 && <Bulk vms={selected}/>}
 			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
-			<Buttons><Admin run={restore}>Restore a backup</Admin><Admin run={importOVA}>Import an OVA</Admin></Buttons>
+			<Buttons><a class="button" href={to("snapshots")}>All snapshots</a><Admin run={restore}>Restore a backup</Admin><Admin run={importOVA}>Import an OVA</Admin></Buttons>
 		</Head>
 		<div class="vms" onScroll={onScroll}><div style={padding}><table>
 			<thead><tr>
