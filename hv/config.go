@@ -135,6 +135,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for vsock, which %s has not", ErrConfig, c.Name, c.Machine)
 	case (c.Firmware.Kind != machine.NoFirmware || c.LocalClock || c.HyperV) && !version.Has(machine.Q35):
 		return fmt.Errorf("%w: VM %s asks for firmware, a local clock or Hyper-V's interface, which %s has not", ErrConfig, c.Name, c.Machine)
+	case c.Watchdog != machine.NoWatchdog && !version.Has(machine.Q35):
+		return fmt.Errorf("%w: VM %s asks for a watchdog, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.TPM && c.Firmware.Kind == machine.NoFirmware:
 		return fmt.Errorf("%w: VM %s asks for a TPM, which needs firmware", ErrConfig, c.Name)
 	case c.VCPUs == 0 || c.VCPUs > vcpu.MaxVCPUs:

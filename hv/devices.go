@@ -43,10 +43,11 @@ func (b builder) addDevices() (err error) {
 		AddressBits: uint(b.policy.PhysAddrBits()),
 		LINT0:       b.cpus[0].lapic.LINT(apic.LINT0), Deliver: b.deliver,
 		VMCALL: b.vm.host.Backend.Caps().VMCALL, FlushTLBs: b.backVM.FlushTLBs,
-		Print:    b.vm.console.print,
-		PowerOff: func() { b.end(Reason{Cause: CausePowerOff}) },
-		Reset:    b.restart,
-		Exit:     func(code uint32) { b.end(Reason{Cause: CauseDebugExit, Code: code}) },
+		Print:           b.vm.console.print,
+		PowerOff:        func() { b.end(Reason{Cause: CausePowerOff}) },
+		Reset:           b.restart,
+		WatchdogExpired: b.watchdogExpired, BootOnce: b.vm.bootOnce,
+		Exit: func(code uint32) { b.end(Reason{Cause: CauseDebugExit, Code: code}) },
 	})
 	if err != nil {
 		return err

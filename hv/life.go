@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/devices"
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
@@ -194,4 +195,18 @@ func (b *board) panicked(who string, p any, stack []byte, c *cpu) {
 		r.Report = c.tryReport()
 	}
 	b.end(r)
+}
+
+// watchdogExpired carries out the action of the VM's watchdog. It does not block.
+func (b *board) watchdogExpired() {
+	action := b.vm.cfg.Watchdog
+	b.logf("its watchdog has expired (watchdog: %s)", action)
+	switch action {
+	case machine.WatchdogReset:
+		b.restart()
+	case machine.WatchdogPowerOff:
+		b.end(Reason{Cause: CausePowerOff, Detail: "its watchdog has expired"})
+	case machine.WatchdogNMI:
+		b.nmi()
+	}
 }

@@ -47,6 +47,8 @@ type VM struct {
 	lease  uint64 // host TSC at which the lease expires; 0: none
 
 	version machine.Version // the descriptor of cfg.Machine; never changes
+
+	bootOnce machine.BootOnce // during StartFrom; the operation lock guards it
 }
 
 // New defines a VM. It takes no memory before Start.
@@ -137,8 +139,13 @@ func (vm *VM) Held() uint64 {
 
 // Start powers the VM on: it builds the board, loads the kernel and runs it. If the lease has
 // expired, the VM is paused before its first instruction, with CauseDeadline.
-func (vm *VM) Start() error {
+func (vm *VM) Start() error { return vm.StartFrom("") }
+
+// StartFrom is Start with another first choice of the firmware, until the next reset.
+func (vm *VM) StartFrom(first machine.BootOnce) error {
 	return vm.operate("start", func() error {
+		vm.bootOnce = first
+		defer func() { vm.bootOnce = "" }()
 		if err := vm.in("start", StateCreated, StateStopped, StateCrashed); err != nil {
 			return err
 		}

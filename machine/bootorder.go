@@ -14,6 +14,24 @@ const (
 	bootNIC   = "nic"
 )
 
+// BootOnce is what firmware tries first: disk, cdrom, nic, BootSetup, or nothing.
+type BootOnce string
+
+// BootSetup opens the setup of UEFI.
+const BootSetup BootOnce = "setup"
+
+// before returns a Firmware.BootOrder with o at its beginning.
+func (o BootOnce) before(names []string) []string {
+	return slices.Concat([]string{string(o)}, orDefault(names))
+}
+
+func orDefault(names []string) []string {
+	if len(names) == 0 {
+		return []string{bootDisk, bootCDROM}
+	}
+	return names
+}
+
 // bootDevice is a disk, CD drive or NIC with its Open Firmware path, by which fw_cfg names it.
 type bootDevice struct {
 	kind   string
@@ -61,9 +79,7 @@ func (m *Machine) bootDevices() (b bootDevices) {
 // order returns the fw_cfg file for a Firmware.BootOrder. By default disks come before CD drives, so
 // that an installer does not start again when it has finished.
 func (b bootDevices) order(names []string) []byte {
-	if len(names) == 0 {
-		names = []string{bootDisk, bootCDROM}
-	}
+	names = orDefault(names)
 	sorted := slices.SortedStableFunc(slices.Values(b), func(x, y bootDevice) int { return x.number - y.number })
 	var text []byte
 	for _, name := range names {

@@ -5,13 +5,13 @@
 // A machine version is one descriptor in version.go (memory layout, devices, virtio features), and
 // never changes once released. A machine depends only on its Config, so it can be built without a VM.
 //
-// Imports allowed: boot, boot/acpi, boot/firmware, boot/layout, boot/smbios, devices,
+// Imports allowed: boot, boot/acpi, boot/firmware, boot/firmware/secureboot, boot/layout, boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/ahci, devices/backlog, devices/debugcon,
 // devices/debugexit, devices/diskio, devices/dma, devices/e1000e, devices/flash, devices/fwcfg,
 // devices/hpet, devices/hyperv, devices/i8042, devices/ioapic, devices/kvmclock, devices/nvme,
 // devices/passthrough, devices/pci, devices/pic, devices/pit, devices/rtc, devices/tpm, devices/uart, devices/vga, devices/virtio,
 // devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/mem,
 // devices/virtio/net, devices/virtio/rng, devices/virtio/serial, devices/virtio/vsock,
-// devices/scsiring, devices/vmgenid, devices/xhci, internal/passthrough, internal/scsiring, vcpu, vcpu/apic,
+// devices/scsiring, devices/vmgenid, devices/watchdog, devices/xhci, internal/passthrough, internal/scsiring, vcpu, vcpu/apic,
 // machine/nvram, memory, memory/budget, network/ether, storage/block, x86.
 package machine

@@ -3,9 +3,11 @@ package machine
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"ringo/boot"
 	"ringo/boot/firmware"
+	"ringo/boot/firmware/secureboot"
 	"ringo/boot/layout"
 	"ringo/devices/flash"
 	"ringo/devices/fwcfg"
@@ -89,6 +91,7 @@ func (m *Machine) BootFirmware() (*boot.Entry, error) {
 		return nil, fmt.Errorf("firmware: %w", err)
 	}
 	m.rom.fwcfg.Load(files)
+	m.cfg.BootOnce = ""
 	if m.cfg.Firmware.Kind == BIOS {
 		if err := m.shadowBIOS(); err != nil {
 			return nil, fmt.Errorf("firmware: %w", err)
@@ -112,6 +115,10 @@ func (m *Machine) loadROM() error {
 		return err
 	}
 	variables, err := m.firstVariables()
+	if err == nil && c.BootOnce == BootSetup {
+		variables = slices.Clone(variables)
+		err = secureboot.RequestSetup(variables)
+	}
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (m *Machine) firmwareFiles() (fwcfg.Files, error) {
 		"etc/smbios/smbios-tables": structures,
 		"etc/show-boot-menu":       {0, 0}, // SeaBIOS would wait 2.5 s for a key
 		"etc/usb-time-sigatt":      {0, 0}, // and 100 ms for devices on empty USB ports
-		"bootorder":                m.bootDevices().order(c.Firmware.BootOrder),
+		"bootorder":                m.bootDevices().order(c.BootOnce.before(c.Firmware.BootOrder)),
 	}
 	if c.Firmware.Kind == BIOS {
 		if files[vgaBIOSFile], err = m.readFirmware(firmware.VGABIOS); err != nil {
@@ -75,7 +75,7 @@ func (m *Machine) finalTables() fwcfg.Files {
 func (m *Machine) q35Tables() (*acpi.Tables, error) {
 	c := &m.cfg
 	q := acpi.Q35{
-		VCPUs: m.VCPUs(), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout, TPM: m.describeTPM(),
+		VCPUs: m.VCPUs(), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout, TPM: m.describeTPM(), Watchdog: m.describeWatchdog(),
 		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line, LastBus: m.lastBus},
 	}
 	if c.Present != 0 {

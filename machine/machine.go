@@ -31,6 +31,8 @@ type Config struct {
 	// HotAdd is how many bytes virtio-mem can add in Layout.Hotplug; 0 leaves the device out.
 	HotAdd uint64
 
+	// BootOnce changes how firmware boots, until the first reset.
+	BootOnce BootOnce
 	// OpenFirmware reads a file of boot/firmware.
 	OpenFirmware func(name string) (io.Reader, error)
 	// NVRAM is the state kept from the last run. NVRAMChanged is called when Machine.NVRAM may have
@@ -86,6 +88,7 @@ type Config struct {
 	Print           func([]byte)
 	PowerOff, Reset func()
 	Exit            func(code uint32)
+	WatchdogExpired func()
 }
 
 // Machine is the hardware of one VM.
@@ -137,6 +140,9 @@ func New(c Config) (*Machine, error) {
 	}
 	if c.TPM {
 		steps = append(steps, m.addTPM)
+	}
+	if c.Watchdog != NoWatchdog {
+		steps = append(steps, m.addWatchdog)
 	}
 	for _, add := range steps {
 		if err := add(); err != nil {

@@ -28,4 +28,6 @@ type Options struct {
 	HyperV bool
 	// TPM adds a TPM 2.0. It needs Firmware.
 	TPM bool
+	// Watchdog adds one.
+	Watchdog WatchdogAction
 }

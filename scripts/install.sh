@@ -322,7 +322,7 @@ fetch_kernel() {
 		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators build/cache/bond
 		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
-			-o -name cdrom.ko -o -name isofs.ko -o -name efivarfs.ko \) -exec cp {} "$tmp/kvm" \;
+			-o -name cdrom.ko -o -name isofs.ko -o -name efivarfs.ko -o -name watchdog.ko -o -name wdat_wdt.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
 			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
@@ -350,7 +350,7 @@ fetch_kernel() {
 has_kernel() {
 	[ -s "build/cache/$1" ] && [ -s "build/cache/$1.version" ] || return 1
 	[ "$1" != vmlinuz-generic ] || ! is_debian || [ -s build/cache/generic/nvme.ko ] || return 1
-	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/efivarfs.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
+	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/wdat_wdt.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
 }
 
 # require_kernel is fetch_kernel, unless build/cache has that kernel.

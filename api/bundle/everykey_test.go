@@ -196,6 +196,8 @@ vms:
     memory: 4M
     kernel: initrd
     vcpus-max: 4
+    watchdog: reset
+    memory-hot-add: manual
     agent: true
     disks:
       - ram: 1M

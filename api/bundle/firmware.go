@@ -266,6 +266,8 @@ func (v *VM) needsChipset() string {
 		return "local clock"
 	case v.HyperV:
 		return "Hyper-V interface"
+	case v.Watchdog != "":
+		return "watchdog"
 	case v.VCPUsMax != 0:
 		return "vcpus-max"
 	case len(v.PCI) > 0:

@@ -10,6 +10,15 @@ const (
 	DefaultMemoryWeight = 100
 )
 
+// HotAddPolicy says who has memory hot-added.
+type HotAddPolicy string
+
+// Policies of hot-add.
+const (
+	HotAddAuto   HotAddPolicy = "auto"   // also the node, when the guest needs more
+	HotAddManual HotAddPolicy = "manual" // only a user
+)
+
 // MinMemory is the RAM that the node never reclaims from the VM.
 func (v *VM) MinMemory() uint64 { return cmp.Or(v.MemoryMin, v.Memory) }
 

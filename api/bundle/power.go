@@ -13,3 +13,14 @@ const (
 
 // TimeToShutDown is ShutdownTimeout, or its default.
 func (v *VM) TimeToShutDown() time.Duration { return cmp.Or(v.ShutdownTimeout, DefaultShutdownTimeout) }
+
+// WatchdogAction is what happens when a guest does not reset its watchdog in time.
+type WatchdogAction string
+
+// Actions of a watchdog.
+const (
+	WatchdogReset    WatchdogAction = "reset"
+	WatchdogPoweroff WatchdogAction = "poweroff"
+	WatchdogNMI      WatchdogAction = "nmi"
+	WatchdogLog      WatchdogAction = "log"
+)

@@ -84,6 +84,8 @@ var vmKeys = []key[VM]{
 	{"memory-min", func(f field, v *VM) { v.MemoryMin = f.size(MinMemory, MaxMemory, MemoryStep) }},
 	// The limit of hot-add by virtio-mem, at least `memory`; needs `ringo-2`. Default: `memory`.
 	{"memory-max", func(f field, v *VM) { v.MemoryMax = f.size(MinMemory, MaxMemory, MemoryStep) }},
+	// With `auto` the node also adds memory by itself, when the guest needs it. Default: `auto`.
+	{"memory-hot-add", func(f field, v *VM) { v.MemoryHotAdd = choice(f, HotAddAuto, HotAddManual) }},
 	// Dynamic VMs: headroom above the guest's demand, in percent. Default: 20.
 	{"memory-buffer", func(f field, v *VM) { v.MemoryBuffer = f.percent(0, MaxMemoryBuffer) }},
 	// Dynamic VMs: share against other VMs, when RAM is short. Default: 100.
@@ -127,6 +129,10 @@ var vmKeys = []key[VM]{
 	{"delete-protection", func(f field, v *VM) { v.DeleteProtection = f.boolean() }},
 	// After a triple fault, a shutdown or a fault of Ringo that the VM caused; `keep` leaves it for inspection. Default: `stop`.
 	{"on-crash", func(f field, v *VM) { v.OnCrash = choice(f, CrashStop, CrashRestart, CrashKeep) }},
+	// Adds an ACPI watchdog (WDAT), with what happens when the guest lets it expire; needs `ringo-3`. Default: none.
+	{"watchdog", func(f field, v *VM) {
+		v.Watchdog = choice(f, WatchdogReset, WatchdogPoweroff, WatchdogNMI, WatchdogLog)
+	}},
 	// After the guest has powered itself off. Default: `stop`.
 	{"on-poweroff", func(f field, v *VM) { v.OnPoweroff = choice(f, PoweroffStop, PoweroffRestart) }},
 	{"console", func(f field, v *VM) { nested(f, vmConsoleKeys, &v.Console) }},

@@ -93,8 +93,10 @@ type VM struct {
 	CPUID         CPUID
 	DebugExit     bool // a debug-exit port for tests
 
-	ShutdownTimeout  time.Duration // that the guest has to shut down; 0: not given
-	DeleteProtection bool          // neither the VM nor its disks can be deleted or replaced
+	MemoryHotAdd     HotAddPolicy   // "": HotAddAuto
+	Watchdog         WatchdogAction // "": the VM has none
+	ShutdownTimeout  time.Duration  // that the guest has to shut down; 0: not given
+	DeleteProtection bool           // neither the VM nor its disks can be deleted or replaced
 
 	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
 	SnapshotKeep  int           // how many of them stay

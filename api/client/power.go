@@ -26,3 +26,8 @@ func (v VMs) Hibernate(ctx context.Context, name, version string) (v1.Task, erro
 func (v VMs) DiscardSavedState(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodDelete, vmPath(name)+"/saved-state", version, nil, nil)
 }
+
+// Boot starts a VM from one of v1.BootTargets, once.
+func (v VMs) Boot(ctx context.Context, name, version, from string) (v1.VM, error) {
+	return call[v1.VM](ctx, v.c, http.MethodPost, vmPath(name)+"/boot", version, v1.Boot{From: from})
+}

@@ -11,3 +11,19 @@ const SavedState = "saved+state"
 
 // ReasonHibernated is the reason of a VM that is hibernated.
 const ReasonHibernated = "hibernated"
+
+// What a VM can boot from for one start.
+const (
+	BootDisk    = "disk"
+	BootCDROM   = "cdrom"
+	BootNetwork = "network"
+	BootSetup   = "setup"
+)
+
+// BootTargets lists them.
+func BootTargets() []string { return []string{BootCDROM, BootDisk, BootNetwork, BootSetup} }
+
+// Boot is the body of POST /v1/vms/NAME/boot.
+type Boot struct {
+	From string `json:"from" enum:"cdrom,disk,network,setup" doc:"what the firmware tries first, until the guest's first reset; setup opens that of UEFI"`
+}

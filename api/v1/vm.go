@@ -206,6 +206,8 @@ type Definition struct {
 	NICs          []DefinedNIC    `json:"nics" required:"false"`
 	PCI           []DefinedPCI    `json:"pci,omitempty" doc:"PCI devices of the node that the guest drives itself"`
 
+	MemoryHotAdd     string `json:"memory-hot-add,omitempty" enum:"auto,manual" doc:"manual: the node adds no memory by itself. Default: auto"`
+	Watchdog         string `json:"watchdog,omitempty" enum:"reset,poweroff,nmi,log" doc:"adds a watchdog, with its action. Default: none"`
 	ShutdownTimeout  string `json:"shutdown-timeout,omitempty" doc:"how long the guest has to shut down, such as 10m. Default: 1m"`
 	DeleteProtection bool   `json:"delete-protection,omitempty" doc:"neither the VM nor its disks can be deleted or replaced"`
 

@@ -21,6 +21,8 @@ type Q35 struct {
 	Layout *layout.Layout
 	// TPM is nil without one. Tables with it need firmware to load them.
 	TPM *TPM
+	// Watchdog is nil without one.
+	Watchdog *Watchdog
 }
 
 // Offsets of the pointers in the FADT and the RSDP, and of the first in the RSDT and XSDT.
@@ -73,6 +75,9 @@ func (q *Q35) Tables() (*Tables, error) {
 	}
 	if q.TPM != nil {
 		long = append(long, q.TPM.addTable(t))
+	}
+	if q.Watchdog != nil {
+		long = append(long, t.add(q.Watchdog.table()))
 	}
 	var short []uint32
 	for _, at := range long {

@@ -32,6 +32,7 @@ const (
 	FWConfigSize        = 12
 	GPEPort             = PMBase + 0x20
 	GPESize             = 16
+	WatchdogPort        = 0x6C0 // with a watchdog; 16 ports
 	HotplugPort         = 0xCC0
 	HotplugSize         = 12
 	CPUCountPort        = HotplugPort + HotplugSize // with vcpus-max: how many vCPUs are present

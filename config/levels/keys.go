@@ -25,7 +25,7 @@ var keys = map[release.Level][]string{
 	release.Level04: {
 		"node.ups.below-charge", "node.ups.after", "logins.parameters",
 		"backup-jobs.verify-within", "backup-jobs.test-every", "backup-jobs.test-pool",
-		"vms.shutdown-timeout", "vms.delete-protection",
+		"vms.shutdown-timeout", "vms.delete-protection", "vms.watchdog", "vms.memory-hot-add",
 		"vms.template", "vms.disks.snapshot",
 	},
 }

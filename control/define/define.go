@@ -201,7 +201,7 @@ func (d *draft) locate(err error) error {
 func (s *Editor) stored(result v1.Defined) (v1.Defined, error) {
 	text, err := s.VMText(result.Name)
 	if v, absent := s.Node.VMs.Find(result.Name); absent == nil {
-		result.Pending = v.Next() != nil
+		result.Pending = v.Next() != nil && s.VMs.Describe(v).Next != nil
 	}
 	result.Text = text.Text
 	return result, err
@@ -250,7 +250,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	if err != nil {
 		return result, err
 	}
-	edits := slices.Concat(p.Edits, password)
+	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits))
 	for _, volume := range volumes {
 		edits = append(edits, withVolume("disks", volume))
 	}

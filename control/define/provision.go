@@ -166,7 +166,7 @@ func (p *provisioning) plan(uploaded bool) error {
 	return nil
 }
 
-// withDefaults gives a new VM the guest agent, vCPU hot-add and the newest machine, unless the user has set
+// withDefaults gives a new VM the guest agent, hot-add and the newest machine, unless the user has set
 // them, or a member of the cluster does not know them. It removes agent: false, for the sake of those.
 func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
@@ -184,6 +184,9 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 		if most := min(p.Host.Machine.GuestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs); open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
 			edits = append(edits, setKey("vcpus-max", strconv.Itoa(most)))
 		}
+	}
+	if p.clone == nil {
+		edits = append(edits, p.allowHotAdd(d.vm, open)...)
 	}
 	if m := p.Host.NewVMMachine(); m != "" && p.clone == nil && open("machine") && d.vm.HasChipset() {
 		edits = append(edits, setKey("machine", m))

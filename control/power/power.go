@@ -15,6 +15,7 @@ import (
 	"ringo/control/version"
 	"ringo/control/vms"
 	"ringo/node"
+	"ringo/node/vm"
 )
 
 // Manager applies power actions.
@@ -50,6 +51,28 @@ func (s *Manager) Act(ctx context.Context, u users.User, name, action string, pr
 		err = vms.Actions[action](v)
 	}
 	if err != nil {
+		return v1.VM{}, err
+	}
+	return s.VMs.Describe(v), nil
+}
+
+// Boot starts a VM from one of v1's boot targets. An HA VM starts on this node.
+func (s *Manager) Boot(name string, b v1.Boot, pre version.Precondition) (v1.VM, error) {
+	defer s.Locks.VM(name)()
+	_, err := s.VMs.FindChecked(name, pre)
+	if d := s.Node.VMs.Stored(name); err == nil && d != nil { // before the cluster assigns it
+		_, err = vm.CheckBootOnce(d, b.From)
+	}
+	if err != nil {
+		return v1.VM{}, err
+	}
+	s.Exports.Yield(name)
+	v, unpin, err := s.Node.VMs.Pin(name)
+	if err != nil {
+		return v1.VM{}, err
+	}
+	defer unpin()
+	if err := v.StartFrom(b.From); err != nil {
 		return v1.VM{}, err
 	}
 	return s.VMs.Describe(v), nil

@@ -58,10 +58,23 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	if next := v.Next(); next != nil && isStopped(st.State) {
 		x.Definition = Definition(next)
 	} else if next != nil {
-		d := Definition(next)
-		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.Hotplug().Problem)
+		describePending(&x, v, Definition(next))
 	}
 	return x
+}
+
+// describePending adds the next definition of a VM that is on, unless hot-added memory is all that differs.
+func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
+	added, why := v.Memory().Added()
+	if added {
+		if x.Definition.Memory = next.Memory; reflect.DeepEqual(x.Definition, next) {
+			return
+		}
+	}
+	x.Next, x.Pending = &next, pendingChanges(x.Definition, next, v.Hotplug().Problem)
+	if i := slices.IndexFunc(x.Pending, func(c v1.PendingChange) bool { return c.Key == "memory" }); i >= 0 && why != nil {
+		x.Pending[i].Reason = why.Error()
+	}
 }
 
 // isStopped reports whether a VM is off, and not kept after a crash. Such a VM gets its latest definition

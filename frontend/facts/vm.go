@@ -117,6 +117,7 @@ func (w vmWriter) resources(v *v1.VM) {
 	if least, most := cmp.Or(d.MemoryMin, d.Memory), cmp.Or(d.MemoryMax, d.Memory); least < most {
 		w.value("memory-min", w.size(least))
 		w.value("memory-max", w.size(most))
+		w.row("memory-hot-add", d.MemoryHotAdd)
 		w.value("memory-buffer", fmt.Sprint(*cmp.Or(d.MemoryBuffer, new(bundle.DefaultMemoryBuffer)), "%"))
 		w.value("memory-weight", cmp.Or(d.MemoryWeight, bundle.DefaultMemoryWeight))
 		w.value("memory-group", d.MemoryGroup)
@@ -158,6 +159,7 @@ func (w vmWriter) boot(d *v1.Definition) {
 	w.value("autostart", autostart)
 	w.value("on-crash", d.OnCrash)
 	w.value("on-poweroff", d.OnPoweroff)
+	w.row("watchdog", d.Watchdog)
 	w.row("shutdown-timeout", d.ShutdownTimeout)
 	if d.DeleteProtection {
 		w.value("delete-protection", "yes")

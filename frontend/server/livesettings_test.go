@@ -83,6 +83,7 @@ const restartBase = "uuid: 11111111-2222-3333-4444-000000000000\ndisks: [{ram: 1
 
 var restartSettings = []string{
 	"memory: 10M", "memory: 64M\nmemory-min: 32M\nmemory-max: 256M\nmemory-group: a", "vcpus-max: 4",
+	"memory-hot-add: manual", "watchdog: reset",
 	"machine: ringo-2\nvcpus-max:", "uuid: 11111111-2222-3333-4444-555555555555", "os: windows", "hyper-v: true",
 	"machine: ringo-4\nignore-msrs: true",
 	"memory: 256M\nkernel:\nfirmware: uefi\nsecure-boot: true\ntpm: true\nboot-order: [disk]",

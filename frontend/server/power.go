@@ -17,6 +17,14 @@ type guestShutdown struct {
 
 // powerRoutes are the power operations that are not plain actions.
 func powerRoutes(r *routes, c *control.Control) {
+	add(r, v1.RoleOperate, operation(http.MethodPost, "/v1/vms/{name}/boot", "boot-vm", "Start a VM from another device, or into the setup of its firmware, once"),
+		func(_ context.Context, in *struct {
+			Named
+			Change
+			Body v1.Boot
+		}) (*body[v1.VM], error) {
+			return bodyOf(c.Power.Boot(in.Name, in.Body, in.check))
+		})
 	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, "/v1/vms/{name}/shutdown-and-wait", "shut-down-vm", "Shut a guest down, in a task that is done when the VM is off")),
 		func(ctx context.Context, in *guestShutdown) (*body[v1.Task], error) {
 			return taskBody(c.Power.StartShutdown(userOf(ctx), in.Name, in.Body, in.check))

@@ -15,7 +15,11 @@ type Spec struct {
 	Device         uint64 // video memory and ROMs, which are never evicted
 	Buffer, Weight uint64
 	Group          string
+	Manual         bool // the balancer adds no memory by itself
 }
+
+// reserved reports whether all of the VM's memory is reserved in RAM, also what is hot-added.
+func (s *Spec) reserved() bool { return s.Manual && s.Min == s.Size }
 
 // grant is how a VM is backed.
 type grant struct {
@@ -28,6 +32,9 @@ const overheadShare = 100
 
 // back is the grant of a VM of that size.
 func back(s *Spec, size uint64, free grant) grant {
+	if s.reserved() {
+		free = grant{}
+	}
 	g := backing.Back(backing.Need{Size: size, Min: s.Min, Device: s.Device}, backing.Amounts{Swap: free.swap, Unbacked: free.unbacked})
 	return grant{ram: g.RAM, swap: g.Swap, unbacked: g.Unbacked, overhead: size / overheadShare}
 }
@@ -119,6 +126,9 @@ func (m *Manager) explain(s *Spec, size uint64, g grant, err error) error {
 	r, ok := errors.AsType[*admission.Refusal](err)
 	if !ok {
 		return err
+	}
+	if s.reserved() {
+		return &Refusal{r.Error()}
 	}
 	unswapped := g.ram - s.Device - s.Min
 	if unswapped == 0 {

@@ -50,8 +50,8 @@ func (g *Guest) observe(now time.Time, elapsed time.Duration) balance.VM {
 	if s.Balloon.Reports != w.reports {
 		w.reports, w.reportedAt = s.Balloon.Reports, now
 	}
-	if waiting := s.Stalled-w.stalled > elapsed/2; waiting != w.waiting {
-		w.waiting = waiting
+	if waiting := s.Stalled-w.stalled > elapsed/2; waiting != w.waiting || s.Size != w.size && g.defined != 0 {
+		w.waiting, w.size = waiting, s.Size
 		g.manager.env.Changed()
 	}
 	w.stalled = s.Stalled
@@ -75,8 +75,8 @@ func (g *Guest) lastPlan(s hv.MemoryStatus) balance.Plan {
 // apply carries a plan out. requested is the size that the plan was made for.
 func (g *Guest) apply(p balance.Plan, requested uint64) {
 	t := hv.MemoryTargets{Balloon: p.Balloon}
-	if p.Size > requested && g.mayGrow(p.Size) {
-		t.Size = p.Size
+	if size := g.wantedSize(p); size > requested && g.mayGrow(size) {
+		t.Size = size
 	}
 	g.mu.Lock()
 	g.plan = p
@@ -88,6 +88,19 @@ func (g *Guest) apply(p balance.Plan, requested uint64) {
 	if s := g.machine.Memory(); s.Requested == requested && (t.Size != 0 || t.Balloon != s.Balloon.Target) {
 		g.machine.SetMemoryTargets(t)
 	}
+}
+
+// wantedSize is the size of a plan, or the definition's if that is more.
+func (g *Guest) wantedSize(p balance.Plan) (size uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.spec.Manual {
+		size = p.Size
+	}
+	if g.keeps {
+		size = max(size, g.defined)
+	}
+	return size
 }
 
 // mayGrow is canGrow for the balancer, which logs the first of a row of refusals. A refusal may cost a

@@ -37,6 +37,9 @@ type Guest struct {
 	grant grant
 	plan  balance.Plan
 	watch watch
+
+	defined uint64 // see Define
+	keeps   bool   // the balancer keeps the guest at that size, also after a reset
 }
 
 var _ hv.Pager = (*Guest)(nil)
@@ -47,6 +50,7 @@ type watch struct {
 	reportedAt time.Time
 	stalled    time.Duration
 	waiting    bool
+	size       uint64
 }
 
 // Backing implements hv.Pager.
@@ -153,6 +157,30 @@ func (g *Guest) canGrow(size uint64) error {
 // Resize asks the guest to have so much RAM, by hot-add or by unplugging. The balancer may add more
 // later. It is false if the VM does not run or is busy.
 func (g *Guest) Resize(size uint64) (bool, error) {
+	set, err := g.request(size)
+	if set {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.keeps = size >= g.defined
+	}
+	return set, err
+}
+
+// Define sets the memory of a changed definition, from the size at boot to the maximum. The guest is asked for it
+// now if that is possible, and else by the balancer.
+func (g *Guest) Define(size uint64) {
+	g.mu.Lock()
+	last := max(g.defined, g.spec.Size)
+	if size != last {
+		g.defined, g.keeps = size, true
+	}
+	g.mu.Unlock()
+	if size < last || size > last && size > g.machine.Memory().Requested {
+		_, _ = g.request(size) // the balancer logs why it cannot grow
+	}
+}
+
+func (g *Guest) request(size uint64) (bool, error) {
 	if err := g.canGrow(size); err != nil {
 		return false, err
 	}

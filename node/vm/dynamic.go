@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/node/overcommit"
 )
@@ -11,7 +12,7 @@ import (
 func specOf(d *bundle.VM) overcommit.Spec {
 	return overcommit.Spec{
 		Name: d.Name, Size: d.Memory, Min: d.MinMemory(), Max: d.MaxMemory(), Device: d.TotalMemory() - d.Memory,
-		Buffer: uint64(d.MemoryBuffer), Weight: uint64(d.MemoryWeight), Group: d.MemoryGroup,
+		Buffer: uint64(d.MemoryBuffer), Weight: uint64(d.MemoryWeight), Group: d.MemoryGroup, Manual: d.MemoryHotAdd == bundle.HotAddManual,
 	}
 }
 
@@ -44,6 +45,39 @@ func (mem *Memory) update(d *bundle.VM) error {
 		return refusal(d, g.Update(s.Min, s.Buffer, s.Weight))
 	}
 	return nil
+}
+
+// hotAdded returns the memory of the VM's latest definition if hot-add can give it that, and else the memory at boot.
+// The definition in effect keeps the latter, since the guest's address map depends on it.
+func (mem *Memory) hotAdded() uint64 {
+	d, size := mem.vm.Definition(), mem.vm.Latest().Memory
+	if size < d.Memory || size > d.MaxMemory() {
+		return d.Memory
+	}
+	return size
+}
+
+// applySize asks a running guest to have the memory of its latest definition. The caller holds op.
+func (mem *Memory) applySize() {
+	// More than the limit waits for the next start, and the guest keeps what it has.
+	if _, on := mem.Dynamic(); on && mem.vm.Latest().Memory <= mem.vm.Definition().MaxMemory() {
+		mem.pager.Load().Define(mem.hotAdded())
+	}
+}
+
+// ErrNotPlugged is why memory that hot-add offers is pending.
+var ErrNotPlugged = errcode.Conflict.New("the guest has not taken it yet; it needs a driver for virtio-mem, and the node the memory", "")
+
+// Added reports whether the guest has the memory of its latest definition by hot-add. The error is ErrNotPlugged
+// if it is asked to.
+func (mem *Memory) Added() (bool, error) {
+	switch size := mem.hotAdded(); {
+	case size == mem.vm.Definition().Memory:
+		return false, nil
+	case mem.vm.machine().Memory().Size < size:
+		return false, ErrNotPlugged
+	}
+	return true, nil
 }
 
 // Resize sets the guest's RAM target, between memory and memory-max. The balancer adds more when the

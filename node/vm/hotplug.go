@@ -229,6 +229,9 @@ func (m *Manager) AwaitHotplug(ctx context.Context, vms ...*VM) {
 	defer w.Close()
 	patience := time.After(consentTime)
 	busy := func(v *VM) bool {
+		if _, why := v.memory.Added(); why != nil && patience != nil && v.machine().Memory().CanHotAdd {
+			return true
+		}
 		h := &v.hotplug
 		h.mu.Lock()
 		defer h.mu.Unlock()

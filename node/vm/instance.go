@@ -38,6 +38,7 @@ type machine interface {
 	Reason() hv.Reason
 	Uptime() time.Duration
 	Start() error
+	StartFrom(hw.BootOnce) error
 	Stop() error
 	Reset() error
 	Pause(context.Context) error
@@ -191,6 +192,7 @@ func (v *VM) redefine(next *instance) {
 		v.drives.applyMedia()
 		v.applyNodeKeys()
 		v.applyTuning()
+		v.memory.applySize()
 		return nil
 	})
 	v.hotplug.start()

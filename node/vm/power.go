@@ -77,7 +77,9 @@ func (v *VM) checkStart() error {
 }
 
 // boot powers the VM on with its latest definition. The caller holds op.
-func (v *VM) boot() error {
+func (v *VM) boot() error { return v.bootBy(machine.Start) }
+
+func (v *VM) bootBy(start func(machine) error) error {
 	v.memory.discardCrash()
 	if v.applyNext(); v.Definition().Template {
 		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)
@@ -88,7 +90,7 @@ func (v *VM) boot() error {
 	if !IsOn(v.machine().State()) {
 		v.terminal.DropInput()
 	}
-	if err := v.machine().Start(); err != nil {
+	if err := start(v.machine()); err != nil {
 		v.memory.releaseIfOff()
 		return err
 	}

@@ -58,6 +58,7 @@ pools:
 	}
 	long := append(poolCases(files, disks), hotAdds(node, disks)...)
 	long = append(long, hotPlugs(node, disks)...)
+	long = append(long, bootsOnce(node, disks)...)
 	long = append(long, passthroughs(disks)...)
 	long = append(long, sriovCases(disks)...)
 	long = append(long, nodesPowerButton(files, disks), secureBoot2023(node, disks), nodeTPM(node, disks))

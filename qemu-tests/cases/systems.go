@@ -46,7 +46,22 @@ func otherSystems() []qt.Case {
 		},
 		Script: qt.Expect(`Command line: com1=115200,8n1 console=com1 noreboot`, "RINGO-CHECK timer PASS", "RINGO-GUEST-DONE failed=0"),
 		Exit:   qt.Killed,
-	}, reboots(), pauses()}
+	}, reboots(), pauses(), watchdog()}
+}
+
+// watchdog has Linux's own driver serve the watchdog, and then neglect it.
+func watchdog() qt.Case {
+	return qt.Case{
+		Name:    "linux-watchdog",
+		About:   "Linux drives the watchdog by its ACPI table, is reset by it, and learns why",
+		SMP:     qt.ForGuests(qt.QEMU, 1),
+		Timeout: 4 * time.Minute,
+		Config: "vms:\n- name: linux\n  memory: 128M\n  watchdog: reset\n  kernel: vmlinuz\n  initrd: initramfs\n" +
+			"  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=watchdog\n",
+		Files:  testLinux,
+		Script: qt.Expect("RINGO-WATCHDOG served", "RINGO-CHECK watchdog PASS"),
+		Exit:   qt.Killed,
+	}
 }
 
 // pauses has Linux compare its date with the host's before and after a pause.

@@ -135,7 +135,7 @@ func testFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"ptp_kvm.ko", "cdrom.ko", "isofs.ko", "efivarfs.ko"} {
+	for _, name := range []string{"ptp_kvm.ko", "cdrom.ko", "isofs.ko", "efivarfs.ko", "watchdog.ko", "wdat_wdt.ko"} {
 		if data, err := os.ReadFile(filepath.Join(root, "build/cache/kvm", name)); err == nil {
 			drivers = append(drivers, cpio.StaticFile(path.Join(modules.Dir[1:], name), string(data), 0o644))
 		}

@@ -62,6 +62,7 @@ var checks = []check{
 	{"host-clock", "the module ptp_kvm has the host's time", checkHostClock},
 	{"vsock", "a client of AF_VSOCK gets back what it has sent", checkVsock},
 	{"pause", "the date is right after a pause", checkPause},
+	{"watchdog", "the watchdog stays quiet while it is served, and then resets the guest", checkWatchdog},
 	{"input", "a line from the console arrives whole", checkInput},
 }
 

@@ -191,7 +191,7 @@ func settingsNotInOVA(x *v1.Export) string {
 		}
 	}
 	add("", map[string]bool{
-		"tags": len(d.Tags) > 0, "memory-min": d.MemoryMin != 0 && d.MemoryMin != d.Memory, "memory-max": d.MemoryMax > d.Memory, "memory-group": d.MemoryGroup != "",
+		"tags": len(d.Tags) > 0, "memory-min": d.MemoryMin != 0 && d.MemoryMin != d.Memory, "memory-max": d.MemoryMax > d.Memory && d.MemoryHotAdd != string(bundle.HotAddManual), "memory-group": d.MemoryGroup != "",
 		"vcpus-max": d.VCPUsMax != 0, "cpu-cap": d.CPUCap != 0, "boot-order": len(d.BootOrder) > 0, "cmdline": d.Cmdline != "",
 		"on-crash": d.OnCrash != "" && d.OnCrash != "stop", "on-poweroff": d.OnPoweroff == "restart", "start-delay": d.StartDelay != 0,
 		"clock": d.Clock == "local" && d.OS != "windows", "clock-offset": d.ClockOffset != "" && d.ClockOffset != "0s",

@@ -27,7 +27,7 @@ func powerCommands() []*cobra.Command {
 		return forEachVM(action, about, 1, act(action, done))
 	}
 	return []*cobra.Command{
-		simple(v1.ActionStart, "start VMs", "started"), shutdownCommand(), rebootCommand(), hibernateCommand(), waitCommand(),
+		startCommand(), shutdownCommand(), rebootCommand(), hibernateCommand(), waitCommand(),
 		askFirst(notShutDown, simple(v1.ActionStop, "power VMs off at once; the guests may lose data", "turned off")),
 		askFirst(notShutDown, simple(v1.ActionReset, "press the reset button; the guests may lose data", "reset")),
 		simple(v1.ActionPause, "pause VMs", "paused"),
@@ -126,6 +126,19 @@ func withShutdownFlags(c *cobra.Command, o *v1.GuestShutdown) *cobra.Command {
 		return run(cmd, args)
 	}
 	return askFirst("If the guest of $1 does not shut down in time, it loses what it has not written.", c, "force")
+}
+
+func startCommand() *cobra.Command {
+	var from string
+	c := forEachVM(v1.ActionStart, "start VMs, or resume hibernated ones", 1, func(cmd *cobra.Command, c *client.Client, name string) (v1.VM, string, error) {
+		if from == "" {
+			return act(v1.ActionStart, "started")(cmd, c, name)
+		}
+		v, err := c.VMs().Boot(cmd.Context(), name, client.Any, from)
+		return v, "started from " + from, err
+	})
+	c.Flags().StringVar(&from, "boot", "", "for this start only: cdrom, disk, network, or the setup of UEFI")
+	return c
 }
 
 func shutdownCommand() *cobra.Command {

@@ -91,7 +91,7 @@ export function Options({vm}: Props) {
 		["Guest agent", d.agent ? "yes" : "no"],
 		["Start with the node", d.autostart ? "yes" : "no"], ["Start order", d["start-order"]], ["Start delay", span(d["start-delay"] ?? 0)],
 		["After a crash", d["on-crash"]], ["After a power-off", d["on-poweroff"]],
-		["Shutdown timeout", d["shutdown-timeout"] ?? "1m"], ["Delete protection", d["delete-protection"] ? "yes" : "no"],
+		["Watchdog", d.watchdog ?? "none"], ["Shutdown timeout", d["shutdown-timeout"] ?? "1m"], ["Delete protection", d["delete-protection"] ? "yes" : "no"],
 	]}/></Section>
 }
 

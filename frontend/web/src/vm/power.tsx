@@ -79,6 +79,17 @@ async function confirmAndAct(vm: Target, action: Action): Promise<void> {
 	if (state.cluster) await poll()
 }
 
+const bootTargets = [["cdrom", "CD drive"], ["disk", "Disk"], ["network", "Network"], ["setup", "UEFI setup"]] as const
+
+export const bootOnce = (vm: Target) => dialog({
+	title: `Start ${vm.name} from`, yes: "Start", values: {from: "cdrom" as typeof bootTargets[number][0]},
+	body: f => f.select("from", "Boot from", bootTargets, {help: "For this start only; the boot order stays."}),
+	async submit(body) {
+		await api("POST /v1/vms/{name}/boot", {name: vm.name, node: nodeOf(vm), version: any, body})
+		if (state.cluster) await poll()
+	},
+})
+
 // Power has a button for each of some actions that the VM's state allows.
 export const Power = ({vm, only}: {vm: Target, only: Action[]}) => <>{may("operate") && only.filter(a => actions[a].can(vm)).map(a =>
 	<Button key={a} look={a === "start" || a === "resume" ? "main" : undefined} run={() => confirmAndAct(vm, a)}>{actions[a].label}</Button>)}</>

@@ -14,7 +14,7 @@ type Definition = Schema["Definition"]
 
 export const memoryStep = 2 * MiB
 export const memoryRange = (d: Definition): [number, number] => [d["memory-min"] ?? d.memory, d["memory-max"] ?? d.memory]
-export const isDynamic = (d: Definition): boolean => memoryRange(d)[0] < memoryRange(d)[1]
+export const isDynamic = (d: Definition): boolean => memoryRange(d)[0] < (d["memory-hot-add"] === "manual" ? d.memory : memoryRange(d)[1])
 
 export const systems = [["linux", "Linux or other"], ["windows", "Windows"]] as const
 export const firmwares = [["uefi", "UEFI"], ["bios", "BIOS"], ["", "None: the node loads the kernel"]] as const
@@ -24,11 +24,12 @@ export function editMemory(vm: VM) {
 	return editKeys(vm, {
 		title: `Memory of ${vm.name}`,
 		values: {
-			memory: d.memory, dynamic: isDynamic(d), "memory-min": d["memory-min"] ?? 0, "memory-max": d["memory-max"] ?? 0,
+			memory: d.memory, dynamic: isDynamic(d), "memory-min": d["memory-min"] ?? 0, "memory-max": isDynamic(d) ? d["memory-max"] ?? 0 : 0, limit: isDynamic(d) ? 0 : d["memory-max"] ?? 0,
 			"memory-buffer": String(d["memory-buffer"] ?? ""), "memory-weight": String(d["memory-weight"] ?? ""), "memory-group": d["memory-group"] ?? "",
 		},
 		body: f => <>
 			{f.size("memory", "Memory", memoryStep, {required: true})}{f.check("dynamic", "Dynamic memory")}
+			{!f.values.dynamic && f.size("limit", "Hot-add limit", memoryStep, {placeholder: "none", help: "Up to this, more memory applies while the VM runs."})}
 			{f.values.dynamic && <>
 				{f.size("memory-min", "Minimum", memoryStep, {required: !f.values["memory-max"], help: "Reserved in RAM. The rest needs the node's swap."})}
 				{f.size("memory-max", "Maximum", memoryStep, {placeholder: "as memory", help: "Memory is hot-added up to this."})}
@@ -37,7 +38,9 @@ export function editMemory(vm: VM) {
 				{f.text("memory-group", "Group", {help: "VMs of a group trust each other: their equal pages are stored once."})}
 			</>}
 		</>,
-		stored: ({dynamic, memory, ...limits}) => ({memory, ...dynamic ? limits : Object.fromEntries(Object.entries(limits).map(([k, v]) => [k, typeof v === "number" ? 0 : ""]))}),
+		stored: ({dynamic, memory, limit, ...limits}) => dynamic ? {memory, ...limits, "memory-hot-add": ""} : {
+			memory, ...Object.fromEntries(Object.entries(limits).map(([k, v]) => [k, typeof v === "number" ? 0 : ""])), "memory-max": limit, "memory-hot-add": limit ? "manual" : "",
+		},
 	})
 }
 
@@ -118,7 +121,7 @@ export function editOptions(vm: VM) {
 		values: {
 			agent: !!d.agent, autostart: !!d.autostart, "start-order": String(d["start-order"] ?? ""), "start-delay": d["start-delay"] ? `${d["start-delay"]}s` : "",
 			"on-crash": d["on-crash"] ?? "stop", "on-poweroff": d["on-poweroff"] ?? "stop",
-			"shutdown-timeout": d["shutdown-timeout"] ?? "", "delete-protection": !!d["delete-protection"],
+			watchdog: d.watchdog as string ?? "", "shutdown-timeout": d["shutdown-timeout"] ?? "", "delete-protection": !!d["delete-protection"],
 		},
 		body: f => <>
 			{f.check("agent", "Guest agent: qemu-guest-agent reports addresses, and freezes file systems for snapshots")}
@@ -127,9 +130,10 @@ export function editOptions(vm: VM) {
 			{f.text("shutdown-timeout", "Shutdown timeout", {placeholder: "1m", help: "How long the guest has to shut down, also when its node restarts."})}
 			{f.select("on-crash", "After a crash", [["stop", "Stop"], ["restart", "Restart"], ["keep", "Keep it for inspection"]])}
 			{f.select("on-poweroff", "After the guest has powered off", [["stop", "Stop"], ["restart", "Restart"]])}
+			{f.select("watchdog", "Watchdog", [["", "None"], ["reset", "Reset"], ["poweroff", "Power off"], ["nmi", "Send NMI"], ["log", "Only log"]], {help: "What happens when the guest stops serving it."})}
 			{f.check("delete-protection", "Delete protection: neither the VM nor its disks can be deleted or replaced")}
 		</>,
-		stored: v => ({...v, machine: v.agent && !hasScreen(d.machine) ? "ringo-3" : d.machine ?? ""}),
+		stored: v => ({...v, machine: (v.agent || v.watchdog) && !hasScreen(d.machine) ? "ringo-3" : d.machine ?? ""}),
 	})
 }
 

@@ -8,7 +8,7 @@ import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Buttons, Head, Menu, Mount, Owner, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
+import {Admin, Button, Buttons, Head, Menu, Mount, Owner, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
 import {clone, convert, remove, rename} from "./actions"
 import {backUp} from "./backup"
 import {terminal} from "./console"
@@ -16,7 +16,7 @@ import {createVM} from "./create"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {Overview} from "./overview"
-import {Power} from "./power"
+import {bootOnce, Power} from "./power"
 import {createOwn, restoreInPlace} from "./owner"
 import {Placement, protect, unprotect} from "./protection"
 import {hasScreen, Screen} from "./screen"
@@ -33,6 +33,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 		{isTemplate(vm) && <Owner look="main" run={() => (may("administer") ? createVM : createOwn)(vm.name)}>New VM from template</Owner>}
 		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
+			{stopped && vm.definition.firmware && !vm.hibernated && <Button run={() => bootOnce(vm)}>Start from…</Button>}
 			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
 			{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}

@@ -1,0 +1,44 @@
+package define
+
+import (
+	"slices"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/internal/release"
+)
+
+const (
+	// memoryMaxFactor times a VM's memory is the default of memory-max, on a node that has so much.
+	memoryMaxFactor = 4
+	// minHotAddMemory is the least memory for that default. With hot-add Linux sets 64 MiB aside for bounce buffers.
+	minHotAddMemory = 1 << 30
+)
+
+func (s *Editor) defaultMemoryMax(name string, memory uint64) uint64 {
+	return max(min(memoryMaxFactor*memory, s.memoryForVMs(name)&^(bundle.MemoryStep-1), bundle.MaxMemory), memory)
+}
+
+// allowHotAdd returns the edits that let a new VM get more memory while it runs. Its memory stays reserved, and does
+// not grow by itself. open reports whether the user has left a key out.
+func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit {
+	most := s.defaultMemoryMax(d.Name, d.Memory)
+	if !open("memory-max") || !open("memory-min") || !open("memory-hot-add") || s.Node.Level() < release.Level04 ||
+		!d.HasChipset() || d.OS == bundle.OSWindows || len(d.PCI) > 0 || d.Memory < minHotAddMemory || most == d.Memory {
+		return nil
+	}
+	return []v1.Edit{setKey("memory-max", bundle.FormatSize(most)), setKey("memory-hot-add", string(bundle.HotAddManual))}
+}
+
+// raiseMemoryMax returns the edit that keeps such a limit from refusing more memory. last may be nil.
+func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) []v1.Edit {
+	find := func(key string) int { return slices.IndexFunc(edits, func(e v1.Edit) bool { return e.Key == key }) }
+	if last == nil || last.MemoryHotAdd != bundle.HotAddManual || last.MemoryMax == 0 || find("memory") < 0 || find("memory-max") >= 0 {
+		return nil
+	}
+	size, err := bundle.ParseSize(edits[find("memory")].Value)
+	if err != nil || size <= last.MemoryMax || size > bundle.MaxMemory || size%bundle.MemoryStep != 0 {
+		return nil
+	}
+	return []v1.Edit{setKey("memory-max", bundle.FormatSize(s.defaultMemoryMax(name, size)))}
+}
