@@ -18,6 +18,7 @@ import (
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/hv"
+	"ringo/node"
 	"ringo/node/health"
 )
 
@@ -248,5 +249,22 @@ vms: [{name: web, memory: 1G, disks: [{volume: main/web}], cloud-init: {password
 func TestSizesHaveOneStyle(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0B", 16258560: "15.5M", 26304 << 10: "25.7M", 72 << 20: "72M", 1022 << 20: "1022M", 1<<30 - 1: "1G", 1536 << 20: "1.5G"} {
 		require.Equal(t, want, cli.Size(n))
+	}
+}
+
+func TestCreateWithMemoryHotAdd(t *testing.T) {
+	i := servertest.Install(t)
+	i.Customize = func(h *node.Host) { h.Memory = 6 << 30 }
+	at(t, i.Add(servertest.Name), "ann")
+	for flags, want := range map[string][]string{
+		"--memory 1G":                       {"memory-max: 4G", "memory-hot-add: manual"},
+		"--memory 2G":                       {"memory-max: 6G", "memory-hot-add: manual"},
+		"--memory 512M":                     nil,
+		"--memory 1G --os windows":          nil,
+		"--memory 1G --set memory-max=2G":   {"memory-max: 2G"},
+		"--memory 1G --set memory-min=512M": nil,
+	} {
+		text := ok(t, append([]string{"vm", "create", "web", "--dry-run"}, strings.Fields(flags)...)...)
+		require.Equal(t, want, regexp.MustCompile(`memory-(max|hot-add): \w+`).FindAllString(text, -1), flags)
 	}
 }
