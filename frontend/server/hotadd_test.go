@@ -35,6 +35,12 @@ func TestSetMemoryAppliesWhileItRuns(t *testing.T) {
 		v := p.get()
 		require.Equal(t, []any{uint64(16 * mib), (*v1.Definition)(nil)}, []any{v.Definition.Memory, v.Next})
 
+		to := map[bool]string{true: "b", false: "c"}[v.Node == "c"]
+		p.done(p.VMs().Migrate(t.Context(), "db", client.Any, v1.Move{To: to}))
+		time.Sleep(5 * time.Second)
+		v, machine = p.get(), p.site().FindVM("db").Machine().(*hv.VM)
+		require.Equal(t, []any{to, uint64(16 * mib), (*v1.Definition)(nil)}, []any{v.Node, v.Definition.Memory, v.Next})
+
 		require.NoError(t, machine.Reset())
 		require.EqualValues(t, 16*mib, requested(), "a reset unplugs it, and it is offered again")
 		_, err := p.VMs().ResizeMemory(t.Context(), "db", client.Any, 12*mib)

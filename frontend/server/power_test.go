@@ -247,3 +247,20 @@ func TestHibernation(t *testing.T) {
 		require.NoError(t, p.Volumes().Delete(ctx, "tank/db", client.Any), "its saved state is gone with it")
 	})
 }
+
+func TestAHibernatedVMMigrates(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		nodes := i.NewRack().AddCluster(i, "a", "b")
+		p := &powered{t, nodes, nodes[0].As("ann")}
+		require.NoError(t, nodes[0].Control.Volumes.Create("main/db", 64<<10, 0))
+		nodetest.Mark(t, nodes[0].Node, "main/db", 1)
+		require.NoError(t, nodes[0].Node.Editor.Define("db", []byte("{name: db, memory: 8M, kernel: talk, disks: [{volume: main/db}]}"), ""))
+		p.start()
+		p.done(p.VMs().Hibernate(ctx, "db", client.Any))
+		p.done(p.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: "b"}))
+		require.True(t, p.get().Hibernated)
+		p.start()
+		require.Empty(t, nodetest.Output(nodes[1].FindVM("db")), "it has not booted")
+	})
+}

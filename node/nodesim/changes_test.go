@@ -43,7 +43,6 @@ func (c *changer) randomChange(v *modelVM) change {
 		c.snapshot, c.snapshot, c.snapshot, c.revert, c.revert, c.deleteSnapshot, c.backUp, c.backUp, c.backUp, c.deletePart,
 		c.migrate, c.migrate, c.migrate, c.renameVolume, c.cloneTemplate,
 		c.reboot, c.hibernate, c.hibernate,
-		c.migrate, c.migrate, c.migrate,
 	})(v)
 	if x.send == nil {
 		return c.randomChange(v)

@@ -31,6 +31,17 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 	if err := m.CheckHibernate(v); err != nil {
 		return err
 	}
+	for _, k := range v.Definition().Disks { // a node that has failed may have left some, which Tidy has not seen yet
+		if k.Volume == "" || k.ReadOnly {
+			continue
+		}
+		if err := m.CheckNotSaved(k.Volume, "hibernate with its volume "+k.Volume); err != nil {
+			return err
+		}
+		if err := m.env.Pools.DeleteVolumes([]string{k.Volume + "@" + v1.SavedState}); err != nil {
+			return err
+		}
+	}
 	o.own, o.hibernate, o.whole, o.DisksOnly, o.Notes = true, true, true, false, "its next start resumes from this"
 	err := m.take(ctx, v, v1.SavedState, o)
 	if err == nil || !vm.IsOn(v.Machine().State()) {

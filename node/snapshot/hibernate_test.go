@@ -111,3 +111,12 @@ func TestAPartOfASavedStateIsDropped(t *testing.T) {
 		require.Empty(t, nodetest.Snapshots(t, n, "web"))
 	})
 }
+
+func TestAStrayPartDoesNotPreventHibernation(t *testing.T) {
+	withHibernated(t, func(t *testing.T, _ *nodetest.Machine, n *node.Node) {
+		require.NoError(t, n.Pools.DeleteVolumes([]string{"main/web@" + v1.SavedState + "+vm"}))
+		v := n.VMs.List()[0]
+		require.NoError(t, v.Start())
+		require.NoError(t, n.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+	})
+}

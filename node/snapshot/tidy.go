@@ -93,7 +93,7 @@ func (m *Manager) raiseCopies(c listed) {
 	}
 }
 
-// deleteOrphans deletes the snapshots of disks that backups and schedules have taken, and that have no checkpoint.
+// deleteOrphans deletes the snapshots of disks that backups, schedules and hibernations have taken, and that have no checkpoint.
 // Earlier versions wrote the checkpoint last, so a failure left such snapshots behind.
 func (m *Manager) deleteOrphans() {
 	for _, full := range m.orphans() {
@@ -116,7 +116,7 @@ func (m *Manager) orphans() (all []string) {
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
 			_, name, _ := strings.Cut(v.Name, "@")
-			if _, _, is := cutCheckpoint(v.Name); v.Snapshot && !is && (isBackup(name) || strings.HasPrefix(name, scheduled)) {
+			if _, _, is := cutCheckpoint(v.Name); v.Snapshot && !is && (isBackup(name) || strings.HasPrefix(name, scheduled) || name == v1.SavedState || name == probe) {
 				parts = append(parts, p.Name+"/"+v.Name)
 			}
 		}
@@ -125,6 +125,7 @@ func (m *Manager) orphans() (all []string) {
 	for _, c := range m.checkpoints() { // afterwards, since a checkpoint is older than its parts
 		names[c.name] = true
 	}
+	names[probe] = names[v1.SavedState] // only a VM that resumes has one
 	for _, full := range parts {
 		if volume, name, _ := strings.Cut(full, "@"); !names[name] && m.wouldSeeCheckpoint(volume, name) {
 			all = append(all, full)
