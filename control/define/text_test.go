@@ -115,6 +115,8 @@ vms:
   memory-group: g
   vcpus: 2
   vcpus-max: 3
+  watchdog: nmi
+  memory-hot-add: manual
   cpu-weight: 7
   cpu-cap: 50%
   kernel: file
