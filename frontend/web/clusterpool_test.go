@@ -101,7 +101,7 @@ func TestOnlyCopyOnThePage(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Volumes().Create(t.Context(), "tank/x", 1<<20))
 	p.Click("Cluster")
-	p.Click("Drain")
+	p.Click("Drain a")
 	p.Click("dialog .main")
 	p.See("only current copy of tank/x")
 	p.See("Resume")

@@ -42,7 +42,7 @@ function Nodes({c}: Props) {
 			!m.problem && percent(m.load.cpu / Math.max(1, m.cpus)), m.problem ? size(m.memory.total) : `${size(m.memory.free)} of ${size(m.memory.total)} free`,
 			join(m.leads ? "leader" : m.witness ? "witness" : m.votes && "voter", m.away && "in maintenance mode"),
 			m.problem ? <Change run={() => remove(m)}>Remove</Change> : !m.witness && c.members.length > 1 && (m.away
-				? <Change run={() => resume(m)}>Resume</Change> : <Change run={() => drain(m)}>Drain</Change>),
+				? <Change label={`Resume ${m.name}`} run={() => resume(m)}>Resume</Change> : <Change label={`Drain ${m.name}`} run={() => drain(m)}>Drain</Change>),
 		])}/>
 		<p><label class="check">
 			<input type="checkbox" checked={!!c.failover} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/failover", {body: {nodes: +e.currentTarget.checked}}).catch(say).finally(refresh)}/>
