@@ -97,7 +97,7 @@ func (d directory) withServer(ctx context.Context, server, password string, f fu
 		return certfile.Explain(err)
 	}
 	c := &ldapConn{directory: d, conn: ldap.NewConn(&limitedConn{Conn: secure, left: maxAnswer}, true)}
-	c.conn.SetTimeout(share)
+	c.conn.SetTimeout(2 * share) // bounds Close; requests end earlier, with ctx
 	c.conn.Start()
 	defer c.conn.Close()
 	if err := c.prepare(password); err != nil {
