@@ -30,9 +30,9 @@ func TestTopHasMoreColumnsOnlyForDynamicVMs(t *testing.T) {
 		require.NoError(t, cli.WriteTable(&b, func(row func(...any)) { nodecmd.LoadRows(&l, row) }))
 		return b.String()
 	}
-	require.Contains(t, top(), "SENT/S\n")
+	require.Contains(t, top(), "SENT/S  IOPS  LATENCY\n")
 	l.Node.Dynamic = &v1.DynamicMemory{Assigned: 1, Demand: 2, Ballooned: 3, Compressed: 4, Shared: 5, Swapped: 6}
-	require.Regexp(t, `SENT/S +ASSIGNED +DEMAND +BALLOONED +COMPRESSED +SHARED +SWAPPED\nfixed.* -\nall.* 1B +2B +3B +4B +5B +6B\n`, top())
+	require.Regexp(t, `SENT/S +ASSIGNED +DEMAND +BALLOONED +COMPRESSED +SHARED +SWAPPED +IOPS +LATENCY\nfixed.* - +0 +0.00 ms\nall.* 1B +2B +3B +4B +5B +6B +0 `, top())
 }
 
 func TestClusterSetFailover(t *testing.T) {

@@ -117,7 +117,7 @@ type taker struct {
 
 func (t *taker) Name() string                      { return "target" }
 func (t *taker) Obstacles(*migrate.Hello) []string { return nil }
-func (t *taker) Prepare(*migrate.Hello) (migrate.Incoming, error) {
+func (t *taker) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, error) {
 	defer func() { t.ready = time.Now() }()
 	return t.vm.Arrive()
 }

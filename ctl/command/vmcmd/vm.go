@@ -24,7 +24,7 @@ func New(more ...*cobra.Command) *cobra.Command {
 	all.AddCommand(slices.Concat(more, protectCommands(), backupCommands())...)
 	all.AddCommand(powerCommands()...)
 	return cli.Complete(all, cli.Names{
-		"NAME": cli.VMs, "NAME[@SNAPSHOT]": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
+		"NAME": cli.VMs, "NAME@SNAPSHOT": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
 		"--boot": cli.Fixed(v1.BootTargets()...), "--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
 	})
