@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"net/http"
 	"reflect"
 	"strings"
 	"time"
@@ -117,6 +118,12 @@ func (vms) update(o *operation, config, prior object) (object, error) {
 	}
 	if err = renameVM(o, state, wanted.text("name")); err == nil {
 		err = protectVM(o, state, actual.child("ha"), wanted.child("ha"))
+		// Releases up to 0.3 turn HA on and off only for a stopped VM.
+		if switches := (wanted["ha"] == nil) != (actual["ha"] == nil); switches && o.allowRestart && hasStatus(err, http.StatusConflict) {
+			if err = stopVM(o, state); err == nil {
+				err = protectVM(o, state, actual.child("ha"), wanted.child("ha"))
+			}
+		}
 	}
 	if wanted.flag("running") && (err == nil || actual.flag("running")) {
 		err = errors.Join(err, startVM(o, state))

@@ -75,13 +75,12 @@ func checkUnplanned(prior, actual, wanted object) error {
 
 // needsStop reports whether a change is one that only a stopped VM takes.
 func needsStop(actual, wanted object) bool {
-	renamed := wanted.text("name") != "" && wanted["name"] != actual["name"]
-	return renamed || wanted["ha"] != unknown{} && (wanted["ha"] == nil) != (actual["ha"] == nil)
+	return wanted.text("name") != "" && wanted["name"] != actual["name"]
 }
 
 func checkRestart(o *operation, actual, wanted object) error {
 	if needsStop(actual, wanted) && actual.flag("running") && wanted.flag("running") && !o.allowRestart {
-		return errors.New("a change of name, and adding or removing ha, need the VM to be off; set running = false, or the provider's allow_restart")
+		return errors.New("a change of name needs the VM to be off; set running = false, or the provider's allow_restart")
 	}
 	return nil
 }

@@ -137,7 +137,6 @@ resource "ringo_volume" "base" {
 	before := vmOn(t, c, "db").Definition
 	require.Equal(t, []v1.DefinedCDROM{{Volume: "tank/base"}, {}}, before.CDROMs)
 
-	w.refuses("plan", "need the VM to be off", "# ha", "ha = {}")
 	w.edit("# ha", "ha = {}", "cloud_init = {}", "", `[ringo_volume.base.name, ""]`, "[]", ", 1 = { network = ringo_network.dmz.name }", "")
 	w.apply("0 added, 1 changed, 0 destroyed", "-var", "restart=true")
 	v := vmOn(t, awaitRunning(t, all).As("ann"), "db")
@@ -145,7 +144,7 @@ resource "ringo_volume" "base" {
 	require.Equal(t, []any{1, before.NICs[1].MAC, 0, true}, []any{len(v.Definition.NICs), v.Definition.NICs[0].MAC, len(v.Definition.CDROMs), v.Definition.CloudInit == nil})
 
 	w.edit("ha = {}", "")
-	w.apply("0 added, 1 changed, 0 destroyed", "-var", "restart=true")
+	w.apply("0 added, 1 changed, 0 destroyed") // without a restart
 	require.False(t, vmOn(t, awaitRunning(t, all).As("ann"), "db").Protected)
 	require.Contains(t, w.run("destroy", "-auto-approve"), "4 destroyed")
 }
