@@ -44,7 +44,12 @@ func (v VMs) Convert(ctx context.Context, name, version string, template bool) (
 
 // Rename starts to give a stopped VM another name.
 func (v VMs) Rename(ctx context.Context, name, version, to string) (v1.Task, error) {
-	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, v1.Rename{Name: to})
+	return v.RenameWith(ctx, name, version, v1.Rename{Name: to})
+}
+
+// RenameWith is Rename with options.
+func (v VMs) RenameWith(ctx context.Context, name, version string, r v1.Rename) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, r)
 }
 
 // DeleteWithDisks deletes a stopped VM, and moves the volumes that only it uses to the trash.

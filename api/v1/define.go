@@ -118,7 +118,8 @@ type ProvisionPlan struct {
 
 // Rename is the body of POST /v1/vms/NAME/rename.
 type Rename struct {
-	Name string `json:"name" maxLength:"63"`
+	Name      string `json:"name" maxLength:"63"`
+	Hibernate bool   `json:"hibernate,omitempty" doc:"a VM that is on hibernates, and resumes under its new name; without this it is refused"`
 }
 
 // DeleteWithDisks is the body of POST /v1/vms/NAME/delete-with-disks.

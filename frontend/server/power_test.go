@@ -47,12 +47,14 @@ func withAndWithoutHA(t *testing.T, keys string, test func(*testing.T, *powered)
 	}
 }
 
-func (p *powered) get() v1.VM {
+func (p *powered) get() v1.VM { return p.named("db") }
+
+func (p *powered) named(name string) v1.VM {
 	p.t.Helper()
 	all, err := p.VMs().ListCluster(p.t.Context())
 	require.NoError(p.t, err)
 	for _, v := range all {
-		if v.Name == "db" {
+		if v.Name == name {
 			return v
 		}
 	}
@@ -245,6 +247,34 @@ func TestHibernation(t *testing.T) {
 		p.done(p.VMs().Hibernate(ctx, "db", client.Any))
 		require.NoError(t, p.VMs().Delete(ctx, "db", client.Any))
 		require.NoError(t, p.Volumes().Delete(ctx, "tank/db", client.Any), "its saved state is gone with it")
+	})
+}
+
+func TestARunningVMIsRenamed(t *testing.T) {
+	withAndWithoutHA(t, "kernel: talk", func(t *testing.T, p *powered) {
+		ctx := t.Context()
+		_, err := p.VMs().Rename(ctx, "db", client.Any, "orders")
+		require.ErrorContains(t, err, "--hibernate")
+		_, err = p.VMs().RenameWith(ctx, "db", client.Any, v1.Rename{Name: "-", Hibernate: true})
+		require.ErrorContains(t, err, "expected letters")
+		resumed := func(name string) {
+			t.Helper()
+			v := p.named(name)
+			require.Equal(t, []any{v1.StateRunning, 0}, []any{v.State, len(v.Pending)})
+			guest := p.nodes[v.Node[0]-'a'].FindVM(name)
+			guest.Terminal().Type([]byte("W"))
+			time.Sleep(time.Second)
+			require.Equal(t, "w", nodetest.Output(guest), "it has not booted")
+		}
+		p.done(p.VMs().RenameWith(ctx, "db", client.Any, v1.Rename{Name: "orders", Hibernate: true}))
+		resumed("orders")
+		require.Empty(t, p.get().Name)
+
+		// The saved state's name makes this one too long, which shows when the VM is off.
+		task, err := p.VMs().RenameWith(ctx, "orders", client.Any, v1.Rename{Name: strings.Repeat("n", 57), Hibernate: true})
+		require.NoError(t, err)
+		require.ErrorContains(t, p.Wait(ctx, task.ID, nil), "at most")
+		require.Equal(t, v1.StateRunning, p.named("orders").State)
 	})
 }
 

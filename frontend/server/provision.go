@@ -48,9 +48,9 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedChange[v1.Conversion]) (*body[v1.VM], error) {
 			return bodyOf(c.Editor.Convert(ctx, in.Name, in.Body.Template, in.check))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Rename a stopped VM; its snapshots and its identity stay")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Rename a VM; its snapshots and its identity stay")),
 		func(ctx context.Context, in *namedChange[v1.Rename]) (*body[v1.Task], error) {
-			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body.Name, in.check))
+			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body, in.check))
 		})
 	add(r, v1.RoleOwn, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
 		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {

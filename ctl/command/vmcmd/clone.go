@@ -112,14 +112,17 @@ func NoteAutostart(cmd *cobra.Command, c *client.Client, name string) {
 }
 
 func renameCommand() *cobra.Command {
-	return &cobra.Command{
+	var hibernate bool
+	cmd := &cobra.Command{
 		Use: "rename NAME NEW", Args: cli.Exactly(2),
-		Short: "rename a stopped VM; its snapshots, volumes and identity stay",
+		Short: "rename a VM; its snapshots, volumes and identity stay",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := cli.Await(cmd, c)(c.VMs().Rename(cmd.Context(), args[0], client.Any, args[1])); err != nil {
+			if err := cli.Await(cmd, c)(c.VMs().RenameWith(cmd.Context(), args[0], client.Any, v1.Rename{Name: args[1], Hibernate: hibernate})); err != nil {
 				return cli.Explain(cli.NeedsUpdate(err), func(v1.Problem) string { return "NEW" })
 			}
 			return cli.Say(cmd, "%s: is %s now", args[0], args[1])
 		}),
 	}
+	cmd.Flags().BoolVar(&hibernate, "hibernate", false, "rename a running VM: it stands still while its memory is saved and read again")
+	return cmd
 }

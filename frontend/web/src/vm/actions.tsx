@@ -54,11 +54,12 @@ export function convert({name, definition}: VM) {
 	})
 }
 
-export const rename = ({name}: VM) => dialog({
-	title: `Rename ${name}`, yes: "Rename", values: {name},
-	body: f => f.text("name", "Name", {...asName, help: "Its volumes, its snapshots and all that the guest sees stay as they are."}),
+export const rename = (vm: VM) => dialog({
+	title: `Rename ${vm.name}`, yes: isOn(vm) ? "Hibernate and rename" : "Rename", values: {name: vm.name},
+	body: f => f.text("name", "Name", {...asName, help: "Its volumes, its snapshots and all that the guest sees stay as they are."
+		+ (isOn(vm) ? " The guest stands still while its memory is saved and read again." : "")}),
 	async submit(body) {
-		await finished((await api("POST /v1/vms/{name}/rename", {name, body, version: any})).id)
+		await finished((await api("POST /v1/vms/{name}/rename", {name: vm.name, body: isOn(vm) ? {...body, hibernate: true} : body, version: any})).id)
 		location.hash = to("vms", body.name)
 	},
 })

@@ -40,7 +40,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 			<Admin run={() => moveStorage(vm)}>Move storage</Admin>
 			<Admin run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>{isTemplate(vm) ? "Convert to VM" : "Convert to template"}</Admin>
-			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
+			<Admin run={() => rename(vm)}>Rename</Admin>
 			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
 			<Owner disabled={!stopped} title={whyNot} run={() => restoreInPlace(vm)}>Restore a backup</Owner>
 			<Owner disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Owner>
