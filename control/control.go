@@ -136,13 +136,13 @@ func New(c Config) *Control {
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
-		Scheduler: scheduler, VMs: x.VMs, Host: x.Host, Power: x.Power, HA: x.HA,
+		Scheduler: scheduler, VMs: x.VMs, Locator: x.Locator, Host: x.Host, Power: x.Power, HA: x.HA,
 	}
 
 	x.Balancer = &placement.Balancer{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Migrations: x.Migrations, Overview: x.Overview, History: x.Tables.Table("balanced"),
 	}
-	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview, Drained: x.Tables.Table("drained")}
+	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview, Locator: x.Locator, Drained: x.Tables.Table("drained")}
 	x.Maintenance = &maintenance.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Log: l.Log, Boot: l.boot, Volumes: l.Volumes, Rollout: rollout, Drainer: drainer,
 	}

@@ -120,8 +120,9 @@ func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
 
 // follow changes the definitions after a volume's rename.
 func (s *Editor) follow(ctx context.Context, followers []follower, from, to string) error {
+	sameDisks := func(_, _ *bundle.VM) error { return nil } // so delete protection allows it
 	for _, f := range followers {
-		if _, err := s.changeVM(context.WithoutCancel(ctx), f.name, f.text, nil); err != nil {
+		if _, err := s.storeVM(context.WithoutCancel(ctx), f.name, f.text, nil, sameDisks); err != nil {
 			return fault.New(fault.Unavailable, fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")
 		}
 	}

@@ -42,8 +42,8 @@ func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.So
 // planFromTemplate completes the request for a clone of a template.
 func (p *provisioning) planFromTemplate() error {
 	// The VM is made on the template's node, which the user has not chosen.
-	others, _ := p.Cluster.RemoteVMs(context.Background()) // as far as the nodes answer
-	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name }); i >= 0 {
+	others := p.Locator.List(context.Background(), p.Cluster.SystemUser())
+	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name && !v.Protected }); i >= 0 {
 		return fault.Field("name", "the node %s has a VM %s already", others[i].Node, p.Name)
 	}
 	init := p.clone.Source().CloudInit

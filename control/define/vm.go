@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 
+	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control/backupjob"
 	"ringo/control/event"
 	"ringo/control/ha"
 	"ringo/control/host"
+	"ringo/control/locate"
 	"ringo/control/peers"
 	"ringo/control/power"
 	"ringo/control/snapshots"
@@ -33,6 +35,7 @@ type Editor struct {
 	Snapshots *snapshots.Manager
 	Scheduler *backupjob.Scheduler
 	VMs       *vms.Manager
+	Locator   *locate.Locator
 	Host      *host.Host
 	Power     *power.Manager
 	HA        *ha.Manager
@@ -81,22 +84,25 @@ func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre ver
 }
 
 func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
+	return s.storeVM(ctx, name, text, pre, vm.CheckKeepsDisks)
+}
+
+// storeVM is changeVM with a check of the stored definition against the next one.
+func (s *Editor) storeVM(ctx context.Context, name string, text []byte, pre version.Precondition, check func(was, is *bundle.VM) error) (v1.VM, error) {
 	known := s.VMs.HAVM(name)
 	last, err := s.VMs.FindChecked(name, pre)
 	if err != nil {
 		return v1.VM{}, err
 	}
 	d, err := s.parseAs(name, text)
+	if was := s.Node.VMs.Stored(name); err == nil && was != nil {
+		err = check(was, d.vm)
+	}
 	if err == nil && d.vm.Template != last.Latest().Template {
 		err = s.prepareConversion(d.vm)
 	}
 	if err != nil {
 		return v1.VM{}, err
-	}
-	if was := s.Node.VMs.Stored(name); was != nil {
-		if err := vm.CheckKeepsDisks(was, d.vm); err != nil {
-			return v1.VM{}, err
-		}
 	}
 	if text = d.Text; known == nil {
 		err = s.Node.Editor.Define(name, text, store.Any)

@@ -47,6 +47,9 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if why := h.Node.Config.WouldReturn(name); why != "" {
 		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" cannot be protected: "+why, "")
 	}
+	if err := h.Node.Snapshots.CheckProtect(name); err != nil {
+		return v1.VM{}, err
+	}
 	if node := h.runsElsewhere(ctx, name); node != "" {
 		return v1.VM{}, fault.New(fault.Conflict, "the node "+node+" runs a VM of its own with the name "+name, "rename one of the two")
 	}

@@ -106,6 +106,11 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	dial := withFallback(m.Cluster.Peers.MigrationDialer(u, o.To), m.SystemDialer(o.To))
 	to, _ := peers.FindMember(m.Cluster.Member, o.To)
 	defer m.outgoing.begin(v1.Moving{VM: v.Name(), From: m.Cluster.Self, To: cmp.Or(to, o.To), Task: taskID}, &o)()
+	if !o.Check {
+		if err := v.AwaitReboot(ctx); err != nil {
+			return err
+		}
+	}
 	if !v.IsHA() {
 		o.SharesStorage = to != "" && m.Node.Level() >= release.Level04
 		return m.Node.Migrations.Migrate(ctx, v.Name(), dial, o)

@@ -53,6 +53,14 @@ func (m *Manager) CheckChange(u users.User, name string) error {
 	return nil
 }
 
+// CheckDeleteSnapshot refuses an owner the snapshots that an earlier VM of the same name has left.
+func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
+	if isOwner(u) && m.Node.Snapshots.IsOrphan(name, snapshot) {
+		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
+	}
+	return nil
+}
+
 // Media lists the ISO images that an owner may insert.
 func (m *Manager) Media() (names []string) {
 	for _, v := range m.Volumes.ISOs(true) {
@@ -106,5 +114,9 @@ func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q
 	case i < 0:
 		return nil, fault.New(fault.NotFound, "the VM "+name+" has no such backup", "ringoctl vm backups "+name+" lists them")
 	}
-	return m.Restores.FromTarget(ctx, u, all[i].Target, v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true})
+	r := v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true}
+	if err := m.checkRestore(ctx, u, all[i].Target, r); err != nil {
+		return nil, err
+	}
+	return m.Restores.FromTarget(ctx, u, all[i].Target, r)
 }

@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/control/fault"
 	"ringo/control/load"
+	"ringo/control/locate"
 	"ringo/control/migrations"
 	"ringo/control/overview"
 	"ringo/control/peers"
@@ -29,6 +30,7 @@ type Drainer struct {
 	Cluster    *peers.Cluster
 	Migrations *migrations.Manager
 	Overview   *overview.Collector
+	Locator    *locate.Locator
 	Drained    replicated.Table // for each node, where its VMs have gone
 }
 
@@ -59,7 +61,7 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 			if err == nil && d.Check {
 				lines = append(lines, name+": can migrate to "+to)
 			} else if err == nil {
-				lines, drained[name] = append(lines, name+": migrated to "+to), to
+				lines, drained[name] = append(lines, name+": migrated to "+to), recordOf(&c, v.vm.Latest(), to)
 				m.setDrained(drained)
 			}
 			return err

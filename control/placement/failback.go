@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/control/fault"
@@ -16,15 +17,34 @@ import (
 	"ringo/control/users"
 )
 
-// drained returns the VMs that have left this node since its maintenance began, with their destinations.
-func (m *Drainer) drained() map[string]string {
-	if all, ok := replicated.Decode[map[string]string](m.Drained, m.Cluster.Self); ok {
-		return all
-	}
-	return map[string]string{}
+// drainedVM is the record of a VM that has left.
+type drainedVM struct {
+	To   string `json:"to"`
+	UUID string `json:"uuid,omitempty"` // a VM of an early machine has none
+	// Namesakes are the nodes that had another VM of its name.
+	Namesakes []string `json:"namesakes,omitempty"`
 }
 
-func (m *Drainer) setDrained(all map[string]string) {
+// recordOf describes a VM that has left this node of a cluster, as that was before.
+func recordOf(c *v1.Cluster, d *bundle.VM, to string) drainedVM {
+	r := drainedVM{To: to, UUID: d.UUID}
+	for _, v := range c.VMs {
+		if v.Name == d.Name && v.Node != c.Self && v.Node != to {
+			r.Namesakes = append(r.Namesakes, v.Node)
+		}
+	}
+	return r
+}
+
+// drained returns the VMs that have left this node since its maintenance began.
+func (m *Drainer) drained() map[string]drainedVM {
+	if all, ok := replicated.Decode[map[string]drainedVM](m.Drained, m.Cluster.Self); ok {
+		return all
+	}
+	return map[string]drainedVM{}
+}
+
+func (m *Drainer) setDrained(all map[string]drainedVM) {
 	if len(all) == 0 {
 		m.Forget()
 		return
@@ -58,12 +78,12 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	if err != nil {
 		return "", err
 	}
-	left := m.drained()
+	left, all := m.drained(), m.Locator.List(ctx, u)
 	names := slices.Sorted(maps.Keys(left))
 	var lines []string
 	var failed []error
 	for i, name := range names {
-		at, err := locationOf(c.VMs, name, left[name]), error(nil)
+		at, err := locationOf(all, name, left[name]), error(nil)
 		if at != "" && at != c.Self {
 			err = m.Migrations.Between(ctx, u, name, at, c.Self, false, nil)
 		}
@@ -90,14 +110,16 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	return strings.Join(lines, "\n"), err
 }
 
-// locationOf returns the node of a VM that was drained to a node, or "". Among namesakes it is the one that is still there.
-func locationOf(all []v1.ClusterVM, name, drainedTo string) string {
-	all = slices.DeleteFunc(slices.Clone(all), func(v v1.ClusterVM) bool { return v.Name != name })
-	if len(all) == 1 {
-		return all[0].Node
+// locationOf returns the node of a drained VM, or "". A node that does not answer tells no UUIDs.
+func locationOf(all []v1.VM, name string, d drainedVM) (node string) {
+	for _, v := range all {
+		switch same := v.Latest().UUID == d.UUID; {
+		case v.Name != name || slices.Contains(d.Namesakes, v.Node):
+		case v.Node == d.To && (same || v.State == v1.StateUnknown):
+			return v.Node
+		case same || v.Protected && v.State == v1.StateUnknown:
+			node = v.Node
+		}
 	}
-	if slices.ContainsFunc(all, func(v v1.ClusterVM) bool { return v.Node == drainedTo }) {
-		return drainedTo
-	}
-	return ""
+	return node
 }

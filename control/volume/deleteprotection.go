@@ -24,15 +24,20 @@ func (m *Manager) checkUnprotected(full, operation string) error {
 			return vm.ErrDeleteProtected(name, operation)
 		}
 	}
-	ask := m.remoteVMs.Load()
-	if ask == nil || m.node.Pools.ClusterPool(full) == nil {
-		return nil
-	}
-	remote, _ := (*ask)(context.Background())
-	for _, v := range remote {
+	for _, v := range m.remoteVMsFor(full) {
 		if d := v.Latest(); d.DeleteProtection && slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == full && !k.ReadOnly }) {
 			return vm.ErrDeleteProtected(v.Name, operation)
 		}
 	}
 	return nil
+}
+
+// remoteVMsFor returns the VMs of the other nodes that answer, if those can have a volume.
+func (m *Manager) remoteVMsFor(full string) []v1.VM {
+	ask := m.remoteVMs.Load()
+	if ask == nil || m.node.Pools.ClusterPool(full) == nil {
+		return nil
+	}
+	remote, _ := (*ask)(context.Background())
+	return remote
 }

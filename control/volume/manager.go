@@ -107,8 +107,11 @@ func (m *Manager) checkNoReplica(full string) error {
 	return nil
 }
 
-// checkNoTemplate refuses a change of a disk of a template that this node knows.
+// checkNoTemplate refuses a change of a disk of a template, as far as the nodes answer.
 func (m *Manager) checkNoTemplate(full string) error {
+	refuse := func(name string) error {
+		return fault.New(fault.Conflict, "the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
+	}
 	for _, name := range m.node.VMs.VolumeUsers()[full] {
 		v, end, err := m.node.VMs.Inspect(name)
 		if err != nil {
@@ -116,7 +119,12 @@ func (m *Manager) checkNoTemplate(full string) error {
 		}
 		end()
 		if d := v.Latest(); d.Template && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == full }) {
-			return fault.New(fault.Conflict, "the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
+			return refuse(name)
+		}
+	}
+	for _, v := range m.remoteVMsFor(full) {
+		if d := v.Latest(); d.Template && slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == full }) {
+			return refuse(v.Name)
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ func backedUpSite(t *testing.T) *site {
 }
 
 // backUp has a new job back a VM up to the target offsite.
-func (s *site) backUp(vm string) {
+func (s *site) backUp(vm string, skipDisks ...string) {
 	t := s.t
 	key, err := repository.NewKey()
 	require.NoError(t, err)
@@ -33,7 +33,7 @@ func (s *site) backUp(vm string) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, s.do(http.MethodPut, "/v1/backup-targets/offsite", v1.BackupTarget{URL: "s3://s3.example.com/bucket", Secret: "s3"}, nil))
-	require.NoError(t, s.do(http.MethodPut, "/v1/backup-jobs/nightly", v1.BackupJob{Target: "offsite", VMs: []string{vm}, At: []string{"02:00"}}, nil))
+	require.NoError(t, s.do(http.MethodPut, "/v1/backup-jobs/nightly", v1.BackupJob{Target: "offsite", VMs: []string{vm}, SkipDisks: skipDisks, At: []string{"02:00"}}, nil))
 	backups := s.As("ann").Backups()
 	_, err = backups.Run(t.Context(), "nightly", []string{vm})
 	require.NoError(t, err)

@@ -203,3 +203,80 @@ func TestRequiredTOTPComesBeforeAnythingElse(t *testing.T) {
 		require.Equal(t, http.StatusForbidden, set(""))
 	})
 }
+
+func TestAnOwnerGetsNothingBackThatWasTakenAway(t *testing.T) {
+	for _, c := range []struct {
+		taken v1.Edit
+		want  string
+	}{
+		{v1.Edit{Op: v1.EditRemove, Key: "disks[1]"}, "main/scratch"},
+		{v1.Edit{Op: v1.EditRemove, Key: "nics"}, "network lan"},
+		{v1.Edit{Op: v1.EditSet, Key: "nics[0].vlan", Value: "7"}, "network lan"},
+		{v1.Edit{Op: v1.EditSet, Key: "memory", Value: "8M"}, "exceeds the quota"},
+		{v1.Edit{Op: v1.EditSet, Key: "nics[0].disconnected", Value: "true"}, "network lan"},
+		{v1.Edit{Op: v1.EditSet, Key: "notes", Value: "nothing"}, ""},
+	} {
+		t.Run(c.taken.Key, func(t *testing.T) {
+			onFakeClock(t, func(t *testing.T) {
+				i, ctx := install(t), t.Context()
+				i.Memory = 256 * mib
+				s := &site{i.AddMember("a", servertest.WithTarget(targettest.NewMemory())), t}
+				ann, dana := s.As("ann"), s.As("oli")
+				require.NoError(t, ann.Volumes().Create(ctx, "main/web", mib))
+				require.NoError(t, ann.Volumes().Create(ctx, "main/scratch", mib))
+				_, err := ann.VMs().Define(ctx, v1.NewDefinition{Text: `{name: web, memory: 16M, kernel: talk, tags: lab, nics: [{network: lan}],
+					disks: [{volume: main/web}, {volume: main/scratch, snapshot: false}]}`})
+				require.NoError(t, err)
+				s.backUp("web", "web:main/scratch")
+				quota := v1.Quota{Resources: v1.Resources{VCPUs: 1, Memory: 8 * mib, Space: 2 * mib}}
+				succeeds(t)(ann.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
+				completes(t, dana)(dana.Snapshots().Take(ctx, "web", v1.NewSnapshot{Name: "old"}))
+				_, err = ann.VMs().Patch(ctx, "web", client.Any, v1.VMPatch{Edits: []v1.Edit{c.taken}})
+				require.NoError(t, err)
+
+				_, revert := finish(t, dana)(dana.Snapshots().Revert(ctx, "web", "old"))
+				require.NoError(t, dana.Snapshots().Delete(ctx, "web", "old"))
+				_, restore := finish(t, dana)(dana.VMs().RestoreInPlace(ctx, "web", v1.RestoreInPlace{}))
+				for _, err := range []error{revert, restore} {
+					if c.want == "" {
+						require.NoError(t, err)
+					} else {
+						require.Contains(t, refused(t, http.StatusForbidden, err).Found, c.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// An HA VM of that name would keep the other VM from starting when its node is back.
+func TestAnOwnerCannotTakeTheNameOfAVMOnALostNode(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, dana := t.Context(), r.Nodes[0].As("oli")
+		r.defineOn("tank", "debian")
+		setTags(t, r.a, "debian", "[lab]")
+		require.NoError(t, r.convert("debian", true))
+		quota := v1.Quota{Resources: v1.Resources{VCPUs: 2, Memory: 24 * mib, Space: 5 * mib}, Networks: "lan"}
+		succeeds(t)(r.a.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
+		createOn(t, r.Nodes[2], "db")
+		time.Sleep(5 * time.Second)
+		r.Nodes[2].Fail()
+		time.Sleep(time.Minute)
+		_, err := finish(t, dana)(dana.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "db", Protect: true}))
+		require.ErrorContains(t, err, "the node c has a VM db already")
+		completes(t, dana)(dana.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "web", Protect: true}))
+	}, "east/1")
+}
+
+func TestAnOwnerCannotDeleteTheSnapshotsOfAnEarlierVM(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, dana := t.Context(), r.Nodes[0].As("oli")
+		r.defineOn("main", "db")
+		completes(t, r.a)(r.a.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "old"}))
+		require.NoError(t, r.a.VMs().Delete(ctx, "db", client.Any))
+		createOn(t, r.Nodes[0], "db", "lab")
+		succeeds(t)(r.a.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab"}))
+		refused(t, http.StatusForbidden, dana.Snapshots().Delete(ctx, "db", "old"))
+		require.NoError(t, r.a.Snapshots().Delete(ctx, "db", "old"))
+	})
+}

@@ -37,6 +37,9 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
+			if err := c.Owners.CheckRevert(ctx, userOf(ctx), in.Name, in.Snapshot); err != nil {
+				return nil, err
+			}
 			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Adopt the snapshots of deleted VMs of the same name"),
@@ -44,7 +47,10 @@ func snapshotRoutes(r *routes, c *control.Control) {
 			return nil, c.Snapshots.Adopt(in.Name)
 		})
 	add(r, v1.RoleOwn, operation(http.MethodDelete, one, "delete-snapshot", "Delete a snapshot; the VM stays as it is"),
-		func(_ context.Context, in *SnapshotName) (*nothing, error) {
+		func(ctx context.Context, in *SnapshotName) (*nothing, error) {
+			if err := c.Owners.CheckDeleteSnapshot(userOf(ctx), in.Name, in.Snapshot); err != nil {
+				return nil, err
+			}
 			return nil, c.Snapshots.Delete(in.Name, in.Snapshot)
 		})
 }

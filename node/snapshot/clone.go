@@ -168,7 +168,7 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		if c.about, err = c.manager.about(c.of.Name(), name); err != nil {
 			return err
 		}
-	} else if c.about == nil && vm.IsOn(state) && len(c.volumes) > 0 {
+	} else if c.about == nil && (vm.IsOn(state) || c.of.IsHibernated()) && len(c.volumes) > 0 {
 		c.notes = append(c.notes, CrashConsistent)
 	}
 	if err := c.manager.seal(c.of.Name(), c.volumes); err != nil {

@@ -63,7 +63,7 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a LUN or a disk of the machine, whose changes would go unnoticed", "move that disk to a volume")
-	case m.IsHibernated(d.Name):
+	case len(m.savedStatesIn(d.Name)) > 0:
 		return errcode.Conflict.New("a pool has a saved state of a VM "+d.Name+" already", "look at the list of snapshots, or of volumes")
 	}
 	return cmp.Or(v.Busy(), checkDisks(d), checkName(v1.SavedState, maxNameOf(d), true))
@@ -86,7 +86,42 @@ func (t *taking) checkHibernation() error {
 
 // IsHibernated implements vm.SavedStates.
 func (m *Manager) IsHibernated(vm string) bool {
-	return slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool { return p.Has(checkpointName(vm, v1.SavedState)) })
+	return slices.ContainsFunc(m.savedStatesIn(vm), func(p storage.NamedStore) bool { return !m.isSavedByNamesake(p.Name, vm) })
+}
+
+// savedStatesIn returns the pools that have a saved state under a VM's name.
+func (m *Manager) savedStatesIn(vm string) (all []storage.NamedStore) {
+	for _, p := range m.env.Pools.Stores() {
+		if p.Has(checkpointName(vm, v1.SavedState)) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// isSavedByNamesake reports whether the saved state in a pool is known to be another VM's. That takes a list of the
+// VM's snapshots, or Tidy.
+func (m *Manager) isSavedByNamesake(in, vm string) bool {
+	p, name := m.env.Pools.ClusterPool(in), checkpointName(vm, v1.SavedState)
+	if v, err := m.env.VMs.Find(vm); p == nil || err != nil || v.IsHA() {
+		return false
+	}
+	v, _, err := p.Find(name)
+	if err != nil {
+		return false
+	}
+	a := m.cachedHeader(in+"/"+name, v.ID)
+	o, err := m.owner(vm)
+	return a != nil && err == nil && o.leavesToNamesake(a)
+}
+
+// CheckProtect refuses HA to a VM whose saved state only this node can read. It would boot on another node, and
+// resume that old state when it is back.
+func (m *Manager) CheckProtect(name string) error {
+	if slices.ContainsFunc(m.savedStatesIn(name), func(p storage.NamedStore) bool { return m.env.Pools.ClusterPool(p.Name) == nil }) {
+		return vm.ErrHibernated(name, "turn HA on while its memory is in a local pool")
+	}
+	return nil
 }
 
 // Discard deletes the saved state of a VM, so that its next start is a boot as after a power cut.

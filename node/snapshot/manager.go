@@ -64,8 +64,8 @@ type Env struct {
 type Manager struct {
 	env Env
 
-	mu      oplock.Mutex
-	headers map[string]header // a cache by POOL/NAME
+	mu      oplock.Mutex // held while headers changes
+	headers sync.Map     // a cache of header values by POOL/NAME
 
 	jobs      jobs
 	moving    sync.Map                        // its values are the names of the VMs of BeginMove
@@ -82,7 +82,7 @@ type header struct {
 }
 
 // New makes the manager of a node.
-func New(env Env) *Manager { return &Manager{env: env, headers: map[string]header{}} }
+func New(env Env) *Manager { return &Manager{env: env} }
 
 // List gives the snapshots of a VM, the oldest first.
 func (m *Manager) List(vm string) ([]Snapshot, error) {
@@ -100,6 +100,12 @@ func (m *Manager) Count(vm string) int {
 func (m *Manager) Orphans(vm string) int {
 	all, _ := m.listByName(vm) // a VM that is gone has none
 	return len(slices.DeleteFunc(all, func(s Snapshot) bool { return !s.foreign }))
+}
+
+// IsOrphan reports whether a snapshot is one of Orphans.
+func (m *Manager) IsOrphan(vm, name string) bool {
+	s, err := m.find(vm, name)
+	return err == nil && s.foreign
 }
 
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
@@ -201,8 +207,8 @@ func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.Abou
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if h, ok := m.headers[full]; ok && h.volume == id {
-		return h.about, nil
+	if a := m.cachedHeader(full, id); a != nil {
+		return a, nil
 	}
 	d, err := p.Volume(volume)
 	if err != nil {
@@ -213,14 +219,22 @@ func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.Abou
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", full, err)
 	}
-	m.headers[full] = header{id, &f.About}
+	m.headers.Store(full, header{id, &f.About})
 	return &f.About, nil
+}
+
+// cachedHeader is nil unless header has read the checkpoint. It waits for no disk.
+func (m *Manager) cachedHeader(full string, id catalog.ID) *checkpoint.About {
+	if h, ok := m.headers.Load(full); ok && h.(header).volume == id {
+		return h.(header).about
+	}
+	return nil
 }
 
 func (m *Manager) forgetHeader(full string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.headers, full)
+	m.headers.Delete(full)
 }
 
 // find gives a snapshot of a VM, or of an earlier VM of its name.

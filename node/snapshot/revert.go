@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/hv"
@@ -86,6 +87,16 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
 	}
 	return nil
+}
+
+// Preview returns the definition that a revert would give a VM, and the snapshot of each volume that it would revert.
+func (m *Manager) Preview(vmName, name string) (*bundle.VM, map[string]string, error) {
+	a, err := m.usable(vmName, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	d, err := m.env.VMs.Validate(vmName, []byte(a.Definition))
+	return d, a.Volumes, err
 }
 
 // chargeState takes host memory for a large state of a checkpoint. release is never nil.
@@ -218,7 +229,6 @@ func (m *Manager) revertVolumes(v *vm.VM, a *checkpoint.About) (begun bool, err 
 	return true, v.NVRAM().Revert(a.NVRAM)
 }
 
-// restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.
 // restoreCPU gives a stopped VM the CPU features of a checkpoint. HA may have been turned on or off since.
 func restoreCPU(v *vm.VM, a *checkpoint.About) error {
 	var cpu *cpuid.Baseline
@@ -228,6 +238,7 @@ func restoreCPU(v *vm.VM, a *checkpoint.About) error {
 	return v.SetBaseline(cpu)
 }
 
+// restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.
 func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress func(n uint64)) error {
 	if err := restoreCPU(v, &f.About); err != nil {
 		return err

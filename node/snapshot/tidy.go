@@ -16,7 +16,7 @@ func (m *Manager) Tidy() {
 	seen, suspects := m.suspects.Load(), map[string]bool{}
 	defer m.suspects.Store(&suspects)
 	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
-		if len(c.vm) == abbreviated { // it may stand for a longer name
+		if len(c.vm) == abbreviated || c.name == v1.SavedState { // it may stand for a longer name, or be a namesake's
 			about, err := m.header(c.pool, c.full(), c.Name)
 			if err != nil {
 				continue

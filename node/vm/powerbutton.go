@@ -81,6 +81,17 @@ func (v *VM) BeginShutdown(o ShutdownOptions) (*GuestShutdown, error) {
 	})
 }
 
+// AwaitReboot waits for the outcome of a reboot that is in progress. A guest that migrated meanwhile would stay off.
+func (v *VM) AwaitReboot(ctx context.Context) error {
+	v.op.Lock()
+	s := v.button.reboot
+	v.op.Unlock()
+	if s == nil {
+		return nil
+	}
+	return await(ctx, s.done)
+}
+
 func (s *GuestShutdown) finish(r hv.Reason, err error) {
 	s.reason, s.err = r, err
 	close(s.done)
