@@ -16,6 +16,7 @@ import (
 	"ringo/control/define"
 	"ringo/control/directories"
 	"ringo/control/exports"
+	"ringo/control/guests"
 	"ringo/control/ha"
 	"ringo/control/host"
 	"ringo/control/load"
@@ -68,6 +69,7 @@ type Control struct {
 	Host        *host.Host
 	VMs         *vms.Manager
 	Power       *power.Manager
+	Guests      *guests.Manager
 	Editor      *define.Editor
 	Settings    *configuration.Settings
 	HA          *ha.Manager
@@ -133,6 +135,7 @@ func New(c Config) *Control {
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
 	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
+	x.Guests = &guests.Manager{Node: n}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
@@ -191,7 +194,7 @@ func New(c Config) *Control {
 		Tester: x.BackupTests,
 	}
 
-	problems.Add(x.Thresholds.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
+	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
 	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x

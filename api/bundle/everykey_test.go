@@ -179,6 +179,7 @@ vms:
     snapshot-keep: 24
     shutdown-timeout: 10m
     delete-protection: true
+    keyboard: de
     memory: 4M
     kernel: initrd
     cloud-init:

@@ -125,6 +125,10 @@ var vmKeys = []key[VM]{
 	{"start-delay", func(f field, v *VM) { v.StartDelay = f.duration(24 * time.Hour) }},
 	// How long the guest has to shut down, for `vm shutdown --wait`, `vm reboot` and a restart of its node. Default: `1m`.
 	{"shutdown-timeout", func(f field, v *VM) { v.ShutdownTimeout = f.durationFrom(time.Second, MaxShutdownTimeout) }},
+	// The guest's keyboard layout, by which **Paste** on the page types. Default: `en-us`.
+	{"keyboard", func(f field, v *VM) {
+		v.Keyboard = choice(f, "da", "de", "de-ch", "en-gb", "en-us", "es", "fi", "fr", "it", "no", "pt", "sv")
+	}},
 	// Refuses to delete or replace the VM or a disk that it writes to. Default: `false`.
 	{"delete-protection", func(f field, v *VM) { v.DeleteProtection = f.boolean() }},
 	// After a triple fault, a shutdown or a fault of Ringo that the VM caused; `keep` leaves it for inspection. Default: `stop`.

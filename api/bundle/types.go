@@ -95,6 +95,7 @@ type VM struct {
 
 	MemoryHotAdd     HotAddPolicy   // "": HotAddAuto
 	Watchdog         WatchdogAction // "": the VM has none
+	Keyboard         string         // the guest's layout; "": en-us
 	ShutdownTimeout  time.Duration  // that the guest has to shut down; 0: not given
 	DeleteProtection bool           // neither the VM nor its disks can be deleted or replaced
 

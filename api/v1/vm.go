@@ -72,6 +72,7 @@ type VMDetails struct {
 	Disks  []DiskTraffic `json:"disks" doc:"in the order of the definition"`
 	NICs   []NICTraffic  `json:"nics" doc:"in the order of the definition"`
 	CPU    CPUTime       `json:"cpu"`
+	Guest  *Guest        `json:"guest,omitempty" doc:"what its guest agent reports, once a minute"`
 
 	MissingCertificates []string `json:"missing-certificates,omitempty" doc:"Microsoft's certificates of 2023 that its Secure Boot lacks"`
 }
@@ -208,6 +209,7 @@ type Definition struct {
 
 	MemoryHotAdd     string `json:"memory-hot-add,omitempty" enum:"auto,manual" doc:"manual: the node adds no memory by itself. Default: auto"`
 	Watchdog         string `json:"watchdog,omitempty" enum:"reset,poweroff,nmi,log" doc:"adds a watchdog, with its action. Default: none"`
+	Keyboard         string `json:"keyboard,omitempty" enum:"da,de,de-ch,en-gb,en-us,es,fi,fr,it,no,pt,sv" doc:"the guest's keyboard layout, for Paste on the page. Default: en-us"`
 	ShutdownTimeout  string `json:"shutdown-timeout,omitempty" doc:"how long the guest has to shut down, such as 10m. Default: 1m"`
 	DeleteProtection bool   `json:"delete-protection,omitempty" doc:"neither the VM nor its disks can be deleted or replaced"`
 

@@ -157,6 +157,7 @@ vms:
 - name: windows
   template: true
   delete-protection: true
+  keyboard: "no"
   shutdown-timeout: 5m
   os: windows
   memory: 64M

@@ -17,7 +17,7 @@ func Definition(d *bundle.VM) v1.Definition {
 		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Template: d.Template, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		MemoryHotAdd: string(d.MemoryHotAdd), Watchdog: string(d.Watchdog),
-		VCPUsMax: d.VCPUsMax, Agent: d.Agent, CloudInitSlot: d.CloudInitSlot,
+		VCPUsMax: d.VCPUsMax, Agent: d.Agent, Keyboard: d.Keyboard, CloudInitSlot: d.CloudInitSlot,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
 		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),

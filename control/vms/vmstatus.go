@@ -103,7 +103,7 @@ func (l *Local) VMDetails(name string) (v1.VMDetails, error) {
 
 // withCounters adds the counters and the crash report to x, which describes v.
 func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
-	d := v1.VMDetails{VM: x, Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: l.cpuTime(v)}
+	d := v1.VMDetails{VM: x, Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: l.cpuTime(v), Guest: v.Agent().Guest()}
 	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
 		d.Report = log.Printable(st.Reason.Report.String())
 	}

@@ -135,7 +135,13 @@ func unknownCommand(group *cobra.Command, args []string) error {
 func ExitCode(err error) int {
 	var refused *v1.Error
 	var broken *url.Error
+	var program ProgramError
 	switch {
+	case errors.As(err, &program):
+		if program.Code < 1 || program.Code > 255 {
+			return 255
+		}
+		return int(program.Code)
 	case errors.As(err, &refused):
 		switch refused.Status {
 		case http.StatusUnauthorized, http.StatusForbidden:
@@ -150,3 +156,11 @@ func ExitCode(err error) int {
 	}
 	return ExitFailed
 }
+
+// ProgramError is the failure of a program in a guest, whose exit code becomes that of ringoctl.
+type ProgramError struct {
+	Code int64
+	Text string
+}
+
+func (e ProgramError) Error() string { return e.Text }

@@ -40,6 +40,7 @@ type vmWriter struct {
 func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x := vmWriter{w, style}
 	x.state(&v.VM)
+	x.guest(v.Guest)
 	x.resources(&v.VM)
 	x.boot(&v.Definition)
 	if missing := v.MissingCertificates; len(missing) > 0 {
@@ -161,6 +162,7 @@ func (w vmWriter) boot(d *v1.Definition) {
 	w.value("on-poweroff", d.OnPoweroff)
 	w.row("watchdog", d.Watchdog)
 	w.row("shutdown-timeout", d.ShutdownTimeout)
+	w.row("keyboard", d.Keyboard)
 	if d.DeleteProtection {
 		w.value("delete-protection", "yes")
 	}
@@ -200,6 +202,18 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	}
 	for i, p := range d.PCI {
 		w.value(fmt.Sprint("pci ", i), assignedPCI(p))
+	}
+}
+
+// guest describes what the guest agent reports.
+func (w vmWriter) guest(g *v1.Guest) {
+	if g == nil {
+		return
+	}
+	w.row("guest os", g.OS)
+	w.row("guest kernel", g.Kernel)
+	for _, f := range g.FileSystems {
+		w.value("file system", fmt.Sprintf("%s (%s): %s free of %s", f.Path, f.Type, w.Size(f.Free), w.Size(f.Size)))
 	}
 }
 

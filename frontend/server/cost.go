@@ -15,6 +15,7 @@ import (
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 	"ringo/node/audit"
+	"ringo/node/guestagent"
 )
 
 // Estimates of the host memory that a request keeps at once, in bytes.
@@ -78,6 +79,8 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += applianceCost(body)
 	case id == "list-log" || id == "get-report":
 		bytes += listCost + logCost
+	case id == guestProcessOperation:
+		bytes += guestagent.ProcessHeapBytes
 	case id == "list-audit":
 		bytes += s.auditCost(q)
 	case id == "list-tasks" && q.URL.Query().Has("all"):

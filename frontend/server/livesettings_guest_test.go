@@ -207,5 +207,5 @@ func (p *tunedVM) snapshottedDisks() any {
 
 func (p *tunedVM) nodeKeys() any {
 	d := p.vm().Definition()
-	return []any{d.Tags, d.Notes, d.Autostart, d.StartOrder, d.StartDelay, d.ShutdownTimeout, d.DeleteProtection}
+	return []any{d.Tags, d.Notes, d.Autostart, d.StartOrder, d.StartDelay, d.ShutdownTimeout, d.DeleteProtection, d.Keyboard}
 }

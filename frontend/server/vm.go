@@ -57,6 +57,7 @@ func vmRoutes(r *routes, c *control.Control) {
 			})
 	}
 	powerRoutes(r, c)
+	guestRoutes(r, c)
 	add(r, v1.RoleOperate, operation(http.MethodPut, "/v1/vms/{name}/memory", "resize-memory", "Ask a running guest to have more or less RAM, by hot-add"),
 		func(ctx context.Context, in *struct {
 			Named

@@ -16,6 +16,8 @@ var (
 	ErrSilent  = errcode.Timeout.New("the guest agent does not answer", "")
 	ErrRefused = errcode.Conflict.New("the guest agent has refused", "")
 	ErrReply   = errcode.Conflict.New("the guest agent's answer is not valid", "")
+	ErrFrozen  = errcode.Timeout.New("the guest's file systems are frozen", "try again")
+	ErrTooLong = errcode.TooLarge.New("the request is too long for the guest agent", "")
 )
 
 // How long the agent may take.
@@ -60,6 +62,15 @@ type caller func(command string, arguments, result any, timeout time.Duration) e
 
 // converse has the port to itself, brings the stream in sync, and lets f send at most one command.
 func (c *Client) converse(ctx context.Context, f func(caller) error) error {
+	return c.converseWithin(ctx, replyLimits{line: MaxReply, text: MaxReply + 1}, f)
+}
+
+// call sends one command that has the usual timeout.
+func (c *Client) call(ctx context.Context, command string, arguments, result any) error {
+	return c.converse(ctx, func(call caller) error { return call(command, arguments, result, ReplyTimeout) })
+}
+
+func (c *Client) converseWithin(ctx context.Context, limits replyLimits, f func(caller) error) error {
 	if !c.port.IsOpen() {
 		return ErrAbsent
 	}
@@ -73,7 +84,7 @@ func (c *Client) converse(ctx context.Context, f func(caller) error) error {
 		return ctx.Err()
 	}
 	id := rand.Int64N(1 << 53)
-	x := newExchange(id)
+	x := newExchange(id, limits)
 	c.port.SetReceiver(x.receive)
 	defer c.port.SetReceiver(nil)
 	c.port.Send(append([]byte{sentinel}, request("guest-sync-delimited", map[string]int64{"id": id})...))
@@ -85,7 +96,11 @@ func (c *Client) converse(ctx context.Context, f func(caller) error) error {
 		return ctx.Err()
 	}
 	return f(func(command string, arguments, result any, timeout time.Duration) error {
-		c.port.Send(request(command, arguments))
+		text := request(command, arguments)
+		if len(text) > MaxRequest {
+			return ErrTooLong
+		}
+		c.port.Send(text)
 		select {
 		case line := <-x.reply:
 			return decode(line, result)
@@ -118,6 +133,9 @@ func (c *Client) Freeze(ctx context.Context) error {
 
 // Release ends the need for a Freeze.
 func (c *Client) Release() { c.frozen.Store(false) }
+
+// MayBeFrozen reports whether a Freeze has not been followed by a confirmed Thaw.
+func (c *Client) MayBeFrozen() bool { return c.port.Marked() }
 
 // NeedsThaw reports whether the guest may be frozen although nobody needs that any more.
 func (c *Client) NeedsThaw() bool { return c.port.Marked() && !c.frozen.Load() }

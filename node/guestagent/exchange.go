@@ -10,6 +10,8 @@ import (
 const (
 	// MaxReply bounds an answer, in bytes.
 	MaxReply = 128 << 10
+	// MaxRequest bounds a request likewise. A Port takes that much.
+	MaxRequest = 64 << 10
 	// HeapBytes is what a request allocates at worst: the answer, and the decoder's buffers for it.
 	HeapBytes = 6 * MaxReply
 	// maxSyncReply bounds that to guest-sync-delimited.
@@ -18,16 +20,21 @@ const (
 	sentinel = 0xFF
 )
 
+// replyLimits bound an answer, in bytes. A longer line is an error; a longer string in it is cut.
+type replyLimits struct{ line, text int }
+
 // exchange finds two lines in the guest's output: the answer to one guest-sync-delimited, and the
 // line after that. It drops all else.
 type exchange struct {
 	id     []byte        // of the guest-sync-delimited, in decimal
 	synced chan struct{} // closed at the first
 	reply  chan []byte   // gets the second; nil if it is too long
+	limits replyLimits
 
 	mu    sync.Mutex
 	phase phase
 	line  []byte
+	text  int // bytes since the last quotation mark
 }
 
 type phase uint8
@@ -39,8 +46,8 @@ const (
 	finished
 )
 
-func newExchange(id int64) *exchange {
-	return &exchange{id: strconv.AppendInt(nil, id, 10), synced: make(chan struct{}), reply: make(chan []byte, 1)}
+func newExchange(id int64, limits replyLimits) *exchange {
+	return &exchange{limits: limits, id: strconv.AppendInt(nil, id, 10), synced: make(chan struct{}), reply: make(chan []byte, 1)}
 }
 
 // receive takes output of the guest. It never waits.
@@ -74,11 +81,16 @@ func (x *exchange) takeSync(b byte) {
 }
 
 func (x *exchange) takeReply(b byte) {
+	if x.text++; b == '"' {
+		x.text = 0
+	}
 	switch {
 	case b == '\n':
-	case len(x.line) < MaxReply:
+	case x.text > x.limits.text:
+		return
+	case len(x.line) < x.limits.line:
 		if len(x.line) == cap(x.line) { // append would grow it in smaller steps, and allocate five times the size
-			x.line = append(make([]byte, 0, min(max(8*len(x.line), 2<<10), MaxReply)), x.line...)
+			x.line = append(make([]byte, 0, min(max(8*len(x.line), 2<<10), x.limits.line)), x.line...)
 		}
 		x.line = append(x.line, b)
 		return

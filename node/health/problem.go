@@ -44,56 +44,57 @@ type Kind string
 
 // The kinds. docs/reference/alerts.md is generated from their comments.
 const (
-	PoolAlmostFull  Kind = "pool-almost-full" // a pool is over 85 % full
-	PoolFull        Kind = "pool-full"        // a pool is full
-	PoolUnreachable Kind = "pool-unreachable" // a pool, or one of its LUNs or disks, cannot be used
-	Redirected      Kind = "redirected"       // I/O to a LUN of a cluster pool goes through another node
-	MirrorDegraded  Kind = "mirror-degraded"  // a volume lacks a current copy
-	DiskWait        Kind = "disk-wait"        // a VM waits for a disk
-	DiskHealth      Kind = "disk-health"      // a disk's SMART data reports errors or wear
-	PathLost        Kind = "path-lost"        // a path to a LUN is down
-	ReservationLost Kind = "reservation-lost" // the node has lost the reservation of a LUN
-	FenceUnproven   Kind = "fence-unproven"   // I/O to a LUN waits until a lost node is provably fenced
-	QuorumDisk      Kind = "quorum-disk"      // the quorum disk is not armed
-	Membership      Kind = "membership"       // the node has no lease, or cannot write the cluster log
-	NodeLost        Kind = "node-lost"        // a member does not answer
-	Sites           Kind = "sites"            // the cluster would not survive the loss of a site
-	Threshold       Kind = "threshold"        // a load exceeds an alert rule
-	HostMemory      Kind = "host-memory"      // Ringo's own memory is near its limit
-	NVRAM           Kind = "nvram"            // a VM's UEFI variables cannot be stored
-	MemoryShort     Kind = "memory-short"     // dynamic VMs need nearly all memory of the node, or more
-	MemoryWait      Kind = "memory-wait"      // a VM is waiting for memory
-	MachineCheck    Kind = "machine-check"    // memory or a processor reports errors
-	Swap            Kind = "swap"             // the swap device fails
-	Failover        Kind = "failover"         // the cluster lacks the capacity for a failover
-	Bond            Kind = "bond"             // some uplinks of a network are down
-	NoLink          Kind = "no-link"          // all uplinks of a network are down
-	Snapshot        Kind = "snapshot"         // a snapshot or a snapshot schedule fails
-	Autostart       Kind = "autostart"        // a VM's automatic start has failed
-	Twin            Kind = "twin"             // a local VM has the name of an HA VM
-	DriverVM        Kind = "driver-vm"        // a driver VM has failed, or all heartbeats depend on one
-	ImageTrial      Kind = "image-trial"      // an updated image is still on trial after 5 minutes, so the next boot uses the old one
-	UPS             Kind = "ups"              // the UPS is on battery or does not protect the node, or its server is lost
-	Shutdown        Kind = "shutdown"         // the cluster is shutting down
-	Backup          Kind = "backup"           // a backup fails or is overdue
-	BackupDamaged   Kind = "backup-damaged"   // a backup cannot be restored
-	BackupTest      Kind = "backup-test"      // the test copy of a backup does not boot
-	Replica         Kind = "replica"          // a replica fails, is too old, needs a resync or has held a recovery point
-	Virtualization  Kind = "virtualization"   // the node cannot run VMs
-	VMCrashed       Kind = "vm-crashed"       // a VM has crashed
-	MemoryHeld      Kind = "memory-held"      // a VM that did not stop in time still holds its memory
-	Audit           Kind = "audit"            // the audit log cannot be stored
-	Settings        Kind = "settings"         // the node cannot apply the cluster's settings
-	Directory       Kind = "directory"        // an LDAP server or OIDC provider cannot be asked
-	Certificate     Kind = "certificate"      // a certificate expires soon
-	Receiver        Kind = "receiver"         // a receiver fails; the others get this alert
+	PoolAlmostFull  Kind = "pool-almost-full"  // a pool is over 85 % full
+	PoolFull        Kind = "pool-full"         // a pool is full
+	PoolUnreachable Kind = "pool-unreachable"  // a pool, or one of its LUNs or disks, cannot be used
+	Redirected      Kind = "redirected"        // I/O to a LUN of a cluster pool goes through another node
+	MirrorDegraded  Kind = "mirror-degraded"   // a volume lacks a current copy
+	DiskWait        Kind = "disk-wait"         // a VM waits for a disk
+	DiskHealth      Kind = "disk-health"       // a disk's SMART data reports errors or wear
+	PathLost        Kind = "path-lost"         // a path to a LUN is down
+	ReservationLost Kind = "reservation-lost"  // the node has lost the reservation of a LUN
+	FenceUnproven   Kind = "fence-unproven"    // I/O to a LUN waits until a lost node is provably fenced
+	QuorumDisk      Kind = "quorum-disk"       // the quorum disk is not armed
+	Membership      Kind = "membership"        // the node has no lease, or cannot write the cluster log
+	NodeLost        Kind = "node-lost"         // a member does not answer
+	Sites           Kind = "sites"             // the cluster would not survive the loss of a site
+	Threshold       Kind = "threshold"         // a load exceeds an alert rule
+	GuestFileSystem Kind = "guest-file-system" // a file system in a guest is more than 95 % full
+	HostMemory      Kind = "host-memory"       // Ringo's own memory is near its limit
+	NVRAM           Kind = "nvram"             // a VM's UEFI variables cannot be stored
+	MemoryShort     Kind = "memory-short"      // dynamic VMs need nearly all memory of the node, or more
+	MemoryWait      Kind = "memory-wait"       // a VM is waiting for memory
+	MachineCheck    Kind = "machine-check"     // memory or a processor reports errors
+	Swap            Kind = "swap"              // the swap device fails
+	Failover        Kind = "failover"          // the cluster lacks the capacity for a failover
+	Bond            Kind = "bond"              // some uplinks of a network are down
+	NoLink          Kind = "no-link"           // all uplinks of a network are down
+	Snapshot        Kind = "snapshot"          // a snapshot or a snapshot schedule fails
+	Autostart       Kind = "autostart"         // a VM's automatic start has failed
+	Twin            Kind = "twin"              // a local VM has the name of an HA VM
+	DriverVM        Kind = "driver-vm"         // a driver VM has failed, or all heartbeats depend on one
+	ImageTrial      Kind = "image-trial"       // an updated image is still on trial after 5 minutes, so the next boot uses the old one
+	UPS             Kind = "ups"               // the UPS is on battery or does not protect the node, or its server is lost
+	Shutdown        Kind = "shutdown"          // the cluster is shutting down
+	Backup          Kind = "backup"            // a backup fails or is overdue
+	BackupDamaged   Kind = "backup-damaged"    // a backup cannot be restored
+	BackupTest      Kind = "backup-test"       // the test copy of a backup does not boot
+	Replica         Kind = "replica"           // a replica fails, is too old, needs a resync or has held a recovery point
+	Virtualization  Kind = "virtualization"    // the node cannot run VMs
+	VMCrashed       Kind = "vm-crashed"        // a VM has crashed
+	MemoryHeld      Kind = "memory-held"       // a VM that did not stop in time still holds its memory
+	Audit           Kind = "audit"             // the audit log cannot be stored
+	Settings        Kind = "settings"          // the node cannot apply the cluster's settings
+	Directory       Kind = "directory"         // an LDAP server or OIDC provider cannot be asked
+	Certificate     Kind = "certificate"       // a certificate expires soon
+	Receiver        Kind = "receiver"          // a receiver fails; the others get this alert
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
-		QuorumDisk, Membership, NodeLost, Sites, Threshold, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
+		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
 		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/internal/wait"
 	"ringo/node/guestagent"
@@ -19,6 +21,8 @@ const (
 	agentTick = time.Second
 	// addressInterval is the interval at which the guest's addresses are polled.
 	addressInterval = 10 * time.Second
+	// guestInterval is that for its system and its file systems.
+	guestInterval = time.Minute
 )
 
 // Agent is a VM's guest agent.
@@ -36,6 +40,7 @@ type agentRun struct {
 	obeyed    atomic.Bool // it has accepted the last request to shut down
 	answered  atomic.Bool // the last poll
 	addresses atomic.Pointer[[]netip.Addr]
+	guest     atomic.Pointer[v1.Guest]
 }
 
 // start begins a run of the agent after each start, live migration and revert. The caller holds op.
@@ -62,11 +67,12 @@ func (a *agentRun) reachable() bool {
 // watch performs the pending thaws, clock updates and address polls until the run ends. It holds no
 // lock of the VM.
 func (a *agentRun) watch() error {
-	var asked time.Time
+	var asked, described time.Time
 	for ctx := context.Background(); a.current(); {
 		switch {
 		case !a.client.Listens():
-			asked = time.Time{}
+			asked, described = time.Time{}, time.Time{}
+			a.guest.Store(nil)
 			a.answered.Store(false)
 			a.setAddresses(nil)
 		case a.reachable(): // a guest may block single commands, which must not starve the others
@@ -79,6 +85,13 @@ func (a *agentRun) watch() error {
 				if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
 					a.setAddresses(found)
 				}
+			}
+			switch age := time.Since(described); {
+			case age >= guestInterval && a.answered.Load() && a.reachable():
+				a.describe(ctx)
+				described = time.Now()
+			case age >= 3*guestInterval: // an agent that is busy for a moment does not clear an alert
+				a.guest.Store(nil)
 			}
 		}
 		// A node that is powering off still has to thaw.
@@ -100,6 +113,39 @@ func (a *agentRun) setClock(ctx context.Context) {
 	}
 	if a.clockDue.Store(false); err != nil {
 		a.vm.log.Logf(log.LevelWarn, "VM %s: its clock may be wrong: %v", a.vm.Name(), err)
+	}
+}
+
+// describe polls the guest's system and file systems. What the agent does not tell is left out.
+func (a *agentRun) describe(ctx context.Context) {
+	var g v1.Guest
+	var err error
+	g.OS, g.Kernel, _ = a.client.System(ctx)
+	g.FileSystems, err = a.client.FileSystems(ctx)
+	if frozen := err != nil && a.client.MayBeFrozen(); !frozen {
+		a.guest.Store(&g)
+	}
+}
+
+// Guest returns the guest's system as last reported by its agent, or nil. It must not be modified.
+func (g *Agent) Guest() *v1.Guest {
+	if a := g.run.Load(); a.current() {
+		return a.guest.Load()
+	}
+	return nil
+}
+
+// Client returns the client of the agent, or why that cannot answer now.
+func (g *Agent) Client() (*guestagent.Client, error) {
+	switch a, name := g.run.Load(), g.vm.Name(); {
+	case !g.vm.Definition().Agent:
+		return nil, errcode.Conflict.New("the VM "+name+" has no guest agent", "ringoctl vm set "+name+" agent=true, and restart it")
+	case !a.current() || g.vm.machine().State() != hv.StateRunning:
+		return nil, errcode.Conflict.New("the VM "+name+" is not running", "")
+	case !a.client.Listens():
+		return nil, errcode.Conflict.Wrap(guestagent.ErrAbsent, "install and start qemu-guest-agent in the guest")
+	default:
+		return a.client, nil
 	}
 }
 

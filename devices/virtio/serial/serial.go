@@ -9,7 +9,7 @@ import (
 )
 
 // MaxRequest bounds what waits for the guest.
-const MaxRequest = 1024
+const MaxRequest = 64 << 10
 
 // The port has number 1, since drivers expect a console at 0. Queues 0 and 1 are those of port 0.
 const (

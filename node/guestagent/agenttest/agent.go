@@ -10,6 +10,8 @@ import (
 
 // Agent answers a stream of requests. Any goroutine may use it.
 type Agent struct {
+	Guest Guest
+
 	mu       sync.Mutex
 	line     []byte
 	replies  map[string]string
@@ -33,6 +35,13 @@ func (a *Agent) Override(command, reply string) {
 		a.replies = map[string]string{}
 	}
 	a.replies[command] = reply
+}
+
+// Do lets f read or change the guest while the agent serves.
+func (a *Agent) Do(f func(*Guest)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	f(&a.Guest)
 }
 
 // Restore ends all overrides.
@@ -80,7 +89,7 @@ func failure(why string) string {
 
 type request struct {
 	Execute   string
-	Arguments struct{ ID, Time int64 }
+	Arguments arguments
 }
 
 func (a *Agent) answer(line []byte) string {
@@ -104,6 +113,9 @@ func (a *Agent) execute(r request) string {
 	case r.Execute == "guest-network-get-interfaces":
 		return string(slices.DeleteFunc([]byte(interfaces), func(b byte) bool { return b == '\n' })) + "\n"
 	}
+	if reply := a.Guest.report(r.Execute); reply != "" {
+		return reply
+	}
 	a.commands = append(a.commands, r.Execute)
 	switch r.Execute {
 	case "guest-fsfreeze-freeze", "guest-fsfreeze-thaw":
@@ -115,5 +127,5 @@ func (a *Agent) execute(r request) string {
 	case "guest-shutdown":
 		return ""
 	}
-	return failure("The command " + r.Execute + " has not been found")
+	return a.Guest.execute(r.Execute, r.Arguments)
 }

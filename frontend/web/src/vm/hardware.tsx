@@ -88,7 +88,7 @@ export function CloudInit({vm}: Props) {
 export function Options({vm}: Props) {
 	const d = latest(vm)
 	return <Section title="Options" actions={<Edit what="options" run={() => editOptions(vm)}/>}><Facts list={[
-		["Guest agent", d.agent ? "yes" : "no"],
+		["Guest agent", d.agent ? "yes" : "no"], ["Keyboard layout", d.keyboard ?? "en-us"],
 		["Start with the node", d.autostart ? "yes" : "no"], ["Start order", d["start-order"]], ["Start delay", span(d["start-delay"] ?? 0)],
 		["After a crash", d["on-crash"]], ["After a power-off", d["on-poweroff"]],
 		["Watchdog", d.watchdog ?? "none"], ["Shutdown timeout", d["shutdown-timeout"] ?? "1m"], ["Delete protection", d["delete-protection"] ? "yes" : "no"],

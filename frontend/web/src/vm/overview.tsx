@@ -6,6 +6,7 @@ import {Charts} from "../ui/charts"
 import {Admin, Facts, Section, Table, type Fact} from "../ui/parts"
 import {enrollCertificates} from "./actions"
 import {diskName, nicPort, sourceOf} from "./devices"
+import {FileSystems} from "./guest"
 import {bootOf} from "./hardware"
 import {editNotes, isDynamic, memoryRange} from "./settings"
 
@@ -33,6 +34,7 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 		<div class="columns">
 			<Section title="Summary"><Facts list={[
 				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "None reported. The guest agent may not be running." : "Unknown without the guest agent; see Options."))],
+				["Operating system", details?.guest?.os], ["Kernel", details?.guest?.kernel],
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
 				...backupFacts(details), ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
@@ -43,6 +45,7 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 			{isDynamic(d) && <Section title="Dynamic memory"><Facts list={[
 				["Range", memoryRange(d).map(size).join(" to ")], ["Buffer", `${d["memory-buffer"] ?? 20} %`], ["Weight", d["memory-weight"] ?? 100], ["Group", d["memory-group"]], ...memoryUsage(vm.load.dynamic),
 			]}/></Section>}
+			<FileSystems guest={details?.guest}/>
 			<Section title="Disks"><Table head={["Disk", "Source", "Read", "Written"]} none="It has no disks." rows={disks.map((disk, i) => {
 				const t = details?.disks[i]
 				return [diskName(disks, i), sourceOf(disk), t && size(t["bytes-read"]), t && size(t["bytes-written"])]

@@ -6,12 +6,13 @@ import {stateName, to} from "../format"
 import {listen, may, state, visit} from "../state"
 import {dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
+import {keyboards, layouts, strokesOf} from "./keyboards"
 
 const firstWait = 250 // ms before the connection is tried again; it doubles up to
 const lastWait = 8000
 const keyTime = 20 // ms between the characters of a paste, which the guest must keep up with
 const maxPaste = 4096
-const controlKeys: Record<string, number> = {"\n": 0xff0d, "\t": 0xff09}
+const noSymbol = 0 // the keysym of a key that its code alone names
 
 // A key is its X11 keysym and its code.
 type Key = [keysym: number, code: string]
@@ -158,28 +159,33 @@ export class Screen {
 	}
 
 	private paste(): void {
+		const d = state.vms.get(this.name)?.definition
 		void dialog({
-			title: `Paste into ${this.name}`, yes: "Type it", values: {text: ""},
-			body: f => f.area("text", "Text", 5, {required: true, help: "It is typed key by key, as on a US keyboard."}),
-			submit: ({text}) => {
-				const other = /[^ -~\n\t]/u.exec(text)
-				if (other) throw new Error(`A US keyboard has no key for "${other[0]}".`)
+			title: `Paste into ${this.name}`, yes: "Type it", values: {text: "", keyboard: d?.keyboard as string ?? "en-us"},
+			body: f => [f.area("text", "Text", 5, {required: true, help: "It is typed key by key."}), f.select("keyboard", "Keyboard layout of the guest", keyboards)],
+			submit: ({text, keyboard}) => {
 				if (text.length > maxPaste) throw new Error(`Text: it has ${text.length} characters; at most ${maxPaste} are typed.`)
 				if (this.pasting) throw new Error("The last text is still being typed.")
-				void this.type(text)
+				const layout = layouts[keyboard]!
+				void this.type([...text.normalize()].flatMap(c => {
+					const strokes = strokesOf(c, layout, d?.os === "windows")
+					if (!strokes) throw new Error(`The layout ${layout.label} has no key for "${c}".`)
+					return strokes
+				}))
 			},
 		}).then(() => this.focus())
 	}
 
-	private async type(text: string): Promise<void> {
+	private async type(strokes: string[][]): Promise<void> {
 		const rfb = this.rfb
 		this.pasting = true
-		for (const c of text) {
+		for (const codes of strokes) {
 			if (!rfb || rfb !== this.rfb || !this.connected) {
 				say(new Error("The connection to the screen was lost before all of the text was typed."))
 				break
 			}
-			rfb.sendKey(controlKeys[c] ?? c.charCodeAt(0), null)
+			for (const code of codes) rfb.sendKey(noSymbol, code, true)
+			for (const code of [...codes].reverse()) rfb.sendKey(noSymbol, code, false)
 			await new Promise(next => setTimeout(next, keyTime))
 		}
 		this.pasting = false

@@ -7,6 +7,7 @@ import {dialog} from "../ui/dialog"
 import {Hint} from "../ui/parts"
 import {BootOrder} from "./bootorder"
 import {editKeys} from "./edit"
+import {keyboards} from "./keyboards"
 import {hasScreen} from "./screen"
 
 type VM = Schema["VM"]
@@ -121,10 +122,11 @@ export function editOptions(vm: VM) {
 		values: {
 			agent: !!d.agent, autostart: !!d.autostart, "start-order": String(d["start-order"] ?? ""), "start-delay": d["start-delay"] ? `${d["start-delay"]}s` : "",
 			"on-crash": d["on-crash"] ?? "stop", "on-poweroff": d["on-poweroff"] ?? "stop",
-			watchdog: d.watchdog as string ?? "", "shutdown-timeout": d["shutdown-timeout"] ?? "", "delete-protection": !!d["delete-protection"],
+			watchdog: d.watchdog as string ?? "", "shutdown-timeout": d["shutdown-timeout"] ?? "", "delete-protection": !!d["delete-protection"], keyboard: d.keyboard as string ?? "",
 		},
 		body: f => <>
 			{f.check("agent", "Guest agent: qemu-guest-agent reports addresses, and freezes file systems for snapshots")}
+			{f.select("keyboard", "Keyboard layout", [["", "Default: English (US)"], ...keyboards], {help: "The guest's layout, by which Paste types."})}
 			{f.check("autostart", "Start with the node")}{f.number("start-order", "Start order", 0, 2 ** 20, {placeholder: "100", help: "Lower starts first, and shuts down last."})}
 			{f.text("start-delay", "Start delay", {placeholder: "such as 30s"})}
 			{f.text("shutdown-timeout", "Shutdown timeout", {placeholder: "1m", help: "How long the guest has to shut down, also when its node restarts."})}

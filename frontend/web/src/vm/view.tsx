@@ -11,6 +11,7 @@ import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Menu, Mount, Owner, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
 import {clone, convert, remove, rename} from "./actions"
 import {backUp} from "./backup"
+import {GuestActions} from "./guest"
 import {terminal} from "./console"
 import {createVM} from "./create"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
@@ -37,6 +38,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
 			{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
+			<GuestActions vm={vm}/>
 			<Admin run={() => moveStorage(vm)}>Move storage</Admin>
 			<Admin run={() => clone(vm)}>Clone</Admin>
 			<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>{isTemplate(vm) ? "Convert to VM" : "Convert to template"}</Admin>
