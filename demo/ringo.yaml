@@ -1,5 +1,5 @@
 # The demonstration: a Linux guest with a disk, a web server, and a shell on its
-# console. docs/reference/bundle.md describes every key.
+# console and its screen. docs/reference/bundle.md describes every key.
 node:
   name: demo
   state: nvme1n1
@@ -19,6 +19,7 @@ pools:
 
 vms:
   - name: demo
+    machine: ringo-4
     memory: 256M
     vcpus: 2
     kernel: vmlinuz-cloud
@@ -26,6 +27,6 @@ vms:
     cmdline: console=ttyS0 quiet
     on-crash: keep
     disks:
-      - device: nvme0n1
+      - volume: main/demo # ringoctl try makes it
     nics:
       - network: lan

@@ -324,7 +324,7 @@ fetch_kernel() {
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
 			-o -name cdrom.ko -o -name isofs.ko -o -name efivarfs.ko -o -name watchdog.ko -o -name wdat_wdt.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
-			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
+			-o -name 'vmw_vsock_virtio_transport*.ko' -o -name button.ko -o -name evdev.ko \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
 			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
 		find "$tmp/unpacked" \( -name bonding.ko -o -name tls.ko \) -exec cp {} "$tmp/bond" \;
@@ -350,7 +350,7 @@ fetch_kernel() {
 has_kernel() {
 	[ -s "build/cache/$1" ] && [ -s "build/cache/$1.version" ] || return 1
 	[ "$1" != vmlinuz-generic ] || ! is_debian || [ -s build/cache/generic/nvme.ko ] || return 1
-	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/wdat_wdt.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
+	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/wdat_wdt.ko ] && [ -s build/cache/virtio/button.ko ]; }
 }
 
 # require_kernel is fetch_kernel, unless build/cache has that kernel.

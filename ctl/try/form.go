@@ -51,7 +51,7 @@ func (r *cluster) form(ctx context.Context) error {
 		return err
 	}
 	vm := v1.Definition{
-		Name: demoVM, Memory: 256 << 20, VCPUs: 2, Kernel: "vmlinuz-cloud", Initrd: "initramfs-demo.cpio", Cmdline: "console=ttyS0 quiet",
+		Name: demoVM, Machine: "ringo-4", Memory: 256 << 20, VCPUs: 2, Kernel: "vmlinuz-cloud", Initrd: "initramfs-demo.cpio", Cmdline: "console=ttyS0 quiet",
 		Disks: []v1.DefinedDisk{{Volume: demoVolume}}, NICs: []v1.DefinedNIC{{Network: "lan"}},
 	}
 	_, err := c.VMs().Create(ctx, vm)

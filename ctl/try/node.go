@@ -88,7 +88,19 @@ func (t *single) prepare() error {
 	if err := m.Disks.Make(filepath.Join(filepath.Dir(t.Source), name+templateSuffix)); err != nil {
 		return err
 	}
+	if t.isDemonstration() {
+		if err := m.Disks.Seed(demoVM); err != nil {
+			return err
+		}
+	}
 	return t.installKeys()
+}
+
+// isDemonstration reports whether the bundle has the demonstration's VM, whose volume it cannot bring along.
+func (t *single) isDemonstration() bool {
+	return slices.ContainsFunc(t.bundle.VMs, func(v bundle.VM) bool {
+		return v.Name == demoVM && len(v.Disks) > 0 && v.Disks[0].Volume == "main/"+demoVM
+	})
 }
 
 // find locates QEMU, the image, the bundle, and ports.

@@ -59,7 +59,25 @@ func demoFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	for _, c := range commands {
 		records = append(records, cpio.Symlink("bbin/"+path.Base(c), "bb"))
 	}
-	return append(records, drivers...), nil
+	button, err := buttonFiles(root)
+	return slices.Concat(records, drivers, button), err
+}
+
+// buttonFiles has the modules of the power button, which demoinit loads once the guest is up.
+func buttonFiles(root string) ([]cpio.Record, error) {
+	dir := filepath.Join(root, "build/cache/virtio")
+	if !exists(dir) {
+		return nil, nil
+	}
+	records := []cpio.Record{cpio.Directory(modules.Dir[1:], 0o755)}
+	for _, name := range modules.PowerButton() {
+		data, err := os.ReadFile(filepath.Join(dir, name+".ko"))
+		if err != nil {
+			return nil, fmt.Errorf("%w (scripts/install.sh installs it)", err)
+		}
+		records = append(records, cpio.StaticFile(path.Join(modules.Dir[1:], name+".ko"), string(data), 0o644))
+	}
+	return records, nil
 }
 
 // tools lists the import paths of the tools of the module in dir, sorted: the

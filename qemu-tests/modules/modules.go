@@ -21,6 +21,9 @@ func Names() []string {
 // Balloon is the module of virtio-balloon. Load leaves it out.
 const Balloon = "virtio_balloon"
 
+// PowerButton are the modules that make the ACPI power button an input device. Load leaves them out.
+func PowerButton() []string { return []string{"button", "evdev"} }
+
 // Sockets are the modules of AF_VSOCK, likewise. Load leaves them out.
 func Sockets() []string {
 	return []string{"vsock", "vmw_vsock_virtio_transport_common", "vmw_vsock_virtio_transport"}

@@ -29,6 +29,7 @@ type Disks struct {
 // The first one is unpacked from a template, if there is one, and else empty.
 func (d *Disks) Make(template string) error {
 	return errors.Join(
+		d.forgetSeed(),
 		disk(d.First, firstSize, func(f *os.File) error { return unpack(f, template) }),
 		disk(d.State, stateSize, func(*os.File) error { return nil }),
 		disk(d.Pool, poolSize, format),

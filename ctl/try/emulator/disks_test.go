@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/storage/block"
 	"ringo/storage/file"
 	"ringo/storage/pool"
 )
@@ -52,4 +53,33 @@ func TestDisks(t *testing.T) {
 	left, err := os.ReadDir(in)
 	require.NoError(t, err)
 	require.Len(t, left, 2, "no half disk stays")
+}
+
+func TestSeedOnce(t *testing.T) {
+	dir := t.TempDir()
+	d := Disks{First: filepath.Join(dir, "a"), State: filepath.Join(dir, "b"), Pool: filepath.Join(dir, "c")}
+	require.NoError(t, os.WriteFile(d.First, bytes.Repeat([]byte("data"), 1024), 0o600))
+	seed := func(check func(*pool.Pool)) {
+		require.NoError(t, d.Make(""))
+		require.NoError(t, d.Seed("demo"))
+		f, err := os.OpenFile(d.Pool, os.O_RDWR, 0)
+		require.NoError(t, err)
+		defer f.Close()
+		p, err := pool.Open(file.New(f, poolSize))
+		require.NoError(t, err)
+		check(p)
+		require.NoError(t, p.Close())
+	}
+	seed(func(p *pool.Pool) {
+		v, err := p.Volume("demo")
+		require.NoError(t, err)
+		got := make([]byte, 4096)
+		require.NoError(t, block.ReadAt(v, got, 0))
+		require.Equal(t, "data", string(got[4092:]))
+		require.NoError(t, v.Close())
+		require.NoError(t, p.Delete("demo"))
+	})
+	seed(func(p *pool.Pool) { require.False(t, p.Has("demo"), "what the user has deleted stays away") })
+	require.NoError(t, os.Remove(d.Pool))
+	seed(func(p *pool.Pool) { require.True(t, p.Has("demo"), "a new pool gets it") })
 }

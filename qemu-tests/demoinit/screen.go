@@ -1,0 +1,143 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/image/font/inconsolata"
+	"golang.org/x/sys/unix"
+)
+
+// The terminal, in characters and in pixels.
+const (
+	columns, rows         = 80, 25
+	cellWidth, cellHeight = 8, 16
+	width, height         = columns * cellWidth, rows * cellHeight
+)
+
+const greeting = "\x1b[2J\x1b[HThis is the screen of a Linux guest of Ringo.\n\nPress Enter for a shell. "
+
+// serveScreen shows the first virtual terminal, with a shell, on the VGA. It returns at once without one.
+func serveScreen() error {
+	pixels, err := openVGA()
+	if pixels == nil {
+		return err
+	}
+	terminal, err := os.OpenFile("/dev/tty1", os.O_RDWR|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return err
+	}
+	go func() { report("no shell on the screen", runShells(terminal)) }()
+	return mirror(pixels)
+}
+
+func runShells(terminal *os.File) error {
+	for {
+		fmt.Fprint(terminal, greeting)
+		if _, err := bufio.NewReader(terminal).ReadString('\n'); err != nil {
+			continue // Ctrl-D
+		}
+		shell := exec.Command("/bbin/gosh")
+		shell.Stdin, shell.Stdout, shell.Stderr = terminal, terminal, terminal
+		shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+		if err := shell.Start(); err != nil {
+			return err
+		}
+		_ = shell.Wait() // its last command may have failed
+	}
+}
+
+// openVGA sets a mode with 32 bits for each pixel, and returns them; nil if there is no VGA.
+func openVGA() ([]uint32, error) {
+	found, _ := filepath.Glob("/sys/bus/pci/devices/*/boot_vga")
+	if len(found) == 0 {
+		return nil, nil
+	}
+	device := filepath.Dir(found[0])
+	enabled := os.WriteFile(device+"/enable", []byte("1"), 0)
+	pixels, pixelsErr := mapBAR[uint32](device+"/resource0", width*height)
+	registers, registersErr := mapBAR[uint16](device+"/resource2", 2048)
+	if err := errors.Join(enabled, pixelsErr, registersErr); err != nil {
+		return nil, err
+	}
+	const attribute, unblank, dispi, linear = 0x400 / 2, 0x20, 0x500 / 2, 0x41
+	*(*uint8)(unsafe.Pointer(&registers[attribute])) = unblank
+	for i, value := range [...]uint16{width, height, 32, linear} {
+		registers[dispi+1+i] = value
+	}
+	return pixels, nil
+}
+
+func mapBAR[T any](name string, count int) ([]T, error) {
+	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := syscall.Mmap(int(f.Fd()), 0, count*int(unsafe.Sizeof(*new(T))), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	if err != nil {
+		return nil, err
+	}
+	return unsafe.Slice((*T)(unsafe.Pointer(&b[0])), count), nil
+}
+
+// cell is a character as it is shown.
+type cell struct {
+	char   byte
+	cursor bool
+}
+
+// mirror draws the cells of the terminal whenever they change.
+func mirror(pixels []uint32) error {
+	contents, err := os.Open("/dev/vcsa1")
+	if err != nil {
+		return err
+	}
+	var shown [rows * columns]cell
+	for i := range shown {
+		shown[i].char = ' ' // a new mode is black
+	}
+	// Its first four bytes are the size and the cursor. A character and its attributes follow for each cell.
+	text := make([]byte, 4+2*len(shown))
+	for {
+		if _, err := contents.ReadAt(text, 0); err != nil {
+			return err
+		}
+		for i := range shown {
+			if c := (cell{text[4+2*i], i == int(text[3])*columns+int(text[2])}); c != shown[i] {
+				shown[i] = c
+				c.draw(pixels[i/columns*cellHeight*width+i%columns*cellWidth:])
+			}
+		}
+		if _, err := unix.Poll([]unix.PollFd{{Fd: int32(contents.Fd()), Events: unix.POLLPRI}}, -1); err != nil && !errors.Is(err, unix.EINTR) {
+			return err
+		}
+	}
+}
+
+func (c cell) draw(pixels []uint32) {
+	face, top := inconsolata.Regular8x16, -1
+	for _, r := range face.Ranges {
+		if char := rune(c.char); char >= r.Low && char < r.High {
+			top = (r.Offset + int(char-r.Low)) * (face.Ascent + face.Descent)
+		}
+	}
+	for y := range cellHeight {
+		for x := range cellWidth {
+			var alpha uint32
+			if top >= 0 {
+				_, _, _, alpha = face.Mask.At(x-face.Left, top+y).RGBA()
+			}
+			if c.cursor {
+				alpha = 0xFFFF - alpha
+			}
+			pixels[y*width+x] = alpha >> 8 * 0x010101
+		}
+	}
+}
