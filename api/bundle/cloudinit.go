@@ -26,6 +26,9 @@ type CloudInit struct {
 	Addresses []netip.Prefix // of the first NIC; none: DHCP
 	Gateways  []netip.Addr   // at most one of IPv4 and one of IPv6
 	DNS       []netip.Addr
+	Search    []string // DNS search domains
+
+	NICAddresses []NICAddress // of the other NICs
 }
 
 // Document is a text of ringo.yaml or a file of the bundle.
@@ -37,6 +40,7 @@ func (d Document) Empty() bool { return d == Document{} }
 const (
 	maxSSHKeys    = 64
 	maxAddresses  = 8
+	maxSearch     = 6
 	cloudInitFile = "-file" // suffix of a key that names a file instead of a text
 )
 
@@ -83,6 +87,14 @@ var cloudInitKeys = []key[CloudInit]{
 	}},
 	// Name servers. Default: none, or by DHCP.
 	{"dns", func(f field, c *CloudInit) { c.DNS = f.addresses(maxAddresses) }},
+	// Up to 6 DNS search domains. Default: none, or by DHCP.
+	{"search", func(f field, c *CloudInit) {
+		for _, e := range f.words(maxSearch) {
+			c.Search = append(c.Search, e.hostname())
+		}
+	}},
+	// Addresses of the other NICs by their numbers, such as `1=10.0.0.7/24` or `2=dhcp`. Default: they are not configured.
+	{"nic-addresses", func(f field, c *CloudInit) { c.NICAddresses = f.nicAddresses() }},
 }
 
 // documentKeys has the keys from which each document is generated if it is not given.
@@ -92,7 +104,7 @@ var documentKeys = []struct {
 }{
 	{"user-data", []string{"user", "password"}},
 	{"meta-data", []string{"instance-name", "hostname", "ssh-keys"}},
-	{"network-config", []string{"address", "gateway", "dns"}},
+	{"network-config", []string{"address", "gateway", "dns", "search", "nic-addresses"}},
 }
 
 // cloudInit reads a VM's cloud-init section.
@@ -127,7 +139,8 @@ func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)
 	if len(v.Disks) == MaxDisks {
 		complain("cloud-init", ErrTooMuch, "it takes the place of a disk, of which a VM has at most %d", MaxDisks)
 	}
-	if len(c.Addresses)+len(c.Gateways)+len(c.DNS) == 0 {
+	c.checkNICAddresses(v, complain)
+	if len(c.Addresses)+len(c.Gateways)+len(c.DNS)+len(c.Search) == 0 {
 		return
 	}
 	if len(v.NICs) == 0 {

@@ -173,6 +173,13 @@ vms:
       address: 10.0.0.7/24
       gateway: 10.0.0.1
       dns: [10.0.0.1, 10.0.0.2]
+      search: example.org
+  - name: router
+    memory: 4M
+    kernel: initrd
+    nics: [{network: lan}, {network: lan}]
+    cloud-init:
+      nic-addresses: [1=10.0.1.7/24]
   - name: texts
     template: true
     snapshot-every: 1h
@@ -222,6 +229,7 @@ vms:
         bus: sata
     cdroms:
       - volume: main/setup
+    unattend: <unattend/>
     pci:
       - device: gpu
         trusted: true

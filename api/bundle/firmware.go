@@ -227,6 +227,9 @@ func (v *VM) checkFirmware(lines map[string]int, complain func(key string, err e
 			complain(name, ErrValue, "it is for a kernel that the node loads, and this VM boots by %s firmware; leave one of them out", v.Firmware)
 		}
 	}
+	if v.Drives() > MaxCDROMs {
+		complain("unattend", ErrTooMuch, "it takes the place of a CD drive, of which a VM has at most %d", MaxCDROMs)
+	}
 	if v.SecureBoot && v.Firmware != FirmwareUEFI {
 		complain("secure-boot", ErrValue, "it needs firmware: uefi")
 	}
@@ -256,7 +259,7 @@ func (v *VM) needsChipset() string {
 	switch {
 	case v.Firmware != "":
 		return "firmware"
-	case len(v.CDROMs) > 0:
+	case v.Drives() > 0:
 		return "CD drives"
 	case emulatedDisk >= 0:
 		return fmt.Sprintf("bus %s", v.Disks[emulatedDisk].Bus)

@@ -373,7 +373,7 @@ func (d *decoder) join(b *Bundle) {
 }
 
 // HasCards reports whether the guest has disks or NICs.
-func (v *VM) HasCards() bool { return len(v.Disks)+len(v.CDROMs)+len(v.NICs) > 0 || v.CloudInit != nil }
+func (v *VM) HasCards() bool { return len(v.Disks)+v.Drives()+len(v.NICs) > 0 || v.CloudInit != nil }
 
 // chooseMachine gives a VM the oldest machine version that has all its devices.
 func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...any)) {

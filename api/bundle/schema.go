@@ -152,6 +152,8 @@ var vmKeys = []key[VM]{
 		}
 	}},
 	{"cdroms", func(f field, v *VM) { v.CDROMs = f.cdroms() }},
+	// An answer file for Windows Setup and sysprep, as text of up to 64 KiB. The guest gets it in one more CD drive.
+	{"unattend", func(f field, v *VM) { v.Unattend = f.unattend() }},
 	{"nics", func(f field, v *VM) { v.NICs = f.nics() }},
 	{"pci", func(f field, v *VM) { v.PCI = f.assignedPCI() }},
 	{"cloud-init", func(f field, v *VM) { v.CloudInit = f.cloudInit() }},

@@ -60,6 +60,7 @@ type VM struct {
 	IgnoreMSRs    bool     // an MSR that does not exist reads as 0, and drops writes
 	Disks         []Disk
 	CDROMs        []CDROM
+	Unattend      string // an answer file for Windows, in a CD drive after those
 	NICs          []NIC
 	PCI           []AssignedPCI
 	Memory        uint64 // RAM in bytes, a multiple of 2 MiB

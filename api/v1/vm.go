@@ -210,6 +210,7 @@ type Definition struct {
 	MemoryHotAdd     string `json:"memory-hot-add,omitempty" enum:"auto,manual" doc:"manual: the node adds no memory by itself. Default: auto"`
 	Watchdog         string `json:"watchdog,omitempty" enum:"reset,poweroff,nmi,log" doc:"adds a watchdog, with its action. Default: none"`
 	Keyboard         string `json:"keyboard,omitempty" enum:"da,de,de-ch,en-gb,en-us,es,fi,fr,it,no,pt,sv" doc:"the guest's keyboard layout, for Paste on the page. Default: en-us"`
+	Unattend         string `json:"unattend,omitempty" doc:"an answer file for Windows Setup and sysprep, which the guest gets in one more CD drive"`
 	ShutdownTimeout  string `json:"shutdown-timeout,omitempty" doc:"how long the guest has to shut down, such as 10m. Default: 1m"`
 	DeleteProtection bool   `json:"delete-protection,omitempty" doc:"neither the VM nor its disks can be deleted or replaced"`
 
@@ -240,6 +241,8 @@ type CloudInit struct {
 	Address           []string `json:"address,omitempty" doc:"addresses of the first NIC, such as 192.168.1.7/24. Default: DHCP"`
 	Gateway           []string `json:"gateway,omitempty" doc:"at most one for IPv4 and one for IPv6"`
 	DNS               []string `json:"dns,omitempty" doc:"addresses of name servers"`
+	Search            []string `json:"search,omitempty" doc:"DNS search domains"`
+	NICAddresses      []string `json:"nic-addresses,omitempty" doc:"addresses of the other NICs by their numbers, such as 1=10.0.0.7/24 or 2=dhcp"`
 }
 
 // DefinedConsole is the console of a definition.

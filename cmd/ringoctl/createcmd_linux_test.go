@@ -167,7 +167,7 @@ func TestRename(t *testing.T) {
 	was, err := s.As("ann").VMs().Details(t.Context(), "demo")
 	require.NoError(t, err)
 	seed := func(name string) []byte {
-		image, err := cloudinit.Disk(s.FindVM(name).Definition(), "", os.ReadFile)
+		image, err := cloudinit.Disk(s.FindVM(name).Definition(), []string{""}, os.ReadFile)
 		require.NoError(t, err)
 		return image
 	}

@@ -19,15 +19,15 @@ import (
 // label is how cloud-init finds the disk.
 const label = "cidata"
 
-// Disk builds a VM's cloud-init seed image. mac is the address of the VM's first NIC, and read
+// Disk builds a VM's cloud-init seed image. macs are the addresses of the VM's NICs, and read
 // returns the files of the bundle.
-func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]byte, error) {
+func Disk(v *bundle.VM, macs []string, read func(name string) ([]byte, error)) ([]byte, error) {
 	c := v.CloudInit
 	user, err := document(c.UserData, read, func() ([]byte, error) { return userData(c) })
 	if err != nil {
 		return nil, fmt.Errorf("user-data: %w", err)
 	}
-	network, err := document(c.NetworkConfig, read, func() ([]byte, error) { return networkConfig(c, mac) })
+	network, err := document(c.NetworkConfig, read, func() ([]byte, error) { return networkConfig(c, macs) })
 	if err != nil {
 		return nil, fmt.Errorf("network-config: %w", err)
 	}
@@ -116,7 +116,8 @@ func instanceID(name string, content ...[]byte) string {
 }
 
 type nameservers struct {
-	Addresses []netip.Addr `yaml:"addresses"`
+	Addresses []netip.Addr `yaml:"addresses,omitempty"`
+	Search    []string     `yaml:"search,omitempty"`
 }
 
 type route struct {
@@ -141,13 +142,13 @@ type ethernet struct {
 	Nameservers *nameservers `yaml:"nameservers,omitempty"`
 }
 
-// networkConfig configures the first NIC. Without it cloud-init uses DHCP.
-func networkConfig(c *bundle.CloudInit, mac string) ([]byte, error) {
-	if len(c.Addresses)+len(c.DNS) == 0 {
+// networkConfig configures the first NIC, and those with addresses. Without it cloud-init uses DHCP on one.
+func networkConfig(c *bundle.CloudInit, macs []string) ([]byte, error) {
+	if len(c.Addresses)+len(c.DNS)+len(c.Search)+len(c.NICAddresses) == 0 {
 		return nil, nil
 	}
 	nic := ethernet{Name: "eth0", DHCP: len(c.Addresses) == 0, Addresses: c.Addresses}
-	nic.Match.MAC = mac
+	nic.Match.MAC = macs[0]
 	for i := range c.Gateways {
 		g := &c.Gateways[i]
 		if !g.IsLinkLocalUnicast() && !slices.ContainsFunc(c.Addresses, func(p netip.Prefix) bool { return p.Contains(*g) }) {
@@ -159,11 +160,23 @@ func networkConfig(c *bundle.CloudInit, mac string) ([]byte, error) {
 			nic.Gateway6 = g
 		}
 	}
-	if len(c.DNS) > 0 {
-		nic.Nameservers = &nameservers{c.DNS}
+	if len(c.DNS)+len(c.Search) > 0 {
+		nic.Nameservers = &nameservers{c.DNS, c.Search}
+	}
+	all := map[string]ethernet{nic.Name: nic}
+	for _, a := range c.NICAddresses {
+		name := fmt.Sprint("eth", a.NIC)
+		other := all[name]
+		other.Name, other.Match.MAC = name, macs[a.NIC]
+		if a.Address.IsValid() {
+			other.Addresses = append(other.Addresses, a.Address)
+		} else {
+			other.DHCP = true
+		}
+		all[name] = other
 	}
 	return yaml.Dump(struct {
 		Version   int                 `yaml:"version"`
 		Ethernets map[string]ethernet `yaml:"ethernets"`
-	}{2, map[string]ethernet{nic.Name: nic}})
+	}{2, all})
 }

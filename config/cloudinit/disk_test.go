@@ -18,7 +18,7 @@ const mac = "52:54:00:12:34:56"
 // the first zero.
 func files(t *testing.T, c *bundle.CloudInit) (user, meta, network string) {
 	t.Helper()
-	image, err := Disk(&bundle.VM{Name: "web", CloudInit: c}, mac, func(name string) ([]byte, error) { return []byte("file " + name), nil })
+	image, err := Disk(&bundle.VM{Name: "web", CloudInit: c}, []string{mac, "02:00:00:00:00:01", "02:00:00:00:00:02", "02:00:00:00:00:03"}, func(name string) ([]byte, error) { return []byte("file " + name), nil })
 	require.NoError(t, err)
 	var all []string
 	for at := 21 * 2048; at < len(image); at += 2048 {
@@ -108,7 +108,7 @@ func TestDocumentsOfTheUser(t *testing.T) {
 	})
 	require.Equal(t, []string{"#!/bin/sh\n", "file m", "n"}, []string{user, meta, network})
 	broken := errors.New("broken")
-	_, err := Disk(&bundle.VM{CloudInit: &bundle.CloudInit{UserData: bundle.Document{File: "u"}}}, "", func(string) ([]byte, error) { return nil, broken })
+	_, err := Disk(&bundle.VM{CloudInit: &bundle.CloudInit{UserData: bundle.Document{File: "u"}}}, nil, func(string) ([]byte, error) { return nil, broken })
 	require.ErrorIs(t, err, broken)
 }
 
@@ -129,4 +129,17 @@ func TestUser(t *testing.T) {
 	}
 	user, _, _ := files(t, &bundle.CloudInit{User: "no"})
 	require.Regexp(t, `name: ['"]no['"]`, user, "a boolean in YAML 1.1")
+}
+
+func TestSearchDomainsAndOtherNICs(t *testing.T) {
+	_, _, network := files(t, &bundle.CloudInit{
+		Search:       []string{"example.org"},
+		NICAddresses: []bundle.NICAddress{{NIC: 1, Address: netip.MustParsePrefix("10.0.0.7/24")}, {NIC: 3}, {NIC: 1, Address: netip.MustParsePrefix("fd00::7/64")}},
+	})
+	require.Equal(t, parse(t, `version: 2
+ethernets:
+  eth0: {match: {macaddress: "`+mac+`"}, set-name: eth0, dhcp4: true, nameservers: {search: [example.org]}}
+  eth1: {match: {macaddress: "02:00:00:00:00:01"}, set-name: eth1, dhcp4: false, addresses: [10.0.0.7/24, "fd00::7/64"]}
+  eth3: {match: {macaddress: "02:00:00:00:00:03"}, set-name: eth3, dhcp4: true}
+`), parse(t, network))
 }

@@ -11,8 +11,8 @@ import (
 
 // Redact writes mark in the place of the values of some keys of all mappings that are called
 // section, at any depth and also in the spelling section.key. Comments may hold such values
-// too, so a text with that word loses them all.
-func Redact(text []byte, section string, secret []string, mark string) ([]byte, error) {
+// too, so a text with that word loses them all. more are secret keys of any mapping.
+func Redact(text []byte, section string, secret []string, mark string, more ...string) ([]byte, error) {
 	top, err := readMapping(text, yamltext.ConfigValues(text))
 	if err != nil {
 		return nil, err
@@ -28,13 +28,14 @@ func Redact(text []byte, section string, secret []string, mark string) ([]byte, 
 			}
 			key := n.Content[i-1].Value
 			found = found || key == section
-			if below, ok := strings.CutPrefix(prefix+key, section+"."); ok && slices.Contains(secret, below) {
+			if below, ok := strings.CutPrefix(prefix+key, section+"."); ok && slices.Contains(secret, below) || slices.Contains(more, key) {
 				*c, found = yaml.Node{Kind: yaml.ScalarNode, Value: mark}, true
 			}
 			walk(c, key+".")
 		}
 	}
-	if walk(top, ""); !found && !strings.Contains(string(text), section) {
+	mentions := func(word string) bool { return strings.Contains(string(text), word) }
+	if walk(top, ""); !found && !mentions(section) && !slices.ContainsFunc(more, mentions) {
 		return text, nil
 	}
 	return write(top)

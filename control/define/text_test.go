@@ -20,7 +20,7 @@ import (
 // element, and each nil pointer a value.
 func leaves(v reflect.Value, path string, all map[string]reflect.Value) map[string]reflect.Value {
 	switch {
-	case v.Kind() == reflect.Struct && v.Type().PkgPath() != "net/netip" && v.Type() != reflect.TypeFor[bundle.VLANRange]():
+	case v.Kind() == reflect.Struct && v.Type().PkgPath() != "net/netip" && v.Type() != reflect.TypeFor[bundle.VLANRange]() && v.Type() != reflect.TypeFor[bundle.NICAddress]():
 		for f, field := range v.Fields() {
 			if f.IsExported() {
 				leaves(field, path+"."+f.Name, all)
@@ -51,6 +51,8 @@ func change(t *testing.T, v reflect.Value) {
 		v.Set(reflect.ValueOf(netip.MustParsePrefix("192.0.2.1/24")))
 	case v.Type() == reflect.TypeFor[bundle.VLANRange]():
 		v.Set(reflect.ValueOf(bundle.VLANRange{First: 1, Last: 2}))
+	case v.Type() == reflect.TypeFor[bundle.NICAddress]():
+		v.Set(reflect.ValueOf(bundle.NICAddress{NIC: 1}))
 	case v.Kind() == reflect.Bool:
 		v.SetBool(!v.Bool())
 	case v.Kind() == reflect.String:
@@ -154,6 +156,12 @@ vms:
     address: [192.0.2.2/24]
     gateway: [192.0.2.1]
     dns: [192.0.2.1]
+- name: router
+  memory: 64M
+  firmware: bios
+  unattend: <unattend/>
+  nics: [{network: lan}, {network: lan}]
+  cloud-init: {search: [example.org], nic-addresses: [1=192.0.2.3/24, 1=dhcp]}
 - name: windows
   template: true
   delete-protection: true

@@ -17,7 +17,7 @@ func Definition(d *bundle.VM) v1.Definition {
 		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Template: d.Template, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		MemoryHotAdd: string(d.MemoryHotAdd), Watchdog: string(d.Watchdog),
-		VCPUsMax: d.VCPUsMax, Agent: d.Agent, Keyboard: d.Keyboard, CloudInitSlot: d.CloudInitSlot,
+		VCPUsMax: d.VCPUsMax, Agent: d.Agent, Keyboard: d.Keyboard, Unattend: d.Unattend, CloudInitSlot: d.CloudInitSlot,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
 		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),
@@ -61,7 +61,7 @@ func Definition(d *bundle.VM) v1.Definition {
 			MetaData: c.MetaData.Text, MetaDataFile: c.MetaData.File,
 			NetworkConfig: c.NetworkConfig.Text, NetworkConfigFile: c.NetworkConfig.File,
 			InstanceName: c.InstanceName, Hostname: c.Hostname, User: c.User, SSHKeys: c.SSHKeys, Password: c.Password,
-			Address: texts(c.Addresses), Gateway: texts(c.Gateways), DNS: texts(c.DNS),
+			Address: texts(c.Addresses), Gateway: texts(c.Gateways), DNS: texts(c.DNS), Search: c.Search, NICAddresses: texts(c.NICAddresses),
 		}
 	}
 	for _, m := range d.Modules {

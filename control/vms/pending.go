@@ -24,7 +24,7 @@ func pendingChanges(old, next v1.Definition, problem func(slot int) error) (all 
 		if c.Old == c.New {
 			return
 		}
-		if secret, _ := strings.CutPrefix(key, "cloud-init."); slices.Contains(guestSecrets, secret) {
+		if secret, _ := strings.CutPrefix(key, "cloud-init."); slices.Contains(guestSecrets, secret) || key == unattendKey {
 			c.Old, c.New = hidden(c.Old), hidden(c.New)
 		}
 		if why := problem(slot); why != nil {

@@ -10,6 +10,9 @@ import (
 // hold passwords.
 var guestSecrets = []string{"password", "user-data", "meta-data", "network-config"}
 
+// unattendKey is hidden likewise.
+const unattendKey = "unattend"
+
 // Redact is a VM without the secrets of its guest.
 func Redact(v v1.VM) v1.VM {
 	hide := func(d v1.Definition) v1.Definition {
@@ -22,6 +25,7 @@ func Redact(v v1.VM) v1.VM {
 			}
 			d.CloudInit = &c
 		}
+		d.Unattend = hidden(d.Unattend)
 		return d
 	}
 	v.Definition = hide(v.Definition)
@@ -34,6 +38,6 @@ func Redact(v v1.VM) v1.VM {
 
 // RedactSettings is ringo.yaml, or a VM's entry in it, without the secrets of guests.
 func RedactSettings(s v1.Settings) (v1.Settings, error) {
-	text, err := settings.Redact([]byte(s.Text), "cloud-init", guestSecrets, bundle.HiddenSecret)
+	text, err := settings.Redact([]byte(s.Text), "cloud-init", guestSecrets, bundle.HiddenSecret, unattendKey)
 	return v1.Settings{Text: string(text), Version: s.Version}, err
 }

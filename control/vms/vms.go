@@ -192,7 +192,7 @@ func (s *Manager) publishChanges(published map[string]string) {
 }
 
 func (s *Manager) publish(v v1.VM) {
-	if v.Definition.CloudInit == nil && v.Next == nil {
+	if v.Definition.CloudInit == nil && v.Definition.Unattend == "" && v.Next == nil {
 		s.Events.Publish("vm "+v.Name, v1.EventVM, v)
 		return
 	}

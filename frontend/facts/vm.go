@@ -196,6 +196,9 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	for i, c := range d.CDROMs {
 		w.value(fmt.Sprint("cdrom ", i), bundle.CDROM(c).Source())
 	}
+	if d.Unattend != "" {
+		w.value("unattend", "an answer file in one more CD drive")
+	}
 	for i, n := range d.NICs {
 		t := v.NICs[i]
 		w.value(fmt.Sprint("nic ", i), fmt.Sprintf("%s; %d frames sent, %d received, %d dropped%s", w.nic(&n, t.MAC), t.Sent, t.Received, t.Dropped, reasons(t.Drops)))

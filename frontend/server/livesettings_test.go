@@ -89,7 +89,7 @@ var restartSettings = []string{
 	"memory: 256M\nkernel:\nfirmware: uefi\nsecure-boot: true\ntpm: true\nboot-order: [disk]",
 	"kernel: volume:main/one\ninitrd: talk\ncmdline: quiet", "modules: [{file: talk}]\nboot-protocol: multiboot",
 	"console: {scrollback: 8K, device: virtio}", "clock: local\nclock-offset: 1h", "clock-pause: stand-still",
-	"cloud-init: {hostname: a}\ncloud-init-slot: 9", "agent: true", "vsock: true", "debug-exit: true",
+	"cloud-init: {hostname: a}\ncloud-init-slot: 9", "unattend: <unattend/>", "agent: true", "vsock: true", "debug-exit: true",
 	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]",
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",

@@ -24,9 +24,10 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 		require.NoError(t, s.Node.Editor.Define(name, []byte("name: "+name+"\nmemory: 8M\nkernel: talk\n"+cloudInit), store.Any))
 	}
 	define("own", "cloud-init:\n  # password: $6$a$SECRET\n  password: $6$b$SECRET\n  hostname: shop")
+	define("desk", "unattend: <unattend>SECRET</unattend>")
 	define("changed", "")
 	s.act("changed", "start")
-	define("changed", "cloud-init.user-data: SECRET")
+	define("changed", "cloud-init.user-data: SECRET\nunattend: <unattend>SECRET</unattend>")
 	define("shared", "cloud-init: {user-data: SECRET, meta-data: SECRET, network-config: SECRET}")
 	require.NoError(t, s.do(http.MethodPost, "/v1/vms/shared/protect", v1.Protect{}, nil))
 
@@ -35,7 +36,7 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 	secrets := func(user string) (in []string) {
 		c, seen := s.As(user), map[string]bool{}
 		for route, methods := range api.Paths {
-			for _, vm := range []string{"own", "changed", "shared"} {
+			for _, vm := range []string{"own", "desk", "changed", "shared"} {
 				path := strings.ReplaceAll(route, "{name}", vm)
 				if methods["get"] == nil || seen[path] || path == "/v1/events" {
 					continue
@@ -46,10 +47,10 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 				}
 			}
 		}
-		for _, vm := range []string{"own", "changed"} {
+		for _, vm := range []string{"own", "desk", "changed"} {
 			require.ErrorIs(t, c.Events(t.Context(), 100, func(e client.Event) error {
 				var v v1.VM
-				if e.Name != v1.EventVM || json.Unmarshal(e.Data, &v) != nil || v.Name != vm || v.Definition.CloudInit == nil && v.Next == nil {
+				if e.Name != v1.EventVM || json.Unmarshal(e.Data, &v) != nil || v.Name != vm || v.Definition.CloudInit == nil && v.Definition.Unattend == "" && v.Next == nil {
 					return nil
 				}
 				if strings.Contains(string(e.Data), "SECRET") {
@@ -62,7 +63,7 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 	}
 	require.Empty(t, secrets("vic"))
 	require.Subset(t, secrets("ann"), []string{
-		"/v1/settings", "/v1/vms", "/v1/vms/own", "/v1/vms/changed", "/v1/vms/shared", "/v1/vms/own/text", "/v1/vms/shared/text", "event own", "event changed",
+		"/v1/settings", "/v1/vms", "/v1/vms/own", "/v1/vms/changed", "/v1/vms/shared", "/v1/vms/own/text", "/v1/vms/shared/text", "event own", "event desk", "event changed",
 	})
 
 	shown := fetch[v1.Settings](t, s.As("vic"), "/v1/settings")

@@ -141,7 +141,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "hostname":
 			return !template && value.Value != bundle.HostName(c.of.Name())
-		case "address", "gateway":
+		case "address", "gateway", "nic-addresses":
 			return !template
 		}
 		return key != "instance-name"

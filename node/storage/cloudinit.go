@@ -9,10 +9,9 @@ import (
 	"ringo/storage/ram"
 )
 
-// CloudInit makes the disk that a VM's cloud-init reads, for one run. mac is that of its first NIC,
-// if any.
-func (s *Backends) CloudInit(b *bundle.Bundle, v *bundle.VM, mac string) (*block.Handle, error) {
-	image, err := cloudinit.Disk(v, mac, func(name string) ([]byte, error) { return fileOf(b, name) })
+// CloudInit makes the disk that a VM's cloud-init reads, for one run. macs are those of its NICs.
+func (s *Backends) CloudInit(b *bundle.Bundle, v *bundle.VM, macs []string) (*block.Handle, error) {
+	image, err := cloudinit.Disk(v, macs, func(name string) ([]byte, error) { return fileOf(b, name) })
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func TestCloudInitDisk(t *testing.T) {
 	}}))
 	b, err := bundle.Parse(archive.Bytes())
 	require.NoError(t, err)
-	d, err := s.CloudInit(b, &b.VMs[0], mac)
+	d, err := s.CloudInit(b, &b.VMs[0], []string{mac})
 	require.NoError(t, err)
 	content := make([]byte, d.Info().Size)
 	require.NoError(t, block.ReadAt(d, content, 0))
@@ -36,7 +36,7 @@ func TestCloudInitDisk(t *testing.T) {
 	require.EqualValues(t, 1<<20, l.Usage().Free)
 
 	require.True(t, l.ReserveFrames(1<<20))
-	_, err = s.CloudInit(b, &b.VMs[0], mac)
+	_, err = s.CloudInit(b, &b.VMs[0], []string{mac})
 	require.ErrorIs(t, err, block.ErrNoSpace)
 	l.ReleaseFrames(1 << 20)
 	require.EqualValues(t, 1<<20, l.Usage().Free)

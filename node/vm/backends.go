@@ -150,15 +150,15 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 }
 
 func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle, error) {
-	mac := ""
-	if len(v.NICs) > 0 {
-		m, err := network.MACOf(v, 0)
+	var macs []string
+	for i := range v.NICs {
+		m, err := network.MACOf(v, i)
 		if err != nil {
 			return nil, err
 		}
-		mac = m.String()
+		macs = append(macs, m.String())
 	}
-	return s.env.Storage.CloudInit(b, v, mac)
+	return s.env.Storage.CloudInit(b, v, macs)
 }
 
 func backendProblem(v *bundle.VM, list string, i int, err error) error {

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/config/unattend"
 	"ringo/internal/wait"
 	hw "ringo/machine"
 	"ringo/node/log"
 	"ringo/storage/block"
+	"ringo/storage/ram"
 )
 
 // cdDrives changes the media of a powered-on VM, and stores the guest's ejects.
@@ -54,6 +56,10 @@ func (s *Backends) openCDROMs(c *hw.Backends) error {
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d stays empty: %v", d.Name, i, err)
 		}
 		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() { v.drives.onEject(i) }})
+	}
+	if d.Unattend != "" {
+		medium := block.NewHandle(ram.NewBytes(unattend.CD(d.Unattend), true), true, nil)
+		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() {}}) // it is back at the next start
 	}
 	return nil
 }

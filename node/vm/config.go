@@ -2,6 +2,7 @@ package vm
 
 import (
 	"ringo/api/bundle"
+	"ringo/config/unattend"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	hw "ringo/machine"
@@ -57,11 +58,11 @@ func fileName(source string) string {
 // overheadOf returns the worst-case host memory of a VM's devices.
 func overheadOf(d *bundle.VM) uint64 {
 	c := settingsOf(d)
-	disks := len(d.Disks) + len(d.CDROMs)
+	disks := len(d.Disks) + d.Drives()
 	if d.CloudInit != nil {
 		disks++
 	}
-	n := c.HostMemory(disks, len(d.NICs))
+	n := c.HostMemory(disks, len(d.NICs)) + unattend.HeapBytes(d.Unattend)
 	if d.Agent {
 		n += guestagent.HeapBytes
 	}

@@ -29,6 +29,7 @@ type createOptions struct {
 	v1.Provision
 	file, image    string
 	passwordFile   string
+	unattend       string
 	keyFiles, sets []string
 	dryRun         bool
 	unrouted       bool // the node has release 0.3 or earlier, and clones only its own VMs
@@ -68,6 +69,7 @@ func createCommand() *cobra.Command {
 	f.StringArrayVar(&o.keyFiles, "ssh-key", nil, "a file with public keys that may log in as the guest's user")
 	f.StringVar(&o.User, "user", "", "the guest's user (default: the image's, such as debian)")
 	f.StringVar(&o.passwordFile, "password-file", "", "a file with that user's password; - asks for it, or reads the standard input")
+	f.StringVar(&o.unattend, "unattend", "", "a file with the answers for Windows Setup or sysprep")
 	f.StringSliceVar(&o.Tags, "tag", nil, "a tag")
 	f.StringVar(&o.Notes, "notes", "", "notes, as free text")
 	f.StringArrayVar(&o.sets, "set", nil, "any other key of the definition, as KEY=VALUE")
@@ -79,7 +81,7 @@ func createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", cli.ErrUsage, name)
 			}
@@ -159,6 +161,13 @@ func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	if o.From, o.Snapshot, err = cutSnapshot(o.From); err != nil {
 		return "", err
 	}
+	if o.unattend != "" {
+		text, err := readUnattend(ctx, o.unattend)
+		if err != nil {
+			return "", fmt.Errorf("--unattend %s: %w", o.unattend, err)
+		}
+		o.Edits = append(o.Edits, v1.Edit{Op: v1.EditSet, Key: "unattend", Value: text})
+	}
 	for _, name := range o.keyFiles {
 		keys, err := readSSHKeys(ctx, name)
 		if err != nil {
@@ -194,6 +203,16 @@ func readGuestPassword(cmd *cobra.Command, file string) (string, error) {
 		return "", fmt.Errorf("--password-file: %w", err)
 	}
 	return password, nil
+}
+
+// readUnattend reads an answer file in UTF-8 or UTF-16.
+func readUnattend(ctx context.Context, name string) (string, error) {
+	data, err := cli.ReadFile(ctx, name, limits.TextFile)
+	if err != nil {
+		return "", err
+	}
+	text := strings.ReplaceAll(string(bundle.ToUTF8(data)), "\r\n", "\n") // as any XML parser does
+	return text, bundle.CheckUnattend(text)
 }
 
 // readSSHKeys reads a file with public keys. A private key never leaves this PC.

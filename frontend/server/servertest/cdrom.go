@@ -53,11 +53,16 @@ func (d Drive) Command(cdb ...byte) bool {
 
 // Label reads that of the medium; it is empty without one.
 func (d Drive) Label() string {
-	if d.Command(0x00); !d.Command(0x28, 0, 0, 0, 0, 0, 0, 0, 1) { // the first takes a unit attention
-		return ""
-	}
-	label, _, _ := bytes.Cut(d.port.Get(driveBuffer, 2048), []byte{0})
+	label, _, _ := bytes.Cut(d.Sector(0), []byte{0})
 	return string(label)
+}
+
+// Sector reads one of the medium; nil if there is no such sector.
+func (d Drive) Sector(n byte) []byte {
+	if d.Command(0x00); !d.Command(0x28, 0, 0, 0, 0, n, 0, 0, 1) { // the first takes a unit attention
+		return nil
+	}
+	return d.port.Get(driveBuffer, 2048)
 }
 
 // Eject is what an installer does at its end.

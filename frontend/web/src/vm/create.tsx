@@ -15,6 +15,7 @@ import {set, unset} from "./edit"
 import {allVMs} from "./inventory"
 import {act} from "./power"
 import {firmwares, memoryStep, systems} from "./settings"
+import {unattendFields} from "./unattend"
 
 const sources = [
 	["upload-iso", "ISO from this PC"], ["iso", "ISO in a pool"], ["upload-image", "Disk or cloud image from this PC"], ["template", "Image in a pool"],
@@ -33,7 +34,7 @@ const fittingDisk = (r: Resources, pool: string): number => Math.max(1, Math.min
 const initial = (r: Resources) => ({
 	name: "", tags: "", mode: "full", clonePool: "", cloneNetwork: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
 	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
-	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
+	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "", unattend: "", windowsTemplate: false,
 	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
 })
 type Values = ReturnType<typeof initial>
@@ -42,6 +43,8 @@ const isImage = (v: Values): boolean => v.source === "upload-image" || v.source 
 const mayCloudInit = (v: Values): boolean => isImage(v) && v.os !== "windows"
 
 const isClone = (v: Values): boolean => v.source === "from" || v.source === "from-template"
+
+const mayUnattend = (v: Values): boolean => isClone(v) ? v.source === "from-template" && v.windowsTemplate : v.os === "windows"
 
 // originals are the templates, or the VMs, of the whole cluster.
 const originals = (templates: boolean) => allVMs().filter(vm => vm.state !== "unknown" && isTemplate(vm) === templates)
@@ -61,7 +64,7 @@ const guestOf = (v: Values) => ({user: v.user.trim(), password: v.password, "ssh
 async function lookAtTemplate(v: Values): Promise<Partial<Values>> {
 	const {definition} = await api("GET /v1/vms/{name}", {name: v.from, node: nodeOfOriginal(v)})
 	const init = definition["cloud-init"]
-	return {cloudInit: !!init && !init["user-data"] && !init["user-data-file"], ...init?.["ssh-keys"] && {"ssh-keys": init["ssh-keys"].join("\n")}}
+	return {windowsTemplate: definition.os === "windows", cloudInit: !!init && !init["user-data"] && !init["user-data-file"], ...init?.["ssh-keys"] && {"ssh-keys": init["ssh-keys"].join("\n")}}
 }
 
 function cloneFields(f: Form<Values>, r: Resources) {
@@ -127,6 +130,7 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 			{f.check("cloudInit", "Configure the guest by cloud-init")}
 			{v.cloudInit && guestFields(f, "as in the image")}
 		</fieldset>}
+		{mayUnattend(v) && <fieldset><legend>Windows</legend>{unattendFields(f)}</fieldset>}
 		{!r.pools.length && <div class="whole"><Hint>There is no pool for its disk yet. Add one under Storage.</Hint></div>}
 	</div>
 }
@@ -134,10 +138,11 @@ function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
 function request(v: Values, r: Resources): Schema["Provision"] {
 	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
 	const autostart = v.protect ? [] : v.autostart ? unset("autostart") : [set("autostart", "false")]
+	const unattend = mayUnattend(v) && v.unattend ? [set("unattend", v.unattend)] : []
 	if (isClone(v)) {
 		const template = v.source === "from-template"
 		return {
-			...general, from: v.from, edits: autostart, network: v.cloneNetwork || undefined, vlan: v.cloneNetwork === "none" ? 0 : +v.vlan,
+			...general, from: v.from, edits: [...autostart, ...unattend], network: v.cloneNetwork || undefined, vlan: v.cloneNetwork === "none" ? 0 : +v.vlan,
 			...template && v.mode === "linked" ? {linked: true} : {pool: v.clonePool || undefined}, ...template && v.cloudInit && guestOf(v),
 		}
 	}
@@ -150,7 +155,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
 		...mayCloudInit(v) && v.cloudInit && guestOf(v),
 		edits: [
-			...autostart, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
+			...autostart, ...unattend, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
 			...v.firmware ? [set("tpm", String(v.tpm))] : [],
 			...v.agent ? [] : [set("agent", "false")], ...v["vcpus-max"] ? [set("vcpus-max", v["vcpus-max"])] : [],
 			...nic && v.mac ? [set("nics[0].mac", v.mac.trim())] : [], ...mayCloudInit(v) && !v.cloudInit ? unset("cloud-init") : [],

@@ -10,6 +10,7 @@ import {editText} from "../ui/text"
 import {addDisk, addDrive, addNIC, defaultModel, diskName, editDisk, editNIC, eject, insert, moveDisk, nicModels, nicPort, removeDevice, resizeDisk, sourceOf} from "./devices"
 import {addPCI, editPCI} from "./pci"
 import {editBoot, editCloudInit, editMemory, editOptions, editProcessors, isDynamic, memoryRange, resizeMemory} from "./settings"
+import {editUnattend} from "./unattend"
 
 interface Props {
 	vm: Schema["VM"]
@@ -79,7 +80,8 @@ export function CloudInit({vm}: Props) {
 	return <Section title="Cloud-init" actions={<Edit what="cloud-init" run={() => editCloudInit(vm)}/>}>
 		{c && <Facts list={[
 			["Host name", c.hostname ?? c["instance-name"] ?? vm.name], ["User", c.user ?? "as in the image"], ["SSH public keys", c["ssh-keys"]?.map(k => <div><code>{k}</code></div>) ?? "none"], ["Password", c.password ? "set" : "none"],
-			["IP address", c.address?.join(", ") ?? "DHCP"], ["Gateway", c.gateway?.join(", ")], ["DNS servers", c.dns?.join(", ")], ["User data", c["user-data"] && <pre>{c["user-data"]}</pre>],
+			["IP address", c.address?.join(", ") ?? "DHCP"], ["Gateway", c.gateway?.join(", ")], ["DNS servers", c.dns?.join(", ")], ["DNS search domains", c.search?.join(", ")],
+			["Addresses of other NICs", c["nic-addresses"]?.join(", ")], ["User data", c["user-data"] && <pre>{c["user-data"]}</pre>],
 		]}/>}
 		<Hint>{c ? "The guest applies changes at the VM's next start. Any change replaces its SSH host keys." : "This VM has no cloud-init disk. A cloud image needs one for its SSH key and its address."}</Hint>
 	</Section>
@@ -91,6 +93,7 @@ export function Options({vm}: Props) {
 		["Guest agent", d.agent ? "yes" : "no"], ["Keyboard layout", d.keyboard ?? "en-us"],
 		["Start with the node", d.autostart ? "yes" : "no"], ["Start order", d["start-order"]], ["Start delay", span(d["start-delay"] ?? 0)],
 		["After a crash", d["on-crash"]], ["After a power-off", d["on-poweroff"]],
+		["Answer file", (d.os === "windows" || d.unattend) && <>{d.unattend ? "set" : "none"} <Edit what="answer file" run={() => editUnattend(vm)}/></>],
 		["Watchdog", d.watchdog ?? "none"], ["Shutdown timeout", d["shutdown-timeout"] ?? "1m"], ["Delete protection", d["delete-protection"] ? "yes" : "no"],
 	]}/></Section>
 }

@@ -101,14 +101,17 @@ export function editCloudInit(vm: VM) {
 		title: `Cloud-init of ${vm.name}`, prefix: "cloud-init.",
 		values: {
 			hostname: c.hostname ?? "", user: c.user ?? "", "ssh-keys": c["ssh-keys"]?.join("\n") ?? "", password: "", noPassword: false as boolean,
-			address: c.address?.join(", ") ?? "", gateway: c.gateway?.join(", ") ?? "", dns: c.dns?.join(", ") ?? "", "user-data": c["user-data"] ?? "",
+			address: c.address?.join(", ") ?? "", gateway: c.gateway?.join(", ") ?? "", dns: c.dns?.join(", ") ?? "", search: c.search?.join(", ") ?? "",
+			"nic-addresses": c["nic-addresses"]?.join(", ") ?? "", "user-data": c["user-data"] ?? "",
 		},
 		body: f => <>
 			{f.text("hostname", "Host name", {placeholder: vm.name})}{f.text("user", "User", {placeholder: "as in the image", autocomplete: "off"})}
 			{!f.values.noPassword && f.text("password", "Password", {type: "password", autocomplete: "new-password", placeholder: c.password ? "unchanged" : "none", help: "Only its hash is stored."})}
 			{c.password && f.check("noPassword", "Remove the password")}
 			{f.area("ssh-keys", "SSH public keys", 3, {help: "One on each line."})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
-			{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.area("user-data", "User data", 3, {placeholder: "#cloud-config"})}
+			{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.text("search", "DNS search domains")}
+			{(latest(vm).nics?.length ?? 0) > 1 && f.text("nic-addresses", "Addresses of other NICs", {placeholder: "such as 1=10.0.0.7/24, 2=dhcp"})}
+			{f.area("user-data", "User data", 3, {placeholder: "#cloud-config"})}
 		</>,
 		stored: ({noPassword, ...v}) => ({...v, password: noPassword ? "" : c.password ?? ""}),
 		password: v => v.noPassword ? "" : v.password,
