@@ -41,9 +41,9 @@ func (v VMs) ReadGuestFile(ctx context.Context, name, path string, w io.Writer) 
 	return nil
 }
 
-// WriteGuestFile creates or replaces a file of a guest.
+// WriteGuestFile creates or replaces a file of a guest. It closes content if that is an io.Closer.
 func (v VMs) WriteGuestFile(ctx context.Context, name, path string, content io.Reader) error {
-	r, err := v.c.request(ctx, http.MethodPut, vmPath(name)+"/guest/file?path="+url.QueryEscape(path), io.NopCloser(content))
+	r, err := v.c.request(ctx, http.MethodPut, vmPath(name)+"/guest/file?path="+url.QueryEscape(path), content)
 	if err != nil {
 		return err
 	}

@@ -79,6 +79,7 @@ func TestFewPlacesBypassTheFilter(t *testing.T) {
 		"command/vmcmd/connect.go",   // the bytes of a vsock connection
 		"command/vmcmd/console.go",   // frontend/tty filters it
 		"command/vmcmd/define.go",    // the user's editor
+		"command/vmcmd/guest.go",     // a program's output, unless it goes to a terminal
 		"command/vmcmd/screen.go",    // a PNG
 	}, found)
 }
