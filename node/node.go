@@ -59,9 +59,9 @@ type Node struct {
 	inventory inventory.Current
 	drivers   drivers
 	smart     hostdisk.Monitor
-	vfErrors  map[string]error // by PCI address, under the configuration's lock
-	syslog    sync.Once
-	goingDown atomic.Int32 // counts restarts and power-offs in progress
+	vfErrors  map[string]error           // by PCI address, under the configuration's lock
+	syslog    atomic.Pointer[log.Syslog] // nil until there is a server
+	goingDown atomic.Int32               // counts restarts and power-offs in progress
 
 	updating        sync.Mutex // guards the boot medium and slotOverwritten
 	slotOverwritten bool       // the running image is no longer in its slot
@@ -174,10 +174,10 @@ func (n *Node) startSyslog() {
 	if server() == (bundle.Syslog{}) {
 		return
 	}
-	n.syslog.Do(func() {
-		s := &log.Syslog{Log: n.Log, Name: n.Config.Node().Name, Server: server, Dial: n.dialer(bundle.RoleManagement)}
+	s := &log.Syslog{Log: n.Log, Name: n.Config.Node().Name, Server: server, Dial: n.dialer(bundle.RoleManagement)}
+	if n.syslog.CompareAndSwap(nil, s) {
 		go s.Run(n.life)
-	})
+	}
 }
 
 // Uptime is how long ago the node was made.

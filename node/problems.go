@@ -28,6 +28,11 @@ func (n *Node) Problems() (all []health.Problem) {
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
 		n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems())
+	if s := n.syslog.Load(); s != nil {
+		if err := s.Problem(); err != nil {
+			all = append(all, health.Warningf(health.Syslog, "", "%v", err))
+		}
+	}
 	for _, v := range n.VMs.List() {
 		if why := v.Backends().Waiting(); why != "" {
 			all = append(all, health.Criticalf(health.DiskWait, "vm "+v.Name(), "the VM %s %s", v.Name(), why))

@@ -87,3 +87,20 @@ func TestFailedMerge(t *testing.T) {
 		require.Empty(t, n.Problems())
 	})
 }
+
+// TestSettingsWithoutEffect are problems, also those that the node has booted with.
+func TestSettingsWithoutEffect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.NewMachine(t, 8*mib)
+		m.Host.SteerClock = func(time.Duration, int64) {}
+		n, err := m.NewNode(t, "node: {ntp: [192.0.2.1], syslog: 192.0.2.2}\nnetworks: [{name: lan, uplinks: [eth7]}, {name: inner}]")
+		require.ErrorContains(t, err, "eth7")
+		require.Empty(t, n.Problems())
+		time.Sleep(5 * time.Minute)
+		var kinds []health.Kind
+		for _, p := range n.Problems() {
+			kinds = append(kinds, p.Kind)
+		}
+		require.Equal(t, []health.Kind{health.NoLink, health.TimeServer, health.Syslog}, kinds)
+	})
+}

@@ -50,6 +50,7 @@ type FailedOverVM struct {
 type Alerts struct {
 	Open    []Alert      `json:"open" doc:"the critical ones first"`
 	History []AlertEvent `json:"history" doc:"the newest first"`
+	Kinds   []string     `json:"kinds,omitempty" doc:"all kinds that an alert can have"`
 }
 
 // SeverityInfo is the severity of an AlertMessage whose events are all clears.

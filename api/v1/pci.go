@@ -13,6 +13,7 @@ type PCIDevice struct {
 	ID      string   `json:"id,omitempty" doc:"vendor and product, such as 8086:10fb"`
 	Class   string   `json:"class,omitempty" doc:"base class, subclass and interface, such as 010802"`
 	Kind    string   `json:"kind,omitempty" doc:"the class in words"`
+	Product string   `json:"product,omitempty" doc:"vendor and model in words, as far as they are known"`
 	Group   *int     `json:"group,omitempty" doc:"isolation group; all its devices have one owner"`
 	Reset   string   `json:"reset,omitempty" enum:"flr,d3hot,bus,none" doc:"how it is reset between owners"`
 	Driver  string   `json:"driver,omitempty" doc:"Ringo's own driver that has it"`

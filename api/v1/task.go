@@ -24,6 +24,7 @@ type Task struct {
 	State   string     `json:"state" enum:"running,done,failed,canceled"`
 	Done    uint64     `json:"done" doc:"progress, out of total"`
 	Total   uint64     `json:"total" doc:"0 if unknown"`
+	Unit    string     `json:"unit,omitempty" enum:"steps" doc:"of done and total; absent: bytes"`
 	Left    float64    `json:"left,omitempty" doc:"estimated seconds left"`
 	Started time.Time  `json:"started"`
 	Ended   *time.Time `json:"ended,omitempty"`

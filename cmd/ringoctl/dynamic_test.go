@@ -42,7 +42,7 @@ func TestClusterSetFailover(t *testing.T) {
 	ok(t, "vm", "protect", "other")
 	require.Equal(t, exitUsage, first(call("cluster", "set")))
 	require.Equal(t, exitUsage, first(call("cluster", "set", "--failover", "2")))
-	require.Equal(t, "the cluster keeps room for the loss of any one node\n", ok(t, "cluster", "set", "--failover", "1"))
+	require.Equal(t, "the cluster reserves failover capacity for one node\n", ok(t, "cluster", "set", "--failover", "1"))
 	refusedWith(t, exitConflict, "cluster set --failover 0", "vm", "start", "other")
 	ok(t, "cluster", "set", "--failover", "0")
 	ok(t, "vm", "start", "other")

@@ -18,3 +18,11 @@ func TestNetShow(t *testing.T) {
 	require.NotContains(t, ok(t, "net", "show", "lan"), "bond")
 	require.Equal(t, exitAbsent, first(call("net", "show", "none")))
 }
+
+func TestUnusableUplinks(t *testing.T) {
+	s := servertest.Install(t).WithBonds().Add(servertest.Name)
+	at(t, s, "ann")
+	refused(t, "--uplink: bad value: eth0: in use by network near", "net", "create", "stor", "--uplink", "eth0")
+	refused(t, "--uplink: bad value: eth7: ", "net", "set", "lan", "--uplink", "eth7")
+	require.NotContains(t, ok(t, "export"), "eth7")
+}

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -106,4 +108,24 @@ func TestSetAndDetach(t *testing.T) {
 	ok(t, "pool", "detach", "fast")
 	require.NotContains(t, ok(t, "pool", "list"), "fast")
 	require.Contains(t, ok(t, "pool", "create", "again", "--device", "sdx"), "a pool with 1 volume,")
+}
+
+func TestNodeSet(t *testing.T) {
+	nut := httptest.NewServer(http.NotFoundHandler()) // the nodes connect to it
+	defer nut.Close()
+	i := servertest.Install(t)
+	a, b := i.AddMember("a"), i.AddMember("b")
+	useKeyFolder(t, i.Keys)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	ok(t, "cluster", "create", "office")
+	ok(t, "node", "join", a.Address, "--node=b="+b.Address)
+	refused(t, "--uplink: on node b: eth7: ", "net", "create", "store", "--uplink", "b=eth7")
+
+	ok(t, "node", "set", "--all", "--ntp", "192.0.2.1,192.0.2.2", "--syslog", "tcp://192.0.2.3", "--ups", strings.Replace(nut.URL, "http://127.0.0.1", "rack@localhost", 1), "--ups-below", "5m")
+	ok(t, "node", "set", "--ntp", "", "--ups", "")
+	onA, onB := a.Node.Config.Node(), b.Node.Config.Node()
+	require.Equal(t, []any{0, true, "192.0.2.3:514"}, []any{len(onA.NTP), onA.UPS == nil, onA.Syslog.Address})
+	require.Equal(t, []any{[]string{"192.0.2.1", "192.0.2.2"}, "rack", 5 * time.Minute}, []any{onB.NTP, onB.UPS.Name, onB.UPS.Below})
+	refused(t, "--syslog: ", "node", "set", "--syslog", "ftp://log")
+	refused(t, "node b is unchanged: --syslog: ", "node", "set", "--all", "--syslog", "ftp://log")
 }

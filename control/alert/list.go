@@ -31,6 +31,9 @@ func (e *Engine) queues() []queue {
 // List returns the open alerts and the recent events, as far as they have reached this node.
 func (e *Engine) List() v1.Alerts {
 	all, silenced := v1.Alerts{Open: []v1.Alert{}, History: []v1.AlertEvent{}}, e.Silences.matcher()
+	for _, kind := range health.Kinds() {
+		all.Kinds = append(all.Kinds, string(kind))
+	}
 	var events []event
 	for _, q := range e.queues() {
 		for _, a := range q.Open {

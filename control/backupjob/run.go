@@ -150,6 +150,7 @@ func describe(err error) string { return log.Printable(limits.Cut(fault.Summary(
 func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 	var vms, lines, failed []string
 	r.locked(func() { vms, r.target.retry, r.target.problem = r.dueIn(r.job), nil, "" })
+	t.CountSteps()
 	for i, vm := range vms {
 		progress := func(done, total uint64) {
 			t.Progress(uint64(i)*progressUnit+uint64(progressUnit*float64(done)/float64(max(total, 1))), uint64(len(vms))*progressUnit)

@@ -99,6 +99,9 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	if err := s.Shared.checkNewValues(text); err != nil {
 		return nil, nil, err
 	}
+	if err := s.Shared.checkUplinks(text); err != nil {
+		return nil, nil, err
+	}
 	if s.Cluster.Member == nil {
 		return text, nil, nil
 	}

@@ -189,6 +189,9 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 		return all, err
 	}
 	changes, err := s.Node.Editor.Preview(r.text, r.seen)
+	if err == nil {
+		err = s.checkUplinks(r.text)
+	}
 	if errors.Is(err, release.ErrNotFinal) {
 		return all, err // it has its own code and advice
 	} else if err != nil {

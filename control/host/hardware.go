@@ -41,6 +41,7 @@ func DescribePCI(n *node.Node) (all []v1.PCIDevice) {
 		if !d.Missing {
 			x.ID, x.Class, x.Group, x.Reset = bundle.FormatPCIID(d.Vendor, d.Product), fmt.Sprintf("%06x", d.Class), new(d.Group), string(d.Reset)
 			x.Kind = cmp.Or(pciClasses[d.Class>>8], pciBaseClasses[d.Class>>16], "other")
+			x.Product = pciProduct(d.Vendor, d.Product, x.Kind)
 		}
 		all = append(all, x)
 	}

@@ -57,9 +57,9 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 	if err != nil {
 		return nil, err
 	}
-	what := "move " + name + " to "
+	what := "migrate " + name + " to "
 	if move.Check {
-		what = "look whether " + name + " can migrate to "
+		what = "check the migration of " + name + " to "
 	}
 	return m.Tasks.OfVM(name).ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
 		o.Progress = t.Progress

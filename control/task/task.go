@@ -41,6 +41,13 @@ func (t *Task) Status() v1.Task {
 	return t.v
 }
 
+// CountSteps says that the progress is not in bytes.
+func (t *Task) CountSteps() {
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	t.v.Unit = "steps"
+}
+
 // Progress records how much is done.
 func (t *Task) Progress(done, total uint64) {
 	t.manager.mu.Lock()

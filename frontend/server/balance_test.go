@@ -138,7 +138,7 @@ func testCancelBalance(t *testing.T) {
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster/balance", nil, &task))
 	moves := func() (all []v1.Task) {
 		list := fetch[[]v1.Task](t, b.As("ann"), "/v1/tasks")
-		return slices.DeleteFunc(list, func(t v1.Task) bool { return t.What != "move x to a" })
+		return slices.DeleteFunc(list, func(t v1.Task) bool { return t.What != "migrate x to a" })
 	}
 	eventually(t, "the other node is asked", func() bool { return len(moves()) == 1 })
 	eventually(t, "all nodes show it", func() bool {

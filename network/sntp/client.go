@@ -2,8 +2,12 @@ package sntp
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +17,8 @@ const (
 	lastInterval  = 1024 * time.Second
 	patience      = 5 * time.Second
 	samples       = 4 // questions at a time; the fastest answer counts
+	// outage is how long no server may answer before that is a problem.
+	outage = time.Minute
 
 	// maxSlew is how much faster or slower the clock runs to make up for an error, in
 	// billionths: Linux's bound.
@@ -43,6 +49,22 @@ type Client struct {
 	interval time.Duration
 	set      bool // there was an answer, and the clock has been right since
 	silent   bool // the log knows that nobody answers
+
+	failing atomic.Pointer[failure] // nil while a server answers
+}
+
+// failure is a time in which none of some servers has answered.
+type failure struct {
+	servers []string
+	since   time.Time
+}
+
+// Problem says that no server answers. Any goroutine may call it.
+func (c *Client) Problem() error {
+	if f := c.failing.Load(); f != nil && time.Since(f.since) >= outage && slices.Equal(f.servers, c.Servers()) {
+		return fmt.Errorf("no time server answers, so the clock may drift: %s", strings.Join(f.servers, ", "))
+	}
+	return nil
 }
 
 // New makes a client; Run lets it work.
@@ -57,6 +79,7 @@ func (c *Client) Run(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
+			c.failing.Store(nil)
 			c.correct(behind, from)
 		case len(servers) > 0:
 			c.Steer(0, c.steady) // whatever was to be run off is by now
@@ -64,8 +87,22 @@ func (c *Client) Run(ctx context.Context) {
 				c.Log("no time server answers; the clock runs on, and the node goes on asking: %v", err)
 			}
 			c.silent = true
+			if f := c.failing.Load(); f == nil || !slices.Equal(f.servers, servers) {
+				c.failing.Store(&failure{servers, time.Now()})
+			}
 		}
-		wait(ctx, c.interval)
+		c.pause(ctx, servers, err != nil)
+	}
+}
+
+// pause waits until the next question. That comes early after a failure, and when the servers change.
+func (c *Client) pause(ctx context.Context, servers []string, failed bool) {
+	left := c.interval
+	if failed {
+		left = min(left, outage/2)
+	}
+	for ; left > 0 && ctx.Err() == nil && slices.Equal(servers, c.Servers()); left -= firstInterval {
+		wait(ctx, min(left, firstInterval))
 	}
 }
 

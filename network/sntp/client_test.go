@@ -23,6 +23,7 @@ type world struct {
 	lowest time.Duration // most that the clock was ever moved back
 	silent bool
 	log    []string
+	client *Client
 }
 
 func (w *world) off() time.Duration {
@@ -79,6 +80,7 @@ func run(t *testing.T, w *world, f func()) {
 			Now: func() time.Time { return time.Now().Add(w.off()) },
 			Log: func(format string, args ...any) { w.log = append(w.log, fmt.Sprintf(format, args...)) },
 		})
+		w.client = c
 		done := make(chan struct{})
 		go func() { c.Run(ctx); close(done) }()
 		f()
@@ -143,4 +145,19 @@ func TestOffset(t *testing.T) {
 	}
 	_, err = offset(good[:47], 7, sent, 0)
 	require.ErrorIs(t, err, ErrAnswer)
+}
+
+func TestProblem(t *testing.T) {
+	dead, alive := &world{silent: true}, &world{}
+	run(t, dead, func() {
+		time.Sleep(outage / 2)
+		require.NoError(t, dead.client.Problem())
+		time.Sleep(outage)
+		require.ErrorContains(t, dead.client.Problem(), "ntp.example")
+	})
+	run(t, alive, func() {
+		alive.client.failing.Store(&failure{[]string{"ntp.example"}, time.Now()})
+		time.Sleep(time.Hour)
+		require.NoError(t, alive.client.Problem())
+	})
 }

@@ -68,7 +68,9 @@ const (
 	Swap            Kind = "swap"              // the swap device fails
 	Failover        Kind = "failover"          // the cluster lacks the capacity for a failover
 	Bond            Kind = "bond"              // some uplinks of a network are down
-	NoLink          Kind = "no-link"           // all uplinks of a network are down
+	NoLink          Kind = "no-link"           // all uplinks of a network are down, missing or in use by another
+	TimeServer      Kind = "time-server"       // no time server answers
+	Syslog          Kind = "syslog"            // the log does not reach the syslog server
 	Snapshot        Kind = "snapshot"          // a snapshot or a snapshot schedule fails
 	Autostart       Kind = "autostart"         // a VM's automatic start has failed
 	Twin            Kind = "twin"              // a local VM has the name of an HA VM
@@ -94,7 +96,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
-		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, Snapshot,
+		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

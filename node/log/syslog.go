@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -41,6 +42,21 @@ type Syslog struct {
 	next     uint64   // number of the entry to send next
 	sent     uint64   // how many have been sent since sure
 	failures int      // since something has arrived
+
+	outage atomic.Pointer[syslogOutage] // nil while the log arrives
+}
+
+type syslogOutage struct {
+	server bundle.Syslog
+	err    error
+}
+
+// Problem says that the log does not reach the server. Any goroutine may call it.
+func (s *Syslog) Problem() error {
+	if o := s.outage.Load(); o != nil && o.server == s.Server() {
+		return fmt.Errorf("the log does not reach the syslog server %s: %w", o.server.Address, o.err)
+	}
+	return nil
 }
 
 // Run sends until ctx ends.
@@ -75,6 +91,7 @@ func (s *Syslog) catchUp(ctx context.Context) error {
 	if to := s.Server(); to != s.current {
 		s.disconnect()
 		s.current, s.failures = to, 0
+		s.outage.Store(nil)
 	}
 	if s.current == (bundle.Syslog{}) {
 		s.next = s.Log.end()
@@ -136,6 +153,7 @@ func (s *Syslog) confirm() error {
 		s.Log.Infof("the log reaches the syslog server %s again", s.current.Address)
 	}
 	s.sure, s.sent, s.failures = s.next, 0, 0
+	s.outage.Store(nil)
 	return nil
 }
 
@@ -145,6 +163,7 @@ func (s *Syslog) fail(err error) {
 	s.next, s.sent = s.sure, 0
 	s.failures++
 	if s.failures == syslogSilence {
+		s.outage.Store(&syslogOutage{s.current, err})
 		s.Log.Warnf("the log does not reach the syslog server %s, and is kept for it as long as there is room: %v", s.current.Address, err)
 	}
 }

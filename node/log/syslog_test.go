@@ -126,8 +126,10 @@ func TestSyslogOutage(t *testing.T) {
 		time.Sleep(time.Hour)
 		require.Len(t, l.Since(0), 2)
 		require.Contains(t, l.Since(0)[1].Text, "does not reach the syslog server log:514")
+		require.ErrorContains(t, s.Problem(), "log:514")
 		there = true
 		time.Sleep(2 * syslogPause)
+		require.NoError(t, s.Problem())
 		require.Equal(t, "early", got[0])
 		require.Len(t, got, 3)
 		require.Contains(t, got[2], "reaches the syslog server log:514 again")

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringo/api/bundle"
+	"ringo/network/sntp"
 	vswitch "ringo/network/switch"
 	"ringo/node/admission"
 	"ringo/node/inventory"
@@ -26,6 +27,8 @@ type Env struct {
 type Manager struct {
 	env  Env
 	nics atomic.Pointer[[]NIC] // replaced, never changed
+
+	clock atomic.Pointer[sntp.Client] // nil before KeepTime
 
 	open  context.Context // ends by Close
 	close context.CancelFunc

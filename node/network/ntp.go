@@ -8,18 +8,30 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/network/sntp"
+	"ringo/node/health"
 )
 
 // KeepTime steers the node's clock by NTP until the node powers off.
 func (m *Manager) KeepTime(steer func(step time.Duration, perBillion int64)) {
 	defer m.env.Log.Recover("the clock's correction")
-	sntp.New(sntp.Config{
+	c := sntp.New(sntp.Config{
 		Servers: m.timeServers,
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return m.Dial(ctx, bundle.RoleManagement, network, address)
 		},
 		Now: time.Now, Steer: steer, Log: m.env.Log.Infof,
-	}).Run(m.env.Life)
+	})
+	m.clock.Store(c)
+	c.Run(m.env.Life)
+}
+
+func (m *Manager) timeProblems() []health.Problem {
+	if c := m.clock.Load(); c != nil {
+		if err := c.Problem(); err != nil {
+			return []health.Problem{health.Warningf(health.TimeServer, "", "%v", err)}
+		}
+	}
+	return nil
 }
 
 // timeServers are those of ringo.yaml, else those that DHCP tells of.

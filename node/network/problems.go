@@ -28,7 +28,7 @@ type strays struct {
 	last   time.Time
 }
 
-// Problems are those of the bonds, as of the last CheckBonds.
+// Problems are those of the bonds, as of the last CheckBonds, and of missing uplinks and time servers.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, w := range m.List() {
 		if texts := w.problems.Load(); texts != nil {
@@ -37,7 +37,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 	}
-	return all
+	return slices.Concat(all, m.uplinkProblems(), m.timeProblems())
 }
 
 // CheckBonds looks for problems and logs them. One goroutine calls it every few seconds; what two

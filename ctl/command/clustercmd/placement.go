@@ -54,11 +54,11 @@ func clusterSetCommand() *cobra.Command {
 func failoverCapacity(x *v1.Cluster) string {
 	switch {
 	case x.Failover == 0:
-		return "the cluster keeps no room for the loss of a node"
+		return "the cluster reserves no failover capacity"
 	case x.Shortfall != "":
 		return "the cluster lacks failover capacity: " + cli.OneLine(x.Shortfall)
 	}
-	return "the cluster keeps room for the loss of any one node"
+	return "the cluster reserves failover capacity for one node"
 }
 
 var balancing = map[bool]string{true: "the cluster balances its HA VMs automatically", false: "the cluster migrates VMs only on request"}

@@ -16,6 +16,7 @@ import (
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/clustercmd"
+	"ringo/ctl/command/settingscmd"
 )
 
 func New() *cobra.Command {
@@ -63,7 +64,7 @@ func New() *cobra.Command {
 			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
 		}),
 	}))
-	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand())
+	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), settingscmd.SetServices())
 	all.AddCommand(memberCommands()...)
 	for _, a := range []struct {
 		word, about  string

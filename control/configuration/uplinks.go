@@ -1,0 +1,38 @@
+package configuration
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/errdefs"
+)
+
+// checkUplinks refuses a ringo.yaml from a user that adds an uplink which the node cannot use. It leaves
+// other problems to the editor.
+func (s *Shared) checkUplinks(text []byte) error {
+	b := s.Node.Config.Bundle()
+	if b == nil {
+		return nil
+	}
+	next, err := b.With(text)
+	if err != nil || s.Node.Networks.Check(next.Networks) != nil {
+		return nil
+	}
+	// The NICs of driver VMs and virtual functions appear after a restart.
+	mayAppear := slices.ContainsFunc(next.Node.PCI, func(d bundle.PCIDevice) bool { return d.Use == bundle.UseDriverVM || d.VFs > 0 })
+	var wrong bundle.Problems
+	for _, u := range s.Node.Networks.NewUnusable(next.Networks) {
+		if mayAppear && errors.Is(u.Err, errdefs.ErrNoDevice) {
+			continue
+		}
+		key := fmt.Sprintf("networks[%d].uplinks", u.Network)
+		wrong = append(wrong, &bundle.Problem{Key: key, Line: settings.LineOf(next.Config(), key), Err: bundle.ErrValue, Msg: fmt.Sprintf("%s: %v", u.Name, u.Err)})
+	}
+	if wrong == nil {
+		return nil
+	}
+	return wrong
+}

@@ -1,0 +1,116 @@
+package settingscmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/ctl/cli"
+)
+
+// serviceFlags give the keys below node that name the servers which it uses.
+var serviceFlags = []DefinitionFlag{
+	{name: "ntp", key: "node.ntp", help: "time servers, the preferred one first", list: true},
+	{name: "syslog", key: "node.syslog", help: "the server that gets the log: HOST, HOST:PORT or tcp://HOST"},
+	{name: "ups", key: "node.ups", help: "the UPS on a NUT server, as NAME@SERVER"},
+	{name: "ups-below", key: "node.ups.below", help: "the battery runtime below which the shutdown begins, such as 10m"},
+	{name: "ups-scope", key: "node.ups.scope", help: "what shuts down: cluster or node"},
+}
+
+// nodeKey is a key below node with its new value; nil removes it.
+type nodeKey struct {
+	path  []string
+	value any
+}
+
+// SetServices makes node set.
+func SetServices() *cobra.Command {
+	all := false
+	c := &cobra.Command{
+		Use: "set [flags]", Short: "set the time servers, the syslog server and the UPS", Args: cli.Exactly(0),
+		Long: "Sets the time servers, the syslog server and the UPS. An empty value removes the setting.",
+	}
+	for _, f := range serviceFlags {
+		if f.list {
+			c.Flags().StringSlice(f.name, nil, f.help)
+		} else {
+			c.Flags().String(f.name, "", f.help)
+		}
+	}
+	c.Flags().BoolVar(&all, "all", false, "on all present nodes of the cluster")
+	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		keys, err := serviceKeys(cmd)
+		if err != nil {
+			return err
+		}
+		if all {
+			return setOnAll(cmd, c, keys)
+		}
+		return setNodeKeys(cmd, c, keys)
+	})
+	return c
+}
+
+func serviceKeys(cmd *cobra.Command) (keys []nodeKey, err error) {
+	for _, f := range serviceFlags {
+		if !cmd.Flags().Changed(f.name) {
+			continue
+		}
+		k := nodeKey{path: strings.Split(f.key, ".")[1:]}
+		list, _ := cmd.Flags().GetStringSlice(f.name)
+		switch text := cmd.Flag(f.name).Value.String(); {
+		case len(list) > 0:
+			k.value = list
+		case f.list || text == "":
+		case f.name == "ups":
+			name, server, ok := strings.Cut(text, "@")
+			if !ok {
+				return nil, fmt.Errorf("%w: --ups: found %q, expected NAME@SERVER, such as rack@192.168.1.9", cli.ErrUsage, text)
+			}
+			keys, k = append(keys, nodeKey{[]string{"ups", "name"}, name}), nodeKey{[]string{"ups", "server"}, server}
+		default:
+			k.value = text
+		}
+		keys = append(keys, k)
+	}
+	if keys == nil {
+		return nil, fmt.Errorf("%w: no flag says what to change", cli.ErrUsage)
+	}
+	return keys, nil
+}
+
+func setNodeKeys(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
+	s, err := OwnText(cmd, c)
+	if err != nil {
+		return err
+	}
+	for _, k := range keys {
+		if err := s.SetNodeKey(k.value, k.path...); err != nil {
+			return err
+		}
+	}
+	parts := []DefinitionFlag{{name: "ups", key: "node.ups.name"}, {name: "ups", key: "node.ups.server"}}
+	return StoreText(cmd, c, s, slices.Concat(serviceFlags, parts), false)
+}
+
+// setOnAll goes on after a failure, and names the nodes that are unchanged.
+func setOnAll(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
+	cluster, err := c.Cluster().Get(cmd.Context())
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, m := range cluster.Members {
+		if m.Witness {
+			continue
+		}
+		if err := setNodeKeys(cmd, c.On(m.Name), keys); err != nil {
+			errs = append(errs, fmt.Errorf("node %s is unchanged: %s", m.Name, cli.OneLine(err.Error())))
+		}
+	}
+	return errors.Join(errs...)
+}

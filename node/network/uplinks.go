@@ -1,0 +1,69 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/node/errdefs"
+	"ringo/node/health"
+)
+
+// UnusableUplink is an uplink that the machine lacks, or that another network has.
+type UnusableUplink struct {
+	Network int // its index in the list
+	Name    string
+	Err     error
+}
+
+// unusable lists the uplinks of the i-th network that it has not got.
+func unusable(all []*Network, i int, nics []NIC) (found []UnusableUplink) {
+	for _, name := range all[i].def.Uplinks {
+		nic, err := findNIC(nics, name)
+		for j, other := range all {
+			if err == nil && j != i && slices.Contains(other.Uplinks, nic.Name) {
+				err = fmt.Errorf("%w by network %s; a NIC serves one network, whose VMs can each have a VLAN", errdefs.ErrInUse, other.Name)
+			}
+		}
+		if err != nil {
+			found = append(found, UnusableUplink{i, name, err})
+		}
+	}
+	return found
+}
+
+// NewUnusable lists the unusable uplinks that a list adds to the present networks.
+func (m *Manager) NewUnusable(list []bundle.Network) (found []UnusableUplink) {
+	last, nics := m.List(), m.NICs()
+	next, _ := newNetworks(list, nics, last)
+	for i, w := range next {
+		old := byName(last, w.Name)
+		for _, u := range unusable(next, i, nics) {
+			if old == nil || !slices.Contains(old.def.Uplinks, u.Name) {
+				found = append(found, u)
+			}
+		}
+	}
+	return found
+}
+
+// uplinkProblems are those of the networks that have got none of their uplinks. The NIC of a driver VM comes late.
+func (m *Manager) uplinkProblems() (problems []health.Problem) {
+	all := m.List()
+	for i, w := range all {
+		if len(w.nics) > 0 || time.Since(w.made) < LinkTime {
+			continue
+		}
+		var reasons []string
+		for _, u := range unusable(all, i, m.NICs()) {
+			reasons = append(reasons, fmt.Sprintf("%s: %v", u.Name, u.Err))
+		}
+		if len(reasons) == 0 {
+			continue
+		}
+		problems = append(problems, health.Warningf(health.NoLink, "network "+w.Name, "the network %s has none of its uplinks: %s", w.Name, strings.Join(reasons, "; ")))
+	}
+	return problems
+}
