@@ -42,7 +42,7 @@ func TestBackupJobs(t *testing.T) {
 
 	p.Click("New job")
 	p.Fill("Name", "nightly")
-	p.Fill("VMs", "demo")
+	p.Click("dialog [aria-label='VMs: demo']")
 	submit(p)
 	p.See("7 daily, 4 weekly")
 	p.Click("Back up demo by nightly now")

@@ -76,7 +76,7 @@ func TestVMDialogs(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 12<<20, v.Machine().Memory().Requested)
 	p.Click("Move disk 0")
-	p.Fill("Name", "main/moved")
+	p.Fill("Volume name", "moved")
 	confirm(p, "Move the old volume to the trash")
 	p.See("volume main/moved")
 	confirm(p, "More", "Reset")

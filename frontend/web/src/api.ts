@@ -1,6 +1,6 @@
 // Requests to the node. An operation is named as in /v1/openapi.json, such as "GET /v1/vms/{name}",
 // and the compiler checks its parameters, its body and its answer against that file.
-import {sentence} from "./format"
+import {inPageTerms, sentence} from "./format"
 import type {components, paths} from "./openapi"
 
 export type Schema = components["schemas"]
@@ -29,7 +29,7 @@ export class Refused extends Error {
 	readonly found: string // as the node has written it
 
 	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
-		super([body.found, body.do].flatMap(text => text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
+		super([body.found, body.do].flatMap(text => text ? [sentence(inPageTerms(text)).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
 		this.problems = body.problems ?? []
 		this.found = body.found ?? ""
 	}
@@ -115,7 +115,7 @@ export const pause = (ms: number): Promise<void> => new Promise(done => setTimeo
 
 // failureOf says why a task has failed. Many errors name their task themselves.
 export function failureOf({what, error, state}: Schema["Task"]): string {
-	const found = error?.found ?? state
+	const found = inPageTerms(error?.found ?? state)
 	return sentence(found.startsWith(what) || /^VM \S+: /.test(found) ? found : `${what}: ${found}`)
 }
 

@@ -9,6 +9,15 @@ import {reportChange} from "./change"
 
 export const setSecret = (name: string, value: string): Promise<void> => api("PUT /v1/secrets/{name}", {name, body: {value}}).then(reportChange)
 
+// storeSecret stores a value under a free name that begins with base, so that a refused change leaves a working secret as it is.
+export async function storeSecret(base: string, value: string): Promise<string> {
+	const taken = (await api("GET /v1/secrets")).map(s => s.name)
+	let name = base
+	for (let n = 2; taken.includes(name); n++) name = `${base}-${n}`
+	await setSecret(name, value.replace(/[\r\n]+$/, ""))
+	return name
+}
+
 const edit = (name = "") => dialog({
 	title: name ? `Replace the secret ${name}` : "New secret", yes: "Store", values: {name, value: ""},
 	body: f => <>{!name && f.text("name", "Name", asName)}{f.area("value", "Value", 4, {required: true, help: "It can never be read back."})}</>,

@@ -1,5 +1,6 @@
 // Where alerts go: the list alerts of ringo.yaml.
 import {reportChange} from "../access/change"
+import {storeSecret} from "../access/secrets"
 import {api, type Schema} from "../api"
 import {words} from "../format"
 import {dialog, warn} from "../ui/dialog"
@@ -10,7 +11,7 @@ import {Admin, Await, Buttons, Section, Table, Wrong} from "../ui/parts"
 
 const blank = {
 	name: "", type: "mail", mail: "", tls: "", from: "", to: "", user: "", "token-url": "", client: "", scope: "",
-	webhook: "", template: "", heartbeat: "", every: "", severity: "warning", secret: "", ca: "", proxy: "",
+	webhook: "", template: "", heartbeat: "", every: "", severity: "warning", secret: "", password: "", ca: "", proxy: "",
 }
 type Values = typeof blank
 
@@ -27,7 +28,22 @@ const definition = (v: Values): Schema["Receiver"] => Object.fromEntries(
 
 const urlHelp = "{{secret}} stands for the secret, which may be the whole URL."
 
-const edit = (values: Values) => dialog({
+// store makes a secret of a typed password. The node refuses to delete one that something else uses.
+async function store(v: Values, old: string): Promise<void> {
+	const base = `alert-${v.name.slice(0, 48)}`, made = v.password && await storeSecret(base, v.password)
+	const drop = (name: string) => api("DELETE /v1/secrets/{name}", {name}).catch(() => {})
+	try {
+		reportChange(await api("PUT /v1/alerts/receivers/{name}", {name: v.name, body: definition({...v, secret: made || v.secret})}))
+	} catch (e) {
+		if (made) await drop(made)
+		throw e
+	}
+	if (made && old.startsWith(base)) await drop(old)
+}
+
+const edit = async (values: Values) => form(values, (await api("GET /v1/secrets")).map(s => s.name))
+
+const form = (values: Values, secrets: string[]) => dialog({
 	title: values.name ? `Receiver ${values.name}` : "New receiver", yes: "Store", values,
 	body: f => <>
 		{!values.name && f.text("name", "Name", asName)}
@@ -47,11 +63,13 @@ const edit = (values: Values) => dialog({
 		{f.values.type === "heartbeat"
 			? <>{f.text("heartbeat", "URL", {required: true, help: urlHelp})}{f.text("every", "Interval", {placeholder: "1m"})}</>
 			: f.select("severity", "Alerts", [["warning", "All"], ["critical", "Only critical ones"]])}
-		{f.text("secret", "Name of the secret", {help: "It has the password, the URL or a bearer token. Secrets are set under Users."})}
+		{f.text("password", f.values.type !== "mail" ? "Secret URL or bearer token" : f.values["token-url"] ? "OAuth client secret" : "Password",
+			{type: "password", autocomplete: "new-password", placeholder: f.values.secret && "unchanged"})}
+		{!f.values.password && secrets.length > 0 && f.select("secret", "Or a stored secret", [["", "None"], ...secrets])}
 		{f.area("ca", "CA of the server", 2, {help: "In PEM format, if it is no public one."})}
 		{f.text("proxy", "Proxy", {placeholder: "http://proxy:3128"})}
 	</>,
-	submit: v => api("PUT /v1/alerts/receivers/{name}", {name: v.name, body: definition(v)}).then(reportChange),
+	submit: v => store(v, values.secret),
 })
 
 async function change({name, type}: Schema["ReceiverStatus"]) {

@@ -1,8 +1,8 @@
 // The alerts of the cluster, with their silences and receivers.
 import {api, type Schema} from "../api"
-import {moment} from "../format"
+import {inPageTerms, moment, to} from "../format"
 import {may} from "../state"
-import {useLoad} from "../ui/hooks"
+import {useEvents, useLoad} from "../ui/hooks"
 import {Await, Button, Head, Section, Table} from "../ui/parts"
 import {Receivers} from "./receivers"
 import {Rules} from "./rules"
@@ -13,6 +13,13 @@ const every = 5000 // ms
 const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced">}) => <>
 	<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>{of.silenced && <span class="tag">silenced</span>}
 </>
+
+// AlertsLink has a badge with the number of open alerts that are not silenced.
+export function AlertsLink({current}: {current: boolean}) {
+	const open = useLoad(() => api("GET /v1/alerts"), [useEvents("visit")], 2 * every).data?.open.filter(a => !a.silenced) ?? []
+	return <a href={to("alerts")} aria-current={current ? "page" : undefined} data-count={open.length || undefined}
+		class={open.some(a => a.severity === "critical") ? "critical" : undefined}>Alerts</a>
+}
 
 export function AlertsView() {
 	const alerts = useLoad(() => api("GET /v1/alerts"), [], every)
@@ -25,16 +32,19 @@ export function AlertsView() {
 		<Head title="Alerts"/>
 		<Section title="Open">
 			<Await from={alerts}>{({open}) => <Table head={["Severity", "Kind", "Object", "Node", "Since", "Problem", ""]} none="There are no open alerts." rows={open.map(a => [
-				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, a.text,
+				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, inPageTerms(a.text),
 				may("operate") && !a.silenced && <Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>Silence</Button>,
 			])}/>}</Await>
 		</Section>
-		<Silences from={silences} changed={reload}/>
-		<Rules every={every}/>
-		<Receivers every={every}/>
+		{/* They come after the alerts, so that no button moves under the pointer. */}
+		{[alerts, silences].every(from => from.data || from.error) && <>
+			<Silences from={silences} changed={reload}/>
+			<Rules every={every}/>
+			<Receivers every={every}/>
+		</>}
 		<Section title="History">
 			{alerts.data && <Table head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]} none="No alert was raised so far." rows={alerts.data.history.map(e => [
-				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, e.text,
+				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, inPageTerms(e.text),
 			])}/>}
 		</Section>
 	</>

@@ -1,12 +1,14 @@
 // The schedules by which the nodes back up, and how far they are.
 import {api, type Schema} from "../api"
 import {reportChange} from "../access/change"
-import {join, moment, span, to, words} from "../format"
+import {inPageTerms, join, moment, sentence, span, to, words} from "../format"
+import {state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import type {Loaded} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Await, Buttons, Hint, Section, Table} from "../ui/parts"
+import {allVMs} from "../vm/inventory"
 import type {Target} from "./targets"
 
 type Job = Schema["BackupJob"]
@@ -14,6 +16,8 @@ export type Status = Schema["BackupStatus"]
 
 export const settings = "_settings"
 const periods = ["last", "daily", "weekly", "monthly", "yearly"] as const
+
+const days = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"].map(day => [day, sentence(day)] as const)
 
 const selection = (j: Job) => (join(...j.vms ?? [], ...j.tags?.map(t => `tag ${t}`) ?? []) || "all") + (j["except-tags"] ? ` except tag ${join(...j["except-tags"])}` : "")
 const schedule = (j: Job) => j.every ? `every ${j.every}` : `${join(...j.days ?? []) || "daily"} at ${join(...j.at ?? [])} ${j.zone}`
@@ -33,13 +37,13 @@ function edit(targets: Target[], old?: Job) {
 		},
 		body: f => <>
 			<div class="pair">{!old && f.text("name", "Name", asName)}{f.select("target", "Target", targets.map(t => t.name!), {required: true})}</div>
-			<div class="pair">{f.text("vms", "VMs")}{f.text("tags", "VMs with the tags")}</div>
+			{f.several("vms", "VMs", allVMs().map(vm => vm.name))}{f.text("tags", "VMs with the tags")}
 			<Hint>With neither, the job takes all VMs, also later ones.</Hint>
-			<div class="pair">{f.text("except-tags", "Except those with the tags")}{f.text("skip-disks", "Without the disks", {placeholder: "VM:VOLUME"})}</div>
+			<div class="pair">{f.text("except-tags", "Except those with the tags")}{f.text("skip-disks", "Excluded disks", {placeholder: "VM:VOLUME"})}</div>
 			{f.check("settings", "Include the host configuration")}
 			<div class="pair">{f.select("kind", "Runs", [["at", "At times of day"], ["every", "At an interval"]])}{f.text("zone", "Time zone")}</div>
 			{f.values.kind === "every" ? f.text("every", "Interval", {required: true})
-				: <div class="pair">{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}{f.text("days", "Days", {placeholder: "all, or mon, tue, …"})}</div>}
+				: <>{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}{f.several("days", "Days", days, {help: "With none ticked: every day."})}</>}
 			<div class="pair">{periods.map(p => f.number(`keep-${p}`, `Keep ${p}`, 0, 1000))}</div>
 			<Hint>A backup stays if any of these keeps it. With none, all stay.</Hint>
 			<div class="pair">{f.text("verify-within", "Read all data back within", {placeholder: "28d, or never"})}{f.text("test-every", "Boot a restored copy every", {placeholder: "such as 7d"})}</div>
@@ -88,12 +92,12 @@ const stateNames: Record<string, string> = {none: "not due yet", uncovered: "no 
 
 export const StatusTable = ({all, none, changed}: {all: Status[], none: string, changed(): void}) =>
 	<Table head={["VM", "Job", "Last backup", "Verified", "Next", "State", ""]} none={none} rows={all.map(s => [
-		s.vm === settings ? "The settings" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>, s.job, s.made ? <><time>{moment(s.made)}</time><div class="hint">{ago(s.made)}</div></> : "none",
+		s.vm === settings ? "Host configuration" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>, s.job, s.made ? <><time>{moment(s.made)}</time><div class="hint">{ago(s.made)}</div></> : "none",
 		s.made && <>
 			{s.verified ? <><time>{moment(s.verified)}</time><div class="hint">{share(s["verified-percent"])}</div></> : "never"}
 			{s.tested && <div class="hint">tested <time>{moment(s.tested)}</time></div>}
 		</>,
-		s.job && <time>{moment(s.next)}</time>,
-		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{s.error ?? s.problem}</span></>,
+		s.job && (Date.parse(s.next) > Date.parse(state.node?.time ?? "") ? <time>{moment(s.next)}</time> : s.state === "running" ? "now" : s.error ? "retry pending" : "due"),
+		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{inPageTerms(s.error ?? s.problem ?? "")}</span></>,
 		s.job && <Admin label={`Back up ${s.vm} by ${s.job} now`} disabled={s.requested || s.state === "running"} run={() => run(s.job, [s.vm]).then(changed)}>Back up now</Admin>,
 	])}/>

@@ -1,10 +1,10 @@
 // The S3 buckets and SFTP directories to which the nodes back up.
-import {api, type Schema} from "../api"
+import {api, Refused, type Schema} from "../api"
 import {reportChange} from "../access/change"
-import {setSecret} from "../access/secrets"
+import {storeSecret} from "../access/secrets"
 import {to} from "../format"
 import {may} from "../state"
-import {dialog, warn} from "../ui/dialog"
+import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import type {Loaded} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
@@ -13,15 +13,6 @@ export type Target = Schema["BackupTarget"]
 
 // secretPrefix begins the names of the secrets that the page and ringoctl make for a target.
 const secretPrefix = (target = "") => `backup-${target.slice(0, 36)}-`
-
-// storeSecret stores a value under a free name, so that a refused change leaves a working target as it is.
-async function storeSecret(target: string, kind: string, value: string): Promise<string> {
-	const taken = (await api("GET /v1/secrets")).map(s => s.name)
-	let name = secretPrefix(target) + kind
-	for (let n = 2; taken.includes(name); n++) name = `${secretPrefix(target)}${kind}-${n}`
-	await setSecret(name, value.replace(/[\r\n]+$/, ""))
-	return name
-}
 
 // deleteSecrets deletes those that were made for some definitions, unless a target uses them. One that stays does no harm.
 async function deleteSecrets(...definitions: (Target | undefined)[]): Promise<void> {
@@ -35,6 +26,19 @@ function download(name: string, text: string): void {
 	const href = URL.createObjectURL(new Blob([text]))
 	Object.assign(document.createElement("a"), {href, download: name}).click()
 	setTimeout(() => URL.revokeObjectURL(href), 60_000)
+}
+
+// put asks whether to trust an SFTP server for which no host key is given.
+async function put(t: Target): Promise<void> {
+	try {
+		reportChange(await api("PUT /v1/backup-targets/{name}", {name: t.name!, body: t}))
+	} catch (e) {
+		const found = e instanceof Refused && !t["host-key"] && /no host key is configured; the server's is (SHA256:[\w+/]+)/.exec(e.found)?.[1]
+		if (!found) throw e
+		const question = <><p>The server's host key has this fingerprint:</p><p class="long"><code>{found}</code></p><Hint>Compare it with ssh-keygen -l on the server.</Hint></>
+		if (!await ask("Trust this server?", question, "Trust", () => {})) throw new Error("The host key was not confirmed.")
+		await put({...t, "host-key": found})
+	}
 }
 
 const edit = (old?: Target) => dialog({
@@ -51,7 +55,7 @@ const edit = (old?: Target) => dialog({
 			{!old && f.text("name", "Name", asName)}
 			{f.text("url", "URL", {required: true, placeholder: "s3://HOST/BUCKET or sftp://USER@HOST/PATH"})}
 			{f.area("credentials", sftp ? "Password or private key" : "Credentials", 2, {required: !old, placeholder: sftp ? "" : "ACCESS-KEY:SECRET-KEY", help: keep, field: "secret"})}
-			{sftp ? f.text("host-key", "Host key", {help: "The server's public key or fingerprint. Without it the node shows the one that it finds."}) : <>
+			{sftp ? f.text("host-key", "Host key", {help: "The server's public key or fingerprint. Without it you are asked to confirm the one that the node finds."}) : <>
 				<div class="pair">{f.text("region", "Region")}{f.text("lock", "Lock each backup for", {placeholder: "30d", help: "The bucket needs Object Lock."})}</div>
 				{f.area("ca", "CA certificates", 2, {help: "Only if no public CA has signed the server's certificate."})}
 			</>}
@@ -68,9 +72,9 @@ const edit = (old?: Target) => dialog({
 		const other = v.url.startsWith("sftp:") ? {region: "", lock: "", ca: ""} : {"host-key": ""}
 		const t: Target = {...v, ...other, secret: old?.secret ?? "", key: old?.key}
 		try {
-			if (credentials) t.secret = await storeSecret(v.name, "credentials", credentials)
-			if (recovery) t.key = await storeSecret(v.name, "key", recovery)
-			reportChange(await api("PUT /v1/backup-targets/{name}", {name: v.name, body: t}))
+			if (credentials) t.secret = await storeSecret(`${secretPrefix(v.name)}credentials`, credentials)
+			if (recovery) t.key = await storeSecret(`${secretPrefix(v.name)}key`, recovery)
+			await put(t)
 		} finally {
 			await deleteSecrets(old, t)
 		}

@@ -3,24 +3,29 @@ import {api, type Schema} from "../api"
 import {dropped, size, to} from "../format"
 import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, Head, Hint, Section, Table} from "../ui/parts"
+import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
 const blank = {name: "", uplinks: "", bond: "active-backup", "lacp-rate": "", mtu: "", addresses: "", gateway: "", dns: "", vlan: "", roles: ""}
 
+const roles = ["management", "migration", "storage", "heartbeat", "guests"]
+
 const edit = (nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
-	{f.text("uplinks", "Uplinks", {help: `NICs of the node; several form a bond. Unused: ${nics.filter(n => !n.network).map(n => n.name).join(", ") || "none"}.`})}
+	{f.several("uplinks", "Uplinks", nics.filter(n => !n.network || n.network === old?.name).map(n => [n.name, n.up ? n.name : `${n.name} (no link)`]),
+		{help: nics.some(n => !n.network || n.network === old?.name) ? "Several form a bond, which prefers the one ticked first." : "No NIC is free: each serves one network. A VM's NIC can have a VLAN of its own."})}
 	<div class="pair">
 		{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"]], {then: () => f.set({"lacp-rate": ""})})}{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
 		{f.values.bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
 	</div>
 	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
 	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.number("vlan", "VLAN of the node", 1, 4094, {placeholder: "untagged"})}</div>
-	{f.text("roles", "Roles", {placeholder: f.values.addresses ? "all" : "guests", help: "Some of management, migration, storage, heartbeat and guests."})}
+	{f.several("roles", "Roles", roles, {help: `With none ticked: ${f.values.addresses ? "all" : "guests"}.`})}
 	{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
 </>)
 
 const traffic = (t: Schema["Traffic"]) => [size(t["bytes-received"]), size(t["bytes-sent"]), dropped(t)]
+// The switch counts what the outside sends to it; the page shows what the uplinks receive.
+const reversed = (t: Schema["Traffic"]): Schema["Traffic"] => ({...t, "bytes-received": t["bytes-sent"], "bytes-sent": t["bytes-received"]})
 const trafficHead = ["Received", "Sent", "Dropped"]
 
 // A VM's port is called VM/NUMBER.
@@ -34,10 +39,12 @@ const Bond = ({bond: b}: {bond: Schema["Bond"]}) => <>
 	<Table head={["Uplink", "State", "LACP partner", ...trafficHead]} rows={b.members.map(({nic, state, partner: p, traffic: t}) => [nic, state, p && `${p.system}, key ${p.key}, port ${p.port}`, ...traffic(t)])}/>
 </>
 
-const Ports = ({network: n}: {network: Schema["Network"]}) => <>
+const Ports = ({network: n, entry}: {network: Schema["Network"], entry?: Entry}) => <>
 	<Hint>MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
+	<Wrong>{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}</Wrong>
+	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", entry.vlan], ["Gateway", entry.gateway], ["DNS servers", entry.dns]]}/>}
 	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
-		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length ? [["uplinks", "", ...traffic(n.outside)]] : [],
+		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],
 	]}/>
 	{n.bond && <Bond bond={n.bond}/>}
 </>
@@ -58,7 +65,7 @@ export function NetworkView() {
 					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
 					<Admin label={`Delete ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
 						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : "Its uplinks become free.")}>Delete</Admin>
-				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n}/></Section>
+				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n} entry={entry}/></Section>
 			})}
 			{!networks.length && <p class="none">There is no network yet.</p>}
 			<Section title="NICs of the node"><Table head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]} none="No driver has found a NIC in this machine."

@@ -33,17 +33,19 @@ const edit = (d: Device) => dialog({
 const release = (d: Device) => ask(`Release ${d.name}?`, "If Ringo has a driver for it, that gets it at the node's next start.", "Release",
 	() => api("DELETE /v1/node/pci/{device}", {device: d.address}).then(() => changed("settings")))
 
+const isBridge = (d: Device): boolean => !!d.class?.startsWith("06")
+
 const resets = {flr: "FLR", d3hot: "D3hot", bus: "bus", none: "none"}
 
 const sriov = (d: Device) => d.pf ? `VF of ${d.pf}` : d["max-vfs"] && `${d.vfs ?? 0} of ${d["max-vfs"]} VFs`
 
 export function PCI() {
 	return <Section title="PCI devices" look="pci"><Await from={useLoad(pciDevices, [useEvents("settings", "edited")], 5000)}>{all =>
-		<Table head={["Address", "ID", "Class", "Group", "Reset", "SR-IOV", "Name", "Owner", "Assignable", ""]} none="The node lists none." rows={all.map(d => [
-			d.address, d.id, d.kind, d.group, d.reset && resets[d.reset], join(sriov(d), d.remark), join(d.name, d.vms && `assigned to ${d.vms.join(", ")}`), d.driver ? `driver ${d.driver}` : d.owner,
+		<Table head={["Address", "Device", "Class", "Group", "Reset", "SR-IOV", "Name", "Owner", "Assignable", ""]} none="The node lists none." rows={all.map(d => [
+			d.address, <>{d.product}<div class="hint">{d.id}</div></>, d.kind, d.group, d.reset && resets[d.reset], join(sriov(d), d.remark), join(d.name, d.vms && `assigned to ${d.vms.join(", ")}`), d.driver ? `driver ${d.driver}` : d.owner,
 			<span class="long">{d.refusal ? `no: ${d.refusal}` : "yes"}</span>,
 			<Buttons>
-				{!d.missing && <Admin label={`Reserve ${d.address}`} run={() => edit(d)}>{d.name ? "Edit" : "Reserve"}</Admin>}
+				{!d.missing && (d.name || !isBridge(d)) && <Admin label={`Reserve ${d.address}`} run={() => edit(d)}>{d.name ? "Edit" : "Reserve"}</Admin>}
 				{d.name && <Admin label={`Release ${d.name}`} run={() => release(d)}>Release</Admin>}
 			</Buttons>,
 		])}/>

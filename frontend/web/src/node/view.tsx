@@ -2,7 +2,7 @@
 import {Certificates} from "../access/certificates"
 import {any, api, hasStatus, url, type Schema} from "../api"
 import {clock, size, span} from "../format"
-import {seesNode, state} from "../state"
+import {may, seesNode, state} from "../state"
 import {Charts} from "../ui/charts"
 import {dialog} from "../ui/dialog"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -12,6 +12,7 @@ import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown} from "./install"
 import {PCI} from "./pci"
+import {Services} from "./services"
 import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
 
@@ -72,6 +73,7 @@ export function NodeView() {
 		<Charts cpus={n.machine["guest-cpus"]} memory={n.memory.total}/>
 		<Overcommit node={n}/>
 		{seesNode() && <>
+			{may("administer") && <Services/>}
 			<DriverVMs/>
 			<PCI/>
 			<Certificates/>

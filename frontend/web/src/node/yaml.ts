@@ -1,6 +1,6 @@
-// Reads and changes the lists of ringo.yaml or of a cluster's settings.
-// The text outside of the changed list stays byte for byte.
-import {Document, isMap, isNode, isScalar, isSeq, parseDocument, type YAMLMap, YAMLSeq} from "yaml"
+// Reads and changes the node's servers and the lists of ringo.yaml or of a cluster's settings.
+// The text outside of the changed section stays byte for byte.
+import {Document, isMap, isNode, isScalar, isSeq, parseDocument, YAMLMap, YAMLSeq} from "yaml"
 import {words} from "../format"
 
 // Entry is an item of a list, with each value as a form shows it.
@@ -26,8 +26,7 @@ const uplinkKeys = ["uplinks", "bond", "lacp-rate"]
 // and null the entry. node is given for a cluster's settings.
 export function change(text: string, list: string, name: string, keys: Record<string, string> | null, node?: string): string {
 	const doc = parseDocument(text, {schema})
-	const top = isMap(doc.contents) ? doc.contents : undefined
-	const pair = top?.items.find(p => isScalar(p.key) && p.key.value === list)
+	const pair = pairOf(doc, list)
 	const items = isSeq(pair?.value) && pair.value.items.length ? pair.value as YAMLSeq : new YAMLSeq()
 	let at = items.items.findIndex(item => isMap(item) && item.get("name") === name)
 	if (keys) {
@@ -41,11 +40,47 @@ export function change(text: string, list: string, name: string, keys: Record<st
 			else if (entry.hasIn(path)) entry.deleteIn(path)
 		}
 	} else if (at >= 0) items.items.splice(at, 1)
+	return replaceSection(text, doc, list, items)
+}
+
+const topOf = (doc: Document.Parsed) => isMap(doc.contents) ? doc.contents : undefined
+const pairOf = (doc: Document.Parsed, key: string) => topOf(doc)?.items.find(p => isScalar(p.key) && p.key.value === key)
+
+// replaceSection gives a top-level key of a text, which doc was parsed from, a new value.
+function replaceSection(text: string, doc: Document.Parsed, key: string, items: YAMLSeq | YAMLMap): string {
+	const top = topOf(doc), pair = pairOf(doc, key)
 	if (top?.flow && top.items.length) {
-		doc.set(list, items)
+		doc.set(key, items)
 		return doc.toString(style)
 	}
-	const section = items.items.length ? new Document({[list]: items}, {schema}).toString(style) : ""
+	const section = items.items.length ? new Document({[key]: items}, {schema}).toString(style) : ""
 	if (!pair) return top?.items.length ? `${text.trimEnd()}\n${section}` : section
 	return text.slice(0, pair.key.range[0]) + section + text.slice((isNode(pair.value) ? pair.value : pair.key).range[2])
+}
+
+const upsKeys = ["server", "name", "below", "scope"] as const
+
+// Services are node.ntp, node.syslog and keys of node.ups, as a form shows them.
+export type Services = Record<"ntp" | "syslog" | typeof upsKeys[number], string>
+
+export function readServices(text: string): Services {
+	const {ntp = [], syslog = "", ups} = parseDocument(text, {schema}).toJS()?.node || {}
+	const {server = "", name = "", below = "", scope = ""} = ups || {}
+	return {ntp: [ntp].flat().join(", "), syslog, server, name, below, scope: scope === "cluster" ? "" : scope}
+}
+
+// changeServices sets the given ones. An empty value removes its key, and an empty server the UPS.
+export function changeServices(text: string, values: Partial<Services>): string {
+	const doc = parseDocument(text, {schema}), old = pairOf(doc, "node")?.value
+	const node = isMap(old) ? old as YAMLMap : new YAMLMap()
+	if (!isMap(node.get("ups"))) node.delete("ups")
+	for (const [key, value] of Object.entries(values)) {
+		const path = upsKeys.some(k => k === key) ? ["ups", key] : [key]
+		if (value.trim()) {
+			if (path.length > 1 && !node.has("ups")) node.set("ups", new YAMLMap())
+			node.setIn(path, key === "ntp" ? doc.createNode(words(value), {flow: true}) : value.trim())
+		} else if (node.hasIn(path)) node.deleteIn(path)
+	}
+	if (values.server?.trim() === "") node.delete("ups")
+	return replaceSection(text, doc, "node", node)
 }

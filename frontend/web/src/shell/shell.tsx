@@ -4,7 +4,7 @@ import {useLayoutEffect, useState} from "preact/hooks"
 import {AccountView} from "../access/account"
 import {AuditView} from "../access/audit"
 import {UsersView} from "../access/users"
-import {AlertsView} from "../alert/view"
+import {AlertsLink, AlertsView} from "../alert/view"
 import {target} from "../api"
 import {BackupsView} from "../backup/view"
 import {ClusterView} from "../cluster/view"
@@ -100,7 +100,7 @@ export function Shell({logout}: {logout(): void}) {
 		</header>
 		{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)}/>}
 		<div class="work">
-			<nav aria-label="Views">{allowed.filter(v => !v.unlisted).map(v => <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
+			<nav aria-label="Views">{allowed.filter(v => !v.unlisted).map(v => v.id === "alerts" ? <AlertsLink current={v === view}/> : <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
 			<Warnings/>
 			<Stale/>
 			<Mount make={() => ({element: errors})}/>

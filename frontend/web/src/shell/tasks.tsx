@@ -1,7 +1,7 @@
 // Tasks: the running and the failed ones below every view, and their history.
 import {useLayoutEffect, useState} from "preact/hooks"
 import {api, awaited, failureOf, hasStatus, type Schema} from "../api"
-import {byTime, moment, percent, sentence, size, span} from "../format"
+import {byTime, inPageTerms, moment, percent, sentence, size, span} from "../format"
 import {changed, listen, state} from "../state"
 import {uploads} from "../storage/upload"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -14,8 +14,8 @@ const shownAfterEnd = 8000
 const failureShown = 3600_000
 const maxInTray = 3 // running tasks, and as many ended ones
 
-const Progress = ({done, total}: {done: number, total: number}) => total
-	? <><progress max={total} value={done}/> <span class="much">{percent(100 * done / total)} of {size(total)}</span></>
+const Progress = ({done, total, unit}: {done: number, total: number, unit?: string}) => total
+	? <><progress max={total} value={done}/> <span class="much">{percent(100 * done / total)}{!unit && ` of ${size(total)}`}</span></>
 	: <progress key="unknown"/>
 
 const Cancel = ({id, node}: {id: string, node?: string}) => <Admin look="quiet" run={() => api("DELETE /v1/tasks/{id}", {id, node})}>Cancel</Admin>
@@ -33,6 +33,9 @@ function inTray(t: Task & {endSeen?: number}): boolean {
 	return !dismissed.has(t.id) && !awaited.has(t.id) && (!!t.endSeen || Date.parse(state.node?.time ?? "") - Date.parse(t.ended ?? "") < failureShown)
 }
 
+// A retry fails for the same cause, whatever its count of failed backups.
+const causeOf = (t: Task): string => failureOf(t).replace(/\d+ of \d+/g, "")
+
 export function Tray() {
 	useEvents("task", "connection", "tray")
 	useLayoutEffect(() => listen((kind, task) => {
@@ -42,19 +45,21 @@ export function Tray() {
 	}), [])
 	const all = [...state.tasks.values()].sort((a, b) => byTime(a.started, b.started))
 	const running = all.filter(t => t.state === "running"), ended = all.filter(t => t.state !== "running" && inTray(t))
-	const failed = ended.filter(t => t.state === "failed").slice(-maxInTray)
+	const failures = ended.filter(t => t.state === "failed"), alike = (t: Task) => failures.filter(other => causeOf(other) === causeOf(t))
+	const failed = [...new Map(failures.map(t => [causeOf(t), t])).values()].sort((a, b) => byTime(a.started, b.started)).slice(-maxInTray)
 	const shown = [...failed, ...[...ended.filter(t => t.state !== "failed"), ...running].slice(-maxInTray)]
 	return <section class="tasks" aria-label="Recent tasks" hidden={!uploads.size && !shown.length}><ul>
 		{[...uploads].map(u => <li><span>Upload {u.volume}</span><Progress {...u}/><Admin look="quiet" run={() => u.canceled = true}>Cancel</Admin></li>)}
 		{shown.map(t => t.state === "failed"
-			? <li key={t.id} class="wrong" role="alert"><span class="long">{failureOf(t)}</span><Button look="quiet" label="Close" run={() => dismiss(t.id)}>×</Button></li>
+			? <li key={t.id} class="wrong" role="alert"><span class="long">{failureOf(t)}{alike(t).length > 1 && ` (${alike(t).length} times)`}</span>
+				<Button look="quiet" label="Close" run={() => alike(t).forEach(({id}) => dismiss(id))}>×</Button></li>
 			: <li key={t.id}><span>{sentence(t.what)}</span>{t.state === "running" ? <><Progress {...t}/><Cancel id={t.id}/></> : <span class="much">{t.state}</span>}</li>)}
 		{running.length > maxInTray && <li class="much">and {running.length - maxInTray} more</li>}
 	</ul></section>
 }
 
 const outcome = (t: Placed) => t.state === "running" ? <><Progress {...t}/><Cancel id={t.id} node={t.node}/></>
-	: <><span class={t.state === "failed" ? "wrong" : t.state === "done" ? "good" : ""}>{t.state}</span> <span class="long">{t.error?.found ?? t.result}</span></>
+	: <><span class={t.state === "failed" ? "wrong" : t.state === "done" ? "good" : ""}>{t.state}</span> <span class="long">{inPageTerms(t.error?.found ?? t.result ?? "")}</span></>
 
 type Placed = Task & {node?: string} // absent: the one that is shown
 

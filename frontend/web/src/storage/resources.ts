@@ -12,8 +12,10 @@ export interface Resources {
 
 const names = (all: {name: string}[]): string[] => all.map(x => x.name)
 
-export async function resources(): Promise<Resources> {
-	const [pools, volumes, disks, files, networks] = await Promise.all([api("GET /v1/pools"), api("GET /v1/volumes"), api("GET /v1/disks"), api("GET /v1/files"), api("GET /v1/networks")])
+export async function resources(node?: string): Promise<Resources> {
+	const [pools, volumes, disks, files, networks] = await Promise.all([
+		api("GET /v1/pools", {node}), api("GET /v1/volumes", {node}), api("GET /v1/disks", {node}), api("GET /v1/files", {node}), api("GET /v1/networks", {node}),
+	])
 	return {
 		pools: names(pools.filter(p => !p.problem)), volumes: volumes.filter(v => !v.snapshot && !v.swap),
 		free: Object.fromEntries(pools.map(p => [p.name, p.free])),
@@ -22,5 +24,5 @@ export async function resources(): Promise<Resources> {
 }
 
 // isos lists the volumes for a CD drive. An older node of the cluster cannot tell them from others.
-export const isos = (): Promise<Schema["Volume"][]> => api("GET /v1/volumes", {query: {content: "iso", probe: true}})
-	.catch(async e => hasStatus(e, 422) ? (await resources()).volumes : Promise.reject(e))
+export const isos = (node?: string): Promise<Schema["Volume"][]> => api("GET /v1/volumes", {node, query: {content: "iso", probe: true}})
+	.catch(async e => hasStatus(e, 422) ? (await resources(node)).volumes : Promise.reject(e))

@@ -14,8 +14,7 @@ export const uploads = new Set<{volume: string, done: number, total: number, can
 export const mayPass = (e: unknown): boolean => e instanceof Refused && ([0, 401, 409].includes(e.status) || e.status >= 500)
 
 // upload sends a file, or the files of a VMDK, and gives the name of the volume when that can be used.
-export async function upload(files: File[], volume: string): Promise<string> {
-	const {node} = target // the page may show another one meanwhile
+export async function upload(files: File[], volume: string, node = target.node): Promise<string> {
 	await send(await imageOf(files), volume, {node})
 	return volume
 }

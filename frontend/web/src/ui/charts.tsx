@@ -85,7 +85,8 @@ export function Charts({vm, roams = false, cpus, memory}: {vm?: string, roams?: 
 			{...of("demand", "ink", "line"), values: points.map((p, i) => (p.demand ?? 0) + fixed[i]!)},
 			vm ? of("size", "ink", "limit") : {name: "RAM", colour: "ink", look: "limit", values: points.map(() => memory)},
 		]}/>}
-		<Plot {...axes} binary={false} title="CPU" write={percent} least={100 * cpus} series={[{...of("cpu"), name: "used"}]}/>
+		<Plot {...axes} binary={false} title="CPU" write={percent} least={vm ? 100 * cpus : 100}
+			series={[{...of("cpu"), name: "used", values: points.map(p => (p.cpu ?? 0) / (vm ? 1 : Math.max(1, cpus)))}]}/>
 		<Plot {...axes} title="Memory" write={size} least={memory} series={[{...of("memory"), name: "used"}]}/>
 		<Plot {...axes} title="Disks" write={rate} least={4096} series={[of("read"), of("written", "two")]}/>
 		<Plot {...axes} binary={false} title="Disk IOPS" write={n => count(Math.round(n))} least={10} series={[{...of("iops"), name: "requests a second"}]}/>

@@ -1,6 +1,7 @@
 // The fields of a form, each bound to a key of its values.
 import {useState} from "preact/hooks"
 import type {Schema} from "../api"
+import {words} from "../format"
 import type {Content} from "./parts"
 
 type KeyOf<V, T> = {[K in keyof V]: V[K] extends T ? K : never}[keyof V] & string
@@ -63,6 +64,20 @@ export class Form<V> {
 			this.put(key, e.currentTarget.value)
 			o.then?.(e.currentTarget.value)
 		}}>{all.map(([v, text]) => <option key={v} value={v}>{text}</option>)}</select>)
+	}
+
+	// several has a box for each choice, and for what else the value has. That is a list with commas, in the order of ticking.
+	several(key: KeyOf<V, string>, label: string, choices: readonly Choice[], {help}: Extras = {}) {
+		const chosen = words(this.values[key] as string), all = new Map(choices.map(c => typeof c === "string" ? [c, c] as const : c))
+		for (const value of chosen) if (!all.has(value)) all.set(value, value)
+		this.labels.set(key, label)
+		return <fieldset key={key} class="several"><legend>{label}</legend>
+			<div>{[...all].map(([value, text]) => <label key={value} class="check">
+				<input type="checkbox" aria-label={`${label}: ${text}`} checked={chosen.includes(value)}
+					onChange={e => this.put(key, (e.currentTarget.checked ? [...chosen, value] : chosen.filter(c => c !== value)).join(", "))}/><span>{text}</span>
+			</label>)}</div>
+			{help && <small>{help}</small>}
+		</fieldset>
 	}
 
 	check(key: KeyOf<V, boolean>, label: string) {

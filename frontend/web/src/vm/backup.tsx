@@ -29,7 +29,7 @@ export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
 		</>,
 		async submit(v) {
 			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {name, body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)}})
-				.catch(e => Promise.reject(e instanceof Refused ? new Refused(e.status, {found: e.message.replace(/ with --skip-disk [^\s.]+/, "")}) : e))
+				.catch(e => Promise.reject(e instanceof Refused ? new Refused(e.status, {found: e.found.replace(/ with --skip-disk [^\s.]+/, "")}) : e))
 			lacks = omitted ?? []
 			Object.assign(document.createElement("a"), {href: url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}), download: ""}).click()
 		},

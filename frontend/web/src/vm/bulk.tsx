@@ -55,7 +55,7 @@ const remove = (vms: Listed[]) => dialog({
 // Bulk has the buttons. Each applies to those of the VMs whose state allows it.
 export function Bulk({vms}: {vms: Listed[]}) {
 	const nodes = state.cluster?.members.filter(m => !m.witness && !m.problem && !m.away).map(m => m.name) ?? []
-	const movable = vms.filter(canMigrate), stopped = vms.filter(vm => !isOn(vm))
+	const movable = vms.filter(canMigrate), stopped = vms.filter(vm => !isOn(vm) && vm.state !== "unknown")
 	return <div class="buttons bulk" role="toolbar" aria-label="Bulk actions">
 		<span class="sum">{vms.length} selected</span>
 		{may("operate") && (["start", "shutdown", "reboot", "stop"] as const).map(a => {

@@ -1,7 +1,7 @@
 // The dialog that creates a VM with its disk.
 import {any, api, finished, hasStatus, inPool, Refused, type Schema} from "../api"
 import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
-import {poll, state} from "../state"
+import {poll, state, visit} from "../state"
 import {isos, resources, type Resources} from "../storage/resources"
 import {upload, uploads} from "../storage/upload"
 import {dialog} from "../ui/dialog"
@@ -31,13 +31,24 @@ function fittingMemory(): number {
 // fittingDisk is 32 GiB, or less in a small pool.
 const fittingDisk = (r: Resources, pool: string): number => Math.max(1, Math.min(32, Math.floor((r.free[pool] ?? Infinity) / GiB))) * GiB
 
-const initial = (r: Resources) => ({
-	name: "", tags: "", mode: "full", clonePool: "", cloneNetwork: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
+// Place is what a node offers.
+interface Place {
+	r: Resources
+	media: Schema["Volume"][]
+}
+
+async function placeOf(node?: string): Promise<Place> {
+	const [r, media] = await Promise.all([resources(node), isos(node)])
+	return {r, media}
+}
+
+const initial = ({r}: Place) => ({
+	node: state.node?.name ?? "", name: "", tags: "", mode: "full", clonePool: "", cloneNetwork: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
 	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
 	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "", unattend: "", windowsTemplate: false,
 	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
 })
-type Values = ReturnType<typeof initial>
+type Values = ReturnType<typeof initial> & {place: Place}
 
 const isImage = (v: Values): boolean => v.source === "upload-image" || v.source === "template"
 const mayCloudInit = (v: Values): boolean => isImage(v) && v.os !== "windows"
@@ -51,6 +62,8 @@ const originals = (templates: boolean) => allVMs().filter(vm => vm.state !== "un
 
 // nodeOfOriginal is the node that has the VM to clone, and gets the new one.
 const nodeOfOriginal = (v: Values): string | undefined => state.vms.has(v.from) ? undefined : allVMs().find(vm => vm.name === v.from)?.node || undefined
+
+const nodeOfNew = (v: Values): string | undefined => isClone(v) ? nodeOfOriginal(v) : v.node === state.node?.name ? undefined : v.node
 
 const guestFields = (f: Form<Values>, unchanged: string) => <>
 	<div class="pair">{f.text("user", "User", {placeholder: unchanged, autocomplete: "off"})}{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}</div>
@@ -92,14 +105,24 @@ const choices = (f: Form<Values>) => <>
 	{f.values.source !== "yaml" && <>{!f.values.protect && f.check("autostart", "Start with the node")}{state.cluster && f.check("protect", "High availability")}</>}
 </>
 
-function fields(f: Form<Values>, r: Resources, media: Schema["Volume"][]) {
-	const v = f.values
+// nodeField loads the pools and networks of the chosen node.
+function nodeField(f: Form<Values>) {
+	const {pool, network} = f.values
+	const nodes = state.cluster?.members.filter(m => !m.witness && !m.problem && !m.away).map(m => [m.name, `${m.name}, ${size(m.memory.free)} free`] as const) ?? []
+	const keep = (value: string, all: string[], none: string) => value === none || all.includes(value) ? value : all[0] ?? none
+	return nodes.length > 1 && f.select("node", "Node", nodes, {then(chosen) {
+		placeOf(chosen).then(place => f.set({node: chosen, place, iso: "", template: "", pool: keep(pool, place.r.pools, ""), network: keep(network, place.r.networks, "none")}), say)
+	}})
+}
+
+function fields(f: Form<Values>) {
+	const v = f.values, {r, media} = v.place
 	const source = f.select("source", "Install from", sources, {then: source => f.set({from: "", ...source === "from" && {autostart: false}})})
-	if (v.source === "yaml") return <>{source}{yamlField(f)}</>
+	if (v.source === "yaml") return <>{nodeField(f)}{source}{yamlField(f)}</>
 	const volumes = (v.source === "iso" ? media : r.volumes.filter(x => (x.template || !x["used-by"]) && !media.some(m => m.name === x.name))).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
 	return <div class="groups">
 		<fieldset><legend>General</legend>
-			{f.text("name", "Name", asName)}{source}
+			{f.text("name", "Name", asName)}{!isClone(v) && nodeField(f)}{source}
 			{v.source.startsWith("upload") && f.files("files", "File", {multiple: isImage(v), field: "upload", help: isImage(v) ? "raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed." : undefined})}
 			{v.source === "iso" && f.select("iso", "ISO", volumes, {required: true})}
 			{v.source === "template" && f.select("template", "Image", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
@@ -175,42 +198,44 @@ async function check(v: Values, body: Schema["Provision"], node?: string): Promi
 }
 
 // provision leaves no uploaded volume behind if it makes no VM.
-async function provision(v: Values, r: Resources): Promise<void> {
-	const body = request(v, r), node = isClone(v) ? nodeOfOriginal(v) : undefined
+async function provision(v: Values): Promise<void> {
+	const body = request(v, v.place.r), node = nodeOfNew(v)
 	const plan = await check(v, body, node)
-	if (plan.upload) await upload(v.files, plan.upload)
+	if (plan.upload) await upload(v.files, plan.upload, node)
 	try {
 		const task = v.source === "from-template" ? api("POST /v1/vms/{name}/provision", {name: v.from, node, body}) : api("POST /v1/provision", {node, body})
 		await finished((await task).id, node)
 	} catch (e) {
 		if (!(e instanceof Refused) && await exists(v.name, node)) return // it only does not start, which its view reports
-		if (plan.upload) await api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(plan.upload), version: any}).catch(say)
+		if (plan.upload) await api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(plan.upload), node, version: any}).catch(say)
 		throw e
 	}
 	if (body["ssh-keys"]) localStorage.setItem("ssh-keys", v["ssh-keys"])
 }
 
 async function define(v: Values): Promise<string> {
-	const {name} = await api("POST /v1/definitions", {body: {text: v.text}})
-	if (v.start) await act({name, state: "stopped"}, "start").catch(() => {}) // its view shows why
+	const {name} = await api("POST /v1/definitions", {node: nodeOfNew(v), body: {text: v.text}})
+	if (v.start) await act({name, node: nodeOfNew(v), state: "stopped"}, "start").catch(() => {}) // its view shows why
 	return name
 }
 
 // createVM begins with a template, if one is given.
 export async function createVM(from?: string): Promise<void> {
-	const [r, media] = await Promise.all([resources(), isos(), poll()])
-	const values = initial(r)
+	const [place] = await Promise.all([placeOf(), poll()])
+	const values = {...initial(place), place}
 	if (from) Object.assign(values, {source: "from-template", from}, await lookAtTemplate({...values, from}))
-	let address = ""
+	let address = "", node: string | undefined
 	const done = await dialog({
-		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values, body: f => fields(f, r, media), footer: choices,
+		title: state.cluster ? "New VM" : `New VM on ${state.node?.name}`, yes: "Create", wide: true, values, body: fields, footer: choices,
 		async submit(v) {
+			node = nodeOfNew(v)
 			if (v.source === "yaml") return address = to("vms", await define(v))
-			await provision(v, r)
+			await provision(v)
 			address = v.source.endsWith("iso") && v.firmware ? to("vms", v.name, "screen") : to("vms", v.name)
 		},
 	})
 	if (!done) return
-	location.hash = address
+	if (node) visit(node, address)
+	else location.hash = address
 	await poll()
 }

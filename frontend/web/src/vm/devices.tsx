@@ -87,17 +87,27 @@ export const editDisk = (vm: VM, d: Disk, i: number) => editKeys(vm, {
 export const resizeDisk = async (name: string) => resize(await api("GET /v1/volumes/{pool}/{volume}", inPool(name)))
 
 // moveDisk gives a disk another backend, also while the VM runs.
-export const moveDisk = (vm: VM, d: Disk, disk: number) => dialog({
-	title: `Move disk ${disk} of ${vm.name}`, yes: "Move", values: {kind: "volume", target: "", erase: false, trash: false},
-	body: f => <>
-		{f.select("kind", "To", [["volume", "New volume (POOL/NAME)"], ["san", "LUN (SAN/NUMBER)"], ["device", "Disk of the node"]])}{f.text("target", "Name", {required: true})}
-		{f.values.kind !== "volume" && f.check("erase", "Erase what the LUN or disk holds")}{d.volume && f.check("trash", "Move the old volume to the trash")}
-	</>,
-	async submit(v) {
-		await api("POST /v1/vms/{name}/disks/{disk}/move", {name: vm.name, disk, version: any, body: {[v.kind]: v.target.trim(), erase: v.erase, "delete-source": v.trash}})
-		say(`Disk ${disk} of ${vm.name} is being moved.`)
-	},
-})
+export async function moveDisk(vm: VM, d: Disk, disk: number) {
+	const [r, all] = await Promise.all([resources(), api("GET /v1/disks")])
+	const unused = (luns: boolean) => all.filter(x => !x.user && !x["read-only"] && !!x.paths === luns).map(x => [x.name, join(x.name, size(x.size), x.model)] as const)
+	const from = d.volume ? inPool(d.volume) : undefined
+	return dialog({
+		title: `Move disk ${disk} of ${vm.name}`, yes: "Move",
+		values: {kind: "volume", pool: r.pools.find(p => p !== from?.pool) ?? r.pools[0] ?? "", volume: from?.volume ?? `${vm.name}-${disk}`, target: "", erase: false, trash: false},
+		body: f => <>
+			{f.select("kind", "To", [["volume", "New volume"], ["san", "LUN"], ["device", "Disk of the node"]], {then: () => f.set({target: ""})})}
+			{f.values.kind === "volume"
+				? <div class="pair">{f.select("pool", "Pool", r.pools.map(p => [p, `${p}, ${size(r.free[p] ?? 0)} free`]), {required: true})}{f.text("volume", "Volume name", asName)}</div>
+				: <>{f.select("target", f.values.kind === "san" ? "LUN" : "Disk", unused(f.values.kind === "san"), {required: true})}{f.check("erase", "Erase what the LUN or disk holds")}</>}
+			{d.volume && f.check("trash", "Move the old volume to the trash")}
+		</>,
+		async submit(v) {
+			const to = v.kind === "volume" ? {volume: `${v.pool}/${v.volume}`} : {[v.kind]: v.target, erase: v.erase}
+			await api("POST /v1/vms/{name}/disks/{disk}/move", {name: vm.name, disk, version: any, body: {...to, "delete-source": v.trash}})
+			say(`Disk ${disk} of ${vm.name} is being moved.`)
+		},
+	})
+}
 
 export function removeDevice(vm: VM, list: "disks" | "cdroms" | "nics" | "pci", i: number, what: string, outcome: string) {
 	const key = `${list}[${i}]`, patch = patcher(vm)

@@ -29,11 +29,11 @@ export function matches(search: string): (vm: Listed) => boolean {
 	return vm => wanted.every(w => [vm.name, vm.node, stateName(vm.state), stateOf(vm), ...vm.tags ?? [], ...vm.addresses ?? []].some(text => text.toLowerCase().includes(w)))
 }
 
-// show goes to a VM, on its node.
-export const show = (vm: {name: string, node?: string}, ...tab: string[]): void => visit(vm.node || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
+// show goes to a VM, on its node unless that is lost.
+export const show = (vm: {name: string, node?: string, state?: string}, ...tab: string[]): void => visit(vm.state !== "unknown" && vm.node || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
 
 export function VMLink({vm, tab, label}: {vm: {name: string, node?: string, state: string}, tab?: string, label?: string}) {
 	const path = tab ? [tab] : []
-	if (vm.state === "unknown") return <span>{label ?? vm.name}</span>
+	if (vm.state === "unknown" && state.vms.has(vm.name)) return <span>{label ?? vm.name}</span> // the address is that of its namesake
 	return <a href={to("vms", vm.name, ...path)} onClick={e => { if (!e.ctrlKey && !e.metaKey) show(vm, ...path) }}>{label ?? vm.name}</a>
 }

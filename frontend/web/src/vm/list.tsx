@@ -25,6 +25,7 @@ const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number)
 	({name, order: vm => isOn(vm) ? value(vm) : -1, cell: vm => isOn(vm) && write(value(vm))})
 
 function memory(vm: Listed, withDemand: boolean): string {
+	if (!vm.memory) return ""
 	const {memory, dynamic} = vm.load
 	return isOn(vm) ? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic && withDemand ? `, needs ${size(dynamic.demand)}` : ""}` : size(vm.memory)
 }
@@ -73,7 +74,6 @@ export function VMList() {
 	return <>
 		<Head title="VMs">
 			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
-			{selected.length > 0 && <Bulk vms={selected}/>}
 			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
 			<Buttons><a class="button" href={to("snapshots")}>All snapshots</a><Admin run={restore}>Restore a backup</Admin><Admin run={importOVA}>Import an OVA</Admin></Buttons>
 		</Head>
@@ -86,15 +86,17 @@ export function VMList() {
 				</th>)}
 				<td class="actions"/>
 			</tr></thead>
-			<tbody>{rows.map(vm => <tr key={vm.id} onClick={e => { if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString() && vm.state !== "unknown") show(vm) }}>
+			<tbody>{rows.map(vm => <tr key={vm.id} onClick={e => { if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString()) show(vm) }}>
 				{may("operate") && <td class="pick"><input type="checkbox" aria-label={`Select ${vm.name}`} checked={chosen.has(choice(vm))} onChange={() => toggle(vm)}/></td>}
 				{shown.map(c => <td data-head={c.name}>{c.cell(vm)}</td>)}
 				<td class="actions">
 					<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]}/>
-					<VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Serial"}/>
+					{vm.state !== "unknown" && <VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Serial"}/>}
 				</td>
 			</tr>)}</tbody>
 		</table></div></div>
+		{/* Below the list, so that no row moves under the pointer. */}
+		{selected.length > 0 && <Bulk vms={selected}/>}
 		{!found.length && <p class="none">{all.length ? "No VM matches." : "There are no VMs yet."}</p>}
 	</>
 }

@@ -61,6 +61,12 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 	useEffect(() => { if (follow) visit(follow) }, [follow])
 	const absent = hasStatus(details.error, 404) || hasStatus(details.error, 403)
 	const vm = live ?? (absent && tab !== "screen" ? undefined : details.data)
+	const lost = !live && state.cluster?.vms.find(vm => vm.name === name && vm.state === "unknown")
+	if (lost) return <>
+		<Head title={name}><Status vm={lost}/><span><Tags tags={lost.tags}/></span></Head>
+		<p class="failure" role="alert">Its node {lost.node} does not answer, so it is not known whether the VM runs. {lost.protected
+			? "If the node stays away, the cluster restarts the VM on another." : "It has no HA, and can be managed again when the node is back."}</p>
+	</>
 	if (!vm) return <><Head title={name}/>{absent ? <p>There is no VM of this name. <a href={to("vms")}>All VMs</a></p> : <Wrong>{details.error?.message}</Wrong>}</>
 	const deleted = () => {
 		say(`${name} was deleted.`)
