@@ -113,7 +113,11 @@ func searchVM(o *operation, state object) (*placedVM, error) {
 	}
 	var found []placedVM
 	for _, node := range nodes {
-		v, err := o.on(node).VMs().Get(o.ctx, name)
+		api := o.on(node)
+		if len(all.Members) > 1 {
+			api = api.On(node) // else the connected node answers for another one's VM
+		}
+		v, err := api.VMs().Get(o.ctx, name)
 		switch {
 		case notFound(err):
 		case err != nil:
