@@ -2,6 +2,8 @@ package web_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
+	"ringo/node/guestagent/agenttest"
 	"ringo/testkit/browser"
 	"ringo/testkit/tier"
 )
@@ -204,4 +207,49 @@ func TestOrdinaryDay(t *testing.T) {
 	lost := day{logIn(t, r.Nodes[0]), t, c}
 	r.Nodes[1].Fail()
 	lost.Wait(`[...document.querySelectorAll("main tr")].some(row => /web.*unknown/s.test(row.innerText))`)
+}
+
+func TestGuestAgentDialogs(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	r, c, p := rackWithPage(t, servertest.Install(t))
+	d, a := day{p, t, c}, &agenttest.Agent{}
+	a.Guest = agenttest.Guest{
+		Files: map[string][]byte{}, Passwords: map[string]string{"bob": ""},
+		Programs: map[string]func([]string, []byte) agenttest.Exit{"/bin/sh": func(args []string, _ []byte) agenttest.Exit {
+			return agenttest.Exit{Code: 3, Stdout: []byte("<b>" + args[len(args)-1])}
+		}},
+	}
+	_, err := c.VMs().Create(t.Context(), v1.Definition{Name: "db", Machine: "ringo-3", Memory: 8 << 20, Kernel: "talk", Agent: true})
+	require.NoError(t, err)
+	_, err = c.VMs().Act(t.Context(), "db", client.Any, v1.ActionStart)
+	require.NoError(t, err)
+	r.Nodes[0].RunAgent("db", a)
+	d.open("db")
+	d.See("Debian GNU/Linux 12")
+
+	d.more("Set password")
+	d.Fill("User", "bob")
+	d.Fill("Password", "größer")
+	d.Fill("Repeat the password", "größer")
+	d.submit()
+
+	file := filepath.Join(t.TempDir(), "notes")
+	require.NoError(t, os.WriteFile(file, []byte("text"), 0o600))
+	d.more("Copy file")
+	d.Upload("dialog input[type=file]", file)
+	d.Fill("Path in the guest", "/root/")
+	d.submit()
+	a.Do(func(g *agenttest.Guest) {
+		require.Equal(t, []string{"größer", "text"}, []string{g.Passwords["bob"], string(g.Files["/root/notes"])})
+	})
+
+	d.more("Run command")
+	d.Fill("Command", "uptime")
+	d.Click("dialog .main")
+	d.See("Exit code 3")
+	d.See("<b>uptime")
+	d.submit()
+
+	require.Empty(t, d.Errors())
 }
