@@ -340,7 +340,7 @@ func TestCloneOfHAVM(t *testing.T) {
 	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
 		a, b := w.machines[0], w.machines[1]
 		g := w.protectedGuest(a, mirroredVM, 2)
-		require.ErrorContains(t, w.ask(b, http.MethodPost, "/v1/vms/mirrored/clone", v1.Clone{Name: "copy"}), "it is on")
+		w.must(b, http.MethodPost, "/v1/vms/mirrored/clone", v1.Clone{Name: "live"})
 		var last uint64
 		g.rest(func(*content) {
 			last = g.writes()
