@@ -88,7 +88,7 @@ func (s *Manager) actUnassigned(ctx context.Context, u users.User, name, action 
 	case err != nil:
 		return v1.VM{}, err
 	case action != v1.ActionStart && action != v1.ActionStop:
-		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is off", "start it first")
+		return v1.VM{}, s.errNotOn(name)
 	}
 	if err := s.setRunning(ctx, u, name, action == v1.ActionStart); err != nil {
 		return v1.VM{}, err

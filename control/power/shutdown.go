@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -29,7 +30,7 @@ func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, p
 		v, err := s.Node.VMs.Find(name)
 		if err != nil && x.Protected {
 			if ha := s.VMs.HAVM(name); ha != nil && ha.On {
-				return fault.New(fault.Conflict, "the cluster is starting the VM "+name, "try again when it runs, or stop it")
+				return cmp.Or[error](s.VMs.CheckNotElsewhere(name), fault.New(fault.Conflict, "the cluster is starting the VM "+name, "try again when it runs, or stop it"))
 			}
 			t.SetResult(wasOff)
 			return nil
@@ -62,9 +63,14 @@ func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, erro
 	}
 	v, err := s.Node.VMs.Find(name)
 	if err != nil || !vm.IsOn(v.Status().State) {
-		return nil, fault.New(fault.Conflict, "the VM "+name+" is off", "start it first")
+		return nil, s.errNotOn(name)
 	}
 	return v, nil
+}
+
+// errNotOn is the error for a VM that is not on at this node.
+func (s *Manager) errNotOn(name string) error {
+	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), fault.New(fault.Conflict, "the VM "+name+" is off", "start it first"))
 }
 
 func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions) error {

@@ -124,6 +124,18 @@ func (s *Manager) CheckPlaced(name string) error {
 	return nil
 }
 
+// CheckNotElsewhere refuses an HA VM that another node has. A request for it arrives here if it names this node.
+func (s *Manager) CheckNotElsewhere(name string) error {
+	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
+		if ha := s.Cluster.Member.VM(name); ha != nil && s.isOtherNode(ha.Owner) {
+			return fault.New(fault.Conflict, "the VM "+name+" is on node "+ha.Owner, "send the request to that node, or name no node")
+		}
+	}
+	return nil
+}
+
+func (s *Manager) isOtherNode(owner string) bool { return owner != "" && owner != s.Cluster.Self }
+
 // Unassigned returns an HA VM that is not on this node.
 func (s *Manager) Unassigned(name string) (v1.VM, error) {
 	_, none := s.Node.VMs.Find(name)
@@ -150,7 +162,9 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 	if x.Hibernated = s.Node.VMs.IsHibernated(name); x.Hibernated {
 		x.Reason = v1.ReasonHibernated
 	}
-	if v.On {
+	if v.On && s.isOtherNode(v.Owner) {
+		x.Reason = "it is on node " + v.Owner
+	} else if v.On {
 		x.Reason = cmp.Or(s.Cluster.WhyUnplaced(name, nil), "about to start")
 	}
 	x.Version = s.Users.Keyed(version.Of("cluster", x.Definition, v.On, v.Version))

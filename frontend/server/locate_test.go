@@ -116,3 +116,25 @@ func TestTheVMsOfALostNodeStayListed(t *testing.T) {
 		refused(t, http.StatusForbidden, err)
 	})
 }
+
+func TestANamedNodeSaysWhereAnHAVMIs(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		nodes := i.NewRack().AddCluster(i, "a", "b", "c")
+		ann := nodes[0].As("ann")
+		createOn(t, nodes[0], "db")
+		_, err := ann.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
+		require.NoError(t, err)
+		require.NoError(t, ann.VMs().Protect(ctx, "db", client.Any, v1.Protect{}))
+		time.Sleep(5 * time.Second)
+
+		onB := ann.On("b").VMs()
+		v, err := onB.Get(ctx, "db")
+		require.NoError(t, err)
+		require.Equal(t, "it is on node a", v.Reason)
+		_, err = onB.Act(ctx, "db", client.Any, v1.ActionPause)
+		require.ErrorContains(t, err, "the VM db is on node a")
+		_, err = onB.Reboot(ctx, "db", client.Any, v1.GuestShutdown{})
+		require.ErrorContains(t, err, "the VM db is on node a")
+	})
+}
