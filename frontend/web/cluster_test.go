@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -217,6 +218,7 @@ func TestBalance(t *testing.T) {
 	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(2, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })
+	c.VMs = append(c.VMs, v1.ClusterVM{Name: "saved", Protected: true, State: v1.StateStopped, Reason: v1.ReasonHibernated})
 	c.VMs = append(c.VMs, v1.ClusterVM{Name: "giant", Protected: true, State: v1.StateStopped, Unplaced: true, Reason: "finds no node: it needs 1024 MiB of memory"})
 	shows(p, c)
 	p.Eval(`(() => {
@@ -240,6 +242,7 @@ func TestBalance(t *testing.T) {
 		}
 	})()`)
 	p.Wait(`document.querySelector(".troubles").textContent === "giant finds no node: it needs 1024 MiB of memory"`)
+	require.Equal(t, 1, strings.Count(p.Eval("document.body.innerText").(string), "Do not start"), "a hibernated VM waits for no node")
 	p.Click("Do not start")
 	p.Wait(`!document.querySelector(".troubles").textContent`)
 	p.Click("Balance")

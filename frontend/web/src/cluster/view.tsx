@@ -1,7 +1,7 @@
 // The cluster: its map, its nodes, and the VMs of all of them.
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, url, type Schema} from "../api"
-import {join, percent, size, span, to} from "../format"
+import {isHibernated, join, percent, size, span, to} from "../format"
 import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
 import {may, poll, state, visit} from "../state"
@@ -75,7 +75,7 @@ function Links({c}: Props) {
 const mostVMs = 100
 
 function VMs({c}: Props) {
-	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason // it shall run, and has no node
+	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason && !isHibernated(vm) // it shall run, and has no node
 	const shown = [...c.vms].sort((a, b) => +(waits(b) || !!b.failure) - +(waits(a) || !!a.failure)).slice(0, mostVMs)
 	return <Section title="VMs">
 		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [

@@ -2,7 +2,7 @@
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, url, type Schema} from "../api"
 import {VMBackups} from "../backup/view"
-import {isTemplate, sentence, span, stateName, to} from "../format"
+import {isTemplate, sentence, span, stateOf, to} from "../format"
 import {VMLog} from "../node/log"
 import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
@@ -73,7 +73,7 @@ export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
 		location.hash = to("vms")
 	}
 	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
-	const reason = vm.reverting || isTemplate(vm) ? "" : isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateName(vm.state) && vm.reason
+	const reason = vm.reverting || isTemplate(vm) ? "" : isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateOf(vm) && vm.reason
 	const offered = (id: string) => id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode()
 	return <>
 		<div class="top">
