@@ -17,6 +17,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/control/backup/target"
+	"ringo/control/locate"
 	"ringo/control/maintenance"
 	"ringo/control/users"
 	"ringo/frontend/screen"
@@ -115,6 +116,9 @@ func New(c Config) *Server {
 
 // Maintenance returns the operations that take the node out of service.
 func (s *Server) Maintenance() *maintenance.Manager { return s.control.Maintenance }
+
+// Locator finds the VMs of the cluster.
+func (s *Server) Locator() *locate.Locator { return s.control.Locator }
 
 // Times of a connection.
 const (

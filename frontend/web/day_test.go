@@ -205,6 +205,7 @@ func TestOrdinaryDay(t *testing.T) {
 
 	// A node is lost.
 	lost := day{logIn(t, r.Nodes[0]), t, c}
+	r.Nodes[0].AwaitRecord(r.Nodes[1], "web")
 	r.Nodes[1].Fail()
 	lost.Wait(`[...document.querySelectorAll("main tr")].some(row => /web.*unknown/s.test(row.innerText))`)
 }

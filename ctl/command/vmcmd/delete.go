@@ -1,8 +1,10 @@
 package vmcmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -49,6 +51,12 @@ func deleteCommand() *cobra.Command {
 			err = c.VMs().DeleteWithTPM(cmd.Context(), v.Name, v.Version)
 		default:
 			err = c.VMs().Delete(cmd.Context(), v.Name, v.Version)
+		}
+		var refusal *v1.Error
+		if !disks && errors.As(err, &refusal) && refusal.Status == http.StatusForbidden {
+			if me, unknown := c.Logins().Session(cmd.Context()); unknown == nil && me.Role == v1.RoleOwn {
+				refusal.Do = "an owner deletes a VM with its disks: add --with-disks"
+			}
 		}
 		if err != nil {
 			return cli.NeedsUpdate(err)

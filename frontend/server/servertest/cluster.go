@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -142,6 +143,16 @@ func (s *Site) FormCluster(others ...*Site) {
 	require.NoError(s.t, s.As("ann").Cluster().Create(s.t.Context(), "office"))
 	for _, o := range others {
 		require.NoError(s.t, o.As("ann").Cluster().Join(s.t.Context(), s.Address))
+	}
+}
+
+// AwaitRecord waits until the node could list a VM without HA of another, were that one lost.
+func (s *Site) AwaitRecord(owner *Site, vm string) {
+	s.t.Helper()
+	for _, holder := range []*Site{owner, s} { // the owner first, since the other's record may be an old one
+		require.Eventually(s.t, func() bool {
+			return slices.ContainsFunc(holder.server.Locator().Recorded(owner.Name), func(v v1.VM) bool { return v.Name == vm })
+		}, time.Minute, 20*time.Millisecond)
 	}
 }
 

@@ -93,6 +93,7 @@ type Site struct {
 	Address string
 	Close   func()         // ends the server before the test does
 	member  *member.Member // nil unless it can be in a cluster
+	server  *server.Server
 	// Boot starts the node again after Fail, with the same disks and address, and the keys of a bundle;
 	// nil: those of its first bundle. It needs a Network.
 	Boot func(*keys.Node)
@@ -173,7 +174,7 @@ func (s *Site) start(own *keys.Node, change []func(*server.Config)) {
 
 func (s *Site) serve(x *server.Server) {
 	l := s.listen()
-	s.Address = l.Addr().String()
+	s.server, s.Address = x, l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- x.Serve(ctx, l) }()
