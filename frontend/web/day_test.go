@@ -239,10 +239,10 @@ func TestGuestAgentDialogs(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("text"), 0o600))
 	d.more("Copy file")
 	d.Upload("dialog input[type=file]", file)
-	d.Fill("Path in the guest", "/root/")
+	d.Fill("Path in the guest", "/srv/")
 	d.submit()
 	a.Do(func(g *agenttest.Guest) {
-		require.Equal(t, []string{"größer", "text"}, []string{g.Passwords["bob"], string(g.Files["/root/notes"])})
+		require.Equal(t, []string{"größer", "text"}, []string{g.Passwords["bob"], string(g.Files["/srv/notes"])})
 	})
 
 	d.more("Run command")
