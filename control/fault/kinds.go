@@ -46,7 +46,7 @@ var kinds = []struct {
 	{catalog.ErrInUse, errcode.InUse, ""},
 	{catalog.ErrNotFound, errcode.NotFound, ""},
 	{catalog.ErrStale, errcode.Conflict, "look at it again"},
-	{context.DeadlineExceeded, errcode.Timeout, "the cluster needs quorum for this"},
+	{context.DeadlineExceeded, errcode.Timeout, "try again; in a cluster, check that it has quorum and that its nodes answer"},
 	{hv.ErrNoVsock, errcode.Conflict, "set vsock: true in its definition, and restart it"},
 	{hv.ErrNoScreen, errcode.Conflict, "use its serial console, or set machine: ringo-3 in its definition and restart it"},
 	{hv.ErrRefused, errcode.Conflict, "start the program in the guest; it must listen on AF_VSOCK"},

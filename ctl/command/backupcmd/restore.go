@@ -273,7 +273,7 @@ func (o *restoreOptions) protect(cmd *cobra.Command, c *client.Client, b *backup
 		err = c.VMs().Protect(cmd.Context(), name, client.Any, p)
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s is whole, but a local VM; --local asks for that: %w", name, err)
+		return fmt.Errorf("VM %s is restored, but without HA (--local leaves HA off): %w", name, err)
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func printEvent(out io.Writer, e client.Event) error {
 
 func NewTop() *cobra.Command {
 	once := false
-	c := &cobra.Command{Use: "top", Short: "show the load of the VMs, until Ctrl-C", Args: cli.Exactly(0)}
+	c := &cobra.Command{Use: "top", Short: "show the load of one node's VMs, until Ctrl-C; --on chooses the node", Args: cli.Exactly(0)}
 	c.Flags().BoolVar(&once, "once", false, "show it once")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		done := fmt.Errorf("shown")

@@ -132,7 +132,11 @@ func startCommand() *cobra.Command {
 	var from string
 	c := forEachVM(v1.ActionStart, "start VMs, or resume hibernated ones", 1, func(cmd *cobra.Command, c *client.Client, name string) (v1.VM, string, error) {
 		if from == "" {
-			return act(v1.ActionStart, "started")(cmd, c, name)
+			v, done, err := act(v1.ActionStart, "started")(cmd, c, name)
+			if v.Hibernated { // an HA VM, whose node has yet to read its memory
+				done = "is resuming; to wait for it: ringoctl vm wait " + name + " --for running"
+			}
+			return v, done, err
 		}
 		v, err := c.VMs().Boot(cmd.Context(), name, client.Any, from)
 		return v, "started from " + from, err
