@@ -1,0 +1,70 @@
+package firewall
+
+import (
+	"slices"
+	"time"
+
+	"ringo/network/conntrack"
+)
+
+// Reason says why a packet was dropped.
+type Reason uint8
+
+// The reasons.
+const (
+	passed       Reason = iota
+	Denied              // by a rule, or because none allows it
+	NoConnection        // it answers or quotes a packet that was not seen
+	Invalid             // its headers are broken or hidden, or it is a fragment without the first one
+	TableFull           // it is allowed, but cannot be tracked
+	reasons
+)
+
+// Drop describes a dropped packet.
+type Drop struct {
+	conntrack.Key
+	Direction conntrack.Direction
+	Kind      conntrack.Kind
+	Reason    Reason
+}
+
+// dropLog has the first drops since it was read.
+type dropLog struct {
+	drops [8]Drop
+	count int // also those that found no room
+}
+
+// dropped counts a drop. The lock is held.
+func (f *Filter) dropped(why Reason, h *conntrack.Headers) {
+	f.drops[why]++
+	if l := &f.log; f.policy.Log {
+		if l.count < len(l.drops) {
+			l.drops[l.count] = Drop{h.Key, h.Direction, h.Kind, why}
+		}
+		l.count++
+	}
+}
+
+// Dropped returns the first few packets that were dropped since the last call, and how many more there
+// were, if the policy has Log.
+func (f *Filter) Dropped() (first []Drop, more int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	first = slices.Clone(f.log.drops[:min(f.log.count, len(f.log.drops))])
+	more, f.log.count = f.log.count-len(first), 0
+	return first, more
+}
+
+// Stats are the counters of a filter.
+type Stats struct {
+	Connections, Limit int
+	Drops              [reasons]uint64
+}
+
+// Stats returns the counters.
+func (f *Filter) Stats(now time.Duration) Stats {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.now = max(f.now, now)
+	return Stats{f.table.Len(f.now), f.table.Size(), f.drops}
+}

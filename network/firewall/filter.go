@@ -1,0 +1,174 @@
+package firewall
+
+import (
+	"sync"
+	"time"
+
+	"ringo/network/conntrack"
+	"ringo/network/packet"
+)
+
+// Filter is the firewall of one NIC. Any goroutine may use it.
+type Filter struct {
+	mu         sync.Mutex
+	policy     Policy
+	generation uint32 // of policy; the Mark of the connections that it allows
+	table      *conntrack.Table
+	now        time.Duration // of the last call; those of several senders may be out of order
+	drops      [reasons]uint64
+	log        dropLog
+}
+
+// New makes a filter that tracks up to so many connections.
+func New(p Policy, connections int) *Filter {
+	return &Filter{policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections})}
+}
+
+// Cost is the memory of such a filter, in bytes.
+func Cost(connections int) uint64 { return conntrack.Config{Size: connections}.Cost() }
+
+// SetPolicy replaces the rules. Connections that they do not allow are dropped from now on.
+func (f *Filter) SetPolicy(p Policy) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.policy = p
+	f.generation++
+}
+
+// Passes decides on a frame to the guest if inbound, else from it. vlan is 0 unless the guest sees a tag.
+func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16, now time.Duration) bool {
+	d := conntrack.Out
+	if inbound {
+		d = conntrack.In
+	}
+	var h conntrack.Headers
+	h.Parse(p, d, vlan)
+	f.mu.Lock()
+	f.now = max(f.now, now)
+	why := f.check(p, &h)
+	if why != passed {
+		f.dropped(why, &h)
+	}
+	f.mu.Unlock()
+	return why == passed
+}
+
+// check decides on a packet. The lock is held.
+func (f *Filter) check(p *packet.Packet, h *conntrack.Headers) Reason {
+	var why Reason
+	switch h.Kind {
+	case conntrack.Opening, conntrack.Data, conntrack.Answer:
+		why = f.tracked(h)
+	case conntrack.Untracked:
+		if !isDiscovery(h) && !f.meetsRules(h) {
+			why = Denied
+		}
+	case conntrack.Error:
+		if id := f.table.Find(&h.Key, f.now); id == conntrack.None || !f.stillAllowed(id) {
+			why = f.ifRules(h, NoConnection)
+		}
+	case conntrack.LaterFragment:
+		if f.table.FindDatagram(h, f.now) == conntrack.None {
+			return f.ifRules(h, Invalid)
+		}
+		return passed
+	case conntrack.NotIP:
+		if p.Type != packet.TypeARP {
+			why = f.ifRules(h, Denied)
+		}
+	default:
+		return f.ifRules(h, Invalid)
+	}
+	if h.Fragment && why == passed && len(f.policy.Chains[h.Direction&1]) > 0 && f.table.AddDatagram(h, f.table.ShareOf(h.Remote), f.now) == conntrack.None {
+		return TableFull
+	}
+	return why
+}
+
+// ifRules drops a packet only in a direction that has rules.
+func (f *Filter) ifRules(h *conntrack.Headers, why Reason) Reason {
+	if len(f.policy.Chains[h.Direction&1]) == 0 {
+		return passed
+	}
+	return why
+}
+
+// tracked decides on a packet that may belong to a connection.
+func (f *Filter) tracked(h *conntrack.Headers) Reason {
+	t := f.table
+	id := t.Find(&h.Key, f.now)
+	if id == conntrack.None {
+		return f.open(h)
+	}
+	c := t.Conn(id)
+	if h.Kind == conntrack.Opening && (c.Ended() || c.Direction != h.Direction) { // it is no reply, whatever its ports
+		if !f.meetsRules(h) {
+			return Denied
+		}
+		t.Remove(id)
+		return f.add(h)
+	}
+	if c.Mark != f.generation && !f.stillAllowed(id) {
+		t.Block(id, f.now)
+		return Denied
+	}
+	t.Update(id, h, f.now)
+	return passed
+}
+
+// open decides on a packet without a connection.
+func (f *Filter) open(h *conntrack.Headers) Reason {
+	switch {
+	case h.Kind == conntrack.Answer:
+		return f.ifRules(h, NoConnection)
+	case isDHCPClient(h):
+		return passed
+	case !f.meetsRules(h):
+		return Denied
+	}
+	return f.add(h)
+}
+
+func (f *Filter) add(h *conntrack.Headers) Reason {
+	id := f.table.Add(h, f.table.ShareOf(h.Remote), f.now)
+	if id == conntrack.None {
+		return TableFull
+	}
+	f.table.Conn(id).Mark = f.generation
+	return passed
+}
+
+// meetsRules reports whether the rules allow a packet, and counts the hit.
+func (f *Filter) meetsRules(h *conntrack.Headers) bool {
+	v := f.policy.Decide(&h.Key, h.Direction)
+	if v.Chain != nil {
+		v.Chain.hits[v.Rule].Add(1)
+	}
+	return v.Allow
+}
+
+// stillAllowed reports whether the present rules allow a connection.
+func (f *Filter) stillAllowed(id conntrack.ID) bool {
+	c := f.table.Conn(id)
+	if c.Mark != f.generation && f.policy.Decide(f.table.Key(id), c.Direction).Allow {
+		c.Mark = f.generation
+	}
+	return c.Mark == f.generation
+}
+
+// Export encodes the connections as records of conntrack.RecordSize.
+func (f *Filter) Export(now time.Duration) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.now = max(f.now, now)
+	return f.table.Export(nil, f.now)
+}
+
+// Import takes whole records of Export, and returns how many found no room. Their connections meet this
+// filter's rules.
+func (f *Filter) Import(records []byte, now time.Duration) (lost int, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.now = max(f.now, now)
+	return f.table.Import(records, f.now)
+}

@@ -1,0 +1,120 @@
+package firewall
+
+import (
+	"math"
+	"math/bits"
+	"net/netip"
+	"sync/atomic"
+
+	"ringo/network/conntrack"
+)
+
+// Service is a range of destination ports of a protocol, or of ICMP types. Other protocols have the port 0.
+type Service struct {
+	Protocol    uint8
+	First, Last uint16
+}
+
+// Rule allows or denies new connections.
+type Rule struct {
+	Allow bool
+	// Services and Peers are what it matches, unless AnyService or AnyPeer is set. A peer is the
+	// remote address.
+	Services            []Service
+	Peers               []netip.Prefix
+	AnyService, AnyPeer bool
+}
+
+// Chain is a compiled list of rules, of which the first that matches decides. Filters may share it.
+type Chain struct {
+	Name string
+
+	allow          []bool
+	hits           []atomic.Uint64
+	services       ranges
+	peers4, peers6 ranges
+}
+
+// Compile makes a chain. It goes on counting the hits of last, which is nil or has as many rules.
+func Compile(name string, rules []Rule, last *Chain) *Chain {
+	c := &Chain{Name: name, hits: make([]atomic.Uint64, len(rules))}
+	if last != nil {
+		c.hits = last.hits
+	}
+	var services, peers4, peers6 []span
+	for i, r := range rules {
+		c.allow = append(c.allow, r.Allow)
+		all := span{i, number{}, number{Hi: math.MaxUint64, Lo: math.MaxUint64}}
+		if r.AnyService {
+			services = append(services, all)
+		}
+		if r.AnyPeer {
+			peers4, peers6 = append(peers4, all), append(peers6, all)
+		}
+		for _, s := range r.Services {
+			services = append(services, span{i, serviceNumber(s.Protocol, s.First), serviceNumber(s.Protocol, s.Last)})
+		}
+		for _, p := range r.Peers {
+			if p.Addr().Is4() {
+				peers4 = append(peers4, prefixSpan(i, p))
+			} else {
+				peers6 = append(peers6, prefixSpan(i, p))
+			}
+		}
+	}
+	c.services, c.peers4, c.peers6 = newRanges(services, len(rules)), newRanges(peers4, len(rules)), newRanges(peers6, len(rules))
+	return c
+}
+
+func serviceNumber(protocol uint8, port uint16) number {
+	return number{Lo: uint64(protocol)<<16 | uint64(port)}
+}
+
+func prefixSpan(rule int, p netip.Prefix) span {
+	first := conntrack.AddrOf(p.Masked().Addr())
+	host := p.Addr().BitLen() - p.Bits()
+	last := number{Hi: first.Hi | (1<<max(host-64, 0) - 1), Lo: first.Lo | (1<<min(host, 64) - 1)}
+	return span{rule, first, last}
+}
+
+// Hits counts the packets that have met a rule: one for each allowed connection, and each denied packet.
+func (c *Chain) Hits(rule int) uint64 { return c.hits[rule].Load() }
+
+// match returns the first rule for a connection that is opened in a direction, or -1.
+func (c *Chain) match(k *conntrack.Key, d conntrack.Direction) int {
+	peers := &c.peers4
+	if k.IPv6 {
+		peers = &c.peers6
+	}
+	byPeer := peers.rules(k.Remote)
+	for i, word := range c.services.rules(serviceNumber(k.Protocol, k.Service(d))) {
+		if word &= byPeer[i]; word != 0 {
+			return i*64 + bits.TrailingZeros64(word)
+		}
+	}
+	return -1
+}
+
+// Policy has the chains of a NIC by direction. A direction with a chain drops what no rule allows.
+type Policy struct {
+	Chains [2][]*Chain
+	Log    bool // Filter.Dropped lists dropped packets
+}
+
+// Verdict is the decision on a new connection.
+type Verdict struct {
+	Allow bool
+	Chain *Chain // nil if no rule matches
+	Rule  int
+}
+
+// Decide returns the verdict on a connection that is opened in a direction. It counts no hit.
+func (p *Policy) Decide(k *conntrack.Key, d conntrack.Direction) Verdict {
+	chains := p.Chains[d&1]
+	for _, c := range chains {
+		if i := c.match(k, d); i >= 0 {
+			return Verdict{c.allow[i], c, i}
+		}
+	}
+	return Verdict{Allow: len(chains) == 0}
+}
