@@ -24,6 +24,7 @@ import (
 	"ringo/control/maintenance"
 	"ringo/control/membership"
 	"ringo/control/migrations"
+	"ringo/control/networks"
 	"ringo/control/nodekeys"
 	"ringo/control/outbound"
 	"ringo/control/overview"
@@ -103,6 +104,7 @@ type Control struct {
 	BackupDisks   *backuptarget.Disks
 
 	backupHost *backups.Host
+	members    *networks.Members
 }
 
 // New puts the parts together, each from those before it. It starts no goroutine.
@@ -188,6 +190,7 @@ func New(c Config) *Control {
 	x.BackupJobs = &backups.Jobs{
 		Scheduler: scheduler, Node: n, Cluster: cluster, Overview: x.Overview, Definitions: definitions, Tester: x.BackupTests,
 	}
+	x.members = &networks.Members{Networks: n.Networks, Cluster: cluster}
 	x.backupHost = &backups.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Heap: l.Heap, Volumes: l.Volumes, Snapshots: l.Snapshots, VMs: x.VMs,
 		Exports: x.Exports, Shared: x.Shared, Settings: x.Settings, Membership: x.Cluster, Targets: x.BackupTargets,
@@ -223,7 +226,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	for _, run := range []func(context.Context){
 		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
-		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run,
+		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run, c.members.Run,
 	} {
 		running.Go(func() { run(ctx) })
 	}

@@ -42,6 +42,7 @@ func (n *Node) extend(last, next *store.Draft) {
 	if !reflect.DeepEqual(last.Bundle.Networks, next.Bundle.Networks) {
 		n.Rollback.Apply(last, next)
 	}
+	n.Networks.SetFirewall(next.Bundle)
 	if !reflect.DeepEqual(last.Bundle.SANs, next.Bundle.SANs) {
 		n.claimLUNs(next.Bundle)
 		n.SAN.Apply()

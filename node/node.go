@@ -148,6 +148,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.createVFs(b)
 	n.StartDriverVMs(b)
 	n.claimLUNs(b)
+	n.Networks.SetFirewall(b)
 	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Apply(b.Pools), n.VMs.Load(b))
 	tx := n.Config.Lock()
 	n.trackDevices(tx)

@@ -15,11 +15,28 @@ type Own struct {
 	SLAAC     bool
 	Gateways  []netip.Addr // at most one for IPv4 and one for IPv6
 	DNS       []netip.Addr
-	VLAN      int // of the node's frames; 0: untagged
+	VLAN      int // of the node's frames, and see Network.On; 0: untagged
+	Routes    []Route
+	// AllowedSources may connect to the management port, besides the cluster's members; none is any.
+	AllowedSources []netip.Prefix
 }
+
+// Route is a static route.
+type Route struct {
+	To  netip.Prefix
+	Via netip.Addr
+}
+
+// String returns the route as ringo.yaml takes it.
+func (r Route) String() string { return fmt.Sprintf("%v via %v", r.To, r.Via) }
 
 // Any reports whether the node has an address there, or may get one.
 func (o *Own) Any() bool { return len(o.Addresses) > 0 || o.DHCP || o.SLAAC }
+
+// HasIPv6 reports whether the node speaks IPv6 there.
+func (o *Own) HasIPv6() bool {
+	return o.SLAAC || slices.ContainsFunc(o.Addresses, func(a netip.Prefix) bool { return a.Addr().Is6() })
+}
 
 // Role is what a network is used for.
 type Role string
@@ -51,6 +68,8 @@ const (
 	wordSLAAC = "slaac"
 
 	maxOwn = 16 // addresses or servers of the node on a network
+
+	maxRoutes = 64 // of a network
 )
 
 // ownKeys are keys of a network.
@@ -63,9 +82,15 @@ var ownKeys = []key[Network]{
 	}},
 	// One default gateway for each IP version. It is in the network of an address, or that is a /32 or /128. Default: from DHCP or routers.
 	{"gateway", func(f field, n *Network) { n.Own.Gateways = f.unicastAddresses(2) }},
+	// The node's static routes. Each router is in the network of an address.
+	{"routes", func(f field, n *Network) {
+		for _, e := range f.words(maxRoutes) {
+			e.route(&n.Own)
+		}
+	}},
 	// The node's name servers. Default: from DHCP or routers.
 	{"dns", func(f field, n *Network) { n.Own.DNS = f.unicastAddresses(maxOwn) }},
-	// VLAN of the node's own traffic. Default: untagged.
+	// The network's VLAN. On one with both `addresses` and uplinks of its own, it holds only for the node's traffic. Default: untagged.
 	{"vlan", func(f field, n *Network) { n.Own.VLAN = f.integer(1, MaxVLAN) }},
 	// The API is served where `management` is; VMs may have NICs where `guests` is. Default: `guests`; with `addresses` all.
 	{"roles", func(f field, n *Network) {
@@ -73,6 +98,38 @@ var ownKeys = []key[Network]{
 			n.Roles = append(n.Roles, choice(e, Roles()...))
 		}
 	}},
+	// Who may connect to the page and the API on this network, besides the cluster's nodes. Default: anybody.
+	{"allowed-sources", func(f field, n *Network) {
+		for _, e := range f.words(MaxAddresses) {
+			n.Own.AllowedSources = append(n.Own.AllowedSources, e.peerPrefix())
+		}
+	}},
+}
+
+// route reads a static route, which may also be written SUBNET=ROUTER.
+func (f field) route(o *Own) {
+	const what = "a subnet and its router, such as 10.8.0.0/16 via 10.9.0.1"
+	s, ok := f.scalar(what)
+	if !ok {
+		return
+	}
+	subnet, router, _ := strings.Cut(strings.Replace(s, " via ", "=", 1), "=")
+	to, badSubnet := netip.ParsePrefix(strings.TrimSpace(subnet))
+	via, badRouter := netip.ParseAddr(strings.TrimSpace(router))
+	switch {
+	case badSubnet != nil || badRouter != nil || !isUnicast(via) || to.Addr().Is4In6():
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+	case to.Addr().Is4() != via.Is4():
+		f.problem(ErrValue, "found %s; the subnet and its router need the same IP version", quote(s))
+	case to != to.Masked():
+		f.problem(ErrValue, "found %s; the subnet is %v, and one host is %v/%d", quote(s), to.Masked(), to.Addr(), via.BitLen())
+	case to.Bits() == 0:
+		f.problem(ErrValue, "found %s; the default route is the key gateway", quote(s))
+	case slices.ContainsFunc(o.Routes, func(r Route) bool { return r.To == to }):
+		f.problem(ErrDuplicate, "%v has two routes", to)
+	default:
+		o.Routes = append(o.Routes, Route{to, via})
+	}
 }
 
 // own reads an address of the node, or its method of autoconfiguration.
@@ -137,8 +194,8 @@ func (f field) unicastAddresses(limit int) (all []netip.Addr) {
 func (f field) checkOwn(n *Network, lines map[string]int) {
 	say := func(key string, format string, args ...any) { f.badKey(lines, key, format, args...) }
 	if !n.Own.Any() && lines["addresses"] == 0 {
-		for _, k := range []string{"gateway", "dns", "vlan"} {
-			if lines[k] != 0 {
+		for _, k := range []string{"gateway", "dns", "vlan", "routes", "allowed-sources"} {
+			if lines[k] != 0 && (k != "vlan" || n.On == "" && len(n.Uplinks) == 0) {
 				say(k, "it is for the node's own addresses, and there are none; add addresses")
 			}
 		}
@@ -147,6 +204,14 @@ func (f field) checkOwn(n *Network, lines map[string]int) {
 				say("roles", "the node needs an address for %s, and has none; add addresses", r)
 				break
 			}
+		}
+	}
+	if len(n.Own.AllowedSources) > 0 && n.Own.Any() && !n.Has(RoleManagement) {
+		say("allowed-sources", "it is for the page and the API, and the network's roles lack %s", RoleManagement)
+	}
+	for _, r := range n.Own.Routes {
+		if n.Own.Any() && !n.Own.reaches(r.Via) && !(r.Via.Is6() && r.Via.IsLinkLocalUnicast() && n.Own.HasIPv6()) {
+			say("routes", "the router %v is in no network of the addresses, so the node cannot reach it", r.Via)
 		}
 	}
 	seen := map[bool]bool{}

@@ -16,6 +16,7 @@ type BondMode string
 const (
 	BondActiveBackup BondMode = "active-backup"
 	BondLACP         BondMode = "lacp"
+	BondStatic       BondMode = "static" // a port channel without LACP
 )
 
 // LACPRate is how often the partner is asked to send LACPDUs.
@@ -37,20 +38,23 @@ const (
 	HashLayer34 BondHash = "layer3+4"
 )
 
-// Complete fills in the defaults. Only LACP has a rate and a hash.
+// Complete fills in the defaults. Only LACP has a rate, and only a port channel a hash.
 func (b Bond) Complete() Bond {
-	if b.Mode != BondLACP {
-		return Bond{Mode: BondActiveBackup}
+	switch b.Mode {
+	case BondLACP:
+		return Bond{BondLACP, cmp.Or(b.Rate, LACPSlow), cmp.Or(b.Hash, HashLayer34)}
+	case BondStatic:
+		return Bond{Mode: BondStatic, Hash: cmp.Or(b.Hash, HashLayer34)}
 	}
-	return Bond{BondLACP, cmp.Or(b.Rate, LACPSlow), cmp.Or(b.Hash, HashLayer34)}
+	return Bond{Mode: BondActiveBackup}
 }
 
 var bondKeys = []key[Network]{
-	// `active-backup` uses the first uplink that has a link; `lacp` uses all, in a port channel. Default: `active-backup`.
-	{"bond", func(f field, n *Network) { n.Bond.Mode = choice(f, BondActiveBackup, BondLACP) }},
+	// `active-backup` uses the first uplink that has a link; `lacp` and `static` use all, in a port channel with or without LACP. Default: `active-backup`.
+	{"bond", func(f field, n *Network) { n.Bond.Mode = choice(f, BondActiveBackup, BondLACP, BondStatic) }},
 	// With `lacp`: the switch is asked for an LACPDU every 30 s, or every second. An uplink that misses three leaves the bond. Default: `slow`.
 	{"lacp-rate", func(f field, n *Network) { n.Bond.Rate = choice(f, LACPSlow, LACPFast) }},
-	// With `lacp`, what selects a frame's uplink: MAC addresses; MAC and IP addresses; IP addresses and ports. Default: `layer3+4`.
+	// In a port channel, what selects a frame's uplink: MAC addresses; MAC and IP addresses; IP addresses and ports. Default: `layer3+4`.
 	{"bond-hash", func(f field, n *Network) { n.Bond.Hash = choice(f, HashLayer2, HashLayer23, HashLayer34) }},
 }
 
@@ -59,11 +63,14 @@ func (f field) checkBond(n *Network, lines map[string]int) {
 	if n.Bond.Mode == BondLACP && len(n.Uplinks) == 0 {
 		f.badKey(lines, "bond", "LACP needs NICs, and there are none; add uplinks")
 	}
-	if n.Bond.Mode == BondActiveBackup || lines["bond"] == 0 {
-		for _, k := range []string{"lacp-rate", "bond-hash"} {
-			if lines[k] != 0 {
-				f.badKey(lines, k, "it is only for LACP; add bond: lacp")
-			}
-		}
+	if n.Bond.Mode == BondStatic && len(n.Uplinks) == 0 {
+		f.badKey(lines, "bond", "a port channel needs NICs, and there are none; add uplinks")
+	}
+	backup := n.Bond.Mode == BondActiveBackup || lines["bond"] == 0
+	if backup || n.Bond.Mode == BondStatic {
+		f.refuse(lines, "it is only for LACP; add bond: lacp", "lacp-rate")
+	}
+	if backup {
+		f.refuse(lines, "it is only for a port channel; add bond: lacp or bond: static", "bond-hash")
 	}
 }

@@ -21,6 +21,9 @@ type Bundle struct {
 	SANs     []SAN
 	VMs      []VM // in the order of ringo.yaml
 
+	FirewallGroups []FirewallGroup
+	AddressSets    []AddressSet
+
 	BackupTargets []BackupTarget
 	BackupJobs    []BackupJob
 	Receivers     []Receiver // of alerts

@@ -41,6 +41,9 @@ node:
       id: 10de:2204
 
 networks:
+  - name: dmz
+    on: lan
+    vlan: 40
   - name: lan
     uplinks: [eth0, eth1]
     mtu: 9000
@@ -48,6 +51,8 @@ networks:
     lacp-rate: fast
     bond-hash: layer2+3
     addresses: [dhcp, 192.168.1.5/24]
+    routes: [10.8.0.0/16 via 192.168.1.2]
+    allowed-sources: [192.168.1.0/28]
     gateway: 192.168.1.1
     dns: [192.168.1.1, 192.168.1.2]
     vlan: 5
@@ -236,12 +241,31 @@ vms:
     nics:
       - network: lan
         model: virtio
+        firewall: [web]
+        connections: 1024
+
+firewall-groups:
+  - name: web
+    tags: [web]
+    log: true
+    in:
+      - allow: [tcp/443, ping]
+        from: [admins, tag:proxy, 10.0.10.0/24]
+        comment: the shop
+    out:
+      - deny: any
+        to: 10.0.30.0/24
+
+address-sets:
+  - name: admins
+    addresses: [192.0.2.0/28]
 `
 
 func TestEveryKeyIsThere(t *testing.T) {
 	for _, names := range []string{
 		names(topKeys), names(nodeKeys), names(nodeConsoleKeys), names(vmKeys), names(vmConsoleKeys), names(cpuidKeys), names(cloudInitKeys),
 		names(moduleKeys), names(diskKeys), names(nicKeys), names(networkKeys), names(poolKeys), names(sanKeys),
+		names(firewallGroupKeys), names(firewallRuleKeys), names(addressSetKeys),
 	} {
 		for _, k := range strings.Split(names, ", ") {
 			require.Regexp(t, `(?m)^[ -]*`+k+":", everyKey)

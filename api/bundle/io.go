@@ -79,16 +79,6 @@ const (
 	ErrorHold   ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
 )
 
-// Network is a virtual switch that connects VMs to each other and to its uplinks.
-type Network struct {
-	Name    string
-	Uplinks []string // NICs of the machine, the preferred one first
-	Bond    Bond
-	MTU     int
-	Own     Own
-	Roles   []Role // what it is used for; none given: see Has
-}
-
 // Pool is a disk or partition of the machine that holds volumes.
 type Pool struct {
 	Name   string
@@ -162,19 +152,6 @@ var diskKeys = []key[Disk]{
 // diskSources are the keys that name a disk's backend.
 var diskSources = []string{"image", "device", "volume", "san", "ram", "backup"}
 
-var networkKeys = slices.Concat([]key[Network]{
-	// Unique in the bundle. Required.
-	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
-	// NICs of the host, by name or MAC address. Several form a bond.
-	{"uplinks", func(f field, n *Network) {
-		for _, e := range f.words(MaxUplinks) {
-			n.Uplinks = append(n.Uplinks, e.uplink())
-		}
-	}},
-	// Largest packet. Default: 1500.
-	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
-}, bondKeys, ownKeys)
-
 var poolKeys = []key[Pool]{
 	// Unique in the bundle. Required.
 	{"name", func(f field, p *Pool) { p.Name = f.word(63) }},
@@ -231,14 +208,6 @@ func (f field) volume() string {
 
 // device reads the name of a disk or partition. A stable name may contain a serial number.
 func (f field) device() string { return f.word(127) }
-
-// uplink reads the name or the MAC address of one of the machine's NICs.
-func (f field) uplink() string {
-	if strings.Contains(f.node.Value, ":") {
-		return f.mac()
-	}
-	return f.word(63)
-}
 
 // mac reads a unicast MAC address in any common notation.
 func (f field) mac() string {
@@ -298,15 +267,6 @@ func unique[T any](f field, limit int, keys []key[T], blank T, required []string
 	return all
 }
 
-func (f field) networks() []Network {
-	return unique(f, MaxNetworks, networkKeys, Network{MTU: 1500}, []string{"name"}, func(n *Network) string { return n.Name }, field.checkNetwork)
-}
-
-func (f field) checkNetwork(n *Network, lines map[string]int) {
-	f.checkBond(n, lines)
-	f.checkOwn(n, lines)
-}
-
 // badKey reports a problem with one key of a mapping.
 func (f field) badKey(lines map[string]int, key, format string, args ...any) {
 	f.d.report(&Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)})
@@ -356,8 +316,15 @@ func (d *decoder) join(b *Bundle) {
 			case n.Network == "":
 			case at < 0:
 				complain("nics", ErrValue, "networks defines no network %s", quote(n.Network))
-			case !b.Networks[at].Has(RoleGuests):
-				complain("nics", ErrValue, "the network %s is not for VMs: its roles lack %s", n.Network, RoleGuests)
+			default:
+				if why := b.Networks[at].refuses(&n); why != "" {
+					complain("nics", ErrValue, "%s", why)
+				}
+			}
+			for _, name := range n.Firewall {
+				if !slices.ContainsFunc(b.FirewallGroups, func(g FirewallGroup) bool { return g.Name == name }) {
+					complain("nics", ErrValue, "firewall-groups defines no group %s", quote(name))
+				}
 			}
 			if why := macs.add(v.Name, &n); why != "" {
 				complain("nics", ErrDuplicate, "%s", why)

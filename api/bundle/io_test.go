@@ -75,7 +75,7 @@ func TestProblemsOfDisksAndNetworks(t *testing.T) {
 		{"static bond", "networks: [{name: n, bond: balance-xor}]", `networks[0].bond: bad value: found "balance-xor", expected one of active-backup, lacp`, ErrValue},
 		{"bond of nothing", "networks: [{name: n, bond: lacp}]", "networks[0].bond: bad value: LACP needs NICs", ErrValue},
 		{"rate without LACP", "networks: [{name: n, lacp-rate: fast}]", "networks[0].lacp-rate: bad value: it is only for LACP", ErrValue},
-		{"hash without LACP", "networks: [{name: n, bond: active-backup, bond-hash: layer2}]", "networks[0].bond-hash: bad value: it is only for LACP", ErrValue},
+		{"hash without LACP", "networks: [{name: n, bond: active-backup, bond-hash: layer2}]", "networks[0].bond-hash: bad value: it is only for a port channel", ErrValue},
 		{"jumbo", "networks: [{name: n, mtu: 64000}]", "expected a number from 1280 to 9000", ErrValue},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -25,6 +25,9 @@ type NIC struct {
 	ExtraMACs    []string
 	Promiscuous  bool // it gets copies of other NICs' frames in its VLANs
 	Disconnected bool // its link is down
+
+	Firewall    []string // the groups that apply, after which come those with a tag of the VM
+	Connections int      // that its firewall tracks; 0: DefaultConnections
 }
 
 // AnyMAC in NIC.ExtraMACs stands for all addresses.
@@ -87,6 +90,10 @@ var nicKeys = []key[NIC]{
 	{"isolated", func(f field, n *NIC) { n.Isolated = f.boolean() }},
 	// Bytes a second, each way. Default: no limit.
 	{"rate", func(f field, n *NIC) { n.Rate = f.size(MinRate, MaxMemory, 1) }},
+	// Firewall groups of this NIC. Their rules come before those of the groups that have a tag of the VM.
+	{"firewall", func(f field, n *NIC) { n.Firewall = f.names(maxNICGroups) }},
+	// Connections that its firewall tracks; each takes 84 bytes of the node's memory. Default: 16384.
+	{"connections", func(f field, n *NIC) { n.Connections = f.integer(256, MaxConnections) }},
 }
 
 // nics reads the NICs of a VM.

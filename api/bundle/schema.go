@@ -14,7 +14,7 @@ import (
 
 var topKeys = []key[Bundle]{
 	{"node", func(f field, b *Bundle) { nested(f, nodeKeys, &b.Node) }},
-	{"networks", func(f field, b *Bundle) { b.Networks = f.networks() }},
+	{"networks", func(f field, b *Bundle) { b.Networks = f.networks(b) }},
 	{"pools", func(f field, b *Bundle) { b.Pools = f.pools() }},
 	{"san", func(f field, b *Bundle) { b.SANs = f.sans() }},
 	{"vms", func(f field, b *Bundle) { b.VMs = f.vms() }},
@@ -22,6 +22,8 @@ var topKeys = []key[Bundle]{
 	{"backup-jobs", func(f field, b *Bundle) { b.BackupJobs = f.backupJobs(b) }},
 	{"alerts", func(f field, b *Bundle) { b.Receivers = f.receivers(b) }},
 	{"logins", func(f field, b *Bundle) { b.Logins = f.logins(b) }},
+	{"firewall-groups", func(f field, b *Bundle) { b.FirewallGroups = f.firewallGroups(b) }},
+	{"address-sets", func(f field, b *Bundle) { b.AddressSets = f.addressSets() }},
 }
 
 var nodeKeys = []key[Node]{

@@ -22,6 +22,7 @@ type Drops struct {
 	NoBuffer      uint64 `json:"no-buffer,omitempty" doc:"the receiver's buffers are full"`
 	NoReceiver    uint64 `json:"no-receiver,omitempty" doc:"the VM is paused, or no uplink has a link"`
 	Disconnected  uint64 `json:"disconnected,omitempty" doc:"the NIC is disconnected"`
+	Firewall      uint64 `json:"firewall,omitempty" doc:"refused by the NIC's firewall, or by the node's allowed-sources"`
 }
 
 // All yields the reasons that have occurred, by their names in JSON, with their counts.

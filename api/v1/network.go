@@ -39,12 +39,20 @@ type Network struct {
 	Ports   []Port   `json:"ports"`
 	// Addresses are those that the node has now, however it got them.
 	Addresses []string `json:"addresses,omitempty" doc:"the node's addresses, with prefix length"`
-	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks"`
+	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks of its own"`
+
+	On        string   `json:"on,omitempty" doc:"the network whose uplinks it shares, and which counts their traffic"`
+	VLAN      int      `json:"vlan,omitempty" doc:"of the node's own traffic"`
+	GuestVLAN int      `json:"guest-vlan,omitempty" doc:"of the NICs that name none"`
+	Roles     []string `json:"roles,omitempty"`
+	Routes    []string `json:"routes,omitempty" doc:"static routes, as SUBNET via ROUTER"`
+	// AllowedSources is empty if anybody may connect.
+	AllowedSources []string `json:"allowed-sources,omitempty" doc:"who may connect to the page and the API, besides the cluster's nodes"`
 }
 
 // Bond is the state of a network's uplinks.
 type Bond struct {
-	Mode     string       `json:"mode" doc:"active-backup or lacp"`
+	Mode     string       `json:"mode" doc:"active-backup, lacp or static"`
 	LACPRate string       `json:"lacp-rate,omitempty" doc:"slow or fast"`
 	Hash     string       `json:"hash,omitempty" doc:"layer2, layer2+3 or layer3+4"`
 	Fallback bool         `json:"fallback,omitempty" doc:"no LACP partner answers, and the bond works as active-backup"`

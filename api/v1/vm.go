@@ -311,4 +311,7 @@ type DefinedNIC struct {
 	ExtraMACs    []string `json:"extra-macs,omitempty" doc:"MAC addresses that the guest may use besides mac, or the one entry any"`
 	Promiscuous  bool     `json:"promiscuous,omitempty" doc:"it gets copies of other NICs' frames in its VLANs"`
 	Disconnected bool     `json:"disconnected,omitempty" doc:"its link is down"`
+
+	Firewall    []string `json:"firewall,omitempty" doc:"its firewall groups, besides those that have a tag of the VM"`
+	Connections int      `json:"connections,omitempty" doc:"how many its firewall tracks. Default: 16384"`
 }

@@ -25,7 +25,7 @@ import (
 )
 
 // managementPort is that of HTTPS.
-const managementPort = 443
+const managementPort = network.ManagementPort
 
 // manage serves the API for as long as the machine runs. VMs do not depend on it, so a failure is
 // logged and retried.

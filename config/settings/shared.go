@@ -13,9 +13,12 @@ import (
 // sharedLists are the lists of ringo.yaml that a cluster can define, each with the keys that may differ
 // from node to node.
 var sharedLists = map[string][]string{
-	"networks": {"uplinks", "bond", "lacp-rate", "bond-hash", "addresses", "gateway", "dns"},
+	"networks": {"uplinks", "bond", "lacp-rate", "bond-hash", "addresses", "gateway", "routes", "dns"},
 	"san":      {"initiator"},
 	"pools":    {"device"},
+
+	"firewall-groups": {},
+	"address-sets":    {},
 
 	"backup-targets": {},
 	"backup-jobs":    {},
@@ -24,7 +27,7 @@ var sharedLists = map[string][]string{
 }
 
 // sharedOrder has the names of those lists.
-var sharedOrder = []string{"networks", "pools", "san", "backup-targets", "backup-jobs", "alerts", "logins"}
+var sharedOrder = []string{"networks", "address-sets", "firewall-groups", "pools", "san", "backup-targets", "backup-jobs", "alerts", "logins"}
 
 const (
 	// perNode is the key of a shared definition that has such keys by the names of nodes.
@@ -50,7 +53,7 @@ func ReadShared(text []byte) (Shared, error) {
 		all := nonEmpty(value(t.top, list.Value))
 		switch {
 		case sharedLists[list.Value] == nil:
-			return Shared{}, lineError(list, "found the key %s; a cluster defines networks, san, pools, backup-targets, backup-jobs and alerts", limits.Quote(list.Value))
+			return Shared{}, lineError(list, "found the key %s; a cluster defines %s", limits.Quote(list.Value), strings.Join(sharedOrder, ", "))
 		case all != nil && all.Kind != yaml.SequenceNode:
 			return Shared{}, lineError(all, "%s: expected a list", list.Value)
 		case len(content(all)) > limits.SharedEntries:

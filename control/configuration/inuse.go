@@ -111,6 +111,7 @@ func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) er
 func uses(d *bundle.VM, c settings.Change) bool {
 	inside := func(name string) bool { return strings.HasPrefix(name, c.Name+"/") }
 	return c.Key == "networks" && slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return n.Network == c.Name }) ||
+		c.Key == "firewall-groups" && slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return slices.Contains(n.Firewall, c.Name) }) ||
 		c.Key == "san" && slices.ContainsFunc(d.DisksAndMedia(), func(k bundle.Disk) bool { return inside(k.SAN) }) ||
 		c.Key == "pools" && slices.ContainsFunc(d.Volumes(), inside)
 }

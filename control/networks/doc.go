@@ -1,2 +1,3 @@
-// Package networks describes switches, bonds and their traffic for the API.
+// Package networks describes switches, bonds and their traffic for the API, and tells the node
+// which addresses are its cluster's.
 package networks

@@ -10,8 +10,21 @@ import (
 
 // Describe returns a network with its ports and uplinks.
 func Describe(n *network.Network) v1.Network {
-	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Uplinks...), Outside: Traffic(n.UplinkStats()), Ports: []v1.Port{}}
+	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Carrier().Uplinks...), Outside: Traffic(n.UplinkStats()), Ports: []v1.Port{}}
 	x.Bond = describeBond(n.Bond())
+	own := &n.Definition().Own
+	if x.VLAN, x.GuestVLAN = own.VLAN, n.GuestVLAN(); n.Carrier() != n {
+		x.On = n.Carrier().Name
+	}
+	for _, r := range n.Roles() {
+		x.Roles = append(x.Roles, string(r))
+	}
+	for _, r := range own.Routes {
+		x.Routes = append(x.Routes, r.String())
+	}
+	for _, a := range own.AllowedSources {
+		x.AllowedSources = append(x.AllowedSources, a.String())
+	}
 	for _, a := range n.Addresses() {
 		x.Addresses = append(x.Addresses, a.String())
 	}
@@ -35,7 +48,7 @@ func drops(s *vswitch.Stats) v1.Drops {
 		Malformed: n(vswitch.Malformed), TooLarge: n(vswitch.TooLarge), VLAN: n(vswitch.WrongVLAN), MAC: n(vswitch.SpoofedMAC),
 		MACInUse: n(vswitch.TakenMAC), MACLimit: n(vswitch.TooManyMACs), IP: n(vswitch.SpoofedAddress), Rate: n(vswitch.OverRate),
 		LinkLocal: n(vswitch.Reserved), Unreachable: n(vswitch.Unreachable), StandbyUplink: n(vswitch.Inactive), NoBuffer: n(vswitch.NoRoom),
-		NoReceiver: n(vswitch.NoReceiver), Disconnected: n(vswitch.Disconnected),
+		NoReceiver: n(vswitch.NoReceiver), Disconnected: n(vswitch.Disconnected), Firewall: n(vswitch.Filtered),
 	}
 }
 

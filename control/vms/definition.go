@@ -85,6 +85,7 @@ func Definition(d *bundle.VM) v1.Definition {
 		x.NICs = append(x.NICs, v1.DefinedNIC{
 			Network: n.Network, Slot: n.Slot, Model: string(n.Model), MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses),
 			Trunk: n.Trunk.String(), ExtraMACs: n.ExtraMACs, Promiscuous: n.Promiscuous, Disconnected: n.Disconnected,
+			Firewall: n.Firewall, Connections: n.Connections,
 		})
 	}
 	for _, a := range d.PCI {

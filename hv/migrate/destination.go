@@ -342,8 +342,8 @@ func (l *stream) receiveVM(vm Incoming, others *fanIn, pages *fetcher) error {
 			if err = l.charge(rangeCopies*len(p), "the ranges of post-copy"); err == nil {
 				err = pages.announced(p)
 			}
-		case kindAddresses:
-			err = receiveAddresses(vm, p)
+		case kindAddresses, kindConnections:
+			err = receiveNetwork(vm, k, p)
 		case kindState:
 			others.end()
 			if err = pages.start(vm); err == nil {

@@ -32,13 +32,15 @@ const (
 	kindZeroDisk   kind = 'b' // number 4, offset 8, length 8
 	kindCompressed kind = 'p' // kind 1 (memory or disk), then that message with its content in S2's block format
 	kindRound      kind = 'r' // the end of a round; the destination echoes it
-	kindAddresses  kind = 'v' // see AddressSource; before the state
+	kindAddresses  kind = 'v' // see NetworkSource; before the state
 	kindState      kind = 's' // the VM's state; answered
 	kindGo         kind = 'g' // 1: the VM should run, 0: it was paused
 	kindHold       kind = 'c' // the same, but the cluster log commits; answered
 	kindAsk        kind = 'q' // question as JSON; answered
 	kindForget     kind = 'f' // question as JSON: the source will not ask again; answered
 	kindAlive      kind = 'l' // a heartbeat of a side that waits for memory, or of a connection without content
+
+	kindConnections kind = 't' // see NetworkSource; before the state
 
 	kindPart kind = 'k' // after disk messages of a Part; 1: it ends, 0: more follows; answered
 

@@ -296,7 +296,7 @@ func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error 
 		err = o.PostCopy.announce(l, o.Progress)
 	}
 	if err == nil {
-		err = sendAddresses(l, vm)
+		err = sendNetwork(l, vm)
 	}
 	var state []byte
 	if err == nil {

@@ -99,3 +99,15 @@ func (p *Packet) behindIPv6() (Transport, bool) {
 	}
 	return t, true
 }
+
+// DSCP is the differentiated services code point of an IP packet; 0 for any other.
+func (p *Packet) DSCP() uint8 {
+	switch ip := p.Head[p.Network:]; {
+	case len(ip) < 2:
+	case p.Type == TypeIPv4:
+		return ip[1] >> 2
+	case p.Type == TypeIPv6:
+		return ip[0]&0xF<<2 | ip[1]>>6
+	}
+	return 0
+}

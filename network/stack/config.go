@@ -6,11 +6,15 @@ import (
 	"net/netip"
 
 	"ringo/memory/budget"
+	"ringo/network/dhcp"
 	"ringo/network/ether"
 )
 
 // ErrConfig: no stack can be made of this.
 var ErrConfig = errors.New("bad configuration of a network address")
+
+// Route is a static route.
+type Route = dhcp.Route
 
 // Config says what a stack is. Any mix of static addresses, DHCP and SLAAC will do,
 // and none at all too.
@@ -21,6 +25,8 @@ type Config struct {
 	Addresses []netip.Prefix
 	// Gateways are the routers to everywhere else, one for IPv4 and one for IPv6.
 	Gateways []netip.Addr
+	// Routes lead to other networks by other routers.
+	Routes []Route
 	// DNS servers, before those that DHCP and routers tell.
 	DNS []netip.Addr
 	// DHCP asks for an IPv4 address, and Name is what the node calls itself there.

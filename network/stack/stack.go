@@ -54,7 +54,7 @@ func New(c Config) (*Stack, error) {
 	silenced()
 	s := &Stack{config: c, listeners: map[*listener]struct{}{}}
 	s.life, s.end = context.WithCancel(context.Background())
-	s.static = settings{addresses: c.Addresses, gateways: c.Gateways, dns: c.DNS}
+	s.static = settings{addresses: c.Addresses, gateways: c.Gateways, routes: c.Routes, dns: c.DNS}
 	s.settings = s.static
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,16 +131,16 @@ func (s *Stack) Close() error {
 	return nil
 }
 
-// SetStatic replaces the static addresses, the gateways and the DNS servers. Connections of the
+// SetStatic replaces the static addresses, the gateways, the DNS servers and the routes. Connections of the
 // addresses that stay go on. A stack that was made without IPv6 takes no such address.
-func (s *Stack) SetStatic(addresses []netip.Prefix, gateways, dns []netip.Addr) error {
+func (s *Stack) SetStatic(addresses []netip.Prefix, gateways, dns []netip.Addr, routes ...Route) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return errClosed
 	}
 	added := slices.DeleteFunc(slices.Clone(addresses), func(a netip.Prefix) bool { return slices.Contains(s.static.addresses, a) })
-	s.static = settings{addresses: addresses, gateways: gateways, dns: dns}
+	s.static = settings{addresses: addresses, gateways: gateways, routes: routes, dns: dns}
 	err := s.update()
 	s.workers.Go(func() { s.announce(added, true) })
 	return err
@@ -153,7 +153,7 @@ func (s *Stack) update() error {
 		if !slices.Contains(next.addresses, l.Address) {
 			next.addresses = slices.Concat(next.addresses, []netip.Prefix{l.Address})
 		}
-		next.routes, next.dns, next.ntp = l.Routes, slices.Concat(next.dns, l.DNS), l.NTP
+		next.routes, next.dns, next.ntp = slices.Concat(next.routes, l.Routes), slices.Concat(next.dns, l.DNS), l.NTP
 		if !slices.ContainsFunc(next.gateways, netip.Addr.Is4) {
 			next.gateways = slices.Concat(next.gateways, l.Gateways)
 		}
@@ -190,6 +190,7 @@ func (s *Stack) setRoutes() {
 	for _, g := range slices.Concat(s.settings.gateways, s.learned.routers) {
 		routes = append(routes, tcpip.Route{Destination: subnetOf(everywhere(g)), Gateway: addressOf(g), NIC: nic})
 	}
+	slices.SortStableFunc(routes, func(a, b tcpip.Route) int { return b.Destination.Prefix() - a.Destination.Prefix() })
 	s.core.SetRouteTable(routes)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/network/ether"
+	"ringo/network/packet"
 )
 
 // Config is what a switch is made of. The zero value makes a plain one.
@@ -19,6 +20,8 @@ type Config struct {
 	UplinkVLAN uint16
 	// Aggregate: uplinks are Blocked until SetUses says otherwise. Without it they are Backup.
 	Aggregate bool
+	// Static: they are Distributing from the start, as in a port channel without LACP.
+	Static bool
 	// Hash spreads flows over the uplinks that are Distributing.
 	Hash ether.Layers
 }
@@ -26,6 +29,12 @@ type Config struct {
 // PortConfig says what a port may do. The zero value may do everything.
 type PortConfig struct {
 	Name string
+	// Group tells apart the networks that share a switch. It means nothing to the switch.
+	Group string
+	// MTU is the port's own, up to the switch's; 0 is that.
+	MTU int
+	// Filter decides on each frame from and for the port; it may be nil.
+	Filter Filter
 	// MAC is the port's own address, which no other port can take. Without it the port
 	// learns, and gets what is for nobody known.
 	MAC ether.MAC
@@ -49,7 +58,7 @@ type PortConfig struct {
 	// Isolated ports reach only those that are not, and the uplinks.
 	Isolated bool
 	// Priority is for the node's own port: its frames get ether.Frame.Priority, but for those that
-	// are to be cut, which are bulk data.
+	// are to be cut, which are bulk data. Those with the DSCP CS6 get the 802.1p priority 6 too.
 	Priority bool
 	// Send and Receive limit what the port's owner sends and gets.
 	Send, Receive Rate
@@ -62,6 +71,15 @@ type PortConfig struct {
 	// is another VM, goes on; the port is disconnected. Without it the panic goes to
 	// the sender.
 	Failed func(reason any, stack []byte)
+	// Closed is called once, at the end of Close; it may be nil.
+	Closed func()
+}
+
+// Filter is the firewall of a port. Several goroutines may call it.
+type Filter interface {
+	// Passes decides on a frame for the port if inbound, else from it. vlan is 0 for the port's
+	// untagged one, and now is Config.Now.
+	Passes(p *packet.Packet, inbound bool, vlan uint16, now time.Duration) bool
 }
 
 const (
@@ -123,6 +141,9 @@ func (c PortConfig) check() error {
 		if v == 0 || v > maxVLAN || v == c.VLAN {
 			return wrong("VLAN %d with tags; give one from 1 to %d that is not the port's own", v, maxVLAN)
 		}
+	}
+	if c.MTU != 0 && (c.MTU < minMTU || c.MTU > maxMTU) {
+		return wrong("MTU %d; give one from %d to %d", c.MTU, minMTU, maxMTU)
 	}
 	if c.Learned < 0 {
 		return wrong("%d learned addresses; give 0 or more", c.Learned)

@@ -2,6 +2,7 @@ package vswitch
 
 import (
 	"math"
+	"time"
 
 	"ringo/network/ether"
 	"ringo/network/offload"
@@ -32,10 +33,10 @@ type lane struct {
 	batch offload.Batch
 }
 
-// forward takes frames from a port to where they belong, and counts them in sent.
-func (s *Switch) forward(from *Port, sent *flow, frames []ether.Frame) {
+// forward takes frames from a port with the policy r to where they belong, and counts them in sent.
+func (s *Switch) forward(from *Port, r *policy, sent *flow, frames []ether.Frame) {
 	w := s.works.Get().(*work)
-	w.sw, w.from, w.policy, w.now = s, from, from.policy.Load(), never
+	w.sw, w.from, w.policy, w.now = s, from, r, never
 	count, bytes := 0, 0
 	for len(frames) > 0 {
 		f, n := &frames[0], 1
@@ -75,7 +76,9 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 	if w.from != w.sw.outside {
 		p.Valid = false // a guest's word is not what its receiver may rely on
 	}
-	p.Priority = w.from.priority && f.Segment == ether.Whole
+	if w.from.priority && f.Segment == ether.Whole {
+		w.prioritize(p)
+	}
 	if to := p.Destination(); !to.IsGroup() {
 		if port := w.sw.table.port(keyOf(w.vlan, to), w.time); port != nil {
 			return w.unicast(port, last)
@@ -83,6 +86,23 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 	}
 	w.flood()
 	return passed
+}
+
+// prioritize lets a packet of the node go ahead of bulk data, here and in the switches outside.
+func (w *work) prioritize(p *packet.Packet) {
+	const networkControl, itsPriority = 48, 6 << 13
+	if p.Priority = true; p.DSCP() == networkControl {
+		w.priority = itsPriority
+	}
+}
+
+// filters reports whether the filter of a policy drops the packet.
+func (w *work) filters(r *policy, inbound bool) bool {
+	vlan := w.vlan
+	if vlan == r.vlans.untagged {
+		vlan = 0
+	}
+	return !r.filter.Passes(&w.packet, inbound, vlan, time.Duration(w.time()))
 }
 
 // unicast takes the packet to the port that has its destination.
@@ -157,7 +177,7 @@ func (w *work) admit(p *packet.Packet) Drop {
 	if w.vlan, w.priority, ok = w.policy.vlans.take(p); !ok {
 		return WrongVLAN
 	}
-	if p.Largest() > int(w.sw.mtu.Load()) {
+	if p.Largest() > int(w.policy.mtu.Load()) {
 		return TooLarge
 	}
 	if to := p.Destination(); to.IsGroup() && isReserved(to) {
@@ -168,6 +188,9 @@ func (w *work) admit(p *packet.Packet) Drop {
 	}
 	if !w.passes(&w.policy.send) {
 		return OverRate
+	}
+	if w.policy.filter != nil && w.filters(w.policy, false) {
+		return Filtered
 	}
 	if source := p.Source(); source != w.policy.guard.mac || !w.policy.guard.bound() {
 		return w.sw.learn(keyOf(w.vlan, source), w.from, w.policy, w.time())
@@ -204,6 +227,10 @@ func (w *work) give(to *Port, r *policy, last bool) {
 	}
 	if w.to != to && !w.begin(to) {
 		to.received.drops[NoReceiver].Add(1)
+		return
+	}
+	if r.filter != nil && w.filters(r, true) {
+		to.received.drops[Filtered].Add(1)
 		return
 	}
 	if !w.passes(&r.receive) {

@@ -31,7 +31,7 @@ func (s *Switch) learnNew(k key, from *Port, now int64) bool {
 
 func (s *Switch) learnLocked(k key, from *Port, now int64) bool {
 	r := from.policy.Load()
-	if !from.up.Load() || !r.keeps(k) { // the port has changed since the frame was checked
+	if !from.up.Load() || r.sw != s || !r.keeps(k) { // the port has changed since the frame was checked
 		return true
 	}
 	if from.learned.Load() >= r.mayLearn && !s.table.full(from, now) {
@@ -54,7 +54,8 @@ func (s *Switch) learnLocked(k key, from *Port, now int64) bool {
 
 // Learned lists the addresses that are behind the port now, without its MAC.
 func (p *Port) Learned() (list []Address) {
-	t, now := &p.sw.table, int64(p.sw.config.Now())
+	s := p.policy.Load().sw
+	t, now := &s.table, int64(s.config.Now())
 	for e := range t.all {
 		if e.port.Load() == p && !e.fixed && !t.expired(e, now) {
 			list = append(list, e.key.address())
@@ -66,8 +67,7 @@ func (p *Port) Learned() (list []Address) {
 // Expect gives a port that is down the addresses that its VM had on another switch. When it comes
 // up it learns and announces them, as far as its configuration allows.
 func (p *Port) Expect(list []Address) {
-	p.sw.mu.Lock()
-	defer p.sw.mu.Unlock()
+	defer p.lock().mu.Unlock()
 	p.expected = nil
 	for _, a := range list[:min(len(list), int(p.policy.Load().mayLearn))] {
 		p.expected = append(p.expected, keyOf(a.VLAN, a.MAC))
@@ -75,9 +75,9 @@ func (p *Port) Expect(list []Address) {
 }
 
 // learnExpected ends Expect. The lock is held.
-func (p *Port) learnExpected() {
+func (s *Switch) learnExpected(p *Port) {
 	for _, k := range p.expected {
-		p.sw.learnLocked(k, p, int64(p.sw.config.Now()))
+		s.learnLocked(k, p, int64(s.config.Now()))
 	}
 	p.expected = nil
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"ringo/network/ether"
 )
@@ -11,6 +13,10 @@ import (
 // policy is the part of a port's configuration that can change while frames flow. It is replaced
 // as a whole, so a frame meets either the old one or the new one.
 type policy struct {
+	sw       *Switch
+	group    string
+	mtu      *atomic.Int64 // the switch's, unless the port has its own
+	filter   Filter
 	vlans    vlans
 	guard    guard
 	mayLearn int64
@@ -20,10 +26,15 @@ type policy struct {
 	send, receive bucket
 }
 
-func newPolicy(c PortConfig) *policy {
+func newPolicy(s *Switch, c PortConfig) *policy {
 	r := &policy{
+		sw: s, group: c.Group, mtu: &s.mtu, filter: c.Filter,
 		vlans: newVLANs(c.VLAN, c.Tagged), guard: newGuard(c), mayLearn: int64(cmp.Or(c.Learned, portLearns)),
 		isolated: c.Isolated, promiscuous: c.Promiscuous, disconnected: c.Disconnected,
+	}
+	if c.MTU != 0 {
+		r.mtu = new(atomic.Int64)
+		r.mtu.Store(int64(c.MTU))
 	}
 	r.send.set(c.Send)
 	r.receive.set(c.Receive)
@@ -39,20 +50,34 @@ func (r *policy) keeps(k key) bool {
 	return !r.disconnected && vlan <= maxVLAN && r.vlans.carries(vlan) && r.guard.allows(m)
 }
 
-// Reconfigure changes what a port may do. Its Name, MAC, Priority, Private, Down and Failed stay.
+// Reconfigure changes what a port may do. Its Name, MAC, Priority, Private, Down, Failed and Closed stay.
 // After an error nothing has changed.
-func (p *Port) Reconfigure(c PortConfig) error {
+func (p *Port) Reconfigure(c PortConfig) error { return p.MoveTo(p.policy.Load().sw, c) }
+
+// MoveTo is Reconfigure, and makes the port one of a switch. Its owner stays connected, and sees the link
+// go down and up if the group is another one, so that it asks DHCP again.
+func (p *Port) MoveTo(s *Switch, c PortConfig) error {
 	c.Name, c.MAC = p.name, p.policy.Load().guard.mac
 	if err := c.check(); err != nil {
 		return err
 	}
-	next := newPolicy(c)
+	if last := p.policy.Load(); last.group != c.Group && !last.disconnected && !c.Disconnected {
+		c.Disconnected = true
+		if err := p.change(newPolicy(s, c)); err != nil {
+			return err
+		}
+		c.Disconnected = false
+	}
+	return p.change(newPolicy(s, c))
+}
+
+func (p *Port) change(next *policy) error {
 	last, err := p.replacePolicy(next)
 	if err != nil || !p.up.Load() {
 		return err
 	}
-	if last.disconnected || last.vlans != next.vlans {
-		p.sw.announce(p)
+	if last.disconnected || last.vlans != next.vlans || last.sw != next.sw {
+		p.announce()
 	}
 	if last.disconnected != next.disconnected {
 		p.linkChanged()
@@ -60,19 +85,33 @@ func (p *Port) Reconfigure(c PortConfig) error {
 	return nil
 }
 
+// changes is held for a change of a policy, which alone takes the locks of two switches.
+var changes sync.Mutex
+
 func (p *Port) replacePolicy(next *policy) (last *policy, err error) {
-	s := p.sw
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	changes.Lock()
+	defer changes.Unlock()
+	from, to := p.lock(), next.sw
+	defer from.mu.Unlock()
+	if from != to {
+		to.mu.Lock()
+		defer to.mu.Unlock()
+	}
 	if p.up.Load() {
-		if err := s.checkMACFree(p, next); err != nil {
+		if err := to.checkMACFree(p, next); err != nil {
 			return nil, err
 		}
 	}
+	ports := *to.ports.Load()
+	if from != to && !p.closed {
+		from.forget(p)
+		from.removePort(p)
+		ports = append(slices.Clip(ports), p)
+	}
 	last = p.policy.Swap(next)
-	s.setPorts(*s.ports.Load())
+	to.setPorts(ports)
 	if p.up.Load() {
-		s.own(p)
+		to.own(p)
 	}
 	return last, nil
 }

@@ -1,7 +1,6 @@
 package vswitch
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"ringo/network/ether"
@@ -9,10 +8,10 @@ import (
 
 // Port is a place at the switch. For who is plugged in it is an ether.Link.
 type Port struct {
-	sw                *Switch
 	name              string
 	priority, private bool
 	failed            func(reason any, stack []byte)
+	onClose           func()
 
 	// Under the switch's lock.
 	closed   bool
@@ -34,8 +33,25 @@ var _ ether.Link = (*Port)(nil)
 // Name is the port's name.
 func (p *Port) Name() string { return p.name }
 
+// Group is that of the port's configuration.
+func (p *Port) Group() string { return p.policy.Load().group }
+
+// lock takes the lock of the port's switch, and returns the switch. The port does not move while it is held.
+func (p *Port) lock() *Switch {
+	for {
+		s := p.policy.Load().sw
+		s.mu.Lock()
+		if p.policy.Load().sw == s {
+			return s
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (p *Port) announce() { p.policy.Load().sw.announce(p) }
+
 // Features is what the switch takes, whoever receives it in the end.
-func (p *Port) Features() ether.Features { return p.sw.features() }
+func (p *Port) Features() ether.Features { return features(p.policy.Load().mtu) }
 
 // Send takes all frames: what cannot go on is dropped and counted, as on any
 // network.
@@ -44,11 +60,12 @@ func (p *Port) Send(batch []ether.Frame) int {
 		p.sent.drops[NoReceiver].Add(uint64(len(batch)))
 		return len(batch)
 	}
-	if p.policy.Load().disconnected {
+	r := p.policy.Load()
+	if r.disconnected {
 		p.sent.drops[Disconnected].Add(uint64(len(batch)))
 		return len(batch)
 	}
-	p.sw.forward(p, &p.sent, batch)
+	r.sw.forward(p, r, &p.sent, batch)
 	return len(batch)
 }
 
@@ -79,7 +96,7 @@ func (p *Port) SetUp(up bool) error {
 		return err
 	}
 	if up {
-		p.sw.announce(p)
+		p.announce()
 	}
 	p.linkChanged()
 	return nil
@@ -92,34 +109,37 @@ func (p *Port) linkChanged() {
 }
 
 func (p *Port) setUp(up bool) (changed bool, err error) {
-	p.sw.mu.Lock()
-	defer p.sw.mu.Unlock()
+	s := p.lock()
+	defer s.mu.Unlock()
 	if p.closed || up == p.up.Load() {
 		return false, nil
 	}
 	if !up {
 		p.up.Store(false)
-		p.sw.forget(p)
+		s.forget(p)
 		return true, nil
 	}
-	if err := p.sw.checkMACFree(p, p.policy.Load()); err != nil {
+	if err := s.checkMACFree(p, p.policy.Load()); err != nil {
 		return false, err
 	}
-	p.sw.own(p)
+	s.own(p)
 	p.up.Store(true)
-	p.learnExpected()
+	s.learnExpected(p)
 	return true, nil
 }
 
 // Close takes the port away. Who was connected gets no more when it returns.
 func (p *Port) Close() error {
 	err := p.SetUp(false)
-	s := p.sw
-	s.mu.Lock()
+	s := p.lock()
+	again := p.closed
 	p.closed = true
-	s.setPorts(slices.DeleteFunc(slices.Clone(*s.ports.Load()), func(o *Port) bool { return o == p }))
+	s.removePort(p)
 	s.mu.Unlock()
 	p.Connect(nil)
+	if !again && p.onClose != nil {
+		p.onClose()
+	}
 	return err
 }
 

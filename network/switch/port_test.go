@@ -49,7 +49,7 @@ func TestNothingIsLearnedForAPortThatIsGone(t *testing.T) {
 	l := newLAN(t, Config{})
 	p, _ := l.plug(PortConfig{})
 	require.NoError(t, p.Close())
-	l.forward(p, &p.sent, []ether.Frame{nettest.Frame(hello(mac(1), mac(2)))})
+	l.forward(p, p.policy.Load(), &p.sent, []ether.Frame{nettest.Frame(hello(mac(1), mac(2)))})
 	require.Nil(t, l.table.find(keyOf(0, mac(1))))
 }
 

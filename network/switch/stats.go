@@ -28,6 +28,7 @@ const (
 	NoReceiver // nobody is connected, or the port is down
 	// In both directions.
 	Disconnected // the port is disconnected
+	Filtered     // by its Filter
 	drops
 )
 
@@ -35,7 +36,7 @@ const (
 func (d Drop) String() string {
 	names := [drops]string{
 		"passed", "malformed", "too large", "wrong VLAN", "reserved", "spoofed MAC", "taken MAC", "too many MACs",
-		"spoofed address", "over rate", "unreachable", "inactive uplink", "no room", "no receiver", "disconnected",
+		"spoofed address", "over rate", "unreachable", "inactive uplink", "no room", "no receiver", "disconnected", "filtered",
 	}
 	if d < drops {
 		return names[d]

@@ -22,7 +22,7 @@ type Switch struct {
 
 	outside *Port // all uplinks together; they share what is known of the outside
 	bond    atomic.Pointer[bond]
-	choice  sync.Mutex // guards uplinks, their use, removed, config.Aggregate, and changes of bond
+	choice  sync.Mutex // guards uplinks, their use, removed, config.Aggregate and Static, and changes of bond
 	uplinks []*Uplink
 	removed Stats // of former uplinks
 
@@ -41,15 +41,15 @@ func New(c Config) (*Switch, error) {
 	s.hash.Store(uint32(c.Hash))
 	s.table.init(c.Age)
 	s.works.New = func() any { return new(work) }
-	s.outside = &Port{sw: s, name: "uplink"}
-	s.outside.policy.Store(&policy{vlans: allVLANs(c.UplinkVLAN), guard: newGuard(PortConfig{}), mayLearn: uplinkLearn})
+	s.outside = &Port{name: "uplink"}
+	s.outside.policy.Store(&policy{sw: s, mtu: &s.mtu, vlans: allVLANs(c.UplinkVLAN), guard: newGuard(PortConfig{}), mayLearn: uplinkLearn})
 	s.outside.up.Store(true)
 	s.ports.Store(&[]*Port{s.outside})
 	s.bond.Store(new(bond))
 	return s, nil
 }
 
-// Reconfigure takes MTU, Hash and Aggregate of c. The last holds for the uplinks that are added
+// Reconfigure takes MTU, Hash, Aggregate and Static of c. The last two hold for the uplinks that are added
 // from now on.
 func (s *Switch) Reconfigure(c Config) error {
 	c, err := c.complete()
@@ -60,7 +60,7 @@ func (s *Switch) Reconfigure(c Config) error {
 	s.hash.Store(uint32(c.Hash))
 	s.choice.Lock()
 	defer s.choice.Unlock()
-	s.config.Aggregate = c.Aggregate
+	s.config.Aggregate, s.config.Static = c.Aggregate, c.Static
 	return nil
 }
 
@@ -70,8 +70,8 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	p := &Port{sw: s, name: c.Name, priority: c.Priority, private: c.Private, failed: c.Failed}
-	p.policy.Store(newPolicy(c))
+	p := &Port{name: c.Name, priority: c.Priority, private: c.Private, failed: c.Failed, onClose: c.Closed}
+	p.policy.Store(newPolicy(s, c))
 	s.mu.Lock()
 	s.setPorts(append(slices.Clip(*s.ports.Load()), p))
 	s.mu.Unlock()
@@ -94,11 +94,16 @@ func (s *Switch) setPorts(list []*Port) {
 	}
 }
 
+// removePort takes a port from the list. The lock is held.
+func (s *Switch) removePort(p *Port) {
+	s.setPorts(slices.DeleteFunc(slices.Clone(*s.ports.Load()), func(o *Port) bool { return o == p }))
+}
+
 // Ports lists the ports that are there, without the uplinks.
 func (s *Switch) Ports() []*Port { return slices.Clone((*s.ports.Load())[1:]) }
 
 // features is what every port takes: what a receiver does not take is done on the
 // way.
-func (s *Switch) features() ether.Features {
-	return ether.Features{Checksum: true, TCP4: true, TCP6: true, UDP: true, MTU: int(s.mtu.Load())}
+func features(mtu *atomic.Int64) ether.Features {
+	return ether.Features{Checksum: true, TCP4: true, TCP6: true, UDP: true, MTU: int(mtu.Load())}
 }

@@ -29,6 +29,8 @@ func (s *Switch) AddUplink(link ether.Link) *Uplink {
 	s.choice.Lock()
 	if s.config.Aggregate {
 		u.use = Blocked
+	} else if s.config.Static {
+		u.use = Distributing
 	}
 	s.uplinks = append(s.uplinks, u)
 	s.choice.Unlock()
@@ -72,7 +74,7 @@ func (u *Uplink) OnReserved(f func(*ether.Frame)) { u.next.Store(&f) }
 func (u *Uplink) OnChange(f func()) { u.changed.Store(&f) }
 
 // Features is what the switch takes.
-func (u *Uplink) Features() ether.Features { return u.sw.features() }
+func (u *Uplink) Features() ether.Features { return features(&u.sw.mtu) }
 
 // Send takes frames from outside. Those that come by a card that waits are dropped:
 // broadcasts reach all cards, and guests want them once.
@@ -88,7 +90,7 @@ func (u *Uplink) Send(batch []ether.Frame) int {
 		}
 	}
 	if active {
-		s.forward(s.outside, &u.sent, batch)
+		s.forward(s.outside, s.outside.policy.Load(), &u.sent, batch)
 	} else {
 		u.sent.drops[Inactive].Add(uint64(len(batch)))
 	}

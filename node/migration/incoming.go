@@ -45,12 +45,20 @@ func (in *incoming) ZeroDisk(i int, at, n uint64) error {
 	return in.Incoming.ZeroDisk(i, at, n)
 }
 
-// ExpectAddresses implements migrate.AddressSink.
+// ExpectAddresses implements migrate.NetworkSink.
 func (in *incoming) ExpectAddresses(p []byte) error {
 	if in.live == nil {
 		return nil
 	}
 	return in.live.ExpectAddresses(p)
+}
+
+// ExpectConnections implements migrate.NetworkSink.
+func (in *incoming) ExpectConnections(p []byte) error {
+	if in.live == nil {
+		return nil
+	}
+	return in.live.ExpectConnections(p)
 }
 
 // Activate commits the migration of a local VM, and lets the VM run.

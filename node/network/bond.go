@@ -16,7 +16,7 @@ import (
 // bonded is the running bond of a network.
 type bonded struct {
 	links []*uplink   // in the order of Uplinks
-	lacp  *lacp.Group // nil for active-backup
+	lacp  *lacp.Group // nil without LACP
 	made  time.Time
 	life  context.Context // of LACP and LLDP
 	end   context.CancelFunc
@@ -108,7 +108,7 @@ func (w *Network) tooSmall(nic *NIC) bool {
 	for _, o := range w.nics {
 		largest = max(largest, o.Features().MTU)
 	}
-	return nic.Features().MTU < min(largest, w.MTU)
+	return nic.Features().MTU < min(largest, w.linkMTU)
 }
 
 // useLinks tells the switch what LACP allows. Links without a partner are the fallback.

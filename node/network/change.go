@@ -24,48 +24,29 @@ func (m *Manager) Apply(list []bundle.Network) error {
 // replace starts networks in the place of the present ones. changing is held.
 func (m *Manager) replace(next []*Network) (err error) {
 	last := m.List()
-	for i, w := range next {
-		if old := byName(last, w.Name); old != nil && reflect.DeepEqual(old.def, w.def) && old.sameNICs(w) {
-			next[i] = old
-		}
-	}
+	keepUnchanged(last, next)
 	for _, old := range last { // first, because a NIC may go to another network
 		if w := byName(next, old.Name); w != old {
 			err = errors.Join(err, m.handOver(old, w))
 		}
 	}
-	var started, newBonds []*Network
-	for _, w := range next {
-		if slices.Contains(last, w) {
+	changed := slices.DeleteFunc(slices.Clone(next), func(w *Network) bool { return slices.Contains(last, w) })
+	var newBonds []*Network
+	for _, w := range changed {
+		if w.parent != nil {
 			continue
 		}
-		var failed error
-		if w.Switch == nil {
-			w.Switch, failed = vswitch.New(switchConfig(&w.def))
-		} else {
-			failed = w.Reconfigure(switchConfig(&w.def))
-		}
-		if failed != nil {
+		if failed := m.startSwitch(w); failed != nil {
 			err = errors.Join(err, fmt.Errorf("network %s: %w", w.Name, failed))
 		}
-		if w.Switch == nil {
-			continue
-		}
-		for _, nic := range w.nics {
-			if l, ok := nic.Link.(interface{ SetNetworkMTU(int) }); ok {
-				l.SetNetworkMTU(w.MTU)
-			}
-		}
-		if started = append(started, w); w.life == nil {
+		if w.Switch != nil && w.life == nil {
 			m.startBond(w)
 			newBonds = append(newBonds, w)
 		}
 	}
-	for _, w := range started {
-		if o := &w.def.Own; w.own == nil {
-			err = errors.Join(err, m.startStack(w, len(last) > 0))
-		} else {
-			err = errors.Join(err, w.own.SetStatic(o.Addresses, o.Gateways, o.DNS))
+	for _, w := range changed {
+		if w.Switch = w.Carrier().Switch; w.Switch != nil {
+			err = errors.Join(err, m.updateStack(w, len(last) > 0))
 		}
 	}
 	m.mu.Lock()
@@ -74,7 +55,46 @@ func (m *Manager) replace(next []*Network) (err error) {
 	for _, w := range newBonds {
 		m.startLLDP(w)
 	}
-	return errors.Join(err, m.updateListeners())
+	return errors.Join(err, m.guests.updateAll(), m.updateListeners())
+}
+
+// keepUnchanged puts the networks that go on as they are into next, in the place of their equals.
+func keepUnchanged(last, next []*Network) {
+	unchanged := func(w *Network) *Network {
+		if old := byName(last, w.Name); old != nil && reflect.DeepEqual(old.def, w.def) && old.sameNICs(w) && old.linkMTU == w.linkMTU {
+			return old
+		}
+		return nil
+	}
+	for i, w := range next {
+		if old := unchanged(w); old != nil && w.parent == nil && old.parent == nil {
+			next[i] = old
+		}
+	}
+	for i, w := range next {
+		if w.parent == nil {
+			continue
+		}
+		w.parent = byName(next, w.parent.Name)
+		if old := unchanged(w); old != nil && old.parent == w.parent {
+			next[i] = old
+		}
+	}
+}
+
+// startSwitch makes or reconfigures the switch of a network without a parent.
+func (m *Manager) startSwitch(w *Network) (err error) {
+	if w.Switch == nil {
+		w.Switch, err = vswitch.New(m.switchConfig(w))
+	} else {
+		err = w.Reconfigure(m.switchConfig(w))
+	}
+	for _, nic := range w.nics {
+		if l, ok := nic.Link.(interface{ SetNetworkMTU(int) }); ok && w.Switch != nil {
+			l.SetNetworkMTU(w.linkMTU)
+		}
+	}
+	return err
 }
 
 // handOver gives the successor of a network what goes on, and stops the rest. next is nil if there is none.
@@ -84,17 +104,22 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 	} else {
 		err = old.stopStack()
 	}
-	if next != nil && old.keepsBond(next) {
+	keepsSwitch := next != nil && old.parent == nil && next.parent == nil
+	if keepsSwitch && old.keepsBond(next) {
 		next.bonded = old.bonded
-	} else {
+	} else if old.parent == nil {
 		old.stopBond()
 	}
 	if next == nil {
 		m.env.Log.Infof("network %s: deleted", old.Name)
 		return err
 	}
-	next.Switch = old.Switch
-	m.env.Log.Infof("network %s: changed", old.Name)
+	if keepsSwitch {
+		next.Switch = old.Switch
+	}
+	if !reflect.DeepEqual(old.def, next.def) || !old.sameNICs(next) {
+		m.env.Log.Infof("network %s: changed", old.Name)
+	}
 	if vms := old.Users(); old.MTU != next.MTU && len(vms) > 0 {
 		m.env.Log.Warnf("network %s: these VMs are told of the MTU %d at their next start: %s", old.Name, next.MTU, strings.Join(vms, ", "))
 	}
@@ -122,11 +147,16 @@ func (m *Manager) Check(list []bundle.Network) error {
 		if users := old.Users(); len(users) > 0 && (w == nil || old.def.Has(bundle.RoleGuests) && !w.def.Has(bundle.RoleGuests)) {
 			return fmt.Errorf("network %s is %w by %s", old.Name, errdefs.ErrInUse, strings.Join(users, ", "))
 		}
+		if w != nil {
+			if err := checkGuestVLAN(old, w); err != nil {
+				return err
+			}
+		}
 	}
 	for _, role := range []bundle.Role{bundle.RoleManagement, bundle.RoleHeartbeat} {
-		serves := func(w *Network) bool { return w.def.Own.Any() && w.def.Has(role) }
+		serves := func(w *Network) bool { return w.serves(role) }
 		linked := func(w *Network) bool {
-			return serves(w) && (w.ownVia != nil || slices.ContainsFunc(w.nics, func(c *NIC) bool { return c.Up() }))
+			return serves(w) && (w.Carrier().ownVia != nil || slices.ContainsFunc(w.Carrier().nics, func(c *NIC) bool { return c.Up() }))
 		}
 		switch {
 		case !m.listens(role):
@@ -144,18 +174,20 @@ func (m *Manager) Endangered(list []bundle.Network, role bundle.Role) (names []s
 	if !m.listens(role) {
 		return nil
 	}
-	for _, w := range m.withRole(role) {
-		i := slices.IndexFunc(list, func(d bundle.Network) bool { return d.Name == w.Name })
-		if i < 0 || !list[i].Has(role) || !reflect.DeepEqual(reachability(w.def), reachability(list[i])) {
-			names = append(names, w.Name)
+	next, _ := newNetworks(list, m.NICs(), m.List())
+	for _, old := range m.withRole(role) {
+		if w := byName(next, old.Name); w == nil || !w.def.Has(role) || !reflect.DeepEqual(reachability(old), reachability(w)) {
+			names = append(names, old.Name)
 		}
 	}
 	return names
 }
 
-// reachability is a definition without the keys that cannot cut the node off.
-func reachability(d bundle.Network) bundle.Network {
-	d.Own.DNS, d.Roles, d.Bond = nil, nil, d.Bond.Complete()
-	d.Bond.Hash = ""
+// reachability is a network's definition with the uplinks of its carrier, and without the keys that cannot cut
+// the node off.
+func reachability(w *Network) bundle.Network {
+	d, carrier := w.def, &w.Carrier().def
+	d.On, d.Uplinks, d.Bond = carrier.Name, carrier.Uplinks, carrier.Bond.Complete()
+	d.Own.DNS, d.Roles, d.Bond.Hash = nil, nil, ""
 	return d
 }

@@ -17,26 +17,31 @@ var loggedDrops = [...]vswitch.Drop{
 	vswitch.TooLarge, vswitch.Unreachable,
 }
 
-// dropReports has the last log line of a port for each of loggedDrops.
-type dropReports [len(loggedDrops)]struct {
+// dropReport is the last log line about a counter.
+type dropReport struct {
 	count uint64
 	at    time.Time
+}
+
+// isDue reports whether the counter has changed, and the last line is long enough ago.
+func (r *dropReport) isDue(count uint64) bool {
+	return count != r.count && (r.count == 0 || time.Since(r.at) >= dropLogPause)
+}
+
+// dropReports are those of a port.
+type dropReports struct {
+	byReason [len(loggedDrops)]dropReport
+	firewall firewallReports
 }
 
 // LogDrops logs why frames that VMs have sent were dropped, and which key would allow them. One
 // goroutine calls it every few seconds, with the definitions in effect.
 func (m *Manager) LogDrops(vms []*bundle.VM) {
-	ports := map[string]*vswitch.Port{}
-	for _, w := range m.List() {
-		for _, p := range w.Ports() {
-			ports[p.Name()] = p
-		}
-	}
 	last := m.reported
 	m.reported = map[*vswitch.Port]dropReports{}
 	for _, v := range vms {
 		for i := range v.NICs {
-			if p := ports[portName(v, i)]; p != nil {
+			if p := m.port(v, i); p != nil {
 				m.reported[p] = m.logDrops(v, i, p, last[p])
 			}
 		}
@@ -46,8 +51,8 @@ func (m *Manager) LogDrops(vms []*bundle.VM) {
 func (m *Manager) logDrops(v *bundle.VM, i int, p *vswitch.Port, reports dropReports) dropReports {
 	counts := p.Stats().Sent.Drops
 	for at, why := range loggedDrops {
-		r := &reports[at]
-		if counts[why] == r.count || r.count != 0 && time.Since(r.at) < dropLogPause {
+		r := &reports.byReason[at]
+		if !r.isDue(counts[why]) {
 			continue
 		}
 		if text := explainDrop(&v.NICs[i], i, why, p.LastDropped(why)); text != "" {
@@ -56,6 +61,7 @@ func (m *Manager) logDrops(v *bundle.VM, i int, p *vswitch.Port, reports dropRep
 		}
 		r.count = counts[why]
 	}
+	m.logFirewall(v, i, &reports.firewall)
 	return reports
 }
 

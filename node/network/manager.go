@@ -3,8 +3,10 @@ package network
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/network/sntp"
@@ -30,6 +32,10 @@ type Manager struct {
 
 	clock atomic.Pointer[sntp.Client] // nil before KeepTime
 
+	started time.Time
+	members atomic.Pointer[[]netip.Addr] // see AllowMembers
+	guests  guests
+
 	open  context.Context // ends by Close
 	close context.CancelFunc
 
@@ -44,11 +50,15 @@ type Manager struct {
 
 // NewManager makes a manager without networks.
 func NewManager(env Env) *Manager {
-	m := &Manager{env: env}
+	m := &Manager{env: env, started: time.Now()}
+	m.guests.init(m)
 	m.nics.Store(&env.NICs)
 	m.open, m.close = context.WithCancel(context.Background())
 	return m
 }
+
+// now is the clock of all switches and firewalls, between which ports and connections move.
+func (m *Manager) now() time.Duration { return time.Since(m.started) }
 
 // Close ends LACP. That outlasts Env.Life, because VMs need their bonds while they shut down.
 func (m *Manager) Close() { m.close() }

@@ -103,7 +103,7 @@ func (m *Manager) replaceMissingNICs(networks []*Network, records []inventory.Na
 			m.env.Log.Errorf("network %s: %s was the NIC %s, which is missing; to use another NIC in its place, "+
 				"write that NIC's name or address from nic list in ringo.yaml", w.Name, name, records[i].ID)
 			nic, err := findNIC(m.NICs(), enumerated[name])
-			if err != nil || !w.def.Own.Any() || !w.def.Has(bundle.RoleManagement) {
+			if err != nil || !carries(networks, w, bundle.RoleManagement) {
 				continue
 			}
 			if user := slices.IndexFunc(networks, func(o *Network) bool { return slices.Contains(o.Uplinks, nic.Name) }); user < 0 {

@@ -2,6 +2,7 @@ package network
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -40,18 +41,21 @@ func (n *NIC) Speed() int {
 	return 0
 }
 
-// Network is a switch with its definition. A change of that makes another Network, with the same
-// Switch.
+// Network is a switch with its definition, or a VLAN of another network's switch. A change of the
+// definition makes another Network, with the same Switch.
 type Network struct {
 	*vswitch.Switch
 	Name    string
 	MTU     int
-	Uplinks []string // by their Name, the preferred one first
+	Uplinks []string // its own, by their Name, the preferred one first
 
 	def    bundle.Network
-	nics   []*NIC   // in the order of Uplinks
-	own    *own     // nil if the node has no address here
-	ownVia *Network // has the node's own port in the place of this one; see replaceMissingNICs
+	parent *Network // whose switch and uplinks it shares; nil if it has its own
+	// linkMTU is the largest MTU of the networks on its switch.
+	linkMTU int
+	nics    []*NIC   // in the order of Uplinks
+	own     *own     // nil if the node has no address here
+	ownVia  *Network // has the node's own port in the place of this one; see replaceMissingNICs
 	bonded
 
 	problems  atomic.Pointer[[]string]
@@ -59,11 +63,28 @@ type Network struct {
 	warned    bool
 }
 
-func switchConfig(d *bundle.Network) vswitch.Config {
-	return vswitch.Config{MTU: d.MTU, Aggregate: d.Bond.Mode == bundle.BondLACP, Hash: hashLayers[d.Bond.Complete().Hash]}
+func (m *Manager) switchConfig(w *Network) vswitch.Config {
+	b := w.def.Bond.Complete()
+	return vswitch.Config{MTU: w.linkMTU, Aggregate: b.Mode == bundle.BondLACP, Static: b.Mode == bundle.BondStatic, Hash: hashLayers[b.Hash], Now: m.now}
 }
 
-// newNetworks gives networks their NICs, and no switches yet. One of last whose uplinks are written
+// Ports lists those of the switch that are in this network.
+func (w *Network) Ports() []*vswitch.Port {
+	return slices.DeleteFunc(w.Switch.Ports(), func(p *vswitch.Port) bool { return cmp.Or(p.Group(), w.Carrier().Name) != w.Name })
+}
+
+// UplinkStats returns the counters of the network's own uplinks.
+func (w *Network) UplinkStats() vswitch.Stats {
+	if w.parent != nil {
+		return vswitch.Stats{}
+	}
+	return w.Switch.UplinkStats()
+}
+
+// Definition is that of ringo.yaml. It must not be changed.
+func (w *Network) Definition() *bundle.Network { return &w.def }
+
+// newNetworks gives networks their NICs, or their parents, and no switches yet. One of last whose uplinks are written
 // as before keeps its NICs. An uplink that is missing or that another network has is an error, and
 // the network goes on without it.
 func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network, error) {
@@ -76,7 +97,7 @@ func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network
 	}
 	kept := map[*Network]bool{}
 	for i, d := range list {
-		all[i] = &Network{Name: d.Name, MTU: d.MTU, def: d}
+		all[i] = &Network{Name: d.Name, MTU: d.MTU, linkMTU: d.MTU, def: d}
 		if old := byName(last, d.Name); old != nil && slices.Equal(old.def.Uplinks, d.Uplinks) {
 			kept[all[i]], all[i].ownVia = true, old.ownVia
 			for _, nic := range old.nics {
@@ -84,7 +105,10 @@ func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network
 			}
 		}
 	}
-	for _, w := range all {
+	for i, w := range all {
+		if w.parent = holderOfUplinks(all[:i], w, nics); w.parent != nil {
+			continue
+		}
 		for _, name := range w.def.Uplinks {
 			nic, err := findNIC(nics, name)
 			if err == nil && taken[nic.Name] != "" {
@@ -97,6 +121,7 @@ func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network
 			}
 		}
 	}
+	linkParents(all)
 	return all, errors.Join(errs...)
 }
 

@@ -7,48 +7,44 @@ import (
 
 	"ringo/api/bundle"
 	hw "ringo/machine"
+	"ringo/memory/budget"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
-	"ringo/node/errdefs"
 )
 
 // maxLearned bounds the extra MAC addresses that a NIC has in use, each counted once for each VLAN.
 const maxLearned = 1024
 
 // Plug connects NIC i of a VM to a port of its network. The link is down while the VM still runs on
-// another node.
-func (m *Manager) Plug(v *bundle.VM, i int, down bool, failed func(any, []byte)) (hw.NIC, error) {
+// another node. heap is charged for the NIC's firewall.
+func (m *Manager) Plug(v *bundle.VM, i int, down bool, heap *budget.Account, failed func(any, []byte)) (hw.NIC, error) {
 	c, err := portConfig(v, i)
 	if err != nil {
 		return hw.NIC{}, err
 	}
-	w := byName(m.List(), v.NICs[i].Network)
-	if w == nil {
-		return hw.NIC{}, fmt.Errorf("%w: the network %s could not be made", errdefs.ErrNoDevice, v.NICs[i].Network)
-	}
 	c.Down, c.Failed = down, failed
-	p, err := w.Add(c)
-	return hw.NIC{Link: p, MAC: c.MAC}, err
+	n := &guestNIC{vm: v.Name, tags: v.Tags, def: v.NICs[i], config: c, heap: heap}
+	if err := m.guests.add(n); err != nil {
+		return hw.NIC{}, err
+	}
+	return hw.NIC{Link: n.port, MAC: c.MAC}, nil
 }
 
 // SameHardware reports whether two NICs differ at most in what Reconfigure changes.
 func SameHardware(a, b *bundle.NIC) bool {
-	return a.Network == b.Network && a.Slot == b.Slot && a.Model == b.Model && a.MAC == b.MAC
+	return a.Slot == b.Slot && a.Model == b.Model && a.MAC == b.MAC
 }
 
-// Reconfigure gives the port of NIC i of a powered-on VM the settings of its definition.
+// Reconfigure gives the port of NIC i of a powered-on VM the network and the settings of its definition.
 func (m *Manager) Reconfigure(v *bundle.VM, i int) error {
 	c, err := portConfig(v, i)
 	if err != nil {
 		return err
 	}
-	p := m.port(v, i)
-	if p == nil {
-		return fmt.Errorf("%w: the network %s has no port %s", errdefs.ErrNoDevice, v.NICs[i].Network, c.Name)
-	}
-	return p.Reconfigure(c)
+	return m.guests.redefine(v.NICs[i], c)
 }
 
+// portConfig is what a NIC's own keys say. Its network and its firewall add to that.
 func portConfig(v *bundle.VM, i int) (vswitch.PortConfig, error) {
 	d := &v.NICs[i]
 	mac, err := MACOf(v, i)
@@ -74,14 +70,8 @@ func portConfig(v *bundle.VM, i int) (vswitch.PortConfig, error) {
 
 // port finds the port of NIC i of a VM; nil if it has none.
 func (m *Manager) port(v *bundle.VM, i int) *vswitch.Port {
-	if w, name := byName(m.List(), v.NICs[i].Network), portName(v, i); w != nil {
-		for _, p := range w.Ports() {
-			if p.Name() == name {
-				return p
-			}
-		}
-	}
-	return nil
+	port, _ := m.guests.find(portName(v, i))
+	return port
 }
 
 // rate is a limit in bytes a second with a burst of 100 ms, and no less than TCP sends at once.
@@ -106,12 +96,8 @@ func PortOwner(port string) string {
 
 // SetLinksUp connects the NICs of a VM that has migrated here. Its networks learn where it is.
 func (m *Manager) SetLinksUp(vm string) (err error) {
-	for _, w := range m.List() {
-		for _, p := range w.Ports() {
-			if PortOwner(p.Name()) == vm {
-				err = errors.Join(err, p.SetUp(true))
-			}
-		}
+	for _, p := range m.guests.portsOf(vm) {
+		err = errors.Join(err, p.SetUp(true))
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 	}
-	return slices.Concat(all, m.uplinkProblems(), m.timeProblems())
+	return slices.Concat(all, m.uplinkProblems(), m.timeProblems(), m.guests.problems())
 }
 
 // CheckBonds looks for problems and logs them. One goroutine calls it every few seconds; what two
@@ -84,7 +84,7 @@ func (w *Network) findProblems() (all []string) {
 		if x.Partner != nil && b.Mode != bundle.BondLACP {
 			withLACP = append(withLACP, x.NIC)
 		}
-		if (b.Mode != bundle.BondLACP || b.Fallback) && w.getsStrays(w.links[i]) {
+		if (b.Mode == bundle.BondActiveBackup || b.Fallback) && w.getsStrays(w.links[i]) {
 			withStrays = append(withStrays, x.NIC)
 		}
 	}
@@ -96,7 +96,7 @@ func (w *Network) findProblems() (all []string) {
 			"or take the switch ports out of their port channel", strings.Join(withLACP, ", "))
 	} else if len(withStrays) > 0 {
 		say("loses frames that arrive on the standby uplink %s, as from a static port channel; "+
-			"change that to LACP with bond: lacp, or take the switch ports out of it", strings.Join(withStrays, ", "))
+			"set bond: static, or take the switch ports out of the port channel", strings.Join(withStrays, ", "))
 	}
 	return all
 }

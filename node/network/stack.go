@@ -29,38 +29,56 @@ type own struct {
 	port *vswitch.Port
 }
 
-// startStack gives the node its own addresses on a network, if it is to have any. announce tells the
-// neighbours of them.
-func (m *Manager) startStack(w *Network, announce bool) error {
-	if !w.def.Own.Any() {
+// updateStack gives the node its own addresses on a network, if it is to have any. announce tells the
+// neighbours of new ones.
+func (m *Manager) updateStack(w *Network, announce bool) error {
+	o := &w.def.Own
+	if w.own != nil {
+		return errors.Join(w.own.port.Reconfigure(m.ownPortConfig(w)), w.own.SetStatic(o.Addresses, o.Gateways, o.DNS, routesOf(o)...))
+	}
+	if !o.Any() {
 		return nil
 	}
-	o, name := &w.def.Own, m.env.Node().Name
-	say := func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) }
-	mac := m.ownMAC(w, name)
-	port := OwnPort
-	if w.ownVia != nil { // that network may have a port of the node already
-		port += "@" + w.Name
-	}
-	p, err := cmp.Or(w.ownVia, w).Add(vswitch.PortConfig{
-		Name: port, MAC: mac, VLAN: uint16(o.VLAN), Priority: true, Private: true,
-		Failed: func(reason any, trace []byte) {
-			m.env.Log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", w.Name, reason, trace)
-		},
-	})
+	c := m.ownPortConfig(w)
+	p, err := cmp.Or(w.Carrier().ownVia, w).Add(c)
 	if err != nil {
 		return fmt.Errorf("network %s: the node gets no address: %w", w.Name, err)
 	}
 	s, err := stack.New(stack.Config{
-		Link: p, MAC: mac, Name: name, Log: say, Account: m.env.Memory.Account(admission.Network),
+		Link: p, MAC: c.MAC, Name: m.env.Node().Name, Account: m.env.Memory.Account(admission.Network),
+		Log:       func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) },
 		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
-		Addresses: o.Addresses, Gateways: o.Gateways, DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
+		Addresses: o.Addresses, Gateways: o.Gateways, Routes: routesOf(o), DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("network %s: the node gets no address: %w", w.Name, err), p.Close())
 	}
 	w.own = &own{s, p}
 	return nil
+}
+
+func (m *Manager) ownPortConfig(w *Network) vswitch.PortConfig {
+	name := w.Name
+	c := vswitch.PortConfig{
+		Name: OwnPort, Group: name, MAC: m.ownMAC(w), MTU: w.MTU, VLAN: uint16(w.def.Own.VLAN), Priority: true, Private: true,
+		Failed: func(reason any, trace []byte) {
+			m.env.Log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", name, reason, trace)
+		},
+	}
+	if via := w.Carrier().ownVia; via != nil { // that network may have a port of the node already
+		c.Name, c.Group, c.MTU = OwnPort+"@"+name, via.Name, min(w.MTU, via.MTU)
+	}
+	if allowed := w.def.Own.AllowedSources; len(allowed) > 0 {
+		c.Filter = &sourceFilter{allowed: allowed, members: &m.members}
+	}
+	return c
+}
+
+func routesOf(o *bundle.Own) (all []stack.Route) {
+	for _, r := range o.Routes {
+		all = append(all, stack.Route(r))
+	}
+	return all
 }
 
 // stopStack ends the node's connections on a network.
@@ -73,26 +91,26 @@ func (w *Network) stopStack() error {
 
 // keepsStack reports whether the TCP/IP stack of a network can serve its successor, with its connections.
 func (m *Manager) keepsStack(w, next *Network) bool {
-	was, is, name := &w.def.Own, &next.def.Own, m.env.Node().Name
-	ipv6 := func(o *bundle.Own) bool {
-		return slices.ContainsFunc(o.Addresses, func(a netip.Prefix) bool { return a.Addr().Is6() })
-	}
+	was, is := &w.def.Own, &next.def.Own
 	if w.def.Has(bundle.RoleManagement) && !next.def.Has(bundle.RoleManagement) {
 		return false // a connection that outlived its listener would pass for a way in
 	}
-	return w.own != nil && is.Any() && w.MTU == next.MTU && w.ownVia == next.ownVia && m.ownMAC(w, name) == m.ownMAC(next, name) &&
-		was.VLAN == is.VLAN && was.DHCP == is.DHCP && was.SLAAC == is.SLAAC && ipv6(was) == ipv6(is)
+	return w.own != nil && is.Any() && w.MTU == next.MTU && m.ownMAC(w) == m.ownMAC(next) &&
+		w.Carrier().Name == next.Carrier().Name && w.Carrier().ownVia == next.Carrier().ownVia &&
+		was.VLAN == is.VLAN && was.DHCP == is.DHCP && was.SLAAC == is.SLAAC && was.HasIPv6() == is.HasIPv6()
 }
 
 // ownMAC is the address of the network's first uplink, so that the node is known by the label on
-// its NIC. Without an uplink it is derived from names.
-func (m *Manager) ownMAC(w *Network, name string) ether.MAC {
-	if len(w.Uplinks) > 0 {
-		if nic, err := findNIC(m.NICs(), w.Uplinks[0]); err == nil {
+// its NIC. A network on another one derives its own from that, and one without an uplink from names.
+func (m *Manager) ownMAC(w *Network) ether.MAC {
+	if uplinks := w.Carrier().Uplinks; len(uplinks) > 0 {
+		if nic, err := findNIC(m.NICs(), uplinks[0]); err == nil && w.parent == nil {
 			return nic.MAC
+		} else if err == nil {
+			return derivedMAC(fmt.Sprintf("ringo NIC %s on %s", nic.MAC, w.Name))
 		}
 	}
-	return derivedMAC(fmt.Sprintf("ringo node %s on %s", name, w.Name))
+	return derivedMAC(fmt.Sprintf("ringo node %s on %s", m.env.Node().Name, w.Name))
 }
 
 // Addresses are those that the node has on the network now.
@@ -142,7 +160,7 @@ func (m *Manager) withRole(role bundle.Role) (all []*Network) {
 // UplinksFor returns the NICs by which the node has an address in a role.
 func (m *Manager) UplinksFor(role bundle.Role) (all []*NIC) {
 	for _, w := range m.withRole(role) {
-		all = append(all, w.nics...)
+		all = append(all, w.Carrier().nics...)
 	}
 	return all
 }
@@ -166,7 +184,8 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	return route(list, host).own.Dial(ctx, network, address)
 }
 
-// route chooses the network for a host: the one with its subnet, else the first with a gateway.
+// route chooses the network for a host: the one with its subnet, else the one with the narrowest route to
+// it, else the first with a gateway.
 func route(list []*Network, host string) *Network {
 	to, err := netip.ParseAddr(host)
 	near := func(w *Network) bool {
@@ -175,6 +194,18 @@ func route(list []*Network, host string) *Network {
 	far := func(w *Network) bool { return len(w.def.Own.Gateways) > 0 || w.def.Own.DHCP || w.def.Own.SLAAC }
 	if i := slices.IndexFunc(list, near); err == nil && i >= 0 {
 		return list[i]
+	}
+	var best *Network
+	bits := 0
+	for _, w := range list {
+		for _, r := range w.def.Own.Routes {
+			if r.To.Contains(to) && r.To.Bits() > bits {
+				best, bits = w, r.To.Bits()
+			}
+		}
+	}
+	if best != nil {
+		return best
 	}
 	return list[max(0, slices.IndexFunc(list, far))]
 }

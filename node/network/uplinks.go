@@ -20,11 +20,18 @@ type UnusableUplink struct {
 
 // unusable lists the uplinks of the i-th network that it has not got.
 func unusable(all []*Network, i int, nics []NIC) (found []UnusableUplink) {
+	if w := all[i]; w.parent != nil {
+		if w.def.Bond != (bundle.Bond{}) && w.def.Bond.Complete() != w.parent.def.Bond.Complete() {
+			err := fmt.Errorf("%w by network %s, with another bond; set the bond only there", errdefs.ErrInUse, w.parent.Name)
+			found = append(found, UnusableUplink{i, w.def.Uplinks[0], err})
+		}
+		return found
+	}
 	for _, name := range all[i].def.Uplinks {
 		nic, err := findNIC(nics, name)
 		for j, other := range all {
 			if err == nil && j != i && slices.Contains(other.Uplinks, nic.Name) {
-				err = fmt.Errorf("%w by network %s; a NIC serves one network, whose VMs can each have a VLAN", errdefs.ErrInUse, other.Name)
+				err = fmt.Errorf("%w by network %s; to share its uplinks, give this network a vlan, and on: %[2]s in the place of uplinks", errdefs.ErrInUse, other.Name)
 			}
 		}
 		if err != nil {
@@ -41,7 +48,7 @@ func (m *Manager) NewUnusable(list []bundle.Network) (found []UnusableUplink) {
 	for i, w := range next {
 		old := byName(last, w.Name)
 		for _, u := range unusable(next, i, nics) {
-			if old == nil || !slices.Contains(old.def.Uplinks, u.Name) {
+			if old == nil || old.parent != nil || !slices.Contains(old.def.Uplinks, u.Name) {
 				found = append(found, u)
 			}
 		}
@@ -53,7 +60,7 @@ func (m *Manager) NewUnusable(list []bundle.Network) (found []UnusableUplink) {
 func (m *Manager) uplinkProblems() (problems []health.Problem) {
 	all := m.List()
 	for i, w := range all {
-		if len(w.nics) > 0 || time.Since(w.made) < LinkTime {
+		if len(w.nics) > 0 || w.parent != nil || time.Since(w.made) < LinkTime {
 			continue
 		}
 		var reasons []string

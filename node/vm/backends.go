@@ -125,7 +125,7 @@ func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk
 // nicBackend connects NIC i of a definition to its network.
 func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
 	name := v.Name
-	nic, err := s.env.Networks.Plug(v, i, down, func(p any, stack []byte) {
+	nic, err := s.env.Networks.Plug(v, i, down, s.vm.heap, func(p any, stack []byte) {
 		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", name, p, stack)
 	})
 	nic.Model, nic.Slot = hw.Model(v.NICs[i].Model), v.NICSlot(i)

@@ -97,8 +97,13 @@ func (v *VM) lockDefinition(described *bundle.VM) bool {
 	return v.Latest() == described
 }
 
-// Addresses implements migrate.AddressSource.
+// Addresses implements migrate.NetworkSource.
 func (o *Outgoing) Addresses() []byte { return o.vm.manager.env.Networks.Learned(o.vm.Definition()) }
+
+// Connections implements migrate.NetworkSource.
+func (o *Outgoing) Connections() [][]byte {
+	return o.vm.manager.env.Networks.Connections(o.vm.Definition())
+}
 
 // Suspend is Freeze under the VM's operation lock.
 func (o *Outgoing) Suspend(ctx context.Context) error {
@@ -202,9 +207,14 @@ func (in *Incoming) State(p []byte) error {
 	return in.vm.nvram.persist()
 }
 
-// ExpectAddresses implements migrate.AddressSink.
+// ExpectAddresses implements migrate.NetworkSink.
 func (in *Incoming) ExpectAddresses(p []byte) error {
 	return in.vm.manager.env.Networks.Expect(in.vm.Definition(), p)
+}
+
+// ExpectConnections implements migrate.NetworkSink.
+func (in *Incoming) ExpectConnections(p []byte) error {
+	return in.vm.manager.env.Networks.ExpectConnections(in.vm.Definition(), p)
 }
 
 // Activate makes it a running or paused VM, and ends the job. A source cannot take shared disks back, so a VM

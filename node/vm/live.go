@@ -2,6 +2,7 @@ package vm
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"ringo/api/bundle"
@@ -36,6 +37,9 @@ func (v *VM) applyNodeKeys() {
 		}
 	}
 	v.instances.amend(&now)
+	if !slices.Equal(last.def.Tags, now.def.Tags) {
+		v.manager.env.Networks.Retag(v.Name(), now.def.Tags)
+	}
 }
 
 func fieldOf(d *bundle.VM, key string) reflect.Value {

@@ -1,0 +1,80 @@
+package bundle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Network is a virtual switch that connects VMs to each other and to its uplinks, or a VLAN of one.
+type Network struct {
+	Name    string
+	Uplinks []string // NICs of the machine, the preferred one first
+	Bond    Bond
+	On      string // the network whose switch and uplinks it shares, in the VLAN Own.VLAN
+	MTU     int
+	Own     Own
+	Roles   []Role // what it is used for; none given: see Has
+}
+
+var networkKeys = slices.Concat([]key[Network]{
+	// Unique in the bundle. Required.
+	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
+	// NICs of the host, by name or MAC address. Several form a bond. With `vlan`, those of an earlier network mean `on`.
+	{"uplinks", func(f field, n *Network) {
+		for _, e := range f.words(MaxUplinks) {
+			n.Uplinks = append(n.Uplinks, e.uplink())
+		}
+	}},
+	// The network whose uplinks this one shares; needs `vlan`.
+	{"on", func(f field, n *Network) { n.On = f.word(63) }},
+	// Largest packet. Default: 1500.
+	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
+}, bondKeys, ownKeys)
+
+// uplink reads the name or the MAC address of one of the machine's NICs.
+func (f field) uplink() string {
+	if strings.Contains(f.node.Value, ":") {
+		return f.mac()
+	}
+	return f.word(63)
+}
+
+func (f field) networks(b *Bundle) []Network {
+	return unique(f, MaxNetworks, networkKeys, Network{MTU: 1500}, []string{"name"}, func(n *Network) string { return n.Name },
+		func(f field, n *Network, lines map[string]int) {
+			if n.On == "" {
+				f.checkBond(n, lines)
+			} else {
+				f.checkOn(b, *n, lines)
+			}
+			f.checkOwn(n, lines)
+		})
+}
+
+// checkOn checks a network that shares the uplinks of another one.
+func (f field) checkOn(b *Bundle, n Network, lines map[string]int) {
+	f.require(lines, "a network on another one needs a VLAN of its own", "vlan")
+	f.refuse(lines, "the network uses the uplinks of "+n.On+"; set it there", "uplinks", "bond", "lacp-rate", "bond-hash")
+	f.d.later = append(f.d.later, func() {
+		switch at := slices.IndexFunc(b.Networks, func(o Network) bool { return o.Name == n.On }); {
+		case at < 0:
+			f.badKey(lines, "on", "network %s is on %s, which networks does not define", n.Name, quote(n.On))
+		case n.On == n.Name:
+			f.badKey(lines, "on", "a network cannot be on itself; name the one with the uplinks")
+		case b.Networks[at].On != "":
+			f.badKey(lines, "on", "%s is on %s itself; name that one", n.On, b.Networks[at].On)
+		}
+	})
+}
+
+// refuses says why a NIC cannot be in the network; "" if it can.
+func (n *Network) refuses(c *NIC) string {
+	switch {
+	case !n.Has(RoleGuests):
+		return fmt.Sprintf("the network %s is not for VMs: its roles lack %s", n.Name, RoleGuests)
+	case n.On != "" && (len(c.Trunk) > 0 || c.VLAN != 0 && c.VLAN != n.Own.VLAN):
+		return fmt.Sprintf("the network %s is VLAN %d; remove the NIC's vlan and trunk, or use the network %s for other VLANs", n.Name, n.Own.VLAN, n.On)
+	}
+	return ""
+}

@@ -1,0 +1,77 @@
+package bundle
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Service is what a rule of the firewall allows or denies.
+type Service struct {
+	Name string // as ringo.yaml takes it, in lower case
+	// Ranges are what it stands for; none for any.
+	Ranges []ServiceRange
+}
+
+// ServiceRange is the destination ports or ICMP types from First to Last of an IP protocol.
+type ServiceRange struct {
+	Protocol    uint8
+	First, Last uint16
+}
+
+const (
+	protocolICMP   = 1
+	protocolTCP    = 6
+	protocolUDP    = 17
+	protocolICMPv6 = 58
+
+	expectedService = "a service such as tcp/443, udp/5000-5010, tcp, ping, icmp, gre, esp, proto/112 or any"
+)
+
+// protocols are those that have a name.
+var protocols = map[string]uint8{"tcp": protocolTCP, "udp": protocolUDP, "igmp": 2, "gre": 47, "esp": 50, "ospf": 89, "vrrp": 112, "sctp": 132}
+
+func wholeProtocol(number uint8) ServiceRange { return ServiceRange{number, 0, 0xFFFF} }
+
+// ParseService reads a service as a rule has it.
+func ParseService(text string) (Service, error) {
+	s := Service{Name: strings.ToLower(strings.TrimSpace(text))}
+	name, ports, hasPorts := strings.Cut(s.Name, "/")
+	from, to, isRange := strings.Cut(ports, "-")
+	if !isRange {
+		to = from
+	}
+	first, badFirst := strconv.ParseUint(from, 10, 16)
+	last, badLast := strconv.ParseUint(to, 10, 16)
+	numeric := badFirst == nil && badLast == nil && first <= last
+	switch number, known := protocols[name]; {
+	case s.Name == wordAny:
+	case s.Name == "ping":
+		s.Ranges = []ServiceRange{{protocolICMP, 8, 8}, {protocolICMPv6, 128, 128}}
+	case s.Name == "icmp":
+		s.Ranges = []ServiceRange{wholeProtocol(protocolICMP), wholeProtocol(protocolICMPv6)}
+	case known && !hasPorts:
+		s.Ranges = []ServiceRange{wholeProtocol(number)}
+	case name == "proto" && numeric && !isRange && first <= 255:
+		s.Ranges = []ServiceRange{wholeProtocol(uint8(first))}
+	case (number == protocolTCP || number == protocolUDP) && numeric && first > 0:
+		s.Ranges = []ServiceRange{{number, uint16(first), uint16(last)}}
+	default:
+		return s, fmt.Errorf("found %s, expected %s", quote(text), expectedService)
+	}
+	return s, nil
+}
+
+// services reads the value of allow or deny.
+func (f field) services() (all []Service) {
+	for _, e := range f.items(expectedService) {
+		if text, ok := e.scalar(expectedService); ok {
+			s, err := ParseService(text)
+			if err != nil {
+				e.problem(ErrValue, "%v", err)
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}

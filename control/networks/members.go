@@ -1,0 +1,38 @@
+package networks
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/control/peers"
+	"ringo/internal/wait"
+	"ringo/node/network"
+)
+
+// memberInterval is how often the addresses of the cluster's members are polled.
+const memberInterval = time.Second
+
+// Members keeps the management port open to the cluster's nodes, whatever allowed-sources says.
+type Members struct {
+	Networks *network.Manager
+	Cluster  *peers.Cluster
+}
+
+// Run follows the members until ctx ends.
+func (m *Members) Run(ctx context.Context) {
+	for ok := m.Cluster.Member != nil; ok; ok = wait.Sleep(ctx, memberInterval) {
+		var all []netip.Addr
+		m.Cluster.View(func(v agent.View) {
+			for _, member := range v.Members {
+				for _, text := range member.API {
+					if a, err := netip.ParseAddr(text); err == nil {
+						all = append(all, a)
+					}
+				}
+			}
+		})
+		m.Networks.AllowMembers(all)
+	}
+}

@@ -1,0 +1,41 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/network/conntrack"
+)
+
+// connectionsAtOnce bounds a message of Connections.
+const connectionsAtOnce = 16384
+
+// Connections encodes those that the firewall of a VM tracks, for the destination of its live migration. Each
+// message has the index of a NIC, and records of package conntrack.
+func (m *Manager) Connections(v *bundle.VM) (messages [][]byte) {
+	for i := range v.NICs {
+		if _, f := m.guests.find(portName(v, i)); f != nil {
+			for records := range slices.Chunk(f.Export(m.now()), connectionsAtOnce*conntrack.RecordSize) {
+				messages = append(messages, append([]byte{byte(i)}, records...))
+			}
+		}
+	}
+	return messages
+}
+
+// ExpectConnections takes a message of Connections. A NIC without rules here needs none.
+func (m *Manager) ExpectConnections(v *bundle.VM, message []byte) error {
+	if len(message) == 0 || int(message[0]) >= len(v.NICs) {
+		return fmt.Errorf("a list of connections is for none of the %d NICs", len(v.NICs))
+	}
+	_, f := m.guests.find(portName(v, int(message[0])))
+	if f == nil {
+		return nil
+	}
+	lost, err := f.Import(message[1:], m.now())
+	if lost > 0 {
+		m.env.Log.Warnf("VM %s: NIC %d: the firewall has no room for %d of its connections", v.Name, message[0], lost)
+	}
+	return err
+}

@@ -1,0 +1,145 @@
+package network
+
+import (
+	"net/netip"
+	"reflect"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/network/conntrack"
+	"ringo/network/firewall"
+)
+
+// Tagged has the declared addresses of VMs by their tags.
+type Tagged map[string][]netip.Prefix
+
+// Add notes the addresses of a VM's NICs.
+func (t Tagged) Add(v *bundle.VM) {
+	for _, tag := range v.Tags {
+		for i := range v.NICs {
+			if addresses := v.NICs[i].Addresses; len(addresses) > 0 {
+				t[tag] = append(t[tag], addresses...)
+			}
+		}
+	}
+}
+
+// rules are the compiled groups of the firewall.
+type rules struct {
+	definitions []bundle.FirewallGroup
+	sets        []bundle.AddressSet
+	// local is of the VMs in the node's ringo.yaml, and others of the rest of the cluster's.
+	local, others Tagged
+	groups        []*group
+}
+
+// group is a compiled definition, with a chain for each direction that has rules.
+type group struct {
+	def      bundle.FirewallGroup
+	resolved [2][]firewall.Rule
+	chains   [2]*firewall.Chain
+}
+
+func rulesOf(d *bundle.FirewallGroup) [2][]bundle.FirewallRule {
+	return [2][]bundle.FirewallRule{conntrack.In: d.In, conntrack.Out: d.Out}
+}
+
+// compile follows the definitions and the addresses, and reports whether a group has changed. A direction keeps its
+// hits while only addresses change.
+func (r *rules) compile() (changed bool) {
+	var all []*group
+	for _, d := range r.definitions {
+		g, last := &group{def: d}, r.group(d.Name)
+		for direction, list := range rulesOf(&d) {
+			g.resolved[direction] = r.resolve(list)
+			var before *firewall.Chain
+			if last != nil && reflect.DeepEqual(rulesOf(&last.def)[direction], list) {
+				before = last.chains[direction]
+			}
+			if before != nil && reflect.DeepEqual(last.resolved[direction], g.resolved[direction]) {
+				g.chains[direction] = before
+			} else if len(list) > 0 {
+				g.chains[direction] = firewall.Compile(d.Name, g.resolved[direction], before)
+			}
+		}
+		all = append(all, g)
+	}
+	changed = !slices.EqualFunc(all, r.groups, func(a, b *group) bool { return a.chains == b.chains && reflect.DeepEqual(a.def, b.def) })
+	r.groups = all
+	return changed
+}
+
+func (r *rules) group(name string) *group {
+	if i := slices.IndexFunc(r.groups, func(g *group) bool { return g.def.Name == name }); i >= 0 {
+		return r.groups[i]
+	}
+	return nil
+}
+
+// resolve replaces the names in rules by what they stand for.
+func (r *rules) resolve(list []bundle.FirewallRule) (all []firewall.Rule) {
+	for _, d := range list {
+		rule := firewall.Rule{Allow: d.Allow, AnyPeer: len(d.Peers) == 0}
+		for _, s := range d.Services {
+			rule.AnyService = rule.AnyService || len(s.Ranges) == 0
+			for _, x := range s.Ranges {
+				rule.Services = append(rule.Services, firewall.Service(x))
+			}
+		}
+		for _, p := range d.Peers {
+			rule.Peers = append(rule.Peers, r.addresses(p)...)
+		}
+		all = append(all, rule)
+	}
+	return all
+}
+
+// addresses are those that a peer stands for, in order.
+func (r *rules) addresses(p bundle.Peer) (all []netip.Prefix) {
+	if p.Prefix.IsValid() {
+		return []netip.Prefix{p.Prefix}
+	}
+	if i := slices.IndexFunc(r.sets, func(s bundle.AddressSet) bool { return s.Name == p.Set }); i >= 0 {
+		return r.sets[i].Addresses
+	}
+	all = slices.Concat(r.local[p.Tag], r.others[p.Tag])
+	slices.SortFunc(all, netip.Prefix.Compare)
+	return slices.Compact(all)
+}
+
+// groupsOf lists the groups of a NIC in the order of their rules, and those that it names in vain.
+func (r *rules) groupsOf(d *bundle.NIC, tags []string) (all []*group, missing []string) {
+	for _, name := range d.Firewall {
+		if g := r.group(name); g == nil {
+			missing = append(missing, name)
+		} else if !slices.Contains(all, g) {
+			all = append(all, g)
+		}
+	}
+	for _, g := range r.groups {
+		if slices.ContainsFunc(g.def.Tags, func(tag string) bool { return slices.Contains(tags, tag) }) && !slices.Contains(all, g) {
+			all = append(all, g)
+		}
+	}
+	return all, missing
+}
+
+// closed stands in for a group that is missing, since that may have denied anything.
+var closed = firewall.Compile("", nil, nil)
+
+// policyOf returns the chains of a NIC.
+func (r *rules) policyOf(d *bundle.NIC, tags []string) (p firewall.Policy) {
+	groups, missing := r.groupsOf(d, tags)
+	if len(missing) > 0 {
+		return firewall.Policy{Chains: [2][]*firewall.Chain{{closed}, {closed}}}
+	}
+	for _, g := range groups {
+		for direction, c := range g.chains {
+			if c != nil {
+				p.Chains[direction] = append(p.Chains[direction], c)
+			}
+		}
+		p.Log = p.Log || g.def.Log
+	}
+	return p
+}

@@ -1,0 +1,72 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/node/errdefs"
+)
+
+// Carrier is the network that has this one's switch and uplinks: its parent, or itself.
+func (w *Network) Carrier() *Network {
+	if w.parent != nil {
+		return w.parent
+	}
+	return w
+}
+
+// GuestVLAN is the VLAN of the NICs that name none. Where the node has addresses and the network its own
+// uplinks, the key vlan is only the node's.
+func (w *Network) GuestVLAN() int {
+	if w.parent == nil && w.def.Own.Any() {
+		return 0
+	}
+	return w.def.Own.VLAN
+}
+
+// holderOfUplinks returns the one of the earlier networks that has all uplinks of a network with a VLAN; nil if
+// there is none. A later one would not have them after a restart.
+func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
+	if w.def.Own.VLAN == 0 || len(w.def.Uplinks) == 0 {
+		return nil
+	}
+	for _, other := range earlier {
+		lacks := func(name string) bool {
+			nic, err := findNIC(nics, name)
+			return err != nil || !slices.Contains(other.Uplinks, nic.Name)
+		}
+		if !slices.ContainsFunc(w.def.Uplinks, lacks) {
+			return other
+		}
+	}
+	return nil
+}
+
+// linkParents follows the keys on, and gives each switch the MTU of its largest network.
+func linkParents(all []*Network) {
+	for _, w := range all {
+		if on := byName(all, w.def.On); on != nil && w.def.On != "" {
+			w.parent = on.Carrier()
+		}
+		w.Carrier().linkMTU = max(w.Carrier().linkMTU, w.MTU)
+	}
+}
+
+// carries reports whether the node has an address for a role on a network's switch.
+func carries(all []*Network, carrier *Network, role bundle.Role) bool {
+	return slices.ContainsFunc(all, func(w *Network) bool { return w.Carrier() == carrier && w.serves(role) })
+}
+
+// serves reports whether the node has an address for a role on the network.
+func (w *Network) serves(role bundle.Role) bool { return w.def.Own.Any() && w.def.Has(role) }
+
+// checkGuestVLAN refuses a change that would put a network's VMs into another VLAN, although neither vlan nor
+// on changes.
+func checkGuestVLAN(old, w *Network) error {
+	if old.def.Own.VLAN != w.def.Own.VLAN || old.def.On != w.def.On || old.GuestVLAN() == 0 || w.GuestVLAN() != 0 || !w.def.Has(bundle.RoleGuests) {
+		return nil
+	}
+	return fmt.Errorf("VLAN %d of network %s is %w for VMs, which would become untagged: with addresses and uplinks of its own, vlan is only "+
+		"the node's; keep the uplinks in another network, and put this one on that", old.GuestVLAN(), w.Name, errdefs.ErrInUse)
+}
