@@ -26,3 +26,49 @@ func TestUnusableUplinks(t *testing.T) {
 	refused(t, "--uplink: bad value: eth7: ", "net", "set", "lan", "--uplink", "eth7")
 	require.NotContains(t, ok(t, "export"), "eth7")
 }
+
+func TestNetworkOnAnother(t *testing.T) {
+	s := servertest.Install(t).WithBonds().Add(servertest.Name)
+	at(t, s, "ann")
+	refused(t, `neither a network nor a node "naer"`, "net", "create", "san", "--on", "naer", "--vlan", "30")
+	refused(t, "--vlan: ", "net", "create", "san", "--on", "near")
+	refused(t, "--uplink: ", "net", "create", "san", "--on", "near", "--vlan", "30", "--uplink", "eth0")
+	create := []string{"net", "create", "san", "--on", "near", "--vlan", "30", "--address", "10.9.0.5/24", "--role", "storage,management"}
+	refused(t, "--route: ", append(create, "--route", "10.8.0.0=10.9.0.1")...)
+	refused(t, "--allowed-source: ", append(create, "--allowed-source", "all")...)
+	ok(t, append(create, "--route", "10.8.0.0/16=10.9.0.1", "--allowed-source", "10.9.0.0/28")...)
+	require.Regexp(t, `on +near\nvlan +30\nmtu +1500\nroles +management, storage\naddresses +10.9.0.5/24\nroutes +10.8.0.0/16 via 10.9.0.1\nallowed-sources +10.9.0.0/28\n`, ok(t, "net", "show", "san"))
+	require.Regexp(t, `san +uplinks: eth0.* near +30 +1500 +management,storage\n`, ok(t, "net", "list"))
+
+	ok(t, "net", "set", "far", "--bond", "static", "--lacp-rate", "")
+	require.Regexp(t, `bond +static\n`, ok(t, "net", "show", "far"))
+	ok(t, "net", "set", "far", "--on", "near", "--vlan", "40")
+	require.Regexp(t, `on +near\nvlan +40\n`, ok(t, "net", "show", "far"))
+	ok(t, "net", "set", "far", "--on", "", "--vlan", "")
+	require.NotContains(t, ok(t, "net", "show", "far"), "near")
+}
+
+func TestOnNamesANodeOrANetwork(t *testing.T) {
+	i := servertest.Install(t)
+	a, b := i.AddMember("a"), i.AddMember("b")
+	useKeyFolder(t, i.Keys)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	onB := "--node=b=" + b.Address
+	ok(t, "net", "create", "own", onB)
+	ok(t, "net", "create", "trunk", onB)
+	ok(t, "cluster", "create", "office")
+	ok(t, "node", "join", a.Address, onB)
+
+	ok(t, "--on", "b", "net", "set", "own", "--mtu", "1400")
+	require.Equal(t, exitUsage, first(call("net", "set", "own", "--on", "b")))
+	ok(t, "net", "set", "own", "--on", "trunk", "--on", "b", "--vlan", "7")
+	require.Regexp(t, `on +trunk\nvlan +7\nmtu +1400`, ok(t, "net", "show", "own", onB))
+
+	ok(t, "net", "create", "wire")
+	ok(t, "net", "create", "san", "--on", "wire", "--vlan", "30", "--role", "storage", "--address", "a=10.9.0.5/24,b=10.9.0.6/24",
+		"--route", "10.8.0.0/16=10.9.0.1", "--route", "b=10.7.0.0/16=10.9.0.2")
+	require.Contains(t, ok(t, "net", "show", "san"), "10.8.0.0/16 via 10.9.0.1")
+	require.Eventually(t, func() bool {
+		return strings.Contains(ok(t, "export", onB), "10.7.0.0/16=10.9.0.2")
+	}, time.Minute, 20*time.Millisecond)
+}

@@ -155,8 +155,11 @@ func listNetworks(_ context.Context, k *Console, _ []string) (result, error) {
 	return result{text: table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NETWORK\tPORT\tLINK\tSENT\tRECEIVED\tDROPPED")
 		for _, n := range all {
-			up := n.UplinkStats()
-			fmt.Fprintf(w, "%s\t%s\t-\t%d\t%d\t%d\n", n.Name, "uplinks: "+orNone(strings.Join(n.Uplinks, ", ")),
+			up, outside := n.UplinkStats(), "uplinks: "+orNone(strings.Join(n.Uplinks, ", "))
+			if n.Carrier() != n {
+				outside = fmt.Sprintf("on %s, VLAN %d", n.Carrier().Name, n.GuestVLAN())
+			}
+			fmt.Fprintf(w, "%s\t%s\t-\t%d\t%d\t%d\n", n.Name, outside,
 				up.Sent.Frames, up.Received.Frames, up.Sent.Dropped()+up.Received.Dropped())
 			for _, p := range n.Ports() {
 				s := p.Stats()

@@ -10,8 +10,15 @@ import (
 // Network describes a network with the members of its bond.
 func (w Writer) Network(n *v1.Network) {
 	w.row("name", n.Name)
+	w.row("on", n.On)
+	w.row("vlan", VLANOf(n))
 	w.row("mtu", fmt.Sprint(n.MTU))
+	if roles := strings.Join(n.Roles, ", "); len(n.Addresses) > 0 || roles != "guests" {
+		w.row("roles", roles)
+	}
 	w.row("addresses", strings.Join(n.Addresses, ", "))
+	w.row("routes", strings.Join(n.Routes, ", "))
+	w.row("allowed-sources", strings.Join(n.AllowedSources, ", "))
 	w.row("ports", fmt.Sprint(len(n.Ports)))
 	for _, p := range n.Ports {
 		if t := p.Traffic; t.Dropped > 0 {
@@ -36,6 +43,17 @@ func (w Writer) Network(n *v1.Network) {
 		t := m.Traffic
 		w.row("  traffic", fmt.Sprintf("%s sent, %s received, %d frames dropped%s", w.Size(t.BytesSent), w.Size(t.BytesReceived), t.Dropped, reasons(t.Drops)))
 	}
+}
+
+// VLANOf describes a network's VLAN; "" if it is untagged.
+func VLANOf(n *v1.Network) string {
+	switch {
+	case n.VLAN == 0:
+		return ""
+	case n.VLAN != n.GuestVLAN:
+		return fmt.Sprint(n.VLAN, " (node only)")
+	}
+	return fmt.Sprint(n.VLAN)
 }
 
 // reasons returns what follows a number of dropped frames; nothing for an older node.

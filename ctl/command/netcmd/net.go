@@ -12,6 +12,7 @@ import (
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/settingscmd"
+	"ringo/frontend/facts"
 )
 
 func New() *cobra.Command {
@@ -26,11 +27,12 @@ func New() *cobra.Command {
 					return err
 				}
 				return cli.Show(cmd, all, func(row func(...any)) {
-					row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED")
+					row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED", "ON", "VLAN", "MTU", "ROLES")
 					for _, n := range all {
-						row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped)
+						row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped,
+							n.On, facts.VLANOf(&n), n.MTU, strings.Join(n.Roles, ","))
 						for _, p := range n.Ports {
-							row(n.Name, p.Name, cli.UpDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped)
+							row(n.Name, p.Name, cli.UpDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped, "", "", "", "")
 						}
 					}
 				})

@@ -28,14 +28,17 @@ type DefinitionFlag struct {
 var (
 	NetworkFlags = []DefinitionFlag{
 		{"uplink", "uplinks", "a NIC, or NODE=NIC; several form a bond", true, true},
-		{"bond", "bond", "active-backup or lacp", false, true},
+		{"on", "on", "the network whose uplinks it shares; a node's name forwards the request to that node", false, false},
+		{"bond", "bond", "active-backup, lacp or static", false, true},
 		{"lacp-rate", "lacp-rate", "slow or fast", false, true},
 		{"bond-hash", "bond-hash", "layer2, layer2+3 or layer3+4", false, true},
 		{"mtu", "mtu", "largest packet", false, false},
 		{"address", "addresses", "the node's own: dhcp, slaac, or such as NODE=10.0.0.1/24", true, true},
 		{"gateway", "gateway", "for those addresses", true, true},
+		{"route", "routes", "a static route, as SUBNET=ROUTER or NODE=SUBNET=ROUTER", true, true},
 		{"dns", "dns", "the node's name servers", true, true},
-		{"vlan", "vlan", "of the nodes' own traffic", false, false},
+		{"vlan", "vlan", "the network's VLAN; with both addresses and uplinks, only that of the nodes' own traffic", false, false},
+		{"allowed-source", "allowed-sources", "an address or subnet that may connect to the page and the API", true, false},
 		{"role", "roles", "management, migration, storage, heartbeat or guests", true, false},
 	}
 	SanFlags = []DefinitionFlag{
@@ -64,7 +67,7 @@ func entryCommand(use, about string, flags []DefinitionFlag) *cobra.Command {
 
 func CreateEntry(use, about, list string, flags []DefinitionFlag) *cobra.Command {
 	c := entryCommand(use, about, flags)
-	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+	c.RunE = onChosenNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		s, err := sharedText(cmd, c)
 		if err == nil && s == nil {
 			s, err = OwnText(cmd, c)
@@ -91,7 +94,7 @@ func SetEntry(about, list string, flags []DefinitionFlag) *cobra.Command {
 	c := entryCommand("set NAME [flags]", about, flags)
 	c.Long = "Changes the cluster's definition, on all nodes, or else the node's own. A flag replaces all values\n" +
 		"of its key, and an empty one removes the key."
-	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+	c.RunE = onChosenNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if !slices.ContainsFunc(flags, func(f DefinitionFlag) bool { return cmd.Flags().Changed(f.name) }) {
 			return fmt.Errorf("%w: no flag says what to change", cli.ErrUsage)
 		}
@@ -103,6 +106,7 @@ func SetEntry(about, list string, flags []DefinitionFlag) *cobra.Command {
 		if s.shared {
 			update = settings.Shared{Tree: s.Tree}.Update
 		}
+		dropUplinks(cmd)
 		text, err := definitionOf(cmd, args[0], flags, s.shared)
 		if err == nil {
 			err = update(list, args[0], text)
@@ -136,7 +140,7 @@ func definitionOf(cmd *cobra.Command, name string, flags []DefinitionFlag, clust
 		}
 		for _, v := range values {
 			to := common
-			if node, own, ok := strings.Cut(v, "="); ok && f.perNode {
+			if node, own, ok := f.cutNode(v); ok {
 				if !clustered {
 					return nil, fmt.Errorf("%w: --%s %s: NODE= is for what a cluster defines; --on NODE chooses whose own definition changes", cli.ErrUsage, f.name, v)
 				}
@@ -166,6 +170,15 @@ func definitionOf(cmd *cobra.Command, name string, flags []DefinitionFlag, clust
 		Common plainMapping            `yaml:",inline"`
 		Nodes  map[string]plainMapping `yaml:"nodes,omitempty"`
 	}{name, common, nodes})
+}
+
+// cutNode splits NODE=VALUE.
+func (f DefinitionFlag) cutNode(text string) (node, value string, ok bool) {
+	node, value, ok = strings.Cut(text, "=")
+	if f.key == "routes" { // a route has an equals sign of its own
+		ok = ok && !strings.Contains(node, "/") && (value == "" || strings.ContainsAny(value, "=/"))
+	}
+	return node, value, ok && f.perNode
 }
 
 // plainMapping has values as the user has typed them.
