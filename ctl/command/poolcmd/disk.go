@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/config/settings"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/settingscmd"
 	"ringo/frontend/facts"
@@ -74,8 +75,8 @@ func confirmWipe(cmd *cobra.Command, c *client.Client, name string) error {
 }
 
 func NewSAN() *cobra.Command {
-	add := settingscmd.CreateEntry("create NAME", "add a SAN, on all nodes of the cluster", "san", settingscmd.SanFlags)
-	set := settingscmd.SetEntry("change a SAN; open LUNs get new portals and secrets at once", "san", settingscmd.SanFlags)
+	add := settingscmd.CreateEntry("create NAME", "add a SAN, on all nodes of the cluster", "san", settings.SanFlags)
+	set := settingscmd.SetEntry("change a SAN; open LUNs get new portals and secrets at once", "san", settings.SanFlags)
 	add.PostRunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		sans, err := c.Node().SANs(cmd.Context())
 		warnOfScan(cmd, sans, err, args[0])

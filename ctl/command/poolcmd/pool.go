@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/config/settings"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/settingscmd"
 	"ringo/ctl/command/volumecmd"
@@ -132,7 +133,7 @@ func createLocalPool(cmd *cobra.Command, c *client.Client, name, device, sector 
 	if err := s.Put("pools", name, entry); err != nil {
 		return err
 	}
-	if err := settingscmd.StoreText(cmd, c, s, settingscmd.DeviceFlags, false); err != nil {
+	if err := settingscmd.StoreText(cmd, c, s, settings.DeviceFlags, false); err != nil {
 		return err
 	}
 	if p, err := c.Pools().Get(ctx, name); err == nil && p.Size > 0 {

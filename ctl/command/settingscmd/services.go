@@ -9,16 +9,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/config/settings"
 	"ringo/ctl/cli"
 )
 
 // serviceFlags give the keys below node that name the servers which it uses.
-var serviceFlags = []DefinitionFlag{
-	{name: "ntp", key: "node.ntp", help: "time servers, the preferred one first", list: true},
-	{name: "syslog", key: "node.syslog", help: "the server that gets the log: HOST, HOST:PORT or tcp://HOST"},
-	{name: "ups", key: "node.ups", help: "the UPS on a NUT server, as NAME@SERVER"},
-	{name: "ups-below", key: "node.ups.below", help: "the battery runtime below which the shutdown begins, such as 10m"},
-	{name: "ups-scope", key: "node.ups.scope", help: "what shuts down: cluster or node"},
+var serviceFlags = []settings.Flag{
+	{Name: "ntp", Key: "node.ntp", Help: "time servers, the preferred one first", List: true},
+	{Name: "syslog", Key: "node.syslog", Help: "the server that gets the log: HOST, HOST:PORT or tcp://HOST"},
+	{Name: "ups", Key: "node.ups", Help: "the UPS on a NUT server, as NAME@SERVER"},
+	{Name: "ups-below", Key: "node.ups.below", Help: "the battery runtime below which the shutdown begins, such as 10m"},
+	{Name: "ups-scope", Key: "node.ups.scope", Help: "what shuts down: cluster or node"},
 }
 
 // nodeKey is a key below node with its new value; nil removes it.
@@ -35,10 +36,10 @@ func SetServices() *cobra.Command {
 		Long: "Sets the time servers, the syslog server and the UPS. An empty value removes the setting.",
 	}
 	for _, f := range serviceFlags {
-		if f.list {
-			c.Flags().StringSlice(f.name, nil, f.help)
+		if f.List {
+			c.Flags().StringSlice(f.Name, nil, f.Help)
 		} else {
-			c.Flags().String(f.name, "", f.help)
+			c.Flags().String(f.Name, "", f.Help)
 		}
 	}
 	c.Flags().BoolVar(&all, "all", false, "on all present nodes of the cluster")
@@ -57,16 +58,16 @@ func SetServices() *cobra.Command {
 
 func serviceKeys(cmd *cobra.Command) (keys []nodeKey, err error) {
 	for _, f := range serviceFlags {
-		if !cmd.Flags().Changed(f.name) {
+		if !cmd.Flags().Changed(f.Name) {
 			continue
 		}
-		k := nodeKey{path: strings.Split(f.key, ".")[1:]}
-		list, _ := cmd.Flags().GetStringSlice(f.name)
-		switch text := cmd.Flag(f.name).Value.String(); {
+		k := nodeKey{path: strings.Split(f.Key, ".")[1:]}
+		list, _ := cmd.Flags().GetStringSlice(f.Name)
+		switch text := cmd.Flag(f.Name).Value.String(); {
 		case len(list) > 0:
 			k.value = list
-		case f.list || text == "":
-		case f.name == "ups":
+		case f.List || text == "":
+		case f.Name == "ups":
 			name, server, ok := strings.Cut(text, "@")
 			if !ok {
 				return nil, fmt.Errorf("%w: --ups: found %q, expected NAME@SERVER, such as rack@192.168.1.9", cli.ErrUsage, text)
@@ -93,7 +94,7 @@ func setNodeKeys(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
 			return err
 		}
 	}
-	parts := []DefinitionFlag{{name: "ups", key: "node.ups.name"}, {name: "ups", key: "node.ups.server"}}
+	parts := []settings.Flag{{Name: "ups", Key: "node.ups.name"}, {Name: "ups", Key: "node.ups.server"}}
 	return StoreText(cmd, c, s, slices.Concat(serviceFlags, parts), false)
 }
 

@@ -1,0 +1,102 @@
+package settings
+
+import (
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// Flag is a flag of ringoctl or of the console that gives a key of a definition.
+type Flag struct {
+	Name, Key, Help string
+	List            bool // it may be repeated
+	PerNode         bool // a value may be NODE=VALUE
+}
+
+// The flags for networks, SANs and pools.
+var (
+	NetworkFlags = []Flag{
+		{"uplink", "uplinks", "a NIC, or NODE=NIC; several form a bond", true, true},
+		{"on", "on", "the network whose uplinks it shares; a node's name forwards the request to that node", false, false},
+		{"bond", "bond", "active-backup, lacp or static", false, true},
+		{"lacp-rate", "lacp-rate", "slow or fast", false, true},
+		{"bond-hash", "bond-hash", "layer2, layer2+3 or layer3+4", false, true},
+		{"mtu", "mtu", "largest packet", false, false},
+		{"address", "addresses", "the node's own: dhcp, slaac, or such as NODE=10.0.0.1/24", true, true},
+		{"gateway", "gateway", "for those addresses", true, true},
+		{"route", "routes", "a static route, as SUBNET=ROUTER or NODE=SUBNET=ROUTER", true, true},
+		{"dns", "dns", "the node's name servers", true, true},
+		{"vlan", "vlan", "the network's VLAN; with both addresses and uplinks, only that of the nodes' own traffic", false, false},
+		{"allowed-source", "allowed-sources", "an address or subnet that may connect to the page and the API", true, false},
+		{"role", "roles", "management, migration, storage, heartbeat or guests", true, false},
+	}
+	SanFlags = []Flag{
+		{"portal", "portals", "HOST or HOST:PORT; several are paths", true, false},
+		{"wwpn", "wwpns", "the ports of a Fibre Channel or SAS array, in the place of portals and target", true, false},
+		{"target", "target", "its iSCSI name, or its NQN", false, false},
+		{"initiator", "initiator", "the node's name there, as NODE=NAME", false, true},
+		{"sessions", "sessions", "iSCSI sessions for each LUN and portal, 1 to 4", false, false},
+		{"digests", "digests", "false for a target without CRC32C digests, such as tgt by default", false, false},
+		{"site", "site", "where the array stands", false, false},
+		{"user", "user", "the CHAP name of the nodes", false, false},
+		{"secret-file", "secret", "a file with their CHAP secret; - is the standard input", false, false},
+		{"target-user", "target-user", "the CHAP name of the target", false, false},
+		{"target-secret-file", "target-secret", "a file with its CHAP secret", false, false},
+	}
+	DeviceFlags = []Flag{{Name: "device", Key: "device"}}
+)
+
+// CutNode splits NODE=VALUE.
+func (f Flag) CutNode(text string) (node, value string, ok bool) {
+	node, value, ok = strings.Cut(text, "=")
+	if f.Key == "routes" { // a route has an equals sign of its own
+		ok = ok && !strings.Contains(node, "/") && (value == "" || strings.ContainsAny(value, "=/"))
+	}
+	return node, value, ok && f.PerNode
+}
+
+// Values has those of flags by their keys, as the user has typed them.
+type Values map[string]*yaml.Node
+
+// Add adds a value, and reports whether the flag takes one more. An empty one removes the key in an Update.
+func (m Values) Add(f Flag, text string) bool {
+	v := &yaml.Node{Kind: yaml.ScalarNode, Value: text}
+	if strings.HasSuffix(f.Name, "-file") {
+		v.Tag = "!!str"
+	}
+	switch had := m[f.Key]; {
+	case had == nil && text == "":
+		m[f.Key] = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", Value: "null"}
+	case had == nil && f.List:
+		m[f.Key] = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{v}}
+	case had == nil:
+		m[f.Key] = v
+	case f.List && had.Kind == yaml.SequenceNode:
+		had.Content = append(had.Content, v)
+	default:
+		return false
+	}
+	return true
+}
+
+// Definition makes YAML of the values, and of those for single nodes.
+func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error) {
+	return yaml.Dump(struct {
+		Name   string            `yaml:"name"`
+		Common Values            `yaml:",inline"`
+		Nodes  map[string]Values `yaml:"nodes,omitempty"`
+	}{name, m, nodes})
+}
+
+// placeInText matches the line and the definition in a problem of a text that the user has not seen.
+var placeInText = regexp.MustCompile(`(?m)^(line \d+: ((networks|san): [^:]+: )?|ringo\.yaml:\d+: ((networks|san|pools)\[\d+\]\.?)?)`)
+
+// ByFlags makes the text of an error name flags in the place of lines and keys.
+func ByFlags(text string, flags []Flag) string {
+	text = placeInText.ReplaceAllString(text, "")
+	for _, f := range flags {
+		text = regexp.MustCompile(`(?m)^`+f.Key+`(\[\d+\])?:`).ReplaceAllString(text, "--"+f.Name+":")
+	}
+	return text
+}
