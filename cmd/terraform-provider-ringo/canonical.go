@@ -31,6 +31,23 @@ func canonicalAddress(s string) string {
 	return s
 }
 
+// canonicalRoute is for SUBNET via ROUTER, and SUBNET=ROUTER.
+func canonicalRoute(s string) string {
+	subnet, router, ok := strings.Cut(strings.Replace(s, " via ", "=", 1), "=")
+	if !ok {
+		return s
+	}
+	return canonicalAddress(subnet) + " via " + canonicalAddress(router)
+}
+
+// canonicalSubnet is for a prefix that may be written as a single address.
+func canonicalSubnet(s string) string {
+	if p, err := netip.ParsePrefix(bundle.Trim(s)); err == nil && p.IsSingleIP() {
+		return p.Addr().String()
+	}
+	return canonicalAddress(s)
+}
+
 func canonicalMAC(s string) string {
 	if a, err := net.ParseMAC(bundle.Trim(s)); err == nil {
 		return a.String()

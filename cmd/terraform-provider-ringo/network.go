@@ -22,8 +22,12 @@ import (
 var networkFields = []field{
 	{name: "name", mode: required, replaces: true, indirect: true},
 	{name: "uplinks", kind: kindList, about: "NICs of each node. Several form a bond."},
+	{name: "on", about: "In the place of uplinks: the network whose uplinks it shares. It needs vlan."},
+	{name: "vlan", kind: kindNumber, mode: unmanaged},
+	{name: "routes", kind: kindList, mode: unmanaged, canonical: canonicalRoute, about: "Static routes of each node, as SUBNET via ROUTER."},
+	{name: "allowed_sources", kind: kindList, canonical: canonicalSubnet, mode: unmanaged, about: "Who may connect to the page and the API; [] is anybody."},
 	{name: "mtu", kind: kindNumber, initial: int64(1500)},
-	{name: "bond", initial: "active-backup", canonical: canonicalChoice, about: "active-backup or lacp."},
+	{name: "bond", initial: "active-backup", canonical: canonicalChoice, about: "active-backup, lacp or static."},
 	{name: "lacp_rate", canonical: canonicalChoice, about: "slow or fast."},
 	{name: "bond_hash", canonical: canonicalChoice, about: "layer2, layer2+3 or layer3+4."},
 	{name: "node", mode: output, indirect: true, about: "A node that has the network."},
@@ -72,8 +76,12 @@ func (t *networkText) entry(name string) (keys map[string]any, err error) {
 
 func networkOf(keys map[string]any) object {
 	actual := fromAPI(networkFields, keys)
-	if words, ok := actual["uplinks"].(string); ok {
-		actual["uplinks"] = listOf(strings.Fields(strings.ReplaceAll(words, ",", " ")))
+	for _, f := range networkFields {
+		if text, ok := actual[f.name].(string); ok && f.kind == kindList { // ringo.yaml also takes a list with commas
+			actual[f.name] = listOf(strings.FieldsFunc(text, func(r rune) bool { return r == ',' }))
+		} else if f.kind == kindText && !f.indirect && !ok { // the empty list with which a cluster removes a key
+			actual[f.name] = ""
+		}
 	}
 	actual["mtu"], actual["bond"] = cmp.Or(actual.number("mtu"), 1500), cmp.Or(actual.text("bond"), "active-backup")
 	return actual
@@ -139,7 +147,7 @@ func (t *networkText) change(name string, config object, keys map[string]any) er
 	for _, f := range networkFields {
 		switch v := wanted[f.name]; {
 		case f.indirect || f.same(v, actual[f.name]):
-		case f.same(v, f.zero()):
+		case f.same(v, f.zero()), f.name == "bond" && f.same(v, f.initial): // a network on another one has no bond
 			changes[f.apiKey()] = nil
 		default:
 			changes[f.apiKey()] = v
@@ -149,7 +157,14 @@ func (t *networkText) change(name string, config object, keys map[string]any) er
 	if err != nil {
 		return err
 	}
-	return t.Update("networks", name, text)
+	if !t.shared {
+		return t.Update("networks", name, text)
+	}
+	shared := settings.Shared{Tree: t.Tree}
+	if keys != nil && config.text("on") != "" && actual.text("on") == "" {
+		err = shared.Update("networks", name, []byte("{uplinks: null, bond: null, lacp-rate: null, bond-hash: null}")) // also those of single nodes
+	}
+	return cmp.Or(err, shared.UpdateCommon("networks", name, text))
 }
 
 func (networks) delete(o *operation, state object) error {

@@ -67,6 +67,9 @@ var nicFields = []field{
 	{name: "model", mode: unmanaged, canonical: canonicalChoice},
 	{name: "isolated", kind: kindBool},
 	{name: "disconnected", kind: kindBool},
+	{name: "addresses", kind: kindList, mode: unmanaged, canonical: canonicalSubnet, about: "The only addresses that the guest may use; tag: in a firewall rule stands for them."},
+	{name: "firewall", kind: kindList, about: "Its firewall groups, besides those that have a tag of the VM."},
+	{name: "connections", kind: kindNumber, about: "How many its firewall tracks. Default: 16384."},
 	{name: "rate", kind: kindSize},
 }
 

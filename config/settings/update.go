@@ -25,8 +25,8 @@ func (t *Tree) Update(list, name string, changes []byte) error {
 	return nil
 }
 
-// Update is that of a Tree, with the key nodes. A key for all nodes replaces those of single ones.
-func (s Shared) Update(list, name string, changes []byte) error {
+// UpdateCommon is Update for the keys that all nodes have, which leaves those of single ones.
+func (s Shared) UpdateCommon(list, name string, changes []byte) error {
 	if err := s.Tree.Update(list, name, changes); err != nil {
 		return err
 	}
@@ -35,6 +35,20 @@ func (s Shared) Update(list, name string, changes []byte) error {
 	for _, k := range keys(from) {
 		if slices.Contains(sharedLists[list], k.Value) {
 			set(d, k.Value, value(from, k.Value)) // an empty one too, or the nodes would keep theirs
+		}
+	}
+	return nil
+}
+
+// Update is that of a Tree, with the key nodes. A key for all nodes replaces those of single ones.
+func (s Shared) Update(list, name string, changes []byte) error {
+	if err := s.UpdateCommon(list, name, changes); err != nil {
+		return err
+	}
+	from, _ := read(changes)
+	_, d := findByName(value(s.top, list), name)
+	for _, k := range keys(from) {
+		if slices.Contains(sharedLists[list], k.Value) {
 			for _, node := range keys(nonEmpty(value(d, perNode))) {
 				unset(forNode(d, node.Value), k.Value)
 			}

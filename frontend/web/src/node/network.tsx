@@ -2,23 +2,40 @@
 import {api, type Schema} from "../api"
 import {dropped, size, to} from "../format"
 import {state} from "../state"
+import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
-const blank = {name: "", uplinks: "", bond: "active-backup", "lacp-rate": "", mtu: "", addresses: "", gateway: "", dns: "", vlan: "", roles: ""}
+const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
+const blank = {name: "", on: "", ...noUplinks, mtu: "", addresses: "", gateway: "", routes: "", dns: "", vlan: "", roles: "", "allowed-sources": ""}
 
 const roles = ["management", "migration", "storage", "heartbeat", "guests"]
 
-const edit = (nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
-	{f.several("uplinks", "Uplinks", nics.filter(n => !n.network || n.network === old?.name).map(n => [n.name, n.up ? n.name : `${n.name} (no link)`]),
-		{help: nics.some(n => !n.network || n.network === old?.name) ? "Several form a bond, which prefers the one ticked first." : "No NIC is free: each serves one network. A VM's NIC can have a VLAN of its own."})}
+function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
+	const {bond} = f.values
+	return <>
+		{f.several("uplinks", "Uplinks", nics.map(n => [n.name, n.up ? n.name : `${n.name} (no link)`]),
+			{help: nics.length ? "Several form a bond, which prefers the one ticked first." : "No NIC is free. Make this network a VLAN on one that has uplinks."})}
+		<div class="pair">
+			{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"], ["static", "Static port channel"]], {then: () => f.set({"lacp-rate": "", "bond-hash": ""})})}
+			{bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
+			{bond !== "active-backup" && f.select("bond-hash", "Hash", [["", "layer3+4"], "layer2+3", "layer2"])}
+		</div>
+	</>
+}
+
+const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
+	{f.select("on", "Parent network", [["", "None: a switch of its own"], ...networks.filter(n => !n.on && n.name !== old?.name).map(n => [n.name, `A VLAN on ${n.name}`] as const)], {then: () => f.set(noUplinks)})}
+	{!f.values.on && uplinkFields(f, nics.filter(n => !n.network || n.network === old?.name))}
 	<div class="pair">
-		{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"]], {then: () => f.set({"lacp-rate": ""})})}{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
-		{f.values.bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
+		{f.number("vlan", !f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN", 1, 4094, f.values.on ? {required: true} : {placeholder: "untagged"})}
+		{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
 	</div>
 	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
-	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.number("vlan", "VLAN of the node", 1, 4094, {placeholder: "untagged"})}</div>
+	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>
+	{f.text("routes", "Static routes", {placeholder: "none, or such as 10.8.0.0/16 via 10.9.0.1"})}
+	{f.text("allowed-sources", "Allowed sources", {placeholder: "anybody", help: "The addresses and subnets that may connect to this page and the API."})}
 	{f.several("roles", "Roles", roles, {help: `With none ticked: ${f.values.addresses ? "all" : "guests"}.`})}
 	{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
 </>)
@@ -35,16 +52,17 @@ function owner({name}: Schema["Port"]) {
 }
 
 const Bond = ({bond: b}: {bond: Schema["Bond"]}) => <>
-	<Hint>Bond: {b.mode === "lacp" ? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}` : b.mode}.{b.fallback && " No LACP partner answers: it works as active-backup."}</Hint>
+	<Hint>Bond: {b.mode === "lacp" ? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}` : b.mode === "static" ? `static port channel, hashed by ${b.hash}` : b.mode}.{b.fallback && " No LACP partner answers: it works as active-backup."}</Hint>
 	<Table head={["Uplink", "State", "LACP partner", ...trafficHead]} rows={b.members.map(({nic, state, partner: p, traffic: t}) => [nic, state, p && `${p.system}, key ${p.key}, port ${p.port}`, ...traffic(t)])}/>
 </>
 
 const Ports = ({network: n, entry}: {network: Schema["Network"], entry?: Entry}) => <>
-	<Hint>MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
+	<Hint>{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
 	<Wrong>{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}</Wrong>
-	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", entry.vlan], ["Gateway", entry.gateway], ["DNS servers", entry.dns]]}/>}
+	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", !n["guest-vlan"] && entry.vlan],
+		["Gateway", entry.gateway], ["Static routes", n.routes?.join(", ")], ["DNS servers", entry.dns], ["Allowed sources", n["allowed-sources"]?.join(", ")]]}/>}
 	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
-		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],
+		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length && !n.on ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],
 	]}/>
 	{n.bond && <Bond bond={n.bond}/>}
 </>
@@ -56,15 +74,15 @@ export function NetworkView() {
 	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
 	const defined = useLoad(() => entries("networks"), [changes]).data
 	return <>
-		<Head title="Network">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons><Admin run={() => edit(now.data?.[1] ?? [])}>New network</Admin></Buttons></Head>
+		<Head title="Network">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons><Admin run={() => edit(...now.data ?? [[], []])}>New network</Admin></Buttons></Head>
 		<Await from={now}>{([networks, nics]) => <>
 			{networks.map(n => {
 				const entry = defined?.find(e => e.name === n.name)
 				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
 					{entry.scope && <span class="tag">all nodes</span>}
-					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
+					<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>Edit</Admin>
 					<Admin label={`Delete ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
-						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : "Its uplinks become free.")}>Delete</Admin>
+						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : n.on ? `${n.on} keeps the uplinks.` : "Its uplinks become free.")}>Delete</Admin>
 				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n} entry={entry}/></Section>
 			})}
 			{!networks.length && <p class="none">There is no network yet.</p>}

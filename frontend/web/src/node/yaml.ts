@@ -6,7 +6,7 @@ import {words} from "../format"
 // Entry is an item of a list, with each value as a form shows it.
 export type Entry = {name: string} & Record<string, string | undefined>
 
-const listKeys = ["uplinks", "addresses", "gateway", "dns", "roles", "portals", "wwpns"]
+const listKeys = ["uplinks", "addresses", "gateway", "routes", "dns", "roles", "allowed-sources", "portals", "wwpns"]
 const schema = "failsafe" // all scalars are strings
 const style = {lineWidth: 0, flowCollectionPadding: false}
 
@@ -19,8 +19,8 @@ export function read(text: string, list: string, node: string): Entry[] {
 }
 
 // In a cluster's settings these keys are set for one node. A new entry has its uplinks on all nodes.
-const addressKeys = ["addresses", "gateway", "dns", "initiator", "device"]
-const uplinkKeys = ["uplinks", "bond", "lacp-rate"]
+const addressKeys = ["addresses", "gateway", "routes", "dns", "initiator", "device"]
+const uplinkKeys = ["uplinks", "bond", "lacp-rate", "bond-hash"]
 
 // change sets keys of the entry with a name, which it adds if need be. An empty value removes its key,
 // and null the entry. node is given for a cluster's settings.
@@ -31,16 +31,32 @@ export function change(text: string, list: string, name: string, keys: Record<st
 	let at = items.items.findIndex(item => isMap(item) && item.get("name") === name)
 	if (keys) {
 		const own = !node ? [] : at < 0 ? addressKeys : [...addressKeys, ...uplinkKeys]
-		if (at < 0) at = items.items.push(doc.createNode({name})) - 1
+		const existed = at >= 0
+		if (!existed) at = items.items.push(doc.createNode({name})) - 1
 		const entry = items.items[at] as YAMLMap
 		for (const [key, value] of Object.entries(keys)) {
-			const path = own.includes(key) ? ["nodes", node, key] : [key], isList = listKeys.includes(key)
+			if (keys.on && uplinkKeys.includes(key)) continue
+			const path = own.includes(key) ? ["nodes", node, key] : [key], isList = listKeys.includes(key) || !value && uplinkKeys.includes(key)
 			// A node keeps what the cluster does not give, so its empty list is written out.
-			if (value || isList && own.includes(key)) entry.setIn(path, isList ? doc.createNode(words(value), {flow: true}) : value)
+			if (value || isList && own.includes(key)) entry.setIn(path, isList ? doc.createNode(key === "routes" ? routes(value) : words(value), {flow: true}) : value)
 			else if (entry.hasIn(path)) entry.deleteIn(path)
 		}
+		if (keys.on && existed) dropUplinks(entry, !!node)
 	} else if (at >= 0) items.items.splice(at, 1)
 	return replaceSection(text, doc, list, items)
+}
+
+// routes splits a list whose items have spaces.
+const routes = (text: string): string[] => text.split(",").map(route => route.trim()).filter(Boolean)
+
+// dropUplinks is for a network that is put on another one, which is so on all nodes.
+function dropUplinks(entry: YAMLMap, shared: boolean): void {
+	const nodes = entry.get("nodes")
+	for (const key of uplinkKeys) {
+		for (const {value} of isMap(nodes) ? nodes.items : []) if (isMap(value)) value.delete(key)
+		if (shared) entry.set(key, new YAMLSeq()) // else the nodes would keep theirs
+		else entry.delete(key)
+	}
 }
 
 const topOf = (doc: Document.Parsed) => isMap(doc.contents) ? doc.contents : undefined
