@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/levels"
+	"ringo/internal/release"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -18,6 +19,11 @@ func (n *Node) check(tx store.Tx, next *bundle.Bundle) error {
 	if n.CanGoBack() { // a store that cannot be read refuses all changes
 		if err := levels.Added(last.Config(), next.Config()).Check(n.Level()); err != nil {
 			return err
+		}
+		if n.Networks.AddsVLANNetwork(next.Networks) { // it may have only keys of earlier releases
+			if err := n.Level().Require(release.Level04, "a network that is a VLAN"); err != nil {
+				return err
+			}
 		}
 	}
 	var networks, pools error

@@ -33,7 +33,8 @@ type tunedVM struct {
 }
 
 func newTunedVM(t *testing.T, i *servertest.Installation) *tunedVM {
-	p, customize := &tunedVM{}, i.Customize
+	p, customize := &tunedVM{}, i.WithBonds().Customize // for another network
+	i.More += "firewall-groups: [{name: closed, tags: [closed], out: [{deny: any}]}]\n"
 	i.Settings = "memory-unbacked: 1G, pci: [{name: card, address: '01:00.0'}]"
 	i.Customize = func(h *node.Host) {
 		if h.DialSAN = new(memnet.Network).Dial; customize != nil {

@@ -56,6 +56,9 @@ var liveSettings = []liveSetting{
 	{name: "NIC modes", effect: (*tunedVM).forwarded, values: nicsWith(
 		"", ", vlan: 7", ", trunk: 5-9", ", extra-macs: any", ", promiscuous: true", ", disconnected: true", ", isolated: true", ", rate: 64K", ", addresses: 192.0.2.7",
 	)},
+	{name: "network", effect: (*tunedVM).networks, values: []string{"nics: [{network: lan}]", "nics: [{network: near}]"}},
+	{name: "firewall", effect: (*tunedVM).filtered, values: append(nicsWith("", ", firewall: [closed]", ", firewall: [closed], connections: 256"),
+		nicsWith(", connections: 512")[0]+"\ntags: [closed]")},
 	{name: "cdroms", effect: func(p *tunedVM) any { return p.Drive("hot", 0).Label() }, values: []string{
 		"cdroms: [{}]", "cdroms: [{volume: main/one}]", "cdroms: [{volume: main/two}]",
 	}},
@@ -94,7 +97,7 @@ var restartSettings = []string{
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",
 	"disks: [{san: east/1, multi-writer: true}]", "disks: [{backup: offsite/a/20260101T020000Z/0, size: 1M}]",
-	"nics: [{network: near}]", "nics: [{network: lan, model: e1000e}]",
+	"nics: [{network: lan, model: e1000e}]",
 	"nics: [{network: lan, mac: '02:00:00:00:00:07'}]",
 	"disks: [{ram: 1M, slot: 5}]\nnics: [{network: lan, slot: 20}]", // last, since the node keeps slots
 }
@@ -146,7 +149,6 @@ func TestEverySettingIsLiveOrWaits(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		i := install(t)
 		i.NewRack()                                                                     // for a SAN
-		i.WithBonds()                                                                   // for another network
 		p, covered := newTunedVM(t, i), map[string]bool{"Name": true, "Template": true} // a running VM can change neither
 		for _, s := range liveSettings {
 			for _, keys := range s.values[1:] {

@@ -65,6 +65,26 @@ func (p *tunedVM) forwarded() any {
 	return []any{own.Up(), trunk.Stats().Received.Bytes, isolated.Stats().Received.Frames, offered() - before}
 }
 
+// networks are those in which the VM has a port.
+func (p *tunedVM) networks() any {
+	var all []string
+	for _, w := range p.Node.Networks.List() {
+		if slices.Contains(w.Users(), "hot") {
+			all = append(all, w.Name)
+		}
+	}
+	return all
+}
+
+// filtered is whether the firewall drops a frame of the VM, and the size of its table.
+func (p *tunedVM) filtered() any {
+	port := portOf(p.t, p.Node, "hot")
+	before := port.Stats().Sent.Drops[vswitch.Filtered]
+	sendFrame(port, guestMAC, ether.Broadcast, 0)
+	s, _ := p.Node.Networks.FirewallStats(p.vm().Definition(), 0)
+	return []any{port.Stats().Sent.Drops[vswitch.Filtered] - before, s.Limit}
+}
+
 // droppingSite has the VM fw, which has sent three frames that its NIC does not allow.
 func droppingSite(t *testing.T) *site {
 	s := &site{install(t).Add("dropping"), t}

@@ -108,6 +108,9 @@ func (f *Filter) tracked(h *conntrack.Headers) Reason {
 		t.Remove(id)
 		return f.add(h)
 	}
+	if h.Flags&conntrack.SYN != 0 && c.Ended() { // it answers a SYN that was dropped
+		return f.ifRules(h, NoConnection)
+	}
 	if c.Mark != f.generation && !f.stillAllowed(id) {
 		t.Block(id, f.now)
 		return Denied

@@ -70,3 +70,13 @@ func checkGuestVLAN(old, w *Network) error {
 	return fmt.Errorf("VLAN %d of network %s is %w for VMs, which would become untagged: with addresses and uplinks of its own, vlan is only "+
 		"the node's; keep the uplinks in another network, and put this one on that", old.GuestVLAN(), w.Name, errdefs.ErrInUse)
 }
+
+// AddsVLANNetwork reports whether a list makes a network a VLAN for its VMs that is none now.
+func (m *Manager) AddsVLANNetwork(list []bundle.Network) bool {
+	last := m.List()
+	next, _ := newNetworks(list, m.NICs(), last)
+	return slices.ContainsFunc(next, func(w *Network) bool {
+		old := byName(last, w.Name)
+		return w.GuestVLAN() != 0 && (old == nil || old.GuestVLAN() == 0)
+	})
+}
