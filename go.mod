@@ -68,7 +68,7 @@ require (
 	github.com/zeebo/xxh3 v1.1.0 // indirect
 	golang.org/x/crypto v0.60.0
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20261030153154-30a33513ff6d
-	golang.org/x/net v0.63.0 // indirect
+	golang.org/x/net v0.63.0
 	gopkg.in/ini.v1 v1.67.3 // indirect
 )
 

@@ -49,6 +49,7 @@ func (n *Node) extend(last, next *store.Draft) {
 		n.Rollback.Apply(last, next)
 	}
 	n.Networks.SetFirewall(next.Bundle)
+	n.Networks.SetNAT(next.Bundle)
 	if !reflect.DeepEqual(last.Bundle.SANs, next.Bundle.SANs) {
 		n.claimLUNs(next.Bundle)
 		n.SAN.Apply()

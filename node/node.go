@@ -149,6 +149,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.StartDriverVMs(b)
 	n.claimLUNs(b)
 	n.Networks.SetFirewall(b)
+	n.Networks.SetNAT(b)
 	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Apply(b.Pools), n.VMs.Load(b))
 	tx := n.Config.Lock()
 	n.trackDevices(tx)

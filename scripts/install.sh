@@ -143,7 +143,7 @@ packages_of() {
 	gcc) echo gcc libc6-dev ;;
 	packages)
 		for part in emulator e2fsprogs bochs gcc; do packages_of $part; done
-		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk iproute2 nftables chromium fonts-dejavu-core
+		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk iproute2 nftables busybox chromium fonts-dejavu-core
 		;;
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;

@@ -57,6 +57,10 @@ networks:
     dns: [192.168.1.1, 192.168.1.2]
     vlan: 5
     roles: [management, guests]
+  - name: lab
+    nat: 192.168.50.0/24
+    nat-via: lan
+    forwards: [tcp/2222=192.168.50.10:22]
 
 pools:
   - name: main

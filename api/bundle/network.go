@@ -14,6 +14,7 @@ type Network struct {
 	On      string // the network whose switch and uplinks it shares, in the VLAN Own.VLAN
 	MTU     int
 	Own     Own
+	NAT     NAT
 	Roles   []Role // what it is used for; none given: see Has
 }
 
@@ -30,7 +31,7 @@ var networkKeys = slices.Concat([]key[Network]{
 	{"on", func(f field, n *Network) { n.On = f.word(63) }},
 	// Largest packet. Default: 1500.
 	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
-}, bondKeys, ownKeys)
+}, bondKeys, ownKeys, natKeys)
 
 // uplink reads the name or the MAC address of one of the machine's NICs.
 func (f field) uplink() string {
@@ -49,6 +50,7 @@ func (f field) networks(b *Bundle) []Network {
 				f.checkOn(b, *n, lines)
 			}
 			f.checkOwn(n, lines)
+			f.checkNAT(b, *n, lines)
 		})
 }
 
@@ -62,6 +64,8 @@ func (f field) checkOn(b *Bundle, n Network, lines map[string]int) {
 			f.badKey(lines, "on", "network %s is on %s, which networks does not define", n.Name, quote(n.On))
 		case n.On == n.Name:
 			f.badKey(lines, "on", "a network cannot be on itself; name the one with the uplinks")
+		case b.Networks[at].NAT.Enabled():
+			f.badKey(lines, "on", "%s has NAT, and no uplinks to share", n.On)
 		case b.Networks[at].On != "":
 			f.badKey(lines, "on", "%s is on %s itself; name that one", n.On, b.Networks[at].On)
 		}
@@ -73,6 +77,8 @@ func (n *Network) refuses(c *NIC) string {
 	switch {
 	case !n.Has(RoleGuests):
 		return fmt.Sprintf("the network %s is not for VMs: its roles lack %s", n.Name, RoleGuests)
+	case n.NAT.Enabled() && c.VLAN != 0:
+		return fmt.Sprintf("the network %s has NAT, whose gateway is in no VLAN; remove the NIC's vlan", n.Name)
 	case n.On != "" && (len(c.Trunk) > 0 || c.VLAN != 0 && c.VLAN != n.Own.VLAN):
 		return fmt.Sprintf("the network %s is VLAN %d; remove the NIC's vlan and trunk, or use the network %s for other VLANs", n.Name, n.Own.VLAN, n.On)
 	}

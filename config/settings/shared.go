@@ -13,7 +13,7 @@ import (
 // sharedLists are the lists of ringo.yaml that a cluster can define, each with the keys that may differ
 // from node to node.
 var sharedLists = map[string][]string{
-	"networks": {"uplinks", "bond", "lacp-rate", "bond-hash", "addresses", "gateway", "routes", "dns"},
+	"networks": {"uplinks", "bond", "lacp-rate", "bond-hash", "addresses", "gateway", "routes", "dns", "forwards"},
 	"san":      {"initiator"},
 	"pools":    {"device"},
 

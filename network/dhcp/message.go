@@ -75,7 +75,15 @@ type message struct {
 
 // read takes an answer apart. It is for this client only if hardware is.
 func read(b []byte, hardware ether.MAC) (*message, error) {
-	if len(b) < atOptions || b[0] != bootReply || binary.BigEndian.Uint32(b[atCookie:]) != cookie || ether.MAC(b[atHardware:atHardware+6]) != hardware {
+	if len(b) < atOptions || b[0] != bootReply || ether.MAC(b[atHardware:atHardware+6]) != hardware {
+		return nil, errMessage
+	}
+	return readMessage(b)
+}
+
+// readMessage reads one of either side, of at least atOptions bytes.
+func readMessage(b []byte) (*message, error) {
+	if binary.BigEndian.Uint32(b[atCookie:]) != cookie {
 		return nil, errMessage
 	}
 	m := &message{

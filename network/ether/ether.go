@@ -55,6 +55,8 @@ type Frame struct {
 	Offload
 	// Priority lets it take the room that a NIC keeps for the node's own frames. Only the switch sets it.
 	Priority bool
+	// Routed: the node passes it on for a guest. It gets no priority, and keeps Valid.
+	Routed bool
 	// Flow is the sender's hash of its connection, the same for all its frames; 0 is unknown.
 	Flow uint32
 }

@@ -36,6 +36,8 @@ type Config struct {
 	SLAAC bool
 	// Announce sends a gratuitous ARP for each static address, which may have had another MAC.
 	Announce bool
+	// Leased is called when a DHCP lease has come, changed or ended. It must not wait, and may be nil.
+	Leased func()
 	// Account is charged for the buffers of connections; it may be nil.
 	Account *budget.Account
 	// Log gets a line for what an administrator wants to know; nil is nobody.

@@ -60,6 +60,9 @@ func (s *Stack) apply(l *dhcp.Lease) {
 	if err := s.update(); err != nil {
 		s.config.Log("%v", err)
 	}
+	if s.config.Leased != nil {
+		s.config.Leased()
+	}
 }
 
 // announce logs static addresses, and those that another machine has too. With arp it tells the

@@ -35,6 +35,8 @@ type Stack struct {
 	end       context.CancelFunc
 	workers   sync.WaitGroup
 	client    atomic.Pointer[dhcp.Client]
+
+	interceptor Interceptor // may be nil
 }
 
 // settings are the addresses that the stack was told to have, and what goes with them.
@@ -91,7 +93,7 @@ func (s *Stack) start() error {
 			s.config.Log("%v", err)
 		}
 	}
-	s.config.Link.Connect(&demux{bulk: k.bulk, intake: k.intake, counts: &s.counts})
+	s.connect()
 	return nil
 }
 

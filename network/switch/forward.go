@@ -73,10 +73,10 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 		w.noteRefused(why)
 		return why
 	}
-	if w.from != w.sw.outside {
+	if w.from != w.sw.outside && !f.Routed {
 		p.Valid = false // a guest's word is not what its receiver may rely on
 	}
-	if w.from.priority && f.Segment == ether.Whole {
+	if w.from.priority && f.Segment == ether.Whole && !f.Routed {
 		w.prioritize(p)
 	}
 	if to := p.Destination(); !to.IsGroup() {

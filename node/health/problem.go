@@ -69,6 +69,7 @@ const (
 	Failover        Kind = "failover"          // the cluster lacks the capacity for a failover
 	Bond            Kind = "bond"              // some uplinks of a network are down
 	NoLink          Kind = "no-link"           // all uplinks of a network are down, missing or in use by another
+	NAT             Kind = "nat"               // the guests of a NAT network lack a way out, a name server or an address
 	TimeServer      Kind = "time-server"       // no time server answers
 	Syslog          Kind = "syslog"            // the log does not reach the syslog server
 	Snapshot        Kind = "snapshot"          // a snapshot or a snapshot schedule fails
@@ -97,6 +98,6 @@ func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
-		Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
+		NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

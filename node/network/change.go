@@ -55,7 +55,7 @@ func (m *Manager) replace(next []*Network) (err error) {
 	for _, w := range newBonds {
 		m.startLLDP(w)
 	}
-	return errors.Join(err, m.guests.updateAll(), m.updateListeners())
+	return errors.Join(err, m.guests.updateAll(), m.updateListeners(), m.updateNAT())
 }
 
 // keepUnchanged puts the networks that go on as they are into next, in the place of their equals.
@@ -129,7 +129,7 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 // Users are the owners of a network's ports, but for the node's own.
 func (w *Network) Users() (names []string) {
 	for _, p := range w.Ports() {
-		if w.own == nil || p != w.own.port {
+		if (w.own == nil || p != w.own.port) && p.Name() != GatewayPort {
 			names = append(names, PortOwner(p.Name()))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 
@@ -28,6 +29,7 @@ type guestNIC struct {
 	vm     string
 	tags   []string // of the VM
 	def    bundle.NIC
+	seeded []netip.Addr       // by cloud-init
 	config vswitch.PortConfig // of portConfig
 	heap   *budget.Account
 	port   *vswitch.Port
@@ -64,6 +66,7 @@ func (g *guests) add(n *guestNIC) error {
 	}
 	g.mu.Unlock()
 	if err == nil {
+		g.manager.refreshNAT()
 		err = n.port.SetUp(up)
 	}
 	if err != nil {
@@ -81,6 +84,7 @@ func (g *guests) admit(n *guestNIC) error {
 }
 
 func (g *guests) remove(n *guestNIC) {
+	defer g.manager.refreshNAT()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.nics[n.config.Name] == n {
@@ -98,6 +102,7 @@ func (g *guests) networkOf(d *bundle.NIC) (*Network, error) {
 
 // redefine gives a NIC another definition. After an error it has the last one.
 func (g *guests) redefine(d bundle.NIC, c vswitch.PortConfig) error {
+	defer g.manager.refreshNAT()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := g.nics[c.Name]

@@ -36,6 +36,8 @@ type Manager struct {
 	members atomic.Pointer[[]netip.Addr] // see AllowMembers
 	guests  guests
 
+	gateways gateways
+
 	open  context.Context // ends by Close
 	close context.CancelFunc
 
@@ -60,8 +62,11 @@ func NewManager(env Env) *Manager {
 // now is the clock of all switches and firewalls, between which ports and connections move.
 func (m *Manager) now() time.Duration { return time.Since(m.started) }
 
-// Close ends LACP. That outlasts Env.Life, because VMs need their bonds while they shut down.
-func (m *Manager) Close() { m.close() }
+// Close ends LACP and NAT. They outlast Env.Life, because VMs need them while they shut down.
+func (m *Manager) Close() {
+	m.close()
+	m.closeNAT()
+}
 
 // Load gives the NICs the names that the inventory remembers, and makes the first networks. The
 // error says what was left out.

@@ -58,6 +58,8 @@ type Network struct {
 	ownVia  *Network // has the node's own port in the place of this one; see replaceMissingNICs
 	bonded
 
+	gateway atomic.Pointer[gateway] // nil without NAT
+
 	problems  atomic.Pointer[[]string]
 	suspected []string // what the last CheckBonds found; only that uses this and warned
 	warned    bool

@@ -23,7 +23,7 @@ func (m *Manager) Plug(v *bundle.VM, i int, down bool, heap *budget.Account, fai
 		return hw.NIC{}, err
 	}
 	c.Down, c.Failed = down, failed
-	n := &guestNIC{vm: v.Name, tags: v.Tags, def: v.NICs[i], config: c, heap: heap}
+	n := &guestNIC{vm: v.Name, tags: v.Tags, def: v.NICs[i], seeded: seededAddresses(v, i), config: c, heap: heap}
 	if err := m.guests.add(n); err != nil {
 		return hw.NIC{}, err
 	}

@@ -6,12 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/network/conntrack"
 	"ringo/network/packet"
 )
 
 // ManagementPort is that of the page and the API.
-const ManagementPort = 443
+const ManagementPort = bundle.ManagementPort
 
 // sourceFilter lets only the allowed sources and the cluster's members reach the management port. It has no state,
 // so a change also cuts open connections, as its trial needs.
@@ -20,8 +21,13 @@ type sourceFilter struct {
 	members *atomic.Pointer[[]netip.Addr]
 }
 
-// AllowMembers gives the addresses of the cluster's other nodes, to which allowed-sources does not apply.
-func (m *Manager) AllowMembers(addresses []netip.Addr) { m.members.Store(&addresses) }
+// AllowMembers gives the addresses of the cluster's other nodes, to which allowed-sources does not apply, and
+// whose services the guests of NAT networks must not reach.
+func (m *Manager) AllowMembers(addresses []netip.Addr) {
+	if last := m.members.Swap(&addresses); last == nil || !slices.Equal(*last, addresses) {
+		m.refreshNAT()
+	}
+}
 
 // Passes implements vswitch.Filter.
 func (f *sourceFilter) Passes(p *packet.Packet, inbound bool, _ uint16, _ time.Duration) bool {

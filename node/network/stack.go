@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -26,7 +27,9 @@ var ErrNoAddress = errcode.Conflict.New("the node has no address for this", "")
 // own is the node on a network.
 type own struct {
 	*stack.Stack
-	port *vswitch.Port
+	port    *vswitch.Port
+	mac     ether.MAC
+	started time.Time
 }
 
 // updateStack gives the node its own addresses on a network, if it is to have any. announce tells the
@@ -48,12 +51,13 @@ func (m *Manager) updateStack(w *Network, announce bool) error {
 		Link: p, MAC: c.MAC, Name: m.env.Node().Name, Account: m.env.Memory.Account(admission.Network),
 		Log:       func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) },
 		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
+		Leased:    func() { go m.refreshNAT() },
 		Addresses: o.Addresses, Gateways: o.Gateways, Routes: routesOf(o), DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("network %s: the node gets no address: %w", w.Name, err), p.Close())
 	}
-	w.own = &own{s, p}
+	w.own = &own{s, p, c.MAC, time.Now()}
 	return nil
 }
 

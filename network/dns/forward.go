@@ -1,0 +1,89 @@
+package dns
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	maxUpstreams = 3               // that one query tries
+	answerTime   = 3 * time.Second // of each
+)
+
+var errMessage = errors.New("not the expected DNS message")
+
+// Upstream is a name server of the node.
+type Upstream struct {
+	Address netip.AddrPort
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// forward asks the upstreams by udp or tcp, beginning with the one that has answered last.
+func (s *Server) forward(ctx context.Context, network string, q *query) []byte {
+	list, first := s.Upstreams(), int(s.preferred.Load())
+	q.limitSize()
+	for i := range min(len(list), maxUpstreams) {
+		at := (first + i) % len(list)
+		if answer, err := list[at].ask(ctx, network, q); err == nil {
+			s.preferred.Store(uint32(at))
+			copy(answer, q.message[:2])
+			return answer
+		}
+	}
+	s.counts.failed.Add(1)
+	return q.answer(serverFailure, 0)
+}
+
+// ask sends a query from a new port and with a new ID, so that an answer is hard to forge.
+func (u *Upstream) ask(ctx context.Context, network string, q *query) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	c, err := u.Dial(ctx, network, u.Address.String())
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { abort(c) })
+	message, id := slices.Clone(q.message), uint16(rand.Uint32())
+	if be.PutUint16(message, id); network == "tcp" {
+		message = framed(message)
+	}
+	if _, err := c.Write(message); err != nil {
+		return nil, err
+	}
+	if network == "tcp" {
+		answer, err := readFramed(c, 0xFFFF)
+		if err == nil && !q.isAnsweredBy(answer, id) {
+			err = errMessage
+		}
+		return answer, err
+	}
+	for b := make([]byte, 1500); ; {
+		if n, err := c.Read(b); err != nil || q.isAnsweredBy(b[:n], id) {
+			return b[:n], err
+		}
+	}
+}
+
+// framed puts the length before a message, as TCP needs.
+func framed(message []byte) []byte {
+	return append(be.AppendUint16(nil, uint16(len(message))), message...)
+}
+
+func readFramed(c net.Conn, limit int) ([]byte, error) {
+	var size [2]byte
+	if _, err := io.ReadFull(c, size[:]); err != nil {
+		return nil, err
+	}
+	if int(be.Uint16(size[:])) > limit {
+		return nil, errMessage
+	}
+	b := make([]byte, be.Uint16(size[:]))
+	_, err := io.ReadFull(c, b)
+	return b, err
+}

@@ -1,0 +1,118 @@
+package dns
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+const (
+	headerSize = 12
+	maxName    = 255
+	// maxDatagram is the largest message by UDP. It needs no fragments, which the node drops.
+	maxDatagram = 1232
+
+	flagAnswer, flagAuthoritative, flagRecursionDesired, flagRecursionAvailable = 0x8000, 0x0400, 0x0100, 0x0080
+	opcodeBits                                                                  = 0x7800
+
+	typeA, typePTR, typeAAAA, typeOPT, typeIXFR, typeAXFR, typeAny = 1, 12, 28, 41, 251, 252, 255
+	classInternet                                                  = 1
+
+	ttl = 10 // seconds
+)
+
+// code is the RCODE of an answer.
+type code uint16
+
+const (
+	noError code = iota
+	formatError
+	serverFailure
+	nameError
+	notImplemented
+	refused
+)
+
+var be = binary.BigEndian
+
+// query is a message of a guest.
+type query struct {
+	message     []byte
+	end         int      // of its question; headerSize if it has no valid one
+	labels      []string // in lower case
+	kind, class uint16
+}
+
+// readQuery is nil for what deserves no answer. A code other than noError is the answer.
+func readQuery(b []byte) (*query, code) {
+	if len(b) < headerSize || be.Uint16(b[2:])&flagAnswer != 0 {
+		return nil, formatError
+	}
+	q := &query{message: b, end: headerSize}
+	if be.Uint16(b[2:])&opcodeBits != 0 { // an update would come from the node's address
+		return q, notImplemented
+	}
+	at := headerSize
+	for at < len(b) && b[at] != 0 && b[at] <= 63 && at+1+int(b[at]) <= len(b) {
+		q.labels = append(q.labels, string(lower(b[at+1:at+1+int(b[at])])))
+		at += 1 + int(b[at])
+	}
+	if be.Uint16(b[4:]) != 1 || at+5 > len(b) || b[at] != 0 || at-headerSize >= maxName {
+		return q, formatError
+	}
+	q.end, q.kind, q.class = at+5, be.Uint16(b[at+1:]), be.Uint16(b[at+3:])
+	if q.kind == typeAXFR || q.kind == typeIXFR {
+		return q, refused
+	}
+	return q, noError
+}
+
+// lower changes only ASCII letters.
+func lower(b []byte) []byte {
+	b = slices.Clone(b)
+	for i, c := range b {
+		if c >= 'A' && c <= 'Z' {
+			b[i] = c + 'a' - 'A'
+		}
+	}
+	return b
+}
+
+// limitSize lowers the size of the answer that the query's OPT record allows.
+func (q *query) limitSize() {
+	if opt := q.message[q.end:]; len(opt) >= 5 && opt[0] == 0 && be.Uint16(opt[1:]) == typeOPT {
+		be.PutUint16(opt[3:], min(be.Uint16(opt[3:]), maxDatagram))
+	}
+}
+
+// isAnsweredBy compares the ID and the question, which an error may lack.
+func (q *query) isAnsweredBy(b []byte, id uint16) bool {
+	if len(b) < headerSize || be.Uint16(b) != id || be.Uint16(b[2:])&flagAnswer == 0 {
+		return false
+	}
+	return be.Uint16(b[4:]) == 0 || len(b) >= q.end && bytes.Equal(lower(b[headerSize:q.end]), lower(q.message[headerSize:q.end]))
+}
+
+// answer makes one without records.
+func (q *query) answer(c code, flags uint16) []byte {
+	b := slices.Clone(q.message[:q.end])
+	be.PutUint16(b[2:], be.Uint16(b[2:])&(opcodeBits|flagRecursionDesired)|flagAnswer|flagRecursionAvailable|flags|uint16(c))
+	if clear(b[4:headerSize]); q.end > headerSize {
+		be.PutUint16(b[4:], 1)
+	}
+	return b
+}
+
+// record makes an authoritative answer, which has the record if the query is for its type.
+func (q *query) record(kind uint16, data []byte) []byte {
+	const questionName = 0xC000 | headerSize
+	b := q.answer(noError, flagAuthoritative)
+	if len(data) == 0 || q.class != classInternet || q.kind != kind && q.kind != typeAny {
+		return b
+	}
+	be.PutUint16(b[6:], 1)
+	for _, word := range []uint16{questionName, kind, classInternet, 0, ttl, uint16(len(data))} {
+		b = be.AppendUint16(b, word)
+	}
+	return append(b, data...)
+}

@@ -1,0 +1,58 @@
+package dns
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Hosts knows the VMs of a network.
+type Hosts interface {
+	// Lookup takes a name in lower case. A VM that is known may have no address.
+	Lookup(vm string) (a netip.Addr, known bool)
+	// Holder is "" for an address of no VM.
+	Holder(a netip.Addr) (vm string)
+}
+
+// local answers a query for a VM's name or address; nil for any other.
+func (s *Server) local(q *query) []byte {
+	name := strings.Join(q.labels, ".")
+	vm, inDomain := strings.CutSuffix(name, "."+s.Domain)
+	if inDomain || len(q.labels) == 1 && (q.kind == typeA || q.kind == typeAAAA) {
+		if a, known := s.Hosts.Lookup(vm); known {
+			return q.record(typeA, a.AsSlice())
+		}
+	}
+	a, isReverse := reverseOf(q.labels)
+	switch isReverse = isReverse && s.Subnet.Contains(a); {
+	case name == s.Domain:
+		return q.record(typeA, nil)
+	case isReverse && s.Hosts.Holder(a) != "":
+		return q.record(typePTR, encodeName(s.Hosts.Holder(a)+"."+s.Domain))
+	case isReverse, inDomain:
+		return q.answer(nameError, flagAuthoritative)
+	}
+	return nil
+}
+
+// reverseOf reads a name in in-addr.arpa.
+func reverseOf(labels []string) (netip.Addr, bool) {
+	if len(labels) != 6 || labels[4] != "in-addr" || labels[5] != "arpa" {
+		return netip.Addr{}, false
+	}
+	octets := slices.Clone(labels[:4])
+	slices.Reverse(octets)
+	a, err := netip.ParseAddr(strings.Join(octets, "."))
+	return a, err == nil
+}
+
+// encodeName is nil for a name with an empty label.
+func encodeName(name string) (b []byte) {
+	for label := range strings.SplitSeq(name, ".") {
+		if label == "" {
+			return nil
+		}
+		b = append(append(b, byte(len(label))), label...)
+	}
+	return append(b, 0)
+}

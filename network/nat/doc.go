@@ -1,0 +1,14 @@
+// Package nat is the IPv4 router of NAT networks. It translates TCP, UDP and ICMP queries to the
+// node's address, forwards ports, and serves DHCP.
+//
+// A Router has one Inside for each NAT network, which is a port of that network's switch, and one
+// Outside for each network that is a way out, which sees the node's frames before its TCP/IP stack.
+// Frames are translated in their sender's call, without allocation. Only their copied headers change,
+// so offloads stay. One lock guards all state, and no frame is sent while it is held.
+//
+// Imports allowed: network/conntrack, network/dhcp, network/ether, network/offload, network/packet.
+//
+// Sources: RFC 3022 (NAT); RFC 4787, RFC 5382 and RFC 5508 (its behaviour for UDP, TCP and ICMP);
+// RFC 1812 (routers); RFC 1624 (incremental checksums); RFC 791 (fragmentation); RFC 1191 (path MTU);
+// RFC 826 (ARP); RFC 2131, section 4.3 (DHCP servers).
+package nat

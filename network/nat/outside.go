@@ -1,0 +1,96 @@
+package nat
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"ringo/network/dhcp"
+	"ringo/network/ether"
+)
+
+// Route leads to a subnet by a router, or directly if Via is the zero value.
+type Route = dhcp.Route
+
+// Outside is a network through which guests leave with the node's address.
+type Outside struct {
+	router *Router
+	id     uint16
+	link   link
+	// listening are the TCP ports of the node's services.
+	listening []uint16
+
+	// Under the router's lock.
+	addresses  []addr
+	broadcasts []addr
+	routes     []route // the narrowest first
+	neighbours neighbours
+	limiter    limiter
+}
+
+type route struct {
+	subnet
+	via addr // 0: the destination is on the link
+	own addr // the node's address for it
+}
+
+// AddOutside takes the node's own port on a network. Frames for that port must go through Input. No
+// forward may have one of the TCP ports in listening.
+func (r *Router) AddOutside(port ether.Port, mac ether.MAC, listening ...uint16) *Outside {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	o := &Outside{router: r, id: 1, link: link{port: port, mac: mac}, listening: listening}
+	for slices.ContainsFunc(r.outsides, func(other *Outside) bool { return other.id == o.id }) {
+		o.id++
+	}
+	r.outsides = append(r.outsides, o)
+	return o
+}
+
+// Close forgets an Outside that no Inside uses.
+func (o *Outside) Close() {
+	r := o.router
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.outsides = slices.DeleteFunc(r.outsides, func(other *Outside) bool { return other == o })
+}
+
+// Configure takes the node's addresses and routes, without regard to those of IPv6. Connections of an address
+// that is gone end.
+func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
+	addresses = slices.DeleteFunc(slices.Clone(addresses), func(p netip.Prefix) bool { return !p.Addr().Is4() })
+	var own, broadcasts []addr
+	var table []route
+	for _, p := range addresses {
+		s, a := subnetFrom(p), addrFrom(p.Addr())
+		if own, table = append(own, a), append(table, route{subnet: s, own: a}); p.Bits() < 31 {
+			broadcasts = append(broadcasts, s.broadcast())
+		}
+	}
+	for _, x := range routes {
+		if len(own) > 0 && x.To.Addr().Is4() {
+			near := slices.IndexFunc(addresses, func(p netip.Prefix) bool { return p.Contains(x.Via) })
+			table = append(table, route{subnetFrom(x.To), addrFrom(x.Via), own[max(near, 0)]})
+		}
+	}
+	slices.SortStableFunc(table, func(a, b route) int { return cmp.Compare(b.mask, a.mask) })
+	mtu, r := o.link.port.Features().MTU, o.router
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	changed := !slices.Equal(own, o.addresses)
+	if o.addresses, o.broadcasts, o.routes, o.link.mtu = own, broadcasts, table, mtu; changed {
+		r.sweep()
+	}
+}
+
+func (o *Outside) owns(a addr) bool { return slices.Contains(o.addresses, a) }
+
+// routeTo is nil if there is no route, or no Outside.
+func (o *Outside) routeTo(a addr) *route {
+	for i := 0; o != nil && i < len(o.routes); i++ {
+		if o.routes[i].contains(a) {
+			return &o.routes[i]
+		}
+	}
+	return nil
+}

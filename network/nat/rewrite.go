@@ -1,0 +1,143 @@
+package nat
+
+import (
+	"math/bits"
+
+	"ringo/network/conntrack"
+	"ringo/network/offload"
+	"ringo/network/packet"
+)
+
+// side is the source or the destination of a packet.
+type side int
+
+const (
+	source side = iota
+	destination
+)
+
+// delta is what a change adds to a ones' complement sum.
+type delta uint32
+
+// set16 changes a word of a header.
+func set16(field []byte, v uint16) delta {
+	old := be.Uint16(field)
+	be.PutUint16(field, v)
+	return delta(^old) + delta(v)
+}
+
+func set32(field []byte, v addr) delta {
+	old := ^addrAt(field)
+	be.PutUint32(field, uint32(v))
+	return delta(old>>16 + old&0xFFFF + v>>16 + v&0xFFFF)
+}
+
+func (d delta) fold() uint16 {
+	d = d>>16 + d&0xFFFF
+	return uint16(d>>16 + d)
+}
+
+// adjust updates a checksum, so that a wrong one stays wrong.
+func (d delta) adjust(field []byte) { be.PutUint16(field, ^(d + delta(^be.Uint16(field))).fold()) }
+
+// adjustTransport is adjust that never gives 0, which UDP takes for no checksum.
+func (d delta) adjustTransport(field []byte) {
+	if d.adjust(field); be.Uint16(field) == 0 {
+		be.PutUint16(field, 0xFFFF)
+	}
+}
+
+// setChecksum computes the checksum of b, which is at an offset in it.
+func setChecksum(b []byte, at int) {
+	be.PutUint16(b[at:], 0)
+	be.PutUint16(b[at:], ^offload.Sum(0, b))
+}
+
+// setAddress changes an address of an IP header.
+func setAddress(ip []byte, s side, a addr) delta {
+	d := set32(ip[12+4*s:], a)
+	d.adjust(ip[10:])
+	return d
+}
+
+// setEndpoint changes an address and its port, or the identifier of an ICMP query. ip has at least 8 bytes
+// behind its header. With partial, the transport's checksum covers only the pseudo-header.
+func setEndpoint(ip []byte, s side, a addr, port uint16, partial bool) {
+	pseudo, transport := setAddress(ip, s, a), ip[int(ip[0]&0xF)*4:]
+	if ip[9] == conntrack.ProtocolICMP {
+		set16(transport[4:], port).adjustTransport(transport[2:])
+		return
+	}
+	all, at := pseudo+set16(transport[2*s:], port), 16
+	if ip[9] == packet.ProtocolUDP {
+		at = 6
+	}
+	if len(transport) < at+2 { // an ICMP error quotes no more
+		return
+	}
+	if field := transport[at:]; partial {
+		be.PutUint16(field, (pseudo + delta(be.Uint16(field))).fold())
+	} else if ip[9] == packet.ProtocolTCP || be.Uint16(field) != 0 {
+		all.adjustTransport(field)
+	}
+}
+
+// translate gives one side of the packet the local end of a key. mtu is the smaller one of both links.
+func (w *work) translate(s side, k *conntrack.Key, mtu int) {
+	p, a := &w.packet, addrOf(k.Local)
+	ip := p.Head[atIP:]
+	if w.headers.Kind != conntrack.Error {
+		if setEndpoint(ip, s, a, k.LocalPort, p.Checksum); w.headers.Flags&conntrack.SYN != 0 {
+			clampMSS(ip[packet.IPv4Size:], uint16(mtu-packet.IPv4Size-packet.TCPSize), p.Checksum)
+		}
+		return
+	}
+	setAddress(ip, s, a)
+	icmp := ip[packet.IPv4Size:min(len(ip), int(be.Uint16(ip[2:])))]
+	quote := icmp[icmpSize:]
+	before := offload.Sum(0, quote)
+	setEndpoint(quote, s^1, a, k.LocalPort, false)
+	(delta(^before) + delta(offload.Sum(0, quote))).adjustTransport(icmp[2:])
+}
+
+// clampMSS lowers the maximum segment size of a SYN.
+func clampMSS(tcp []byte, limit uint16, partial bool) {
+	const end, nothing, mss = 0, 1, 2
+	header := tcp[:min(len(tcp), int(tcp[12]>>4)*4)]
+	for at := packet.TCPSize; at+4 <= len(header) && header[at] != end; {
+		switch size := int(header[at+1]); {
+		case header[at] == nothing:
+			at++
+		case header[at] != mss || size != 4:
+			at += max(size, 2)
+		case be.Uint16(header[at+2:]) <= limit:
+			return
+		default:
+			d := set16(header[at+2:], limit).fold()
+			if at%2 != 0 {
+				d = bits.ReverseBytes16(d)
+			}
+			if !partial {
+				delta(d).adjustTransport(tcp[16:])
+			}
+			return
+		}
+	}
+}
+
+// countHop decrements the TTL, and takes away the DSCPs from CS6 on, by which switches know the node's heartbeats.
+func (w *work) countHop() {
+	const networkControl, ecn = 48 << 2, 3
+	ip := w.packet.Head[atIP:atTransport]
+	d := set16(ip[8:], be.Uint16(ip[8:])-0x100)
+	if ip[1] >= networkControl {
+		d += set16(ip, be.Uint16(ip)&(0xFF00|ecn))
+	}
+	d.adjust(ip[10:])
+}
+
+// setID changes the identification of the packet's datagram.
+func (w *work) setID(id uint16) {
+	ip := w.packet.Head[atIP:]
+	set16(ip[4:], id).adjust(ip[10:])
+}

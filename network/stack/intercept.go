@@ -1,0 +1,58 @@
+package stack
+
+import (
+	"net/netip"
+	"slices"
+
+	"ringo/network/ether"
+	"ringo/network/tcp"
+)
+
+// LastSharedPort is the last source port of a stack that shares its addresses with an Interceptor.
+const LastSharedPort = 23999
+
+// Interceptor shares the addresses of a stack, as NAT does.
+type Interceptor interface {
+	// Input gets all frames first, and passes the stack's on to it. It returns as Send does.
+	Input(frames []ether.Frame, stack ether.Port) int
+}
+
+// intercepted is the port that the network sends to while there is an Interceptor.
+type intercepted struct {
+	ether.Port
+	by Interceptor
+}
+
+// Send implements ether.Port.
+func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames, p.Port) }
+
+// Intercept sets the stack's Interceptor; nil is none.
+func (s *Stack) Intercept(by Interceptor) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.interceptor = by; !s.closed {
+		s.connect()
+	}
+}
+
+// connect has the link send to the present core. The lock is held.
+func (s *Stack) connect() {
+	k, last := s.core, uint16(0xFFFF)
+	var to ether.Port = &demux{bulk: k.bulk, intake: k.intake, counts: &s.counts}
+	if s.interceptor != nil {
+		to, last = &intercepted{to, s.interceptor}, LastSharedPort
+	}
+	_ = k.SetPortRange(tcp.LastPort+1, last) // it refuses only an empty range
+	s.config.Link.Connect(to)
+}
+
+// Routing returns the static and the leased addresses, and their routes with those by the gateways.
+func (s *Stack) Routing() ([]netip.Prefix, []Route) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	routes := slices.Clone(s.settings.routes)
+	for _, g := range s.settings.gateways {
+		routes = append(routes, Route{To: everywhere(g), Via: g})
+	}
+	return s.settings.addresses, routes
+}

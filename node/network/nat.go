@@ -1,0 +1,135 @@
+package network
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+
+	"ringo/api/bundle"
+	"ringo/memory/budget"
+	"ringo/network/nat"
+	"ringo/node/admission"
+)
+
+// gateways keeps the routers of the NAT networks in line with the networks, the VMs and the node's addresses.
+type gateways struct {
+	mu       sync.Mutex      // taken after Manager.changing, and before guests.mu and the stacks' locks
+	router   *nat.Router     // nil without NAT networks
+	account  *budget.Account // of router
+	byName   map[string]*gateway
+	outsides map[*own]*nat.Outside
+	defined  []bundle.VM // those of ringo.yaml
+	portals  []netip.AddrPort
+	closed   bool
+}
+
+// SetNAT takes the VMs of a ringo.yaml, whose leases are kept while they are off, and its SANs, which guests
+// must not reach.
+func (m *Manager) SetNAT(b *bundle.Bundle) {
+	m.gateways.mu.Lock()
+	m.gateways.defined, m.gateways.portals = b.VMs, portalsOf(b.SANs)
+	m.gateways.mu.Unlock()
+	m.refreshNAT()
+}
+
+// refreshNAT is updateNAT for a caller that has not changed the networks.
+func (m *Manager) refreshNAT() {
+	if err := m.updateNAT(); err != nil {
+		m.env.Log.Errorf("%v", err)
+	}
+}
+
+// updateNAT starts, configures and stops gateways.
+func (m *Manager) updateNAT() (err error) {
+	s := &m.gateways
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := m.List()
+	for name, g := range s.byName {
+		if w := byName(all, name); s.closed || w == nil || w.Switch != g.sw || w.def.NAT.Subnet != g.subnet {
+			err = errors.Join(err, g.close())
+			delete(s.byName, name)
+		}
+	}
+	used := map[*own]bool{}
+	for _, w := range all {
+		if !w.def.NAT.Enabled() || s.closed {
+			continue
+		}
+		if failed := m.updateGateway(w, all, used); failed != nil {
+			err = errors.Join(err, fmt.Errorf("network %s: NAT: %w", w.Name, failed))
+		}
+	}
+	for o, outside := range s.outsides {
+		if !used[o] {
+			o.Intercept(nil)
+			outside.Close()
+			delete(s.outsides, o)
+		}
+	}
+	if len(s.byName) == 0 && s.router != nil {
+		s.router = nil
+		s.account.Give(nat.Cost())
+	}
+	return err
+}
+
+// closeNAT stops the gateways for good.
+func (m *Manager) closeNAT() {
+	m.gateways.mu.Lock()
+	m.gateways.closed = true
+	m.gateways.mu.Unlock()
+	m.refreshNAT()
+}
+
+// updateGateway gives a network its gateway, and notes in used through which stack that leaves. The lock is held.
+func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) (err error) {
+	s := &m.gateways
+	if s.router == nil {
+		s.account = m.env.Memory.Account(admission.Network)
+		s.account.Force(nat.Cost())
+		s.router = nat.New(m.now, func(reason any, trace []byte) { m.env.Log.Errorf("NAT has failed inside Ringo: %v\n%s", reason, trace) })
+		s.byName, s.outsides = map[string]*gateway{}, map[*own]*nat.Outside{}
+	}
+	g := s.byName[w.Name]
+	if g == nil {
+		if g, err = m.newGateway(w, s.router); err != nil {
+			return err
+		}
+		s.byName[w.Name] = g
+	}
+	via := wayOut(w, all)
+	settings := m.natSettings(w, via, all)
+	if via != nil {
+		settings.Via, used[via.own] = m.outsideOf(via), true
+	}
+	g.Configure(settings)
+	w.gateway.Store(g)
+	return m.serveNames(g, w)
+}
+
+// wayOut is the network through which the guests of a NAT network leave; nil if there is none.
+func wayOut(w *Network, all []*Network) *Network {
+	var list []bundle.Network
+	for _, o := range all {
+		list = append(list, o.def)
+	}
+	if via := byName(all, w.def.NAT.WayOut(list)); via != nil && via.own != nil {
+		return via
+	}
+	return nil
+}
+
+// outsideOf puts the router in front of the node's stack on a network. The lock is held.
+func (m *Manager) outsideOf(via *Network) *nat.Outside {
+	s := &m.gateways
+	o := s.outsides[via.own]
+	if o == nil {
+		o = s.router.AddOutside(via.own.port, via.own.mac, bundle.ManagementPort, bundle.ClusterPort)
+		s.outsides[via.own] = o
+		via.own.Intercept(o)
+	}
+	o.Configure(via.own.Routing())
+	return o
+}
