@@ -100,7 +100,7 @@ func (k *core) dialBulk(ctx context.Context, to netip.AddrPort) (net.Conn, error
 		}
 	})
 	if !local.IsValid() { // or it tells why there is no route
-		return dialTCP(ctx, k, to)
+		return dialTCP(ctx, k, to, false)
 	}
 	c, err := k.bulk.Dial(ctx, local, to)
 	if err != nil {

@@ -117,11 +117,14 @@ func (c *conn) SetLinger(seconds int) error {
 }
 
 // dialTCP connects as gonet does, and keeps the endpoint.
-func dialTCP(ctx context.Context, k *core, to netip.AddrPort) (net.Conn, error) {
+func dialTCP(ctx context.Context, k *core, to netip.AddrPort, control bool) (net.Conn, error) {
 	var queue waiter.Queue
 	e, err := k.NewEndpoint(tcp.ProtocolNumber, protocolOf(to.Addr()), &queue)
 	if err != nil {
 		return nil, errors.New(err.String())
+	}
+	if control {
+		markControl(e)
 	}
 	entry, ready := waiter.NewChannelEntry(waiter.WritableEvents)
 	queue.EventRegister(&entry)
@@ -171,6 +174,21 @@ func (c *packetConn) Write(b []byte) (n int, err error) { return c.WriteTo(b, ni
 // networkControl is the DSCP CS6 (RFC 4594) in the header's byte. Switches that trust it send such packets first.
 const networkControl = 48 << 2
 
+// Control is a network for Dial: TCP that is marked as network control, for the cluster's log and leases.
+const Control = "tcp-control"
+
+func markControl(e tcpip.Endpoint) {
+	_ = e.SetSockOptInt(tcpip.IPv4TOSOption, networkControl) // TCP and UDP endpoints take both
+	_ = e.SetSockOptInt(tcpip.IPv6TrafficClassOption, networkControl)
+}
+
+// MarkControl makes an accepted connection like one of Control, unless it is Bulk.
+func MarkControl(accepted net.Conn) {
+	if c, ok := accepted.(*conn); ok {
+		c.core.guard(func() { markControl(c.endpoint) })
+	}
+}
+
 // ListenPacket opens a UDP port on all addresses; 0 is any port. It is for heartbeats, and marks what it
 // sends as network control.
 func (s *Stack) ListenPacket(port uint16) (net.PacketConn, error) {
@@ -184,18 +202,18 @@ func (s *Stack) ListenPacket(port uint16) (net.PacketConn, error) {
 		e.Close()
 		return nil, &net.OpError{Op: "bind", Net: "udp", Addr: &net.UDPAddr{Port: int(port)}, Err: errors.New(err.String())}
 	}
-	_ = e.SetSockOptInt(tcpip.IPv4TOSOption, networkControl) // UDP endpoints take both
-	_ = e.SetSockOptInt(tcpip.IPv6TrafficClassOption, networkControl)
+	markControl(e)
 	return &packetConn{gonet.NewUDPConn(&queue, e), k}, nil
 }
 
-// Dial connects to HOST:PORT by tcp, udp or Bulk. It fits http.Transport.DialContext.
+// Dial connects to HOST:PORT by tcp, udp, Control or Bulk. It fits http.Transport.DialContext.
 func (s *Stack) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, service, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	port, err := net.DefaultResolver.LookupPort(ctx, strings.TrimSuffix(network, "-bulk"), service)
+	protocol, _, _ := strings.Cut(network, "-")
+	port, err := net.DefaultResolver.LookupPort(ctx, protocol, service)
 	if err != nil {
 		return nil, err
 	}
@@ -220,11 +238,11 @@ func (s *Stack) dial(ctx context.Context, network string, to netip.AddrPort) (ne
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(to), Err: net.UnknownNetworkError("the node has no IPv6 address on this network")}
 	}
 	switch network {
-	case "tcp", "tcp4", "tcp6":
-		return dialTCP(ctx, k, to)
+	case "tcp", "tcp4", "tcp6", Control:
+		return dialTCP(ctx, k, to, network == Control)
 	case Bulk:
 		if k.link.SupportedGSO() != stack.HostGSOSupported {
-			return dialTCP(ctx, k, to)
+			return dialTCP(ctx, k, to, false)
 		}
 		return k.dialBulk(ctx, to)
 	case "udp", "udp4", "udp6":

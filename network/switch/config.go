@@ -58,7 +58,7 @@ type PortConfig struct {
 	// Isolated ports reach only those that are not, and the uplinks.
 	Isolated bool
 	// Priority is for the node's own port: its frames get ether.Frame.Priority, but for those that
-	// are to be cut, which are bulk data. Those with the DSCP CS6 get the 802.1p priority 6 too.
+	// are to be cut, which are bulk data. All with the DSCP CS6 get it, and the 802.1p priority 6.
 	Priority bool
 	// Send and Receive limit what the port's owner sends and gets.
 	Send, Receive Rate

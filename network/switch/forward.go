@@ -76,8 +76,8 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 	if w.from != w.sw.outside && !f.Routed {
 		p.Valid = false // a guest's word is not what its receiver may rely on
 	}
-	if w.from.priority && f.Segment == ether.Whole && !f.Routed {
-		w.prioritize(p)
+	if w.from.priority && !f.Routed {
+		w.prioritize(p, f.Segment == ether.Whole)
 	}
 	if to := p.Destination(); !to.IsGroup() {
 		if port := w.sw.table.port(keyOf(w.vlan, to), w.time); port != nil {
@@ -89,10 +89,12 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 }
 
 // prioritize lets a packet of the node go ahead of bulk data, here and in the switches outside.
-func (w *work) prioritize(p *packet.Packet) {
+func (w *work) prioritize(p *packet.Packet, whole bool) {
 	const networkControl, itsPriority = 48, 6 << 13
-	if p.Priority = true; p.DSCP() == networkControl {
-		w.priority = itsPriority
+	if p.DSCP() == networkControl {
+		p.Priority, w.priority = true, itsPriority
+	} else if whole {
+		p.Priority = true
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"ringo/api/bundle"
+	"ringo/network/stack"
 )
 
 // listener accepts connections to a port on all networks that have one of some roles, now or later.
@@ -114,6 +115,9 @@ func (d *listener) pass(l net.Listener) {
 		c, err := l.Accept()
 		if err != nil {
 			return
+		}
+		if d.roles[0] == bundle.RoleHeartbeat {
+			stack.MarkControl(c)
 		}
 		select {
 		case d.conns <- c:

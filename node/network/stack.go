@@ -172,7 +172,8 @@ func (m *Manager) UplinksFor(role bundle.Role) (all []*NIC) {
 // Bulk is the network for Dial of a TCP connection that carries disks or memory.
 const Bulk = stack.Bulk
 
-// Dial connects to HOST:PORT by the networks of a role. TCP for storage and migration is Bulk.
+// Dial connects to HOST:PORT by the networks of a role. TCP for storage and migration is Bulk, and that for
+// heartbeat is marked as network control.
 func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -184,6 +185,8 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	}
 	if network == "tcp" && (role == bundle.RoleStorage || role == bundle.RoleMigration) {
 		network = Bulk
+	} else if network == "tcp" && role == bundle.RoleHeartbeat {
+		network = stack.Control
 	}
 	return route(list, host).own.Dial(ctx, network, address)
 }
