@@ -145,7 +145,7 @@ func (s Shared) Render(t *Tree, node string) {
 		var defined []string
 		for _, d := range content(value(s.top, list)) {
 			_, had := findByName(value(t.top, list), nameOf(d))
-			if own := rendered(d, had, node, sharedLists[list]); list != "pools" || value(own, "device") != nil {
+			if own := renderedOrKept(d, had, node, sharedLists[list]); list != "pools" || value(own, "device") != nil {
 				t.putAs(list, nameOf(d), own)
 				t.top.Style, value(t.top, list).Style = 0, 0 // a comment needs lines
 				defined = append(defined, nameOf(d))
@@ -189,7 +189,7 @@ func forNode(d *yaml.Node, node string) *yaml.Node {
 }
 
 func marked(d *yaml.Node) bool {
-	return isMapping(d) && value(d, "name") != nil && value(d, "name").LineComment == sharedMark
+	return markOf(d) == sharedMark || strings.HasPrefix(markOf(d), repairMark)
 }
 
 // Unmark makes what Render has defined the node's own, and reports whether there was any.

@@ -99,7 +99,7 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	if err := s.Shared.checkNewValues(text); err != nil {
 		return nil, nil, err
 	}
-	if err := s.Shared.checkUplinks(text); err != nil {
+	if err := checkUplinks(s.Node, text); err != nil {
 		return nil, nil, err
 	}
 	if s.Cluster.Member == nil {

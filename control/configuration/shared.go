@@ -190,7 +190,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	}
 	changes, err := s.Node.Editor.Preview(r.text, r.seen)
 	if err == nil {
-		err = s.checkUplinks(r.text)
+		err = checkUplinks(s.Node, r.text)
 	}
 	if errors.Is(err, release.ErrNotFinal) {
 		return all, err // it has its own code and advice
@@ -295,7 +295,7 @@ func (s *Shared) follow() error {
 			why = s.explain(err, shared, r.tree)
 		case r.withheld == "":
 			s.Node.Rollback.Forget()
-			s.problem.Store(nil)
+			s.problem.Store(overridden(r.tree))
 			return nil
 		}
 		why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)

@@ -7,24 +7,25 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/node"
 	"ringo/node/errdefs"
 )
 
 // checkUplinks refuses a ringo.yaml from a user that adds an uplink which the node cannot use. It leaves
 // other problems to the editor.
-func (s *Shared) checkUplinks(text []byte) error {
-	b := s.Node.Config.Bundle()
+func checkUplinks(n *node.Node, text []byte) error {
+	b := n.Config.Bundle()
 	if b == nil {
 		return nil
 	}
 	next, err := b.With(text)
-	if err != nil || s.Node.Networks.Check(next.Networks) != nil {
+	if err != nil || n.Networks.Check(next.Networks) != nil {
 		return nil
 	}
 	// The NICs of driver VMs and virtual functions appear after a restart.
 	mayAppear := slices.ContainsFunc(next.Node.PCI, func(d bundle.PCIDevice) bool { return d.Use == bundle.UseDriverVM || d.VFs > 0 })
 	var wrong bundle.Problems
-	for _, u := range s.Node.Networks.NewUnusable(next.Networks) {
+	for _, u := range n.Networks.NewUnusable(next.Networks) {
 		if mayAppear && errors.Is(u.Err, errdefs.ErrNoDevice) {
 			continue
 		}

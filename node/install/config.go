@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringo/api/bundle"
@@ -38,6 +40,16 @@ func Placeholder(nics []network.NIC) (*bundle.Bundle, error) {
 
 // IsPlaceholder reports whether a bundle is that, with whatever settings.
 func IsPlaceholder(b *bundle.Bundle) bool { return b.Keys() == nil && len(b.Files()) == 1 }
+
+// DropPlaceholders deletes the networks of the Placeholder that nobody has changed, if b is that.
+func DropPlaceholders(t *settings.Tree, b *bundle.Bundle) {
+	for _, w := range b.Networks {
+		plain := bundle.Network{Name: w.Name, Uplinks: []string{w.Name}, MTU: w.MTU, Own: bundle.Own{DHCP: true}}
+		if IsPlaceholder(b) && reflect.DeepEqual(w, plain) {
+			t.Delete("networks", w.Name)
+		}
+	}
+}
 
 // Rename gives a node with the Placeholder the name under which it was adopted.
 func Rename(n *node.Node, name string) error {
@@ -115,20 +127,23 @@ func put(t *settings.Tree, list, name string, keys ...string) error {
 	return t.Put(list, name, fmt.Appendf(nil, "name: %q\n%s\n", name, strings.Join(keys, "\n")))
 }
 
-// setNetwork replaces the networks of the Placeholder by one, on the NIC by which the node is reached.
-// If that is not known they stay.
+// setNetwork replaces the networks of the Placeholder by the one on which the node is reached, with what its console
+// has given that. If that is not known they stay.
 func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) error {
-	var reached *network.NIC
+	var reached *network.Network
 	var placeholders []string
+	macs := map[string]string{}
+	for _, n := range i.Node.Networks.NICs() {
+		macs[n.Name] = strconv.Quote(n.MAC.String())
+	}
 	if b.Keys() == nil { // or it has come with networks of its own
 		for _, w := range i.Node.Networks.List() {
-			at := slices.IndexFunc(i.Node.Networks.NICs(), func(n network.NIC) bool { return n.Name == w.Name })
-			if at < 0 || !slices.ContainsFunc(b.Networks, func(n bundle.Network) bool { return n.Name == w.Name }) {
-				continue
-			}
-			placeholders = append(placeholders, w.Name)
-			if slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == i.Reached.WithZone("") }) {
-				reached = &i.Node.Networks.NICs()[at]
+			switch {
+			case macs[w.Name] == "" || !slices.ContainsFunc(b.Networks, func(n bundle.Network) bool { return n.Name == w.Name }):
+			case reached == nil && slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == i.Reached.WithZone("") }):
+				reached = w
+			default:
+				placeholders = append(placeholders, w.Name)
 			}
 		}
 	}
@@ -141,13 +156,19 @@ func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) 
 	for _, name := range placeholders {
 		t.Delete("networks", name)
 	}
-	keys := []string{fmt.Sprintf("uplinks: [%q]", reached.MAC), fmt.Sprintf("addresses: [%q]", cmp.Or(q.Address, "dhcp"))}
-	for _, more := range [][2]string{{"gateway", q.Gateway}, {"dns", q.DNS}} {
+	var uplinks []string
+	for _, name := range reached.Carrier().Uplinks {
+		uplinks = append(uplinks, macs[name])
+	}
+	keys := fmt.Appendf(nil, "uplinks: [%s]\n", strings.Join(uplinks, ", "))
+	for _, more := range [][2]string{{"addresses", q.Address}, {"gateway", q.Gateway}, {"dns", q.DNS}} {
 		if more[1] != "" {
-			keys = append(keys, fmt.Sprintf("%s: [%q]", more[0], more[1]))
+			keys = fmt.Appendf(keys, "%s: [%q]\n", more[0], more[1])
 		}
 	}
-	return put(t, "networks", cmp.Or(q.Network, "lan"), keys...)
+	err := t.Update("networks", reached.Name, keys)
+	t.Set("networks", reached.Name, "name", cmp.Or(q.Network, "lan"))
+	return err
 }
 
 // Installer installs a node on one of its disks.

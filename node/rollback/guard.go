@@ -66,6 +66,7 @@ type Guard struct {
 	contacts func() []string
 	times    Times
 	status   Status
+	untried  bool         // see WithoutTrial
 	failed   *trial       // the last one, if it was rolled back
 	running  *store.Draft // has the networks in effect, if ringo.yaml could not be rolled back to them
 }
@@ -112,15 +113,29 @@ func (g *Guard) Check(next []bundle.Network) error {
 	return g.env.Networks.Check(next)
 }
 
+// WithoutTrial runs a change of ringo.yaml whose networks take effect at once, and are kept. Nobody else may change
+// the networks meanwhile.
+func (g *Guard) WithoutTrial(change func() error) error {
+	set := func(on bool) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.untried = on
+	}
+	set(true)
+	defer set(false)
+	return change()
+}
+
 // Apply puts the networks of a changed ringo.yaml into effect. The configuration is locked.
 func (g *Guard) Apply(last, next *store.Draft) {
 	m, list := g.env.Networks, next.Bundle.Networks
 	management, heartbeat := m.Endangered(list, bundle.RoleManagement), m.Endangered(list, bundle.RoleHeartbeat)
 	g.mu.Lock()
 	last, g.running = cmp.Or(g.running, last), nil
+	untried := g.untried
 	g.mu.Unlock()
 	t := &trial{guard: g, last: last, next: next, management: len(management) > 0, heartbeat: len(heartbeat) > 0}
-	if !t.management && !t.heartbeat {
+	if untried || !t.management && !t.heartbeat {
 		g.apply(list)
 		g.dropRecord()
 		g.mu.Lock()

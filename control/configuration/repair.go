@@ -1,0 +1,71 @@
+package configuration
+
+import (
+	"fmt"
+	"strings"
+
+	"ringo/config/settings"
+	"ringo/control/fault"
+	"ringo/control/version"
+	"ringo/node"
+	"ringo/node/install"
+)
+
+// NetworkRepair is a change of a network by a user at the node's console.
+type NetworkRepair struct {
+	Name   string
+	Create bool
+	Values settings.Values
+}
+
+// Apply makes the change at once, and without a trial: its user has a way in whatever it does, and a rollback might
+// restore what has cut the node off. shared says that the cluster defines the network; see settings.Tree.Override.
+func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, err error) {
+	const list = "networks"
+	defer locks.Lock("settings")()
+	text, seen, err := n.Config.Text()
+	if err != nil {
+		return false, err
+	}
+	t, err := settings.Read(text)
+	if err != nil {
+		return false, err
+	}
+	keys, err := r.Values.Definition(r.Name, nil)
+	switch had, _ := t.Get(list, r.Name); {
+	case err != nil:
+	case r.Create && had != nil:
+		err = fault.New(fault.Conflict, fmt.Sprintf("there is a network %s already; net set changes it", r.Name), "")
+	case r.Create:
+		if b := n.Config.Bundle(); b != nil && r.Values["uplinks"] != nil && r.Values["addresses"] != nil {
+			install.DropPlaceholders(t, b) // on a blank machine they have all NICs
+		}
+		err = t.Put(list, r.Name, fmt.Appendf(nil, "name: %q\n", r.Name))
+	case had == nil:
+		err = fault.New(fault.NotFound, fmt.Sprintf("there is no network %q; net list shows them", r.Name), "")
+	}
+	if err == nil {
+		err = t.Update(list, r.Name, keys)
+	}
+	if err != nil {
+		return false, err
+	}
+	shared = t.Override(list, r.Name)
+	if text, err = t.Text(); err == nil {
+		err = checkUplinks(n, text)
+	}
+	if err != nil {
+		return false, err
+	}
+	return shared, n.Rollback.WithoutTrial(func() error { return n.Editor.Apply(text, seen) })
+}
+
+// overridden is the problem of a ringo.yaml with repairs that the cluster lacks, or nil.
+func overridden(t *settings.Tree) *string {
+	names := t.Overridden("networks")
+	if names == nil {
+		return nil
+	}
+	return new(fmt.Sprintf("the network %s was changed at the console, and differs from the cluster's definition; correct that with "+
+		"ringoctl net set, and the node takes it again", strings.Join(names, ", ")))
+}
