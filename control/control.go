@@ -12,6 +12,7 @@ import (
 	"ringo/control/backupjob"
 	"ringo/control/backups"
 	"ringo/control/backuptarget"
+	"ringo/control/check"
 	"ringo/control/configuration"
 	"ringo/control/define"
 	"ringo/control/directories"
@@ -83,6 +84,7 @@ type Control struct {
 	Maintenance *maintenance.Manager
 	Updater     *maintenance.Updater
 	Finalizer   *upgrade.Finalizer
+	Checker     *check.Checker
 	Shutdown    *maintenance.Shutdown
 	Users       *users.Manager
 	Keys        *nodekeys.Manager
@@ -136,6 +138,7 @@ func New(c Config) *Control {
 	}
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
+	x.Checker = &check.Checker{Node: n, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks}}
 	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
 	x.Guests = &guests.Manager{Node: n}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}

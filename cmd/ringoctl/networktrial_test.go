@@ -18,6 +18,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control"
 	"ringo/ctl/command/settingscmd"
 	"ringo/frontend/server"
 	"ringo/network/ether"
@@ -38,16 +39,18 @@ type wiredLAN struct {
 	pc    *stack.Stack
 	keys  *keys.Folder
 	nodes []*node.Node
+
+	lanKeys  string // more keys of the network lan
+	controls []*control.Local
+	members  []*member.Member
 }
 
 func newWiredLAN(t *testing.T) *wiredLAN {
 	l := &wiredLAN{t: t}
 	var err error
-	l.wire, err = vswitch.New(vswitch.Config{})
+	l.wire, err = vswitch.New(vswitch.Config{MTU: 9000})
 	require.NoError(t, err)
-	port, err := l.wire.Add(vswitch.PortConfig{})
-	require.NoError(t, err)
-	l.pc, err = stack.New(stack.Config{Link: port, MAC: ether.MAC{2, 0, 0, 0, 0, 99}, Addresses: []netip.Prefix{netip.MustParsePrefix("10.0.0.99/24")}})
+	l.pc, err = stack.New(stack.Config{Link: l.port(vswitch.PortConfig{MTU: 1500}), MAC: ether.MAC{2, 0, 0, 0, 0, 99}, Addresses: []netip.Prefix{netip.MustParsePrefix("10.0.0.99/24")}})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.pc.Close()) })
 	l.keys, err = keys.Create(filepath.Join(t.TempDir(), "keys"))
@@ -58,24 +61,36 @@ func newWiredLAN(t *testing.T) *wiredLAN {
 	return l
 }
 
+func (l *wiredLAN) port(c vswitch.PortConfig) *vswitch.Port {
+	p, err := l.wire.Add(c)
+	require.NoError(l.t, err)
+	return p
+}
+
 // add serves a node as the image does, at 10.0.0.1 and up.
 func (l *wiredLAN) add(name string) client.Config {
+	return l.addOn(name, l.port(vswitch.PortConfig{Tagged: []uint16{7}}), "")
+}
+
+// addOn is add with a NIC, and more entries of networks, in which ID is the node's number.
+func (l *wiredLAN) addOn(name string, port ether.Link, more string) client.Config {
 	t, id := l.t, len(l.nodes)+1
 	m := nodetest.NewMachine(t, 64<<20)
-	port, err := l.wire.Add(vswitch.PortConfig{Tagged: []uint16{7}})
-	require.NoError(t, err)
 	m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, byte(id)}, Link: port}}
-	n, _ := m.NewNode(t, fmt.Sprintf("node: {name: %s}\npools: [{name: main, device: sda}]\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.0.%d/24}]", name, id))
+	n, _ := m.NewNode(t, fmt.Sprintf("node: {name: %s}\npools: [{name: main, device: sda}]\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.0.%d/24%s}%s]",
+		name, id, l.lanKeys, strings.ReplaceAll(more, "ID", fmt.Sprint(id))))
 	l.nodes = append(l.nodes, n)
 	n.Rollback.SetTimes(rollback.Times{Delay: 2 * time.Second, Settle: 5 * time.Second, Limit: 15 * time.Second})
 	require.NoError(t, n.Pools.List()[0].Create(false))
-	c := server.Config{Node: n, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	c := server.Config{Node: n, Control: control.NewLocal(n), Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 	}}
+	var err error
 	c.Keys, err = l.keys.Node(name)
 	require.NoError(t, err)
 	c.Cluster, err = member.New(member.Config{Node: n, Keys: c.Keys, CPUs: 2})
 	require.NoError(t, err)
+	l.controls, l.members = append(l.controls, c.Control), append(l.members, c.Cluster)
 	listener, err := n.Networks.Listen(bundle.RoleManagement, 443)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())

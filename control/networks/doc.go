@@ -1,3 +1,3 @@
-// Package networks describes switches, bonds and their traffic for the API, and tells the node
+// Package networks describes switches, bonds and their traffic for the API, tests paths, and tells the node
 // which addresses are its cluster's.
 package networks

@@ -36,6 +36,7 @@ type Transport interface {
 // API is the part of another node's API that this node uses.
 type API interface {
 	rolling.Node
+	Checks
 	VMs(ctx context.Context) ([]v1.VM, error)
 	VM(ctx context.Context, name string) (v1.VM, error)
 	Tasks(ctx context.Context, query string) ([]v1.Task, error)
@@ -57,6 +58,13 @@ type API interface {
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
 	Keys(ctx context.Context) (v1.NodeKeys, error)
 	Replicas(ctx context.Context) ([]v1.Replica, error)
+}
+
+// Checks is a node's part in a check of its cluster.
+type Checks interface {
+	Facts(ctx context.Context) (v1.CheckFacts, error)
+	Probe(ctx context.Context, p v1.Probes) ([]v1.PingResult, error)
+	Beacons(ctx context.Context, b v1.Beacons) ([]v1.BeaconsHeard, error)
 }
 
 // Timeout bounds the wait for another node's status.

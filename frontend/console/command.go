@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/config/settings"
 	"ringo/node/vm"
 )
 
@@ -15,7 +16,9 @@ type command struct {
 	name     string // "vm start"
 	args     []arg
 	required int // number of required args
-	help     string
+	// flags may follow the args, which then are all required.
+	flags []settings.Flag
+	help  string
 	// note is shown at once when a slow command starts.
 	note string
 	run  func(context.Context, *Console, []string) (result, error)
@@ -57,7 +60,7 @@ var commands []command
 
 // Filled in here because help reads the list.
 func init() {
-	commands = slices.Concat([]command{helpCommand}, vmCommands, []command{resizeMemoryCommand, diskMoveCommand}, cdromCommands, snapshotCommands, hardwareCommands, nodeCommands)
+	commands = slices.Concat([]command{helpCommand}, vmCommands, []command{resizeMemoryCommand, diskMoveCommand}, cdromCommands, snapshotCommands, hardwareCommands, repairCommands, nodeCommands)
 }
 
 // usage is how the command is called.
@@ -70,7 +73,18 @@ func (c *command) usage() string {
 			s += " [" + a.name + "]"
 		}
 	}
+	if c.flags != nil {
+		s += " [FLAGS]"
+	}
 	return s
+}
+
+// description is the help with the flags. Each further line begins with indent.
+func (c *command) description(indent string) string {
+	if c.flags == nil {
+		return c.help
+	}
+	return c.help + "\n" + indent + "flags, as for ringoctl: " + strings.Join(flagNames(c.flags), " ")
 }
 
 // asked turns a line with -h, --help or ? into a help command for the words before it. These are
@@ -105,7 +119,7 @@ func find(words []string) (*command, []string, error) {
 
 // check reports whether the number of arguments is right.
 func (c *command) check(args []string) error {
-	if len(args) < c.required || len(args) > len(c.args) {
+	if len(args) < c.required || len(args) > len(c.args) && c.flags == nil {
 		return c.misused()
 	}
 	return nil
@@ -113,7 +127,7 @@ func (c *command) check(args []string) error {
 
 // misused returns the error for invalid arguments.
 func (c *command) misused() error {
-	return fmt.Errorf("usage: %s\n       %s", c.usage(), c.help)
+	return fmt.Errorf("usage: %s\n       %s", c.usage(), c.description("       "))
 }
 
 // call runs the command. A panic fails only the command.
@@ -142,7 +156,7 @@ var helpCommand = command{
 		if err != nil {
 			return result{}, err
 		}
-		return result{text: c.usage() + "\n  " + c.help + "\n"}, nil
+		return result{text: c.usage() + "\n  " + c.description("  ") + "\n"}, nil
 	},
 }
 

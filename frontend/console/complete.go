@@ -43,6 +43,8 @@ func (k *Console) candidates(words []string) (next []string) {
 		case slices.Equal(words[:len(name)], name):
 			if n := len(words) - len(name); n < len(c.args) {
 				next = append(next, k.values(c.args[n].kind)...)
+			} else if !strings.HasPrefix(words[len(words)-1], "--") {
+				next = append(next, flagNames(c.flags)...)
 			}
 		}
 	}

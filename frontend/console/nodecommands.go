@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/node"
 )
 
 // logLines is how many lines "log" shows by default.
@@ -20,8 +21,11 @@ var nodeCommands = []command{
 	{name: "report", args: []arg{{"log", argOther}}, help: "describes the machine, to send when something does not work; log adds the log", run: showReport},
 	{name: "logout", help: "lets the next user log in, if the console asks for a login", run: logOut},
 	{name: "poweroff", help: "shuts the VMs down, then turns the machine off",
-		note: fmt.Sprintf("each VM has its shutdown-timeout, by default %s; Ctrl-C gives up\n", bundle.DefaultShutdownTimeout), run: powerOff},
+		note: shutdownNote, run: shutDown((*node.Node).PowerOff)},
+	{name: "node restart", help: "shuts the VMs down, then restarts the machine", note: shutdownNote, run: shutDown((*node.Node).Restart)},
 }
+
+var shutdownNote = fmt.Sprintf("each VM has its shutdown-timeout, by default %s; Ctrl-C gives up\n", bundle.DefaultShutdownTimeout)
 
 // showLog is "log".
 func showLog(_ context.Context, k *Console, args []string) (result, error) {
@@ -60,11 +64,13 @@ func logOut(_ context.Context, k *Console, _ []string) (result, error) {
 	return result{over: true}, nil
 }
 
-// powerOff is "poweroff". It returns only if the machine stays on.
-func powerOff(ctx context.Context, k *Console, _ []string) (result, error) {
-	err := k.cfg.Node.PowerOff(ctx)
-	if errors.Is(err, context.Canceled) {
-		return result{}, errors.New("interrupted; the machine stays on, and so do the VMs that are not off yet")
+// shutDown makes "poweroff" or "node restart". They return only if the machine stays on.
+func shutDown(end func(*node.Node, context.Context) error) func(context.Context, *Console, []string) (result, error) {
+	return func(ctx context.Context, k *Console, _ []string) (result, error) {
+		err := end(k.cfg.Node, ctx)
+		if errors.Is(err, context.Canceled) {
+			return result{}, errors.New("interrupted; the machine stays on, and so do the VMs that are not off yet")
+		}
+		return result{}, err
 	}
-	return result{}, err
 }

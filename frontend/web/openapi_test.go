@@ -62,6 +62,9 @@ var notOnThePage = map[string]string{
 	"change-vm":                "patch-vm does the same, and keeps the rest of the text",
 	"change-vm-text":           "patch-vm does the same, and names the user's lines",
 	"list-migration-addresses": "only nodes call it",
+	"get-check-facts":          "only nodes call it",
+	"run-check-pings":          "only nodes call it",
+	"run-check-beacons":        "only nodes call it",
 }
 
 // notInTheClient are those that package client, and so ringoctl, does not call.
@@ -89,6 +92,9 @@ var notInTheClient = map[string]string{
 	"change-vm":                "patch-vm and change-vm-text do the same",
 	"receive-vm":               "only nodes call it",
 	"list-migration-addresses": "only nodes call it",
+	"get-check-facts":          "only nodes call it",
+	"run-check-pings":          "only nodes call it",
+	"run-check-beacons":        "only nodes call it",
 }
 
 // operations maps "METHOD /path" to the operation's ID.

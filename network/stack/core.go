@@ -48,6 +48,7 @@ type core struct {
 	ipv6      bool
 	keepalive keepalive
 	accounts  accounts
+	watchers  watchers
 	addresses atomic.Pointer[[]netip.Prefix] // of setAddresses
 
 	broken func(reason any, stack []byte) // called once
@@ -137,6 +138,7 @@ func (k *core) receive() {
 func (k *core) deliver(a *arrival) {
 	v := a.view
 	defer k.intake.done(a)
+	k.watchers.show(v.AsSlice())
 	protocol, what := admit(v.AsSlice(), k.link.mac, a.sound)
 	switch what {
 	case malformed:

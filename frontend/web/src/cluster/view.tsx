@@ -3,6 +3,7 @@ import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, url, type Schema} from "../api"
 import {isHibernated, join, percent, size, span, to} from "../format"
 import {editSharedSettings} from "../node/settings"
+import {check} from "../node/check"
 import {Upgrade} from "../node/upgrade"
 import {may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
@@ -104,12 +105,12 @@ export function ClusterView() {
 	const c = state.cluster
 	if (!c) return <><Head title="Cluster"/><section>
 		<p>This node is in no cluster. Nodes of a cluster restart the VMs of a lost one, and each shows all of them.</p>
-		<Buttons><Change look="main" run={create}>Create a cluster</Change><Change run={joinCluster}>Join a cluster</Change><Change run={addNode}>Add a node</Change></Buttons>
+		<Buttons><Change look="main" run={create}>Create a cluster</Change><Change run={joinCluster}>Join a cluster</Change><Change run={addNode}>Add a node</Change><Admin run={() => check("node")}>Check this node</Admin></Buttons>
 	</section></>
 	const several = c.members.length > 1
 	return <>
 		<Head title={`Cluster ${c.name}`}><span class="sum">{totals(c)}</span>{may("administer") && <Buttons>
-			<Change run={addNode}>Add a node</Change>{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
+			<Change run={addNode}>Add a node</Change><Admin run={() => check("cluster")}>Check</Admin>{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
 			<Menu label="More">
 				<Admin run={editSharedSettings}>Edit the shared settings</Admin>
 				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}

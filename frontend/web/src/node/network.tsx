@@ -5,6 +5,7 @@ import {state} from "../state"
 import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
+import {ping} from "./check"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
@@ -80,6 +81,7 @@ export function NetworkView() {
 				const entry = defined?.find(e => e.name === n.name)
 				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
 					{entry.scope && <span class="tag">all nodes</span>}
+					{n.addresses && <Admin label={`Ping on ${n.name}`} run={() => ping(n)}>Ping</Admin>}
 					<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>Edit</Admin>
 					<Admin label={`Delete ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
 						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : n.on ? `${n.on} keeps the uplinks.` : "Its uplinks become free.")}>Delete</Admin>

@@ -1,0 +1,168 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/node/health"
+	"ringo/node/network"
+)
+
+// networks compares the definitions of the nodes. It follows the tests of paths.
+func (r *report) networks() string {
+	if len(r.checked()) < 2 {
+		return ""
+	}
+	for _, name := range r.networkNames() {
+		have := slices.DeleteFunc(r.checked(), func(n *nodeInfo) bool { return n.network(name) == nil })
+		r.compareNodes(name, have)
+		r.compareKeys(name, slices.DeleteFunc(have, func(n *nodeInfo) bool { return !hasUplink(n.network(name)) }))
+	}
+	return counted("networks that are alike on "+list(r.checked()), len(r.networkNames()))
+}
+
+// compareNodes reports the nodes that lack a network, or its uplinks or an address on it.
+func (r *report) compareNodes(name string, have []*nodeInfo) {
+	some := func(f func(*v1.Network) bool) bool {
+		return slices.ContainsFunc(have, func(n *nodeInfo) bool { return f(n.network(name)) })
+	}
+	addressed := func(w *v1.Network) bool { return hasUplink(w) && len(addresses(w)) > 0 }
+	for _, n := range r.checked() {
+		switch w := n.network(name); {
+		case w == nil:
+			state := v1.CheckWarning
+			if some(func(w *v1.Network) bool { return hasUplink(w) && len(w.Ports) > 0 }) { // a VM or a node uses it
+				state = v1.CheckFailed
+			}
+			r.add(state, n.name, "define it for all nodes with ringoctl cluster export and ringoctl cluster apply", "it lacks the network %s of %s", name, list(have))
+		case !hasUplink(w) && some(hasUplink):
+			r.add(v1.CheckFailed, n.name, fmt.Sprintf("ringoctl net set %s --uplink %s=NIC", name, n.name), "its network %s has no uplink, unlike that of other nodes", name)
+		case !addressed(w) && some(addressed):
+			state := v1.CheckWarning
+			if slices.ContainsFunc(w.Roles, func(role string) bool { return role != string(bundle.RoleGuests) }) {
+				state = v1.CheckFailed
+			}
+			r.add(state, n.name, fmt.Sprintf("check DHCP, or ringoctl net set %s --address %s=ADDRESS/BITS", name, n.name), "it has no address on the network %s, unlike other nodes", name)
+		}
+	}
+}
+
+// compareKeys reports what differs. Sites may have their own VLANs and subnets, so those fail only with a path.
+func (r *report) compareKeys(name string, nodes []*nodeInfo) {
+	byPaths := v1.CheckWarning
+	if r.broken[name] {
+		byPaths = v1.CheckFailed
+	}
+	for _, key := range []struct {
+		what, flag, state string
+		value             func(*v1.Network) string
+	}{
+		{"MTUs", "mtu", v1.CheckFailed, func(w *v1.Network) string { return fmt.Sprint(w.MTU) }},
+		{"VLANs", "vlan", byPaths, vlanOf},
+		{"subnets", "address", byPaths, subnetsOf},
+		{"roles", "role", v1.CheckWarning, func(w *v1.Network) string { return strings.Join(w.Roles, "+") }},
+	} {
+		if text := differences(nodes, func(n *nodeInfo) string { return key.value(n.network(name)) }); text != "" {
+			r.add(key.state, "", fmt.Sprintf("make them alike with ringoctl net set %s --%s", name, key.flag), "the %s of the network %s differ: %s", key.what, name, text)
+		}
+	}
+}
+
+func vlanOf(w *v1.Network) string {
+	if w.VLAN == 0 {
+		return "untagged"
+	}
+	return fmt.Sprint(w.VLAN)
+}
+
+func subnetsOf(w *v1.Network) string {
+	var all []string
+	for _, a := range addresses(w) {
+		all = append(all, a.Masked().String())
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), "+")
+}
+
+// duplicates reports addresses that two nodes have, or a node and another machine.
+func (r *report) duplicates() string {
+	type address struct{ network, host string }
+	owners, tested := map[address][]*nodeInfo{}, 0
+	r.planned(ownAddress, func(n *nodeInfo, p *probe) {
+		owners[address{p.Network, p.Host}] = append(owners[address{p.Network, p.Host}], n)
+	})
+	r.planned(ownAddress, func(n *nodeInfo, p *probe) {
+		switch all := owners[address{p.Network, p.Host}]; {
+		case len(all) > 1:
+			r.add(v1.CheckFailed, "", fmt.Sprintf("give each its own with ringoctl net set %s --address NODE=ADDRESS/BITS", p.Network),
+				"%s have the same address %s on the network %s", list(all), p.Host, p.Network)
+		case p.result == nil:
+		case p.result.Outcome != v1.PingOK:
+			r.add(v1.CheckFailed, n.name, p.result.Fix, "network %s: %s", p.Network, p.result.Text)
+		default:
+			tested++
+		}
+	})
+	return counted("addresses of nodes for which no other machine answers", tested)
+}
+
+// uplinks judges the bonds.
+func (r *report) uplinks() string {
+	count := 0
+	for _, n := range r.checked() {
+		var heartbeat []string
+		for _, w := range n.facts.Networks {
+			if hasRole(&w, bundle.RoleHeartbeat) && len(w.Addresses) > 0 {
+				heartbeat = append(heartbeat, w.Uplinks...)
+			}
+			before := len(r.findings)
+			if w.Bond != nil {
+				count += len(w.Bond.Members)
+				r.bond(n, &w)
+			}
+			for _, p := range n.problems(health.Bond, health.NoLink) { // what the node has found over time
+				if p.Object == "network "+w.Name && len(r.findings) == before {
+					found, fix, _ := strings.Cut(p.Text, "; ")
+					r.add(v1.CheckFailed, n.name, strings.TrimPrefix(fix+"; see ringoctl net show "+w.Name, "; "), "%s", found)
+				}
+			}
+		}
+		if slices.Sort(heartbeat); len(slices.Compact(heartbeat)) == 1 && len(r.nodes) > 1 {
+			r.add(v1.CheckWarning, n.name, "add an uplink to the bond, or a second network with the role heartbeat", "its heartbeats depend on the one NIC %s", heartbeat[0])
+		}
+	}
+	return counted("uplinks that work", count)
+}
+
+func (r *report) bond(n *nodeInfo, w *v1.Network) {
+	var speeds []int
+	if w.Bond.Fallback {
+		r.add(v1.CheckFailed, n.name, "put its switch ports into an LACP port channel, or remove bond: lacp", "the network %s has no LACP partner, and works as active-backup", w.Name)
+	}
+	for _, m := range w.Bond.Members {
+		bad := func(found, fix string) {
+			r.add(v1.CheckFailed, n.name, fix, "the uplink %s of the network %s %s", m.NIC, w.Name, found)
+		}
+		switch state := network.MemberState(m.State); {
+		case state == network.Down:
+			bad("has no link", "check its cable and its switch port")
+		case state == network.Looped:
+			bad("leads back to that network", "check its cable")
+		case w.Bond.Fallback:
+		case state == network.NoPartner:
+			bad("gets no LACPDUs", "check its cable, and that its switch port is in the port channel")
+		case state == network.Negotiating, state == network.Standby && w.Bond.Mode == string(bundle.BondLACP):
+			bad("is not in the port channel", "check the settings of its switch port, and that all uplinks lead to one switch or MLAG pair")
+		}
+		if i := slices.IndexFunc(n.facts.NICs, func(c v1.NIC) bool { return c.Name == m.NIC && c.Speed > 0 }); i >= 0 {
+			speeds = append(speeds, n.facts.NICs[i].Speed)
+		}
+	}
+	if len(speeds) > 0 && slices.Min(speeds) != slices.Max(speeds) {
+		r.add(v1.CheckWarning, n.name, "check the cable and the switch port of the slower one; ringoctl nic list has the speeds",
+			"the uplinks of the network %s have %d and %d Mbit/s", w.Name, slices.Min(speeds), slices.Max(speeds))
+	}
+}

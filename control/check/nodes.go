@@ -1,0 +1,128 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/node/health"
+)
+
+// Differences between clocks.
+const clockWarning, clockFailure = 2 * time.Second, time.Minute
+
+// members reports the nodes that take no part, or not a full one.
+func (r *report) members() string {
+	for _, n := range r.nodes {
+		switch {
+		case n.status == nil:
+			r.add(v1.CheckSkipped, n.name, "check its power and its management network; its console has net show, net ping and net set",
+				"nothing is checked on it or towards it: %s", n.absent)
+			continue
+		case n.old:
+			r.add(v1.CheckSkipped, n.name, "update it with ringoctl cluster update", "its networks and storage are not checked: Ringo %s cannot do that", n.status.Software)
+		case n.facts == nil:
+			r.add(v1.CheckSkipped, n.name, "run the check again", "its networks and storage are not checked: %s", n.absent)
+		case n.probeError != "":
+			r.add(v1.CheckSkipped, n.name, "run the check again", "the paths from it are not checked: %s", n.probeError)
+		}
+		if n.status.Health.NotReady {
+			r.add(v1.CheckFailed, n.name, "repair its heartbeat network, or wait if it has just started; ringoctl node show has details", "it has no lease, or cannot write the cluster's log")
+		}
+	}
+	return "answering: " + list(r.nodes)
+}
+
+// problems are those of some kinds that the node reports by itself.
+func (n *nodeInfo) problems(kinds ...health.Kind) []v1.HealthProblem {
+	return slices.DeleteFunc(slices.Clone(n.status.Health.Details), func(p v1.HealthProblem) bool { return !slices.Contains(kinds, health.Kind(p.Kind)) })
+}
+
+func (r *report) witnesses() string {
+	links := 0
+	for _, n := range r.checked() {
+		for _, name := range slices.Sorted(maps.Keys(n.facts.Witnesses)) {
+			if links++; n.facts.Witnesses[name] != "" {
+				r.add(v1.CheckFailed, n.name, "check that ringoctl witness runs, and that firewalls pass TCP and UDP 7443 in both directions",
+					"it does not reach the witness %s: %s", name, n.facts.Witnesses[name])
+			}
+		}
+	}
+	return counted("links to a witness that work", links)
+}
+
+func (r *report) clocks() string {
+	const fix = "give all nodes the same time servers: ringoctl node set --all --ntp SERVER"
+	nodes := r.answering()
+	for _, n := range nodes {
+		for _, p := range n.problems(health.TimeServer) {
+			r.add(v1.CheckWarning, n.name, "check the time servers, and the path to them from the management network", "%s", p.Text)
+		}
+	}
+	if len(nodes) < 2 {
+		return ""
+	}
+	// Only what is beyond the uncertainty of the measurement counts.
+	first := slices.MaxFunc(nodes, func(a, b *nodeInfo) int { return cmp.Compare(a.ahead-a.uncertainty, b.ahead-b.uncertainty) })
+	last := slices.MinFunc(nodes, func(a, b *nodeInfo) int { return cmp.Compare(a.ahead+a.uncertainty, b.ahead+b.uncertainty) })
+	if certain := first.ahead - first.uncertainty - last.ahead - last.uncertainty; certain > clockWarning {
+		state := v1.CheckWarning
+		if certain > clockFailure {
+			state = v1.CheckFailed
+		}
+		r.add(state, "", fix, "the clock of %s is %v ahead of that of %s", first.name, (first.ahead - last.ahead).Round(100*time.Millisecond), last.name)
+	}
+	earliest, latest := nodes[0].ahead, nodes[0].ahead
+	for _, n := range nodes {
+		earliest, latest = min(earliest, n.ahead-n.uncertainty), max(latest, n.ahead+n.uncertainty)
+	}
+	return fmt.Sprintf("the clocks of %s differ by at most %v", list(nodes), (latest-earliest).Truncate(time.Millisecond)+time.Millisecond)
+}
+
+func (r *report) versions() string {
+	nodes := r.answering()
+	if len(nodes) == 0 {
+		return ""
+	}
+	if text := differences(nodes, func(n *nodeInfo) string { return n.status.Software }); text != "" {
+		r.add(v1.CheckWarning, "", "complete the update with ringoctl cluster update", "the versions differ: %s", text)
+	} else if slices.ContainsFunc(nodes, func(n *nodeInfo) bool { return n.status.CanGoBack }) {
+		r.add(v1.CheckWarning, "", "make it final with ringoctl cluster finalize", "the upgrade is not final, so the settings of this release are refused")
+	}
+	if text := differences(nodes, func(n *nodeInfo) string { return n.status.Level }); text != "" {
+		r.add(v1.CheckWarning, "", "a node takes its cluster's level once it has a lease", "the levels differ: %s", text)
+	}
+	return fmt.Sprintf("Ringo %s at level %s on %s", nodes[0].status.Software, nodes[0].status.Level, list(nodes))
+}
+
+func (r *report) processors() string {
+	for _, n := range r.answering() {
+		if n.status.Machine.Backend == "" {
+			r.add(v1.CheckFailed, n.name, "turn AMD-V or VT-x on in its firmware; ringoctl node show has the reason", "it cannot run VMs")
+		}
+	}
+	if r.cluster == nil || len(r.nodes) < 2 {
+		return ""
+	}
+	for _, m := range r.cluster.Members {
+		switch {
+		case m.Witness:
+		case m.Processor == nil:
+			r.add(v1.CheckSkipped, m.Name, "update it with ringoctl cluster update", "it has not reported its CPU features, so each VM sees the processor of its node")
+		case len(m.Lacks) > 0:
+			r.add(v1.CheckWarning, m.Name, "look for features that its firmware or microcode turns off; HA VMs do without them",
+				"it alone lacks these CPU features: %s", strings.Join(m.Lacks, " "))
+		}
+	}
+	for _, v := range r.cluster.VMs {
+		if len(v.Barred) > 0 {
+			r.add(v1.CheckFailed, v.Node, "stop and start the VM, so that it gets the cluster's CPU baseline",
+				"the VM %s has seen CPU features that %s lacks, and cannot migrate there", v.Name, strings.Join(v.Barred, ", "))
+		}
+	}
+	return "the nodes have a common CPU baseline, and no VM is barred from one"
+}

@@ -1,0 +1,161 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control/networks"
+)
+
+// planned calls f for the probes with a purpose.
+func (r *report) planned(why purpose, f func(*nodeInfo, *probe)) {
+	for _, n := range r.checked() {
+		for i := range n.probes {
+			if p := &n.probes[i]; p.purpose == why {
+				f(n, p)
+			}
+		}
+	}
+}
+
+// ran is planned for those with a result, and counts them. members reports the others.
+func (r *report) ran(why purpose, f func(*nodeInfo, *probe)) (count int) {
+	r.planned(why, func(n *nodeInfo, p *probe) {
+		if p.result != nil {
+			count++
+			f(n, p)
+		}
+	})
+	return count
+}
+
+// judgePing reports a ping that has failed or lost packets, and returns whether it has failed.
+func (r *report) judgePing(n *nodeInfo, p *probe, where string) bool {
+	x := p.result
+	if x.Outcome != v1.PingOK {
+		r.add(v1.CheckFailed, n.name, cmp.Or(x.Fix, "correct the address, or the network's DNS servers"), "%s on the network %s: %s", where, p.Network, x.Text)
+	} else if x.Received < x.Sent {
+		r.add(v1.CheckWarning, n.name, "look for a congested or faulty link", "%s on the network %s: %s", where, p.Network, x.Text)
+	}
+	return x.Outcome != v1.PingOK
+}
+
+func (r *report) paths() string {
+	return counted("paths between nodes that carry the full MTU", r.ran(peerPath, func(n *nodeInfo, p *probe) {
+		if r.judgePing(n, p, "to "+p.of) {
+			r.broken[p.Network] = true
+		}
+	}))
+}
+
+// filtered reports whether a firewall may have dropped or rejected an echo.
+func filtered(x *v1.PingResult) bool {
+	return x.Outcome == v1.PingTimeout || x.Outcome == v1.PingUnreachable
+}
+
+// gateways need not answer ping.
+func (r *report) gateways() string {
+	return counted("paths to gateways that work", r.ran(gatewayPath, func(n *nodeInfo, p *probe) {
+		if !filtered(p.result) || p.result.Gateway != "" {
+			r.judgePing(n, p, "to the gateway")
+		}
+	}))
+}
+
+func (r *report) storage() string {
+	for _, n := range r.checked() {
+		for _, p := range n.facts.Portals {
+			if p.Network == "" {
+				r.add(v1.CheckFailed, n.name, "give a network an address and the role storage", "no network leads to the SAN %s", p.SAN)
+			}
+		}
+	}
+	type path struct {
+		from *nodeInfo
+		host string
+	}
+	open := map[path]bool{} // one of the host's portals
+	count := r.ran(portalPort, func(n *nodeInfo, p *probe) {
+		if !r.judgePing(n, p, "to the SAN "+p.of) {
+			open[path{n, p.Host}] = true
+		}
+	})
+	r.ran(portalMTU, func(n *nodeInfo, p *probe) {
+		switch {
+		case !open[path{n, p.Host}]: // it has a finding
+		case filtered(p.result):
+			r.add(v1.CheckWarning, n.name, "let the array answer ping, or test the MTU from its side", "the MTU to the SAN %s is unknown: %s does not answer ping", p.of, p.Host)
+		default:
+			r.judgePing(n, p, "to the SAN "+p.of)
+		}
+	})
+	return counted("paths to portals that take connections and carry the full MTU", count)
+}
+
+// vlans judges the beacons of the networks for guests.
+func (r *report) vlans() string {
+	count := 0
+	for _, n := range r.checked() {
+		if n.beaconError != "" {
+			r.add(v1.CheckSkipped, n.name, "run the check again", "the VLANs of its guests are not checked: %s", n.beaconError)
+			continue
+		}
+		for _, name := range r.beaconNetworks(n) {
+			count += r.vlan(n, n.network(name))
+		}
+	}
+	return counted("paths between nodes in guests' VLANs that carry the full MTU", count)
+}
+
+// vlan judges what a node has heard on a network, and returns from how many peers it should have.
+func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
+	var heard v1.BeaconsHeard
+	if i := slices.IndexFunc(n.heard, func(h v1.BeaconsHeard) bool { return h.Network == w.Name }); i >= 0 {
+		heard = n.heard[i]
+	}
+	var silent, small []*nodeInfo
+	for _, peer := range r.checked() {
+		other := peer.network(w.Name)
+		if peer == n || peer.beaconError != "" || !needsBeacons(w, other) {
+			continue
+		}
+		switch peers++; {
+		case slices.Contains(heard.Full, peer.name):
+		case !slices.Contains(heard.Small, peer.name):
+			silent = append(silent, peer)
+		case other.MTU == w.MTU: // else that difference has a finding
+			small = append(small, peer)
+		}
+	}
+	vlan, state := networks.VLANName(w.GuestVLAN), v1.CheckFailed
+	ports := fmt.Sprintf("on the switch ports of %s, on those of the other nodes, and between the switches", strings.Join(w.Uplinks, ", "))
+	fix := fmt.Sprintf("allow %s %s", vlan, ports)
+	switch {
+	case silent == nil && small == nil:
+		return peers
+	case r.late:
+		r.add(v1.CheckSkipped, n.name, "run the check again", "%s of the network %s is not checked: a node was too slow to take part", vlan, w.Name)
+		return peers
+	case w.GuestVLAN == 0 && isTrunk(n, w):
+		state, fix = v1.CheckWarning, "if no VM uses it without a VLAN, remove the network's role guests; else "+fix
+	case silent != nil:
+		r.broken[w.Name] = true
+	}
+	if silent != nil {
+		r.add(state, n.name, fix, "guests on the network %s get no frames from %s in %s", w.Name, list(silent), vlan)
+	}
+	if small != nil {
+		r.add(v1.CheckFailed, n.name, fmt.Sprintf("allow an MTU of %d %s, or lower the network's mtu", w.MTU, ports),
+			"guests on the network %s get small frames from %s, but none with %d bytes", w.Name, list(small), w.MTU)
+	}
+	return peers
+}
+
+// isTrunk reports whether a node sends tagged frames of its own by a network's uplinks, which then may have no
+// untagged VLAN.
+func isTrunk(n *nodeInfo, w *v1.Network) bool {
+	return w.VLAN != 0 || slices.ContainsFunc(n.facts.Networks, func(o v1.Network) bool { return o.On == w.Name })
+}

@@ -1,0 +1,39 @@
+package clustercmd
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/ctl/cli"
+)
+
+func checkCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "check", Args: cli.Exactly(0), Short: "validate networks, storage paths, clocks, versions and processors, also of a single node",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			x, err := c.Cluster().Check(cmd.Context())
+			if err != nil {
+				return err
+			}
+			count := map[string]int{}
+			for _, f := range x.Findings {
+				count[f.State]++
+			}
+			err = cli.Show(cmd, x, func(row func(...any)) {
+				row("STATE", "CHECK", "NODE", "FINDING")
+				for _, f := range x.Findings {
+					if row(f.State, f.Check, f.Node, f.Text); f.Fix != "" {
+						row("", "", "", "fix: "+f.Fix)
+					}
+				}
+			})
+			if err == nil && !x.OK {
+				err = fmt.Errorf("%d failed, %d not checked", count[v1.CheckFailed], count[v1.CheckSkipped])
+			}
+			return err
+		}),
+	}
+}

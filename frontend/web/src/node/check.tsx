@@ -1,0 +1,48 @@
+// Tests of the network: a ping from the node, and the check of the whole cluster.
+import {useState} from "preact/hooks"
+import {api, type Schema} from "../api"
+import {dialog} from "../ui/dialog"
+import type {Form} from "../ui/form"
+import {useLoad} from "../ui/hooks"
+import {Button, Facts, Hint, Table, Wrong} from "../ui/parts"
+
+const blank = {host: "", size: "", port: ""}
+
+function Ping({network: n, form: f}: {network: Schema["Network"], form: Form<typeof blank>}) {
+	const [found, setFound] = useState<Schema["PingResult"] | Error | null>(null)
+	const run = async () => {
+		setFound(null)
+		const body = {host: f.values.host.trim(), size: Number(f.values.size), port: Number(f.values.port)}
+		setFound(await api("POST /v1/networks/{name}/ping", {name: n.name, body}).catch(e => e as Error))
+	}
+	return <div onKeyDown={e => {
+		if (e.key !== "Enter" || !(e.target instanceof HTMLInputElement)) return
+		e.preventDefault() // it would close the dialog
+		void run()
+	}}>
+		{f.text("host", "Host")}
+		<div class="pair">
+			{f.number("size", "Packet size", 28, n.mtu, {placeholder: "64", help: `${n.mtu} tests the MTU.`})}
+			{f.number("port", "TCP port", 1, 65535, {placeholder: "none: ICMP"})}
+		</div>
+		<p><Button run={run}>Send</Button></p>
+		{found instanceof Error ? <Wrong>{found.message}</Wrong> :
+			found && <Facts list={[["Result", <span class={found.outcome === "ok" ? "" : "wrong"}>{found.text}</span>], ["Fix", found.fix], ["From", found.source], ["Gateway", found.gateway], ["MAC address", found.macs?.join(", ")]]}/>}
+	</div>
+}
+
+export const ping = (network: Schema["Network"]) =>
+	dialog({title: `Ping on ${network.name}`, yes: "Close", values: blank, body: form => <Ping network={network} form={form}/>})
+
+function Findings() {
+	const {data, error} = useLoad(() => api("POST /v1/cluster/check"), [])
+	if (!data) return error ? <Wrong>{error.message}</Wrong> : <><p>The nodes test their paths.</p><progress aria-label="Checking"/></>
+	return <>
+		{data.ok ? <p>Nothing has failed.</p> : <Wrong>Some tests have failed, or could not run.</Wrong>}
+		<Table head={["State", "Check", "Node", "Finding"]} rows={data.findings.map(f => [
+			<span class={f.state === "failed" ? "wrong" : ""}>{f.state.replace("-", " ")}</span>, f.check, f.node, <>{f.text}{f.fix && <Hint>Fix: {f.fix}</Hint>}</>,
+		])}/>
+	</>
+}
+
+export const check = (what: string) => dialog({title: `Check of the ${what}`, yes: "Close", wide: true, values: {}, body: () => <Findings/>})

@@ -1,0 +1,86 @@
+package stack
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"gvisor.dev/gvisor/pkg/tcpip"
+
+	"ringo/network/ether"
+)
+
+// watchers get the frames for netstack too.
+type watchers struct {
+	mu   sync.Mutex // for changes
+	list atomic.Pointer[[]*func([]byte)]
+}
+
+func (w *watchers) change(f func([]*func([]byte)) []*func([]byte)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var list []*func([]byte)
+	if last := w.list.Load(); last != nil {
+		list = slices.Clone(*last)
+	}
+	w.list.Store(new(f(list)))
+}
+
+func (w *watchers) show(frame []byte) {
+	if list := w.list.Load(); list != nil {
+		for _, see := range *list {
+			(*see)(frame)
+		}
+	}
+}
+
+// Watch calls see with each frame that arrives, but for those of Bulk connections, until stop. The frames are
+// not checked. see must not block or keep them.
+func (s *Stack) Watch(see func(frame []byte)) (stop func()) {
+	w := &s.now().watchers
+	w.change(func(list []*func([]byte)) []*func([]byte) { return append(list, &see) })
+	return func() { w.change(func(list []*func([]byte)) []*func([]byte) { return without(list, &see) }) }
+}
+
+// Emit sends a frame as it is.
+func (s *Stack) Emit(frame []byte) {
+	countingPort{s.config.Link, &s.counts}.Send([]ether.Frame{{Pieces: [][]byte{frame}, Len: len(frame)}})
+}
+
+// MAC is the stack's own address.
+func (s *Stack) MAC() ether.MAC { return s.config.MAC }
+
+// Route returns the source address for packets to an address, and the router or the address itself.
+func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
+	k := s.now()
+	k.guard(func() {
+		r, err := k.FindRoute(nic, tcpip.Address{}, addressOf(to), protocolOf(to), false)
+		if err != nil {
+			return
+		}
+		defer r.Release()
+		if local, nextHop, ok = addrOf(r.LocalAddress()), addrOf(r.NextHop()), true; !nextHop.IsValid() {
+			nextHop = to
+		}
+	})
+	return local, nextHop, ok
+}
+
+// Gateways are the routers of all routes, from wherever they come.
+func (s *Stack) Gateways() (all []netip.Addr) {
+	for _, r := range s.now().GetRouteTable() {
+		if a := addrOf(r.Gateway); a.IsValid() && !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// IsRefused reports whether Dial by tcp has failed because the port is closed.
+func IsRefused(err error) bool {
+	e, ok := errors.AsType[*net.OpError](err)
+	return ok && e.Err.Error() == new(tcpip.ErrConnectionRefused).String()
+}
