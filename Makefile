@@ -252,6 +252,9 @@ $(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go q
 $(CACHE)/initramfs-bond.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-bond tools
 	build/bin/mkdemo -o $(CACHE) bond
 
+$(CACHE)/initramfs-switch.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-bond need-lio tools
+	build/bin/mkdemo -o $(CACHE) switch
+
 $(CACHE)/initramfs-agent.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/testinit/*.go) | need-kernel need-agent tools
 	build/bin/mkdemo -o $(CACHE) agent
 

@@ -108,6 +108,11 @@ type Case struct {
 	PartnerCables int
 	// PartnerNIC is QEMU's device for those NICs, each behind a root port of a Q35; "": virtio.
 	PartnerNIC string
+	// Switch makes two cables to a Linux bridge in a VM the only NICs of each node. It has the commands that
+	// configure that before the nodes start; see Lab.startSwitch.
+	Switch []string
+	// Tap sees each frame on those cables, on many goroutines, and must not keep it.
+	Tap func(frame []byte)
 	// Unlike changes the machine of node number i, from 0, where they are not all alike.
 	Unlike func(i int, s *Case)
 

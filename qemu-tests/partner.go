@@ -18,7 +18,10 @@ type partner struct {
 }
 
 // startPartner boots it, with so many cables. It logs into the lab's folder.
-func (l Lab) startPartner(cables int) (p *partner, err error) {
+func (l Lab) startPartner(cables int) (*partner, error) { return l.bootPartner("bond", cables) }
+
+// bootPartner boots a target of qemu-tests/targetinit. Its cables' NICs follow those of more.
+func (l Lab) bootPartner(target string, cables int, more ...string) (p *partner, err error) {
 	p = new(partner)
 	for range cables {
 		c, err := newPatchCable()
@@ -28,7 +31,7 @@ func (l Lab) startPartner(cables int) (p *partner, err error) {
 		}
 		p.Cables = append(p.Cables, c)
 	}
-	if p.VM, err = targettest.Boot(l.Build, l.folder(), "vmlinuz-cloud", "bond", p.arguments(1, "")...); err != nil {
+	if p.VM, err = targettest.Boot(l.Build, l.folder(), "vmlinuz-cloud", target, append(more, p.arguments(1, "")...)...); err != nil {
 		if p.close(); errors.Is(err, targettest.ErrNoVM) {
 			err = errors.Join(ErrAbsent, err)
 		}
@@ -39,8 +42,13 @@ func (l Lab) startPartner(cables int) (p *partner, err error) {
 
 // arguments are QEMU's for the NICs at one end, 0 or 1. The NICs are named nic0, nic1 and so on.
 // Linux runs LACP only on those that have a speed.
-func (p *partner) arguments(end int, model string) (args []string) {
-	for i, c := range p.Cables {
+func (p *partner) arguments(end int, model string) []string {
+	return cableArguments(p.Cables, end, model)
+}
+
+// cableArguments are those for the NICs of one machine, whose number makes their MAC addresses.
+func cableArguments(cables []*patchCable, machine int, model string) (args []string) {
+	for i, c := range cables {
 		device := "virtio-net-pci,speed=1000,duplex=full"
 		if model != "" {
 			args = append(args, "-device", fmt.Sprintf("pcie-root-port,id=slot%d,chassis=%d", i, 100+i))
@@ -48,7 +56,7 @@ func (p *partner) arguments(end int, model string) (args []string) {
 		}
 		args = append(args,
 			"-netdev", fmt.Sprintf("socket,id=cable%d,udp=%s,localaddr=127.0.0.1:0", i, c.conn.LocalAddr()),
-			"-device", fmt.Sprintf("%[3]s,id=nic%[1]d,netdev=cable%[1]d,mac=02:00:00:0b:%02[2]x:%02[1]x,romfile=", i, end, device))
+			"-device", fmt.Sprintf("%[3]s,id=nic%[1]d,netdev=cable%[1]d,mac=02:00:00:0b:%02[2]x:%02[1]x,romfile=", i, machine, device))
 	}
 	return args
 }
@@ -66,6 +74,8 @@ func (p *partner) close() {
 type patchCable struct {
 	conn   *net.UDPConn
 	Silent atomic.Bool // it loses all frames, and both ends keep their link
+	// Tap sees each frame, and must not keep it.
+	Tap atomic.Pointer[func(frame []byte)]
 }
 
 func newPatchCable() (*patchCable, error) {
@@ -73,6 +83,7 @@ func newPatchCable() (*patchCable, error) {
 	if err != nil {
 		return nil, err
 	}
+	_ = conn.SetReadBuffer(4 << 20) // a smaller one only loses more frames
 	c := &patchCable{conn: conn}
 	go c.carry()
 	return c, nil
@@ -84,6 +95,9 @@ func (c *patchCable) carry() {
 		n, from, err := c.conn.ReadFromUDPAddrPort(frame)
 		if err != nil {
 			return
+		}
+		if tap := c.Tap.Load(); tap != nil {
+			(*tap)(frame[:n])
 		}
 		if len(ends) < 2 && !slices.Contains(ends, from) {
 			ends = append(ends, from)

@@ -142,6 +142,13 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		defer p.close()
 		machines[0].Args, nodes[0].Partner = append(slices.Clip(machines[0].Args), p.arguments(0, s.PartnerNIC)...), p
 	}
+	if s.Switch != nil {
+		p, err := l.startSwitch(&s, nodes)
+		if err != nil {
+			return r.NotStarted(err)
+		}
+		defer p.close()
+	}
 	start := time.Now()
 	r.Log = filepath.Join(l.folder(), s.Name+".log")
 	k := &console{c: rules}

@@ -33,7 +33,7 @@
 #                modules for virtio devices, the host's clock, CDs, UEFI variables, and KVM
 #                (the benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
-#   bond         that kernel's bonding driver, the LACP partner in tests
+#   bond         that kernel's bonding driver, bridge and VLANs: the LACP partner and the switch in tests
 #   agent        Debian's qemu-guest-agent, unpacked into build/cache, for a guest of the tests
 #   keepalived   Debian's keepalived, unpacked into build/cache, for guests of the tests
 #   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
@@ -327,7 +327,8 @@ fetch_kernel() {
 			-o -name 'vmw_vsock_virtio_transport*.ko' -o -name button.ko -o -name evdev.ko \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
 			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
-		find "$tmp/unpacked" \( -name bonding.ko -o -name tls.ko \) -exec cp {} "$tmp/bond" \;
+		find "$tmp/unpacked" \( -name bonding.ko -o -name tls.ko -o -name bridge.ko -o -name stp.ko -o -name llc.ko \
+			-o -name 8021q.ko -o -name garp.ko -o -name mrp.ko \) -exec cp {} "$tmp/bond" \;
 		for module in $INITIATOR_MODULES; do
 			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/initiators" \;
 		done
@@ -373,8 +374,8 @@ step_lio() {
 
 step_bond() {
 	step_kernel
-	[ ! -s build/cache/bond/bonding.ko ] || return 0
-	is_debian || die "this is not Debian; put bonding.ko and tls.ko of build/cache/vmlinuz-cloud into build/cache/bond"
+	[ ! -s build/cache/bond/8021q.ko ] || return 0
+	is_debian || die "this is not Debian; put the modules bonding, tls, bridge, stp, llc, 8021q, garp and mrp of build/cache/vmlinuz-cloud into build/cache/bond"
 	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
 }
 

@@ -66,7 +66,7 @@ pools:
 		long = append(long, nodesUpdate(files, disks))
 	}
 	return append(long, []qt.Case{
-		nodesCut(node, disks), nodesCluster(files, disks), nodeHostile(files, disks), nodeRequests(files, disks), nodeBonds(), nodesVRRP(),
+		nodesCut(node, disks), nodesCluster(files, disks), nodeHostile(files, disks), nodeRequests(files, disks), nodeBonds(), nodesVRRP(), nodesTrunk(files, disks),
 		{
 			Name: "api", About: "VMs on volumes, made and used over the network, one brought back to what it was", SMP: 3, Memory: "1G", Timeout: 5 * time.Minute, Exit: qt.Killed,
 			Config: strings.Replace(node, "10.0.2.100/24", "[10.0.2.100/24, slaac]", 1), Files: files, Args: disks, Manage: makeAndUse,

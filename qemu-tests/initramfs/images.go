@@ -28,6 +28,7 @@ func Images() []Image {
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},
 		{"bond", "is the other end of a node's bonds", bondFiles},
+		{"switch", "is a bridge with VLANs, and an iSCSI target", switchFiles},
 		{"agent", "the test program with Debian's qemu-guest-agent", agentFiles},
 		{"bench", "prints the time of its first instruction", benchFiles},
 	}

@@ -111,6 +111,15 @@ func bondFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return cloudTargetFiles(ctx, root, "bond", modules.Bonding())
 }
 
+// switchFiles has it with the bridge too, and with LIO.
+func switchFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	records, err := lioFiles(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	return withModules(root, "bond", modules.Switch(), records)
+}
+
 // cloudTargetFiles is targetFiles with the virtio drivers of the guests' kernel.
 func cloudTargetFiles(ctx context.Context, root, target string, names []string) ([]cpio.Record, error) {
 	records, err := driverFiles(root, modules.Dir[1:], func(_ int, name string) string { return name })
@@ -127,6 +136,16 @@ func nvmetFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 
 // targetFiles adds a target's modules and its init to records.
 func targetFiles(ctx context.Context, root, target string, names []string, records []cpio.Record) ([]cpio.Record, error) {
+	records, err := withModules(root, target, names, records)
+	if err != nil {
+		return nil, err
+	}
+	data, err := program(ctx, root, "amd64", "./qemu-tests/targetinit")
+	return append(records, cpio.StaticFile("init", string(data), 0o755)), err
+}
+
+// withModules adds modules from a target's folder of the cache to records.
+func withModules(root, target string, names []string, records []cpio.Record) ([]cpio.Record, error) {
 	for _, name := range names {
 		data, err := os.ReadFile(filepath.Join(root, "build/cache", target, name+".ko"))
 		if err != nil {
@@ -134,8 +153,7 @@ func targetFiles(ctx context.Context, root, target string, names []string, recor
 		}
 		records = append(records, cpio.StaticFile(path.Join(modules.Dir[1:], name+".ko"), string(data), 0o644))
 	}
-	data, err := program(ctx, root, "amd64", "./qemu-tests/targetinit")
-	return append(records, cpio.StaticFile("init", string(data), 0o755)), err
+	return records, nil
 }
 
 // testFiles builds the program that is init of the test guest, and its 32-bit

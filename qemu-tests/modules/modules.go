@@ -37,6 +37,9 @@ func LIO() []string {
 // Bonding are the modules of the bonding driver, likewise. Load leaves them out.
 func Bonding() []string { return []string{"tls", "bonding"} }
 
+// Switch are Bonding, and the modules of the bridge and of VLANs.
+func Switch() []string { return append(Bonding(), "llc", "stp", "bridge", "garp", "mrp", "8021q") }
+
 // NVMet are the modules of the NVMe/TCP target and of its NIC, likewise, in the newer kernel that
 // has them.
 func NVMet() []string {

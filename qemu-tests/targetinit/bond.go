@@ -34,7 +34,7 @@ func (bonds) command(words []string) error {
 		if err != nil {
 			return err
 		}
-		return createBond(words[1], words[2], address, words[4:])
+		return createBond(words[1], words[2], address, 1500, words[4:])
 	case is(words, "down", 1):
 		return linuxio.SetNICFlags(words[1], 0)
 	case is(words, "up", 1):
@@ -50,7 +50,7 @@ func (bonds) command(words []string) error {
 	return fmt.Errorf("unknown command %q", words)
 }
 
-func createBond(name, mode string, address netip.Addr, nics []string) error {
+func createBond(name, mode string, address netip.Addr, mtu int, nics []string) error {
 	dir := netDir + "/" + name + "/bonding"
 	var errs []error
 	if _, err := os.Stat(dir); err == nil {
@@ -61,7 +61,7 @@ func createBond(name, mode string, address netip.Addr, nics []string) error {
 	if mode == "802.3ad" {
 		errs = append(errs, set(dir, "lacp_rate", "fast"))
 	}
-	errs = append(errs, linuxio.StartNIC(name, address, 1500))
+	errs = append(errs, linuxio.StartNIC(name, address, mtu))
 	for _, nic := range nics {
 		errs = append(errs, set(dir, "slaves", "+"+nic))
 	}

@@ -27,6 +27,14 @@
 //	down NIC, up NIC                      take a NIC down; bring it up
 //	connect HOST:PORT COUNT DURATION      make so many TCP connections, which all must be answered
 //
+// With target=switch it is a bridge that filters VLANs, and takes LIO's commands too:
+//
+//	trunk BOND NIC NIC                    add an LACP bond as a port without VLANs, with the MTU 9000
+//	allow BOND VLAN, deny BOND VLAN       add a tagged VLAN to a port; remove it
+//	mtu BOND BYTES                        change a port's MTU
+//	address VLAN ADDRESS                  give the VM an address in a VLAN
+//	echo PORT, forward PORT HOST:PORT     serve a TCP port: send back what arrives; pass it on
+//
 // Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL
 // metadata.
 package main
