@@ -92,8 +92,8 @@ func (f field) natSubnet() netip.Prefix {
 	return netip.Prefix{}
 }
 
-// parseForward reads PROTOCOL/PORT=TARGET:PORT. The second port defaults to the first.
-func parseForward(s string) (x Forward, ok bool) {
+// ParseForward reads PROTOCOL/PORT=TARGET:PORT. The second port defaults to the first.
+func ParseForward(s string) (x Forward, ok bool) {
 	service, target, _ := strings.Cut(s, "=")
 	protocol, port, _ := strings.Cut(strings.TrimSpace(service), "/")
 	host, to, hasPort := strings.Cut(strings.TrimSpace(target), ":")
@@ -115,7 +115,7 @@ func parseForward(s string) (x Forward, ok bool) {
 func (f field) forward(n *NAT) {
 	const what = "the node's port and a guest's, such as tcp/2222=web:22 or udp/5353=192.168.50.10:53"
 	s, isScalar := f.scalar(what)
-	switch x, ok := parseForward(s); {
+	switch x, ok := ParseForward(s); {
 	case !isScalar:
 	case !ok:
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)

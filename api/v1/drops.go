@@ -26,7 +26,10 @@ type Drops struct {
 }
 
 // All yields the reasons that have occurred, by their names in JSON, with their counts.
-func (d Drops) All() iter.Seq2[string, uint64] {
+func (d Drops) All() iter.Seq2[string, uint64] { return countsOf(d) }
+
+// countsOf yields the fields of a struct of counters that are not 0.
+func countsOf(d any) iter.Seq2[string, uint64] {
 	return func(yield func(string, uint64) bool) {
 		for f, v := range reflect.ValueOf(d).Fields() {
 			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); v.Uint() != 0 && !yield(name, v.Uint()) {

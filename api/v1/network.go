@@ -40,6 +40,7 @@ type Network struct {
 	// Addresses are those that the node has now, however it got them.
 	Addresses []string `json:"addresses,omitempty" doc:"the node's addresses, with prefix length"`
 	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks of its own"`
+	NAT       *NAT     `json:"nat,omitempty"`
 
 	On        string   `json:"on,omitempty" doc:"the network whose uplinks it shares, and which counts their traffic"`
 	VLAN      int      `json:"vlan,omitempty" doc:"of the node's own traffic"`

@@ -40,6 +40,13 @@ func canonicalRoute(s string) string {
 	return canonicalAddress(subnet) + " via " + canonicalAddress(router)
 }
 
+func canonicalForward(s string) string {
+	if f, ok := bundle.ParseForward(bundle.Trim(s)); ok {
+		return f.String()
+	}
+	return s
+}
+
 // canonicalSubnet is for a prefix that may be written as a single address.
 func canonicalSubnet(s string) string {
 	if p, err := netip.ParsePrefix(bundle.Trim(s)); err == nil && p.IsSingleIP() {

@@ -29,6 +29,9 @@ var (
 		{"dns", "dns", "the node's name servers", true, true},
 		{"vlan", "vlan", "the network's VLAN; with both addresses and uplinks, only that of the nodes' own traffic", false, false},
 		{"allowed-source", "allowed-sources", "an address or subnet that may connect to the page and the API", true, false},
+		{"nat", "nat", "a subnet such as 192.168.50.0/24, in which VMs get DHCP, DNS and a way out through the node's address", false, false},
+		{"nat-via", "nat-via", "the network that is that way out (default: management)", false, false},
+		{"forward", "forwards", "a port of the node that leads to a VM, as tcp/2222=VM:22 or NODE=tcp/2222=VM:22", true, true},
 		{"role", "roles", "management, migration, storage, heartbeat or guests", true, false},
 	}
 	SanFlags = []Flag{
@@ -50,7 +53,7 @@ var (
 // CutNode splits NODE=VALUE.
 func (f Flag) CutNode(text string) (node, value string, ok bool) {
 	node, value, ok = strings.Cut(text, "=")
-	if f.Key == "routes" { // a route has an equals sign of its own
+	if f.Key == "routes" || f.Key == "forwards" { // they have an equals sign of their own
 		ok = ok && !strings.Contains(node, "/") && (value == "" || strings.ContainsAny(value, "=/"))
 	}
 	return node, value, ok && f.PerNode

@@ -63,6 +63,7 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 	}
 	return m.Tasks.OfVM(name).ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
 		o.Progress = t.Progress
+		t.SetResult(m.Node.Networks.MigrationWarnings(v.Definition())...)
 		return m.Migrate(ctx, u, v, t.ID(), o)
 	})
 }

@@ -11,7 +11,7 @@ import (
 // Describe returns a network with its ports and uplinks.
 func Describe(n *network.Network) v1.Network {
 	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Carrier().Uplinks...), Outside: Traffic(n.UplinkStats()), Ports: []v1.Port{}}
-	x.Bond = describeBond(n.Bond())
+	x.Bond, x.NAT = describeBond(n.Bond()), describeNAT(n)
 	own := &n.Definition().Own
 	if x.VLAN, x.GuestVLAN = own.VLAN, n.GuestVLAN(); n.Carrier() != n {
 		x.On = n.Carrier().Name

@@ -19,6 +19,7 @@ func (w Writer) Network(n *v1.Network) {
 	w.row("addresses", strings.Join(n.Addresses, ", "))
 	w.row("routes", strings.Join(n.Routes, ", "))
 	w.row("allowed-sources", strings.Join(n.AllowedSources, ", "))
+	w.nat(n.NAT)
 	w.row("ports", fmt.Sprint(len(n.Ports)))
 	for _, p := range n.Ports {
 		if t := p.Traffic; t.Dropped > 0 {

@@ -37,6 +37,8 @@ type guest struct {
 	static    []addr // the oldest first
 	seen      time.Duration
 	limiter   limiter
+
+	nextWarning time.Duration // of a conflict
 }
 
 // addressTable says who has which address of a subnet. Nothing of it is stored: leases follow from
@@ -249,6 +251,10 @@ func (in *Inside) claim(mac ether.MAC, a addr, byARP bool) *guest {
 	case byARP && g.reserves(a):
 		in.give(a, g)
 	default:
+		if now := in.router.now; now >= g.nextWarning {
+			g.nextWarning = now + time.Hour
+			in.log("%v uses %v, which belongs to %v; it has no way out from that address, and gets its own by DHCP", g, a.ip(), last)
+		}
 		return nil
 	}
 	g.use(a, in.router.now)

@@ -59,6 +59,8 @@ func TestSpoofedSources(t *testing.T) {
 		require.Nil(t, r.send(web, segment(at(from), server, ack)), from)
 	}
 	require.Equal(t, 5, r.dropped(Spoofed))
+	require.Len(t, r.logged, 1)
+	require.Contains(t, r.logged[0], "VM web uses 192.168.50.11, which belongs to VM db")
 }
 
 func TestFloodCostsNoOtherGuestAConnection(t *testing.T) {

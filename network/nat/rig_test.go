@@ -1,6 +1,7 @@
 package nat
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"testing"
@@ -38,13 +39,16 @@ type rig struct {
 	settings          Settings
 	lab, uplink, host nettest.Sink
 	time              time.Duration
+	logged            []string
 }
 
 func newRig(t testing.TB, nics ...NIC) *rig {
 	r := &rig{TB: t, time: time.Hour}
 	r.lab.Takes, r.uplink.Takes = nettest.All, nettest.All
 	r.Router = New(func() time.Duration { return r.time }, func(reason any, stack []byte) { t.Errorf("%v\n%s", reason, stack) })
-	r.in = r.AddInside(&r.lab, gatewayMAC, prefix("192.168.50.0/24"), t.Logf)
+	r.in = r.AddInside(&r.lab, gatewayMAC, prefix("192.168.50.0/24"), func(format string, args ...any) {
+		r.logged = append(r.logged, fmt.Sprintf(format, args...))
+	})
 	r.out = r.AddOutside(&r.uplink, nodeMAC, 443)
 	r.setUplink(1500)
 	if nics == nil {

@@ -75,7 +75,23 @@ func (m *Manager) natNICs(w *Network) (all []nat.NIC) {
 			}
 		}
 	}
-	return append(all, running...)
+	return withoutSeededConflicts(append(all, running...))
+}
+
+// withoutSeededConflicts takes from cloud-init's reservations those that another NIC has in its addresses, which
+// only administrators can set.
+func withoutSeededConflicts(all []nat.NIC) []nat.NIC {
+	declared := map[netip.Prefix]bool{}
+	for _, n := range all {
+		for _, p := range n.Allowed {
+			declared[p] = true
+		}
+	}
+	for i := range all {
+		n := &all[i]
+		n.Reserved = slices.DeleteFunc(n.Reserved, func(a netip.Addr) bool { return declared[single(a)] && !slices.Contains(n.Allowed, single(a)) })
+	}
+	return all
 }
 
 // runningOn lists the NICs that have a port in a NAT network.

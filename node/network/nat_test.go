@@ -249,6 +249,24 @@ vms: [{name: web, VM, nics: [{network: lab}]}]
 	require.Zero(t, uplink.first.Load(), "frames with the priority of heartbeats")
 }
 
+func TestReservations(t *testing.T) {
+	n := newNATNode(t, `
+networks: [{name: lab, nat: 192.168.50.0/24}]
+vms:
+  - {name: tenant, VM, nics: [{network: lab}], cloud-init: {address: 192.168.50.10/24}}
+  - {name: seeded, VM, nics: [{network: lab}], cloud-init: {address: 192.168.50.11/24}}
+  - {name: web, VM, nics: [{network: lab, addresses: [10.0.0.1, 192.168.50.10]}]}
+`)
+	n.plug(0)
+	reserved := map[string]string{}
+	for _, l := range n.status().Leases {
+		if l.Reserved {
+			reserved[l.VM] = l.Address.String()
+		}
+	}
+	require.Equal(t, map[string]string{"seeded": "192.168.50.11", "web": "192.168.50.10"}, reserved)
+}
+
 func TestNATProblems(t *testing.T) {
 	for networks, want := range map[string]string{
 		"{name: san, addresses: 10.9.0.5/24, gateway: 10.9.0.1, roles: storage}":   "has no way out, since the node has no IPv4 address on a management network",

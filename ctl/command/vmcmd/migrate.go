@@ -48,10 +48,14 @@ func moveCommand() *cobra.Command {
 		}
 		m.To, _ = destinationOf(cmd, c, m.To)
 		before, _ := c.VMs().Get(cmd.Context(), args[0]) // the migration reports an error
-		err := cli.Await(cmd, c)(c.VMs().Migrate(cmd.Context(), args[0], client.Any, m))
-		switch {
-		case err != nil:
+		task, err := c.VMs().Migrate(cmd.Context(), args[0], client.Any, m)
+		if err = cli.Await(cmd, c)(task, err); err != nil {
 			return err
+		}
+		if task, _ = c.Tasks().Get(cmd.Context(), task.ID); task.Result != "" { // the migration is done anyway
+			cli.Warn(cmd, strings.Split(task.Result, "\n"))
+		}
+		switch {
 		case m.Check:
 			err = cli.Say(cmd, "%s: the precheck has passed", args[0])
 		case before.State == "stopped" || before.State == "created":

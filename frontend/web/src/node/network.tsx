@@ -6,10 +6,11 @@ import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
 import {ping} from "./check"
+import {NAT, natFields, noNAT} from "./nat"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
-const blank = {name: "", on: "", ...noUplinks, mtu: "", addresses: "", gateway: "", routes: "", dns: "", vlan: "", roles: "", "allowed-sources": ""}
+const blank = {name: "", on: "", ...noUplinks, mtu: "", addresses: "", gateway: "", routes: "", dns: "", vlan: "", roles: "", "allowed-sources": "", ...noNAT}
 
 const roles = ["management", "migration", "storage", "heartbeat", "guests"]
 
@@ -29,6 +30,7 @@ function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
 const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
 	{f.select("on", "Parent network", [["", "None: a switch of its own"], ...networks.filter(n => !n.on && n.name !== old?.name).map(n => [n.name, `A VLAN on ${n.name}`] as const)], {then: () => f.set(noUplinks)})}
 	{!f.values.on && uplinkFields(f, nics.filter(n => !n.network || n.network === old?.name))}
+	{(f.values.nat || !f.values.on && !f.values.uplinks && !f.values.addresses) && natFields(f as unknown as Form<typeof noNAT>, networks)}
 	<div class="pair">
 		{f.number("vlan", !f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN", 1, 4094, f.values.on ? {required: true} : {placeholder: "untagged"})}
 		{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
@@ -58,10 +60,11 @@ const Bond = ({bond: b}: {bond: Schema["Bond"]}) => <>
 </>
 
 const Ports = ({network: n, entry}: {network: Schema["Network"], entry?: Entry}) => <>
-	<Hint>{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
+	<Hint>{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : !n.nat && "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
 	<Wrong>{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}</Wrong>
 	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", !n["guest-vlan"] && entry.vlan],
 		["Gateway", entry.gateway], ["Static routes", n.routes?.join(", ")], ["DNS servers", entry.dns], ["Allowed sources", n["allowed-sources"]?.join(", ")]]}/>}
+	{n.nat && <NAT nat={n.nat}/>}
 	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
 		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length && !n.on ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],
 	]}/>

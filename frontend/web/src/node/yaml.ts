@@ -6,7 +6,7 @@ import {words} from "../format"
 // Entry is an item of a list, with each value as a form shows it.
 export type Entry = {name: string} & Record<string, string | undefined>
 
-const listKeys = ["uplinks", "addresses", "gateway", "routes", "dns", "roles", "allowed-sources", "portals", "wwpns"]
+const listKeys = ["uplinks", "addresses", "gateway", "routes", "dns", "roles", "allowed-sources", "forwards", "portals", "wwpns"]
 const schema = "failsafe" // all scalars are strings
 const style = {lineWidth: 0, flowCollectionPadding: false}
 
@@ -36,9 +36,10 @@ export function change(text: string, list: string, name: string, keys: Record<st
 		const entry = items.items[at] as YAMLMap
 		for (const [key, value] of Object.entries(keys)) {
 			if (keys.on && uplinkKeys.includes(key)) continue
-			const path = own.includes(key) ? ["nodes", node, key] : [key], isList = listKeys.includes(key) || !value && uplinkKeys.includes(key)
+			const forwards = !!node && key === "forwards" // they are for all nodes, unless this one has its own
+			const path = own.includes(key) || forwards && entry.hasIn(["nodes", node, key]) ? ["nodes", node, key] : [key], isList = listKeys.includes(key) || !value && uplinkKeys.includes(key)
 			// A node keeps what the cluster does not give, so its empty list is written out.
-			if (value || isList && own.includes(key)) entry.setIn(path, isList ? doc.createNode(key === "routes" ? routes(value) : words(value), {flow: true}) : value)
+			if (value || forwards || isList && own.includes(key)) entry.setIn(path, isList ? doc.createNode(key === "routes" ? routes(value) : words(value), {flow: true}) : value)
 			else if (entry.hasIn(path)) entry.deleteIn(path)
 		}
 		if (keys.on && existed) dropUplinks(entry, !!node)

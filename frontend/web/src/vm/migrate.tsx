@@ -65,7 +65,8 @@ function Precheck({vm, query}: {vm: Placed, query: {to: string, pools?: string[]
 // migrate sends a VM to another node, after that has said that nothing is in the way.
 export async function migrate({name, node}: Placed) {
 	const placed = {name, node}, others = otherNodes(node)
-	const [vm, pools] = await Promise.all([api("GET /v1/vms/{name}", placed), api("GET /v1/pools", {node})])
+	const [vm, pools, networks] = await Promise.all([api("GET /v1/vms/{name}", placed), api("GET /v1/pools", {node}), api("GET /v1/networks", {node})])
+	const behindNAT = networks.some(n => n.nat && vm.definition.nics?.some(nic => nic.network === n.name))
 	const definitions = vm.protected ? [] : [vm.definition, latest(vm)], running = isOn(vm)
 	const sources: Sources = {
 		pool: poolsOf(...definitions).filter(name => !pools.some(p => p.name === name && p.cluster)),
@@ -83,6 +84,7 @@ export async function migrate({name, node}: Placed) {
 			</>}
 			{running && f.check("postCopy", "Use post-copy if the migration does not converge; the VM then crashes if either node fails")}
 			<Hint>{running ? "The VM keeps running." : "The VM stays off."}{!vm.protected && " Its definition, its local volumes and its snapshots go with it."}</Hint>
+			{running && behindNAT && <Hint>A NAT network belongs to one node: the VM's connections through it end, and it no longer reaches the VMs that stay.</Hint>}
 			{others.length > 0 && <Precheck vm={placed} query={{to: f.values.to, ...mappings(f.values, sources)}}/>}
 		</>,
 		async submit(v) {
