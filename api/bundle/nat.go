@@ -171,6 +171,8 @@ func (f field) checkNAT(b *Bundle, n Network, lines map[string]int) {
 	}
 	f.refuse(lines, "a network with nat is private to its node; nat-via names the network that is its way out", "uplinks", "on")
 	f.refuse(lines, "on a network with nat the node is only the gateway, and has the subnet's first address", "addresses")
+	f.refuse(lines, "guests use the gateway and the name servers of the network that is their way out; set it there", "gateway", "dns")
+	lines["gateway"], lines["dns"] = 0, 0 // checkOwn would ask for addresses
 	f.d.later = append(f.d.later, func() {
 		f.checkVia(b, &n, lines)
 		earlier := true

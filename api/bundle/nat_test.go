@@ -43,6 +43,7 @@ func TestNATThatCannotBe(t *testing.T) {
 		"    uplinks: eth0\n" + nat:                       "private to its node",
 		"    on: lan\n    vlan: 5\n" + nat:                "private to its node",
 		"    addresses: dhcp\n" + nat:                     "only the gateway",
+		"    dns: 192.0.2.1\n" + nat:                      "set it there",
 		"    nat-via: wan\n" + nat:                        "does not define",
 		"    nat-via: old\n" + nat:                        "no IPv4 address on network old",
 		"    nat-via: san\n" + nat:                        "only for the node's storage",

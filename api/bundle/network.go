@@ -49,8 +49,8 @@ func (f field) networks(b *Bundle) []Network {
 			} else {
 				f.checkOn(b, *n, lines)
 			}
-			f.checkOwn(n, lines)
 			f.checkNAT(b, *n, lines)
+			f.checkOwn(n, lines)
 		})
 }
 

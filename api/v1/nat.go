@@ -65,6 +65,7 @@ type NATDrops struct {
 	TableFull    uint64 `json:"table-full,omitempty" doc:"its VM has too many connections"`
 	TooLarge     uint64 `json:"too-large,omitempty" doc:"above the next MTU, and not to be fragmented"`
 	TTL          uint64 `json:"ttl-expired,omitempty"`
+	Rate         uint64 `json:"over-rate,omitempty" doc:"one of too many queries and pings for the gateway"`
 	Invalid      uint64 `json:"invalid,omitempty" doc:"malformed, with IP options, or neither TCP, UDP nor ICMP"`
 }
 

@@ -22,7 +22,7 @@ func describeNAT(n *network.Network) *v1.NAT {
 		Drops: v1.NATDrops{
 			Spoofed: s.Drops[nat.Spoofed], Forbidden: s.Drops[nat.Forbidden], NoRoute: s.Drops[nat.NoRoute], Unresolved: s.Drops[nat.Unresolved],
 			NoConnection: s.Drops[nat.NoConnection], TableFull: s.Drops[nat.TableFull], TooLarge: s.Drops[nat.TooLarge],
-			TTL: s.Drops[nat.Expired], Invalid: s.Drops[nat.Invalid],
+			TTL: s.Drops[nat.Expired], Rate: s.Drops[nat.OverRate], Invalid: s.Drops[nat.Invalid],
 		},
 	}
 	for _, l := range s.Leases {

@@ -37,6 +37,7 @@ type guest struct {
 	static    []addr // the oldest first
 	seen      time.Duration
 	limiter   limiter
+	toLocal   limiter
 
 	nextWarning time.Duration // of a conflict
 }

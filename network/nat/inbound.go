@@ -43,7 +43,7 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	return taken
 }
 
-// isForNode knows the segments of the node's own connections, so that storage and migration do not wait for the router's lock.
+// isForNode knows the node's own traffic, so that storage and heartbeats do not wait for the router's lock.
 func (o *Outside) isForNode(f *ether.Frame) bool {
 	if len(f.Pieces) == 0 || len(f.Pieces[0]) < atTransport+4 {
 		return false
@@ -52,9 +52,11 @@ func (o *Outside) isForNode(f *ether.Frame) bool {
 	if be.Uint16(b[12:]) != packet.TypeIPv4 {
 		return be.Uint16(b[12:]) != packet.TypeARP
 	}
-	port := be.Uint16(b[atTransport+2:])
-	own := port >= FirstOwnPort && port < FirstPort || slices.Contains(o.listening, port)
-	return own && b[atProtocol] == packet.ProtocolTCP && be.Uint16(b[atFragment:])&^dontFragment == 0
+	to := Service{uint16(b[atProtocol]), be.Uint16(b[atTransport+2:])}
+	if to.Protocol != packet.ProtocolTCP && to.Protocol != packet.ProtocolUDP || be.Uint16(b[atFragment:])&^dontFragment != 0 {
+		return false
+	}
+	return to.Port >= FirstOwnPort && to.Port < FirstPort || slices.Contains(o.listening, to)
 }
 
 func (o *Outside) readARP(w *work) {
@@ -106,7 +108,7 @@ func (o *Outside) decide(w *work) bool {
 func (o *Outside) forwardOf(k *conntrack.Key) (*Inside, *forward) {
 	for _, in := range o.router.insides {
 		if in.via == o && len(in.forwards) > 0 {
-			if f := in.forwards[service{uint16(k.Protocol), k.LocalPort}]; f != nil {
+			if f := in.forwards[Service{uint16(k.Protocol), k.LocalPort}]; f != nil {
 				return in, f
 			}
 		}

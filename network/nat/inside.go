@@ -47,11 +47,6 @@ type forward struct {
 	accepted uint64
 }
 
-type service struct {
-	protocol uint16 // as wide as port, for a faster map
-	port     uint16
-}
-
 // Inside is the gateway of a NAT network. It is the receiver of a port of that network's switch.
 type Inside struct {
 	router  *Router
@@ -65,7 +60,7 @@ type Inside struct {
 	settings  Settings
 	via       *Outside
 	forbidden []target
-	forwards  map[service]*forward
+	forwards  map[Service]*forward
 	local     *link // see Local; nil while nobody is connected
 	addressTable
 	drops [drops]uint64
@@ -109,9 +104,9 @@ func (in *Inside) Configure(s Settings) {
 		}
 	}
 	last := in.forwards
-	in.forwards = map[service]*forward{}
+	in.forwards = map[Service]*forward{}
 	for _, f := range s.Forwards {
-		at := service{uint16(f.Protocol), f.Port}
+		at := Service{uint16(f.Protocol), f.Port}
 		if in.forwards[at] = last[at]; last[at] == nil || last[at].Forward != f {
 			in.forwards[at] = &forward{Forward: f}
 		}
@@ -187,6 +182,6 @@ func (in *Inside) keeps(id conntrack.ID) bool {
 	if c.Direction == conntrack.Out {
 		return in.allows(k)
 	}
-	f := in.forwards[service{uint16(k.Protocol), alias.LocalPort}]
+	f := in.forwards[Service{uint16(k.Protocol), alias.LocalPort}]
 	return f != nil && f.To == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g)
 }

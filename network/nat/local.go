@@ -18,11 +18,14 @@ var anyGuest = ether.MAC{2, 0, 0, 0, 0, 1}
 func (in *Inside) Local() ether.Link { return localLink{in} }
 
 // toGateway decides on a packet for the gateway's address.
-func (in *Inside) toGateway(w *work, back sender) Drop {
+func (in *Inside) toGateway(w *work, g *guest, back sender) Drop {
 	h := &w.headers
 	ping := h.Protocol == conntrack.ProtocolICMP && h.RemotePort == conntrack.Echo && h.Kind == conntrack.Opening
 	dns := h.Protocol != conntrack.ProtocolICMP && h.RemotePort == DNSPort && h.Kind != conntrack.Error
 	if ping || dns {
+		if !g.toLocal.allowsUpTo(localPerSecond, w.now) {
+			return OverRate
+		}
 		w.to = in.local
 		return passed
 	}

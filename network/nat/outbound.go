@@ -78,7 +78,7 @@ func (in *Inside) fromGuest(w *work) Drop {
 	g.use(from, w.now)
 	back := sender{&in.link, in.gateway, &g.limiter}
 	if to == in.gateway {
-		return in.toGateway(w, back)
+		return in.toGateway(w, g, back)
 	}
 	return in.leave(w, g, back, to)
 }

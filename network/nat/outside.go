@@ -12,13 +12,18 @@ import (
 // Route leads to a subnet by a router, or directly if Via is the zero value.
 type Route = dhcp.Route
 
+// Service is a port of TCP or UDP.
+type Service struct {
+	Protocol uint16 // as wide as Port, for a faster map
+	Port     uint16
+}
+
 // Outside is a network through which guests leave with the node's address.
 type Outside struct {
-	router *Router
-	id     uint16
-	link   link
-	// listening are the TCP ports of the node's services.
-	listening []uint16
+	router    *Router
+	id        uint16
+	link      link
+	listening []Service
 
 	// Under the router's lock.
 	addresses  []addr
@@ -34,9 +39,9 @@ type route struct {
 	own addr // the node's address for it
 }
 
-// AddOutside takes the node's own port on a network. Frames for that port must go through Input. No
-// forward may have one of the TCP ports in listening.
-func (r *Router) AddOutside(port ether.Port, mac ether.MAC, listening ...uint16) *Outside {
+// AddOutside takes the node's own port on a network. Frames for that port must go through Input.
+// listening are the node's services, which no forward has.
+func (r *Router) AddOutside(port ether.Port, mac ether.MAC, listening ...Service) *Outside {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	o := &Outside{router: r, id: 1, link: link{port: port, mac: mac}, listening: listening}

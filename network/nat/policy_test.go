@@ -49,6 +49,11 @@ func TestOnlyNamesAndPingsReachTheGateway(t *testing.T) {
 		require.Nil(t, r.send(web, packet))
 	}
 	require.Equal(t, want, packetsIn(&stack))
+	for range localPerSecond {
+		r.send(web, want[0])
+	}
+	r.send(db, datagram(port(db, 1), gateway(53), nil))
+	require.Equal(t, len(want), r.dropped(OverRate))
 }
 
 func TestSpoofedSources(t *testing.T) {

@@ -49,7 +49,7 @@ func newRig(t testing.TB, nics ...NIC) *rig {
 	r.in = r.AddInside(&r.lab, gatewayMAC, prefix("192.168.50.0/24"), func(format string, args ...any) {
 		r.logged = append(r.logged, fmt.Sprintf(format, args...))
 	})
-	r.out = r.AddOutside(&r.uplink, nodeMAC, 443)
+	r.out = r.AddOutside(&r.uplink, nodeMAC, Service{tcp, 443}, Service{udp, 7443})
 	r.setUplink(1500)
 	if nics == nil {
 		nics = []NIC{web, db}

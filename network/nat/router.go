@@ -126,18 +126,23 @@ func subnetFrom(p netip.Prefix) subnet {
 func (s subnet) contains(a addr) bool { return a&s.mask == s.base }
 func (s subnet) broadcast() addr      { return s.base | ^s.mask }
 
-// limiter bounds the frames that the router makes for somebody: ICMP errors, ARP requests and DHCP replies.
+// limiter bounds the work that the node does for somebody.
 type limiter struct {
 	second time.Duration
 	used   int
 }
 
-const repliesPerSecond = 100
+const (
+	repliesPerSecond = 100  // ICMP errors, ARP requests and DHCP replies
+	localPerSecond   = 2000 // a guest's packets for the gateway's stack
+)
 
-func (l *limiter) allows(now time.Duration) bool {
+func (l *limiter) allows(now time.Duration) bool { return l.allowsUpTo(repliesPerSecond, now) }
+
+func (l *limiter) allowsUpTo(perSecond int, now time.Duration) bool {
 	if second := now / time.Second; second != l.second {
 		l.second, l.used = second, 0
 	}
 	l.used++
-	return l.used <= repliesPerSecond
+	return l.used <= perSecond
 }

@@ -22,6 +22,7 @@ const (
 	TooLarge          // for the next link, and must not be fragmented
 	Expired           // its TTL
 	Invalid           // malformed, with IP options, or of a protocol that is not translated
+	OverRate          // one of too many for the gateway itself
 	drops
 )
 
@@ -59,7 +60,7 @@ func (in *Inside) Status() Status {
 	s.Drops, r.now = in.drops, max(r.now, now)
 	s.Drops[passed] = 0
 	for _, f := range in.settings.Forwards {
-		x := ForwardStatus{Forward: f, Accepted: in.forwards[service{uint16(f.Protocol), f.Port}].accepted}
+		x := ForwardStatus{Forward: f, Accepted: in.forwards[Service{uint16(f.Protocol), f.Port}].accepted}
 		if a := in.target(&f); a != 0 {
 			x.Target = a.ip()
 		}

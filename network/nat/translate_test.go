@@ -72,6 +72,16 @@ func TestTheNodeKeepsItsFrames(t *testing.T) {
 	require.Len(t, r.lab.Take(), len(want))
 }
 
+func TestHeartbeatsDoNotWaitForTheLock(t *testing.T) {
+	r := newRig(t)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, packet := range [][]byte{datagram(server, node(7443), nil), segment(server, node(443), ack), segment(server, node(10000), ack)} {
+		r.fromOutside(nettest.Ethernet(nodeMAC, routerMAC, 0x0800, packet))
+	}
+	require.Len(t, r.host.Take(), 3)
+}
+
 func TestOffloadsStay(t *testing.T) {
 	r := newRig(t)
 	own := port(web, 5000)

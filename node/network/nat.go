@@ -9,6 +9,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/memory/budget"
 	"ringo/network/nat"
+	"ringo/network/packet"
 	"ringo/node/admission"
 )
 
@@ -121,12 +122,18 @@ func wayOut(w *Network, all []*Network) *Network {
 	return nil
 }
 
+var nodeServices = []nat.Service{
+	{Protocol: packet.ProtocolTCP, Port: bundle.ManagementPort},
+	{Protocol: packet.ProtocolTCP, Port: bundle.ClusterPort},
+	{Protocol: packet.ProtocolUDP, Port: bundle.ClusterPort},
+}
+
 // outsideOf puts the router in front of the node's stack on a network. The lock is held.
 func (m *Manager) outsideOf(via *Network) *nat.Outside {
 	s := &m.gateways
 	o := s.outsides[via.own]
 	if o == nil {
-		o = s.router.AddOutside(via.own.port, via.own.mac, bundle.ManagementPort, bundle.ClusterPort)
+		o = s.router.AddOutside(via.own.port, via.own.mac, nodeServices...)
 		s.outsides[via.own] = o
 		via.own.Intercept(o)
 	}

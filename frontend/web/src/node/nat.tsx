@@ -31,5 +31,5 @@ export const NAT = ({nat: n}: {nat: Schema["NAT"]}) => <>
 	<Table head={["Lease", "VM", "MAC address", "Origin", "State"]} none="No VM has a lease."
 		rows={n.leases.map(l => [l.address ?? "none left", l.vm && <a href={to("vms", l.vm)}>{l.vm}</a>, l.mac, l.origin, l.state])}/>
 	{n.forwards.length > 0 && <Table head={["Port forward", "Target", "Connections so far"]}
-		rows={n.forwards.map(f => [f.forward, f.target ?? "no such VM on this node", f.accepted])}/>}
+		rows={n.forwards.map(f => [f.forward, f.target ?? "the network has no such VM on this node", f.accepted])}/>}
 </>
