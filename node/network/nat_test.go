@@ -292,8 +292,12 @@ func TestNATBehindDHCP(t *testing.T) {
 	inner := newNATNode(t, "networks: [{name: lan, uplinks: eth0, addresses: dhcp}, {name: lab, nat: 172.16.0.0/16}]\nvms: [{name: app, VM, nics: [{network: lab}]}]",
 		NIC{Name: "eth0", MAC: mac, Link: link})
 	app := inner.start(0)
-	inner.await(func() bool { return len(inner.status().Addresses) > 0 })
-	_, seen := inner.connect(app, "192.0.2.9:80")
-	require.Equal(t, "192.0.2.5", seen.Addr().String())
+	var c net.Conn
+	var err error
+	inner.await(func() bool {
+		c, err = app.Dial(t.Context(), "tcp", "192.0.2.9:80")
+		return err == nil
+	})
+	require.Equal(t, "192.0.2.5", greeted(t, c, err).Addr().String())
 	require.Empty(t, inner.problems())
 }
