@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/api/client"
+	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -20,6 +22,8 @@ func TestNetworkForm(t *testing.T) {
 		all := s.Node.Config.Bundle().Networks
 		return all[slices.IndexFunc(all, func(n bundle.Network) bool { return n.Name == name })]
 	}
+	_, err := s.As("ann").VMs().Act(t.Context(), "demo", client.Any, v1.ActionStart)
+	require.NoError(t, err)
 	p := logIn(t, s)
 	p.Click(`nav a[href="#/network"]`)
 	p.Click("Edit near")
