@@ -17,6 +17,7 @@ import (
 	"ringo/control/define"
 	"ringo/control/directories"
 	"ringo/control/exports"
+	"ringo/control/firewall"
 	"ringo/control/guests"
 	"ringo/control/ha"
 	"ringo/control/host"
@@ -99,6 +100,7 @@ type Control struct {
 	Thresholds  *thresholds.Rules
 	Owners      *owners.Manager
 	Logins      *directories.Directories
+	Firewall    *firewall.Manager
 
 	BackupTargets *backuptarget.Manager
 	BackupJobs    *backups.Jobs
@@ -170,6 +172,7 @@ func New(c Config) *Control {
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
 	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
 
+	x.Firewall = &firewall.Manager{Node: n, Cluster: cluster, Definitions: definitions, Tags: &firewall.Tags{Node: n, Cluster: cluster, Records: x.Tables.Table("tagged-addresses")}}
 	x.Thresholds = &thresholds.Rules{Node: n, Table: x.Tables.Table("alert-rule"), Meter: x.Load, Pools: l.Volumes.Pools, Machine: c.Machine}
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
@@ -200,7 +203,7 @@ func New(c Config) *Control {
 		Tester: x.BackupTests,
 	}
 
-	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems)
+	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
 	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x
@@ -229,7 +232,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	for _, run := range []func(context.Context){
 		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
-		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run, c.members.Run,
+		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run, c.members.Run, c.Firewall.Tags.Run,
 	} {
 		running.Go(func() { run(ctx) })
 	}

@@ -88,6 +88,16 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	return &with.VMs[len(with.VMs)-1], nil
 }
 
+// SkimVM is ParseVM without the checks against the rest of the bundle, for a VM of another node. It is nil if
+// the text is no mapping.
+func (b *Bundle) SkimVM(text []byte) *VM {
+	d := decoder{files: b.files}
+	if entry, _ := d.entry(text); entry != nil {
+		return new(field{&d, "", entry}.vm())
+	}
+	return nil
+}
+
 // around returns the part of b that join needs to check v, which is its last VM: of the other VMs, only
 // the NICs of those that have one of its MAC addresses.
 func (b *Bundle) around(v VM) *Bundle {

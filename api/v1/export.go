@@ -51,6 +51,7 @@ type Export struct {
 	Protection *Protect     `json:"protection,omitempty" doc:"protection of an HA VM"`
 	Disks      []ExportDisk `json:"disks"`
 	Omitted    []string     `json:"omitted,omitempty" doc:"what the VM uses and the export lacks"`
+	Firewall   []string     `json:"firewall,omitempty" doc:"the firewall groups that the VM has by its tags"`
 }
 
 // ExportDisk is a disk as the guest sees it.

@@ -51,6 +51,16 @@ type Network struct {
 	AllowedSources []string `json:"allowed-sources,omitempty" doc:"who may connect to the page and the API, besides the cluster's nodes"`
 }
 
+// VLANNetworks names those of some networks that are a VLAN of another one. A NIC in them has no VLAN of its own.
+func VLANNetworks(all []Network) (names []string) {
+	for i := range all {
+		if all[i].On != "" {
+			names = append(names, all[i].Name)
+		}
+	}
+	return names
+}
+
 // Bond is the state of a network's uplinks.
 type Bond struct {
 	Mode     string       `json:"mode" doc:"active-backup, lacp or static"`

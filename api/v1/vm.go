@@ -154,6 +154,8 @@ type NICTraffic struct {
 	BytesSent     uint64 `json:"bytes-sent"`
 	BytesReceived uint64 `json:"bytes-received"`
 	Drops         Drops  `json:"drops,omitzero" doc:"dropped, by reason"`
+
+	Firewall *NICFirewall `json:"firewall,omitempty" doc:"absent if no firewall group applies to it"`
 }
 
 // Definition is a VM's configuration, with the keys of ringo.yaml. Sizes are bytes, and start-delay is

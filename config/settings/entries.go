@@ -6,6 +6,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
+// Unset is the value with which the edit of EditEntries removes a key.
+const Unset = "\x00"
+
 // EditEntries calls edit for each entry of a list that a definition has, with a function that returns the entry's
 // values, and sets the keys that it returns. Without any, the result is the definition itself.
 func EditEntries(definition []byte, list string, edit func(get func(key string) string) map[string]string) ([]byte, error) {
@@ -25,7 +28,10 @@ func EditEntries(definition []byte, list string, edit func(get func(key string) 
 			return ""
 		}
 		for key, text := range edit(get) {
-			if text != "" && text != get(key) && entry.Kind == yaml.MappingNode {
+			if text == Unset {
+				changed = changed || value(entry, key) != nil
+				unset(entry, key)
+			} else if text != "" && text != get(key) && entry.Kind == yaml.MappingNode {
 				set(entry, key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text})
 				changed = true
 			}

@@ -47,7 +47,9 @@ func fromJSON(d *json.Decoder) (*yaml.Node, error) {
 			if err != nil {
 				return nil, err
 			}
-			n.Content = append(n.Content, c)
+			if n.Content = append(n.Content, c); v == '[' && c.Kind == yaml.MappingNode { // one on each line
+				n.Style, c.Style = 0, yaml.FlowStyle
+			}
 		}
 		_, err = d.Token()
 		return n, err

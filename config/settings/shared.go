@@ -156,6 +156,20 @@ func (s Shared) Render(t *Tree, node string) {
 				t.Delete(list, nameOf(d))
 			}
 		}
+		if list == "firewall-groups" { // their order is that of their rules
+			putInOrder(value(t.top, list), defined)
+		}
+	}
+}
+
+// putInOrder sorts the definitions with some names among their places in a list.
+func putInOrder(list *yaml.Node, names []string) {
+	all, next := byName(list), 0
+	for i, d := range content(list) {
+		if slices.Contains(names, nameOf(d)) && next < len(names) {
+			list.Content[i] = all[names[next]]
+			next++
+		}
 	}
 }
 

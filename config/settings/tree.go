@@ -61,6 +61,20 @@ func (t *Tree) Get(list, name string) ([]byte, error) {
 	return write(at)
 }
 
+// Has reports whether a list has a definition.
+func (t *Tree) Has(list, name string) bool {
+	i, _ := findByName(value(t.top, list), name)
+	return i >= 0
+}
+
+// AllNames returns those of a list's definitions.
+func (t *Tree) AllNames(list string) (names []string) {
+	for _, d := range content(value(t.top, list)) {
+		names = append(names, nameOf(d))
+	}
+	return names
+}
+
 // Put replaces the definition that has the name, or adds one.
 func (t *Tree) Put(list, name string, definition []byte) error {
 	n, err := read(definition)

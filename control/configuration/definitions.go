@@ -41,6 +41,26 @@ func (d *Definitions) Put(ctx context.Context, u users.User, list, name string, 
 	return d.edit(ctx, u, list, d.Cluster.Joined(), put)
 }
 
+// Change edits the text that Put would. change also gets this node's configuration as that text makes it.
+func (d *Definitions) Change(ctx context.Context, u users.User, list string, change func(*bundle.Bundle, *settings.Tree) error) (v1.Applied, error) {
+	defer d.Locks.Lock("definitions")()
+	shared := d.Cluster.Joined()
+	return d.edit(ctx, u, list, shared, func(t *settings.Tree) error {
+		b := d.Current()
+		if !shared {
+			return change(b, t)
+		}
+		r, err := d.Shared.render(settings.Shared{Tree: t}) // the node may not have followed the cluster yet
+		if err == nil && !d.Node.Config.Is(r.text) {
+			b, err = b.With(r.text)
+		}
+		if err != nil {
+			return byFields(err)
+		}
+		return change(b, t)
+	})
+}
+
 // PutValue adds or replaces an entry of a list.
 func PutValue(t *settings.Tree, list, name string, value any) error {
 	text, err := json.Marshal(value)

@@ -29,6 +29,30 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 	return refuseDeletions(fault.Conflict, changes, vms)
 }
 
+// checkHANICs refuses a change of networks after which the definition of an HA VM would be invalid. text is this
+// node's ringo.yaml with the change.
+func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
+	now := s.Node.Config.Bundle()
+	if now == nil || !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Key == "networks" }) {
+		return nil
+	}
+	next, err := now.With(text)
+	if err != nil {
+		return nil // checkAll reports it
+	}
+	known, _ := s.Cluster.HAVMs() // the commit fails without them
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		definition := []byte(known[name].Definition)
+		_, err := next.ParseVM(definition)
+		if wrong, ok := errors.AsType[bundle.Problems](err); ok {
+			if _, err := now.ParseVM(definition); err == nil {
+				return fault.New(fault.Conflict, "the HA VM "+name+" could not start any more: "+wrong[0].Msg, "change its NIC first")
+			}
+		}
+	}
+	return nil
+}
+
 // checkSANs refuses the deletion of a SAN that has the quorum disk or a LUN of a cluster pool. The
 // nodes know only of the LUNs that they have open.
 func (s *Shared) checkSANs(changes []settings.Change) error {

@@ -93,7 +93,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 		return v1.SharedChanges{}, err
 	}
 	if err := checkSharedSize(text); err != nil {
-		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "")
+		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "shorten comments, or merge firewall rules by lists of services and by address sets")
 	}
 	text = store.Secrets.Restore(text, was.Tree)
 	next, err := s.read(text, was)
@@ -107,6 +107,9 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 	if r, err := s.render(next); err == nil { // checkAll reports what is wrong
 		if err := s.checkNewValues(r.text); err != nil {
 			return v1.SharedChanges{}, fault.New(fault.Invalid, s.explain(err, next, r.tree), "")
+		}
+		if err := s.checkHANICs(changes, r.text); err != nil {
+			return v1.SharedChanges{}, err
 		}
 	}
 	done, err := s.checkAll(ctx, u, text)
@@ -129,7 +132,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 
 func checkSharedSize(text []byte) error {
 	if len(text) > limits.SharedBytes {
-		return fmt.Errorf("the text has %d bytes, at most %d are allowed", len(text), limits.SharedBytes)
+		return fmt.Errorf("the cluster's settings would have %d bytes, at most %d are allowed", len(text), limits.SharedBytes)
 	}
 	return nil
 }

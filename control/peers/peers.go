@@ -58,6 +58,9 @@ type API interface {
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
 	Keys(ctx context.Context) (v1.NodeKeys, error)
 	Replicas(ctx context.Context) ([]v1.Replica, error)
+	Networks(ctx context.Context) ([]v1.Network, error)
+	// Firewall has the node's own hits and VMs.
+	Firewall(ctx context.Context) (v1.Firewall, error)
 }
 
 // Checks is a node's part in a check of its cluster.

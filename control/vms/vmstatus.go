@@ -128,7 +128,7 @@ func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 		t := networks.Traffic(st)
 		d.NICs = append(d.NICs, v1.NICTraffic{
 			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped, Drops: t.Drops,
-			BytesSent: t.BytesSent, BytesReceived: t.BytesReceived,
+			BytesSent: t.BytesSent, BytesReceived: t.BytesReceived, Firewall: networks.Firewall(l.Node.Networks, shown, i),
 		})
 	}
 	return d

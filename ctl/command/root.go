@@ -18,6 +18,7 @@ import (
 	"ringo/ctl/command/bundlecmd"
 	"ringo/ctl/command/clustercmd"
 	"ringo/ctl/command/contextcmd"
+	"ringo/ctl/command/firewallcmd"
 	"ringo/ctl/command/importcmd"
 	"ringo/ctl/command/keycmd"
 	"ringo/ctl/command/netcmd"
@@ -70,7 +71,7 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 	section("Setup", trycmd.New(), keycmd.NewInit(), contextcmd.New(), usercmd.NewLogin(), usercmd.NewLogout())
 	section("VMs", vmcmd.New(importcmd.New()), snapshotcmd.New(), backupcmd.New(), replicacmd.New())
 	section("Nodes and clusters", nodecmd.New(), clustercmd.New(), clustercmd.NewWitness(), nodecmd.NewPCI(), nodecmd.NewDriver())
-	section("Storage and networks", volumecmd.New(), poolcmd.New(), poolcmd.NewDisk(), poolcmd.NewSAN(), netcmd.New(), netcmd.NewNIC())
+	section("Storage and networks", volumecmd.New(), poolcmd.New(), poolcmd.NewDisk(), poolcmd.NewSAN(), netcmd.New(), netcmd.NewNIC(), firewallcmd.New())
 	section("Monitoring", alertcmd.New(), nodecmd.NewTop(), nodecmd.NewEvents(), nodecmd.NewTask(), usercmd.NewAudit())
 	section("Access", usercmd.New(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewSecret(), keycmd.New())
 	section("Automation", settingscmd.NewApply(), settingscmd.NewExport(), vmcmd.NewInventory(), bundlecmd.New(), bundlecmd.NewFile())

@@ -202,6 +202,12 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	for i, n := range d.NICs {
 		t := v.NICs[i]
 		w.value(fmt.Sprint("nic ", i), fmt.Sprintf("%s; %d frames sent, %d received, %d dropped%s", w.nic(&n, t.MAC), t.Sent, t.Received, t.Dropped, reasons(t.Drops)))
+		if f := t.Firewall; f != nil {
+			w.row("  firewall", fmt.Sprintf("%s; %d of %d connections; dropped: %d denied, %d without a connection, %d invalid, %d by a full table",
+				strings.Join(f.Groups, ", "), f.Connections, f.Limit, f.Denied, f.NoConnection, f.Invalid, f.TableFull))
+		} else if len(n.Firewall) > 0 { // no node has the VM
+			w.row("  firewall", strings.Join(n.Firewall, ", "))
+		}
 	}
 	for i, p := range d.PCI {
 		w.value(fmt.Sprint("pci ", i), assignedPCI(p))

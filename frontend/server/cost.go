@@ -61,8 +61,11 @@ var wholeAnswers = []string{"get-metrics", "get-report", "logout"}
 // cost estimates the memory of a request. An error says which limit its JSON body exceeds.
 func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {
 	most, hasYAML := yamlBodies[op.OperationID]
-	inYAML := 0
-	values, err := jsonscan.Check(body, limits.JSONValues, func(literal []byte) {
+	inYAML, allowed := 0, limits.JSONValues
+	if slices.Contains(firewallEdits, op.OperationID) {
+		allowed = limits.FirewallValues
+	}
+	values, err := jsonscan.Check(body, allowed, func(literal []byte) {
 		var text string
 		if hasYAML && json.Unmarshal(literal, &text) == nil {
 			inYAML += parsedValues([]byte(text), most)
@@ -70,7 +73,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	})
 	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
 	switch id := op.OperationID; {
-	case hasYAML || slices.Contains(settingsUsers, id):
+	case hasYAML || slices.Contains(settingsUsers, id) || slices.Contains(firewallEdits, id):
 		config := s.config()
 		bytes += byteCost*len(config) + storedCost*parsedValues(config, yamltext.ConfigValues)
 	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
@@ -85,7 +88,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += s.auditCost(q)
 	case id == "list-tasks" && q.URL.Query().Has("all"):
 		bytes += listCost + logCost
-	case id == "list-vms" || id == "get-vm-text":
+	case id == "list-vms" || id == "list-firewall" || id == "get-vm-text":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*len(s.config())
 	case id == "get-metrics" || id == "get-cluster":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())

@@ -70,6 +70,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	dropMetrics(&e, networks)
 	bondMetrics(&e, networks)
 	s.nicMetrics(&e)
+	s.firewallMetrics(&e)
 	s.linkMetrics(&e)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = w.Write([]byte(e.String()))

@@ -28,6 +28,8 @@ const (
 	SocketMessageBytes = 64 * KiB
 	// Fields and list entries of a JSON body.
 	JSONValues = 8_192
+	// Fields and list entries in the JSON of a firewall group.
+	FirewallValues = 32_768
 	// JSON values in a message of a live migration.
 	MigrationValues = 65_536
 	// Bytes of the ID of a live migration.

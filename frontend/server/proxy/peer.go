@@ -136,6 +136,16 @@ func (p peer) Replicas(ctx context.Context) ([]v1.Replica, error) {
 	return call[[]v1.Replica](ctx, p, http.MethodGet, "/v1/replicas", nil)
 }
 
+// Networks implements peers.API.
+func (p peer) Networks(ctx context.Context) ([]v1.Network, error) {
+	return call[[]v1.Network](ctx, p, http.MethodGet, "/v1/networks", nil)
+}
+
+// Firewall implements peers.API.
+func (p peer) Firewall(ctx context.Context) (v1.Firewall, error) {
+	return call[v1.Firewall](ctx, p, http.MethodGet, "/v1/firewall?local=true", nil)
+}
+
 // Audit implements peers.API.
 func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)

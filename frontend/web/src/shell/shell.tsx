@@ -8,6 +8,7 @@ import {AlertsLink, AlertsView} from "../alert/view"
 import {target} from "../api"
 import {BackupsView} from "../backup/view"
 import {ClusterView} from "../cluster/view"
+import {FirewallView} from "../firewall/view"
 import {percent, roleName, size, to} from "../format"
 import {installShown} from "../node/install"
 import {LogView} from "../node/log"
@@ -35,6 +36,7 @@ const views: {id: string, label: string, View: FunctionComponent<{path: string[]
 	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
 	{id: "snapshots", label: "Snapshots", View: AllSnapshots, allowed: () => may("view"), unlisted: true},
 	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
+	{id: "firewall", label: "Firewall", View: FirewallView, allowed: seesNode},
 	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
 	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
 	{id: "replicas", label: "Replicas", View: ReplicasView, allowed: seesNode},

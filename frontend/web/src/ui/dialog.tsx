@@ -11,6 +11,7 @@ interface Dialog<V> {
 	yes: string
 	danger?: boolean
 	wide?: boolean
+	stays?: boolean // open after submit
 	values: V
 	signal?: AbortSignal // closes it
 	body(form: Form<V>): Content
@@ -50,7 +51,7 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 		setError(null)
 		try {
 			await d.submit?.(values, form)
-			end(true)
+			if (!d.stays) end(true)
 		} catch (e) {
 			if (!shown.current) say(e as Error) // the user has closed the dialog meanwhile
 			setError(e instanceof Refused && e.status === 401 ? new Error(`The session had ended, so nothing was done. Press ${d.yes} again.`) : e as Error)
@@ -65,7 +66,7 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 		<div class="buttons">
 			{d.footer && <div class="footer">{d.footer(form)}</div>}
 			{busy && <progress aria-label="Working"/>}
-			{d.submit && <button type="button" onClick={() => end(false)}>Cancel</button>}
+			{d.submit && <button type="button" onClick={() => end(false)}>{d.stays ? "Close" : "Cancel"}</button>}
 			<button class={d.danger ? "danger" : "main"} disabled={busy}>{d.yes}</button>
 		</div>
 	</form>

@@ -1,5 +1,5 @@
 // The dialogs of a VM's disks, CD drives and NICs.
-import {any, api, inPool, type Schema} from "../api"
+import {any, api, hasStatus, inPool, type Schema} from "../api"
 import {GiB, join, MiB, size} from "../format"
 import {changed, isOn, latest} from "../state"
 import {volumeName} from "../storage/images"
@@ -146,6 +146,7 @@ export const nicPort = (n: NIC): string => join(
 const nicValues = (n: NIC) => ({
 	network: n.network, vlan: String(n.vlan ?? ""), mac: n.mac ?? "", model: n.model as string ?? "", rate: n.rate ?? 0, addresses: n.addresses?.join(", ") ?? "", isolated: !!n.isolated,
 	trunk: n.trunk ?? "", "extra-macs": n["extra-macs"]?.join(", ") ?? "", promiscuous: !!n.promiscuous, connected: !n.disconnected,
+	firewall: n.firewall?.join(", ") ?? "", connections: String(n.connections ?? ""),
 })
 
 const nicKeys = ({connected, ...keys}: ReturnType<typeof nicValues>) => ({...keys, disconnected: !connected})
@@ -153,22 +154,33 @@ const nicKeys = ({connected, ...keys}: ReturnType<typeof nicValues>) => ({...key
 export const nicModels: Record<string, string> = {virtio: "VirtIO", e1000e: "Intel e1000e"}
 export const defaultModel = (d: Schema["Definition"]): string => d.os === "windows" ? "e1000e" : "virtio"
 
-const nicFields = (vm: VM, networks: string[]) => (f: Form<ReturnType<typeof nicValues>>) => <>
-	{f.check("connected", "Connected")}{f.select("network", "Network", networks, {required: true})}{f.number("vlan", "VLAN", 1, 4094, {placeholder: "untagged"})}
+// nicChoices are the networks for guests, and the firewall groups, of which an older node has none.
+async function nicChoices() {
+	const [networks, firewall] = await Promise.all([api("GET /v1/networks"), api("GET /v1/firewall", {query: {local: true}}).catch(e => hasStatus(e, 404) ? null : Promise.reject(e))])
+	return {networks: networks.filter(n => !n.roles || n.roles.includes("guests")), groups: firewall?.groups ?? []}
+}
+
+const nicFields = (vm: VM, {networks, groups}: Awaited<ReturnType<typeof nicChoices>>) => (f: Form<ReturnType<typeof nicValues>>) => <>
+	{f.check("connected", "Connected")}{f.select("network", "Network", networks.map(n => n.name), {required: true, then: name => { if (networks.some(n => n.name === name && n.on)) f.set({vlan: "", trunk: ""}) }})}
+	{f.number("vlan", "VLAN", 1, 4094, {placeholder: String(networks.find(n => n.name === f.values.network)?.["guest-vlan"] ?? "untagged")})}
 	{f.text("mac", "MAC address", {placeholder: "generated"})}{f.select("model", "Model", [["", `Default (${nicModels[defaultModel(latest(vm))]})`], ...Object.entries(nicModels)])}
 	{f.size("rate", "Rate limit per second", 1024, {placeholder: "none", unit: MiB})}{f.text("addresses", "Allowed IP addresses", {placeholder: "any"})}
+	{groups.length > 0 && <>
+		{f.several("firewall", "Firewall groups", groups.map(g => [g.name, g.tags?.some(tag => latest(vm).tags?.includes(tag)) ? `${g.name} (applies by a tag)` : g.name]), {help: "Their rules apply in the order of ticking."})}
+		{f.number("connections", "Tracked connections", 256, 1048576, {placeholder: "16384"})}
+	</>}
 	{f.text("trunk", "Trunk", {placeholder: "none, or such as 10, 20-29", help: "The VLANs that the guest uses with tags."})}
 	{f.text("extra-macs", "Extra MAC addresses", {placeholder: "none", help: "Those of VRRP or CARP, or any for bridged containers."})}
 	{f.check("isolated", "Isolated from other isolated NICs")}{f.check("promiscuous", "Promiscuous: sees the traffic of other VMs")}
 </>
 
 export async function addNIC(vm: VM): Promise<void> {
-	const {networks} = await resources()
+	const choices = await nicChoices()
 	await dialog({
-		title: `Add a NIC to ${vm.name}`, yes: "Add", values: nicValues({network: networks[0] ?? ""}), body: nicFields(vm, networks),
+		title: `Add a NIC to ${vm.name}`, yes: "Add", values: nicValues({network: choices.networks[0]?.name ?? ""}), body: nicFields(vm, choices),
 		submit: v => patcher(vm)({edits: [...v.model === "e1000e" ? upgrade(latest(vm)) : [], append("nics", nicKeys(v))]}, []),
 	})
 }
 
 export const editNIC = async (vm: VM, nic: NIC, i: number) =>
-	editKeys(vm, {title: `Edit NIC ${i} of ${vm.name}`, prefix: `nics[${i}].`, values: nicValues(nic), stored: nicKeys, body: nicFields(vm, (await resources()).networks)})
+	editKeys(vm, {title: `Edit NIC ${i} of ${vm.name}`, prefix: `nics[${i}].`, values: nicValues(nic), stored: nicKeys, body: nicFields(vm, await nicChoices())})

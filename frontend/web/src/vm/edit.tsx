@@ -15,7 +15,7 @@ type Definition = Schema["Definition"]
 // Values are by key. A number is a size; "", 0 and false stand for a key that is left out.
 export type Values = Record<string, string | number | boolean>
 
-const lists: Record<string, (text: string) => string[]> = {tags: words, "boot-order": words, addresses: words, "extra-macs": words, address: words, gateway: words, dns: words, search: words, "nic-addresses": words, "ssh-keys": lines}
+const lists: Record<string, (text: string) => string[]> = {tags: words, "boot-order": words, addresses: words, firewall: words, "extra-macs": words, address: words, gateway: words, dns: words, search: words, "nic-addresses": words, "ssh-keys": lines}
 const trueByDefault = ["autostart"]
 
 export const set = (key: string, value: string): Edit => ({op: "set", key, value})

@@ -42,6 +42,11 @@ export function Hardware({vm}: Props) {
 	const isMissing = (name?: string) => !!name && !!volumes && !volumes.some(v => v.name === name)
 	const mark = (name?: string) => isMissing(name) && <MissingVolume name={name!}/>
 	const sizeOf = (name?: string) => volumes?.filter(v => v.name === name).map(v => size(v.size))[0]
+	const nics = useLoad(async () => d.nics && (await api("GET /v1/vms/{name}", {name: vm.name})).nics, [vm.version]).data
+	const firewallOf = (nic: Schema["DefinedNIC"], i: number) => {
+		const groups = !vm.next && nics?.[i]?.firewall?.groups || nic.firewall // the former has those by tags too
+		return groups && `firewall ${groups.join(" ")}`
+	}
 	const rows: Content[][] = [
 		["Memory", join(size(d.memory), isDynamic(d) && `dynamic from ${memoryRange(d).map(size).join(" to ")}`), <Buttons>
 			<Edit what="memory" run={() => editMemory(vm)}/>{isOn(vm) && vm.definition["memory-max"] && <Admin label="Resize memory" run={() => resizeMemory(vm)}>Resize</Admin>}
@@ -62,7 +67,7 @@ export function Hardware({vm}: Props) {
 			<Owner run={() => (may("administer") ? insert : insertOwn)(vm, i)}>Insert</Owner>{sourceOf(drive) && <Owner run={() => eject(vm, i)}>Eject</Owner>}
 			<Remove what={`CD drive ${i}`} run={() => removeDevice(vm, "cdroms", i, `CD drive ${i}`, "The ISO stays where it is.")}/>
 		</Buttons>]),
-		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nicPort(nic)}`, nic.mac, nicModels[nic.model ?? defaultModel(d)], nic.isolated && "isolated", nic.rate && rate(nic.rate)), <Buttons>
+		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nicPort(nic)}`, nic.mac, nicModels[nic.model ?? defaultModel(d)], nic.isolated && "isolated", nic.rate && rate(nic.rate), firewallOf(nic, i)), <Buttons>
 			<Edit what={`NIC ${i}`} run={() => editNIC(vm, nic, i)}/><Remove what={`NIC ${i}`} run={() => removeDevice(vm, "nics", i, `NIC ${i}`, "The guest loses this connection.")}/>
 		</Buttons>]),
 		...(d.pci ?? []).map((p, i) => [`PCI device ${i}`, join(p.device, p.reset === "none" && "without a reset", p.trusted && "trusted"), <Buttons>

@@ -25,7 +25,7 @@ const backupFacts = (vm?: Schema["VMDetails"]): Fact[] => !vm ? [] : !vm["last-b
 ]
 
 export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMDetails"]}) {
-	const d = vm.definition, disks = d.disks ?? [], notes = latest(vm).notes
+	const d = vm.definition, disks = d.disks ?? [], notes = latest(vm).notes, filtered = details?.nics.some(n => n.firewall)
 	return <>
 		{details?.report && <Section title="Report of the crash"><pre>{details.report}</pre></Section>}
 		{details?.["missing-certificates"] && <Section title="Secure Boot" actions={
@@ -50,9 +50,10 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 				const t = details?.disks[i]
 				return [diskName(disks, i), sourceOf(disk), t && size(t["bytes-read"]), t && size(t["bytes-written"])]
 			})}/></Section>
-			<Section title="NICs"><Table head={["Network", "MAC address", "Received", "Sent", "Dropped"]} none="It has no NICs." rows={(d.nics ?? []).map((nic, i) => {
+			<Section title="NICs"><Table head={["Network", "MAC address", "Received", "Sent", "Dropped", ...filtered ? ["Firewall"] : []]} none="It has no NICs." rows={(d.nics ?? []).map((nic, i) => {
 				const t = details?.nics[i]
-				return [nicPort(nic), t?.mac ?? nic.mac, t && size(t["bytes-received"]), t && size(t["bytes-sent"]), t && dropped(t)]
+				return [nicPort(nic), t?.mac ?? nic.mac, t && size(t["bytes-received"]), t && size(t["bytes-sent"]), t && dropped(t),
+					...filtered ? [t?.firewall && `${t.firewall.groups.join(", ")}; ${count(t.firewall.connections)} of ${count(t.firewall.limit)} connections`] : []]
 			})}/></Section>
 		</div>
 	</>

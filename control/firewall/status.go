@@ -1,0 +1,165 @@
+package firewall
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/control/peers"
+	"ringo/control/users"
+	"ringo/control/version"
+	"ringo/node/health"
+)
+
+// Get returns the groups with the hits and VMs of all nodes.
+func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
+	if x = m.Local(); len(x.Groups) == 0 {
+		return x
+	}
+	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (v1.Firewall, error) { return api.Firewall(ctx) }) {
+		if a.Err != nil {
+			x.Missing = append(x.Missing, a.Node)
+			continue
+		}
+		for i := range x.Groups {
+			merge(&x.Groups[i], a.Node, a.Value.Groups, m.isShared(x.Groups[i].Name))
+		}
+	}
+	for i := range x.Groups {
+		g := &x.Groups[i]
+		slices.Sort(g.VMs)
+		slices.Sort(g.Warnings)
+		g.VMs, g.Warnings = slices.Compact(g.VMs), slices.Compact(g.Warnings)
+	}
+	slices.Sort(x.Missing)
+	return x
+}
+
+// merge adds what another node has of a group.
+func merge(g *v1.FirewallGroupStatus, node string, theirs []v1.FirewallGroupStatus, shared bool) {
+	i := slices.IndexFunc(theirs, func(o v1.FirewallGroupStatus) bool { return o.Name == g.Name })
+	if !shared {
+		return
+	} else if i < 0 || theirs[i].Version != g.Version {
+		g.Warnings = append(g.Warnings, "the node "+node+" does not have these rules yet, and its hits are left out")
+	}
+	if i < 0 {
+		return
+	}
+	o := &theirs[i]
+	g.VMs, g.Warnings = append(g.VMs, o.VMs...), append(g.Warnings, o.Warnings...)
+	if o.Version == g.Version && len(o.InHits) == len(g.InHits) && len(o.OutHits) == len(g.OutHits) {
+		for r, n := range o.InHits {
+			g.InHits[r] += n
+		}
+		for r, n := range o.OutHits {
+			g.OutHits[r] += n
+		}
+	}
+}
+
+// Local returns the groups with this node's hits, its VMs, and the HA VMs.
+func (m *Manager) Local() v1.Firewall {
+	x, b := v1.Firewall{Groups: []v1.FirewallGroupStatus{}, AddressSets: []v1.AddressSetStatus{}}, m.Definitions.Current()
+	for i := range b.AddressSets {
+		s := describeSet(&b.AddressSets[i])
+		x.AddressSets = append(x.AddressSets, v1.AddressSetStatus{AddressSet: s, Version: version.Of(s), Groups: groupsNaming(b, s.Name)})
+	}
+	groups := m.Node.Networks.FirewallGroups()
+	if len(groups) == 0 {
+		return x
+	}
+	m.Tags.Refresh()
+	vms, members := m.vms(), map[string][]string{}
+	for _, d := range vms {
+		for _, name := range m.Node.Networks.GroupsOfVM(d) {
+			members[name] = append(members[name], d.Name)
+		}
+	}
+	for _, g := range groups {
+		s := v1.FirewallGroupStatus{FirewallGroup: describeGroup(&g.FirewallGroup), InHits: g.InHits, OutHits: g.OutHits, VMs: members[g.Name]}
+		s.Version, s.Warnings = version.Of(s.FirewallGroup), slices.Concat(m.emptyTags(&g.FirewallGroup), undeclared(&g.FirewallGroup, vms))
+		if m.Cluster.Joined() && !m.isShared(g.Name) {
+			s.Warnings = append(s.Warnings, m.notShared(g.Name))
+		}
+		x.Groups = append(x.Groups, s)
+	}
+	return x
+}
+
+// vms are the definitions of this node's VMs and of all HA VMs.
+func (m *Manager) vms() []*bundle.VM {
+	all := m.Tags.haVMs()
+	for _, v := range m.Node.VMs.Local() {
+		all = append(all, v.Latest())
+	}
+	return all
+}
+
+// emptyTags warns of the tags in a group's rules that stand for no address.
+func (m *Manager) emptyTags(g *bundle.FirewallGroup) (warnings []string) {
+	for _, tag := range PeerTags(*g) {
+		if len(m.Node.Networks.PeerAddresses(bundle.Peer{Tag: tag})) == 0 {
+			warnings = append(warnings, "tag:"+tag+" matches nothing, since no VM with that tag has addresses in a NIC")
+		}
+	}
+	return warnings
+}
+
+// undeclared warns of the VMs that a tag in a group's rules should stand for, and does not.
+func undeclared(g *bundle.FirewallGroup, vms []*bundle.VM) (warnings []string) {
+	tags := PeerTags(*g)
+	for _, d := range vms {
+		for _, tag := range d.Tags {
+			if _, named := slices.BinarySearch(tags, tag); named && len(d.NICs) > 0 && len(addressesOf(d)) == 0 {
+				warnings = append(warnings, fmt.Sprintf("tag:%s does not match the VM %s, whose NICs have no addresses", tag, d.Name))
+			}
+		}
+	}
+	return warnings
+}
+
+// isShared reports whether the cluster defines a group.
+func (m *Manager) isShared(name string) bool {
+	if m.Cluster.Member == nil {
+		return false
+	}
+	text, _ := m.Cluster.Member.Settings() // none outside a cluster
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if text != m.sharedText {
+		m.sharedText, m.shared = text, map[string]bool{}
+		if t, err := settings.Read([]byte(text)); err == nil {
+			for _, name := range t.AllNames(groupList) {
+				m.shared[name] = true
+			}
+		}
+	}
+	return m.shared[name]
+}
+
+func (m *Manager) notShared(group string) string {
+	return fmt.Sprintf("only the node %s defines the firewall group %s; give it to the cluster with: ringoctl --on %[1]s firewall set %[2]s", m.Cluster.Self, group)
+}
+
+// Problems are the groups of this node alone that apply to an HA VM, which a failover would leave without them.
+func (m *Manager) Problems() (all []health.Problem) {
+	for _, g := range m.Definitions.Current().FirewallGroups {
+		if !m.Cluster.Joined() || m.isShared(g.Name) {
+			continue
+		}
+		var exposed []string
+		for _, d := range m.Tags.haVMs() {
+			if slices.Contains(m.Node.Networks.GroupsOfVM(d), g.Name) {
+				exposed = append(exposed, d.Name)
+			}
+		}
+		if len(exposed) > 0 {
+			all = append(all, health.Warningf(health.Settings, "firewall group "+g.Name, "on other nodes the HA VM %s lacks its firewall: %s", some(exposed), m.notShared(g.Name)))
+		}
+	}
+	return all
+}

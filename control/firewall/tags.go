@@ -1,0 +1,212 @@
+package firewall
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/control/peers"
+	"ringo/control/replicated"
+	"ringo/internal/wait"
+	"ringo/node"
+	"ringo/node/network"
+)
+
+const (
+	// refreshInterval is how often the VMs and the other nodes' records are polled.
+	refreshInterval = 500 * time.Millisecond
+	// Linger is how long a tag still stands for a VM that is gone from a node or from the HA VMs. One that
+	// migrates, or becomes or ceases to be an HA VM, is in another record by then, and loses no connection.
+	Linger = 15 * time.Second
+)
+
+// Tags tells the node the declared addresses of the cluster's VMs, for the tags that rules name. Those of HA VMs
+// are in the cluster's state. Any goroutine may use it.
+type Tags struct {
+	Node    *node.Node
+	Cluster *peers.Cluster
+	// Records has a line "TAG ADDRESS..." for each tag of a member's VMs without HA. Only that member writes it.
+	Records replicated.Table
+
+	mu        sync.Mutex
+	bundle    *bundle.Bundle
+	wanted    []string // the tags that its rules name
+	ha        map[string]parsedVM
+	local     recent
+	protected recent
+	own       []byte            // this node's record
+	records   map[string][]byte // of the other members
+	warned    bool
+}
+
+type parsedVM struct {
+	text string
+	def  *bundle.VM // nil if the text is no definition
+}
+
+// Run keeps the addresses current until ctx ends.
+func (t *Tags) Run(ctx context.Context) {
+	for ok := t.Cluster.Member != nil; ok; ok = wait.Sleep(ctx, refreshInterval) {
+		t.Refresh()
+	}
+}
+
+// Refresh applies what has changed since its last call.
+func (t *Tags) Refresh() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	changed := false
+	if b := t.Node.Config.Bundle(); b != nil && b != t.bundle {
+		wanted := PeerTags(b.FirewallGroups...)
+		t.bundle, t.wanted, changed = b, wanted, !slices.Equal(wanted, t.wanted)
+	}
+	var local, ha []*bundle.VM
+	records := map[string][]byte{}
+	if len(t.wanted) > 0 && t.Cluster.Joined() {
+		for _, v := range t.Node.VMs.Local() {
+			local = append(local, v.Latest())
+		}
+		ha, records = t.parseHA(), t.othersRecords()
+	}
+	now := time.Now()
+	if t.local.update(local, now) || changed {
+		t.own, changed = encode(t.local.tagged(t.wanted)), true
+	}
+	t.publish()
+	if t.protected.update(ha, now) || changed || !maps.EqualFunc(records, t.records, bytes.Equal) {
+		all := t.protected.tagged(t.wanted)
+		for _, record := range append(slices.Collect(maps.Values(records)), t.own) {
+			decode(record, all)
+		}
+		t.records = records
+		t.Node.Networks.SetClusterTags(all)
+	}
+}
+
+// othersRecords returns those of the members. The leader deletes those of former ones.
+func (t *Tags) othersRecords() map[string][]byte {
+	all, members := t.Records.All(), t.Cluster.OtherNodes()
+	delete(all, t.Cluster.Self)
+	for node := range all {
+		if !slices.Contains(members, node) {
+			if delete(all, node); t.Cluster.Leased() && t.Node.HA.Leads() {
+				t.Records.DeleteLater(node)
+			}
+		}
+	}
+	return all
+}
+
+func (t *Tags) publish() {
+	if stored, _ := t.Records.Get(t.Cluster.Self); bytes.Equal(stored, t.own) {
+		return
+	}
+	err := t.Records.SetLater(t.Cluster.Self, t.own)
+	if err != nil && !t.warned {
+		t.Node.Log.Errorf("on other nodes the tags in firewall rules stand for outdated addresses of this node's VMs: %v", err)
+	}
+	t.warned = err != nil
+}
+
+// haVMs returns the definitions of the HA VMs, by name.
+func (t *Tags) haVMs() []*bundle.VM {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := t.parseHA()
+	slices.SortFunc(all, func(a, b *bundle.VM) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// parseHA parses only the definitions that have changed. The lock is held.
+func (t *Tags) parseHA() (all []*bundle.VM) {
+	b, next := t.Node.Config.Bundle(), make(map[string]parsedVM, len(t.ha))
+	t.Cluster.View(func(v agent.View) {
+		for name, x := range v.VMs {
+			next[name] = parsedVM{text: x.Definition}
+		}
+	})
+	for name, x := range next {
+		if last := t.ha[name]; last.text == x.text {
+			x = last
+		} else if b != nil {
+			x.def = b.SkimVM([]byte(x.text))
+		}
+		if next[name] = x; x.def != nil {
+			all = append(all, x.def)
+		}
+	}
+	t.ha = next
+	return all
+}
+
+// recent has the VMs of a list, and those that have left it within Linger.
+type recent struct{ byName map[string]sighting }
+
+type sighting struct {
+	def  *bundle.VM
+	last time.Time
+}
+
+// update takes the list as it is now, and reports whether tags or addresses have changed.
+func (r *recent) update(all []*bundle.VM, now time.Time) (changed bool) {
+	if r.byName == nil {
+		r.byName = map[string]sighting{}
+	}
+	for _, d := range all {
+		was := r.byName[d.Name].def
+		changed = changed || was != d && (was == nil || !slices.Equal(was.Tags, d.Tags) || !reflect.DeepEqual(addressesOf(was), addressesOf(d)))
+		r.byName[d.Name] = sighting{d, now}
+	}
+	before := len(r.byName)
+	maps.DeleteFunc(r.byName, func(_ string, s sighting) bool { return now.Sub(s.last) > Linger })
+	return changed || len(r.byName) != before
+}
+
+// tagged returns the addresses for some tags.
+func (r *recent) tagged(tags []string) network.Tagged {
+	all := network.Tagged{}
+	for _, s := range r.byName {
+		all.Add(s.def)
+	}
+	maps.DeleteFunc(all, func(tag string, _ []netip.Prefix) bool { return !slices.Contains(tags, tag) })
+	return all
+}
+
+func addressesOf(d *bundle.VM) (all []netip.Prefix) {
+	for i := range d.NICs {
+		all = append(all, d.NICs[i].Addresses...)
+	}
+	return all
+}
+
+func encode(all network.Tagged) (record []byte) {
+	for _, tag := range slices.Sorted(maps.Keys(all)) {
+		record = append(record, tag...)
+		for _, a := range slices.Compact(slices.SortedFunc(slices.Values(all[tag]), netip.Prefix.Compare)) {
+			record = fmt.Append(record, " ", a.String())
+		}
+		record = append(record, '\n')
+	}
+	return record
+}
+
+// decode adds a record, without what it cannot read.
+func decode(record []byte, to network.Tagged) {
+	for line := range strings.Lines(string(record)) {
+		tag, addresses, _ := strings.Cut(line, " ")
+		for text := range strings.FieldsSeq(addresses) {
+			if a, err := netip.ParsePrefix(text); err == nil {
+				to[tag] = append(to[tag], a)
+			}
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package firewallcmd has ringoctl firewall.
+package firewallcmd
