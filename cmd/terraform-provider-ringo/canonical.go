@@ -49,8 +49,8 @@ func canonicalForward(s string) string {
 
 // canonicalSubnet is for a prefix that may be written as a single address.
 func canonicalSubnet(s string) string {
-	if p, err := netip.ParsePrefix(bundle.Trim(s)); err == nil && p.IsSingleIP() {
-		return p.Addr().String()
+	if p, err := netip.ParsePrefix(bundle.Trim(s)); err == nil {
+		return bundle.Peer{Prefix: p.Masked()}.String()
 	}
 	return canonicalAddress(s)
 }

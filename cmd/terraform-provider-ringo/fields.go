@@ -19,10 +19,11 @@ const (
 	kindSize      // a text such as 2G; "" is 0
 	kindNumber
 	kindBool
-	kindList   // of texts
-	kindSet    // of texts
-	kindObject // null if it is absent
-	kindMap    // of objects
+	kindList    // of texts
+	kindSet     // of texts
+	kindObject  // null if it is absent
+	kindMap     // of objects
+	kindObjects // a list of them
 )
 
 // mode says who decides an attribute's value.
@@ -50,7 +51,7 @@ type field struct {
 	canonical   func(string) string // maps texts of the same meaning to one; nil: bundle.Trim
 	sensitive   bool
 	replaces    bool    // a change replaces the resource
-	fields      []field // of an object, or of a map's objects
+	fields      []field // of an object, or of those of a map or a list
 }
 
 func (f *field) apiKey() string { return cmp.Or(f.key, strings.ReplaceAll(f.name, "_", "-")) }
@@ -64,7 +65,7 @@ func (f *field) zero() any {
 		return int64(0)
 	case kindBool:
 		return false
-	case kindList, kindSet:
+	case kindList, kindSet, kindObjects:
 		return []any{}
 	case kindMap:
 		return object{}
@@ -152,6 +153,8 @@ func (f *field) attribute() schema.Attribute {
 		return schema.SetAttribute{Description: f.about, Required: must, Optional: may, Computed: computed, ElementType: types.StringType}
 	case kindObject:
 		return schema.SingleNestedAttribute{Description: f.about, Optional: true, Attributes: attributes(f.fields)}
+	case kindObjects:
+		return schema.ListNestedAttribute{Description: f.about, Optional: true, Computed: true, NestedObject: schema.NestedAttributeObject{Attributes: attributes(f.fields)}}
 	case kindMap:
 		return schema.MapNestedAttribute{Description: f.about, Optional: true, Computed: true, NestedObject: schema.NestedAttributeObject{Attributes: attributes(f.fields)}}
 	}

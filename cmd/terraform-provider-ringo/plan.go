@@ -1,6 +1,9 @@
 package main
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // same reports whether two values of a field, which is no object, mean the same.
 func (f *field) same(a, b any) bool { return reflect.DeepEqual(f.normalized(a), f.normalized(b)) }
@@ -40,6 +43,14 @@ func (f *field) plan(config, prior any) any {
 			}
 		}
 		return all
+	case f.kind == kindObjects:
+		all := slices.Clone(config.([]any))
+		for i, entry := range all {
+			if asObject(entry) != nil {
+				all[i] = plan(f.fields, asObject(entry), objectAt(prior, i))
+			}
+		}
+		return all
 	case f.same(config, prior): // a plan may keep the prior spelling
 		return prior
 	}
@@ -65,6 +76,12 @@ func refreshed(fields []field, prior, actual object) object {
 			all := object{}
 			for key, entry := range asObject(is) {
 				all[key] = refreshed(f.fields, asObject(was).child(key), asObject(entry))
+			}
+			state[f.name] = all
+		case f.kind == kindObjects:
+			all := []any{}
+			for i, entry := range actual.children(f.name) {
+				all = append(all, refreshed(f.fields, objectAt(was, i), entry))
 			}
 			state[f.name] = all
 		case f.same(was, is):

@@ -58,6 +58,8 @@ func (ringoProvider) Resources(context.Context) (all []func() resource.Resource)
 		{name: "vm", about: "A VM. Destroying it leaves its volumes.", fields: vmFields, backend: vms{}},
 		{name: "volume", about: "A volume. Destroying it moves it to the pool's trash.", fields: volumeFields, backend: volumes{}},
 		{name: "network", about: "A network of all nodes of the cluster, or of a single node.", fields: networkFields, backend: networks{}},
+		{name: "firewall_group", about: "A firewall group of all nodes of the cluster, or of a single node.", fields: firewallGroupFields, backend: firewallGroups{}},
+		{name: "address_set", about: "A list of addresses for firewall rules.", fields: addressSetFields, backend: addressSets{}},
 		{name: "user", about: "A local user.", fields: userFields, backend: users{}},
 	} {
 		all = append(all, func() resource.Resource { return new(r) })

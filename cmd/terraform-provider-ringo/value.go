@@ -33,6 +33,23 @@ func (o object) flag(name string) bool { return o[name] == true }
 
 func (o object) child(name string) object { return asObject(o[name]) }
 
+// children returns the objects of a list; nil for one that is null or unknown.
+func (o object) children(name string) (all []object) {
+	list, _ := o[name].([]any)
+	for _, v := range list {
+		all = append(all, asObject(v))
+	}
+	return all
+}
+
+// objectAt returns an object of a list; nil if there is none.
+func objectAt(list any, i int) object {
+	if all, _ := list.([]any); i < len(all) {
+		return asObject(all[i])
+	}
+	return nil
+}
+
 func (o object) texts(name string) (all []string) {
 	list, _ := o[name].([]any)
 	for _, v := range list {
@@ -101,9 +118,12 @@ func encode(t tftypes.Type, v any) tftypes.Value {
 	case unknown:
 		return tftypes.NewValue(t, tftypes.UnknownValue)
 	case []any:
-		items := []tftypes.Value{}
+		items, element := []tftypes.Value{}, tftypes.Type(tftypes.String)
+		if list, ok := t.(tftypes.List); ok {
+			element = list.ElementType
+		}
 		for _, item := range v {
-			items = append(items, encode(tftypes.String, item))
+			items = append(items, encode(element, item))
 		}
 		return tftypes.NewValue(t, items)
 	case object:
