@@ -29,6 +29,7 @@ type definedNIC struct {
 type NetworkMap struct {
 	Given   map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
 	Known   []string          // the node's
+	VLANs   []string          // those of them that are a VLAN, which takes the place of the source's
 	Theirs  []string          // those of all VMs that are imported together
 	Aliases []string          // further names by which those can be mapped
 }
@@ -61,6 +62,9 @@ func (m NetworkMap) target(n NIC) string {
 // notes reports the isolated networks that a mapping for several networks applies to.
 func (m NetworkMap) notes(s *System) (all []string) {
 	for i, n := range s.NICs {
+		if to := cmp.Or(m.target(n), n.Network); slices.Contains(m.VLANs, to) && (n.VLAN > 0 || len(n.Trunk) > 0) {
+			all = append(all, fmt.Sprintf("NIC %d is in the VLAN of the network %s, in the place of its own VLANs", i, to))
+		}
 		if to := m.target(n); n.Isolated && m.Given[n.Network] == "" && to != "" && to != v1.NoNetwork {
 			all = append(all, fmt.Sprintf("NIC %d was in the isolated network %.80q, and joins %s; --network THEIRS=NETWORK maps it separately", i, n.Network, to))
 		}
@@ -89,7 +93,11 @@ func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
 		default:
 			return nil, choose("say where the source's network goes, with --network %s; the node has %q, and %s leaves the NIC out", flag("NETWORK"), m.Known, v1.NoNetwork)
 		}
-		if hasVLAN {
+		if isVLAN := slices.Contains(m.VLANs, to); isVLAN && hasVLAN {
+			return nil, choose("the network %s is a VLAN itself; give --network %s", to, flag(to))
+		} else if isVLAN {
+			n.VLAN, n.Trunk = 0, nil
+		} else if hasVLAN {
 			if n.VLAN, err = strconv.Atoi(vlan); err != nil || n.VLAN < 0 || n.VLAN > maxVLAN {
 				return nil, choose("found the VLAN %.20q, expected 1 to %d, or 0 for none", vlan, maxVLAN)
 			}

@@ -100,3 +100,15 @@ func TestEnvironmentCD(t *testing.T) {
 		require.Equal(t, "[{name gw1} {secret "+secret+"} {port 80} {ssh True} {size s} {alias gw1} {cycle }]", fmt.Sprint(env.Properties))
 	}
 }
+
+func TestANetworkThatIsAVLANReplacesThoseOfTheSource(t *testing.T) {
+	s := &System{NICs: []NIC{{Network: "a", VLAN: 5, Trunk: []string{"1-9"}}, {Network: "b", VLAN: UnknownVLAN}}}
+	m := NetworkMap{Given: ParseNetworks([]string{"dmz"}), Known: []string{"lan", "dmz"}, VLANs: []string{"dmz"}}
+	got, err := m.connect(s)
+	require.NoError(t, err)
+	require.Equal(t, []definedNIC{{Network: "dmz"}, {Network: "dmz"}}, got)
+	require.Len(t, m.notes(s), 1)
+	m.Given = ParseNetworks([]string{"dmz:5"})
+	_, err = m.connect(s)
+	require.ErrorContains(t, err, "dmz is a VLAN itself")
+}

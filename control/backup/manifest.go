@@ -52,6 +52,7 @@ type VM struct {
 	Definition string         `json:"definition"`
 	UUID       string         `json:"uuid"`
 	MACs       []string       `json:"macs,omitempty"`
+	Firewall   []string       `json:"firewall,omitempty"` // the groups that it had by its tags
 	NVRAM      []byte         `json:"nvram,omitempty"`
 	Protection *v1.Protect    `json:"protection,omitempty"`
 	Omitted    []string       `json:"omitted,omitempty"`
@@ -128,7 +129,7 @@ func (b *Backup) DiskOf(source string) *Disk {
 // New describes an exported VM, without its disks and its snapshot.
 func New(x *v1.Export) *Backup {
 	b := &Backup{Name: x.Definition.Name, Origin: x.Origin, Made: x.Made.UTC(), VM: &VM{
-		Definition: x.Text, UUID: x.Definition.UUID, NVRAM: x.NVRAM, Protection: x.Protection, Omitted: x.Omitted,
+		Definition: x.Text, UUID: x.Definition.UUID, NVRAM: x.NVRAM, Protection: x.Protection, Omitted: x.Omitted, Firewall: x.Firewall,
 	}}
 	for _, nic := range x.Definition.NICs {
 		b.VM.MACs = append(b.VM.MACs, nic.MAC)

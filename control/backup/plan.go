@@ -38,6 +38,10 @@ type Target struct {
 	Pools    []string // of the node
 	Volumes  []string // POOL/NAME
 	Switches []string // its networks
+	// VLANs has the VLAN of each of them that is on another network.
+	VLANs map[string]int
+	// Groups has the tags of each of its firewall groups.
+	Groups map[string][]string
 }
 
 // TargetError reports a choice that a Target lacks.
@@ -90,9 +94,10 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 			set(in, key, "")
 		}
 	}
-	if err := cmp.Or(p.fitNVRAM(), p.placeDisks(b, &t, top), connectNICs(b, &t, get(top, "nics"))); err != nil {
+	if err := cmp.Or(p.fitNVRAM(), p.placeDisks(b, &t, top), p.connectNICs(b, &t, get(top, "nics"))); err != nil {
 		return nil, err
 	}
+	p.noteLostGroups(b, &t, top)
 	for i, drive := range get(top, "cdroms").Content {
 		if volume := word(drive, "volume"); volume != "" && !slices.Contains(t.Volumes, volume) {
 			set(drive, "volume", "")
@@ -265,7 +270,7 @@ func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
 	}
 }
 
-func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
+func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 	var had []string
 	for i, nic := range nics.Content {
 		network := word(nic, "network")
@@ -273,6 +278,9 @@ func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
 		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
 			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + shell.Quote(network+"=NETWORK")}
+		}
+		if err := p.fitVLAN(t, nic, i, network); err != nil {
+			return err
 		}
 		if t.NewIdentity {
 			set(nic, "mac", "") // the node chooses one

@@ -44,3 +44,15 @@ func TestLongVolumeNameIsReplaced(t *testing.T) {
 	_, p := planOf(t, "db", "disks: [{volume: main/"+strings.Repeat("x", 63)+"}]", Disk{})
 	require.Equal(t, "main/db-disk0", p.Volumes[0].Name)
 }
+
+func TestANetworkThatIsAVLANReplacesThoseOfTheNIC(t *testing.T) {
+	b := &Backup{Name: "web", VM: &VM{Definition: "nics: [{network: dmz, vlan: 7, trunk: [8]}, {network: dmz, vlan: 40}]"}}
+	target := Target{Name: "web", Switches: []string{"dmz"}, VLANs: map[string]int{"dmz": 40}}
+	_, err := NewPlan(b, target)
+	require.ErrorContains(t, err, "NIC 0 had other VLANs than the network dmz")
+	target.Networks = map[string]string{"dmz": "dmz"}
+	p, err := NewPlan(b, target)
+	require.NoError(t, err)
+	require.Contains(t, p.Text, "[{network: dmz}, {network: dmz, vlan: 40}]")
+	require.Len(t, p.Notes, 1)
+}

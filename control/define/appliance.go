@@ -70,7 +70,9 @@ func (s *Editor) planAppliance(a *ovf.Appliance, choices *v1.ApplianceChoices) (
 		Networks: vmimport.NetworkMap{Given: choices.Networks, Theirs: a.Networks()},
 	}
 	for _, n := range s.Node.Networks.List() {
-		o.Networks.Known = append(o.Networks.Known, n.Name)
+		if o.Networks.Known = append(o.Networks.Known, n.Name); n.Carrier() != n {
+			o.Networks.VLANs = append(o.Networks.VLANs, n.Name)
+		}
 	}
 	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(a.Properties, o.Properties)); err != nil {
 		return nil, err

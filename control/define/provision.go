@@ -306,6 +306,9 @@ func (p *provisioning) options() (edits []v1.Edit) {
 		edits = append(edits, setKey("nics", ""), v1.Edit{Op: v1.EditRemove, Key: "nics"})
 	} else if p.Network != "" {
 		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: "nics", Value: fmt.Sprintf("- {network: %q}", p.Network), YAML: true})
+		if p.clone != nil {
+			edits = append(edits, ListEdits("nics[0].firewall", ReplacedNIC(p.clone.Source(), p.Network).Firewall)...)
+		}
 	}
 	if p.VLAN != 0 {
 		edits = append(edits, setKey("nics[0].vlan", strconv.Itoa(p.VLAN)))
@@ -314,14 +317,29 @@ func (p *provisioning) options() (edits []v1.Edit) {
 		key    string
 		values []string
 	}{{"tags", p.Tags}, {"cloud-init.ssh-keys", p.SSHKeys}, {"cloud-init.address", p.Address}, {"cloud-init.gateway", p.Gateway}, {"cloud-init.dns", p.DNS}} {
-		if len(l.values) > 0 {
-			edits = append(edits, v1.Edit{Op: v1.EditSet, Key: l.key, Value: "[]", YAML: true})
-		}
-		for _, value := range l.values {
-			edits = append(edits, v1.Edit{Op: v1.EditAdd, Key: l.key, Value: value})
-		}
+		edits = append(edits, ListEdits(l.key, l.values)...)
 	}
 	return edits
+}
+
+// ListEdits set a key to a list, unless that is empty.
+func ListEdits(key string, values []string) (edits []v1.Edit) {
+	if len(values) > 0 {
+		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: key, Value: "[]", YAML: true})
+	}
+	for _, value := range values {
+		edits = append(edits, v1.Edit{Op: v1.EditAdd, Key: key, Value: value})
+	}
+	return edits
+}
+
+// ReplacedNIC is the NIC of an original whose place the only NIC of a clone in some network takes: the one in that
+// network, else the first.
+func ReplacedNIC(original *bundle.VM, network string) bundle.NIC {
+	if len(original.NICs) == 0 {
+		return bundle.NIC{}
+	}
+	return original.NICs[max(slices.IndexFunc(original.NICs, func(n bundle.NIC) bool { return n.Network == network }), 0)]
 }
 
 // fieldOf returns the field of the request from which a key of the definition was made.

@@ -109,6 +109,7 @@ func (s *Manager) describe(x *snapshot.Export) {
 		mac, _ := network.MACOf(x.VM, i) // the definition was checked
 		x.Definition.NICs[i].MAC = mac.String()
 	}
+	x.Firewall = s.Node.Config.Bundle().TagGroupsOf(x.VM)
 	own, err := s.Node.VMs.Find(x.VM.Name)
 	isHA := err != nil || own.IsHA()
 	s.Cluster.View(func(v agent.View) {

@@ -113,6 +113,10 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 		}
 	}
 	if !v.IsHA() {
+		if len(o.Networks) > 0 {
+			theirs, _ := m.Cluster.Peers.API(u, o.To).Networks(ctx) // without them the precheck names the NIC's vlan
+			o.VLANNetworks = v1.VLANNetworks(theirs)
+		}
 		o.SharesStorage = to != "" && m.Node.Level() >= release.Level04
 		return m.Node.Migrations.Migrate(ctx, v.Name(), dial, o)
 	}

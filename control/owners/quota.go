@@ -145,6 +145,9 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 	if err := restrict(u, n); err != nil {
 		return plan, err
 	}
+	if err := m.keepFirewall(u, n, m.Node.VMs.Stored(n.From)); err != nil {
+		return plan, err
+	}
 	q, err := m.Usage(ctx, u)
 	if err != nil {
 		return plan, err
@@ -187,9 +190,6 @@ func checkNetwork(q v1.Quota, network string) error {
 func restrict(u users.User, n *v1.Provision) error {
 	if i := slices.IndexFunc(n.Tags, func(tag string) bool { return !slices.Contains(u.Tags, tag) }); i >= 0 {
 		return fault.Field("tags", "found %s, expected some of the owner's: %s", n.Tags[i], strings.Join(u.Tags, ", "))
-	}
-	if len(n.Tags) == 0 { // the template's would show the VM to all who may clone that
-		n.Tags = u.Tags[:1]
 	}
 	allowed := []string{"name", "from", "linked", "memory", "vcpus", "disk", "network", "address", "gateway", "dns", "user", "password", "ssh-keys", "tags", "notes", "protect", "start"}
 	for field, value := range reflect.ValueOf(*n).Fields() {

@@ -100,7 +100,7 @@ func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quo
 	}
 	for _, nic := range then.NICs {
 		allowed := slices.Clone(now.NICs)
-		if checkNetwork(quota, nic.Network) == nil {
+		if checkNetwork(quota, nic.Network) == nil && !slices.ContainsFunc(now.NICs, isRestricted) {
 			allowed = append(allowed, bundle.NIC{Network: nic.Network})
 		}
 		if !slices.ContainsFunc(allowed, func(o bundle.NIC) bool { return sameAccess(o, nic) }) {
@@ -109,6 +109,9 @@ func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quo
 	}
 	return ""
 }
+
+// isRestricted reports whether an administrator has limited what a NIC may send or receive.
+func isRestricted(n bundle.NIC) bool { return len(n.Firewall)+len(n.Addresses) > 0 }
 
 // sameAccess reports whether two NICs reach the same peers.
 func sameAccess(a, b bundle.NIC) bool {

@@ -22,6 +22,7 @@ type instant struct {
 	Text     string         `json:"text"`     // the source's definition
 	UUID     string         `json:"uuid,omitempty"`
 	MACs     []string       `json:"macs,omitempty"`
+	Firewall []string       `json:"firewall,omitempty"` // the groups that the VM has there by its tags
 	NVRAM    []byte         `json:"nvram,omitempty"`
 	Disks    []disk         `json:"disks"`
 

@@ -40,6 +40,7 @@ func (h *held) plan(x *instant, name string, volumes []string, networks map[stri
 	set(top, "name", name)
 	set(top, "uuid", x.UUID)
 	set(top, "autostart", "false")
+	p.keepFirewall(h.env.Node.Config.Bundle(), x, top, name != h.Name)
 	if name != h.Name {
 		set(top, "notes", h.testNotes())
 		remove(top, "snapshot-every", "snapshot-keep", "tags", "template")
@@ -58,6 +59,7 @@ func (h *held) plan(x *instant, name string, volumes []string, networks map[stri
 	}
 	p.dropBackups(get(top, "disks"))
 	allowed := p.connect(top, x.MACs, networks, h.networks())
+	p.fitVLANs(h.env.Node.Config.Bundle(), get(top, "nics").Content)
 	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
 	if err != nil {
 		return p, err

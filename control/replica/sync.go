@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
@@ -185,8 +186,8 @@ func (s *syncing) pull(ctx context.Context, resume *instant) error {
 
 // describe checks an export, and makes its instant, whose disks have no volumes yet.
 func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
-	x := &instant{Taken: taken, Snapshot: e.Snapshot, Text: e.Text, UUID: e.Definition.UUID, NVRAM: e.NVRAM, Partial: true, Confirmed: s.confirmed}
-	texts := []string{e.ID, e.Snapshot.Name, e.Snapshot.ID, x.UUID}
+	x := &instant{Taken: taken, Snapshot: e.Snapshot, Text: e.Text, UUID: e.Definition.UUID, NVRAM: e.NVRAM, Firewall: e.Firewall, Partial: true, Confirmed: s.confirmed}
+	texts := append([]string{e.ID, e.Snapshot.Name, e.Snapshot.ID, x.UUID}, x.Firewall...)
 	for _, nic := range e.Definition.NICs {
 		x.MACs = append(x.MACs, nic.MAC)
 	}
@@ -197,7 +198,7 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 		}
 		x.Disks, texts, last = append(x.Disks, disk{Number: k.Number, Source: k.Source, Size: k.Size}), append(texts, k.Source), k.Number
 	}
-	if len(x.MACs) > maxNICs || slices.ContainsFunc(append(texts, x.MACs...), func(t string) bool { return len(t) > maxText }) {
+	if len(x.MACs) > maxNICs || len(x.Firewall) > bundle.MaxFirewallGroups || slices.ContainsFunc(append(texts, x.MACs...), func(t string) bool { return len(t) > maxText }) {
 		return nil, errors.New("the source has sent an impossible export")
 	}
 	if _, err := nvram.NewGeneration(x.NVRAM); err != nil {

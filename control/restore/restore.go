@@ -154,7 +154,25 @@ func (r *restoring) fit() error {
 		text, err = settings.CopyKeys([]byte(r.plan.Text), []byte(present.Text), "tags")
 		r.plan.Text = string(text)
 	}
+	if err == nil {
+		r.noteLostGroups([]byte(present.Text))
+	}
 	return err
+}
+
+// noteLostGroups warns of the firewall groups that the VM which is replaced has, and its backup lacks.
+func (r *restoring) noteLostGroups(present []byte) {
+	b := r.Node.Config.Bundle()
+	now, then := b.SkimVM(present), b.SkimVM([]byte(r.plan.Text))
+	if now == nil || then == nil || len(then.NICs) == 0 {
+		return
+	}
+	kept := r.Node.Networks.GroupsOfVM(then)
+	for _, group := range r.Node.Networks.GroupsOfVM(now) {
+		if note := "it loses the firewall group " + group + ", which it did not have at the time of the backup"; !slices.Contains(kept, group) && !slices.Contains(r.plan.Notes, note) {
+			r.plan.Notes = append(r.plan.Notes, note)
+		}
+	}
 }
 
 // describeNode adds the node's pools, volumes and networks to a target.
@@ -165,8 +183,18 @@ func (r *restoring) describeNode(t *backup.Target) {
 	for _, v := range r.Volumes.List() {
 		t.Volumes = append(t.Volumes, v.Name)
 	}
-	for _, n := range r.Node.Config.Bundle().Networks {
+	b := r.Node.Config.Bundle()
+	t.VLANs, t.Groups = map[string]int{}, map[string][]string{}
+	for _, n := range b.Networks {
 		t.Switches = append(t.Switches, n.Name)
+	}
+	for _, n := range r.Node.Networks.List() {
+		if n.Carrier() != n {
+			t.VLANs[n.Name] = n.GuestVLAN()
+		}
+	}
+	for _, g := range b.FirewallGroups {
+		t.Groups[g.Name] = g.Tags
 	}
 }
 

@@ -240,7 +240,7 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	if h.Version != h.version() {
 		obstacles = append(obstacles, fmt.Sprintf("this node speaks version %d of the protocol, the other one %d; update the older one", Version, h.Version))
 	}
-	a := answer{Obstacles: obstacles, SharedImages: h.SharedImages, PostCopy: h.PostCopy, Manifest: h.Needs != ""}
+	a := answer{Obstacles: obstacles, SharedImages: h.SharedImages, PostCopy: h.PostCopy, Manifest: h.Needs != "", Firewall: len(h.Firewall) > 0}
 	if len(obstacles) > 0 || h.Check {
 		return l.sendJSON(kindAnswer, a)
 	}

@@ -268,6 +268,14 @@ func FuzzTarget(f *testing.F) {
 // TestSharedImagesNeedTheTargetsWord: an earlier version does not know the field, and would
 // read the image's tables too early.
 func TestSharedImagesNeedTheTargetsWord(t *testing.T) {
+	require.ErrorContains(t, checkWithEarlierVersion(Hello{SharedImages: true}), "update that node first")
+}
+
+func TestAnEarlierVersionWouldLoseTheFirewall(t *testing.T) {
+	require.ErrorContains(t, checkWithEarlierVersion(Hello{Firewall: []string{"web"}}), "the firewall group web; update that node first")
+}
+
+func checkWithEarlierVersion(h Hello) error {
 	here, there := net.Pipe()
 	defer here.Close()
 	go func() {
@@ -276,5 +284,5 @@ func TestSharedImagesNeedTheTargetsWord(t *testing.T) {
 			_ = l.sendJSON(kindAnswer, answer{Node: "old"})
 		}
 	}()
-	require.ErrorContains(t, Check(here, Hello{SharedImages: true}), "update that node first")
+	return Check(here, h)
 }

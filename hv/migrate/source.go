@@ -59,6 +59,8 @@ type Hello struct {
 	Manifest json.RawMessage `json:"manifest,omitempty"`
 	// Needs says, in words, what of the VM a destination that ignores Manifest would lose.
 	Needs string `json:"needs,omitempty"`
+	// Firewall names the firewall groups that the VM has by its tags. The destination must confirm that it checks them.
+	Firewall []string `json:"firewall,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -77,6 +79,8 @@ type answer struct {
 	FanOut bool `json:"fanOut,omitempty"`
 	// Manifest says that the destination knows Hello.Manifest.
 	Manifest bool `json:"manifest,omitempty"`
+	// Firewall confirms Hello.Firewall.
+	Firewall bool `json:"firewall,omitempty"`
 }
 
 // question is about one migration, and names its destination: the address may belong to another
@@ -174,6 +178,9 @@ func handshake(l *stream, h Hello) (answer, error) {
 	}
 	if h.PostCopy && !a.PostCopy && errors.As(err, new(PrecheckError)) {
 		return a, PrecheckError{"the other node's version of Ringo has no post-copy migration; update that node first, or migrate without post-copy"}
+	}
+	if err == nil && len(h.Firewall) > 0 && !a.Firewall {
+		err = PrecheckError{"the other node's version of Ringo has no firewall, and the VM has the firewall group " + strings.Join(h.Firewall, ", ") + "; update that node first"}
 	}
 	if err == nil && h.SharedImages && !a.SharedImages {
 		err = PrecheckError{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}

@@ -36,6 +36,7 @@ func ParseMapping(field string, entries []string) (Mapping, error) {
 // mapper applies the mappings of a migration, and notes the entries that have had an effect.
 type mapper struct {
 	pools, networks Mapping
+	vlanNetworks    []string
 	stores          *storage.Pools
 	used            map[[2]string]bool
 }
@@ -66,7 +67,12 @@ func (m *mapper) definition(text []byte) (_ string, err error) {
 	for list, edit := range map[string]func(getter) map[string]string{
 		"disks": func(get getter) map[string]string { return map[string]string{"volume": m.volume(get("volume"))} },
 		"nics": func(get getter) map[string]string {
-			return map[string]string{"network": m.name("network", m.networks, get("network"))}
+			from := get("network")
+			keys := map[string]string{"network": m.name("network", m.networks, from)}
+			if m.networks[from]+m.networks[""] != "" && slices.Contains(m.vlanNetworks, keys["network"]) {
+				keys["vlan"], keys["trunk"] = settings.Unset, settings.Unset
+			}
+			return keys
 		},
 		"cdroms": func(get getter) map[string]string {
 			if pool, _, _ := strings.Cut(get("volume"), "/"); m.pools[pool] == "" {

@@ -47,7 +47,7 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 	}
 	p := &plan{
 		Env: &m.env, vm: v, now: v.Definition(), latest: v.Latest(), sharesStorage: o.SharesStorage || v.IsHA(), open: map[string]block.Disk{},
-		mapper: mapper{o.Pools, o.Networks, m.env.Pools, map[[2]string]bool{}},
+		mapper: mapper{o.Pools, o.Networks, o.VLANNetworks, m.env.Pools, map[[2]string]bool{}},
 	}
 	if v.IsHA() {
 		p.latest = p.now // the cluster tells the destination
@@ -64,6 +64,7 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 	p.hello = migrate.Hello{
 		ID: rand.Text(), From: m.env.Config.Node().Name, VM: p.now.Name, Disks: map[int]uint64{}, Files: map[string]string{}, Stopped: !vm.IsOn(state) && !v.IsHA(),
 	}
+	p.hello.Firewall = m.env.Config.Bundle().TagGroupsOf(p.now)
 	p.hello.PostCopy = o.AllowPostCopy && !p.hello.Stopped
 	if err := p.describeMachine(); err != nil {
 		return nil, err

@@ -55,6 +55,9 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	if d.addDisks(m, h, def); !h.Stopped {
 		found = d.checkMachine(h, def, dry)
 	}
+	for _, group := range d.Config.Bundle().LostGroups(def, h.Firewall) {
+		found.add("it would lose its firewall: this node has no firewall group %s with a tag of the VM; define that, in a cluster for all nodes", limits.Quote(group))
+	}
 	if h.Epoch == 0 && slices.ContainsFunc(def.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && d.VMs.InClusterPool(k) }) {
 		if err := d.VMs.HA().Confirm(d.Life); err != nil {
 			found.add("its volumes of cluster pools cannot be handed over: %v", err)

@@ -27,6 +27,8 @@ type Options struct {
 	SharesStorage bool
 	// Pools and Networks map those of a VM without HA to the destination's.
 	Pools, Networks Mapping
+	// VLANNetworks are the destination's networks that are a VLAN. A NIC that is mapped to one loses vlan and trunk.
+	VLANNetworks []string
 	// Abandoned tells, after the commit, whether the VM has ended on the destination. It may be nil.
 	Abandoned func() bool
 }

@@ -164,8 +164,15 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if err != nil {
 		return nil, err
 	}
+	t.VLANs, t.Groups = map[string]int{}, map[string][]string{}
 	for _, n := range networks {
-		t.Switches = append(t.Switches, n.Name)
+		if t.Switches = append(t.Switches, n.Name); n.On != "" {
+			t.VLANs[n.Name] = n.GuestVLAN
+		}
+	}
+	firewall, _ := c.Firewall().Local(ctx) // an earlier version has none
+	for _, g := range firewall.Groups {
+		t.Groups[g.Name] = g.Tags
 	}
 	site, err := transfer.Survey(ctx, c)
 	if err != nil {

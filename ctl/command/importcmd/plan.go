@@ -59,7 +59,7 @@ func (o *importOptions) importer(cmd *cobra.Command, c *client.Client, name stri
 	if err != nil {
 		return nil, err
 	}
-	choices.Networks.Given = vmimport.ParseNetworks(o.networks)
+	choices.Networks.Given, choices.Networks.VLANs = vmimport.ParseNetworks(o.networks), v1.VLANNetworks(networks)
 	for _, n := range networks {
 		choices.Networks.Known = append(choices.Networks.Known, n.Name)
 	}
