@@ -114,7 +114,9 @@ func (firewallGroups) create(o *operation, config object) (object, error) {
 }
 
 func (firewallGroups) update(o *operation, config, _ object) (object, error) {
-	return config, editFirewall(o, func(f client.Firewall) (v1.Applied, error) { return f.ChangeGroup(o.ctx, config.text("name"), client.Any, groupOf(config)) })
+	return config, editFirewall(o, func(f client.Firewall) (v1.Applied, error) {
+		return f.ChangeGroup(o.ctx, config.text("name"), client.Any, groupOf(config))
+	})
 }
 
 func (firewallGroups) delete(o *operation, state object) error {

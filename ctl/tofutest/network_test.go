@@ -1,13 +1,13 @@
 package tofutest
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
+	"ringo/config/settings"
 )
 
 const filteredVM = `
@@ -75,9 +75,7 @@ func TestNetworksAndFirewall(t *testing.T) {
 func TestRoutesAndAllowedSources(t *testing.T) {
 	w, s := shopOnNode(t)
 	c := s.As("ann")
-	own, err := c.Settings().Get(t.Context())
-	require.NoError(t, err)
-	require.NoError(t, c.Settings().Apply(t.Context(), own.Version, strings.Replace(own.Text, "mtu: 1400", "mtu: 1400\n    addresses: 10.9.0.5/24", 1)))
+	require.NoError(t, s.Node.Editor.Change(func(t *settings.Tree) error { return t.Update("networks", "dmz", []byte("addresses: 10.9.0.5/24")) }))
 	w.edit("mtu  = 1400", "mtu = 1400\n routes = [\"10.8.0.0/16=10.9.0.1\"]\n allowed_sources = [\"10.9.0.7/32\"]")
 	w.apply("0 added, 1 changed, 0 destroyed")
 	networks, err := c.Node().Networks(t.Context())

@@ -96,6 +96,12 @@ func TestAnOwnerDoesNotUndoAFirewall(t *testing.T) {
 		s.act("web", v1.ActionStart)
 		filters()
 
+		setTags(t, ann, "web", "[lab]")
+		completes(t, oli)(oli.VMs().Hibernate(ctx, "web", client.Any))
+		require.NoError(t, set(ann, "nics[0].firewall", "named"))
+		s.act("web", v1.ActionStart)
+		filters()
+
 		s.act("web", v1.ActionStop)
 		for _, keys := range []string{"firewall: named", "addresses: 10.0.0.2"} {
 			require.NoError(t, set(ann, "nics", "[{network: lan, "+keys+"}]"))
