@@ -22,6 +22,7 @@ func TestNetworkForm(t *testing.T) {
 		all := s.Node.Config.Bundle().Networks
 		return all[slices.IndexFunc(all, func(n bundle.Network) bool { return n.Name == name })]
 	}
+	require.NoError(t, s.As("ann").Volumes().Create(t.Context(), "main/data", 1<<20))
 	_, err := s.As("ann").VMs().Act(t.Context(), "demo", client.Any, v1.ActionStart)
 	require.NoError(t, err)
 	p := logIn(t, s)
