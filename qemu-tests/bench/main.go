@@ -142,6 +142,7 @@ var parts = []part{
 	{"assigned", unlessQuickSVM, (*lab).assigned},
 	{"controllers", unlessQuickSVM, (*lab).controllers},
 	{"networks", unlessQuickSVM, (*lab).networks},
+	{connectionRows, unlessQuickSVM, (*lab).connections},
 	{"migration", unlessQuickSVM, (*lab).migrations},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},

@@ -22,7 +22,28 @@ const (
 // networks measures two guests that talk: all ticks between one's request and its
 // answer, the guests' own included.
 func (l *lab) networks(ctx context.Context) []Row {
-	return networkRows(l.run(ctx, networkRun(networkTrips)))
+	rows := networkRows(l.run(ctx, networkRun(networkTrips, direct)))
+	for _, way := range []networkWay{throughRules, throughNAT} {
+		rows = append(rows, overhead(rows[0], networkRows(l.run(ctx, networkRun(networkTrips, way)))[0], way))
+	}
+	return rows
+}
+
+// networkWay is what lies between the two guests. It is the end of its row's name.
+type networkWay string
+
+const (
+	direct       networkWay = ""
+	throughRules networkWay = "-rules" // of both NICs, in both directions
+	throughNAT   networkWay = "-nat"
+)
+
+// overhead holds the round trip of an established connection against the plain one.
+func overhead(plain, r Row, way networkWay) Row {
+	if r.Name += string(way); plain.Problem == "" && r.Problem == "" {
+		r.hold(budget{must: 1.10 * plain.Value, aim: 1.03 * plain.Value})
+	}
+	return r
 }
 
 // networkRows reads the console of the guest that asks.
@@ -43,21 +64,22 @@ func networkRows(console []byte, failure error) []Row {
 	return rows
 }
 
-// networkCmdline is the command line of guest 1, which answers, or 2, which measures.
-func networkCmdline(guest, trips int) string {
-	return fmt.Sprintf("%s ringo.test=network-speed ringo.net=10.0.0.%d/24,10.0.0.%d ringo.speed=%d,%d",
-		guestCmdline, guest, 3-guest, networkMiB, trips)
-}
-
-// networkRun boots the two guests. The console is that of the first.
-func networkRun(trips int) qemutests.Case {
-	config := "networks: [{name: lan}]\nvms:\n"
-	for _, guest := range []int{2, 1} {
-		config += fmt.Sprintf("- name: guest%d\n  machine: ringo-3\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: lan}]\n  cmdline: %s\n",
-			guest, networkCmdline(guest, trips))
+// networkRun boots two guests. The console is that of the first, which measures.
+func networkRun(trips int, way networkWay) qemutests.Case {
+	config, networks, addresses := "networks: [{name: lan}]\n", [2]string{"lan", "lan"}, [2]string{"10.0.0.2", "10.0.0.1"}
+	switch way {
+	case throughRules:
+		config += "firewall-groups:\n- name: many\n  tags: [bench]\n  in:\n" + manyRules("from") + "  out:\n" + manyRules("to")
+	case throughNAT:
+		config, networks[0], addresses[0] = natNetworks, "lab", "10.9.0.2"
+	}
+	config += "vms:\n"
+	for i := range 2 {
+		config += fmt.Sprintf("- name: guest%d\n  tags: [bench]\n  machine: ringo-3\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: %s}]\n"+
+			"  cmdline: %s ringo.test=network-speed ringo.net=%s/24,%s ringo.speed=%d,%d\n", 2-i, networks[i], guestCmdline, addresses[i], addresses[1-i], networkMiB, trips)
 	}
 	return qemutests.Case{
-		Name: "bench-network", About: "ticks of packets from guest to guest", Timeout: 4 * time.Minute,
+		Name: "bench-network" + string(way), About: "ticks of packets from guest to guest", Timeout: 4 * time.Minute,
 		Config: config,
 		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
 		Script: qemutests.Expect(`bench `+rowRoundTrip+` \d+`, `RINGO-GUEST-DONE`),

@@ -52,16 +52,16 @@ func (l *lab) thin(ctx context.Context) (rows []Row) {
 		return failed(err, thinRows)
 	}
 	peers := map[string]thinCosts{}
-	kernels, _ := filepath.Glob(filepath.Join(l.Build, "cache/drivers/boot/vmlinuz-*")) // the pattern is valid
 	for _, peer := range thinPeers {
 		if l.alone {
 			break
 		}
-		if len(kernels) == 0 {
-			return failed(errors.New("the driver pack's kernel is missing; scripts/install.sh drivers installs it"), thinRows)
+		kernel, err := l.packKernel()
+		if err != nil {
+			return failed(err, thinRows)
 		}
 		peers[peer], err = l.thinRun(ctx, withThinDisk(qemutests.Case{
-			Name: "bench-thin-" + peer, Kernel: "cache/drivers/boot/" + filepath.Base(kernels[0]), Initrd: thinInitrd,
+			Name: "bench-thin-" + peer, Kernel: kernel, Initrd: thinInitrd,
 			Append: options + " peer=" + peer + " " + guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests " + cardCmdline,
 		}))
 		if err != nil {
@@ -69,6 +69,15 @@ func (l *lab) thin(ctx context.Context) (rows []Row) {
 		}
 	}
 	return append(compareThin(own, peers), rows...)
+}
+
+// packKernel is the kernel of the driver pack, in the build folder.
+func (l *lab) packKernel() (string, error) {
+	kernels, _ := filepath.Glob(filepath.Join(l.Build, "cache/drivers/boot/vmlinuz-*")) // the pattern is valid
+	if len(kernels) == 0 {
+		return "", errors.New("the driver pack's kernel is missing; scripts/install.sh drivers installs it")
+	}
+	return "cache/drivers/boot/" + filepath.Base(kernels[0]), nil
 }
 
 func thinPhases(l pathspeed.ThinLoad) []string {

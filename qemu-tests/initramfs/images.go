@@ -24,6 +24,7 @@ func Images() []Image {
 		{"stack", "measures the node's own TCP/IP on Linux", stackFiles},
 		{"path", "measures Linux's initiators and TCP", pathFiles},
 		{"thin", "measures dm-thin and qcow2", thinFiles},
+		{"netfilter", "measures nftables", netfilterFiles},
 		{"kexec", "starts Ringo by kexec", kexecFiles},
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},

@@ -11,16 +11,28 @@ import (
 	"strings"
 
 	"github.com/u-root/u-root/pkg/cpio"
+
+	"ringo/qemu-tests/modules"
 )
 
 // thinFiles has the init that measures Linux's thin volumes, with dmsetup, qemu-img and modules of
 // the driver pack's kernel.
 func thinFiles(ctx context.Context, root string) ([]cpio.Record, error) {
-	files, err := packModules(root, "nvme", "crc32c-intel", "dm-thin-pool")
+	return packInit(ctx, root, "thin", []string{"nvme", "crc32c-intel", "dm-thin-pool"}, "/usr/sbin/dmsetup", "/usr/bin/qemu-img")
+}
+
+// netfilterFiles has the same init, with what it needs to measure nftables.
+func netfilterFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	return packInit(ctx, root, "packages", modules.Netfilter(), "/bin/ip", "/usr/sbin/nft")
+}
+
+// packInit has pathinit, modules of the driver pack's kernel, and tools that a step of scripts/install.sh installs.
+func packInit(ctx context.Context, root, step string, names []string, tools ...string) ([]cpio.Record, error) {
+	files, err := packModules(root, names...)
 	if err != nil {
 		return nil, fmt.Errorf("%w (scripts/install.sh drivers installs it)", err)
 	}
-	for _, tool := range []string{"/usr/sbin/dmsetup", "/usr/bin/qemu-img"} {
+	for _, tool := range tools {
 		libraries, err := librariesOf(ctx, tool)
 		for _, name := range append(libraries, tool) {
 			if err == nil {
@@ -28,7 +40,7 @@ func thinFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w (scripts/install.sh thin installs it)", err)
+			return nil, fmt.Errorf("%w (scripts/install.sh %s installs it)", err, step)
 		}
 	}
 	files["init"], err = program(ctx, root, "amd64", "./qemu-tests/pathinit")

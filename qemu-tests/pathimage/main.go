@@ -23,12 +23,13 @@ import (
 
 // jobs are the values of the option job.
 var jobs = map[string]func(*machine) error{
-	"driver-vm": (*machine).measureDriverVM,
-	"iscsi":     (*machine).measureISCSI,
-	"nvme-tcp":  (*machine).measureNVMe,
-	"pools":     (*machine).measurePools,
-	"tcp":       (*machine).measureTCP,
-	"thin":      (*machine).measureThin,
+	"connections": (*machine).measureConnections,
+	"driver-vm":   (*machine).measureDriverVM,
+	"iscsi":       (*machine).measureISCSI,
+	"nvme-tcp":    (*machine).measureNVMe,
+	"pools":       (*machine).measurePools,
+	"tcp":         (*machine).measureTCP,
+	"thin":        (*machine).measureThin,
 }
 
 // machine is this emulated machine.

@@ -49,6 +49,9 @@ func run() error {
 		}
 		return measureDisk("sda", o)
 	}
+	if o["job"] == "connections" {
+		return measureConnections()
+	}
 	if o["job"] == "thin" {
 		return measureThin(o)
 	}

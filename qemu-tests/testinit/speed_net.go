@@ -16,7 +16,8 @@ const (
 
 // checkNetSpeed measures a network of two guests. ringo.net=OWN/BITS,PEER has their
 // addresses; ringo.speed=MIB,TRIPS how much one sends to the other by TCP, and how many
-// packets of UDP then go there and back. The guest with the lower address answers.
+// packets of UDP then go there and back. The guest with the lower address answers. The other may be
+// behind NAT, whose gateway has the first address of its subnet.
 func checkNetSpeed() error {
 	own, peer, err := netAddresses()
 	if err != nil {
@@ -34,9 +35,6 @@ func checkNetSpeed() error {
 		return err
 	}
 	defer syscall.Close(udp)
-	if err := syscall.Connect(udp, socketAddress(peer)); err != nil {
-		return err
-	}
 	tcp, err := openSocket(syscall.SOCK_STREAM, own.Addr())
 	if err != nil {
 		return err
@@ -44,6 +42,14 @@ func checkNetSpeed() error {
 	defer syscall.Close(tcp)
 	if own.Addr().Less(peer) {
 		return errors.Join(drink(tcp, mib+1), echo(udp, trips+warmTrips))
+	}
+	if !own.Contains(peer) {
+		if err := setGateway(own.Masked().Addr().Next()); err != nil {
+			return err
+		}
+	}
+	if err := syscall.Connect(udp, socketAddress(peer)); err != nil {
+		return err
 	}
 	return errors.Join(pour(tcp, peer, mib), travel(udp, trips))
 }
@@ -129,6 +135,13 @@ const warmTrips = 200
 
 func echo(s, trips int) error {
 	p := make([]byte, packetBytes)
+	_, peer, err := syscall.Recvfrom(s, p, syscall.MSG_PEEK)
+	if err == nil {
+		err = syscall.Connect(s, peer)
+	}
+	if err != nil {
+		return err
+	}
 	for range trips {
 		if _, err := rawRead(s, p); err != nil {
 			return err
