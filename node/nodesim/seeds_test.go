@@ -27,11 +27,12 @@ const mediumFile = "medium"
 // Above poolSeeds worlds have a cluster pool, and above nvramSeeds a VM with its NVRAM there. Above changeSeeds
 // faults are aimed at an administrator's changes, and above releaseSeeds one member runs the released version meanwhile.
 const (
-	poolSeeds    = 1_000_000
-	nvramSeeds   = 1_500_000
-	standbySeeds = 1_800_000 // two clusters, of which one has a replica of the other's VM
-	changeSeeds  = 2_000_000
-	releaseSeeds = 3_000_000
+	poolSeeds     = 1_000_000
+	nvramSeeds    = 1_500_000
+	standbySeeds  = 1_800_000 // two clusters, of which one has a replica of the other's VM
+	firewallSeeds = 1_900_000 // VLANs and a firewall
+	changeSeeds   = 2_000_000
+	releaseSeeds  = 3_000_000
 )
 
 // TestSeeds runs the first seeds of each kind, or those from RINGO_FIRST_SEED to RINGO_NODE_SEEDS.
@@ -47,6 +48,8 @@ func TestSeeds(t *testing.T) {
 			switch {
 			case seed > changeSeeds:
 				runChanges(newRoom(t, seed, medium), seed)
+			case seed > firewallSeeds:
+				runWithFirewall(newRoom(t, seed, medium))
 			case seed > standbySeeds:
 				runWithStandby(newRoom(t, seed, medium), seed)
 			case seed > nvramSeeds:
@@ -78,6 +81,7 @@ func TestSeeds(t *testing.T) {
 	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
 	s.runSeeds(t, nvramSeeds+1, nvramSeeds+tier.Pick[uint64](0, 30, 3_000))
 	s.runSeeds(t, standbySeeds+1, standbySeeds+tier.Pick[uint64](0, 4, 300))
+	s.runSeeds(t, firewallSeeds+1, firewallSeeds+tier.Pick[uint64](1, 30, 1_000))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
 }
 
