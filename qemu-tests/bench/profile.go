@@ -77,7 +77,10 @@ func profiles(disk swapFile) map[string]profiled {
 // work is what --pgo goes by. It has no guest that does nothing but exits: with those beside
 // it the compiler inlines less of the rest, and exits cost no less.
 func work() map[string]profiled {
-	all := map[string]profiled{rowRoundTrip: {run: networkRun(100*networkTrips, direct), ready: "bench " + rowTCP, rest: time.Second}}
+	all := map[string]profiled{}
+	for _, way := range []networkWay{direct, throughRules, throughNAT} {
+		all[rowRoundTrip+string(way)] = profiled{run: networkRun(100*networkTrips, way), ready: "bench " + rowTCP, rest: time.Second}
+	}
 	for _, d := range []disk{ramDisk, nvmeDisk} {
 		for _, depth := range diskDepths {
 			all[d.row(depth)] = profiled{run: diskRun(d, depth, ever), ready: "RINGO-GUEST-UP", rest: 3 * time.Second}

@@ -42,7 +42,7 @@ func Switch() []string { return append(Bonding(), "llc", "stp", "bridge", "garp"
 
 // Netfilter are the modules of the driver pack's kernel for a bridge with a firewall and NAT.
 func Netfilter() []string {
-	return []string{"crc32c-intel", "tun", "nf_conntrack_bridge", "nft_ct", "nft_chain_nat", "nft_masq"}
+	return []string{"crc32c-intel", "tun", "nf_conntrack_bridge", "nft_meta_bridge", "nft_ct", "nft_chain_nat", "nft_masq"}
 }
 
 // NVMet are the modules of the NVMe/TCP target and of its NIC, likewise, in the newer kernel that
