@@ -10,6 +10,7 @@ type index struct {
 	heads []ID
 	slots []slot    // by ID
 	seed  [6]uint64 // keeps a guest from choosing keys that share a chain
+	last  ID        // that was found, since packets come in trains
 }
 
 type slot struct {
@@ -36,15 +37,18 @@ func fold(a, b uint64) uint64 {
 
 func (x *index) head(k *Key) *ID {
 	h := fold(k.Local.Lo^x.seed[0], k.Remote.Lo^x.seed[1]) ^ fold(k.Local.Hi^x.seed[2], k.Remote.Hi^x.seed[3])
-	rest := uint64(k.LocalPort) | uint64(k.RemotePort)<<16 | uint64(k.VLAN)<<32 | uint64(k.Protocol)<<48
-	return &x.heads[fold(h^x.seed[4], rest^x.seed[5])&uint64(len(x.heads)-1)]
+	return &x.heads[fold(h^x.seed[4], k.rest()^x.seed[5])&uint64(len(x.heads)-1)]
 }
 
 func (x *index) find(k *Key) ID {
+	if s := &x.slots[x.last]; s.linked && s.key.equal(k) {
+		return x.last
+	}
 	id := *x.head(k)
-	for id != None && x.slots[id].key != *k {
+	for id != None && !x.slots[id].key.equal(k) {
 		id = x.slots[id].next
 	}
+	x.last = id
 	return id
 }
 

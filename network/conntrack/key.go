@@ -52,6 +52,17 @@ type Key struct {
 	IPv6                  bool
 }
 
+// rest is the fields besides the addresses and IPv6.
+func (k *Key) rest() uint64 {
+	return uint64(k.LocalPort) | uint64(k.RemotePort)<<16 | uint64(k.VLAN)<<32 | uint64(k.Protocol)<<48
+}
+
+// equal is ==, which would call the runtime.
+func (k *Key) equal(o *Key) bool {
+	return k.LocalPort == o.LocalPort && k.RemotePort == o.RemotePort && k.Remote == o.Remote && k.Local == o.Local &&
+		k.VLAN == o.VLAN && k.Protocol == o.Protocol && k.IPv6 == o.IPv6
+}
+
 // Service is the destination port of a packet in a direction, or the type of its ICMP request.
 func (k *Key) Service(d Direction) uint16 {
 	if d == Out {

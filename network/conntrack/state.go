@@ -73,9 +73,11 @@ func (p progress) state(protocol uint8) state {
 func (t *Table) Update(id ID, h *Headers, now time.Duration) {
 	c, at := &t.conns[id], seconds(now)
 	next := c.state
-	if c.state == established && h.Kind == Data {
+	switch {
+	case c.state == established && h.Kind == Data:
 		c.acks[h.Direction&1] = h.Ack
-	} else if c.state != stream || h.Protocol == packet.ProtocolTCP {
+	case h.Protocol != packet.ProtocolTCP && (c.state == stream || c.state == answered && at == c.seen):
+	default:
 		c.advance(h, at)
 		next = c.progress.state(h.Protocol)
 	}

@@ -2,7 +2,6 @@ package firewall
 
 import (
 	"slices"
-	"time"
 
 	"ringo/network/conntrack"
 )
@@ -62,9 +61,8 @@ type Stats struct {
 }
 
 // Stats returns the counters.
-func (f *Filter) Stats(now time.Duration) Stats {
-	f.mu.Lock()
+func (f *Filter) Stats() Stats {
+	f.lock()
 	defer f.mu.Unlock()
-	f.now = max(f.now, now)
 	return Stats{f.table.Len(f.now), f.table.Size(), f.drops}
 }

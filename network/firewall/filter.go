@@ -10,22 +10,29 @@ import (
 
 // Filter is the firewall of one NIC. Any goroutine may use it.
 type Filter struct {
+	clock func() time.Duration
+
 	mu         sync.Mutex
 	policy     Policy
 	generation uint32 // of policy; the Mark of the connections that it allows
 	table      *conntrack.Table
-	now        time.Duration // of the last call; those of several senders may be out of order
+	now        time.Duration // when the lock was taken
 	drops      [reasons]uint64
 	log        dropLog
 }
 
-// New makes a filter that tracks up to so many connections.
-func New(p Policy, connections int) *Filter {
-	return &Filter{policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections})}
+// New makes a filter that tracks up to so many connections. clock never goes back, and may be coarse.
+func New(p Policy, connections int, clock func() time.Duration) *Filter {
+	return &Filter{clock: clock, policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections})}
 }
 
 // Cost is the memory of such a filter, in bytes.
 func Cost(connections int) uint64 { return conntrack.Config{Size: connections}.Cost() }
+
+func (f *Filter) lock() {
+	f.mu.Lock()
+	f.now = f.clock()
+}
 
 // SetPolicy replaces the rules. Connections that they do not allow are dropped from now on.
 func (f *Filter) SetPolicy(p Policy) {
@@ -36,15 +43,14 @@ func (f *Filter) SetPolicy(p Policy) {
 }
 
 // Passes decides on a frame to the guest if inbound, else from it. vlan is 0 unless the guest sees a tag.
-func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16, now time.Duration) bool {
+func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16) bool {
 	d := conntrack.Out
 	if inbound {
 		d = conntrack.In
 	}
 	var h conntrack.Headers
 	h.Parse(p, d, vlan)
-	f.mu.Lock()
-	f.now = max(f.now, now)
+	f.lock()
 	why := f.check(p, &h)
 	if why != passed {
 		f.dropped(why, &h)
@@ -160,18 +166,16 @@ func (f *Filter) stillAllowed(id conntrack.ID) bool {
 }
 
 // Export encodes the connections as records of conntrack.RecordSize.
-func (f *Filter) Export(now time.Duration) []byte {
-	f.mu.Lock()
+func (f *Filter) Export() []byte {
+	f.lock()
 	defer f.mu.Unlock()
-	f.now = max(f.now, now)
 	return f.table.Export(nil, f.now)
 }
 
 // Import takes whole records of Export, and returns how many found no room. Their connections meet this
 // filter's rules.
-func (f *Filter) Import(records []byte, now time.Duration) (lost int, err error) {
-	f.mu.Lock()
+func (f *Filter) Import(records []byte) (lost int, err error) {
+	f.lock()
 	defer f.mu.Unlock()
-	f.now = max(f.now, now)
 	return f.table.Import(records, f.now)
 }

@@ -140,7 +140,7 @@ func TestSegmentationOffload(t *testing.T) {
 		frame.Offload = ether.Offload{Checksum: true, CsumStart: 34, CsumOffset: 16, Segment: ether.TCP4, SegmentSize: 1000}
 		var p packet.Packet
 		require.NoError(t, p.Open(&frame))
-		require.Equal(t, want, newNIC(t, nil, allow(tcp, 443)).Passes(&p, false, 0, 0))
+		require.Equal(t, want, newNIC(t, nil, allow(tcp, 443)).Passes(&p, false, 0))
 	}
 }
 
@@ -159,12 +159,12 @@ func TestAFloodCostsOthersNoConnection(t *testing.T) {
 			n.pass(f.tcp(out, syn|ack), f.tcp(in, ack))
 		}
 	}
-	require.Equal(t, 192, n.Stats(0).Connections)
-	require.NotZero(t, n.Stats(0).Drops[TableFull])
+	require.Equal(t, 192, n.Stats().Connections)
+	require.NotZero(t, n.Stats().Drops[TableFull])
 	for host := range uint32(2000) { // from forged addresses
 		n.passes(from(1000+host, 1).tcp(in, syn))
 	}
-	require.Equal(t, 256, n.Stats(0).Connections)
+	require.Equal(t, 256, n.Stats().Connections)
 	n.connect(from(other, 40000), in)
 	n.pass(old.tcp(out, ack))
 }
@@ -177,7 +177,8 @@ func TestEndedConnectionsMakeRoom(t *testing.T) {
 		n.connect(f, in)
 		n.pass(f.tcp(in, fin|ack), f.tcp(out, fin|ack))
 	}
-	require.Zero(t, n.Stats(3*time.Minute).Connections)
+	n.now = 3 * time.Minute
+	require.Zero(t, n.Stats().Connections)
 }
 
 func TestConnectionsMove(t *testing.T) {
@@ -187,10 +188,11 @@ func TestConnectionsMove(t *testing.T) {
 		source.now = time.Hour
 		source.connect(web, in)
 		source.pass(dns.udp(in))
-		records := source.Export(source.now + 20*time.Second)
+		source.now += 20 * time.Second
+		records := source.Export()
 		move := func(inbound []Rule) *nic {
 			n := newNIC(t, inbound, nothing)
-			lost, err := n.Import(records, 0)
+			lost, err := n.Import(records)
 			require.NoError(t, err)
 			require.Zero(t, lost)
 			return n
@@ -200,7 +202,7 @@ func TestConnectionsMove(t *testing.T) {
 		late := move(rules)
 		late.now = 11 * time.Second
 		late.drop(dns.udp(out))
-		_, err := late.Import(records[1:], 0)
+		_, err := late.Import(records[1:])
 		require.Error(t, err)
 	})
 }
@@ -229,7 +231,8 @@ func TestNoAllocation(t *testing.T) {
 			port++
 			be.PutUint16(frame.Pieces[0][34:], port/2)
 			_ = p.Open(&frame)
-			n.Passes(&p, true, 0, time.Duration(port)*time.Second)
+			n.now += time.Second
+			n.Passes(&p, true, 0)
 		}
 	}))
 }

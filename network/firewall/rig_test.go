@@ -135,14 +135,16 @@ func allow(protocol uint8, port uint16) []Rule {
 }
 
 func newNIC(t testing.TB, inbound, outbound []Rule) *nic {
-	return &nic{Filter: New(policyOf(inbound, outbound), 256), t: t}
+	n := &nic{t: t}
+	n.Filter = New(policyOf(inbound, outbound), 256, func() time.Duration { return n.now })
+	return n
 }
 
 func (n *nic) passesFrame(d conntrack.Direction, frame []byte) bool {
 	var p packet.Packet
 	f := nettest.Frame(frame)
 	require.NoError(n.t, p.Open(&f))
-	return n.Passes(&p, d == in, n.vlan, n.now)
+	return n.Passes(&p, d == in, n.vlan)
 }
 
 func (n *nic) passes(s sent) bool { return n.passesFrame(s.d, s.frame()) }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -79,9 +80,9 @@ func FuzzFrames(f *testing.F) {
 		n := newNIC(t, allow(tcp, 443), nil)
 		var p packet.Packet
 		if frame := nettest.Frame(first); p.Open(&frame) == nil {
-			n.Passes(&p, inbound, 0, 0)
+			n.Passes(&p, inbound, 0)
 		}
-		if frame := nettest.Frame(second); p.Open(&frame) != nil || !n.Passes(&p, true, 0, 0) {
+		if frame := nettest.Frame(second); p.Open(&frame) != nil || !n.Passes(&p, true, 0) {
 			return
 		}
 		if at, ok := p.Transport(); ok && at.Protocol == tcp && !at.Rest { // the switch's own parser
@@ -94,11 +95,12 @@ func FuzzFrames(f *testing.F) {
 func FuzzImport(f *testing.F) {
 	n := newNIC(f, nothing, nil)
 	n.connect(flowOf("10.0.0.2:22", "10.1.0.7:40000"), out)
-	f.Add(n.Export(0))
+	f.Add(n.Export())
 	f.Fuzz(func(t *testing.T, records []byte) {
 		n := newNIC(t, nothing, nil)
-		_, _ = n.Import(records, 0)
-		require.LessOrEqual(t, len(n.Export(0)), len(records))
-		require.Zero(t, n.Stats(1<<60).Connections)
+		_, _ = n.Import(records)
+		require.LessOrEqual(t, len(n.Export()), len(records))
+		n.now = 6 * 24 * time.Hour
+		require.Zero(t, n.Stats().Connections)
 	})
 }

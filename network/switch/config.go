@@ -78,8 +78,8 @@ type PortConfig struct {
 // Filter is the firewall of a port. Several goroutines may call it.
 type Filter interface {
 	// Passes decides on a frame for the port if inbound, else from it. vlan is 0 for the port's
-	// untagged one, and now is Config.Now.
-	Passes(p *packet.Packet, inbound bool, vlan uint16, now time.Duration) bool
+	// untagged one.
+	Passes(p *packet.Packet, inbound bool, vlan uint16) bool
 }
 
 const (

@@ -2,7 +2,6 @@ package vswitch
 
 import (
 	"math"
-	"time"
 
 	"ringo/network/ether"
 	"ringo/network/offload"
@@ -104,7 +103,7 @@ func (w *work) filters(r *policy, inbound bool) bool {
 	if vlan == r.vlans.untagged {
 		vlan = 0
 	}
-	return !r.filter.Passes(&w.packet, inbound, vlan, time.Duration(w.time()))
+	return !r.filter.Passes(&w.packet, inbound, vlan)
 }
 
 // unicast takes the packet to the port that has its destination.

@@ -3,7 +3,6 @@ package vswitch
 import (
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -71,7 +70,7 @@ func TestAPortHasItsOwnMTU(t *testing.T) {
 // filterFunc decides by the direction and the VLAN.
 type filterFunc func(inbound bool, vlan uint16) bool
 
-func (f filterFunc) Passes(_ *packet.Packet, inbound bool, vlan uint16, _ time.Duration) bool {
+func (f filterFunc) Passes(_ *packet.Packet, inbound bool, vlan uint16) bool {
 	return f(inbound, vlan)
 }
 

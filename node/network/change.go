@@ -85,9 +85,9 @@ func keepUnchanged(last, next []*Network) {
 // startSwitch makes or reconfigures the switch of a network without a parent.
 func (m *Manager) startSwitch(w *Network) (err error) {
 	if w.Switch == nil {
-		w.Switch, err = vswitch.New(m.switchConfig(w))
+		w.Switch, err = vswitch.New(switchConfig(w))
 	} else {
-		err = w.Reconfigure(m.switchConfig(w))
+		err = w.Reconfigure(switchConfig(w))
 	}
 	for _, nic := range w.nics {
 		if l, ok := nic.Link.(interface{ SetNetworkMTU(int) }); ok && w.Switch != nil {

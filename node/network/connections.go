@@ -16,7 +16,7 @@ const connectionsAtOnce = 16384
 func (m *Manager) Connections(v *bundle.VM) (messages [][]byte) {
 	for i := range v.NICs {
 		if _, f := m.guests.find(portName(v, i)); f != nil {
-			for records := range slices.Chunk(f.Export(m.now()), connectionsAtOnce*conntrack.RecordSize) {
+			for records := range slices.Chunk(f.Export(), connectionsAtOnce*conntrack.RecordSize) {
 				messages = append(messages, append([]byte{byte(i)}, records...))
 			}
 		}
@@ -33,7 +33,7 @@ func (m *Manager) ExpectConnections(v *bundle.VM, message []byte) error {
 	if f == nil {
 		return nil
 	}
-	lost, err := f.Import(message[1:], m.now())
+	lost, err := f.Import(message[1:])
 	if lost > 0 {
 		m.env.Log.Warnf("VM %s: NIC %d: the firewall has no room for %d of its connections", v.Name, message[0], lost)
 	}

@@ -62,9 +62,9 @@ func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 		} else if !n.heap.TakeBlock(cost) {
 			return fmt.Errorf("%w: the firewall needs %s to track %d connections", budget.ErrExceeded, bundle.FormatSize(cost&^1023), size)
 		}
-		f, now := firewall.New(p, size), g.manager.now()
+		f := firewall.New(p, size, g.manager.coarse.now)
 		if n.firewall != nil {
-			_, _ = f.Import(n.firewall.Export(now), now) // what a smaller table has no room for is meant to be lost
+			_, _ = f.Import(n.firewall.Export()) // what a smaller table has no room for is meant to be lost
 		}
 		n.dropFirewall()
 		n.firewall, n.tracked = f, size

@@ -26,7 +26,7 @@ func (m *Manager) logFirewall(v *bundle.VM, i int, r *firewallReports) {
 	if f == nil {
 		return
 	}
-	if s := f.Stats(m.now()); r.full.isDue(s.Drops[firewall.TableFull]) {
+	if s := f.Stats(); r.full.isDue(s.Drops[firewall.TableFull]) {
 		m.env.Log.Warnf("VM %s: NIC %d: the firewall refuses new connections, since it tracks only %d; nics[%[2]d].connections allows more", v.Name, i, s.Limit)
 		r.full = dropReport{s.Drops[firewall.TableFull], time.Now()}
 	}

@@ -66,7 +66,7 @@ func (m *Manager) Decide(v *bundle.VM, i int, k *conntrack.Key, d conntrack.Dire
 // FirewallStats are the counters of NIC i of a VM; ok is false while it has no port or no rules.
 func (m *Manager) FirewallStats(v *bundle.VM, i int) (s firewall.Stats, ok bool) {
 	if _, f := m.guests.find(portName(v, i)); f != nil {
-		return f.Stats(m.now()), true
+		return f.Stats(), true
 	}
 	return s, false
 }

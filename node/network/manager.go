@@ -32,7 +32,7 @@ type Manager struct {
 
 	clock atomic.Pointer[sntp.Client] // nil before KeepTime
 
-	started time.Time
+	coarse  coarseClock
 	members atomic.Pointer[[]netip.Addr] // see AllowMembers
 	guests  guests
 
@@ -52,15 +52,12 @@ type Manager struct {
 
 // NewManager makes a manager without networks.
 func NewManager(env Env) *Manager {
-	m := &Manager{env: env, started: time.Now()}
+	m := &Manager{env: env, coarse: coarseClock{started: time.Now()}}
 	m.guests.init(m)
 	m.nics.Store(&env.NICs)
 	m.open, m.close = context.WithCancel(context.Background())
 	return m
 }
-
-// now is the clock of all switches and firewalls, between which ports and connections move.
-func (m *Manager) now() time.Duration { return time.Since(m.started) }
 
 // Close ends LACP and NAT. They outlast Env.Life, because VMs need them while they shut down.
 func (m *Manager) Close() {

@@ -90,7 +90,7 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 	if s.router == nil {
 		s.account = m.env.Memory.Account(admission.Network)
 		s.account.Force(nat.Cost())
-		s.router = nat.New(m.now, func(reason any, trace []byte) { m.env.Log.Errorf("NAT has failed inside Ringo: %v\n%s", reason, trace) })
+		s.router = nat.New(m.coarse.now, func(reason any, trace []byte) { m.env.Log.Errorf("NAT has failed inside Ringo: %v\n%s", reason, trace) })
 		s.byName, s.outsides = map[string]*gateway{}, map[*own]*nat.Outside{}
 	}
 	g := s.byName[w.Name]

@@ -65,9 +65,9 @@ type Network struct {
 	warned    bool
 }
 
-func (m *Manager) switchConfig(w *Network) vswitch.Config {
+func switchConfig(w *Network) vswitch.Config {
 	b := w.def.Bond.Complete()
-	return vswitch.Config{MTU: w.linkMTU, Aggregate: b.Mode == bundle.BondLACP, Static: b.Mode == bundle.BondStatic, Hash: hashLayers[b.Hash], Now: m.now}
+	return vswitch.Config{MTU: w.linkMTU, Aggregate: b.Mode == bundle.BondLACP, Static: b.Mode == bundle.BondStatic, Hash: hashLayers[b.Hash]}
 }
 
 // Ports lists those of the switch that are in this network.

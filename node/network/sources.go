@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/network/conntrack"
@@ -30,7 +29,7 @@ func (m *Manager) AllowMembers(addresses []netip.Addr) {
 }
 
 // Passes implements vswitch.Filter.
-func (f *sourceFilter) Passes(p *packet.Packet, inbound bool, _ uint16, _ time.Duration) bool {
+func (f *sourceFilter) Passes(p *packet.Packet, inbound bool, _ uint16) bool {
 	if !inbound {
 		return true
 	}
