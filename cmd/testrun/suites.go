@@ -98,6 +98,7 @@ func soak(o options) suite {
 		{name: "node-pool-seeds", about: "whole nodes with a cluster pool", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_000_150, 20_000, 10)},
 		{name: "node-nvram-seeds", about: "the same with UEFI variables", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_500_030, 3_000, 10)},
 		{name: "node-standby-seeds", about: "replication between two clusters", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_800_004, 300, 4)},
+		{name: "node-firewall-seeds", about: "VLANs and a firewall", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_900_030, 1_000, 10)},
 		{name: "node-change-seeds", about: "faults aimed at changes", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 2_000_100, 10_000, 10)},
 		{name: "node-release-seeds", about: "the same with a member of the last release", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 3_000_030, 3_000, 10)},
 		{name: "pool-seeds", about: "cluster pools in simulation", work: seeds(poolsim, "RINGO_POOL_SEEDS", 1_000, 100_000, 50)},
