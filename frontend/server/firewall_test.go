@@ -90,7 +90,7 @@ func TestATagStandsForTheVMsOfAllNodes(t *testing.T) {
 			if err == nil {
 				err = r.b.VMs().Protect(ctx, "app2", client.Any, v1.Protect{})
 			}
-			time.Sleep(2 * firewall.Linger)
+			time.Sleep(firewall.Linger + 5*time.Second)
 			moved <- err
 		}()
 		for gaps, done := 0, false; !done; {
