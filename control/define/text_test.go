@@ -101,6 +101,7 @@ func TestEachSettingIsInTheAPI(t *testing.T) {
 const everySetting = `
 node: {pci: [{name: gpu, address: "03:00.0"}]}
 networks: [{name: lan}]
+firewall-groups: [{name: web}]
 pools: [{name: main, device: nvme0}]
 san: [{name: array, portals: [192.0.2.9], target: "iqn.2020-01.com.example:array"}]
 vms:
@@ -145,7 +146,7 @@ vms:
   - {backup: offsite/a/20260101T020000Z/0, size: 1M, sector: 4096}
   cdroms: [{image: file}, {device: nvme2}, {volume: main/b}, {san: array/2}]
   nics: [{network: lan, slot: 20, model: e1000e, mac: "02:00:00:00:00:01", vlan: 5, addresses: [192.0.2.0/24], isolated: true, rate: 1M,
-    trunk: [10, 20-29], extra-macs: ["00:00:5e:00:01:07"], promiscuous: true, disconnected: true}]
+    trunk: [10, 20-29], extra-macs: ["00:00:5e:00:01:07"], promiscuous: true, disconnected: true, firewall: [web], connections: 512}]
   cloud-init-slot: 9
   cloud-init:
     instance-name: i

@@ -81,9 +81,8 @@ func TestAnOwnerDoesNotUndoAFirewall(t *testing.T) {
 		filters := func() {
 			t.Helper()
 			s.sendDatagram("web", 53)
-			d, err := ann.VMs().Details(ctx, "web")
-			require.NoError(t, err)
-			require.NotZero(t, d.NICs[0].Firewall.Denied)
+			stats, _ := s.Node.Networks.FirewallStats(s.FindVM("web").Latest(), 0)
+			require.NotZero(t, stats.Drops)
 		}
 
 		// The tags stay, also in a guest that resumes.

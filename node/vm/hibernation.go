@@ -6,6 +6,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/node/log"
+	"ringo/node/network"
 	"ringo/storage/clusterpool"
 )
 
@@ -103,7 +104,34 @@ func (v *VM) ArriveAs(definition []byte) (*Incoming, error) {
 	if err := v.goBackTo(definition); err != nil {
 		return nil, err
 	}
-	return v.Arrive()
+	in, err := v.Arrive()
+	if err != nil {
+		return nil, err
+	}
+	if err := v.updatePorts(); err != nil {
+		err = errors.Join(err, in.Cancel())
+		in.End()
+		return nil, err
+	}
+	return in, nil
+}
+
+// updatePorts gives the ports of an arriving VM the settings of its latest definition, so that the guest sends no
+// frame to its former network or past its new firewall.
+func (v *VM) updatePorts() error {
+	networks, saved, latest := v.manager.env.Networks, v.Definition(), v.Latest()
+	networks.Retag(v.Name(), latest.Tags)
+	for i := range latest.NICs {
+		for j := range saved.NICs {
+			if saved.NICSlot(j) != latest.NICSlot(i) || !network.SameHardware(&saved.NICs[j], &latest.NICs[i]) {
+				continue
+			}
+			if err := networks.Reconfigure(latest, i); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (v *VM) goBackTo(definition []byte) error {
