@@ -14,6 +14,7 @@ const RecordSize = 54
 // Export appends the connections that have not ended, for a live migration. Aliases and marks are left out.
 func (t *Table) Export(b []byte, now time.Duration) []byte {
 	at := seconds(now)
+	b = slices.Grow(b, t.used*RecordSize)
 	for s := states - 1; s >= answered; s-- { // the most valuable first, for a smaller table
 		for id := t.lists[s].oldest; id != None; id = t.conns[id].newer {
 			if c := &t.conns[id]; !c.expired(at) {
@@ -37,7 +38,8 @@ func appendRecord(b []byte, k *Key, c *Conn, now int32) []byte {
 	return be.AppendUint32(be.AppendUint32(be.AppendUint32(b, uint32(now-c.seen)), c.acks[0]), c.acks[1])
 }
 
-// Import adds exported connections, each with the share of its remote address. It returns how many found no room.
+// Import adds exported connections. Each counts against the share of its remote address, but is not refused for
+// that, since its last table has admitted it. It returns how many found no room.
 func (t *Table) Import(records []byte, now time.Duration) (lost int, err error) {
 	if len(records)%RecordSize != 0 {
 		return 0, fmt.Errorf("%d bytes are no list of connections", len(records))
@@ -54,7 +56,7 @@ func (t *Table) Import(records []byte, now time.Duration) (lost int, err error) 
 		}
 		s := c.progress.state(k.Protocol)
 		age := int32(min(be.Uint32(b[42:]), uint32(timeouts[s])))
-		if t.keys.find(&k) == None && t.insert(&k, c, s, at-age, at) == None {
+		if t.keys.find(&k) == None && t.insert(&k, c, s, at-age) == None {
 			lost++
 		}
 	}

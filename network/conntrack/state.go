@@ -11,7 +11,7 @@ type progress uint8
 
 const (
 	replied   progress = 1 << iota // the other side has sent a packet
-	confirmed                      // the opening side has gone on after that
+	confirmed                      // the opening side has acknowledged that, or datagrams have followed later
 	finOut
 	finIn
 	wasReset
@@ -97,15 +97,36 @@ func (c *Conn) advance(h *Headers, now int32) {
 		return
 	case h.Kind == Opening && h.Protocol == packet.ProtocolTCP: // repeated, or from a side that has lost the connection
 		return
+	case h.Protocol != packet.ProtocolTCP:
+		if c.progress&replied != 0 && now != c.seen { // queries for A and AAAA are no stream
+			c.progress |= confirmed
+		} else if !forward {
+			c.progress |= replied
+		}
 	case !forward:
-		c.progress |= replied
-	case c.progress&replied != 0 && (h.Protocol == packet.ProtocolTCP || now != c.seen): // queries for A and AAAA are no stream
+		if c.progress |= replied; h.Flags&SYN != 0 && c.state < firstKept { // it was not picked up after all
+			c.progress &^= confirmed
+		}
+		if c.progress&confirmed == 0 {
+			c.acks[c.Direction&1] = h.Seq
+		}
+	case c.progress&confirmed == 0:
+		if !c.acknowledges(h) {
+			return
+		}
 		c.progress |= confirmed
 	}
 	if h.Flags&FIN != 0 && (c.state < firstKept || c.expects(h)) {
 		c.progress |= finOut << h.Direction
 	}
 	c.acks[h.Direction&1] = h.Ack
+}
+
+// acknowledges reports whether a segment of the opening side follows from the last reply. One with a forged
+// source does not, and must not make an entry that is never evicted.
+func (c *Conn) acknowledges(h *Headers) bool {
+	const near = 1 << 14
+	return c.progress&replied != 0 && h.Ack-c.acks[c.Direction&1]+near <= 2*near
 }
 
 // expects reports whether a segment may be in its receiver's window, so that a blind attacker

@@ -21,7 +21,7 @@ type Conn struct {
 	progress     progress
 	share        Share
 	seen         int32     // in seconds
-	acks         [2]uint32 // the last one in each direction
+	acks         [2]uint32 // the last one in each direction; during the handshake, the one that is due
 	older, newer ID        // in the list of its state
 }
 
@@ -124,7 +124,10 @@ func (t *Table) Add(h *Headers, s Share, now time.Duration) ID {
 	if h.Protocol == packet.ProtocolTCP && h.Kind == Data { // its handshake was before the table
 		c.progress, c.acks[h.Direction&1] = confirmed, h.Ack
 	}
-	return t.insert(&h.Key, c, c.progress.state(h.Protocol), seconds(now), seconds(now))
+	if t.exceeds(c.share, seconds(now)) {
+		return None
+	}
+	return t.insert(&h.Key, c, c.progress.state(h.Protocol), seconds(now))
 }
 
 // AddDatagram notes that a first fragment was passed on. It returns the entry of its datagram, or None.
@@ -135,7 +138,10 @@ func (t *Table) AddDatagram(h *Headers, s Share, now time.Duration) ID {
 		t.Remove(id)
 	}
 	c.acks[0] = max(c.acks[0], uint32(h.End))
-	return t.insert(&k, c, fragment, seconds(now), seconds(now))
+	if t.exceeds(c.share, seconds(now)) {
+		return None
+	}
+	return t.insert(&k, c, fragment, seconds(now))
 }
 
 // FindDatagram returns the entry for a later fragment. It is None unless the first fragment was passed
@@ -149,11 +155,18 @@ func (t *Table) FindDatagram(h *Headers, now time.Duration) ID {
 	return id
 }
 
-func (t *Table) insert(k *Key, c Conn, s state, seen, now int32) ID {
+// exceeds reports whether a share may have no more entries. The last quarter of the table is for those with less
+// than a sixteenth of it.
+func (t *Table) exceeds(s Share, now int32) bool {
 	if now != t.swept {
 		t.expire(now, expireAtOnce)
 	}
-	id := t.vacate(c.share)
+	size := t.Size()
+	return t.active >= size-size/4 && int(t.shares[s]) > size/16
+}
+
+func (t *Table) insert(k *Key, c Conn, s state, seen int32) ID {
+	id := t.vacate()
 	if id == None {
 		return None
 	}
@@ -182,12 +195,8 @@ func (t *Table) expire(now int32, n int) {
 	t.swept = now
 }
 
-// vacate returns a free entry for a share. The last quarter of the table is for those with less than a
-// sixteenth of it.
-func (t *Table) vacate(s Share) ID {
-	if size := t.Size(); t.active >= size-size/4 && int(t.shares[s]) > size/16 {
-		return None
-	}
+// vacate returns a free entry, or None.
+func (t *Table) vacate() ID {
 	for s := free; s < firstKept; s++ {
 		if id := t.lists[s].oldest; id != None {
 			if s != free {

@@ -236,3 +236,55 @@ func TestNoAllocation(t *testing.T) {
 		}
 	}))
 }
+
+// A forged address does not see the SYN-ACK, and the guest ignores an ACK with a wrong checksum.
+func TestBlindHandshakesFillNoTable(t *testing.T) {
+	for _, flags := range [][]byte{{syn}, {ack, syn}} {
+		n := newNIC(t, allow(tcp, 443), nothing)
+		from := func(host uint32) flow {
+			return flow{out: netip.MustParseAddrPort("10.0.0.2:443"), in: netip.AddrPortFrom(netip.AddrFrom4([4]byte(be.AppendUint32(nil, 11<<24|host))), 1)}
+		}
+		for host := range uint32(1000) {
+			f := from(host)
+			for _, x := range flags {
+				n.passes(f.tcp(in, x))
+			}
+			n.passes(f.ip(out, tcp, f.tcpHeader(out, syn|ack, 1<<30, 1001)))
+			n.passes(f.tcp(in, ack))
+			n.passes(f.tcp(in, ack))
+		}
+		n.now += 3 * time.Minute
+		require.Zero(t, n.Stats().Connections)
+	}
+}
+
+func TestAStreamThatTheServerDrives(t *testing.T) {
+	n, f := newNIC(t, nothing, nil), flowOf("10.0.0.2:40000", "10.1.0.7:443")
+	n.pass(f.udp(out), f.udp(in))
+	for range 5 {
+		n.now += time.Second
+		n.pass(f.udp(in), f.udp(out))
+	}
+	n.now += time.Minute
+	n.pass(f.udp(in))
+}
+
+// The order of the records is that of the last packets, not that in which the table has admitted them.
+func TestAFullTableMovesWhole(t *testing.T) {
+	source, destination := newNIC(t, allow(tcp, 443), nothing), newNIC(t, allow(tcp, 443), nothing)
+	var all []flow
+	for i := range uint16(220) {
+		peer := netip.AddrFrom4([4]byte{11, 0, 0, byte(max(i, 179))}) // a load balancer has the first ones
+		if f := (flow{out: netip.MustParseAddrPort("10.0.0.2:443"), in: netip.AddrPortFrom(peer, i)}); source.passes(f.tcp(in, syn)) {
+			source.connect(f, in)
+			all = append(all, f)
+		}
+	}
+	source.now += time.Second
+	for _, f := range all[:180] {
+		source.pass(f.tcp(in, ack))
+	}
+	lost, err := destination.Import(source.Export())
+	require.NoError(t, err)
+	require.Zero(t, lost)
+}
