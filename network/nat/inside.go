@@ -165,7 +165,7 @@ func (in *Inside) target(f *Forward) addr {
 	if f.Address.IsValid() {
 		return addrFrom(f.Address)
 	}
-	if g := in.byName[f.VM]; g != nil {
+	if g := in.byName[f.VM]; g != nil && in.holder(g.address()) == g { // another VM may have reserved it too
 		return g.address()
 	}
 	return 0

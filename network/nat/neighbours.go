@@ -60,6 +60,7 @@ type heldFrame struct {
 	guest   *guest
 	hop     addr
 	since   time.Duration
+	asked   bool // an ARP request has left for it
 	sending bool
 	frames  [1]ether.Frame // of length 0 if it was too large to keep
 	pieces  [1][]byte
@@ -80,19 +81,19 @@ func (o *Outside) resolve(w *work, in *Inside, g *guest, own, hop addr) (ether.M
 	default:
 		*n = neighbour{}
 	}
-	kept, first := o.router.hold(w, in, g, hop)
+	kept, ask := o.router.hold(w, in, g, hop)
 	if !kept {
 		in.drops[Unresolved]++
 	}
-	if first && g.limiter.allows(w.now) {
+	if ask {
 		w.ask(&o.link, own, hop)
 	}
 	return ether.MAC{}, false
 }
 
-// hold keeps a copy of the packet. first says that nobody has asked for the hop yet. A VM at its limit
-// loses its oldest frame. The lock is held.
-func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, first bool) {
+// hold keeps a copy of the packet. ask says that nobody has asked for the hop yet, and the guest may. A VM at its
+// limit loses its oldest frame. The lock is held.
+func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) {
 	var slot, oldest *heldFrame
 	own, first := 0, true
 	for i := range r.held {
@@ -104,7 +105,7 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, first bool
 			slot = h
 			continue
 		}
-		if h.hop == hop && h.from.via == in.via {
+		if h.asked && h.hop == hop && h.from.via == in.via {
 			first = false
 		}
 		if h.guest.share == g.share && !h.sending {
@@ -113,21 +114,21 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, first bool
 			}
 		}
 	}
-	if own >= maxHeldShare {
-		if slot = nil; first {
+	if ask = first && g.limiter.allows(w.now); own >= maxHeldShare {
+		if slot = nil; ask {
 			slot = oldest
 			slot.drop()
 		}
 	}
 	if slot == nil {
-		return false, first
+		return false, ask
 	}
-	slot.from, slot.guest, slot.hop, slot.since, slot.frames[0] = in, g, hop, w.now, ether.Frame{}
+	slot.from, slot.guest, slot.hop, slot.since, slot.asked, slot.frames[0] = in, g, hop, w.now, ask, ether.Frame{}
 	if p := &w.packet; p.Len <= heldSize {
 		slot.pieces[0] = w.copyTo(slot.data[:])
 		slot.frames[0] = ether.Frame{Pieces: slot.pieces[:], Len: p.Len, Offload: p.Offload, Flow: p.Flow}
 	}
-	return slot.frames[0].Len != 0, first
+	return slot.frames[0].Len != 0, ask
 }
 
 func (h *heldFrame) drop() {

@@ -168,3 +168,22 @@ func FuzzFrames(f *testing.F) {
 		_, _, _ = r.uplink.Take(), r.lab.Take(), r.host.Take()
 	})
 }
+
+func TestAGuestOverItsRateKeepsNoNeighbourFromOthers(t *testing.T) {
+	r, printer := newRig(t), at("192.0.2.77:631")
+	for range repliesPerSecond {
+		r.send(web, segment(port(web, 1), node(443), syn))
+	}
+	require.Nil(t, r.send(web, segment(port(web, 1), printer, syn)))
+	r.fromGuest(nettest.Ethernet(gatewayMAC, db.MAC, 0x0800, segment(port(db, 1), printer, syn)))
+	require.Equal(t, []nettest.Got{{Data: arpFrame(1, nodeMAC, nodeIP, printer.Addr())}}, r.uplink.Take())
+}
+
+func TestAForwardByNameLeadsToNoOtherVM(t *testing.T) {
+	twin := db
+	twin.Reserved = web.Reserved
+	r, client := newRig(t, web, twin), at("203.0.113.9:5555")
+	r.change(func(s *Settings) { s.Forwards = []Forward{{Protocol: tcp, Port: 2222, VM: "web", To: 22}} })
+	r.fromGuest(arpFrame(2, twin.MAC, web.Reserved[0], web.Reserved[0]))
+	require.Nil(t, r.receive(twin, segment(client, node(2222), syn)))
+}
