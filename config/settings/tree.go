@@ -189,11 +189,20 @@ func nameOf(n *yaml.Node) string {
 	return ""
 }
 
-// CopyDefinition makes a definition as another tree has it, or deletes it if that has none.
+// CopyDefinition makes a definition as another tree has it, or deletes it if that has none. One that is added comes
+// before those that it precedes there, since the order of networks has a meaning.
 func (t *Tree) CopyDefinition(from *Tree, list, name string) {
-	if _, d := findByName(value(from.top, list), name); d != nil {
-		t.putAs(list, name, d)
-	} else {
+	at, d := findByName(value(from.top, list), name)
+	if d == nil {
 		t.Delete(list, name)
+		return
+	}
+	_, had := findByName(value(t.top, list), name)
+	if t.putAs(list, name, d); had != nil {
+		return
+	}
+	all, later := value(t.top, list), byName(&yaml.Node{Kind: yaml.SequenceNode, Content: value(from.top, list).Content[at+1:]})
+	if i := slices.IndexFunc(all.Content, func(o *yaml.Node) bool { return later[nameOf(o)] != nil }); i >= 0 {
+		all.Content = slices.Insert(all.Content[:len(all.Content)-1], i, d)
 	}
 }
