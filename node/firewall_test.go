@@ -130,3 +130,35 @@ func TestConnectionsFollowAMigration(t *testing.T) {
 		require.False(t, destination.passes(false, "10.0.0.9", 1))
 	})
 }
+
+func TestAVMKeepsItsFirewallWhileItsGroupChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n := nodetest.Load(t, 64*mib, groups+`networks: [{name: lan}]
+vms: [{name: db, memory: 8M, kernel: talk, tags: [db, x], nics: [{network: lan, mac: '02:00:00:00:00:07'}]}]`)
+		require.NoError(t, n.VMs.List()[0].Start())
+		f := newFiltered(t, n)
+		require.True(t, f.passes(true, "10.0.0.9", 1000))
+		for _, change := range [][]string{
+			{"tags: [db]", "tags: [sql]", "[db, x]", "[sql, x]"},
+			{"[sql, x]", "[x]", "network: lan, mac", "network: lan, firewall: [db], mac"},
+			{"[x]", "[sql]", "firewall: [db], ", ""},
+		} {
+			f.change(change...)
+			require.True(t, f.passes(false, "10.0.0.9", 1000), "%s: the table was dropped with the filter", change)
+		}
+	})
+}
+
+func TestANewGroupTakesNoMemoryThatTheNodeLacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n := nodetest.Load(t, 64*mib, groups+`networks: [{name: lan}]
+vms: [{name: db, memory: 8M, kernel: talk, tags: [x], nics: [{network: lan, mac: '02:00:00:00:00:07', connections: 1048576}]}]`)
+		db := n.VMs.List()[0]
+		require.NoError(t, db.Start())
+		f := newFiltered(t, n)
+		f.change("tags: [x]", "tags: [db]")
+		require.Equal(t, []string{"9", "10"}, f.allowed())
+		require.Less(t, db.HostMemory().Used(), uint64(16*mib))
+		require.Contains(t, n.Problems()[0].Text, "tracks only 16384 of its 1048576 connections")
+	})
+}

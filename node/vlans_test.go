@@ -295,3 +295,24 @@ func TestAllowedSources(t *testing.T) {
 	b.replace("10.0.0.128/25", "'fd00::/64'")
 	a.connect(role, "[fd00::2]:443")
 }
+
+func TestSharedUplinksOutlastTheLossOfANIC(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, _ := nodetest.Patches()
+		n, err := newServer(t, 1, here, "networks: [{name: lan, uplinks: [eth0, eth2]}, {name: dmz, uplinks: [eth0, eth2], vlan: 4}]")
+		require.ErrorContains(t, err, "without the uplink eth2")
+		require.Equal(t, []string{"eth0"}, n.network("dmz").Carrier().Uplinks)
+	})
+}
+
+func TestARollbackRestoresTheOrderOfNetworks(t *testing.T) {
+	t.Parallel()
+	const trunk = "- {name: trunk, uplinks: [eth0]}\n"
+	a, b := serverPair(t, "networks:\n"+trunk+"- {name: mgmt, uplinks: [eth0], vlan: 10, addresses: 10.0.10.ID/24, roles: [management]}\n")
+	a.echo(bundle.RoleManagement, 443)
+	a.Rollback.SetTimes(rollback.Times{Limit: moment})
+	a.replace(trunk, "")
+	require.Eventually(t, func() bool { return len(a.Config.Bundle().Networks) == 2 }, 10*time.Second, 10*time.Millisecond, "ringo.yaml is rolled back")
+	require.Equal(t, "trunk", a.Config.Bundle().Networks[0].Name)
+	b.connect(bundle.RoleManagement, "10.0.10.1:443")
+}

@@ -1,6 +1,9 @@
 package migrate
 
-import "fmt"
+import (
+	"fmt"
+	"iter"
+)
 
 // NetworkSource is an Outgoing whose NICs have state in the node's switches. Only settings that earlier versions
 // refuse lead to that, so they never get the messages.
@@ -8,8 +11,8 @@ type NetworkSource interface {
 	// Addresses encodes the MAC addresses that the frozen VM has in use besides those of its definition; nil if there
 	// are none.
 	Addresses() []byte
-	// Connections encodes those that its firewall tracks, in messages of up to 2 MiB.
-	Connections() [][]byte
+	// Connections encodes those that its firewall tracks, in messages of up to 2 MiB. Each is valid until the next.
+	Connections() iter.Seq[[]byte]
 }
 
 // NetworkSink is an Incoming that takes that state before it is activated.
@@ -23,7 +26,7 @@ func sendNetwork(l *stream, vm Outgoing) error {
 	if !ok {
 		return nil
 	}
-	for _, p := range s.Connections() {
+	for p := range s.Connections() {
 		if err := l.sendNow(kindConnections, p); err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ type number = conntrack.Addr
 
 func compare(a, b number) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
-// span says that a rule matches the numbers from first to last.
+// span says that a rule, or a Set, matches the numbers from first to last.
 type span struct {
-	rule        int
+	owner       int // the rules come first, then the Sets
 	first, last number
 }
 
@@ -28,30 +28,47 @@ type ranges struct {
 
 // edge is where a span begins (+1), or the number after its end (-1).
 type edge struct {
-	at         number
-	rule, step int
+	at          number
+	owner, step int
 }
 
-func newRanges(spans []span, rules int) ranges {
-	var edges []edge
+// words is the length of a bit set.
+func words(size int) int { return (size + 63) / 64 }
+
+// newRanges takes in users the rules that name each Set.
+func newRanges(spans []span, rules int, users [][]uint64) ranges {
+	edges := make([]edge, 0, 2*len(spans))
 	for _, s := range spans {
-		edges = append(edges, edge{s.first, s.rule, +1})
+		edges = append(edges, edge{s.first, s.owner, +1})
 		lo, carry := bits.Add64(s.last.Lo, 1, 0)
 		if hi, beyond := bits.Add64(s.last.Hi, 0, carry); beyond == 0 {
-			edges = append(edges, edge{number{Hi: hi, Lo: lo}, s.rule, -1})
+			edges = append(edges, edge{number{Hi: hi, Lo: lo}, s.owner, -1})
 		}
 	}
 	slices.SortFunc(edges, func(a, b edge) int { return compare(a.at, b.at) })
 
 	var r ranges
-	open, set := make([]int, rules), make([]uint64, (rules+63)/64)
+	open, own, set := make([]int, rules+len(users)), make([]uint64, words(rules)), make([]uint64, words(rules))
+	var inSets []int // those that have the number
 	known, name := map[string][]uint64{}, []byte(nil)
 	for at := (number{}); ; at = edges[0].at {
 		for ; len(edges) > 0 && edges[0].at == at; edges = edges[1:] {
-			e := edges[0]
-			set[e.rule/64] &^= 1 << (e.rule % 64)
-			if open[e.rule] += e.step; open[e.rule] > 0 {
-				set[e.rule/64] |= 1 << (e.rule % 64)
+			o := edges[0].owner
+			was := open[o] > 0
+			switch open[o] += edges[0].step; {
+			case was == (open[o] > 0):
+			case o < rules:
+				own[o/64] ^= 1 << (o % 64)
+			case was:
+				inSets = slices.DeleteFunc(inSets, func(s int) bool { return s == o })
+			default:
+				inSets = append(inSets, o)
+			}
+		}
+		copy(set, own)
+		for _, s := range inSets {
+			for i, word := range users[s-rules] {
+				set[i] |= word
 			}
 		}
 		if n := len(r.sets); n == 0 || !slices.Equal(r.sets[n-1], set) {

@@ -18,12 +18,16 @@ type Service struct {
 // Rule allows or denies new connections.
 type Rule struct {
 	Allow bool
-	// Services and Peers are what it matches, unless AnyService or AnyPeer is set. A peer is the
+	// Services, and Peers with Sets, are what it matches, unless AnyService or AnyPeer is set. A peer is the
 	// remote address.
 	Services            []Service
 	Peers               []netip.Prefix
+	Sets                []*Set
 	AnyService, AnyPeer bool
 }
+
+// Set has peers that several rules may name. A chain compiles it once for all of them.
+type Set struct{ Peers []netip.Prefix }
 
 // Chain is a compiled list of rules, of which the first that matches decides. Filters may share it.
 type Chain struct {
@@ -42,6 +46,17 @@ func Compile(name string, rules []Rule, last *Chain) *Chain {
 		c.hits = last.hits
 	}
 	var services, peers4, peers6 []span
+	addPeers := func(owner int, peers []netip.Prefix) {
+		for _, p := range peers {
+			if p.Addr().Is4() {
+				peers4 = append(peers4, prefixSpan(owner, p))
+			} else {
+				peers6 = append(peers6, prefixSpan(owner, p))
+			}
+		}
+	}
+	var users [][]uint64 // of each Set
+	places := map[*Set]int{}
 	for i, r := range rules {
 		c.allow = append(c.allow, r.Allow)
 		all := span{i, number{}, number{Hi: math.MaxUint64, Lo: math.MaxUint64}}
@@ -54,15 +69,16 @@ func Compile(name string, rules []Rule, last *Chain) *Chain {
 		for _, s := range r.Services {
 			services = append(services, span{i, serviceNumber(s.Protocol, s.First), serviceNumber(s.Protocol, s.Last)})
 		}
-		for _, p := range r.Peers {
-			if p.Addr().Is4() {
-				peers4 = append(peers4, prefixSpan(i, p))
-			} else {
-				peers6 = append(peers6, prefixSpan(i, p))
+		addPeers(i, r.Peers)
+		for _, s := range r.Sets {
+			if _, known := places[s]; !known {
+				addPeers(len(rules)+len(users), s.Peers)
+				places[s], users = len(users), append(users, make([]uint64, words(len(rules))))
 			}
+			users[places[s]][i/64] |= 1 << (i % 64)
 		}
 	}
-	c.services, c.peers4, c.peers6 = newRanges(services, len(rules)), newRanges(peers4, len(rules)), newRanges(peers6, len(rules))
+	c.services, c.peers4, c.peers6 = newRanges(services, len(rules), nil), newRanges(peers4, len(rules), users), newRanges(peers6, len(rules), users)
 	return c
 }
 
@@ -70,11 +86,11 @@ func serviceNumber(protocol uint8, port uint16) number {
 	return number{Lo: uint64(protocol)<<16 | uint64(port)}
 }
 
-func prefixSpan(rule int, p netip.Prefix) span {
+func prefixSpan(owner int, p netip.Prefix) span {
 	first := conntrack.AddrOf(p.Masked().Addr())
 	host := p.Addr().BitLen() - p.Bits()
 	last := number{Hi: first.Hi | (1<<max(host-64, 0) - 1), Lo: first.Lo | (1<<min(host, 64) - 1)}
-	return span{rule, first, last}
+	return span{owner, first, last}
 }
 
 // Hits counts the packets that have met a rule: one for each allowed connection, and each denied packet.

@@ -53,11 +53,21 @@ func FuzzClassifier(f *testing.F) {
 	f.Fuzz(func(t *testing.T, seed uint64, count uint8) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		rules := randomRules(r, int(count))
+		var sets []*Set
+		for i, x := range randomRules(r, len(rules)) {
+			if sets = append(sets, &Set{x.Peers}); x.Allow {
+				rules[i].Sets = []*Set{sets[r.IntN(len(sets))], sets[r.IntN(len(sets))]}
+			}
+		}
 		c := Compile("test", rules, nil)
 		for range 300 {
 			peer, protocol, port := randomAddr(r, r.IntN(2) == 0), uint8(r.IntN(3)-1), uint16(r.IntN(40)-20)
 			want := slices.IndexFunc(rules, func(x Rule) bool {
-				return (x.AnyPeer || slices.ContainsFunc(x.Peers, func(p netip.Prefix) bool { return p.Contains(peer) })) &&
+				peers := slices.Clone(x.Peers)
+				for _, s := range x.Sets {
+					peers = append(peers, s.Peers...)
+				}
+				return (x.AnyPeer || slices.ContainsFunc(peers, func(p netip.Prefix) bool { return p.Contains(peer) })) &&
 					(x.AnyService || slices.ContainsFunc(x.Services, func(s Service) bool { return s.Protocol == protocol && s.First <= port && port <= s.Last }))
 			})
 			k := conntrack.Key{Remote: conntrack.AddrOf(peer), IPv6: peer.Is6(), Protocol: protocol, LocalPort: port}

@@ -104,7 +104,7 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 	} else {
 		err = old.stopStack()
 	}
-	keepsSwitch := next != nil && old.parent == nil && next.parent == nil
+	keepsSwitch := next != nil && old.keepsSwitch(next)
 	if keepsSwitch && old.keepsBond(next) {
 		next.bonded = old.bonded
 	} else if old.parent == nil {
@@ -124,6 +124,13 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 		m.env.Log.Warnf("network %s: these VMs are told of the MTU %d at their next start: %s", old.Name, next.MTU, strings.Join(vms, ", "))
 	}
 	return err
+}
+
+// keepsSwitch reports whether the switch of a network can serve its successor. New uplinks must get no frames of
+// VMs in their former VLAN, or of a gateway; with another switch, each port moves when it is ready.
+func (w *Network) keepsSwitch(next *Network) bool {
+	return w.parent == nil && next.parent == nil &&
+		(w.sameNICs(next) || w.GuestVLAN() == next.GuestVLAN() && w.def.NAT.Enabled() == next.def.NAT.Enabled())
 }
 
 // Users are the owners of a network's ports, but for the node's own.

@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"ringo/api/bundle"
@@ -12,16 +13,22 @@ import (
 const connectionsAtOnce = 16384
 
 // Connections encodes those that the firewall of a VM tracks, for the destination of its live migration. Each
-// message has the index of a NIC, and records of package conntrack.
-func (m *Manager) Connections(v *bundle.VM) (messages [][]byte) {
-	for i := range v.NICs {
-		if _, f := m.guests.find(portName(v, i)); f != nil {
+// message has the index of a NIC, and records of package conntrack. It is valid until the next one.
+func (m *Manager) Connections(v *bundle.VM) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		var message []byte
+		for i := range v.NICs {
+			_, f := m.guests.find(portName(v, i))
+			if f == nil {
+				continue
+			}
 			for records := range slices.Chunk(f.Export(), connectionsAtOnce*conntrack.RecordSize) {
-				messages = append(messages, append([]byte{byte(i)}, records...))
+				if message = append(append(message[:0], byte(i)), records...); !yield(message) {
+					return
+				}
 			}
 		}
 	}
-	return messages
 }
 
 // ExpectConnections takes a message of Connections. A NIC without rules here needs none.

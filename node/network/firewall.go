@@ -10,39 +10,62 @@ import (
 	"ringo/network/firewall"
 )
 
-// SetFirewall takes the groups and address sets of a ringo.yaml, and the tags of its VMs.
+// SetFirewall takes the groups and address sets of a ringo.yaml, and the tags of its VMs. Their NICs get their groups
+// in the same step, so that none is open while a tag is renamed.
 func (m *Manager) SetFirewall(b *bundle.Bundle) {
-	local := Tagged{}
+	local, vms := Tagged{}, map[string]*bundle.VM{}
 	for i := 0; i < len(b.VMs) && len(b.FirewallGroups) > 0; i++ {
 		local.Add(&b.VMs[i])
+		vms[b.VMs[i].Name] = &b.VMs[i]
 	}
-	m.guests.changeRules(func(r *rules) { r.definitions, r.sets, r.local = b.FirewallGroups, b.AddressSets, local })
+	m.guests.changeRules(vms, func(r *rules) { r.definitions, r.sets, r.local = b.FirewallGroups, b.AddressSets, local })
 }
 
 // SetClusterTags takes the tags of the cluster's VMs that are not in the node's ringo.yaml. It keeps the map.
 func (m *Manager) SetClusterTags(others Tagged) {
-	m.guests.changeRules(func(r *rules) { r.others = others })
+	m.guests.changeRules(nil, func(r *rules) { r.others = others })
 }
 
-// Retag gives the NICs of a powered-on VM the groups of its new tags.
-func (m *Manager) Retag(vm string, tags []string) {
+// SetGroups gives the NICs of a powered-on VM the groups of its next definition. Those by tags and those by name change
+// together, so that no NIC is open while one replaces the other.
+func (m *Manager) SetGroups(v *bundle.VM) {
 	g := &m.guests
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, n := range g.nics {
-		if n.vm == vm {
-			n.tags = tags
+		if n.vm == v.Name && n.takeGroups(v) {
 			if err := g.update(n); err != nil {
-				m.env.Log.Errorf("VM %s: %v", vm, err)
+				m.env.Log.Errorf("VM %s: %v", v.Name, err)
 			}
 		}
 	}
 }
 
-func (g *guests) changeRules(change func(*rules)) {
+// takeGroups notes the keys of a VM's definition that choose the NIC's groups, and reports whether they have changed.
+func (n *guestNIC) takeGroups(v *bundle.VM) (changed bool) {
+	changed, n.tags = !slices.Equal(n.tags, v.Tags), v.Tags
+	for i := range v.NICs {
+		if names := v.NICs[i].Firewall; !slices.Equal(names, n.def.Firewall) && portName(v, i) == n.config.Name {
+			if mac, _ := MACOf(v, i); mac == n.config.MAC { // else another NIC waits for its slot
+				changed, n.def.Firewall = true, names
+			}
+		}
+	}
+	return changed
+}
+
+// changeRules changes the rules, and takes the groups of some VMs, by their names.
+func (g *guests) changeRules(vms map[string]*bundle.VM, change func(*rules)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if change(&g.rules); g.rules.compile() {
+	change(&g.rules)
+	changed := g.rules.compile()
+	for _, n := range g.nics {
+		if v := vms[n.vm]; v != nil && n.takeGroups(v) {
+			changed = true
+		}
+	}
+	if changed {
 		if err := g.updateEach(); err != nil {
 			g.manager.env.Log.Errorf("%v", err)
 		}
@@ -50,24 +73,27 @@ func (g *guests) changeRules(change func(*rules)) {
 }
 
 // updateFirewall gives a NIC the filter for its groups. With force, it gets one even if memory is short, since
-// rules must not be left out. The lock is held.
+// rules must not be left out; its table then has the default size at most. The lock is held.
 func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 	p, size := g.rules.policyOf(&n.def, n.tags), cmp.Or(n.def.Connections, bundle.DefaultConnections)
 	switch {
 	case len(p.Chains[0])+len(p.Chains[1]) == 0:
 		n.dropFirewall()
-	case size != n.tracked:
-		if cost := firewall.Cost(size); force {
-			n.heap.Force(cost)
-		} else if !n.heap.TakeBlock(cost) {
-			return fmt.Errorf("%w: the firewall needs %s to track %d connections", budget.ErrExceeded, bundle.FormatSize(cost&^1023), size)
+	case size != n.asked:
+		asked := size
+		if cost := firewall.Cost(size); !n.heap.TakeBlock(cost) {
+			if !force {
+				return fmt.Errorf("%w: the firewall needs %s to track %d connections", budget.ErrExceeded, bundle.FormatSize(cost&^1023), size)
+			}
+			size = min(size, bundle.DefaultConnections)
+			n.heap.Force(firewall.Cost(size))
 		}
 		f := firewall.New(p, size, g.manager.coarse.now)
 		if n.firewall != nil {
 			_, _ = f.Import(n.firewall.Export()) // what a smaller table has no room for is meant to be lost
 		}
 		n.dropFirewall()
-		n.firewall, n.tracked = f, size
+		n.firewall, n.tracked, n.asked = f, size, asked
 	case p.Log != n.policy.Log || !slices.EqualFunc(p.Chains[:], n.policy.Chains[:], slices.Equal):
 		n.firewall.SetPolicy(p)
 	}
@@ -78,6 +104,6 @@ func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 func (n *guestNIC) dropFirewall() {
 	if n.firewall != nil {
 		n.heap.Give(firewall.Cost(n.tracked))
-		n.firewall, n.tracked = nil, 0
+		n.firewall, n.tracked, n.asked = nil, 0, 0
 	}
 }

@@ -24,7 +24,7 @@ func (m *Manager) FirewallGroups() (all []GroupStatus) {
 	defer m.guests.mu.Unlock()
 	for _, g := range m.guests.rules.groups {
 		var hits [2][]uint64
-		for direction, list := range g.resolved {
+		for direction, list := range rulesOf(&g.def) {
 			for i := range list {
 				hits[direction] = append(hits[direction], g.chains[direction].Hits(i))
 			}
@@ -71,13 +71,19 @@ func (m *Manager) FirewallStats(v *bundle.VM, i int) (s firewall.Stats, ok bool)
 	return s, false
 }
 
-// problems are the NICs that name a group which the node lacks.
+// problems are the NICs that name a group which the node lacks, or whose keys are not in effect.
 func (g *guests) problems() (all []health.Problem) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for name, n := range g.nics {
 		if _, missing := g.rules.groupsOf(&n.def, nil); len(missing) > 0 {
 			all = append(all, health.Warningf(health.Settings, "NIC "+name, "the firewall drops all connections of the NIC %s, because firewall-groups lacks %s", name, strings.Join(missing, ", ")))
+		}
+		if n.tracked < n.asked {
+			all = append(all, health.Warningf(health.Settings, "NIC "+name, "the firewall of the NIC %s tracks only %d of its %d connections, because memory was short; lower connections, or free memory and restart the VM", name, n.tracked, n.asked))
+		}
+		if n.applied.confined {
+			all = append(all, health.Warningf(health.Settings, "NIC "+name, "vlan and trunk of the NIC %s have no effect, because the network %s is one VLAN of another network's uplinks; remove them, or use that network", name, n.def.Network))
 		}
 	}
 	slices.SortFunc(all, func(a, b health.Problem) int { return strings.Compare(a.Text, b.Text) })

@@ -38,12 +38,14 @@ type guestNIC struct {
 	firewall *firewall.Filter // nil without rules
 	policy   firewall.Policy
 	tracked  int // the size of its table
+	asked    int // the size that it was made for
 }
 
 // placement is what a port has from outside its NIC's definition.
 type placement struct {
 	sw        *vswitch.Switch
 	mtu, vlan int
+	confined  bool // to the VLAN of its network, although it names others
 	firewall  *firewall.Filter
 }
 
@@ -145,13 +147,17 @@ func (g *guests) update(n *guestNIC) error {
 		return err
 	}
 	_ = g.updateFirewall(n, true) // it cannot fail then
-	now := placement{w.Switch, w.MTU, cmp.Or(n.def.VLAN, w.GuestVLAN()), n.firewall}
+	now := placement{w.Switch, w.MTU, cmp.Or(n.def.VLAN, w.GuestVLAN()), false, n.firewall}
+	// ringo.yaml refuses this only with the key on, and not for the definition that a VM still runs with.
+	if w.parent != nil && (now.vlan != w.GuestVLAN() || len(n.def.Trunk) > 0) {
+		now.vlan, now.confined = w.GuestVLAN(), true
+	}
 	if now == n.applied {
 		return nil
 	}
 	c := n.config
 	c.Group, c.MTU, c.VLAN = w.Name, now.mtu, uint16(now.vlan)
-	c.Tagged = slices.DeleteFunc(slices.Clone(c.Tagged), func(id uint16) bool { return id == c.VLAN })
+	c.Tagged = slices.DeleteFunc(slices.Clone(c.Tagged), func(id uint16) bool { return id == c.VLAN || now.confined })
 	if n.firewall != nil {
 		c.Filter = n.firewall
 	}

@@ -114,7 +114,9 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 func wayOut(w *Network, all []*Network) *Network {
 	var list []bundle.Network
 	for _, o := range all {
-		list = append(list, o.def)
+		if o.def.Own.Any() {
+			list = append(list, o.def)
+		}
 	}
 	if via := byName(all, w.def.NAT.WayOut(list)); via != nil && via.own != nil {
 		return via

@@ -2,7 +2,6 @@ package network
 
 import (
 	"net/netip"
-	"reflect"
 	"slices"
 
 	"ringo/api/bundle"
@@ -31,13 +30,13 @@ type rules struct {
 	// local is of the VMs in the node's ringo.yaml, and others of the rest of the cluster's.
 	local, others Tagged
 	groups        []*group
+	named         map[bundle.Peer]*firewall.Set // the address sets and tags that rules name
 }
 
 // group is a compiled definition, with a chain for each direction that has rules.
 type group struct {
-	def      bundle.FirewallGroup
-	resolved [2][]firewall.Rule
-	chains   [2]*firewall.Chain
+	def    bundle.FirewallGroup
+	chains [2]*firewall.Chain
 }
 
 func rulesOf(d *bundle.FirewallGroup) [2][]bundle.FirewallRule {
@@ -48,25 +47,51 @@ func rulesOf(d *bundle.FirewallGroup) [2][]bundle.FirewallRule {
 // hits while only addresses change.
 func (r *rules) compile() (changed bool) {
 	var all []*group
+	lastSets := r.named
+	r.named = map[bundle.Peer]*firewall.Set{}
 	for _, d := range r.definitions {
 		g, last := &group{def: d}, r.group(d.Name)
 		for direction, list := range rulesOf(&d) {
-			g.resolved[direction] = r.resolve(list)
 			var before *firewall.Chain
-			if last != nil && reflect.DeepEqual(rulesOf(&last.def)[direction], list) {
+			if last != nil && slices.EqualFunc(rulesOf(&last.def)[direction], list, sameRule) {
 				before = last.chains[direction]
 			}
-			if before != nil && reflect.DeepEqual(last.resolved[direction], g.resolved[direction]) {
+			if sameSets := r.resolveSets(list, lastSets); before != nil && sameSets {
 				g.chains[direction] = before
 			} else if len(list) > 0 {
-				g.chains[direction] = firewall.Compile(d.Name, g.resolved[direction], before)
+				g.chains[direction] = firewall.Compile(d.Name, r.resolve(list), before)
 			}
 		}
 		all = append(all, g)
 	}
-	changed = !slices.EqualFunc(all, r.groups, func(a, b *group) bool { return a.chains == b.chains && reflect.DeepEqual(a.def, b.def) })
+	changed = !slices.EqualFunc(all, r.groups, func(a, b *group) bool {
+		return a.chains == b.chains && a.def.Name == b.def.Name && a.def.Log == b.def.Log && slices.Equal(a.def.Tags, b.def.Tags)
+	})
 	r.groups = all
 	return changed
+}
+
+func sameRule(a, b bundle.FirewallRule) bool {
+	return a.Allow == b.Allow && a.Comment == b.Comment && slices.Equal(a.Peers, b.Peers) &&
+		slices.EqualFunc(a.Services, b.Services, func(x, y bundle.Service) bool { return slices.Equal(x.Ranges, y.Ranges) })
+}
+
+// resolveSets adds the address sets and tags of some rules to named, and reports whether all are as in last.
+func (r *rules) resolveSets(list []bundle.FirewallRule, last map[bundle.Peer]*firewall.Set) (same bool) {
+	same = true
+	for _, d := range list {
+		for _, p := range d.Peers {
+			if !p.Prefix.IsValid() && r.named[p] == nil {
+				s, peers := last[p], r.addresses(p)
+				if s == nil || !slices.Equal(s.Peers, peers) {
+					s = &firewall.Set{Peers: peers}
+				}
+				r.named[p] = s
+			}
+			same = same && r.named[p] == last[p]
+		}
+	}
+	return same
 }
 
 func (r *rules) group(name string) *group {
@@ -87,7 +112,11 @@ func (r *rules) resolve(list []bundle.FirewallRule) (all []firewall.Rule) {
 			}
 		}
 		for _, p := range d.Peers {
-			rule.Peers = append(rule.Peers, r.addresses(p)...)
+			if p.Prefix.IsValid() {
+				rule.Peers = append(rule.Peers, p.Prefix)
+			} else {
+				rule.Sets = append(rule.Sets, r.named[p])
+			}
 		}
 		all = append(all, rule)
 	}

@@ -26,7 +26,7 @@ func (w *Network) GuestVLAN() int {
 }
 
 // holderOfUplinks returns the one of the earlier networks that has all uplinks of a network with a VLAN; nil if
-// there is none. A later one would not have them after a restart.
+// there is none. A later one would not have them after a restart. Of a NIC that is missing, it must have the name.
 func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
 	if w.def.Own.VLAN == 0 || len(w.def.Uplinks) == 0 {
 		return nil
@@ -34,10 +34,13 @@ func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
 	for _, other := range earlier {
 		lacks := func(name string) bool {
 			nic, err := findNIC(nics, name)
-			return err != nil || !slices.Contains(other.Uplinks, nic.Name)
+			if err != nil {
+				return !slices.Contains(other.def.Uplinks, name)
+			}
+			return !slices.Contains(other.Uplinks, nic.Name)
 		}
 		if !slices.ContainsFunc(w.def.Uplinks, lacks) {
-			return other
+			return other.Carrier()
 		}
 	}
 	return nil
@@ -64,11 +67,16 @@ func (w *Network) serves(role bundle.Role) bool { return w.def.Own.Any() && w.de
 // checkGuestVLAN refuses a change that would put a network's VMs into another VLAN, although neither vlan nor
 // on changes.
 func checkGuestVLAN(old, w *Network) error {
-	if old.def.Own.VLAN != w.def.Own.VLAN || old.def.On != w.def.On || old.GuestVLAN() == 0 || w.GuestVLAN() != 0 || !w.def.Has(bundle.RoleGuests) {
-		return nil
+	switch {
+	case old.def.Own.VLAN != w.def.Own.VLAN, old.def.On != w.def.On, old.GuestVLAN() == w.GuestVLAN(), !w.def.Has(bundle.RoleGuests):
+	case w.GuestVLAN() == 0:
+		return fmt.Errorf("VLAN %d of network %s is %w for VMs, which would become untagged: with addresses and uplinks of its own, vlan is only "+
+			"the node's; keep the uplinks in another network, and put this one on that", old.GuestVLAN(), w.Name, errdefs.ErrInUse)
+	case w.parent == nil && old.def.Has(bundle.RoleGuests):
+		return fmt.Errorf("network %s is %w for untagged VMs, which would move into VLAN %d: without addresses, vlan is that of the VMs; "+
+			"remove vlan too", w.Name, errdefs.ErrInUse, w.GuestVLAN())
 	}
-	return fmt.Errorf("VLAN %d of network %s is %w for VMs, which would become untagged: with addresses and uplinks of its own, vlan is only "+
-		"the node's; keep the uplinks in another network, and put this one on that", old.GuestVLAN(), w.Name, errdefs.ErrInUse)
+	return nil
 }
 
 // AddsVLANNetwork reports whether a list makes a network a VLAN for its VMs that is none now.

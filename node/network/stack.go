@@ -37,7 +37,8 @@ type own struct {
 func (m *Manager) updateStack(w *Network, announce bool) error {
 	o := &w.def.Own
 	if w.own != nil {
-		return errors.Join(w.own.port.Reconfigure(m.ownPortConfig(w)), w.own.SetStatic(o.Addresses, o.Gateways, o.DNS, routesOf(o)...))
+		moved := w.own.port.MoveTo(cmp.Or(w.Carrier().ownVia, w).Switch, m.ownPortConfig(w))
+		return errors.Join(moved, w.own.SetStatic(o.Addresses, o.Gateways, o.DNS, routesOf(o)...))
 	}
 	if !o.Any() {
 		return nil

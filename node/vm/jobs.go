@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -101,7 +102,7 @@ func (v *VM) lockDefinition(described *bundle.VM) bool {
 func (o *Outgoing) Addresses() []byte { return o.vm.manager.env.Networks.Learned(o.vm.Definition()) }
 
 // Connections implements migrate.NetworkSource.
-func (o *Outgoing) Connections() [][]byte {
+func (o *Outgoing) Connections() iter.Seq[[]byte] {
 	return o.vm.manager.env.Networks.Connections(o.vm.Definition())
 }
 

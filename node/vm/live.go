@@ -2,7 +2,6 @@ package vm
 
 import (
 	"reflect"
-	"slices"
 	"strings"
 
 	"ringo/api/bundle"
@@ -24,6 +23,7 @@ func (v *VM) applyNodeKeys() {
 	if next == nil || !IsOn(last.machine.State()) {
 		return
 	}
+	v.manager.env.Networks.SetGroups(next.def)
 	now := *last
 	now.def = new(*last.def) // with the same Disks, by whose addresses RAM disks are found
 	for _, key := range nodeKeys {
@@ -37,9 +37,6 @@ func (v *VM) applyNodeKeys() {
 		}
 	}
 	v.instances.amend(&now)
-	if !slices.Equal(last.def.Tags, now.def.Tags) {
-		v.manager.env.Networks.Retag(v.Name(), now.def.Tags)
-	}
 }
 
 func fieldOf(d *bundle.VM, key string) reflect.Value {
