@@ -120,7 +120,7 @@ func (v *VM) ArriveAs(definition []byte) (*Incoming, error) {
 // frame to its former network or past its new firewall.
 func (v *VM) updatePorts() error {
 	networks, saved, latest := v.manager.env.Networks, v.Definition(), v.Latest()
-	networks.Retag(v.Name(), latest.Tags)
+	networks.SetGroups(latest)
 	for i := range latest.NICs {
 		for j := range saved.NICs {
 			if saved.NICSlot(j) != latest.NICSlot(i) || !network.SameHardware(&saved.NICs[j], &latest.NICs[i]) {
