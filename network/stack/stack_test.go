@@ -126,3 +126,19 @@ func TestLinger(t *testing.T) {
 	}
 	require.NoError(t, l.Close())
 }
+
+// TestListenAgain: a connection of the last listener does not keep its port, but an open listener does.
+func TestListenAgain(t *testing.T) {
+	sw := newSwitch(t, 1500)
+	a, b := join(t, sw, macA, static("10.0.0.1/24")), join(t, sw, macB, static("10.0.0.2/24"))
+	for range 2 {
+		l, err := b.Listen(443)
+		require.NoError(t, err)
+		_, err = b.Listen(443)
+		require.ErrorContains(t, err, "in use")
+		dial(t, a, "10.0.0.2:443")
+		_, err = l.Accept()
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+	}
+}
