@@ -31,5 +31,8 @@ func TestPingAndCheck(t *testing.T) {
 	p.Fill("TCP port", "80")
 	p.Key("Enter")
 	p.See("leave out the size or the port")
+	p.Fill("Packet size", "")
+	p.Click("Send")
+	p.See("refuses the connection")
 	require.Empty(t, p.Errors())
 }

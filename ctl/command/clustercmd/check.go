@@ -26,7 +26,7 @@ func checkCommand() *cobra.Command {
 				row("STATE", "CHECK", "NODE", "FINDING")
 				for _, f := range x.Findings {
 					if row(f.State, f.Check, f.Node, f.Text); f.Fix != "" {
-						row("", "", "", "fix: "+f.Fix)
+						row("  fix", f.Check, f.Node, f.Fix)
 					}
 				}
 			})

@@ -4,31 +4,32 @@ import {api, type Schema} from "../api"
 import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
-import {Button, Facts, Hint, Table, Wrong} from "../ui/parts"
+import {Facts, Hint, Table, Wrong} from "../ui/parts"
 
 const blank = {host: "", size: "", port: ""}
 
 function Ping({network: n, form: f}: {network: Schema["Network"], form: Form<typeof blank>}) {
 	const [found, setFound] = useState<Schema["PingResult"] | Error | null>(null)
-	const run = async () => {
+	const [busy, setBusy] = useState(false)
+	const send = async (e: Event) => {
+		e.preventDefault()
+		e.stopPropagation() // the dialog's own form would close it
 		setFound(null)
+		setBusy(true)
 		const body = {host: f.values.host.trim(), size: Number(f.values.size), port: Number(f.values.port)}
 		setFound(await api("POST /v1/networks/{name}/ping", {name: n.name, body}).catch(e => e as Error))
+		setBusy(false)
 	}
-	return <div onKeyDown={e => {
-		if (e.key !== "Enter" || !(e.target instanceof HTMLInputElement)) return
-		e.preventDefault() // it would close the dialog
-		void run()
-	}}>
-		{f.text("host", "Host")}
+	return <form onSubmit={send}>
+		{f.text("host", "Host", {required: true})}
 		<div class="pair">
 			{f.number("size", "Packet size", 28, n.mtu, {placeholder: "64", help: `${n.mtu} tests the MTU.`})}
 			{f.number("port", "TCP port", 1, 65535, {placeholder: "none: ICMP"})}
 		</div>
-		<p><Button run={run}>Send</Button></p>
+		<p><button disabled={busy}>Send</button></p>
 		{found instanceof Error ? <Wrong>{found.message}</Wrong> :
 			found && <Facts list={[["Result", <span class={found.outcome === "ok" ? "" : "wrong"}>{found.text}</span>], ["Fix", found.fix], ["From", found.source], ["Gateway", found.gateway], ["MAC address", found.macs?.join(", ")]]}/>}
-	</div>
+	</form>
 }
 
 export const ping = (network: Schema["Network"]) =>
