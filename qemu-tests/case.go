@@ -109,7 +109,7 @@ type Case struct {
 	// PartnerNIC is QEMU's device for those NICs, each behind a root port of a Q35; "": virtio.
 	PartnerNIC string
 	// Switch makes two cables to a Linux bridge in a VM the only NICs of each node. It has the commands that
-	// configure that before the nodes start; see Lab.startSwitch.
+	// configure that before the nodes start; see Lab.StartSwitch.
 	Switch []string
 	// Tap sees each frame on those cables, on many goroutines, and must not keep it.
 	Tap func(frame []byte)

@@ -143,11 +143,11 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		machines[0].Args, nodes[0].Partner = append(slices.Clip(machines[0].Args), p.arguments(0, s.PartnerNIC)...), p
 	}
 	if s.Switch != nil {
-		p, err := l.startSwitch(&s, nodes)
+		sw, err := l.cableToSwitch(&s, nodes)
 		if err != nil {
 			return r.NotStarted(err)
 		}
-		defer p.close()
+		defer sw.Close()
 	}
 	start := time.Now()
 	r.Log = filepath.Join(l.folder(), s.Name+".log")

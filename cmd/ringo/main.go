@@ -59,7 +59,7 @@ func main() {
 	var settings bundle.Node
 	loaded, findKeys := false, keysOfBundle
 	if medium.Blank(bootBundle()) {
-		n.Log.Warnf("no bundle: there are no VMs. Make one with ringoctl bundle make and pass it beside the image, or adopt this node once it has an address by DHCP")
+		n.Log.Warnf("no bundle: there are no VMs. Make one with ringoctl bundle make and pass it beside the image, or adopt this node once it has an address, by DHCP or by net create")
 		if loadPlaceholder(n) {
 			findKeys = awaitAdoption
 		}

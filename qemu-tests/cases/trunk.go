@@ -79,8 +79,10 @@ func useTrunk(ctx context.Context, nodes []*qt.Managed) error {
 		{"cluster check", func() error { return checkTrunk(ctx, nodes[0]) }},
 		{"starting the VM", func() error { return beginOnTrunk(ctx, nodes[0]) }},
 		{"running the VM", func() error { return running("") }},
+		{"the firewall", func() error { return allowedOn(ctx, at, true) }},
 		{"migration", func() (err error) { at, err = migrate(ctx, nodes, at, clusterVM); return err }},
 		{"the guest's connection after the migration", func() error { return awaitSteps(ctx, at) }},
+		{"the firewall after the migration", func() error { return allowedOn(ctx, at, false) }},
 		{"power loss", func() error { return at.SetPower(false) }},
 		{"failover", func() error { return running(at.Name) }},
 		{"the guest's verification", func() error { return at.FinishGuest(ctx, clusterVM) }},
@@ -129,6 +131,19 @@ func beginOnTrunk(ctx context.Context, n *qt.Managed) error {
 		return err
 	}
 	return n.Power(ctx, clusterVM, v1.ActionStart)
+}
+
+// allowedOn verifies whether a rule has allowed the guest's connection on a node. On the destination of a migration
+// none has, if the tracked state came with the VM.
+func allowedOn(ctx context.Context, n *qt.Managed, want bool) error {
+	f, err := n.Firewall().Local(ctx)
+	if err != nil {
+		return err
+	}
+	if hits := f.Groups[0].OutHits; slices.ContainsFunc(hits, func(n uint64) bool { return n > 0 }) != want {
+		return fmt.Errorf("the rule has the hits %v on %s", hits, n.Name)
+	}
+	return nil
 }
 
 // awaitSteps waits for some more steps of the guest, in each of which its disk and its connection have worked.

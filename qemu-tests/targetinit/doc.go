@@ -33,6 +33,7 @@
 //	allow BOND VLAN, deny BOND VLAN       add a tagged VLAN to a port; remove it
 //	mtu BOND BYTES                        change a port's MTU
 //	address VLAN ADDRESS                  give the VM an address in a VLAN
+//	await HOST:PORT                       wait until a server answers
 //	echo PORT, forward PORT HOST:PORT     serve a TCP port: send back what arrives; pass it on
 //
 // Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -56,6 +57,11 @@ func (s *vlanSwitch) command(words []string) error {
 		return set(netDir+"/"+words[1], "mtu", words[2])
 	case is(words, "address", 2):
 		return addAddress(words[1], words[2])
+	case is(words, "await", 1):
+		for connect(words[1], 1, 5*time.Second) != nil { // the caller bounds it
+			time.Sleep(200 * time.Millisecond)
+		}
+		return nil
 	case is(words, "echo", 1):
 		return serve(words[1], func(c net.Conn) { _, _ = io.Copy(c, c) })
 	case is(words, "forward", 2):
