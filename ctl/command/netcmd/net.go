@@ -40,7 +40,7 @@ func New() *cobra.Command {
 			})},
 		pingCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: cli.Exactly(1), RunE: cli.OnNode(showNetwork)}),
-		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed()})
+		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed(), "HOST": cli.Fixed()})
 }
 
 func showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
