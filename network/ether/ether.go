@@ -57,6 +57,8 @@ type Frame struct {
 	Priority bool
 	// Routed: the node passes it on for a guest. It gets no priority, and keeps Valid.
 	Routed bool
+	// Checked: package network/packet has checked Offload, and the headers are a copy that no guest can change.
+	Checked bool
 	// Flow is the sender's hash of its connection, the same for all its frames; 0 is unknown.
 	Flow uint32
 }

@@ -25,7 +25,7 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	defer o.router.end(w)
 	rest := 0 // the first frame that nobody has got yet
 	for i := first; i < len(frames); i++ {
-		if f := &frames[i]; o.isForNode(f) || !w.open(f, conntrack.In, o.id) {
+		if f := &frames[i]; i > first && o.isForNode(f) || !w.open(f, conntrack.In, o.id) {
 			continue
 		}
 		if w.packet.Type == packet.TypeARP {

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/network/conntrack"
@@ -29,7 +30,8 @@ var (
 type Router struct {
 	clock  func() time.Duration
 	failed func(reason any, stack []byte)
-	works  sync.Pool // of *work
+	spare  atomic.Pointer[work] // cheaper than works, while there is one sender
+	works  sync.Pool            // of *work
 
 	mu       sync.Mutex
 	now      time.Duration // of the last frame; those of several senders may be out of order

@@ -59,7 +59,10 @@ type work struct {
 }
 
 func (r *Router) begin() *work {
-	w := r.works.Get().(*work)
+	w := r.spare.Swap(nil)
+	if w == nil {
+		w = r.works.Get().(*work)
+	}
 	w.now = r.clock()
 	return w
 }
@@ -70,7 +73,9 @@ func (r *Router) end(w *work) {
 		r.failed(reason, debug.Stack())
 		return
 	}
-	r.works.Put(w)
+	if !r.spare.CompareAndSwap(nil, w) {
+		r.works.Put(w)
+	}
 }
 
 // open reads a frame, and reports whether it is well-formed.

@@ -81,7 +81,7 @@ func (b *Batch) EndWith(p *packet.Packet) (Result, error) {
 	}
 	f := &b.frames[0]
 	f.Pieces, f.Len = b.pieces[:end:end], p.Len
-	f.Offload, f.Flow, f.Priority = p.Offload, p.Flow, p.Priority
+	f.Offload, f.Flow, f.Priority, f.Checked = p.Offload, p.Flow, p.Priority, true
 	r := b.result
 	if b.to.Send(b.frames[:1]) > 0 {
 		r.Frames, r.Bytes = r.Frames+1, r.Bytes+uint64(p.Len)

@@ -4,7 +4,10 @@ import "ringo/network/ether"
 
 // checkOffload holds what the sender has left undone to the frame, so that
 // whoever does it, here or in a guest, can rely on it.
-func (p *Packet) checkOffload() error {
+func (p *Packet) checkOffload(checked bool) error {
+	if checked {
+		return nil
+	}
 	if !p.Checksum {
 		if p.Segment != ether.Whole {
 			return ErrMalformed // the checksum of a piece cannot be what it was

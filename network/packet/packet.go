@@ -80,7 +80,7 @@ func (p *Packet) Open(f *ether.Frame) error {
 		p.Type = binary.BigEndian.Uint16(p.Head[16:])
 	}
 	p.Offload, p.Flow, p.Priority = f.Offload, f.Flow, false
-	return p.checkOffload()
+	return p.checkOffload(f.Checked)
 }
 
 // copyHead fills Head, finds where the rest begins, and reports whether the pieces

@@ -20,6 +20,11 @@ func measureConnections() error {
 	if err := loadFromPack(modules.Netfilter()...); err != nil {
 		return err
 	}
+	for _, name := range []string{"max", "buckets"} { // a small machine has fewer than Ringo's tables
+		if err := os.WriteFile("/proc/sys/net/netfilter/nf_conntrack_"+name, []byte("32768"), 0); err != nil {
+			return err
+		}
+	}
 	runtime.LockOSThread()
 	for _, way := range pathspeed.Ways {
 		if err := measureWay(way); err != nil {
