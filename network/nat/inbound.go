@@ -53,10 +53,10 @@ func (o *Outside) isForNode(f *ether.Frame) bool {
 		return be.Uint16(b[12:]) != packet.TypeARP
 	}
 	to := Service{uint16(b[atProtocol]), be.Uint16(b[atTransport+2:])}
-	if to.Protocol != packet.ProtocolTCP && to.Protocol != packet.ProtocolUDP || be.Uint16(b[atFragment:])&^dontFragment != 0 {
+	if to.Port >= FirstPort || to.Protocol != packet.ProtocolTCP && to.Protocol != packet.ProtocolUDP || be.Uint16(b[atFragment:])&^dontFragment != 0 {
 		return false
 	}
-	return to.Port >= FirstOwnPort && to.Port < FirstPort || slices.Contains(o.listening, to)
+	return to.Port >= FirstOwnPort || slices.Contains(o.listening, to)
 }
 
 func (o *Outside) readARP(w *work) {

@@ -19,12 +19,16 @@ type Interceptor interface {
 
 // intercepted is the port that the network sends to while there is an Interceptor.
 type intercepted struct {
-	ether.Port
-	by Interceptor
+	stack ether.Port
+	takes ether.Features // the stack's
+	by    Interceptor
 }
 
+// Features implements ether.Port.
+func (p *intercepted) Features() ether.Features { return p.takes }
+
 // Send implements ether.Port.
-func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames, p.Port) }
+func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames, p.stack) }
 
 // Intercept sets the stack's Interceptor; nil is none.
 func (s *Stack) Intercept(by Interceptor) {
@@ -40,7 +44,7 @@ func (s *Stack) connect() {
 	k, last := s.core, uint16(0xFFFF)
 	var to ether.Port = &demux{bulk: k.bulk, intake: k.intake, counts: &s.counts}
 	if s.interceptor != nil {
-		to, last = &intercepted{to, s.interceptor}, LastSharedPort
+		to, last = &intercepted{to, to.Features(), s.interceptor}, LastSharedPort
 	}
 	_ = k.SetPortRange(tcp.LastPort+1, last) // it refuses only an empty range
 	s.config.Link.Connect(to)

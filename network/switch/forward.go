@@ -125,12 +125,16 @@ func (w *work) unicast(to *Port, last bool) Drop {
 
 // mirror gives promiscuous ports a copy of a packet for another port, and reports whether any has got
 // one. An isolated port sees nothing from or for another isolated one.
-func (w *work) mirror(to *Port, destination *policy) (copied bool) {
+func (w *work) mirror(to *Port, destination *policy) bool {
 	list := w.sw.promiscuous.Load()
-	if list == nil || w.from.private || to.private {
+	return list != nil && w.mirrorTo(*list, to, destination)
+}
+
+func (w *work) mirrorTo(list []*Port, to *Port, destination *policy) (copied bool) {
+	if w.from.private || to.private {
 		return false
 	}
-	for _, port := range *list {
+	for _, port := range list {
 		if r := port.policy.Load(); port != to && r.promiscuous && w.mayGet(port, r) && destination.reaches(r) {
 			w.give(port, r, false)
 			copied = true

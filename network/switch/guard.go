@@ -32,6 +32,13 @@ func (g *guard) allows(m ether.MAC) bool { return g.anyMAC && !m.IsGroup() || g.
 
 // check looks at who a frame without tags says it is from.
 func (g *guard) check(p *packet.Packet) Drop {
+	if p.Source() == g.mac && p.Type != packet.TypeARP && len(g.addresses) == 0 { // most frames
+		return passed
+	}
+	return g.inspect(p)
+}
+
+func (g *guard) inspect(p *packet.Packet) Drop {
 	if !g.allows(p.Source()) {
 		return SpoofedMAC
 	}

@@ -63,17 +63,21 @@ func (v *vlans) eachTagged(f func(id uint16)) {
 // refused: some receivers look behind any number of them, and what is there would
 // pass unchecked.
 func (v *vlans) take(p *packet.Packet) (id, priority uint16, ok bool) {
-	id = v.untagged
-	if tci, tagged := p.Tag(); tagged {
-		priority = tci & priorityBits
-		if tci&vlanBits != 0 {
-			id = tci & vlanBits
-			if !v.hasTagged(id) {
-				return id, priority, false
-			}
-		}
-		p.Untag()
+	if p.Network == packet.HeaderSize { // most frames
+		return v.untagged, 0, p.Type != packet.TypeServiceTag
 	}
+	return v.takeTag(p)
+}
+
+func (v *vlans) takeTag(p *packet.Packet) (id, priority uint16, ok bool) {
+	tci, _ := p.Tag()
+	id, priority = tci&vlanBits, tci&priorityBits
+	if id == 0 {
+		id = v.untagged
+	} else if !v.hasTagged(id) {
+		return id, priority, false
+	}
+	p.Untag()
 	return id, priority, p.Type != packet.TypeVLAN && p.Type != packet.TypeServiceTag
 }
 
