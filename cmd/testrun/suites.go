@@ -115,6 +115,9 @@ func soak(o options) suite {
 		{name: "tcp-fuzz", about: "FuzzConn for SOAK", work: timed(func(d string) goTest {
 			return goTest{packages: []string{"./network/tcp"}, run: "^$", flags: []string{"-fuzz=FuzzConn", "-fuzztime=" + d}}
 		})},
+		{name: "firewall-fuzz", about: "FuzzFrames for SOAK", work: timed(func(d string) goTest {
+			return goTest{packages: []string{"./network/firewall"}, run: "^$", flags: []string{"-fuzz=FuzzFrames", "-fuzztime=" + d}}
+		})},
 		{name: "stress", about: "stress cases in emulators for SOAK", needs: machines, wants: emulators, work: timed(func(d string) goTest {
 			return soaking(emulatorTests, "^TestSoak$", "RINGO_SOAK="+d)
 		})},

@@ -20,6 +20,9 @@ func TestRepliesPassAndNothingElse(t *testing.T) {
 		n.connect(web, in)
 		n.pass(web.tcp(out, ack), web.unreachable(web.tcp(out, ack)))
 		n.drop(web.tcp(out, syn), between(443, 40001).tcp(out, ack), web.unreachable(between(443, 40001).tcp(out, ack)))
+		elsewhere := web
+		elsewhere[in] = netip.AddrPortFrom(web[in].Addr().Next(), 0)
+		n.drop(elsewhere.unreachable(web.tcp(in, ack))) // an error is only for the sender of what it quotes
 		n.drop(web.tcp(in, 0), web.tcp(in, syn|fin), web.tcp(in, fin))
 		require.EqualValues(t, 1, n.policy.Chains[in][0].Hits(0))
 		n.vlan = 7

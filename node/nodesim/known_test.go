@@ -61,6 +61,9 @@ var knownFaults = []struct {
 	{"a VM that a failover resumes from a migration loses its cluster volume", poolSeeds, []deterministic.Edit{
 		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil ||`, `Err() != nil || v == nil || !v.Handed ||`),
 	}},
+	{"a firewall's connections stay behind in a migration", firewallSeeds, []deterministic.Edit{
+		without("hv/migrate/network.go", "\tfor p := range s.Connections() {\n", "\tfor _, p := range [][]byte{} {\n"),
+	}},
 	{"an adoption finds an old definition", changeSeeds, []deterministic.Edit{
 		without("cluster/member/stamps.go", "if vms != nil {", "if vms != nil && index == 0 {"),
 	}},
