@@ -140,8 +140,13 @@ func (s Shared) nodes() (all []*yaml.Node) {
 
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
 // cluster gives them; an empty value removes one. A pool without a device for the node is none of that node's.
-func (s Shared) Render(t *Tree, node string) {
-	for _, list := range sharedOrder {
+func (s Shared) Render(t *Tree, node string) { s.render(t, node, sharedOrder) }
+
+// RenderFirewall is Render for only the firewall's lists.
+func (s Shared) RenderFirewall(t *Tree) { s.render(t, "", []string{"address-sets", "firewall-groups"}) }
+
+func (s Shared) render(t *Tree, node string, lists []string) {
+	for _, list := range lists {
 		var defined []string
 		for _, d := range content(value(s.top, list)) {
 			_, had := findByName(value(t.top, list), nameOf(d))

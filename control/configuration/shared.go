@@ -295,7 +295,9 @@ func (s *Shared) follow() error {
 		case errors.Is(err, store.ErrChanged):
 			continue
 		case err != nil:
-			why = s.explain(err, shared, r.tree)
+			if why = s.explain(err, shared, r.tree); s.followFirewall(shared) != nil {
+				why += "; the firewall's rules are outdated too"
+			}
 		case r.withheld == "":
 			s.Node.Rollback.Forget()
 			s.problem.Store(overridden(r.tree))
@@ -307,6 +309,23 @@ func (s *Shared) follow() error {
 		}
 		return err
 	}
+}
+
+// followFirewall is follow for only the firewall. VMs must not run without it because of a network or a pool.
+func (s *Shared) followFirewall(shared settings.Shared) error {
+	text, seen, err := s.Node.Config.Text()
+	if err != nil {
+		return err
+	}
+	tree, err := settings.Read(text)
+	if err != nil {
+		return err
+	}
+	shared.RenderFirewall(tree)
+	if text, err = tree.Text(); err != nil || s.Node.Config.Is(text) {
+		return err
+	}
+	return s.Node.Editor.Apply(text, seen)
 }
 
 // checkOwn refuses a ringo.yaml that changes what the cluster defines: the node would undo that. A node

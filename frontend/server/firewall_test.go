@@ -237,3 +237,16 @@ func TestNICsAndNetworksThatAreAVLAN(t *testing.T) {
 		require.Equal(t, []any{"dmz", 0, "", 9}, []any{nics[0].Network, nics[0].VLAN, nics[0].Trunk, nics[1].VLAN})
 	})
 }
+
+// A node that has just joined lacks its address on a network, for example.
+func TestANodeHasTheFirewallWithoutTheClustersNetworks(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		const text = "networks: [{name: san, roles: storage}]\nfirewall-groups: [{name: web, tags: web, in: [{deny: any}]}]"
+		require.NoError(t, r.Nodes[0].Member().SetSettings(t.Context(), "", text))
+		time.Sleep(time.Second)
+		require.Equal(t, []string{"web"}, r.Nodes[1].Node.Config.Bundle().GroupsByTags([]string{"web"}))
+		n, err := r.b.Node().Get(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, strings.Join(n.Health.Problems, "\n"), "the node needs an address for storage")
+	})
+}
