@@ -18,6 +18,9 @@ type NIC struct {
 	Running bool
 	// Reserved addresses are only for the NICs that have them here. DHCP gives the first one.
 	Reserved []netip.Addr
+	// Seeded addresses are reserved too, and come first, unless another running VM uses them or any NIC has them in
+	// Reserved. The VM's owner has chosen them.
+	Seeded []netip.Addr
 	// Allowed has all addresses that the switch lets it use; none is any.
 	Allowed []netip.Prefix
 }
@@ -116,6 +119,7 @@ func (r *Router) nextID() uint32 {
 
 // setNICs makes the table anew. Reservations come first, then what guests have already.
 func (in *Inside) setNICs(list []NIC) {
+	list = in.withSeeded(list)
 	last := in.byMAC
 	in.nics, in.byMAC, in.byName = nil, map[ether.MAC]*guest{}, map[string]*guest{}
 	clear(in.holders)
@@ -134,6 +138,32 @@ func (in *Inside) setNICs(list []NIC) {
 			in.setLease(g, in.choose(g, 0))
 		}
 	}
+}
+
+// withSeeded returns a list in which the seeded addresses that take nothing from others are reserved.
+func (in *Inside) withSeeded(list []NIC) []NIC {
+	reserved, running := map[netip.Addr]bool{}, map[ether.MAC]bool{}
+	for _, n := range list {
+		running[n.MAC] = n.Running
+		for _, a := range n.Reserved {
+			reserved[a] = true
+		}
+	}
+	list = slices.Clone(list)
+	for i := range list {
+		n := &list[i]
+		taken := func(a netip.Addr) bool {
+			if reserved[a] {
+				return !slices.Contains(n.Reserved, a)
+			}
+			h := in.holder(addrFrom(a))
+			return h != nil && h.MAC != n.MAC && h.Running && running[h.MAC] && (h.usesLease || h.lease != addrFrom(a))
+		}
+		if seeded := slices.DeleteFunc(slices.Clone(n.Seeded), taken); len(seeded) > 0 {
+			n.Reserved = slices.Concat(seeded, n.Reserved)
+		}
+	}
+	return list
 }
 
 // addNIC enters a NIC with its reservations. g is what had its MAC address before, or nil.

@@ -8,6 +8,7 @@ import (
 
 	"ringo/network/conntrack"
 	"ringo/network/ether"
+	"ringo/network/packet"
 )
 
 // Settings are what can change of a NAT network.
@@ -150,6 +151,9 @@ func insideOf(list []*Inside, a addr) *Inside {
 func (in *Inside) allows(k *conntrack.Key) bool {
 	to := addrOf(k.Remote)
 	if !to.isUnicast() || insideOf(in.router.insides, to) != nil || in.via.owns(to) || slices.Contains(in.via.broadcasts, to) {
+		return false
+	}
+	if k.RemotePort == dhcpPort && k.Protocol == packet.ProtocolUDP { // the server would take it for the node
 		return false
 	}
 	for _, t := range in.forbidden {

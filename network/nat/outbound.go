@@ -3,6 +3,7 @@ package nat
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 
 	"ringo/network/conntrack"
 	"ringo/network/ether"
@@ -185,6 +186,9 @@ func (in *Inside) open(h *conntrack.Headers, g *guest, own addr) conntrack.ID {
 
 // mayUse reports whether an alias is free, and its port is not forwarded to another than the key's local end.
 func (in *Inside) mayUse(alias, k *conntrack.Key) bool {
+	if _, ofNode := slices.BinarySearch(in.via.reserved, alias.LocalPort); ofNode {
+		return false
+	}
 	if other, f := in.via.forwardOf(alias); f != nil && (f.To != k.LocalPort || other.target(&f.Forward) != addrOf(k.Local)) {
 		return false
 	}

@@ -29,6 +29,7 @@ type Outside struct {
 	addresses  []addr
 	broadcasts []addr
 	routes     []route // the narrowest first
+	reserved   []uint16
 	neighbours neighbours
 	limiter    limiter
 }
@@ -86,6 +87,13 @@ func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
 	if o.addresses, o.broadcasts, o.routes, o.link.mtu = own, broadcasts, table, mtu; changed {
 		r.sweep()
 	}
+}
+
+// Reserve keeps guests from some source ports, which the node has used since before it was confined to lower ones.
+func (o *Outside) Reserve(ports []uint16) {
+	o.router.mu.Lock()
+	defer o.router.mu.Unlock()
+	o.reserved = slices.Sorted(slices.Values(ports))
 }
 
 func (o *Outside) owns(a addr) bool { return slices.Contains(o.addresses, a) }

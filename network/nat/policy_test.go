@@ -187,3 +187,10 @@ func TestAForwardByNameLeadsToNoOtherVM(t *testing.T) {
 	r.fromGuest(arpFrame(2, twin.MAC, web.Reserved[0], web.Reserved[0]))
 	require.Nil(t, r.receive(twin, segment(client, node(2222), syn)))
 }
+
+// From the node's address, a guest could release the node's lease.
+func TestGuestsReachNoDHCPServerOutside(t *testing.T) {
+	r := newRig(t)
+	require.Nil(t, r.send(web, datagram(port(web, 68), netip.AddrPortFrom(routerIP, dhcpPort), nil)))
+	require.Equal(t, 1, r.dropped(Forbidden))
+}

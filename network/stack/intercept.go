@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"gvisor.dev/gvisor/pkg/tcpip"
+
 	"ringo/network/ether"
 	"ringo/network/tcp"
 )
@@ -37,6 +39,21 @@ func (s *Stack) Intercept(by Interceptor) {
 	if s.interceptor = by; !s.closed {
 		s.connect()
 	}
+}
+
+// HighPorts lists the ports above LastSharedPort that are in use. Connections keep them when an Interceptor comes.
+func (s *Stack) HighPorts() (ports []uint16) {
+	s.mu.Lock()
+	k := s.core
+	s.mu.Unlock()
+	for _, e := range k.RegisteredEndpoints() {
+		if e, ok := e.(tcpip.Endpoint); ok {
+			if a, err := e.GetLocalAddress(); err == nil && a.Port > LastSharedPort {
+				ports = append(ports, a.Port)
+			}
+		}
+	}
+	return ports
 }
 
 // connect has the link send to the present core. The lock is held.

@@ -138,6 +138,7 @@ func (m *Manager) outsideOf(via *Network) *nat.Outside {
 		o = s.router.AddOutside(via.own.port, via.own.mac, nodeServices...)
 		s.outsides[via.own] = o
 		via.own.Intercept(o)
+		o.Reserve(via.own.HighPorts())
 	}
 	o.Configure(via.own.Routing())
 	return o

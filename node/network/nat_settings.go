@@ -71,27 +71,11 @@ func (m *Manager) natNICs(w *Network) (all []nat.NIC) {
 			if at := slices.IndexFunc(running, func(r nat.NIC) bool { return r.MAC == mac }); at >= 0 {
 				all, running = append(all, running[at]), slices.Delete(running, at, at+1)
 			} else {
-				all = append(all, natNIC(w, nat.NIC{VM: v.Name, MAC: mac}, &v.NICs[n], seededAddresses(v, n)))
+				all = append(all, natNIC(nat.NIC{VM: v.Name, MAC: mac}, &v.NICs[n], seededAddresses(v, n)))
 			}
 		}
 	}
-	return withoutSeededConflicts(append(all, running...))
-}
-
-// withoutSeededConflicts takes from cloud-init's reservations those that another NIC has in its addresses, which
-// only administrators can set.
-func withoutSeededConflicts(all []nat.NIC) []nat.NIC {
-	declared := map[netip.Prefix]bool{}
-	for _, n := range all {
-		for _, p := range n.Allowed {
-			declared[p] = true
-		}
-	}
-	for i := range all {
-		n := &all[i]
-		n.Reserved = slices.DeleteFunc(n.Reserved, func(a netip.Addr) bool { return declared[single(a)] && !slices.Contains(n.Allowed, single(a)) })
-	}
-	return all
+	return append(all, running...)
 }
 
 // runningOn lists the NICs that have a port in a NAT network.
@@ -106,20 +90,19 @@ func (g *guests) runningOn(w *Network) (all []nat.NIC) {
 	}
 	slices.SortFunc(list, func(a, b *guestNIC) int { return cmp.Compare(a.config.Name, b.config.Name) })
 	for _, n := range list {
-		all = append(all, natNIC(w, nat.NIC{VM: n.vm, MAC: n.config.MAC, Running: true}, &n.def, n.seeded))
+		all = append(all, natNIC(nat.NIC{VM: n.vm, MAC: n.config.MAC, Running: true}, &n.def, n.seeded))
 	}
 	return all
 }
 
 // natNIC adds the addresses of a definition. Its single ones and those of cloud-init are reserved.
-func natNIC(w *Network, n nat.NIC, d *bundle.NIC, seeded []netip.Addr) nat.NIC {
-	n.Allowed, n.Reserved = d.Addresses, slices.Clone(seeded)
+func natNIC(n nat.NIC, d *bundle.NIC, seeded []netip.Addr) nat.NIC {
+	n.Allowed, n.Seeded = d.Addresses, seeded
 	for _, p := range d.Addresses {
-		if p.IsSingleIP() && !slices.Contains(n.Reserved, p.Addr()) {
+		if p.IsSingleIP() {
 			n.Reserved = append(n.Reserved, p.Addr())
 		}
 	}
-	n.Reserved = slices.DeleteFunc(n.Reserved, func(a netip.Addr) bool { return !w.def.NAT.IsForGuests(a) })
 	return n
 }
 

@@ -301,3 +301,33 @@ func TestNATBehindDHCP(t *testing.T) {
 	require.Equal(t, "192.0.2.5", greeted(t, c, err).Addr().String())
 	require.Empty(t, inner.problems())
 }
+
+func TestAGuestTakesNoConnectionOfTheNode(t *testing.T) {
+	t.Parallel()
+	n := newNATNode(t, strings.Replace(natConfig, "nat: 192.168.50.0/24, nat-via: lan, mtu: 1500, forwards: [tcp/2222=web:22]", "mtu: 1500", 1))
+	n.listen(n.start(1, serverAddress), 80)
+	var own net.Conn
+	var port uint16
+	for port < nat.FirstPort {
+		c, err := n.Dial(t.Context(), bundle.RoleManagement, "tcp", "192.0.2.9:80")
+		own, port = c, greeted(t, c, err).Port()
+	}
+	n.apply(natConfig)
+	link, mac := n.plug(2)
+	syn := []byte{byte(port >> 8), byte(port), 0, 80, 12: 5 << 4, 2, 19: 0}
+	ip := nettest.IP(netip.MustParseAddr("192.168.50.11"), serverAddress.Addr(), 0, nettest.TCP, nil, syn)
+	link.Send([]ether.Frame{nettest.Frame(nettest.Ethernet(derivedMAC("ringo gateway of lab"), mac, 0x0800, ip))})
+	n.await(func() bool { return n.status().Connections == 1 })
+	require.NoError(t, own.SetDeadline(time.Now().Add(10*time.Second)))
+	requireEcho(t, own, 1)
+}
+
+// An owner chooses the address of cloud-init.
+func TestCloudInitTakesNoAddressInUse(t *testing.T) {
+	t.Parallel()
+	n := newNATNode(t, natConfig)
+	leased := n.start(0).Addresses()[0]
+	n.apply(natConfig + "  - {name: tenant, VM, nics: [{network: lab}], cloud-init: {address: " + leased.String() + "}}")
+	n.plug(3)
+	require.Equal(t, "web", byName(n.List(), "lab").gateway.Load().Holder(leased.Addr()))
+}
