@@ -197,6 +197,12 @@ func TestFindings(t *testing.T) {
 		"strays": {func(b *fake, _ []v1.Network) {
 			b.status.Health.Details = []v1.HealthProblem{{Kind: "bond", Object: "network lan", Text: "it loses frames; set bond: static"}, {Kind: "pool-full"}}
 		}, []string{"failed uplinks b: it loses frames"}},
+		"outdated settings": {func(b *fake, _ []v1.Network) {
+			b.status.Health.Details = []v1.HealthProblem{{Kind: "settings", Text: "the cluster's networks cannot be taken over"}}
+		}, []string{"failed networks b: the cluster's networks cannot be taken over"}},
+		"NAT": {func(b *fake, _ []v1.Network) {
+			b.status.Health.Details = []v1.HealthProblem{{Kind: "nat", Text: "the NAT network lab has no way out; set nat-via"}}
+		}, []string{"warning networks b: the NAT network lab has no way out"}},
 
 		"no gateway":        {func(b *fake, _ []v1.Network) { b.outcomes["10.0.10.254"] = v1.PingNoNeighbour }, []string{"failed gateways b: to the gateway on the network lan"}},
 		"silent gateway":    {func(b *fake, _ []v1.Network) { b.outcomes["10.0.10.254"] = v1.PingTimeout }, nil},

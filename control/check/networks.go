@@ -11,8 +11,17 @@ import (
 	"ringo/node/network"
 )
 
-// networks compares the definitions of the nodes. It follows the tests of paths.
+// networks compares the definitions of the nodes, and reports those that are not in effect. It follows the tests of paths.
 func (r *report) networks() string {
+	for _, n := range r.answering() {
+		for _, p := range n.problems(health.Settings, health.NAT) {
+			state := v1.CheckFailed
+			if health.Kind(p.Kind) == health.NAT {
+				state = v1.CheckWarning
+			}
+			r.add(state, n.name, "correct that setting; ringoctl node show lists the problem until then", "%s", p.Text)
+		}
+	}
 	if len(r.checked()) < 2 {
 		return ""
 	}
