@@ -149,15 +149,14 @@ func (w *Network) Users() (names []string) {
 func (m *Manager) Check(list []bundle.Network) error {
 	last := m.List()
 	next, unusable := newNetworks(list, m.NICs(), last)
+	var moved error // being cut off is said first
 	for _, old := range last {
 		w := byName(next, old.Name)
 		if users := old.Users(); len(users) > 0 && (w == nil || old.def.Has(bundle.RoleGuests) && !w.def.Has(bundle.RoleGuests)) {
 			return fmt.Errorf("network %s is %w by %s", old.Name, errdefs.ErrInUse, strings.Join(users, ", "))
 		}
-		if w != nil {
-			if err := checkGuestVLAN(old, w); err != nil {
-				return err
-			}
+		if w != nil && moved == nil {
+			moved = checkGuestVLAN(old, w)
 		}
 	}
 	for _, role := range []bundle.Role{bundle.RoleManagement, bundle.RoleHeartbeat} {
@@ -173,7 +172,7 @@ func (m *Manager) Check(list []bundle.Network) error {
 			return errors.Join(fmt.Errorf("%w: no network with the role %s would have an uplink with a link", errdefs.ErrCutOff, role), unusable)
 		}
 	}
-	return nil
+	return moved
 }
 
 // Endangered names the networks by which the node is reached in a role, and on which a list may end that.
