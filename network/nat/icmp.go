@@ -10,7 +10,7 @@ import (
 type icmpError uint16
 
 const (
-	netUnreachable      icmpError = 3<<8 | 0
+	netUnreachable      icmpError = 3 << 8
 	protocolUnreachable icmpError = 3<<8 | 2
 	portUnreachable     icmpError = 3<<8 | 3
 	fragmentationNeeded icmpError = 3<<8 | 4
