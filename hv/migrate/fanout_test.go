@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -49,6 +51,10 @@ func (g *large) CopyContext(ctx context.Context, to hv.Content) (uint64, error) 
 	return uint64(len(g.ram)), errors.Join(to.Disk(1, 2, []byte("d")), to.ZeroDisk(1, 2, 3))
 }
 
+func (*large) Addresses() []byte { return []byte("addresses") }
+
+func (*large) Connections() iter.Seq[[]byte] { return slices.Values([][]byte{[]byte("connections")}) }
+
 var errNoRoom = errors.New("no room")
 
 // largeCopy is what arrives of it.
@@ -56,6 +62,8 @@ type largeCopy struct {
 	*copied
 	ram  [largeChunks * largeChunk]byte
 	late bool // something came after the state, or after Cancel
+
+	network []string // the messages of NetworkSink
 
 	zeroing time.Duration // of a disk's range
 	failAt  memory.GPA    // unless it is 0
@@ -78,6 +86,13 @@ func (c *largeCopy) ZeroDisk(i int, at, n uint64) error {
 }
 
 func (c *largeCopy) ZeroMemory(at memory.GPA, n uint64) error { return c.Memory(at, make([]byte, n)) }
+
+func (c *largeCopy) ExpectAddresses(p []byte) error { return c.ExpectConnections(p) }
+
+func (c *largeCopy) ExpectConnections(p []byte) error {
+	c.network = append(c.network, string(p))
+	return nil
+}
 
 type largePlace struct {
 	*place
@@ -149,6 +164,7 @@ func TestSeveralConnections(t *testing.T) {
 			require.NoError(t, r.migrate(t))
 			require.True(t, bytes.Equal(r.from.ram[:], r.to.ram[:]))
 			require.True(t, r.to.runs && !r.to.late)
+			require.Equal(t, []string{"connections", "addresses"}, r.to.network)
 			for i := range dialable {
 				require.Greater(t, r.written[i].Load(), int64(2*largeChunk), "connection %d", i)
 			}

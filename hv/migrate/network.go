@@ -21,11 +21,7 @@ type NetworkSink interface {
 	ExpectConnections(p []byte) error
 }
 
-func sendNetwork(l *stream, vm Outgoing) error {
-	s, ok := vm.(NetworkSource)
-	if !ok {
-		return nil
-	}
+func sendNetwork(l *stream, s NetworkSource) error {
 	for p := range s.Connections() {
 		if err := l.sendNow(kindConnections, p); err != nil {
 			return err

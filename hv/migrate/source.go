@@ -216,6 +216,7 @@ func (l *stream) expectOK() (a answer, err error) {
 func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options) error {
 	l := newStream(c)
 	size := vm.Size
+	network, _ := vm.(NetworkSource) // a fanOut has only the methods of Outgoing
 	l.progress = func(sent uint64) {
 		if o.Progress != nil {
 			o.Progress(sent, max(sent, o.PartBytes+size()))
@@ -255,7 +256,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 		}
 	}
 	frozenAt := time.Now()
-	if err := stopAndCopy(ctx, l, vm, &o); err != nil {
+	if err := stopAndCopy(ctx, l, vm, network, &o); err != nil {
 		return err
 	}
 	run := byte(0)
@@ -287,8 +288,8 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	}
 }
 
-// stopAndCopy freezes the VM, and sends the last round and its state.
-func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
+// stopAndCopy freezes the VM, and sends the last round and its state. network may be nil.
+func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, network NetworkSource, o *Options) error {
 	frozen, cancel := context.WithTimeout(ctx, freezeTimeout)
 	defer cancel()
 	if err := vm.Freeze(frozen); err != nil {
@@ -302,8 +303,8 @@ func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error 
 	if err == nil && o.PostCopy.Remainder() != nil {
 		err = o.PostCopy.announce(l, o.Progress)
 	}
-	if err == nil {
-		err = sendNetwork(l, vm)
+	if err == nil && network != nil {
+		err = sendNetwork(l, network)
 	}
 	var state []byte
 	if err == nil {
