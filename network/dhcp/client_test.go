@@ -54,7 +54,10 @@ func run(t *testing.T, f func(s *server)) {
 			Log:   func(format string, args ...any) { s.log = append(s.log, fmt.Sprintf(format, args...)) },
 		})
 		ctx, end := context.WithCancel(t.Context())
-		go s.client.Run(ctx)
+		go func() {
+			time.Sleep(time.Nanosecond) // until f has set the server up
+			s.client.Run(ctx)
+		}()
 		f(s)
 		end()
 		synctest.Wait()
