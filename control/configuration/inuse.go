@@ -77,11 +77,11 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 	return nil
 }
 
-// explainRefusal names the deletion if a ringo.yaml was refused because it lacks what the VMs use which it
-// leaves as they are. The node's own error has only the lines of those VMs.
+// explainRefusal names the deletion if a ringo.yaml was refused because it lacks what the VMs or networks use
+// which it leaves as they are. The node's own error has only the lines of those.
 func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	wrong, _ := errors.AsType[bundle.Problems](refusal)
-	if len(wrong.VMs()) == 0 {
+	if len(wrong) == 0 {
 		return refusal
 	}
 	current, _, err := s.Node.Config.Text()
@@ -99,6 +99,9 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 			changed[c.Name] = true
 		}
 	}
+	if err := refuseNetworkDeletions(changes, s.Node.Config.Bundle()); err != nil || len(wrong.VMs()) == 0 {
+		return cmp.Or(err, refusal)
+	}
 	var vms []*bundle.VM
 	for _, v := range s.Node.Config.Bundle().VMs {
 		if !changed[v.Name] && !changed[""] { // the list as a whole, if an entry has no name
@@ -106,6 +109,26 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 		}
 	}
 	return cmp.Or(refuseDeletions(fault.Invalid, changes, vms), refusal)
+}
+
+// refuseNetworkDeletions names the unchanged networks of b that are on a deleted one, or have it as their way out.
+func refuseNetworkDeletions(changes []settings.Change, b *bundle.Bundle) error {
+	for _, c := range changes {
+		if c.Key != "networks" || c.Action != settings.Deleted || b == nil {
+			continue
+		}
+		var users []string
+		for _, n := range b.Networks {
+			changed := slices.ContainsFunc(changes, func(o settings.Change) bool { return o.Key == c.Key && o.Name == n.Name })
+			if !changed && (n.On == c.Name || n.NAT.Via == c.Name) {
+				users = append(users, n.Name)
+			}
+		}
+		if len(users) > 0 {
+			return inUse(fault.Invalid, c, "network", users)
+		}
+	}
+	return nil
 }
 
 // refuseDeletions names the VMs that use what a change deletes.
@@ -120,16 +143,20 @@ func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) er
 				users = append(users, d.Name)
 			}
 		}
-		slices.Sort(users)
-		who := "the VM " + strings.Join(users, "") + " uses"
-		if len(users) > 1 {
-			who = "the VMs " + strings.Join(users, ", ") + " use"
-		}
 		if len(users) > 0 {
-			return fault.New(status, fmt.Sprintf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who), "")
+			return inUse(status, c, "VM", users)
 		}
 	}
 	return nil
+}
+
+func inUse(status int, c settings.Change, kind string, users []string) error {
+	slices.Sort(users)
+	who := "the " + kind + " " + users[0] + " uses"
+	if len(users) > 1 {
+		who = "the " + kind + "s " + strings.Join(users, ", ") + " use"
+	}
+	return fault.New(status, fmt.Sprintf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who), "")
 }
 
 func uses(d *bundle.VM, c settings.Change) bool {
