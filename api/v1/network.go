@@ -46,6 +46,8 @@ type Network struct {
 	VLAN      int      `json:"vlan,omitempty" doc:"of the node's own traffic"`
 	GuestVLAN int      `json:"guest-vlan,omitempty" doc:"of the NICs that name none"`
 	Roles     []string `json:"roles,omitempty"`
+	Gateways  []string `json:"gateways,omitempty" doc:"static ones, and those from DHCP"`
+	DNS       []string `json:"dns,omitempty" doc:"the name servers in use"`
 	Routes    []string `json:"routes,omitempty" doc:"static routes, as SUBNET via ROUTER"`
 	// AllowedSources is empty if anybody may connect.
 	AllowedSources []string `json:"allowed-sources,omitempty" doc:"who may connect to the page and the API, besides the cluster's nodes"`

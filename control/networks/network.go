@@ -28,6 +28,17 @@ func Describe(n *network.Network) v1.Network {
 	for _, a := range n.Addresses() {
 		x.Addresses = append(x.Addresses, a.String())
 	}
+	if s := n.Stack(); s != nil {
+		_, routes := s.Routing()
+		for _, r := range routes {
+			if r.To.Bits() == 0 && r.Via.IsValid() {
+				x.Gateways = append(x.Gateways, r.Via.String())
+			}
+		}
+		for _, a := range s.DNS() {
+			x.DNS = append(x.DNS, a.String())
+		}
+	}
 	for _, p := range n.Ports() {
 		x.Ports = append(x.Ports, v1.Port{Name: p.Name(), Up: p.Up(), Traffic: Traffic(p.Stats())})
 	}

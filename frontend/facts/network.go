@@ -17,6 +17,8 @@ func (w Writer) Network(n *v1.Network) {
 		w.row("roles", roles)
 	}
 	w.row("addresses", strings.Join(n.Addresses, ", "))
+	w.row("gateway", strings.Join(n.Gateways, ", "))
+	w.row("dns", strings.Join(n.DNS, ", "))
 	w.row("routes", strings.Join(n.Routes, ", "))
 	w.row("allowed-sources", strings.Join(n.AllowedSources, ", "))
 	w.nat(n.NAT)
