@@ -38,7 +38,17 @@ func TestNATForm(t *testing.T) {
 	p.See("reserved")
 	p.Picture("nat")
 
+	p.Click("New network")
+	p.See("A VLAN on lan")
+	require.NotContains(t, p.Eval(`document.querySelector("dialog").innerText`), "A VLAN on lab")
+	p.Click("Cancel")
+	p.Click("Edit lan")
+	p.See("the other nodes do not change")
+	p.Click("Cancel")
+
 	p.Click("Edit lab")
+	p.See("Way out")
+	require.NotContains(t, p.Eval(`document.querySelector("dialog").innerText`), "Static routes")
 	p.Fill("Port forwards", "")
 	submit(p)
 	p.Wait(`!document.body.innerText.includes("tcp/2222")`)

@@ -27,21 +27,32 @@ function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
 	</>
 }
 
-const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
-	{f.select("on", "Parent network", [["", "None: a switch of its own"], ...networks.filter(n => !n.on && n.name !== old?.name).map(n => [n.name, `A VLAN on ${n.name}`] as const)], {then: () => f.set(noUplinks)})}
-	{!f.values.on && uplinkFields(f, nics.filter(n => !n.network || n.network === old?.name))}
-	{(f.values.nat || !f.values.on && !f.values.uplinks && !f.values.addresses) && natFields(f as unknown as Form<typeof noNAT>, networks)}
-	<div class="pair">
-		{f.number("vlan", !f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN", 1, 4094, f.values.on ? {required: true} : {placeholder: "untagged"})}
-		{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
-	</div>
+// notWithNAT are the keys that a network with NAT has no use for.
+const notWithNAT = ["on", "uplinks", "vlan", "addresses", "gateway", "dns", "routes", "allowed-sources", "roles"] as const
+
+const ownFields = (f: Form<typeof blank>) => <>
 	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
 	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>
 	{f.text("routes", "Static routes", {placeholder: "none, or such as 10.8.0.0/16 via 10.9.0.1"})}
 	{f.text("allowed-sources", "Allowed sources", {placeholder: "anybody", help: "The addresses and subnets that may connect to this page and the API."})}
 	{f.several("roles", "Roles", roles, {help: `With none ticked: ${f.values.addresses ? "all" : "guests"}.`})}
-	{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
-</>)
+</>
+
+const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => {
+	const onlyNAT = !!f.values.nat && !notWithNAT.some(key => f.values[key])
+	const parents = networks.filter(n => !n.on && !n.nat && n.name !== old?.name)
+	return <>
+		{!onlyNAT && f.select("on", "Parent network", [["", "None: a switch of its own"], ...parents.map(n => [n.name, `A VLAN on ${n.name}`] as const)], {then: () => f.set(noUplinks)})}
+		{!onlyNAT && !f.values.on && uplinkFields(f, nics.filter(n => !n.network || n.network === old?.name))}
+		{(f.values.nat || !f.values.on && !f.values.uplinks && !f.values.addresses) && natFields(f as unknown as Form<typeof noNAT>, networks)}
+		<div class="pair">
+			{!onlyNAT && f.number("vlan", !f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN", 1, 4094, f.values.on ? {required: true} : {placeholder: "untagged"})}
+			{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
+		</div>
+		{!onlyNAT && ownFields(f)}
+		{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
+	</>
+})
 
 const traffic = (t: Schema["Traffic"]) => [size(t["bytes-received"]), size(t["bytes-sent"]), dropped(t)]
 // The switch counts what the outside sends to it; the page shows what the uplinks receive.
@@ -63,7 +74,7 @@ const Ports = ({network: n, entry}: {network: Schema["Network"], entry?: Entry})
 	<Hint>{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : !n.nat && "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
 	<Wrong>{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}</Wrong>
 	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", !n["guest-vlan"] && entry.vlan],
-		["Gateway", entry.gateway], ["Static routes", n.routes?.join(", ")], ["DNS servers", entry.dns], ["Allowed sources", n["allowed-sources"]?.join(", ")]]}/>}
+		["Gateway", n.gateways?.join(", ") ?? entry.gateway], ["Static routes", n.routes?.join(", ")], ["DNS servers", n.dns?.join(", ") ?? entry.dns], ["Allowed sources", n["allowed-sources"]?.join(", ")]]}/>}
 	{n.nat && <NAT nat={n.nat}/>}
 	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
 		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length && !n.on ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],

@@ -64,6 +64,7 @@ export async function editEntry<V extends Record<string, string>>(list: List, wh
 		body: f => <>
 			{!old && f.text("name", "Name", asName)}{mayShare && f.select("scope", "Nodes", [["cluster", "All of the cluster"], ["", `Only ${node}`]])}
 			{body(f as unknown as Form<V>)}
+			{old && !old.scope && state.cluster && <Hint>It is defined for {node} only, so the other nodes do not change.</Hint>}
 			{f.values.scope && <Hint>It is defined for all nodes. {list === "san" ? "The initiator name counts" : old ? "Uplinks and addresses count" : "Addresses count"} for {node} only.</Hint>}
 		</>,
 		async submit({name = "", scope, ...values}) {
