@@ -40,6 +40,15 @@ func TestNetworkOnAnother(t *testing.T) {
 	require.Regexp(t, `on +near\nvlan +30\nmtu +1500\nroles +management, storage\naddresses +10.9.0.5/24\nroutes +10.8.0.0/16 via 10.9.0.1\nallowed-sources +10.9.0.0/28\n`, ok(t, "net", "show", "san"))
 	require.Regexp(t, `san +uplinks: eth0.* near +30 +1500 +management,storage\n`, ok(t, "net", "list"))
 
+	ok(t, "net", "set", "san", "--gateway", "10.9.0.254", "--dns", "10.9.0.53")
+	require.Regexp(t, `gateway +10.9.0.254\ndns +10.9.0.53\nroutes `, ok(t, "net", "show", "san"))
+	refused(t, "--size: found 9000", "net", "ping", "san", "10.9.0.2", "--size", "9000")
+	ok(t, "net", "create", "lab", "--nat", "192.168.50.0/24", "--nat-via", "san")
+	refused(t, "near cannot be deleted, because the network san uses it", "net", "delete", "near")
+	refused(t, "san cannot be deleted, because the network lab uses it", "net", "delete", "san")
+	require.Contains(t, succeeds(t, "net", "create", "dmz", "--on", "near", "--vlan", "31", "--address", "10.31.0.5/24"), "dmz has all roles")
+	require.Empty(t, succeeds(t, "net", "create", "iot", "--on", "near", "--vlan", "32", "--address", "10.32.0.5/24", "--role", "guests"))
+
 	ok(t, "net", "set", "far", "--bond", "static", "--lacp-rate", "")
 	require.Regexp(t, `bond +static\n`, ok(t, "net", "show", "far"))
 	ok(t, "net", "set", "far", "--on", "near", "--vlan", "40")
@@ -59,7 +68,7 @@ func TestOnNamesANodeOrANetwork(t *testing.T) {
 	ok(t, "cluster", "create", "office")
 	ok(t, "node", "join", a.Address, onB)
 
-	ok(t, "--on", "b", "net", "set", "own", "--mtu", "1400")
+	require.Contains(t, succeeds(t, "--on", "b", "net", "set", "own", "--mtu", "1400"), "Only one node has changed")
 	require.Equal(t, exitUsage, first(call("net", "set", "own", "--on", "b")))
 	ok(t, "net", "set", "own", "--on", "trunk", "--on", "b", "--vlan", "7")
 	require.Regexp(t, `on +trunk\nvlan +7\nmtu +1400`, ok(t, "net", "show", "own", onB))
@@ -67,6 +76,8 @@ func TestOnNamesANodeOrANetwork(t *testing.T) {
 	ok(t, "net", "create", "wire")
 	ok(t, "net", "create", "san", "--on", "wire", "--vlan", "30", "--role", "storage", "--address", "a=10.9.0.5/24,b=10.9.0.6/24",
 		"--route", "10.8.0.0/16=10.9.0.1", "--route", "b=10.7.0.0/16=10.9.0.2")
+	require.NotContains(t, succeeds(t, "net", "set", "wire", "--mtu", "1400"), "Only one node")
+	refused(t, "wire cannot be deleted, because the network san uses it", "net", "delete", "wire")
 	require.Contains(t, ok(t, "net", "show", "san"), "10.8.0.0/16 via 10.9.0.1")
 	require.Eventually(t, func() bool {
 		return strings.Contains(ok(t, "export", onB), "10.7.0.0/16=10.9.0.2")

@@ -23,11 +23,19 @@ func pingCommand() *cobra.Command {
 			if err == nil && x.Outcome != v1.PingOK {
 				err = errors.New("the test has failed: " + cli.OneLine(x.Outcome))
 			}
-			return err
+			return cli.Explain(err, pingFlag)
 		}),
 	}
 	c.Flags().IntVar(&p.Size, "size", 0, "bytes of the whole IP packet, such as the MTU; it is never fragmented (default 64)")
 	c.Flags().IntVar(&p.Count, "count", 0, "echo requests or connections, up to 20 (default 3)")
 	c.Flags().IntVar(&p.Port, "port", 0, "connect to this TCP port instead")
 	return c
+}
+
+// pingFlag names the argument or flag that a problem is about.
+func pingFlag(p v1.Problem) string {
+	if p.Field == "host" {
+		return "HOST"
+	}
+	return "--" + p.Field
 }

@@ -73,7 +73,7 @@ func SetEntry(about, list string, flags []settings.Flag) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return StoreText(cmd, c, s, flags, true)
+		return storeEntry(cmd, c, s, flags, args[0])
 	})
 	return c
 }
@@ -85,8 +85,17 @@ func DeleteEntry(use, about, list string) *cobra.Command {
 			return err
 		}
 		s.Delete(list, args[0])
-		return StoreText(cmd, c, s, nil, true)
+		return storeEntry(cmd, c, s, nil, args[0])
 	})}
+}
+
+// storeEntry is StoreText for an entry that was there. In a cluster, it says so if the other nodes do not get the change.
+func storeEntry(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []settings.Flag, name string) error {
+	err := StoreText(cmd, c, s, flags, true)
+	if err == nil && s.member {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Only one node has changed, since the cluster does not define %s. --on NODE changes another one.\n", name)
+	}
+	return err
 }
 
 // definitionOf makes YAML of the flags.
@@ -132,6 +141,7 @@ type SettingsText struct {
 	*settings.Tree
 	version string
 	shared  bool
+	member  bool // it is a node's own text, chosen over that of its cluster
 }
 
 func (s *SettingsText) Has(list, name string) bool {
@@ -141,7 +151,7 @@ func (s *SettingsText) Has(list, name string) bool {
 
 func readText(now v1.Settings, shared bool) (*SettingsText, error) {
 	t, err := settings.Read([]byte(now.Text))
-	return &SettingsText{t, now.Version, shared}, err
+	return &SettingsText{Tree: t, version: now.Version, shared: shared}, err
 }
 
 func OwnText(cmd *cobra.Command, c *client.Client) (*SettingsText, error) {
@@ -168,7 +178,10 @@ func sharedText(cmd *cobra.Command, c *client.Client) (*SettingsText, error) {
 func textWith(cmd *cobra.Command, c *client.Client, list, name string) (*SettingsText, error) {
 	s, err := sharedText(cmd, c)
 	if err == nil && (s == nil || !s.Has(list, name)) {
-		s, err = OwnText(cmd, c)
+		member := s != nil
+		if s, err = OwnText(cmd, c); err == nil {
+			s.member = member
+		}
 	}
 	if err == nil && !s.Has(list, name) {
 		err = &v1.Error{Status: http.StatusNotFound, Found: fmt.Sprintf("%s has no %s", list, name)}

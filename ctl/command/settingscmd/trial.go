@@ -75,7 +75,7 @@ func (w *TrialWatch) Run(ctx context.Context, c *client.Client, nodes []string) 
 		return nil
 	}
 	if err != nil || x.State == v1.NetworksOnTrial {
-		fmt.Fprintln(w.Out, "The change is on trial: it is rolled back unless the node is reached again.")
+		fmt.Fprintln(w.Out, "The change is on trial: it is rolled back unless the node is reached within 90 s.")
 		if w.Config.Via == "" {
 			w.addresses = x.Addresses
 		}
