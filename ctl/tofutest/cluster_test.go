@@ -82,6 +82,10 @@ func TestLocalVMTakesItsVolumeAlong(t *testing.T) {
 	w.reimport(map[string]string{"ringo_vm.db": "db", "ringo_volume.disk": "main/disk", "ringo_network.dmz": "dmz"})
 
 	all[1].Fail()
+	require.Eventually(t, func() bool { // until then the plan fails with the error of its request
+		c, err := all[0].As("ann").Cluster().Get(t.Context())
+		return err == nil && slices.ContainsFunc(c.Members, func(m v1.Member) bool { return m.Problem != "" })
+	}, time.Minute, 100*time.Millisecond)
 	w.refuses("plan", "it may be on the node b, which does not answer")
 }
 
