@@ -201,6 +201,8 @@ func (f field) peerPrefix() netip.Prefix {
 	p := f.prefix()
 	if p.Addr().Is4In6() {
 		f.problem(ErrValue, "found %v, which no packet has; write the IPv4 address", p)
+	} else if written, err := netip.ParsePrefix(strings.TrimSpace(f.node.Value)); err == nil && written != p {
+		f.problem(ErrValue, "found %v; the subnet is %v, and one host is %v", written, p, written.Addr())
 	}
 	return p
 }

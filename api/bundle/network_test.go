@@ -42,6 +42,7 @@ func TestProblemsOfVLANsRoutesAndFirewalls(t *testing.T) {
 		rule("{allow: gre/1}"):                          "expected a service",
 		rule("{allow: tcp, from: 10.0.0.300}"):          "expected an IP address",
 		rule("{allow: tcp, from: '::ffff:10.0.0.1'}"):   "write the IPv4 address",
+		rule("{allow: tcp, from: 10.0.0.7/24}"):         "the subnet is 10.0.0.0/24, and one host is 10.0.0.7",
 		rule("{allow: tcp, from: web}"):                 "the VMs with a tag are tag:web",
 		"address-sets: [{name: any, addresses: '::1'}]": "begins with a letter and is not any",
 	} {
@@ -51,7 +52,7 @@ func TestProblemsOfVLANsRoutesAndFirewalls(t *testing.T) {
 }
 
 func TestServicesAndPeers(t *testing.T) {
-	b, err := Parse(archiveOf(t, "firewall-groups: [{name: g, out: [{allow: 'TCP/80-90, ping, vrrp, proto/4', to: [tag:db, 'fd00::1', 10.0.0.7/24]}, {deny: any, to: [10.0.0.1, any]}]}]"))
+	b, err := Parse(archiveOf(t, "firewall-groups: [{name: g, out: [{allow: 'TCP/80-90, ping, vrrp, proto/4', to: [tag:db, 'fd00::1', 10.0.0.0/24]}, {deny: any, to: [10.0.0.1, any]}]}]"))
 	require.NoError(t, err)
 	var ranges []ServiceRange
 	var peers []string

@@ -33,10 +33,10 @@ type dropLog struct {
 	count int // also those that found no room
 }
 
-// dropped counts a drop. The lock is held.
-func (f *Filter) dropped(why Reason, h *conntrack.Headers) {
+// dropped counts a drop. Broadcasts of neighbours are not listed, since they would crowd out the rest. The lock is held.
+func (f *Filter) dropped(why Reason, h *conntrack.Headers, broadcast bool) {
 	f.drops[why]++
-	if l := &f.log; f.policy.Log {
+	if l := &f.log; f.policy.Log && !broadcast {
 		if l.count < len(l.drops) {
 			l.drops[l.count] = Drop{h.Key, h.Direction, h.Kind, why}
 		}

@@ -53,7 +53,7 @@ func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16) bool {
 	f.lock()
 	why := f.check(p, &h)
 	if why != passed {
-		f.dropped(why, &h)
+		f.dropped(why, &h, inbound && p.Destination().IsGroup())
 	}
 	f.mu.Unlock()
 	return why == passed

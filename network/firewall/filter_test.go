@@ -216,6 +216,7 @@ func TestTheLogIsBounded(t *testing.T) {
 	p := policyOf(nothing, nil)
 	p.Log = true
 	n.SetPolicy(p)
+	require.False(t, n.passesFrame(in, nettest.Ethernet(ether.Broadcast, ether.MAC{2}, 0x88B5, make([]byte, 46))))
 	for range 100 {
 		n.drop(f.tcp(in, syn))
 	}
