@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringo/internal/oplock"
+	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/memory/budget"
 	"ringo/storage/block"
@@ -46,7 +47,17 @@ type Env struct {
 	// KnowsPartialExtents reports whether every member will be able to open a volume with partial extents.
 	// It must not block. nil says that they will.
 	KnowsPartialExtents func() bool
-	Infof, Warnf        func(format string, args ...any)
+	// Level returns that of the cluster, or of a node without one. It must not block. nil stands for the newest.
+	Level        func() release.Level
+	Infof, Warnf func(format string, args ...any)
+}
+
+// Level returns the level that limits the formats and the changes of the catalog.
+func (m *Manager) Level() release.Level {
+	if m.env.Level == nil {
+		return release.Newest
+	}
+	return m.env.Level()
 }
 
 // AllowsPartialExtents reports whether pools may take that format.
