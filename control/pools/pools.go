@@ -43,10 +43,9 @@ func (p *Manager) manager() (*clusterpool.Manager, error) {
 	return nil, member.ErrNoCluster
 }
 
-// existing is manager for an operation on a pool.
+// existing returns the manager of a pool.
 func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
-	m, err := p.manager()
-	if err == nil && m.Pool(name) != nil {
+	if m := p.Node.Pools.Manager(name); m != nil {
 		return m, nil
 	}
 	if _, unknown := p.Node.Pools.Find(name); unknown != nil {

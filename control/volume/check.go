@@ -47,7 +47,7 @@ func (m *Manager) StartCheck(user, name string, data bool) (*task.Task, error) {
 }
 
 func (m *Manager) checkable(name string) (*clusterpool.Manager, error) {
-	if pools := m.node.Pools.Cluster(); pools != nil && m.node.Pools.ClusterPool(name) != nil {
+	if pools := m.node.Pools.Manager(name); pools != nil {
 		return pools, nil
 	}
 	if _, err := m.node.Pools.Find(name); err != nil {

@@ -77,7 +77,7 @@ func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterp
 	default:
 		x.Warning = storage.Shortage(x.Size, x.Free).Text
 	}
-	for _, v := range storage.Degraded(m.node.Pools.Cluster(), name) {
+	for _, v := range storage.Degraded(m.node.Pools.Manager(name), name) {
 		x.DegradedVolumes, x.ResyncLeft = x.DegradedVolumes+1, x.ResyncLeft+resyncLeft(v)
 	}
 	return x
@@ -106,7 +106,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	}
 	d.Pool, d.Slab = m.describeClusterPool(s, name, p), s.Pools[name].Slab
 	d.LUNs = append(d.LUNs, m.LUNs(name)...)
-	degraded := storage.Degraded(m.node.Pools.Cluster(), name)
+	degraded := storage.Degraded(m.node.Pools.Manager(name), name)
 	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
 	all := p.Volumes()
 	for _, v := range degraded[:min(len(degraded), maxDegraded)] {
@@ -118,7 +118,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 // LUNs describes those of a cluster pool, with the route of each node. For other nodes that is the last
 // one that they took, even if it has failed since.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
-	pools, c := m.node.Pools.Cluster(), m.membership()
+	pools, c := m.node.Pools.Manager(pool), m.membership()
 	if pools == nil || c == nil {
 		return nil
 	}

@@ -46,6 +46,23 @@ func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
 	return s.clusterStores[name].Pool
 }
 
+// Manager returns the manager of a pool, by its name or a volume's POOL/NAME; nil for a pool of ringo.yaml,
+// and if there is no such pool.
+func (s *Pools) Manager(pool string) *clusterpool.Manager {
+	if s.ClusterPool(pool) == nil {
+		return nil
+	}
+	return s.Cluster()
+}
+
+// Managers returns the managers of all pools that are not in ringo.yaml.
+func (s *Pools) Managers() (all []*clusterpool.Manager) {
+	if m := s.Cluster(); m != nil {
+		all = append(all, m)
+	}
+	return all
+}
+
 // ClusterHas reports whether the node's cluster may have the disk with a header in a pool.
 func (s *Pools) ClusterHas(h *slab.Header) bool {
 	m := s.Cluster()
