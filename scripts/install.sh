@@ -58,6 +58,7 @@
 #   opentofu     OpenTofu for the tests of the provider, into build/cache, also from conda-forge
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
+#   tang         the Tang server and jose, unpacked into build/cache
 #   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
 #   slapd        Debian's LDAP server, unpacked into build/cache
 #   samba        Samba with what an Active Directory domain controller needs, unpacked into build/cache
@@ -159,6 +160,7 @@ packages_of() {
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
+	tang) echo libssl3 zlib1g ;;
 	seaweedfs | minio) ;;
 	opentofu) ;;
 	ansible) echo ansible-core ;;
@@ -550,6 +552,12 @@ step_restic() {
 	[ ! -s build/cache/restic/usr/bin/restic ] || return 0
 	is_debian || die "this is not Debian; unpack its package restic into build/cache/restic"
 	unpack_debian restic restic
+}
+
+step_tang() {
+	[ ! -s build/cache/tang/usr/libexec/tangd ] || return 0
+	is_debian || die "this is not Debian; unpack its packages tang-common and jose into build/cache/tang"
+	unpack_debian tang "tang-common jose libjose0 libjansson4 libhttp-parser2.9"
 }
 
 step_nut() {

@@ -23,6 +23,8 @@ type Change struct {
 	Retire     *RouteList `json:"retire,omitempty"`
 	Closed     *RouteList `json:"closed,omitempty"`
 
+	EditUnlock *EditUnlock `json:"editUnlock,omitempty"` // only encrypted pools get it, which need level 0.4
+
 	Create  *Create  `json:"create,omitempty"`
 	Edit    *Edit    `json:"edit,omitempty"`
 	Acquire *Acquire `json:"acquire,omitempty"`
@@ -74,6 +76,8 @@ func (s *State) apply(c *Change) error {
 		return s.retireListed(c.Retire)
 	case c.Closed != nil:
 		return s.closed(c.From, c.Closed)
+	case c.EditUnlock != nil:
+		return s.editUnlock(c.EditUnlock)
 	case c.Create != nil:
 		return s.create(c.From, c.Create)
 	case c.Edit != nil:

@@ -50,6 +50,8 @@ type Pool struct {
 	Copies int    `json:"copies"`         // of new volumes
 	Slab   uint64 `json:"slab,omitempty"` // bytes; 0 until it has a LUN
 	Sector uint32 `json:"sector,omitempty"`
+	// Encryption is nil for a plain pool.
+	Encryption *Encryption `json:"encryption,omitempty"`
 	// Era counts the adoptions. It orders the records on the LUNs that different clusters wrote.
 	Era uint32 `json:"era,omitempty"`
 	// Adopting says that its volumes have yet to be read from the LUNs, so no slab is free.

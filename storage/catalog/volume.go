@@ -48,6 +48,7 @@ type Volume struct {
 // Description is what the header of each leg repeats.
 type Description struct {
 	Name   string `json:"name"`
+	Key    string `json:"key,omitempty"` // of an encrypted volume: sealed with the pool's, in base64
 	Size   uint64 `json:"size"`
 	Copies int    `json:"copies"`
 	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
@@ -150,6 +151,8 @@ func (s *State) create(from string, c *Create) error {
 		return fmt.Errorf("pool %s: %w: its adoption is not complete", p.Name, ErrInUse)
 	case c.ID == 0 || s.Volumes[c.ID] != nil || s.Find(c.Pool, c.Name) != nil:
 		return fmt.Errorf("volume %s/%s: %w", c.Pool, c.Name, ErrExists)
+	case (c.Key == "") != (p.Encryption == nil):
+		return fmt.Errorf("%w: a volume has a key if and only if its pool is encrypted", ErrInvalid)
 	case c.Base != 0 && (base == nil || !base.Listed() || !base.Sealed || base.Base != 0):
 		return fmt.Errorf("%w: the base of a linked clone must be a template that is no linked clone itself", ErrInvalid)
 	}

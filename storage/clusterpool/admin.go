@@ -102,6 +102,8 @@ type NewLUN struct {
 	Local bool   // it is a disk
 	Site  string
 	Erase bool // it may hold data, which is lost
+	// RecoveryKey is for the adoption of an encrypted pool.
+	RecoveryKey string
 }
 
 // AddLUN gives a pool another LUN, or a disk of this node. A LUN must pass the fencing probe.
@@ -119,7 +121,7 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 			return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
 		}
 	}
-	h := &slab.Header{LUN: newID(), Pool: p.ID, Copies: p.Copies, Era: p.Era, Slab: cmp.Or(slab.Size(p.Slab), slab.SizeFor(c.registry.Info().Size))}
+	h := &slab.Header{LUN: newID(), Pool: p.ID, Copies: p.Copies, Era: p.Era, KeyID: p.KeyID(), Slab: cmp.Or(slab.Size(p.Slab), slab.SizeFor(c.registry.Info().Size))}
 	return c.add(ctx, h, func() error {
 		// Keys that this cluster has left on it, in a pool of the past, are no obstacle.
 		if err := c.evict(ctx, func(key uint64) bool { return key>>48 == c.key(0)>>48 }); err != nil {

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/clusterpool/unlock"
 	"ringo/storage/pool"
 )
 
@@ -28,6 +30,9 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 	c, err := m.openCandidate(ctx, name, n)
 	if err != nil {
 		return err
+	}
+	if err := c.unlock(n.RecoveryKey); err != nil {
+		return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
 	}
 	if err := c.enterPool(ctx); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
@@ -48,6 +53,29 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 		// A key that is missing makes the LUN reset, in case the last cluster died within a fence.
 		return errors.Join(c.registry.Evict(ctx, c.key(2)), c.probe(ctx))
 	})
+}
+
+// ErrNeedsRecoveryKey says that a LUN of an encrypted pool cannot be adopted.
+var ErrNeedsRecoveryKey = errors.New("its pool is encrypted, and the recovery key is missing")
+
+// unlock gets the key of the LUN's pool, before the old cluster is fenced. A later LUN needs no recovery key.
+func (c *candidate) unlock(recoveryKey string) error {
+	h, m := c.header, c.manager
+	switch {
+	case h == nil || h.KeyID == "" && recoveryKey == "":
+		return nil
+	case h.KeyID == "":
+		return fmt.Errorf("%w: recovery-key: its pool is not encrypted", catalog.ErrInvalid)
+	case recoveryKey != "":
+		k, err := unlock.Open(&catalog.Pool{ID: h.Pool, Name: h.PoolName, Encryption: &catalog.Encryption{KeyID: h.KeyID}}, recoveryKey)
+		if err == nil {
+			m.keys.Add(k)
+		}
+		return err
+	case m.keys.Await(m.life, h.KeyID) == nil:
+		return ErrNeedsRecoveryKey
+	}
+	return nil
 }
 
 // enterPool enters the pool that the LUN's header names into the catalog, unless it is there.
@@ -74,7 +102,14 @@ func (c *candidate) enterPool(ctx context.Context) error {
 			return fmt.Errorf("%w: it belongs to pool %q, and %s is another", catalog.ErrExists, h.PoolName, p.Name)
 		}
 	}
-	return c.manager.propose(ctx, &catalog.Change{CreatePool: &catalog.Pool{ID: h.Pool, Name: c.Pool, Copies: h.Copies, Era: h.Era + 1, Adopting: true}})
+	p := &catalog.Pool{ID: h.Pool, Name: c.Pool, Copies: h.Copies, Era: h.Era + 1, Adopting: true}
+	if h.KeyID != "" {
+		if err := c.manager.Level().Require(release.Level04, "an encrypted pool"); err != nil {
+			return err
+		}
+		p.Encryption = &catalog.Encryption{KeyID: h.KeyID}
+	}
+	return c.manager.propose(ctx, &catalog.Change{CreatePool: p})
 }
 
 // Adoption is the result of Adopt.
@@ -96,6 +131,10 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if p == nil || !p.Adopting {
 		return nil, fmt.Errorf("pool %s: %w, or its adoption is complete", name, catalog.ErrNotFound)
 	}
+	key, err := m.key(name)
+	if err != nil {
+		return nil, err
+	}
 	found, err := m.rebuild(ctx, p, m.opens)
 	if err != nil {
 		return nil, err
@@ -107,6 +146,12 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	sound, templates, needed := map[catalog.ID]bool{}, map[catalog.ID]bool{}, map[catalog.ID]bool{}
 	for i := range found {
 		f := &found[i]
+		if key != nil {
+			f.Definition = openDefinition(key, f.Definition)
+		}
+		if f.Damage == nil && (f.Key == "") != (key == nil) {
+			f.Damage = errors.New("its header and that of its LUN disagree on encryption")
+		}
 		if twin := m.State().Volumes[f.ID]; twin != nil {
 			f.Damage = fmt.Errorf("it is in pool %s already", twin.Pool)
 		}

@@ -97,15 +97,15 @@ func compareLabels(v *catalog.Volume, f *slab.Found) (problems []string) {
 
 // openLegAlone opens the private pool on one leg, for reading.
 func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
-	c, err := m.newContent(v, false)
-	if err != nil {
-		return nil, err
-	}
 	alone := mirror.New(mirror.Config{Sector: l.set.pool.Sector, Region: l.set.size.Region(), Repair: func(*mirror.Leg, error) bool { return false }})
 	alone.Attach(&l.mirror, true)
 	alone.SetSize(l.mirror.Data.Info().Size)
 	loadBadRanges(alone, v)
-	if c.pool, err = pool.OpenElastic(alone, pool.Elastic{Account: m.env.Account, Base: c.baseDisk(), ReadOnly: true}); err != nil {
+	c, err := m.newContent(v, alone, false)
+	if err != nil {
+		return nil, err
+	}
+	if c.pool, err = pool.OpenElastic(c.disk, pool.Elastic{Account: m.env.Account, Base: c.baseDisk(), ReadOnly: true}); err != nil {
 		c.close()
 		return nil, fmt.Errorf("its copy on %s: %w", l.domain, err)
 	}
@@ -123,7 +123,7 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 		_ = inner.Close() // it has written nothing
 	}
 	own := *v
-	own.Base = 0 // its template is checked by itself
+	own.Base, own.Key = 0, "" // its template is checked by itself, and ciphertext compares as well
 	var copies []*content
 	legs := o.legs.list()
 	for _, l := range legs {

@@ -14,6 +14,7 @@ import (
 // content is the private pool of a volume, with the disks that are open in it.
 type content struct {
 	pool *pool.Pool
+	disk block.Disk    // on which the pool lies: a mirror, or its decrypted view
 	base *block.Handle // the template of a linked clone; nil for any other volume
 
 	mu     oplock.Mutex // protects the fields below
@@ -37,13 +38,16 @@ const (
 	writing
 )
 
-// newContent opens the template of a volume, if it has one. The caller opens the pool.
-func (m *Manager) newContent(v *catalog.Volume, revocable bool) (*content, error) {
-	c := &content{disks: map[string]*innerDisk{}}
+// newContent opens the template of a volume, if it has one. The caller opens the pool on the result's disk.
+func (m *Manager) newContent(v *catalog.Volume, mirror block.Disk, revocable bool) (*content, error) {
+	disk, err := m.decrypted(v, mirror)
+	if err != nil {
+		return nil, err
+	}
+	c := &content{disk: disk, disks: map[string]*innerDisk{}}
 	if v.Base == 0 {
 		return c, nil
 	}
-	var err error
 	if c.base, err = m.openShared(v.Base, "", revocable); err != nil {
 		return nil, fmt.Errorf("its template: %w", err)
 	}

@@ -50,7 +50,11 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 	p.awaitRoutes()
 	for {
 		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}
-		err := m.propose(m.life, &catalog.Change{Create: c})
+		var err error
+		if c.Key, err = m.newVolumeKey(p.name, c.ID); err != nil {
+			return 0, err
+		}
+		err = m.propose(m.life, &catalog.Change{Create: c})
 		switch {
 		case !errors.Is(err, catalog.ErrNoSpace):
 		case m.evictTrash(p.name, func(domain string) bool { return !slices.Contains(c.Avoid, domain) }):

@@ -77,17 +77,17 @@ func descriptionSum(d catalog.Description, trashed bool) uint64 {
 // write them.
 func (m *Manager) needsStamp(v *catalog.Volume) bool {
 	all := m.definitions.Load()
-	outdated := v.Stamped.Volume != descriptionSum(v.Description, v.Trashed != 0) || all != nil && v.Stamped.VM != all.sumOf(v)
+	outdated := v.Stamped.Volume != descriptionSum(v.Description, v.Trashed != 0) || all != nil && v.Stamped.VM != all.sumOf(v) && !m.Locked(v.Pool)
 	return outdated && !v.Deleting && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
 }
 
 // followDefinition takes the cluster's definition for the next header. The caller holds mu.
 func (t *stamper) followDefinition(v *catalog.Volume) {
 	all := t.set.manager.definitions.Load()
-	if all == nil {
+	if all == nil || t.set.manager.Locked(v.Pool) {
 		return
 	}
-	d, now := all.of(v), slab.LogPosition{Era: t.set.pool.Era, Index: all.index}
+	d, now := t.stored(all.of(v)), slab.LogPosition{Era: t.set.pool.Era, Index: all.index}
 	switch {
 	case t.defined.Compare(now) > 0: // this node is behind the last owner
 	case d.Text == "" && (t.inherited() || t.vm.Text == ""):
@@ -106,7 +106,7 @@ func (t *stamper) written() (s catalog.Stamp) {
 	defer t.mu.Unlock()
 	if h := t.last; h != nil {
 		if s.Volume = descriptionSum(h.Description, h.Trashed); !t.inherited() {
-			s.VM = Definition{h.Definition, h.Identity}.sum()
+			s.VM = Definition{t.plain(h.Definition), h.Identity}.sum()
 		}
 	}
 	return s

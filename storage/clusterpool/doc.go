@@ -2,6 +2,7 @@
 // carries out what the catalog says about it:
 //
 //	storage/pool     thin extents and snapshots of one volume
+//	storage/crypt    in an encrypted pool (volumekey.go)
 //	storage/clusterpool/mirror   its legs
 //	storage/clusterpool/slab     the slabs of each leg
 //	storage/clusterpool/route    the routes to their LUNs
@@ -16,5 +17,6 @@
 //
 // Imports allowed: internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
-// storage/clusterpool/route, storage/clusterpool/slab, storage/state.
+// storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
+// storage/crypt/xts, storage/state.
 package clusterpool

@@ -12,6 +12,9 @@ import (
 // hold returns a volume with this node as its owner. A task shares one that is open already. The
 // caller calls release.
 func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) (*owned, error) {
+	if err := m.checkUnlocked(id); err != nil {
+		return nil, err
+	}
 	defer m.lock(id)()
 	if o := m.lookup(id); o != nil {
 		if v := m.State().Volumes[id]; holder.Kind != catalog.Task && (v == nil || holder != v.Holder) {

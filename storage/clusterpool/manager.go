@@ -2,6 +2,7 @@ package clusterpool
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -18,6 +19,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/route"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/clusterpool/unlock"
 )
 
 const (
@@ -42,6 +44,8 @@ type Env struct {
 	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
 	ResyncRate func() uint64
 	Account    *budget.Account
+	// Unlock has the node's means to get the keys of encrypted pools.
+	Unlock unlock.Sources
 	// KnowsBadRanges reports whether all members heed catalog.Volume.Unreadable. nil says that they do.
 	KnowsBadRanges func() bool
 	// KnowsPartialExtents reports whether every member will be able to open a volume with partial extents.
@@ -69,6 +73,7 @@ func (m *Manager) AllowsPartialExtents() bool {
 type Manager struct {
 	env    Env
 	routes *route.Manager
+	keys   *unlock.Keyring
 	life   context.Context
 	end    context.CancelFunc
 	work   sync.WaitGroup
@@ -113,6 +118,10 @@ func NewManager(env Env) *Manager {
 		},
 		Verify: func(d block.Disk, l *catalog.LUN) error { return slab.Verify(d, env.Cluster, l) },
 	})
+	m.keys = unlock.New(unlock.Env{
+		Sources: env.Unlock, Node: env.Node, Catalog: env.Cluster, Log: env.Log, Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,
+	})
+	m.work.Go(func() { m.keys.Run(m.life) })
 	m.work.Go(m.monitor)
 	m.work.Go((&housekeeper{Manager: m}).run)
 	return m
@@ -126,7 +135,9 @@ func (m *Manager) Close() {
 }
 
 // Serve forwards the requests of a peer until its connection ends.
-func (m *Manager) Serve(peer string, conn net.Conn) error { return m.routes.Serve(peer, conn) }
+func (m *Manager) Serve(peer string, conn net.Conn) error {
+	return m.routes.Serve(peer, conn, func(question json.RawMessage) (any, error) { return m.keys.Answer(peer, question) })
+}
 
 // State returns the latest catalog.
 func (m *Manager) State() *catalog.State {

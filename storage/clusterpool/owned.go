@@ -62,10 +62,10 @@ func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) 
 			return err
 		}
 	}
-	if o.content, err = o.manager.newContent(v, false); err != nil {
+	if o.content, err = o.manager.newContent(v, o.legs.mirror, false); err != nil {
 		return err
 	}
-	if o.content.pool, err = pool.OpenElastic(o.legs.mirror, o.elastic()); err != nil {
+	if o.content.pool, err = pool.OpenElastic(o.content.disk, o.elastic()); err != nil {
 		return err
 	}
 	return o.begin(v)

@@ -48,6 +48,9 @@ func (m *Manager) openShared(id catalog.ID, snapshot string, revocable bool) (*b
 }
 
 func (m *Manager) share(id catalog.ID, revocable bool) (*shared, error) {
+	if err := m.checkUnlocked(id); err != nil {
+		return nil, err
+	}
 	if v := m.State().Volumes[id]; v != nil && v.Unequal && v.Owner == "" {
 		m.equalizeIdle(id) // now, since it needs the lock; else open waits for another node's repair
 	}
@@ -131,11 +134,11 @@ func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
 		return fmt.Errorf("%w: %s", err, r.legs.whyUnusable())
 	}
 	go r.follow()
-	if r.content, err = m.newContent(v, r.revocable.Load()); err != nil {
+	if r.content, err = m.newContent(v, r.legs.mirror, r.revocable.Load()); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, r.legs.closeIfUnreachable)()
-	r.content.pool, err = pool.OpenElastic(r.legs.mirror, pool.Elastic{Account: m.env.Account, Base: r.content.baseDisk(), ReadOnly: true})
+	r.content.pool, err = pool.OpenElastic(r.content.disk, pool.Elastic{Account: m.env.Account, Base: r.content.baseDisk(), ReadOnly: true})
 	if err != nil && ctx.Err() != nil {
 		return errors.Join(ErrUnavailable, err)
 	}

@@ -27,6 +27,7 @@ type stamper struct {
 	last      *slab.LegHeader
 	vm        Definition
 	defined   slab.LogPosition // of vm
+	opened    [2]string        // a sealed definition, and its text
 	joining   *leg             // resynced, and named in the headers before the catalog has it
 	completed bool             // a new volume has its content, which the headers say before the catalog does
 	count     uint64
@@ -58,9 +59,10 @@ func (t *stamper) begin(definition string) error {
 		t.vm, t.defined = Definition{first.Definition, first.Identity}, first.Defined
 	}
 	if definition != "" && t.set.manager.definitions.Load() == nil {
-		if t.vm.Text = ""; slab.Fits(definition) {
-			t.vm.Text = definition
+		if !slab.Fits(definition) {
+			definition = ""
 		}
+		t.vm = t.stored(Definition{definition, t.vm.Identity})
 	}
 	same := !slices.ContainsFunc(headers, func(h *slab.LegHeader) bool { return !reflect.DeepEqual(h, first) })
 	if t.last = nil; same && first != nil && first.Generation.Era == t.set.pool.Era && len(legs) == len(v.Legs) {

@@ -114,11 +114,11 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 	if err := o.manager.await(ctx, func(*catalog.State) (bool, error) { return o.legs.followAsReader(), nil }); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, o.legs.whyUnusable())
 	}
-	if o.content, err = o.manager.newContent(v, false); err != nil {
+	if o.content, err = o.manager.newContent(v, o.legs.mirror, false); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, o.legs.closeIfUnreachable)()
-	return pool.Follow(o.legs.mirror, o.elastic())
+	return pool.Follow(o.content.disk, o.elastic())
 }
 
 // takeOver makes this node the writer of a volume that the source has frozen. It waits for its LUNs
@@ -145,7 +145,7 @@ func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 			o.content.pool, err = follower.Activate()
 		default: // the source was lost before the commit, and a failover has chosen this node
 			follower.Close()
-			o.content.pool, err = pool.OpenElastic(o.legs.mirror, o.elastic())
+			o.content.pool, err = pool.OpenElastic(o.content.disk, o.elastic())
 		}
 		if err == nil {
 			err = o.begin(v)

@@ -38,7 +38,7 @@ func (w *world) checkLoneLUN(name string) {
 			}
 			leg := slab.NewLeg(p, f.ID, g.Number)
 			leg.SetRuns(g.Runs, lun)
-			inner, err := pool.OpenElastic(leg.From(slab.DataOffset), pool.Elastic{ReadOnly: true})
+			inner, err := pool.OpenElastic(w.decrypted(p, &f.Volume, leg.From(slab.DataOffset)), pool.Elastic{ReadOnly: true})
 			w.must(err)
 			d, err := inner.Volume("disk")
 			w.must(err)

@@ -34,6 +34,8 @@ type world struct {
 	copies    int
 	domains   int
 
+	encryption encryption
+
 	cluster  *cluster
 	clusters []*cluster // with one whose pool was adopted
 	vms      []*vm
@@ -115,6 +117,7 @@ func (w *world) spawn(f func()) {
 
 func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), luns: pooltest.Storage{}, sites: map[string]string{}, written: map[place]bool{}}
+	w.encryption = newEncryption(seed)
 	nodes := []string{"a", "b", "c", "d", "e"}[:2+w.IntN(4)]
 	w.roundTrip = pick(w, 200*time.Microsecond, 5*time.Millisecond, 150*time.Millisecond)
 	for i, name := range nodes {
@@ -139,6 +142,7 @@ func newWorld(seed uint64) *world {
 		l.OnLanding(func(c *pooltest.Command) {
 			w.noteWritten(name, c)
 			w.checkLanding(name, c)
+			w.checkEncrypted(name, c)
 		})
 		w.luns[name] = l
 	}
@@ -161,7 +165,7 @@ func (w *world) between(a, b string) time.Duration {
 
 func (w *world) newCluster(nodes []string) {
 	c := &cluster{id: 2 * uint64(len(w.clusters)+1)}
-	c.Cluster = pooltest.New(pooltest.Config{ID: c.id, Open: w.luns.Open, Logf: w.logf, ResyncRate: pick[uint64](w, 1<<20, 1<<30)})
+	c.Cluster = pooltest.New(pooltest.Config{ID: c.id, Open: w.luns.Open, Unlock: w.encryption.sources, Logf: w.logf, ResyncRate: pick[uint64](w, 1<<20, 1<<30)})
 	c.Log.SetFate(w.fate)
 	c.Log.Observe(w.checkEntry)
 	w.cluster, w.clusters = c, append(w.clusters, c)
@@ -212,7 +216,7 @@ func (w *world) anyMachine() *machine {
 // eachLUN calls f for each LUN, with a node that reaches it.
 func (w *world) eachLUN(f func(*pooltest.Node, clusterpool.NewLUN) error) {
 	for _, name := range w.names {
-		m, n := w.anyMachine(), clusterpool.NewLUN{Name: name, Site: w.sites[name]}
+		m, n := w.anyMachine(), clusterpool.NewLUN{Name: name, Site: w.sites[name], RecoveryKey: w.encryption.recoveryKey}
 		if isDisk(name) {
 			m, n.Name, n.Local = w.cluster.machines[name[0]-'a'], "disk", true
 		}
@@ -223,7 +227,7 @@ func (w *world) eachLUN(f func(*pooltest.Node, clusterpool.NewLUN) error) {
 
 func (w *world) run() {
 	ctx := context.Background()
-	w.must(w.anyMachine().node.CreatePool(ctx, poolName, w.copies))
+	w.must(w.createPool(ctx))
 	w.eachLUN(func(n *pooltest.Node, l clusterpool.NewLUN) error { return n.AddLUN(ctx, poolName, l) })
 	for i := range 1 + w.IntN(3) {
 		v := &vm{world: w, name: fmt.Sprint("vm", i)}

@@ -10,6 +10,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/unlock"
 	"ringo/testkit/memnet"
 )
 
@@ -19,7 +20,9 @@ type Config struct {
 	// Open is clusterpool.Env.Open for a node, such as Storage.Open.
 	Open       func(ctx context.Context, node string, l *catalog.LUN, instance int) (block.Registry, func() error, error)
 	ResyncRate uint64 // bytes a second; 0: 1 GiB
-	Logf       func(format string, args ...any)
+	// Unlock returns clusterpool.Env.Unlock for a node. It may be nil.
+	Unlock func(node string) unlock.Sources
+	Logf   func(format string, args ...any)
 }
 
 // Cluster is nodes that share a log.
@@ -56,11 +59,16 @@ func (c *Cluster) Start(name, site string) *Node {
 	host, dial := c.Network.start(name)
 	n := &Node{Name: name, View: c.Log.Enter(name), Account: budget.Fixed(1 << 40), host: host, listener: host.Listen(poolPort)}
 	logf := func(format string, args ...any) { c.config.Logf(name+": "+format, args...) }
+	var sources unlock.Sources
+	if c.config.Unlock != nil {
+		sources = c.config.Unlock(name)
+	}
 	n.Manager = clusterpool.NewManager(clusterpool.Env{
 		Node: name, Site: site, Cluster: c.config.ID, Log: n.View, Dial: dial, Account: n.Account, Infof: logf, Warnf: logf,
 		Open: func(ctx context.Context, l *catalog.LUN, instance int) (block.Registry, func() error, error) {
 			return c.config.Open(ctx, name, l, instance)
 		},
+		Unlock:     sources,
 		CheckEmpty: func(block.Disk) error { return nil },
 		ResyncRate: func() uint64 { return c.config.ResyncRate },
 	})

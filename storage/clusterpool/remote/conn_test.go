@@ -54,7 +54,7 @@ func TestRecordsLeaveTogether(t *testing.T) {
 		a, b := net.Pipe()
 		ours, theirs := &holding{Conn: a}, &holding{Conn: b}
 		disk := ram.NewBytes(make([]byte, maxPart), false)
-		go Serve(context.Background(), theirs, func(Hello) (Export, error) { return exported{disk}, nil })
+		go Serve(context.Background(), theirs, func(Hello) (Export, error) { return exported{disk}, nil }, nil)
 		c, err := Open(t.Context(), ours, Hello{}, func() {})
 		require.NoError(t, err)
 		defer c.Close()

@@ -26,7 +26,7 @@ func (exported) Done() <-chan struct{}                      { return nil }
 
 func serve(d block.Disk) net.Conn {
 	ours, theirs := net.Pipe()
-	go Serve(context.Background(), theirs, func(Hello) (Export, error) { return exported{d}, nil })
+	go Serve(context.Background(), theirs, func(Hello) (Export, error) { return exported{d}, nil }, nil)
 	return ours
 }
 
@@ -128,7 +128,7 @@ func TestEndOfExportClosesConnectionThatIsNotRead(t *testing.T) {
 			time.Sleep(time.Second)
 			close(e.done)
 		}()
-		require.Error(t, Serve(t.Context(), theirs, func(Hello) (Export, error) { return e, nil }))
+		require.Error(t, Serve(t.Context(), theirs, func(Hello) (Export, error) { return e, nil }, nil))
 		require.Equal(t, time.Second, time.Since(began))
 	})
 }

@@ -56,7 +56,7 @@ func (f *forwarded) Complete(*block.Request, bool) { f.server.answers <- f }
 
 // Serve answers a client until the connection, the export or ctx ends, and closes conn. Requests may
 // still be in flight on the export's disk then.
-func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error)) error {
+func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error), answerer Answerer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
@@ -64,6 +64,9 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error))
 	var h Hello
 	if err := readGreeting(r, &h); err != nil {
 		return err
+	}
+	if h.Question != nil && answerer != nil {
+		return answerer.reply(conn, r, h.Question)
 	}
 	export, err := find(h)
 	if err != nil {

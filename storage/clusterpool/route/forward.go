@@ -13,7 +13,7 @@ import (
 var errNotDirect = errors.New("this node has no direct route to the LUN")
 
 // Serve forwards the requests of a peer, under this node's own key, until the connection ends.
-func (m *Manager) Serve(peer string, conn net.Conn) error {
+func (m *Manager) Serve(peer string, conn net.Conn, answerer remote.Answerer) error {
 	return remote.Serve(m.life, conn, func(h remote.Hello) (remote.Export, error) {
 		r := m.Router(catalog.ID(h.LUN))
 		if r == nil {
@@ -26,7 +26,7 @@ func (m *Manager) Serve(peer string, conn net.Conn) error {
 			return nil, errNotDirect
 		}
 		return &export{r, catalog.Route{Node: peer, Number: h.Number}, done}, nil
-	})
+	}, answerer)
 }
 
 // export is a peer's route through this node.

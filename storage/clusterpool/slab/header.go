@@ -25,6 +25,15 @@ type Header struct {
 	Slab     Size       `json:"slab"`
 	Copies   int        `json:"copies"`
 	Era      uint32     `json:"era,omitempty"`
+	KeyID    string     `json:"keyID,omitempty"` // of an encrypted pool
+}
+
+// version keeps releases without encryption from adopting an encrypted pool.
+func (h *Header) version() uint32 {
+	if h.KeyID != "" {
+		return 2
+	}
+	return 1
 }
 
 // ReadHeader reads the header of a LUN.
@@ -49,7 +58,7 @@ func (h *Header) Write(d block.Disk) error {
 	if err := r.read(new(Header)); err != nil && !errors.Is(err, ErrNone) && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
 		return err
 	}
-	return r.write(h)
+	return r.write(h, h.version())
 }
 
 // Erase zeroes the start of a LUN, with its header or any other.

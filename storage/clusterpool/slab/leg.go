@@ -136,6 +136,9 @@ func (p LogPosition) Compare(o LogPosition) int {
 // MaxDefinition is the longest Definition.
 const MaxDefinition = (slotSize - unit) / 2
 
+// MaxSealedDefinition is the longest Definition of an encrypted volume, which is in base64.
+const MaxSealedDefinition = slotSize - unit/2 - 48*MaxBadRanges
+
 // MaxBadRanges is how many entries of Unreadable a header has room for.
 const MaxBadRanges = 256
 
@@ -169,7 +172,15 @@ func (l *Leg) ReadHeader() (*LegHeader, error) {
 }
 
 // WriteHeader replaces the leg's header in both slots.
-func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h) }
+func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h, h.version()) }
+
+// version keeps releases before 0.4 from a volume that they would misread.
+func (h *LegHeader) version() uint32 {
+	if h.Key != "" {
+		return 2
+	}
+	return 1
+}
 
 // From returns the leg from an offset on as a disk, which is also a block.Aborter.
 func (l *Leg) From(offset uint64) block.Disk { return &view{l, offset} }

@@ -11,8 +11,8 @@ import (
 	"ringo/storage/layer"
 )
 
-// Version is the format that this package writes and reads.
-const Version = 1
+// Version is the newest format that this package reads. A header has the oldest that can hold it.
+const Version = 2
 
 const (
 	slotSize   = 32 << 10
@@ -46,14 +46,14 @@ func writeStable(d block.Disk, b []byte, offset uint64) error {
 	return block.Do(d, &block.Request{Op: block.Write, FUA: true, Offset: offset, Length: uint64(len(b)), Pieces: [][]byte{b}})
 }
 
-func (r *record) write(v any) error {
+func (r *record) write(v any, version uint32) error {
 	text, err := json.Marshal(v)
 	if err != nil || recordHead+len(text) > slotSize {
 		return errors.Join(err, fmt.Errorf("a header of %d bytes", len(text)))
 	}
 	b := make([]byte, (recordHead+len(text)+unit-1)/unit*unit)
 	copy(b, r.magic)
-	binary.LittleEndian.PutUint32(b[12:], Version)
+	binary.LittleEndian.PutUint32(b[12:], version)
 	copy(b[16:], r.owner[:])
 	binary.LittleEndian.PutUint32(b[40:], uint32(len(text)))
 	copy(b[recordHead:], text)

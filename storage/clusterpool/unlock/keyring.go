@@ -1,0 +1,248 @@
+package unlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+	"ringo/storage/crypt/poolkey"
+)
+
+const (
+	// attemptTimeout bounds one round of questions to peers and servers, and retryInterval is between two.
+	attemptTimeout = 4 * time.Second
+	retryInterval  = 2 * time.Second
+	briefWait      = 100 * time.Millisecond
+)
+
+// Sources are a node's means to unlock pools. The zero value has none.
+type Sources struct {
+	Vault *Vault
+	// Client returns one for a Tang server.
+	Client func(origin *url.URL) *http.Client
+	// Members names the nodes that may have keys; nil stands for all that the catalog knows.
+	Members func() []string
+}
+
+// Env is what a Keyring needs of its node.
+type Env struct {
+	Sources
+	Node    string
+	Catalog uint64 // identifies the Log among those of the node
+	Log     catalog.Log
+	// Dial connects to a peer, which calls Answer. It is nil without a cluster.
+	Dial         func(ctx context.Context, peer string) (net.Conn, error)
+	Infof, Warnf func(format string, args ...any)
+}
+
+// Keyring has the keys of the pools of one catalog. Any goroutine may use it.
+type Keyring struct {
+	env    Env
+	hurry  chan struct{} // asks for an attempt now
+	change wait.Signal   // a key has come, or an attempt has ended
+
+	mu         sync.Mutex              // protects the fields below
+	keys       map[string]*poolkey.Key // by ID. None is forgotten, since an NVRAM may be sealed with it.
+	reasons    map[string]string       // why the last attempt has failed, by the ID of the key
+	begun      uint64                  // attempts
+	ended      uint64
+	storeError error
+}
+
+// New returns a keyring without keys. The caller runs it.
+func New(env Env) *Keyring {
+	return &Keyring{env: env, hurry: make(chan struct{}, 1), keys: map[string]*poolkey.Key{}, reasons: map[string]string{}}
+}
+
+// Key returns that with an ID, or nil.
+func (r *Keyring) Key(id string) *poolkey.Key {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.keys[id]
+}
+
+// Add unlocks the pools that have a key, also future ones.
+func (r *Keyring) Add(k *poolkey.Key) {
+	r.mu.Lock()
+	r.keys[k.ID()] = k
+	delete(r.reasons, k.ID())
+	r.mu.Unlock()
+	r.change.Notify()
+	r.wake()
+}
+
+func (r *Keyring) wake() {
+	select {
+	case r.hurry <- struct{}{}:
+	default:
+	}
+}
+
+// Await is Key, but waits for one more attempt if that is missing; only briefly if the last one has failed.
+func (r *Keyring) Await(ctx context.Context, id string) *poolkey.Key {
+	if k := r.Key(id); k != nil {
+		return k
+	}
+	if r.WhyLocked(id) != "" {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, briefWait)
+		defer cancel()
+	}
+	changes := r.change.Watch()
+	defer changes.Close()
+	r.mu.Lock()
+	next := r.begun + 1
+	r.mu.Unlock()
+	for {
+		r.mu.Lock()
+		k, over := r.keys[id], r.ended >= next
+		r.mu.Unlock()
+		if k != nil || over {
+			return k
+		}
+		r.wake()
+		select {
+		case <-changes.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// WhyLocked says why the last attempt to get a key has failed; empty if none has.
+func (r *Keyring) WhyLocked(id string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.reasons[id]
+}
+
+// StoreError says why the node has not stored what the unlock methods need, or nil.
+func (r *Keyring) StoreError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.storeError
+}
+
+// Run unlocks pools and keeps the vault in line with their methods, until ctx ends.
+func (r *Keyring) Run(ctx context.Context) {
+	var seen map[string]*catalog.Encryption
+	var number uint16 // of this node, which its shares need
+	var retry <-chan time.Time
+	for due := true; ctx.Err() == nil; {
+		s, newer := r.env.Log.State()
+		if now := encryptions(s); due || !maps.Equal(now, seen) || number != s.Nodes[r.env.Node] {
+			seen, number, due, retry = now, s.Nodes[r.env.Node], false, nil
+			if unlocked := r.unlockAll(ctx); r.Sync() != nil || !unlocked {
+				retry = time.After(retryInterval)
+			}
+		}
+		select {
+		case <-newer:
+		case <-retry:
+			due = true
+		case <-r.hurry:
+			due = true
+		case <-ctx.Done():
+		}
+	}
+}
+
+// encryptions returns those of all pools, which are nil for the plain ones.
+func encryptions(s *catalog.State) map[string]*catalog.Encryption {
+	all := map[string]*catalog.Encryption{}
+	for name, p := range s.Pools {
+		all[name] = p.Encryption
+	}
+	return all
+}
+
+// unlockAll makes one attempt for each locked pool, and reports whether none is left.
+func (r *Keyring) unlockAll(ctx context.Context) bool {
+	r.mu.Lock()
+	r.begun++
+	r.mu.Unlock()
+	s, _ := r.env.Log.State()
+	locked := func(p *catalog.Pool) bool { return p.KeyID() != "" && r.Key(p.KeyID()) == nil }
+	pools := slices.SortedFunc(maps.Values(s.Pools), func(a, b *catalog.Pool) int { return strings.Compare(a.Name, b.Name) })
+	var all sync.WaitGroup
+	for _, p := range pools {
+		if locked(p) {
+			all.Go(func() { r.attempt(ctx, s, p) })
+		}
+	}
+	all.Wait()
+	r.mu.Lock()
+	r.ended++
+	r.mu.Unlock()
+	r.change.Notify()
+	return !slices.ContainsFunc(pools, locked)
+}
+
+// source is one way to a key.
+type source struct {
+	name string
+	get  func(context.Context) (*poolkey.Key, error)
+}
+
+// attempt asks all sources of a pool at once.
+func (r *Keyring) attempt(ctx context.Context, s *catalog.State, p *catalog.Pool) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	stored, sources := r.storedSource(p), slices.Concat(r.tangSources(p), r.peerSources(s, p))
+	failures := make([]string, len(sources)+1)
+	var first sync.Once
+	try := func(i int, x source) {
+		k, err := x.get(ctx)
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
+			err = errors.New("it does not answer")
+		}
+		if err != nil {
+			failures[i] = fmt.Sprintf("%s: %v", x.name, err)
+			return
+		}
+		first.Do(func() {
+			r.Add(k)
+			r.env.Infof("pool %s: unlocked by %s", p.Name, x.name)
+		})
+		cancel()
+	}
+	if stored != nil {
+		try(0, *stored)
+	}
+	var all sync.WaitGroup
+	for i := 0; i < len(sources) && ctx.Err() == nil; i++ {
+		all.Go(func() { try(i+1, sources[i]) })
+	}
+	all.Wait()
+	if len(s.LUNsOf(p.Name)) > 0 { // else it is being made
+		r.noteFailure(p, slices.DeleteFunc(failures, func(text string) bool { return text == "" }))
+	}
+}
+
+// noteFailure keeps the reasons if the pool is still locked, and logs the first.
+func (r *Keyring) noteFailure(p *catalog.Pool, failures []string) {
+	const most = 4
+	why := strings.Join(failures[:min(len(failures), most)], "; ")
+	if why == "" {
+		why = "it has no unlock method that works without a person"
+	}
+	r.mu.Lock()
+	locked, known := r.keys[p.KeyID()] == nil, r.reasons[p.KeyID()] != ""
+	if locked {
+		r.reasons[p.KeyID()] = why
+	}
+	r.mu.Unlock()
+	if locked && !known {
+		r.env.Warnf("pool %s: is locked: %s", p.Name, why)
+	}
+}

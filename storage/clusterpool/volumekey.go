@@ -1,0 +1,65 @@
+package clusterpool
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/crypt"
+	"ringo/storage/crypt/xts"
+	"ringo/storage/pool"
+)
+
+// volumeKey encrypts the private pool of a volume. It is nil for a volume of a plain pool.
+type volumeKey [xts.KeySize]byte
+
+func volumeKeyPurpose(id catalog.ID) string { return fmt.Sprintf("volume %016x", uint64(id)) }
+
+// newVolumeKey returns the Description.Key of a new volume.
+func (m *Manager) newVolumeKey(pool string, id catalog.ID) (string, error) {
+	k, err := m.key(pool)
+	if k == nil {
+		return "", err
+	}
+	var key volumeKey
+	_, _ = rand.Read(key[:]) // it never fails
+	return base64.StdEncoding.EncodeToString(k.Seal(volumeKeyPurpose(id), key[:])), nil
+}
+
+func (m *Manager) volumeKey(v *catalog.Volume) (*volumeKey, error) {
+	if v.Key == "" {
+		return nil, nil
+	}
+	k, err := m.key(v.Pool)
+	if err != nil {
+		return nil, err
+	}
+	var key []byte
+	if sealed, _ := base64.StdEncoding.DecodeString(v.Key); k != nil {
+		key, _ = k.Open(volumeKeyPurpose(v.ID), sealed)
+	}
+	if len(key) != xts.KeySize {
+		return nil, fmt.Errorf("%w: its key does not fit pool %s", pool.ErrDamaged, v.Pool)
+	}
+	return (*volumeKey)(key), nil
+}
+
+// checkUnlocked fails for a volume of a locked pool, before anybody takes it from its owner.
+func (m *Manager) checkUnlocked(id catalog.ID) (err error) {
+	if v := m.State().Volumes[id]; v != nil {
+		_, err = m.key(v.Pool)
+	}
+	return err
+}
+
+// decrypted returns the disk of a volume's private pool on its mirror. The metadata stays in plaintext, for the
+// mirror's Judge and for repairs on a node without the key.
+func (m *Manager) decrypted(v *catalog.Volume, mirror block.Disk) (block.Disk, error) {
+	key, err := m.volumeKey(v)
+	if key == nil {
+		return mirror, err
+	}
+	return crypt.New(mirror, (*[xts.KeySize]byte)(key), pool.NewJudge(v.Extent).Next), nil
+}

@@ -1,0 +1,142 @@
+package tang
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+)
+
+const (
+	maxAnswer = 64 << 10
+	// maxSignatures bounds the work for an advertisement.
+	maxSignatures = 16
+	pointSize     = 1 + 2*coordinateSize
+	// BindingSize is the length of a binding: the server's point, then the client's. It is no secret.
+	BindingSize = 2 * pointSize
+)
+
+// ErrUntrusted says that the server has not signed with the key of the thumbprint.
+var ErrUntrusted = errors.New("it is not trusted")
+
+// Server is a Tang server.
+type Server struct {
+	URL    *url.URL
+	Client *http.Client
+}
+
+// ParseURL reads the address of a server.
+func ParseURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return nil, errors.New("want http://HOST[:PORT][/PATH], or https, without a user, a query or a fragment")
+	}
+	return u, nil
+}
+
+// Bind returns a new secret, and the binding from which Recover gets it again.
+func (s Server) Bind(ctx context.Context, thumbprint string) (secret, binding []byte, err error) {
+	server, err := s.exchangeKey(ctx, thumbprint)
+	if err != nil {
+		return nil, nil, err
+	}
+	scalar, client := newPair()
+	return server.times(scalar).bytes(), slices.Concat(server.bytes(), client.bytes()), nil
+}
+
+// Recover returns the secret of a binding. A false server can only make it wrong.
+func (s Server) Recover(ctx context.Context, binding []byte) ([]byte, error) {
+	if len(binding) != BindingSize {
+		return nil, errors.New("the binding is damaged")
+	}
+	server, errServer := parsePoint(binding[:pointSize])
+	client, errClient := parsePoint(binding[pointSize:])
+	if errServer != nil || errClient != nil {
+		return nil, errors.New("the binding is damaged")
+	}
+	scalar, blind := newPair()
+	var answer jwk
+	if err := s.call(ctx, "rec/"+server.jwk().thumbprint(), client.plus(blind).jwk(), &answer); err != nil {
+		return nil, err
+	}
+	p, err := answer.point()
+	if err != nil {
+		return nil, err
+	}
+	return p.minus(server.times(scalar)).bytes(), nil
+}
+
+// signature is one of a JWS (RFC 7515, section 7.2).
+type signature struct {
+	Protected string `json:"protected"`
+	Signature string `json:"signature"`
+}
+
+// exchangeKey returns the advertised key for the exchange, if the key with a thumbprint has signed it.
+func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, error) {
+	var signed struct {
+		Payload string `json:"payload"`
+		signature
+		Signatures []signature `json:"signatures"`
+	}
+	if err := s.call(ctx, "adv", nil, &signed); err != nil {
+		return point{}, err
+	}
+	var set struct {
+		Keys []jwk `json:"keys"`
+	}
+	payload, _ := b64.DecodeString(signed.Payload)
+	_ = json.Unmarshal(payload, &set) // the keys are checked
+	signs := func(k jwk) bool { return slices.Contains(k.Operations, "verify") }
+	exchange, first := slices.IndexFunc(set.Keys, func(k jwk) bool { return k.Algorithm == "ECMR" }), slices.IndexFunc(set.Keys, signs)
+	if exchange < 0 || first < 0 || len(signed.Signatures) > maxSignatures {
+		return point{}, errors.New("it does not advertise the keys of a Tang server")
+	}
+	trusted := slices.IndexFunc(set.Keys, func(k jwk) bool { return signs(k) && k.thumbprint() == thumbprint })
+	if trusted < 0 {
+		return point{}, fmt.Errorf("%w: its signing key has the thumbprint %s", ErrUntrusted, set.Keys[first].thumbprint())
+	}
+	if !slices.ContainsFunc(append(signed.Signatures, signed.signature), func(x signature) bool {
+		return set.Keys[trusted].verifies(x.Protected+"."+signed.Payload, x.Signature)
+	}) {
+		return point{}, fmt.Errorf("%w: the signature of its keys is wrong", ErrUntrusted)
+	}
+	return set.Keys[exchange].point()
+}
+
+// call posts a key, or gets if that is nil.
+func (s Server) call(ctx context.Context, path string, key *jwk, answer any) error {
+	method, body := http.MethodGet, []byte(nil)
+	if key != nil {
+		method = http.MethodPost
+		body, _ = json.Marshal(key) // strings never fail
+	}
+	q, err := http.NewRequestWithContext(ctx, method, s.URL.JoinPath(path).String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	if q.Close = true; key != nil {
+		q.Header.Set("Content-Type", "application/jwk+json")
+	}
+	r, err := s.Client.Do(q)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err
+	} else if err != nil {
+		return err
+	}
+	defer r.Body.Close()
+	switch {
+	case r.StatusCode == http.StatusNotFound && key != nil:
+		return errors.New("it no longer has the key to which the pool was bound")
+	case r.StatusCode != http.StatusOK:
+		return fmt.Errorf("it answers with the HTTP status %d", r.StatusCode)
+	case json.NewDecoder(io.LimitReader(r.Body, maxAnswer)).Decode(answer) != nil:
+		return errors.New("its answer is not that of a Tang server")
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package tangtest
+
+import (
+	"context"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Server has the keys of one Tang server.
+type Server struct {
+	// Thumbprint is that of the advertised signing key, as tang-show-keys prints it.
+	Thumbprint string
+
+	t          testing.TB
+	root, keys string
+}
+
+// New makes keys, and skips the test if the build folder lacks Tang.
+func New(t testing.TB, build string) *Server {
+	root, _ := filepath.Abs(filepath.Join(build, "cache/tang/usr"))
+	if _, err := os.Stat(root); err != nil {
+		t.Skip("Tang is missing; scripts/install.sh tang installs it")
+	}
+	s := &Server{t: t, root: root, keys: t.TempDir()}
+	s.Rotate()
+	return s
+}
+
+func (s *Server) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(s.root, program), args...)
+	cmd.Env = []string{"LD_LIBRARY_PATH=" + filepath.Join(s.root, "lib/x86_64-linux-gnu")}
+	return cmd
+}
+
+func (s *Server) files(pattern string) []string {
+	all, err := filepath.Glob(filepath.Join(s.keys, pattern))
+	require.NoError(s.t, err)
+	return all
+}
+
+// Rotate advertises new keys, and hides the others, which still answer.
+func (s *Server) Rotate() {
+	for _, file := range s.files("[^.]*") {
+		require.NoError(s.t, os.Rename(file, filepath.Join(s.keys, "."+filepath.Base(file))))
+	}
+	for _, algorithm := range []string{"ECMR", "ES512"} {
+		file := filepath.Join(s.keys, "new")
+		require.NoError(s.t, s.command("bin/jose", "jwk", "gen", "-i", `{"alg":"`+algorithm+`"}`, "-o", file).Run())
+		thumbprint, err := s.command("bin/jose", "jwk", "thp", "-a", "S256", "-i", file).Output()
+		require.NoError(s.t, err)
+		s.Thumbprint = strings.TrimSpace(string(thumbprint))
+		require.NoError(s.t, os.Rename(file, filepath.Join(s.keys, s.Thumbprint+".jwk")))
+	}
+}
+
+// DeleteHidden deletes the keys that Rotate has hidden.
+func (s *Server) DeleteHidden() {
+	for _, file := range s.files(".*") {
+		require.NoError(s.t, os.Remove(file))
+	}
+}
+
+// Listen serves on a free port of loopback until the test ends, and returns the URL.
+func (s *Server) Listen() string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(s.t, err)
+	s.Serve(l)
+	return "http://" + l.Addr().String()
+}
+
+// Serve serves a listener until that is closed, or the test ends.
+func (s *Server) Serve(l net.Listener) {
+	var all sync.WaitGroup
+	s.t.Cleanup(func() {
+		_ = l.Close()
+		all.Wait()
+	})
+	all.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			all.Go(func() {
+				defer conn.Close()
+				defer context.AfterFunc(s.t.Context(), func() { _ = conn.Close() })()
+				cmd := s.command("libexec/tangd", s.keys)
+				cmd.Stdin, cmd.Stdout = conn, conn
+				_ = cmd.Run() // the client sees what has failed
+			})
+		}
+	})
+}
