@@ -3,6 +3,8 @@ package ahci
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"slices"
 
 	"ringo/drivers/diskio"
 	"ringo/storage/block"
@@ -38,6 +40,30 @@ const (
 	attributePending     = 197
 	attributeOffline     = 198
 )
+
+// attributes names the common ones. Only the low bytes of their raw values hold the count or the temperature.
+var attributes = map[uint8]struct {
+	name  string
+	bytes int
+}{
+	4: {"start-stop-cycles", 4}, 5: {"reallocated-sectors", 2}, 9: {block.AttrHours, 3}, 10: {"spin-retries", 2}, 12: {block.AttrPowerCycles, 4},
+	184: {"end-to-end-errors", 2}, attributeUncorrected: {block.AttrMediaErrors, 2}, 188: {"command-timeouts", 2},
+	190: {"airflow-temperature-celsius", 1}, 192: {block.AttrUnsafeShutdowns, 4}, 193: {"load-cycles", 4}, 194: {block.AttrTemperature, 1},
+	196: {"reallocation-events", 2}, attributePending: {"pending-sectors", 2}, attributeOffline: {"offline-uncorrectable-sectors", 2},
+	199: {"crc-errors", 4},
+}
+
+// parseAttribute reads an entry of the table of attributes.
+func parseAttribute(entry []byte) block.Attribute {
+	const rawBytes = 6
+	a, known := attributes[entry[0]]
+	if !known {
+		a.name, a.bytes = fmt.Sprint("attribute-", entry[0]), rawBytes
+	}
+	var raw [8]byte
+	copy(raw[:a.bytes], entry[5:])
+	return block.Attribute{Name: a.name, Value: binary.LittleEndian.Uint64(raw[:]), ID: entry[0], Normalized: entry[3], Worst: entry[4]}
+}
 
 // statusQuery is a RETURN STATUS in flight. Its result is in the disk's registers, not in data.
 type statusQuery struct {
@@ -102,6 +128,10 @@ func (d *Disk) readAttributes(h *block.Health) error {
 	}
 	for i := range count {
 		a := b[first+i*size:]
+		if a[0] == 0 || slices.ContainsFunc(h.Attributes, func(o block.Attribute) bool { return o.ID == a[0] }) {
+			continue
+		}
+		h.Attributes = append(h.Attributes, parseAttribute(a))
 		raw := uint64(binary.LittleEndian.Uint16(a[5:])) // some vendors use the upper bytes for other counts
 		switch a[0] {
 		case attributePending, attributeOffline:
@@ -125,6 +155,7 @@ func (d *Disk) readWear(h *block.Health) error {
 	}
 	if b, err = d.Query(querySolidState); err == nil && b[2] == pageSolidState && b[15]&supportedAndValid == supportedAndValid {
 		h.Wear = int(b[8])
+		h.Report(block.AttrWear, uint64(b[8]))
 	}
 	return err
 }

@@ -35,6 +35,7 @@ func (f *fake) answerSMART(fis []byte) []byte {
 		}
 	case fis[3] == 0xd0 && !s.noAttributes:
 		copy(b[2:], []byte{9, 5: 0xff, 12: 197, 17: s.pending, 21: 0x33})
+		copy(b[2+3*12:], []byte{194, 0x22, 0, 64, 45, 36, 0, 18, 0, 55, 0, 0, 241, 0x32, 0, 100, 99, 1, 0, 0, 0, 0, 1}) // with its extremes; a vendor's own
 	default:
 		return nil
 	}
@@ -58,17 +59,27 @@ func TestHealth(t *testing.T) {
 		for part := range 4 {
 			busy.Go(func() { use(t, d, uint64(part)<<18) })
 		}
+		h, err := d.Health()
+		require.NoError(t, err)
+		require.Equal(t, []block.Attribute{
+			{Name: "power-on-hours", ID: 9, Value: 255}, {Name: "pending-sectors", ID: 197},
+			{Name: "temperature-celsius", ID: 194, Value: 36, Normalized: 64, Worst: 45},
+			{Name: "attribute-241", ID: 241, Value: 1<<40 + 1, Normalized: 100, Worst: 99}, {Name: "wear-percent", Value: 3},
+		}, h.Attributes)
 		want := func(s smartModel, h block.Health) {
 			t.Helper()
 			f.change(func() { *f.smart = s })
 			got, err := d.Health()
 			require.NoError(t, err)
+			got.Attributes = nil
 			require.Equal(t, h, got)
 		}
 		want(smartModel{wear: 3}, block.Health{Wear: 3})
 		want(smartModel{exceeded: true, pending: 8}, block.Health{Failure: "a SMART threshold is exceeded", Unreadable: 8})
 		want(smartModel{noAttributes: true, wear: 95}, block.Health{Wear: 95})
 		want(smartModel{pending: 8}, block.Health{}) // it is not asked for them again
+		require.NotZero(t, d.Counters().Requests)
+		require.Zero(t, d.Counters().Errors, "a refused query is no error of the disk")
 		f.change(func() { require.False(t, slices.Contains(f.history[1:], comreset)) })
 	})
 }

@@ -47,7 +47,7 @@ func New(name string, dev Device, rings []Ring, limits Limits, mem dma.Memory) (
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		q := &queue{
-			c: c, ring: r, limits: &limits, mem: mem, windows: w, bounce: b, bounces: 1<<bounces - 1,
+			c: c, index: len(c.queues), ring: r, limits: &limits, mem: mem, windows: w, bounce: b, bounces: 1<<bounces - 1,
 			slots: make([]slot, limits.Slots), segments: make([]Segment, 0, limits.Segments),
 		}
 		q.last = &q.waiting

@@ -17,6 +17,13 @@ type Disk struct {
 	shift   uint8
 	closed  atomic.Bool
 	onClose func()
+	meters  []paddedMeter // by queue, whose lock protects each
+}
+
+// paddedMeter shares no cache line with that of another queue.
+type paddedMeter struct {
+	block.Meter
+	_ [64]byte
 }
 
 var _ block.Settler = (*Disk)(nil)
@@ -25,7 +32,20 @@ var _ block.Settler = (*Disk)(nil)
 // onClose is called.
 func (c *Controller) NewDisk(name string, unit uint32, info block.Info, onClose func()) *Disk {
 	info.Queues = len(c.queues)
-	return &Disk{Name: name, Unit: unit, c: c, info: info, shift: uint8(bits.TrailingZeros32(info.Sector)), onClose: onClose}
+	return &Disk{
+		Name: name, Unit: unit, c: c, info: info, shift: uint8(bits.TrailingZeros32(info.Sector)), onClose: onClose,
+		meters: make([]paddedMeter, len(c.queues)),
+	}
+}
+
+// Counters implements block.Metered.
+func (d *Disk) Counters() (sum block.Counters) {
+	for i, q := range d.c.queues {
+		q.mu.Lock()
+		sum.Add(d.meters[i].Read())
+		q.mu.Unlock()
+	}
+	return sum
 }
 
 // Info implements block.Disk.

@@ -31,6 +31,7 @@ func (q *queue) begin(d *Disk, r *block.Request) bool {
 		q.spare = o.next
 	}
 	o.r, o.disk, o.next = r, d, nil
+	d.meters[q.index].Begin(r)
 	if q.waiting != nil || q.paused || !q.issue(o) {
 		q.wait(o)
 	}
@@ -153,6 +154,7 @@ func (q *queue) ended(o *operation) *block.Request {
 	}
 	r := o.r
 	r.Err = o.err
+	o.disk.meters[q.index].End(r, o.err)
 	*o = operation{next: q.spare}
 	q.spare = o
 	return r

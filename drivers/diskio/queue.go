@@ -13,6 +13,7 @@ import (
 // queue is a Ring with the requests that are under way in it.
 type queue struct {
 	c      *Controller
+	index  int // in c.queues
 	ring   Ring
 	limits *Limits
 	mem    dma.Memory

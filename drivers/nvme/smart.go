@@ -69,8 +69,26 @@ func parseSMART(log []byte) block.Health {
 			why = append(why, text)
 		}
 	}
-	return block.Health{
+	h := block.Health{
 		Failure: strings.Join(why, ", and "), Temperature: log[0]&warningTemperature != 0,
 		Wear: int(log[5]), MediaErrors: binary.LittleEndian.Uint64(log[160:]),
 	}
+	const zeroCelsius, dataUnit = 273, 512_000
+	if kelvin := binary.LittleEndian.Uint16(log[1:]); kelvin != 0 {
+		h.Report(block.AttrTemperature, uint64(max(kelvin, zeroCelsius)-zeroCelsius))
+	}
+	h.Report("available-spare-percent", uint64(log[3]))
+	h.Report("spare-threshold-percent", uint64(log[4]))
+	h.Report(block.AttrWear, uint64(log[5]))
+	for _, c := range []struct { // the low halves of counters of 128 bits
+		name     string
+		at, unit uint64
+	}{
+		{"read-bytes", 32, dataUnit}, {"written-bytes", 48, dataUnit}, {block.AttrPowerCycles, 112, 1}, {block.AttrHours, 128, 1},
+		{block.AttrUnsafeShutdowns, 144, 1}, {block.AttrMediaErrors, 160, 1}, {"error-log-entries", 176, 1},
+	} {
+		h.Report(c.name, binary.LittleEndian.Uint64(log[c.at:])*c.unit)
+	}
+	h.Report("overheated-minutes", uint64(binary.LittleEndian.Uint32(log[192:]))+uint64(binary.LittleEndian.Uint32(log[196:])))
+	return h
 }

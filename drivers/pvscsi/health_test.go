@@ -20,13 +20,22 @@ func TestHealth(t *testing.T) {
 		})
 		h, err := d.Health()
 		require.NoError(t, err)
-		require.Equal(t, block.Health{Failure: "a failure prediction threshold is exceeded (SCSI code 5D/10)", Wear: 42}, h)
+		require.Equal(t, block.Health{Failure: "a failure prediction threshold is exceeded (SCSI code 5D/10)", Wear: 42, Attributes: []block.Attribute{
+			{Name: "temperature-celsius", Value: 35}, {Name: "wear-percent", Value: 42},
+		}}, h)
 		roundTrip(t, d, u, 1, 4096)
 
-		u.With(func() { u.Logs = scsitest.HealthLogs(0x0b, 1, 0) })
+		u.With(func() {
+			u.Logs = scsitest.HealthLogs(0x0b, 1, 0)
+			u.Logs[0] = []byte{0, 3, 0x15, 0x2f}
+			u.Logs[3] = []byte{0, 5, 2, 1, 9, 0, 6, 2, 2, 1, 2}
+			u.Logs[0x15] = []byte{0, 0, 3, 12, 0, 0, 0x17, 0x70, 15: 1}
+		})
 		h, err = d.Health()
 		require.NoError(t, err)
-		require.Equal(t, block.Health{Temperature: true}, h)
+		require.Equal(t, block.Health{Temperature: true, MediaErrors: 258, Attributes: []block.Attribute{
+			{Name: "temperature-celsius", Value: 35}, {Name: "power-on-hours", Value: 100}, {Name: "uncorrected-reads", Value: 258},
+		}}, h)
 
 		deferred := scsitest.Check(3, 0x0c, 0)
 		deferred.Sense[0] = 0x71

@@ -15,7 +15,11 @@ const opLogSense = 0x4d // Linux: LOG_SENSE
 // Log pages.
 const (
 	logSupported  = 0x00
+	logWrites     = 0x02
+	logReads      = 0x03
+	logStartStop  = 0x0e
 	logSolidState = 0x11
+	logScans      = 0x15
 	logExceptions = 0x2f
 )
 
@@ -64,14 +68,48 @@ func ReadHealth(logSense func(page uint8) ([]byte, error)) (h block.Health, err 
 		if p[0] == ascFailurePrediction {
 			h.Failure = fmt.Sprintf("a failure prediction threshold is exceeded (SCSI code %02X/%02X)", p[0], p[1])
 		}
+		if len(p) >= 3 && p[2] != 0xff && p[2] != 0 {
+			h.Report(block.AttrTemperature, uint64(p[2]))
+		}
 	}
 	if slices.Contains(pages, logSolidState) {
 		b, _ := read(logSolidState) // the verdict counts without it
 		if p := parameter(b, 1); len(p) >= 4 {
 			h.Wear = int(p[3])
+			h.Report(block.AttrWear, uint64(p[3]))
+		}
+	}
+	for _, c := range counters {
+		if !slices.Contains(pages, c.page) {
+			continue
+		}
+		b, err := read(c.page)
+		if err != nil && !errors.Is(err, block.ErrUnsupported) {
+			break // each page that hangs costs a reset
+		}
+		if p := parameter(b, c.code); len(p) > 0 {
+			n := uint64(0)
+			for _, x := range p[:min(len(p), c.bytes)] {
+				n = n<<8 | uint64(x)
+			}
+			if h.Report(c.name, n/c.divisor); c.page == logWrites || c.page == logReads {
+				h.MediaErrors += n
+			}
 		}
 	}
 	return h, nil
+}
+
+// counters are the log parameters that begin with a number.
+var counters = []struct {
+	name    string
+	page    uint8
+	code    uint16
+	bytes   int // at most
+	divisor uint64
+}{
+	{block.AttrHours, logScans, 0, 4, 60}, {"start-stop-cycles", logStartStop, 4, 4, 1},
+	{"uncorrected-reads", logReads, 6, 8, 1}, {"uncorrected-writes", logWrites, 6, 8, 1},
 }
 
 // parameter returns the value of a log parameter, or nil.

@@ -33,6 +33,7 @@ type Disk struct {
 	head    int
 	bytes   uint64 // that the tasks may have in buffers
 	sent    int    // commands that a queue has
+	meter   block.Meter
 	closed  bool
 	claimed bool // it has become a LUN of a SAN
 
@@ -74,6 +75,13 @@ func (d *Disk) Name() string { return d.name }
 
 // Info implements block.Disk.
 func (d *Disk) Info() block.Info { return d.unit.Info }
+
+// Counters implements block.Metered.
+func (d *Disk) Counters() block.Counters {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.meter.Read()
+}
 
 // Submit implements block.Disk.
 func (d *Disk) Submit(queue int, batch []*block.Request) {
@@ -153,6 +161,7 @@ func (d *Disk) next() *task {
 	d.free = d.free[:len(d.free)-1]
 	t.progress = progress{entry: d.waiting[d.head], losses: d.losses}
 	d.bytes += t.bytes()
+	d.meter.Begin(t.request)
 	if d.head++; 2*d.head >= len(d.waiting) {
 		d.waiting, d.head = slices.Delete(d.waiting, 0, d.head), 0
 	}
@@ -160,8 +169,9 @@ func (d *Disk) next() *task {
 }
 
 // release frees a task, and returns its request.
-func (d *Disk) release(t *task) *block.Request {
+func (d *Disk) release(t *task, err error) *block.Request {
 	r := t.request
+	d.meter.End(r, err)
 	d.bytes -= t.bytes()
 	t.request, t.command.Pieces = nil, nil
 	if d.free = append(d.free, t); len(d.free) == depth {
@@ -176,7 +186,7 @@ func (d *Disk) withdraw(mine func(*block.Request) bool) (over []*block.Request) 
 		if !mine(t.request) {
 			return false
 		}
-		over = append(over, d.release(t))
+		over = append(over, d.release(t, block.ErrAborted))
 		return true
 	})
 	d.waiting, d.head = slices.Delete(d.waiting, 0, d.head), 0

@@ -19,6 +19,8 @@ func TestHealth(t *testing.T) {
 		u.With(func() { u.Logs = scsitest.HealthLogs(0x5d, 0, 7) })
 		h, err := d.Health()
 		require.NoError(t, err)
+		require.Len(t, h.Attributes, 2)
+		h.Attributes = nil
 		require.Equal(t, block.Health{Failure: "a failure prediction threshold is exceeded (SCSI code 5D/00)", Wear: 7}, h)
 
 		// The report of a lost write that LOG SENSE gets fails the next flush.
@@ -28,6 +30,7 @@ func TestHealth(t *testing.T) {
 		u.With(func() { u.Faults = []scsitest.Reply{deferred} })
 		_, err = d.Health()
 		require.ErrorIs(t, err, block.ErrMedium)
+		require.EqualValues(t, 1, d.Counters().Errors)
 		require.ErrorContains(t, flush(d), "lost writes")
 	})
 }

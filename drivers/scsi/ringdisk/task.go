@@ -137,7 +137,7 @@ func (t *task) done() {
 		err = fmt.Errorf("%s: %w", d.name, err)
 	}
 	if !more {
-		r := d.release(t)
+		r := d.release(t, err)
 		d.dispatch()
 		r.Finish(err, false)
 		return
@@ -164,7 +164,7 @@ func (t *task) resume() {
 	if !t.aborted {
 		err = d.errNoPath()
 	}
-	r := d.release(t)
+	r := d.release(t, err)
 	d.dispatch()
 	r.Finish(err, false)
 }
