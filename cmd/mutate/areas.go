@@ -110,10 +110,13 @@ var areas = []area{
 		"storage/catalog/route.go",
 		"storage/catalog/volume.go",
 		"storage/catalog/pool.go",
+		"storage/catalog/evacuate.go mark checkFailure removeReplaced needs",
+		"storage/catalog/place.go placeLeg",
 	}, []string{"storage/catalog"}},
 
 	{"clusterpool", []string{
 		"storage/clusterpool/hold.go",
+		"storage/clusterpool/plan.go needless surplus",
 		"storage/clusterpool/owned.go",
 		"storage/clusterpool/stamp.go",
 		"storage/clusterpool/freeze.go",

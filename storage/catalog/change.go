@@ -18,6 +18,8 @@ type Change struct {
 	AddLUN     *AddLUN    `json:"addLUN,omitempty"`
 	SizeLUN    *SizeLUN   `json:"sizeLUN,omitempty"`
 	RemoveLUN  ID         `json:"removeLUN,omitempty"`
+	Replaced   bool       `json:"replaced,omitempty"` // RemoveLUN needs the LUN to be empty, and to have a successor
+	Mark       *Mark      `json:"mark,omitempty"`     // needs level 0.4
 	Adopt      *Adopt     `json:"adopt,omitempty"`
 	Route      *NewRoute  `json:"route,omitempty"`
 	Retire     *RouteList `json:"retire,omitempty"`
@@ -66,8 +68,12 @@ func (s *State) apply(c *Change) error {
 		return s.addLUN(c.From, c.AddLUN)
 	case c.SizeLUN != nil:
 		return s.sizeLUN(c.SizeLUN)
+	case c.Replaced:
+		return s.removeReplaced(c.RemoveLUN)
 	case c.RemoveLUN != 0:
 		return s.removeLUN(c.RemoveLUN)
+	case c.Mark != nil:
+		return s.mark(c.Mark)
 	case c.Adopt != nil:
 		return s.adopt(c.Adopt)
 	case c.Route != nil:

@@ -179,9 +179,11 @@ func (s *State) updateLegs(v *Volume, u *Update) error {
 		if v.Deleting || !s.addLeg(v, Empty, "", *u.AddLeg) {
 			return fmt.Errorf("another copy of volume %s: %w", v.FullName(), ErrNoSpace)
 		}
+	case u.PlaceLeg != nil:
+		return s.placeLeg(v, u.PlaceLeg)
 	case u.RemoveLeg != 0:
 		g := v.Leg(u.RemoveLeg)
-		if g == nil || g.State == Current && v.Count(Current) == 1 {
+		if g == nil || g.State == Current && v.Count(Current) == 1 || u.KeepCopies && v.needs(g) {
 			return fmt.Errorf("the leg: %w", ErrStale)
 		}
 		s.fenceLeg(g, v.Owner)
@@ -205,7 +207,8 @@ func (s *State) grant(v *Volume, want *Grant) error {
 	length := max(want.Most, want.Least, v.Length)
 	for _, g := range v.Legs {
 		if g.State == Current {
-			length = min(length, g.Length()+s.FreeIn(v.Pool, g.Domain))
+			sharing := v.countCurrentIn(g.Domain)
+			length = min(length, g.Length()+s.FreeIn(v.Pool, g.Domain)/sharing)
 		}
 	}
 	if length < want.Least {
@@ -213,11 +216,35 @@ func (s *State) grant(v *Volume, want *Grant) error {
 	}
 	v.Length = length
 	for i := range v.Legs {
-		if g := &v.Legs[i]; g.State != Removed && g.Length() < length && length-g.Length() <= s.FreeIn(v.Pool, g.Domain) {
+		if g := &v.Legs[i]; g.State != Removed && g.Length() < length && (g.State == Current || s.CanCatchUp(v, g)) {
 			s.extend(v.Pool, g, length-g.Length())
 		}
 	}
 	return nil
+}
+
+func (v *Volume) countCurrentIn(domain string) (n uint32) {
+	for _, g := range v.Legs {
+		if g.State == Current && g.Domain == domain {
+			n++
+		}
+	}
+	return n
+}
+
+// CanCatchUp reports whether a leg that is not current can have the volume's length. The current legs of its
+// domain are served first.
+func (s *State) CanCatchUp(v *Volume, g *Leg) bool {
+	if g.Length() >= v.Length {
+		return true
+	}
+	needs := v.Length - g.Length()
+	for _, o := range v.Legs {
+		if o.State == Current && o.Domain == g.Domain {
+			needs += v.Length - o.Length()
+		}
+	}
+	return needs <= s.FreeIn(v.Pool, g.Domain) && !s.OnLUN(g, Failed, Lost)
 }
 
 // shorten frees the ends of legs. One that is not fenced yet keeps its slabs for now.

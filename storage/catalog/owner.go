@@ -87,6 +87,11 @@ type Update struct {
 	FreeLeg   uint32    `json:"freeLeg,omitempty"` // a removed one, whose label is erased
 	Resync    *Resync   `json:"resync,omitempty"`
 
+	// PlaceLeg is AddLeg from level 0.4 on.
+	PlaceLeg *Placement `json:"placeLeg,omitempty"`
+	// KeepCopies refuses a RemoveLeg that would leave the volume short of copies. It needs level 0.4.
+	KeepCopies bool `json:"keepCopies,omitempty"`
+
 	Unreadable *[]BadRange `json:"unreadable,omitempty"` // replaces the volume's
 
 	Content *Content `json:"content,omitempty"` // also completes the volume

@@ -18,6 +18,10 @@ type LUN struct {
 	// Adder is the node that is writing its header. Until that is done it has no slabs.
 	Adder string `json:"adder,omitempty"`
 
+	State     LUNState `json:"state,omitempty"`
+	Successor ID       `json:"successor,omitempty"` // see Mark
+	ToMove    uint32   `json:"toMove,omitempty"`    // SlabsToMove when it was last active
+
 	Slabs uint32 `json:"slabs,omitempty"`
 	Free  []Span `json:"free,omitempty"` // in ascending order
 
@@ -35,7 +39,7 @@ func (l *LUN) String() string {
 }
 
 // Domain names what fails as a whole with the LUN: its SAN, or its node. The legs of a volume lie in
-// different domains.
+// different domains, except while one replaces another.
 func (l *LUN) Domain() string {
 	if l.Node != "" {
 		return "node " + l.Node
@@ -133,7 +137,7 @@ func (s *State) removeLUN(id ID) error {
 	volumes := slices.DeleteFunc(s.VolumesOf(l.Pool), func(v *Volume) bool { return !slices.ContainsFunc(v.Legs, on) })
 	for _, v := range volumes {
 		switch current := slices.ContainsFunc(v.Legs, func(g Leg) bool { return g.State == Current && on(g) }); {
-		case current && v.Count(Current) == 1 && (v.Listed() || len(s.ClonesOf(v.ID)) > 0):
+		case current && !slices.ContainsFunc(v.Legs, func(g Leg) bool { return g.State == Current && !on(g) }) && (v.Listed() || len(s.ClonesOf(v.ID)) > 0):
 			return fmt.Errorf("%s: %w: it has the only current copy of volume %s", l, ErrInUse, v.Name)
 		case current && (v.Owner != "" || len(v.Readers) > 0):
 			return fmt.Errorf("%s: %w: volume %s is open, and has a current copy there", l, ErrInUse, v.Name)

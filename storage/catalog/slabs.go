@@ -69,10 +69,10 @@ func (l *LUN) FreeSlabs() (n uint32) {
 	return n
 }
 
-// FreeIn counts the free slabs of a pool in one domain.
+// FreeIn counts the slabs of a pool into which the legs in one domain can grow.
 func (s *State) FreeIn(pool, domain string) (n uint32) {
 	for _, l := range s.LUNs {
-		if l.Pool == pool && l.Domain() == domain {
+		if l.Pool == pool && l.Domain() == domain && (l.State == Active || l.State == Evacuating) {
 			n += l.FreeSlabs()
 		}
 	}
@@ -85,10 +85,10 @@ type Domain struct {
 	Slabs, Free      uint32
 }
 
-// Domains lists the domains of a pool that have slabs.
+// Domains lists the domains of a pool that have slabs, with their active LUNs alone.
 func (s *State) Domains(pool string) (all []Domain) {
 	for _, l := range s.LUNsOf(pool) {
-		if l.Slabs == 0 {
+		if l.Slabs == 0 || l.State != Active {
 			continue
 		}
 		i := slices.IndexFunc(all, func(d Domain) bool { return d.Name == l.Domain() })
@@ -138,11 +138,24 @@ func (s *State) addLeg(v *Volume, state LegState, near string, avoid []string) b
 	return ok
 }
 
-// extend gives a leg more slabs, which its domain has. A leg stays on its last LUN while that has any.
+// extend gives a leg more slabs, which its domain has. It takes those of an evacuating LUN first if it has to
+// leave that anyway, and otherwise last: a guest's write comes before the evacuation.
 func (s *State) extend(pool string, g *Leg, n uint32) {
+	in := func(l *LUN, state LUNState) bool { return l.State == state && l.Pool == pool && l.Domain() == g.Domain }
+	n = s.extendOn(g, n, func(l *LUN) bool { return in(l, Evacuating) && g.On(l.ID) })
+	n = s.extendOn(g, n, func(l *LUN) bool { return in(l, Active) })
+	s.extendOn(g, n, func(l *LUN) bool { return in(l, Evacuating) })
+}
+
+// extendOn gives a leg up to n slabs of some LUNs, and returns how many are missing. A leg stays on its last LUN
+// while that has any.
+func (s *State) extendOn(g *Leg, n uint32, on func(*LUN) bool) uint32 {
 	g.Runs = slices.Clone(g.Runs)
 	for n > 0 {
-		l, p := s.nextSpan(pool, g)
+		l, p := s.nextSpan(g, on)
+		if l == nil {
+			break
+		}
 		p.Count = min(p.Count, n)
 		l = s.editLUN(l.ID)
 		l.Free, _ = subtract(l.Free, []claim{{Span: p}})
@@ -153,13 +166,14 @@ func (s *State) extend(pool string, g *Leg, n uint32) {
 		}
 		n -= p.Count
 	}
+	return n
 }
 
 // nextSpan finds free slabs for a leg: those right behind its last one, else the second half of the
-// largest gap, which leaves the leg before that gap room to grow in one run.
-func (s *State) nextSpan(pool string, g *Leg) (*LUN, Span) {
+// largest gap, which leaves the leg before that gap room to grow in one run. The LUN is nil if there are none.
+func (s *State) nextSpan(g *Leg, on func(*LUN) bool) (*LUN, Span) {
 	var l *LUN
-	if len(g.Runs) > 0 {
+	if len(g.Runs) > 0 && on(s.LUNs[g.Runs[len(g.Runs)-1].LUN]) {
 		last := g.Runs[len(g.Runs)-1]
 		l = s.LUNs[last.LUN]
 		if i := slices.IndexFunc(l.Free, func(f Span) bool { return f.First == last.end() }); i >= 0 {
@@ -167,7 +181,10 @@ func (s *State) nextSpan(pool string, g *Leg) (*LUN, Span) {
 		}
 	}
 	if l == nil || len(l.Free) == 0 {
-		luns := slices.DeleteFunc(s.LUNsOf(pool), func(l *LUN) bool { return l.Domain() != g.Domain })
+		luns := s.selectLUNs(func(l *LUN) bool { return len(l.Free) > 0 && on(l) })
+		if len(luns) == 0 {
+			return nil, Span{}
+		}
 		l = slices.MaxFunc(luns, func(a, b *LUN) int { return cmp.Compare(a.FreeSlabs(), b.FreeSlabs()) })
 	}
 	p := slices.MaxFunc(l.Free, func(a, b Span) int { return cmp.Compare(a.Count, b.Count) })

@@ -83,9 +83,13 @@ func (s *State) VolumesOf(pool string) (all []*Volume) {
 }
 
 // LUNsOf returns the LUNs of a pool, by name.
-func (s *State) LUNsOf(pool string) (all []*LUN) {
+func (s *State) LUNsOf(pool string) []*LUN {
+	return s.selectLUNs(func(l *LUN) bool { return l.Pool == pool })
+}
+
+func (s *State) selectLUNs(which func(*LUN) bool) (all []*LUN) {
 	for _, l := range s.LUNs {
-		if l.Pool == pool {
+		if which(l) {
 			all = append(all, l)
 		}
 	}

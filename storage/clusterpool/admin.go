@@ -48,15 +48,12 @@ func (m *Manager) DeletePool(ctx context.Context, name string) error {
 }
 
 // RemoveLUN takes a LUN out of its pool, by its name there. Volumes lose the copies that they have on it.
-// A disk may have got the name of one that it replaces: then the one without a route is meant.
 func (m *Manager) RemoveLUN(ctx context.Context, pool, name string) error {
-	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name })
-	if len(named) == 0 {
-		return fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
+	l, err := m.FindLUN(pool, name)
+	if err != nil {
+		return err
 	}
-	dead := slices.IndexFunc(named, func(l *catalog.LUN) bool { return !m.Route(l.ID).Ready })
-	l := named[max(dead, 0)]
-	if err := m.checkOtherCopies(ctx, l); err != nil {
+	if err := m.checkOtherCopies(ctx, m.State(), l); err != nil {
 		return err
 	}
 	return m.propose(ctx, &catalog.Change{RemoveLUN: l.ID})
@@ -64,15 +61,16 @@ func (m *Manager) RemoveLUN(ctx context.Context, pool, name string) error {
 
 // checkOtherCopies fails unless each volume with a current leg on a LUN has another that can be read now.
 // The catalog only counts them, and an idle volume keeps its current leg on an array that is dead.
-func (m *Manager) checkOtherCopies(ctx context.Context, l *catalog.LUN) error {
-	s := m.State()
+func (m *Manager) checkOtherCopies(ctx context.Context, s *catalog.State, l *catalog.LUN) error {
 	on := func(g catalog.Leg) bool { return g.State == catalog.Current && slices.Contains(g.LUNs(), l.ID) }
 	for _, v := range s.VolumesOf(l.Pool) {
 		needed := v.Listed() || len(s.ClonesOf(v.ID)) > 0
 		if !needed || v.Count(catalog.Current) == 1 || !slices.ContainsFunc(v.Legs, on) {
 			continue
 		}
-		if !slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return !on(g) && m.Available(&g) && m.answers(ctx, s, v, &g) }) {
+		if !slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool {
+			return !on(g) && m.Available(&g) && !s.OnLUN(&g, catalog.Failed) && m.answers(ctx, s, v, &g)
+		}) {
 			return fmt.Errorf("%s: %w: it has a current copy of volume %s, and no other copy of that can be read now", l, catalog.ErrInUse, v.Name)
 		}
 	}

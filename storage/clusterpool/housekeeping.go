@@ -44,6 +44,7 @@ func (h *housekeeper) run() {
 		}
 		s := h.State()
 		h.growLUNs(s)
+		h.followLUNs(s)
 		h.tidy(s)
 		h.retries.expire(s)
 		select {
@@ -134,7 +135,7 @@ func (h *housekeeper) repairIdle() {
 	maps.DeleteFunc(h.failed, func(_ catalog.ID, at time.Time) bool { return time.Since(at) > time.Minute })
 	s := h.State()
 	anyLost := slices.ContainsFunc(slices.Collect(maps.Keys(s.LUNs)), func(id catalog.ID) bool { return h.Route(id).Failed })
-	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !whole(v) || h.needsStamp(v)) }) {
+	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !settled(s, v) || h.needsStamp(v)) }) {
 		s := h.State()
 		if v = s.Volumes[v.ID]; v == nil || v.Owner != "" || !h.failed[v.ID].IsZero() || !h.needsRepair(s, v) && !h.needsStamp(v) {
 			continue

@@ -59,6 +59,10 @@ func (l *leg) follow(s *catalog.State, g *catalog.Leg) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.slabs.SetRuns(g.Runs, func(id catalog.ID) block.Disk { return l.port(s, id) })
+	left := func(x legLUN) bool { return !g.On(x.id) } // it has returned its slabs there
+	if luns := *l.luns.Load(); slices.ContainsFunc(luns, left) {
+		l.luns.Store(new(slices.DeleteFunc(slices.Clone(luns), left)))
+	}
 }
 
 // port returns the leg's port to a LUN, and opens it the first time. The caller holds mu.
@@ -102,7 +106,7 @@ func (l *leg) in(v *catalog.Volume) *catalog.Leg {
 
 // distance ranks the leg for reads.
 func (l *leg) distance() (worst int) {
-	const redirected, otherSite, unready = 1, 2, 4
+	const redirected, otherSite, slow, unready = 1, 2, 4, 8
 	for _, x := range *l.luns.Load() {
 		d := 0
 		if ready, viaPeer := x.router.Ready(); !ready {
@@ -110,12 +114,24 @@ func (l *leg) distance() (worst int) {
 		} else if viaPeer {
 			d = redirected
 		}
+		if x.router.Slow() {
+			d += slow
+		}
 		if x.far {
 			d += otherSite
 		}
 		worst = max(worst, d)
 	}
 	return worst
+}
+
+// spansLUNs reports whether it may leave a LUN by returning slabs.
+func (l *leg) spansLUNs() bool { return len(*l.luns.Load()) > 1 }
+
+// failedByHand reports whether a LUN of the leg is catalog.Failed.
+func (l *leg) failedByHand(s *catalog.State) bool {
+	g := s.Volumes[l.set.id].Leg(l.number)
+	return g != nil && s.OnLUN(g, catalog.Failed)
 }
 
 // ready reports whether its requests are sent.

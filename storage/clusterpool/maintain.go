@@ -38,6 +38,9 @@ func (o *owned) followCatalog(ctx context.Context) {
 		}
 		var retry <-chan time.Time
 		if v != last {
+			if o.legs.find((*leg).spansLUNs) != nil {
+				o.legs.follow()
+			}
 			if last = v; o.legs.stamper.stamp() != nil || o.growIfAsked() != nil {
 				last, retry = nil, time.After(time.Second)
 			}
@@ -108,7 +111,7 @@ func (o *owned) keepRepaired(ctx context.Context) {
 	for {
 		s, newer := o.manager.env.Log.State()
 		var later <-chan time.Time
-		if v := s.Volumes[o.legs.id]; v != nil && (!whole(v) || o.legs.mirror.Unequal()) {
+		if v := s.Volumes[o.legs.id]; v != nil && (!settled(s, v) || o.legs.mirror.Unequal()) {
 			if r.step(ctx) == nil {
 				continue
 			}

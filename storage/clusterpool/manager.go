@@ -214,27 +214,20 @@ func (m *Manager) reachable(g *catalog.Leg) bool {
 	return true
 }
 
-// AvailableCopies counts the current legs of a volume, except those on a LUN that this node has found
+// AvailableCopies counts the domains with a current leg of a volume, except those on a LUN that this node has found
 // unreachable. Only an owner drops such a leg, so an idle volume keeps it.
-func (m *Manager) AvailableCopies(v *catalog.Volume) (n int) {
-	for i := range v.Legs {
-		if m.Available(&v.Legs[i]) {
-			n++
-		}
-	}
-	return n
-}
+func (m *Manager) AvailableCopies(v *catalog.Volume) int { return v.CountDomains(m.Available) }
 
 // Available reports whether AvailableCopies counts a leg.
 func (m *Manager) Available(g *catalog.Leg) bool {
 	return g.State == catalog.Current && !slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool { return m.Route(id).Failed })
 }
 
-// unreachableDomains lists the domains of a pool that have a LUN without a route.
+// unreachableDomains lists the domains of a pool that have an active LUN without a route.
 func (m *Manager) unreachableDomains(s *catalog.State, pool string) []string {
 	domains := []string{}
 	for _, l := range s.LUNsOf(pool) {
-		if r := m.Route(l.ID); l.Adder == "" && (!r.Ready || r.Failed) {
+		if r := m.Route(l.ID); l.Adder == "" && l.State == catalog.Active && (!r.Ready || r.Failed) {
 			domains = append(domains, l.Domain())
 		}
 	}

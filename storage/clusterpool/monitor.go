@@ -17,7 +17,10 @@ const (
 	fenceLimit = 8 * time.Second
 )
 
-var errNotFenced = errors.New("its last owner cannot be fenced there")
+var (
+	errNotFenced    = errors.New("its last owner cannot be fenced there")
+	errFailedByHand = errors.New("an administrator has failed the disk or LUN")
+)
 
 // monitor drops the legs that have failed, those of all volumes in one entry of the log. It takes no
 // lock of a volume: whoever holds one may be waiting for such a leg.
@@ -48,10 +51,11 @@ func (m *Manager) review() (busy bool) {
 	sets := m.sets
 	m.mu.Unlock()
 	var drop []catalog.LegRef
+	state := m.State()
 	reasons, counts := map[string]error{}, map[string]int{}
 	for _, set := range sets {
 		for _, l := range set.list() {
-			if l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview {
+			if l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview && !l.failedByHand(state) {
 				continue
 			}
 			busy = busy || !l.ready() || l.failure() != nil
@@ -91,12 +95,16 @@ func (s *legSet) review(l *leg) (why error) {
 	if why = l.failure(); why == nil {
 		why = l.unreachable(state)
 	}
+	if why == nil && l.failedByHand(state) {
+		why = errFailedByHand
+	}
 	if why == nil && time.Since(l.opened) > fenceLimit && !state.Fenced(l.in(v)) {
 		why = errNotFenced
 	}
 	survivor := func(o *leg) bool {
 		g := o.in(v)
-		return o != l && g != nil && g.State == catalog.Current && !o.spare.Load() && o.ready() && state.Fenced(g)
+		return o != l && g != nil && g.State == catalog.Current && !o.spare.Load() && o.ready() && state.Fenced(g) &&
+			(!o.failedByHand(state) || !errors.Is(why, errFailedByHand))
 	}
 	if why == nil || l.in(v).State == catalog.Current && s.find(survivor) == nil {
 		return nil

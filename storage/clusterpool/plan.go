@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
 
@@ -15,10 +16,17 @@ func whole(v *catalog.Volume) bool {
 	return !v.Unequal && !v.Deleting && len(v.Legs) == v.Copies && v.Count(catalog.Current) == v.Copies
 }
 
+// settled reports whether a volume is whole, and its legs stay where they are.
+func settled(s *catalog.State, v *catalog.Volume) bool {
+	return whole(v) && !s.Moving(v) && v.CountDomains(isCurrent) == v.Copies
+}
+
+func isCurrent(g *catalog.Leg) bool { return g.State == catalog.Current }
+
 // repairStep is what the owner of a volume does next. At most one field is set.
 type repairStep struct {
-	free, resync, remove *catalog.Leg
-	add                  bool
+	free, resync, remove, drop *catalog.Leg
+	add                        bool
 }
 
 // key names the step for its backoff.
@@ -32,43 +40,79 @@ func (s repairStep) key(volume catalog.ID) stepKey {
 	return stepKey{volume: volume}
 }
 
-// plan chooses the next step that is possible and due now.
+// plan chooses the next step that is possible and due now. A leg that is leaving is removed only when another
+// has taken its place.
 func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 	history := func(step repairStep) attempts { return m.retries.of(step.key(v.ID)) }
-	current, live, due := v.Count(catalog.Current), 0, history(repairStep{}).due()
+	due := history(repairStep{}).due()
 	// A stale leg stays while it may be all that is left to salvage.
-	served := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
+	served := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool {
+		return g.State == catalog.Current && m.reachable(&g) && !s.OnLUN(&g, catalog.Failed)
+	})
+	var lastResort *catalog.Leg // for a resync
 	for i := range v.Legs {
 		g := &v.Legs[i]
-		usable, resyncs := m.reachable(g) && s.Fenced(g), history(repairStep{resync: g})
+		failed, resyncs := s.OnLUN(g, catalog.Failed), history(repairStep{resync: g})
+		usable := m.reachable(g) && s.Fenced(g) && !failed
 		switch {
 		case g.State == catalog.Removed:
 			if usable && len(v.Readers) == 0 && history(repairStep{free: g}).due() {
 				return repairStep{free: g}
 			}
-			continue
 		case g.State == catalog.Current:
-		case current >= v.Copies:
+			if failed && served && due {
+				return repairStep{drop: g}
+			}
+		case m.needless(s, v, g):
 			if served && due {
 				return repairStep{remove: g}
 			}
-		case g.Length()+s.FreeIn(v.Pool, g.Domain) < v.Length:
-			continue // it has no room to catch up, so another domain may take its place
-		case usable && resyncs.due() && (step.resync == nil || resyncs.failures <= history(step).failures):
+		case !usable || !resyncs.due() || !s.CanCatchUp(v, g):
+		case s.Leaving(g):
+			lastResort = g
+		case step.resync == nil || resyncs.failures <= history(step).failures:
 			step.resync = g
 		}
-		if !m.lost(g) && (g.State == catalog.Current || resyncs.unreadable || !resyncs.keepsFailing()) {
-			live++
-		}
 	}
-	switch {
-	case step.resync != nil || v.Deleting || !due:
-	case current > v.Copies:
+	if step.resync != nil || v.Deleting {
+		return step
+	}
+	if due {
 		step.remove = m.surplus(s, v)
-	case live < v.Copies:
-		_, step.add = s.NextDomain(v, "", m.unusableDomains(s, v))
+		step.add = step.remove == nil && v.CountDomains(m.stays(s, v)) < v.Copies && m.newLeg(s, v) != nil
+	}
+	if step == (repairStep{}) {
+		step.resync = lastResort
 	}
 	return step
+}
+
+// stays selects the legs of a volume that need no replacement.
+func (m *Manager) stays(s *catalog.State, v *catalog.Volume) func(*catalog.Leg) bool {
+	return func(g *catalog.Leg) bool {
+		if g.State == catalog.Removed || s.Leaving(g) || m.lost(g) {
+			return false
+		}
+		return g.State == catalog.Current || s.CanCatchUp(v, g) && !m.rejects(v, g)
+	}
+}
+
+// rejects reports whether the resyncs of a leg keep failing at that leg.
+func (m *Manager) rejects(v *catalog.Volume, g *catalog.Leg) bool {
+	resyncs := m.retries.of(repairStep{resync: g}.key(v.ID))
+	return g.State != catalog.Current && !resyncs.unreadable && resyncs.keepsFailing()
+}
+
+// needless reports whether a leg that is not current is of no use any more.
+func (m *Manager) needless(s *catalog.State, v *catalog.Volume, g *catalog.Leg) bool {
+	kept := func(o *catalog.Leg) bool { return o.State == catalog.Current && !s.Leaving(o) }
+	switch {
+	case v.CountDomains(kept) >= v.Copies, slices.ContainsFunc(v.Legs, func(o catalog.Leg) bool { return o.Domain == g.Domain && kept(&o) }):
+		return true
+	case g.State == catalog.Empty && s.Leaving(g):
+		return true
+	}
+	return v.CountDomains(isCurrent) >= v.Copies && !m.stays(s, v)(g)
 }
 
 // lost reports whether a leg has been unreachable for long.
@@ -79,21 +123,42 @@ func (m *Manager) lost(g *catalog.Leg) bool {
 	})
 }
 
-// unusableDomains lists the domains that get no new leg of a volume: those without a route, and those
-// that fail to free its last one.
-func (m *Manager) unusableDomains(s *catalog.State, v *catalog.Volume) []string {
+// newLeg returns the update that gives a volume another leg; nil if there is no room for one.
+func (m *Manager) newLeg(s *catalog.State, v *catalog.Volume) *catalog.Update {
+	var faulty []catalog.ID
 	domains := m.unreachableDomains(s, v.Pool)
-	for i, g := range v.Legs {
-		if m.retries.of(repairStep{free: &v.Legs[i]}.key(v.ID)).failures > 0 {
-			domains = append(domains, g.Domain)
+	for i := range v.Legs {
+		if g := &v.Legs[i]; m.rejects(v, g) || m.retries.of(repairStep{free: g}.key(v.ID)).failures > 0 {
+			faulty, domains = append(faulty, g.LUNs()...), append(domains, g.Domain)
 		}
 	}
-	return domains
+	if m.Level() < release.Level04 { // no domain has two legs
+		if _, ok := s.NextDomain(v, "", domains); ok {
+			return &catalog.Update{AddLeg: &domains}
+		}
+	} else if p := s.Place(v, m.stays(s, v), func(l *catalog.LUN) bool { return m.usable(l) && !slices.Contains(faulty, l.ID) }); p != nil {
+		return &catalog.Update{PlaceLeg: p}
+	}
+	return nil
 }
 
-// surplus chooses the current leg that a volume needs least: one that is unreachable, or shares its
-// site with another, or else the newest.
+// usable reports whether a LUN answers. A route that is just being changed counts, or each fence would divert the
+// next leg to another LUN.
+func (m *Manager) usable(l *catalog.LUN) bool {
+	r := m.Route(l.ID)
+	return r.Size > 0 && !r.Failed
+}
+
+// surplus chooses a current leg that a volume does not need; nil if there is none. That is one of two in a
+// domain, or any if there are too many: one that is unreachable, or leaving, or shares its site with another, or
+// else the newest.
 func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.Leg) {
+	const leaving, unreachable = catalog.MaxCopies + 1, catalog.MaxCopies + 2
+	domains := v.CountDomains(isCurrent)
+	paired := v.Count(catalog.Current) > domains
+	if !paired && domains <= v.Copies {
+		return nil
+	}
 	sites, most := map[string]int{}, -1
 	for i := range v.Legs {
 		g := &v.Legs[i]
@@ -102,10 +167,18 @@ func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.L
 		}
 		site := s.LUNs[g.Runs[0].LUN].Site
 		score := sites[site]
-		if sites[site]++; !m.reachable(g) {
-			score = catalog.MaxCopies + 1
+		switch sites[site]++; {
+		case s.Leaving(g) && m.reachable(g):
+			score = leaving
+		case !m.reachable(g) && s.Moving(v) && !s.Leaving(g):
+			return nil // it comes back, or it is dropped
+		case !m.reachable(g):
+			score = unreachable
 		}
-		if score >= most {
+		partner := func(o catalog.Leg) bool {
+			return o.Number != g.Number && o.State == catalog.Current && o.Domain == g.Domain
+		}
+		if score >= most && (!paired || slices.ContainsFunc(v.Legs, partner)) {
 			worst, most = g, score
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -56,9 +57,19 @@ func (r *repairer) step(ctx context.Context) error {
 	case step.free != nil:
 		err = r.free(s, v, step.free)
 	case step.remove != nil:
-		err = errors.Join(r.commit(catalog.Update{RemoveLeg: step.remove.Number}), r.legs.stamper.stamp())
+		err = r.remove(step.remove.Number)
+	case step.drop != nil:
+		l := r.legs.byNumber(step.drop.Number)
+		if l == nil { // the monitor was first
+			return errNoStep
+		}
+		err = r.legs.drop(l, errFailedByHand)
 	case step.add:
-		err = r.commit(catalog.Update{AddLeg: new(m.unusableDomains(s, v))})
+		u := m.newLeg(s, v)
+		if u == nil { // a route has failed meanwhile
+			return errNoStep
+		}
+		err = r.commit(*u)
 	case step.resync != nil:
 		err = r.resync(ctx, step.resync.Number, skip)
 	default:
@@ -71,6 +82,11 @@ func (r *repairer) step(ctx context.Context) error {
 		m.retries.note(step.key(v.ID), began, nil)
 	}
 	return err
+}
+
+func (r *repairer) remove(number uint32) error {
+	u := catalog.Update{RemoveLeg: number, KeepCopies: r.manager.Level() >= release.Level04}
+	return errors.Join(r.commit(u), r.legs.stamper.stamp())
 }
 
 func (r *repairer) equalize(ctx context.Context, skip bool) error {
@@ -147,6 +163,11 @@ func (r *repairer) resync(ctx context.Context, number uint32, skip bool) error {
 	switch {
 	case err == nil:
 		r.manager.env.Infof("volume %s: its copy on %s is current, after a resync of %d MiB in %v", r.legs.name, l.domain, total>>20, time.Since(began).Round(time.Millisecond))
+	case errors.Is(err, errNeedless):
+		if err = r.remove(number); err == nil {
+			break
+		}
+		fallthrough
 	case ctx.Err() == nil: // else the volume is being closed
 		err = errors.Join(err, r.legs.drop(l, err))
 	}
@@ -200,11 +221,17 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	return l, g.State == catalog.Empty, err
 }
 
+// errNeedless ends a resync whose leg is no longer wanted, as after an evacuation was cancelled.
+var errNeedless = errors.New("the copy is no longer needed")
+
 // pace limits the rate of a resync, and reports its progress.
 func (r *repairer) pace(ctx context.Context, l *leg, total *uint64) mirror.Pace {
 	var reported time.Time
 	return func(bytes, left uint64) error {
 		if *total = max(*total, left); time.Since(reported) >= progressInterval {
+			if s, v, err := r.legs.owner(); err == nil && l.in(v) != nil && r.manager.needless(s, v, l.in(v)) {
+				return errNeedless
+			}
 			reported = time.Now()
 			progress := catalog.Resync{Leg: l.number, Total: *total, Left: left, Copied: l.mirror.Copied, Fence: l.fence}
 			_ = r.commit(catalog.Update{Resync: &progress}) // the last one stays true

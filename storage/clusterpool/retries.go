@@ -81,6 +81,6 @@ func (r *retries) expire(s *catalog.State) {
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.steps, func(k stepKey, a attempts) bool {
 		v := s.Volumes[k.volume]
-		return v == nil || k.leg != 0 && v.Leg(k.leg) == nil || whole(v) && time.Since(a.last) > 2*lastBackoff
+		return v == nil || k.leg != 0 && v.Leg(k.leg) == nil || settled(s, v) && time.Since(a.last) > 2*lastBackoff
 	})
 }

@@ -24,7 +24,7 @@ type faults struct {
 // timing times a command, and springs the power cut that is aimed at it.
 func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 	f, half := &w.faults, w.between(lun, c.Node)/2
-	t := pooltest.Timing{Send: half, Run: w.upTo(2 * time.Millisecond), Answer: half}
+	t := pooltest.Timing{Send: half, Run: w.upTo(2*time.Millisecond) + w.disks.delays[lun], Answer: half}
 	if f.on && f.slow > 0 && w.oneIn(f.slow) {
 		*pick(w, &t.Send, &t.Run, &t.Answer) += pick(w, w.upTo(time.Second), w.upTo(10*time.Second))
 	}
@@ -93,6 +93,9 @@ func (w *world) injectFaults(d time.Duration) {
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.loseSite, w.spoil, w.spoilUnwritten,
+	}
+	if w.oneIn(2) {
+		all = append(all, w.diskFaults()...)
 	}
 	some := slices.DeleteFunc(slices.Clone(all), func(func(*machine, string)) bool { return w.oneIn(2) })
 	pause := pick(w, 2*time.Second, 6*time.Second, 15*time.Second)

@@ -43,7 +43,8 @@ func locate(s *catalog.State, lun string, offset uint64) (*catalog.Volume, *cata
 }
 
 // checkEntry runs after each entry of the log: no slab has two owners.
-func (w *world) checkEntry(s *catalog.State, _ *catalog.Change) {
+func (w *world) checkEntry(s *catalog.State, c *catalog.Change) {
+	w.checkRedundancy(s, c)
 	if problems := s.Check(poolName); len(problems) > 0 {
 		time.AfterFunc(0, func() { w.broken("%v", problems) }) // the log is locked
 	}
@@ -88,7 +89,7 @@ func (w *world) checkLanding(lun string, c *pooltest.Command) {
 	}
 	region := (at - slab.DataOffset) / size.Region()
 	for _, o := range v.Legs {
-		if o.State == catalog.Current && o.Number != g.Number {
+		if o.State == catalog.Current && o.Number != g.Number && s.LUNs[o.Runs[0].LUN].String() != lun { // that one is locked
 			bits := make([]byte, sectorSize)
 			w.must(block.ReadAt(w.luns[s.LUNs[o.Runs[0].LUN].String()].Inspect(), bits, size.Offset(o.Runs[0].First)+slab.BitmapOffset))
 			if bits[region/8]>>(region%8)&1 == 0 {

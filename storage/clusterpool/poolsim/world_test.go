@@ -44,6 +44,7 @@ type world struct {
 
 	written map[place]bool // pages on which anything has landed
 	faults  faults
+	disks   diskChanges
 	over    bool // no action begins any more
 	wasFull bool
 }
@@ -137,20 +138,24 @@ func newWorld(seed uint64) *world {
 		if w.sites[name] = map[byte]string{'x': "east", 'y': "west", 'z': "east"}[name[0]]; isDisk(name) {
 			w.sites[name], kinds[name[0]] = w.sites[name[:1]], pooltest.Disk
 		}
-		l := pooltest.NewLUN(kinds[name[0]], name, size)
-		l.SetTiming(func(c *pooltest.Command) pooltest.Timing { return w.timing(name, c) })
-		l.OnLanding(func(c *pooltest.Command) {
-			w.noteWritten(name, c)
-			w.checkLanding(name, c)
-			w.checkEncrypted(name, c)
-		})
-		w.luns[name] = l
+		w.connect(name, pooltest.NewLUN(kinds[name[0]], name, size))
 	}
 	w.domains = len(kinds)
 	w.copies = max(w.domains-w.IntN(2), 1)
 	w.logf("nodes %v, LUNs %v of %d MiB, kinds %v, %d copies, round trip %v", nodes, w.names, size>>20, slices.Collect(maps.Values(kinds)), w.copies, w.roundTrip)
 	w.newCluster(nodes)
 	return w
+}
+
+// connect lets the nodes find a LUN.
+func (w *world) connect(name string, l *pooltest.LUN) {
+	l.SetTiming(func(c *pooltest.Command) pooltest.Timing { return w.timing(name, c) })
+	l.OnLanding(func(c *pooltest.Command) {
+		w.noteWritten(name, c)
+		w.checkLanding(name, c)
+		w.checkEncrypted(name, c)
+	})
+	w.luns[name] = l
 }
 
 func isDisk(lun string) bool { return strings.Contains(lun, ":") }
@@ -193,7 +198,11 @@ func (w *world) powerCut(m *machine) {
 		return
 	}
 	m.node = nil
-	w.losesCache(m.name + ":disk")
+	for _, name := range w.names {
+		if isDisk(name) && name[:1] == m.name {
+			w.losesCache(name)
+		}
+	}
 	w.luns.PowerCut(m.name)
 	n.View.End()
 	for _, v := range w.vms {
@@ -218,7 +227,7 @@ func (w *world) eachLUN(f func(*pooltest.Node, clusterpool.NewLUN) error) {
 	for _, name := range w.names {
 		m, n := w.anyMachine(), clusterpool.NewLUN{Name: name, Site: w.sites[name], RecoveryKey: w.encryption.recoveryKey}
 		if isDisk(name) {
-			m, n.Name, n.Local = w.cluster.machines[name[0]-'a'], "disk", true
+			m, n.Name, n.Local = w.cluster.machines[name[0]-'a'], diskName(name), true
 		}
 		time.Sleep(w.roundTrip)
 		w.must(f(m.node, n))
@@ -247,7 +256,10 @@ func (w *world) run() {
 	w.heal(!adopt)
 	w.await("an end of all actions", func() bool { return w.busy == 0 })
 	if adopt {
+		w.forgetAbsentLUNs()
 		w.adopt(ctx)
+	} else {
+		w.endDiskChanges(ctx)
 	}
 	w.checkEnd(ctx)
 }

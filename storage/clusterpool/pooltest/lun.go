@@ -210,6 +210,12 @@ func (l *LUN) Clone(wwn string) (clone *LUN) {
 	return clone
 }
 
+// Blank returns a new LUN of the same kind and size.
+func (l *LUN) Blank(wwn string) (next *LUN) {
+	l.locked(func() { next = NewLUN(l.kind, wwn, l.size) })
+	return next
+}
+
 // Inspect returns the LUN as a read-only disk that no delay or fault affects.
 func (l *LUN) Inspect() block.Disk { return inspector{l} }
 

@@ -18,6 +18,7 @@ import (
 var (
 	ErrRevoked     = fmt.Errorf("%w: this node no longer owns the volume, or this copy of it", block.ErrFenced)
 	ErrUnreachable = fmt.Errorf("%w: neither this node nor a peer has a route to the LUN", block.ErrGone)
+	errRemoved     = fmt.Errorf("%w: the LUN has left its pool", block.ErrGone)
 )
 
 // transport carries the requests of one route.
@@ -49,6 +50,7 @@ type queue struct {
 	heldSince time.Time
 	progress  time.Time // when a request last ended, or began to fly alone
 	bytes     uint64    // read and written so far
+	meter     block.Meter
 }
 
 // request wraps one of a port, so that its failure can be hidden.
@@ -87,6 +89,7 @@ func (q *queue) send(queue int, w *request) {
 		}
 		q.flying++
 		w.port.flying++
+		q.meter.Begin(&w.Request)
 		q.mu.Unlock()
 		w.FUA = w.FUA || q.writeThrough && w.Op == block.Write
 		through.Submit(queue, w.self[:])
@@ -130,6 +133,7 @@ func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
 	q.mu.Lock()
 	q.flying--
 	w.port.flying--
+	q.meter.End(&w.Request, err)
 	if lost && w.Op != block.Read && w.Op != block.Flush {
 		q.doubt = q.number
 	}
@@ -159,6 +163,9 @@ func (w *request) Guarded(f func()) { block.Guarded(w.original, f) }
 
 func (w *request) finish(err error, b *burst.Burst) {
 	r := w.original
+	if err != nil && r.Op == block.Flush && errors.Is(err, errRemoved) { // its port is not revoked, so it has no slab there
+		err = nil
+	}
 	*w = request{}
 	requests.Put(w)
 	b.Finish(r, err)

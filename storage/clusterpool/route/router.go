@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/internal/wait"
@@ -41,6 +42,7 @@ type Router struct {
 	events  wait.Signal // anything that the router's goroutines wait for, besides the catalog
 	queue   queue
 	paths   paths
+	slow    atomic.Bool // that of latency, for each read
 
 	mu         sync.Mutex    // protects the fields below
 	route      catalog.Route // the last one that was committed; Number is 0 while it is given up
@@ -49,6 +51,7 @@ type Router struct {
 	exported   chan struct{} // closed to end the connections of peers; nil while none is accepted
 	redirected uint64        // bytes, by earlier routes
 	bytesAt    uint64        // of the queue, when the current route began
+	latency    block.LatencyMonitor
 }
 
 func newRouter(m *Manager, l *catalog.LUN) *Router {
@@ -64,10 +67,16 @@ func newRouter(m *Manager, l *catalog.LUN) *Router {
 func (r *Router) run() {
 	var work sync.WaitGroup
 	work.Go(r.follow)
+	work.Go(r.measure)
 	work.Go(r.paths.connect)
 	work.Go((&closer{Router: r}).run)
 	(&changer{Router: r, holdoff: firstHoldoff}).run()
-	r.queue.refuse(block.ErrGone)
+	if s, _ := r.lun(); s.LUNs[r.id] == nil {
+		r.queue.revoke()
+		r.queue.refuse(errRemoved)
+	} else {
+		r.queue.refuse(block.ErrGone)
+	}
 	r.stopExport()
 	work.Wait()
 	r.paths.close()
@@ -154,10 +163,11 @@ type Status struct {
 	Failed bool
 	// Settled says that no write is in doubt.
 	Settled    bool
-	Since      time.Time // when it was last ready; only while it is not
-	Why        error     // it has no direct route
-	Size       uint64    // of the LUN, in bytes; 0 before the first route
-	Redirected uint64    // bytes that went through peers
+	Since      time.Time            // when it was last ready; only while it is not
+	Why        error                // it has no direct route
+	Size       uint64               // of the LUN, in bytes; 0 before the first route
+	Redirected uint64               // bytes that went through peers
+	Latency    block.LatencyMonitor // of this node's requests, and of those that it forwards
 }
 
 // Status returns the router's status.
@@ -165,7 +175,7 @@ func (r *Router) Status() Status {
 	q := r.queue.state()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := Status{Ready: q.sending, Via: r.route.Via, Settled: q.doubt == 0, Why: r.why, Size: q.info.Size, Redirected: r.redirected}
+	s := Status{Ready: q.sending, Via: r.route.Via, Settled: q.doubt == 0, Why: r.why, Size: q.info.Size, Redirected: r.redirected, Latency: r.latency}
 	if r.route.Via != "" {
 		s.Redirected += q.bytes - min(r.bytesAt, q.bytes)
 	}

@@ -1,0 +1,123 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// Placement is the LUNs, all of one domain, on which a new leg begins.
+type Placement struct {
+	LUNs []ID `json:"luns"`
+}
+
+// Place chooses where a volume gets another leg; nil if there is no room. stays selects the legs that occupy their
+// domains, and usable the LUNs that may be taken. It prefers the successor of a replaced leg's LUN, then that
+// leg's domain, then a site without a leg that stays, then the emptiest domain.
+func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) *Placement {
+	type choice struct {
+		Placement
+		site       string
+		free, rank uint32
+	}
+	const successor, sameDomain, elsewhere = 0, 1, 2
+	occupied, vacated, sites := map[string]bool{}, map[string]bool{}, map[string]int{}
+	var successors []ID
+	for i := range v.Legs {
+		switch g := &v.Legs[i]; {
+		case g.State == Removed:
+		case stays(g):
+			occupied[g.Domain] = true
+			sites[s.LUNs[g.Runs[0].LUN].Site]++
+		default:
+			vacated[g.Domain] = true
+			for _, id := range g.LUNs() {
+				successors = append(successors, s.LUNs[id].Successor)
+			}
+		}
+	}
+	var all []*choice
+	domains := map[string]*choice{}
+	for _, l := range s.LUNsOf(v.Pool) {
+		if l.State != Active || l.Slabs == 0 || occupied[l.Domain()] || !usable(l) {
+			continue
+		}
+		c := domains[l.Domain()]
+		if c == nil {
+			c = &choice{site: l.Site, rank: elsewhere}
+			domains[l.Domain()], all = c, append(all, c)
+		}
+		if c.LUNs, c.free = append(c.LUNs, l.ID), c.free+l.FreeSlabs(); vacated[l.Domain()] {
+			c.rank = min(c.rank, sameDomain)
+		}
+		if slices.Contains(successors, l.ID) {
+			all = append(all, &choice{Placement{[]ID{l.ID}}, l.Site, l.FreeSlabs(), successor})
+		}
+	}
+	if all = slices.DeleteFunc(all, func(c *choice) bool { return c.free < v.Length }); len(all) == 0 {
+		return nil
+	}
+	return &slices.MinFunc(all, func(a, b *choice) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(sites[a.site], sites[b.site]), cmp.Compare(b.free, a.free))
+	}).Placement
+}
+
+// placeLeg gives the caller's copy of a volume an empty leg. Its domain may have the leg that it replaces.
+func (s *State) placeLeg(v *Volume, p *Placement) error {
+	luns := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return l.State != Active || !slices.Contains(p.LUNs, l.ID) })
+	free := uint32(0)
+	for _, l := range luns {
+		if free += l.FreeSlabs(); l.Domain() != luns[0].Domain() {
+			return fmt.Errorf("%w: a leg lies in one domain", ErrInvalid)
+		}
+	}
+	if v.Deleting || free < max(v.Length, 1) {
+		return fmt.Errorf("another copy of volume %s: %w", v.FullName(), ErrNoSpace)
+	}
+	v.LastLeg++
+	g := Leg{Number: v.LastLeg, Domain: luns[0].Domain(), State: Empty}
+	s.extendOn(&g, v.Length, func(l *LUN) bool { return slices.Contains(p.LUNs, l.ID) && l.State == Active && l.Pool == v.Pool })
+	v.Legs = append(v.Legs, g)
+	return nil
+}
+
+// Stuck returns the volumes whose legs on some LUNs cannot be replaced, after all legs of the pool that are
+// leaving have moved as far as there is room. It works on a copy.
+func (s *State) Stuck(pool string, luns []ID, usable func(*LUN) bool) (stuck []*Volume) {
+	s = s.Snapshot()
+	pending := slices.DeleteFunc(s.VolumesOf(pool), func(v *Volume) bool { return !s.Moving(v) })
+	for before := -1; before != len(pending); { // a leg that has moved may leave room for another
+		before = len(pending)
+		pending = slices.DeleteFunc(pending, func(v *Volume) bool { return s.rehearse(s.editVolume(v.ID), usable) })
+	}
+	return slices.DeleteFunc(pending, func(v *Volume) bool {
+		return !slices.ContainsFunc(s.Volumes[v.ID].Legs, func(g Leg) bool { return g.State != Removed && g.On(luns...) })
+	})
+}
+
+// rehearse replaces the leaving legs of a volume, and reports whether none is left.
+func (s *State) rehearse(v *Volume, usable func(*LUN) bool) bool {
+	reached := func(g *Leg) bool {
+		return !slices.ContainsFunc(g.LUNs(), func(id ID) bool { return !usable(s.LUNs[id]) })
+	}
+	stays := func(g *Leg) bool {
+		return g.State != Removed && !s.Leaving(g) && (g.State != Empty || reached(g) && s.CanCatchUp(v, g))
+	}
+	for v.CountDomains(stays) < v.Copies {
+		if p := s.Place(v, stays, usable); p == nil || s.placeLeg(v, p) != nil {
+			break
+		}
+	}
+	for i := range v.Legs {
+		g := &v.Legs[i]
+		replaced := v.CountDomains(stays) >= v.Copies || slices.ContainsFunc(v.Legs, func(o Leg) bool { return o.Domain == g.Domain && stays(&o) })
+		if !s.Leaving(g) || !replaced {
+			continue
+		}
+		// Its slabs are freed only when its label is erased.
+		if g.State = Removed; len(v.Readers) == 0 && reached(g) && !s.OnLUN(g, Failed) {
+			s.cut(g, 0)
+		}
+	}
+	return !s.Moving(v)
+}

@@ -1,0 +1,232 @@
+package clusterpool
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/internal/limits"
+	"ringo/internal/release"
+	"ringo/storage/catalog"
+)
+
+// FindLUN finds a LUN of a pool by its name. A disk may have got the name of one that it replaces: then the plain
+// name means the one that is not in use, and the other needs its catalog.LUN.TaggedName.
+func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
+	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name && l.TaggedName() != name })
+	if len(named) == 0 {
+		return nil, fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
+	}
+	if len(named) == 1 {
+		return named[0], nil
+	}
+	out := slices.DeleteFunc(slices.Clone(named), func(l *catalog.LUN) bool { return l.State == catalog.Active && m.usable(l) })
+	if len(out) == 1 {
+		return out[0], nil
+	}
+	var names []string
+	for _, l := range named {
+		names = append(names, l.TaggedName())
+	}
+	return nil, fmt.Errorf("%w: pool %s has %d disks named %s; name one of %s", catalog.ErrInvalid, pool, len(named), name, strings.Join(names, ", "))
+}
+
+// findLUNs is FindLUN for several names. That of a SAN or of a node stands for all of its LUNs in the pool.
+func (m *Manager) findLUNs(pool string, names []string) (ids []catalog.ID, err error) {
+	for _, name := range names {
+		before := len(ids)
+		for _, l := range m.State().LUNsOf(pool) {
+			if strings.HasPrefix(l.String(), name+"/") || strings.HasPrefix(l.String(), name+":") {
+				ids = append(ids, l.ID)
+			}
+		}
+		if len(ids) == before {
+			l, err := m.FindLUN(pool, name)
+			if err != nil {
+				return nil, err
+			}
+			ids = append(ids, l.ID)
+		}
+	}
+	return ids, nil
+}
+
+// CanMoveCopies fails while the cluster's level has no states of LUNs.
+func (m *Manager) CanMoveCopies() error {
+	return m.Level().Require(release.Level04, "evacuating, failing or replacing a disk")
+}
+
+func (m *Manager) mark(ctx context.Context, mark catalog.Mark) error {
+	if err := m.CanMoveCopies(); err != nil {
+		return err
+	}
+	if err := m.propose(ctx, &catalog.Change{Mark: &mark}); err != nil {
+		return err
+	}
+	m.failures.Notify()
+	m.chores.Notify()
+	return nil
+}
+
+// Evacuate begins to move all copies off some LUNs, if the others have room. The volumes' owners do the work.
+func (m *Manager) Evacuate(ctx context.Context, pool string, names ...string) error {
+	ids, err := m.findLUNs(pool, names)
+	if err != nil {
+		return err
+	}
+	return m.evacuate(ctx, pool, catalog.Mark{LUNs: ids, State: catalog.Evacuating})
+}
+
+// Replace evacuates a LUN, to its successor as far as possible, and then removes it. One that was failed by hand
+// stays out of use.
+func (m *Manager) Replace(ctx context.Context, old *catalog.LUN, successor catalog.ID) error {
+	s := m.State()
+	if next := s.LUNs[successor]; next == nil || next.ID == old.ID || next.Pool != old.Pool || next.State != catalog.Active {
+		return fmt.Errorf("%w: the successor of %s must be another active disk or LUN of its pool", catalog.ErrInvalid, s.NameOf(old))
+	}
+	return m.evacuate(ctx, old.Pool, catalog.Mark{LUNs: []catalog.ID{old.ID}, State: catalog.Evacuating, Successor: successor})
+}
+
+func (m *Manager) evacuate(ctx context.Context, pool string, mark catalog.Mark) error {
+	if err := m.CanMoveCopies(); err != nil {
+		return err
+	}
+	(&Pool{m, pool}).awaitRoutes()
+	s := m.State().Snapshot()
+	for _, id := range mark.LUNs {
+		switch l := s.LUNs[id]; {
+		case l == nil || l.State != catalog.Failed:
+		case mark.Successor != 0:
+			mark.State = catalog.Failed
+		default:
+			return fmt.Errorf("%w: %s is failed, so its copies are being rebuilt already", catalog.ErrInvalid, s.NameOf(l))
+		}
+	}
+	if err := s.Apply(&catalog.Change{Mark: &mark}); err != nil {
+		return err
+	}
+	if stuck := s.Stuck(pool, mark.LUNs, m.usable); len(stuck) > 0 {
+		return fmt.Errorf("%w: %s", catalog.ErrInvalid, m.whyStuck(s, stuck))
+	}
+	return m.mark(ctx, mark)
+}
+
+// whyStuck says what the volumes of catalog.State.Stuck lack.
+func (m *Manager) whyStuck(s *catalog.State, stuck []*catalog.Volume) string {
+	v, domains, slabs := stuck[0], map[string]bool{}, uint64(0)
+	for _, l := range s.LUNsOf(v.Pool) {
+		if l.State == catalog.Active && m.usable(l) {
+			domains[l.Domain()] = true
+		}
+	}
+	if len(domains) == 0 {
+		return fmt.Sprintf("no other disk or LUN can take volume %s%s; add one", v.Name, v.TrashNote())
+	}
+	if len(domains) < v.Copies {
+		return fmt.Sprintf("volume %s%s needs %d places for its copies, and only %s would be left; add a disk or LUN, or lower its copies",
+			v.Name, v.TrashNote(), v.Copies, strings.Join(slices.Sorted(maps.Keys(domains)), " and "))
+	}
+	for _, v := range stuck {
+		slabs += uint64(v.Length)
+	}
+	return fmt.Sprintf("the other disks or LUNs have no room for copies of %s, such as that of volume %s%s; add space, or delete volumes for good",
+		limits.FormatBytes(slabs*s.Pools[v.Pool].Slab), v.Name, v.TrashNote())
+}
+
+// Fail takes LUNs out of use at once, and has their copies rebuilt where there is room. Each volume must have
+// another copy that can be read.
+func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error {
+	ids, err := m.findLUNs(pool, names)
+	if err != nil {
+		return err
+	}
+	mark := catalog.Mark{LUNs: ids, State: catalog.Failed}
+	s := m.State().Snapshot()
+	if len(ids) == 1 && s.LUNs[ids[0]] != nil { // its replacement goes on
+		mark.Successor = s.LUNs[ids[0]].Successor
+	}
+	if err := s.Apply(&catalog.Change{Mark: &mark}); err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if err := m.checkOtherCopies(ctx, s, s.LUNs[id]); err != nil {
+			return err
+		}
+	}
+	return m.mark(ctx, mark)
+}
+
+// Activate ends the evacuation, the replacement or the failure of LUNs. The copies that have moved stay there.
+func (m *Manager) Activate(ctx context.Context, pool string, names ...string) error {
+	ids, err := m.findLUNs(pool, names)
+	if err != nil {
+		return err
+	}
+	return m.mark(ctx, catalog.Mark{LUNs: ids})
+}
+
+// Rebuild has the copies on all unreachable LUNs of a pool replaced now, and not after replaceAfter.
+func (m *Manager) Rebuild(ctx context.Context, pool string) error {
+	var ids []catalog.ID
+	for _, l := range m.State().LUNsOf(pool) {
+		if m.Route(l.ID).Failed {
+			ids = append(ids, l.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return fmt.Errorf("%w: all disks and LUNs of pool %s answer; to rebuild the copies of one, fail or evacuate it", catalog.ErrInvalid, pool)
+	}
+	return m.mark(ctx, catalog.Mark{LUNs: ids, State: catalog.Lost, Only: new(catalog.Active)})
+}
+
+// followLUNs activates the lost LUNs that answer again, and removes the replaced ones that are empty.
+func (h *housekeeper) followLUNs(s *catalog.State) {
+	for _, id := range slices.Sorted(maps.Keys(s.LUNs)) {
+		switch l := s.LUNs[id]; {
+		case l.State == catalog.Lost && h.Route(id).Ready && !h.Route(id).Failed:
+			_ = h.propose(h.life, &catalog.Change{Mark: &catalog.Mark{LUNs: []catalog.ID{id}, Only: new(catalog.Lost)}}) // the next round tries again
+		case l.Successor != 0 && s.SlabsToMove(id) == 0:
+			if h.propose(h.life, &catalog.Change{RemoveLUN: id, Replaced: true}) == nil {
+				h.env.Infof("pool %s: %s is replaced, and has left the pool", l.Pool, s.NameOf(l))
+			}
+		}
+	}
+}
+
+// Evacuation is the progress of a LUN that is not active.
+type Evacuation struct {
+	Total, Left uint64 // bytes; Left is 0 only when the LUN has no copy
+	Obstacle    string // why it cannot end as things are
+}
+
+// Evacuation describes how far the copies of a LUN have moved.
+func (m *Manager) Evacuation(s *catalog.State, l *catalog.LUN) (e Evacuation) {
+	if l.State == catalog.Active {
+		return e
+	}
+	slab := s.Pools[l.Pool].Slab
+	for _, v := range s.VolumesOf(l.Pool) {
+		left, copied := uint64(0), 0.0
+		for _, g := range v.Legs {
+			if r := g.Resync; g.State != catalog.Removed && g.On(l.ID) {
+				left += uint64(g.Length()) * slab
+			} else if g.State == catalog.Empty && r != nil && r.Total > 0 {
+				copied = max(copied, 1-float64(r.Left)/float64(r.Total))
+			}
+		}
+		if left == 0 {
+			continue
+		}
+		if e.Left += max(uint64(float64(left)*(1-copied)), 1); m.AvailableCopies(v) == 0 && e.Obstacle == "" {
+			e.Obstacle = fmt.Sprintf("no current copy of volume %s%s can be read; bring its disk back, or salvage or delete it", v.Name, v.TrashNote())
+		}
+	}
+	if e.Total = max(uint64(l.ToMove)*slab, e.Left); e.Left > 0 && e.Obstacle == "" {
+		if stuck := s.Stuck(l.Pool, []catalog.ID{l.ID}, m.usable); len(stuck) > 0 {
+			e.Obstacle = m.whyStuck(s, stuck)
+		}
+	}
+	return e
+}

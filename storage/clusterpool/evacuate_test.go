@@ -1,0 +1,379 @@
+package clusterpool_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/pooltest"
+)
+
+// inLifeBed is inBed with resyncs that take some seconds. The pool has the first LUNs; the spares are not added yet.
+func inLifeBed(t *testing.T, copies int, first, spares []string, f func(*bed)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		luns := pooltest.Storage{}
+		b := newBed(t, pooltest.Config{Open: luns.Open, ResyncRate: 256 << 10}, "a", "b", "c")
+		b.luns = luns
+		for _, name := range slices.Concat(first, spares) {
+			if luns[name] = pooltest.NewLUN(pooltest.Standard, name, lunSize); strings.Contains(name, ":") {
+				luns[name] = pooltest.NewLUN(pooltest.Disk, "", lunSize)
+			}
+			b.setRules(name)
+		}
+		b.makePool(copies, first...)
+		f(b)
+	})
+}
+
+func (b *bed) addSpare(names ...string) {
+	for _, name := range names {
+		n, node := newLUN(name, "a")
+		require.NoError(b, b.nodes[node].AddLUN(b.Context(), "p", n))
+	}
+	time.Sleep(5 * time.Second)
+}
+
+// placesOf lists the LUNs of a volume's legs, with the state of those that are not current.
+func (b *bed) placesOf(volume string) string {
+	var all []string
+	s := b.state()
+	for _, g := range s.Find("p", volume).Legs {
+		for _, id := range g.LUNs() {
+			if g.State != catalog.Removed {
+				all = append(all, strings.TrimSuffix(fmt.Sprint(s.LUNs[id], " ", g.State), " current"))
+			}
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, ", ")
+}
+
+func (b *bed) awaitPlaces(volume, want string) {
+	b.Helper()
+	for end := time.Now().Add(4 * time.Minute); b.placesOf(volume) != want && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	require.Equal(b, want, b.placesOf(volume), "the copies of %s", volume)
+}
+
+// keepCopies fails the test if a volume ever has current copies in fewer domains than it should.
+func (b *bed) keepCopies() {
+	b.Cluster.Log.Observe(func(s *catalog.State, _ *catalog.Change) {
+		for _, v := range s.Volumes {
+			domains := map[string]bool{}
+			for _, g := range v.Legs {
+				if g.State == catalog.Current {
+					domains[g.Domain] = true
+				}
+			}
+			if problems := s.Check("p"); len(domains) < v.Copies || len(problems) > 0 {
+				b.Errorf("%s has %d copies; %v", v.Name, len(domains), problems)
+			}
+		}
+	})
+}
+
+// createFilled makes a volume whose first blocks of each MiB hold its number.
+func (b *bed) createFilled(node, name string) *clusterpool.Disk {
+	d := b.create(node, name)
+	for i := range uint64(4) {
+		require.NoError(b, block.Do(d, &block.Request{Op: block.Write, FUA: true, Offset: i << 20, Length: 1 << 20, Pieces: slices.Repeat([][]byte{filled(byte(i + 1))}, 256)}))
+	}
+	return d
+}
+
+func (b *bed) expectFilled(d block.Disk) {
+	b.Helper()
+	for i := range uint64(4) {
+		b.expect(d, i<<20+blockSize, byte(i+1))
+	}
+}
+
+func (b *bed) evacuation(lun string) clusterpool.Evacuation {
+	return b.nodes["c"].Evacuation(b.state(), b.lun(lun))
+}
+
+func (b *bed) awaitHalfMoved(lun string) {
+	b.Helper()
+	b.await("progress", time.Minute, func() bool { e := b.evacuation(lun); return e.Left > 0 && e.Left < e.Total*3/4 })
+}
+
+func TestEvacuation(t *testing.T) {
+	for name, c := range map[string]struct {
+		copies        int
+		first, spares []string
+		what, want    string
+	}{
+		"one copy within its array":      {1, []string{"x/1"}, []string{"x/2", "y/1"}, "x/1", "x/2"},
+		"one copy to another array":      {1, []string{"x/1"}, []string{"x/2", "y/1"}, "x", "y/1"},
+		"a mirror within its node":       {2, []string{"a:d", "b:d"}, []string{"b:e", "c:d"}, "b:d", "a:d, b:e"},
+		"a mirror to another node":       {2, []string{"a:d", "b:d"}, []string{"a:e", "c:d"}, "b", "a:d, c:d"},
+		"three copies within their node": {3, []string{"a:d", "b:d", "c:d"}, []string{"a:e"}, "a:d", "a:e, b:d, c:d"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLifeBed(t, c.copies, c.first, c.spares, func(b *bed) {
+				d := b.createFilled("a", "v")
+				require.NoError(b, b.createFilled("b", "idle").Close())
+				b.addSpare(c.spares...)
+				b.keepCopies()
+				require.NoError(b, b.nodes["c"].Evacuate(b.Context(), "p", c.what))
+				for i := range uint64(40) { // it grows meanwhile
+					require.NoError(b, block.Do(d, &block.Request{Op: block.Write, FUA: true, Offset: 4<<20 + i<<16, Length: 1 << 16, Pieces: slices.Repeat([][]byte{filled(9)}, 16)}))
+					time.Sleep(time.Second)
+				}
+				b.awaitPlaces("v", c.want)
+				b.awaitPlaces("idle", c.want)
+				for _, name := range c.first {
+					if strings.HasPrefix(name, c.what) {
+						require.Zero(b, b.evacuation(name).Left)
+						require.NoError(b, b.nodes["a"].RemoveLUN(b.Context(), "p", name))
+					}
+					b.luns[name].SetPower(false)
+				}
+				b.Cluster.Log.Observe(func(*catalog.State, *catalog.Change) {})
+				b.expectFilled(d)
+				for i := range uint64(40) {
+					b.expect(d, 4<<20+i<<16, 9)
+				}
+				b.expectFilled(b.open("c", "idle"))
+			})
+		})
+	}
+}
+
+func TestEvacuationChecksRoomFirst(t *testing.T) {
+	inLifeBed(t, 2, []string{"a:d", "b:d"}, []string{"b:e"}, func(b *bed) {
+		for _, name := range []string{"v", "w"} {
+			require.NoError(b, b.createFilled("a", name).Close())
+		}
+		require.ErrorContains(b, b.nodes["a"].Evacuate(b.Context(), "p", "b:d"), "needs 2 places for its copies, and only node a would be left")
+		require.ErrorIs(b, b.nodes["a"].Evacuate(b.Context(), "p", "b:x"), catalog.ErrNotFound)
+		b.luns["b:e"].Grow(uint64(b.volume("v").Length+8) << 20)
+		b.addSpare("b:e")
+		require.ErrorContains(b, b.nodes["a"].Evacuate(b.Context(), "p", "b:d"), "no room for copies of")
+		require.Equal(b, catalog.Active, b.lun("b:d").State)
+		b.luns["b:e"].Grow(lunSize)
+		time.Sleep(10 * time.Second)
+		require.NoError(b, b.nodes["a"].Evacuate(b.Context(), "p", "b:d"))
+		b.awaitHalfMoved("b:d")
+		require.Empty(b, b.evacuation("b:d").Obstacle)
+		b.luns["b:e"].SetPower(false)
+		b.await("an obstacle", time.Minute, func() bool { return b.evacuation("b:d").Obstacle != "" })
+		require.Equal(b, 2, b.nodes["a"].AvailableCopies(b.volume("w")))
+	})
+}
+
+func TestCancelledEvacuationStopsItsResync(t *testing.T) {
+	inLifeBed(t, 1, []string{"x/1"}, []string{"x/2"}, func(b *bed) {
+		d := b.createFilled("a", "v")
+		b.addSpare("x/2")
+		require.NoError(b, b.nodes["a"].Evacuate(b.Context(), "p", "x/1"))
+		b.awaitHalfMoved("x/1")
+		require.NoError(b, b.nodes["b"].Activate(b.Context(), "p", "x/1"))
+		b.await("an empty LUN", 5*time.Second, func() bool { return b.lun("x/2").FreeSlabs() == b.lun("x/2").Slabs })
+		require.Equal(b, "x/1", b.placesOf("v"))
+		require.NotContains(b, strings.Join(b.logged(), "\n"), "degraded")
+		b.expectFilled(d)
+	})
+}
+
+func TestEvacuationSurvivesMigrationAndPowerCut(t *testing.T) {
+	inLifeBed(t, 1, []string{"x/1"}, []string{"x/2"}, func(b *bed) {
+		d := b.createFilled("a", "v")
+		b.addSpare("x/2")
+		require.NoError(b, b.nodes["a"].Evacuate(b.Context(), "p", "x/1"))
+		b.awaitHalfMoved("x/1")
+		to := b.arrive("b")
+		b.handOver(d, to, "b")
+		b.put(to, 0, 7)
+		b.powerCut("b")
+		d = b.failOver("c")
+		b.awaitPlaces("v", "x/2")
+		b.luns["x/1"].SetPower(false)
+		b.expect(d, 0, 7)
+		b.expectFilled(d)
+	})
+}
+
+func TestEvacuationUnderReaders(t *testing.T) {
+	inLifeBed(t, 1, []string{"x/1"}, []string{"y/1"}, func(b *bed) {
+		require.NoError(b, b.createFilled("a", "v").Close())
+		reader, err := b.pool("b").OpenReadOnly("v")
+		require.NoError(b, err)
+		defer reader.Close()
+		b.addSpare("y/1")
+		require.NoError(b, b.nodes["a"].Replace(b.Context(), b.lun("x/1"), b.lun("y/1").ID))
+		b.await("one LUN", 2*time.Minute, func() bool { b.expectFilled(reader); return len(b.state().LUNs) == 1 })
+		b.expectFilled(reader)
+	})
+}
+
+func TestFailByHand(t *testing.T) {
+	inLifeBed(t, 2, []string{"a:d", "b:d"}, nil, func(b *bed) {
+		d := b.createFilled("a", "v")
+		require.NoError(b, b.createFilled("b", "idle").Close())
+		require.ErrorContains(b, b.nodes["c"].Fail(b.Context(), "p", "a:d", "b:d"), "only current copy")
+		require.NoError(b, b.nodes["c"].Fail(b.Context(), "p", "a:d"))
+		require.ErrorContains(b, b.nodes["c"].Fail(b.Context(), "p", "b:d"), "only current copy")
+		b.awaitPlaces("v", "a:d stale, b:d")
+		b.awaitPlaces("idle", "a:d stale, b:d")
+		time.Sleep(10 * time.Second)
+		requests := b.countRequests("a:d", 0)
+		b.put(d, 0, 7)
+		b.expectFilled(d)
+		require.NoError(b, b.pool("a").Create("new", volumeSize))
+		time.Sleep(time.Minute)
+		require.Zero(b, requests.Load(), "requests to the failed disk")
+
+		require.NoError(b, b.nodes["c"].Activate(b.Context(), "p", "a:d"))
+		for _, name := range []string{"v", "idle", "new"} {
+			b.awaitPlaces(name, "a:d, b:d")
+		}
+		b.luns["b:d"].SetPower(false)
+		b.expect(d, 0, 7)
+	})
+}
+
+// An idle volume keeps its current leg on a dead disk, so the catalog alone cannot refuse this.
+func TestFailNeedsAnotherCopyThatAnswers(t *testing.T) {
+	inLifeBed(t, 2, []string{"a:d", "b:d"}, nil, func(b *bed) {
+		require.NoError(b, b.createFilled("a", "v").Close())
+		b.luns["b:d"].SetPower(false)
+		require.ErrorContains(b, b.nodes["a"].Fail(b.Context(), "p", "a:d"), "no other copy of that can be read now")
+	})
+}
+
+func TestSecondDiskOfANodeIsASpare(t *testing.T) {
+	for _, atOnce := range []bool{false, true} {
+		inLifeBed(t, 2, []string{"a:d", "b:d"}, []string{"b:e"}, func(b *bed) {
+			d := b.createFilled("a", "v")
+			require.NoError(b, b.createFilled("b", "idle").Close())
+			b.addSpare("b:e")
+			require.ErrorContains(b, b.nodes["a"].Rebuild(b.Context(), "p"), "all disks and LUNs of pool p answer")
+			b.luns["b:d"].SetPower(false)
+			b.put(d, 0, 7)
+			time.Sleep(3 * time.Minute)
+			require.Equal(b, "a:d, b:d stale", b.placesOf("v"), "the disk may come back")
+			if atOnce {
+				require.NoError(b, b.nodes["a"].Rebuild(b.Context(), "p"))
+			} else {
+				time.Sleep(7 * time.Minute)
+			}
+			b.awaitPlaces("v", "a:d, b:e")
+			b.awaitPlaces("idle", "a:d, b:e")
+			b.luns["b:d"].SetPower(true)
+			b.await("an active and empty disk", time.Minute, func() bool {
+				l := b.lun("b:d")
+				return l.State == catalog.Active && l.FreeSlabs() == l.Slabs
+			})
+			b.luns["a:d"].SetPower(false)
+			b.expect(d, 0, 7)
+		})
+	}
+}
+
+func TestReplacement(t *testing.T) {
+	for _, old := range []string{"living", "dead", "failed"} {
+		t.Run(old, func(t *testing.T) {
+			inLifeBed(t, 2, []string{"a:d", "b:d"}, []string{"b:e", "b:f"}, func(b *bed) {
+				d := b.createFilled("a", "v")
+				b.luns["b:f"].Grow(2 * lunSize) // the emptiest, and not the successor
+				b.addSpare("b:e")
+				switch old {
+				case "living":
+					b.keepCopies()
+				case "dead":
+					b.luns["b:d"].SetPower(false)
+				default:
+					require.NoError(b, b.nodes["a"].Fail(b.Context(), "p", "b:d"))
+					b.await("a rebuild", time.Minute, func() bool { return b.volume("v").Count(catalog.Empty) == 1 })
+				}
+				b.addSpare("b:f")
+				require.ErrorIs(b, b.nodes["a"].Replace(b.Context(), b.lun("b:d"), b.lun("b:d").ID), catalog.ErrInvalid)
+				require.NoError(b, b.nodes["a"].Replace(b.Context(), b.lun("b:d"), b.lun("b:e").ID))
+				b.await("a removed disk", 2*time.Minute, func() bool { return len(b.state().LUNs) == 3 })
+				require.Equal(b, "a:d, b:e", b.placesOf("v"))
+				b.expectFilled(d)
+				require.NoError(b, d.Close())
+				time.Sleep(10 * time.Second)
+				b.check("a")
+			})
+		})
+	}
+}
+
+// countRequests gives a LUN a latency, and counts its reads and writes from now on.
+func (b *bed) countRequests(lun string, latency time.Duration) *atomic.Int64 {
+	var n atomic.Int64
+	b.setRules(lun, func(*pooltest.Command) (pooltest.Timing, bool) {
+		n.Add(1)
+		return pooltest.Timing{Run: latency}, true
+	})
+	return &n
+}
+
+func TestReadsAvoidASlowDiskUntilItRecovers(t *testing.T) {
+	inLifeBed(t, 2, []string{"a:d", "b:d"}, nil, func(b *bed) {
+		d := b.createFilled("a", "v")
+		read := func(length time.Duration) (slowest time.Duration, n int64) {
+			for end := time.Now().Add(length); time.Now().Before(end); n++ {
+				began := time.Now()
+				b.expect(d, 0, 1)
+				slowest = max(slowest, time.Since(began))
+				time.Sleep(500 * time.Millisecond)
+			}
+			return slowest, n
+		}
+		slow := func() bool { return b.nodes["a"].Route(b.lun("a:d").ID).Latency.Slow }
+		b.countRequests("a:d", 1500*time.Millisecond)
+		read(30 * time.Second)
+		slowest, _ := read(3 * time.Minute)
+		require.Less(b, slowest, 10*time.Millisecond)
+		require.True(b, slow())
+		require.Equal(b, "a:d, b:d", b.placesOf("v"), "it keeps its copy")
+
+		near := b.countRequests("a:d", time.Millisecond)
+		read(time.Minute)
+		require.False(b, slow())
+		near.Store(0)
+		_, n := read(10 * time.Second)
+		require.GreaterOrEqual(b, near.Load(), n)
+	})
+}
+
+// The reserve of a volume lies on a second LUN, and goes back when the pool is short of space.
+func TestLUNIsRemovedAfterAVolumeHasLeftIt(t *testing.T) {
+	inLifeBed(t, 1, []string{"x/1"}, []string{"x/2"}, func(b *bed) {
+		const size = 2 * lunSize
+		require.NoError(b, b.pool("a").Create("v", size))
+		require.NoError(b, b.pool("a").Create("w", size))
+		d := b.open("a", "v")
+		b.addSpare("x/2")
+		fill := func(d block.Disk, until func() bool) {
+			for at := uint64(0); !until(); at += 1 << 20 {
+				require.NoError(b, block.WriteAt(d, slices.Repeat(filled(1), 256), at))
+				time.Sleep(2 * time.Second)
+			}
+		}
+		spans := func() bool { return len(b.volume("v").Legs[0].LUNs()) == 2 }
+		fill(d, spans)
+		w := b.open("a", "w")
+		fill(w, func() bool { return !spans() })
+		require.NoError(b, w.Close())
+		require.NoError(b, b.pool("a").Delete("w"))
+		require.NoError(b, b.nodes["a"].RemoveLUN(b.Context(), "p", "x/2"))
+		time.Sleep(time.Minute)
+		b.put(d, 0, 2)
+		require.NoError(b, block.Sync(d))
+	})
+}
