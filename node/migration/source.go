@@ -86,7 +86,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		}
 		var sent migrate.Outgoing = out
 		if live, ok := out.(*vm.Outgoing); ok {
-			sent = vm.Handover{Outgoing: live}
+			sent = live.Handover()
 		} else {
 			o.ReportDowntime = nil
 		}

@@ -9,6 +9,7 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/storage/clusterpool"
 )
 
 // haState is the part of a VM that only an HA VM has.
@@ -177,12 +178,18 @@ func (s *haState) reportStartFailure(why error) {
 // Handover is the source side of a live migration.
 type Handover struct{ *Outgoing }
 
+// Handover prepares the VM's cluster volumes for a short freeze.
+func (o *Outgoing) Handover() Handover {
+	o.vm.backends.volumes.each((*clusterpool.Disk).Hurry)
+	return Handover{o}
+}
+
 // AwaitCluster leaves the outcome to the cluster: HA.Run resumes the VM here, and HA.Destroy removes it.
 func (o *Outgoing) AwaitCluster() Handover {
 	o.vm.mu.Lock()
 	defer o.vm.mu.Unlock()
 	o.vm.ha.Load().outgoing = o
-	return Handover{o}
+	return o.Handover()
 }
 
 // Freeze pauses the VM, and quiesces the images and cluster volumes that the destination takes over.

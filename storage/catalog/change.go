@@ -34,6 +34,9 @@ type Change struct {
 	Share   *Share   `json:"share,omitempty"`
 	Drop    []LegRef `json:"drop,omitempty"`
 	Join    *LegRef  `json:"join,omitempty"`
+
+	Integrity *SetIntegrity `json:"integrity,omitempty"`
+	Damage    *Damage       `json:"damage,omitempty"`
 }
 
 // Errors of Apply, which wraps them with details.
@@ -99,6 +102,10 @@ func (s *State) apply(c *Change) error {
 		return nil
 	case c.Join != nil:
 		return s.join(c.From, c.Join)
+	case c.Integrity != nil:
+		return s.setIntegrity(c.Integrity)
+	case c.Damage != nil:
+		return s.noteDamage(c.Damage)
 	}
 	return fmt.Errorf("%w: an empty change of the cluster pools", ErrInvalid)
 }

@@ -174,7 +174,7 @@ func (s *State) updateLegs(v *Volume, u *Update) error {
 	case u.Grant != nil:
 		return s.grant(v, u.Grant)
 	case u.Shorten != 0:
-		s.shorten(v, u.Shorten)
+		s.shorten(v, max(u.Shorten, v.Checksums.Slabs))
 	case u.AddLeg != nil:
 		if v.Deleting || !s.addLeg(v, Empty, "", *u.AddLeg) {
 			return fmt.Errorf("another copy of volume %s: %w", v.FullName(), ErrNoSpace)

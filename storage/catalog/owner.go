@@ -47,11 +47,14 @@ func (s *State) takeOver(v *Volume, to string, h Holder) {
 			s.fenceLeg(&v.Legs[i], v.Owner)
 		}
 		// A repair writes to a current leg only what another one has.
-		v.Unequal = v.Unequal || v.Holder.Kind != Repair && v.Count(Current) > 1
+		v.Unequal = v.Unequal || v.Holder.Kind != Repair && v.DiffersAfterCrash()
 	}
 	s.handOver(v, to, h, false)
 	v.Handed = false
 }
+
+// DiffersAfterCrash reports whether a volume has several current legs or checksums, which may then disagree.
+func (v *Volume) DiffersAfterCrash() bool { return v.Count(Current) > 1 || v.Checksums.Salt != 0 }
 
 // handOver gives a volume a new owner, or none. The last one has no write in flight.
 func (s *State) handOver(v *Volume, to string, h Holder, migrated bool) {
@@ -93,6 +96,9 @@ type Update struct {
 	KeepCopies bool `json:"keepCopies,omitempty"`
 
 	Unreadable *[]BadRange `json:"unreadable,omitempty"` // replaces the volume's
+	// Checksums gives a volume its checksums, and begins a scrub; or says that they are complete.
+	Checksums *Checksums `json:"checksums,omitempty"`
+	Scrub     *Scrub     `json:"scrub,omitempty"`
 
 	Content *Content `json:"content,omitempty"` // also completes the volume
 	Seal    bool     `json:"seal,omitempty"`
@@ -135,6 +141,7 @@ func (s *State) update(from string, u *Update) error {
 	if v.Serial = u.Serial; u.Unreadable != nil {
 		v.Unreadable = append([]BadRange(nil), *u.Unreadable...)
 	}
+	v.updateIntegrity(u)
 	if c := u.Content; c != nil {
 		if v.Size == c.Was || v.Size < c.Size {
 			v.Size = c.Size

@@ -25,6 +25,8 @@ type LUN struct {
 	Slabs uint32 `json:"slabs,omitempty"`
 	Free  []Span `json:"free,omitempty"` // in ascending order
 
+	Errors Errors `json:"errors,omitzero"`
+
 	Routes  map[string]Route  `json:"routes,omitempty"`  // the current one of each node
 	Retired []Route           `json:"retired,omitempty"` // and not closed yet
 	Last    map[string]uint32 `json:"last,omitempty"`    // the number of each node's last route

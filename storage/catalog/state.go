@@ -56,6 +56,8 @@ type Pool struct {
 	Era uint32 `json:"era,omitempty"`
 	// Adopting says that its volumes have yet to be read from the LUNs, so no slab is free.
 	Adopting bool `json:"adopting,omitempty"`
+
+	Integrity Integrity `json:"integrity,omitzero"`
 }
 
 // MaxCopies is the most current legs that a volume is asked to have.

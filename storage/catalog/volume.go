@@ -25,10 +25,13 @@ type Volume struct {
 	Legs     []Leg  `json:"legs"`
 	LastLeg  uint32 `json:"lastLeg"`
 	// Unequal says that an owner has stopped with writes in flight, so the current legs may differ in
-	// the marked regions.
+	// the marked regions, from each other and from their checksums.
 	Unequal bool `json:"unequal,omitempty"`
 	// Unreadable are the sectors that a resync had to leave out.
 	Unreadable []BadRange `json:"unreadable,omitempty"`
+	Scrub      Scrub      `json:"scrub,omitzero"`
+	// Damaged says that a block without a sound copy was found by the last scrub or since.
+	Damaged bool `json:"damaged,omitempty"`
 	// Stamped is what the last owner has left in the headers of the legs; zero if that is not known.
 	// Earlier versions drop it, so Apply never depends on it.
 	Stamped Stamp `json:"stamped,omitzero"`
@@ -54,6 +57,8 @@ type Description struct {
 	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
 	Base   ID     `json:"base,omitempty"`   // the template of a linked clone
 	Sealed bool   `json:"sealed,omitempty"` // it is not written, and can have linked clones
+
+	Checksums Checksums `json:"checksums,omitzero"`
 }
 
 // BadRange is sectors of a volume's private pool that only one leg may hold, since it could not be read
@@ -160,6 +165,9 @@ func (s *State) create(from string, c *Create) error {
 		return err
 	}
 	v := &Volume{ID: c.ID, Pool: c.Pool, Description: c.Description, Incomplete: true, Length: 1, Owner: from, Holder: Holder{Kind: Task}, Epoch: s.Clock}
+	if c.Checksums.Salt != 0 || p.Integrity.NoChecksums { // else it may be made at level 0.3
+		v.Scrub = Scrub{Round: p.Integrity.Round, Done: true}
+	}
 	for range c.Copies {
 		if !s.addLeg(v, Current, from, c.Avoid) {
 			break // the owner of the day adds the others when there is room

@@ -34,7 +34,7 @@ func (m *Manager) CreatePool(ctx context.Context, name string, copies int) error
 	if err := checkPoolName(name); err != nil {
 		return err
 	}
-	return m.propose(ctx, &catalog.Change{CreatePool: &catalog.Pool{ID: newID(), Name: name, Copies: copies}})
+	return m.propose(ctx, &catalog.Change{CreatePool: &catalog.Pool{ID: newID(), Name: name, Copies: copies, Integrity: m.newIntegrity()}})
 }
 
 // DeletePool forgets a pool without volumes, and its trash. Its LUNs keep their headers and their

@@ -43,10 +43,10 @@ func (r *repairer) copyAroundErrors(skip bool, copy func() error) error {
 	m := r.legs.mirror
 	policy := mirror.ErrorPolicy{Skip: skip}
 	if r.content != nil {
-		policy.Unused = r.content.pool.Unused
+		policy.Unused, policy.Holds = r.content.pool.Unused, r.content.pool.Holds
 	} else if inner, err := pool.OpenElastic(m, pool.Elastic{Account: r.manager.env.Account, ReadOnly: true}); err == nil {
 		defer inner.Close()
-		policy.Unused = inner.Unused
+		policy.Unused, policy.Holds = inner.Unused, inner.Holds
 	}
 	m.SetErrorPolicy(policy)
 	err := copy()

@@ -25,7 +25,7 @@ type Report struct {
 
 // Check proves a pool while it is in use: that no slab has two owners, that the LUNs alone give the
 // volumes of the catalog, and that the map of each unused volume is sound. With data it also reads all
-// current legs of these, and compares them.
+// current legs of these, repairs what it can, and compares them.
 func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, error) {
 	before := m.State()
 	p := before.Pools[name]
@@ -95,12 +95,25 @@ func compareLabels(v *catalog.Volume, f *slab.Found) (problems []string) {
 	return problems
 }
 
-// openLegAlone opens the private pool on one leg, for reading.
-func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
-	alone := mirror.New(mirror.Config{Sector: l.set.pool.Sector, Region: l.set.size.Region(), Repair: func(*mirror.Leg, error) bool { return false }})
+// mirrorOf returns a mirror that reads one leg, and verifies nothing.
+func mirrorOf(v *catalog.Volume, l *leg) *mirror.Mirror {
+	alone := mirror.New(mirror.Config{
+		ID: uint64(v.ID), Sector: l.set.pool.Sector, Region: slab.Size(l.set.pool.Slab).Region(), BitmapBytes: slab.DataOffset - slab.BitmapOffset,
+		Repair: func(*mirror.Leg, error) bool { return false }, Judge: pool.NewJudge(v.Extent),
+	})
 	alone.Attach(&l.mirror, true)
 	alone.SetSize(l.mirror.Data.Info().Size)
 	loadBadRanges(alone, v)
+	return alone
+}
+
+// openLegAlone opens the private pool on one leg, for reading.
+func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
+	return m.openOn(v, l, mirrorOf(v, l))
+}
+
+// openOn is openLegAlone with the leg's mirror.
+func (m *Manager) openOn(v *catalog.Volume, l *leg, alone *mirror.Mirror) (*content, error) {
 	c, err := m.newContent(v, alone, false)
 	if err != nil {
 		return nil, err
@@ -118,9 +131,15 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 	if err != nil {
 		return nil, err
 	}
-	// Reading the metadata through the mirror repairs it. Nothing else does that for a template.
-	if inner, err := pool.OpenElastic(o.legs.mirror, pool.Elastic{Account: o.manager.env.Account, ReadOnly: true}); err == nil {
-		_ = inner.Close() // it has written nothing
+	// Reading the metadata through the mirror repairs it.
+	_ = o.withPool(func(inner *pool.Pool) error { // each leg alone says why it does not open
+		if data {
+			problems, err = o.repairData(ctx, inner)
+		}
+		return nil
+	})
+	if err != nil {
+		return problems, err
 	}
 	own := *v
 	own.Base, own.Key = 0, "" // its template is checked by itself, and ciphertext compares as well
@@ -148,6 +167,25 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 		}
 	}
 	return problems, nil
+}
+
+// repairData scrubs a volume at once, and returns what that has found.
+func (o *owned) repairData(ctx context.Context, inner *pool.Pool) (problems []string, err error) {
+	var found mirror.Findings
+	for at, size := uint64(0), o.legs.mirror.Size(); at < size && err == nil; at += scrubChunk {
+		var more mirror.Findings
+		if more, err = o.legs.mirror.Scrub(at, min(scrubChunk, size-at), inner.Holds); err == nil {
+			err = ctx.Err()
+		}
+		found.Add(more)
+	}
+	if found.Repaired > 0 {
+		problems = append(problems, fmt.Sprintf("%d of its blocks were damaged on one copy, and are repaired now", found.Repaired))
+	}
+	if found.Lost > 0 {
+		problems = append(problems, fmt.Sprintf("%d of its blocks have no sound copy", found.Lost))
+	}
+	return problems, err
 }
 
 // compareData reads a disk of the private pool from all legs.

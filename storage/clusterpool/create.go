@@ -46,7 +46,7 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 	}
 	capacity, _ := p.Space()
 	d.Extent = cmp.Or(d.Extent, min(pool.DefaultExtent(cmp.Or(d.Size, capacity)), maxExtent))
-	d.Copies = cmp.Or(d.Copies, record.Copies)
+	d.Copies, d.Checksums = cmp.Or(d.Copies, record.Copies), m.newChecksums(&record)
 	p.awaitRoutes()
 	for {
 		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}

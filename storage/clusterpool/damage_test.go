@@ -12,6 +12,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/checksum"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/clusterpool/slab"
 	slots "ringo/storage/state"
@@ -20,7 +21,8 @@ import (
 // The disks of the nodes a and b. Each node reads its own.
 const nearDisk, farDisk = "a:d", "b:d"
 
-const poolHead = 256 << 10
+// The private pool of a new volume begins after the first segment of its checksums, and with a head of metadata.
+const poolStart, poolHead = slab.DataOffset + checksum.SegmentSize, 256 << 10
 
 func onOwnDisks(t *testing.T, f func(*bed)) {
 	inBed(t, pooltest.Standard, 2, []string{nearDisk, farDisk}, f)
@@ -35,7 +37,7 @@ func (b *bed) legStart(lun string) uint64 {
 
 // headBlocks returns the offsets of the blocks in the first head of v's private pool that begin with a text.
 func (b *bed) headBlocks(lun, text string) (all []uint64) {
-	start, data := b.legStart(lun)+slab.DataOffset, make([]byte, poolHead)
+	start, data := b.legStart(lun)+poolStart, make([]byte, poolHead)
 	require.NoError(b, block.ReadAt(b.luns[lun].Inspect(), data, start))
 	for at := 0; at < poolHead; at += blockSize {
 		if bytes.HasPrefix(data[at:], []byte(text)) {
@@ -74,7 +76,7 @@ var metadataDamage = map[string]func(b *bed, lun string) (do func()){
 	},
 	"header, bitmap and head are unreadable": func(b *bed, lun string) func() {
 		return func() {
-			for at := uint64(0); at < slab.DataOffset+poolHead; at += blockSize {
+			for at := uint64(0); at < poolStart+poolHead; at += blockSize {
 				b.luns[lun].Spoil(b.legStart(lun) + at)
 			}
 		}
@@ -175,7 +177,7 @@ func TestBadSectorsThatNobodyNeedsStopNothing(t *testing.T) {
 		for at := uint64(0); at < megabyte; at += blockSize {
 			require.NoError(b, block.ReadAt(b.luns[nearDisk].Inspect(), data, start+at))
 			// The journal's first copy has to tell where that ends.
-			if at < slab.DataOffset || data[0] == 0 && at >= slab.DataOffset+poolHead/2 {
+			if at < slab.DataOffset || data[0] == 0 && at >= poolStart+poolHead/2 {
 				b.luns[nearDisk].Spoil(start + at)
 			}
 		}
@@ -196,7 +198,7 @@ func TestBadSectorInAMarkedRegionFailsNoOtherRead(t *testing.T) {
 	onOwnDisks(t, func(b *bed) {
 		b.put(b.create("c", "v"), blockSize, 7)
 		for _, lun := range []string{nearDisk, farDisk} {
-			b.luns[lun].Spoil(b.legStart(lun) + slab.DataOffset + poolHead + 4*blockSize)
+			b.luns[lun].Spoil(b.legStart(lun) + poolStart + poolHead + 4*blockSize)
 		}
 		b.powerCut("c")
 		b.expect(b.failOver("a"), blockSize, 7)
@@ -232,7 +234,7 @@ func TestDamagedNVRAMOnOneLeg(t *testing.T) {
 			time.Sleep(time.Second)
 			legs := b.state().Volumes[id].Legs
 			near := legs[slices.IndexFunc(legs, func(g catalog.Leg) bool { return b.lunOf(g) == b.luns[nearDisk] })]
-			start := slab.Size(b.state().Pools["p"].Slab).Offset(near.Runs[0].First) + slab.DataOffset + poolHead
+			start := slab.Size(b.state().Pools["p"].Slab).Offset(near.Runs[0].First) + poolStart + poolHead
 			b.luns[nearDisk].Corrupt(start+at, func(data []byte) { data[2] ^= 4 })
 
 			requireNewer(b.nodes["a"].ReadNVRAM(id))

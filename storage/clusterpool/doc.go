@@ -3,14 +3,14 @@
 //
 //	storage/pool     thin extents and snapshots of one volume
 //	storage/crypt    in an encrypted pool (volumekey.go)
-//	storage/clusterpool/mirror   its legs
+//	storage/clusterpool/mirror   its legs and their checksums
 //	storage/clusterpool/slab     the slabs of each leg
 //	storage/clusterpool/route    the routes to their LUNs
 //
 // A volume is open for its one owner (owned.go), or for readers on any number of nodes (shared.go).
 // Both have its legs as a legSet. The owner takes slabs ahead of its writes (space.go), drops legs that
 // fail (stamp.go, monitor.go) and brings them back (repair.go). Volumes that nobody uses get an owner
-// for their repair (housekeeping.go).
+// for their repair (housekeeping.go) and their scrub (scrub.go).
 //
 // docs/internals/cluster-pools.md has the promises and the rules that keep them. Package pooltest
 // runs nodes without a cluster, for tests.

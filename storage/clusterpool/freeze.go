@@ -67,7 +67,7 @@ func (f *freezer) begin() uint64 {
 
 var errThawed = errors.New("the migration has ended meanwhile")
 
-// freeze commits the journal, waits for the writes that were aborted, and then holds all others: those
+// freeze commits the journal, waits for the writes that were aborted, stores the checksums, and then holds all others: those
 // of the upkeep can stop anywhere, as at a crash.
 func (o *owned) freeze(ctx context.Context, attempt uint64) error {
 	f, p := &o.freezer, o.content.pool
@@ -76,6 +76,11 @@ func (o *owned) freeze(ctx context.Context, attempt uint64) error {
 	err := p.Freeze()
 	if err == nil {
 		o.legs.mirror.Drain()
+		if err = o.legs.mirror.StoreChecksums(); err != nil {
+			p.Thaw()
+		}
+	}
+	if err == nil {
 		f.mu.Lock()
 		if f.frozen = f.attempt == attempt; f.frozen {
 			o.legs.setFrozen(true)
@@ -98,6 +103,7 @@ func (o *owned) freeze(ctx context.Context, attempt uint64) error {
 }
 
 func (o *owned) thaw() {
+	o.hurried.Store(false)
 	f := &o.freezer
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,16 +25,17 @@ const (
 // catalog settles their races.
 type housekeeper struct {
 	*Manager
-	orphans   map[catalog.ID]time.Time // since when
-	failed    map[catalog.ID]time.Time // when a repair last failed
-	repairing chan struct{}            // is closed when the current repair has ended
+	orphans map[catalog.ID]time.Time // since when
+	failed  map[catalog.ID]time.Time // when a repair last failed
+	// scrubFailed is the same for scrubs.
+	scrubFailed map[catalog.ID]time.Time
 }
 
 func (h *housekeeper) run() {
 	chores := h.chores.Watch()
 	defer chores.Close()
-	h.failed, h.repairing = map[catalog.ID]time.Time{}, make(chan struct{})
-	close(h.repairing)
+	h.failed, h.scrubFailed = map[catalog.ID]time.Time{}, map[catalog.ID]time.Time{}
+	repairing, scrubbing := make(turn, 1), make(turn, 1)
 	for {
 		select {
 		case <-time.After(choreInterval/2 + rand.N(choreInterval)):
@@ -47,15 +48,22 @@ func (h *housekeeper) run() {
 		h.followLUNs(s)
 		h.tidy(s)
 		h.retries.expire(s)
-		select {
-		case <-h.repairing:
-			h.repairing = make(chan struct{})
-			h.work.Go(func() {
-				defer close(h.repairing)
-				h.repairIdle()
-			})
-		default:
-		}
+		h.reportDamage()
+		h.startScrubs(s)
+		h.goUnlessRunning(repairing, h.repairIdle)
+		h.goUnlessRunning(scrubbing, h.scrubIdle)
+	}
+}
+
+// goUnlessRunning starts a chore that may take hours, unless it still has its turn.
+func (h *housekeeper) goUnlessRunning(t turn, chore func()) {
+	select {
+	case t <- struct{}{}:
+		h.work.Go(func() {
+			defer t.give()
+			chore()
+		})
+	default:
 	}
 }
 

@@ -17,20 +17,23 @@ import (
 
 // legSet is the legs of a volume that this node has open, and their mirror.
 type legSet struct {
-	manager *Manager
-	id      catalog.ID
-	name    string // POOL/NAME, for the log
-	pool    catalog.Pool
-	size    slab.Size
-	mirror  *mirror.Mirror
-	epoch   atomic.Uint64 // in which this node owns the volume; 0 while it only reads
-	life    context.Context
-	end     context.CancelFunc
-	stamper stamper
+	manager  *Manager
+	id       catalog.ID
+	name     string // POOL/NAME, for the log
+	pool     catalog.Pool
+	layout   atomic.Pointer[slab.Layout]
+	mirror   *mirror.Mirror
+	epoch    atomic.Uint64 // in which this node owns the volume; 0 while it only reads
+	life     context.Context
+	end      context.CancelFunc
+	stamper  stamper
+	findings findings
 	// storeBadRanges is that of the owner; nil for a reader, which never writes.
 	storeBadRanges func() error
 
 	following sync.Mutex // serializes follow, so that slabs never go back to an older state
+	// verifying is what a reader's mirror was last told. following protects it.
+	verifying catalog.Checksums
 
 	mu     sync.Mutex // protects the fields below
 	legs   []*leg     // replaced, never modified
@@ -39,23 +42,16 @@ type legSet struct {
 
 func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 	p := s.Pools[v.Pool]
-	set := &legSet{manager: m, id: v.ID, name: v.FullName(), pool: *p, size: slab.Size(p.Slab)}
+	set := &legSet{manager: m, id: v.ID, name: v.FullName(), pool: *p}
+	set.setLayout(v)
 	set.life, set.end = context.WithCancel(m.life)
 	set.stamper.set = set
 	set.mirror = mirror.New(mirror.Config{
-		ID: uint64(v.ID), Sector: p.Sector, Region: set.size.Region(), BitmapBytes: slab.DataOffset - slab.BitmapOffset,
+		ID: uint64(v.ID), Sector: p.Sector, Region: slab.Size(p.Slab).Region(), BitmapBytes: slab.DataOffset - slab.BitmapOffset,
 		Drop: func(l *mirror.Leg, cause error) error {
 			return set.drop(set.find(func(x *leg) bool { return &x.mirror == l }), cause)
 		},
-		Repair: func(l *mirror.Leg, cause error) bool {
-			failed := set.find(func(x *leg) bool { return &x.mirror == l })
-			// A reader sees the writes of an owner reach the legs one after the other.
-			writing := set.epoch.Load() == 0 && set.hasOwner() && errors.Is(cause, mirror.ErrDamaged)
-			if failed != nil && !writing {
-				m.env.Warnf("volume %s: its copy on %s has a bad block, and another was read: %v", set.name, failed.domain, cause)
-			}
-			return failed != nil && set.epoch.Load() != 0
-		},
+		Repair: set.damaged, Lost: set.lost, Account: m.env.Account,
 		StoreBadRanges: func() error { return set.storeBadRanges() },
 		Judge:          pool.NewJudge(v.Extent),
 		Absent:         func(l *mirror.Leg) bool { return set.absent(set.find(func(x *leg) bool { return &x.mirror == l })) },
@@ -77,6 +73,7 @@ func (s *legSet) close() {
 	for _, l := range s.list() {
 		l.close()
 	}
+	s.mirror.Refund()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sets = slices.DeleteFunc(slices.Clone(m.sets), func(o *legSet) bool { return o == s })
@@ -105,6 +102,7 @@ func (s *legSet) add(state *catalog.State, g *catalog.Leg) *leg {
 	l := newLeg(s, state, g)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	l.slabs.SetLayout(*s.layout.Load())
 	if s.legs = append(slices.Clip(s.legs), l); s.frozen {
 		l.setFrozen(true)
 	}
@@ -146,7 +144,10 @@ func (s *legSet) hasOwner() bool {
 func (s *legSet) follow() {
 	s.following.Lock()
 	defer s.following.Unlock()
-	state := s.manager.State()
+	s.followState(s.manager.State())
+}
+
+func (s *legSet) followState(state *catalog.State) {
 	for _, l := range s.list() {
 		if g := state.Volumes[s.id].Leg(l.number); g != nil && g.State != catalog.Removed {
 			l.follow(state, g)
@@ -157,7 +158,6 @@ func (s *legSet) follow() {
 // followAsReader attaches the current legs to which no earlier owner can write, and detaches those
 // that are no longer current. It reports whether one of them is reachable.
 func (s *legSet) followAsReader() bool {
-	s.follow()
 	s.following.Lock()
 	defer s.following.Unlock()
 	state := s.manager.State()
@@ -165,7 +165,12 @@ func (s *legSet) followAsReader() bool {
 	if v == nil {
 		return false
 	}
+	s.followState(state)
 	loadBadRanges(s.mirror, v)
+	if s.setLayout(v); v.Checksums != s.verifying {
+		s.verifying = v.Checksums
+		s.useChecksums(v)
+	}
 	for i := range v.Legs {
 		if g := &v.Legs[i]; g.State == catalog.Current && s.byNumber(g.Number) == nil && state.Fenced(g) {
 			s.mirror.Attach(&s.add(state, g).mirror, true)
@@ -179,7 +184,7 @@ func (s *legSet) followAsReader() bool {
 			length = min(length, l.slabs.Length())
 		}
 	}
-	s.mirror.SetSize(s.size.Data(length))
+	s.mirror.SetSize(s.layout.Load().Data(length))
 	return s.find((*leg).ready) != nil
 }
 
@@ -215,19 +220,21 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 			s.attach(l, true)
 		}
 	}
-	s.mirror.SetSize(s.size.Data(v.Length))
+	s.setLayout(v)
+	s.mirror.SetSize(s.layout.Load().Data(v.Length))
+	s.useChecksums(v)
 	if loadBadRanges(s.mirror, v); len(v.Unreadable) > 0 {
 		if err := s.mirror.Track(); err != nil {
 			return err
 		}
 	}
-	if err := s.stamper.begin(definition); err != nil || len(v.Legs) == 1 {
+	if err := s.stamper.begin(definition); err != nil || len(v.Legs) == 1 && v.Checksums.Salt == 0 {
 		return err
 	}
 	if v.Incomplete {
 		return errors.Join(s.mirror.Track(), s.mirror.Prepare(s.mirror.Size()))
 	}
-	if v.Count(catalog.Current, catalog.Stale) == 1 { // the last owner may have written without FUA
+	if v.Count(catalog.Current, catalog.Stale) == 1 && !v.Checksums.Complete { // the last owner may have written without FUA
 		if err := s.mirror.Track(); err != nil {
 			return err
 		}

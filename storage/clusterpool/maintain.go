@@ -22,6 +22,8 @@ func (o *owned) maintain() {
 	o.work.Go(func() { o.followCatalog(ctx) })
 	o.work.Go(func() { o.keepSpace(ctx) })
 	o.work.Go(func() { o.keepRepaired(ctx) })
+	o.work.Go(func() { o.keepChecksums(ctx) })
+	o.work.Go(func() { o.keepScrubbed(ctx) })
 }
 
 // followCatalog stamps the headers and lets the volume grow when the catalog changes. It ends the
@@ -74,11 +76,34 @@ func (o *owned) growIfAsked() error {
 	return nil
 }
 
-// keepSpace refills and returns the reserve, clears the bitmap and reports the volume's use.
+// keepChecksums stores the checksums of new writes, and clears the bitmap.
+func (o *owned) keepChecksums(ctx context.Context) {
+	hurry := o.hurry.Watch()
+	defer hurry.Close()
+	for swept := time.Now(); ; {
+		pause, m := time.Second, o.legs.mirror
+		switch { // after an error the checksums stay in memory, and their bits stay set
+		case time.Since(swept) >= sweepInterval:
+			_, _, swept = m.StoreChecksums(), o.sweep(), time.Now()
+		case o.hurried.Load():
+			_, pause = m.StoreChecksums(), busyReview
+		default:
+			_ = m.StoreSomeChecksums(storesPerSecond)
+		}
+		select {
+		case <-time.After(pause):
+		case <-hurry.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// keepSpace refills and returns the reserve, and reports the volume's use and the failures of its merges.
 func (o *owned) keepSpace(ctx context.Context) {
-	review, sweep, report := time.NewTicker(time.Second), time.NewTicker(sweepInterval), time.NewTimer(0)
+	review, merges, report := time.NewTicker(time.Second), time.NewTicker(sweepInterval), time.NewTimer(0)
 	defer review.Stop()
-	defer sweep.Stop()
+	defer merges.Stop()
 	defer report.Stop()
 	for mergeFails := false; ; {
 		select {
@@ -87,8 +112,7 @@ func (o *owned) keepSpace(ctx context.Context) {
 		case <-review.C:
 			o.space.giveBack(ctx)
 			review.Reset(time.Second) // others get their turn after one that has timed out
-		case <-sweep.C:
-			_ = o.sweep() // the bits stay for now
+		case <-merges.C:
 			err := o.content.pool.MergeError()
 			if err != nil && !mergeFails {
 				o.manager.env.Warnf("volume %s: %v", o.legs.name, err)

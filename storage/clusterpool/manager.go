@@ -80,6 +80,8 @@ type Manager struct {
 	serial atomic.Uint64 // of updates and of shares
 	pacer  pacer
 
+	scrubbing turn
+
 	retries     retries
 	definitions atomic.Pointer[definitions] // nil until SetDefinitions
 	redefined   wait.Signal
@@ -110,6 +112,7 @@ func NewManager(env Env) *Manager {
 		env: env, locks: map[catalog.ID]*volumeLock{}, owned: map[catalog.ID]*owned{}, shared: map[catalog.ID]*shared{},
 		spent: map[catalog.ID]uint64{}, pacer: pacer{rate: env.ResyncRate, turns: make(chan struct{}, parallelResyncs)},
 	}
+	m.scrubbing = make(turn, 1)
 	m.life, m.end = context.WithCancel(context.Background())
 	m.routes = route.NewManager(route.Env{
 		Node: env.Node, Cluster: env.Cluster, Log: env.Log, Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,

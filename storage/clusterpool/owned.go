@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/internal/oplock"
+	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
@@ -39,6 +40,9 @@ type owned struct {
 	reported  catalog.Content
 	// equal says that the catalog may count the legs as equal.
 	equal atomic.Bool
+	// hurried says that a live migration has begun, which hurry signals.
+	hurried atomic.Bool
+	hurry   wait.Signal
 
 	users int // the volume's lock protects it
 }
@@ -173,6 +177,7 @@ func (o *owned) close() {
 	o.sever()
 	o.content.close()
 	if m := o.manager; m.State().Volumes[o.legs.id].OwnedBy(m.env.Node, o.legs.epoch.Load()) {
+		o.legs.reportDamage()
 		_ = o.commit(u)
 	}
 }
@@ -188,12 +193,12 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 		now.Was = o.reported.Size
 		o.reporting.Unlock()
 		if err = c.closePool(); v != nil && !v.Incomplete {
-			u.Content, u.Shorten = &now, o.legs.size.Slabs(c.pool.Needs())
+			u.Content, u.Shorten = &now, o.legs.layout.Load().Slabs(c.pool.Needs())
 		}
 	}
 	o.work.Wait()
 	o.legs.mirror.Drain()
-	err = errors.Join(err, o.sweep(), o.sweep())
+	err = errors.Join(err, o.legs.mirror.StoreChecksums(), o.sweep(), o.sweep())
 	o.legs.setFrozen(true)
 	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
 		return catalog.Update{Release: catalog.Undrained}

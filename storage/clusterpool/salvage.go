@@ -21,6 +21,34 @@ func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
 	})
 }
 
+// SalvageUnverified copies a current leg of an unused volume as it is, also where that does not match its checksums.
+func (p *Pool) SalvageUnverified(from, to string, progress func(uint64) error) error {
+	v, snapshot, err := p.Find(from)
+	if err != nil {
+		return err
+	}
+	r, err := p.manager.share(v.ID, true)
+	if err != nil {
+		return err
+	}
+	defer r.release()
+	l := r.legs.find((*leg).ready)
+	if l == nil {
+		return fmt.Errorf("volume %s: %w: no current copy is reachable", v.FullName(), ErrUnavailable)
+	}
+	c, err := p.manager.openLegAlone(v, l)
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	defer c.close()
+	source, err := c.open(snapshot, reading, func() {})
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return p.copyDisk(source, to, v.Copies, progress, r.confirm)
+}
+
 // readStale lets use read the newest stale leg of a volume. What it has read counts if valid then succeeds.
 func (m *Manager) readStale(v *catalog.Volume, use func(source block.Disk, valid func() error) error) error {
 	var best *catalog.Leg
@@ -45,7 +73,15 @@ func (m *Manager) readStale(v *catalog.Volume, use func(source block.Disk, valid
 	if err != nil {
 		return fmt.Errorf("volume %s: %w", v.FullName(), err)
 	}
-	c, err := m.openLegAlone(v, l)
+	alone := mirrorOf(v, l)
+	if l.mirror.Sums.Info().Size > 0 {
+		alone.UseChecksums(v.Checksums.Salt, false)
+		err = alone.SkipMarked()
+	}
+	var c *content
+	if err == nil {
+		c, err = m.openOn(v, l, alone)
+	}
 	if err != nil {
 		return fmt.Errorf("volume %s: %w", v.FullName(), err)
 	}

@@ -175,6 +175,7 @@ func (r *shared) release() {
 	}
 	m.mu.Unlock()
 	if r.close(); latest {
+		r.legs.reportDamage()
 		m.unshare(id)
 	}
 }

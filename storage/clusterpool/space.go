@@ -51,11 +51,11 @@ func (p *space) labels() uint32 {
 
 // begin hides the reserve that the last owner has left.
 func (p *space) begin(needs uint64) error {
-	used := p.legs.size.Slabs(needs)
+	used := p.legs.layout.Load().Slabs(needs)
 	if err := p.label(used); err != nil {
 		return err
 	}
-	p.legs.mirror.SetSize(p.legs.size.Data(used))
+	p.legs.mirror.SetSize(p.legs.layout.Load().Data(used))
 	return nil
 }
 
@@ -67,26 +67,30 @@ func (p *space) used(uint64) {
 	}
 }
 
-// reveal lets the private pool see so many slabs, if the volume has them.
-func (p *space) reveal(slabs uint32) bool {
+// reveal lets the private pool see so many bytes, if the volume has the slabs. It returns how many those are.
+func (p *space) reveal(size uint64) (slabs uint32, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slabs > p.labelled {
-		return false
+	layout := p.legs.layout.Load()
+	if slabs = layout.Slabs(size); slabs > p.labelled {
+		return slabs, false
 	}
 	for n := p.visible(); n < slabs; n++ {
 		p.recent = append(p.recent, time.Now())
-		p.legs.mirror.SetSize(p.legs.size.Data(n + 1))
 	}
-	return true
+	p.legs.mirror.SetSize(max(p.legs.mirror.Size(), layout.Data(slabs)))
+	return slabs, true
 }
 
-func (p *space) visible() uint32 { return p.legs.size.Slabs(p.legs.mirror.Size()) }
+func (p *space) visible() uint32 { return p.legs.layout.Load().Slabs(p.legs.mirror.Size()) }
 
 // grow implements pool.Elastic.Grow.
 func (p *space) grow(size uint64) error {
-	slabs, began := p.legs.size.Slabs(size), time.Now()
-	for !p.reveal(slabs) {
+	for began := time.Now(); ; {
+		slabs, ok := p.reveal(size)
+		if ok {
+			return nil
+		}
 		err := p.take(slabs, slabs+p.reserve())
 		if err == nil {
 			continue
@@ -106,7 +110,6 @@ func (p *space) grow(size uint64) error {
 			return fmt.Errorf("%w: %v", block.ErrNoSpace, err)
 		}
 	}
-	return nil
 }
 
 // evictTrash makes room in a domain in which a current leg cannot get so long.
@@ -221,11 +224,14 @@ func (p *space) label(length uint32) error {
 		return nil
 	}
 	p.legs.follow()
-	legs := p.legs.list()
 	s, v, err := p.legs.owner()
+	if err == nil {
+		err = p.followLayout(v)
+	}
 	if err != nil {
 		return err
 	}
+	legs := p.legs.list()
 	legs = slices.DeleteFunc(slices.Clone(legs), func(l *leg) bool { return l.in(v) != nil && l.in(v).State == catalog.Removed })
 	errs := layer.Parallel(len(legs), func(i int) error { return legs[i].slabs.Label(from, length, p.legs.pool.Era, s.Clock) })
 	for i, err := range errs {
@@ -236,7 +242,7 @@ func (p *space) label(length uint32) error {
 		}
 	}
 	if from > 0 { // the first bitmap is written when the legs are opened
-		if err := p.legs.mirror.Prepare(p.legs.size.Data(length)); err != nil {
+		if err := p.legs.mirror.Prepare(p.legs.layout.Load().Data(length)); err != nil {
 			return err
 		}
 	}

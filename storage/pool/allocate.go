@@ -110,6 +110,7 @@ func (al *allocator) takeLowest() (extent uint32, ok bool) {
 		if ok = extent < al.capacity(); ok {
 			s.cover(extent + 1)
 			s.refer(extent)
+			s.unmapped = append(s.unmapped, extent)
 			risen = al.at(extent)+al.extent > al.grower.announced
 		}
 	})

@@ -62,6 +62,7 @@ func (m *metadata) recordVolume(v *volume) {
 // mapRun maps one run and records it. The caller holds metadata.mu.
 func (m *metadata) mapRun(v *volume, first, extent, count uint32, gone *pendingFree) {
 	before := v.used
+	m.state.endAllocation(extent, count)
 	if m.state.assign(v, first, extent, count, gone); v.used-before < int(count) {
 		m.pending.unmapped(v.id, first, count)
 	}
@@ -72,6 +73,7 @@ func (m *metadata) mapRun(v *volume, first, extent, count uint32, gone *pendingF
 func (m *metadata) freeExtents(list []uint32) {
 	m.locked(func() {
 		for _, e := range list {
+			m.state.endAllocation(e, 1)
 			m.state.release(e)
 		}
 	})

@@ -21,6 +21,8 @@ type state struct {
 	all  refs   // by leaves, pending frees and requests
 	kept refs   // the same without the references of the trash
 	hint uint32 // where to look for a free extent; in an elastic pool none is below it
+	// unmapped are the extents of an elastic pool that writes in flight have taken.
+	unmapped []uint32
 
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
 	stales int
@@ -168,6 +170,11 @@ func (s *state) drop(e uint32) bool {
 		s.dropPartial(e)
 	}
 	return last
+}
+
+// endAllocation takes a run of extents off those that are unmapped.
+func (s *state) endAllocation(first, count uint32) {
+	s.unmapped = slices.DeleteFunc(s.unmapped, func(e uint32) bool { return e-first < count })
 }
 
 // cover extends the bitmaps of an elastic pool to a number of extents at least.

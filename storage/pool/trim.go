@@ -17,6 +17,7 @@ type trimmer struct {
 	running bool
 	paused  bool
 	busy    uint32    // extents of the request under way; they have a reference meanwhile
+	first   uint32    // of them
 	next    int       // word of state.stale to look at
 	done    sync.Cond // a request has ended
 }
@@ -38,6 +39,7 @@ func (tr *trimmer) run() {
 	defer tr.meta.mu.Unlock()
 	for s.stales > 0 && !tr.paused {
 		first := tr.nextStale()
+		tr.first = first
 		end := min(s.count, uint32(len(s.stale))*64)
 		if tr.group != 0 { // metadata lies between groups
 			end = min(end, (first/tr.group+1)*tr.group)

@@ -26,6 +26,21 @@ func (p *Pool) Unused(offset, length uint64) bool {
 	return true
 }
 
+// Holds reports whether the block of 4096 bytes at an offset is certain to have been written for its present use. A
+// block that is being written for the first time is neither that nor Unused.
+func (p *Pool) Holds(offset uint64) bool {
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	s, e := p.meta.state, p.extentsIn(offset)
+	if offset < p.at(e) {
+		return p.holdsMetadata(offset)
+	}
+	if int(e/64) >= len(s.all.taken) || !s.all.has(e) || e-p.trimmer.first < p.trimmer.busy || slices.Contains(s.unmapped, e) {
+		return false
+	}
+	return p.granuleMask(offset-p.at(e), unit)&s.partials.get(e).missing == 0
+}
+
 // holdsMetadata reports whether a block of a head is in use. The caller holds metadata.mu.
 func (p *Pool) holdsMetadata(offset uint64) bool {
 	area, n, ok := p.blockAt(offset)
@@ -36,5 +51,5 @@ func (p *Pool) holdsMetadata(offset uint64) bool {
 // metadata.mu.
 func (p *Pool) holdsData(extent uint32, mask uint64) bool {
 	s := p.meta.state
-	return extent < s.all.end() && s.all.has(extent) && (mask&^s.partials.get(extent).missing != 0 || p.merger.filling.Busy(uint64(extent)))
+	return int(extent/64) < len(s.all.taken) && s.all.has(extent) && (mask&^s.partials.get(extent).missing != 0 || p.merger.filling.Busy(uint64(extent)))
 }

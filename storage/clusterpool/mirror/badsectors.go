@@ -37,6 +37,8 @@ func (e *UnreadableError) Unwrap() error { return e.Err }
 type ErrorPolicy struct {
 	// Unused reports whether a range holds nothing, and need not be copied. It may be nil.
 	Unused func(offset, length uint64) bool
+	// Holds reports whether a block is certain to be in use. Only then is its damage reported. It may be nil.
+	Holds func(offset uint64) bool
 	// Skip leaves other sectors out too, as a BadRange. The caller stores BadRanges before it relies on the copy.
 	Skip bool
 }
@@ -112,15 +114,21 @@ func (m *Mirror) source(offset, length uint64, tried []*Leg) (*Leg, error) {
 		if l == nil {
 			return nil, err
 		}
-		lacks := false
-		for _, holder := range m.bad.within(offset, length) {
-			lacks = lacks || holder != l.ID
-		}
-		if !lacks {
+		if !m.lacks(l, offset, length) {
 			return l, nil
 		}
 		tried = append(slices.Clip(tried), l)
 	}
+}
+
+// lacks reports whether a range has a sector that only another leg may hold.
+func (m *Mirror) lacks(l *Leg, offset, length uint64) bool {
+	for _, holder := range m.bad.within(offset, length) {
+		if holder != l.ID {
+			return true
+		}
+	}
+	return false
 }
 
 // skipSector is for a sector that no current leg can read. Its range is locked.

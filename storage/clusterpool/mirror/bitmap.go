@@ -215,20 +215,24 @@ func (b *bitmap) merge(marked, stable []byte, chunk int, copies [][]byte, errs [
 	}
 }
 
-// Sweep clears the bits of the regions that were not written since its last call. The owner calls it
-// only while no leg is stale.
+// Sweep clears the bits of the regions that were not written since its last call, and whose checksums are stored.
+// The owner calls it only while no leg is stale.
 func (m *Mirror) Sweep() error {
 	b := &m.bitmap
 	if !m.tracking.Load() || m.Unequal() {
 		return nil
 	}
 	b.mu.Lock()
-	m.locks.each(func(offset, length uint64) {
+	keep := func(offset, length uint64) {
 		for region, end := m.regions(offset, length); region < end; region++ {
 			p, at, mask := b.find(region)
 			p.touched[at] |= mask
 		}
-	})
+	}
+	m.locks.each(keep) // first, since a write records its checksums before it unlocks
+	if c := m.checksums.Load(); c != nil {
+		c.EachPending(func(offset uint64) { keep(offset, 1) })
+	}
 	for _, p := range b.pages {
 		if p == nil {
 			continue

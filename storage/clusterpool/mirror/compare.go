@@ -1,21 +1,14 @@
 package mirror
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"ringo/storage/block"
-	"ringo/storage/layer"
 )
 
 // judgedBlock is the size and the alignment of what a Judge ranks.
 const judgedBlock = 4096
-
-// absenceReview is how often a comparison asks whether it may go on without a leg.
-const absenceReview = 100 * time.Millisecond
 
 // Judge knows the metadata of the mirror's user, which has checksums.
 type Judge interface {
@@ -28,58 +21,18 @@ type Judge interface {
 // ErrDamaged says that a leg has worse metadata than another.
 var ErrDamaged = errors.New("its metadata is damaged")
 
-// reading is what one leg has in a range of metadata.
-type reading struct {
-	leg  *Leg
-	data []byte
-	errs []error // for each block
-}
-
-func (r *reading) block(i int) []byte { return r.data[i*judgedBlock:][:judgedBlock] }
-
-// readBlocks reads a range, and after a medium error each of its blocks.
-func readBlocks(l *Leg, offset, length uint64) *reading {
-	r, n := &reading{leg: l, data: make([]byte, length)}, int(length/judgedBlock)
-	err := block.ReadAt(l.Data, r.data, offset)
-	if r.errs = slices.Repeat([]error{err}, n); n > 1 && errors.Is(err, block.ErrMedium) {
-		r.errs = layer.Parallel(n, func(i int) error { return block.ReadAt(l.Data, r.block(i), offset+uint64(i)*judgedBlock) })
-	}
-	return r
-}
-
-// readAll reads a range from all current legs that are not absent. The nearest is first in the result.
-func (m *Mirror) readAll(offset, length uint64) (all []*reading) {
-	legs := m.legs.Load()
-	pending := slices.DeleteFunc(slices.Clone(legs.all[:legs.current]), m.c.Absent)
-	done := make(chan *reading, len(pending))
-	for _, l := range pending {
-		go func() { done <- readBlocks(l, offset, length) }()
-	}
-	review := time.NewTicker(absenceReview)
-	defer review.Stop()
-	for len(pending) > 0 {
-		select {
-		case r := <-done:
-			all, pending = append(all, r), slices.DeleteFunc(pending, func(l *Leg) bool { return l == r.leg })
-		case <-review.C:
-			pending = slices.DeleteFunc(pending, m.c.Absent)
-		}
-	}
-	slices.SortStableFunc(all, func(a, b *reading) int { return cmp.Compare(a.leg.Distance(), b.leg.Distance()) })
-	return all
-}
-
 // comparison is the result of compare.
 type comparison struct {
 	best     []byte
-	damaged  map[*Leg]int // counts the blocks that are worse or unreadable
-	from, to uint64       // the range that has them
+	damaged  map[*Leg]DamageError // counts the blocks that are worse or unreadable
+	from, to uint64               // the range that has them
 }
 
 // compare takes the best copy of each block of a range. It returns nil if no leg gives one of them.
 func (m *Mirror) compare(offset, length uint64) *comparison {
-	all := m.readAll(offset, length)
-	c := &comparison{best: make([]byte, 0, length), damaged: map[*Leg]int{}, from: offset + length}
+	all := m.readEach(m.quickLegs(), dataOf, offset, length)
+	defer free(all)
+	c := &comparison{best: make([]byte, 0, length), damaged: map[*Leg]DamageError{}, from: offset + length}
 	ranks := make([]uint64, len(all))
 	for i, at := 0, offset; at < offset+length; i, at = i+1, at+judgedBlock {
 		best := -1
@@ -96,13 +49,32 @@ func (m *Mirror) compare(offset, length uint64) *comparison {
 		}
 		c.best = append(c.best, all[best].block(i)...)
 		for k, r := range all {
-			if errors.Is(r.errs[i], block.ErrMedium) || r.errs[i] == nil && ranks[k] < ranks[best] {
-				c.damaged[r.leg]++
-				c.from, c.to = min(c.from, at), at+judgedBlock
+			d := c.damaged[r.leg]
+			switch {
+			case errors.Is(r.errs[i], block.ErrMedium):
+				d.Unreadable++
+			case r.errs[i] == nil && ranks[k] < ranks[best]:
+				d.Wrong++
+			default:
+				continue
 			}
+			c.damaged[r.leg], c.from, c.to = d, min(c.from, at), at+judgedBlock
 		}
 	}
 	return c
+}
+
+func (m *Mirror) isMetadata(offset uint64) bool {
+	data, _ := m.needsVerifying(offset, 1)
+	return !data
+}
+
+// rank is Judge.Rank for any block.
+func (m *Mirror) rank(offset uint64, block []byte) uint64 {
+	if !m.isMetadata(offset) {
+		return 0
+	}
+	return m.c.Judge.Rank(offset, block)
 }
 
 // comparable reports whether a range is whole blocks of metadata that several legs have.
@@ -130,8 +102,9 @@ func (j *job) readMetadata() error {
 	}
 	repair := false
 	for _, l := range m.legs.Load().all {
-		if n := c.damaged[l]; n > 0 {
-			repair = m.c.Repair(l, fmt.Errorf("%w in %d bytes", ErrDamaged, n*judgedBlock)) || repair
+		if d := c.damaged[l]; d.Wrong+d.Unreadable > 0 {
+			d.Offset, d.Err = c.from, fmt.Errorf("%w in %d bytes", ErrDamaged, (d.Wrong+d.Unreadable)*judgedBlock)
+			repair = m.c.Repair(l, &d) || repair
 		}
 	}
 	if repair {

@@ -11,7 +11,13 @@
 //   - Legs differ only in marked regions. A leg that was away gets those by Resync. After a crash
 //     each of them is equalized before its first read.
 //
-// A volume with a single leg passes its requests through unchanged, until Track is called.
+// A mirror with checksums (segments.go) verifies all data that it reads or copies (verify.go). On a mismatch it reads
+// all legs, takes a copy that matches, and repairs the others (reconcile.go). The checksums of new writes are stored
+// later, and their regions stay marked until then; after a crash they are computed anew there.
 //
-// Imports allowed: internal/oplock, storage/block, storage/burst, storage/layer.
+// A volume with a single leg and without checksums passes its requests through unchanged, until Track is called.
+//
+// Locks, outermost first: a region that is equalized, a range, the quota of buffers, a segment, the bitmap.
+//
+// Imports allowed: internal/oplock, memory/budget, storage/block, storage/burst, storage/clusterpool/checksum, storage/layer.
 package mirror

@@ -241,10 +241,10 @@ func TestMarksOfAnyLegCountAfterACrash(t *testing.T) {
 func TestAbortedWriteKeepsItsMarkAndItsTurn(t *testing.T) {
 	onBench(t, true, func(x *bench) {
 		x.onData(x.b, block.Write, faulty.ErrHold)
-		first, second, other := x.start(0, 1), x.start(0, 2), x.start(512, 3)
-		require.EqualValues(x.t, []byte{1, 3}, []byte{x.a.data[0], x.a.data[512]}, "only an overlapping write waits")
+		first, second, other := x.start(0, 1), x.start(0, 2), x.start(region, 3)
+		require.EqualValues(x.t, []byte{1, 3}, []byte{x.a.data[0], x.a.data[region]}, "only a write to the same block waits")
 		require.NoError(x.t, errors.Join(x.Sweep(), x.Sweep()))
-		require.Equal(x.t, []uint64{0}, marked(x.t, x.a))
+		require.Equal(x.t, []uint64{0, 1}, marked(x.t, x.a))
 		x.Abort(func(r *block.Request) bool { return r.Offset == 0 })
 		require.ErrorIs(x.t, <-first, block.ErrAborted)
 		require.ErrorIs(x.t, <-second, block.ErrAborted)

@@ -5,19 +5,22 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"ringo/storage/block"
 	"ringo/storage/burst"
+	"ringo/storage/clusterpool/checksum"
 )
 
 // job is a request that is not passed through.
 type job struct {
 	mirror *Mirror
-	// Mirror.mu protects request, aborted and index. copying is held too while request is taken away, and
+	// Mirror.mu protects request, aborted, private and index. copying is held too while request is taken away, and
 	// while a write reads its pieces.
 	request *block.Request // nil once it is completed
 	aborted bool
-	index   int // in Mirror.active
+	private bool // it is a read whose pieces no leg has
+	index   int  // in Mirror.active
 	copying sync.Mutex
 
 	op             block.Op
@@ -29,6 +32,15 @@ type job struct {
 	lock           rangeLock // of a write
 	piece          [1][]byte // of its chunk
 	run            func()    // writeInTurn, kept since a go statement would allocate it each time
+
+	sums *checksums // nil unless it verifies or records them
+	// The fields below are those of a verified read.
+	want     []checksum.Sum
+	left     atomic.Int32 // of read and pageRead
+	miss     checksum.Miss
+	page     *checksum.Page // nil unless it is read
+	pageRead block.Request
+	pageSelf [1]*block.Request
 }
 
 var freeJobs = sync.Pool{New: func() any {
@@ -50,7 +62,8 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	case r.Length == 0:
 		j.end(nil, nil)
 	case r.Op != block.Read:
-		m.locks.add(&j.lock, r.Offset, r.Length)
+		start, end := wholeBlocks(r.Offset, r.Length) // the mirror may get checksums while it waits
+		m.locks.add(&j.lock, start, end-start)
 		if !j.writeAtOnce() {
 			if j.run == nil {
 				j.run = j.writeInTurn
@@ -64,7 +77,16 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 			go func() { j.end(j.readMetadata(), nil) }()
 			return
 		}
-		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) || m.bad.within(r.Offset, r.Length) != nil {
+		j.leg = m.nearest(nil)
+		plain := j.leg != nil && !m.isUnequal(r.Offset, r.Length) && m.bad.within(r.Offset, r.Length) == nil
+		if c := m.checksums.Load(); c != nil {
+			if data, metadata := m.needsVerifying(r.Offset, r.Length); data {
+				j.sums = c
+				j.beginVerified(queue, plain && !metadata)
+				return
+			}
+		}
+		if !plain {
 			go func() { j.end(j.readSlowly(nil, nil), nil) }()
 			return
 		}
@@ -96,7 +118,7 @@ func (j *job) end(err error, b *burst.Burst) {
 	m.mu.Unlock()
 	if !j.aborted { // or Abort may still refer to it
 		j.mirror, j.leg, j.read, j.lock = nil, nil, block.Request{}, rangeLock{}
-		j.piece[0] = nil
+		j.piece[0], j.sums, j.private = nil, nil, false
 		freeJobs.Put(j)
 	}
 	if r != nil {
@@ -106,7 +128,10 @@ func (j *job) end(err error, b *burst.Burst) {
 
 // giveBack completes an aborted write. A read has the request's pieces until its leg gives it back.
 func (j *job) giveBack() {
-	if j.op == block.Read {
+	j.mirror.mu.Lock()
+	lent := j.op == block.Read && !j.private
+	j.mirror.mu.Unlock()
+	if lent {
 		return
 	}
 	if r := j.take(); r != nil {
@@ -119,11 +144,16 @@ func (j *job) Complete(r *block.Request, _ bool) { j.CompleteIn(r, nil) }
 
 // CompleteIn implements burst.Completer.
 func (j *job) CompleteIn(r *block.Request, b *burst.Burst) {
-	if r.Err == nil {
+	switch {
+	case j.sums != nil:
+		if j.left.Add(-1) == 0 {
+			j.verify(b)
+		}
+	case r.Err == nil:
 		j.end(nil, b)
-		return
+	default:
+		go func() { j.end(j.readSlowly(j.leg, r.Err), nil) }()
 	}
-	go func() { j.end(j.readSlowly(j.leg, r.Err), nil) }()
 }
 
 // readSlowly reads regions that have to be equalized first, or tries the other legs after one has

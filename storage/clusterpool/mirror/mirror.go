@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -20,20 +21,26 @@ type Config struct {
 	// Drop is called when a write has failed on a leg and succeeded on another. It returns nil when the
 	// leg is detached for good, and an error if the write has to fail instead, as on the last current one.
 	Drop func(l *Leg, cause error) error
-	// Repair is called when a leg has had a medium error or ErrDamaged, and another was read. It says whether the
-	// range is to be rewritten.
+	// Repair is called with a *DamageError for a leg. It says whether the range is to be rewritten from another.
 	Repair func(l *Leg, cause error) bool
+	// Lost, unless it is nil, is called when no leg has a sound copy of a block.
+	Lost func(cause error)
 	// StoreBadRanges makes BadRanges stable, before a write that has shortened them is answered.
 	StoreBadRanges func() error
 	// Judge, unless it is nil, has metadata read from all current legs, except those that are Absent.
 	Judge  Judge
 	Absent func(*Leg) bool
+	// Account has the memory of the checksums. It may be nil.
+	Account *budget.Account
 }
 
 // Leg is one copy.
 type Leg struct {
 	ID           uint32
 	Data, Bitmap block.Disk
+	Sums         block.Disk // the segments of the checksums, one after the other
+	// Slow, unless it is nil, reports whether the leg is to be left out where all are read as a precaution.
+	Slow func() bool
 	// Distance ranks the legs for reads, the lowest first. It must be cheap.
 	Distance func() int
 	// Inherited is how many bytes from the start it had up to date before this mirror's first write. Resync
@@ -65,6 +72,9 @@ type Mirror struct {
 	buffers    quota
 	bad        badSectors
 	policy     atomic.Pointer[ErrorPolicy]
+	checksums  atomic.Pointer[checksums]
+	refunded   atomic.Bool
+	unverified regionSet // see SkipMarked
 
 	mu      sync.Mutex // protects active, and serializes the changes of legs
 	active  []*job     // in no order
@@ -118,7 +128,12 @@ func (m *Mirror) without(l *Leg) *legs {
 func (m *Mirror) Size() uint64 { return m.size.Load() }
 
 // SetSize sets how much of the legs is used. All attached legs have that size.
-func (m *Mirror) SetSize(size uint64) { m.size.Store(size) }
+func (m *Mirror) SetSize(size uint64) {
+	m.size.Store(size)
+	if c := m.checksums.Load(); c != nil {
+		c.Grow(size)
+	}
+}
 
 // Track begins to mark writes, for a mirror that is about to get a second leg. All earlier writes are
 // stable when it returns nil.
@@ -137,13 +152,14 @@ func (m *Mirror) Track() error {
 }
 
 // Load reads the bitmaps of the attached legs for a size, and begins to track. With unequal, their
-// last writer has stopped with writes in flight. It is called before the first write.
+// last writer has stopped with writes in flight, or has not stored its checksums. It is called before the first
+// write, and after UseChecksums.
 func (m *Mirror) Load(size uint64, unequal bool) error {
 	if err := m.bitmap.load(size); err != nil {
 		return err
 	}
 	m.tracking.Store(true)
-	if unequal && m.legs.Load().current > 1 {
+	if unequal && (m.legs.Load().current > 1 || m.HasChecksums()) {
 		m.eachMarked(size, m.unequal.add)
 	}
 	return nil
@@ -184,7 +200,7 @@ func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
 	switch {
 	case r.Op == block.Flush && tracking && !m.unflushed.Load():
 		b.Add(j)
-	case legs.current == 1 && (!tracking && m.bad.count.Load() == 0 || r.Op == block.Flush):
+	case legs.current == 1 && (!tracking && m.bad.count.Load() == 0 && !m.HasChecksums() || r.Op == block.Flush):
 		j.To(legs.all[0].Data, r.Offset, r.Length)
 		b.Add(j)
 	default:
@@ -210,7 +226,7 @@ func (m *Mirror) Abort(mine func(*block.Request) bool) {
 	}
 	for _, l := range m.legs.Load().all {
 		m.direct.Abort(l.Data, mine)
-		abort(l, func(r *block.Request) bool {
+		abort(l, func(r *block.Request) bool { // also its reads of checksums, which go to the same LUNs
 			j, ok := r.Done.(*job)
 			return ok && slices.Contains(jobs, j)
 		})
@@ -242,6 +258,20 @@ func (m *Mirror) Drain() {
 func (m *Mirror) Close() error {
 	m.Drain()
 	return nil
+}
+
+// currentLegs returns a copy of the list of current legs.
+func (m *Mirror) currentLegs() []*Leg {
+	legs := m.legs.Load()
+	return slices.Clone(legs.all[:legs.current])
+}
+
+// quickLegs is currentLegs without the slow ones, unless all are slow.
+func (m *Mirror) quickLegs() []*Leg {
+	if quick := slices.DeleteFunc(m.currentLegs(), func(l *Leg) bool { return l.Slow != nil && l.Slow() }); len(quick) > 0 {
+		return quick
+	}
+	return m.currentLegs()
 }
 
 // nearest returns the current leg for a read, except those that were tried; nil if there is none.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/checksum"
 	"ringo/storage/layer"
 )
 
@@ -41,6 +42,7 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 			due = append(due, region)
 		}
 	}
+	var segments uint64 // of checksums, that the leg has got or does not need
 	for i, region := range due {
 		if l.Copied = region * m.c.Region; m.bad.count.Load() > 0 { // the next owner may not know of them
 			l.Copied = 0
@@ -48,7 +50,7 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
 			return err
 		}
-		if err := m.resyncRegion(l, region, size); err != nil {
+		if err := m.resyncRegion(l, region, size, &segments); err != nil {
 			return err
 		}
 	}
@@ -61,40 +63,54 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 	return nil
 }
 
-func (m *Mirror) resyncRegion(l *Leg, region, size uint64) error {
+func (m *Mirror) resyncRegion(l *Leg, region, size uint64, segments *uint64) error {
 	if err := m.equalize(region); err != nil {
 		return err
 	}
-	offset := region * m.c.Region
-	return m.copyRange(offset, min(m.c.Region, size-offset), nil, l.write)
-}
-
-// copyRange reads a range from a current leg other than except, and passes it to write as requests.
-// Guests' writes to each chunk wait meanwhile.
-func (m *Mirror) copyRange(offset, length uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
-	for end := offset + length; offset < end; offset += maxChunk {
-		n := min(end-offset, maxChunk)
-		lock := m.locks.enqueue(offset, n)
-		lock.wait()
-		err := m.copyChunk(offset, n, except, write)
-		if m.locks.unlock(lock); err != nil {
+	offset, c := region*m.c.Region, m.checksums.Load()
+	length := min(m.c.Region, size-offset)
+	if c == nil {
+		return m.copyRange(offset, length, nil, l.write)
+	}
+	for *segments = max(*segments, offset/checksum.SegmentData); *segments*checksum.SegmentData < offset+length; *segments++ {
+		if err := m.storeSegment(c, *segments, true); err != nil {
 			return err
 		}
 	}
-	return nil
+	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error { return m.copyVerified(c, buffer, at, l.write) })
 }
 
-func (m *Mirror) copyChunk(offset, n uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
+// writer gets a part of a copy. from is a leg that has all of it already, or nil.
+type writer func(r block.Request, from *Leg) error
+
+// copyRange reads a range from a current leg other than except, and passes it to write as requests.
+func (m *Mirror) copyRange(offset, length uint64, except *Leg, write writer) error {
+	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error { return m.copySectors(buffer, at, except, write) })
+}
+
+// eachChunk calls withChunk for the parts of a range.
+func (m *Mirror) eachChunk(offset, length uint64, f func(buffer []byte, at uint64) error) (err error) {
+	for end := offset + length; offset < end && err == nil; offset += maxChunk {
+		err = m.withChunk(offset, min(end-offset, maxChunk), func(buffer []byte) error { return f(buffer, offset) })
+	}
+	return err
+}
+
+// withChunk calls f with a buffer for a range. Guests' writes to the range wait meanwhile.
+func (m *Mirror) withChunk(offset, n uint64, f func(buffer []byte) error) error {
+	lock := m.locks.enqueue(offset, n)
+	lock.wait()
+	defer m.locks.unlock(lock)
 	m.buffers.take(n)
 	defer m.buffers.give(n)
 	b := layer.NewBuffer(n)
 	defer b.Free()
-	return m.copySectors(b.Bytes, offset, except, write)
+	return f(b.Bytes)
 }
 
 // copySectors copies a locked range through a buffer of its length. After a medium error it halves the
 // range until it has found the bad sectors.
-func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
+func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write writer) error {
 	n, sector := uint64(len(buffer)), uint64(m.c.Sector)
 	r := block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{buffer}}
 	from, err := m.readAny(buffer, offset, except)
@@ -171,7 +187,18 @@ func (m *Mirror) equalize(region uint64) error {
 }
 
 func (m *Mirror) equalizeRange(offset, length uint64) error {
-	return m.copyRange(offset, length, nil, func(r block.Request, from *Leg) error { return m.writeAll(r, dataOf, from) })
+	if c := m.checksums.Load(); c != nil {
+		start, end := wholeBlocks(offset, length)
+		return m.recoverRange(c, start, end-start)
+	}
+	return m.copyRange(offset, length, nil, m.writeOthers)
+}
+
+// writeOthers is the writer for all legs.
+func (m *Mirror) writeOthers(r block.Request, from *Leg) error { return m.writeAll(r, dataOf, from) }
+
+func (m *Mirror) isUnequal(offset, length uint64) bool {
+	return m.unequal.count.Load() > 0 && m.unequal.overlaps(m.regions(offset, length))
 }
 
 // equalizeFor prepares a read. If a region has a bad sector, it equalizes only the range itself.
@@ -201,12 +228,12 @@ func (m *Mirror) Equalize(pace Pace) error {
 			return err
 		}
 	}
-	return nil
+	return m.StoreChecksums()
 }
 
 // repair rewrites a range that a leg cannot read, which lets its disk remap the sectors.
 func (m *Mirror) repair(l *Leg, offset, length uint64, cause error) {
-	if m.c.Repair(l, cause) {
+	if m.c.Repair(l, &DamageError{Offset: offset, Unreadable: 1, Err: cause}) {
 		_ = m.copyRange(offset, length, l, l.write) // the next read tries again
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/burst"
+	"ringo/storage/clusterpool/checksum"
 	"ringo/storage/layer"
 )
 
@@ -28,7 +29,10 @@ var smallWrites = sync.Pool{New: func() any { return new(smallWrite) }}
 // writeAtOnce sends the job as a smallWrite, if it is one.
 func (j *job) writeAtOnce() bool {
 	m := j.mirror
-	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil || m.bad.within(j.offset, j.length) != nil ||
+	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil || m.bad.within(j.offset, j.length) != nil {
+		return false
+	}
+	if j.sums = m.checksums.Load(); j.sums != nil && (!j.isAligned() || j.sums.Full()) ||
 		!m.bitmap.set(m.regions(j.offset, j.length)) || !m.buffers.tryTake(j.length) {
 		return false
 	}
@@ -51,12 +55,15 @@ func (w *smallWrite) legsAnswered(b *burst.Burst) {
 	}
 	go func() {
 		j := w.job
-		w.end(j.wrote(0, j.length, j.mirror.settle(&w.legs)), nil)
+		w.end(j.wrote(j.offset, j.length, j.mirror.settle(&w.legs)), nil)
 	}()
 }
 
 func (w *smallWrite) end(err error, b *burst.Burst) {
 	j := w.job
+	if j.sums != nil && err == nil {
+		j.sums.record(j.offset, w.buffer.Bytes)
+	}
 	w.buffer.Free()
 	*w = smallWrite{}
 	smallWrites.Put(w)
@@ -86,33 +93,63 @@ func (j *job) write() error {
 	if err := m.bitmap.mark(m.regions(j.offset, j.length)); err != nil {
 		return err
 	}
-	for done := uint64(0); done < j.length; done += maxChunk {
-		if err := j.writeChunk(done, min(j.length-done, maxChunk)); err != nil {
+	start, end := j.offset, j.offset+j.length
+	if j.sums = m.checksums.Load(); j.sums != nil {
+		start, end = wholeBlocks(j.offset, j.length)
+	}
+	for at := start; at < end; at += maxChunk {
+		if err := j.writeChunk(at, min(end-at, maxChunk)); err != nil {
 			return err
 		}
 	}
-	return m.rewritten(j.offset, j.length)
+	return m.rewritten(start, end-start)
 }
 
-func (j *job) writeChunk(from, n uint64) error {
+func (j *job) writeChunk(offset, n uint64) error {
 	m := j.mirror
+	if j.sums != nil {
+		if err := m.makeRoom(j.sums); err != nil {
+			return err
+		}
+	}
 	m.buffers.take(n)
 	defer m.buffers.give(n)
 	b := layer.NewBuffer(n)
 	defer b.Free()
-	if !j.copy(b.Bytes, from) {
+	from, to := max(offset, j.offset)-offset, min(offset+n, j.offset+j.length)-offset
+	if err := j.readEdges(b.Bytes, offset, from, to); err != nil {
+		return err
+	}
+	if !j.copy(b.Bytes[from:to], offset+from-j.offset) {
 		return block.ErrAborted
 	}
 	j.piece[0] = b.Bytes
-	r := block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: j.piece[:]}
-	return j.wrote(from, n, m.writeAll(r, dataOf, nil))
+	err := m.writeAll(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: j.piece[:]}, dataOf, nil)
+	if j.sums != nil && err == nil {
+		j.sums.record(offset, b.Bytes)
+	}
+	return j.wrote(offset, n, err)
 }
 
-// wrote passes on the result of a chunk. After an error the legs may differ.
-func (j *job) wrote(from, n uint64, err error) error {
+// readEdges reads the blocks of a chunk that the write covers only in part: from and to are where it begins and ends there.
+func (j *job) readEdges(chunk []byte, offset, from, to uint64) error {
+	last := uint64(len(chunk)) - checksum.Block
+	if from > 0 {
+		if err := j.mirror.readSound(j.sums, chunk[:checksum.Block], offset, false); err != nil || last == 0 {
+			return err
+		}
+	}
+	if to < uint64(len(chunk)) {
+		return j.mirror.readSound(j.sums, chunk[last:], offset+last, false)
+	}
+	return nil
+}
+
+// wrote passes on the result of a chunk. After an error the legs may differ, from each other and from the checksums.
+func (j *job) wrote(offset, n uint64, err error) error {
 	m := j.mirror
-	if err != nil && len(m.legs.Load().all) > 1 {
-		for first, end := m.regions(j.offset+from, n); first < end; first++ {
+	if err != nil && (len(m.legs.Load().all) > 1 || j.sums != nil) {
+		for first, end := m.regions(offset, n); first < end; first++ {
 			m.unequal.add(first)
 		}
 	}

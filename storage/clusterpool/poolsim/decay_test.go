@@ -40,7 +40,7 @@ func (w *world) spoilUnwritten(*machine, string) {
 	w.logf("unwritten pages get medium errors")
 	for _, v := range s.VolumesOf(poolName) {
 		for range 8 {
-			at := pick(w, slab.DataOffset+poolHead+w.Uint64N(256<<10), w.Uint64N(uint64(v.Length)*s.Pools[poolName].Slab))
+			at := pick(w, inLeg(v, poolHead+w.Uint64N(256<<10)), w.Uint64N(uint64(v.Length)*s.Pools[poolName].Slab))
 			for i, g := range v.Legs {
 				if g.State != catalog.Current || at >= uint64(g.Length())*s.Pools[poolName].Slab {
 					continue
@@ -66,7 +66,7 @@ func (w *world) damageMetadata() {
 		g, share := &v.Legs[w.IntN(len(v.Legs))], pick(w, 1, 2, 4)
 		w.logf("the metadata of leg %d of %s is damaged", g.Number, v.Name)
 		for at := uint64(0); at < poolHead; at += pageSize {
-			p := pageOf(s, g, slab.DataOffset+at)
+			p := pageOf(s, g, inLeg(v, at))
 			switch l, offset, bit := w.luns[p.lun], p.page*pageSize, w.IntN(8*pageSize); w.IntN(3 * share) {
 			case 0:
 				l.Spoil(offset)

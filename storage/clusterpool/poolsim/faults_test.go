@@ -24,6 +24,7 @@ type faults struct {
 // timing times a command, and springs the power cut that is aimed at it.
 func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 	f, half := &w.faults, w.between(lun, c.Node)/2
+	w.noteSent(lun, c)
 	t := pooltest.Timing{Send: half, Run: w.upTo(2*time.Millisecond) + w.disks.delays[lun], Answer: half}
 	if f.on && f.slow > 0 && w.oneIn(f.slow) {
 		*pick(w, &t.Send, &t.Run, &t.Answer) += pick(w, w.upTo(time.Second), w.upTo(10*time.Second))
@@ -41,7 +42,7 @@ func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 	return t
 }
 
-var aims = []string{"RINGOSLB", "RINGOLEG", "RINGOJNL", "RINGOPOL", "bitmap", "bitmap", "register", "preempt", "reset"}
+var aims = []string{"RINGOSLB", "RINGOLEG", "RINGOJNL", "RINGOPOL", "bitmap", "bitmap", "checksums", "checksums", "register", "preempt", "reset"}
 
 // kindOf returns the aim that a command is.
 func (w *world) kindOf(lun string, c *pooltest.Command) string {
@@ -51,8 +52,12 @@ func (w *world) kindOf(lun string, c *pooltest.Command) string {
 	if bytes.HasPrefix(c.Head(), []byte("RINGO")) {
 		return string(c.Head()[:8])
 	}
-	if v, _, at := locate(w.cluster.Log.State(), lun, c.Offset); v != nil && at >= slab.BitmapOffset && at < slab.DataOffset {
+	switch v, _, at := locate(w.cluster.Log.State(), lun, c.Offset); {
+	case v == nil:
+	case at >= slab.BitmapOffset && at < slab.DataOffset:
 		return "bitmap"
+	case v.Checksums.Salt != 0 && at == slab.DataOffset+v.Checksums.Base:
+		return "checksums"
 	}
 	return ""
 }
@@ -98,6 +103,9 @@ func (w *world) injectFaults(d time.Duration) {
 		all = append(all, w.diskFaults()...)
 	}
 	some := slices.DeleteFunc(slices.Clone(all), func(func(*machine, string)) bool { return w.oneIn(2) })
+	if some = append(some, w.startScrub); w.rot.on {
+		some = append(some, w.decay, w.decay, w.decay)
+	}
 	pause := pick(w, 2*time.Second, 6*time.Second, 15*time.Second)
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(time.Duration(w.Int64N(int64(pause))))
@@ -230,6 +238,9 @@ func (w *world) turnOff(_ *machine, lun string) {
 
 func (w *world) spoil(_ *machine, lun string) {
 	f := &w.faults
+	if w.rot.on {
+		return
+	}
 	if f.bad == "" {
 		f.bad = lun
 	}

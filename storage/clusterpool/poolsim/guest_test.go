@@ -92,7 +92,7 @@ func (g *guest) request() {
 func (g *guest) read(r *block.Request, first uint64) {
 	done := g.content.read(first)
 	if g.do(r) && !g.doomed {
-		if err := done(r.Pieces[0], !g.failed); err != nil {
+		if err := done(r.Pieces[0], !g.failed); err != nil && !g.rot.excused {
 			g.broken("%s on %s: %v", g.volume, g.node.Name, err)
 		}
 	}

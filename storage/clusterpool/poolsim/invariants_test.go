@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
@@ -45,6 +46,7 @@ func locate(s *catalog.State, lun string, offset uint64) (*catalog.Volume, *cata
 // checkEntry runs after each entry of the log: no slab has two owners.
 func (w *world) checkEntry(s *catalog.State, c *catalog.Change) {
 	w.checkRedundancy(s, c)
+	w.mendUnprovable(s, c)
 	if problems := s.Check(poolName); len(problems) > 0 {
 		time.AfterFunc(0, func() { w.broken("%v", problems) }) // the log is locked
 	}
@@ -84,14 +86,19 @@ func (w *world) checkLanding(lun string, c *pooltest.Command) {
 		time.AfterFunc(0, func() { w.checkLoneLUN(lun) }) // the LUN is locked
 	}
 	// Equalizing and the repair of a bad block write without marks.
-	if v == nil || g.State != catalog.Current || c.Op != block.Write || at < slab.DataOffset || v.Unequal || w.faults.bad != "" {
+	if v == nil || g.State != catalog.Current || c.Op != block.Write || v.Unequal || w.faults.bad != "" {
 		return
 	}
-	region := (at - slab.DataOffset) / size.Region()
+	at, isData := inPool(v, at)
+	region := at / size.Region()
 	for _, o := range v.Legs {
-		if o.State == catalog.Current && o.Number != g.Number && s.LUNs[o.Runs[0].LUN].String() != lun { // that one is locked
-			bits := make([]byte, sectorSize)
-			w.must(block.ReadAt(w.luns[s.LUNs[o.Runs[0].LUN].String()].Inspect(), bits, size.Offset(o.Runs[0].First)+slab.BitmapOffset))
+		if isData && o.State == catalog.Current && (o.Number != g.Number || v.Checksums.Complete) {
+			bits, at, first := make([]byte, sectorSize), size.Offset(o.Runs[0].First)+slab.BitmapOffset, s.LUNs[o.Runs[0].LUN].String()
+			if first == lun { // it is locked
+				bits = c.Stored(at)
+			} else {
+				w.must(block.ReadAt(w.luns[first].Inspect(), bits, at))
+			}
 			if bits[region/8]>>(region%8)&1 == 0 {
 				w.broken("a write lands in region %d of leg %d of %s, which leg %d has not marked", region, g.Number, v.Name, o.Number)
 			}
@@ -156,6 +163,10 @@ func (w *world) checkEnd(ctx context.Context) {
 		}
 	}
 	w.await("a healed pool", func() bool { return w.healed(false) })
+	w.await("a final upgrade", func() bool { return w.level == release.Newest })
+	if w.rot.on || w.oneIn(2) {
+		w.scrubAll(ctx)
+	}
 	if w.domains > 1 && w.oneIn(2) {
 		w.damageMetadata()
 	}
@@ -167,6 +178,7 @@ func (w *world) checkEnd(ctx context.Context) {
 	w.await("an idle pool", func() bool { return w.busy == 0 && w.healed(true) })
 	time.Sleep(20 * time.Second) // for the last late proposals
 	w.await("an idle pool", func() bool { return w.healed(true) })
+	w.logf("damage: %v, lost blocks: %v, excused: %v", w.rot.damaged, w.mayHaveLostBlocks(), w.rot.excused)
 	w.spawn(func() { w.checkData(ctx) })
 	w.await("an end of the check", func() bool { return w.busy == 0 })
 	for _, c := range w.clusters {
@@ -190,7 +202,7 @@ func (w *world) checkData(ctx context.Context) {
 		d, err := n.Pool(poolName).OpenReadOnly(name)
 		w.must(err)
 		c.forget()
-		if failed, wrong := c.verify(d); failed != nil || wrong != nil {
+		if failed, wrong := c.verify(d); failed != nil && !w.mayHaveLostBlocks() || wrong != nil && !w.rot.excused {
 			w.broken("%s", fmt.Sprint(name, " at the end: ", failed, wrong))
 		}
 		w.must(d.Close())
@@ -205,7 +217,7 @@ func (w *world) checkData(ctx context.Context) {
 	}
 	time.Sleep(time.Second) // until the readers have left
 	r, err := n.Check(ctx, poolName, true)
-	if w.must(err); len(r.Problems) > 0 {
+	if w.must(err); len(r.Problems) > 0 && !w.mayHaveLostBlocks() {
 		w.broken("the check finds: %v", r.Problems)
 	}
 }

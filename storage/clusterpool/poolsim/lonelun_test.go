@@ -18,7 +18,7 @@ import (
 func (w *world) checkLoneLUN(name string) {
 	s, disk := w.cluster.Log.State(), w.luns[name].Clone(name).Inspect()
 	l, p := lunNamed(s, name), s.Pools[poolName]
-	if l == nil {
+	if l == nil || name == w.rotting() || w.mayHaveLostBlocks() { // it verifies no checksums
 		return
 	}
 	contents := map[string]*content{}
@@ -38,7 +38,8 @@ func (w *world) checkLoneLUN(name string) {
 			}
 			leg := slab.NewLeg(p, f.ID, g.Number)
 			leg.SetRuns(g.Runs, lun)
-			inner, err := pool.OpenElastic(w.decrypted(p, &f.Volume, leg.From(slab.DataOffset)), pool.Elastic{ReadOnly: true})
+			leg.SetLayout(slab.LayoutOf(p, &f.Description))
+			inner, err := pool.OpenElastic(w.decrypted(p, &f.Volume, leg.Data()), pool.Elastic{ReadOnly: true})
 			w.must(err)
 			d, err := inner.Volume("disk")
 			w.must(err)

@@ -253,7 +253,7 @@ func (v *vm) read(m *machine) {
 	if !v.note(err, "%s reads %s", n.Name, name) {
 		return
 	}
-	if _, wrong := c.verify(d); wrong != nil && m.node == n {
+	if _, wrong := c.verify(d); wrong != nil && m.node == n && !v.rot.excused {
 		v.broken("%s on %s: %v", name, n.Name, wrong)
 	}
 	v.must(d.Close())

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
@@ -43,6 +44,8 @@ type world struct {
 	busy     int    // goroutines of spawn
 
 	written map[place]bool // pages on which anything has landed
+	level   release.Level
+	rot     rot
 	faults  faults
 	disks   diskChanges
 	over    bool // no action begins any more
@@ -119,6 +122,10 @@ func (w *world) spawn(f func()) {
 func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), luns: pooltest.Storage{}, sites: map[string]string{}, written: map[place]bool{}}
 	w.encryption = newEncryption(seed)
+	w.rot = rot{on: w.oneIn(3), truth: map[uint64]truth{}, spread: map[catalog.ID]bool{}, sent: map[uint64]time.Time{}}
+	if w.level = release.Newest; w.oneIn(3) && w.encryption.recoveryKey == "" {
+		w.finalizeLater()
+	}
 	nodes := []string{"a", "b", "c", "d", "e"}[:2+w.IntN(4)]
 	w.roundTrip = pick(w, 200*time.Microsecond, 5*time.Millisecond, 150*time.Millisecond)
 	for i, name := range nodes {
@@ -140,7 +147,9 @@ func newWorld(seed uint64) *world {
 		}
 		w.connect(name, pooltest.NewLUN(kinds[name[0]], name, size))
 	}
-	w.domains = len(kinds)
+	if w.domains = len(kinds); w.rot.on {
+		w.faults.bad = pick(w, w.names...)
+	}
 	w.copies = max(w.domains-w.IntN(2), 1)
 	w.logf("nodes %v, LUNs %v of %d MiB, kinds %v, %d copies, round trip %v", nodes, w.names, size>>20, slices.Collect(maps.Values(kinds)), w.copies, w.roundTrip)
 	w.newCluster(nodes)
@@ -154,6 +163,7 @@ func (w *world) connect(name string, l *pooltest.LUN) {
 		w.noteWritten(name, c)
 		w.checkLanding(name, c)
 		w.checkEncrypted(name, c)
+		w.spoilWrite(name, c)
 	})
 	w.luns[name] = l
 }
@@ -170,7 +180,7 @@ func (w *world) between(a, b string) time.Duration {
 
 func (w *world) newCluster(nodes []string) {
 	c := &cluster{id: 2 * uint64(len(w.clusters)+1)}
-	c.Cluster = pooltest.New(pooltest.Config{ID: c.id, Open: w.luns.Open, Unlock: w.encryption.sources, Logf: w.logf, ResyncRate: pick[uint64](w, 1<<20, 1<<30)})
+	c.Cluster = pooltest.New(pooltest.Config{ID: c.id, Open: w.luns.Open, Unlock: w.encryption.sources, Logf: w.logf, Level: func() release.Level { return w.level }, ResyncRate: pick[uint64](w, 1<<20, 1<<30)})
 	c.Log.SetFate(w.fate)
 	c.Log.Observe(w.checkEntry)
 	w.cluster, w.clusters = c, append(w.clusters, c)

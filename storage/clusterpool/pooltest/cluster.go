@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 
+	"ringo/internal/release"
 	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -20,6 +21,7 @@ type Config struct {
 	// Open is clusterpool.Env.Open for a node, such as Storage.Open.
 	Open       func(ctx context.Context, node string, l *catalog.LUN, instance int) (block.Registry, func() error, error)
 	ResyncRate uint64 // bytes a second; 0: 1 GiB
+	Level      func() release.Level
 	// Unlock returns clusterpool.Env.Unlock for a node. It may be nil.
 	Unlock func(node string) unlock.Sources
 	Logf   func(format string, args ...any)
@@ -69,6 +71,7 @@ func (c *Cluster) Start(name, site string) *Node {
 			return c.config.Open(ctx, name, l, instance)
 		},
 		Unlock:     sources,
+		Level:      c.config.Level,
 		CheckEmpty: func(block.Disk) error { return nil },
 		ResyncRate: func() uint64 { return c.config.ResyncRate },
 	})

@@ -40,6 +40,8 @@ type Command struct {
 	Step string
 
 	patches []patch
+	landing []patch // those of them that reach medium
+	medium  *medium
 	fua     bool
 	control func(*Command) error // carries Step out
 	session *session
@@ -303,10 +305,10 @@ func (l *LUN) apply(c *Command) error {
 }
 
 func (l *LUN) land(c *Command, patches []patch) {
-	if l.landed != nil && len(patches) > 0 {
+	if c.landing, c.medium = patches, &l.medium; l.landed != nil && len(patches) > 0 {
 		l.landed(c)
 	}
-	for _, p := range patches {
+	for _, p := range c.landing {
 		l.medium.write(p, c.fua)
 	}
 }

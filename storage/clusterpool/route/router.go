@@ -168,6 +168,7 @@ type Status struct {
 	Size       uint64               // of the LUN, in bytes; 0 before the first route
 	Redirected uint64               // bytes that went through peers
 	Latency    block.LatencyMonitor // of this node's requests, and of those that it forwards
+	Bytes      uint64               // that this node has read and written, also for its peers
 }
 
 // Status returns the router's status.
@@ -175,7 +176,7 @@ func (r *Router) Status() Status {
 	q := r.queue.state()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := Status{Ready: q.sending, Via: r.route.Via, Settled: q.doubt == 0, Why: r.why, Size: q.info.Size, Redirected: r.redirected, Latency: r.latency}
+	s := Status{Ready: q.sending, Via: r.route.Via, Settled: q.doubt == 0, Why: r.why, Size: q.info.Size, Redirected: r.redirected, Latency: r.latency, Bytes: q.bytes}
 	if r.route.Via != "" {
 		s.Redirected += q.bytes - min(r.bytesAt, q.bytes)
 	}

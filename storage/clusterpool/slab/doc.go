@@ -5,5 +5,5 @@
 // Every block has one writer, and all of them are written with FUA. docs/internals/cluster-pool-format.md
 // has the layout.
 //
-// Imports allowed: storage/block, storage/catalog, storage/layer.
+// Imports allowed: storage/block, storage/catalog, storage/clusterpool/checksum, storage/layer.
 package slab

@@ -19,6 +19,7 @@ type Leg struct {
 	size   Size
 	sector uint32
 	table  atomic.Pointer[table]
+	layout atomic.Pointer[Layout]
 	gate   layer.Gate
 	header record
 }
@@ -40,6 +41,7 @@ type run struct {
 func NewLeg(p *catalog.Pool, volume catalog.ID, number uint32) *Leg {
 	l := &Leg{volume: volume, number: number, size: Size(p.Slab), sector: p.Sector}
 	l.table.Store(&table{})
+	l.SetLayout(Layout{Slab: l.size})
 	l.header = record{disk: l.From(0), magic: "RINGOLEG"}
 	binary.LittleEndian.PutUint64(l.header.owner[:], uint64(volume))
 	binary.LittleEndian.PutUint32(l.header.owner[8:], number)
@@ -57,6 +59,9 @@ func (l *Leg) SetRuns(runs []catalog.Run, lun func(catalog.ID) block.Disk) {
 	}
 	l.table.Store(t)
 }
+
+// SetLayout says where its data and its checksums are. A new leg has no checksums.
+func (l *Leg) SetLayout(layout Layout) { l.layout.Store(&layout) }
 
 // Length counts the leg's slabs.
 func (l *Leg) Length() uint32 { return l.table.Load().length }
@@ -176,75 +181,8 @@ func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h, h.versi
 
 // version keeps releases before 0.4 from a volume that they would misread.
 func (h *LegHeader) version() uint32 {
-	if h.Key != "" {
+	if h.Checksums.Salt != 0 || h.Key != "" {
 		return 2
 	}
 	return 1
 }
-
-// From returns the leg from an offset on as a disk, which is also a block.Aborter.
-func (l *Leg) From(offset uint64) block.Disk { return &view{l, offset} }
-
-type view struct {
-	leg   *Leg
-	start uint64
-}
-
-// Info implements block.Disk.
-func (v *view) Info() block.Info { return v.info(v.leg.table.Load()) }
-
-func (v *view) info(t *table) block.Info {
-	l := v.leg
-	size := max(uint64(t.length)*uint64(l.size), v.start) - v.start
-	return block.Info{Size: size, Sector: l.sector, Physical: l.sector, Queues: 1, Cache: true, Discard: true}
-}
-
-// Submit implements block.Disk.
-func (v *view) Submit(queue int, batch []*block.Request) {
-	t := v.leg.table.Load()
-	info := v.info(t)
-	b := layer.Begin(&v.leg.gate, queue)
-	for _, r := range batch {
-		if err := info.Check(r); err != nil {
-			r.Finish(err, false)
-			continue
-		}
-		j := b.Job(r)
-		v.place(t, j, r)
-		b.Add(j)
-	}
-	b.End()
-}
-
-func (v *view) place(t *table, j *layer.Job, r *block.Request) {
-	if r.Op == block.Flush {
-		for _, d := range t.luns {
-			j.To(d, 0, 0)
-		}
-		return
-	}
-	size := uint64(v.leg.size)
-	for j.Done() < r.Length {
-		at := v.start + r.Offset + j.Done()
-		position, n := uint32(at/size), min(r.Length-j.Done(), size-at%size)
-		i, exact := slices.BinarySearchFunc(t.runs, position, func(r run, p uint32) int { return cmp.Compare(r.position, p) })
-		if !exact {
-			i--
-		}
-		if in := &t.runs[i]; r.Op != block.Discard || in.disk.Info().Discard {
-			j.To(in.disk, v.leg.size.Offset(in.First+position-in.position)+at%size, n)
-		} else {
-			j.Zeroes(n) // it only counts the bytes
-		}
-	}
-}
-
-// Abort implements block.Aborter.
-func (v *view) Abort(mine func(*block.Request) bool) {
-	for _, d := range v.leg.table.Load().luns {
-		v.leg.gate.Abort(d, mine)
-	}
-}
-
-// Close implements block.Disk. The LUNs stay open.
-func (v *view) Close() error { return nil }

@@ -159,8 +159,12 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 		g := f.Leg(number)
 		found := all.copies[number] != nil
 		if found && whole != nil {
-			if found, err = whole(all.copies[number].From(DataOffset)); err != nil {
+			all.copies[number].SetLayout(LayoutOf(p, &f.Description))
+			if found, err = whole(all.copies[number].Data()); err != nil {
 				return nil, fmt.Errorf("volume %s: %w", f.Name, err)
+			}
+			if found && g.Length() < f.Checksums.Slabs { // the slabs for its first checksums have no labels yet
+				f.Checksums = catalog.Checksums{}
 			}
 		}
 		if !found {
@@ -186,6 +190,6 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	for i := range f.Legs {
 		f.Legs[i].Runs = f.Legs[i].FirstRuns(f.Length)
 	}
-	f.Labelled, f.Unequal = f.Length, f.Count(catalog.Current) > 1
+	f.Labelled, f.Unequal = f.Length, f.DiffersAfterCrash()
 	return f, nil
 }

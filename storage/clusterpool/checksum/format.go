@@ -1,0 +1,149 @@
+package checksum
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+)
+
+const (
+	// Block is the size and the alignment of the data that has one checksum.
+	Block = 4096
+
+	sectorSize = 512
+	sectorHead = 16 // its own checksum, 4 bytes of zeroes, the generation
+	perSector  = (sectorSize - sectorHead) / 4
+
+	// PageSize is the unit in which checksums are read and cached.
+	PageSize = 4096
+	perPage  = PageSize / sectorSize * perSector
+
+	// SegmentSize is the unit in which they are written. It has those of SegmentData bytes.
+	SegmentSize     = 64 << 10
+	SegmentData     = perSegment * Block
+	pagesPerSegment = SegmentSize / PageSize
+	perSegment      = pagesPerSegment * perPage
+)
+
+// Sum is the checksum of a block, or one of two other values.
+type Sum uint32
+
+const (
+	// Unknown says that the block has no checksum: it was not written since the volume got them, or that is lost.
+	Unknown Sum = iota
+	// Exempt is never stored. It is for blocks that the caller does not verify.
+	Exempt
+)
+
+// Page is a part of a segment, as it is stored.
+type Page [PageSize]byte
+
+// Segment is the stored form of the checksums of SegmentData bytes.
+type Segment [SegmentSize]byte
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Salt is random for each volume, so that nothing is valid that an earlier user of its slabs has left.
+type Salt uint64
+
+// seed differs between any two positions that are less than 2^32 apart.
+func (s Salt) seed(position uint64) uint32 { return uint32(position) ^ uint32(s) }
+
+func finish(crc uint32) Sum { return max(Sum(crc), Exempt+1) }
+
+// Of returns the checksum of the block with a number.
+func (s Salt) Of(number uint64, block []byte) Sum {
+	return finish(crc32.Update(s.seed(number), castagnoli, block[:Block]))
+}
+
+// Matches reports whether pieces, which are whole blocks from a number on, have the checksums. A block whose
+// checksum is Unknown matches unless strict is set.
+func (s Salt) Matches(first uint64, pieces [][]byte, want []Sum, strict bool) bool {
+	var piece []byte
+	for i, w := range want {
+		crc := s.seed(first + uint64(i))
+		for left := Block; left > 0; {
+			if len(piece) == 0 {
+				piece, pieces = pieces[0], pieces[1:]
+			}
+			n := min(left, len(piece))
+			if w > Exempt {
+				crc = crc32.Update(crc, castagnoli, piece[:n])
+			}
+			piece, left = piece[n:], left-n
+		}
+		if w > Exempt && finish(crc) != w || w == Unknown && strict {
+			return false
+		}
+	}
+	return true
+}
+
+// sectorSum is the checksum of the sector with a number among all sectors of checksums.
+func (s Salt) sectorSum(number uint64, sector []byte) uint32 {
+	return crc32.Update((s >> 32).seed(number), castagnoli, sector[4:sectorSize])
+}
+
+// generation returns that of a sector; 0 if it is not valid.
+func (s Salt) generation(number uint64, sector []byte) uint64 {
+	if binary.LittleEndian.Uint32(sector) != s.sectorSum(number, sector) {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(sector[8:])
+}
+
+// oldest returns the lowest generation among whole sectors at an offset of the checksums.
+func (s Salt) oldest(offset uint64, sectors []byte) uint64 {
+	least := ^uint64(0)
+	for at := 0; at < len(sectors); at += sectorSize {
+		least = min(least, s.generation((offset+uint64(at))/sectorSize, sectors[at:]))
+	}
+	return least
+}
+
+// seal makes all sectors of a segment valid.
+func (s Salt) seal(number uint64, segment *Segment, generation uint64) {
+	for at := 0; at < SegmentSize; at += sectorSize {
+		sector := segment[at:]
+		binary.LittleEndian.PutUint64(sector[8:], generation)
+		binary.LittleEndian.PutUint32(sector, s.sectorSum((number*SegmentSize+uint64(at))/sectorSize, sector))
+	}
+}
+
+// merged describes the result of merge.
+type merged struct {
+	oldest, newest uint64 // generations of its sectors
+	uneven         bool   // the copies differ, or the sectors do in their generation
+}
+
+// merge takes the newest copy of each sector of a segment. One that has no valid copy of at least a generation is cleared.
+func (s Salt) merge(number uint64, to *Segment, copies []*Segment, least uint64) merged {
+	m := merged{oldest: ^uint64(0)}
+	for at := 0; at < SegmentSize; at += sectorSize {
+		sector, best := to[at:at+sectorSize], uint64(0)
+		clear(sector)
+		for _, c := range copies {
+			if g := s.generation((number*SegmentSize+uint64(at))/sectorSize, c[at:]); g > best && g >= least {
+				best = g
+				copy(sector, c[at:])
+			}
+		}
+		for _, c := range copies {
+			m.uneven = m.uneven || best > 0 && !bytes.Equal(sector, c[at:at+sectorSize])
+		}
+		m.oldest, m.newest = min(m.oldest, best), max(m.newest, best)
+	}
+	m.uneven = m.uneven || m.oldest != m.newest
+	return m
+}
+
+// entry returns the 4 bytes with the checksum of a page's nth block.
+func (p *Page) entry(n uint32) []byte {
+	return p[n/perSector*sectorSize+sectorHead+n%perSector*4:][:4]
+}
+
+func (p *Page) get(n uint32) Sum { return Sum(binary.LittleEndian.Uint32(p.entry(n))) }
+
+func (p *Page) set(n uint32, s Sum) { binary.LittleEndian.PutUint32(p.entry(n), uint32(s)) }
+
+func (s *Segment) page(n int) *Page { return (*Page)(s[n*PageSize:]) }

@@ -1,0 +1,199 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"sync/atomic"
+
+	"ringo/storage/block"
+	"ringo/storage/clusterpool/checksum"
+	"ringo/storage/layer"
+)
+
+// parallelStores is how many segments StoreChecksums has in flight.
+const parallelStores = 8
+
+// checksums is the state of a mirror that has them.
+type checksums struct {
+	*checksum.Table
+	// complete says that each block in use has one, so a block without one is damaged.
+	complete atomic.Bool
+	// segments is locked by number, while one is read whole or written.
+	segments rangeLocks
+}
+
+// UseChecksums has all reads verified and all writes recorded from now on. The legs have their Sums, and a writer
+// has called Track or Load. A table that the mirror had before is dropped, with what it has not stored.
+func (m *Mirror) UseChecksums(salt uint64, complete bool) {
+	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
+	c.complete.Store(complete)
+	last := m.checksums.Swap(c)
+	if c.Grow(m.Size()); last != nil {
+		last.Close()
+	}
+	if m.refunded.Load() {
+		c.Close()
+	}
+}
+
+// HasChecksums reports whether UseChecksums was called.
+func (m *Mirror) HasChecksums() bool { return m.checksums.Load() != nil }
+
+// CompleteChecksums says that a scrub has given each block in use its checksum.
+func (m *Mirror) CompleteChecksums() { m.checksums.Load().complete.Store(true) }
+
+// Refund ends the charge for the memory of a mirror that is not used any more.
+func (m *Mirror) Refund() {
+	m.refunded.Store(true)
+	if c := m.checksums.Load(); c != nil {
+		c.Close()
+	}
+}
+
+func sumsOf(l *Leg) block.Disk { return l.Sums }
+
+// withSegment calls f with a buffer for a segment, which is locked meanwhile.
+func (c *checksums) withSegment(number uint64, f func(*checksum.Segment) error) error {
+	turn := c.segments.enqueue(number, 1)
+	turn.wait()
+	defer c.segments.unlock(turn)
+	b := layer.NewBuffer(checksum.SegmentSize)
+	defer b.Free()
+	return f((*checksum.Segment)(b.Bytes))
+}
+
+// readSegment reads a segment that is locked. The first time, and with compare, it reads all legs: one that has
+// lost a write of data and that of its checksum looks sound by itself.
+func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, compare bool) error {
+	loaded, blank := c.Known(number)
+	if blank && !compare {
+		clear(to[:])
+		return nil
+	}
+	if l := m.nearest(nil); loaded && !compare && l != nil && block.ReadAt(l.Sums, to[:], number*checksum.SegmentSize) == nil && c.Current(number, to) {
+		return nil
+	}
+	legs := m.quickLegs()
+	if compare {
+		legs = m.currentLegs()
+	}
+	all := m.readEach(legs, sumsOf, number*checksum.SegmentSize, checksum.SegmentSize)
+	defer free(all)
+	var copies []*checksum.Segment
+	var failure error
+	for _, r := range all {
+		if err := r.failure(); err != nil {
+			failure = err
+			continue
+		}
+		for i, err := range r.errs {
+			if err != nil {
+				clear(r.block(i))
+			}
+		}
+		copies = append(copies, (*checksum.Segment)(r.data))
+	}
+	if len(copies) == 0 {
+		return cmp.Or(failure, errNoLeg)
+	}
+	c.Load(number, to, copies)
+	return nil
+}
+
+// expected fills in the checksums of a locked range. With compare it reads them anew from all legs.
+func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, compare bool) error {
+	for at, rest := offset, want; len(rest) > 0; {
+		number, first := at/checksum.SegmentData, at/checksum.Block
+		some := rest[:min(uint64(len(rest)), (number+1)*checksum.SegmentData/checksum.Block-first)]
+		at, rest = at+uint64(len(some))*checksum.Block, rest[len(some):]
+		if _, ok := c.Lookup(first, some); ok && !compare {
+			continue
+		}
+		err := c.withSegment(number, func(s *checksum.Segment) error {
+			if _, ok := c.Lookup(first, some); ok && !compare { // the last holder has read it
+				return nil
+			}
+			err := m.readSegment(c, number, s, compare)
+			if err == nil {
+				c.LookupIn(first, some, s)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	m.exempt(offset, want)
+	return nil
+}
+
+// exempt excepts the blocks of metadata, which has checksums of its own, and those of unverified regions.
+func (m *Mirror) exempt(offset uint64, want []checksum.Sum) {
+	for i := range want {
+		if at := offset + uint64(i)*checksum.Block; m.isMetadata(at) || m.unverified.overlaps(m.regions(at, 1)) {
+			want[i] = checksum.Exempt
+		}
+	}
+}
+
+// record computes the checksums of whole blocks that all legs have got. Their range is locked.
+func (c *checksums) record(offset uint64, data []byte) {
+	var sums [64]checksum.Sum
+	for first := offset / checksum.Block; len(data) > 0; {
+		n := min(len(sums), len(data)/checksum.Block)
+		for i := range n {
+			sums[i], data = c.Of(first+uint64(i), data), data[checksum.Block:]
+		}
+		c.Record(first, sums[:n])
+		first += uint64(n)
+	}
+}
+
+// storeSegment writes a segment to all legs, if it is dirty or always.
+func (m *Mirror) storeSegment(c *checksums, number uint64, always bool) error {
+	return c.withSegment(number, func(s *checksum.Segment) error {
+		if number*checksum.SegmentData >= m.Size() { // the owner may free what the legs have there
+			c.Forget(number)
+			return nil
+		}
+		if !always && !c.IsDirty(number) {
+			return nil
+		}
+		if err := m.readSegment(c, number, s, false); err != nil {
+			return err
+		}
+		// A leg that is out gets the segment with any of its marked regions. A scrub marks none by itself.
+		if offset, changed := c.Seal(number, s); changed {
+			if err := m.bitmap.mark(m.regions(offset, 1)); err != nil {
+				return err
+			}
+		}
+		r := block.Request{Op: block.Write, Offset: number * checksum.SegmentSize, Length: checksum.SegmentSize, Pieces: [][]byte{s[:]}}
+		err := m.writeAll(r, sumsOf, nil)
+		if err == nil {
+			c.Stored(number, s)
+		}
+		return err
+	})
+}
+
+// StoreChecksums makes the checksums of all writes stable that have been answered.
+func (m *Mirror) StoreChecksums() error { return m.StoreSomeChecksums(int(^uint(0) >> 1)) }
+
+// StoreSomeChecksums writes at most so many segments, and leaves the others for its next calls.
+func (m *Mirror) StoreSomeChecksums(segments int) error {
+	c := m.checksums.Load()
+	if c == nil {
+		return nil
+	}
+	due := c.NextDirty(segments)
+	var next atomic.Int64
+	return errors.Join(layer.Parallel(min(len(due), parallelStores), func(int) error {
+		for i := int(next.Add(1)); i <= len(due); i = int(next.Add(1)) {
+			if err := m.storeSegment(c, due[i-1], false); err != nil {
+				return err
+			}
+		}
+		return nil
+	})...)
+}

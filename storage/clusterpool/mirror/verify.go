@@ -1,0 +1,259 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"ringo/storage/block"
+	"ringo/storage/burst"
+	"ringo/storage/clusterpool/checksum"
+	"ringo/storage/layer"
+)
+
+// wholeBlocks returns the smallest range of whole blocks that has another.
+func wholeBlocks(offset, length uint64) (start, end uint64) {
+	return offset &^ (checksum.Block - 1), (offset + length + checksum.Block - 1) &^ (checksum.Block - 1)
+}
+
+func (j *job) isAligned() bool { return (j.offset|j.length)%checksum.Block == 0 }
+
+// needsVerifying reports whether a range has more than metadata, and whether it has any.
+func (m *Mirror) needsVerifying(offset, length uint64) (data, metadata bool) {
+	if m.c.Judge == nil {
+		return true, false
+	}
+	start, end := m.c.Judge.Next(offset)
+	return offset < start || offset+length > end, offset+length > start
+}
+
+// beginVerified sends a read into the request's own pieces. A page of checksums that is not cached is read at
+// the same time, from another leg if that is as near.
+func (j *job) beginVerified(queue int, plain bool) {
+	m := j.mirror
+	if !plain || !j.isAligned() || j.length > maxVerified || m.unverified.count.Load() > 0 {
+		j.readPrivately(false)
+		return
+	}
+	j.want = slices.Grow(j.want[:0], int(j.length/checksum.Block))[:j.length/checksum.Block]
+	miss, cached := j.sums.Lookup(j.offset/checksum.Block, j.want)
+	if !cached && !miss.Single {
+		j.readPrivately(false)
+		return
+	}
+	if j.left.Store(1); !cached {
+		j.miss, j.page = miss, checksum.NewPage()
+		j.piece[0], j.pageSelf[0] = j.page[:], &j.pageRead
+		j.pageRead = block.Request{Op: block.Read, Offset: miss.Offset, Length: checksum.PageSize, Pieces: j.piece[:], Done: j}
+		j.left.Store(2)
+		m.beside(j.leg).Sums.Submit(queue, j.pageSelf[:])
+	}
+	j.leg.Data.Submit(queue, j.self[:])
+}
+
+// maxVerified is the longest read that is verified where it completes.
+const maxVerified = 4 << 20
+
+// beside returns another current leg that is as near as one; if there is none, that one.
+func (m *Mirror) beside(l *Leg) *Leg {
+	legs := m.legs.Load()
+	for _, o := range legs.all[:legs.current] {
+		if o != l && o.Distance() <= l.Distance() {
+			return o
+		}
+	}
+	return l
+}
+
+// verify ends a read when its data and its checksums have arrived. A mismatch proves nothing yet: the guest may
+// have changed its buffer, or written to the range.
+func (j *job) verify(b *burst.Burst) {
+	first, ok := j.offset/checksum.Block, true
+	if j.page != nil {
+		if ok = j.pageRead.Err == nil; ok {
+			ok = j.sums.LookupWith(first, j.want, j.miss, j.page)
+		} else {
+			checksum.FreePage(j.page)
+		}
+		j.page = nil
+	}
+	if ok && j.read.Err == nil && j.sums.Matches(first, j.read.Pieces, j.want, j.sums.complete.Load()) {
+		j.end(nil, b)
+		return
+	}
+	j.readPrivately(errors.Is(j.read.Err, block.ErrMedium))
+}
+
+// readPrivately serves a read from buffers of the mirror, so that an abort need not wait for it.
+func (j *job) readPrivately(damaged bool) {
+	m := j.mirror
+	m.mu.Lock()
+	aborted := j.aborted
+	j.private = true
+	m.mu.Unlock()
+	if aborted {
+		j.end(block.ErrAborted, nil)
+		return
+	}
+	go func() {
+		var err error
+		start, end := wholeBlocks(j.offset, j.length)
+		for ; start < end && err == nil; start += maxChunk {
+			err = m.withChunk(start, min(end-start, maxChunk), func(buffer []byte) error {
+				if err := m.readSound(j.sums, buffer, start, damaged); err != nil {
+					return err
+				}
+				return j.fill(buffer, start)
+			})
+		}
+		j.end(err, nil)
+	}()
+}
+
+// fill gives the request its part of a buffer, unless it was given back.
+func (j *job) fill(buffer []byte, offset uint64) error {
+	j.copying.Lock()
+	defer j.copying.Unlock()
+	if j.request == nil {
+		return block.ErrAborted
+	}
+	from, to := max(offset, j.offset), min(offset+uint64(len(buffer)), j.offset+j.length)
+	data := buffer[from-offset : to-offset]
+	for _, p := range layer.Slice(nil, j.request.Pieces, from-j.offset, to-from) {
+		data = data[copy(p, data):]
+	}
+	return nil
+}
+
+// readSound reads a locked range of whole blocks. It fails unless each is verified, or needs no checksum yet.
+// damaged says that the nearest leg has just failed to read it.
+func (m *Mirror) readSound(c *checksums, buffer []byte, offset uint64, damaged bool) error {
+	if !damaged {
+		if sound, err := m.readNearest(c, buffer, offset, c.complete.Load()); sound || err != nil {
+			return err
+		}
+	}
+	r := reconciliation{Mirror: m, sums: c, buffer: buffer, offset: offset}
+	if err := r.run(); err != nil {
+		return err
+	}
+	return r.failure
+}
+
+// readNearest reads a locked range of whole blocks from one leg, and reports whether that is enough.
+func (m *Mirror) readNearest(c *checksums, buffer []byte, offset uint64, strict bool) (sound bool, err error) {
+	n := uint64(len(buffer))
+	if m.isUnequal(offset, n) || m.bad.within(offset, n) != nil {
+		return false, nil
+	}
+	want := make([]checksum.Sum, n/checksum.Block)
+	if err := m.expected(c, offset, want, false); err != nil {
+		return false, err
+	}
+	for tried := []*Leg(nil); ; {
+		l := m.nearest(tried)
+		switch {
+		case l == nil && errors.Is(err, block.ErrAborted): // by Recall
+			tried, err = nil, nil
+			continue
+		case l == nil:
+			return false, cmp.Or(err, errNoLeg)
+		}
+		if err = block.ReadAt(l.Data, buffer, offset); err == nil || errors.Is(err, block.ErrMedium) {
+			return err == nil && c.Matches(offset/checksum.Block, [][]byte{buffer}, want, strict), nil
+		}
+		tried = append(tried, l)
+	}
+}
+
+// copyVerified is copySectors for a mirror with checksums. A block without a sound copy is copied as it is, and
+// fails its checksum on each leg. It leaves ranges with unreadable sectors to copySectors.
+func (m *Mirror) copyVerified(c *checksums, buffer []byte, offset uint64, write writer) error {
+	n := uint64(len(buffer))
+	sound, err := m.readNearest(c, buffer, offset, false)
+	if err != nil {
+		return err
+	}
+	if !sound {
+		r := m.newBackground(c, buffer, offset)
+		if err := r.run(); err != nil {
+			return err
+		}
+		if r.unreadable || m.bad.within(offset, n) != nil {
+			return m.copySectors(buffer, offset, nil, write)
+		}
+	}
+	m.improve(buffer, offset)
+	return write(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{buffer}}, nil)
+}
+
+// newBackground returns a reconciliation for a range that may have unused blocks. If the mirror cannot tell
+// which, it reports no damage.
+func (m *Mirror) newBackground(c *checksums, buffer []byte, offset uint64) *reconciliation {
+	holds := m.policy.Load().Holds
+	if holds == nil {
+		holds = func(uint64) bool { return false }
+	}
+	return &reconciliation{Mirror: m, sums: c, buffer: buffer, offset: offset, holds: holds}
+}
+
+// recoverRange is equalizeRange for a mirror with checksums, which it computes anew. Where the legs differ, one
+// that matches the stored checksum wins.
+func (m *Mirror) recoverRange(c *checksums, offset, length uint64) error {
+	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error {
+		if err := m.makeRoom(c); err != nil {
+			return err
+		}
+		r := m.newBackground(c, buffer, at)
+		if err := r.run(); err != nil || !r.unreadable {
+			return err
+		}
+		return m.copySectors(buffer, at, nil, m.writeOthers)
+	})
+}
+
+// makeRoom waits until the table has room for more checksums.
+func (m *Mirror) makeRoom(c *checksums) error {
+	if !c.Full() {
+		return nil
+	}
+	return m.StoreSomeChecksums(1)
+}
+
+// Scrub reads a range of whole blocks from all legs, repairs those that are damaged, and gives blocks without a
+// checksum one. holds is as in ErrorPolicy. The mirror is tracking, unless it has one leg and no checksums.
+func (m *Mirror) Scrub(offset, length uint64, holds func(offset uint64) bool) (f Findings, err error) {
+	c := m.checksums.Load()
+	err = m.eachChunk(offset, length, func(buffer []byte, at uint64) error {
+		if c != nil {
+			if err := m.makeRoom(c); err != nil {
+				return err
+			}
+		}
+		r := reconciliation{Mirror: m, sums: c, buffer: buffer, offset: at, holds: holds}
+		err := r.run()
+		f.Add(r.Findings)
+		return err
+	})
+	return f, err
+}
+
+// ScrubChecksums compares the legs' copies of the checksums of the data at an offset. The next store repairs them.
+// It returns the offset at which other checksums begin.
+func (m *Mirror) ScrubChecksums(offset uint64) (next uint64, err error) {
+	number := offset / checksum.SegmentData
+	if c := m.checksums.Load(); c != nil {
+		err = c.withSegment(number, func(s *checksum.Segment) error { return m.readSegment(c, number, s, true) })
+	}
+	return (number + 1) * checksum.SegmentData, err
+}
+
+// SkipMarked has the marked regions read without verification, for a reader of a stale leg: their checksums may be
+// behind there.
+func (m *Mirror) SkipMarked() error {
+	if err := m.bitmap.load(m.Size()); err != nil {
+		return err
+	}
+	m.eachMarked(m.Size(), m.unverified.add)
+	return nil
+}

@@ -1,0 +1,27 @@
+package pooltest
+
+// These methods are for the function of LUN.OnLanding.
+
+// Page returns the first page of a write.
+func (c *Command) Page() []byte { return c.patches[0].data[:] }
+
+// EachLanding calls f with the number of each page that is about to change.
+func (c *Command) EachLanding(f func(page uint64, whole bool)) {
+	for _, p := range c.landing {
+		f(p.number, p.to-p.from == pageSize)
+	}
+}
+
+// Lose has the write succeed without any effect.
+func (c *Command) Lose() { c.landing = nil }
+
+// Misdirect has a write of one page land at another offset. replaced gets what was there.
+func (c *Command) Misdirect(offset uint64, replaced func(old []byte)) {
+	p := c.patches[0]
+	p.number = offset / pageSize
+	replaced(c.medium.get(p.number)[:])
+	c.landing = []patch{p}
+}
+
+// Stored returns the page that its LUN has at an offset.
+func (c *Command) Stored(offset uint64) []byte { return c.medium.get(offset / pageSize)[:] }
