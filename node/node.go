@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,7 @@ import (
 	"ringo/node/storage/san"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/storage/clusterpool"
 )
 
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
@@ -93,6 +93,9 @@ func New(h Host) (*Node, error) {
 	})
 	n.Pools = storage.NewPools(n.Disks, n.Memory)
 	n.Pools.Level = n.Level
+	n.Pools.LocalEnv = clusterpool.Env{
+		CheckEmpty: hostdisk.CheckEmpty, ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() }, Infof: n.Log.Infof, Warnf: n.Log.Warnf,
+	}
 	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
 	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames)
@@ -196,7 +199,7 @@ func (n *Node) Autostart() {
 	defer n.Log.Recover("the start of the VMs")
 	// Two records tell of VMs that the node has given away: its store, and its cluster log, which
 	// may lie in any pool.
-	if n.VMs.First() != nil && n.Config.Store().Err() != nil && slices.ContainsFunc(n.Pools.List(), (*storage.Pool).Unreadable) {
+	if n.VMs.First() != nil && n.Config.Store().Err() != nil && n.Pools.AnyUnreadable() {
 		n.Log.Errorf("no VM starts by itself: neither the settings nor a pool can be read, so the node cannot tell which VMs of its bundle run elsewhere by now; start by hand those that do not")
 		return
 	}

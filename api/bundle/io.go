@@ -79,10 +79,11 @@ const (
 	ErrorHold   ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
 )
 
-// Pool is a disk or partition of the machine that holds volumes.
+// Pool holds volumes on the machine's own disks. It has Device or ID.
 type Pool struct {
 	Name   string
 	Device string
+	ID     string // by which the node finds the disks of a local pool
 	Sector int // of the volumes, if the pool is created; 0: that of the device
 }
 
@@ -155,8 +156,10 @@ var diskSources = []string{"image", "device", "volume", "san", "ram", "backup"}
 var poolKeys = []key[Pool]{
 	// Unique in the bundle. Required.
 	{"name", func(f field, p *Pool) { p.Name = f.word(63) }},
-	// A disk or partition of the host. Required.
+	// The disk or partition of a plain pool. Required without `id`.
 	{"device", func(f field, p *Pool) { p.Device = f.device() }},
+	// Identifies the disks of a local pool. `pool create` and `pool adopt` write it.
+	{"id", func(f field, p *Pool) { p.ID = f.word(63) }},
 	// The sector size of its volumes. Only `pool create` reads it. Default: `disk`.
 	{"sector", func(f field, p *Pool) {
 		if choice(f, "disk", "512") == "512" {
@@ -273,7 +276,20 @@ func (f field) badKey(lines map[string]int, key, format string, args ...any) {
 }
 
 func (f field) pools() []Pool {
-	return unique(f, MaxPools, poolKeys, Pool{}, []string{"name", "device"}, func(p *Pool) string { return p.Name }, nil)
+	named := map[string]int{} // the line of each id
+	return unique(f, MaxPools, poolKeys, Pool{}, []string{"name"}, func(p *Pool) string { return p.Name }, func(e field, p *Pool, lines map[string]int) {
+		switch {
+		case lines["id"] == 0 && lines["device"] == 0:
+			field{e.d, joinKey(e.key, "device"), e.node}.problem(ErrMissing, "it needs name and device")
+		case lines["id"] == 0:
+		case lines["device"] != 0 || lines["sector"] != 0:
+			e.badKey(lines, "id", "a pool with an id finds its disks by that, and has neither device nor sector")
+		case named[p.ID] != 0:
+			e.badKey(lines, "id", "line %d has the id %s too", named[p.ID], quote(p.ID))
+		default:
+			named[p.ID] = lines["id"]
+		}
+	})
 }
 
 // join checks the references between definitions, once all are read.

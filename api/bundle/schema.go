@@ -38,7 +38,7 @@ var nodeKeys = []key[Node]{
 	// Threads that run Go at once; 0: one per CPU. Default: 0.
 	{"gomaxprocs", func(f field, n *Node) { n.GOMAXPROCS = f.integer(0, 512) }},
 	{"console", func(f field, n *Node) { nested(f, nodeConsoleKeys, &n.Console) }},
-	// The disk or partition of the config store, which keeps changes across restarts.
+	// The disk or partition of the config store, which keeps changes across restarts. The installer writes `mirror-ID` for two disks.
 	{"state", func(f field, n *Node) { n.State = f.device() }},
 	// Time servers, the preferred one first. Without any, the machine's clock is used. Default: those of DHCP.
 	{"ntp", func(f field, n *Node) { n.NTP = f.hosts() }},

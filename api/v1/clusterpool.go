@@ -3,16 +3,17 @@ package v1
 // NewClusterPool is the body of POST /v1/pools.
 type NewClusterPool struct {
 	Name   string   `json:"name" maxLength:"63"`
-	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
-	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"copies of new volumes. Default: 1 if all LUNs are of one SAN or node, else 2"`
+	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition; for a local pool each DISK"`
+	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"copies of new volumes. Default: 1 for one disk, SAN or node, else 2"`
 	Erase  bool     `json:"erase,omitempty" doc:"allow LUNs or disks that hold data, which is destroyed"`
 }
 
 // AddLUN is the body of POST /v1/pools/NAME/add.
 type AddLUN struct {
-	LUN   string `json:"lun" maxLength:"320" doc:"SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
-	Erase bool   `json:"erase,omitempty" doc:"allow a LUN that holds data, which is destroyed"`
-	Adopt bool   `json:"adopt,omitempty" doc:"used between nodes: add the LUN with its content, as a step of an adoption"`
+	LUN    string `json:"lun" maxLength:"320" doc:"SAN/NUMBER, or NODE:DISK for a node's own disk or partition; DISK for a local pool"`
+	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"for a local pool: raise its number of copies, and that of the volumes which have the pool's"`
+	Erase  bool   `json:"erase,omitempty" doc:"allow a LUN that holds data, which is destroyed"`
+	Adopt  bool   `json:"adopt,omitempty" doc:"used between nodes: add the LUN with its content, as a step of an adoption"`
 }
 
 // RemoveLUN is the body of POST /v1/pools/NAME/remove.
@@ -27,11 +28,11 @@ type PoolCheck struct {
 
 // Adopt is the body of POST /v1/pools/NAME/adopt.
 type Adopt struct {
-	LUNs  []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER or NODE:DISK; those of an earlier attempt may be left out"`
+	LUNs  []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER or NODE:DISK, where those of an earlier attempt may be left out; for a local pool each DISK"`
 	Force bool     `json:"force,omitempty" doc:"go on although a current copy is missing or a volume is damaged"`
 }
 
-// PoolDetails is a pool with its LUNs. The lists are empty for a pool of ringo.yaml.
+// PoolDetails is a pool with its LUNs. The lists are empty for a plain pool.
 type PoolDetails struct {
 	Pool
 	Slab     uint64          `json:"slab,omitempty" doc:"slab size: the unit in which volumes take space from the LUNs, in bytes"`
@@ -41,7 +42,7 @@ type PoolDetails struct {
 
 // PoolLUN is a LUN of a cluster pool, or a node's own disk.
 type PoolLUN struct {
-	Name   string  `json:"name" doc:"SAN/NUMBER or NODE:DISK"`
+	Name   string  `json:"name" doc:"SAN/NUMBER, NODE:DISK, or DISK in a local pool"`
 	Site   string  `json:"site,omitempty"`
 	Size   uint64  `json:"size" doc:"bytes; 0 while it is being added"`
 	Free   uint64  `json:"free" doc:"bytes"`

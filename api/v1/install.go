@@ -5,6 +5,7 @@ import "net/url"
 // Install is the query of /v1/node/install.
 type Install struct {
 	Disk    string `query:"disk" required:"true" maxLength:"127" doc:"a whole disk, by a name of /v1/disks"`
+	Mirror  string `query:"mirror" maxLength:"127" doc:"a second whole disk, which gets a copy of the boot medium, of node.state and of the pool"`
 	Erase   bool   `query:"erase" doc:"allow a disk that holds data, which is destroyed"`
 	Pool    string `query:"pool" maxLength:"63" doc:"name of the pool. Default: main"`
 	Network string `query:"network" maxLength:"63" doc:"for an adopted node: name of the network on the NIC that receives this request. Default: lan"`
@@ -16,7 +17,7 @@ type Install struct {
 // Encode returns the query of a URL.
 func (i Install) Encode() string {
 	v := url.Values{}
-	for key, text := range map[string]string{"disk": i.Disk, "pool": i.Pool, "network": i.Network, "address": i.Address, "gateway": i.Gateway, "dns": i.DNS} {
+	for key, text := range map[string]string{"disk": i.Disk, "mirror": i.Mirror, "pool": i.Pool, "network": i.Network, "address": i.Address, "gateway": i.Gateway, "dns": i.DNS} {
 		if text != "" {
 			v.Set(key, text)
 		}
@@ -31,6 +32,15 @@ func (i Install) Encode() string {
 type InstallPlan struct {
 	Disk   string   `json:"disk" doc:"name, size, model and serial number"`
 	Erases []string `json:"erases" doc:"the disk's current content; no entries if it is empty"`
+
+	Mirror       string   `json:"mirror,omitempty" doc:"the second disk"`
+	MirrorErases []string `json:"mirror-erases,omitempty" doc:"its current content"`
+}
+
+// NewBootDisk is the body of POST /v1/node/boot-disk.
+type NewBootDisk struct {
+	Disk  string `json:"disk" minLength:"1" maxLength:"127" doc:"a whole disk, by a name of /v1/disks"`
+	Erase bool   `json:"erase,omitempty" doc:"allow a disk that holds data, which is destroyed"`
 }
 
 // AdoptNode is the body of POST /v1/adoptions.

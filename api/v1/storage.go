@@ -33,7 +33,7 @@ type Path struct {
 // Pool holds volumes: on a disk or partition of the machine, or on the LUNs of a cluster pool.
 type Pool struct {
 	Name    string `json:"name"`
-	Device  string `json:"device" doc:"for a cluster pool: its LUNs, separated by commas"`
+	Device  string `json:"device" doc:"its disks or LUNs, separated by commas"`
 	Size    uint64 `json:"size" doc:"bytes"`
 	Free    uint64 `json:"free" doc:"bytes"`
 	Volumes int    `json:"volumes" doc:"number of volumes"`
@@ -41,7 +41,7 @@ type Pool struct {
 	Warning string `json:"warning,omitempty" doc:"warning that the pool is full or nearly full"`
 
 	Cluster         bool   `json:"cluster,omitempty" doc:"a cluster pool, which all nodes use"`
-	Copies          int    `json:"copies,omitempty" doc:"default number of copies in a cluster pool; size and free assume this number"`
+	Copies          int    `json:"copies,omitempty" doc:"default number of copies, which size and free assume; 0 for a plain pool"`
 	DegradedVolumes int    `json:"degraded-volumes,omitempty" doc:"number of volumes that lack a current copy"`
 	ResyncLeft      uint64 `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
 }

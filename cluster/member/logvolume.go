@@ -4,9 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"ringo/api/errcode"
 	"ringo/node"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/pool"
@@ -44,14 +47,14 @@ const bootstrapFormat = 1
 
 // logVolume is the open volume, with the bootstrap config and the Raft log.
 type logVolume struct {
-	pool   *pool.Pool
-	volume *pool.Disk
+	pool   storage.Store
+	volume block.Disk
 	store  *state.Store
 	log    block.Disk
 }
 
 // openLogVolume opens both parts. store opens or creates the first.
-func openLogVolume(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (*logVolume, error) {
+func openLogVolume(p storage.Store, store func(block.Disk) (*state.Store, error)) (*logVolume, error) {
 	v, err := p.Volume(Volume)
 	if err != nil {
 		return nil, err
@@ -71,14 +74,15 @@ func openLogVolume(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (
 	return x, nil
 }
 
+// ownPools lists the pools of ringo.yaml that can be used. The node has logged why the others cannot.
+func ownPools(n *node.Node) []storage.NamedStore {
+	return slices.DeleteFunc(n.Pools.Stores(), func(p storage.NamedStore) bool { return n.Pools.ClusterPool(p.Name) != nil })
+}
+
 // findLogVolume opens the volume of an earlier start; nil if there is none.
 func findLogVolume(n *node.Node) (*logVolume, error) {
-	for _, p := range n.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			continue // the node has logged why
-		}
-		x, err := openLogVolume(open, state.Open)
+	for _, p := range ownPools(n) {
+		x, err := openLogVolume(p.Store, state.Open)
 		switch {
 		case errors.Is(err, pool.ErrAbsent):
 			continue
@@ -106,27 +110,25 @@ func createLogVolume(n *node.Node) (*logVolume, error) {
 		}
 	}
 	why := errors.New("ringo.yaml defines no pool")
-	for _, p := range n.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			why = err
-			continue
-		}
-		_, free := open.Space()
+	if unusable := n.Pools.Unusable(); len(unusable) > 0 {
+		why = unusable[slices.Max(slices.Collect(maps.Keys(unusable)))]
+	}
+	for _, p := range ownPools(n) {
+		_, free := p.Space()
 		size := min(maxSize, free/shareOfPool&^(minSize-1))
 		if size < minSize {
 			why = fmt.Errorf("pool %s has %d KiB free", p.Name, free>>10)
 			continue
 		}
-		if err := preallocate(open, size); err != nil {
+		if err := preallocate(p.Store, size); err != nil {
 			return nil, fmt.Errorf("volume %s/%s: %w", p.Name, Volume, err)
 		}
-		return openLogVolume(open, state.Create)
+		return openLogVolume(p.Store, state.Create)
 	}
 	return nil, fmt.Errorf("%w: it needs a pool with some MiB free: %w", ErrNoLogVolume, why)
 }
 
-func preallocate(p *pool.Pool, size uint64) error {
+func preallocate(p storage.Store, size uint64) error {
 	if err := p.Create(Volume, size); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ var keys = map[release.Level][]string{
 		"backup-jobs.verify-within", "backup-jobs.test-every", "backup-jobs.test-pool",
 		"vms.shutdown-timeout", "vms.delete-protection", "vms.watchdog", "vms.memory-hot-add",
 		"vms.keyboard", "vms.unattend", "vms.cloud-init.search", "vms.cloud-init.nic-addresses",
-		"vms.template", "vms.disks.snapshot", "networks.nat", "networks.nat-via", "networks.forwards",
+		"pools.id", "vms.template", "vms.disks.snapshot", "networks.nat", "networks.nat-via", "networks.forwards",
 		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets", "vms.nics.firewall", "vms.nics.connections",
 	},
 }
@@ -44,6 +44,7 @@ var values = []struct {
 	{release.Level02, "san.target", "a SAN with NVMe/TCP", regexp.MustCompile(`^nqn\.`)},
 	{release.Level03, "vms.machine", "the machine ringo-4", regexp.MustCompile(`(?i)ringo-4`)},
 	{release.Level04, "backup-jobs.skip-disks", "the name of a disk in skip-disks", regexp.MustCompile(`:[\d_.-]*[A-Za-z/]`)},
+	{release.Level04, "node.state", "a mirrored node.state", regexp.MustCompile(`^mirror-`)},
 	{release.Level04, "networks.bond", "bond: static", regexp.MustCompile(`(?i)static`)},
 	{release.Level04, "logins.groups.role", "the role own", regexp.MustCompile(`(?i)^own$`)},
 	{release.Level04, "alerts.template", "a template with the fields of an event", regexp.MustCompile(`\{\{(id|event|action|kind|object)\}\}`)},

@@ -2,6 +2,8 @@ package host
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"ringo/api/bundle"
@@ -31,10 +33,9 @@ func (h *Host) faults() (all []health.Problem) {
 			all = append(all, health.Warningf(health.MemoryHeld, object, "the VM %s holds %s of a run that did not stop in time", v.Name(), bundle.FormatSize(st.Held)))
 		}
 	}
-	for _, p := range h.Node.Pools.List() {
-		if _, err := p.Use(); err != nil {
-			all = append(all, health.Criticalf(health.PoolUnreachable, "pool "+p.Name, "%v", err))
-		}
+	unusable := h.Node.Pools.Unusable()
+	for _, name := range slices.Sorted(maps.Keys(unusable)) {
+		all = append(all, health.Criticalf(health.PoolUnreachable, "pool "+name, "%v", unusable[name]))
 	}
 	for _, name := range h.Node.Networks.Linkless() {
 		all = append(all, health.Criticalf(health.NoLink, "network "+name, "no uplink of the network %s has a link", name))

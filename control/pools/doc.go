@@ -1,2 +1,2 @@
-// Package pools makes and changes cluster pools.
+// Package pools makes and changes cluster pools and local pools.
 package pools

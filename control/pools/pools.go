@@ -51,11 +51,14 @@ func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
 	if _, unknown := p.Node.Pools.Find(name); unknown != nil {
 		return nil, unknown
 	}
-	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
+	return nil, fault.New(fault.Invalid, name+" is a plain pool on one device, and this needs a local pool or a cluster pool", "make one with ringoctl pool create NAME DISK, and move the volumes with ringoctl vm move-disk")
 }
 
-// Create makes a cluster pool of LUNs. If one of them fails, the pool is deleted again.
+// Create makes a cluster pool of LUNs, or a local pool of disks. If one of them fails, the pool is deleted again.
 func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool) error {
+	if areDisks(n.LUNs...) {
+		return p.createLocal(ctx, n)
+	}
 	m, err := p.manager()
 	if err != nil {
 		return err
@@ -146,6 +149,12 @@ func (p *Manager) parseLUNs(names []string) (all []*catalog.LUN, err error) {
 
 // Add adds a LUN to a pool.
 func (p *Manager) Add(ctx context.Context, u users.User, pool string, a v1.AddLUN) error {
+	if local := p.Node.Pools.Local(pool); local != nil {
+		return p.addLocal(ctx, local, a)
+	}
+	if a.Copies != 0 {
+		return fault.Field("copies", "only a local pool changes its number; set that of a volume with ringoctl volume copies")
+	}
 	m, err := p.manager()
 	if !a.Adopt {
 		m, err = p.existing(pool)
@@ -203,6 +212,9 @@ func (p *Manager) Delete(ctx context.Context, pool string) error {
 	if err != nil {
 		return err
 	}
+	if p.Node.Pools.Local(pool) != nil {
+		return p.deleteLocal(ctx, m, pool)
+	}
 	return m.DeletePool(ctx, pool)
 }
 
@@ -230,7 +242,7 @@ func (p *Manager) Nodes() (all []volume.Node) {
 // that a node took, and does not say that it has failed since.
 func (p *Manager) Get(ctx context.Context, u users.User, name string) (v1.PoolDetails, error) {
 	d, err := p.Volumes.Pool(name)
-	if err != nil || len(d.LUNs) == 0 {
+	if err != nil || len(d.LUNs) == 0 || !d.Cluster {
 		return d, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)

@@ -256,6 +256,9 @@ func random(n int) string { return strings.ToLower(rand.Text()[:n]) }
 // isShared reports whether a pool, or that of a volume, is a cluster pool.
 func (m *Manager) isShared(name string) bool { return m.env.Node.Pools.ClusterPool(name) != nil }
 
+// hasSlabs reports whether a pool, or that of a volume, keeps snapshots within their volumes, which do not shrink.
+func (m *Manager) hasSlabs(name string) bool { return m.env.Node.Pools.SlabPool(name) != nil }
+
 func (m *Manager) networks() (names []string) {
 	for _, n := range m.env.Node.Config.Bundle().Networks {
 		names = append(names, n.Name)

@@ -183,7 +183,7 @@ func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
 	}
 	suffix := fmt.Sprintf("%s%s-%s-%d", pointMark, p.Taken.UTC().Format("20060102T1504Z"), h.ID, p.Number)
 	name := volume + suffix
-	if !h.isShared(k.Volume) && pool.CheckName(name) != nil {
+	if !h.hasSlabs(k.Volume) && pool.CheckName(name) != nil {
 		name = fmt.Sprintf("%.20s-%d%s", volume, k.Number, suffix)
 	}
 	full := strings.TrimSuffix(k.Volume, volume) + name

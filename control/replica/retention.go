@@ -66,7 +66,7 @@ func (r retention) dropOne(others []point, now time.Time) []point {
 }
 
 // isCrowded reports whether the replica's pool is near its limit of volumes.
-func (h *held) isCrowded() bool { return !h.isShared(h.Pool) && len(h.home.Volumes()) >= crowdedPool }
+func (h *held) isCrowded() bool { return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool }
 
 // checkEarlierPoints fails while the node can go back to release 0.3, which deletes all points but the newest.
 func (m *Manager) checkEarlierPoints() error {

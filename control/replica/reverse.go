@@ -219,7 +219,7 @@ func (h *held) keepDiverged(seed *instant) (notes []string, err error) {
 		}
 		suffix := divergedMark + time.Now().UTC().Format("20060102") + "-" + random(4)
 		kept := name + suffix
-		if !h.isShared(k.Volume) && pool.CheckName(kept) != nil {
+		if !h.hasSlabs(k.Volume) && pool.CheckName(kept) != nil {
 			kept = fmt.Sprintf("%.30s-%d%s", name, k.Number, suffix)
 		}
 		c, err := p.Capture(pool.Pair{Volume: name, Snapshot: kept})

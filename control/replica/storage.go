@@ -186,7 +186,7 @@ func (h *held) capture(x *instant, ofVolumes bool) error {
 		if !ofVolumes {
 			pair.Volume = nameOf(k.Snapshot)
 		}
-		if !h.isShared(k.Volume) && pool.CheckName(pair.Snapshot) != nil {
+		if !h.hasSlabs(k.Volume) && pool.CheckName(pair.Snapshot) != nil {
 			pair.Snapshot = h.lockName() + h.snapshotMark() + random(8)
 		}
 		c, err := p.Capture(pair)
@@ -320,7 +320,7 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 // volume, as those in a cluster pool do.
 func (m *Manager) hasKeptSnapshot(full string) bool {
 	p, name, err := m.env.Node.Pools.Volume(full)
-	return err == nil && m.isShared(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
+	return err == nil && m.hasSlabs(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
 		return strings.HasPrefix(v.Name, name+divergedMark) || strings.HasPrefix(v.Name, name+pointMark)
 	})
 }

@@ -255,7 +255,7 @@ func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	case old == nil:
 	case !s.isIntact(old):
 		s.noteFullCopy(k, "its volume or snapshot here was deleted")
-	case k.Size < old.Size && s.isShared(old.Volume):
+	case k.Size < old.Size && s.hasSlabs(old.Volume):
 		s.noteFullCopy(k, "it has shrunk, which a volume of a cluster pool cannot")
 	default:
 		if k.Volume = old.Volume; !k.Incremental {

@@ -53,5 +53,5 @@ func (m *Manager) checkable(name string) (*clusterpool.Manager, error) {
 	if _, err := m.node.Pools.Find(name); err != nil {
 		return nil, err
 	}
-	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
+	return nil, fault.New(fault.Invalid, name+" is a plain pool on one device, and this needs a local pool or a cluster pool", "make one with ringoctl pool create NAME DISK, and move the volumes with ringoctl vm move-disk")
 }

@@ -62,8 +62,16 @@ func (m *Manager) catalog() *catalog.State {
 	return catalog.New()
 }
 
+// catalogOf is the latest one that has a pool; an empty one for a plain pool.
+func (m *Manager) catalogOf(pool string) *catalog.State {
+	if c := m.node.Pools.Manager(pool); c != nil {
+		return c.State()
+	}
+	return catalog.New()
+}
+
 func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterpool.Pool) v1.Pool {
-	x := v1.Pool{Name: name, Cluster: true, Copies: s.Pools[name].Copies, Volumes: len(p.Volumes())}
+	x := v1.Pool{Name: name, Cluster: m.node.Pools.Local(name) == nil, Copies: s.Pools[name].Copies, Volumes: len(p.Volumes())}
 	var luns []string
 	for _, l := range s.LUNsOf(name) {
 		luns = append(luns, l.String())
@@ -95,12 +103,13 @@ func resyncLeft(v *catalog.Volume) (n uint64) {
 // Pool describes a pool; one of the cluster with its LUNs, their routes and its degraded volumes.
 func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	d := v1.PoolDetails{LUNs: []v1.PoolLUN{}, Degraded: []v1.VolumeDetails{}}
-	p, x := m.node.Pools.ClusterPool(name), m.newIndex()
-	s := x.catalog
+	p, s, x := m.node.Pools.SlabPool(name), m.catalogOf(name), m.newIndex()
 	if p == nil || s.Pools[name] == nil {
-		local, err := m.node.Pools.Find(name)
+		plain, err := m.node.Pools.Find(name)
 		if err == nil {
-			d.Pool = describePool(local)
+			d.Pool = describePool(plain)
+		} else if m.node.Pools.Local(name) != nil {
+			d.Pool, err = v1.Pool{Name: name, Problem: log.Printable(err.Error())}, nil
 		}
 		return d, err
 	}
@@ -119,10 +128,13 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 // one that they took, even if it has failed since.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	pools, c := m.node.Pools.Manager(pool), m.membership()
-	if pools == nil || c == nil {
+	if pools == nil || c == nil && m.node.Pools.Local(pool) == nil {
 		return nil
 	}
-	s, nodes, paths := pools.State(), c.Nodes(), map[string][]v1.Path{}
+	s, nodes, paths := pools.State(), []Node{{Name: m.node.Config.Node().Name, Self: true}}, map[string][]v1.Path{}
+	if m.node.Pools.Local(pool) == nil {
+		nodes = c.Nodes()
+	}
 	for _, l := range m.node.SAN.List() {
 		paths[l.Name] = DescribePaths(l.Paths)
 	}
@@ -195,15 +207,18 @@ func (m *Manager) Watch(ctx context.Context) {
 	var clock uint64
 	var routes string
 	for wait.Sleep(ctx, watchInterval) {
-		s := m.catalog()
-		now := m.routesVersion(s)
-		if s.Clock != clock {
+		clocks, now := uint64(0), ""
+		for _, pools := range m.node.Pools.Managers() {
+			s := pools.State()
+			clocks, now = clocks+s.Clock, now+m.routesVersion(s)
+		}
+		if clocks != clock {
 			m.events.Changed("volumes")
 		}
-		if s.Clock != clock || now != routes {
+		if clocks != clock || now != routes {
 			m.events.Changed("pools")
 		}
-		clock, routes = s.Clock, now
+		clock, routes = clocks, now
 	}
 }
 

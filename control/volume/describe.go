@@ -45,15 +45,15 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 
 // index has what describes volumes by their full names, so that a list takes linear time.
 type index struct {
-	manager *Manager
-	catalog *catalog.State
-	records map[string]*catalog.Volume
-	users   map[string][]string // VMs, in any order and with repeats
-	starts  map[string][]any    // the name and the count of starts of each VM of this node that has it
+	manager  *Manager
+	catalogs map[string]*catalog.State // by pool
+	records  map[string]*catalog.Volume
+	users    map[string][]string // VMs, in any order and with repeats
+	starts   map[string][]any    // the name and the count of starts of each VM of this node that has it
 }
 
 func (m *Manager) newIndex() *index {
-	x := &index{manager: m, catalog: m.catalog(), records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
+	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
 	for _, vm := range m.node.VMs.List() {
 		for _, d := range vm.Definition().Disks {
 			if d.Volume != "" {
@@ -61,19 +61,22 @@ func (m *Manager) newIndex() *index {
 			}
 		}
 	}
-	visible := map[string]bool{}
-	for name := range x.catalog.Pools {
-		visible[name] = m.node.Pools.ClusterPool(name) != nil
+	for _, name := range m.node.Pools.SlabPools() {
+		x.catalogs[name] = m.catalogOf(name)
+		x.addRecords(name)
 	}
-	for _, v := range x.catalog.Volumes {
-		if visible[v.Pool] && v.Listed() && !v.Incomplete {
+	return x
+}
+
+func (x *index) addRecords(pool string) {
+	for _, v := range x.catalogs[pool].Volumes {
+		if v.Pool == pool && v.Listed() && !v.Incomplete {
 			x.records[v.FullName()] = v
 			if v.Holder.Name != "" {
 				x.users[v.FullName()] = append(x.users[v.FullName()], v.Holder.Name)
 			}
 		}
 	}
-	return x
 }
 
 // describe returns a volume's version too. That changes with the volume, and whenever a VM that uses it
@@ -83,19 +86,20 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 	origin, _, _ := strings.Cut(full, "@")
 	r := cmp.Or(x.records[full], x.records[origin])
-	if r == nil {
-		d.Swap = x.manager.node.Pools.IsSwap(full)
+	if d.Swap = x.manager.node.Pools.IsSwap(full); r == nil {
 		d.Version = version.Of(x.manager.boot, full, v.Size, x.manager.generation(full), x.starts[full])
 		return d
 	}
 	d.Version = version.Of(r.ID, full, v.Size, r.Copies, r.Sealed, r.Starts)
 	d.Copies, d.CurrentCopies = r.Copies, r.Count(catalog.Current)
-	if pools := x.manager.node.Pools.Cluster(); pools != nil && r.Copies > 1 {
+	if pools := x.manager.node.Pools.Manager(full); pools != nil && r.Copies > 1 {
 		d.CurrentCopies = pools.AvailableCopies(r)
 	}
 	if !v.Snapshot {
-		d.Template, d.Owner = r.Sealed, r.Owner
-		if base := x.catalog.Volumes[r.Base]; base != nil {
+		if d.Template = r.Sealed; r.Owner != catalog.LocalNode {
+			d.Owner = r.Owner
+		}
+		if base := x.catalogs[r.Pool].Volumes[r.Base]; base != nil {
 			d.Base = base.FullName()
 		}
 	}
@@ -115,12 +119,12 @@ func (x *index) details(full string, v pool.Info, siblings []pool.Info) v1.Volum
 	if r == nil {
 		return d
 	}
-	for _, name := range x.catalog.ClonesOf(r.ID) {
+	for _, name := range x.catalogs[r.Pool].ClonesOf(r.ID) {
 		d.Clones = append(d.Clones, prefix+name)
 	}
 	for _, g := range r.Legs {
 		if g.State != catalog.Removed {
-			c, pools := describeCopy(x.catalog, &g), x.manager.node.Pools.Cluster()
+			c, pools := describeCopy(x.catalogs[r.Pool], &g), x.manager.node.Pools.Manager(full)
 			c.Unreachable = g.State == catalog.Current && pools != nil && !pools.Available(&g)
 			d.Legs = append(d.Legs, c)
 		}

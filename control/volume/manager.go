@@ -171,9 +171,9 @@ func (m *Manager) clusterPool(full, feature string) (*clusterpool.Pool, error) {
 	if _, _, err := m.node.Pools.Volume(full); err != nil {
 		return nil, err
 	}
-	p := m.node.Pools.ClusterPool(full)
+	p := m.node.Pools.SlabPool(full)
 	if p == nil {
-		return nil, fault.New(fault.Invalid, feature+": only cluster pools have them, and "+full+" is in a pool of ringo.yaml", "")
+		return nil, fault.New(fault.Invalid, feature+": only local pools and cluster pools have them, and "+full+" is in a plain pool", "")
 	}
 	return p, nil
 }

@@ -1,9 +1,6 @@
 package volume
 
 import (
-	"maps"
-	"slices"
-
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/log"
@@ -15,9 +12,13 @@ func (m *Manager) Pools() (all []v1.Pool) {
 	for _, p := range m.node.Pools.List() {
 		all = append(all, describePool(p))
 	}
-	s := m.catalog()
-	for _, name := range slices.Sorted(maps.Keys(s.Pools)) {
-		if p := m.node.Pools.ClusterPool(name); p != nil {
+	for _, p := range m.node.Pools.Locals() {
+		if _, err := p.Use(); err != nil {
+			all = append(all, v1.Pool{Name: p.Name, Problem: log.Printable(err.Error())})
+		}
+	}
+	for _, name := range m.node.Pools.SlabPools() {
+		if p, s := m.node.Pools.SlabPool(name), m.catalogOf(name); p != nil && s.Pools[name] != nil {
 			all = append(all, m.describeClusterPool(s, name, p))
 		}
 	}

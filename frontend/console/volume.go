@@ -28,13 +28,17 @@ func listPools(_ context.Context, k *Console, _ []string) (result, error) {
 }
 
 func clusterRemark(p *v1.Pool) string {
+	remark := fmt.Sprintf("copies: %d", p.Copies)
+	if p.Cluster {
+		remark = "cluster pool, " + remark
+	}
 	switch {
-	case !p.Cluster:
+	case p.Copies == 0:
 		return ""
 	case p.DegradedVolumes > 0:
-		return fmt.Sprintf("cluster pool, copies: %d, degraded volumes: %d", p.Copies, p.DegradedVolumes)
+		return fmt.Sprintf("%s, degraded volumes: %d", remark, p.DegradedVolumes)
 	}
-	return fmt.Sprintf("cluster pool, copies: %d", p.Copies)
+	return remark
 }
 
 func createPool(_ context.Context, k *Console, args []string) (result, error) {

@@ -26,14 +26,14 @@ func (w Writer) Pool(p *v1.PoolDetails) {
 	w.row("size", w.space(p.Size, p.Free))
 	w.row("volumes", fmt.Sprint(p.Volumes))
 	w.row("remark", p.Problem+p.Warning)
-	if !p.Cluster {
+	if p.Copies == 0 {
 		w.row("device", p.Device)
 		return
 	}
 	w.row("copies", fmt.Sprint(p.Copies))
 	w.row("slab", w.Size(p.Slab))
 	for _, l := range p.LUNs {
-		w.row("LUN "+l.Name, w.space(l.Size, l.Free)+inSite(l.Site))
+		w.row(map[bool]string{true: "LUN ", false: "disk "}[p.Cluster]+l.Name, w.space(l.Size, l.Free)+inSite(l.Site))
 		for _, r := range l.Routes {
 			w.row("  from "+r.Node, Route(&r))
 		}

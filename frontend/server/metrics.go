@@ -166,6 +166,9 @@ func (s *Server) hostMemoryMetrics(e *exposition, h v1.HostMemory) {
 	for _, p := range s.cfg.Node.Pools.List() {
 		e.value("ringo_pool_host_memory_bytes", float64(p.HostMemory()), "pool", p.Name)
 	}
+	for _, p := range s.cfg.Node.Pools.Locals() {
+		e.value("ringo_pool_host_memory_bytes", float64(p.HostMemory()), "pool", p.Name)
+	}
 }
 
 // linkMetrics adds the heartbeat links.

@@ -14,7 +14,7 @@ func (s *Server) poolMetrics(e *exposition) {
 		e.value("ringo_pool_bytes", float64(p.Size), "pool", p.Name, "kind", "total")
 		e.value("ringo_pool_bytes", float64(p.Free), "pool", p.Name, "kind", "free")
 	}
-	pools = slices.DeleteFunc(pools, func(p v1.Pool) bool { return !p.Cluster })
+	pools = slices.DeleteFunc(pools, func(p v1.Pool) bool { return p.Copies == 0 })
 	e.metric("ringo_pool_degraded_volumes", "gauge", "Volumes of a cluster pool that lack a current copy.")
 	for _, p := range pools {
 		e.value("ringo_pool_degraded_volumes", float64(p.DegradedVolumes), "pool", p.Name)

@@ -28,7 +28,7 @@ func storageRoutes(r *routes, c *control.Control) {
 			return nil, c.Host.WipeDisk(in.Name)
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"), listing(c.Volumes.Pools))
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a local pool on its device"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a plain pool on its device"),
 		func(_ context.Context, in *struct {
 			Named
 			Body v1.NewPool `required:"false"`

@@ -179,7 +179,7 @@ func TestSettingsEditors(t *testing.T) {
 	submit(p)
 	p.See("iqn.2026-01.org.example:disks")
 	p.Click("Pools")
-	p.Click("New local pool")
+	p.Click("New plain pool")
 	p.Fill("Name", "second")
 	p.Choose("Disk", "spare")
 	p.Click("Add")

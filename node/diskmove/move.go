@@ -147,7 +147,7 @@ func (m *Move) create() error {
 	if m.chain != nil {
 		size = m.chain.FirstSize()
 	}
-	if shared := pools.ClusterPool(m.To.Volume); shared != nil {
+	if shared := pools.SlabPool(m.To.Volume); shared != nil {
 		return shared.CreateWith(name, size, shared.CopiesFor(pools.Copies(m.From.Volume)))
 	}
 	return p.Create(name, size)

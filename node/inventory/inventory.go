@@ -28,7 +28,7 @@ type Name struct {
 	Count int    `yaml:"count"`
 }
 
-// Pool is the ID in the header of a pool of ringo.yaml.
+// Pool is the ID in the header of a plain pool. A local pool has no Device, and its ID ends with its last branch.
 type Pool struct {
 	Name   string `yaml:"name"`
 	Device string `yaml:"device"`

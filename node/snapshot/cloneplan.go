@@ -75,7 +75,7 @@ func (c *Clone) planDisk(i int) error {
 	}
 	home, name, _ := strings.Cut(k.Volume, "/")
 	in, x := cmp.Or(c.options.Pool, home), copied{from: k.Volume, readOnly: k.ReadOnly}
-	shared := c.env.Pools.ClusterPool(home)
+	shared := c.env.Pools.SlabPool(home)
 	switch {
 	case c.options.Linked && in != home:
 		return errcode.Conflict.New("a linked clone lies in the pool of its template, "+home, "leave the pool out, or make a full clone")

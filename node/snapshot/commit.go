@@ -92,7 +92,7 @@ func (m *Manager) keep(in string, p storage.Store, usual string, size uint64, fi
 
 // homeFor returns a pool in which a checkpoint gets as many copies as any of some volumes has.
 func (m *Manager) homeFor(p storage.NamedStore, volumes []string) storage.NamedStore {
-	if shared := m.env.Pools.ClusterPool(p.Name); shared != nil {
+	if shared := m.env.Pools.SlabPool(p.Name); shared != nil {
 		p.Store = mirroredStore{p.Store, shared, shared.CopiesFor(m.env.Pools.Copies(volumes...))}
 	}
 	return p

@@ -118,12 +118,7 @@ func (m *Manager) MayExist(vm string) bool {
 	})
 }
 
-func (m *Manager) hasUnusablePool() bool {
-	return slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
-		_, err := p.Use()
-		return err != nil
-	})
-}
+func (m *Manager) hasUnusablePool() bool { return len(m.env.Pools.Unusable()) > 0 }
 
 // Adopt gives a VM the snapshots of earlier VMs of its name.
 func (m *Manager) Adopt(vm string) error {
@@ -198,7 +193,7 @@ func (s *Snapshot) findParts(used map[string]uint64) {
 // header reads the description in a checkpoint, once.
 func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.About, error) {
 	id := catalog.ID(0) // another node may have replaced a cluster volume
-	if shared := m.env.Pools.ClusterPool(full); shared != nil {
+	if shared := m.env.Pools.SlabPool(full); shared != nil {
 		v, _, err := shared.Find(volume)
 		if err != nil {
 			return nil, err

@@ -22,10 +22,8 @@ const maxNames = 58
 
 // CheckRename says why the snapshots of a VM cannot follow it to another name.
 func (m *Manager) CheckRename(vm, to string) error {
-	for _, p := range m.env.Pools.List() {
-		if _, err := p.Use(); err != nil {
-			return fmt.Errorf("VM %s may have snapshots in a pool that cannot be read: %w", vm, err)
-		}
+	for _, err := range m.env.Pools.Unusable() {
+		return fmt.Errorf("VM %s may have snapshots in a pool that cannot be read: %w", vm, err)
 	}
 	for _, c := range m.checkpoints() {
 		if _, ok := nameIn(to, c.Info); ok {

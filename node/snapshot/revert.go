@@ -161,11 +161,11 @@ func (m *Manager) checkVolumes(ctx context.Context, a *checkpoint.About) error {
 		if len(users[volume]) > 0 {
 			return fmt.Errorf("%w: it would overwrite the volume %s, which VM %s has now; take the volume from that VM first", errdefs.ErrInUse, volume, users[volume][0])
 		}
-		p := m.env.Pools.ClusterPool(volume)
+		p := m.env.Pools.SlabPool(volume)
 		if p == nil {
 			continue
 		}
-		if unanswered != nil && !slices.Contains(o.volumes, volume) {
+		if unanswered != nil && m.env.Pools.Local(volume) == nil && !slices.Contains(o.volumes, volume) {
 			return fmt.Errorf("it would overwrite the volume %s, which this VM has given up and may be %w: %v", volume, errdefs.ErrInUse, unanswered)
 		}
 		_, name, _ := strings.Cut(volume, "/")

@@ -138,7 +138,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 			}
 			in, _, _ := strings.Cut(x.Volume, "/")
 			snapshot := snapshotName(volume, name)
-			if env.Pools.ClusterPool(in) != nil { // it keeps the two names apart
+			if env.Pools.SlabPool(in) != nil { // it keeps the two names apart
 				snapshot = volume + "@" + name
 			}
 			if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == snapshot }) {

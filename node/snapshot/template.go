@@ -18,7 +18,7 @@ func (m *Manager) seal(template string, volumes []copied) error {
 	m.sealing.Lock()
 	defer m.sealing.Unlock()
 	for _, x := range volumes {
-		p := m.env.Pools.ClusterPool(x.from)
+		p := m.env.Pools.SlabPool(x.from)
 		if x.kind != storage.Linked || p == nil || m.env.Pools.IsSealed(x.from) {
 			continue
 		}

@@ -45,12 +45,12 @@ func (m *Manager) Tidy() {
 // unreachable reports whether a checkpoint lies in a cluster pool, and no copy of it is reachable. Each
 // attempt to read it would hold the schedules up until it times out.
 func (m *Manager) unreachable(c listed) bool {
-	p := m.env.Pools.ClusterPool(c.pool.Name)
+	p := m.env.Pools.SlabPool(c.pool.Name)
 	if p == nil {
 		return false
 	}
 	v, _, err := p.Find(c.Name)
-	return err != nil || m.env.Pools.Cluster().AvailableCopies(v) == 0
+	return err != nil || m.env.Pools.Manager(c.pool.Name).AvailableCopies(v) == 0
 }
 
 // obsolete reports whether the snapshot of an export has no use. It keeps to this node's own pools and VMs.
@@ -60,7 +60,7 @@ func (m *Manager) obsolete(c listed) bool {
 	}
 	all, _ := m.listByName(c.vm)
 	i := slices.IndexFunc(all, func(s Snapshot) bool { return s.volume == c.full() })
-	if i < 0 || all[i].about == nil && m.env.Pools.ClusterPool(c.pool.Name) != nil { // it may be readable again later
+	if i < 0 || all[i].about == nil && m.env.Pools.SlabPool(c.pool.Name) != nil { // it may be readable again later
 		return false
 	}
 	_, open := m.exporting.Load(c.name)
@@ -83,7 +83,7 @@ func (m *Manager) looksAfter(vm string) bool {
 // raiseCopies makes a checkpoint in a cluster pool as safe as the volumes of its VM, which may have got more
 // copies since.
 func (m *Manager) raiseCopies(c listed) {
-	p := m.env.Pools.ClusterPool(c.pool.Name)
+	p := m.env.Pools.SlabPool(c.pool.Name)
 	if p == nil || !m.looksAfter(c.vm) {
 		return
 	}

@@ -74,14 +74,15 @@ func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 		return nil, fmt.Errorf("volume %s: %w", d.Volume, err)
 	}
 	h := block.NewHandle(v, d.ReadOnly, v.Close)
-	s.share(h, d.Volume, user)
+	s.Share(h, d.Volume, user)
 	return h, nil
 }
 
-// share charges the requests to an open volume to a user's share of the host disk, if it lies on one.
-func (s *Backends) share(h *block.Handle, volume, user string) {
-	in, _, _ := strings.Cut(volume, "/")
-	if home, err := s.pools.Find(in); err == nil { // it is open, so home.on is set for good
+// Share charges the requests to an open volume to a user's share of its host disk or local pool, if it has one.
+func (s *Backends) Share(h *block.Handle, volume, user string) {
+	if p := s.pools.Local(volume); p != nil {
+		s.pools.disks.Share(h, p.ID, user)
+	} else if home, err := s.pools.Find(poolOf(volume)); err == nil { // it is open, so home.on is set for good
 		s.pools.disks.Share(h, home.on, user)
 	}
 }

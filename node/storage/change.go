@@ -23,22 +23,38 @@ func (s *Pools) Check(list []bundle.Pool, users func(volume string) []string) er
 		}
 		var used []string
 		for _, v := range open.Volumes() {
-			if vms := users(p.Name + "/" + v.Name); v.InUse && len(vms) > 0 {
-				used = append(used, fmt.Sprintf("%s (VM %s)", v.Name, strings.Join(vms, ", ")))
-			} else if v.InUse {
+			if v.InUse {
 				used = append(used, v.Name)
 			}
 		}
 		if len(used) > 0 {
-			return fmt.Errorf("pool %s is %w: these volumes are open: %s", p.Name, errdefs.ErrInUse, strings.Join(used, ", "))
+			return errOpenVolumes(p.Name, used, users)
+		}
+	}
+	for _, p := range s.Locals() {
+		if used := p.openVolumes(); len(used) > 0 && !slices.ContainsFunc(list, p.is) {
+			return errOpenVolumes(p.Name, used, users)
 		}
 	}
 	return nil
 }
 
+func errOpenVolumes(pool string, volumes []string, users func(volume string) []string) error {
+	for i, v := range volumes {
+		if vms := users(pool + "/" + v); len(vms) > 0 {
+			volumes[i] = fmt.Sprintf("%s (VM %s)", v, strings.Join(vms, ", "))
+		}
+	}
+	return fmt.Errorf("pool %s is %w: these volumes are open: %s", pool, errdefs.ErrInUse, strings.Join(volumes, ", "))
+}
+
 // Apply changes the pools to those of a list; calls do not overlap. One that cannot be opened is listed
 // with its error. One that has come into use since Check stays until the next call.
-func (s *Pools) Apply(list []bundle.Pool) (err error) {
+func (s *Pools) Apply(list []bundle.Pool) error {
+	return errors.Join(s.applyPlain(slices.DeleteFunc(slices.Clone(list), func(d bundle.Pool) bool { return d.ID != "" })), s.applyLocals(list))
+}
+
+func (s *Pools) applyPlain(list []bundle.Pool) (err error) {
 	var kept, all []*Pool
 	for _, p := range s.List() {
 		if i := slices.IndexFunc(list, p.is); i >= 0 {
@@ -74,8 +90,8 @@ func (s *Pools) Apply(list []bundle.Pool) (err error) {
 
 // is reports whether a definition is the pool's, by whichever name of its device.
 func (p *Pool) is(d bundle.Pool) bool {
-	if d.Name != p.Name || d.Device == p.Device {
-		return d.Name == p.Name
+	if d.Name != p.Name || d.ID != "" || d.Device == p.Device {
+		return d.Name == p.Name && d.ID == ""
 	}
 	at, err := p.disks.Find(d.Device)
 	p.mu.Lock()

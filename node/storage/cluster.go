@@ -12,6 +12,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/localpool"
 )
 
 // SetCluster gives the node the pools of its cluster; nil takes them away.
@@ -31,7 +32,9 @@ func (s *Pools) Cluster() *clusterpool.Manager {
 // ClusterPool returns the cluster pool of a name, or of a volume's POOL/NAME; nil if there is none. A
 // pool of ringo.yaml hides one of the same name.
 func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
-	name, _, _ = strings.Cut(name, "/")
+	if name = poolOf(name); s.Local(name) != nil {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cluster == nil || slices.ContainsFunc(s.all, func(p *Pool) bool { return p.Name == name }) {
@@ -46,27 +49,55 @@ func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
 	return s.clusterStores[name].Pool
 }
 
-// Manager returns the manager of a pool, by its name or a volume's POOL/NAME; nil for a pool of ringo.yaml,
-// and if there is no such pool.
+// SlabPool is ClusterPool for all pools of slabs: it also returns a local pool that is open. Use it for what
+// follows from the format, and ClusterPool for what follows from other nodes' access.
+func (s *Pools) SlabPool(name string) *clusterpool.Pool {
+	if p := s.Local(name); p != nil {
+		return p.now.Load().volumes
+	}
+	return s.ClusterPool(name)
+}
+
+// SlabPools names the local pools that are open, and then the cluster pools that no pool of ringo.yaml hides.
+func (s *Pools) SlabPools() (names []string) {
+	for _, p := range s.Locals() {
+		if p.now.Load().volumes != nil {
+			names = append(names, p.Name)
+		}
+	}
+	return append(names, slices.DeleteFunc(s.clusterPools(), func(name string) bool { return s.ClusterPool(name) == nil })...)
+}
+
+// Manager returns the manager of a pool, by its name or a volume's POOL/NAME; nil unless SlabPool has it.
 func (s *Pools) Manager(pool string) *clusterpool.Manager {
+	if p := s.Local(pool); p != nil {
+		if open, err := p.Use(); err == nil {
+			return open.Manager
+		}
+	}
 	if s.ClusterPool(pool) == nil {
 		return nil
 	}
 	return s.Cluster()
 }
 
-// Managers returns the managers of all pools that are not in ringo.yaml.
+// Managers returns the managers of the local pools that are open, and that of the cluster.
 func (s *Pools) Managers() (all []*clusterpool.Manager) {
+	for _, p := range s.Locals() {
+		if open, err := p.Use(); err == nil {
+			all = append(all, open.Manager)
+		}
+	}
 	if m := s.Cluster(); m != nil {
 		all = append(all, m)
 	}
 	return all
 }
 
-// ClusterHas reports whether the node's cluster may have the disk with a header in a pool.
+// ClusterHas reports whether a local pool or one of the cluster may have the disk with a header.
 func (s *Pools) ClusterHas(h *slab.Header) bool {
-	m := s.Cluster()
-	return m != nil && m.MayHave(h)
+	closed := func(p *LocalPool) bool { return p.ID == localpool.IDOf(h) && p.now.Load().pool == nil }
+	return slices.ContainsFunc(s.Locals(), closed) || slices.ContainsFunc(s.Managers(), func(m *clusterpool.Manager) bool { return m.MayHave(h) })
 }
 
 // clusterPools names the pools of the cluster.
@@ -83,6 +114,9 @@ func (s *Pools) clusterPools() []string {
 func (s *Pools) noPool(name string) error {
 	names := s.clusterPools()
 	for _, p := range s.List() {
+		names = append(names, p.Name)
+	}
+	for _, p := range s.Locals() {
 		names = append(names, p.Name)
 	}
 	err := fmt.Errorf("%w: %q; there are: %s", ErrNoPool, name, strings.Join(names, ", "))
@@ -102,17 +136,24 @@ func (e unknownYet) Unwrap() []error { return []error{e.error, clusterpool.ErrUn
 
 var errSilent = errors.New("it does not answer")
 
-// ClusterProblems lists what is wrong with the cluster pools, as this node sees them.
+// ClusterProblems lists what is wrong with the local pools and the cluster pools, as this node sees them.
 func (s *Pools) ClusterProblems() (all []health.Problem) {
-	m := s.Cluster()
-	if m == nil {
-		return nil
+	for _, m := range s.Managers() {
+		problems := s.problemsOf(m)
+		for i := range problems {
+			problems[i].Cluster = problems[i].Cluster && m == s.Cluster()
+		}
+		all = append(all, problems...)
 	}
+	return all
+}
+
+func (s *Pools) problemsOf(m *clusterpool.Manager) (all []health.Problem) {
 	add := func(p health.Problem) { all = append(all, p) }
 	state := m.State()
-	for _, name := range s.clusterPools() {
-		p := s.ClusterPool(name)
-		if p == nil {
+	for _, name := range slices.Sorted(maps.Keys(state.Pools)) {
+		p := s.SlabPool(name)
+		if p == nil || s.Manager(name) != m {
 			add(health.Criticalf(health.PoolUnreachable, "pool "+name, "the cluster pool %s is hidden by a pool of that name in this node's ringo.yaml", name))
 			continue
 		}
@@ -125,6 +166,8 @@ func (s *Pools) ClusterProblems() (all []health.Problem) {
 		}
 		for _, l := range state.LUNsOf(name) {
 			switch r := m.Route(l.ID); {
+			case r.Failed && l.Node == catalog.LocalNode:
+				add(health.Criticalf(health.PoolUnreachable, "disk "+l.String(), "the disk %s of pool %s is unreachable: %v", l, name, cmp.Or(r.Why, errSilent)))
 			case r.Failed && l.Node != "":
 				add(health.Criticalf(health.PoolUnreachable, "disk "+l.String(), "the disk %s of pool %s is unreachable", l, name).OfCluster())
 			case r.Failed:
@@ -155,10 +198,10 @@ func Degraded(m *clusterpool.Manager, pool string) []*catalog.Volume {
 	})
 }
 
-// Copies returns the most copies that any of some volumes should have; 0 if none is in a cluster pool.
+// Copies returns the most copies that any of some volumes should have; 0 if all are in plain pools.
 func (s *Pools) Copies(volumes ...string) (most int) {
 	for _, full := range volumes {
-		if p := s.ClusterPool(full); p != nil {
+		if p := s.SlabPool(full); p != nil {
 			_, name, _ := strings.Cut(full, "/")
 			if v, _, err := p.Find(name); err == nil {
 				most = max(most, v.Copies)

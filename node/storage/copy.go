@@ -37,7 +37,7 @@ func (s *Pools) CopyVolume(from, to string, kind CopyKind, o pool.CopyOptions) e
 	case kind == Linked && isLocal:
 		return local.Link(name, clone)
 	case source == target && kind == Full && !isLocal:
-		return s.ClusterPool(from).CopyWhole(name, clone, o)
+		return s.SlabPool(from).CopyWhole(name, clone, o)
 	case source == target:
 		return source.Copy(name, clone, o)
 	}
@@ -98,7 +98,7 @@ func (s *Pools) IsSealed(full string) bool {
 	return err == nil && snapshot == "" && v.Sealed
 }
 
-// LinkedClones returns the volumes that need a volume. Those of a local pool need none.
+// LinkedClones returns the volumes that need a volume. Those of a plain pool need none.
 func (s *Pools) LinkedClones(full string) []string {
 	p, name, _ := s.Volume(full)
 	if shared, ok := p.(clusterStore); ok {

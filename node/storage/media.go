@@ -88,7 +88,7 @@ func (s *Backends) OpenMedium(b *bundle.Bundle, vm string, c bundle.CDROM, openL
 			return nil, err
 		}
 		h := block.NewHandle(f.disk, true, f.close)
-		s.share(h, c.Volume, hostdisk.VMUser(vm))
+		s.Share(h, c.Volume, hostdisk.VMUser(vm))
 		return h, nil
 	}
 	data, err := fileOf(b, c.Image)

@@ -18,7 +18,7 @@ import (
 // ErrNoPool says that ringo.yaml defines no pool of that name.
 var ErrNoPool = errcode.NotFound.New("no such pool", "define it in ringo.yaml, or make a cluster pool")
 
-// Pool is a pool of ringo.yaml: a disk of the host that holds volumes.
+// Pool is a plain pool of ringo.yaml: one disk of the host that holds volumes.
 type Pool struct {
 	Name, Device string
 	disks        *hostdisk.Disks

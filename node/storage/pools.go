@@ -1,14 +1,18 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"ringo/api/errcode"
+	"ringo/internal/oplock"
 	"ringo/internal/release"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
@@ -22,14 +26,21 @@ import (
 type Pools struct {
 	// Level returns that of the node. It is set before the first use.
 	Level func() release.Level
+	// LocalEnv is the node's part of the environment of local pools. It is set before the first use.
+	LocalEnv clusterpool.Env
 
 	disks  *hostdisk.Disks
 	memory *admission.Controller
 	swaps  sync.Map // the names of the volumes that are open as swap
 	proven atomic.Bool
 
+	defining oplock.Mutex // one Draft is offered at a time
+	opening  oplock.Mutex // held while a local pool is opened or closed; protects offered
+	offered  *Draft
+
 	mu            sync.Mutex
-	all           []*Pool // never changed, only replaced
+	all           []*Pool      // never changed, only replaced
+	locals        []*LocalPool // likewise
 	cluster       *clusterpool.Manager
 	clusterStores map[string]clusterStore // so that the stores of a pool are equal
 }
@@ -39,21 +50,48 @@ func NewPools(disks *hostdisk.Disks, memory *admission.Controller) *Pools {
 	return &Pools{disks: disks, memory: memory}
 }
 
-// List gives the pools in the order of ringo.yaml.
+// List gives the plain pools in the order of ringo.yaml.
 func (s *Pools) List() []*Pool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all
 }
 
-// Find gives the pool of a name in ringo.yaml.
+// Find gives the plain pool of a name.
 func (s *Pools) Find(name string) (*Pool, error) {
 	for _, p := range s.List() {
 		if p.Name == name {
 			return p, nil
 		}
 	}
+	if p := s.Local(name); p != nil {
+		_, err := p.Use()
+		return nil, cmp.Or(err, error(errcode.Conflict.Errorf("%s is a local pool, and this needs one with a device", name)))
+	}
 	return nil, s.noPool(name)
+}
+
+// Unusable returns why pools of ringo.yaml cannot be used, by their names.
+func (s *Pools) Unusable() map[string]error {
+	all := map[string]error{}
+	for _, p := range s.List() {
+		_, all[p.Name] = p.Use()
+	}
+	for _, p := range s.Locals() {
+		_, all[p.Name] = p.Use()
+	}
+	maps.DeleteFunc(all, func(_ string, err error) bool { return err == nil })
+	return all
+}
+
+// AnyUnreadable reports whether a pool of ringo.yaml may be there and is not open.
+func (s *Pools) AnyUnreadable() bool {
+	return slices.ContainsFunc(s.List(), (*Pool).Unreadable) || slices.ContainsFunc(s.Locals(), func(p *LocalPool) bool { return p.now.Load().err != nil })
+}
+
+func poolOf(volume string) string {
+	name, _, _ := strings.Cut(volume, "/")
+	return name
 }
 
 // Stores lists the pools that can be used: those of ringo.yaml, then those of the cluster.
@@ -63,8 +101,8 @@ func (s *Pools) Stores() (all []NamedStore) {
 			all = append(all, NamedStore{p.Name, localStore{open}})
 		}
 	}
-	for _, name := range s.clusterPools() {
-		if p := s.ClusterPool(name); p != nil {
+	for _, name := range s.SlabPools() {
+		if p := s.SlabPool(name); p != nil {
 			all = append(all, NamedStore{name, clusterStore{p}})
 		}
 	}
@@ -80,7 +118,7 @@ func (s *Pools) Volume(full string) (Store, string, error) {
 	if !ok {
 		return nil, "", fmt.Errorf("%q %w", full, ErrVolumeName)
 	}
-	if p := s.ClusterPool(name); p != nil {
+	if p := s.SlabPool(name); p != nil {
 		return clusterStore{p}, volume, nil
 	}
 	p, err := s.Find(name)
@@ -141,13 +179,13 @@ func (s *Pools) Close() (err error) {
 			}
 		}
 	}
-	return err
+	return errors.Join(err, s.closeLocals())
 }
 
 // ImageProven says that the node will not fall back to an earlier image by itself.
 func (s *Pools) ImageProven() { s.proven.Store(true) }
 
-// AllowsPartialExtents reports whether local pools may take a format that releases before 0.3 refuse. A node
+// AllowsPartialExtents reports whether plain pools may take a format that releases before 0.3 refuse. A node
 // without node.state has the newest level at once, so its image must be proven too.
 func (s *Pools) AllowsPartialExtents() bool {
 	cluster := s.Cluster()

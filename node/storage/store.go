@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"io"
 
 	"ringo/storage/block"
@@ -18,6 +19,7 @@ type Store interface {
 	Has(name string) bool
 	Volume(name string) (block.Disk, error)
 	OpenResting(name string) (block.Disk, error)
+	Thick(ctx context.Context, name string, size uint64) (block.Disk, error)
 
 	Create(name string, size uint64) error
 	Import(name string, size uint64, r io.Reader) error
@@ -54,6 +56,14 @@ type localStore struct{ *pool.Pool }
 
 func (s localStore) Volume(name string) (block.Disk, error) {
 	d, err := s.Pool.Volume(name)
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (s localStore) Thick(ctx context.Context, name string, size uint64) (block.Disk, error) {
+	d, err := s.Pool.Thick(ctx, name, size)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"ringo/api/errcode"
 	"ringo/storage/block"
@@ -14,12 +13,7 @@ func (s *Pools) OpenSwap(ctx context.Context, full string, size uint64) (*block.
 	if s.ClusterPool(full) != nil {
 		return nil, errcode.Invalid.Errorf("volume %s: a cluster pool cannot hold swap; name a pool of ringo.yaml, a LUN or a device", full)
 	}
-	in, name, _ := strings.Cut(full, "/")
-	home, err := s.Find(in)
-	if err != nil {
-		return nil, err
-	}
-	p, err := home.Use()
+	p, name, err := s.Volume(full)
 	if err != nil {
 		return nil, err
 	}

@@ -139,6 +139,9 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 	if d.Volume != "" && s.vm.IsHA() {
 		return nil, errcode.NotFound.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
 	}
+	if p := s.env.Storage.Pools().SlabPool(d.Volume); p != nil {
+		return s.openLocalVolume(p, b, d)
+	}
 	if d.SAN == "" {
 		return s.env.Storage.Open(b, v, d, s.vm.heap)
 	}

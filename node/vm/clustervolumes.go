@@ -13,6 +13,7 @@ import (
 	"ringo/hv"
 	"ringo/internal/oplock"
 	"ringo/node/storage"
+	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -31,6 +32,7 @@ type clusterVolumes struct {
 type clusterVolume struct {
 	name string // POOL/NAME
 	*clusterpool.Disk
+	local bool // it is in a local pool, so a live migration copies it
 }
 
 func (c *clusterVolumes) list() []clusterVolume {
@@ -62,12 +64,20 @@ func (c *clusterVolumes) add(v clusterVolume) *block.Handle {
 func (c *clusterVolumes) freeze(ctx context.Context) error {
 	c.setFrozen(true)
 	var disks []*clusterpool.Disk
-	c.each(func(d *clusterpool.Disk) { disks = append(disks, d) })
+	for _, v := range c.list() {
+		if !v.local {
+			disks = append(disks, v.Disk)
+		}
+	}
 	return clusterpool.Freeze(ctx, disks)
 }
 
 func (c *clusterVolumes) thaw() {
-	c.each((*clusterpool.Disk).Thaw)
+	for _, v := range c.list() {
+		if !v.local {
+			v.Thaw()
+		}
+	}
 	c.setFrozen(false)
 }
 
@@ -90,7 +100,7 @@ func (v *VM) OpenNVRAMVolume(open func() (*clusterpool.Disk, error)) (*block.Han
 	if err != nil {
 		return nil, err
 	}
-	return c.add(clusterVolume{clusterpool.NVRAMName(v.Name()), d}), nil
+	return c.add(clusterVolume{name: clusterpool.NVRAMName(v.Name()), Disk: d}), nil
 }
 
 func (c *clusterVolumes) arrived() (err error) {
@@ -147,5 +157,28 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	if err != nil {
 		return nil, storage.ExplainAbsent(p, d.Volume, err)
 	}
-	return s.volumes.add(clusterVolume{d.Volume, disk}), nil
+	return s.volumes.add(clusterVolume{name: d.Volume, Disk: disk}), nil
+}
+
+// openLocalVolume opens a volume of a local pool for the VM.
+func (s *Backends) openLocalVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bundle.Disk) (*block.Handle, error) {
+	_, name, _ := strings.Cut(d.Volume, "/")
+	var h *block.Handle
+	if d.ReadOnly {
+		disk, err := p.OpenReadOnly(name)
+		if err != nil {
+			return nil, storage.ExplainAbsent(p, d.Volume, err)
+		}
+		h = block.NewHandle(disk, true, disk.Close)
+	} else {
+		disk, err := p.OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, "")
+		if err != nil {
+			return nil, storage.ExplainAbsent(p, d.Volume, err)
+		}
+		h = s.volumes.add(clusterVolume{name: d.Volume, Disk: disk, local: true})
+	}
+	if s.env.Storage.Share(h, d.Volume, hostdisk.VMUser(s.owner.VM)); d.Format == bundle.FormatQcow2 {
+		return storage.OpenQcow2(b, d, h, s.vm.heap)
+	}
+	return h, nil
 }

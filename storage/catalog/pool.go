@@ -32,17 +32,20 @@ type LUN struct {
 	Last    map[string]uint32 `json:"last,omitempty"`    // the number of each node's last route
 }
 
-// String is SAN/NUMBER or NODE:DISK.
+// String is SAN/NUMBER or NODE:DISK; in a local pool it is DISK.
 func (l *LUN) String() string {
-	if l.Node != "" {
+	if l.Node != "" && l.Node != LocalNode {
 		return l.Node + ":" + l.Name
 	}
 	return l.Name
 }
 
-// Domain names what fails as a whole with the LUN: its SAN, or its node. The legs of a volume lie in
-// different domains, except while one replaces another.
+// Domain names what fails as a whole with the LUN: its SAN, its node, or in a local pool the disk. The legs
+// of a volume lie in different domains, except while one replaces another.
 func (l *LUN) Domain() string {
+	if l.Node == LocalNode {
+		return "disk " + l.Name
+	}
 	if l.Node != "" {
 		return "node " + l.Node
 	}

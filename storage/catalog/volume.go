@@ -115,6 +115,8 @@ func (v *Volume) OwnedBy(node string, epoch uint64) bool {
 // User says who keeps others from writing to a volume; empty if nobody does.
 func (v *Volume) User() string {
 	switch {
+	case v.Owner == LocalNode || v.Readers[LocalNode] != 0:
+		return v.localUser()
 	case v.Holder.Kind == HAVM || v.Holder.Kind == LocalVM:
 		return fmt.Sprintf("VM %s on node %s", v.Holder.Name, v.Owner)
 	case v.Holder.Kind == Task:

@@ -22,7 +22,8 @@ var ErrForeign = errors.New("it is not empty")
 
 var poolNames = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-func checkPoolName(name string) error {
+// CheckPoolName refuses what cannot name a pool.
+func CheckPoolName(name string) error {
 	if !poolNames.MatchString(name) {
 		return fmt.Errorf("%w: name: %q cannot name a pool: take at most 63 letters, digits, dots, dashes and underscores", catalog.ErrInvalid, name)
 	}
@@ -31,7 +32,7 @@ func checkPoolName(name string) error {
 
 // CreatePool makes a pool without LUNs, whose volumes get so many copies unless they ask for others.
 func (m *Manager) CreatePool(ctx context.Context, name string, copies int) error {
-	if err := checkPoolName(name); err != nil {
+	if err := CheckPoolName(name); err != nil {
 		return err
 	}
 	return m.propose(ctx, &catalog.Change{CreatePool: &catalog.Pool{ID: newID(), Name: name, Copies: copies, Integrity: m.newIntegrity()}})

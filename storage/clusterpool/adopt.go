@@ -23,7 +23,7 @@ var ErrIncomplete = errors.New("not all of the pool was found")
 // AdoptLUN takes a LUN of a pool from the cluster that has it, which is fenced if it still lives. The
 // pool gets the name here. When all its LUNs are taken, Adopt finds its volumes.
 func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
-	if err := checkPoolName(name); err != nil {
+	if err := CheckPoolName(name); err != nil {
 		return err
 	}
 	n.Erase = false

@@ -51,7 +51,7 @@ type Encryption struct {
 
 // CreateEncryptedPool is CreatePool for a pool whose volumes are all encrypted. It is unlocked afterwards.
 func (m *Manager) CreateEncryptedPool(ctx context.Context, name string, copies int, e Encryption) error {
-	if err := cmp.Or(checkPoolName(name), m.Level().Require(release.Level04, "an encrypted pool")); err != nil {
+	if err := cmp.Or(CheckPoolName(name), m.Level().Require(release.Level04, "an encrypted pool")); err != nil {
 		return err
 	}
 	p := &catalog.Pool{ID: newID(), Name: name, Copies: copies}

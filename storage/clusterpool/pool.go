@@ -243,7 +243,7 @@ func (p *Pool) ResizeKeeping(name string, size uint64) error {
 	case err != nil || size == v.Size:
 		return err
 	case size < v.Size:
-		return fmt.Errorf("%w: size: volume %s has %s, and a volume of a cluster pool does not shrink", catalog.ErrInvalid, v.FullName(), limits.FormatBytes(v.Size))
+		return fmt.Errorf("%w: size: volume %s has %s, and a volume of this pool does not shrink", catalog.ErrInvalid, v.FullName(), limits.FormatBytes(v.Size))
 	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
 		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %s for volume %s", catalog.ErrInvalid, p.Sector(), limits.FormatBytes(pool.MaxSize(v.Extent)), v.FullName())
 	}

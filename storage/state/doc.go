@@ -3,7 +3,7 @@
 //
 // The disk has two slots. A text is written to the one that does not hold the
 // newest, and counts from the moment at which the slot's header is written.
-// docs/internals/settings.md has the format.
+// docs/internals/settings.md has the format. A Mirror keeps the text on several disks.
 //
 // Imports allowed: internal/oplock, storage/block.
 package state

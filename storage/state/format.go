@@ -13,6 +13,8 @@ const (
 	version    = 1
 	headerSize = 512 // what a disk writes whole or not at all
 	unit       = 4096
+
+	historyOffset = 64
 )
 
 // castagnoli is the polynomial of all checksums.
@@ -24,6 +26,7 @@ type slot struct {
 	generation uint64 // the newest counts; 0 is no slot
 	length     uint64 // of the text
 	sum        uint32 // of the text
+	history    history
 }
 
 func (s *slot) encode() []byte {
@@ -33,6 +36,9 @@ func (s *slot) encode() []byte {
 	binary.LittleEndian.PutUint64(h[16:], s.generation)
 	binary.LittleEndian.PutUint64(h[24:], s.length)
 	binary.LittleEndian.PutUint32(h[32:], s.sum)
+	for i, branch := range s.history {
+		binary.LittleEndian.PutUint64(h[historyOffset+8*i:], branch)
+	}
 	binary.LittleEndian.PutUint32(h[8:], crc32.Checksum(h[12:headerSize], castagnoli))
 	return h
 }
@@ -42,12 +48,16 @@ func decode(h []byte) slot {
 	if string(h[:8]) != magic || binary.LittleEndian.Uint32(h[8:]) != crc32.Checksum(h[12:headerSize], castagnoli) {
 		return slot{}
 	}
-	return slot{
+	s := slot{
 		version:    binary.LittleEndian.Uint32(h[12:]),
 		generation: binary.LittleEndian.Uint64(h[16:]),
 		length:     binary.LittleEndian.Uint64(h[24:]),
 		sum:        binary.LittleEndian.Uint32(h[32:]),
 	}
+	for i := range s.history {
+		s.history[i] = binary.LittleEndian.Uint64(h[historyOffset+8*i:])
+	}
+	return s
 }
 
 // slotSize is how many bytes a slot has, its header included.

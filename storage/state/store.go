@@ -54,17 +54,22 @@ func Create(d block.Disk) (*Store, error) {
 // Open reads the store on a disk. With an error that is not nil and a store that is
 // not nil either, the newest text was damaged, and the store has the one before it.
 // After a read error there is no store: its next change would overwrite the newest text.
-func Open(d block.Disk) (*Store, error) {
+func Open(d block.Disk) (*Store, error) { return open(d, false) }
+
+// open is Open. With skipBad, a slot with a bad sector counts as damaged.
+func open(d block.Disk, skipBad bool) (*Store, error) {
+	skip := func(err error) bool { return skipBad && errors.Is(err, block.ErrMedium) }
 	if d.Info().Size < MinSize {
 		return nil, ErrNone
 	}
 	var slots [2]slot
 	for i := range slots {
 		h := make([]byte, unit)
-		if err := block.ReadAt(d, h, uint64(i)*slotSize(d)); err != nil {
+		if err := block.ReadAt(d, h, uint64(i)*slotSize(d)); err == nil {
+			slots[i] = decode(h)
+		} else if !skip(err) {
 			return nil, err
 		}
-		slots[i] = decode(h)
 	}
 	newest := 0
 	if slots[1].generation > slots[0].generation {
@@ -80,7 +85,7 @@ func Open(d block.Disk) (*Store, error) {
 		if err == nil {
 			return s, errors.Join(errs...)
 		}
-		if errs = append(errs, err); !errors.Is(err, ErrDamaged) {
+		if errs = append(errs, err); !errors.Is(err, ErrDamaged) && !skip(err) {
 			break
 		}
 	}
@@ -134,12 +139,17 @@ func (s *Store) Generation() uint64 {
 func (s *Store) Save(text []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.save(text, s.slot.generation+1, s.slot.history)
+}
+
+// save writes a text to the slot that does not hold the newest. The caller holds mu.
+func (s *Store) save(text []byte, generation uint64, h history) error {
 	size := slotSize(s.disk)
 	if uint64(len(text)) > size-unit {
 		return fmt.Errorf("%w: they have %d bytes, and the disk takes %d", ErrTooMuch, len(text), size-unit)
 	}
 	to := 1 - s.at
-	next := slot{version, s.slot.generation + 1, uint64(len(text)), crc32.Checksum(text, castagnoli)}
+	next := slot{version, generation, uint64(len(text)), crc32.Checksum(text, castagnoli), h}
 	start := uint64(to) * size
 	s.lengths[to] = max(s.lengths[to], next.length)
 	whole := make([]byte, aligned(uint64(len(text))))

@@ -19,7 +19,7 @@ import (
 const (
 	maxLUNs = 64 // of one command
 	erases  = "All data on these LUNs or disks is destroyed."
-	lunHelp = "A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
+	lunHelp = "A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk or partition. A local pool has DISK."
 )
 
 func New() *cobra.Command {
@@ -28,8 +28,15 @@ func New() *cobra.Command {
 	}
 
 	var lun v1.AddLUN
-	add := command("add NAME LUN...", "add LUNs to a cluster pool", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
-		for _, lun.LUN = range args[1:] {
+	var copies int
+	add := command("add NAME LUN...", "add disks or LUNs to a pool", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := volumecmd.CheckCopiesFlag(cmd, copies); err != nil {
+			return err
+		}
+		for i := 1; i < len(args); i++ {
+			if lun.LUN = args[i]; i == len(args)-1 {
+				lun.Copies = copies
+			}
 			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
 				return err
 			}
@@ -37,17 +44,18 @@ func New() *cobra.Command {
 		}
 		return nil
 	})
-	add.Long = "Add LUNs to a cluster pool, one at a time.\n" + lunHelp
+	add.Long = "Add disks or LUNs to a pool, one at a time.\n" + lunHelp
+	add.Flags().IntVar(&copies, "copies", 0, "raise the copies of a local pool and of its volumes")
 	add.Flags().BoolVar(&lun.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
 
 	var options v1.PoolCheck
-	check := command("check NAME", "check a cluster pool while it is in use", cli.Exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
+	check := command("check NAME", "check a pool while it is in use", cli.Exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return cli.FollowStarted(cmd, c)(c.Pools().Check(cmd.Context(), args[0], options))
 	})
 	check.Flags().BoolVar(&options.Data, "data", false, "also read and compare the current copies of unused volumes")
 
 	var adoption v1.Adopt
-	adopt := command("adopt NAME LUN...", "take over the pool of a cluster that is gone", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+	adopt := command("adopt NAME LUN...", "take over the pool of a cluster or node that is gone", cli.Between(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
 		adoption.LUNs = args[1:]
 		return cli.FollowStarted(cmd, c)(c.Pools().Adopt(cmd.Context(), args[0], adoption))
 	})
@@ -58,33 +66,40 @@ func New() *cobra.Command {
 	return cli.Complete(cli.Group("pool", "create, show, change and check pools",
 		cli.Irreversible(erases, createPoolCommand(), "erase"), cli.Irreversible(erases, add, "erase"), check,
 		cli.Irreversible("The cluster that had the pool $1 is fenced, and loses it.", adopt),
-		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a LUN from a cluster pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a disk or LUN from a pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])
 		})),
-		cli.AddYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
-		settingscmd.DeleteEntry("detach NAME", "remove a local pool that is not in use; its data stays on the disk", "pools"),
+		cli.AddYesFlag(command("delete NAME", "delete a pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
+		settingscmd.DeleteEntry("detach NAME", "take an unused pool out of ringo.yaml; its data stays on the disks", "pools"),
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),
 		cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
 			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
 				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, p.Problem + p.Warning}
-				if !p.Cluster {
+				if p.Copies == 0 {
 					return append(line, "local", "", "")
 				}
-				return append(line, "cluster", p.Copies, p.DegradedVolumes)
+				return append(line, kindOf(p), p.Copies, p.DegradedVolumes)
 			}).List("list", "list the pools")), cli.Names{"NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+}
+
+func kindOf(p *v1.Pool) string {
+	if p.Cluster {
+		return "cluster"
+	}
+	return "local"
 }
 
 func createPoolCommand() *cobra.Command {
 	var n v1.NewClusterPool
 	var device, sector string
 	create := &cobra.Command{
-		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: cli.Between(1, 1+maxLUNs),
-		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
+		Use: "create NAME [LUN...]", Short: "make a local pool of disks, a cluster pool of LUNs, or a plain pool", Args: cli.Between(1, 1+maxLUNs),
+		Long: "With disks, make a local pool; with LUNs a cluster pool, which all nodes use; else a plain pool on its device.\n" + lunHelp,
 	}
 	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
-	create.Flags().StringVar(&device, "device", "", "the disk or partition of a local pool that ringo.yaml does not have yet")
+	create.Flags().StringVar(&device, "device", "", "the disk or partition of a plain pool that ringo.yaml does not have yet")
 	create.Flags().StringVar(&sector, "sector", "", "with --device: 512 gives volumes such sectors also on a 4Kn disk, as cloud images need (default: those of the disk)")
-	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes of a cluster pool: 1 to 3 (default: 1 with one SAN, else 2)")
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes: 1 to 3 (default: 1 with one disk or SAN, else 2)")
 	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if err := volumecmd.CheckCopiesFlag(cmd, n.Copies); err != nil {
 			return err
@@ -94,27 +109,27 @@ func createPoolCommand() *cobra.Command {
 		}
 		if n.Name, n.LUNs = args[0], args[1:]; len(n.LUNs) == 0 {
 			if n.Copies != 0 {
-				return fmt.Errorf("%w: --copies is for a cluster pool; name its LUNs", cli.ErrUsage)
+				return fmt.Errorf("%w: --copies is for a local pool or a cluster pool; name its disks or LUNs", cli.ErrUsage)
 			}
-			return createLocalPool(cmd, c, n.Name, device, sector, n.Erase)
+			return createPlainPool(cmd, c, n.Name, device, sector, n.Erase)
 		}
 		if device != "" {
-			return fmt.Errorf("%w: --device is for a local pool, which has no LUNs", cli.ErrUsage)
+			return fmt.Errorf("%w: --device is for a plain pool, which has no other disks or LUNs", cli.ErrUsage)
 		}
 		p, err := c.Pools().Create(cmd.Context(), n)
 		if err != nil {
 			return err
 		}
 		return cli.Show(cmd, p, func(row func(...any)) {
-			row(fmt.Sprintf("%s: a cluster pool of %s; copies of new volumes: %d", p.Name, cli.Size(p.Size), p.Copies))
+			row(fmt.Sprintf("%s: a %s pool of %s; copies of new volumes: %d", p.Name, kindOf(&p.Pool), cli.Size(p.Size), p.Copies))
 		})
 	})
 	return create
 }
 
-// createLocalPool makes a pool of ringo.yaml. With a device it defines the pool first, and takes one
+// createPlainPool makes a plain pool. With a device it defines the pool first, and takes one
 // that lies there already.
-func createLocalPool(cmd *cobra.Command, c *client.Client, name, device, sector string, erase bool) error {
+func createPlainPool(cmd *cobra.Command, c *client.Client, name, device, sector string, erase bool) error {
 	ctx := cmd.Context()
 	if device == "" {
 		return c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
@@ -156,7 +171,7 @@ func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	if p.Cluster && p.Volumes == 0 && cli.Asks(cmd) { // the node refuses others
+	if p.Copies > 0 && p.Volumes == 0 && cli.Asks(cmd) { // the node refuses others
 		if err := cli.Ask(cmd, "The pool %s on %s will be deleted, with the volumes in its trash.", p.Name, p.Device); err != nil {
 			return err
 		}

@@ -27,13 +27,13 @@ type Disks struct {
 
 	mu     sync.Mutex
 	host   []Disk
-	users  map[string]string          // by the enumerated name of a device
-	shares map[block.Disk]*qos.Device // a scheduler for each disk that a VM has used
+	users  map[string]string   // by the enumerated name of a device
+	shares map[any]*qos.Device // a scheduler for each disk that a VM has used
 }
 
 // New takes the disks as the drivers name them.
 func New(all []Disk, inv *inventory.Current) *Disks {
-	return &Disks{inventory: inv, host: all, users: map[string]string{}, shares: map[block.Disk]*qos.Device{}}
+	return &Disks{inventory: inv, host: all, users: map[string]string{}, shares: map[any]*qos.Device{}}
 }
 
 // List returns the disks, with the names that the inventory gives them.

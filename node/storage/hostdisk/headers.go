@@ -199,10 +199,16 @@ func (s *Disks) NotePool(name, device string, l Location, d block.Disk) {
 	_, id, _ := pool.Probe(d) // the pool has just been read
 	s.inventory.Update(func(v *inventory.Inventory) {
 		s.forgetGuests(v, l)
-		if r := (inventory.Pool{Name: name, Device: device, ID: id}); id != "" && !slices.Contains(v.Pools, r) {
-			v.Pools = append(slices.DeleteFunc(v.Pools, func(o inventory.Pool) bool { return o.Name == name }), r)
+		if id != "" {
+			setPool(v, inventory.Pool{Name: name, Device: device, ID: id})
 		}
 	})
+}
+
+func setPool(v *inventory.Inventory, r inventory.Pool) {
+	if !slices.Contains(v.Pools, r) {
+		v.Pools = append(slices.DeleteFunc(v.Pools, func(o inventory.Pool) bool { return o.Name == r.Name }), r)
+	}
 }
 
 // forgetGuests notes that a location is no guest's any more.
@@ -216,26 +222,32 @@ func (s *Disks) forgetGuests(v *inventory.Inventory, l Location) {
 // OpenForClusterPool opens the disk or partition whose header has a LUN's random ID, whatever its name
 // is by now. Without an ID it opens the one of a name.
 func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.Handle, error) {
+	_, d, err := s.OpenLUN(name, id, user)
+	return d, err
+}
+
+// OpenLUN is OpenForClusterPool, and also returns where the disk is.
+func (s *Disks) OpenLUN(name string, id uint64, user string) (Location, *block.Handle, error) {
 	l, err := s.Find(name)
 	if id != 0 {
 		same := s.withLUN(id)
 		switch named := err == nil && slices.ContainsFunc(same, func(h Header) bool { return h.At.overlaps(l) }); {
 		case len(same) == 0:
-			return nil, fmt.Errorf("%w: no disk has the header that %s had", errdefs.ErrNoDevice, name)
+			return l, nil, fmt.Errorf("%w: no disk has the header that %s had", errdefs.ErrNoDevice, name)
 		case len(same) > 1 && !(named && IsStable(name)):
-			return nil, fmt.Errorf("%w: %s and %s both have its header, and one may be an outdated clone; remove or wipe that", errdefs.ErrInUse, same[0].At, same[1].At)
+			return l, nil, fmt.Errorf("%w: %s and %s both have its header, and one may be an outdated clone; remove or wipe that", errdefs.ErrInUse, same[0].At, same[1].At)
 		case len(same) == 1:
 			l, err = same[0].At, nil
 		}
 	}
 	if err != nil {
-		return nil, err
+		return l, nil, err
 	}
 	d, err := s.Open(l, user, false)
 	if err == nil && id != 0 {
 		s.inventory.Update(func(v *inventory.Inventory) { s.forgetGuests(v, l) })
 	}
-	return d, err
+	return l, d, err
 }
 
 // withLUN finds the headers that have the ID of a cluster pool's LUN.

@@ -9,8 +9,8 @@ import (
 	"ringo/storage/qos"
 )
 
-// share charges a handle's requests to a user's share of the host disk that it lies on.
-func (s *Disks) Share(h *block.Handle, host block.Disk, user string) {
+// Share charges a handle's requests to a user's share of what it lies on: a host disk, or a local pool.
+func (s *Disks) Share(h *block.Handle, host any, user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.shares[host] == nil {

@@ -55,7 +55,7 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 }
 
 func errInClusterPool(name, done string, h Header) error {
-	return fmt.Errorf("%w: %s is not %s, because it is in the cluster pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, done, h.lun.PoolName)
+	return fmt.Errorf("%w: %s is not %s, because it is in the pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, done, h.lun.PoolName)
 }
 
 // OpenToErase is Open for a location that is open by no other path either, and that the cluster does not
@@ -133,6 +133,9 @@ func (s *Disks) idleUser(l Location, pools []bundle.Pool, vms []*bundle.VM) stri
 		return at.overlaps(l)
 	}
 	for _, p := range pools {
+		if p.Device == "" { // a local pool has its disks by their headers
+			continue
+		}
 		if at, err := s.FindPool(p.Name, p.Device); means(p.Device, at, err) {
 			return "pool " + p.Name
 		}

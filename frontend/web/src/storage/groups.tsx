@@ -45,9 +45,9 @@ function Kind({title, rows, pool, pools, vms}: Props & {title: string, rows: Row
 	const link = (name: string, tab?: string, label?: string) => vms.has(name) ? <VMLink vm={vms.get(name)!} tab={tab} label={label}/> : label ?? name
 	return <details class="kind" open>
 		<summary><h3>{title}</h3> <span class="sum">{count(rows.length)} {rows.length === 1 ? "volume" : "volumes"}, {size(rows.reduce((sum, r) => sum + r.volume.used, 0))} used</span></summary>
-		<Table head={["Volume", ...when(used, "VM"), "Size", "Used", ...when(pool.cluster, "Copies"), "State", ""]} rows={rows.slice(0, most).map(({volume: v, vms, snapshots}) => [
+		<Table head={["Volume", ...when(used, "VM"), "Size", "Used", ...when(!!pool.copies, "Copies"), "State", ""]} rows={rows.slice(0, most).map(({volume: v, vms, snapshots}) => [
 			inPool(v.name).volume, ...when(used, <span class="names">{vms.slice(0, 3).map(name => link(name, "hardware"))}{vms.length > 3 && <span>and {vms.length - 3} more</span>}</span>),
-			size(v.size), size(v.used), ...when(pool.cluster, <Copies v={v}/>),
+			size(v.size), size(v.used), ...when(!!pool.copies, <Copies v={v}/>),
 			<span class="names">
 				<span>{join(v.template && "template", v.swap && "swap", v.base && `linked clone of ${inPool(v.base).volume}`, v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"))}</span>
 				{snapshots > 0 && link(vms[0]!, "snapshots", snapshots === 1 ? "1 snapshot" : `${snapshots} snapshots`)}

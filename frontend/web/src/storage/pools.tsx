@@ -11,12 +11,12 @@ import {copiesField} from "./volumes"
 type Pool = Schema["Pool"]
 
 const lunHelp = "SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
-const eraseLabel = "Also if there is data on it, which is lost"
+export const eraseLabel = "Also if there is data on it, which is lost"
 
-// addLocalPool defines a pool, and then offers to format its disk unless that holds one.
-export async function addLocalPool(): Promise<void> {
+// addPlainPool defines a pool, and then offers to format its disk unless that holds one.
+export async function addPlainPool(): Promise<void> {
 	const {disks} = await resources()
-	const added = await editEntry("pools", "local pool", undefined, {name: "", device: "", sector: "disk"}, f => <>
+	const added = await editEntry("pools", "plain pool", undefined, {name: "", device: "", sector: "disk"}, f => <>
 		{f.select("device", "Disk", disks, {required: true, help: disks.length ? "A disk or partition of this node." : "All disks of this node are in use."})}
 		{f.select("sector", "Sector size", [["disk", "That of the disk"], ["512", "512 bytes"]], {help: "On a 4Kn disk, cloud images and BIOS guests need 512 bytes. It cannot be changed later."})}
 	</>)
@@ -43,10 +43,10 @@ async function report(title: string, task: Schema["Task"]): Promise<void> {
 }
 
 export const adoptPool = () => dialog({
-	title: "Adopt a cluster pool", yes: "Adopt", values: {name: "", luns: "", force: false},
+	title: "Adopt a pool", yes: "Adopt", values: {name: "", luns: "", force: false},
 	body: f => <>
-		<p>This takes over the pool of a cluster that is gone, with its volumes and HA VMs.</p>
-		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp}`})}{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
+		<p>This takes over the pool of a cluster that is gone, with its volumes and HA VMs, or the local pool of a reinstalled node.</p>
+		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A local pool has DISK.`})}{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
 	</>,
 	submit: async ({name, luns, force}) => void report(`Adoption of ${name}`, await api("POST /v1/pools/{name}/adopt", {name, body: {luns: words(luns), force}})),
 })

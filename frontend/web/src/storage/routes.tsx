@@ -6,7 +6,7 @@ import {Admin, Hint, Table} from "../ui/parts"
 
 type LUN = Schema["PoolLUN"]
 
-const isDisk = (l: LUN): boolean => l.name.includes(":")
+const isDisk = (l: LUN): boolean => !l.name.includes("/")
 
 // failed tells whether no node that answers reaches a LUN.
 const failed = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")

@@ -7,7 +7,8 @@ import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
 import {Volumes} from "./groups"
-import {addLocalPool, addLUN, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, removeLUN, wipe} from "./pools"
+import {addDisk, createLocalPool} from "./local"
+import {addLUN, addPlainPool, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, removeLUN, wipe} from "./pools"
 import {DegradedVolumes, RouteMatrix} from "./routes"
 import {Trash} from "./trash"
 import {createVolume, importImage, uploadImage} from "./volumes"
@@ -17,7 +18,7 @@ type Pool = Schema["Pool"] | Schema["PoolDetails"]
 async function loadPools(): Promise<Pool[]> {
 	// A pool that was deleted meanwhile is left out.
 	const details = ({name}: Pool) => api("GET /v1/pools/{name}", {name}).catch(e => hasStatus(e, 404) ? [] : Promise.reject(e))
-	return (await Promise.all((await api("GET /v1/pools")).map(p => p.cluster ? details(p) : p))).flat()
+	return (await Promise.all((await api("GET /v1/pools")).map(p => p.copies ? details(p) : p))).flat()
 }
 
 function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?: Schema["Volume"][], usable: string[], isos: Set<string>, wanted: string}) {
@@ -25,14 +26,15 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 	const promised = own?.reduce((sum, v) => v.snapshot ? sum : sum + v.size, 0) ?? 0
 	return <section data-pool={p.name}>
 		<div class="head">
-			<h2>Pool {p.name}</h2><span class="hint">{p.cluster ? `of the cluster, ${p.copies === 1 ? "1 copy" : `${p.copies} copies`} of new volumes` : `on ${p.device}`}</span>
+			<h2>Pool {p.name}</h2><span class="hint">{[p.cluster ? "of the cluster" : p.device && `on ${p.device}`, p.copies && `${p.copies === 1 ? "1 copy" : `${p.copies} copies`} of new volumes`].filter(Boolean).join(", ")}</span>
 			{may("administer") && <Buttons>
 				{!p.problem && <><Admin run={() => createVolume(p)}>New volume</Admin><Admin run={() => uploadImage(p)}>Upload an image</Admin></>}
-				{p.cluster ? <Admin run={() => addLUN(p)}>Add a LUN</Admin> : p.problem && <Admin run={() => format(p)}>Format</Admin>}
+				{p.cluster ? <Admin run={() => addLUN(p)}>Add a LUN</Admin> : p.copies ? <Admin run={() => addDisk(p)}>Add a disk</Admin>
+					: p.problem && p.device && <Admin run={() => format(p)}>Format</Admin>}
 				<Menu label="More">
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
-					{p.cluster ? <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>
-						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.", "Detach")}>Detach the pool</Admin>}
+					{!!p.copies && <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>}
+					{!p.cluster && <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.", "Detach")}>Detach the pool</Admin>}
 				</Menu>
 			</Buttons>}
 		</div>
@@ -62,7 +64,7 @@ function Pools({wanted}: {wanted: string}) {
 		<Wrong>{volumes.error?.message}</Wrong>
 		<Await from={pools}>{all => all.length
 			? all.map(p => <PoolSection key={p.name} pool={p} volumes={volumes.data} usable={all.filter(x => !x.problem).map(x => x.name)} isos={isos} wanted={wanted}/>)
-			: <p class="none">There is no pool yet. A pool is a disk or partition that holds volumes.</p>}</Await>
+			: <p class="none">There is no pool yet. A pool holds volumes on one or more disks.</p>}</Await>
 	</>
 }
 
@@ -108,8 +110,8 @@ export function StorageView({path: [tab = ""]}: {path: string[]}) {
 			<Head title="Storage">
 				{state.cluster && <span class="sum">of {state.node?.name}</span>}
 				{!tab && <><Search label="Find a volume or a VM" value={wanted} set={setWanted}/><Buttons>
-					<Admin run={addLocalPool}>New local pool</Admin>
-					{state.cluster && <><Admin run={createClusterPool}>New cluster pool</Admin><Admin run={adoptPool}>Adopt a pool</Admin></>}
+					<Admin run={createLocalPool}>New local pool</Admin><Admin run={addPlainPool}>New plain pool</Admin>
+					{state.cluster && <Admin run={createClusterPool}>New cluster pool</Admin>}<Admin run={adoptPool}>Adopt a pool</Admin>
 				</Buttons></>}
 			</Head>
 			<div class="tabs">{Object.entries(tabs).map(([id, label]) => <a href={id ? to("storage", id) : to("storage")} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>

@@ -16,13 +16,13 @@ type Volume = Schema["Volume"]
 
 // copiesField chooses a number of copies. usual, if given, names the choice that leaves it to the node.
 export const copiesField = (f: Form<{copies: string}>, usual?: string) =>
-	f.select("copies", "Copies", [...usual ? [["", usual] as const] : [], "1", "2", "3"], {help: "Each lies in another SAN or node."})
+	f.select("copies", "Copies", [...usual ? [["", usual] as const] : [], "1", "2", "3"], {help: "Each lies on another disk, SAN or node."})
 
 export const createVolume = (p: Pool) => dialog({
 	title: `New volume in ${p.name}`, yes: "Create", values: {name: "", size: 8 * GiB, copies: ""},
 	body: f => <>
 		{f.text("name", "Name", asName)}{f.size("size", "Size", 4096, {required: true, help: "It takes space only where something was written."})}
-		{p.cluster && copiesField(f, `${p.copies}, as the pool says`)}
+		{!!p.copies && copiesField(f, `${p.copies}, as the pool says`)}
 	</>,
 	submit: v => api("POST /v1/volumes", {body: {name: `${p.name}/${v.name}`, size: v.size, copies: +v.copies || undefined}}),
 })

@@ -1,0 +1,165 @@
+package pools
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/users"
+	"ringo/internal/plural"
+	"ringo/node/storage"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/localpool"
+)
+
+// areDisks reports whether names are those of a local pool's disks: neither SAN/NUMBER nor NODE:DISK.
+func areDisks(names ...string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") })
+}
+
+// checkLocalName refuses the name of a pool that this node has or sees.
+func (p *Manager) checkLocalName(name string) error {
+	if slices.ContainsFunc(p.Volumes.Pools(), func(x v1.Pool) bool { return x.Name == name }) {
+		return fault.New(fault.Conflict, "name: the node has a pool "+name+" already", "choose another name")
+	}
+	return nil
+}
+
+// createLocal makes a local pool, and puts it into ringo.yaml.
+func (p *Manager) createLocal(ctx context.Context, n v1.NewClusterPool) error {
+	if n.Copies = cmp.Or(n.Copies, min(len(n.LUNs), 2)); n.Copies > len(n.LUNs) {
+		return fault.Field("copies", "each of %d needs a disk of its own, and the pool would have %d", n.Copies, len(n.LUNs))
+	}
+	if err := p.checkLocalName(n.Name); err != nil {
+		return err
+	}
+	disks, err := p.Node.NewPoolDisks(nil, n.LUNs, n.Erase)
+	if err == nil && !n.Erase { // before the first is formatted
+		err = p.Node.CheckEmpty(disks)
+	}
+	if err != nil {
+		return err
+	}
+	draft, err := p.Node.Pools.NewDraft(n.Name)
+	if err != nil {
+		return err
+	}
+	m := draft.Manager
+	if err := m.CreatePool(ctx, n.Name, n.Copies); err != nil {
+		return errors.Join(err, draft.Close())
+	}
+	for i, disk := range disks {
+		if err := m.AddLUN(ctx, n.Name, disk); err != nil {
+			defer draft.Close()
+			return abandon(context.WithoutCancel(ctx), m, n.Name, n.LUNs[:i], err)
+		}
+	}
+	return p.Node.DefinePool(draft)
+}
+
+// addLocal adds a disk to a local pool.
+func (p *Manager) addLocal(ctx context.Context, pool *storage.LocalPool, a v1.AddLUN) error {
+	open, err := pool.Use()
+	if err != nil {
+		return err
+	}
+	s := open.Manager.State()
+	switch now := s.Pools[pool.Name]; {
+	case now == nil:
+		return fault.New(fault.NotFound, "pool "+pool.Name+" is being deleted", "")
+	case !areDisks(a.LUN) || a.Adopt:
+		return fault.Field("lun", "%s is a local pool; name a disk of this node as ringoctl disk list does, not %q", pool.Name, a.LUN)
+	case a.Copies != 0 && (a.Copies < now.Copies || a.Copies > len(s.LUNs)+1):
+		return fault.Field("copies", "found %d, expected at least the pool's %d, and at most one for each of its %d disks", a.Copies, now.Copies, len(s.LUNs)+1)
+	}
+	disks, err := p.Node.NewPoolDisks(open, []string{a.LUN}, a.Erase)
+	if err == nil {
+		err = open.Manager.AddLUN(ctx, pool.Name, disks[0])
+	}
+	if err != nil || a.Copies == 0 {
+		return err
+	}
+	return open.RaiseCopies(ctx, a.Copies)
+}
+
+// startAdoptLocal takes over the local pool on some disks, in a task.
+func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.Task, error) {
+	known := p.Node.Pools.Local(name)
+	if known == nil || p.Node.Pools.Manager(name) != nil {
+		if err := p.checkLocalName(name); err != nil {
+			return nil, err
+		}
+	}
+	if err := clusterpool.CheckPoolName(name); err != nil {
+		return nil, err
+	}
+	disks, err := p.Node.NewPoolDisks(nil, a.LUNs, false)
+	if err != nil {
+		return nil, err
+	}
+	return p.Tasks.Start(u.Name, "adopt pool "+name, 0, func(ctx context.Context, t *task.Task) error {
+		var warnings []string
+		draft, err := p.Node.Pools.AdoptDraft(name, a.LUNs, a.Force)
+		if errors.Is(err, localpool.ErrNoCatalog) {
+			draft, warnings, err = p.adoptLabels(ctx, name, disks, a.Force)
+		}
+		if err == nil && draft != nil {
+			err = p.Node.DefinePool(draft)
+		}
+		if err != nil {
+			return err
+		}
+		d, err := p.Volumes.Pool(name)
+		lines := []string{fmt.Sprintf("%s: adopted, with %s", name, plural.Of(d.Volumes, "volume"))}
+		for _, warning := range warnings {
+			lines = append(lines, "warning: "+warning)
+		}
+		t.SetResult(lines...)
+		return err
+	})
+}
+
+// adoptLabels makes a local pool of disks that have no catalog, such as those of a cluster that is gone.
+func (p *Manager) adoptLabels(ctx context.Context, name string, disks []clusterpool.NewLUN, force bool) (_ *storage.Draft, warnings []string, err error) {
+	for _, d := range disks {
+		if err := p.Node.CheckNotInCluster(d.Name); err != nil {
+			return nil, nil, err
+		}
+	}
+	draft, err := p.Node.Pools.NewDraft(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := 0; i < len(disks) && err == nil; i++ {
+		err = draft.Manager.AdoptLUN(ctx, name, disks[i])
+	}
+	var found *clusterpool.Adoption
+	if err == nil {
+		found, err = draft.Manager.Adopt(ctx, name, force)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, draft.Close())
+	}
+	if warnings = found.Warnings; len(found.Definitions) > 0 {
+		warnings = append(warnings, "the disks have definitions of HA VMs, which only the adoption as a cluster pool restores: name them as NODE:DISK")
+	}
+	return draft, warnings, nil
+}
+
+// deleteLocal deletes a local pool without volumes, and takes it out of ringo.yaml.
+func (p *Manager) deleteLocal(ctx context.Context, m *clusterpool.Manager, name string) error {
+	if err := p.Node.CheckPoolUnnamed(name); err != nil {
+		return err
+	}
+	if err := m.DeletePool(ctx, name); err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	return p.Node.UndefinePool(name)
+}

@@ -1,0 +1,37 @@
+// The dialogs of local pools.
+import {api, type Schema} from "../api"
+import {dialog} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {Hint} from "../ui/parts"
+import {eraseLabel} from "./pools"
+import {resources} from "./resources"
+import {copiesField} from "./volumes"
+
+const noDisks = <Hint>All disks of this node are in use.</Hint>
+
+export async function createLocalPool(): Promise<void> {
+	const {disks} = await resources()
+	const chosen: Record<`disk ${string}`, boolean> = Object.fromEntries(disks.map(name => [`disk ${name}`, false]))
+	const values: {name: string, copies: string, erase: boolean} & typeof chosen = {name: "", copies: "", erase: false, ...chosen}
+	await dialog({
+		title: "New local pool", yes: "Create", values,
+		body: f => <>
+			{f.text("name", "Name", asName)}{disks.map(name => f.check(`disk ${name}`, name))}{!disks.length && noDisks}
+			{copiesField(f, "1 with one disk, else 2")}{f.check("erase", eraseLabel)}
+		</>,
+		submit(v) {
+			const luns = disks.filter(name => v[`disk ${name}`])
+			if (!luns.length) throw new Error("Choose at least one disk.")
+			return api("POST /v1/pools", {body: {name: v.name, luns, copies: +v.copies || undefined, erase: v.erase}})
+		},
+	})
+}
+
+export async function addDisk({name, copies}: Schema["Pool"]): Promise<void> {
+	const {disks} = await resources()
+	await dialog({
+		title: `Add a disk to ${name}`, yes: "Add", values: {lun: "", copies: "", erase: false},
+		body: f => <>{f.select("lun", "Disk", disks, {required: true})}{!disks.length && noDisks}{copiesField(f, `${copies}, as now`)}{f.check("erase", eraseLabel)}</>,
+		submit: v => api("POST /v1/pools/{name}/add", {name, body: {...v, copies: +v.copies || undefined}}),
+	})
+}

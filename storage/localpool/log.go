@@ -1,0 +1,175 @@
+package localpool
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/state"
+)
+
+// retryPause is the time between two attempts to store a change while no disk takes it.
+const retryPause = 250 * time.Millisecond
+
+// log is the catalog.Log of a local pool.
+type log struct {
+	pool   *Pool
+	mirror *state.Mirror
+
+	writing oplock.Mutex // one change at a time; protects the fields below
+	encoder encoder
+	branch  uint64 // the last that was reported
+
+	mu     sync.Mutex // protects the fields below
+	record record
+	newer  chan struct{}
+}
+
+// State implements catalog.Log.
+func (l *log) State() (*catalog.State, <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.record.Catalog, l.newer
+}
+
+func (l *log) latest() record {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.record
+}
+
+// Propose implements catalog.Log.
+func (l *log) Propose(ctx context.Context, proposed *catalog.Change) error {
+	if s, _ := l.State(); proposed.Enroll && len(s.Nodes) > 0 {
+		return nil
+	}
+	// The state must share no memory with the caller.
+	c := &catalog.Change{}
+	text, err := json.Marshal(proposed)
+	if err == nil {
+		err = json.Unmarshal(text, c)
+	}
+	if err != nil {
+		return err
+	}
+	c.From = catalog.LocalNode
+	commit := func() error { return l.change(ctx, c.Create != nil, func(r *record) error { return l.apply(r, c) }) }
+	if s, _ := l.State(); c.SizeLUN != nil && s.LUNs[c.SizeLUN.LUN] != nil && s.LUNs[c.SizeLUN.LUN].Adder != "" {
+		return l.pool.admit(ctx, s.LUNs[c.SizeLUN.LUN], commit)
+	}
+	return commit()
+}
+
+func (l *log) apply(r *record, c *catalog.Change) error {
+	if a := c.AddLUN; a != nil {
+		r.nameDisks(map[catalog.ID]Disk{a.LUN.ID: {Name: a.LUN.Name}}, false)
+	}
+	if lun := r.Catalog.LUNs[c.RemoveLUN]; lun != nil {
+		if lun.Adder == "" && !l.pool.hasOtherMember(lun.ID) {
+			return fmt.Errorf("%s: %w: it is the only disk of pool %s that answers", lun, catalog.ErrInUse, lun.Pool)
+		}
+		r.ignore(lun.ID)
+	}
+	if err := r.Catalog.Apply(c); err != nil {
+		return localError{err}
+	}
+	return nil
+}
+
+// change stores and publishes the result of edit. Like a cluster without quorum, it waits until ctx ends if no
+// disk takes that.
+func (l *log) change(ctx context.Context, creates bool, edit func(*record) error) error {
+	done := make(chan error, 1)
+	go func() {
+		for {
+			err := l.commit(ctx, creates, edit)
+			if !errors.Is(err, clusterpool.ErrUnavailable) || !wait.Sleep(ctx, retryPause) {
+				done <- err
+				return
+			}
+		}
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("no disk of pool %s has stored the change: %w", l.pool.name, ctx.Err())
+	}
+}
+
+var errClosed = errors.New("the pool is closed")
+
+func (l *log) commit(ctx context.Context, creates bool, edit func(*record) error) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if l.pool.life.Err() != nil {
+		return fmt.Errorf("%w: %w", clusterpool.ErrUnavailable, errClosed)
+	}
+	next := l.latest()
+	next.Format, next.Saved, next.Catalog = recordFormat, time.Now().UTC().Truncate(time.Second), next.Catalog.Snapshot()
+	if err := edit(&next); err != nil {
+		return err
+	}
+	text, err := l.encoder.encode(&next)
+	if err != nil {
+		return err
+	}
+	l.mirror.SetCount(len(next.disks()))
+	if err = state.ErrTooMuch; !creates || len(text) <= createLimit {
+		err = l.mirror.Save(text)
+	}
+	switch {
+	case errors.Is(err, state.ErrTooMuch):
+		return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
+	case err != nil:
+		return fmt.Errorf("%w: pool %s: %w", clusterpool.ErrUnavailable, l.pool.name, err)
+	}
+	l.mu.Lock()
+	close(l.newer)
+	l.record, l.newer = next, make(chan struct{})
+	l.mu.Unlock()
+	if branch := l.mirror.Branch(); branch != l.branch && l.pool.env.Branched != nil {
+		l.branch = branch
+		l.pool.env.Branched(l.pool)
+	}
+	return nil
+}
+
+// localError is one of the catalog, in the terms of a local pool.
+type localError struct{ error }
+
+var localTerms = strings.NewReplacer(
+	catalog.ErrExists.Error(), "it exists already", catalog.ErrNotFound.Error(), "not found",
+	"SANs or nodes with disks", "disks", "the LUN", "the disk")
+
+func (e localError) Error() string { return localTerms.Replace(e.error.Error()) }
+func (e localError) Unwrap() error { return e.error }
+
+// settleTime is how long a pool that is being closed waits for a change.
+const settleTime = 5 * time.Second
+
+// settle waits for the change that is being stored. If that takes long, it calls abort and returns.
+func (l *log) settle(abort func()) {
+	idle := make(chan struct{})
+	go func() {
+		l.writing.Lock()
+		defer l.writing.Unlock()
+		close(idle)
+	}()
+	select {
+	case <-idle:
+	case <-time.After(settleTime):
+		abort()
+	}
+}

@@ -1,0 +1,202 @@
+package localpool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
+	"ringo/storage/part"
+	"ringo/storage/sector512"
+	"ringo/storage/state"
+)
+
+const (
+	block4K = 4096
+	// probeInterval is how often a disk is read, so that the loss of an idle one is noticed.
+	probeInterval = 10 * time.Second
+)
+
+// member is an open disk of a pool. The log and the disk's route share it.
+type member struct {
+	id   catalog.ID
+	disk Disk
+	data block.Disk // disk, with sectors of 512 bytes
+	copy *state.Copy
+	// route is what the Manager gets. Its requests fail once the member is lost.
+	route  *route.Local
+	lost   atomic.Bool
+	closed atomic.Bool
+}
+
+// with512 emulates small sectors, so that a pool takes any disk and any guest's image.
+func with512(d block.Disk) block.Disk {
+	if d.Info().Sector == sector512.Sector {
+		return d
+	}
+	emulated := block.NewHandle(d, false, d.Close)
+	emulated.Interpose(func(d block.Disk) block.Disk { return sector512.New(d) })
+	return emulated
+}
+
+// openMember opens a disk and reads its catalog.
+func openMember(env *Env, name string, id catalog.ID) (*member, error) {
+	d, err := env.Open(name, id)
+	if err != nil {
+		return nil, err
+	}
+	m := &member{id: id, disk: d, data: with512(d.Disk)}
+	m.route = &route.Local{Disk: gate{m}}
+	area, err := part.New(d, catalogOffset, catalogSize)
+	if err == nil {
+		m.copy, err = state.OpenCopy(area)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", d.Name, err), m.data.Close())
+	}
+	m.copy.Lost = func(why error) {
+		env.Manager.Warnf("the disk %s is taken out of its pool until it works again: %v", d.Name, why)
+		m.lose()
+	}
+	return m, nil
+}
+
+// lose fails all further requests, and lets the route notice that.
+func (m *member) lose() {
+	m.lost.Store(true)
+	_ = block.ReadAt(m.route, make([]byte, block4K), 0)
+}
+
+func (m *member) abort() {
+	if a, ok := m.disk.Disk.(block.Aborter); ok {
+		a.Abort(func(*block.Request) bool { return true })
+	}
+}
+
+func (m *member) close() error {
+	m.lost.Store(true)
+	if m.copy.Leave(); m.closed.Swap(true) {
+		return nil
+	}
+	m.abort()
+	return m.data.Close()
+}
+
+// probe reads the disk from time to time, until it is lost.
+func (m *member) probe(ctx context.Context) {
+	for wait.Sleep(ctx, probeInterval) && !m.lost.Load() {
+		if err := block.ReadAt(m.route, make([]byte, block4K), 0); err != nil && !errors.Is(err, block.ErrMedium) && !errors.Is(err, block.ErrUnanswered) {
+			m.lose()
+		}
+	}
+}
+
+// gate is a member as its route uses it.
+type gate struct{ member *member }
+
+func (g gate) Info() block.Info { return g.member.data.Info() }
+func (g gate) Close() error     { return nil }
+
+func (g gate) Submit(queue int, batch []*block.Request) {
+	if !g.member.lost.Load() {
+		g.member.data.Submit(queue, batch)
+		return
+	}
+	for _, r := range batch {
+		r.Finish(block.ErrGone, false)
+	}
+}
+
+func (g gate) Abort(mine func(*block.Request) bool) {
+	if a, ok := g.member.data.(block.Aborter); ok {
+		a.Abort(mine)
+	}
+}
+
+// open implements clusterpool.Env.Open.
+func (p *Pool) open(ctx context.Context, l *catalog.LUN, _ int) (block.Registry, func() error, error) {
+	if l.ID == 0 { // it is about to be added
+		d, err := p.env.Open(l.Name, 0)
+		if err != nil {
+			return nil, nil, err
+		}
+		data := with512(d.Disk)
+		return &route.Local{Disk: data}, data.Close, nil
+	}
+	m, err := p.attach(ctx, l.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	return m.route, m.close, nil
+}
+
+// admit completes the addition of a disk that has its header: it loses the catalog of any earlier pool, is
+// committed, and gets this pool's.
+func (p *Pool) admit(ctx context.Context, l *catalog.LUN, commit func() error) error {
+	d, err := p.env.Open(l.Name, l.ID)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(block.WriteAt(d, make([]byte, catalogSize), catalogOffset), block.Sync(d), d.Close()); err != nil {
+		return err
+	}
+	if err := commit(); err != nil {
+		return err
+	}
+	_, err = p.attach(ctx, l.ID)
+	return err
+}
+
+// attach returns a disk that has the latest catalog.
+func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
+	m, unlock := p.lockMember(id)
+	defer unlock()
+	if m != nil && !m.lost.Load() {
+		return m, nil
+	}
+	if m != nil {
+		_ = m.close() // it has failed before
+	}
+	r := p.log.latest()
+	lun := r.Catalog.LUNs[id]
+	if lun == nil || p.life.Err() != nil {
+		return nil, errClosed
+	}
+	m, err := openMember(&p.env, lun.Name, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.join(m); err != nil {
+		return nil, errors.Join(err, m.close())
+	}
+	if !p.addMember(m) {
+		return nil, errors.Join(errClosed, m.close())
+	}
+	if lun.Name != m.disk.Name || r.Stable[id] != m.disk.Stable || slices.Contains(r.Ignored, id) {
+		err = p.log.change(ctx, false, func(r *record) error {
+			r.heed(id)
+			r.nameDisks(map[catalog.ID]Disk{id: m.disk}, false)
+			return nil
+		})
+	}
+	return m, err
+}
+
+// join gives a disk the catalog. One that fails all writes is kept from the mirror, which would record each attempt.
+func (p *Pool) join(m *member) error {
+	if err := block.WriteAt(m.data, make([]byte, block4K), slab.Scratch); err != nil {
+		return err
+	}
+	err := p.log.mirror.Join(m.copy)
+	if errors.Is(err, state.ErrDiverged) {
+		return fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is; to reuse it, take it out with ringoctl pool remove, and add it with --erase", m.disk.Name, err)
+	}
+	return err
+}

@@ -1,0 +1,160 @@
+package localpool
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+
+	"ringo/internal/oplock"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/slab"
+	"ringo/storage/state"
+)
+
+// Env is what a local pool needs of its node.
+type Env struct {
+	// Manager lacks Node, Cluster, Log, Open and Dial.
+	Manager clusterpool.Env
+	// Headers returns those of all disks and partitions of the machine that have one.
+	Headers func() []slab.Header
+	// Open opens the disk whose header has an ID, or with ID 0 the one of a name.
+	Open func(name string, id catalog.ID) (Disk, error)
+	// Branched is called when Pool.Branch has changed. It must not block, and may be nil.
+	Branched func(*Pool)
+}
+
+// Disk is an open disk or partition.
+type Disk struct {
+	block.Disk
+	Name   string // such as nvme0n1
+	Stable string // a name that does not depend on the other disks; may be empty
+}
+
+// Pool is an open local pool. Any goroutine may use it.
+type Pool struct {
+	// Manager has this pool, and no other.
+	Manager *clusterpool.Manager
+
+	env    Env
+	name   string
+	secret uint64 // the cluster's ID in the headers
+	log    log
+	life   context.Context
+	end    context.CancelFunc
+
+	mu      sync.Mutex // protects the maps
+	members map[catalog.ID]*member
+	locks   map[catalog.ID]*oplock.Mutex // held while a disk is attached
+}
+
+// New returns a pool without disks. Its Manager creates it, or adopts it from the labels of its slabs.
+func New(env Env, name string) *Pool {
+	var secret [8]byte
+	rand.Read(secret[:])
+	p := newPool(env, name, binary.LittleEndian.Uint64(secret[:]), record{Catalog: catalog.New()}, state.NewMirror(nil, 0))
+	p.start()
+	return p
+}
+
+func newPool(env Env, name string, secret uint64, r record, mirror *state.Mirror) *Pool {
+	p := &Pool{env: env, name: name, secret: secret, members: map[catalog.ID]*member{}, locks: map[catalog.ID]*oplock.Mutex{}}
+	p.log = log{pool: p, mirror: mirror, record: r, newer: make(chan struct{})}
+	p.life, p.end = context.WithCancel(context.Background())
+	return p
+}
+
+func (p *Pool) start() {
+	env := p.env.Manager
+	env.Node, env.Cluster, env.Log, env.Open = catalog.LocalNode, p.secret, &p.log, p.open
+	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
+	p.Manager = clusterpool.NewManager(env)
+}
+
+// Name is the pool's.
+func (p *Pool) Name() string { return p.name }
+
+// ID is IDOf for its disks.
+func (p *Pool) ID() string { return idOf(p.secret) }
+
+// Branch is the value for Open by which a node recognizes a disk that is outdated by now.
+func (p *Pool) Branch() uint64 { return p.log.mirror.Branch() }
+
+// RaiseCopies raises the pool's number of copies, and that of the volumes which have the pool's.
+func (p *Pool) RaiseCopies(ctx context.Context, copies int) error {
+	return p.log.change(ctx, false, func(r *record) error {
+		if r.pool() == nil {
+			return errClosed
+		}
+		if err := r.Catalog.RaiseCopies(p.name, copies); err != nil {
+			return localError{err}
+		}
+		return nil
+	})
+}
+
+// Close gives the disks back. Volumes that are still open fail their requests, as after a power cut.
+func (p *Pool) Close() (err error) {
+	p.mu.Lock()
+	p.end()
+	members := slices.Collect(maps.Values(p.members))
+	p.mu.Unlock()
+	// No disk leaves during a change, which would make it outdated.
+	p.log.settle(func() {
+		for _, m := range members {
+			m.abort()
+		}
+	})
+	if p.Manager != nil {
+		p.Manager.Close()
+	}
+	for _, m := range members {
+		err = errors.Join(err, m.close())
+	}
+	return err
+}
+
+// lockMember returns the member with an ID, which may be nil, and keeps others from attaching that disk.
+func (p *Pool) lockMember(id catalog.ID) (_ *member, unlock func()) {
+	p.mu.Lock()
+	if p.locks[id] == nil {
+		p.locks[id] = new(oplock.Mutex)
+	}
+	l := p.locks[id]
+	p.mu.Unlock()
+	l.Lock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.members[id], l.Unlock
+}
+
+// addMember reports false if the pool is closed.
+func (p *Pool) addMember(m *member) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.life.Err() != nil {
+		return false
+	}
+	p.members[m.id] = m
+	go m.probe(p.life)
+	return true
+}
+
+// hasOtherMember reports whether the catalog would stay on a disk of the pool without one.
+func (p *Pool) hasOtherMember(id catalog.ID) bool {
+	s, _ := p.log.State()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.members {
+		if m.id != id && s.LUNs[m.id] != nil && !m.lost.Load() {
+			return true
+		}
+	}
+	return false
+}
