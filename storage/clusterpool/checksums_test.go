@@ -106,6 +106,32 @@ func TestTheOnlyCopyGivesAnErrorAndNoWrongBytes(t *testing.T) {
 	})
 }
 
+func TestDamagedChecksumsOfTheOnlyCopy(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage func(l *pooltest.LUN, at uint64)
+		fails  bool
+	}{
+		"a bad sector":  {damage: (*pooltest.LUN).Spoil},
+		"a flipped bit": {damage: func(l *pooltest.LUN, at uint64) { l.Corrupt(at, func(data []byte) { data[500] ^= 1 }) }},
+		"zeroes":        {damage: func(l *pooltest.LUN, at uint64) { l.Corrupt(at, func(data []byte) { clear(data) }) }, fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+				d := b.create("a", "v")
+				b.put(d, 0, 7)
+				require.NoError(b, d.Close())
+				c.damage(b.luns[x], b.legStart(x)+slab.DataOffset)
+				if d = b.open("a", "v"); !c.fails {
+					b.expect(d, 0, 7)
+					require.Zero(b, b.scrub("a").Lost)
+				}
+				b.flip(x, 7)
+				require.ErrorIs(b, readFails(d, 0), mirror.ErrChecksum)
+			})
+		})
+	}
+}
+
 // The disk that has lost a write and that of its checksum agrees with itself.
 func TestADiskThatLosesAllWritesForAWhile(t *testing.T) {
 	onOwnDisks(t, func(b *bed) {

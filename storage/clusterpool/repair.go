@@ -8,7 +8,6 @@ import (
 
 	"ringo/internal/release"
 	"ringo/internal/wait"
-	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/mirror"
 )
@@ -180,11 +179,7 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 		return nil, false, err
 	}
 	// A stale leg can be salvaged until its resync begins, so that waits until a current one answers.
-	sector := make([]byte, r.legs.pool.Sector)
-	if err = block.ReadAt(r.legs.mirror, sector, 0); errors.Is(err, block.ErrMedium) {
-		err = block.ReadAt(r.legs.mirror, sector, r.legs.mirror.Size()-uint64(len(sector)))
-	}
-	if err != nil {
+	if err := r.legs.mirror.Probe(); err != nil {
 		return nil, false, err
 	}
 	if last := r.legs.byNumber(number); last != nil { // the cluster did not answer when it failed

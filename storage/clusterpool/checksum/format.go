@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
 )
 
 const (
@@ -25,12 +26,14 @@ const (
 	perSegment      = pagesPerSegment * perPage
 )
 
-// Sum is the checksum of a block, or one of two other values.
+// Sum is the checksum of a block, or one of three other values.
 type Sum uint32
 
 const (
 	// Unknown says that the block has no checksum: it was not written since the volume got them, or that is lost.
 	Unknown Sum = iota
+	// Unverified says that its checksum was in a bad sector. That is no reason to doubt the block, which gets a new one.
+	Unverified
 	// Exempt is never stored. It is for blocks that the caller does not verify.
 	Exempt
 )
@@ -116,25 +119,54 @@ type merged struct {
 	uneven         bool   // the copies differ, or the sectors do in their generation
 }
 
-// merge takes the newest copy of each sector of a segment. One that has no valid copy of at least a generation is cleared.
-func (s Salt) merge(number uint64, to *Segment, copies []*Segment, least uint64) merged {
+// Copy is what one leg has of a segment.
+type Copy struct {
+	*Segment
+	Unreadable [pagesPerSegment]bool
+}
+
+func (c *Copy) sector(at int) []byte { return c.Segment[at : at+sectorSize] }
+
+// merge takes the newest copy of each sector of a segment that is valid, and has at least a generation.
+func (s Salt) merge(number uint64, to *Segment, copies []Copy, least uint64) merged {
 	m := merged{oldest: ^uint64(0)}
 	for at := 0; at < SegmentSize; at += sectorSize {
 		sector, best := to[at:at+sectorSize], uint64(0)
 		clear(sector)
 		for _, c := range copies {
-			if g := s.generation((number*SegmentSize+uint64(at))/sectorSize, c[at:]); g > best && g >= least {
+			if g := s.generation((number*SegmentSize+uint64(at))/sectorSize, c.sector(at)); g > best && g >= least && !c.Unreadable[at/PageSize] {
 				best = g
-				copy(sector, c[at:])
+				copy(sector, c.sector(at))
 			}
 		}
 		for _, c := range copies {
-			m.uneven = m.uneven || best > 0 && !bytes.Equal(sector, c[at:at+sectorSize])
+			m.uneven = m.uneven || c.Unreadable[at/PageSize] || best > 0 && !bytes.Equal(sector, c.sector(at))
 		}
 		m.oldest, m.newest = min(m.oldest, best), max(m.newest, best)
 	}
+	for at := 0; at < SegmentSize && m.oldest == 0; at += sectorSize {
+		if binary.LittleEndian.Uint64(to[at+8:]) == 0 {
+			rescue(to, at, copies, m.newest)
+		}
+	}
 	m.uneven = m.uneven || m.oldest != m.newest
 	return m
+}
+
+// rescue fills a sector that has no valid copy. One that still has the segment's generation has most of its checksums too,
+// and each of them proves itself by matching.
+func rescue(to *Segment, at int, copies []Copy, generation uint64) {
+	for _, c := range copies {
+		if !c.Unreadable[at/PageSize] && generation > 0 && binary.LittleEndian.Uint64(c.sector(at)[8:]) == generation {
+			copy(to[at+sectorHead:], c.sector(at)[sectorHead:])
+			return
+		}
+	}
+	if slices.ContainsFunc(copies, func(c Copy) bool { return c.Unreadable[at/PageSize] }) {
+		for entry := at + sectorHead; entry < at+sectorSize; entry += 4 {
+			binary.LittleEndian.PutUint32(to[entry:], uint32(Unverified))
+		}
+	}
 }
 
 // entry returns the 4 bytes with the checksum of a page's nth block.

@@ -89,7 +89,7 @@ func (t *Table) Stored(number uint64, content *Segment) {
 		}
 		s.updates[page], dirty = list, dirty || list != nil
 	}
-	s.oldest = s.newest
+	s.oldest, s.blank = s.newest, false
 	t.setDirty(s, dirty)
 	s.refresh(content)
 }

@@ -40,6 +40,7 @@ type segment struct {
 	// result of a lost write.
 	loaded         bool
 	oldest, newest uint64
+	blank          bool // no leg has a valid sector of it, or a bad one
 	dirty          bool
 }
 
@@ -196,7 +197,7 @@ func (t *Table) Known(number uint64) (loaded, blank bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.segment(number)
-	return s.loaded, s.loaded && s.newest == 0
+	return s.loaded, s.blank
 }
 
 // Current reports whether one copy of a loaded segment is whole and up to date, so that no other need be read.
@@ -209,7 +210,7 @@ func (t *Table) Current(number uint64, c *Segment) bool {
 }
 
 // Load merges the copies of a segment. If they differ, it becomes dirty.
-func (t *Table) Load(number uint64, to *Segment, copies []*Segment) {
+func (t *Table) Load(number uint64, to *Segment, copies []Copy) {
 	t.mu.Lock()
 	s := t.segment(number)
 	least := s.oldest
@@ -217,6 +218,7 @@ func (t *Table) Load(number uint64, to *Segment, copies []*Segment) {
 	m := t.merge(number, to, copies, least)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	s.blank = m.newest == 0 && !m.uneven
 	s.loaded, s.oldest, s.newest = true, max(s.oldest, m.oldest), max(s.newest, m.newest)
 	t.setDirty(s, s.dirty || m.uneven)
 	s.refresh(to)

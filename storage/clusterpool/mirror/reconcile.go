@@ -161,7 +161,9 @@ func (r *reconciliation) settleBlock(i int) {
 	}
 	best, votes, voters := r.vote(i)
 	if best == nil {
-		r.unreadable = true
+		if r.unreadable = true; r.sums != nil && r.isUnequal(at, 1) { // its checksum may be behind
+			r.sums.Record(at/checksum.Block, []checksum.Sum{checksum.Unverified})
+		}
 		r.lose(i, block.ErrMedium)
 		return
 	}
@@ -169,7 +171,7 @@ func (r *reconciliation) settleBlock(i int) {
 	switch w := r.want[i]; {
 	case w == checksum.Exempt:
 	case r.isUnequal(at, 1): // its checksum may be behind, and no write was answered where the legs differ
-	case w != checksum.Unknown || r.sums != nil && r.sums.complete.Load() && votes < 2:
+	case w > checksum.Exempt || w == checksum.Unknown && r.sums != nil && r.sums.complete.Load() && votes < 2:
 		r.lose(i, ErrChecksum)
 		return
 	case 2*votes <= voters: // both copies stay, since either may be the right one

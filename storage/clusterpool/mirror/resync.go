@@ -136,6 +136,16 @@ func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write wr
 	return m.copySectors(buffer[half:], offset+half, except, write)
 }
 
+// Probe fails unless a current leg can read the first sector or the last. It does not look at their content.
+func (m *Mirror) Probe() error {
+	sector := make([]byte, m.c.Sector)
+	_, err := m.readAny(sector, 0, nil)
+	if errors.Is(err, block.ErrMedium) {
+		_, err = m.readAny(sector, m.Size()-uint64(len(sector)), nil)
+	}
+	return err
+}
+
 // readAny reads a range from the nearest current leg that can, other than except.
 func (m *Mirror) readAny(buffer []byte, offset uint64, except *Leg) (from *Leg, err error) {
 	for tried := []*Leg{except}; ; {

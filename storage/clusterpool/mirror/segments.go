@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"ringo/storage/block"
@@ -79,19 +80,23 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 	}
 	all := m.readEach(legs, sumsOf, number*checksum.SegmentSize, checksum.SegmentSize)
 	defer free(all)
-	var copies []*checksum.Segment
+	var copies []checksum.Copy
 	var failure error
 	for _, r := range all {
 		if err := r.failure(); err != nil {
 			failure = err
 			continue
 		}
-		for i, err := range r.errs {
-			if err != nil {
-				clear(r.block(i))
-			}
+		own := checksum.Copy{Segment: (*checksum.Segment)(r.data)}
+		for page, err := range r.errs {
+			own.Unreadable[page] = err != nil
 		}
-		copies = append(copies, (*checksum.Segment)(r.data))
+		copies = append(copies, own)
+		if err := cmp.Or(r.errs...); err != nil && !compare && len(legs) < m.legs.Load().current {
+			return m.readSegment(c, number, to, true)
+		} else if err != nil { // the next store repairs it
+			m.c.Repair(r.leg, &DamageError{Offset: number * checksum.SegmentData, Unreadable: 1, Err: fmt.Errorf("its checksums: %w", err)})
+		}
 	}
 	if len(copies) == 0 {
 		return cmp.Or(failure, errNoLeg)

@@ -205,7 +205,7 @@ func (m *Mirror) recoverRange(c *checksums, offset, length uint64) error {
 			return err
 		}
 		r := m.newBackground(c, buffer, at)
-		if err := r.run(); err != nil || !r.unreadable {
+		if err := r.run(); err != nil || !r.unreadable || len(m.legs.Load().all) == 1 {
 			return err
 		}
 		return m.copySectors(buffer, at, nil, m.writeOthers)

@@ -190,7 +190,7 @@ func (w *world) provable(s *catalog.State, v *catalog.Volume, t truth) bool {
 		l.SetLayout(slab.LayoutOf(s.Pools[poolName], &v.Description))
 		table, stored, merged := checksum.NewTable(checksum.Salt(v.Checksums.Salt), nil), new(checksum.Segment), new(checksum.Segment)
 		w.must(block.ReadAt(l.Sums(), stored[:], 0))
-		table.Load(0, merged, []*checksum.Segment{stored})
+		table.Load(0, merged, []checksum.Copy{{Segment: stored}})
 		var sum [1]checksum.Sum
 		table.LookupIn(t.at/pageSize, sum[:], merged)
 		return sum[0] == table.Of(t.at/pageSize, t.data)
