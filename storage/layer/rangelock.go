@@ -37,6 +37,17 @@ func (l *RangeLock) Acquire(first, last uint64, cancel <-chan struct{}) *Range {
 	return r
 }
 
+// TryAcquire is Acquire that returns nil instead of waiting.
+func (l *RangeLock) TryAcquire(first, last uint64) *Range {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if slices.ContainsFunc(l.queue, func(o *Range) bool { return o.first <= last && first <= o.last }) {
+		return nil
+	}
+	l.queue = append(l.queue, &Range{first, last, make(chan struct{})})
+	return l.queue[len(l.queue)-1]
+}
+
 // before returns the nearest range that overlaps r and is ahead of it.
 func (l *RangeLock) before(r *Range) *Range {
 	l.mu.Lock()

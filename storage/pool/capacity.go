@@ -11,7 +11,8 @@ import (
 // reverts are therefore accepted only if the state would still fit, packed, with every extent
 // of every writable volume in a run of its own. Writes, discards, resizes and deletions cannot
 // raise that worst case, so none of them is ever refused for the journal's sake. Partial extents
-// get the room that is left; when an operation needs it, some of them are made whole.
+// get the room that is left; when an operation needs it, some of them are made whole. A merge that splits a run of a
+// snapshot takes the room for that from them.
 
 // admission decides whether the journal has room for an administrator's operation. Its callers hold
 // Pool.admin.
@@ -28,6 +29,7 @@ type demand struct {
 	volumes int // snapshots included
 	runs    int // of all snapshots, in packed records
 	repeats int // how often an extent is mapped again by another writable volume
+	added   int // state.addedRuns, when runs was counted
 }
 
 // stateBlocks is how much of an area the state may take. The rest is for changes.
@@ -55,8 +57,9 @@ func (ad *admission) limitPartials() {
 	}
 }
 
-// withTrash adds the trash to a demand, which includes restored. The caller holds metadata.mu.
+// withTrash adds the trash to a demand, which includes restored, and the runs of merges since it was counted. The caller holds metadata.mu.
 func (ad *admission) withTrash(d demand, restored *volume) demand {
+	d.runs += ad.meta.state.addedRuns - d.added
 	for _, v := range ad.meta.state.trash {
 		if v != restored {
 			d.volumes, d.runs = d.volumes+1, d.runs+v.packedRuns()
@@ -125,7 +128,9 @@ func (ad *admission) makeRoom(d demand, restored *volume) (ok bool) {
 
 // demand returns the demand of the present volumes, without the trash. The caller holds Pool.admin.
 func (ad *admission) demand(repeats int) demand {
-	d := demand{volumes: len(ad.meta.state.volumes), repeats: repeats}
+	ad.meta.mu.Lock()
+	defer ad.meta.mu.Unlock()
+	d := demand{volumes: len(ad.meta.state.volumes), repeats: repeats, added: ad.meta.state.addedRuns}
 	for _, v := range ad.meta.state.volumes {
 		if v.flags&flagSnapshot != 0 {
 			d.runs += v.packedRuns()

@@ -12,7 +12,7 @@
 //
 // A snapshot is a volume that shares the leaves of its map with another one (leaf.go). A write to a
 // shared extent allocates a new one (copy-on-write), of which it may fill only a part (partial.go,
-// merge.go).
+// merge.go, mergedown.go).
 //
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a trash,
 // which is evicted whenever its space is needed (trash.go).

@@ -12,16 +12,18 @@ import (
 	"ringo/storage/layer"
 )
 
-// merger copies into partial extents what they read from a parent that no volume keeps any more, so
-// that the parent is freed. It works in the background, an extent at a time, and for whoever finds
+// merger joins partial extents with a parent that no volume keeps any more, so that one of the two is
+// freed. It copies the one with fewer granules into the other (mergedown.go). It works in the background, an extent at a time, and for whoever finds
 // the pool full.
 type merger struct {
 	*device
 	meta    *metadata
 	commits *committer
+	grower  *grower
 	buffers copyBuffers
 
-	mu oplock.Mutex // held during a merge
+	mu      oplock.Mutex // held during a merge; protects indexed
+	indexed bool
 	// filling has the extents of the pool whose missing granules are being written.
 	filling layer.RangeLock
 
@@ -156,6 +158,7 @@ func (mg *merger) mergeNext() (bool, error) {
 		var extent uint32
 		var found bool
 		if mg.meta.locked(func() { extent, found, more = mg.scan(needed) }); found {
+			extent = mg.mergeAllDown(extent, needed)
 			err := mg.merge(extent, needed)
 			if err != nil {
 				mg.fail(err)
@@ -164,6 +167,21 @@ func (mg *merger) mergeNext() (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// mergeAllDown calls mergeDown for as long as that is needed and possible, and returns the extent that is left.
+func (mg *merger) mergeAllDown(extent uint32, needed func(uint32, partial) bool) uint32 {
+	for {
+		var wanted bool
+		if mg.meta.locked(func() { wanted = needed(extent, mg.meta.state.partials.get(extent)) }); !wanted {
+			return extent
+		}
+		parent, ok := mg.mergeDown(extent)
+		if !ok {
+			return extent
+		}
+		extent = parent
+	}
 }
 
 // scan goes on with the pass, to the end of a page at most. The caller holds metadata.mu.
@@ -247,9 +265,7 @@ func (mg *merger) merge(extent uint32, needed func(uint32, partial) bool) error 
 		if err != nil {
 			return err
 		}
-		for _, d := range m.openDisks() {
-			d.gate.Wait()
-		}
+		mg.awaitRequests()
 		m.record(nil, func(*pendingChanges) {
 			m.merged.Store(m.commitNumber)
 			m.pendingFree.add(gone)
@@ -257,7 +273,7 @@ func (mg *merger) merge(extent uint32, needed func(uint32, partial) bool) error 
 	}
 }
 
-// fill copies granules from a parent, or zeroes them.
+// fill copies granules to an extent from another slot, or zeroes them.
 func (mg *merger) fill(extent, parent uint32, mask uint64) (err error) {
 	for mask != 0 && err == nil {
 		first := bits.TrailingZeros64(mask)

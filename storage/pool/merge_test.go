@@ -22,11 +22,11 @@ var withParents = []step{
 	write("a", 2, minGranule, 512), write("a", 2, wide+512, 512), write("a", 2, 2*wide+512, 512), write("a", 2, 3*wide+512, 512),
 }
 
-// badParent returns a pool after withParents, whose first granule is unreadable while bad is set.
+// badParent returns a pool after withParents, whose first extent and its child are unreadable while bad is set.
 func (k poolKind) badParent(t *testing.T) (p *Pool, c content, bad *atomic.Bool) {
 	bad, c = new(atomic.Bool), content{}
 	p = k.mustOpen(t, faulty.New(k.empty(t, small), faulty.Options{Fail: func(r *block.Request) error {
-		if bad.Load() && r.Op == block.Read && r.Offset == p.at(0) {
+		if bad.Load() && r.Op == block.Read && (r.Offset == p.at(0) || r.Offset == p.at(4)+minGranule) {
 			return block.ErrMedium
 		}
 		return nil

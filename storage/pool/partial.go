@@ -20,7 +20,7 @@ const (
 	// maxDepth is the most partial extents that a read goes through.
 	maxDepth = 16
 
-	partialsPerPage  = 340 // one size class of the heap
+	partialsPerPage  = 255 // one size class of the heap
 	partialPageBytes = 4096
 )
 
@@ -59,7 +59,9 @@ type partials struct {
 type partialPage struct {
 	missing [partialsPerPage]atomic.Uint64
 	parent  [partialsPerPage]atomic.Uint32
-	used    int
+	// position is the extent of the volumes for which each stands. It is a hint, under metadata.mu.
+	position [partialsPerPage]uint32
+	used     int
 }
 
 func (t *partials) pages() []atomic.Pointer[partialPage] {
@@ -89,6 +91,16 @@ func (p *partialPage) at(i uint32) partial {
 	parent := p.parent[i].Load() // first, since it is stored last
 	return partial{p.missing[i].Load(), parent}
 }
+
+func (t *partials) position(extent uint32) uint32 {
+	if page := t.page(extent); page != nil {
+		return page.position[extent%partialsPerPage]
+	}
+	return 0
+}
+
+// setPosition is for an extent that is partial.
+func (t *partials) setPosition(extent, n uint32) { t.page(extent).position[extent%partialsPerPage] = n }
 
 // each visits the partial extents of a page.
 func (p *partialPage) each(index int, f func(extent uint32, x partial)) {
@@ -196,6 +208,7 @@ func (m *metadata) mapPartial(v *volume, n, extent uint32, missing uint64) {
 	s := m.state
 	x := partial{missing, v.slot(n)}
 	s.setPartial(extent, x)
+	s.partials.setPosition(extent, n)
 	m.mapRun(v, n, extent, 1, new(pendingFree)) // the slot's reference to the parent goes to the new extent
 	if hasExtent(x.parent) && s.kept.drop(x.parent-1) {
 		s.partials.unmerged = true

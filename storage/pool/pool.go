@@ -134,7 +134,7 @@ func newPool(j journal, s *state) *Pool {
 	p.grower = grower{device: dv, meta: m}
 	p.commits = committer{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, merger: &p.merger, journal: j, rewriteJournal: true}
 	p.commits.backgroundFrom = backgroundBlocks
-	p.merger = merger{device: dv, meta: m, commits: &p.commits, done: sync.Cond{L: &m.mu}}
+	p.merger = merger{device: dv, meta: m, commits: &p.commits, grower: &p.grower, done: sync.Cond{L: &m.mu}}
 	p.allocator = allocator{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, commits: &p.commits, merger: &p.merger}
 	p.admission = admission{device: dv, meta: m, grower: &p.grower, merger: &p.merger}
 	if p.below.Info().Discard {

@@ -60,6 +60,17 @@ func (r *refs) shared(e uint32) bool {
 	return page != nil && page.counts[e%pageCounts] > 0
 }
 
+// count returns the references of an extent.
+func (r *refs) count(e uint32) int {
+	switch {
+	case !r.has(e):
+		return 0
+	case r.shared(e):
+		return 1 + int(r.others[e/pageCounts].counts[e%pageCounts])
+	}
+	return 1
+}
+
 func (r *refs) add(e uint32) {
 	if !r.has(e) {
 		r.taken[e/64] |= 1 << (e % 64)

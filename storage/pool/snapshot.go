@@ -177,7 +177,7 @@ func (p *Pool) Revert(list ...Pair) error {
 			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
 		}
 		reverted[to[i]] = from[i]
-		runs += from[i].packedRuns()
+		p.meta.locked(func() { runs += from[i].packedRuns() })
 		growth += tableBytes(len(from[i].leaves()) - len(to[i].leaves()))
 	}
 	before, after := p.admission.repeats, p.admission.countRepeats(reverted, nil)

@@ -28,7 +28,9 @@ type state struct {
 	stales int
 
 	partials partials
-	tracking int64 // heap of the epochs
+	// addedRuns counts the runs that merges have added to snapshots.
+	addedRuns int
+	tracking  int64 // heap of the epochs
 
 	replaying    bool // until endReplay
 	sharing      bool // the journal may have recordShares

@@ -128,6 +128,18 @@ func (s *state) beginEpoch(v *volume, snapshots ...*volume) {
 	v.epoch.Store(e)
 }
 
+// replaceOrigin follows a merge that has given extent n another slot, in an epoch and those before it. The old content
+// of that slot is gone. The epoch may be nil.
+func (e *epoch) replaceOrigin(n, slot, by uint32) {
+	const none = hasOrigin | (zeroMark - 1) // no slot is that high
+	for ; e != nil && int(n/leafSize) < len(e.pages); e = e.previous {
+		if page := e.pages[n/leafSize].Load(); page != nil && page != untracked {
+			page.origin[n%leafSize].CompareAndSwap(by|hasOrigin, none)
+			page.origin[n%leafSize].CompareAndSwap(slot|hasOrigin, by|hasOrigin)
+		}
+	}
+}
+
 // untrack forgets all epochs of a volume.
 func (s *state) untrack(v *volume) { s.dropEpochs(v.epoch.Swap(nil)) }
 

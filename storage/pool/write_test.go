@@ -131,9 +131,10 @@ func TestAbortDuringAMerge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, c := elasticKind.mustOpen(t, slowReads{ram.NewBytes(elasticKind.empty(t, small), false)}), content{}
 		c.apply(t, p, withParents...)
+		d := use(t, p, "a")
 		c.apply(t, p, remove("a@1"))
 		synctest.Wait()
-		d, began := use(t, p, "a"), time.Now()
+		began := time.Now()
 		done := background(func() error { return block.WriteAt(d, fill(3, minGranule), 2*minGranule) })
 		synctest.Wait()
 		d.Abort(func(*block.Request) bool { return true })
