@@ -61,7 +61,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 	edit(Edit{Trash: 1000})
 	edit(Edit{Restore: "w"})
 	acquire(Holder{HAVM, "vm"})
-	owner(Update{Grant: &Grant{2, 5}})
+	owner(Update{Grant: &Grant{Least: 2, Most: 5}})
 	owner(Update{Shorten: 3})
 	owner(Update{AddLeg: &[]string{}})
 	owner(Update{Resync: &Resync{Leg: 3, Total: 100, Left: 50}})

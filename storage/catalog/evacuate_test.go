@@ -17,7 +17,7 @@ func withSpare(t *testing.T, slabs uint32) world {
 
 func marking(state LUNState, luns ...ID) Change { return Change{Mark: &Mark{LUNs: luns, State: state}} }
 func placing(luns ...ID) Update                 { return Update{PlaceLeg: &Placement{luns}} }
-func growing(least, most uint32) Update         { return Update{Grant: &Grant{least, most}} }
+func growing(least, most uint32) Update         { return Update{Grant: &Grant{Least: least, Most: most}} }
 
 func TestMarkGuards(t *testing.T) {
 	w := withSpare(t, 10)

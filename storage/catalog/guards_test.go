@@ -48,7 +48,7 @@ func TestGuards(t *testing.T) {
 		{steps{task}, updating(Update{Resync: &Resync{Leg: 9}}), nil},
 		{steps{task}, updating(Update{AddLeg: &[]string{}}), ErrNoSpace},
 		{steps{task, second(Removed), updated(Update{FreeLeg: 2}), deleting}, updating(Update{AddLeg: &[]string{}}), ErrNoSpace},
-		{steps{task, full}, updating(Update{Grant: &Grant{2, 2}}), ErrNoSpace},
+		{steps{task, full}, updating(Update{Grant: &Grant{Least: 2, Most: 2}}), ErrNoSpace},
 		{steps{task, second(Stale)}, joining, nil},
 		{steps{task, second(Removed)}, joining, ErrStale},
 		{steps{task, second(Stale), func(w world) { w.v().Length++ }}, joining, ErrStale},
@@ -190,16 +190,16 @@ func TestWhatAnUpdateKeeps(t *testing.T) {
 	}
 
 	w.LUNs[2].Free = nil
-	w.after(steps{on(2, Stale), updated(Update{Grant: &Grant{2, 3}})})
+	w.after(steps{on(2, Stale), updated(Update{Grant: &Grant{Least: 2, Most: 3}})})
 	require.EqualValues(t, []uint32{3, 3, 1}, []uint32{w.v().Length, w.legOn(1).Length(), w.legOn(2).Length()})
-	w.must("a", w.update(Update{Grant: &Grant{4, 99}}))
+	w.must("a", w.update(Update{Grant: &Grant{Least: 4, Most: 99}}))
 	require.EqualValues(t, 10, w.v().Length)
 
-	w = newWorld(t).after(steps{held(Task), updated(Update{Grant: &Grant{3, 3}}), unfenced, updated(Update{Shorten: 1})})
+	w = newWorld(t).after(steps{held(Task), updated(Update{Grant: &Grant{Least: 3, Most: 3}}), unfenced, updated(Update{Shorten: 1})})
 	require.EqualValues(t, 3, w.v().Length, "a write may still land at its end")
 	w.after(steps{second(Removed), updated(Update{Shorten: 1})})
 	require.EqualValues(t, []uint32{1, 3}, []uint32{w.v().Length, w.v().Leg(2).Length()})
-	w.must("a", w.update(Update{Grant: &Grant{5, 5}}))
+	w.must("a", w.update(Update{Grant: &Grant{Least: 5, Most: 5}}))
 	require.EqualValues(t, 3, w.v().Leg(2).Length())
 
 	w = newWorld(t)

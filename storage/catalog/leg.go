@@ -204,6 +204,9 @@ func (s *State) updateLegs(v *Volume, u *Update) error {
 }
 
 func (s *State) grant(v *Volume, want *Grant) error {
+	if s.IsLocal() {
+		return s.grantLocal(v, want)
+	}
 	length := max(want.Most, want.Least, v.Length)
 	for _, g := range v.Legs {
 		if g.State == Current {
@@ -239,6 +242,9 @@ func (s *State) CanCatchUp(v *Volume, g *Leg) bool {
 		return true
 	}
 	needs := v.Length - g.Length()
+	if s.IsLocal() {
+		return needs <= s.allot(v, nil).room(g) && !s.OnLUN(g, Failed, Lost)
+	}
 	for _, o := range v.Legs {
 		if o.State == Current && o.Domain == g.Domain {
 			needs += v.Length - o.Length()

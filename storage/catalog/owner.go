@@ -108,7 +108,11 @@ type Update struct {
 }
 
 // Grant is a request for slabs.
-type Grant struct{ Least, Most uint32 }
+type Grant struct {
+	Least, Most uint32
+	// Avoid are the disks of a local pool that are unreachable. Its log sets them.
+	Avoid []ID `json:",omitempty"`
+}
 
 // Content is what only the owner of a volume knows.
 type Content struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Placement is the LUNs, all of one domain, on which a new leg begins.
+// Placement is the LUNs on which a new leg begins. In a cluster pool they are of one domain.
 type Placement struct {
 	LUNs []ID `json:"luns"`
 }
@@ -27,7 +27,9 @@ func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) 
 		switch g := &v.Legs[i]; {
 		case g.State == Removed:
 		case stays(g):
-			occupied[g.Domain] = true
+			for _, id := range g.LUNs() {
+				occupied[s.LUNs[id].Domain()] = true
+			}
 			sites[s.LUNs[g.Runs[0].LUN].Site]++
 		default:
 			vacated[g.Domain] = true
@@ -55,6 +57,9 @@ func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) 
 		}
 	}
 	if all = slices.DeleteFunc(all, func(c *choice) bool { return c.free < v.Length }); len(all) == 0 {
+		if s.IsLocal() {
+			return s.placeAcross(v, func(l *LUN) bool { return domains[l.Domain()] != nil })
+		}
 		return nil
 	}
 	return &slices.MinFunc(all, func(a, b *choice) int {
@@ -67,7 +72,7 @@ func (s *State) placeLeg(v *Volume, p *Placement) error {
 	luns := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return l.State != Active || !slices.Contains(p.LUNs, l.ID) })
 	free := uint32(0)
 	for _, l := range luns {
-		if free += l.FreeSlabs(); l.Domain() != luns[0].Domain() {
+		if free += l.FreeSlabs(); l.Domain() != luns[0].Domain() && !s.IsLocal() {
 			return fmt.Errorf("%w: a leg lies in one domain", ErrInvalid)
 		}
 	}
@@ -77,6 +82,9 @@ func (s *State) placeLeg(v *Volume, p *Placement) error {
 	v.LastLeg++
 	g := Leg{Number: v.LastLeg, Domain: luns[0].Domain(), State: Empty}
 	s.extendOn(&g, v.Length, func(l *LUN) bool { return slices.Contains(p.LUNs, l.ID) && l.State == Active && l.Pool == v.Pool })
+	if len(g.Runs) > 0 {
+		g.Domain = s.LUNs[g.Runs[0].LUN].Domain()
+	}
 	v.Legs = append(v.Legs, g)
 	return nil
 }

@@ -66,7 +66,7 @@ func (m *Manager) WhyNoChecksums(s *catalog.State, v *catalog.Volume) error {
 		return errors.New("its copies are being repaired")
 	}
 	// Its VM needs the last slabs of a domain more.
-	if i := slices.IndexFunc(v.Legs, func(g catalog.Leg) bool { return v.Length+s.FreeIn(v.Pool, g.Domain)/2 < layout.Slabs(0) }); i >= 0 {
+	if i := slices.IndexFunc(v.Legs, func(g catalog.Leg) bool { return v.Length+s.Room(v, g.Domain)/2 < layout.Slabs(0) }); i >= 0 {
 		return fmt.Errorf("%s has no room for them", v.Legs[i].Domain)
 	}
 	return nil

@@ -124,12 +124,12 @@ func (p *space) evictTrash(slabs uint32) bool {
 			full[g.Domain] = true
 		}
 	}
-	return p.manager.evictTrash(v.Pool, func(domain string) bool { return full[domain] })
+	return p.manager.evictTrash(v.Pool, func(domain string) bool { return full[domain] || s.IsLocal() })
 }
 
 // freeIn returns how many slabs of a domain the volume may take.
 func (p *space) freeIn(s *catalog.State, v *catalog.Volume, domain string) uint32 {
-	free := s.FreeIn(v.Pool, domain)
+	free := s.Room(v, domain)
 	if !p.importing.Load() {
 		return free
 	}

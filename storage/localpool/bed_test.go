@@ -190,14 +190,19 @@ func (s *server) mark(name string, b byte) byte {
 	return data[0]
 }
 
+func (s *server) await(done func() bool) {
+	s.t.Helper()
+	for end := time.Now().Add(5 * time.Minute); !done(); time.Sleep(time.Second) {
+		require.True(s.t, time.Now().Before(end), "the pool does not settle")
+	}
+}
+
 // awaitWhole waits until all volumes have their copies, and these are equal.
 func (s *server) awaitWhole() {
 	s.t.Helper()
 	m := s.pool.Manager
 	lacks := func(v *catalog.Volume) bool { return v.Unequal || v.Owner != "" || m.AvailableCopies(v) != v.Copies }
-	for end := time.Now().Add(5 * time.Minute); slices.ContainsFunc(m.State().VolumesOf(s.pool.Name()), lacks); time.Sleep(time.Second) {
-		require.True(s.t, time.Now().Before(end), "a volume lacks a copy")
-	}
+	s.await(func() bool { return !slices.ContainsFunc(m.State().VolumesOf(s.pool.Name()), lacks) })
 	r, err := m.Check(s.t.Context(), s.pool.Name(), true)
 	require.NoError(s.t, err)
 	require.Empty(s.t, r.Problems)

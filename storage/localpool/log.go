@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -72,8 +73,11 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 	if a := c.AddLUN; a != nil {
 		r.nameDisks(map[catalog.ID]Disk{a.LUN.ID: {Name: a.LUN.Name}}, false)
 	}
+	if u := c.Update; u != nil && u.Grant != nil {
+		u.Grant.Avoid = l.pool.unreachable()
+	}
 	if lun := r.Catalog.LUNs[c.RemoveLUN]; lun != nil {
-		if lun.Adder == "" && !l.pool.hasOtherMember(lun.ID) {
+		if down := l.pool.unreachable(); lun.Adder == "" && !slices.ContainsFunc(r.disks(), func(o *catalog.LUN) bool { return o != lun && !slices.Contains(down, o.ID) }) {
 			return fmt.Errorf("%s: %w: it is the only disk of pool %s that answers", lun, catalog.ErrInUse, lun.Pool)
 		}
 		r.ignore(lun.ID)

@@ -146,15 +146,15 @@ func (p *Pool) addMember(m *member) bool {
 	return true
 }
 
-// hasOtherMember reports whether the catalog would stay on a disk of the pool without one.
-func (p *Pool) hasOtherMember(id catalog.ID) bool {
+// unreachable lists the disks that do not have the latest catalog.
+func (p *Pool) unreachable() (ids []catalog.ID) {
 	s, _ := p.log.State()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, m := range p.members {
-		if m.id != id && s.LUNs[m.id] != nil && !m.lost.Load() {
-			return true
+	for id := range s.LUNs {
+		if m := p.members[id]; m == nil || m.lost.Load() {
+			ids = append(ids, id)
 		}
 	}
-	return false
+	return ids
 }
