@@ -102,7 +102,8 @@ func (n *Node) OpenToErase(name, user string) (*block.Handle, error) {
 	if swap := b.Node.Swap; swap != nil && n.Disks.Overlaps(at, swap.Device) { // it is opened for the first dynamic VM
 		return nil, fmt.Errorf("%w: node.swap has %s in ringo.yaml", errdefs.ErrInUse, name)
 	}
-	if _, boot, err := n.medium(); err == nil && b.Keys() != nil && n.Disks.Overlaps(at, boot) {
+	// Of two boot disks, those in use have node.state open.
+	if boot, err := n.bootDisks(); err == nil && b.Keys() != nil && !n.isMirrored() && n.Disks.Overlaps(at, boot[0].name) {
 		return nil, fmt.Errorf("%w: the node boots from %s; choose another disk, or boot the stock image", errdefs.ErrInUse, name)
 	}
 	return n.Disks.OpenToErase(at, user, n.Pools.ClusterHas)

@@ -19,7 +19,10 @@ import (
 	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/slab"
+	"ringo/storage/localpool"
 )
 
 const (
@@ -54,7 +57,7 @@ func (n *Node) startStateDrivers(b *bundle.Bundle) {
 	if state == "" || n.host.DriverPack == nil {
 		return
 	}
-	if _, err := n.Disks.Find(state); err == nil && !strings.HasPrefix(state, "sd") { // sda may mean another disk until all are known
+	if n.hasDisk(state) && !strings.HasPrefix(state, "sd") { // sda may mean another disk until all are known
 		return
 	}
 	plan := n.driverPlan(b)
@@ -74,8 +77,29 @@ func (n *Node) StartDriverVMs(b *bundle.Bundle) {
 			n.Log.Errorf("%s", plan.NoPack)
 		}
 	}
-	n.startDrivers(plan, namedDisks(b))
+	disks := namedDisks(b)
+	for i := 0; b != nil && i < len(b.Pools); i++ {
+		if p := b.Pools[i]; p.ID != "" {
+			disks = append(disks, localPoolPrefix+p.ID)
+		}
+	}
+	n.startDrivers(plan, disks)
 	n.addPorts(nil) // Networks.Load restores their names
+}
+
+// localPoolPrefix and an ID stand for the disks of a local pool.
+const localPoolPrefix = "pool "
+
+// hasDisk reports whether the node has a disk, both disks of a mirrored node.state, or a disk of a local pool.
+func (n *Node) hasDisk(name string) bool {
+	if id, ok := strings.CutPrefix(name, localPoolPrefix); ok {
+		return slices.ContainsFunc(n.Disks.SlabHeaders(), func(h slab.Header) bool { return localpool.IDOf(&h) == id })
+	}
+	if store.IsMirrorName(name) {
+		return len(slices.DeleteFunc(n.Disks.Headers(), func(h hostdisk.Header) bool { return !h.Settings })) >= store.MirrorCopies
+	}
+	_, err := n.Disks.Find(name)
+	return err == nil
 }
 
 func (n *Node) driverPlan(b *bundle.Bundle) (plan drivervm.Plan) {
@@ -170,7 +194,7 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 		if awaited == nil {
 			n.addHeldDisks()
 		}
-		disks = slices.DeleteFunc(disks, func(name string) bool { _, err := n.Disks.Find(name); return err == nil })
+		disks = slices.DeleteFunc(disks, n.hasDisk)
 		what := strings.Join(append(awaited, disks...), ", ")
 		if what == "" {
 			return

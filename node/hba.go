@@ -11,8 +11,9 @@ import (
 func (n *Node) claimLUNs(b *bundle.Bundle) {
 	inUse := func(d *ringdisk.Disk) bool {
 		names := append(namedDisks(b), n.Config.Store().Device())
-		if _, boot, err := n.medium(); err == nil {
-			names = append(names, boot)
+		boot, _ := n.bootDisks() // there may be none
+		for _, d := range boot {
+			names = append(names, d.name)
 		}
 		return n.Disks.InUse(d, b.Pools, names)
 	}

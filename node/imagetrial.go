@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -69,10 +70,19 @@ func (n *Node) trialProblems() []health.Problem {
 func (n *Node) detectTrial() {
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	if m, _, err := n.medium(); err == nil {
-		if usual, err := m.Default(); err == nil {
-			n.onTrial.Store(usual != n.host.Slot)
-		}
+	disks, err := n.bootDisks()
+	if err != nil {
+		return
+	}
+	if running, err := disks.withDefault(n.host.Slot); err == nil {
+		n.onTrial.Store(len(running) == 0)
+	}
+	if n.compareBootDisks(disks); len(disks) == 1 || n.updated {
+		return
+	}
+	// The boot loader has ended the trial only on the disk that it read.
+	if err := disks.each(func(d bootDisk) error { return d.EndTrial() }); err != nil {
+		n.Log.Errorf("%v", err)
 	}
 }
 
@@ -83,28 +93,35 @@ func (n *Node) keepImage() (why string) {
 	if n.slotOverwritten {
 		return "an update has replaced it; restart the node"
 	}
-	m, disk, err := n.medium()
+	disks, err := n.bootDisks()
 	if err != nil {
 		if len(n.host.BootBundle) > 0 { // else it runs the stock image, perhaps from a CD
 			n.Log.Warnf("the running image cannot be made the default: %v", err)
 		}
 		return err.Error()
 	}
-	switch usual, err := m.Default(); {
+	switch running, err := disks.withDefault(n.host.Slot); {
 	case err != nil:
-		n.Log.Errorf("%s: the default image of Ringo is not known: %v", disk, err)
-		return fmt.Sprintf("%s cannot be read: %v", disk, err)
-	case usual == n.host.Slot:
+		n.Log.Errorf("the default image of Ringo is not known: %v", err)
+		return fmt.Sprintf("%s cannot be read: %v", disks, errors.Unwrap(err))
+	case len(running) > 0:
 		return ""
+	}
+	if same, _ := disks.agreeOn(n.host.Slot); !same {
+		n.Log.Errorf("the new image of Ringo is not kept, since only one of %s has it; repeat the update", disks)
+		return fmt.Sprintf("only one of %s has it; repeat the update", disks)
 	}
 	if err := n.drivers.packErr; err != nil && len(n.DriverVMs.Problems()) > 0 {
 		n.Log.Errorf("the new image of Ringo is not kept, since cards lack their driver VMs: %v", err)
 		return fmt.Sprintf("cards lack their driver VMs: %v", err)
 	}
 	other, _ := medium.Other(n.host.Slot)
-	if err := m.Keep(1 - other); err != nil {
-		n.Log.Errorf("%s: the new image of Ringo is not the default yet: %v", disk, err)
-		return fmt.Sprintf("%s cannot be written: %v", disk, err)
+	defer n.compareBootDisks(disks)
+	for _, d := range disks {
+		if err := d.Keep(1 - other); err != nil {
+			n.Log.Errorf("%s: the new image of Ringo is not the default yet: %v", d.name, err)
+			return fmt.Sprintf("%s cannot be written: %v", d.name, err)
+		}
 	}
 	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
 	return ""

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/internal/oplock"
 	"ringo/node/admission"
 	"ringo/node/audit"
 	"ringo/node/diskmove"
@@ -63,10 +64,12 @@ type Node struct {
 	syslog    atomic.Pointer[log.Syslog] // nil until there is a server
 	goingDown atomic.Int32               // counts restarts and power-offs in progress
 
-	updating        sync.Mutex // guards the boot medium and slotOverwritten
-	slotOverwritten bool       // the running image is no longer in its slot
-	onTrial         atomic.Bool
-	trialObstacle   atomic.Pointer[string] // why the running image has not become the default
+	updating         oplock.Mutex // guards the boot disks, updated and slotOverwritten
+	updated          bool         // an image was written since the start
+	slotOverwritten  bool         // the running image is no longer in its slot
+	onTrial          atomic.Bool
+	unequalBootDisks atomic.Pointer[string] // their names, if they start different images
+	trialObstacle    atomic.Pointer[string] // why the running image has not become the default
 
 	mu      sync.Mutex
 	closers []func()
@@ -166,6 +169,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	}
 	n.startSyslog()
 	go n.watchProblems()
+	go n.watchMirror()
 	go n.smart.Run(n.life)
 	go n.Snapshots.Run(n.life)
 	go n.Overcommit.KeepSwap()

@@ -27,7 +27,7 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
-		n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems())
+		n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {
 			all = append(all, health.Warningf(health.Syslog, "", "%v", err))

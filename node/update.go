@@ -48,82 +48,44 @@ func (n *Node) Update(file []byte) error {
 	} else if len(n.DriverVMs.VMs()) > 0 {
 		pack = n.host.DriverPack
 	}
-	m, disk, err := n.medium()
+	disks, err := n.bootDisks()
 	if err != nil {
 		return err
 	}
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	usual, err := m.Default()
+	usual, err := n.commonDefault(disks)
 	if err != nil {
-		return fmt.Errorf("%s: %w", disk, err)
+		return err
 	}
 	slot, ok := medium.Other(usual)
 	if !ok {
-		return fmt.Errorf("%s: its default slot is %q, and not a or b", disk, usual)
+		return fmt.Errorf("%s: its default slot is %q, and not a or b", disks, usual)
 	}
-	err = m.Write(slot, image)
-	if medium.Slots[slot] == n.host.Slot && !errors.Is(err, medium.ErrTooLarge) {
-		n.slotOverwritten = true
-	}
+	// No disk tries the image before all have it.
+	err = disks.each(func(d bootDisk) error {
+		err := d.Write(slot, image)
+		if medium.Slots[slot] == n.host.Slot && !errors.Is(err, medium.ErrTooLarge) {
+			n.slotOverwritten = true
+		}
+		if err != nil {
+			return err
+		}
+		if err = d.WritePack(slot, pack); !errors.Is(err, medium.ErrNoPackSlot) {
+			return err
+		}
+		if len(image) < len(file) {
+			n.Log.Warnf("%s: %v; upload the pack as the volume in node.drivers", d.name, err)
+		}
+		return nil
+	})
 	if err != nil {
-		return fmt.Errorf("%s: %w", disk, err)
+		return err
 	}
-	switch err := m.WritePack(slot, pack); {
-	case !errors.Is(err, medium.ErrNoPackSlot) && err != nil:
-		return fmt.Errorf("%s: %w", disk, err)
-	case err != nil && len(image) < len(file):
-		n.Log.Warnf("%s: %v; upload the pack as the volume in node.drivers", disk, err)
+	n.updated = true
+	if err := disks.each(func(d bootDisk) error { return d.Try(slot) }); err != nil {
+		return err
 	}
-	if err := m.Try(slot); err != nil {
-		return fmt.Errorf("%s: %w", disk, err)
-	}
-	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start", disk)
+	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start", disks)
 	return nil
-}
-
-// medium finds the disk that the node was started from: one with two slots and the bundle of this
-// boot. Of several, a USB disk counts last.
-func (n *Node) medium() (found *medium.Medium, disk string, err error) {
-	if _, ok := medium.Other(n.host.Slot); !ok {
-		return nil, "", fmt.Errorf("%w; replace the image where it comes from, and restart the node", ErrNoMedium)
-	}
-	guests := map[string]bool{} // what is on their disks is theirs, whatever it looks like
-	for _, v := range n.VMs.List() {
-		for _, d := range v.Definition().DisksAndMedia() {
-			if name := d.Device; name != "" {
-				if l, err := n.Disks.Find(name); err == nil {
-					guests[l.String()] = true
-				}
-			}
-		}
-	}
-	for _, usb := range []bool{false, true} {
-		for _, d := range n.Disks.List() {
-			if (d.Driver == "usb-storage") != usb || guests[d.Name] {
-				continue
-			}
-			m, err := medium.Open(d.Disk)
-			if err != nil || !n.mayHaveBooted(m) {
-				continue
-			}
-			if found != nil {
-				return nil, "", errcode.Conflict.Errorf("%s and %s are both disks to start Ringo from, and it is not known which one was; take one out", disk, d.Name)
-			}
-			found, disk = m, d.Name
-		}
-		if found != nil {
-			return found, disk, nil
-		}
-	}
-	return nil, "", fmt.Errorf("%w, or has no driver for that disk; see ringoctl disk list", ErrNoMedium)
-}
-
-// mayHaveBooted reports false for the disk of another installation, and for one that cannot be read.
-func (n *Node) mayHaveBooted(m *medium.Medium) bool {
-	if n.host.BootBundle == nil {
-		return true
-	}
-	other, err := m.HasOtherBundle(n.host.BootBundle)
-	return err == nil && !other
 }

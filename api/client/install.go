@@ -17,3 +17,10 @@ func (n Node) PlanInstall(ctx context.Context, i v1.Install) (v1.InstallPlan, er
 func (n Node) Install(ctx context.Context, i v1.Install, image io.Reader, size int64) error {
 	return n.c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
 }
+
+// ReplaceBootDisk begins to give a disk the boot medium, the settings and the place in the pool of a lost boot disk.
+func (n Node) ReplaceBootDisk(ctx context.Context, d v1.NewBootDisk) (v1.Task, error) {
+	var t v1.Task
+	err := n.c.Do(ctx, http.MethodPost, "/v1/node/boot-disk", "", d, &t)
+	return t, err
+}

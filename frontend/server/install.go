@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -25,6 +26,10 @@ func (s *Server) installRoutes(r *routes) {
 		func(ctx context.Context, q *v1.Install) (*body[v1.InstallPlan], error) {
 			return bodyOf(s.installer(ctx).Plan(*q))
 		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/boot-disk", "replace-boot-disk", "Give a node on two disks a replacement for the lost one")),
+		func(ctx context.Context, in *body[v1.NewBootDisk]) (*body[v1.Task], error) {
+			return taskBody(s.control.Pools.StartBootDisk(userOf(ctx), in.Body))
+		})
 	op := operation(http.MethodPost, installPath, "install-node", "Partition a disk with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
 	op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
 	op.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
@@ -32,10 +37,10 @@ func (s *Server) installRoutes(r *routes) {
 	r.stream(v1.RoleAdminister, op, func(w http.ResponseWriter, q *http.Request) {
 		v := q.URL.Query()
 		asked := v1.Install{
-			Disk: v.Get("disk"), Erase: v.Get("erase") == "true", Pool: v.Get("pool"),
+			Disk: v.Get("disk"), Mirror: v.Get("mirror"), Erase: v.Get("erase") == "true", Pool: v.Get("pool"),
 			Network: v.Get("network"), Address: v.Get("address"), Gateway: v.Get("gateway"), DNS: v.Get("dns"),
 		}
-		noteAudit(q.Context(), asked.Disk, "")
+		noteAudit(q.Context(), strings.TrimSpace(asked.Disk+" "+asked.Mirror), "")
 		if err := s.withImage(w, q, limits.StockImageBytes, func(image []byte) error { return s.installer(q.Context()).Install(asked, image) }); err != nil {
 			fail(w, q, err)
 			return

@@ -76,6 +76,7 @@ const (
 	Autostart       Kind = "autostart"         // a VM's automatic start has failed
 	Twin            Kind = "twin"              // a local VM has the name of an HA VM
 	DriverVM        Kind = "driver-vm"         // a driver VM has failed, or all heartbeats depend on one
+	BootDisk        Kind = "boot-disk"         // a node on two disks lacks one, or they differ
 	ImageTrial      Kind = "image-trial"       // an updated image is still on trial after 5 minutes, so the next boot uses the old one
 	UPS             Kind = "ups"               // the UPS is on battery or does not protect the node, or its server is lost
 	Shutdown        Kind = "shutdown"          // the cluster is shutting down
@@ -98,6 +99,6 @@ func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
-		NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
+		BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"ringo/node"
 	"ringo/node/network"
 	"ringo/node/store"
-	"ringo/storage/block"
 )
 
 // ErrRefused says that an installation cannot be done as it was asked for.
@@ -72,10 +71,9 @@ func archive(files []bundle.File) ([]byte, error) {
 }
 
 // bundle is what the installed node boots with: the present settings, files and users, with the
-// devices for its state and its pool.
-func (i Installer) bundle(q v1.Install, disk block.Info, state, pool string) ([]byte, error) {
-	b := i.Node.Config.Bundle()
-	name := cmp.Or(q.Pool, "main")
+// value of node.state and the keys of its pool.
+func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte, error) {
+	b, name := i.Node.Config.Bundle(), poolName(q)
 	switch {
 	case b.Node.State != "":
 		return nil, fmt.Errorf("%w: the node has its settings on %s already", ErrRefused, b.Node.State)
@@ -87,10 +85,6 @@ func (i Installer) bundle(q v1.Install, disk block.Info, state, pool string) ([]
 		return nil, err
 	}
 	t.SetNode("state", state)
-	poolKeys := []string{"device: " + pool}
-	if disk.Sector != sector {
-		poolKeys = append(poolKeys, "sector: 512")
-	}
 	if err := errors.Join(put(t, "pools", name, poolKeys...), i.setNetwork(t, b, q)); err != nil {
 		return nil, err
 	}
@@ -108,6 +102,8 @@ func (i Installer) bundle(q v1.Install, disk block.Info, state, pool string) ([]
 	files := slices.DeleteFunc(b.Files(), func(f bundle.File) bool { return f.Name == bundle.ConfigName || f.Name == bundle.KeysName })
 	return archive(append(files, bundle.File{Name: bundle.ConfigName, Data: config}, bundle.File{Name: bundle.KeysName, Data: own}))
 }
+
+func poolName(q v1.Install) string { return cmp.Or(q.Pool, "main") }
 
 // withoutLines describes problems in a text that the user has not seen.
 func withoutLines(err error) string {
@@ -171,7 +167,7 @@ func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) 
 	return err
 }
 
-// Installer installs a node on one of its disks.
+// Installer installs a node on one or two of its disks.
 type Installer struct {
 	Node    *node.Node
 	Keys    *keys.Node // with the present users

@@ -14,7 +14,6 @@ import (
 	"ringo/network/nettest"
 	"ringo/node/network"
 	"ringo/node/nodetest"
-	"ringo/storage/block"
 )
 
 // TestInstalledNodeHasANetwork also if the address that the request has come to is none of its leases.
@@ -29,7 +28,7 @@ func TestInstalledNodeHasANetwork(t *testing.T) {
 	n, err := m.NewNode(t, "node: {name: a}\nnetworks: [{name: eth0, uplinks: [eth0], addresses: [10.0.0.1/24]}]")
 	require.NoError(t, err)
 	for reached, want := range map[string]string{"10.0.0.1": "lan", "10.0.0.2": "eth0"} {
-		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr(reached)}.bundle(v1.Install{}, block.Info{Sector: sector}, "sdb1", "sdb2")
+		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr(reached)}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
 		require.NoError(t, err)
 		b, err := bundle.Parse(data)
 		require.NoError(t, err)
@@ -50,7 +49,7 @@ func TestInstalledNodeKeepsItsTrunk(t *testing.T) {
 	for _, name := range []string{"eth0", "lan"} {
 		n, err := m.NewNode(t, "node: {name: a}\nnetworks: [{name: "+name+", uplinks: [eth0, eth1], bond: lacp, vlan: 10, addresses: [10.0.0.1/24], gateway: 10.0.0.254}]")
 		require.NoError(t, err)
-		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("10.0.0.1")}.bundle(v1.Install{}, block.Info{Sector: sector}, "sdb1", "sdb2")
+		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("10.0.0.1")}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
 		require.NoError(t, err)
 		b, err := bundle.Parse(data)
 		require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
 	"ringo/storage/block"
 	"ringo/storage/medium"
 	"ringo/storage/part"
@@ -27,48 +28,91 @@ const (
 	sector4Kn = 4096
 )
 
+// target is a disk that is open to be erased.
+type target struct {
+	name, description string
+	at                hostdisk.Location
+	disk              *block.Handle
+	contents          []string
+	layout            *layout
+}
+
 // Plan checks an installation, and says what it would erase.
 func (i Installer) Plan(q v1.Install) (v1.InstallPlan, error) {
-	d, plan, err := i.open(q)
+	plan := v1.InstallPlan{Erases: []string{}}
+	targets, err := i.openAll(q)
 	if err != nil {
 		return plan, err
 	}
-	_, err = i.bundle(q, d.Info(), deviceName(part.NewGUID()), deviceName(part.NewGUID()))
-	return plan, errors.Join(err, d.Close())
+	plan.Disk, plan.Erases = targets[0].description, targets[0].contents
+	state, pool := deviceName(part.NewGUID()), []string{"device: " + deviceName(part.NewGUID())}
+	if len(targets) > 1 {
+		plan.Mirror, plan.MirrorErases = targets[1].description, targets[1].contents
+	}
+	_, err = i.bundle(q, state, pool)
+	return plan, errors.Join(err, closeAll(targets))
 }
 
-// open takes the disk, if nothing uses it.
-func (i Installer) open(q v1.Install) (*block.Handle, v1.InstallPlan, error) {
-	n, plan := i.Node, v1.InstallPlan{Erases: []string{}}
-	at, err := n.Disks.Find(q.Disk)
+// openAll takes the disk of an installation, and its mirror if it has one.
+func (i Installer) openAll(q v1.Install) ([]*target, error) {
+	first, err := i.open("disk", q.Disk)
+	if err != nil || q.Mirror == "" {
+		return []*target{first}, err
+	}
+	var second *target
+	if i.Node.Disks.Overlaps(first.at, q.Mirror) {
+		err = fmt.Errorf("%w: mirror: %s is on the disk %s too; name another", ErrRefused, q.Mirror, q.Disk)
+	} else if second, err = i.open("mirror", q.Mirror); err == nil {
+		return []*target{first, second}, nil
+	}
+	return nil, errors.Join(err, first.disk.Close())
+}
+
+func closeAll(targets []*target) (err error) {
+	for _, t := range targets {
+		err = errors.Join(err, t.disk.Close())
+	}
+	return err
+}
+
+// open takes the disk in a field of the request, if nothing uses it.
+func (i Installer) open(field, name string) (*target, error) {
+	n := i.Node
+	at, err := n.Disks.Find(name)
 	if err != nil {
-		return nil, plan, fmt.Errorf("disk: %w", err)
+		return nil, fmt.Errorf("%s: %w", field, err)
 	}
 	if at.String() != at.Host().Name {
-		return nil, plan, fmt.Errorf("%w: disk: %s is a partition of %s; it takes a whole disk", ErrRefused, q.Disk, at.Host().Name)
+		return nil, fmt.Errorf("%w: %s: %s is a partition of %s; it takes a whole disk", ErrRefused, field, name, at.Host().Name)
 	}
-	d, err := n.OpenToErase(q.Disk, "the installation")
+	d, err := n.OpenToErase(name, "the installation")
 	if err != nil {
-		return nil, plan, err
+		return nil, err
 	}
-	info := at.Host().Info()
+	t, info := &target{name: at.String(), at: at, disk: d}, at.Host().Info()
 	switch {
 	case info.Sector != sector && info.Sector != sector4Kn:
-		err = fmt.Errorf("%w: disk: %s has sectors of %d bytes, and the boot loader needs %d or %d", ErrRefused, q.Disk, info.Sector, sector, sector4Kn)
+		err = fmt.Errorf("%w: %s: %s has sectors of %d bytes, and the boot loader needs %d or %d", ErrRefused, field, name, info.Sector, sector, sector4Kn)
 	case info.Sector != sector && n.BootedByBIOS():
-		err = fmt.Errorf("%w: disk: %s has sectors of %d bytes, from which a BIOS cannot boot; boot this machine by UEFI, or take a disk with sectors of %d",
-			ErrRefused, q.Disk, info.Sector, sector)
+		err = fmt.Errorf("%w: %s: %s has sectors of %d bytes, from which a BIOS cannot boot; boot this machine by UEFI, or take a disk with sectors of %d",
+			ErrRefused, field, name, info.Sector, sector)
 	case info.Size < minDisk:
-		err = fmt.Errorf("%w: disk: %s has %d MiB, and it takes %d", ErrRefused, q.Disk, info.Size/mib, minDisk/mib)
+		err = fmt.Errorf("%w: %s: %s has %d MiB, and it takes %d", ErrRefused, field, name, info.Size/mib, minDisk/mib)
+	default:
+		t.contents, err = contents(d)
 	}
 	if err != nil {
-		return nil, plan, errors.Join(err, d.Close())
+		return nil, errors.Join(err, d.Close())
 	}
-	plan.Disk = strings.Join(strings.Fields(fmt.Sprintf("%s (%s %s %s", at, size(info.Size), info.Model, info.Serial)), " ") + ")"
-	if plan.Erases, err = contents(d); err != nil {
-		return nil, plan, errors.Join(err, d.Close())
+	t.description = strings.Join(strings.Fields(fmt.Sprintf("%s (%s %s %s", at, size(info.Size), info.Model, info.Serial)), " ") + ")"
+	return t, nil
+}
+
+func (t *target) checkEmpty(erase bool) error {
+	if len(t.contents) > 0 && !erase {
+		return fmt.Errorf("%w: %s holds %s", hostdisk.ErrNotEmpty, t.description, strings.Join(t.contents, "; "))
 	}
-	return d, plan, nil
+	return nil
 }
 
 func size(n uint64) string {
@@ -101,28 +145,58 @@ func deviceName(id part.GUID) string { return "partuuid-" + strings.ToLower(id.S
 // Install writes the stock image, which it changes, and the partitions behind it. The node goes on as
 // it is, until it boots from the disk.
 func (i Installer) Install(q v1.Install, image []byte) (err error) {
-	d, plan, err := i.open(q)
+	targets, err := i.openAll(q)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, d.Close()) }()
-	if len(plan.Erases) > 0 && !q.Erase {
-		return fmt.Errorf("%w: %s holds %s", hostdisk.ErrNotEmpty, plan.Disk, strings.Join(plan.Erases, "; "))
+	defer func() { err = errors.Join(err, closeAll(targets)) }()
+	var described []string
+	for _, t := range targets {
+		if err := t.checkEmpty(q.Erase); err != nil {
+			return err
+		}
+		if t.layout, err = layOut(image, t.disk); err != nil {
+			return err
+		}
+		described = append(described, t.description)
 	}
-	l, err := layOut(image, d)
-	if err != nil {
-		return err
+	var own []byte
+	first := targets[0]
+	create := func() error { return first.layout.createPlainPool(first.disk) }
+	state, poolKeys := deviceName(first.layout.state.ID), []string{"device: " + deviceName(first.layout.pool.ID)}
+	if len(targets) > 1 {
+		pool := i.newMirroredPool(poolName(q), targets)
+		defer pool.Close()
+		state, poolKeys = store.NewMirrorName(), []string{fmt.Sprintf("id: %q", pool.ID())}
+		create = func() error { return createMirrors(pool, targets, own) }
+	} else if first.disk.Info().Sector != sector {
+		poolKeys = append(poolKeys, "sector: 512")
 	}
-	own, err := i.bundle(q, d.Info(), deviceName(l.state.ID), deviceName(l.pool.ID))
-	if err != nil {
+	if own, err = i.bundle(q, state, poolKeys); err != nil {
 		return err
 	}
 	if err := medium.SetBundle(ram.NewBytes(image, false), own); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if err := l.write(d, image); err != nil {
-		return fmt.Errorf("%s is erased, and holds no system: %w", plan.Disk, err)
+	if err := write(targets, create); err != nil {
+		return fmt.Errorf("%s is erased, and holds no system: %w", strings.Join(described, " and "), err)
 	}
-	i.Node.Log.Warnf("disk %s: erased; Ringo is installed on it", plan.Disk)
+	for _, t := range targets {
+		i.Node.Log.Warnf("disk %s: erased; Ringo is installed on it", t.description)
+	}
 	return nil
+}
+
+// write erases the disks, has create make the pool, and then lets them boot.
+func write(targets []*target, create func() error) error {
+	for _, t := range targets {
+		if err := t.layout.erase(t.disk); err != nil {
+			return err
+		}
+	}
+	err := create()
+	for i := 0; i < len(targets) && err == nil; i++ {
+		err = targets[i].layout.writeBoot(targets[i].disk)
+	}
+	return err
 }

@@ -8,4 +8,7 @@
 //
 // On a disk with sectors of 4096 bytes, which only UEFI boots, an EFI system partition with such
 // sectors follows the stock image, and the pool emulates sectors of 512 bytes.
+//
+// Two disks get the same layout, with a mirrored node.state and a local pool of two copies. A Replacement gives
+// it to a new disk.
 package install

@@ -21,6 +21,9 @@ const isoStart = 32 << 10
 type layout struct {
 	table       part.Table
 	state, pool part.Partition
+	// The first bootSize bytes of boot are the boot medium: of the stock image, or of another installed disk.
+	boot     block.Disk
+	bootSize uint64
 	// A disk with sectors of 4096 bytes gets an EFI system partition of its own behind the image.
 	esp   []byte
 	espAt uint64
@@ -37,7 +40,7 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 	if err != nil || t.MBR {
 		return nil, notStock
 	}
-	l := &layout{table: part.Table{ID: part.NewGUID()}}
+	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: stock, bootSize: uint64(len(image))}
 	if d.Info().Sector == sector {
 		for _, p := range t.Partitions {
 			p.ID = part.NewGUID()
@@ -53,10 +56,27 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 		l.add("Ringo boot", part.LinuxData, isoStart, l.espAt-isoStart)
 		l.add("EFI system", part.EFISystem, l.espAt, uint64(len(l.esp)))
 	}
+	l.addOwn(d)
+	return l, nil
+}
+
+// copyLayout is layOut for a disk that gets the boot medium of an installed one.
+func copyLayout(source block.Disk, t *part.Table, d block.Disk) *layout {
+	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: source, bootSize: MaxImage}
+	for _, p := range t.Partitions {
+		if p.ID = part.NewGUID(); p.Start+p.Size <= MaxImage {
+			l.table.Partitions = append(l.table.Partitions, p)
+		}
+	}
+	l.addOwn(d)
+	return l
+}
+
+// addOwn appends the partitions of the state and the pool.
+func (l *layout) addOwn(d block.Disk) {
 	_, end := part.Usable(d)
 	l.state = l.add("Ringo state", part.RingoState, MaxImage, stateSize)
 	l.pool = l.add("Ringo pool", part.RingoPool, MaxImage+stateSize, end&^(mib-1)-MaxImage-stateSize)
-	return l, nil
 }
 
 // add appends a partition with the next number.
@@ -69,37 +89,48 @@ func (l *layout) add(name string, kind part.GUID, start, size uint64) part.Parti
 	return p
 }
 
-// write replaces the content of a disk. The partition table and the boot code come last, so that half
-// an installation is not booted.
-func (l *layout) write(d block.Disk, image []byte) error {
+// erase clears the old table and headers, and where an earlier installation has had its settings.
+func (l *layout) erase(d block.Disk) error {
 	zeros, state := make([]byte, mib), l.state.Start
-	// The old table and headers; and where an earlier installation has had its settings.
-	for _, at := range []uint64{0, d.Info().Size - mib, state, state + stateSize/2, state + stateSize - mib} {
+	for _, at := range []uint64{0, d.Info().Size - mib, state, state + stateSize/2, state + stateSize - mib, l.pool.Start} {
 		if err := block.WriteAt(d, zeros, at); err != nil {
 			return err
 		}
 	}
-	if err := block.Sync(d); err != nil {
-		return err
-	}
+	return block.Sync(d)
+}
+
+func (l *layout) createPlainPool(d block.Disk) error {
 	p, err := l.pool.Open(d)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(pool.Create512(p, 0), p.Close()); err != nil {
-		return err
-	}
-	begin, _ := part.Usable(d)
-	if err := writeChecked(d, image[begin:], begin); err != nil {
-		return err
+	return errors.Join(pool.Create512(p, 0), p.Close())
+}
+
+// writeBoot writes the boot medium. The partition table and the boot code come last, so that half an
+// installation is not booted.
+func (l *layout) writeBoot(d block.Disk) error {
+	buf := make([]byte, mib)
+	for at, _ := part.Usable(d); at < l.bootSize; at += mib {
+		piece := buf[:min(mib, l.bootSize-at)]
+		if err := block.ReadAt(l.boot, piece, at); err != nil {
+			return err
+		}
+		if err := writeChecked(d, piece, at); err != nil {
+			return err
+		}
 	}
 	if err := writeChecked(d, l.esp, l.espAt); err != nil {
 		return err
 	}
-	if err := part.Write(d, &l.table); err != nil || l.esp != nil { // no BIOS boots such a disk
+	if err := part.Write(d, &l.table); err != nil || d.Info().Sector != sector { // no BIOS boots such a disk
 		return err
 	}
-	return writeChecked(d, bootSector(image, d.Info().Size), 0)
+	if err := block.ReadAt(l.boot, buf[:sector], 0); err != nil {
+		return err
+	}
+	return writeChecked(d, bootSector(buf, d.Info().Size), 0)
 }
 
 // bootSector is the image's, with a protective partition that covers a disk of some size.
@@ -116,7 +147,7 @@ func bootSector(image []byte, size uint64) []byte {
 
 // writeChecked writes, flushes and reads back. It fills the last sector with zeros.
 func writeChecked(d block.Disk, p []byte, at uint64) error {
-	back := make([]byte, mib)
+	back := make([]byte, min(mib, len(p)+sector4Kn))
 	for piece := range slices.Chunk(p, mib) {
 		if short := -len(piece) & int(d.Info().Sector-1); short != 0 {
 			piece = slices.Concat(piece, make([]byte, short))

@@ -55,4 +55,9 @@ func (s *Store) Capacity() uint64 {
 }
 
 // Disk is the store on node.state, for its spare area; nil if nothing can be stored.
-func (s *Store) Disk() *state.Store { return s.usable.Load() }
+func (s *Store) Disk() state.Keeper {
+	if d := s.usable.Load(); d != nil {
+		return *d
+	}
+	return nil
+}

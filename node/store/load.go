@@ -68,16 +68,11 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) (created bool) {
 		return false
 	}
 	s.seal = sealOf(b)
-	at, err := findDevice(disks, name, s.seal)
-	var d block.Disk
-	if err == nil {
-		d, err = disks.Open(s.restoreNames(disks, at), "the node's settings", false)
-	}
-	if err == nil {
-		s.disk, created, err = openOrCreate(qos.Priority(d))
-		if s.disk == nil {
-			err = errors.Join(err, d.Close())
-		}
+	var err error
+	if IsMirrorName(name) {
+		err = s.openMirror(disks)
+	} else {
+		created, err = s.openDevice(disks, name)
 	}
 	if err != nil {
 		err = fmt.Errorf("node.state: %s: %w", name, err)
@@ -85,10 +80,30 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) (created bool) {
 	}
 	if s.disk == nil {
 		s.err = err
+	} else {
+		s.usable.Store(new(s.disk))
 	}
-	s.device = d
-	s.usable.Store(s.disk)
 	return created && err == nil
+}
+
+// user is what the node is called as the user of the device in node.state.
+const user = "the node's settings"
+
+func (s *Store) openDevice(disks *hostdisk.Disks, name string) (created bool, err error) {
+	at, err := findDevice(disks, name, s.seal)
+	if err != nil {
+		return false, err
+	}
+	d, err := disks.Open(s.restoreNames(disks, at), user, false)
+	if err != nil {
+		return false, err
+	}
+	disk, created, err := openOrCreate(qos.Priority(d))
+	if disk == nil {
+		return false, errors.Join(err, d.Close())
+	}
+	s.disk, s.device = disk, d
+	return created, err
 }
 
 // restoreNames gives the disks the names that the record in a location remembers, and returns

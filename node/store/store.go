@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 
@@ -15,7 +16,6 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/node/log"
-	"ringo/storage/block"
 	"ringo/storage/state"
 )
 
@@ -58,8 +58,9 @@ type Store struct {
 	log    *log.Log
 	bundle *bundle.Bundle // that the node was started with
 	seal   string
-	disk   *state.Store // nil without node.state
-	device block.Disk   // under disk
+	disk   state.Keeper // nil without node.state
+	device io.Closer    // under disk
+	mirror *Mirror      // nil unless node.state is mirrored
 
 	nvramQueue nvramQueue
 	flusher    flusher
@@ -67,9 +68,9 @@ type Store struct {
 	// These are read without mu, so that a disk that hangs does not hold logins up.
 	level     atomic.Int32 // a release.Level
 	access    atomic.Pointer[string]
-	keys      atomic.Pointer[storedKeys]  // replaced under mu
-	transfers atomic.Pointer[[]Transfer]  // replaced under mu
-	usable    atomic.Pointer[state.Store] // disk, unless err is set
+	keys      atomic.Pointer[storedKeys]   // replaced under mu
+	transfers atomic.Pointer[[]Transfer]   // replaced under mu
+	usable    atomic.Pointer[state.Keeper] // disk, unless err is set
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written

@@ -76,14 +76,26 @@ type blankMachine struct {
 
 // boot returns what its console shows for the adoption. The console goes into a log.
 func (m blankMachine) boot(ctx context.Context, t *testing.T, lan blankLAN) (address, code string) {
+	return m.bootWith(ctx, t, lan, emptyDisk(t), emptyDisk(t))
+}
+
+func emptyDisk(t *testing.T) (file string) {
+	file = filepath.Join(t.TempDir(), "disk")
+	command(t, 0, "truncate", "-s", "2G", file)
+	return file
+}
+
+// arguments are the emulator's for the machine with some disks, of which it boots the first.
+func (m blankMachine) arguments(lan blankLAN, disks ...string) []string {
 	args := append(lan.Arguments(m.number),
 		"-machine", "q35", "-accel", "tcg", "-cpu", qt.EPYC, "-m", m.memory, "-smp", fmt.Sprint(m.cpus), "-serial", "stdio",
 		"-drive", "if=none,id=stick,format=raw,readonly=on,file="+m.stock,
 	)
-	for disk, more := range []string{",bootindex=1", ""} {
-		file := filepath.Join(t.TempDir(), "disk")
-		command(t, 0, "truncate", "-s", "2G", file)
-		kind := "nvme"
+	for disk, file := range disks {
+		kind, more := "nvme", ""
+		if disk == 0 {
+			more = ",bootindex=1"
+		}
 		if m.usb && disk == 0 {
 			args, kind = append(args, "-device", "qemu-xhci"), "usb-storage"
 		}
@@ -98,9 +110,14 @@ func (m blankMachine) boot(ctx context.Context, t *testing.T, lan blankLAN) (add
 	} else { // SeaBIOS tries no second hard disk, which a stick would be
 		args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
 	}
+	return args
+}
+
+// bootWith is boot with the files of some disks.
+func (m blankMachine) bootWith(ctx context.Context, t *testing.T, lan blankLAN, disks ...string) (address, code string) {
 	var logged sync.WaitGroup
 	t.Cleanup(logged.Wait)
-	console := emulate(ctx, t, args...)
+	console := emulate(ctx, t, m.arguments(lan, disks...)...)
 	shown := console.find(t, regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`))
 	logged.Go(func() {
 		console.until("\x00never")

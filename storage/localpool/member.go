@@ -191,12 +191,11 @@ func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
 
 // join gives a disk the catalog. One that fails all writes is kept from the mirror, which would record each attempt.
 func (p *Pool) join(m *member) error {
+	if !p.log.mirror.Accepts(m.copy) {
+		return fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is; to reuse it, take it out with ringoctl pool remove, and add it with --erase", m.disk.Name, state.ErrDiverged)
+	}
 	if err := block.WriteAt(m.data, make([]byte, block4K), slab.Scratch); err != nil {
 		return err
 	}
-	err := p.log.mirror.Join(m.copy)
-	if errors.Is(err, state.ErrDiverged) {
-		return fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is; to reuse it, take it out with ringoctl pool remove, and add it with --erase", m.disk.Name, err)
-	}
-	return err
+	return p.log.mirror.Join(m.copy)
 }

@@ -31,6 +31,14 @@ func (m *Medium) Keep(slot int) error {
 	})
 }
 
+// EndTrial undoes Try.
+func (m *Medium) EndTrial() error {
+	if v, err := m.variables(); err != nil || valueOf(v, varOnce, "") == "" {
+		return err
+	}
+	return m.change(func(v []string) []string { return without(v, varOnce) })
+}
+
 // Default returns the default slot.
 func (m *Medium) Default() (string, error) {
 	v, err := m.variables()

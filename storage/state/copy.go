@@ -54,15 +54,19 @@ func (c *Copy) Includes(branch uint64) bool { return c.found.history.has(branch)
 func (c *Copy) Leave() { c.left.Store(true) }
 
 // Newest returns the copy with the latest text, and its rivals: those that have gone on without it. If there
-// are any, newest is the one with most saves. There must be a copy.
+// are any, newest is the one that supersedes most, and then has most saves. There must be a copy.
 func Newest(copies []*Copy) (newest *Copy, rivals []*Copy) {
-	for _, c := range copies {
-		superseded := slices.ContainsFunc(copies, func(o *Copy) bool { return o.Supersedes(c) && !c.Supersedes(o) })
-		if !superseded && (newest == nil || c.found.generation > newest.found.generation) {
-			newest = c
+	supersedes := func(c *Copy) (n int) {
+		for _, o := range copies {
+			if c.Supersedes(o) {
+				n++
+			}
 		}
+		return n
 	}
-	newest = cmp.Or(newest, copies[0]) // forged histories can form a cycle
+	newest = slices.MaxFunc(copies, func(a, b *Copy) int {
+		return cmp.Or(cmp.Compare(supersedes(a), supersedes(b)), cmp.Compare(a.found.generation, b.found.generation))
+	})
 	for _, c := range copies {
 		if !newest.Supersedes(c) {
 			rivals = append(rivals, c)

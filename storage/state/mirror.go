@@ -113,6 +113,13 @@ func (m *Mirror) Repair() error {
 	return m.save(m.text)
 }
 
+// Accepts reports whether Join would overwrite a copy.
+func (m *Mirror) Accepts(c *Copy) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.slot.supersedes(&c.found)
+}
+
 // Join adds a copy and brings it up to date. It refuses one that has gone on alone with ErrDiverged.
 func (m *Mirror) Join(c *Copy) error {
 	m.mu.Lock()

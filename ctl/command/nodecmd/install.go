@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,7 @@ type installation struct {
 func (in *installation) flags(c *cobra.Command) {
 	f := cli.AddYesFlag(c).Flags()
 	f.StringVar(&in.image, "image", "", "the stock image (default: "+StockImage+" of the package)")
+	f.StringVar(&in.Mirror, "mirror", "", "a second disk, which gets a copy of everything")
 	f.BoolVar(&in.Erase, "erase", false, "allow a disk that holds data, which is destroyed (default: ask on a terminal)")
 	f.StringVar(&in.Pool, "pool", "", "name of the pool on the disk (default main)")
 	f.StringVar(&in.Network, "network", "", "name of the network on the NIC by which the node is reached (default lan)")
@@ -45,7 +47,7 @@ func (in *installation) flags(c *cobra.Command) {
 // prepare checks what it can without the node.
 func (in *installation) prepare(cmd *cobra.Command) (err error) {
 	if in.Disk == "" {
-		for _, name := range []string{"image", "erase", "pool", "network", "address", "gateway", "dns", "no-restart"} {
+		for _, name := range []string{"image", "mirror", "erase", "pool", "network", "address", "gateway", "dns", "no-restart"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs a disk to install on", cli.ErrUsage, name)
 			}
@@ -86,6 +88,19 @@ func installCommand() *cobra.Command {
 	return c
 }
 
+func replaceBootDiskCommand() *cobra.Command {
+	var d v1.NewBootDisk
+	c := &cobra.Command{
+		Use: "replace-boot-disk DISK", Short: "give a disk the boot medium, settings and pool of a lost one of two boot disks", Args: cli.Exactly(1),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			d.Disk = args[0]
+			return cli.FollowStarted(cmd, c)(c.Node().ReplaceBootDisk(cmd.Context(), d))
+		}),
+	}
+	c.Flags().BoolVar(&d.Erase, "erase", false, "allow a disk that holds data, which is destroyed")
+	return cli.Irreversible("All data on $1 is destroyed.", c, "erase")
+}
+
 // write installs on the disk, and returns the node as it was before.
 func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, error) {
 	ctx := cmd.Context()
@@ -112,26 +127,35 @@ func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, er
 	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
 		return n, err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, plan.Disk)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, strings.TrimSuffix(plan.Disk+" and "+plan.Mirror, " and "))
 	return n, nil
 }
 
 // confirm shows what is erased. Data is erased only by --erase, or by a person's yes.
 func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.InstallPlan) error {
 	out := cmd.ErrOrStderr()
-	if len(plan.Erases) == 0 {
-		fmt.Fprintf(out, "The disk %s of %s is empty.\n", plan.Disk, node)
-	} else {
-		fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", plan.Disk, node)
+	if in.Mirror != "" && plan.Mirror == "" {
+		return fmt.Errorf("--mirror: the version of Ringo on %s installs on one disk only", node)
 	}
-	for _, line := range plan.Erases {
-		fmt.Fprintln(out, "  "+cli.OneLine(line))
+	show := func(disk string, erases []string) {
+		if len(erases) == 0 {
+			fmt.Fprintf(out, "The disk %s of %s is empty.\n", disk, node)
+		} else {
+			fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", disk, node)
+		}
+		for _, line := range erases {
+			fmt.Fprintln(out, "  "+cli.OneLine(line))
+		}
 	}
+	if show(plan.Disk, plan.Erases); plan.Mirror != "" {
+		show(plan.Mirror, plan.MirrorErases)
+	}
+	hasData := len(plan.Erases)+len(plan.MirrorErases) > 0
 	if cli.Asks(cmd) {
-		in.Erase = in.Erase || len(plan.Erases) > 0
+		in.Erase = in.Erase || hasData
 		return cli.Confirm(cmd)
 	}
-	if len(plan.Erases) > 0 && !in.Erase {
+	if hasData && !in.Erase {
 		return fmt.Errorf("%w: the disk holds data; add --erase", cli.ErrDeclined)
 	}
 	return nil

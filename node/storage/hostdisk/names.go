@@ -199,5 +199,11 @@ func describe(disks []Disk, l Location) string {
 // Describe is describe among the host's disks.
 func (s *Disks) Describe(l Location) string { return describe(s.List(), l) }
 
+// Whole is all of the location's disk.
+func (l Location) Whole() Location { return l.Partition(0) }
+
+// Partition is one of the location's disk.
+func (l Location) Partition(number int) Location { return Location{l.disk, number} }
+
 // Host is the disk that the location lies on.
 func (l Location) Host() *Disk { return l.disk }

@@ -10,7 +10,7 @@ import {say} from "../ui/notes"
 import {Admin, Await, Buttons, Facts, Head, Section} from "../ui/parts"
 import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
-import {installShown} from "./install"
+import {installShown, replaceBootDisk} from "./install"
 import {PCI} from "./pci"
 import {Services} from "./services"
 import {editSettings} from "./settings"
@@ -18,6 +18,7 @@ import {Upgrade} from "./upgrade"
 
 const Health = ({health}: {health: Schema["Health"]}) => <Section title="Health">
 	{health.ok ? <p class="good">There are no problems.</p> : health.problems.length ? <ul class="wrong">{health.problems.map(p => <li>{p}</li>)}</ul> : <p class="wrong">The node has problems.</p>}
+	{health.details?.some(p => p.kind === "boot-disk" && p.severity === "critical") && <Buttons><Admin run={replaceBootDisk}>Replace a boot disk</Admin></Buttons>}
 </Section>
 
 // HealthView is all that the role monitor sees of a node.
