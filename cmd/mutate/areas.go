@@ -35,6 +35,15 @@ var areas = []area{
 		"control/users/registry.go merge",
 	}, []string{"frontend/server/auth", "control/users", "frontend/server"}},
 
+	{"localpool", []string{
+		"storage/state/history.go",
+		"storage/state/copy.go",
+		"storage/state/mirror.go",
+		"storage/localpool/open.go",
+		"storage/localpool/log.go",
+		"storage/localpool/member.go",
+	}, []string{"storage/state", "storage/localpool"}},
+
 	{"fence", []string{
 		"cluster/member/fence.go",
 		"cluster/member/host.go",
