@@ -153,6 +153,7 @@ var parts = []part{
 	{"pools", withTaps, (*lab).pools},
 	{"transfers", withTaps, (*lab).transfers},
 	{thinRows, unlessQuickSVM, (*lab).thin},
+	{mirrorRows, unlessQuickSVM, (*lab).mirror},
 	{driverVMRows, unlessQuickSVM, (*lab).driverVM},
 	{driverPortRows, withTaps, (*lab).driverPorts},
 	{"footprint", always, (*lab).footprint},

@@ -68,6 +68,7 @@ func profiles(disk swapFile) map[string]profiled {
 	overNVMe.profiles(all)
 	poolProfiles(all)
 	thinProfiles(all)
+	mirrorProfiles(all)
 	driverVMProfiles(all)
 	driverPortProfiles(all)
 	transferProfiles(all)

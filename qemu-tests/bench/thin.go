@@ -186,6 +186,22 @@ func compareThin(own thinCosts, peers map[string]thinCosts) (rows []Row) {
 				add(name, "-zeroed", unitKiB, false, func(c thinCost) float64 { return c.zeroed })
 			}
 		}
+		if _, ok := own[pathspeed.Deletion+"-"+l.Name]; ok {
+			rows = append(rows, snapshotLife(l, own, peers[thinPeers[0]]))
+		}
 	}
 	return rows
+}
+
+// snapshotLife returns the row for the bytes of the writes after a snapshot and of its deletion. dmThin may be nil.
+func snapshotLife(l pathspeed.ThinLoad, own, dmThin thinCosts) Row {
+	moved := func(c thinCosts) float64 {
+		return c[pathspeed.AfterSnapshot+"-"+l.Name].moved + c[pathspeed.Deletion+"-"+l.Name].moved
+	}
+	r := newRow(thinRows+"-life-"+l.Name+"-moved", unitKiB, moved(own))
+	if theirs := moved(dmThin); theirs > 0 {
+		r.hold(budget{must: theirs, aim: thinAim * theirs})
+		r.compare(theirs)
+	}
+	return r
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/u-root/u-root/pkg/cpio"
 
 	"ringo/qemu-tests/modules"
+	"ringo/qemu-tests/pathspeed"
 )
 
-// thinFiles has the init that measures Linux's thin volumes, with dmsetup, qemu-img and modules of
+// thinFiles has the init that measures Linux's thin volumes and mirrors, with dmsetup, qemu-img and modules of
 // the driver pack's kernel.
 func thinFiles(ctx context.Context, root string) ([]cpio.Record, error) {
-	return packInit(ctx, root, "thin", []string{"nvme", "crc32c-intel", "dm-thin-pool"}, "/usr/sbin/dmsetup", "/usr/bin/qemu-img")
+	return packInit(ctx, root, "thin", append([]string{"dm-thin-pool"}, pathspeed.MirrorModules...), "/usr/sbin/dmsetup", "/usr/bin/qemu-img")
 }
 
 // netfilterFiles has the same init, with what it needs to measure nftables.

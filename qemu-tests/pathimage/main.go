@@ -26,6 +26,7 @@ var jobs = map[string]func(*machine) error{
 	"connections": (*machine).measureConnections,
 	"driver-vm":   (*machine).measureDriverVM,
 	"iscsi":       (*machine).measureISCSI,
+	"mirror":      (*machine).measureMirror,
 	"nvme-tcp":    (*machine).measureNVMe,
 	"pools":       (*machine).measurePools,
 	"tcp":         (*machine).measureTCP,

@@ -52,6 +52,9 @@ func run() error {
 	if o["job"] == "connections" {
 		return measureConnections()
 	}
+	if o["job"] == "mirror" {
+		return measureMirror(o)
+	}
 	if o["job"] == "thin" {
 		return measureThin(o)
 	}

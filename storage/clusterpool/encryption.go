@@ -54,7 +54,7 @@ func (m *Manager) CreateEncryptedPool(ctx context.Context, name string, copies i
 	if err := cmp.Or(CheckPoolName(name), m.Level().Require(release.Level04, "an encrypted pool")); err != nil {
 		return err
 	}
-	p := &catalog.Pool{ID: newID(), Name: name, Copies: copies}
+	p := &catalog.Pool{ID: newID(), Name: name, Copies: copies, Integrity: m.newIntegrity()}
 	k, err := poolkey.FromRecoveryKey(e.RecoveryKey, uint64(p.ID))
 	if err != nil {
 		return fmt.Errorf("recovery-key: %w", err)

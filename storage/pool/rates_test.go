@@ -10,52 +10,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/disktest"
 )
 
-// modelDisk is an NVMe disk in simulated time. A read takes 80 µs and any other command 20. Its
-// controller needs 1 µs for a command, reads 6 GB/s and writes 3.
-type modelDisk struct {
-	block.Disk // has the requests until timed is set
-	noZeroes   bool
+// modelDisk measures rates.
+type modelDisk struct{ disktest.NVMe }
 
-	mu    sync.Mutex
-	timed bool
-	idle  time.Time // of the controller
-	moved uint64    // bytes
-}
-
-func (d *modelDisk) Info() block.Info {
-	info := d.Disk.Info()
-	info.Zeroes = info.Zeroes && !d.noZeroes
-	return info
-}
-
-func (d *modelDisk) Submit(queue int, batch []*block.Request) {
-	d.mu.Lock()
-	if !d.timed {
-		d.mu.Unlock()
-		d.Disk.Submit(queue, batch)
-		return
-	}
-	defer d.mu.Unlock()
-	for _, r := range batch {
-		latency, busy := 20*time.Microsecond, time.Duration(0)
-		switch r.Op {
-		case block.Read:
-			latency, busy, d.moved = 80*time.Microsecond, time.Duration(r.Length/6), d.moved+r.Length
-		case block.Write:
-			busy, d.moved = time.Duration(r.Length/3), d.moved+r.Length
-		}
-		d.idle = time.Now().Add(max(time.Until(d.idle), 0) + max(busy, time.Microsecond))
-		time.AfterFunc(time.Until(d.idle)+latency, func() { r.Finish(nil, false) })
-	}
-}
+func newModelDisk(d block.Disk) *modelDisk { return &modelDisk{disktest.NVMe{Disk: d, Void: true}} }
 
 const modelUsers, modelRounds = 64, 16
 
 // rate has all users work at once, and requires so many operations a second.
 func (d *modelDisk) rate(t *testing.T, name string, must float64, work func(user, round int) error) {
-	d.timed, d.moved = true, 0
+	d.SetTimed(true)
 	began := time.Now()
 	var users sync.WaitGroup
 	for user := range modelUsers {
@@ -69,9 +36,8 @@ func (d *modelDisk) rate(t *testing.T, name string, must float64, work func(user
 	}
 	users.Wait()
 	rate := modelUsers * modelRounds / time.Since(began).Seconds()
-	t.Logf("%s: %.0f a second, %d KiB moved for each", name, rate, d.moved/(modelUsers*modelRounds)>>10)
+	t.Logf("%s: %.0f a second, %d KiB moved for each", name, rate, d.SetTimed(false)/(modelUsers*modelRounds)>>10)
 	require.GreaterOrEqual(t, rate, must, name)
-	d.timed = false
 }
 
 // TestRates writes 4 KiB, each time to another extent of 1 MiB. Only simulated time counts.
@@ -91,11 +57,13 @@ func TestRates(t *testing.T) {
 	}
 	local := func() block.Disk { return population{run: 1}.store(t, 1<<40) }
 	synctest.Test(t, func(t *testing.T) {
-		writes(t, &modelDisk{Disk: local()}, fixedKind, "local pool", 150_000)
-		writes(t, &modelDisk{Disk: local(), noZeroes: true}, fixedKind, "local pool without WriteZeroes", 150_000)
-		writes(t, &modelDisk{Disk: sequential(t, mib, 1<<30)}, elasticKind, "cluster volume", 150_000)
+		plain := newModelDisk(local())
+		plain.NoZeroes = true
+		writes(t, newModelDisk(local()), fixedKind, "local pool", 150_000)
+		writes(t, plain, fixedKind, "local pool without WriteZeroes", 150_000)
+		writes(t, newModelDisk(sequential(t, mib, 1<<30)), elasticKind, "cluster volume", 150_000)
 
-		d := &modelDisk{Disk: local()}
+		d := newModelDisk(local())
 		p := fixedKind.mustOpen(t, d)
 		var volumes []*Disk
 		for i := range modelUsers {
