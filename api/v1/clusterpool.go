@@ -42,8 +42,11 @@ type PoolDetails struct {
 
 // PoolLUN is a LUN of a cluster pool, or a node's own disk.
 type PoolLUN struct {
-	Name   string  `json:"name" doc:"SAN/NUMBER, NODE:DISK, or DISK in a local pool"`
-	Site   string  `json:"site,omitempty"`
+	Name           string `json:"name" doc:"SAN/NUMBER, NODE:DISK, or DISK in a local pool"`
+	Site           string `json:"site,omitempty"`
+	ChecksumErrors uint64 `json:"checksum-errors,omitempty" doc:"blocks that it has returned with wrong content, since it joined the pool"`
+	ReadErrors     uint64 `json:"read-errors,omitempty" doc:"blocks that it could not read"`
+
 	Size   uint64  `json:"size" doc:"bytes; 0 while it is being added"`
 	Free   uint64  `json:"free" doc:"bytes"`
 	Routes []Route `json:"routes" doc:"one for each node"`
@@ -102,5 +105,6 @@ type VolumeClone struct {
 
 // Salvage is the body of POST /v1/volumes/POOL/NAME/salvage.
 type Salvage struct {
-	Name string `json:"name" maxLength:"127" doc:"new POOL/NAME in the same pool; must not exist"`
+	Name       string `json:"name" maxLength:"127" doc:"new POOL/NAME in the same pool; must not exist"`
+	Unverified bool   `json:"unverified,omitempty" doc:"take a current copy instead, as it is, also where it fails its checksums"`
 }

@@ -40,10 +40,11 @@ type Pool struct {
 	Problem string `json:"problem,omitempty" doc:"why it cannot be used"`
 	Warning string `json:"warning,omitempty" doc:"warning that the pool is full or nearly full"`
 
-	Cluster         bool   `json:"cluster,omitempty" doc:"a cluster pool, which all nodes use"`
-	Copies          int    `json:"copies,omitempty" doc:"default number of copies, which size and free assume; 0 for a plain pool"`
-	DegradedVolumes int    `json:"degraded-volumes,omitempty" doc:"number of volumes that lack a current copy"`
-	ResyncLeft      uint64 `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
+	Cluster         bool       `json:"cluster,omitempty" doc:"a cluster pool, which all nodes use"`
+	Copies          int        `json:"copies,omitempty" doc:"default number of copies, which size and free assume; 0 for a plain pool"`
+	DegradedVolumes int        `json:"degraded-volumes,omitempty" doc:"number of volumes that lack a current copy"`
+	ResyncLeft      uint64     `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
+	Integrity       *Integrity `json:"integrity,omitempty" doc:"absent for a plain pool"`
 }
 
 // ReleaseLUN is the body of POST /v1/disks/release.
@@ -73,6 +74,8 @@ type Volume struct {
 	Template      bool   `json:"template,omitempty" doc:"a read-only template, which can have linked clones"`
 	Base          string `json:"base,omitempty" doc:"the template of a linked clone"`
 	Owner         string `json:"owner,omitempty" doc:"the node that may write to it now"`
+	Checksums     string `json:"checksums,omitempty" enum:"none,partial,complete" doc:"absent in a plain pool"`
+	Damaged       bool   `json:"damaged,omitempty" doc:"it or a snapshot of it has a block without a sound copy"`
 }
 
 // Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.

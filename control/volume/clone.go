@@ -34,21 +34,26 @@ func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) er
 	return m.node.Pools.CopyVolume(from, to.Name, kind, pool.CopyOptions{Progress: progress})
 }
 
-// StartSalvage makes the volume to of a stale copy of a volume of a cluster pool, in a task.
-func (m *Manager) StartSalvage(user, from, to string) (*task.Task, error) {
+// StartSalvage makes a volume of a stale copy of another, or of a damaged one, in a task.
+func (m *Manager) StartSalvage(user, from string, s v1.Salvage) (*task.Task, error) {
+	to := s.Name
 	p, err := m.clusterPool(from, "stale copies")
 	if err != nil {
 		return nil, err
 	}
 	poolName, name, _ := strings.Cut(from, "/")
-	if vm, ok := clusterpool.NVRAMOwner(name); ok {
+	if vm, ok := clusterpool.NVRAMOwner(name); ok && !s.Unverified {
 		return m.salvageNVRAM(user, vm, from, to)
 	}
 	saved, ok := strings.CutPrefix(to, poolName+"/")
 	if !ok {
 		return nil, fault.New(fault.Invalid, "name: a volume is salvaged in its own pool", "give a name that begins with "+poolName+"/")
 	}
-	return m.startCopy(user, "salvage", from, to, func(progress func(uint64) error) error { return p.Salvage(name, saved, progress) })
+	salvage := p.Salvage
+	if s.Unverified {
+		salvage = p.SalvageUnverified
+	}
+	return m.startCopy(user, "salvage", from, to, func(progress func(uint64) error) error { return salvage(name, saved, progress) })
 }
 
 // salvageNVRAM replaces an NVRAM volume by its stale copy, since no other volume may get its content.

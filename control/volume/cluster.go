@@ -77,6 +77,9 @@ func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterp
 		luns = append(luns, l.String())
 	}
 	x.Device = strings.Join(luns, ",")
+	if pools := m.node.Pools.Manager(name); pools != nil {
+		x.Integrity = describeIntegrity(pools, name)
+	}
 	switch x.Size, x.Free = p.Space(); {
 	case s.Pools[name].Adopting:
 		x.Free, x.Problem = 0, "its adoption is not complete"
@@ -141,6 +144,7 @@ func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	for _, l := range s.LUNsOf(pool) {
 		slab := s.Pools[pool].Slab
 		x := v1.PoolLUN{Name: l.String(), Site: l.Site, Size: uint64(l.Slabs) * slab, Free: uint64(l.FreeSlabs()) * slab, Routes: []v1.Route{}}
+		x.ChecksumErrors, x.ReadErrors = l.Errors.Checksum, l.Errors.Read
 		for _, n := range nodes {
 			r := v1.Route{Node: n.Name, Site: n.Site, Outdated: n.Silent}
 			last, ok := l.Routes[n.Name]

@@ -92,6 +92,7 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	}
 	d.Version = version.Of(r.ID, full, v.Size, r.Copies, r.Sealed, r.Starts)
 	d.Copies, d.CurrentCopies = r.Copies, r.Count(catalog.Current)
+	d.Checksums, d.Damaged = describeChecksums(r.Checksums), r.Damaged
 	if pools := x.manager.node.Pools.Manager(full); pools != nil && r.Copies > 1 {
 		d.CurrentCopies = pools.AvailableCopies(r)
 	}

@@ -31,12 +31,15 @@ func (w Writer) Pool(p *v1.PoolDetails) {
 		return
 	}
 	w.row("copies", fmt.Sprint(p.Copies))
-	w.row("slab", w.Size(p.Slab))
+	if w.row("slab", w.Size(p.Slab)); p.Integrity != nil {
+		w.Integrity(p.Integrity)
+	}
 	for _, l := range p.LUNs {
 		w.row(map[bool]string{true: "LUN ", false: "disk "}[p.Cluster]+l.Name, w.space(l.Size, l.Free)+inSite(l.Site))
 		for _, r := range l.Routes {
 			w.row("  from "+r.Node, Route(&r))
 		}
+		w.row("  bad blocks", BadBlocks(&l))
 	}
 	for _, v := range p.Degraded {
 		w.row("degraded "+v.Name, Copies(&v.Volume)+" copies are current")
@@ -57,6 +60,9 @@ func (w Writer) Volume(v *v1.VolumeDetails) {
 	w.row("owner", v.Owner)
 	w.row("copies", Copies(&v.Volume))
 	w.copies("", v.Legs)
+	if w.row("checksums", v.Checksums); v.Damaged {
+		w.row("damaged", "it has blocks without a sound copy")
+	}
 	for _, name := range v.Snapshots {
 		w.row("snapshot", name)
 	}

@@ -45,6 +45,17 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartCheck(userOf(ctx).Name, in.Name, in.Body.Data))
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/scrub", "scrub-pool", "Start or pause a scrub, which reads and repairs all copies"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.ScrubRequest `required:"false"`
+		}) (*body[v1.Integrity], error) {
+			return bodyOf(c.Volumes.Scrub(ctx, in.Name, in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, poolPath+"/integrity", "set-pool-integrity", "Set a pool's checksums and the interval of its scrubs"),
+		func(ctx context.Context, in *namedBody[v1.IntegritySettings]) (*body[v1.Integrity], error) {
+			return bodyOf(c.Volumes.SetIntegrity(ctx, in.Name, in.Body))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/adopt", "adopt-pool", "Take over the pool of a cluster or node that is gone, with its volumes and HA VMs")),
 		func(ctx context.Context, in *namedBody[v1.Adopt]) (*body[v1.Task], error) {
 			return taskBody(c.Pools.StartAdopt(ctx, userOf(ctx), in.Name, in.Body))

@@ -23,6 +23,7 @@ func (s *Server) poolMetrics(e *exposition) {
 	for _, p := range pools {
 		e.value("ringo_pool_resync_left_bytes", float64(p.ResyncLeft), "pool", p.Name)
 	}
+	s.integrityMetrics(e, pools)
 
 	type ownRoute struct {
 		pool, lun string
@@ -45,5 +46,27 @@ func (s *Server) poolMetrics(e *exposition) {
 	e.metric("ringo_lun_redirected_bytes_total", "counter", "Bytes of the node's I/O to a LUN that went through other nodes.")
 	for _, r := range routes {
 		e.value("ringo_lun_redirected_bytes_total", float64(r.Redirected), "pool", r.pool, "lun", r.lun)
+	}
+}
+
+// integrityMetrics adds what checksums and scrubs have found.
+func (s *Server) integrityMetrics(e *exposition, pools []v1.Pool) {
+	pools = slices.DeleteFunc(slices.Clone(pools), func(p v1.Pool) bool { return p.Integrity == nil })
+	e.metric("ringo_pool_damaged_volumes", "gauge", "Volumes that have a block without a sound copy.")
+	for _, p := range pools {
+		e.value("ringo_pool_damaged_volumes", float64(len(p.Integrity.Damaged)), "pool", p.Name)
+	}
+	e.metric("ringo_pool_scrub_end_timestamp_seconds", "gauge", "When the last scrub of a pool ended; absent while one runs.")
+	for _, p := range pools {
+		if ended := p.Integrity.Scrub.Ended; ended != nil {
+			e.value("ringo_pool_scrub_end_timestamp_seconds", float64(ended.Unix()), "pool", p.Name)
+		}
+	}
+	e.metric("ringo_lun_bad_blocks_total", "counter", "Blocks that a LUN or disk of a pool has returned with wrong content, or could not read.")
+	for _, p := range pools {
+		for _, l := range s.control.Volumes.LUNs(p.Name) {
+			e.value("ringo_lun_bad_blocks_total", float64(l.ChecksumErrors), "pool", p.Name, "lun", l.Name, "kind", "checksum")
+			e.value("ringo_lun_bad_blocks_total", float64(l.ReadErrors), "pool", p.Name, "lun", l.Name, "kind", "read")
+		}
 	}
 }

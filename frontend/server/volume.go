@@ -89,9 +89,9 @@ func volumeRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *volumeBody[v1.VolumeClone]) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartClone(userOf(ctx).Name, in.full(), in.Body))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a new volume from a stale copy, when the current copies are lost")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a new volume from a stale copy, or from a damaged one")),
 		func(ctx context.Context, in *volumeBody[v1.Salvage]) (*body[v1.Task], error) {
-			return taskBody(c.Volumes.StartSalvage(userOf(ctx).Name, in.full(), in.Body.Name))
+			return taskBody(c.Volumes.StartSalvage(userOf(ctx).Name, in.full(), in.Body))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/imports", "import-volume", "Import a disk image from the bundle as a volume")),
 		func(ctx context.Context, in *body[v1.Import]) (*body[v1.Task], error) {

@@ -49,6 +49,8 @@ const (
 	PoolUnreachable Kind = "pool-unreachable"  // a pool, or one of its LUNs or disks, cannot be used
 	Redirected      Kind = "redirected"        // I/O to a LUN of a cluster pool goes through another node
 	MirrorDegraded  Kind = "mirror-degraded"   // a volume lacks a current copy
+	DataDamaged     Kind = "data-damaged"      // a volume has blocks without a sound copy
+	DiskErrors      Kind = "disk-errors"       // a disk or LUN of a pool has returned a bad block within a day
 	DiskWait        Kind = "disk-wait"         // a VM waits for a disk
 	DiskHealth      Kind = "disk-health"       // a disk's SMART data reports errors or wear
 	PathLost        Kind = "path-lost"         // a path to a LUN is down
@@ -99,6 +101,6 @@ func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
-		BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
+		DataDamaged, DiskErrors, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

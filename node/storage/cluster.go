@@ -176,6 +176,7 @@ func (s *Pools) problemsOf(m *clusterpool.Manager) (all []health.Problem) {
 				add(health.Warningf(health.Redirected, "lun "+l.String(), "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why))
 			}
 		}
+		all = append(all, damageProblems(state, name)...)
 		if degraded := Degraded(m, name); len(degraded) > 0 {
 			add(health.Criticalf(health.MirrorDegraded, "pool "+name, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name).OfCluster())
 		}

@@ -63,7 +63,7 @@ func (m *Manager) WhyNoChecksums(s *catalog.State, v *catalog.Volume) error {
 	case p.Integrity.NoChecksums:
 		return errors.New("they are turned off for the pool")
 	case v.Unequal || v.Count(catalog.Current) != len(v.Legs):
-		return errors.New("its copies are being repaired")
+		return errRepairing
 	}
 	// Its VM needs the last slabs of a domain more.
 	if i := slices.IndexFunc(v.Legs, func(g catalog.Leg) bool { return v.Length+s.Room(v, g.Domain)/2 < layout.Slabs(0) }); i >= 0 {

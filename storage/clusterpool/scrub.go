@@ -72,9 +72,21 @@ func (m *Manager) needsScrub(s *catalog.State, v *catalog.Volume) bool {
 	if p.Integrity.Stopped || m.Level() < release.Level04 || !p.AwaitsScrub(v) && !m.getsChecksums(s, v) {
 		return false
 	}
-	away := func(g catalog.Leg) bool { return g.State == catalog.Current && !m.reachable(&g) }
-	return !v.Unequal && !m.needsRepair(s, v) && !slices.ContainsFunc(v.Legs, away)
+	return m.WhyScrubWaits(s, v) == nil
 }
+
+// WhyScrubWaits says what keeps this node from scrubbing a volume; nil if nothing does.
+func (m *Manager) WhyScrubWaits(s *catalog.State, v *catalog.Volume) error {
+	if i := slices.IndexFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && !m.reachable(&g) }); i >= 0 {
+		return fmt.Errorf("its copy on %s is unreachable", v.Legs[i].Domain)
+	}
+	if v.Unequal || m.needsRepair(s, v) {
+		return errRepairing
+	}
+	return nil
+}
+
+var errRepairing = errors.New("its copies are being repaired")
 
 // scrubIdle scrubs the volumes without an owner, one after the other.
 func (h *housekeeper) scrubIdle() {

@@ -64,7 +64,7 @@ func New() *cobra.Command {
 	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
 
 	return cli.Complete(cli.Group("pool", "create, show, change and check pools",
-		cli.Irreversible(erases, createPoolCommand(), "erase"), cli.Irreversible(erases, add, "erase"), check,
+		cli.Irreversible(erases, createPoolCommand(), "erase"), cli.Irreversible(erases, add, "erase"), check, scrubCommand(), setCommand(),
 		cli.Irreversible("The cluster that had the pool $1 is fenced, and loses it.", adopt),
 		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a disk or LUN from a pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])

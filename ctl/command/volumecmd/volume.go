@@ -29,7 +29,7 @@ func New() *cobra.Command {
 		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
 		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
 		change("rename POOL/NAME NEW", "rename a volume with its snapshots; the stopped VMs that name it follow", 2, renameVolume),
-		change("salvage FROM TO", "make a new volume from a stale copy, when the current copies are lost", 2, salvage),
+		salvageCommand(),
 		cli.AddYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		cli.AddYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		trashCommand(), restoreCommand(),
@@ -157,8 +157,16 @@ func setCommand() *cobra.Command {
 	return set
 }
 
-func salvage(cmd *cobra.Command, c *client.Client, args []string) error {
-	return cli.Await(cmd, c)(c.Volumes().Salvage(cmd.Context(), args[0], args[1]))
+func salvageCommand() *cobra.Command {
+	salvage := &cobra.Command{Use: "salvage FROM TO", Short: "make a new volume from a stale copy, when the current copies are lost", Args: cli.Exactly(2)}
+	unverified := salvage.Flags().Bool("unverified", false, "take a current copy instead, also where it fails its checksums")
+	salvage.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if *unverified {
+			return cli.Await(cmd, c)(c.Volumes().SalvageUnverified(cmd.Context(), args[0], args[1]))
+		}
+		return cli.Await(cmd, c)(c.Volumes().Salvage(cmd.Context(), args[0], args[1]))
+	})
+	return salvage
 }
 
 func setCopies(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -7,6 +7,7 @@ import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
 import {Volumes} from "./groups"
+import {editIntegrity, Integrity} from "./integrity"
 import {addDisk, createLocalPool} from "./local"
 import {addLUN, addPlainPool, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, removeLUN, wipe} from "./pools"
 import {DegradedVolumes, RouteMatrix} from "./routes"
@@ -33,7 +34,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 					: p.problem && p.device && <Admin run={() => format(p)}>Format</Admin>}
 				<Menu label="More">
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
-					{!!p.copies && <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>}
+					{!!p.copies && <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => editIntegrity(p)}>Checksums and scrubs</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>}
 					{!p.cluster && <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.", "Detach")}>Detach the pool</Admin>}
 				</Menu>
 			</Buttons>}
@@ -43,6 +44,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 				{promised > 0 && <span class={promised > p.size ? "overcommitted" : undefined}>{size(promised)} provisioned{promised > p.size && `, ${percent(100 * promised / p.size)} of the pool`}</span>}
 			</div>}
 		{p.warning && <p class="wrong">The pool is {p.warning}.</p>}
+		<Integrity pool={p}/>
 		{"luns" in p && <><RouteMatrix pool={p} remove={lun => removeLUN(p, lun)}/><DegradedVolumes pool={p}/></>}
 		{!p.problem && own && <Volumes pool={p} volumes={own} pools={usable} {...shown}/>}
 	</section>

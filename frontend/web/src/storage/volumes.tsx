@@ -101,16 +101,19 @@ const clone = (v: Volume, pools: string[]) => dialog({
 })
 
 const salvage = (v: Volume) => dialog({
-	title: `Salvage ${v.name}`, yes: "Salvage", values: {name: `${inPool(v.name).volume}-salvaged`},
-	body: f => f.text("name", "Name of the new volume", {...asName, help: "For when the current copies are lost for good. It is made of a stale copy, and lacks what was written since that fell behind."}),
-	submit: ({name}) => api("POST /v1/volumes/{pool}/{volume}/salvage", {...inPool(v.name), body: {name: `${inPool(v.name).pool}/${name}`}}),
+	title: `Salvage ${v.name}`, yes: "Salvage", values: {name: `${inPool(v.name).volume}-salvaged`, unverified: !!v.damaged},
+	body: f => <>
+		{f.text("name", "Name of the new volume", {...asName, help: "For when the current copies are lost for good. It is made of a stale copy, and lacks what was written since that fell behind."})}
+		{v.damaged && f.check("unverified", "Take a current copy instead, with its damaged blocks as they are")}
+	</>,
+	submit: ({name, unverified}) => api("POST /v1/volumes/{pool}/{volume}/salvage", {...inPool(v.name), body: {name: `${inPool(v.name).pool}/${name}`, unverified: unverified || undefined}}),
 })
 
 async function showDetails({name}: Volume): Promise<void> {
 	const v = await api("GET /v1/volumes/{pool}/{volume}/details", inPool(name))
 	await inform(name, <Facts list={[
 		["Size", `${size(v.size)}, ${size(v.used)} used`], ["Copies", v.legs.length > 0 && v.legs.map(c => <Copy volume={name} copy={c}/>)],
-		["Snapshots", join(...v.snapshots) || "none"], ["Linked clones", join(...v.clones) || "none"],
+		["Checksums", join(v.checksums, v.damaged && "blocks without a sound copy")], ["Snapshots", join(...v.snapshots) || "none"], ["Linked clones", join(...v.clones) || "none"],
 	]}/>)
 }
 
@@ -125,7 +128,7 @@ export function Actions({v, pools}: {v: Volume, pools: string[]}) {
 	const free = !v["in-use"]
 	return <Buttons>
 		{!!v.copies && <Button label={`Details of ${v.name}`} run={() => showDetails(v)}>Details</Button>}
-		{!v.snapshot && (v["current-copies"] ?? 0) < (v.copies ?? 0) && <Admin run={() => salvage(v)}>Salvage</Admin>}
+		{!v.snapshot && (v.damaged || (v["current-copies"] ?? 0) < (v.copies ?? 0)) && <Admin run={() => salvage(v)}>Salvage</Admin>}
 		{!v.snapshot && !v.template && !v.swap && inPool(v.name).volume !== "cluster-log" && <Admin label={`Resize ${v.name}`} run={() => resize(v)}>Resize</Admin>}
 		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
 		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}

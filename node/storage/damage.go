@@ -1,0 +1,36 @@
+package storage
+
+import (
+	"time"
+
+	"ringo/internal/plural"
+	"ringo/node/health"
+	"ringo/storage/catalog"
+)
+
+// errorTime is how long a disk that has returned a bad block is a problem.
+const errorTime = 24 * time.Hour
+
+// damageProblems reports what reads and scrubs have found in a pool.
+func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
+	for _, l := range s.LUNsOf(pool) {
+		kind := map[bool]string{true: "LUN", false: "disk"}[l.Node == ""]
+		object := map[bool]string{true: "lun ", false: "disk "}[l.Node == ""] + l.String()
+		if e := l.Errors; e.Last != 0 && time.Since(time.Unix(e.Last, 0)) < errorTime {
+			all = append(all, health.Warningf(health.DiskErrors, object, "the %s %s of pool %s has had %s and %s; scrub the pool, and replace it if they rise",
+				kind, l, pool, plural.Of(int(e.Checksum), "checksum error"), plural.Of(int(e.Read), "read error")).OfCluster())
+		}
+	}
+	for _, v := range s.VolumesOf(pool) {
+		switch object := "volume " + v.FullName(); {
+		case !v.Listed():
+		case v.Damaged:
+			all = append(all, health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, whose reads fail; "+
+				"restore the files that fail, or the disk, and then scrub the pool", v.FullName()).OfCluster())
+		case v.Scrub.Differing > 0:
+			all = append(all, health.Criticalf(health.DataDamaged, object, "the copies of the volume %s differ in %s without a checksum, so its guest may read wrong data; "+
+				"check or restore its files, and then scrub the pool", v.FullName(), plural.Of(int(v.Scrub.Differing), "block")).OfCluster())
+		}
+	}
+	return all
+}
