@@ -51,6 +51,23 @@ var areas = []area{
 		"node/storage/san/reservation.go",
 	}, []string{"cluster/agent/shared", "node/storage/san", "cluster/member"}},
 
+	{"checksums", []string{
+		"storage/clusterpool/checksum/format.go",
+		"storage/clusterpool/checksum/sum.go Matches",
+		"storage/clusterpool/checksum/table.go LookupWith Current Load",
+		"storage/clusterpool/checksum/store.go Seal Stored",
+		"storage/clusterpool/mirror/reconcile.go",
+		"storage/clusterpool/mirror/segments.go readSegment storeSegment",
+		"storage/clusterpool/mirror/verify.go beginVerified verify readSound readNearest copyVerified",
+		"storage/clusterpool/checksums.go addChecksums followLayout",
+		"storage/clusterpool/scrub.go needsScrub report",
+		"storage/catalog/scrub.go updateIntegrity noteDamage",
+	}, []string{"storage/clusterpool/checksum", "storage/clusterpool/mirror", "storage/clusterpool", "storage/clusterpool/poolsim"}},
+
+	{"merge", []string{
+		"storage/pool/mergedown.go prefersDown mergeDown pin referrersOf fits",
+	}, []string{"storage/pool"}},
+
 	{"lease", []string{
 		"cluster/core/lease.go",
 		"cluster/core/leader.go leaseExpiry handleRenew startReadIndex restartReadIndex grantConfirmed grant checkLiveness",

@@ -285,6 +285,28 @@ func TestOlderVolumesGetChecksumsWhileTheyRun(t *testing.T) {
 	})
 }
 
+// TestGoldenChecksums adopts a pool with a volume that got its checksums later, and has grown since, and a new one.
+func TestGoldenChecksums(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		luns := pooltest.Storage{x: goldenLUN(t, x, "pool-checksums.gz")}
+		b := newBed(t, pooltest.Config{ID: 0xc4, Open: luns.Open}, "n")
+		b.luns = luns
+		_, err := b.tryAdoption("p", false, x)
+		require.NoError(t, err)
+		for fill, at := range map[byte]struct {
+			volume string
+			offset uint64
+		}{1: {"v", 0}, 2: {"v", volumeSize - blockSize}, 3: {"new", 0}} {
+			d := b.open("n", at.volume)
+			b.expect(d, at.offset, fill)
+			b.flip(x, fill)
+			require.ErrorIs(t, readFails(d, at.offset), mirror.ErrChecksum)
+			require.NoError(t, d.Close())
+		}
+	})
+}
+
 func withoutTime(s catalog.Scrub) catalog.Scrub {
 	s.Offset, s.Ended = 0, 0
 	return s

@@ -167,7 +167,7 @@ func TestRates(t *testing.T) {
 	for _, copies := range []int{2, 1} {
 		with, without := measureRates(t, copies, true), measureRates(t, copies, false)
 		name := fmt.Sprint(copies, " copies, ")
-		cost(name+"reads", with.reads, without.reads, 0.5)
+		cost(name+"reads", with.reads, without.reads, map[int]float64{2: 0.25, 1: 0.4}[copies]) // one disk gets both commands
 		cost(name+"writes", with.writes, without.writes, 0.25)
 		cost(name+"reads during a scrub", with.scrubbedReads, with.reads, 0.1)
 		cost(name+"writes during a scrub", with.scrubbedWrites, with.writes, 0.1)

@@ -44,44 +44,6 @@ type Page [PageSize]byte
 // Segment is the stored form of the checksums of SegmentData bytes.
 type Segment [SegmentSize]byte
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// Salt is random for each volume, so that nothing is valid that an earlier user of its slabs has left.
-type Salt uint64
-
-// seed differs between any two positions that are less than 2^32 apart.
-func (s Salt) seed(position uint64) uint32 { return uint32(position) ^ uint32(s) }
-
-func finish(crc uint32) Sum { return max(Sum(crc), Exempt+1) }
-
-// Of returns the checksum of the block with a number.
-func (s Salt) Of(number uint64, block []byte) Sum {
-	return finish(crc32.Update(s.seed(number), castagnoli, block[:Block]))
-}
-
-// Matches reports whether pieces, which are whole blocks from a number on, have the checksums. A block whose
-// checksum is Unknown matches unless strict is set.
-func (s Salt) Matches(first uint64, pieces [][]byte, want []Sum, strict bool) bool {
-	var piece []byte
-	for i, w := range want {
-		crc := s.seed(first + uint64(i))
-		for left := Block; left > 0; {
-			if len(piece) == 0 {
-				piece, pieces = pieces[0], pieces[1:]
-			}
-			n := min(left, len(piece))
-			if w > Exempt {
-				crc = crc32.Update(crc, castagnoli, piece[:n])
-			}
-			piece, left = piece[n:], left-n
-		}
-		if w > Exempt && finish(crc) != w || w == Unknown && strict {
-			return false
-		}
-	}
-	return true
-}
-
 // sectorSum is the checksum of the sector with a number among all sectors of checksums.
 func (s Salt) sectorSum(number uint64, sector []byte) uint32 {
 	return crc32.Update((s >> 32).seed(number), castagnoli, sector[4:sectorSize])

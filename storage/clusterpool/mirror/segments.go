@@ -143,14 +143,12 @@ func (m *Mirror) exempt(offset uint64, want []checksum.Sum) {
 
 // record computes the checksums of whole blocks that all legs have got. Their range is locked.
 func (c *checksums) record(offset uint64, data []byte) {
-	var sums [64]checksum.Sum
-	for first := offset / checksum.Block; len(data) > 0; {
-		n := min(len(sums), len(data)/checksum.Block)
-		for i := range n {
-			sums[i], data = c.Of(first+uint64(i), data), data[checksum.Block:]
-		}
-		c.Record(first, sums[:n])
-		first += uint64(n)
+	var batch [checksum.Batch]checksum.Sum
+	for first, b := offset/checksum.Block, (checksum.Blocks{Piece: data}); len(b.Piece) > 0; {
+		sums := batch[:min(len(batch), len(b.Piece)/checksum.Block)]
+		c.Compute(first, &b, sums)
+		c.Record(first, sums)
+		first += uint64(len(sums))
 	}
 }
 
