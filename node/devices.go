@@ -18,6 +18,9 @@ func (n *Node) Devices() []hostdisk.Device {
 	return n.withUsers(append(n.Disks.Devices(), n.SAN.Devices()...))
 }
 
+// DiskReadings returns the latest SMART data and latencies of the host's disks.
+func (n *Node) DiskReadings() []hostdisk.Reading { return n.smart.Readings() }
+
 // UnusedLUNs asks the SANs for the LUNs that Devices lacks, until ctx ends.
 func (n *Node) UnusedLUNs(ctx context.Context) []hostdisk.Device {
 	return n.withUsers(n.SAN.Unused(ctx))

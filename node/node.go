@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,6 +90,10 @@ func New(h Host) (*Node, error) {
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
+	n.smart.ReportsLatency = func(user string) bool {
+		pool, ok := strings.CutPrefix(user, "pool ")
+		return ok && n.Pools.Manager(pool) != nil
+	}
 	n.smart.Disks, n.smart.Infof, n.smart.Warnf = n.Disks, n.Log.Infof, n.Log.Warnf
 	n.DriverVMs = drivervm.New(drivervm.Config{
 		HV: &h.HV, PCI: h.PCI, Log: n.Log, Memory: n.Memory, CPUs: h.GuestCPUs, Silence: h.DriverSilence, HostTime: h.HostTime,

@@ -50,6 +50,10 @@ type PoolLUN struct {
 	Size   uint64  `json:"size" doc:"bytes; 0 while it is being added"`
 	Free   uint64  `json:"free" doc:"bytes"`
 	Routes []Route `json:"routes" doc:"one for each node"`
+
+	ID         string      `json:"id,omitempty" doc:"it stays when the name changes"`
+	State      string      `json:"state,omitempty" enum:"active,evacuating,evacuated,failed,lost" doc:"failed: by hand; lost: it is unreachable, and a rebuild was asked for"`
+	Evacuation *Evacuation `json:"evacuation,omitempty" doc:"absent while it is active"`
 }
 
 // States of a route.
@@ -69,6 +73,7 @@ type Route struct {
 	Reason     string `json:"reason,omitempty" doc:"why it is not direct"`
 	Paths      []Path `json:"paths,omitempty"`
 	Redirected uint64 `json:"redirected,omitempty" doc:"bytes that went through other nodes"`
+	IO         *IO    `json:"io,omitempty" doc:"the node's requests, with those that it forwards"`
 }
 
 // VolumeDetails is a volume with its copies.

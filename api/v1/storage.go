@@ -14,6 +14,8 @@ type Disk struct {
 	ReadOnly bool     `json:"read-only,omitempty"`
 	User     string   `json:"user,omitempty" doc:"the VM, pool or setting that uses the disk"`
 	Paths    []Path   `json:"paths,omitempty" doc:"paths to a LUN"`
+	IO       *IO      `json:"io,omitempty" doc:"absent for a partition or a LUN"`
+	SMART    *SMART   `json:"smart,omitempty" doc:"absent if the disk has none"`
 }
 
 // SANStatus is what a SAN shows one node.

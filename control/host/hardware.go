@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/api/bundle"
@@ -56,7 +57,28 @@ func (h *Host) Disks(ctx context.Context) []v1.Disk {
 	ctx, cancel := context.WithTimeout(ctx, scanPatience)
 	defer cancel()
 	unused := h.Node.UnusedLUNs(ctx)
-	return describeDisks(append(h.Node.Devices(), unused...))
+	all := describeDisks(append(h.Node.Devices(), unused...))
+	for _, d := range h.DiskHealth() {
+		if i := slices.IndexFunc(all, func(x v1.Disk) bool { return x.Name == d.Name }); i >= 0 {
+			all[i].IO, all[i].SMART = d.IO, d.SMART
+		}
+	}
+	return all
+}
+
+// DiskHealth lists the host's disks with only their names, I/O and SMART data. It waits for no disk.
+func (h *Host) DiskHealth() (all []v1.Disk) {
+	for _, r := range h.Node.DiskReadings() {
+		d := v1.Disk{Name: r.Name, IO: volume.DescribeIO(r.Latency)}
+		if !r.Read.IsZero() {
+			d.SMART = &v1.SMART{Read: r.Read, Failing: r.Failure != "", Findings: r.Findings, Attributes: []v1.SMARTAttribute{}}
+			for _, a := range r.Attributes {
+				d.SMART.Attributes = append(d.SMART.Attributes, v1.SMARTAttribute{Name: a.Name, Value: a.Value, ID: int(a.ID), Normalized: int(a.Normalized), Worst: int(a.Worst)})
+			}
+		}
+		all = append(all, d)
+	}
+	return all
 }
 
 // SANs logs in at each portal, and says what it shows this node.

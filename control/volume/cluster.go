@@ -117,7 +117,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 		return d, err
 	}
 	d.Pool, d.Slab = m.describeClusterPool(s, name, p), s.Pools[name].Slab
-	d.LUNs = append(d.LUNs, m.LUNs(name)...)
+	d.LUNs = append(d.LUNs, m.LUNsWithProgress(name)...)
 	degraded := storage.Degraded(m.node.Pools.Manager(name), name)
 	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
 	all := p.Volumes()
@@ -143,7 +143,7 @@ func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	}
 	for _, l := range s.LUNsOf(pool) {
 		slab := s.Pools[pool].Slab
-		x := v1.PoolLUN{Name: l.String(), Site: l.Site, Size: uint64(l.Slabs) * slab, Free: uint64(l.FreeSlabs()) * slab, Routes: []v1.Route{}}
+		x := v1.PoolLUN{Name: s.NameOf(l), ID: lunID(l.ID), Site: l.Site, Size: uint64(l.Slabs) * slab, Free: uint64(l.FreeSlabs()) * slab, Routes: []v1.Route{}}
 		x.ChecksumErrors, x.ReadErrors = l.Errors.Checksum, l.Errors.Read
 		for _, n := range nodes {
 			r := v1.Route{Node: n.Name, Site: n.Site, Outdated: n.Silent}
@@ -151,6 +151,7 @@ func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 			if n.Self {
 				now := pools.Route(l.ID)
 				last.Via, ok, r.Redirected, r.Paths = now.Via, now.Ready && !now.Failed, now.Redirected, paths[x.Name]
+				r.IO = DescribeIO(&now.Latency)
 				if now.Why != nil && (!ok || now.Via != "" && l.Node == "") {
 					r.Reason = log.Printable(now.Why.Error())
 				}

@@ -136,7 +136,7 @@ func (x *index) details(full string, v pool.Info, siblings []pool.Info) v1.Volum
 func describeCopy(s *catalog.State, g *catalog.Leg) v1.Copy {
 	c := v1.Copy{State: string(g.State), LUNs: []string{}}
 	for _, id := range g.LUNs() {
-		c.LUNs, c.Site = append(c.LUNs, s.LUNs[id].String()), s.LUNs[id].Site
+		c.LUNs, c.Site = append(c.LUNs, s.NameOf(s.LUNs[id])), s.LUNs[id].Site
 	}
 	if r := g.Resync; r != nil {
 		c.State, c.Total, c.Left = v1.CopyResyncing, r.Total, r.Left

@@ -36,9 +36,13 @@ func (w Writer) Pool(p *v1.PoolDetails) {
 	}
 	for _, l := range p.LUNs {
 		w.row(map[bool]string{true: "LUN ", false: "disk "}[p.Cluster]+l.Name, w.space(l.Size, l.Free)+inSite(l.Site))
+		if l.Evacuation != nil {
+			w.row("  state", w.LUNState(&l))
+		}
 		for _, r := range l.Routes {
 			w.row("  from "+r.Node, Route(&r))
 		}
+		w.row("  I/O", LUNIO(&l))
 		w.row("  bad blocks", BadBlocks(&l))
 	}
 	for _, v := range p.Degraded {

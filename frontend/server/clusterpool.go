@@ -38,6 +38,7 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedBody[v1.RemoveLUN]) (*nothing, error) {
 			return nil, c.Pools.Remove(ctx, in.Name, in.Body.LUN)
 		})
+	evacuationRoutes(r, c)
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/check", "check-pool", "Check a pool; the task fails if it finds problems")),
 		func(ctx context.Context, in *struct {
 			Named

@@ -255,7 +255,9 @@ func TestRoutesAndDegradedVolumes(t *testing.T) {
 		defer r.act("stop")
 		time.Sleep(2 * time.Minute)
 		route := func(c *client.Client, lun, node int) v1.Route { return r.pool(c).LUNs[lun].Routes[node] }
-		require.Equal(t, v1.Route{Node: "b", State: v1.RouteDirect, Paths: []v1.Path{{Portal: "10.1.0.2:3260", State: "active"}}}, route(r.b, 0, 1))
+		direct := route(r.b, 0, 1)
+		require.NotNil(t, direct.IO)
+		require.Equal(t, v1.Route{Node: "b", State: v1.RouteDirect, Paths: []v1.Path{{Portal: "10.1.0.2:3260", State: "active"}}, IO: direct.IO}, direct)
 
 		feed := r.Nodes[2].Control.Events
 		_, seen, _ := feed.Since(0)

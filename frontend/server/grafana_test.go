@@ -46,7 +46,7 @@ func testDashboard(t *testing.T) {
 	require.NoError(t, err)
 	dynamic, _ := dynamicSite(t)
 	page := s.metricsPage() + dynamic.metricsPage() + bondedSite(t).metricsPage() + queuedSite(t).metricsPage() + droppingSite(t).metricsPage()
-	page += standbySite(t).metricsPage() + filteringSite(t).metricsPage()
+	page += standbySite(t).metricsPage() + filteringSite(t).metricsPage() + wornSite(t).metricsPage()
 
 	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)

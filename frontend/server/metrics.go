@@ -60,6 +60,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	s.vmMetrics(&e)
 	s.backupMetrics(&e)
 	s.poolMetrics(&e)
+	s.diskMetrics(&e)
 	s.replicaMetrics(&e)
 	e.metric("ringo_network_bytes_total", "counter", "Bytes through the uplinks of a network.")
 	networks := s.control.Host.Networks()

@@ -53,6 +53,8 @@ const (
 	DiskErrors      Kind = "disk-errors"       // a disk or LUN of a pool has returned a bad block within a day
 	DiskWait        Kind = "disk-wait"         // a VM waits for a disk
 	DiskHealth      Kind = "disk-health"       // a disk's SMART data reports errors or wear
+	DiskSlow        Kind = "disk-slow"         // a disk, or a LUN of a pool, needs 50 ms or more for each request
+	Evacuation      Kind = "evacuation"        // a disk or LUN of a pool is failed by hand, or its copies cannot be moved
 	PathLost        Kind = "path-lost"         // a path to a LUN is down
 	ReservationLost Kind = "reservation-lost"  // the node has lost the reservation of a LUN
 	FenceUnproven   Kind = "fence-unproven"    // I/O to a LUN waits until a lost node is provably fenced
@@ -99,7 +101,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, PathLost, ReservationLost, FenceUnproven,
+		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}

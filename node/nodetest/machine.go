@@ -111,7 +111,11 @@ func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 	m.plug = new(atomic.Bool)
 	h.Disks = slices.Clone(h.Disks)
 	for i := range h.Disks {
-		h.Disks[i].Disk = plugged{h.Disks[i].Disk, m.plug}
+		d := plugged{h.Disks[i].Disk, m.plug}
+		h.Disks[i].Disk = d
+		if _, worn := d.Disk.(WornDisk); worn {
+			h.Disks[i].Disk = WornDisk{d}
+		}
 	}
 	n, err := node.New(h)
 	require.NoError(t, err)

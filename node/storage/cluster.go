@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -134,8 +132,6 @@ type unknownYet struct{ error }
 
 func (e unknownYet) Unwrap() []error { return []error{e.error, clusterpool.ErrUnavailable} }
 
-var errSilent = errors.New("it does not answer")
-
 // ClusterProblems lists what is wrong with the local pools and the cluster pools, as this node sees them.
 func (s *Pools) ClusterProblems() (all []health.Problem) {
 	for _, m := range s.Managers() {
@@ -165,16 +161,7 @@ func (s *Pools) problemsOf(m *clusterpool.Manager) (all []health.Problem) {
 			}
 		}
 		for _, l := range state.LUNsOf(name) {
-			switch r := m.Route(l.ID); {
-			case r.Failed && l.Node == catalog.LocalNode:
-				add(health.Criticalf(health.PoolUnreachable, "disk "+l.String(), "the disk %s of pool %s is unreachable: %v", l, name, cmp.Or(r.Why, errSilent)))
-			case r.Failed && l.Node != "":
-				add(health.Criticalf(health.PoolUnreachable, "disk "+l.String(), "the disk %s of pool %s is unreachable", l, name).OfCluster())
-			case r.Failed:
-				add(health.Criticalf(health.PoolUnreachable, "lun "+l.String(), "the LUN %s of pool %s is unreachable, also through other nodes: %v", l, name, cmp.Or(r.Why, errSilent)))
-			case r.Ready && r.Via != "" && l.Node == "":
-				add(health.Warningf(health.Redirected, "lun "+l.String(), "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why))
-			}
+			all = append(all, lunProblems(m, state, l)...)
 		}
 		all = append(all, damageProblems(state, name)...)
 		if degraded := Degraded(m, name); len(degraded) > 0 {

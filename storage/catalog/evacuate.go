@@ -114,11 +114,16 @@ func (s *State) SlabsToMove(lun ID) (n uint32) {
 	return n
 }
 
-// CountDomains counts the domains in which a volume has a leg of a kind. Two legs share a domain while one
-// replaces the other.
+// FailsWith reports whether two legs share a domain, as they may while one replaces the other. A leg of a local
+// pool can span several.
+func (g *Leg) FailsWith(o *Leg) bool {
+	return g.Domain == o.Domain || slices.ContainsFunc(o.Runs, func(r Run) bool { return g.On(r.LUN) })
+}
+
+// CountDomains counts a volume's legs of a kind, and as one those that fail together.
 func (v *Volume) CountDomains(which func(*Leg) bool) (n int) {
 	for i := range v.Legs {
-		if which(&v.Legs[i]) && !slices.ContainsFunc(v.Legs[:i], func(o Leg) bool { return o.Domain == v.Legs[i].Domain && which(&o) }) {
+		if which(&v.Legs[i]) && !slices.ContainsFunc(v.Legs[:i], func(o Leg) bool { return which(&o) && o.FailsWith(&v.Legs[i]) }) {
 			n++
 		}
 	}

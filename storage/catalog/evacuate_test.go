@@ -80,3 +80,8 @@ func TestNoLegGrowsOntoAFailedLUN(t *testing.T) {
 	w.must("a", w.update(growing(11, 11)))
 	require.EqualValues(t, 9, w.LUNs[3].FreeSlabs(), "an evacuating LUN is the last resort")
 }
+
+func TestLegsThatShareADiskAreOneCopy(t *testing.T) {
+	v := &Volume{Legs: []Leg{{Domain: "disk a", Runs: []Run{{LUN: 1}, {LUN: 2}}}, {Domain: "disk b", Runs: []Run{{LUN: 2}}}, {Domain: "disk c", Runs: []Run{{LUN: 3}}}}}
+	require.Equal(t, 2, v.CountDomains(func(*Leg) bool { return true }))
+}

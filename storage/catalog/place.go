@@ -118,7 +118,7 @@ func (s *State) rehearse(v *Volume, usable func(*LUN) bool) bool {
 	}
 	for i := range v.Legs {
 		g := &v.Legs[i]
-		replaced := v.CountDomains(stays) >= v.Copies || slices.ContainsFunc(v.Legs, func(o Leg) bool { return o.Domain == g.Domain && stays(&o) })
+		replaced := v.CountDomains(stays) >= v.Copies || slices.ContainsFunc(v.Legs, func(o Leg) bool { return o.FailsWith(g) && stays(&o) })
 		if !s.Leaving(g) || !replaced {
 			continue
 		}

@@ -2,6 +2,7 @@ package clusterpool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"ringo/internal/limits"
 	"ringo/internal/release"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 )
 
 // FindLUN finds a LUN of a pool by its name. A disk may have got the name of one that it replaces: then the plain
@@ -33,8 +35,8 @@ func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 	return nil, fmt.Errorf("%w: pool %s has %d disks named %s; name one of %s", catalog.ErrInvalid, pool, len(named), name, strings.Join(names, ", "))
 }
 
-// findLUNs is FindLUN for several names. That of a SAN or of a node stands for all of its LUNs in the pool.
-func (m *Manager) findLUNs(pool string, names []string) (ids []catalog.ID, err error) {
+// FindLUNs is FindLUN for several names. That of a SAN or of a node stands for all of its LUNs in the pool.
+func (m *Manager) FindLUNs(pool string, names []string) (ids []catalog.ID, err error) {
 	for _, name := range names {
 		before := len(ids)
 		for _, l := range m.State().LUNsOf(pool) {
@@ -72,7 +74,7 @@ func (m *Manager) mark(ctx context.Context, mark catalog.Mark) error {
 
 // Evacuate begins to move all copies off some LUNs, if the others have room. The volumes' owners do the work.
 func (m *Manager) Evacuate(ctx context.Context, pool string, names ...string) error {
-	ids, err := m.findLUNs(pool, names)
+	ids, err := m.FindLUNs(pool, names)
 	if err != nil {
 		return err
 	}
@@ -113,6 +115,12 @@ func (m *Manager) evacuate(ctx context.Context, pool string, mark catalog.Mark) 
 	return m.mark(ctx, mark)
 }
 
+// IsBlank reports whether a LUN answers without its header, as one does that was made anew under its name.
+func (m *Manager) IsBlank(l *catalog.LUN) bool {
+	r := m.Route(l.ID)
+	return r.Failed && errors.Is(r.Why, slab.ErrNone)
+}
+
 // whyStuck says what the volumes of catalog.State.Stuck lack.
 func (m *Manager) whyStuck(s *catalog.State, stuck []*catalog.Volume) string {
 	v, domains, slabs := stuck[0], map[string]bool{}, uint64(0)
@@ -138,7 +146,7 @@ func (m *Manager) whyStuck(s *catalog.State, stuck []*catalog.Volume) string {
 // Fail takes LUNs out of use at once, and has their copies rebuilt where there is room. Each volume must have
 // another copy that can be read.
 func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error {
-	ids, err := m.findLUNs(pool, names)
+	ids, err := m.FindLUNs(pool, names)
 	if err != nil {
 		return err
 	}
@@ -160,7 +168,7 @@ func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error 
 
 // Activate ends the evacuation, the replacement or the failure of LUNs. The copies that have moved stay there.
 func (m *Manager) Activate(ctx context.Context, pool string, names ...string) error {
-	ids, err := m.findLUNs(pool, names)
+	ids, err := m.FindLUNs(pool, names)
 	if err != nil {
 		return err
 	}
@@ -168,17 +176,17 @@ func (m *Manager) Activate(ctx context.Context, pool string, names ...string) er
 }
 
 // Rebuild has the copies on all unreachable LUNs of a pool replaced now, and not after replaceAfter.
-func (m *Manager) Rebuild(ctx context.Context, pool string) error {
-	var ids []catalog.ID
+// It returns those LUNs.
+func (m *Manager) Rebuild(ctx context.Context, pool string) (ids []catalog.ID, err error) {
 	for _, l := range m.State().LUNsOf(pool) {
 		if m.Route(l.ID).Failed {
 			ids = append(ids, l.ID)
 		}
 	}
 	if len(ids) == 0 {
-		return fmt.Errorf("%w: all disks and LUNs of pool %s answer; to rebuild the copies of one, fail or evacuate it", catalog.ErrInvalid, pool)
+		return nil, fmt.Errorf("%w: all disks and LUNs of pool %s answer; to rebuild the copies of one, fail or evacuate it", catalog.ErrInvalid, pool)
 	}
-	return m.mark(ctx, catalog.Mark{LUNs: ids, State: catalog.Lost, Only: new(catalog.Active)})
+	return ids, m.mark(ctx, catalog.Mark{LUNs: ids, State: catalog.Lost, Only: new(catalog.Active)})
 }
 
 // followLUNs activates the lost LUNs that answer again, and removes the replaced ones that are empty.
@@ -206,12 +214,12 @@ func (m *Manager) Evacuation(s *catalog.State, l *catalog.LUN) (e Evacuation) {
 	if l.State == catalog.Active {
 		return e
 	}
-	slab := s.Pools[l.Pool].Slab
+	size := s.Pools[l.Pool].Slab
 	for _, v := range s.VolumesOf(l.Pool) {
 		left, copied := uint64(0), 0.0
 		for _, g := range v.Legs {
 			if r := g.Resync; g.State != catalog.Removed && g.On(l.ID) {
-				left += uint64(g.Length()) * slab
+				left += uint64(g.Length()) * size
 			} else if g.State == catalog.Empty && r != nil && r.Total > 0 {
 				copied = max(copied, 1-float64(r.Left)/float64(r.Total))
 			}
@@ -223,7 +231,7 @@ func (m *Manager) Evacuation(s *catalog.State, l *catalog.LUN) (e Evacuation) {
 			e.Obstacle = fmt.Sprintf("no current copy of volume %s%s can be read; bring its disk back, or salvage or delete it", v.Name, v.TrashNote())
 		}
 	}
-	if e.Total = max(uint64(l.ToMove)*slab, e.Left); e.Left > 0 && e.Obstacle == "" {
+	if e.Total = max(uint64(l.ToMove)*size, e.Left); e.Left > 0 && e.Obstacle == "" {
 		if stuck := s.Stuck(l.Pool, []catalog.ID{l.ID}, m.usable); len(stuck) > 0 {
 			e.Obstacle = m.whyStuck(s, stuck)
 		}

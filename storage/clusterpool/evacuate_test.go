@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -259,13 +260,15 @@ func TestSecondDiskOfANodeIsASpare(t *testing.T) {
 			d := b.createFilled("a", "v")
 			require.NoError(b, b.createFilled("b", "idle").Close())
 			b.addSpare("b:e")
-			require.ErrorContains(b, b.nodes["a"].Rebuild(b.Context(), "p"), "all disks and LUNs of pool p answer")
+			_, err := b.nodes["a"].Rebuild(b.Context(), "p")
+			require.ErrorContains(b, err, "all disks and LUNs of pool p answer")
 			b.luns["b:d"].SetPower(false)
 			b.put(d, 0, 7)
 			time.Sleep(3 * time.Minute)
 			require.Equal(b, "a:d, b:d stale", b.placesOf("v"), "the disk may come back")
 			if atOnce {
-				require.NoError(b, b.nodes["a"].Rebuild(b.Context(), "p"))
+				_, err = b.nodes["a"].Rebuild(b.Context(), "p")
+				require.NoError(b, err)
 			} else {
 				time.Sleep(7 * time.Minute)
 			}
@@ -375,5 +378,31 @@ func TestLUNIsRemovedAfterAVolumeHasLeftIt(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.put(d, 0, 2)
 		require.NoError(b, block.Sync(d))
+	})
+}
+
+// Members of release 0.3 would apply such changes differently.
+func TestNoEvacuationBeforeTheUpgradeIsFinal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		luns := pooltest.Storage{}
+		for _, name := range []string{"a:d", "b:d", "b:e", "c:d"} {
+			luns[name] = pooltest.NewLUN(pooltest.Disk, "", lunSize)
+		}
+		b := newBed(t, pooltest.Config{Open: luns.Open, Level: func() release.Level { return release.Level03 }}, "a", "b", "c")
+		b.luns = luns
+		b.Cluster.Log.Observe(func(_ *catalog.State, c *catalog.Change) {
+			if c != nil && (c.Mark != nil || c.Update != nil && (c.Update.PlaceLeg != nil || c.Update.KeepCopies)) {
+				t.Errorf("a change of level 0.4: %+v", c)
+			}
+		})
+		b.makePool(2, "a:d", "b:d")
+		b.createFilled("a", "v")
+		b.addSpare("b:e", "c:d")
+		require.ErrorIs(b, b.nodes["a"].Evacuate(b.Context(), "p", "b:d"), release.ErrNotFinal)
+		require.ErrorIs(b, b.nodes["a"].Fail(b.Context(), "p", "b:d"), release.ErrNotFinal)
+		luns["b:d"].SetPower(false)
+		time.Sleep(10 * time.Minute)
+		b.awaitPlaces("v", "a:d, c:d")
 	})
 }

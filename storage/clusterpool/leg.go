@@ -49,7 +49,7 @@ func newLeg(set *legSet, s *catalog.State, g *catalog.Leg) *leg {
 	l := &leg{set: set, number: g.Number, fence: g.Fence, domain: g.Domain, slabs: slab.NewLeg(&set.pool, set.id, g.Number), opened: time.Now()}
 	l.luns.Store(&[]legLUN{})
 	l.spare.Store(g.State != catalog.Current)
-	l.mirror = mirror.Leg{ID: g.Number, Data: l.slabs.Data(), Sums: l.slabs.Sums(), Bitmap: l.slabs.From(slab.BitmapOffset), Distance: l.distance}
+	l.mirror = mirror.Leg{ID: g.Number, Data: l.slabs.Data(), Sums: l.slabs.Sums(), Bitmap: l.slabs.From(slab.BitmapOffset), Distance: l.distance, Slow: l.slow}
 	l.follow(s, g)
 	return l
 }
@@ -123,6 +123,10 @@ func (l *leg) distance() (worst int) {
 		worst = max(worst, d)
 	}
 	return worst
+}
+
+func (l *leg) slow() bool {
+	return slices.ContainsFunc(*l.luns.Load(), func(x legLUN) bool { return x.router.Slow() })
 }
 
 // spansLUNs reports whether it may leave a LUN by returning slabs.

@@ -107,7 +107,7 @@ func (m *Manager) rejects(v *catalog.Volume, g *catalog.Leg) bool {
 func (m *Manager) needless(s *catalog.State, v *catalog.Volume, g *catalog.Leg) bool {
 	kept := func(o *catalog.Leg) bool { return o.State == catalog.Current && !s.Leaving(o) }
 	switch {
-	case v.CountDomains(kept) >= v.Copies, slices.ContainsFunc(v.Legs, func(o catalog.Leg) bool { return o.Domain == g.Domain && kept(&o) }):
+	case v.CountDomains(kept) >= v.Copies, slices.ContainsFunc(v.Legs, func(o catalog.Leg) bool { return o.FailsWith(g) && kept(&o) }):
 		return true
 	case g.State == catalog.Empty && s.Leaving(g):
 		return true
@@ -176,7 +176,7 @@ func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.L
 			score = unreachable
 		}
 		partner := func(o catalog.Leg) bool {
-			return o.Number != g.Number && o.State == catalog.Current && o.Domain == g.Domain
+			return o.Number != g.Number && o.State == catalog.Current && o.FailsWith(g)
 		}
 		if score >= most && (!paired || slices.ContainsFunc(v.Legs, partner)) {
 			worst, most = g, score

@@ -39,7 +39,7 @@ func NewDisk() *cobra.Command {
 		warnOfScan(cmd, sans, err, "")
 		return nil
 	})
-	return cli.Complete(cli.Group("disk", "list and wipe the host's disks, and release LUNs", release, wipeCommand(), list, table.Show("show NAME", "show one disk, partition or LUN")), cli.Names{"NAME": cli.Disks})
+	return cli.Complete(cli.Group("disk", "list, inspect and wipe the host's disks, and release LUNs", release, wipeCommand(), healthCommand(), list, table.Show("show NAME", "show one disk, partition or LUN")), cli.Names{"NAME": cli.Disks})
 }
 
 func wipeCommand() *cobra.Command {

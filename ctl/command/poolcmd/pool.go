@@ -69,6 +69,7 @@ func New() *cobra.Command {
 		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a disk or LUN from a pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])
 		})),
+		evacuateCommand(), failCommand(), activateCommand(), replaceCommand(), rebuildCommand(),
 		cli.AddYesFlag(command("delete NAME", "delete a pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
 		settingscmd.DeleteEntry("detach NAME", "take an unused pool out of ringo.yaml; its data stays on the disks", "pools"),
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),

@@ -26,24 +26,29 @@ const (
 	wornPercent = 90
 )
 
-// Monitor reads the SMART data of a host's disks. Any goroutine may use it.
+// Monitor reads the SMART data and measures the latency of a host's disks. Any goroutine may use it.
 type Monitor struct {
 	Disks        *Disks
 	Infof, Warnf func(format string, args ...any)
+	// ReportsLatency, unless it is nil, selects the users that report by themselves that their disks are slow.
+	ReportsLatency func(user string) bool
 
-	mu      sync.Mutex
-	reports map[block.Disk]report
+	mu        sync.Mutex
+	reports   map[block.Disk]report
+	latencies map[block.Disk]block.LatencyMonitor
 }
 
 // report is the last reading of a disk that has succeeded.
 type report struct {
 	block.Health
+	read  time.Time
 	erred time.Time // when MediaErrors last grew
 }
 
 // Run watches the disks, also those that are added later, until ctx ends. Each has its own goroutine, so one
 // that hangs delays no other.
 func (m *Monitor) Run(ctx context.Context) {
+	go m.measure(ctx)
 	watched := map[block.Disk]context.CancelFunc{}
 	for {
 		disks := m.Disks.List()
@@ -95,7 +100,7 @@ func (m *Monitor) record(d Disk, h block.Health) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last, known := m.reports[d.Disk]
-	next := report{h, last.erred}
+	next := report{h, time.Now(), last.erred}
 	if known && h.MediaErrors > last.MediaErrors {
 		next.erred = time.Now()
 	}
@@ -131,19 +136,46 @@ func (r report) findings() string {
 	return strings.Join(all, "; ")
 }
 
-// Problems has one for each disk with findings. It waits for no disk.
-func (m *Monitor) Problems() (all []health.Problem) {
+// Reading is what is known of a disk.
+type Reading struct {
+	Disk
+	block.Health
+	Read     time.Time // zero if it has no SMART data
+	Findings string
+	Latency  *block.LatencyMonitor // nil if its driver does not measure it
+}
+
+// Readings has one for each disk. It waits for none.
+func (m *Monitor) Readings() (all []Reading) {
 	disks := m.Disks.List()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, d := range disks {
-		r := m.reports[d.Disk]
-		what := r.findings()
-		if what == "" {
+		last := m.reports[d.Disk]
+		r := Reading{Disk: d, Health: last.Health, Read: last.read, Findings: last.findings()}
+		if l, ok := m.latencies[d.Disk]; ok {
+			r.Latency = &l
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// Problems has one for each disk with findings, and one for each that is slow.
+func (m *Monitor) Problems() (all []health.Problem) {
+	for _, r := range m.Readings() {
+		if m.isSlow(&r) {
+			all = append(all, health.Warningf(health.DiskSlow, "disk "+r.Name, "the disk %s is slow, with a latency of %v; check its SMART data and its cable, and replace it",
+				r.Name, r.Latency.Mean.Round(time.Millisecond)))
+		}
+		if r.Findings == "" {
 			continue
 		}
-		i := d.Info()
-		p := health.Warningf(health.DiskHealth, "disk "+d.Name, "the disk %s (%q, serial number %q) reports: %s", d.Name, i.Model, i.Serial, what)
+		i := r.Info()
+		p := health.Warningf(health.DiskHealth, "disk "+r.Name, "the disk %s (%q, serial number %q) reports: %s", r.Name, i.Model, i.Serial, r.Findings)
+		if r.Failure != "" || r.Unreadable > 0 || r.Wear >= wornPercent {
+			p.Text += "; replace it"
+		}
 		if r.Failure != "" {
 			p.Severity = health.Critical
 		}

@@ -76,7 +76,10 @@ func (w *world) failByHand(m *machine, lun string) {
 }
 
 func (w *world) rebuild(m *machine, _ string) {
-	w.administer(m, "rebuild", func(ctx context.Context, n *pooltest.Node) error { return n.Rebuild(ctx, poolName) })
+	w.administer(m, "rebuild", func(ctx context.Context, n *pooltest.Node) error {
+		_, err := n.Rebuild(ctx, poolName)
+		return err
+	})
 }
 
 // replace replaces a LUN by a new one of its array or node. The old one may die first.

@@ -2,24 +2,22 @@
 import {inPool, type Schema} from "../api"
 import {bySite} from "../cluster/sites"
 import {percent, size} from "../format"
-import {Admin, Hint, Table} from "../ui/parts"
+import {Hint, Table} from "../ui/parts"
+import {unreachable} from "./disks"
 
 type LUN = Schema["PoolLUN"]
 
 const isDisk = (l: LUN): boolean => !l.name.includes("/")
 
-// failed tells whether no node that answers reaches a LUN.
-const failed = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")
-
 const siteTag = (site?: string) => site && <span class="site">{site}</span>
 
 // RouteMatrix has a row for each node, and a column for each LUN, both in the order of their sites.
-export function RouteMatrix({pool, remove}: {pool: Schema["PoolDetails"], remove(lun: string): unknown}) {
+export function RouteMatrix({pool}: {pool: Schema["PoolDetails"]}) {
 	const luns = bySite(pool.luns)
 	return luns[0] ? <div class="wide"><table class="routes" aria-label={`Routes to the LUNs of ${pool.name}`}>
-		<thead><tr><td/>{luns.map(l => <th scope="col" class={failed(l) ? "failed" : undefined} data-lun={l.name}>
-			<strong>{l.name}</strong>{siteTag(l.site)}<Admin look="quiet" label={`Remove ${l.name}`} run={() => remove(l.name)}>Remove</Admin>
-			<small>{!l.size ? "is being added" : failed(l) ? "no node reaches it" : `${size(l.free)} of ${size(l.size)} free`}</small>
+		<thead><tr><td/>{luns.map(l => <th scope="col" class={unreachable(l) ? "failed" : undefined} data-lun={l.name}>
+			<strong>{l.name}</strong>{siteTag(l.site)}
+			{!!l.size && unreachable(l) && <small>no node reaches it</small>}
 		</th>)}</tr></thead>
 		<tbody>{bySite(luns[0].routes).map(n => <tr data-from={n.node}>
 			<th scope="row"><strong>{n.node}</strong>{siteTag(n.site)}{n.outdated && <small class="wrong">does not answer</small>}</th>

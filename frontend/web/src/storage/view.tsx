@@ -6,10 +6,11 @@ import {entries, removeEntry} from "../node/settings"
 import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
+import {errors, latency, PoolDisks, SMART} from "./disks"
 import {Volumes} from "./groups"
 import {editIntegrity, Integrity} from "./integrity"
 import {addDisk, createLocalPool} from "./local"
-import {addLUN, addPlainPool, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, removeLUN, wipe} from "./pools"
+import {addLUN, addPlainPool, adoptPool, checkPool, createClusterPool, deletePool, editSAN, format, releaseLUN, wipe} from "./pools"
 import {DegradedVolumes, RouteMatrix} from "./routes"
 import {Trash} from "./trash"
 import {createVolume, importImage, uploadImage} from "./volumes"
@@ -45,7 +46,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 			</div>}
 		{p.warning && <p class="wrong">The pool is {p.warning}.</p>}
 		<Integrity pool={p}/>
-		{"luns" in p && <><RouteMatrix pool={p} remove={lun => removeLUN(p, lun)}/><DegradedVolumes pool={p}/></>}
+		{"luns" in p && <><PoolDisks pool={p}/>{p.cluster && <RouteMatrix pool={p}/>}<DegradedVolumes pool={p}/></>}
 		{!p.problem && own && <Volumes pool={p} volumes={own} pools={usable} {...shown}/>}
 	</section>
 }
@@ -55,8 +56,8 @@ const tabs = {"": "Pools", sans: "SANs", disks: "Disks of the node", trash: "Tra
 function Pools({wanted}: {wanted: string}) {
 	useEvents("vm", "gone", "polled")
 	const changes = useEvents("changed", "settings")
-	// No event tells that another node has lost a path, or its last route.
-	const pools = useLoad(loadPools, [changes], state.cluster ? 5000 : 0)
+	// No event tells that another node has lost a path, or that a latency has changed.
+	const pools = useLoad(loadPools, [changes], 5000)
 	const volumes = useLoad(() => api("GET /v1/volumes"), [changes])
 	const media = useLoad(() => api("GET /v1/volumes", {query: {content: "iso"}}), [changes]) // an older node of the cluster refuses it
 	// The sections come together, so that no button moves under the pointer.
@@ -96,10 +97,11 @@ function SANs() {
 }
 
 function Disks() {
-	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")])
+	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")], 30000)
 	return (
-		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
+		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", "SMART", "Latency", "Errors", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
 			d.name, size(d.size), d.model, join(d.label, ...d["stable-names"] ?? [], ...d.paths?.map(p => `${p.portal} ${p.state}`) ?? []), d.user,
+			<SMART disk={d}/>, latency(d.io), errors(d.io?.errors),
 			!d.user && !d.paths && <Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>Wipe</Admin>,
 		])}/>}</Await><SANProblems/></Section>
 	)
