@@ -125,6 +125,7 @@ func New(c Config) *Control {
 	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
 	x.Secrets = &secrets.Manager{Events: l.Events, Table: x.Tables.Table("secret")}
+	n.Pools.SetTangClient(outbound.Config{Dial: c.Dial}.Client)
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	scheduler := backupjob.New(backupjob.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
 

@@ -29,6 +29,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/unlock"
 )
 
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
@@ -100,9 +101,10 @@ func New(h Host) (*Node, error) {
 		Services: n.driverServices, PortAdded: func() { go n.addLatePorts() },
 	})
 	n.Pools = storage.NewPools(n.Disks, n.Memory)
-	n.Pools.Level = n.Level
+	n.Pools.Level, n.Pools.Vault = n.Level, unlock.NewVault(n.Config)
 	n.Pools.LocalEnv = clusterpool.Env{
 		CheckEmpty: hostdisk.CheckEmpty, ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() }, Infof: n.Log.Infof, Warnf: n.Log.Warnf,
+		Unlock: n.Pools.UnlockSources(),
 	}
 	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)

@@ -26,7 +26,7 @@ func (n *Node) Problems() (all []health.Problem) {
 			all = append(all, health.Warningf(health.Snapshot, "pool "+p.Name, "the pool %s has failed at %v", p.Name, err))
 		}
 	}
-	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
+	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
 		n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {

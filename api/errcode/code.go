@@ -19,6 +19,8 @@ const (
 	InUse           Code = "in-use"
 	NoMemory        Code = "no-memory"
 	EarlierVersion  Code = "earlier-version"
+	Locked          Code = "locked"
+	Decrypts        Code = "decrypts"
 	TaskFailed      Code = "task-failed"
 	Stale           Code = "stale"
 	TooLarge        Code = "too-large"
@@ -56,6 +58,8 @@ func All() []Description {
 		{InUse, 409, "the object is in use"},
 		{NoMemory, 409, "the node has too little memory for the VM"},
 		{EarlierVersion, 409, "the cluster has to be upgraded or finalized first"},
+		{Locked, 409, "an encrypted pool is locked"},
+		{Decrypts, 409, "data would leave an encrypted pool; set decrypt"},
 		{TaskFailed, 409, "a task in the history has failed; its own code is not kept"},
 		{Stale, 412, "the object has changed since it was read"},
 		{TooLarge, 413, "the body is too large"},

@@ -6,6 +6,8 @@ type NewClusterPool struct {
 	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition; for a local pool each DISK"`
 	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"copies of new volumes. Default: 1 for one disk, SAN or node, else 2"`
 	Erase  bool     `json:"erase,omitempty" doc:"allow LUNs or disks that hold data, which is destroyed"`
+
+	Encryption *NewEncryption `json:"encryption,omitempty"`
 }
 
 // AddLUN is the body of POST /v1/pools/NAME/add.
@@ -14,6 +16,8 @@ type AddLUN struct {
 	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"for a local pool: raise its number of copies, and that of the volumes which have the pool's"`
 	Erase  bool   `json:"erase,omitempty" doc:"allow a LUN that holds data, which is destroyed"`
 	Adopt  bool   `json:"adopt,omitempty" doc:"used between nodes: add the LUN with its content, as a step of an adoption"`
+
+	RecoveryKey string `json:"recovery-key,omitempty" writeOnly:"true" doc:"with adopt: that of an encrypted pool"`
 }
 
 // RemoveLUN is the body of POST /v1/pools/NAME/remove.
@@ -30,6 +34,8 @@ type PoolCheck struct {
 type Adopt struct {
 	LUNs  []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER or NODE:DISK, where those of an earlier attempt may be left out; for a local pool each DISK"`
 	Force bool     `json:"force,omitempty" doc:"go on although a current copy is missing or a volume is damaged"`
+
+	RecoveryKey string `json:"recovery-key,omitempty" writeOnly:"true" doc:"that of an encrypted pool"`
 }
 
 // PoolDetails is a pool with its LUNs. The lists are empty for a plain pool.
@@ -38,6 +44,8 @@ type PoolDetails struct {
 	Slab     uint64          `json:"slab,omitempty" doc:"slab size: the unit in which volumes take space from the LUNs, in bytes"`
 	LUNs     []PoolLUN       `json:"luns"`
 	Degraded []VolumeDetails `json:"degraded" doc:"the first 100 volumes that lack a current copy, those in a resync first"`
+
+	Unlock []UnlockMethod `json:"unlock,omitempty" doc:"the unlock methods of an encrypted pool, beside its recovery key"`
 }
 
 // PoolLUN is a LUN of a cluster pool, or a node's own disk.
@@ -104,8 +112,9 @@ type Copies struct {
 
 // VolumeClone is the body of POST /v1/volumes/POOL/NAME/clone.
 type VolumeClone struct {
-	Name string `json:"name" maxLength:"127" doc:"POOL/NAME; must not exist"`
-	Full bool   `json:"full,omitempty" doc:"copy the data of a template too; a clone in another pool is always full"`
+	Name    string `json:"name" maxLength:"127" doc:"POOL/NAME; must not exist"`
+	Full    bool   `json:"full,omitempty" doc:"copy the data of a template too; a clone in another pool is always full"`
+	Decrypt bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 }
 
 // Salvage is the body of POST /v1/volumes/POOL/NAME/salvage.

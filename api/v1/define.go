@@ -88,6 +88,7 @@ type Provision struct {
 	Snapshot string `json:"snapshot,omitempty" maxLength:"63" doc:"with from: clone this snapshot, without its memory"`
 	Linked   bool   `json:"linked,omitempty" doc:"with from, of a template: share its data instead of copying it"`
 	KeepTPM  bool   `json:"keep-tpm,omitempty" doc:"with from: copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
+	Decrypt  bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 
 	Memory   uint64   `json:"memory,omitempty" doc:"bytes. Default: 2 GiB"`
 	VCPUs    int      `json:"vcpus,omitempty"`

@@ -103,6 +103,7 @@ type Clone struct {
 	Linked   bool   `json:"linked,omitempty" doc:"of a template: share its data instead of copying it"`
 	To       string `json:"to,omitempty" maxLength:"255" doc:"the clone's node, as for a migration; pool is then one of that node. Default: the original's"`
 	Networks Names  `json:"networks,omitempty" doc:"with to: that node's networks for the NICs, as for a migration"`
+	Decrypt  bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 }
 
 // Conversion is the body of PUT /v1/vms/NAME/template.
@@ -117,12 +118,14 @@ type DiskMove struct {
 	Device       string `json:"device,omitempty" maxLength:"255" doc:"a disk of the machine, or a partition"`
 	Erase        bool   `json:"erase,omitempty" doc:"allow a LUN or device that holds data, which is destroyed"`
 	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volume to the trash afterwards"`
+	Decrypt      bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 }
 
 // StorageMove is the body of POST /v1/vms/NAME/move-storage.
 type StorageMove struct {
 	Pool         string `json:"pool" minLength:"1" maxLength:"63" pattern:"^[^/]+$" doc:"the pool for all volumes of the VM, and for their snapshots"`
 	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volumes to the trash afterwards"`
+	Decrypt      bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 }
 
 // Move is the body of POST /v1/vms/NAME/move.
@@ -135,6 +138,7 @@ type Move struct {
 
 	Pools    Names `json:"pools,omitempty" doc:"the other node's pools for local volumes and snapshots: FROM=TO, or a name for all others. Default: the same names"`
 	Networks Names `json:"networks,omitempty" doc:"the other node's networks for the NICs, likewise"`
+	Decrypt  bool  `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 }
 
 // DiskTraffic counts what the guest asked of a disk since the last start.

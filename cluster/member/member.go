@@ -306,7 +306,7 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 	m.takeSession()
 	s.close()
 	m.c.Node.Log.Infof("cluster %s: this node has left", s.name())
-	var errs []error
+	errs := []error{s.pools.ForgetKeys()}
 	for _, t := range m.c.Node.Config.Store().Transfers() { // their VMs stay this node's
 		errs = append(errs, m.c.Node.Config.Store().EndTransfer(t.VM))
 	}

@@ -92,6 +92,7 @@ func (s *session) disksOfVMs(volumes map[catalog.ID]*catalog.Volume) map[string]
 				disks[vm] = append(disks[vm], v)
 			}
 		}
+		disks[vm] = preferEncrypted(disks[vm])
 		slices.SortStableFunc(disks[vm], func(a, b *catalog.Volume) int { return b.Copies - a.Copies })
 	}
 	return disks
@@ -106,12 +107,16 @@ func isPlaced(vm string, v *catalog.Volume, disks []*catalog.Volume) bool {
 }
 
 func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, disk *catalog.Volume) error {
+	content, err := s.readNVRAM(n)
+	if err != nil {
+		return err
+	}
 	return s.pools.CreateNVRAM(name, disk, nvramSize, func(d block.Disk) error {
 		store, err := slots.Create(d)
 		if err != nil {
 			return err
 		}
-		return store.Save(n.Content)
+		return store.Save(content)
 	}, func(id catalog.ID) error {
 		ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 		defer cancel()
@@ -160,7 +165,12 @@ func (m *Member) SalvageNVRAM(ctx context.Context, name string) error {
 }
 
 // replaceVolume deletes a VM's NVRAM volume, and gives the state its content.
-func (s *session) replaceVolume(ctx context.Context, name string, v *catalog.Volume, content []byte) error {
+func (s *session) replaceVolume(ctx context.Context, name string, v *catalog.Volume, content []byte) (err error) {
+	if x := s.m.VM(name); x != nil {
+		if content, err = s.m.c.Node.Pools.SealNVRAM(content, writtenVolumes(x.Definition)); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 	defer cancel()
 	return s.proposeNVRAM(ctx, name, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, From: v.ID, Starts: v.Starts, Content: content}})

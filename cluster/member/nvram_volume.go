@@ -44,7 +44,7 @@ func (s *session) ReadNVRAM(name string) (content []byte, err error) {
 
 func (s *session) readNVRAM(n state.NVRAM) ([]byte, error) {
 	if n.Volume == 0 {
-		return n.Content, nil
+		return s.m.c.Node.Pools.OpenNVRAM(n.Content)
 	}
 	d, err := s.pools.ReadNVRAM(n.Volume)
 	if err != nil {
@@ -152,7 +152,7 @@ func (n *nvramStore) store(content []byte) error {
 	defer n.mu.Unlock()
 	_, onVolume, err := n.locate()
 	if err == nil && !onVolume {
-		refused := n.host.storeNVRAM(n.name, n.owner, content)
+		refused := n.host.storeNVRAM(n.name, n.owner, n.vm.NVRAM().Sealed(content))
 		if !errors.Is(refused, state.ErrStale) {
 			return refused
 		}

@@ -28,6 +28,7 @@ func (s *session) startPools(cluster uint64) {
 		KnowsBadRanges:      func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
 		KnowsPartialExtents: func() bool { return s.partialExtents.Load() && s.m.level() >= release.Level03 },
 		Level:               s.m.level,
+		Unlock:              s.unlockSources(),
 		Account:             n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
 	})
 	n.Pools.SetCluster(s.pools)

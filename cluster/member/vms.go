@@ -111,6 +111,9 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err := s.checkRules(&v, cmp.Or(last, m.VM(replaces), &state.VM{})); err != nil {
 		return err
 	}
+	if v.NVRAM.Content, err = m.c.Node.Pools.SealNVRAM(v.NVRAM.Content, writtenVolumes(v.Definition)); err != nil {
+		return fmt.Errorf("VM %s: %w", v.Name, err)
+	}
 	if v.NVRAM.Volume != 0 {
 		if err := s.require(state.FeatureNVRAMVolumes, "keeps no NVRAM on volumes"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)

@@ -149,4 +149,15 @@ var areas = []area{
 		"storage/clusterpool/vmdisk.go OpenForVM OpenArriving follow takeOver activate assigned",
 		"storage/clusterpool/route/close.go",
 	}, []string{"storage/clusterpool"}},
+
+	{"encryption", []string{
+		"storage/crypt/disk.go Submit Abort convert CompleteIn",
+		"storage/crypt/slowwrite.go",
+		"storage/crypt/tang/tang.go Recover exchangeKey",
+		"storage/clusterpool/volumekey.go",
+		"storage/clusterpool/sealeddefinition.go stored plain",
+		"storage/clusterpool/adopt.go unlock",
+		"storage/clusterpool/unlock/stored.go Sync valueFor",
+		"storage/clusterpool/unlock/peers.go Answer",
+	}, []string{"storage/crypt", "storage/crypt/tang", "storage/clusterpool"}},
 }

@@ -85,7 +85,7 @@ func (p *provisioning) create(ctx context.Context, t *task.Task) error {
 	case p.clone != nil:
 		made, err = p.clone.Volumes(), p.clone.Run(ctx, func(done uint64) { t.Progress(done, max(done, p.clone.Size())) })
 	case p.Template != "":
-		err = volumes.Clone(ctx, p.Template, v1.VolumeClone{Name: p.disk})
+		err = volumes.Clone(ctx, p.Template, v1.VolumeClone{Name: p.disk, Decrypt: p.Decrypt})
 	case p.Upload == v1.UploadImage:
 		made = nil
 	default:

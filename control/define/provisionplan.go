@@ -141,7 +141,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 				return nil, nil, err
 			}
 		}
-		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked}); err != nil {
+		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt}); err != nil {
 			return nil, nil, fault.Field("from", "%s", fault.Summary(err))
 		}
 		if p.fromTemplate() {
@@ -162,6 +162,9 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 		pool = ""
 	}
 	if pool, err = p.choosePool(cmp.Or(p.Pool, pool), p.Protect); err != nil {
+		return nil, nil, err
+	}
+	if err := p.Node.Pools.CheckStaysEncrypted(p.Template, pool+"/"); err != nil && !p.Decrypt {
 		return nil, nil, err
 	}
 	if p.Network, err = p.chooseNetwork(); err != nil {

@@ -67,5 +67,5 @@ func (s *Editor) storedNVRAM(name string) ([]byte, error) {
 	if s.VMs.HAVM(name) != nil {
 		return s.Node.VMs.HA().ReadNVRAM(name)
 	}
-	return s.Node.Config.Store().NVRAM(name), nil
+	return s.Node.Pools.OpenNVRAM(s.Node.Config.Store().NVRAM(name))
 }

@@ -18,6 +18,9 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/fenceprobe"
+	"ringo/storage/clusterpool/unlock"
+	"ringo/storage/crypt/poolkey"
+	"ringo/storage/crypt/tang"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 	"ringo/storage/iscsi"
@@ -39,6 +42,12 @@ var kinds = []struct {
 }{
 	{release.ErrNotFinal, errcode.EarlierVersion, "once the new version has proven itself: ringoctl cluster finalize"},
 	{secureboot.ErrStore, errcode.Conflict, "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables"},
+	{clusterpool.ErrLocked, errcode.Locked, "ringoctl pool show says why, and ringoctl pool unlock unlocks it"},
+	{clusterpool.ErrNeedsRecoveryKey, errcode.Locked, "give it with --recovery-key-file"},
+	{poolkey.ErrWrong, errcode.Invalid, ""},
+	{poolkey.ErrMalformed, errcode.Invalid, ""},
+	{tang.ErrUntrusted, errcode.Invalid, "if tang-show-keys prints the same on that server, give it with --thumbprint"},
+	{unlock.ErrTang, errcode.Conflict, "check its URL, and that the node's management network reaches it"},
 	{clusterpool.ErrForeign, errcode.Conflict, ""},
 	{clusterpool.ErrIncomplete, errcode.Conflict, ""},
 	{catalog.ErrInvalid, errcode.Invalid, ""},

@@ -13,12 +13,13 @@ import (
 	"ringo/control/users"
 	"ringo/control/version"
 	"ringo/node/migration"
+	"ringo/node/storage"
 	"ringo/node/store"
 )
 
 // StartClone clones a VM in a task. A clone for another node is made here, and then migrates.
 func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
-	o, err := optionsOf(v1.Move{To: to.To, Networks: to.Networks})
+	o, err := optionsOf(v1.Move{To: to.To, Networks: to.Networks, Decrypt: to.Decrypt})
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +31,7 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 	}
 	if to.Pool != "" && m.Node.Pools.ClusterPool(to.Pool) == nil {
 		o.Pools = migration.Mapping{"": to.Pool}
-		if to.Pool, err = m.interimPool(name); err != nil {
+		if to.Pool, err = m.interimPool(name, to.Decrypt); err != nil {
 			return nil, err
 		}
 	}
@@ -42,15 +43,19 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 
 // interimPool returns the pool for a clone whose volumes go to a local pool of another node; "" if those of the
 // original will do.
-func (m *Manager) interimPool(name string) (string, error) {
-	if d := m.Node.VMs.Stored(name); d == nil || !slices.ContainsFunc(d.Disks, m.Node.VMs.InClusterPool) {
+func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
+	d := m.Node.VMs.Stored(name)
+	if d == nil || !slices.ContainsFunc(d.Disks, m.Node.VMs.InClusterPool) {
 		return "", nil
 	}
-	best, most := "", uint64(0)
+	best, most, encrypted := "", uint64(0), !decrypt && m.Node.Pools.EncryptedPoolOf(d.Volumes()) != ""
 	for _, p := range m.Node.Pools.Stores() {
-		if _, free := p.Space(); m.Node.Pools.ClusterPool(p.Name) == nil && free > most {
+		if _, free := p.Space(); m.Node.Pools.ClusterPool(p.Name) == nil && free > most && (!encrypted || m.Node.Pools.Encrypted(p.Name)) {
 			best, most = p.Name, free
 		}
+	}
+	if best == "" && encrypted {
+		return "", fmt.Errorf("the clone is made on this node first, which has no encrypted local pool: %w", storage.ErrDecrypts)
 	}
 	if best == "" {
 		return "", fault.New(fault.Conflict, "the clone is made on this node first, which has no local pool for it", "clone it without a pool, and then use ringoctl vm move-disk --all")

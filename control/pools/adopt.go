@@ -43,16 +43,19 @@ func (p *Manager) StartAdopt(ctx context.Context, u users.User, name string, a v
 			if hasLUN(m, name, l) {
 				continue
 			}
-			if err := p.add(ctx, u, m, name, l, v1.AddLUN{Adopt: true}); err != nil {
+			if err := p.add(ctx, u, m, name, l, v1.AddLUN{Adopt: true, RecoveryKey: a.RecoveryKey}); err != nil {
 				return err
 			}
+		}
+		if err := unlockAdopted(m, name, a.RecoveryKey); err != nil {
+			return err
 		}
 		found, err := m.Adopt(ctx, name, a.Force)
 		if err != nil {
 			return err
 		}
 		lines := []string{fmt.Sprintf("%s: adopted, with %s", name, plural.Of(found.Volumes, "volume"))}
-		for _, warning := range found.Warnings {
+		for _, warning := range slices.Concat(found.Warnings, p.adoptionWarnings(name)) {
 			lines = append(lines, "warning: "+warning)
 		}
 		lines = append(lines, p.defineAdopted(ctx, found)...)

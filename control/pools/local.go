@@ -52,7 +52,7 @@ func (p *Manager) createLocal(ctx context.Context, n v1.NewClusterPool) error {
 		return err
 	}
 	m := draft.Manager
-	if err := m.CreatePool(ctx, n.Name, n.Copies); err != nil {
+	if err := createPool(ctx, m, n.Name, n.Copies, n.Encryption); err != nil {
 		return errors.Join(err, draft.Close())
 	}
 	for i, disk := range disks {
@@ -104,6 +104,9 @@ func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.
 	if err != nil {
 		return nil, err
 	}
+	for i := range disks {
+		disks[i].RecoveryKey = a.RecoveryKey
+	}
 	return p.Tasks.Start(u.Name, "adopt pool "+name, 0, func(ctx context.Context, t *task.Task) error {
 		var warnings []string
 		draft, err := p.Node.Pools.AdoptDraft(name, a.LUNs, a.Force)
@@ -116,9 +119,14 @@ func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.
 		if err != nil {
 			return err
 		}
+		if a.RecoveryKey != "" {
+			if err := p.Volumes.Unlock(name, a.RecoveryKey); err != nil {
+				return fmt.Errorf("pool %s is adopted, but: %w", name, err)
+			}
+		}
 		d, err := p.Volumes.Pool(name)
 		lines := []string{fmt.Sprintf("%s: adopted, with %s", name, plural.Of(d.Volumes, "volume"))}
-		for _, warning := range warnings {
+		for _, warning := range slices.Concat(warnings, p.adoptionWarnings(name)) {
 			lines = append(lines, "warning: "+warning)
 		}
 		t.SetResult(lines...)

@@ -78,7 +78,7 @@ func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool)
 	if err := p.checkName(ctx, u, n.Name); err != nil {
 		return err
 	}
-	if err := m.CreatePool(ctx, n.Name, copies); err != nil {
+	if err := createPool(ctx, m, n.Name, copies, n.Encryption); err != nil {
 		return err
 	}
 	for i, l := range luns {
@@ -184,7 +184,7 @@ func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager,
 		return nil
 	}
 	n, err := p.Cluster.Member.NewLUN(l.Name, a.Erase)
-	switch {
+	switch n.RecoveryKey = a.RecoveryKey; {
 	case err != nil:
 		return err
 	case a.Adopt:
@@ -209,6 +209,9 @@ func (p *Manager) Remove(ctx context.Context, pool, lun string) error {
 // Delete deletes a pool that has no volumes, with its trash.
 func (p *Manager) Delete(ctx context.Context, pool string) error {
 	m, err := p.existing(pool)
+	if err == nil {
+		err = p.checkKeyUnused(m, pool)
+	}
 	if err != nil {
 		return err
 	}

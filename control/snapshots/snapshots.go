@@ -175,7 +175,7 @@ type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
 
 // StartClone copies a VM and its volumes in a task. then may be nil.
 func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then AfterClone) (*task.Task, error) {
-	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked})
+	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
 	if err != nil {
 		return nil, err
 	}

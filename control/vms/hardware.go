@@ -96,7 +96,7 @@ func (s *Manager) StartStorageMove(u users.User, name string, to v1.StorageMove,
 	if _, err := s.FindChecked(name, pre); err != nil {
 		return nil, err
 	}
-	m, err := s.Node.DiskMoves.PlanAll(name, to.Pool, to.DeleteSource)
+	m, err := s.Node.DiskMoves.PlanAll(name, to.Pool, diskmove.Options{DeleteSource: to.DeleteSource, Decrypt: to.Decrypt})
 	if err != nil {
 		return nil, err
 	}

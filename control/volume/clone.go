@@ -17,12 +17,25 @@ func (m *Manager) Clone(ctx context.Context, from string, to v1.VolumeClone) err
 	if _, err := m.checkCopy(from, to.Name); err != nil {
 		return err
 	}
+	if err := m.checkDecrypt(from, to); err != nil {
+		return err
+	}
 	return m.clone(from, to, func(uint64) error { return ctx.Err() })
 }
 
 // StartClone is Clone as a task.
 func (m *Manager) StartClone(user, from string, to v1.VolumeClone) (*task.Task, error) {
+	if err := m.checkDecrypt(from, to); err != nil {
+		return nil, err
+	}
 	return m.startCopy(user, "clone", from, to.Name, func(progress func(uint64) error) error { return m.clone(from, to, progress) })
+}
+
+func (m *Manager) checkDecrypt(from string, to v1.VolumeClone) error {
+	if to.Decrypt {
+		return nil
+	}
+	return m.node.Pools.CheckStaysEncrypted(from, to.Name)
 }
 
 func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) error) error {

@@ -80,9 +80,13 @@ func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterp
 	if pools := m.node.Pools.Manager(name); pools != nil {
 		x.Integrity = describeIntegrity(pools, name)
 	}
+	locked := storage.WhyLocked(m.node.Pools.Manager(name), s.Pools[name])
+	x.Encrypted, x.Locked = s.Pools[name].Encryption != nil, locked != ""
 	switch x.Size, x.Free = p.Space(); {
 	case s.Pools[name].Adopting:
 		x.Free, x.Problem = 0, "its adoption is not complete"
+	case x.Locked:
+		x.Problem = locked
 	case x.Size == 0:
 		x.Problem = "it has no LUN"
 	default:
@@ -118,6 +122,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	}
 	d.Pool, d.Slab = m.describeClusterPool(s, name, p), s.Pools[name].Slab
 	d.LUNs = append(d.LUNs, m.LUNsWithProgress(name)...)
+	d.Unlock = m.UnlockMethods(name)
 	degraded := storage.Degraded(m.node.Pools.Manager(name), name)
 	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
 	all := p.Volumes()

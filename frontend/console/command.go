@@ -21,7 +21,9 @@ type command struct {
 	help  string
 	// note is shown at once when a slow command starts.
 	note string
-	run  func(context.Context, *Console, []string) (result, error)
+	// question, if any, asks for a secret before the command runs (secret.go).
+	question string
+	run      func(context.Context, *Console, []string) (result, error)
 }
 
 // arg describes an argument: its name in the usage, and its kind.

@@ -47,6 +47,7 @@ type Console struct {
 	answers answers
 	strays  strays
 	editor  editor
+	secret  *secretLine      // nil unless one is being typed
 	seen    uint64           // number of the first log entry that was not looked at
 	recent  int              // lines of the log that were shown since the last rest
 	rest    <-chan time.Time // new log lines are held back until it fires
@@ -224,6 +225,10 @@ func (k *Console) reset() {
 // prompt shows the line that is being typed, unless the keys are not Ringo's yet.
 func (k *Console) prompt() {
 	if k.strays.wait != nil {
+		return
+	}
+	if k.secret != nil {
+		k.out.raw("\r" + k.secret.question + eraseRight)
 		return
 	}
 	k.editor.draw()

@@ -27,6 +27,7 @@ var hardwareCommands = []command{
 	{name: "pool show", args: []arg{{"NAME", argPool}}, required: 1, help: "shows a pool with its LUNs, routes and degraded volumes", run: showPool},
 	{name: "pool check", args: []arg{{"NAME", argPool}, {"data", argOther}}, required: 1,
 		help: "checks a cluster pool; with data also compares the copies", note: "this may take a while\n", run: checkPool},
+	unlockCommand,
 	{name: "pool create", args: []arg{{"NAME", argPool}, {"erase", argOther}}, required: 1,
 		help: "makes the pool on its device; erase allows a device that holds data, which is destroyed", run: createPool},
 	{name: "volume list", help: "lists the volumes of all pools", run: listVolumes},

@@ -117,6 +117,10 @@ func (k *Console) promptInput(ctx context.Context, b byte) {
 	if k.strayFeed(b) || b == k.cfg.Escape {
 		return
 	}
+	if k.secret != nil {
+		k.secretInput(ctx, b)
+		return
+	}
 	line, done := k.editor.press(b)
 	k.out.raw(k.editor.flush())
 	if done {

@@ -57,6 +57,11 @@ func (k *Console) start(ctx context.Context, words []string) {
 		k.promptAfterGuest()
 		return
 	}
+	if _, answered := secretOf(ctx); c.question != "" && !answered {
+		k.secret = &secretLine{question: c.question, words: words}
+		k.prompt()
+		return
+	}
 	k.out.text(c.note)
 	ctx, cancel := context.WithCancel(ctx)
 	j := &job{line: strings.Join(words, " "), cancel: cancel, long: c.note != "", attach: attach}

@@ -31,6 +31,7 @@ func (w Writer) Pool(p *v1.PoolDetails) {
 		return
 	}
 	w.row("copies", fmt.Sprint(p.Copies))
+	w.encryption(p)
 	if w.row("slab", w.Size(p.Slab)); p.Integrity != nil {
 		w.Integrity(p.Integrity)
 	}

@@ -11,6 +11,7 @@ import (
 const poolPath = "/v1/pools/{name}"
 
 func clusterPoolRoutes(r *routes, c *control.Control) {
+	encryptionRoutes(r, c)
 	add(r, v1.RoleView, operation(http.MethodGet, poolPath, "get-pool", "Show a pool; a cluster pool with its LUNs, their routes and its degraded volumes"),
 		func(ctx context.Context, in *Named) (*body[v1.PoolDetails], error) {
 			return bodyOf(c.Pools.Get(ctx, userOf(ctx), in.Name))

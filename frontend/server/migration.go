@@ -24,8 +24,9 @@ func (s *Server) migrationRoutes(r *routes) {
 			To       string   `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
 			Pools    []string `query:"pools" maxItems:"64" doc:"as for the migration"`
 			Networks []string `query:"networks" maxItems:"64" doc:"as for the migration"`
+			Decrypt  bool     `query:"decrypt" doc:"as for the migration"`
 		}) (*body[[]string], error) {
-			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: v1.NamesOf(in.Pools...), Networks: v1.NamesOf(in.Networks...)}))
+			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: v1.NamesOf(in.Pools...), Networks: v1.NamesOf(in.Networks...), Decrypt: in.Decrypt}))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
 		func(context.Context, *struct{}) (*body[[]string], error) {

@@ -3,7 +3,7 @@
 // with the VM.
 //
 // The record is a snapshot stream with a section of schema "nvram", followed by one of schema
-// "tpm-nv" if the machine has ever had a TPM.
+// "tpm-nv" if the machine has ever had a TPM. That of a VM on an encrypted pool is sealed (sealed.go).
 //
 // Imports allowed: snapshot.
 package nvram

@@ -13,6 +13,9 @@ type sections struct{ main, tpm []byte }
 
 // split reads a stored record to its end, so that a damaged one never passes for one without a TPM.
 func split(stored []byte) (s sections, err error) {
+	if SealedWith(stored) != "" {
+		return s, errSealed
+	}
 	stream, err := snapshot.NewReader(bytes.NewReader(stored))
 	if err != nil {
 		return s, err

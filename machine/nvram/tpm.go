@@ -33,6 +33,9 @@ func decodeTPM(payload []byte) ([]byte, error) {
 // HasTPM reports whether a stored record has the state of a TPM. For a damaged record it
 // reports whether that has the name of the section.
 func HasTPM(stored []byte) bool {
+	if SealedWith(stored) != "" {
+		return stored[sealedTPM] != 0
+	}
 	if !bytes.Contains(stored, []byte(tpmSchema.Name)) {
 		return false
 	}
@@ -87,6 +90,9 @@ func splitOrZero(stored []byte) (s sections, err error) {
 
 // Size returns the bytes of a stored record that count towards MaxStored.
 func Size(stored []byte) int {
+	if SealedWith(stored) != "" {
+		return sizeOfSealed(stored)
+	}
 	if rest, err := WithTPM(stored, nil); err == nil {
 		return len(rest)
 	}
@@ -95,6 +101,9 @@ func Size(stored []byte) int {
 
 // HasFirmwareState reports whether a stored record has UEFI variables or a TPM.
 func HasFirmwareState(stored []byte) bool {
+	if SealedWith(stored) != "" {
+		return true
+	}
 	s, err := split(stored)
 	if err != nil {
 		return false

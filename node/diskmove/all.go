@@ -12,16 +12,16 @@ import (
 // StorageMove is the planned move of all volumes of a VM to one pool, one after the other. Run makes it, and Close
 // gives it up.
 type StorageMove struct {
-	manager      *Manager
-	name, pool   string
-	deleteSource bool
-	disks        []int
-	size         uint64
-	unpin        func()
+	manager    *Manager
+	name, pool string
+	options    Options // of each move, without its volume
+	disks      []int
+	size       uint64
+	unpin      func()
 }
 
-// PlanAll checks the move of each volume that is not in the pool yet.
-func (m *Manager) PlanAll(name, pool string, deleteSource bool) (*StorageMove, error) {
+// PlanAll checks the move of each volume that is not in the pool yet. o names no destination.
+func (m *Manager) PlanAll(name, pool string, o Options) (*StorageMove, error) {
 	if _, _, err := m.Pools.Volume(pool + "/"); err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (m *Manager) PlanAll(name, pool string, deleteSource bool) (*StorageMove, e
 	if err != nil {
 		return nil, err
 	}
-	s := &StorageMove{manager: m, name: name, pool: pool, deleteSource: deleteSource, unpin: unpin}
+	s := &StorageMove{manager: m, name: name, pool: pool, options: o, unpin: unpin}
 	v.ApplyPending()
 	for i, k := range v.Latest().Disks {
 		if k.Volume == "" || snapshot.PoolOf(k.Volume) == pool {
@@ -70,7 +70,9 @@ func (s *StorageMove) plan(disk int) (*Move, error) {
 	for n := 2; p.Has(name) || len(users[s.pool+"/"+name]) > 0; n++ {
 		name = fmt.Sprintf("%s-%d", usual, n)
 	}
-	return m.Plan(s.name, disk, Options{Volume: s.pool + "/" + name, DeleteSource: s.deleteSource})
+	o := s.options
+	o.Volume = s.pool + "/" + name
+	return m.Plan(s.name, disk, o)
 }
 
 // Size is the total of Run's progress.

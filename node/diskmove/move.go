@@ -38,6 +38,7 @@ type Options struct {
 	Device       string
 	Erase        bool // the LUN or device may hold data
 	DeleteSource bool // the source volume goes to the trash afterwards
+	Decrypt      bool // the disk may leave an encrypted pool for anything else
 }
 
 // Move is a move that is planned. Run makes it, and Close gives it up.
@@ -155,6 +156,9 @@ func (m *Move) create() error {
 
 // checkDestination refuses what a definition names, also that of a VM that is off.
 func (m *Move) checkDestination() error {
+	if err := m.manager.Pools.CheckStaysEncrypted(m.From.Volume, m.To.Volume); err != nil && !m.options.Decrypt {
+		return err
+	}
 	if m.To.Volume != "" {
 		exists, err := m.hasVolume(m.To.Volume, func(other, name string) bool { return other == name })
 		if exists {

@@ -102,7 +102,7 @@ func requireSnapshots(t *testing.T, n *node.Node) {
 }
 
 func moveAll(t *testing.T, n *node.Node) error {
-	m, err := n.DiskMoves.PlanAll("web", "fast", true)
+	m, err := n.DiskMoves.PlanAll("web", "fast", diskmove.Options{DeleteSource: true})
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,7 @@ const (
 	PoolAlmostFull  Kind = "pool-almost-full"  // a pool is over 85 % full
 	PoolFull        Kind = "pool-full"         // a pool is full
 	PoolUnreachable Kind = "pool-unreachable"  // a pool, or one of its LUNs or disks, cannot be used
+	PoolLocked      Kind = "pool-locked"       // the node lacks the key of an encrypted pool, or cannot store it
 	Redirected      Kind = "redirected"        // I/O to a LUN of a cluster pool goes through another node
 	MirrorDegraded  Kind = "mirror-degraded"   // a volume lacks a current copy
 	DataDamaged     Kind = "data-damaged"      // a volume has blocks without a sound copy
@@ -101,7 +102,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
+		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}

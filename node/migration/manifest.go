@@ -20,6 +20,8 @@ type manifest struct {
 	Identity  *string          `json:"identity,omitempty"`
 	Snapshots []movingSnapshot `json:"snapshots,omitempty"`
 	Volumes   []movingVolume   `json:"volumes,omitempty"`
+	// Encrypted are the destination's pools that get data of encrypted ones, and must be encrypted too.
+	Encrypted []string `json:"encrypted,omitempty"`
 }
 
 // movingSnapshot is a snapshot as it is on the destination.

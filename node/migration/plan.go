@@ -77,7 +77,9 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 			return nil, err
 		}
 	}
-	p.describeDisks()
+	if p.describeDisks(); !o.Decrypt {
+		p.describeEncryption()
+	}
 	if p.found = slices.Concat(p.found, m.describeMedia(&p.hello, p.now), p.mapper.unused()); len(p.found) > 0 {
 		return nil, migrate.PrecheckError(slices.Compact(p.found))
 	}
@@ -224,6 +226,8 @@ func (p *plan) finishHello() (err error) {
 		return nil
 	case h.Stopped:
 		h.Needs = "a stopped VM"
+	case len(m.Encrypted) > 0:
+		h.Needs = "a VM on an encrypted pool"
 	case len(m.Snapshots) > 0:
 		h.Needs = "a VM with snapshots"
 	case m.Pending != "":

@@ -63,7 +63,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 			found.add("its volumes of cluster pools cannot be handed over: %v", err)
 		}
 	}
-	return slices.Compact(slices.Concat(found, d.checkDisks(h, m, def), d.checkLater(h, m), d.checkMedia(h, def)))
+	return slices.Compact(slices.Concat(found, d.checkDisks(h, m, def), d.checkEncryption(m, def), d.checkLater(h, m), d.checkMedia(h, def)))
 }
 
 // staleTime is how long a migration waits for an earlier instance of its HA VM to go: a node that

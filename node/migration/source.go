@@ -23,6 +23,8 @@ type Options struct {
 	Check bool   // only run the precheck
 	// AllowPostCopy lets a migration that does not converge switch to post-copy.
 	AllowPostCopy bool
+	// Decrypt lets volumes and snapshots of an encrypted pool go to a plain one.
+	Decrypt bool
 	// SharesStorage says that the destination is a member of the same cluster, and can take shared disks over.
 	SharesStorage bool
 	// Pools and Networks map those of a VM without HA to the destination's.

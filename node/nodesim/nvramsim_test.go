@@ -77,9 +77,11 @@ type nvramAdmin struct {
 
 // runWithNVRAM mixes faults with the actions that move a VM or its NVRAM. They begin shortly before its
 // first move to a volume.
-func runWithNVRAM(w *world) {
+func runWithNVRAM(w *world, seed uint64) {
 	defer w.end()
-	w.build(w.randomLayout())
+	l := w.randomLayout()
+	l.unlock = encryptionOf(seed)
+	w.build(l)
 	require.NoError(w.t, w.machines[0].pool().Create("desk", mib))
 	w.protect(desk(movingVM))
 	a := &nvramAdmin{&poolAdmin{admin: &admin{world: w}}, &nvramGuest{guest: &guest{w: w, name: movingVM}}}

@@ -52,6 +52,8 @@ type layout struct {
 	memory    uint64        // of a node; 0: 64 MiB
 	latency   time.Duration // of a read or write at an array
 	released  bool          // the last node runs the released version
+
+	unlock catalog.UnlockKind // of an encrypted pool
 }
 
 // siteNames are those of the two arrays, and of the vote that decides between them.
@@ -129,7 +131,7 @@ func (w *world) build(l layout) {
 	w.makeCluster()
 	time.Sleep(3 * time.Second) // until all have announced their features
 	first := w.machines[0]
-	require.NoError(w.t, first.pools().CreatePool(w.t.Context(), poolName, l.copies()))
+	require.NoError(w.t, w.createPool(l))
 	for _, name := range luns {
 		first.addLUN(name)
 	}

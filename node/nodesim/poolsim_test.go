@@ -30,7 +30,7 @@ type poolAdmin struct {
 func runWithPool(w *world, seed uint64) {
 	defer w.end()
 	l, backsUp := w.randomLayout(), seed%6 == 1
-	if backsUp {
+	if l.unlock = encryptionOf(seed); backsUp {
 		l.memory = backupMemory
 	}
 	w.build(l)
@@ -96,7 +96,7 @@ func (a *poolAdmin) moveDisk(at *machine, volume string) error {
 	to := v1.DiskMove{Volume: volume}
 	if b := at.up.Load(); b != nil {
 		if v := b.member.VM(movingVM); v != nil && len(v.Volumes) > 0 {
-			to = v1.DiskMove{SAN: "raw/1", Erase: true, DeleteSource: true}
+			to = v1.DiskMove{SAN: "raw/1", Erase: true, DeleteSource: true, Decrypt: true}
 		}
 	}
 	return a.ask(at, http.MethodPost, "/v1/vms/"+movingVM+"/disks/0/move", to)

@@ -53,7 +53,7 @@ func TestSeeds(t *testing.T) {
 			case seed > standbySeeds:
 				runWithStandby(newRoom(t, seed, medium), seed)
 			case seed > nvramSeeds:
-				runWithNVRAM(newRoom(t, seed, medium))
+				runWithNVRAM(newRoom(t, seed, medium), seed)
 			case seed > poolSeeds:
 				runWithPool(newRoom(t, seed, medium), seed)
 			default:

@@ -70,6 +70,8 @@ type world struct {
 	image    *guest // in a world with a cluster pool, the one on a mirrored volume
 	own      *guest
 
+	recoveryKey string // of an encrypted pool
+
 	work    sync.WaitGroup // faults and actions that are under way
 	cleanup sync.WaitGroup // what ends when the world does
 	ended   atomic.Bool

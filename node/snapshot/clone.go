@@ -53,6 +53,7 @@ type CloneOptions struct {
 	Snapshot string // "": the VM as it is
 	Pool     string // of the new volumes; "": those of the originals
 	Linked   bool   // share the data of a template
+	Decrypt  bool   // volumes of an encrypted pool may go to a plain one
 }
 
 // CrashConsistent is among the Notes of a clone whose original was on, and had not frozen its file systems.

@@ -75,6 +75,9 @@ func (c *Clone) planDisk(i int) error {
 	}
 	home, name, _ := strings.Cut(k.Volume, "/")
 	in, x := cmp.Or(c.options.Pool, home), copied{from: k.Volume, readOnly: k.ReadOnly}
+	if err := c.env.Pools.CheckStaysEncrypted(k.Volume, in+"/"); err != nil && !c.options.Decrypt {
+		return err
+	}
 	shared := c.env.Pools.SlabPool(home)
 	switch {
 	case c.options.Linked && in != home:

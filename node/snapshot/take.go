@@ -154,6 +154,13 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 			t.about.Disks[i] = t.vm.Backends().DiskSize(i)
 		}
 	}
+	if in := env.Pools.EncryptedPoolOf(storage.WrittenVolumes(d)); in != "" { // the checkpoint has its memory and TPM
+		p, _, err := env.Pools.Volume(in + "/")
+		if err != nil {
+			return nil, err
+		}
+		home = &storage.NamedStore{Name: in, Store: p}
+	}
 	if all := env.Pools.Stores(); home == nil && len(all) > 0 {
 		// That of an HA VM is of more use where all nodes read it.
 		shared := slices.IndexFunc(all, func(p storage.NamedStore) bool { return t.vm.IsHA() && env.Pools.ClusterPool(p.Name) != nil })

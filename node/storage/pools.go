@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +20,7 @@ import (
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/unlock"
 	"ringo/storage/imagefile"
 	"ringo/storage/pool"
 )
@@ -28,6 +31,8 @@ type Pools struct {
 	Level func() release.Level
 	// LocalEnv is the node's part of the environment of local pools. It is set before the first use.
 	LocalEnv clusterpool.Env
+	// Vault has the stored keys of encrypted pools. It is set before the first use.
+	Vault *unlock.Vault
 
 	disks  *hostdisk.Disks
 	memory *admission.Controller
@@ -37,6 +42,8 @@ type Pools struct {
 	defining oplock.Mutex // one Draft is offered at a time
 	opening  oplock.Mutex // held while a local pool is opened or closed; protects offered
 	offered  *Draft
+
+	tangClient atomic.Pointer[func(*url.URL) *http.Client]
 
 	mu            sync.Mutex
 	all           []*Pool      // never changed, only replaced

@@ -17,6 +17,10 @@ func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 	const line = 80 // of nvram, without the base64
 	texts := len(bundle) + len(node)
 	out := make([]byte, 0, int(r.NVRAM.size())+line*len(r.NVRAM)+texts+texts/4+len(tables)+4096)
+	if r.PoolSecrets != "" {
+		out = append(strconv.AppendQuote(append(out, "pool-secrets: "...), r.PoolSecrets), '\n')
+		r.PoolSecrets = ""
+	}
 	if len(r.NVRAM) > 0 {
 		out = append(out, "nvram:\n"...)
 	}

@@ -46,6 +46,7 @@ type record struct {
 	Running     []string            `yaml:"running,omitempty"`
 	Tables      string              `yaml:"tables,omitempty"` // see sealedTables
 	Level       release.Level       `yaml:"level,omitempty"`
+	PoolSecrets string              `yaml:"pool-secrets,omitempty"` // see poolsecrets.go
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -71,6 +72,8 @@ type Store struct {
 	keys      atomic.Pointer[storedKeys]   // replaced under mu
 	transfers atomic.Pointer[[]Transfer]   // replaced under mu
 	usable    atomic.Pointer[state.Keeper] // disk, unless err is set
+
+	poolSecrets atomic.Pointer[string] // likewise; replaced under mu
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
@@ -127,7 +130,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	}
 	rotated := s.storedKeys()
 	data, err := record{
-		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram,
+		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: s.Level(),
 	}.encode(s.bundle.Config(), text, s.tables.text())
@@ -188,6 +191,7 @@ func (s *Store) read() (*record, error) {
 	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
 	s.running, s.tables.sealed = r.Running, []byte(r.Tables)
 	s.access.Store(&r.Access)
+	s.poolSecrets.Store(&r.PoolSecrets)
 	s.transfers.Store(&r.Transfers)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})
 	t, err := settings.Read([]byte(r.Node))

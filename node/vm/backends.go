@@ -169,6 +169,9 @@ func backendProblem(v *bundle.VM, list string, i int, err error) error {
 	if errors.Is(err, san.ErrUnavailable) {
 		return v.Problem(key, san.ErrUnavailable, "%s", strings.TrimPrefix(err.Error(), san.ErrUnavailable.Error()+": "))
 	}
+	if errors.Is(err, clusterpool.ErrLocked) {
+		return v.Problem(key, clusterpool.ErrLocked, "%s", strings.Replace(err.Error(), clusterpool.ErrLocked.Error()+": ", "", 1))
+	}
 	if errors.Is(err, clusterpool.ErrUnavailable) {
 		return v.Problem(key, clusterpool.ErrUnavailable, "%s", strings.Replace(err.Error(), clusterpool.ErrUnavailable.Error()+": ", "", 1))
 	}

@@ -187,8 +187,10 @@ func (s *instances) held() uint64 {
 // config store's lock.
 func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
+		last := v.Latest()
 		v.instances.next.Store(next)
 		v.applyNext()
+		v.nvram.followDisks(last)
 		v.drives.applyMedia()
 		v.applyNodeKeys()
 		v.applyTuning()

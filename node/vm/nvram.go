@@ -12,6 +12,7 @@ import (
 	"ringo/internal/oplock"
 	"ringo/machine/nvram"
 	"ringo/node/log"
+	"ringo/storage/crypt/poolkey"
 )
 
 const (
@@ -43,10 +44,12 @@ type NVRAM struct {
 	dirty   atomic.Bool // and a timer runs
 	repaid  time.Time   // when a whole burst is allowed again; it belongs to whoever has set dirty
 	problem atomic.Pointer[error]
+	key     atomic.Pointer[poolkey.Key] // nil unless it is sealed (nvramseal.go); replaced under mu
+	opener  atomic.Pointer[poolkey.Key] // of the sealed record that was read last
 
 	mu      oplock.Mutex // one write at a time; guards the fields below
 	stored  []byte
-	inDoubt bool                   // the last write has failed
+	inDoubt bool                   // the last write has failed, or had another key
 	store   func([]byte) error     // nil for an HA VM until the cluster has adopted it
 	load    func() ([]byte, error) // nil once stored is known
 }
@@ -55,7 +58,13 @@ type NVRAM struct {
 func (v *VM) NVRAM() *NVRAM { return &v.nvram }
 
 // Get returns the current content, which is empty for a VM that has none.
-func (n *NVRAM) Get() ([]byte, error) { return n.vm.machine().NVRAM().Get() }
+func (n *NVRAM) Get() ([]byte, error) {
+	content, err := n.vm.machine().NVRAM().Get()
+	if err != nil || nvram.SealedWith(content) == "" {
+		return content, err
+	}
+	return n.open(content)
+}
 
 // Attach sets where the content is stored, and the content that is stored there now. A powered-on VM
 // keeps its own content.
@@ -159,8 +168,14 @@ func (n *NVRAM) Sync() error {
 		return errNoStore
 	}
 	loadErr := n.loadStored()
+	if loadErr == nil && n.restsSealed() {
+		n.report("", nil)
+		return nil
+	}
 	content, err := n.Get()
-	err = cmp.Or(err, loadErr)
+	if err = cmp.Or(err, loadErr); err == nil {
+		err = n.chooseKey(content)
+	}
 	tooLarge := CheckNVRAM(content)
 	if err == nil && tooLarge != nil {
 		content, err = nvram.WithTPM(n.stored, content)
@@ -219,5 +234,5 @@ func (n *NVRAM) Problem() error {
 // attachLocal stores the content of a local VM in the config store.
 func (n *NVRAM) attachLocal(stored []byte) {
 	s, name := n.vm.manager.env.Config.Store(), n.vm.Name()
-	n.Attach(stored, func(content []byte) error { return s.SetNVRAM(name, content) })
+	n.Attach(stored, func(content []byte) error { return s.SetNVRAM(name, n.Sealed(content)) })
 }

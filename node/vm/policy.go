@@ -137,6 +137,8 @@ func (pol *policy) retry(why string, err error) {
 	}
 }
 
+const untilUnlocked = "until its pool is unlocked"
+
 // autostart starts a VM that has not run yet. If its SAN is down, or known to be, it retries.
 func (pol *policy) autostart(sanDown bool) error {
 	v := pol.vm
@@ -150,7 +152,9 @@ func (pol *policy) autostart(sanDown bool) error {
 			return nil
 		}
 		err := v.start()
-		if errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable) {
+		if errors.Is(err, clusterpool.ErrLocked) {
+			pol.scheduleRestart(untilUnlocked)
+		} else if errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable) {
 			pol.scheduleRestart(why)
 		}
 		return err

@@ -10,6 +10,7 @@ import (
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/storage/clusterpool"
 )
 
 // uefiMemory is enough RAM for OVMF. With 32 MiB it hangs before it shows anything.
@@ -25,10 +26,15 @@ func (v *VM) Start() error {
 	}
 	var resuming *resumption
 	err := v.request("start", func() error {
+		waited := v.state().restart != nil
 		v.fire(restartCanceled)
 		v.policy.backoff = backoff{}
 		defer func() { resuming = v.state().resuming }()
-		return v.start()
+		err := v.start()
+		if waited && errors.Is(err, clusterpool.ErrLocked) {
+			v.policy.scheduleRestart(untilUnlocked)
+		}
+		return err
 	})
 	if err != nil {
 		return err
@@ -73,7 +79,10 @@ func (v *VM) checkStart() error {
 	if l.deleted {
 		return errDeleted(v)
 	}
-	return errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v), v.manager.ha.checkReturned(v))
+	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v), v.manager.ha.checkReturned(v)); err != nil {
+		return err
+	}
+	return v.nvram.unseal()
 }
 
 // boot powers the VM on with its latest definition. The caller holds op.

@@ -6,6 +6,7 @@ import (
 	"ringo/config/settings"
 	"ringo/hv"
 	"ringo/node/network"
+	"ringo/node/storage"
 	"ringo/node/store"
 )
 
@@ -43,6 +44,9 @@ func (e *Editor) Rename(v *VM, to string, definition []byte) error {
 	name, s := v.Name(), e.VMs.env.Config.Store()
 	id := s.Identity(name)
 	nvram, err := v.nvram.Get()
+	if err == nil {
+		nvram, err = v.nvram.pools().SealNVRAM(nvram, storage.WrittenVolumes(v.Latest()))
+	}
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,10 @@ func (m *Manager) DeletePool(ctx context.Context, name string) error {
 	if p == nil {
 		return fmt.Errorf("pool %s: %w", name, catalog.ErrNotFound)
 	}
-	return m.propose(ctx, &catalog.Change{DeletePool: p})
+	if err := m.propose(ctx, &catalog.Change{DeletePool: p}); err != nil || p.Encryption == nil {
+		return err
+	}
+	return m.keys.Sync()
 }
 
 // RemoveLUN takes a LUN out of its pool, by its name there. Volumes lose the copies that they have on it.

@@ -131,7 +131,7 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if p == nil || !p.Adopting {
 		return nil, fmt.Errorf("pool %s: %w, or its adoption is complete", name, catalog.ErrNotFound)
 	}
-	key, err := m.key(name)
+	key, err := m.Key(name)
 	if err != nil {
 		return nil, err
 	}

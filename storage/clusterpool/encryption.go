@@ -19,11 +19,17 @@ var ErrLocked error = lockedError{}
 
 type lockedError struct{}
 
-func (lockedError) Error() string { return "is locked on this node" }
+func (lockedError) Error() string { return "the pool is locked" }
 func (lockedError) Unwrap() error { return ErrUnavailable }
 
 // Keys returns the keyring of the manager's pools.
 func (m *Manager) Keys() *unlock.Keyring { return m.keys }
+
+// Node is the name of this node in the catalog.
+func (m *Manager) Node() string { return m.env.Node }
+
+// ForgetKeys deletes the stored keys of a closed manager, whose node has left the cluster.
+func (m *Manager) ForgetKeys() error { return m.env.Unlock.Vault.Forget(m.env.Cluster) }
 
 // Locked reports whether a pool is encrypted, and this node lacks its key.
 func (m *Manager) Locked(pool string) bool {
@@ -31,8 +37,8 @@ func (m *Manager) Locked(pool string) bool {
 	return id != "" && m.keys.Key(id) == nil
 }
 
-// key returns that of a pool, for which it may ask the peers and the Tang servers; nil if it is not encrypted.
-func (m *Manager) key(pool string) (*poolkey.Key, error) {
+// Key returns that of a pool, for which it may ask the peers and the Tang servers; nil if it is not encrypted.
+func (m *Manager) Key(pool string) (*poolkey.Key, error) {
 	id := m.State().Pools[pool].KeyID()
 	if id == "" {
 		return nil, nil
@@ -40,7 +46,7 @@ func (m *Manager) key(pool string) (*poolkey.Key, error) {
 	if k := m.keys.Await(m.life, id); k != nil {
 		return k, nil
 	}
-	return nil, fmt.Errorf("pool %s %w", pool, ErrLocked)
+	return nil, fmt.Errorf("%w: this node lacks the key of %s", ErrLocked, pool)
 }
 
 // Encryption is what a new encrypted pool needs.
@@ -125,7 +131,7 @@ func (m *Manager) AddUnlockMethod(ctx context.Context, name string, method unloc
 	if err != nil {
 		return err
 	}
-	k, err := m.key(name)
+	k, err := m.Key(name)
 	if err != nil {
 		return err
 	}

@@ -166,10 +166,17 @@ func TestStaleCopyOfAnEncryptedVolumeIsSalvaged(t *testing.T) {
 	})
 }
 
-func TestLockedPoolIsResyncedAndCheckedButNotOpened(t *testing.T) {
+func TestLockedPoolIsResyncedAndScrubbedButNotOpened(t *testing.T) {
 	inEncrypted(t, func(v *vault) {
 		d := v.create("a", "v")
 		v.luns["y/1"].SetPower(false)
+		v.put(d, 0, 2)
+		var ciphertext []byte
+		v.luns["x/1"].OnLanding(func(c *pooltest.Command) {
+			if c.Op == block.Write && c.Length == blockSize && ciphertext == nil {
+				ciphertext = bytes.Clone(c.Head())
+			}
+		})
 		v.put(d, 0, 1)
 		require.NoError(v, d.Close())
 		time.Sleep(time.Minute)
@@ -186,6 +193,11 @@ func TestLockedPoolIsResyncedAndCheckedButNotOpened(t *testing.T) {
 		v.awaitCopies(2)
 		time.Sleep(time.Minute)
 		require.NotZero(v, v.check("b").Compared)
+		v.luns["x/1"].Corrupt(uint64(bytes.Index(v.raw("x/1"), ciphertext)), func(data []byte) { data[100] ^= 4 })
+		v.scrub("b")
+		for lun := range v.luns {
+			require.True(v, bytes.Contains(v.raw(lun), ciphertext), "the scrub has repaired %s", lun)
+		}
 
 		require.ErrorIs(v, v.nodes["a"].Unlock("p", poolkey.NewRecoveryKey()), poolkey.ErrWrong)
 		require.ErrorIs(v, v.nodes["a"].Unlock("p", "a passphrase"), poolkey.ErrMalformed)
@@ -282,5 +294,23 @@ func TestAdoptionNeedsTheRecoveryKeyBeforeItFences(t *testing.T) {
 		require.Equal(v, map[string]string{string(long): "ID"}, a.Identities)
 		next.expect(next.open("n", "v"), 0, 1)
 		require.EqualValues(v, 2, v.raw("x/1")[12], "the version, which earlier releases refuse")
+	})
+}
+
+const goldenRecoveryKey = "APGXR6V-16N5GFB-MR9Q4JB-B4HMME2-W94GD4V-3J831VW-6WT3QTS-5E3NJ77"
+
+// TestGoldenEncryptedPool adopts one LUN of a mirrored pool, with a volume and the definition of its VM.
+func TestGoldenEncryptedPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		b := newBed(t, pooltest.Config{ID: 0xc4, Open: pooltest.Storage{"x/1": goldenLUN(t, "x/1", "pool-encrypted.gz")}.Open}, "n")
+		require.NoError(t, b.nodes["n"].AdoptLUN(t.Context(), "p", clusterpool.NewLUN{Name: "x/1", RecoveryKey: goldenRecoveryKey}))
+		a, err := b.tryAdoption("p", true)
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"name: v\n": "ID"}, a.Identities)
+		d := b.open("n", "v")
+		for i, want := range []byte{1, 2, 0} {
+			b.expect(d, uint64(i)*blockSize, want)
+		}
 	})
 }

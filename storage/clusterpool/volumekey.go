@@ -19,7 +19,7 @@ func volumeKeyPurpose(id catalog.ID) string { return fmt.Sprintf("volume %016x",
 
 // newVolumeKey returns the Description.Key of a new volume.
 func (m *Manager) newVolumeKey(pool string, id catalog.ID) (string, error) {
-	k, err := m.key(pool)
+	k, err := m.Key(pool)
 	if k == nil {
 		return "", err
 	}
@@ -32,7 +32,7 @@ func (m *Manager) volumeKey(v *catalog.Volume) (*volumeKey, error) {
 	if v.Key == "" {
 		return nil, nil
 	}
-	k, err := m.key(v.Pool)
+	k, err := m.Key(v.Pool)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (m *Manager) volumeKey(v *catalog.Volume) (*volumeKey, error) {
 // checkUnlocked fails for a volume of a locked pool, before anybody takes it from its owner.
 func (m *Manager) checkUnlocked(id catalog.ID) (err error) {
 	if v := m.State().Volumes[id]; v != nil {
-		_, err = m.key(v.Pool)
+		_, err = m.Key(v.Pool)
 	}
 	return err
 }

@@ -1,14 +1,18 @@
 package tangtest
 
 import (
-	"context"
+	"bufio"
+	"bytes"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -71,26 +75,32 @@ func (s *Server) DeleteHidden() {
 func (s *Server) Listen() string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(s.t, err)
-	s.Serve(l)
+	var serving sync.WaitGroup
+	s.t.Cleanup(func() {
+		_ = l.Close()
+		serving.Wait()
+	})
+	serving.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			s.ServeConn(conn)
+		}
+	})
 	return "http://" + l.Addr().String()
 }
 
-// Serve serves a listener until that is closed, or the test ends.
-func (s *Server) Serve(l net.Listener) {
-	var all sync.WaitGroup
-	s.t.Cleanup(func() {
-		_ = l.Close()
-		all.Wait()
-	})
-	all.Go(func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			all.Go(func() {
-				defer conn.Close()
-				defer context.AfterFunc(s.t.Context(), func() { _ = conn.Close() })()
-				cmd := s.command("libexec/tangd", s.keys)
-				cmd.Stdin, cmd.Stdout = conn, conn
-				_ = cmd.Run() // the client sees what has failed
-			})
-		}
-	})
+// ServeConn answers one request, and closes the connection. The process starts when all of the request has come,
+// since a fake clock stands still while it runs.
+func (s *Server) ServeConn(conn net.Conn) {
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	var request bytes.Buffer
+	q, err := http.ReadRequest(bufio.NewReader(io.TeeReader(conn, &request)))
+	if err != nil {
+		return
+	}
+	_, _ = io.Copy(io.Discard, q.Body)
+	cmd := s.command("libexec/tangd", s.keys)
+	cmd.Stdin = &request
+	answer, _ := cmd.Output() // the client sees what has failed
+	_, _ = conn.Write(answer)
 }

@@ -63,7 +63,9 @@ func New() *cobra.Command {
 		"defined here, stopped. If a LUN is missing, repeat the command with that.\n" + lunHelp
 	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
 
-	return cli.Complete(cli.Group("pool", "create, show, change and check pools",
+	addRecoveryKeyFlag(adopt, &adoption.RecoveryKey)
+
+	group := cli.Group("pool", "create, show, change and check pools",
 		cli.Irreversible(erases, createPoolCommand(), "erase"), cli.Irreversible(erases, add, "erase"), check, scrubCommand(), setCommand(),
 		cli.Irreversible("The cluster that had the pool $1 is fenced, and loses it.", adopt),
 		cli.Irreversible("The volumes of $1 lose their copies on $2.", command("remove NAME LUN", "remove a disk or LUN from a pool; volumes lose their copies on it", cli.Exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -80,7 +82,9 @@ func New() *cobra.Command {
 					return append(line, "local", "", "")
 				}
 				return append(line, kindOf(p), p.Copies, p.DegradedVolumes)
-			}).List("list", "list the pools")), cli.Names{"NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+			}).List("list", "list the pools"))
+	group.AddCommand(encryptionCommands()...)
+	return cli.Complete(group, cli.Names{"METHOD": cli.Fixed(v1.UnlockBootDisk, v1.UnlockPeers, v1.UnlockPassphrase), "NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
 }
 
 func kindOf(p *v1.Pool) string {
@@ -101,12 +105,17 @@ func createPoolCommand() *cobra.Command {
 	create.Flags().StringVar(&device, "device", "", "the disk or partition of a plain pool that ringo.yaml does not have yet")
 	create.Flags().StringVar(&sector, "sector", "", "with --device: 512 gives volumes such sectors also on a 4Kn disk, as cloud images need (default: those of the disk)")
 	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes: 1 to 3 (default: 1 with one disk or SAN, else 2)")
-	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+	var encryption encryptionFlags
+	encryption.addTo(create)
+	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := volumecmd.CheckCopiesFlag(cmd, n.Copies); err != nil {
 			return err
 		}
 		if sector != "" && (device == "" || sector != "512" && sector != "disk") {
 			return fmt.Errorf("%w: --sector is 512 or disk, and needs --device", cli.ErrUsage)
+		}
+		if n.Encryption, err = encryption.request(cmd, c, len(args)-1); err != nil {
+			return err
 		}
 		if n.Name, n.LUNs = args[0], args[1:]; len(n.LUNs) == 0 {
 			if n.Copies != 0 {
@@ -121,6 +130,7 @@ func createPoolCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfMethods(cmd, &p)
 		return cli.Show(cmd, p, func(row func(...any)) {
 			row(fmt.Sprintf("%s: a %s pool of %s; copies of new volumes: %d", p.Name, kindOf(&p.Pool), cli.Size(p.Size), p.Copies))
 		})

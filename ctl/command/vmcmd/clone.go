@@ -53,6 +53,7 @@ func cloneCommand() *cobra.Command {
 			return err
 		}),
 	}
+	cli.AddDecryptFlag(clone, &to.Decrypt)
 	clone.Flags().BoolVar(&to.KeepTPM, "keep-tpm", false, "copy the TPM with its identity and keys (default: the clone gets a new one)")
 	clone.Flags().StringVar(&to.Pool, "pool", "", "the pool for its volumes (default: those of the originals)")
 	clone.Flags().StringVar(&to.To, "to", "", "the clone's node, as for vm migrate; --pool is then one of that node (default: the original's)")

@@ -52,6 +52,7 @@ func createCommand() *cobra.Command {
 	f.StringVar(&o.From, "from", "", "a template, a VM or VM@SNAPSHOT to clone; the other flags change the clone")
 	f.BoolVar(&o.Linked, "linked", false, "with --from TEMPLATE: share its data instead of copying it")
 	f.BoolVar(&o.KeepTPM, "keep-tpm", false, "with --from: copy the TPM with its identity and keys")
+	cli.AddDecryptFlag(c, &o.Decrypt)
 	f.Var((*cli.SizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
 	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")
 	f.Int("vcpus-max", 0, "the limit of vCPU hot-add (default: 8 or twice --vcpus, at most the node's CPUs; none for Windows)")

@@ -30,6 +30,7 @@ func moveCommand() *cobra.Command {
 	move.Flags().StringVar(&limit, "limit", "", "bandwidth limit in bytes a second while the guest runs, such as 50M (default: no limit)")
 	move.Flags().BoolVar(&m.PostCopy, "post-copy", false, "if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM")
 	move.Flags().BoolVar(&m.Check, "check", false, "only run the precheck")
+	cli.AddDecryptFlag(move, &m.Decrypt)
 	move.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if m.To == "" {
 			return fmt.Errorf("%w: --to is missing, which says where the VM goes", cli.ErrUsage)
@@ -94,13 +95,14 @@ func moveDiskCommand() *cobra.Command {
 	cmd.Flags().StringVar(&to.SAN, "to-lun", "", "a LUN, as SAN/NUMBER")
 	cmd.Flags().StringVar(&to.Device, "to-device", "", "a disk of the machine, or a partition")
 	cmd.Flags().BoolVar(&to.Erase, "erase", false, "allow a LUN or device that holds data, which is destroyed")
+	cli.AddDecryptFlag(cmd, &to.Decrypt)
 	cmd.Flags().BoolVar(&to.DeleteSource, "delete-source", false, "move the source volume to the trash afterwards")
 	cmd.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if all || pool != "" || len(args) == 1 {
-			if !all || pool == "" || len(args) > 1 || to != (v1.DiskMove{DeleteSource: to.DeleteSource}) {
+			if !all || pool == "" || len(args) > 1 || to != (v1.DiskMove{DeleteSource: to.DeleteSource, Decrypt: to.Decrypt}) {
 				return fmt.Errorf("%w: give either --all and --pool, or a disk number and one of --to, --to-lun and --to-device", cli.ErrUsage)
 			}
-			if err := cli.Await(cmd, c)(c.VMs().MoveStorage(cmd.Context(), args[0], client.Any, v1.StorageMove{Pool: pool, DeleteSource: to.DeleteSource})); err != nil {
+			if err := cli.Await(cmd, c)(c.VMs().MoveStorage(cmd.Context(), args[0], client.Any, v1.StorageMove{Pool: pool, DeleteSource: to.DeleteSource, Decrypt: to.Decrypt})); err != nil {
 				return err
 			}
 			return cli.Say(cmd, "%s: its volumes are on pool %s", args[0], cli.OneLine(pool))

@@ -132,6 +132,7 @@ func cloneVolumeCommand() *cobra.Command {
 	var to v1.VolumeClone
 	clone := &cobra.Command{Use: "clone FROM TO", Short: "copy a volume, or make a linked clone of a template", Args: cli.Exactly(2)}
 	clone.Flags().BoolVar(&to.Full, "full", false, "copy the data of a template too; a clone in another pool is always full")
+	cli.AddDecryptFlag(clone, &to.Decrypt)
 	clone.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		to.Name = args[1]
 		return cli.Await(cmd, c)(c.Volumes().Clone(cmd.Context(), args[0], to))

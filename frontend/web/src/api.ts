@@ -27,11 +27,13 @@ export type Answer<R extends Route> = Operations[R] extends {responses: infer A}
 export class Refused extends Error {
 	readonly problems: Schema["Problem"][]
 	readonly found: string // as the node has written it
+	readonly code?: string
 
 	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
 		super([body.found, body.do].flatMap(text => text ? [sentence(inPageTerms(text)).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
 		this.problems = body.problems ?? []
 		this.found = body.found ?? ""
+		this.code = body.code
 	}
 }
 

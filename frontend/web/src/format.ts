@@ -70,6 +70,7 @@ export const inPageTerms = (text: string): string => text
 	.replace(/( of a backup or an export)? with --skip-disk (\S*[^\s;.])/g, " (in a backup job: $2 under Excluded disks)")
 	.replace(/--skip-disk (\S*[^\s;.])/g, "$1 under Excluded disks")
 	.replace(/give it as --host-key/g, "enter it as Host key")
+	.replace(/give it with --thumbprint/g, "enter it as Thumbprint")
 
 const roleNames: Record<string, string> = {administer: "Administrator", own: "Owner", operate: "Operator", view: "Viewer", monitor: "Monitor"}
 export const roleName = (role = ""): string => roleNames[role] ?? role

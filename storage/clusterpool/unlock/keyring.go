@@ -28,7 +28,7 @@ const (
 // Sources are a node's means to unlock pools. The zero value has none.
 type Sources struct {
 	Vault *Vault
-	// Client returns one for a Tang server.
+	// Client returns one for a Tang server; nil while the node has no network.
 	Client func(origin *url.URL) *http.Client
 	// Members names the nodes that may have keys; nil stands for all that the catalog knows.
 	Members func() []string
@@ -40,7 +40,7 @@ type Env struct {
 	Node    string
 	Catalog uint64 // identifies the Log among those of the node
 	Log     catalog.Log
-	// Dial connects to a peer, which calls Answer. It is nil without a cluster.
+	// Dial connects to a peer, which calls Answer.
 	Dial         func(ctx context.Context, peer string) (net.Conn, error)
 	Infof, Warnf func(format string, args ...any)
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrTang says that a Tang server cannot be used.
-var ErrTang = errors.New("it cannot unlock the pool")
+var ErrTang = errors.New("cannot be used")
 
 // Method is an unlock method that an administrator asks for.
 type Method struct {
@@ -63,7 +63,7 @@ func (r *Keyring) check(m Method) error {
 			return fmt.Errorf("url: %w", err)
 		}
 		return nil
-	case m.Kind == catalog.Peers && r.env.Dial == nil:
+	case m.Kind == catalog.Peers && r.env.Node == catalog.LocalNode:
 		return errors.New("peers needs a cluster pool; a local pool has only its node")
 	case m.Kind != catalog.Peers && m.Kind != catalog.BootDisk:
 		return errors.New("want boot-disk, peers, tang or passphrase")
@@ -76,13 +76,17 @@ func (r *Keyring) check(m Method) error {
 
 func (r *Keyring) server(address string) (tang.Server, error) {
 	u, err := tang.ParseURL(address)
-	if err == nil && r.env.Client == nil {
-		err = errors.New("this node has no network")
-	}
 	if err != nil {
 		return tang.Server{}, err
 	}
-	return tang.Server{URL: u, Client: r.env.Client(u)}, nil
+	s := tang.Server{URL: u}
+	if r.env.Client != nil {
+		s.Client = r.env.Client(u)
+	}
+	if s.Client == nil {
+		return s, errors.New("this node has no network yet")
+	}
+	return s, nil
 }
 
 // bind wraps the key with a secret of the method's server, and tries to get it back.
@@ -102,7 +106,7 @@ func (r *Keyring) bind(ctx context.Context, k *poolkey.Key, m *catalog.UnlockMet
 	case errors.Is(err, tang.ErrUntrusted):
 		return fmt.Errorf("the Tang server %s: %w", m.URL, err)
 	case err != nil:
-		return fmt.Errorf("the Tang server %s: %w: %w", m.URL, ErrTang, err)
+		return fmt.Errorf("the Tang server %s %w: %w", m.URL, ErrTang, err)
 	}
 	return nil
 }
@@ -142,9 +146,9 @@ func Open(p *catalog.Pool, secret string) (*poolkey.Key, error) {
 		if k, err := poolkey.UnwrapWithPassphrase(secret, m.Wrapped, p.KeyID()); err == nil {
 			return k, nil
 		}
-		return nil, fmt.Errorf("pool %s: %w: it is neither its passphrase nor its recovery key", p.Name, poolkey.ErrWrong)
+		return nil, fmt.Errorf("%w: it is neither the passphrase nor the recovery key of pool %s", poolkey.ErrWrong, p.Name)
 	case malformed != nil:
-		return nil, fmt.Errorf("pool %s has no passphrase, and %w", p.Name, malformed)
+		return nil, malformed
 	}
-	return nil, fmt.Errorf("pool %s: %w: it is the recovery key of another", p.Name, poolkey.ErrWrong)
+	return nil, fmt.Errorf("%w: it is the recovery key of another pool than %s", poolkey.ErrWrong, p.Name)
 }

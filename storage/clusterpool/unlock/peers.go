@@ -53,9 +53,6 @@ func (r *Keyring) Answer(peer string, text json.RawMessage) (any, error) {
 
 // peerSources asks each other member. A share gives the key with this node's own, or with that of another peer.
 func (r *Keyring) peerSources(s *catalog.State, p *catalog.Pool) (all []source) {
-	if r.env.Dial == nil {
-		return nil
-	}
 	shares := &shareSet{keyID: p.KeyID()}
 	if own, _ := r.stored(p, catalog.Peers); own != nil {
 		shares.shares = [][]byte{own}

@@ -13,7 +13,7 @@ import (
 const size = 32
 
 // ErrWrong says that a recovery key, a passphrase or another key does not open something.
-var ErrWrong = errors.New("it does not open the pool")
+var ErrWrong = errors.New("the key is wrong")
 
 // Key is that of a pool. Printing or marshalling it shows no secret.
 type Key struct {

@@ -3,6 +3,7 @@ import {api, type Schema} from "../api"
 import {dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {Hint} from "../ui/parts"
+import {createPool, encryptionFields, encryptionValues} from "./encryption"
 import {eraseLabel} from "./pools"
 import {resources} from "./resources"
 import {copiesField} from "./volumes"
@@ -12,17 +13,17 @@ const noDisks = <Hint>All disks of this node are in use.</Hint>
 export async function createLocalPool(): Promise<void> {
 	const {disks} = await resources()
 	const chosen: Record<`disk ${string}`, boolean> = Object.fromEntries(disks.map(name => [`disk ${name}`, false]))
-	const values: {name: string, copies: string, erase: boolean} & typeof chosen = {name: "", copies: "", erase: false, ...chosen}
+	const values: {name: string, copies: string, erase: boolean} & typeof encryptionValues & typeof chosen = {name: "", copies: "", erase: false, ...encryptionValues, ...chosen}
 	await dialog({
 		title: "New local pool", yes: "Create", values,
 		body: f => <>
 			{f.text("name", "Name", asName)}{disks.map(name => f.check(`disk ${name}`, name))}{!disks.length && noDisks}
-			{copiesField(f, "1 with one disk, else 2")}{f.check("erase", eraseLabel)}
+			{copiesField(f, "1 with one disk, else 2")}{f.check("erase", eraseLabel)}{encryptionFields(f, false)}
 		</>,
 		submit(v) {
 			const luns = disks.filter(name => v[`disk ${name}`])
 			if (!luns.length) throw new Error("Choose at least one disk.")
-			return api("POST /v1/pools", {body: {name: v.name, luns, copies: +v.copies || undefined, erase: v.erase}})
+			return createPool({name: v.name, luns, copies: +v.copies || undefined, erase: v.erase}, v)
 		},
 	})
 }

@@ -5,6 +5,7 @@ import {editEntry, type Entry} from "../node/settings"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
+import {createPool, encryptionFields, encryptionValues} from "./encryption"
 import {resources} from "./resources"
 import {copiesField} from "./volumes"
 
@@ -30,12 +31,12 @@ export const format = ({name, device}: Pool) => dialog({
 })
 
 export const createClusterPool = () => dialog({
-	title: "New cluster pool", yes: "Create", values: {name: "", luns: "", copies: "", erase: false},
+	title: "New cluster pool", yes: "Create", values: {name: "", luns: "", copies: "", erase: false, ...encryptionValues},
 	body: f => <>
 		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, placeholder: "array/1 node2:sdb", help: `With spaces between them. Each is ${lunHelp}`})}
-		{copiesField(f, "1 with one SAN, else 2")}{f.check("erase", eraseLabel)}
+		{copiesField(f, "1 with one SAN, else 2")}{f.check("erase", eraseLabel)}{encryptionFields(f, true)}
 	</>,
-	submit: v => api("POST /v1/pools", {body: {...v, luns: words(v.luns), copies: +v.copies || undefined}}),
+	submit: v => createPool({name: v.name, luns: words(v.luns), copies: +v.copies || undefined, erase: v.erase}, v),
 })
 
 async function report(title: string, task: Schema["Task"]): Promise<void> {
@@ -43,12 +44,13 @@ async function report(title: string, task: Schema["Task"]): Promise<void> {
 }
 
 export const adoptPool = () => dialog({
-	title: "Adopt a pool", yes: "Adopt", values: {name: "", luns: "", force: false},
+	title: "Adopt a pool", yes: "Adopt", values: {name: "", luns: "", force: false, key: ""},
 	body: f => <>
 		<p>This takes over the pool of a cluster that is gone, with its volumes and HA VMs, or the local pool of a reinstalled node.</p>
 		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A local pool has DISK.`})}{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
+		{f.text("key", "Recovery key", {type: "password", autocomplete: "off", help: "Only for an encrypted pool."})}
 	</>,
-	submit: async ({name, luns, force}) => void report(`Adoption of ${name}`, await api("POST /v1/pools/{name}/adopt", {name, body: {luns: words(luns), force}})),
+	submit: async ({name, luns, force, key}) => void report(`Adoption of ${name}`, await api("POST /v1/pools/{name}/adopt", {name, body: {luns: words(luns), force, "recovery-key": key || undefined}})),
 })
 
 export const checkPool = ({name}: Pool) => dialog({

@@ -7,6 +7,7 @@ import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
 import {errors, latency, PoolDisks, SMART} from "./disks"
+import {addUnlock, UnlockMethods, unlockPool} from "./encryption"
 import {Volumes} from "./groups"
 import {editIntegrity, Integrity} from "./integrity"
 import {addDisk, createLocalPool} from "./local"
@@ -33,7 +34,9 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 				{!p.problem && <><Admin run={() => createVolume(p)}>New volume</Admin><Admin run={() => uploadImage(p)}>Upload an image</Admin></>}
 				{p.cluster ? <Admin run={() => addLUN(p)}>Add a LUN</Admin> : p.copies ? <Admin run={() => addDisk(p)}>Add a disk</Admin>
 					: p.problem && p.device && <Admin run={() => format(p)}>Format</Admin>}
+				{p.locked && <Admin run={() => unlockPool(p)}>Unlock</Admin>}
 				<Menu label="More">
+					{p.encrypted && !p.locked && <Admin run={() => addUnlock(p)}>Add an unlock method</Admin>}
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
 					{!!p.copies && <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => editIntegrity(p)}>Checksums and scrubs</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>}
 					{!p.cluster && <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.", "Detach")}>Detach the pool</Admin>}
@@ -47,6 +50,7 @@ function PoolSection({pool: p, volumes, usable, ...shown}: {pool: Pool, volumes?
 		{p.warning && <p class="wrong">The pool is {p.warning}.</p>}
 		<Integrity pool={p}/>
 		{"luns" in p && <><PoolDisks pool={p}/>{p.cluster && <RouteMatrix pool={p}/>}<DegradedVolumes pool={p}/></>}
+		{"luns" in p && p.encrypted && <UnlockMethods pool={p}/>}
 		{!p.problem && own && <Volumes pool={p} volumes={own} pools={usable} {...shown}/>}
 	</section>
 }

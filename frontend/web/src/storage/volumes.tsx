@@ -6,6 +6,7 @@ import {dialog, inform, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Facts, Hint} from "../ui/parts"
+import {decrypting} from "./encryption"
 import {volumeName} from "./images"
 import {isos} from "./resources"
 import {Copy} from "./routes"
@@ -95,7 +96,7 @@ const clone = (v: Volume, pools: string[]) => dialog({
 		{v.template && <><Hint>In its own pool it gets a linked clone, which takes no time and no space.</Hint>{f.check("full", "Copy all data instead")}</>}
 	</>,
 	async submit({pool, name, full}) {
-		await api("POST /v1/volumes/{pool}/{volume}/clone", {...inPool(v.name), body: {name: `${pool}/${name}`, full}})
+		await decrypting(decrypt => api("POST /v1/volumes/{pool}/{volume}/clone", {...inPool(v.name), body: {name: `${pool}/${name}`, full, decrypt}}))
 		say(`${pool}/${name} is being made.`)
 	},
 })

@@ -2,6 +2,7 @@
 import {any, api, finished, hasStatus, type Schema} from "../api"
 import {to} from "../format"
 import {changed, isOn, latest, may, poll} from "../state"
+import {decrypting} from "../storage/encryption"
 import {resources} from "../storage/resources"
 import {ask, dialog, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
@@ -36,7 +37,7 @@ export async function clone(vm: VM, snapshot?: string) {
 		</>,
 		async submit({name, keepTPM, mode, pool, node}) {
 			const body = {name, snapshot, to: node || undefined, "keep-tpm": keepTPM || undefined, ...mode === "linked" ? {linked: true} : {pool: pool || undefined}}
-			await api("POST /v1/vms/{name}/clone", {name: vm.name, body, version: any})
+			await decrypting(decrypt => api("POST /v1/vms/{name}/clone", {name: vm.name, body: {...body, decrypt}, version: any}))
 			say(`${name} is being made.`)
 		},
 	})

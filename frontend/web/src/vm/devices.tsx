@@ -2,6 +2,7 @@
 import {any, api, hasStatus, inPool, type Schema} from "../api"
 import {GiB, join, MiB, size} from "../format"
 import {changed, isOn, latest} from "../state"
+import {decrypting} from "../storage/encryption"
 import {volumeName} from "../storage/images"
 import {isos, resources, type Resources} from "../storage/resources"
 import {upload} from "../storage/upload"
@@ -103,7 +104,7 @@ export async function moveDisk(vm: VM, d: Disk, disk: number) {
 		</>,
 		async submit(v) {
 			const to = v.kind === "volume" ? {volume: `${v.pool}/${v.volume}`} : {[v.kind]: v.target, erase: v.erase}
-			await api("POST /v1/vms/{name}/disks/{disk}/move", {name: vm.name, disk, version: any, body: {...to, "delete-source": v.trash}})
+			await decrypting(decrypt => api("POST /v1/vms/{name}/disks/{disk}/move", {name: vm.name, disk, version: any, body: {...to, "delete-source": v.trash, decrypt}}))
 			say(`Disk ${disk} of ${vm.name} is being moved.`)
 		},
 	})

@@ -3,6 +3,7 @@ import {any, api, finished, type Schema} from "../api"
 import {send} from "../cluster/moves"
 import {size} from "../format"
 import {isOn, latest, state} from "../state"
+import {decrypting} from "../storage/encryption"
 import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
@@ -14,7 +15,7 @@ interface Placed {name: string, node?: string}
 // Values has, for each pool and network of the VM, its name on the target node.
 interface Values {
 	to: string
-	postCopy: boolean
+	postCopy: boolean, decrypt: boolean
 	[mapped: `${"pool" | "network"} ${string}`]: string
 }
 
@@ -41,7 +42,7 @@ function mappings(v: Values, sources: Sources) {
 		const changed = sources[kind].map(from => [from, v[`${kind} ${from}`]!.trim()]).filter(([from, to]) => to !== from)
 		return changed.length ? changed.map(pair => pair.join("=")) : undefined
 	}
-	return {pools: of("pool"), networks: of("network")}
+	return {pools: of("pool"), networks: of("network"), decrypt: v.decrypt || undefined}
 }
 
 // Targets offers the pools and networks of a member.
@@ -54,7 +55,7 @@ function Targets({f, sources}: {f: Form<Values>, sources: Sources}) {
 	</>
 }
 
-function Precheck({vm, query}: {vm: Placed, query: {to: string, pools?: string[], networks?: string[]}}) {
+function Precheck({vm, query}: {vm: Placed, query: {to: string, pools?: string[], networks?: string[], decrypt?: boolean}}) {
 	const key = JSON.stringify(query)
 	const {data} = useLoad(async () => ({key, found: await api("GET /v1/vms/{name}/obstacles", {...vm, query}).catch((e: Error) => [e.message])}), [key])
 	if (data?.key !== key) return <Hint>Checking compatibility…</Hint>
@@ -72,7 +73,7 @@ export async function migrate({name, node}: Placed) {
 		pool: poolsOf(...definitions).filter(name => !pools.some(p => p.name === name && p.cluster)),
 		network: unique(definitions.flatMap(d => d.nics ?? []).map(n => n.network)),
 	}
-	const values: Values = {to: others[0]?.[0] ?? localStorage.getItem("moved to") ?? "", postCopy: false}
+	const values: Values = {to: others[0]?.[0] ?? localStorage.getItem("moved to") ?? "", postCopy: false, decrypt: false}
 	for (const kind of ["pool", "network"] as const) for (const from of sources[kind]) values[`${kind} ${from}`] = from
 	return dialog({
 		title: `Migrate ${name} to another node`, yes: "Migrate", values,
@@ -82,6 +83,7 @@ export async function migrate({name, node}: Placed) {
 				{sources.pool.map(p => f.text(`pool ${p}`, `Target storage for ${p}`, {required: true}))}
 				{sources.network.map(n => f.text(`network ${n}`, `Target network for ${n}`, {required: true}))}
 			</>}
+			{pools.some(p => p.encrypted && sources.pool.includes(p.name)) && f.check("decrypt", "Allow target storage that is not encrypted")}
 			{running && f.check("postCopy", "Use post-copy if the migration does not converge; the VM then crashes if either node fails")}
 			<Hint>{running ? "The VM keeps running." : "The VM stays off."}{!vm.protected && " Its definition, its local volumes and its snapshots go with it."}</Hint>
 			{running && behindNAT && <Hint>A NAT network belongs to one node: the VM's connections through it end, and it no longer reaches the VMs that stay.</Hint>}
@@ -109,7 +111,7 @@ export async function moveStorage(vm: Schema["VM"]) {
 			<Hint>All its volumes move, with their snapshots.{isOn(vm) && " The VM keeps running."}</Hint>
 		</>,
 		async submit({pool, trash}) {
-			await api("POST /v1/vms/{name}/move-storage", {name: vm.name, version: any, body: {pool, "delete-source": trash}})
+			await decrypting(decrypt => api("POST /v1/vms/{name}/move-storage", {name: vm.name, version: any, body: {pool, "delete-source": trash, decrypt}}))
 			say(`The storage of ${vm.name} is being moved to ${pool}.`)
 		},
 	})

@@ -1,0 +1,159 @@
+package pools
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/users"
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/unlock"
+	"ringo/storage/crypt/poolkey"
+)
+
+const (
+	// spreadTimeout is how long Unlock waits until the other nodes have the key, and spreadPoll how often it asks.
+	spreadTimeout = 8 * time.Second
+	spreadPoll    = 250 * time.Millisecond
+)
+
+// NewRecoveryKey returns a random one.
+func (p *Manager) NewRecoveryKey() v1.PoolRecoveryKey {
+	return v1.PoolRecoveryKey{RecoveryKey: poolkey.NewRecoveryKey()}
+}
+
+func methodOf(m v1.UnlockMethod) unlock.Method {
+	return unlock.Method{Kind: catalog.UnlockKind(m.Kind), URL: m.URL, Thumbprint: strings.TrimSpace(m.Thumbprint), Passphrase: m.Passphrase}
+}
+
+// createPool enters a pool without LUNs, which is encrypted unless e is nil.
+func createPool(ctx context.Context, m *clusterpool.Manager, name string, copies int, e *v1.NewEncryption) error {
+	if e == nil {
+		return m.CreatePool(ctx, name, copies)
+	}
+	options := clusterpool.Encryption{RecoveryKey: e.RecoveryKey}
+	for _, method := range e.Unlock {
+		options.Methods = append(options.Methods, methodOf(method))
+	}
+	return m.CreateEncryptedPool(ctx, name, copies, options)
+}
+
+// Unlock unlocks a pool on this node, and waits until the others have got the key from it.
+func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string) (done v1.Applied, err error) {
+	m, err := p.existing(name)
+	if err == nil {
+		err = p.Volumes.Unlock(name, secret)
+	}
+	if err != nil || m != p.Node.Pools.Cluster() {
+		return done, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
+	defer cancel()
+	nodes := p.Nodes()
+	warnings := make([]string, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() {
+			if !n.Self && (n.Silent || !p.awaitUnlocked(ctx, u, n.Name, name)) {
+				warnings[i] = fmt.Sprintf("node %s does not have the key yet; it gets it from any node that has", n.Name)
+			}
+		})
+	}
+	all.Wait()
+	return v1.Applied{Warnings: slices.DeleteFunc(warnings, func(text string) bool { return text == "" })}, nil
+}
+
+func (p *Manager) awaitUnlocked(ctx context.Context, u users.User, node, pool string) bool {
+	for {
+		pools, _ := p.Cluster.Peers.API(u, node).Pools(ctx) // it is asked again
+		if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == pool && !x.Locked }) {
+			return true
+		}
+		if !wait.Sleep(ctx, spreadPoll) {
+			return false
+		}
+	}
+}
+
+// AddUnlock gives a pool an unlock method.
+func (p *Manager) AddUnlock(ctx context.Context, name string, method v1.UnlockMethod) (done v1.Applied, err error) {
+	m, err := p.existing(name)
+	if err == nil {
+		err = m.AddUnlockMethod(ctx, name, methodOf(method))
+	}
+	for _, x := range p.Volumes.UnlockMethods(name) {
+		if err == nil && x.Kind == method.Kind && x.Warning != "" {
+			done.Warnings = append(done.Warnings, x.Name()+": "+x.Warning)
+		}
+	}
+	return done, err
+}
+
+// RemoveUnlock removes an unlock method by its name.
+func (p *Manager) RemoveUnlock(ctx context.Context, name, method string) (done v1.Applied, err error) {
+	m, err := p.existing(name)
+	if err == nil {
+		err = m.RemoveUnlockMethod(ctx, name, method)
+	}
+	if err != nil {
+		return done, err
+	}
+	if len(p.Volumes.UnlockMethods(name)) == 0 {
+		done.Warnings = append(done.Warnings, onlyRecoveryKey(name))
+	}
+	if m == p.Node.Pools.Cluster() && (method == v1.UnlockBootDisk || method == v1.UnlockPeers) {
+		for _, n := range p.Nodes() {
+			if n.Silent {
+				done.Warnings = append(done.Warnings, fmt.Sprintf("node %s does not answer, and keeps what it has stored until it is back", n.Name))
+			}
+		}
+	}
+	return done, nil
+}
+
+func onlyRecoveryKey(pool string) string {
+	return fmt.Sprintf("only its recovery key unlocks pool %s after a power failure; see ringoctl pool add-unlock", pool)
+}
+
+// unlockAdopted unlocks a pool that is being adopted, or has been. The recovery key may be empty.
+func unlockAdopted(m *clusterpool.Manager, name, recoveryKey string) error {
+	if recoveryKey == "" {
+		return nil
+	}
+	return m.Unlock(name, recoveryKey)
+}
+
+// adoptionWarnings says what an adopted pool needs before its VMs start by themselves.
+func (p *Manager) adoptionWarnings(name string) []string {
+	switch {
+	case p.Node.Pools.CheckUnlocked(name) != nil:
+		return []string{"it is encrypted and locked; unlock it with ringoctl pool unlock " + name}
+	case p.Node.Pools.Encrypted(name) && len(p.Volumes.UnlockMethods(name)) == 0:
+		return []string{onlyRecoveryKey(name)}
+	}
+	return nil
+}
+
+// checkKeyUnused refuses to delete a pool whose key a VM still needs, although it has no volume there.
+func (p *Manager) checkKeyUnused(m *clusterpool.Manager, name string) error {
+	id := m.State().Pools[name].KeyID()
+	if id == "" || len(m.Pool(name).Volumes()) > 0 {
+		return nil
+	}
+	vms := p.Node.VMs.SealedWith(id)
+	if member, err := p.Cluster.Membership(); err == nil && m == p.Node.Pools.Cluster() {
+		vms = append(vms, member.SealedWith(id)...)
+	}
+	if len(vms) == 0 {
+		return nil
+	}
+	return fault.New(fault.Conflict, fmt.Sprintf("the UEFI variables and TPM of VM %s are still encrypted with the key of pool %s", vms[0], name),
+		"start that VM once while the pool is unlocked, or delete the VM")
+}

@@ -1,0 +1,182 @@
+package storage
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/machine/nvram"
+	"ringo/node/health"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/unlock"
+	"ringo/storage/crypt/poolkey"
+)
+
+// ErrDecrypts says that data would leave its encryption without the user's consent.
+var ErrDecrypts = errcode.Decrypts.New("the data would be stored in plaintext", "choose an encrypted pool, or allow it with --decrypt")
+
+// SetTangClient gives the pools their way to Tang servers, once the node has a network.
+func (s *Pools) SetTangClient(f func(origin *url.URL) *http.Client) { s.tangClient.Store(&f) }
+
+// UnlockSources returns clusterpool.Env.Unlock.
+func (s *Pools) UnlockSources() unlock.Sources {
+	return unlock.Sources{Vault: s.Vault, Client: func(origin *url.URL) *http.Client {
+		if f := s.tangClient.Load(); f != nil {
+			return (*f)(origin)
+		}
+		return nil
+	}}
+}
+
+// keyID returns that of a pool, by its name or a volume's POOL/NAME; empty unless it is known to be encrypted.
+func (s *Pools) keyID(pool string) string {
+	name, _, _ := strings.Cut(pool, "/")
+	if m := s.Manager(name); m != nil {
+		return m.State().Pools[name].KeyID()
+	}
+	return ""
+}
+
+// Encrypted reports whether a pool is, by its name or a volume's POOL/NAME.
+func (s *Pools) Encrypted(pool string) bool { return s.keyID(pool) != "" }
+
+// CheckUnlocked fails for a locked pool, by its name or a volume's POOL/NAME.
+func (s *Pools) CheckUnlocked(pool string) (err error) {
+	name, _, _ := strings.Cut(pool, "/")
+	if m := s.Manager(name); m != nil {
+		_, err = m.Key(name)
+	}
+	return err
+}
+
+// CheckStaysEncrypted refuses a copy from an encrypted pool to a volume of a plain one, or to a LUN or a device,
+// for which to is empty.
+func (s *Pools) CheckStaysEncrypted(from, to string) error {
+	if !s.Encrypted(from) || s.Encrypted(to) {
+		return nil
+	}
+	if _, _, err := s.Volume(to); to != "" && err != nil {
+		return err
+	}
+	return fmt.Errorf("%s is encrypted, and the destination is not: %w", from, ErrDecrypts)
+}
+
+// WrittenVolumes returns those that any of some definitions writes to.
+func WrittenVolumes(definitions ...*bundle.VM) (volumes []string) {
+	for _, d := range definitions {
+		for _, k := range d.Disks {
+			if k.Volume != "" && !k.ReadOnly {
+				volumes = append(volumes, k.Volume)
+			}
+		}
+	}
+	return volumes
+}
+
+// EncryptedPoolOf names the first encrypted pool of some volumes; empty if they have none.
+func (s *Pools) EncryptedPoolOf(volumes []string) (name string) {
+	if i := slices.IndexFunc(volumes, s.Encrypted); i >= 0 {
+		name, _, _ = strings.Cut(volumes[i], "/")
+	}
+	return name
+}
+
+// NVRAMKeyID returns the key for the NVRAM of a VM that writes to some volumes; empty for none. While the pool of
+// one is unknown, as after a start, the last key stays.
+func (s *Pools) NVRAMKeyID(volumes []string, last string) string {
+	if name := s.EncryptedPoolOf(volumes); name != "" {
+		return s.keyID(name)
+	}
+	for _, v := range volumes {
+		name, _, _ := strings.Cut(v, "/")
+		if s.Manager(name) == nil && !slices.ContainsFunc(s.List(), func(p *Pool) bool { return p.Name == name }) {
+			return last
+		}
+	}
+	return ""
+}
+
+// Key returns that with an ID, or an error that wraps clusterpool.ErrLocked.
+func (s *Pools) Key(id string) (*poolkey.Key, error) {
+	for _, m := range s.Managers() {
+		if k := m.Keys().Key(id); k != nil {
+			return k, nil
+		}
+	}
+	for _, m := range s.Managers() {
+		for name, p := range m.State().Pools {
+			if p.KeyID() == id {
+				return m.Key(name)
+			}
+		}
+	}
+	return nil, fmt.Errorf("%w, or missing", clusterpool.ErrLocked)
+}
+
+// NVRAMKey returns the key of a sealed record.
+func (s *Pools) NVRAMKey(sealed []byte) (*poolkey.Key, error) {
+	k, err := s.Key(nvram.SealedWith(sealed))
+	if err != nil {
+		return nil, fmt.Errorf("its UEFI variables and TPM are encrypted, and %w", err)
+	}
+	return k, nil
+}
+
+// OpenNVRAM returns a stored record in plaintext.
+func (s *Pools) OpenNVRAM(stored []byte) ([]byte, error) {
+	if nvram.SealedWith(stored) == "" {
+		return stored, nil
+	}
+	k, err := s.NVRAMKey(stored)
+	if err != nil {
+		return nil, err
+	}
+	return nvram.Open(stored, k)
+}
+
+// SealNVRAM returns a record as it is stored outside a pool, for a VM that writes to some volumes.
+func (s *Pools) SealNVRAM(content []byte, volumes []string) ([]byte, error) {
+	id := s.NVRAMKeyID(volumes, "")
+	if id == "" || !nvram.NeedsSeal(content) {
+		return content, nil
+	}
+	k, err := s.Key(id)
+	if err != nil {
+		return nil, err
+	}
+	return nvram.Seal(content, k), nil
+}
+
+// WhyLocked is the problem of a locked pool; empty for any other.
+func WhyLocked(m *clusterpool.Manager, p *catalog.Pool) string {
+	if m == nil || p.KeyID() == "" || m.Keys().Key(p.KeyID()) != nil {
+		return ""
+	}
+	if why := m.Keys().WhyLocked(p.KeyID()); why != "" {
+		return "it is locked: " + why
+	}
+	return "it is locked"
+}
+
+// EncryptionProblems lists the locked pools, and the unlock methods that would not work on this node.
+func (s *Pools) EncryptionProblems() (all []health.Problem) {
+	for _, m := range s.Managers() {
+		state := m.State()
+		for _, name := range slices.Sorted(maps.Keys(state.Pools)) {
+			// A first attempt is no problem yet, and the reasons would change the text too often.
+			if m.Locked(name) && m.Keys().WhyLocked(state.Pools[name].KeyID()) != "" {
+				all = append(all, health.Criticalf(health.PoolLocked, "pool "+name, "the encrypted pool %s is locked, so its VMs cannot start; see ringoctl pool show %[1]s, or unlock it with ringoctl pool unlock %[1]s", name))
+			}
+		}
+		if err := m.Keys().StoreError(); err != nil {
+			all = append(all, health.Warningf(health.PoolLocked, "", "encrypted pools may stay locked after a restart: %v", err))
+		}
+	}
+	return slices.Compact(all)
+}
