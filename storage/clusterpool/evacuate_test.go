@@ -358,6 +358,8 @@ func TestReadsAvoidASlowDiskUntilItRecovers(t *testing.T) {
 func TestLUNIsRemovedAfterAVolumeHasLeftIt(t *testing.T) {
 	inLifeBed(t, 1, []string{"x/1"}, []string{"x/2"}, func(b *bed) {
 		const size = 2 * lunSize
+		// Only without checksums do flushes reach the LUNs.
+		require.NoError(b, b.nodes["a"].SetIntegrity(b.Context(), catalog.SetIntegrity{Pool: "p", NoChecksums: new(true)}))
 		require.NoError(b, b.pool("a").Create("v", size))
 		require.NoError(b, b.pool("a").Create("w", size))
 		d := b.open("a", "v")
@@ -376,7 +378,7 @@ func TestLUNIsRemovedAfterAVolumeHasLeftIt(t *testing.T) {
 		require.NoError(b, b.pool("a").Delete("w"))
 		require.NoError(b, b.nodes["a"].RemoveLUN(b.Context(), "p", "x/2"))
 		time.Sleep(time.Minute)
-		b.put(d, 0, 2)
+		require.NoError(b, block.WriteAt(d, filled(2), 0))
 		require.NoError(b, block.Sync(d))
 	})
 }

@@ -57,6 +57,7 @@ func (w *world) spoilUnwritten(*machine, string) {
 // follow, since the other leg has to stay.
 func (w *world) damageMetadata() {
 	time.Sleep(35 * time.Second) // for the last late proposals, which may remove a leg
+	w.awaitNoSlowLUN()
 	w.await("a healed pool", func() bool { return w.healed(false) })
 	s := w.cluster.Log.State()
 	for _, v := range s.VolumesOf(poolName) {

@@ -35,6 +35,15 @@ func (w *world) slowDown(_ *machine, lun string) {
 	w.faults.mends = append(w.faults.mends, func() { delete(w.disks.delays, lun) })
 }
 
+// awaitNoSlowLUN requires that the nodes notice the recovery. Until then they read no metadata there.
+func (w *world) awaitNoSlowLUN() {
+	w.await("a recovery of the slow LUNs", func() bool {
+		return !slices.ContainsFunc(w.cluster.Log.State().LUNsOf(poolName), func(l *catalog.LUN) bool {
+			return slices.ContainsFunc(w.cluster.machines, func(m *machine) bool { return m.node.Route(l.ID).Latency.Slow })
+		})
+	})
+}
+
 // administer runs a command on a machine, which may refuse it. A power cut may come during its work.
 func (w *world) administer(m *machine, what string, f func(context.Context, *pooltest.Node) error) {
 	n := m.node

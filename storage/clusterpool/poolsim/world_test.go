@@ -292,6 +292,7 @@ func (m *machine) expired() bool { return time.Since(m.seen) > lease }
 // adopt gives the pool to a new cluster. The old one may still run its guests.
 func (w *world) adopt(ctx context.Context) {
 	old, nodes := w.cluster, []string{"f", "g"}
+	w.sites["f"], w.sites["g"] = "east", "west"
 	if slices.ContainsFunc(w.names, isDisk) {
 		nodes = nil
 		for _, m := range old.machines {

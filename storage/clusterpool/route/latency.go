@@ -18,6 +18,8 @@ func (r *Router) Slow() bool { return r.slow.Load() }
 // measure judges the latency of the LUN until the router ends.
 func (r *Router) measure() {
 	var l block.LatencyMonitor
+	_, lun := r.lun()
+	far := lun.Site != "" && r.env.Site != "" && lun.Site != r.env.Site // the distance is no fault; the nodes of its site judge it
 	probes := prober{router: r, done: make(chan struct{}, 1)}
 	probes.done <- struct{}{}
 	for probing := false; wait.Sleep(r.life, block.LatencyInterval); {
@@ -26,6 +28,7 @@ func (r *Router) measure() {
 		r.queue.mu.Unlock()
 		others := counters.Requests > l.Requests+1
 		l.Update(counters)
+		l.Slow = l.Slow && !far
 		r.mu.Lock()
 		r.latency = l
 		r.mu.Unlock()

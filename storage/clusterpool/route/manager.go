@@ -13,9 +13,9 @@ import (
 
 // Env is what routes need of their node.
 type Env struct {
-	Node    string
-	Cluster uint64
-	Log     catalog.Log
+	Node, Site string
+	Cluster    uint64
+	Log        catalog.Log
 	// Open connects to a LUN of a SAN, or opens one of this node's disks (Local).
 	Open func(ctx context.Context, l *catalog.LUN) (r block.Registry, free func() error, err error)
 	// Verify says why a disk is not this LUN of this cluster.
