@@ -43,6 +43,8 @@ func runWithPool(w *world, seed uint64) {
 		w.inTurn(a.shutDownCluster, a.recover, a.awaitWhole)
 	case backsUp:
 		w.inTurn(a.backUpThroughFaults, a.recover, a.awaitWhole)
+	default:
+		w.inTurn(a.decay)
 	}
 	w.inTurn(a.check)
 }

@@ -86,6 +86,7 @@ function row(p: Pool, l: LUN) {
 	return [
 		l.name, l.size ? <State lun={l}/> : "is being added", !!l.size && `${size(l.free)} of ${size(l.size)}`,
 		latency({latency: Math.max(0, ...direct.map(io => io.latency)), slow: direct.some(io => io.slow)}), errors(direct.reduce((sum, io) => sum + io.errors, 0)),
+		errors((l["checksum-errors"] ?? 0) + (l["read-errors"] ?? 0)),
 		<Buttons>
 			{l.state && <>
 				{l.state === "active" && unreachable(l) && !!l.size && <Admin label={`Rebuild the copies of ${l.name}`} run={() => rebuild(p)}>Rebuild now</Admin>}
@@ -99,6 +100,6 @@ function row(p: Pool, l: LUN) {
 }
 
 export const PoolDisks = ({pool: p}: {pool: Pool}) => p.luns.length ? <>
-	<Table head={[p.cluster ? "Disk or LUN" : "Disk", "State", "Free", "Latency", "Errors", ""]} rows={p.luns.map(l => row(p, l))}/>
+	<Table head={[p.cluster ? "Disk or LUN" : "Disk", "State", "Free", "Latency", "Errors", "Damaged blocks", ""]} rows={p.luns.map(l => row(p, l))}/>
 	{p.luns.map(l => l.evacuation?.obstacle && <p class="wrong">The copies on {l.name} wait: {l.evacuation.obstacle}.</p>)}
 </> : null
