@@ -28,6 +28,7 @@ type Guest struct {
 
 	refusedAt   time.Time // when hot-add last found no backing; the balancer alone uses it
 	evictedIdle bool      // its last eviction took no pages in use; the reclaimer alone uses it
+	lastTurn    time.Time // when the reclaimer last made room within its reservation
 
 	steering sync.Mutex // makes reading the machine and setting its targets one step
 

@@ -3,7 +3,6 @@ package overcommit
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -152,12 +151,14 @@ func (r *round) run() {
 		}
 	}
 	// If the pool has nothing to give, a VM with swap makes room within its own reservation.
-	// Swap has buffers for a few at a time, so none comes first.
+	// Swap has buffers for a few at a time, so the VMs take turns.
 	if r.taken > 0 || r.writing() > 0 {
 		return
 	}
-	for _, i := range rand.Perm(len(r.guests)) {
-		if g := r.guests[i]; g.account.starving.Load() && !r.swap.busy() {
+	slices.SortStableFunc(r.guests, func(a, b *Guest) int { return a.lastTurn.Compare(b.lastTurn) })
+	for _, g := range r.guests {
+		if g.account.starving.Load() && !r.swap.busy() {
+			g.lastTurn = time.Now()
 			r.evictOldest(g)
 		}
 	}

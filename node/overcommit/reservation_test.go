@@ -83,7 +83,7 @@ func TestVMsPageWithinTheirReservationsSideBySide(t *testing.T) {
 		second.use(4*mibs + pageSize)
 		evicted := first.Status().Evicted
 		<-done
-		require.Less(t, int(evicted), 8*mibs)
+		require.Less(t, int(evicted), 4*mibs, "the second has had its turn")
 	})
 }
 
