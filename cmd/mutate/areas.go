@@ -159,5 +159,5 @@ var areas = []area{
 		"storage/clusterpool/adopt.go unlock",
 		"storage/clusterpool/unlock/stored.go Sync valueFor",
 		"storage/clusterpool/unlock/peers.go Answer",
-	}, []string{"storage/crypt", "storage/crypt/tang", "storage/clusterpool"}},
+	}, []string{"storage/crypt", "storage/crypt/tang", "storage/clusterpool/unlock", "storage/clusterpool"}},
 }

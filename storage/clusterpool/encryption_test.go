@@ -166,7 +166,7 @@ func TestStaleCopyOfAnEncryptedVolumeIsSalvaged(t *testing.T) {
 	})
 }
 
-func TestLockedPoolIsResyncedAndScrubbedButNotOpened(t *testing.T) {
+func TestLockedPoolIsRepairedAndEvacuatedButNotOpened(t *testing.T) {
 	inEncrypted(t, func(v *vault) {
 		d := v.create("a", "v")
 		v.luns["y/1"].SetPower(false)
@@ -199,13 +199,19 @@ func TestLockedPoolIsResyncedAndScrubbedButNotOpened(t *testing.T) {
 			require.True(v, bytes.Contains(v.raw(lun), ciphertext), "the scrub has repaired %s", lun)
 		}
 
+		v.luns["z/1"] = pooltest.NewLUN(pooltest.Standard, "z/1", lunSize)
+		v.setRules("z/1")
+		v.addSpare("z/1")
+		require.NoError(v, v.nodes["a"].Evacuate(v.Context(), "p", "x/1"))
+		v.await("the evacuation", 5*time.Minute, func() bool { return v.volume("v").HasCurrentLegIn("SAN z") && len(v.volume("v").Legs) == 2 })
+
 		require.ErrorIs(v, v.nodes["a"].Unlock("p", poolkey.NewRecoveryKey()), poolkey.ErrWrong)
 		require.ErrorIs(v, v.nodes["a"].Unlock("p", "a passphrase"), poolkey.ErrMalformed)
 		require.NoError(v, v.nodes["a"].Unlock("p", v.recoveryKey))
 		v.await("the key on b", 10*time.Second, func() bool { return !v.nodes["b"].Locked("p") })
 
 		next := v.successor()
-		require.NoError(v, next.nodes["n"].AdoptLUN(v.Context(), "p", clusterpool.NewLUN{Name: "y/1", RecoveryKey: v.recoveryKey}))
+		require.NoError(v, next.nodes["n"].AdoptLUN(v.Context(), "p", clusterpool.NewLUN{Name: "z/1", RecoveryKey: v.recoveryKey}))
 		a, err := next.nodes["n"].Adopt(v.Context(), "p", true)
 		require.NoError(v, err)
 		require.Equal(v, []string{"name: v"}, a.Definitions, "a locked node keeps the definition")

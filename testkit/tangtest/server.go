@@ -64,6 +64,11 @@ func (s *Server) Rotate() {
 	}
 }
 
+// AddHidden adds a key, as JWK, that answers and is not advertised.
+func (s *Server) AddHidden(key []byte) {
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.keys, ".added.jwk"), key, 0o600))
+}
+
 // DeleteHidden deletes the keys that Rotate has hidden.
 func (s *Server) DeleteHidden() {
 	for _, file := range s.files(".*") {
