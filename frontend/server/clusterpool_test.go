@@ -128,7 +128,7 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 			{"tank", "east/1", 4, http.StatusUnprocessableEntity, "copies"},
 			{"tank", "", 0, http.StatusUnprocessableEntity, "luns"},
 			{"tank", "east/1 east/1", 0, http.StatusUnprocessableEntity, "named twice"},
-			{"tank", "data", 0, http.StatusUnprocessableEntity, "neither SAN/NUMBER nor NODE:DISK"},
+			{"tank", "east/1 data", 0, http.StatusUnprocessableEntity, "neither SAN/NUMBER nor NODE:DISK"},
 			{"tank", "north/1", 0, http.StatusUnprocessableEntity, "north/1"},
 			{"tank", "d:data", 0, http.StatusNotFound, "no node"},
 			{"tank", "b:sda", 0, http.StatusConflict, "b:sda"},
