@@ -74,9 +74,15 @@ func openLogVolume(p storage.Store, store func(block.Disk) (*state.Store, error)
 	return x, nil
 }
 
-// ownPools lists the pools of ringo.yaml that can be used. The node has logged why the others cannot.
-func ownPools(n *node.Node) []storage.NamedStore {
-	return slices.DeleteFunc(n.Pools.Stores(), func(p storage.NamedStore) bool { return n.Pools.ClusterPool(p.Name) != nil })
+// ownPools lists the pools of ringo.yaml that can be used, in its order. The node has logged why the others cannot.
+func ownPools(n *node.Node) (all []storage.NamedStore) {
+	b := n.Config.Bundle()
+	for i := 0; b != nil && i < len(b.Pools); i++ {
+		if p, _, err := n.Pools.Volume(b.Pools[i].Name + "/"); err == nil {
+			all = append(all, storage.NamedStore{Name: b.Pools[i].Name, Store: p})
+		}
+	}
+	return all
 }
 
 // findLogVolume opens the volume of an earlier start; nil if there is none.

@@ -24,8 +24,12 @@ func areDisks(names ...string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") })
 }
 
-// checkLocalName refuses the name of a pool that this node has or sees.
+// checkLocalName refuses the name of a pool that this node has or sees, unless that has lost all its disks. VMs
+// may still name it then, so it cannot be detached.
 func (p *Manager) checkLocalName(name string) error {
+	if errors.Is(p.Node.Pools.Unusable()[name], localpool.ErrNoDisk) {
+		return nil
+	}
 	if slices.ContainsFunc(p.Volumes.Pools(), func(x v1.Pool) bool { return x.Name == name }) {
 		return fault.New(fault.Conflict, "name: the node has a pool "+name+" already", "choose another name")
 	}

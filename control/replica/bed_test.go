@@ -24,8 +24,10 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/machine/nvram"
 	"ringo/node"
+	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/faulty"
+	"ringo/storage/ram"
 )
 
 const (
@@ -50,8 +52,12 @@ type side struct {
 // twoSides runs a test on a fake clock, with single nodes or with clusters that have the pool tank. The
 // source runs the VM db, and each side has a token of the other one as the secret far.
 func twoSides(t *testing.T, clusters bool, test func(t *testing.T, source, standby *side)) {
+	twoSidesOf(t, func(t *testing.T) *side { return newSide(t, clusters) }, test)
+}
+
+func twoSidesOf(t *testing.T, newSide func(*testing.T) *side, test func(t *testing.T, source, standby *side)) {
 	synctest.Test(t, func(t *testing.T) {
-		source, standby := newSide(t, clusters), newSide(t, clusters)
+		source, standby := newSide(t), newSide(t)
 		source.far, standby.far = standby, source
 		source.storeToken()
 		standby.storeToken()
@@ -61,7 +67,7 @@ func twoSides(t *testing.T, clusters bool, test func(t *testing.T, source, stand
 		_, err := source.c.VMs().Define(t.Context(), v1.NewDefinition{Text: fmt.Sprintf(definition, source.pool)})
 		require.NoError(t, err)
 		source.setNVRAM("first")
-		if clusters {
+		if len(source.nodes) > 1 {
 			require.NoError(t, source.c.VMs().Protect(t.Context(), "db", client.Any, v1.Protect{}))
 		}
 		source.act(v1.ActionStart)
@@ -89,6 +95,20 @@ func newSide(t *testing.T, cluster bool) *side {
 		_, err := s.c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}, Copies: 1})
 		require.NoError(t, err)
 	}
+	return s
+}
+
+// newSideOnLocalPool is a single node with the local pool tank.
+func newSideOnLocalPool(t *testing.T) *side {
+	s := &side{Installation: servertest.Install(t), t: t, pool: "tank", rand: rand.New(rand.NewPCG(1, 2))}
+	s.Network = servertest.NewNetwork()
+	s.Customize = func(h *node.Host) {
+		h.Disks = append(h.Disks, hostdisk.Disk{Name: "nvme0n1", Driver: "nvme", Disk: ram.NewBytes(make([]byte, 64<<20), false)})
+	}
+	s.nodes = append(s.nodes, s.AddMember("a", func(c *server.Config) { c.Dial = s.dial }))
+	s.c = s.nodes[0].As("ann")
+	_, err := s.c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"nvme0n1"}})
+	require.NoError(t, err)
 	return s
 }
 

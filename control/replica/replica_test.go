@@ -21,6 +21,10 @@ import (
 
 func eachSize(t *testing.T, test func(t *testing.T, source, standby *side)) {
 	t.Run("nodes", func(t *testing.T) { twoSides(t, false, test) })
+	t.Run("local pools", func(t *testing.T) {
+		tier.Long(t)
+		twoSidesOf(t, newSideOnLocalPool, test)
+	})
 	t.Run("clusters", func(t *testing.T) {
 		tier.Long(t)
 		twoSides(t, true, test)

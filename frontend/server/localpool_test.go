@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
@@ -78,6 +79,14 @@ func TestLocalPoolOfANodeWithoutACluster(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.False(t, hasProblem(t, c, "mirror-degraded", "pool tank"))
 
+		swap, err := s.Node.OpenSwap(ctx, bundle.Swap{Volume: "tank/swap", Size: 4 << 20})
+		require.NoError(t, err)
+		v, err := c.Volumes().Get(ctx, "tank/swap")
+		require.NoError(t, err)
+		require.True(t, v.Swap)
+		require.NoError(t, swap.Close())
+		require.NoError(t, c.Volumes().Delete(ctx, "tank/swap", client.Any))
+
 		refused(t, http.StatusConflict, c.Pools().Delete(ctx, "tank"))
 		require.NoError(t, c.Volumes().Delete(ctx, "tank/web", client.Any))
 		require.NoError(t, c.Pools().Delete(ctx, "tank"))
@@ -112,6 +121,26 @@ func TestLocalPoolIsAdoptedAndGetsASecondCopy(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, 2, v.CurrentCopies)
 		require.EqualValues(t, 7, nodetest.Mark(t, s.Node, "old/web", 0))
+	})
+}
+
+func TestLocalPoolIsMadeAnewAfterTheLossOfAllDisks(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		disks := withNVMe(i)
+		s := i.AddMember("a")
+		createTank(t, s.As("ann"))
+		_, err := s.As("ann").VMs().Create(ctx, v1.Definition{Name: "db", Memory: 2 << 20, Kernel: "talk", Disks: []v1.DefinedDisk{{Volume: "tank/db"}}})
+		require.NoError(t, err)
+		s.Fail()
+		(*disks)[0].Fail(block.ErrGone)
+		(*disks)[1].Fail(block.ErrGone)
+		s.Boot(nil)
+		c := s.As("ann")
+		require.True(t, hasProblem(t, c, "pool-unreachable", "pool tank"))
+		_, err = c.Pools().Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"nvme2n1"}})
+		require.NoError(t, err)
+		require.NoError(t, c.Volumes().Create(ctx, "tank/db", 1<<20))
 	})
 }
 

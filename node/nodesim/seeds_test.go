@@ -29,6 +29,7 @@ const mediumFile = "medium"
 const (
 	poolSeeds     = 1_000_000
 	nvramSeeds    = 1_500_000
+	localSeeds    = 1_700_000 // nodes on two disks, with local pools
 	standbySeeds  = 1_800_000 // two clusters, of which one has a replica of the other's VM
 	firewallSeeds = 1_900_000 // VLANs and a firewall
 	changeSeeds   = 2_000_000
@@ -52,6 +53,8 @@ func TestSeeds(t *testing.T) {
 				runWithFirewall(newRoom(t, seed, medium))
 			case seed > standbySeeds:
 				runWithStandby(newRoom(t, seed, medium), seed)
+			case seed > localSeeds:
+				runWithLocalPools(newRoom(t, seed, medium))
 			case seed > nvramSeeds:
 				runWithNVRAM(newRoom(t, seed, medium), seed)
 			case seed > poolSeeds:
@@ -80,6 +83,7 @@ func TestSeeds(t *testing.T) {
 	s.runSeeds(t, 1, withLUNs)
 	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
 	s.runSeeds(t, nvramSeeds+1, nvramSeeds+tier.Pick[uint64](0, 30, 3_000))
+	s.runSeeds(t, localSeeds+1, localSeeds+tier.Pick[uint64](2, 100, 10_000))
 	s.runSeeds(t, standbySeeds+1, standbySeeds+tier.Pick[uint64](0, 4, 300))
 	s.runSeeds(t, firewallSeeds+1, firewallSeeds+tier.Pick[uint64](1, 30, 1_000))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))

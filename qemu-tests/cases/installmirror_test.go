@@ -34,6 +34,7 @@ func TestInstallOnTwoDisks(t *testing.T) {
 	require.NoError(t, err)
 	_, err = folder.AddUser("ann", v1.RoleAdminister)
 	require.NoError(t, err)
+	require.NoError(t, folder.WriteUser("ann", folder.Path))
 	config, err := client.Keys(folder.Path)
 	require.NoError(t, err)
 	config.Node = "node1"

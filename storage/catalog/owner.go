@@ -95,6 +95,9 @@ type Update struct {
 	// KeepCopies refuses a RemoveLeg that would leave the volume short of copies. It needs level 0.4.
 	KeepCopies bool `json:"keepCopies,omitempty"`
 
+	// Holder is a VM that has opened the volume beside a task. Only a local pool allows that.
+	Holder *Holder `json:"holder,omitempty"`
+
 	Unreadable *[]BadRange `json:"unreadable,omitempty"` // replaces the volume's
 	// Checksums gives a volume its checksums, and begins a scrub; or says that they are complete.
 	Checksums *Checksums `json:"checksums,omitempty"`
@@ -146,6 +149,9 @@ func (s *State) update(from string, u *Update) error {
 		v.Unreadable = append([]BadRange(nil), *u.Unreadable...)
 	}
 	v.updateIntegrity(u)
+	if u.Holder != nil {
+		v.Holder, v.Starts = *u.Holder, v.Starts+1
+	}
 	if c := u.Content; c != nil {
 		if v.Size == c.Was || v.Size < c.Size {
 			v.Size = c.Size

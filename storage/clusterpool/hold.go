@@ -9,15 +9,16 @@ import (
 	"ringo/storage/pool"
 )
 
-// hold returns a volume with this node as its owner. A task shares one that is open already. The
-// caller calls release.
+// hold returns a volume with this node as its owner. A task shares one that is open already, and so does
+// a VM in a local pool. The caller calls release.
 func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) (*owned, error) {
 	if err := m.checkUnlocked(id); err != nil {
 		return nil, err
 	}
 	defer m.lock(id)()
 	if o := m.lookup(id); o != nil {
-		if v := m.State().Volumes[id]; holder.Kind != catalog.Task && (v == nil || holder != v.Holder) {
+		s := m.State()
+		if v := s.Volumes[id]; holder.Kind != catalog.Task && (v == nil || holder != v.Holder && !(s.IsLocal() && v.Holder == task)) {
 			return nil, inUse(v)
 		}
 		o.users++

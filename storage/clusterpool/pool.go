@@ -197,6 +197,8 @@ func (p *Pool) open(v *catalog.Volume, snapshot string, how access, forTask bool
 	switch {
 	case how == writing:
 		o, err = m.holdToWrite(v.ID)
+	case snapshot != "" && m.State().IsLocal() && !v.Sealed && len(v.Readers) == 0: // its VM can start meanwhile
+		o, err = m.hold(v.ID, task, "")
 	case m.lookup(v.ID) == nil:
 		return m.openShared(v.ID, snapshot, forTask)
 	default:

@@ -2,6 +2,7 @@ package clusterpool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -66,6 +67,11 @@ func (p *Pool) openForVM(v *catalog.Volume, holder catalog.Holder, definition st
 	if err != nil {
 		o.release()
 		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	if s, now, lost := o.legs.owner(); lost == nil && s.IsLocal() && now.Holder == task {
+		if err := o.commit(catalog.Update{Holder: &holder}); err != nil {
+			return nil, errors.Join(err, h.Close())
+		}
 	}
 	d := &Disk{manager: p.manager, owned: o, info: diskInfo(p.Sector(), v)}
 	d.handle.Store(h)

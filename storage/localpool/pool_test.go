@@ -2,6 +2,7 @@ package localpool
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/faulty"
+	"ringo/storage/pool"
 	"ringo/storage/state"
 )
 
@@ -233,6 +235,35 @@ func TestThickVolumeIsWrittenInAFullPool(t *testing.T) {
 		data := bytes.Repeat([]byte{1}, diskSize)
 		require.ErrorIs(t, block.WriteAt(web, data, 0), block.ErrNoSpace)
 		require.NoError(t, block.WriteAt(d, data[:8*mib], 0))
+	})
+}
+
+// As in a plain pool, the backup of a stopped VM does not keep it from starting.
+func TestVMStartsWhileItsSnapshotIsRead(t *testing.T) {
+	onServer(t, 1, 1, 1, func(s *server) {
+		t, vm := s.t, catalog.Holder{Kind: catalog.LocalVM, Name: "web"}
+		s.create("web", mib, 1)
+		c, err := s.volumes().Capture(pool.Pair{Volume: "web", Snapshot: "web@backup"})
+		require.NoError(t, err)
+		require.NoError(t, c.Commit())
+		snapshot, err := s.volumes().Volume("web@backup")
+		require.NoError(t, err)
+		defer snapshot.Close()
+
+		writer, err := s.volumes().Volume("web")
+		require.NoError(t, err)
+		_, err = s.volumes().OpenForVM("web", vm, "")
+		require.ErrorIs(t, err, pool.ErrInUse)
+		require.NoError(t, writer.Close())
+
+		d, err := s.volumes().OpenForVM("web", vm, "")
+		require.NoError(t, err)
+		defer d.Close()
+		_, err = s.volumes().OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "other"}, "")
+		require.ErrorContains(t, err, "by VM web")
+		data := make([]byte, 512)
+		require.NoError(t, errors.Join(block.WriteAt(d, data, 0), block.ReadAt(snapshot, data, 0)))
+		require.EqualValues(t, 1, data[0])
 	})
 }
 

@@ -183,7 +183,7 @@ func listParts(w io.Writer, b *bundle.Bundle) {
 		row("NETWORK\tUPLINKS\tADDRESS\tROLES", n.Name, cli.Commas(n.Uplinks), addresses, cli.Commas(n.Roles))
 	}
 	for _, p := range b.Pools {
-		row("POOL\tDEVICE", p.Name, p.Device)
+		row("POOL\tDEVICE", p.Name, p.Device+p.ID)
 	}
 	for _, s := range b.SANs {
 		row("SAN\tTARGET\tPORTALS", s.Name, s.Target, cli.Commas(append(bundle.FormatWWPNs(s.WWPNs), s.Portals...)))
