@@ -74,8 +74,8 @@ func TestLocalPoolOfANodeWithoutACluster(t *testing.T) {
 		require.True(t, hasProblem(t, c, "pool-unreachable", "disk missing1"))
 		require.True(t, hasProblem(t, c, "mirror-degraded", "pool tank"))
 
-		require.NoError(t, c.Pools().Add(ctx, "tank", v1.AddLUN{LUN: "nvme2n1"}))
-		require.NoError(t, c.Pools().Remove(ctx, "tank", "missing1"))
+		_, err := c.Pools().Replace(ctx, "tank", v1.ReplaceLUN{LUN: "missing1", New: "nvme2n1"})
+		require.NoError(t, err)
 		time.Sleep(time.Minute)
 		require.False(t, hasProblem(t, c, "mirror-degraded", "pool tank"))
 

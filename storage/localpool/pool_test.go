@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"ringo/storage/clusterpool"
 	"ringo/storage/faulty"
 	"ringo/storage/pool"
+	"ringo/storage/qos"
 	"ringo/storage/state"
 )
 
@@ -264,6 +266,27 @@ func TestVMStartsWhileItsSnapshotIsRead(t *testing.T) {
 		data := make([]byte, 512)
 		require.NoError(t, errors.Join(block.WriteAt(d, data, 0), block.ReadAt(snapshot, data, 0)))
 		require.EqualValues(t, 1, data[0])
+	})
+}
+
+// The cluster's log lies in such a pool.
+func TestPriorityReachesTheDisks(t *testing.T) {
+	onServer(t, 2, 2, 2, func(s *server) {
+		s.create("log", mib, 1)
+		d, err := s.volumes().Volume("log")
+		require.NoError(s.t, err)
+		defer d.Close()
+		var urgent atomic.Int32
+		s.disks[1].Hold(func(r *block.Request) bool {
+			if r.Priority {
+				urgent.Add(1)
+			}
+			return false
+		})
+		for range 2 { // the second finds its region marked
+			require.NoError(s.t, block.WriteAt(qos.Priority(d), make([]byte, 4096), 0))
+		}
+		require.EqualValues(s.t, 2, urgent.Load())
 	})
 }
 

@@ -25,6 +25,7 @@ type job struct {
 
 	op             block.Op
 	queue          int // of the legs
+	priority       bool
 	offset, length uint64
 	read           block.Request // as it is sent to a leg
 	self           [1]*block.Request
@@ -52,7 +53,7 @@ var freeJobs = sync.Pool{New: func() any {
 func (m *Mirror) begin(queue int, r *block.Request) {
 	j := freeJobs.Get().(*job)
 	j.mirror, j.request, j.op, j.offset, j.length = m, r, r.Op, r.Offset, r.Length
-	j.queue = queue
+	j.queue, j.priority = queue, r.Priority
 	m.mu.Lock()
 	j.index, m.active = len(m.active), append(m.active, j)
 	m.mu.Unlock()

@@ -43,7 +43,7 @@ func (j *job) writeAtOnce() bool {
 		return true
 	}
 	w.legs.done, w.legs.queue = w, j.queue
-	w.legs.send(m.legs.Load().all, block.Request{Op: block.Write, Offset: j.offset, Length: j.length, Pieces: w.piece[:]}, dataOf, nil)
+	w.legs.send(m.legs.Load().all, block.Request{Op: block.Write, Offset: j.offset, Length: j.length, Pieces: w.piece[:], Priority: j.priority}, dataOf, nil)
 	return true
 }
 
@@ -124,7 +124,7 @@ func (j *job) writeChunk(offset, n uint64) error {
 		return block.ErrAborted
 	}
 	j.piece[0] = b.Bytes
-	err := m.writeAll(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: j.piece[:]}, dataOf, nil)
+	err := m.writeAll(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: j.piece[:], Priority: j.priority}, dataOf, nil)
 	if j.sums != nil && err == nil {
 		j.sums.record(offset, b.Bytes)
 	}
