@@ -140,6 +140,11 @@ func TestSettingsEditors(t *testing.T) {
 	i.Customize = func(h *node.Host) {
 		spare := nodetest.NewMachine(t, 1<<20).Host.Disks[0]
 		spare.Name = "spare"
+		for _, name := range []string{"nvme0n1", "nvme1n1"} {
+			d := nodetest.NewMachine(t, 1<<20).Host.Disks[0]
+			d.Name = name
+			h.Disks = append(h.Disks, d)
+		}
 		h.Disks = append(h.Disks, spare)
 	}
 	s := i.Add("office", withPage(t))
@@ -186,6 +191,16 @@ func TestSettingsEditors(t *testing.T) {
 	p.See("Format spare as the pool second?")
 	submit(p)
 	p.Wait(`document.querySelector("[data-pool=second] meter")`)
+	p.Click("New local pool")
+	p.Fill("Name", "tank")
+	p.Click("nvme0n1")
+	submit(p)
+	p.See("on nvme0n1, 1 copy of new volumes")
+	p.Click("Add a disk")
+	p.Choose("Disk", "nvme1n1")
+	p.Choose("Copies", "2")
+	submit(p)
+	p.See("on nvme0n1,nvme1n1, 2 copies of new volumes")
 	require.Empty(t, p.Errors())
 }
 

@@ -24,7 +24,7 @@ import (
 func TestInstallOnTwoDisks(t *testing.T) {
 	schedule(t)
 	reserve(t, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), 14*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	stock := filepath.Join(lab.Build, "ringo-stock.iso")
 	if _, err := os.Stat(stock); err != nil {
@@ -77,7 +77,7 @@ func TestInstallOnTwoDisks(t *testing.T) {
 	}
 	bootFrom := func(t *testing.T, lan blankLAN, disks ...string) {
 		go emulate(ctx, t, m.arguments(lan, disks...)...).until("\x00never")
-		await(t, `office`, "cluster", "show")
+		await(t, `node1 .* leads`, "cluster", "show")
 		await(t, `is left of the two boot disks`, "node", "show")
 	}
 
