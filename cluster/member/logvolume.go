@@ -120,6 +120,10 @@ func createLogVolume(n *node.Node) (*logVolume, error) {
 		why = unusable[slices.Max(slices.Collect(maps.Keys(unusable)))]
 	}
 	for _, p := range ownPools(n) {
+		if m := n.Pools.Manager(p.Name); m != nil && m.State().Pools[p.Name].KeyID() != "" {
+			why = fmt.Errorf("pool %s is encrypted, and may be locked when the node starts", p.Name)
+			continue
+		}
 		_, free := p.Space()
 		size := min(maxSize, free/shareOfPool&^(minSize-1))
 		if size < minSize {
