@@ -28,8 +28,11 @@ func (m *Manager) SetIntegrity(ctx context.Context, c catalog.SetIntegrity) erro
 	if err := m.Level().Require(release.Level04, "checksumming and scrubbing a pool"); err != nil {
 		return err
 	}
-	defer m.chores.Notify()
-	return m.propose(ctx, &catalog.Change{Integrity: &c})
+	err := m.propose(ctx, &catalog.Change{Integrity: &c})
+	if err == nil { // the housekeeper calls this too, and would repeat a failure without a pause
+		m.chores.Notify()
+	}
+	return err
 }
 
 // StartScrub begins a scrub of a pool, or goes on with one that is not finished.
