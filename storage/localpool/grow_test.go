@@ -71,16 +71,15 @@ func TestVolumeOutgrowsItsDisks(t *testing.T) {
 }
 
 func TestVolumeDoesNotGrowOntoAMissingDisk(t *testing.T) {
-	for missing := range 2 {
-		onServer(t, 3, 1, 1, func(s *server) {
-			require.NoError(s.t, s.volumes().Create("web", large))
-			s.add("nvme1")
-			s.add("nvme2")
-			s.boot(0, 2-missing)
-			require.NoError(s.t, s.fill("web", 1))
-			s.requireFilled("web", 1)
-		})
-	}
+	onServer(t, 3, 1, 1, func(s *server) {
+		require.NoError(s.t, s.volumes().Create("web", large))
+		s.disks[2].load(make([]byte, 2*diskSize)) // the emptiest
+		s.add("nvme1")
+		s.add("nvme2")
+		s.boot(0, 1)
+		require.NoError(s.t, s.fill("web", 1))
+		s.requireFilled("web", 1)
+	})
 }
 
 func TestDiskIsReplacedWhileItAnswers(t *testing.T) {
