@@ -84,7 +84,7 @@ type Pool struct {
 	Name   string
 	Device string
 	ID     string // by which the node finds the disks of a local pool
-	Sector int // of the volumes, if the pool is created; 0: that of the device
+	Sector int    // of the volumes, if the pool is created; 0: that of the device
 }
 
 // Limits of the schema.
