@@ -26,7 +26,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (report []s
 		report = append(report, fmt.Sprintf("%d MiB are equal in all current copies", r.Compared>>20))
 	}
 	if len(r.Busy) > 0 {
-		report = append(report, "in use, so only their labels and headers were checked: "+strings.Join(r.Busy, ", "))
+		report = append(report, "in use, so only their labels and headers were checked: "+strings.Join(r.Busy, ", ")+"; a scrub verifies their data")
 	}
 	if len(r.Problems) > 0 {
 		err = fault.New(fault.Internal, fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")

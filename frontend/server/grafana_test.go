@@ -41,6 +41,9 @@ func testDashboard(t *testing.T) {
 		l := s.Cluster(t).Links
 		return len(l) == 2 && l[0].RoundTrip > 0
 	})
+	require.NoError(t, s.do(http.MethodPost, "/v1/volumes", v1.NewVolume{Name: "tank/x", Size: 1 << 20}, nil))
+	require.NoError(t, s.do(http.MethodPost, "/v1/pools/tank/scrub", v1.ScrubRequest{}, nil))
+	eventually(t, "the scrub ends", func() bool { return strings.Contains(s.metricsPage(), "ringo_pool_scrub_end_timestamp_seconds{") })
 	require.NoError(t, s.FindVM("other").Start())
 	_, err := s.As("ann").Alerts().SetReceiver(t.Context(), "chat", v1.Receiver{Webhook: "{{secret}}", Secret: "chat"})
 	require.NoError(t, err)

@@ -24,6 +24,8 @@ func TestDisksOnThePage(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Volumes().Create(t.Context(), "tank/x", 1<<20))
 	p.Click("Storage")
+	p.Click("[aria-label='Scrub tank']")
+	p.See("no damage")
 	p.Click("[aria-label='Evacuate b:data']")
 	p.Click("dialog .main")
 	p.See("needs 2 places for its copies")
