@@ -133,6 +133,11 @@ func (c *Core) step(m *Message) {
 	if r.GetTo() != c.id || c.node == nil {
 		return
 	}
+	// A heartbeat commits only what this node has confirmed. The library would panic.
+	if last, _ := c.log.LastIndex(); r.GetType() == raftpb.MsgHeartbeat && r.GetCommit() > last {
+		c.rejoin("its log is outdated, and lacks entries that it has confirmed")
+		return
+	}
 	switch r.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap, raftpb.MsgTimeoutNow:
 		if r.GetTerm() >= c.term {

@@ -75,3 +75,21 @@ func TestOldLogReturns(t *testing.T) {
 	require.True(t, joinsAs(5), "it stays outside with ID %d", n.core.ID())
 	require.NoError(t, s.failed)
 }
+
+// TestOutdatedLogReturns: a node starts from the disk of its mirror that has missed entries which it has confirmed.
+func TestOutdatedLogReturns(t *testing.T) {
+	for seed := range uint64(20) {
+		s := New(seed, Options{Nodes: 3, VMs: 1})
+		require.True(t, s.run(20*time.Second, s.allRun))
+		leader := s.leader()
+		n := s.nodes[(leader.index+1)%3]
+		outdated := n.stored
+		leader.allocatable++
+		s.run(3*time.Second, nil)
+		n.crash()
+		n.stored = outdated
+		n.start()
+		require.True(t, s.run(healLimit, func() bool { return n.core.ID() > outdated.ID && s.healthy() }), "seed %d", seed)
+		require.NoError(t, s.failed, "seed %d", seed)
+	}
+}
