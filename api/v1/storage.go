@@ -42,8 +42,9 @@ type Pool struct {
 	Problem string `json:"problem,omitempty" doc:"why it cannot be used"`
 	Warning string `json:"warning,omitempty" doc:"warning that the pool is full or nearly full"`
 
-	Encrypted bool `json:"encrypted,omitempty"`
-	Locked    bool `json:"locked,omitempty" doc:"it is encrypted, and this node lacks its key"`
+	Encrypted bool  `json:"encrypted,omitempty"`
+	Locked    bool  `json:"locked,omitempty" doc:"it is encrypted, and this node lacks its key"`
+	SealedVMs Names `json:"sealed-vms,omitempty" doc:"this node's local VMs whose UEFI variables and TPM need its key; only once it has no volume"`
 
 	Cluster         bool       `json:"cluster,omitempty" doc:"a cluster pool, which all nodes use"`
 	Copies          int        `json:"copies,omitempty" doc:"default number of copies, which size and free assume; 0 for a plain pool"`

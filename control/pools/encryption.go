@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,7 +11,9 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/peers"
 	"ringo/control/users"
+	"ringo/control/volume"
 	"ringo/internal/wait"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -142,18 +145,53 @@ func (p *Manager) adoptionWarnings(name string) []string {
 }
 
 // checkKeyUnused refuses to delete a pool whose key a VM still needs, although it has no volume there.
-func (p *Manager) checkKeyUnused(m *clusterpool.Manager, name string) error {
+func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpool.Manager, name string) error {
 	id := m.State().Pools[name].KeyID()
 	if id == "" || len(m.Pool(name).Volumes()) > 0 {
 		return nil
 	}
 	vms := p.Node.VMs.SealedWith(id)
 	if member, err := p.Cluster.Membership(); err == nil && m == p.Node.Pools.Cluster() {
-		vms = append(vms, member.SealedWith(id)...)
+		others, err := p.sealedOnPeers(ctx, u, name)
+		if err != nil {
+			return err
+		}
+		vms = slices.Concat(vms, member.SealedWith(id), others)
 	}
 	if len(vms) == 0 {
 		return nil
 	}
 	return fault.New(fault.Conflict, fmt.Sprintf("the UEFI variables and TPM of VM %s are still encrypted with the key of pool %s", vms[0], name),
 		"start that VM once while the pool is unlocked, or delete the VM")
+}
+
+// sealedOnPeers names the local VMs of the other nodes that need the key of a cluster pool without volumes.
+func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	nodes := slices.DeleteFunc(p.Nodes(), func(n volume.Node) bool { return n.Self })
+	vms, errs := make([][]string, len(nodes)), make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() { vms[i], errs[i] = p.sealedOn(ctx, u, n.Name, pool) })
+	}
+	all.Wait()
+	return slices.Concat(vms...), cmp.Or(errs...)
+}
+
+// sealedOn asks one node, which may not know yet that the last volume is gone.
+func (p *Manager) sealedOn(ctx context.Context, u users.User, node, pool string) (vms []string, err error) {
+	for {
+		pools, err := p.Cluster.Peers.API(u, node).Pools(ctx)
+		if i := slices.IndexFunc(pools, func(x v1.Pool) bool { return x.Name == pool && x.Volumes == 0 }); i >= 0 {
+			for _, vm := range pools[i].SealedVMs.List() {
+				vms = append(vms, vm+" on node "+node)
+			}
+			return vms, nil
+		}
+		if err != nil || !wait.Sleep(ctx, spreadPoll) {
+			return nil, fault.New(fault.Conflict, fmt.Sprintf("node %s does not tell whether the TPM of one of its VMs needs the key of pool %s", node, pool),
+				"repeat this when the node is back, or remove it from the cluster")
+		}
+	}
 }

@@ -207,10 +207,10 @@ func (p *Manager) Remove(ctx context.Context, pool, lun string) error {
 }
 
 // Delete deletes a pool that has no volumes, with its trash.
-func (p *Manager) Delete(ctx context.Context, pool string) error {
+func (p *Manager) Delete(ctx context.Context, u users.User, pool string) error {
 	m, err := p.existing(pool)
 	if err == nil {
-		err = p.checkKeyUnused(m, pool)
+		err = p.checkKeyUnused(ctx, u, m, pool)
 	}
 	if err != nil {
 		return err

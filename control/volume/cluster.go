@@ -82,6 +82,9 @@ func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterp
 	}
 	locked := storage.WhyLocked(m.node.Pools.Manager(name), s.Pools[name])
 	x.Encrypted, x.Locked = s.Pools[name].Encryption != nil, locked != ""
+	if x.Encrypted && x.Volumes == 0 {
+		x.SealedVMs = v1.NamesOf(m.node.VMs.SealedWith(s.Pools[name].KeyID())...)
+	}
 	switch x.Size, x.Free = p.Space(); {
 	case s.Pools[name].Adopting:
 		x.Free, x.Problem = 0, "its adoption is not complete"

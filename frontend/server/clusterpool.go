@@ -29,7 +29,7 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, poolPath, "delete-pool", "Delete a pool that has no volumes, with its trash"),
 		func(ctx context.Context, in *Named) (*nothing, error) {
-			return nil, c.Pools.Delete(ctx, in.Name)
+			return nil, c.Pools.Delete(ctx, userOf(ctx), in.Name)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/add", "add-lun", "Add a disk or LUN to a pool"),
 		func(ctx context.Context, in *namedBody[v1.AddLUN]) (*nothing, error) {

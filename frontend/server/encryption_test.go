@@ -188,3 +188,43 @@ func TestPoolStaysWhileATPMNeedsItsKey(t *testing.T) {
 		require.Equal(t, "kept", nodetest.AskTPM(t, s.Node, "desk", tpmtest.Read, ""))
 	})
 }
+
+func TestClusterPoolStaysWhileATPMOnAnotherNodeNeedsItsKey(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx, e := install(t), t.Context(), encryption()
+		withNVMe(i)
+		a, b, c := i.AddMember("a"), i.AddMember("b"), i.AddMember("c")
+		a.FormCluster(b, c)
+		_, err := a.As("ann").Pools().Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"a:nvme0n1"}, Encryption: e})
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		startDesk(t, b)
+		for _, s := range []*servertest.Site{a, b, c} {
+			s.Fail()
+		}
+		for _, s := range []*servertest.Site{a, b, c} {
+			s.Boot(nil)
+		}
+		time.Sleep(time.Minute)
+		ca, cb := a.As("ann"), b.As("ann")
+		require.NoError(t, cb.Do(ctx, http.MethodPatch, "/v1/vms/desk", client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: "remove", Key: "disks"}}}, nil))
+		require.NoError(t, ca.Volumes().Delete(ctx, "tank/desk", client.Any))
+		require.ErrorContains(t, ca.Pools().Delete(ctx, "tank"), "TPM of VM desk on node b")
+		b.Fail()
+		require.ErrorContains(t, ca.Pools().Delete(ctx, "tank"), "node b does not tell")
+
+		b.Boot(nil)
+		time.Sleep(time.Minute)
+		_, err = ca.Pools().Unlock(ctx, "tank", v1.Unlock{Secret: e.RecoveryKey})
+		require.NoError(t, err)
+		_, err = b.As("ann").VMs().Act(ctx, "desk", client.Any, "start")
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		require.NoError(t, ca.Pools().Delete(ctx, "tank"))
+		b.Fail()
+		b.Boot(nil)
+		_, err = b.As("ann").VMs().Act(ctx, "desk", client.Any, "start")
+		require.NoError(t, err)
+		require.Equal(t, "kept", nodetest.AskTPM(t, b.Node, "desk", tpmtest.Read, ""))
+	})
+}
