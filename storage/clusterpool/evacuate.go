@@ -82,14 +82,38 @@ func (m *Manager) Evacuate(ctx context.Context, pool string, names ...string) er
 }
 
 // Replace evacuates a LUN, to its successor as far as possible, and then removes it. One that was failed by hand
-// stays out of use.
+// stays out of use. One that is out of use is removed at once if the new copies need the slabs that its legs have on
+// other LUNs.
 func (m *Manager) Replace(ctx context.Context, old *catalog.LUN, successor catalog.ID) error {
 	s := m.State()
 	if next := s.LUNs[successor]; next == nil || next.ID == old.ID || next.Pool != old.Pool || next.State != catalog.Active {
 		return fmt.Errorf("%w: the successor of %s must be another active disk or LUN of its pool", catalog.ErrInvalid, s.NameOf(old))
 	}
-	return m.evacuate(ctx, old.Pool, catalog.Mark{LUNs: []catalog.ID{old.ID}, State: catalog.Evacuating, Successor: successor})
+	err := m.evacuate(ctx, old.Pool, catalog.Mark{LUNs: []catalog.ID{old.ID}, State: catalog.Evacuating, Successor: successor})
+	now := s.LUNs[old.ID]
+	switch _, stuck := errors.AsType[stuckError](err); {
+	case !stuck || now == nil || !spansFrom(s, now) || s.LUNs[successor].FreeSlabs() < now.Slabs-now.FreeSlabs():
+		return err
+	case now.State != catalog.Failed && !m.Route(now.ID).Failed:
+		return fmt.Errorf("%w; or fail %s first, which leaves its volumes without that copy until it is rebuilt", err, s.NameOf(now))
+	}
+	return m.RemoveLUN(ctx, now.Pool, now.TaggedName())
 }
+
+// spansFrom reports whether a mirrored volume has a leg on a LUN and on another.
+func spansFrom(s *catalog.State, l *catalog.LUN) bool {
+	return slices.ContainsFunc(s.VolumesOf(l.Pool), func(v *catalog.Volume) bool {
+		return v.Copies > 1 && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool {
+			return g.On(l.ID) && slices.ContainsFunc(g.Runs, func(r catalog.Run) bool { return r.LUN != l.ID })
+		})
+	})
+}
+
+// stuckError says why copies cannot move.
+type stuckError string
+
+func (e stuckError) Error() string { return fmt.Sprintf("%v: %s", catalog.ErrInvalid, string(e)) }
+func (e stuckError) Unwrap() error { return catalog.ErrInvalid }
 
 func (m *Manager) evacuate(ctx context.Context, pool string, mark catalog.Mark) error {
 	if err := m.CanMoveCopies(); err != nil {
@@ -110,7 +134,7 @@ func (m *Manager) evacuate(ctx context.Context, pool string, mark catalog.Mark) 
 		return err
 	}
 	if stuck := s.Stuck(pool, mark.LUNs, m.usable); len(stuck) > 0 {
-		return fmt.Errorf("%w: %s", catalog.ErrInvalid, m.whyStuck(s, stuck))
+		return stuckError(m.whyStuck(s, stuck))
 	}
 	return m.mark(ctx, mark)
 }

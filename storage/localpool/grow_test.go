@@ -101,3 +101,31 @@ func TestDiskIsReplacedWhileItAnswers(t *testing.T) {
 		require.ErrorIs(t, s.pool.Manager.AddLUN(t.Context(), "tank", clusterpool.NewLUN{Name: "nvme0", Local: true}), clusterpool.ErrForeign)
 	})
 }
+
+// The copy on the old disk also holds the slabs of another, which its successor needs.
+func TestDiskOfACopyOnTwoDisksIsReplaced(t *testing.T) {
+	for _, dead := range []bool{true, false} {
+		onServer(t, 5, 4, 2, func(s *server) {
+			t := s.t
+			require.NoError(t, s.volumes().Create("web", large))
+			require.NoError(t, s.fill("web", 1))
+			if dead {
+				s.boot(1, 2, 3, 4)
+			}
+			s.add(fmt.Sprint("nvme", len(s.present())-1))
+			m := s.pool.Manager
+			old := m.State().LUNs[s.disks[0].header().LUN]
+			replace := func() error { return m.Replace(t.Context(), old, s.disks[4].header().LUN) }
+			if !dead {
+				require.ErrorContains(t, replace(), "or fail nvme0 first")
+				require.NoError(t, m.Fail(t.Context(), "tank", "nvme0"))
+				s.await(func() bool { return m.State().Find("tank", "web").Count(catalog.Stale) == 1 })
+			}
+			require.NoError(t, replace())
+			s.awaitWhole()
+			s.requireDisjointCopies()
+			s.boot(2, 3, 4)
+			s.requireFilled("web", 1)
+		})
+	}
+}
