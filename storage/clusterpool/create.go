@@ -47,6 +47,9 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 	capacity, _ := p.Space()
 	d.Extent = cmp.Or(d.Extent, min(pool.DefaultExtent(cmp.Or(d.Size, capacity)), maxExtent))
 	d.Copies, d.Checksums = cmp.Or(d.Copies, record.Copies), m.newChecksums(&record)
+	if err := p.makeRoomInCatalog(); err != nil {
+		return 0, err
+	}
 	p.awaitRoutes()
 	for {
 		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}
@@ -64,6 +67,16 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 		}
 		return c.ID, translate(err)
 	}
+}
+
+// makeRoomInCatalog empties the trash as far as another volume or snapshot needs that.
+func (p *Pool) makeRoomInCatalog() error {
+	for m := p.manager; m.env.CheckRoom != nil; {
+		if err := m.env.CheckRoom(); err == nil || !m.evictTrash(p.name, func(string) bool { return true }) {
+			return err
+		}
+	}
+	return nil
 }
 
 // maxExtent is the largest extent of a cluster volume, which makes its largest size 64 TiB.

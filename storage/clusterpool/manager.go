@@ -41,6 +41,8 @@ type Env struct {
 	Dial func(ctx context.Context, peer string) (net.Conn, error)
 	// CheckEmpty says why a disk may hold somebody's data.
 	CheckEmpty func(block.Disk) error
+	// CheckRoom, unless it is nil, fails while the Log has no room for another volume or snapshot.
+	CheckRoom func() error
 	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
 	ResyncRate func() uint64
 	Account    *budget.Account

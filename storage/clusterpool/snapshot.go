@@ -36,6 +36,9 @@ func (p *Pool) holdPair(x pool.Pair) (*owned, pool.Pair, error) {
 
 // Capture is pool.Pool.Capture. It takes no time for the volumes of a VM that runs on this node.
 func (p *Pool) Capture(list ...pool.Pair) (*Capture, error) {
+	if err := p.makeRoomInCatalog(); err != nil {
+		return nil, err
+	}
 	c := &Capture{}
 	for _, x := range list {
 		o, inner, err := p.holdPair(x)

@@ -31,6 +31,7 @@ type log struct {
 
 	mu     sync.Mutex // protects the fields below
 	record record
+	size   int // of the encoded record
 	newer  chan struct{}
 }
 
@@ -62,7 +63,7 @@ func (l *log) Propose(ctx context.Context, proposed *catalog.Change) error {
 		return err
 	}
 	c.From = catalog.LocalNode
-	commit := func() error { return l.change(ctx, c.Create != nil, func(r *record) error { return l.apply(r, c) }) }
+	commit := func() error { return l.change(ctx, func(r *record) error { return l.apply(r, c) }) }
 	if s, _ := l.State(); c.SizeLUN != nil && s.LUNs[c.SizeLUN.LUN] != nil && s.LUNs[c.SizeLUN.LUN].Adder != "" {
 		return l.pool.admit(ctx, s.LUNs[c.SizeLUN.LUN], commit)
 	}
@@ -90,11 +91,11 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 
 // change stores and publishes the result of edit. Like a cluster without quorum, it waits until ctx ends if no
 // disk takes that.
-func (l *log) change(ctx context.Context, creates bool, edit func(*record) error) error {
+func (l *log) change(ctx context.Context, edit func(*record) error) error {
 	done := make(chan error, 1)
 	go func() {
 		for {
-			err := l.commit(ctx, creates, edit)
+			err := l.commit(ctx, edit)
 			if !errors.Is(err, clusterpool.ErrUnavailable) || !wait.Sleep(ctx, retryPause) {
 				done <- err
 				return
@@ -111,7 +112,7 @@ func (l *log) change(ctx context.Context, creates bool, edit func(*record) error
 
 var errClosed = errors.New("the pool is closed")
 
-func (l *log) commit(ctx context.Context, creates bool, edit func(*record) error) error {
+func (l *log) commit(ctx context.Context, edit func(*record) error) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if err := ctx.Err(); err != nil {
@@ -130,24 +131,35 @@ func (l *log) commit(ctx context.Context, creates bool, edit func(*record) error
 		return err
 	}
 	l.mirror.SetCount(len(next.disks()))
-	if err = state.ErrTooMuch; !creates || len(text) <= createLimit {
-		err = l.mirror.Save(text)
-	}
-	switch {
+	switch err := l.mirror.Save(text); {
 	case errors.Is(err, state.ErrTooMuch):
-		return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
+		return l.errFull()
 	case err != nil:
 		return fmt.Errorf("%w: pool %s: %w", clusterpool.ErrUnavailable, l.pool.name, err)
 	}
 	l.mu.Lock()
 	close(l.newer)
-	l.record, l.newer = next, make(chan struct{})
+	l.record, l.size, l.newer = next, len(text), make(chan struct{})
 	l.mu.Unlock()
 	if branch := l.mirror.Branch(); branch != l.branch && l.pool.env.Branched != nil {
 		l.branch = branch
 		l.pool.env.Branched(l.pool)
 	}
 	return nil
+}
+
+// checkRoom implements clusterpool.Env.CheckRoom.
+func (l *log) checkRoom() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.size > createLimit {
+		return l.errFull()
+	}
+	return nil
+}
+
+func (l *log) errFull() error {
+	return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
 }
 
 // localError is one of the catalog, in the terms of a local pool.

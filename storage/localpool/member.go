@@ -180,7 +180,7 @@ func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
 		return nil, errors.Join(errClosed, m.close())
 	}
 	if lun.Name != m.disk.Name || r.Stable[id] != m.disk.Stable || slices.Contains(r.Ignored, id) {
-		err = p.log.change(ctx, false, func(r *record) error {
+		err = p.log.change(ctx, func(r *record) error {
 			r.heed(id)
 			r.nameDisks(map[catalog.ID]Disk{id: m.disk}, false)
 			return nil

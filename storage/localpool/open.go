@@ -237,7 +237,7 @@ func (s *survey) open(env Env, name string, newest candidate, edit func(*record)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
-		done <- p.log.commit(ctx, false, func(r *record) error {
+		done <- p.log.commit(ctx, func(r *record) error {
 			r.Catalog.Reset(catalog.LocalNode)
 			r.Catalog.RenamePool(r.pool().Name, name)
 			r.nameDisks(present, true)

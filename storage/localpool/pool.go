@@ -20,7 +20,7 @@ import (
 
 // Env is what a local pool needs of its node.
 type Env struct {
-	// Manager lacks Node, Cluster, Log, Open and Dial.
+	// Manager lacks Node, Cluster, Log, Open, Dial and CheckRoom.
 	Manager clusterpool.Env
 	// Headers returns those of all disks and partitions of the machine that have one.
 	Headers func() []slab.Header
@@ -73,6 +73,7 @@ func newPool(env Env, name string, secret uint64, r record, mirror *state.Mirror
 func (p *Pool) start() {
 	env := p.env.Manager
 	env.Node, env.Cluster, env.Log, env.Open = catalog.LocalNode, p.secret, &p.log, p.open
+	env.CheckRoom = p.log.checkRoom
 	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
 	p.Manager = clusterpool.NewManager(env)
 }
@@ -88,7 +89,7 @@ func (p *Pool) Branch() uint64 { return p.log.mirror.Branch() }
 
 // RaiseCopies raises the pool's number of copies, and that of the volumes which have the pool's.
 func (p *Pool) RaiseCopies(ctx context.Context, copies int) error {
-	return p.log.change(ctx, false, func(r *record) error {
+	return p.log.change(ctx, func(r *record) error {
 		if r.pool() == nil {
 			return errClosed
 		}

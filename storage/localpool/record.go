@@ -21,7 +21,8 @@ const (
 	// The catalog has the end of the disk's head.
 	catalogOffset = 128 << 10
 	catalogSize   = 1<<20 - catalogOffset
-	// createLimit is the size of a record beyond which no volume is created, so that the others can still grow.
+	// createLimit is the size of a record beyond which no volume or snapshot is created. The rest is for opening,
+	// growing, repairing and deleting them.
 	createLimit = catalogSize / 2 * 2 / 3
 	// maxInflated bounds a record, which may come from any disk that is adopted.
 	maxInflated = 16 << 20
