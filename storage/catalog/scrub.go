@@ -120,6 +120,8 @@ type Damage struct {
 	Epoch  uint64        `json:"epoch"`
 	LUNs   map[ID]Errors `json:"luns,omitempty"`
 	Lost   bool          `json:"lost,omitempty"` // a block has no sound copy
+	// Unrepaired says that a reader has found it, which does not write. So the volume is scrubbed.
+	Unrepaired bool `json:"unrepaired,omitempty"`
 }
 
 // Add adds other errors.
@@ -138,6 +140,8 @@ func (s *State) noteDamage(d *Damage) error {
 	}
 	if d.Lost {
 		s.editVolume(d.Volume).Damaged = true
+	} else if d.Unrepaired && s.Volumes[d.Volume].Scrub.Done {
+		s.editVolume(d.Volume).Scrub = Scrub{}
 	}
 	return nil
 }

@@ -146,6 +146,9 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	sound, templates, needed := map[catalog.ID]bool{}, map[catalog.ID]bool{}, map[catalog.ID]bool{}
 	for i := range found {
 		f := &found[i]
+		if err := m.Level().Require(release.Level04, "a volume with checksums"); err != nil && f.Checksums.Salt != 0 {
+			return nil, fmt.Errorf("volume %s: %w", f.Name, err)
+		}
 		if key != nil {
 			f.Definition = openDefinition(key, f.Definition)
 		}

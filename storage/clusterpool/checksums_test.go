@@ -77,6 +77,23 @@ func TestAFlippedBitIsRepairedAndCounted(t *testing.T) {
 	})
 }
 
+// A reader does not write, and a template or an ISO image never has a writer.
+func TestDamageThatAReaderFindsIsRepaired(t *testing.T) {
+	onOwnDisks(t, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 7)
+		require.NoError(b, d.Close())
+		reader, err := b.pool("a").OpenReadOnly("v")
+		require.NoError(b, err)
+		defer reader.Close()
+		b.flip(nearDisk, 7)
+		b.expect(reader, 0, 7)
+		b.await("the repair", time.Minute, func() bool { return len(b.places(nearDisk, 7)) == 1 })
+		b.awaitScrub()
+		b.expect(reader, 0, 7)
+	})
+}
+
 func TestTheOnlyCopyGivesAnErrorAndNoWrongBytes(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		d := b.create("a", "v")
@@ -310,6 +327,25 @@ func TestGoldenChecksums(t *testing.T) {
 func withoutTime(s catalog.Scrub) catalog.Scrub {
 	s.Offset, s.Ended = 0, 0
 	return s
+}
+
+// A member of release 0.3 would not know where their data lies.
+func TestVolumesWithChecksumsAreNotAdoptedBeforeTheUpgradeIsFinal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) })
+		var level atomic.Int64
+		level.Store(int64(release.Level03))
+		luns := pooltest.Storage{x: goldenLUN(t, x, "pool-checksums.gz")}
+		b := newBed(t, pooltest.Config{ID: 0xc4, Open: luns.Open, Level: func() release.Level { return release.Level(level.Load()) }}, "n")
+		b.luns = luns
+		_, err := b.tryAdoption("p", true, x)
+		require.ErrorIs(t, err, release.ErrNotFinal)
+		require.Empty(t, b.nodes["n"].State().Volumes)
+		level.Store(int64(release.Newest))
+		_, err = b.tryAdoption("p", false)
+		require.NoError(t, err)
+		b.expect(b.open("n", "v"), 0, 1)
+	})
 }
 
 // Either copy may be the right one.

@@ -65,6 +65,7 @@ func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 		if d, ok := errors.AsType[*mirror.DamageError](cause); ok && !(metadata && v.Unequal) {
 			lun := l.slabs.LUNAt(d.Offset)
 			report.LUNs[lun] = report.LUNs[lun].Add(catalog.Errors{Checksum: d.Wrong, Read: d.Unreadable, Last: time.Now().Unix()})
+			report.Unrepaired = !owner
 		}
 	})
 	return owner
