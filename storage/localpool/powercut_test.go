@@ -23,6 +23,7 @@ import (
 func (s *server) cutAt(n int) (powered context.Context, restore func()) {
 	s.shutDown()
 	powered, cut := context.WithCancel(s.t.Context())
+	s.t.Cleanup(cut)
 	var mu sync.Mutex
 	var caches []*faulty.Disk
 	seed := uint64(n)
