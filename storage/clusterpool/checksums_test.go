@@ -88,8 +88,8 @@ func TestDamageThatAReaderFindsIsRepaired(t *testing.T) {
 		defer reader.Close()
 		b.flip(nearDisk, 7)
 		b.expect(reader, 0, 7)
-		b.await("the repair", time.Minute, func() bool { return len(b.places(nearDisk, 7)) == 1 })
-		b.awaitScrub()
+		b.await("the repair", time.Minute, func() bool { return b.volume("v").Scrub.Repaired == 1 })
+		b.hasOnAll(7)
 		b.expect(reader, 0, 7)
 	})
 }
