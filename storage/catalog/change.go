@@ -42,8 +42,8 @@ type Change struct {
 // Errors of Apply, which wraps them with details.
 var (
 	ErrStale    = errors.New("changed meanwhile")
-	ErrNotFound = errors.New("not in this cluster")
-	ErrExists   = errors.New("already in this cluster")
+	ErrNotFound = errors.New("not found")
+	ErrExists   = errors.New("exists already")
 	ErrInUse    = errors.New("in use")
 	ErrNoSpace  = errors.New("the pool is full")
 	ErrInvalid  = errors.New("not possible")

@@ -19,7 +19,7 @@ import (
 func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name && l.TaggedName() != name })
 	if len(named) == 0 {
-		return nil, fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
+		return nil, fmt.Errorf("%s: %w in pool %s", name, catalog.ErrNotFound, pool)
 	}
 	if len(named) == 1 {
 		return named[0], nil
