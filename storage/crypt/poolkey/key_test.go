@@ -34,9 +34,9 @@ func TestRecoveryKeyAsPeopleTypeIt(t *testing.T) {
 
 func TestKeyIsNeverPrinted(t *testing.T) {
 	k := mustKey(t, NewRecoveryKey(), 1)
-	text, err := json.Marshal(k)
+	text, err := json.Marshal([]any{k})
 	require.NoError(t, err)
-	require.Equal(t, "{}", string(text))
+	require.Equal(t, "[{}]", string(text))
 	for _, verb := range []string{"%v", "%+v", "%#v", "%x", "%s"} {
 		require.Equal(t, "pool key "+k.ID(), fmt.Sprintf(verb, k))
 	}
