@@ -85,6 +85,16 @@ func ownPools(n *node.Node) (all []storage.NamedStore) {
 	return all
 }
 
+func isOpen(p *storage.LocalPool) bool {
+	_, err := p.Use()
+	return err == nil
+}
+
+// closedPools lists the local pools that wait for a disk or an adoption.
+func closedPools(n *node.Node) []*storage.LocalPool {
+	return slices.DeleteFunc(slices.Clone(n.Pools.Locals()), isOpen)
+}
+
 // findLogVolume opens the volume of an earlier start; nil if there is none.
 func findLogVolume(n *node.Node) (*logVolume, error) {
 	for _, p := range ownPools(n) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,8 +21,10 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/internal/oplock"
 	"ringo/internal/release"
+	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/network"
+	"ringo/node/storage"
 	"ringo/storage/block"
 )
 
@@ -58,7 +61,8 @@ var (
 
 // Member is a node's membership in a cluster, if it has one. Any goroutine may use it.
 type Member struct {
-	c Config
+	c   Config
+	end context.CancelFunc // ends resumeLater
 
 	change  oplock.Mutex // serializes Create, Join, Leave, Close and SetKeys; protects keys
 	keys    *keys.Node   // after the last rotation
@@ -104,9 +108,33 @@ func New(c Config) (*Member, error) {
 	}
 	m := &Member{c: c}
 	m.keys, _ = n.Config.Store().Keys(c.Keys) // the registry of users logs an error
+	var life context.Context
+	life, m.end = context.WithCancel(context.Background())
 	n.OnClose(m.Close)
-	m.failed = m.resume()
-	return m, m.failed
+	closed := closedPools(n)
+	err := m.resume()
+	if m.failed = err; len(closed) > 0 {
+		go m.resumeLater(life, closed)
+	}
+	return m, err
+}
+
+// resumeLater looks for the log volume in the local pools that open after the node's start.
+func (m *Member) resumeLater(ctx context.Context, closed []*storage.LocalPool) {
+	for len(closed) > 0 && m.session() == nil && wait.Sleep(ctx, time.Second) {
+		before := len(closed)
+		if closed = slices.DeleteFunc(closed, isOpen); len(closed) == before {
+			continue
+		}
+		m.change.Lock()
+		if ctx.Err() == nil && m.session() == nil {
+			err := m.resume()
+			m.mu.Lock()
+			m.failed = err
+			m.mu.Unlock()
+		}
+		m.change.Unlock()
+	}
 }
 
 func (m *Member) resume() error {
@@ -155,6 +183,7 @@ func (m *Member) session() *session {
 // Close stops the membership until the node's next start. HA VMs that run here freeze when the
 // lease expires.
 func (m *Member) Close() {
+	m.end()
 	m.change.Lock()
 	defer m.change.Unlock()
 	if s := m.takeSession(); s != nil {

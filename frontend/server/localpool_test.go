@@ -188,3 +188,32 @@ func TestVMsOnLocalPoolsOfACluster(t *testing.T) {
 		require.NoError(t, cb.Volumes().Create(ctx, "tank/more", 1<<20))
 	})
 }
+
+func TestMemberResumesWhenThePoolWithItsLogOpens(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		disks := withNVMe(i)
+		a, b, c := i.AddMember("a"), i.AddMember("b"), i.AddMember("c")
+		createTank(t, a.As("ann"))
+		main, _, err := a.Node.Pools.Volume("main/")
+		require.NoError(t, err)
+		_, free := main.Space()
+		filler, err := main.Thick(ctx, "filler", free-mib/2)
+		require.NoError(t, err)
+		require.NoError(t, filler.Close())
+		b.FormCluster(a, c)
+		require.Len(t, a.Node.Pools.SlabPool("tank").Volumes(), 1, "the log")
+
+		a.Fail()
+		for _, d := range (*disks)[:2] {
+			d.Fail(block.ErrGone)
+		}
+		a.Boot(nil)
+		time.Sleep(time.Minute)
+		require.Nil(t, a.Node.Pools.Cluster())
+		(*disks)[1].Fail(nil)
+		time.Sleep(time.Minute)
+		require.NotNil(t, a.Node.Pools.Cluster())
+		require.False(t, hasProblem(t, a.As("ann"), "membership", ""))
+	})
+}
