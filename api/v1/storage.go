@@ -16,6 +16,8 @@ type Disk struct {
 	Paths    []Path   `json:"paths,omitempty" doc:"paths to a LUN"`
 	IO       *IO      `json:"io,omitempty" doc:"absent for a partition or a LUN"`
 	SMART    *SMART   `json:"smart,omitempty" doc:"absent if the disk has none"`
+
+	BadBlocks uint64 `json:"bad-blocks,omitempty" doc:"wrong or unreadable blocks that pools have found on the disk and its partitions"`
 }
 
 // SANStatus is what a SAN shows one node.

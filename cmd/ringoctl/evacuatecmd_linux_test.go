@@ -44,7 +44,10 @@ func TestReplaceInALocalPool(t *testing.T) {
 		}
 	}
 	at(t, i.AddMember(servertest.Name), "ann")
+	refusedWith(t, exitAbsent, "no such device: /dev/one; there are", "pool", "create", "tank", "/dev/one", "/dev/two")
+	refusedWith(t, exitAbsent, "no such device: one,two; there are", "pool", "create", "tank", "one,two", "--copies", "2")
 	ok(t, "pool", "create", "tank", "one", "two", "--copies", "2")
+	refusedWith(t, exitAbsent, "three: not found in pool tank, which has: one, two", "pool", "replace", "tank", "three")
 	ok(t, "volume", "upload", write(t, strings.Repeat("base", 1<<18)), "tank/base")
 	refused(t, "only disk one would be left", "pool", "evacuate", "tank", "two")
 	refused(t, "name the successor", "pool", "replace", "tank", "two")

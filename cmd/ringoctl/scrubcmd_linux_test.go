@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,9 +38,20 @@ func TestScrubFailsIfDataIsLost(t *testing.T) {
 
 	damage(disks[1])
 	require.Contains(t, ok(t, "pool", "scrub", "tank", "--wait"), "1 block repaired, 0 without a sound copy")
+	require.Eventually(t, func() bool {
+		_, out, _ := call("disk", "health")
+		return regexp.MustCompile(`(?m)^one .* 0 +pool tank\ntwo .* 1 +pool tank$`).MatchString(out)
+	}, time.Minute, 10*time.Millisecond)
 	damage(disks...)
 	refused(t, "some data is damaged", "pool", "scrub", "tank", "--wait")
 	require.Regexp(t, `damaged +tank/base`, ok(t, "pool", "show", "tank"))
+	require.Contains(t, ok(t, "pool", "list"), "1 damaged volume")
+	refused(t, "volume base: a read or the last scrub has found blocks without a sound copy", "pool", "check", "tank")
+	refused(t, "--unverified takes a current one", "volume", "salvage", "tank/base", "tank/base-salvaged")
+	_, advice, found := strings.Cut(ok(t, "node", "show"), "copy what is left with: ringoctl ")
+	require.True(t, found)
+	advice, _, _ = strings.Cut(advice, "\n")
+	ok(t, strings.Fields(advice)...)
 
 	require.Equal(t, exitUsage, first(call("pool", "scrub", "tank", "--stop", "--wait")))
 	require.Equal(t, exitUsage, first(call("pool", "set", "tank", "--checksums", "yes")))

@@ -58,9 +58,10 @@ func (h *Host) Disks(ctx context.Context) []v1.Disk {
 	defer cancel()
 	unused := h.Node.UnusedLUNs(ctx)
 	all := describeDisks(append(h.Node.Devices(), unused...))
+	bad := h.Node.Pools.BadBlocks()
 	for _, d := range h.DiskHealth() {
 		if i := slices.IndexFunc(all, func(x v1.Disk) bool { return x.Name == d.Name }); i >= 0 {
-			all[i].IO, all[i].SMART = d.IO, d.SMART
+			all[i].IO, all[i].SMART, all[i].BadBlocks = d.IO, d.SMART, bad[d.Name]
 		}
 	}
 	return all

@@ -20,8 +20,9 @@ import (
 )
 
 // areDisks reports whether names are those of a local pool's disks: neither SAN/NUMBER nor NODE:DISK.
+// A path such as /dev/sda is meant as a disk, and is refused as one.
 func areDisks(names ...string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") })
+	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") && name[0] != '/' })
 }
 
 // checkLocalName refuses the name of a pool that this node has or sees, unless that has lost all its disks. VMs
@@ -38,18 +39,20 @@ func (p *Manager) checkLocalName(name string) error {
 
 // createLocal makes a local pool, and puts it into ringo.yaml.
 func (p *Manager) createLocal(ctx context.Context, n v1.NewClusterPool) error {
-	if n.Copies = cmp.Or(n.Copies, min(len(n.LUNs), 2)); n.Copies > len(n.LUNs) {
-		return fault.Field("copies", "each of %d needs a disk of its own, and the pool would have %d", n.Copies, len(n.LUNs))
-	}
 	if err := p.checkLocalName(n.Name); err != nil {
 		return err
 	}
 	disks, err := p.Node.NewPoolDisks(nil, n.LUNs, n.Erase)
-	if err == nil && !n.Erase { // before the first is formatted
-		err = p.Node.CheckEmpty(disks)
-	}
 	if err != nil {
 		return err
+	}
+	if n.Copies = cmp.Or(n.Copies, min(len(n.LUNs), 2)); n.Copies > len(n.LUNs) {
+		return fault.Field("copies", "each of %d needs a disk of its own, and the pool would have %d", n.Copies, len(n.LUNs))
+	}
+	if !n.Erase { // before the first is formatted
+		if err := p.Node.CheckEmpty(disks); err != nil {
+			return err
+		}
 	}
 	draft, err := p.Node.Pools.NewDraft(n.Name)
 	if err != nil {

@@ -140,7 +140,7 @@ func TestSettingsEditors(t *testing.T) {
 	i.Customize = func(h *node.Host) {
 		spare := nodetest.NewMachine(t, 1<<20).Host.Disks[0]
 		spare.Name = "spare"
-		for _, name := range []string{"nvme0n1", "nvme1n1"} {
+		for _, name := range []string{"nvme0n1", "nvme1n1", "nvme2n1"} {
 			d := nodetest.NewMachine(t, 1<<20).Host.Disks[0]
 			d.Name = name
 			h.Disks = append(h.Disks, d)
@@ -193,14 +193,18 @@ func TestSettingsEditors(t *testing.T) {
 	p.Wait(`document.querySelector("[data-pool=second] meter")`)
 	p.Click("New local pool")
 	p.Fill("Name", "tank")
-	p.Click("nvme0n1")
+	p.Click("nvme0n1, 16 MiB, RAM disk")
 	submit(p)
 	p.See("on nvme0n1, 1 copy of new volumes")
 	p.Click("Add a disk")
-	p.Choose("Disk", "nvme1n1")
+	p.Choose("Disk", "nvme1n1, 16 MiB, RAM disk")
 	p.Choose("Copies", "2")
 	submit(p)
 	p.See("on nvme0n1,nvme1n1, 2 copies of new volumes")
+	p.Click("Replace nvme0n1")
+	p.Choose("Successor", "nvme2n1, 16 MiB, RAM disk")
+	submit(p)
+	p.See("on nvme1n1,nvme2n1, 2 copies of new volumes")
 	require.Empty(t, p.Errors())
 }
 

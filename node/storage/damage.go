@@ -11,6 +11,24 @@ import (
 // errorTime is how long a disk that has returned a bad block is a problem.
 const errorTime = 24 * time.Hour
 
+// BadBlocks counts, by the name of a whole disk, the wrong and unreadable blocks that pools have found on it.
+func (s *Pools) BadBlocks() map[string]uint64 {
+	byLUN, byDisk := map[uint64]uint64{}, map[string]uint64{}
+	for _, m := range s.Managers() {
+		for id, l := range m.State().LUNs {
+			if n := l.Errors.Checksum + l.Errors.Read; n > 0 {
+				byLUN[uint64(id)] = n
+			}
+		}
+	}
+	if len(byLUN) > 0 { // the catalog has only the names that the disks once had
+		for _, h := range s.disks.Headers() {
+			byDisk[h.At.Host().Name] += byLUN[h.LUN()]
+		}
+	}
+	return byDisk
+}
+
 // damageProblems reports what reads and scrubs have found in a pool.
 func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
 	for _, l := range s.LUNsOf(pool) {
@@ -25,8 +43,8 @@ func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
 		switch object := "volume " + v.FullName(); {
 		case !v.Listed():
 		case v.Damaged:
-			all = append(all, health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, whose reads fail; "+
-				"restore the files that fail, or the disk, and then scrub the pool", v.FullName()).OfCluster())
+			all = append(all, health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, so reads of them, backups, clones and moves fail; "+
+				"restore it, or stop its VM and copy what is left with: ringoctl volume salvage %[1]s %[1]s-salvaged --unverified", v.FullName()).OfCluster())
 		case v.Scrub.Differing > 0:
 			all = append(all, health.Criticalf(health.DataDamaged, object, "the copies of the volume %s differ in %s without a checksum, so its guest may read wrong data; "+
 				"check or restore its files, and then scrub the pool", v.FullName(), plural.Of(int(v.Scrub.Differing), "block")).OfCluster())

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrNoPool says that ringo.yaml defines no pool of that name.
-var ErrNoPool = errcode.NotFound.New("no such pool", "define it in ringo.yaml, or make a cluster pool")
+var ErrNoPool = errcode.NotFound.New("no such pool", "make it with ringoctl pool create, or take its disks over with ringoctl pool adopt")
 
 // Pool is a plain pool of ringo.yaml: one disk of the host that holds volumes.
 type Pool struct {

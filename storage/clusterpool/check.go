@@ -68,6 +68,9 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 		case err != nil:
 			problems = append(problems, err.Error())
 		}
+		if read := data && err == nil; v.Damaged && !read {
+			problems = append(problems, "a read or the last scrub has found blocks without a sound copy")
+		}
 		for _, problem := range problems {
 			r.Problems = append(r.Problems, fmt.Sprintf("volume %s: %s", v.Name, problem))
 		}

@@ -19,7 +19,7 @@ import (
 func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name && l.TaggedName() != name })
 	if len(named) == 0 {
-		return nil, fmt.Errorf("%s: %w in pool %s", name, catalog.ErrNotFound, pool)
+		return nil, noSuchLUN(m.State(), pool, name)
 	}
 	if len(named) == 1 {
 		return named[0], nil
@@ -33,6 +33,15 @@ func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 		names = append(names, l.TaggedName())
 	}
 	return nil, fmt.Errorf("%w: pool %s has %d disks named %s; name one of %s", catalog.ErrInvalid, pool, len(named), name, strings.Join(names, ", "))
+}
+
+// noSuchLUN lists the names that a pool has: a missing disk no longer has the one that the user knows.
+func noSuchLUN(s *catalog.State, pool, name string) error {
+	var names []string
+	for _, l := range s.LUNsOf(pool) {
+		names = append(names, s.NameOf(l))
+	}
+	return fmt.Errorf("%s: %w in pool %s, which has: %s", name, catalog.ErrNotFound, pool, strings.Join(names, ", "))
 }
 
 // FindLUNs is FindLUN for several names. That of a SAN or of a node stands for all of its LUNs in the pool.

@@ -64,6 +64,9 @@ func (m *Manager) readStale(v *catalog.Volume, use func(source block.Disk, valid
 		}
 		return best != nil && !slices.ContainsFunc(s.Volumes[v.ID].Legs, func(g catalog.Leg) bool { return g.Salvageable() && g.Dropped > best.Dropped }), nil
 	})
+	if best == nil && v.Damaged {
+		return fmt.Errorf("%w: volume %s has no stale copy to use; --unverified takes a current one, with its damaged blocks as they are", catalog.ErrInvalid, v.FullName())
+	}
 	if best == nil {
 		return fmt.Errorf("%w: volume %s has no stale copy that is reachable and that no resync has begun to overwrite", catalog.ErrInvalid, v.FullName())
 	}

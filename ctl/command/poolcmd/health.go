@@ -13,7 +13,7 @@ import (
 	"ringo/frontend/facts"
 )
 
-var healthHead = []any{"NAME", "SERIAL", "SMART", "TEMPERATURE", "WEAR", "HOURS", "LATENCY", "ERRORS", "USED BY"}
+var healthHead = []any{"NAME", "SERIAL", "SMART", "TEMPERATURE", "WEAR", "HOURS", "LATENCY", "ERRORS", "BAD BLOCKS", "USED BY"}
 
 func healthRow(d *v1.Disk) []any {
 	var errors any = ""
@@ -22,7 +22,7 @@ func healthRow(d *v1.Disk) []any {
 	}
 	return []any{
 		d.Name, d.Serial, facts.SMARTVerdict(d.SMART), facts.SMARTValue(d.SMART, "temperature-celsius", "%d C"), facts.SMARTValue(d.SMART, "wear-percent", "%d%%"),
-		facts.SMARTValue(d.SMART, "power-on-hours", "%d"), facts.Latency(d.IO), errors, d.User,
+		facts.SMARTValue(d.SMART, "power-on-hours", "%d"), facts.Latency(d.IO), errors, d.BadBlocks, d.User,
 	}
 }
 
@@ -65,6 +65,7 @@ func showHealth(cmd *cobra.Command, all []v1.Disk, name string) error {
 			row("requests", d.IO.Requests)
 			row("errors", d.IO.Errors)
 		}
+		row("bad blocks", d.BadBlocks)
 		if d.SMART == nil {
 			row("SMART", "the disk has given no data")
 			return

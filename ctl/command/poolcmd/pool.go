@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -77,7 +78,7 @@ func New() *cobra.Command {
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),
 		cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
 			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
-				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, p.Problem + p.Warning}
+				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, remark(p)}
 				if p.Copies == 0 {
 					return append(line, "local", "", "")
 				}
@@ -85,6 +86,14 @@ func New() *cobra.Command {
 			}).List("list", "list the pools"))
 	group.AddCommand(encryptionCommands()...)
 	return cli.Complete(group, cli.Names{"METHOD": cli.Fixed(v1.UnlockBootDisk, v1.UnlockPeers, v1.UnlockPassphrase), "NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+}
+
+func remark(p *v1.Pool) string {
+	text := p.Problem + p.Warning
+	if p.Integrity == nil || len(p.Integrity.Damaged) == 0 {
+		return text
+	}
+	return strings.TrimPrefix(text+"; "+plural.Of(len(p.Integrity.Damaged), "damaged volume"), "; ")
 }
 
 func kindOf(p *v1.Pool) string {

@@ -30,6 +30,9 @@ type Header struct {
 	Settings bool
 }
 
+// LUN returns the ID that a local pool or a cluster pool knows the location by, or 0.
+func (h *Header) LUN() uint64 { return uint64(h.lun.LUN) }
+
 // Peek opens a location for reading beside its user, whose requests Close does not wait for.
 func (l Location) Peek() (block.Disk, error) {
 	if l.partition == 0 {

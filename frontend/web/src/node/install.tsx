@@ -1,7 +1,7 @@
 // The dialog that installs a node on one or two of its disks and restarts it from there, and the one that replaces a boot disk.
 import {api, finished, Refused, type Schema} from "../api"
-import {join, size} from "../format"
 import {state} from "../state"
+import {diskChoices} from "../storage/resources"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
@@ -14,7 +14,6 @@ function byField(e: unknown): never {
 }
 
 const unusedDisks = async (node?: string) => (await api("GET /v1/disks", {node})).filter(d => d.driver && !d.user && !d["read-only"] && !d.paths)
-const choices = (disks: Schema["Disk"][]) => disks.map(d => [d.name, join(d.name, size(d.size), d.model, d.serial)] as const)
 const erased = (disk: string, erases: string[] = []) => erases.length ? <><p>All on {disk} is lost:</p><ul>{erases.map(e => <li>{e}</li>)}</ul></> : <p>{disk} is empty.</p>
 
 // install gives the address that the node was given, "" for DHCP, or nothing if the user has canceled.
@@ -25,8 +24,8 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 		title: `Install ${n.name}`, yes: "Install",
 		values: {disk: disks.length === 1 ? disks[0]!.name : "", mirror: "", image: [] as File[], pool: "main", network: "lan", address: "", gateway: "", dns: ""},
 		body: f => <>
-			{f.select("disk", "Disk", choices(disks), {required: true, help: "It gets the boot loader, the node's settings and a pool."})}
-			{disks.length > 1 && f.select("mirror", "Mirror", [["", "None"], ...choices(disks)], {help: "With a second disk, the node survives the loss of either."})}
+			{f.select("disk", "Disk", diskChoices(disks), {required: true, help: "It gets the boot loader, the node's settings and a pool."})}
+			{disks.length > 1 && f.select("mirror", "Mirror", [["", "None"], ...diskChoices(disks)], {help: "With a second disk, the node survives the loss of either."})}
 			{!disks.length && <Hint>The machine has no unused disk that Ringo has a driver for.</Hint>}
 			{f.files("image", "Stock image", {help: "ringo-stock.iso, from which the machine has booted."})}
 			<div class="pair">{f.text("pool", "Name of the pool", asName)}{n.adopted && f.text("network", "Name of the network", asName)}</div>
@@ -64,7 +63,7 @@ export async function replaceBootDisk(): Promise<void> {
 	await dialog({
 		title: "Replace a boot disk", yes: "Replace", danger: true, values: {disk: "", erase: false},
 		body: f => <>
-			{f.select("disk", "New disk", choices(disks), {required: true, help: "It gets the boot loader, the settings and the lost disk's place in the pool."})}
+			{f.select("disk", "New disk", diskChoices(disks), {required: true, help: "It gets the boot loader, the settings and the lost disk's place in the pool."})}
 			{f.check("erase", "Also if there is data on it, which is lost")}
 		</>,
 		async submit(body) {

@@ -4,6 +4,7 @@ import {count, join, moment, percent, size} from "../format"
 import {ask, dialog, inform, warn} from "../ui/dialog"
 import {Admin, Button, Buttons, Hint, Table} from "../ui/parts"
 import {removeLUN} from "./pools"
+import {poolDiskChoices} from "./resources"
 
 type Pool = Schema["PoolDetails"]
 type LUN = Schema["PoolLUN"]
@@ -50,15 +51,20 @@ const fail = ({name}: Pool, lun: string) => warn(`Fail ${lun}?`, "It is no longe
 const activate = ({name}: Pool, lun: string) => ask(`Use ${lun} again?`, "Copies that have moved do not return.", "Activate",
 	() => api("POST /v1/pools/{name}/activate", {name, body: {luns: [lun]}}))
 
-const replace = ({name}: Pool, lun: string) => dialog({
-	title: `Replace ${lun}`, yes: "Replace", values: {new: "", erase: false},
-	body: f => <>
-		<p>The successor gets its copies while VMs run. Then {lun} leaves the pool.</p>
-		{f.text("new", "Successor", {placeholder: lun.split("#")[0], help: "It may be in the pool already. Leave it empty if the new disk has the old one's name."})}
-		{f.check("erase", "Also if there is data on it, which is lost")}
-	</>,
-	submit: v => api("POST /v1/pools/{name}/replace", {name, body: {lun, new: v.new.trim() || undefined, erase: v.erase}}),
-})
+async function replace({name, cluster, luns}: Pool, lun: string): Promise<void> {
+	const others = luns.filter(l => l.name !== lun && !unreachable(l)).map(l => [l.name, `${l.name}, in the pool already`] as const)
+	const disks = cluster ? undefined : [...await poolDiskChoices(), ...others]
+	await dialog({
+		title: `Replace ${lun}`, yes: "Replace", values: {new: "", erase: false},
+		body: f => <>
+			<p>The successor gets its copies while VMs run. Then {lun} leaves the pool.</p>
+			{disks ? f.select("new", "Successor", disks, {required: true, help: "A new NVMe, SATA, virtio or USB disk appears only after a restart."})
+				: f.text("new", "Successor", {placeholder: lun.split("#")[0], help: "It may be in the pool already. Leave it empty if the new disk has the old one's name."})}
+			{f.check("erase", "Also if there is data on it, which is lost")}
+		</>,
+		submit: v => api("POST /v1/pools/{name}/replace", {name, body: {lun, new: v.new.trim() || undefined, erase: v.erase}}),
+	})
+}
 
 const rebuild = ({name}: Pool) => ask(`Rebuild ${name} now?`, "The copies on all unreachable disks or LUNs are made anew in free room, without waiting 10 minutes for their return.", "Rebuild",
 	() => api("POST /v1/pools/{name}/rebuild", {name}))

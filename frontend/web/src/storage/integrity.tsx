@@ -36,6 +36,6 @@ export function Integrity({pool}: {pool: Pool}) {
 			<Admin look="quiet" label={`${running ? "Stop the scrub of" : "Scrub"} ${pool.name}`} run={() => scrub(pool, running)}>{running ? "Stop" : i.scrub.state === "stopped" ? "Resume" : "Scrub now"}</Admin>
 		</p>
 		{i.checksums && !!i.unprotected && <p class="hint">Volumes without complete checksums: {i.unprotected}{i.why && `, such as ${i.why}`}.</p>}
-		{i.damaged && <p class="wrong">Blocks without a sound copy are in {join(...i.damaged)}. Restore the files that fail, or the disk, and then scrub the pool.</p>}
+		{i.damaged && <p class="wrong">Blocks without a sound copy are in {join(...i.damaged)}. Their reads, backups, clones and moves fail. Restore such a volume, or stop its VM and salvage it.</p>}
 	</div>
 }

@@ -1,5 +1,6 @@
 // What the devices of a VM can be made of.
 import {api, hasStatus, type Schema} from "../api"
+import {join, size} from "../format"
 
 export interface Resources {
 	pools: string[] // the usable ones
@@ -11,6 +12,12 @@ export interface Resources {
 }
 
 const names = (all: {name: string}[]): string[] => all.map(x => x.name)
+const unused = (d: Schema["Disk"]): boolean => !d.user && !d.paths
+
+// diskChoices tells disks apart by what their labels say.
+export const diskChoices = (disks: Schema["Disk"][]) => disks.map(d => [d.name, join(d.name, size(d.size), d.model, d.serial)] as const)
+
+export const poolDiskChoices = async () => diskChoices((await api("GET /v1/disks")).filter(unused))
 
 export async function resources(node?: string): Promise<Resources> {
 	const [pools, volumes, disks, files, networks] = await Promise.all([
@@ -19,7 +26,7 @@ export async function resources(node?: string): Promise<Resources> {
 	return {
 		pools: names(pools.filter(p => !p.problem)), volumes: volumes.filter(v => !v.snapshot && !v.swap),
 		free: Object.fromEntries(pools.map(p => [p.name, p.free])),
-		disks: names(disks.filter(d => !d.user && !d.paths)), files: names(files), networks: names(networks),
+		disks: names(disks.filter(unused)), files: names(files), networks: names(networks),
 	}
 }
 

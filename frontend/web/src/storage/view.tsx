@@ -103,9 +103,9 @@ function SANs() {
 function Disks() {
 	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")], 30000)
 	return (
-		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", "SMART", "Latency", "Errors", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
+		<Section title="Disks of the node"><Await from={disks}>{all => <Table head={["Name", "Size", "Model", "Label", "Used by", "SMART", "Latency", "Errors", "Damaged blocks", ""]} none="No driver has found a disk in this machine." rows={all.map(d => [
 			d.name, size(d.size), d.model, join(d.label, ...d["stable-names"] ?? [], ...d.paths?.map(p => `${p.portal} ${p.state}`) ?? []), d.user,
-			<SMART disk={d}/>, latency(d.io), errors(d.io?.errors),
+			<SMART disk={d}/>, latency(d.io), errors(d.io?.errors), errors(d["bad-blocks"]),
 			!d.user && !d.paths && <Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>Wipe</Admin>,
 		])}/>}</Await><SANProblems/></Section>
 	)
