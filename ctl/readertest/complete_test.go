@@ -36,6 +36,8 @@ var notFileReaders = map[string]string{
 	"storage/nvmetcp":            "speaks NVMe/TCP",
 	"storage/pool":               "reads the node's own disk",
 	"storage/clusterpool/remote": "speaks to other nodes",
+	"storage/clusterpool":        "unpacks only what the pool's key authenticates",
+	"storage/localpool":          "reads the node's own disks",
 	"storage/state":              "reads the node's own disk",
 }
 
