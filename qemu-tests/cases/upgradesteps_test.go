@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/client"
 	"ringo/api/v1"
 	sources "ringo/internal/release"
 	qt "ringo/qemu-tests"
@@ -63,10 +64,20 @@ func (u *upgrade) afterUpdate(final ...upgradeStep) []upgradeStep {
 		steps = append(steps, upgradeStep{"the NVRAM moves to a volume", u.awaitNVRAMVolume})
 	}
 	return slices.Concat(steps, final, []upgradeStep{
+		{"the volumes have got checksums", u.awaitChecksums},
 		{"failover from new to new", func() error { return inOrder(u.locate, func() error { return u.failOverFrom(u.at) }) }},
 		{"revert to the release's snapshot", func() error { return u.revertTo(keptSnapshot) }},
 		{"verify the disk", u.finish},
 		{"verify, continue and restore the backups", u.backups.verify},
+	})
+}
+
+func (u *upgrade) awaitChecksums() error {
+	return u.until("all volumes of cluster pools have checksums", func() bool {
+		pools, err := client.Get[[]v1.Pool](u.ctx, u.nodes[0].Client, "/v1/pools")
+		return err == nil && !slices.ContainsFunc(pools, func(p v1.Pool) bool {
+			return p.Cluster && (p.Integrity == nil || p.Integrity.Unprotected > 0 || len(p.Integrity.Damaged) > 0)
+		})
 	})
 }
 
