@@ -67,6 +67,8 @@ func TestQueuesAndBurstsCrossAVolume(t *testing.T) {
 			data := make([]byte, depth*4096)
 			require.NoError(t, block.WriteAt(d, data, 0))
 			require.NoError(t, block.Sync(d))
+			synctest.Wait()
+			require.NoError(t, block.ReadAt(d, data, 0)) // caches the checksums, since kept reads get no data
 
 			for _, op := range []block.Op{block.Read, block.Write} {
 				synctest.Wait()

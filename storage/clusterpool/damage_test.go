@@ -100,7 +100,7 @@ func TestDamagedMetadataOnOneLeg(t *testing.T) {
 			require.NoError(b, err)
 			b.expect(reader, megabyte, 8)
 			require.NoError(b, reader.Close())
-			time.Sleep(time.Second)
+			time.Sleep(time.Minute) // for the scrub that the reader has asked for
 			_, err = b.nodes["a"].Check(b.Context(), "p", false)
 			require.NoError(b, err)
 			b.check("a")
