@@ -250,6 +250,9 @@ vms:
     pci:
       - device: gpu
         trusted: true
+    usb:
+      - id: 0403:6001
+        port: 00:14.0/3.1
     nics:
       - network: lan
         model: virtio

@@ -279,6 +279,8 @@ func (v *VM) needsChipset() string {
 		return "vcpus-max"
 	case len(v.PCI) > 0:
 		return "assigned PCI devices"
+	case len(v.USB) > 0:
+		return "assigned USB devices"
 	case v.namesSlots():
 		return "choice of slots"
 	}

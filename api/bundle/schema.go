@@ -159,6 +159,7 @@ var vmKeys = []key[VM]{
 	{"unattend", func(f field, v *VM) { v.Unattend = f.unattend() }},
 	{"nics", func(f field, v *VM) { v.NICs = f.nics() }},
 	{"pci", func(f field, v *VM) { v.PCI = f.assignedPCI() }},
+	{"usb", func(f field, v *VM) { v.USB = f.assignedUSB() }},
 	{"cloud-init", func(f field, v *VM) { v.CloudInit = f.cloudInit() }},
 	// The PCI slot of the disk for cloud-init. Default: as for one more disk.
 	{"cloud-init-slot", func(f field, v *VM) { v.CloudInitSlot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
@@ -259,6 +260,7 @@ func (f field) vm() VM {
 	v.checkSchedule(lines, complain)
 	v.checkHotplug(complain)
 	v.checkPCI(complain)
+	v.checkUSB(complain)
 	for _, name := range requiredKeys {
 		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))

@@ -63,6 +63,7 @@ type VM struct {
 	Unattend      string // an answer file for Windows, in a CD drive after those
 	NICs          []NIC
 	PCI           []AssignedPCI
+	USB           []AssignedUSB
 	Memory        uint64 // RAM in bytes, a multiple of 2 MiB
 	MemoryMin     uint64 // 0: not given; see MinMemory
 	MemoryMax     uint64 // 0: not given; see MaxMemory

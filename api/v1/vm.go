@@ -212,6 +212,7 @@ type Definition struct {
 	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`
 	NICs          []DefinedNIC    `json:"nics" required:"false"`
 	PCI           []DefinedPCI    `json:"pci,omitempty" doc:"PCI devices of the node that the guest drives itself"`
+	USB           []DefinedUSB    `json:"usb,omitempty" doc:"USB devices of the node that the guest gets while they are plugged in"`
 
 	MemoryHotAdd     string `json:"memory-hot-add,omitempty" enum:"auto,manual" doc:"manual: the node adds no memory by itself. Default: auto"`
 	Watchdog         string `json:"watchdog,omitempty" enum:"reset,poweroff,nmi,log" doc:"adds a watchdog, with its action. Default: none"`

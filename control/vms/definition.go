@@ -95,6 +95,9 @@ func Definition(d *bundle.VM) v1.Definition {
 		}
 		x.PCI = append(x.PCI, p)
 	}
+	for _, a := range d.USB {
+		x.USB = append(x.USB, v1.DefinedUSB(a))
+	}
 	return x
 }
 

@@ -93,7 +93,7 @@ var restartSettings = []string{
 	"kernel: volume:main/one\ninitrd: talk\ncmdline: quiet", "modules: [{file: talk}]\nboot-protocol: multiboot",
 	"console: {scrollback: 8K, device: virtio}", "clock: local\nclock-offset: 1h", "clock-pause: stand-still",
 	"cloud-init: {hostname: a}\ncloud-init-slot: 9", "unattend: <unattend/>", "agent: true", "vsock: true", "debug-exit: true",
-	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]",
+	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]", "usb: [{id: '0403:6001', port: '00:14.0/1'}]",
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",
 	"disks: [{san: east/1, multi-writer: true}]", "disks: [{backup: offsite/a/20260101T020000Z/0, size: 1M}]",
