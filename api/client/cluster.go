@@ -60,6 +60,16 @@ func (x Cluster) SetBalancing(ctx context.Context, auto bool) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/balancing", "", v1.Balancing{Auto: auto}, nil)
 }
 
+// SetHA suspends HA for a time, or ends that.
+func (x Cluster) SetHA(ctx context.Context, ha v1.SetHA) error {
+	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/ha", "", ha, nil)
+}
+
+// PowerOn starts to wake a member by Wake-on-LAN. The task is done when the member answers.
+func (x Cluster) PowerOn(ctx context.Context, name string, o v1.PowerOn) (v1.Task, error) {
+	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/members/"+url.PathEscape(name)+"/poweron", "", o)
+}
+
 // SetFailover sets for the loss of how many nodes the cluster keeps room: 0 or 1.
 func (x Cluster) SetFailover(ctx context.Context, nodes int) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/failover", "", v1.Failover{Nodes: nodes}, nil)

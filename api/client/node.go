@@ -25,6 +25,16 @@ func (n Node) Log(ctx context.Context, level string) ([]v1.LogEntry, error) {
 	return Get[[]v1.LogEntry](ctx, n.c, "/v1/log?level="+url.QueryEscape(level))
 }
 
+// Boots lists the boots whose logs the node has.
+func (n Node) Boots(ctx context.Context) (v1.Boots, error) {
+	return Get[v1.Boots](ctx, n.c, "/v1/log/boots")
+}
+
+// LogHistory returns a page of the stored log.
+func (n Node) LogHistory(ctx context.Context, q v1.LogQuery) (v1.LogPage, error) {
+	return Get[v1.LogPage](ctx, n.c, "/v1/log/history?"+q.Encode())
+}
+
 // Files lists the files of the bundle.
 func (n Node) Files(ctx context.Context) ([]v1.File, error) {
 	return Get[[]v1.File](ctx, n.c, "/v1/files")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Cluster is a cluster as one of its nodes sees it.
@@ -24,8 +25,27 @@ type Cluster struct {
 
 	AutoBalance bool `json:"auto-balance,omitempty" doc:"the cluster migrates HA VMs by itself"`
 
+	Suspension *HASuspension `json:"ha-suspension,omitempty" doc:"absent while HA is in effect for all nodes"`
+
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
+}
+
+// HASuspension is a time in which HA VMs run without quorum, and do not fail over.
+type HASuspension struct {
+	Until   time.Time `json:"until" doc:"when it ends at the latest"`
+	Awaited []string  `json:"awaited,omitempty" doc:"it is over, except for these nodes, which have not confirmed that"`
+}
+
+// SetHA is the body of PUT /v1/cluster/ha.
+type SetHA struct {
+	On  bool `json:"on" doc:"false: HA VMs keep running without quorum, and do not fail over"`
+	For int  `json:"for,omitempty" doc:"seconds until HA is on again, from 60 to 86400; required to turn it off"`
+}
+
+// PowerOn is the body of POST /v1/cluster/members/NAME/poweron.
+type PowerOn struct {
+	Within int `json:"within,omitempty" doc:"seconds in which the node must answer, from 10 to 3600; 600 if absent"`
 }
 
 // RollingUpdate is a running POST /v1/cluster/update.

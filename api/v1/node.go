@@ -149,6 +149,7 @@ type LogEntry struct {
 	Text    string    `json:"text" doc:"plain text; line feeds are its only control characters"`
 	Audit   bool      `json:"audit,omitempty" doc:"it repeats an entry of the audit log"`
 	Repeats int       `json:"repeats,omitempty" doc:"how often the entry was repeated"`
+	Boot    int       `json:"boot,omitempty" doc:"-1 for the boot before the current one, and so on"`
 }
 
 // Settings are the node's ringo.yaml with all that was changed on the node.
