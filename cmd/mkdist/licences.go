@@ -35,6 +35,7 @@ func licences() ([]byte, error) {
 	for _, f := range [][2]string{
 		{"Ringo", "LICENSE"}, {"Go", filepath.Join(root[0], "LICENSE")}, {"xterm.js", "frontend/web/static/xterm/LICENSE"},
 		{"noVNC", "frontend/web/static/novnc/LICENSE"}, {"Preact, uPlot and yaml", "frontend/web/static/app/LICENSE"},
+		{"pci.ids", "internal/pcinames/LICENSE"},
 		{"The reference implementation of TPM 2.0", "devices/tpm/translated/LICENSE"},
 	} {
 		if err := addLicence(&b, f[0], f[1]); err != nil {

@@ -12,6 +12,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/volume"
 	"ringo/internal/limits"
+	"ringo/internal/pcinames"
 	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -33,7 +34,13 @@ var (
 
 // DescribePCI lists a node's PCI devices.
 func DescribePCI(n *node.Node) (all []v1.PCIDevice) {
-	for _, d := range n.PCIDevices() {
+	devices := n.PCIDevices()
+	var ids []pcinames.ID
+	for _, d := range devices {
+		ids = append(ids, pcinames.ID{Vendor: d.Vendor, Product: d.Product})
+	}
+	names := pcinames.Lookup(ids...)
+	for i, d := range devices {
 		x := v1.PCIDevice{Address: d.Address, Missing: d.Missing, Driver: d.Driver, Owner: d.Owner, VMs: d.VMs, Refusal: d.Refusal}
 		x.PF, x.VFs, x.MaxVFs, x.Remark = d.PF, d.VFs, d.MaxVFs, d.Remark
 		if e := d.Entry; e != nil {
@@ -42,7 +49,7 @@ func DescribePCI(n *node.Node) (all []v1.PCIDevice) {
 		if !d.Missing {
 			x.ID, x.Class, x.Group, x.Reset = bundle.FormatPCIID(d.Vendor, d.Product), fmt.Sprintf("%06x", d.Class), new(d.Group), string(d.Reset)
 			x.Kind = cmp.Or(pciClasses[d.Class>>8], pciBaseClasses[d.Class>>16], "other")
-			x.Product = pciProduct(d.Vendor, d.Product, x.Kind)
+			x.Product = names[ids[i]]
 		}
 		all = append(all, x)
 	}

@@ -7,19 +7,21 @@ import (
 	"strings"
 
 	"ringo/drivers/pci"
+	"ringo/internal/pcinames"
 )
 
 // Devices writes those on PCI with the names of their drivers, and the bridges in front of
 // them. The registers are read as they are: a device may be at work.
 func Devices(t *Text, all []*pci.Device) {
 	var bridges []pci.Address
+	names := Names(all)
 	for _, d := range all {
 		for _, b := range d.Bridges {
 			bridges = append(bridges, b.Address)
 		}
 		driver := cmp.Or(d.Driver(), "none")
-		t.Line(d.Address.String(), "%04x:%04x class %06x revision %02x of %04x:%04x, driver %s%s",
-			d.Vendor, d.Product, d.Class, d.Revision, d.SubVendor, d.SubProduct, driver, registers(d))
+		t.Line(d.Address.String(), "%04x:%04x class %06x revision %02x of %04x:%04x, driver %s%s\n%s",
+			d.Vendor, d.Product, d.Class, d.Revision, d.SubVendor, d.SubProduct, driver, registers(d), names[d.Address])
 	}
 	slices.SortFunc(bridges, func(a, b pci.Address) int { return strings.Compare(a.String(), b.String()) })
 	for _, b := range slices.Compact(bridges) {
@@ -28,6 +30,19 @@ func Devices(t *Text, all []*pci.Device) {
 	if len(all) == 0 {
 		t.Line("devices", "none")
 	}
+}
+
+// Names returns vendor and product of each device in words, as far as they are known.
+func Names(all []*pci.Device) map[pci.Address]string {
+	var ids []pcinames.ID
+	for _, d := range all {
+		ids = append(ids, pcinames.ID{Vendor: d.Vendor, Product: d.Product})
+	}
+	known, names := pcinames.Lookup(ids...), map[pci.Address]string{}
+	for i, d := range all {
+		names[d.Address] = known[ids[i]]
+	}
+	return names
 }
 
 // registers returns where the firmware has put those of a device.

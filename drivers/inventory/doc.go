@@ -6,7 +6,7 @@
 // It reads through functions that its user gives it, so that tests describe machines that
 // nobody has.
 //
-// Imports allowed: drivers/pci, x86.
+// Imports allowed: drivers/pci, internal/pcinames, x86.
 //
 // Sources: Intel SDM volume 2A, "CPUID", and volume 3D, appendix A "VMX Capability
 // Reporting Facility"; AMD APM volume 2, section 15.30 "SVM Related MSRs", and volume 3,

@@ -123,7 +123,7 @@ func TestDevices(t *testing.T) {
 	before := card.Config
 	devices := pci.Scan(m)
 	out := written(func(t *Text) { Devices(t, devices) })
-	require.Regexp(t, `(?m)^  0000:05:00\.0 +8086:100e class 020000 revision 00 of 0000:0000, driver none, 0: [0-9a-f]+, 2: ports 3000$`, out)
+	require.Regexp(t, `(?m)^  0000:05:00\.0 +8086:100e class 020000 revision 00 of 0000:0000, driver none, 0: [0-9a-f]+, 2: ports 3000\n +Intel Corporation 82540EM Gigabit Ethernet Controller$`, out)
 	require.Regexp(t, `(?m)^  0000:00:03\.0 +bridge$`, out)
 	require.Equal(t, before, card.Config, "it may be at work")
 	m.Unplug(pci.Address{Bus: 5})

@@ -9,7 +9,7 @@ import (
 )
 
 // PCIHead is the head of "pci list".
-var PCIHead = []string{"ADDRESS", "ID", "CLASS", "GROUP", "RESET", "SR-IOV", "NAME", "OWNER", "REMARK"}
+var PCIHead = []string{"ADDRESS", "ID", "CLASS", "GROUP", "RESET", "SR-IOV", "NAME", "OWNER", "REMARK", "PRODUCT"}
 
 // PCIRow is the row of a device there. A cell may be empty.
 func PCIRow(d *v1.PCIDevice) []string {
@@ -28,7 +28,7 @@ func PCIRow(d *v1.PCIDevice) []string {
 	} else if d.MaxVFs != 0 {
 		sriov = fmt.Sprintf("%d of %d VFs", d.VFs, d.MaxVFs)
 	}
-	return []string{d.Address, d.ID, d.Kind, group, d.Reset, sriov, d.Name, cmp.Or(owner, d.Owner), join("; ", vms, d.Remark, d.Refusal)}
+	return []string{d.Address, d.ID, d.Kind, group, d.Reset, sriov, d.Name, cmp.Or(owner, d.Owner), join("; ", vms, d.Remark, d.Refusal), d.Product}
 }
 
 // assignedPCI describes a VM's device and its non-default options.
