@@ -644,7 +644,9 @@ step_linux_source() {
 	rm -r build/cache/linux-package
 }
 
-ADAPTER_FIRMWARE="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree firmware-netxen firmware-myricom firmware-realtek"
+# The firmware is that of the release whose kernel is $LINUX; Debian 12 has none for newer cards.
+FIRMWARE_SUITE=trixie
+ADAPTER_FIRMWARE="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-intel-misc firmware-misc-nonfree firmware-netxen firmware-myricom firmware-realtek"
 
 # apt_firmware is apt-get with Debian's archive of firmware.
 apt_firmware() {
@@ -652,28 +654,35 @@ apt_firmware() {
 }
 
 # The file "packages" lists each package with its version, and its source package with its version.
+# The file "recipe" says what was asked for, so that a folder of an earlier version is replaced.
 step_drivers() {
-	[ ! -s build/cache/drivers/packages ] || return 0
+	recipe="$LINUX $FIRMWARE_SUITE $ADAPTER_FIRMWARE"
+	[ "$(cat build/cache/drivers/recipe 2>/dev/null)" != "$recipe" ] || return 0
 	is_debian || die "this is not Debian; unpack linux-image-$LINUX-amd64's kernel and $ADAPTER_FIRMWARE into build/cache/drivers, as step_drivers does"
 	update_lists
-	(components=non-free-firmware write_sources apt-firmware bookworm) && apt_firmware --error-on=any update || die "Debian's non-free-firmware cannot be reached"
-	unpack_debian drivers "$(package_behind "linux-image-$LINUX-amd64" amd64)"
+	(components=non-free-firmware write_sources apt-firmware $FIRMWARE_SUITE) && apt_firmware --error-on=any update || die "Debian's non-free-firmware cannot be reached"
+	unpack_debian drivers.new "$(package_behind "linux-image-$LINUX-amd64" amd64)"
 	say "fetching $ADAPTER_FIRMWARE (they are unpacked, not installed)"
 	(
-		cd build/cache/drivers
+		cd build/cache/drivers.new
 		# shellcheck disable=SC2086 # a list
 		apt_firmware download $ADAPTER_FIRMWARE || die "could not download $ADAPTER_FIRMWARE"
 		release=$(ls lib/modules)
 		PATH=$PATH:/usr/sbin:/sbin depmod -b . "$release"
 		apt-cache show --no-all-versions "linux-image-$release" |
-			awk '/^Version:/ { print "linux-image-'"$release"'", $2, "linux-'$LINUX'", $2 }' >packages.new
+			awk '/^Version:/ { print "linux-image-'"$release"'", $2, "linux-'$LINUX'", $2 }' >packages
 		for deb in *.deb; do
 			dpkg -x "$deb" .
-			dpkg-deb -W --showformat '${Package} ${Version} ${source:Package} ${source:Version}\n' "$deb" >>packages.new
+			dpkg-deb -W --showformat '${Package} ${Version} ${source:Package} ${source:Version}\n' "$deb" >>packages
 			rm "$deb"
 		done
-		mv packages.new packages
+		mv usr/lib/firmware lib/
+		echo "$recipe" >recipe
 	)
+	rm -rf build/cache/drivers.old
+	[ ! -d build/cache/drivers ] || mv build/cache/drivers build/cache/drivers.old
+	mv build/cache/drivers.new build/cache/drivers
+	rm -rf build/cache/drivers.old
 }
 
 # unpack_debian unpacks the packages $2 into build/cache/$1.

@@ -17,8 +17,13 @@ import (
 // parameters are those of modules.
 var parameters = map[string]string{
 	"sg":       "allow_dio=1",
-	"scsi_mod": "scan=sync",                                // a driver's load returns when its disks are known
-	"mptbase":  "mpt_msi_enable_sas=1 mpt_msi_enable_fc=1", // an assigned device has no INTx
+	"scsi_mod": "scan=sync", // a driver's load returns when its disks are known
+
+	// An assigned device has no INTx.
+	"mptbase": "mpt_msi_enable_sas=1 mpt_msi_enable_fc=1",
+	"aacraid": "msi=1",
+	"3w_9xxx": "use_msi=1",
+	"3w_sas":  "use_msi=1",
 }
 
 // companions are what a module would have modprobe load: there is none. They are loaded before it.

@@ -16,20 +16,18 @@ import (
 	"github.com/u-root/u-root/pkg/cpio"
 )
 
-// drivers are loaded for the PCI devices that they name. docs/reference/hardware.md lists them.
+// drivers are loaded for the PCI devices that they name. docs/reference/hardware.md lists them. Each
+// must be able to use MSI, which mvsas is not.
 var drivers = strings.Fields(`
 	tg3 bnx2 bnx2x bnxt_en e1000e igb igc ixgbe i40e ice igbvf ixgbevf iavf mlx4_core mlx5_core
 	qede qlcnic netxen_nic be2net cxgb4 sfc sfc_siena enic atlantic myri10ge ionic r8169 vmxnet3
-	megaraid_sas mpt3sas mpi3mr mptsas hpsa smartpqi aacraid arcmsr pm80xx mvsas 3w_sas 3w_9xxx
+	megaraid_sas mpt3sas mpi3mr mptsas hpsa smartpqi aacraid arcmsr pm80xx 3w_sas 3w_9xxx
 	qla2xxx lpfc fnic bfa mptfc`)
 
 // others are loaded by name.
 var others = strings.Fields(`
 	vmw_vsock_virtio_transport virtio_net sch_ingress cls_matchall act_mirred
 	scsi_mod sg sd_mod uio_pci_generic crc32c_intel crc32c_generic realtek mlx4_en`)
-
-// unlistedFirmware is what drivers request without declaring it.
-var unlistedFirmware = []string{"cxgb4/t4-config.txt", "cxgb4/t5-config.txt", "cxgb4/t6-config.txt"}
 
 // tree is the modules of a kernel, by name.
 type tree struct {
@@ -110,11 +108,8 @@ func (t *tree) initramfs(program string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("modinfo: %w", err)
 	}
-	for _, name := range append(strings.Fields(string(firmware)), unlistedFirmware...) {
-		file := filepath.Join(t.root, "lib", "firmware", name)
-		if _, err := os.Stat(file); err == nil { // drivers also name files that Debian may not distribute
-			sources["lib/firmware/"+name] = file
-		}
+	if err := t.addFirmware(sources, append(strings.Fields(string(firmware)), unlistedFirmware...)); err != nil {
+		return nil, err
 	}
 	files := map[string][]byte{"modules/needs": needs.Bytes(), "modules/aliases": aliases.Bytes()}
 	for name, source := range sources {
