@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// Time limits of a port.
+// Time limits of a port. The last three are what Linux's libata grants over its attempts.
 const (
 	presenceTime = 20 * time.Millisecond // for a device to answer COMRESET; SATA allows 10 ms
 	linkTime     = time.Second           // for the link to come up after that
 	readyTime    = 10 * time.Second      // for a spinning disk to get ready
-	spinUpTime   = 30 * time.Second      // for one that may be at rest
-	commandTime  = 5 * time.Second       // for IDENTIFY DEVICE and READ LOG EXT
-	flushTime    = 30 * time.Second      // for FLUSH CACHE EXT and STANDBY IMMEDIATE
+	spinUpTime   = time.Minute           // for one that may be at rest
+	commandTime  = 30 * time.Second      // for IDENTIFY DEVICE and READ LOG EXT
+	flushTime    = time.Minute           // for FLUSH CACHE EXT and STANDBY IMMEDIATE
 
 	// Link resets before the driver gives up: at boot, and for a disk that was in use.
 	probeResets     = 3

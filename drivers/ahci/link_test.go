@@ -132,8 +132,8 @@ func TestProbe(t *testing.T) {
 		"staggered":         {set: staggered, disks: 1, within: 50 * time.Millisecond},
 		"staggered, empty":  {set: func(f *fake) { staggered(f); f.cable = 0 }, within: 50 * time.Millisecond},
 		"staggered, ATAPI":  {set: func(f *fake) { staggered(f); f.set(at+regSIG, sigATAPI) }, within: 50 * time.Millisecond},
-		"still spinning up": {set: func(f *fake) { f.ready = time.Now().Add(12 * time.Second) }, disks: 1, within: 13 * time.Second},
-		"never ready":       {set: func(f *fake) { f.ready = time.Now().Add(time.Hour) }, err: "port 1: the disk does not answer", within: 31 * time.Second},
+		"still spinning up": {set: func(f *fake) { f.ready = time.Now().Add(50 * time.Second) }, disks: 1, within: 51 * time.Second},
+		"never ready":       {set: func(f *fake) { f.ready = time.Now().Add(time.Hour) }, err: "port 1: the disk does not answer", within: 61 * time.Second},
 		"no link":           {set: func(f *fake) { f.cable = linkPresent }, err: "port 1: no SATA link", within: 4 * time.Second},
 		"port multiplier":   {set: func(f *fake) { f.set(at+regSIG, 0x96690101) }, err: "signature 0x96690101", within: time.Second},
 	} {

@@ -5,8 +5,8 @@ import "time"
 const (
 	// busyDelay is the time after which commands that ended with ErrBusy are sent again.
 	busyDelay = 20 * time.Millisecond
-	// busyTicks is for how many ticks of the watch that goes on for one command.
-	busyTicks = 60
+	// busyTicks is for how many ticks of the watch that goes on for one command, as in Linux's sd.
+	busyTicks = 180
 )
 
 // postpone keeps a command in its slot to be sent again later, and reports whether it may be.

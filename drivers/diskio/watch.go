@@ -1,14 +1,29 @@
 package diskio
 
-import "time"
+import (
+	"time"
+
+	"ringo/storage/block"
+)
 
 // The watch looks at the commands that are under way, every second while there are
 // some. Its ticks are their age.
 const (
 	watchEvery = time.Second
-	abortAfter = 30
-	resetAfter = 40
+	// abortTicks is how long an abort may take before the device is reset.
+	abortTicks = 30
 )
+
+// timeout returns the age at which an operation's command is aborted. The values are those of Linux's sd.
+func (o *operation) timeout() uint32 {
+	switch {
+	case o.r.Op == block.WriteZeroes:
+		return 120
+	case o.r.Op == block.Flush, o.r.FUA: // a flush may stand in for FUA
+		return 60
+	}
+	return 30
+}
 
 // observe makes sure that the watch looks in a second.
 func (c *Controller) observe() {
@@ -82,9 +97,9 @@ func (q *queue) late(now uint32) (abort, reset bool) {
 		if s.op == nil {
 			continue
 		}
-		age := now - s.born
-		reset = reset || age >= resetAfter
-		if age >= abortAfter && !s.aborted {
+		age, timeout := now-s.born, s.op.timeout()
+		reset = reset || age >= timeout+abortTicks
+		if age >= timeout && !s.aborted {
 			s.aborted, s.abortDue, abort = true, true, true
 		}
 	}

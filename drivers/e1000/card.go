@@ -104,7 +104,7 @@ func (c *card) reset() {
 	time.Sleep(10 * time.Millisecond) // for frames on their way
 	c.quiet(c)
 	c.regs.Store32(regCTRL, c.regs.Load32(regCTRL)|ctrlRST)
-	time.Sleep(10 * time.Millisecond) // for the reset and for reading the EEPROM
+	time.Sleep(20 * time.Millisecond) // 10 for the reset, and 10 for reading the EEPROM
 	c.regs.Store32(regIMC, ^uint32(0))
 	c.regs.Load32(regICR)
 }

@@ -159,7 +159,7 @@ func TestOneQueueStops(t *testing.T) {
 		require.Equal(t, 3, c.Send(byQueues(2, 0, 1, 0, 1, 0)))
 		synctest.Wait()
 		require.Equal(t, []ether.QueueStats{{Sent: 2, Received: 2}, {Sent: 1}}, c.Queues())
-		for range 7 {
+		for range 11 {
 			require.Equal(t, 1, c.Send(byQueues(2, 0)))
 			time.Sleep(500 * time.Millisecond)
 		}

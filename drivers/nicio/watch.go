@@ -6,8 +6,8 @@ const (
 	// watchEvery is how often the card is looked at without an interrupt.
 	watchEvery = time.Second
 	// patience is how many times in a row nothing may have left a card that has
-	// something to send.
-	patience = 3
+	// something to send. Linux's drivers allow 5 s too.
+	patience = 5
 )
 
 // watch finds what no interrupt tells: a card that was pulled out, one that has

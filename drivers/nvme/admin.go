@@ -15,8 +15,13 @@ type admin struct {
 	last uint16 // ID of the last command
 }
 
-// adminPatience is how long an admin command may take.
-const adminPatience = 10 * time.Second
+const (
+	// adminPatience is how long an admin command may take, and shutdownTime a shutdown. Linux grants as much.
+	adminPatience = time.Minute
+	shutdownTime  = time.Minute
+	// abortTime is shorter, since a VM that pauses waits for it.
+	abortTime = 10 * time.Second
+)
 
 // restart makes the queue empty and says where it is.
 func (a *admin) restart() uint64 {
@@ -32,7 +37,11 @@ func (a *admin) do(cmd command) (uint32, error) {
 	defer a.mu.Unlock()
 	a.last++
 	a.ring.put(&cmd, uint32(a.last))
-	end := time.Now().Add(adminPatience)
+	limit := adminPatience
+	if cmd.op&0xff == adminAbort {
+		limit = abortTime
+	}
+	end := time.Now().Add(limit)
 	for i := 0; ; i++ {
 		a.ring.Tell()
 		id, st, result, ok := a.ring.take()
@@ -41,7 +50,7 @@ func (a *admin) do(cmd command) (uint32, error) {
 			a.ring.Tell()
 			return result, st.err()
 		case !ok && time.Now().After(end):
-			return 0, fmt.Errorf("%w: admin command %#x took more than %v", errSilent, cmd.op&0xff, adminPatience)
+			return 0, fmt.Errorf("%w: admin command %#x took more than %v", errSilent, cmd.op&0xff, limit)
 		}
 		pause(i)
 	}

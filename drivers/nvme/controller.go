@@ -137,7 +137,7 @@ func (c *Controller) limits() diskio.Limits {
 
 // readLimits looks at what the controller can do.
 func (c *Controller) readLimits() error {
-	const minPage, nvmSet = 0xf << 48, 1 << 37
+	const minPage, nvmSet, hasCRTO = 0xf << 48, 1 << 37, 1 << 59
 	switch limits := c.regs.Load64(regCAP); {
 	case limits == ^uint64(0):
 		return errSilent
@@ -147,7 +147,11 @@ func (c *Controller) readLimits() error {
 		return fmt.Errorf("its queues have %d entries, want %d", limits&0xffff+1, queueEntries)
 	default:
 		c.stride = uint32(limits>>32&0xf) + 2
-		c.patience = time.Duration(max(limits>>24&0xff, 1)) * 500 * time.Millisecond
+		timeout := uint32(limits >> 24 & 0xff)
+		if limits&hasCRTO != 0 { // a large disk may need more than CAP.TO can say
+			timeout = max(timeout, c.regs.Load32(regCRTO)&0xffff)
+		}
+		c.patience = time.Duration(timeout+1) * 500 * time.Millisecond
 		return nil
 	}
 }
@@ -160,7 +164,7 @@ func (c *Controller) startAdmin(n int) (int, error) {
 	c.regs.Store64(regASQ, at)
 	c.regs.Store64(regACQ, at+cqAt)
 	c.regs.Store32(regCC, ccEntries|ccEnable)
-	if err := c.await(cstsReady, cstsReady); err != nil {
+	if err := c.await(cstsReady, cstsReady, c.patience); err != nil {
 		return 0, err
 	}
 	got, err := c.admin.do(command{op: adminSetFeatures, dword: [6]uint32{featureQueues, uint32(n-1) * 0x10001}})
@@ -189,8 +193,8 @@ func (c *Controller) create() error {
 }
 
 // await waits until the status register's bits have a value.
-func (c *Controller) await(mask, want uint32) error {
-	end := time.Now().Add(c.patience)
+func (c *Controller) await(mask, want uint32, limit time.Duration) error {
+	end := time.Now().Add(limit)
 	for i := 0; ; i++ {
 		switch s := c.regs.Load32(regCSTS); {
 		case s == ^uint32(0):
@@ -198,7 +202,7 @@ func (c *Controller) await(mask, want uint32) error {
 		case s&mask == want:
 			return nil
 		case time.Now().After(end):
-			return fmt.Errorf("%w: status %#x after %v", errSilent, s, c.patience)
+			return fmt.Errorf("%w: status %#x after %v", errSilent, s, limit)
 		}
 		pause(i)
 	}
@@ -223,7 +227,7 @@ func (c *Controller) closed() {
 	defer c.smart.Unlock()
 	if !c.dev.Gone() {
 		c.regs.Store32(regCC, c.regs.Load32(regCC)|ccShutdown)
-		_ = c.await(cstsMask, cstsStopped)
+		_ = c.await(cstsMask, cstsStopped, shutdownTime)
 	}
 	c.giveUp()
 }

@@ -33,7 +33,7 @@ func (c *Controller) Stop() error {
 	if needsDisableDelay(c.dev) {
 		time.Sleep(disableDelay)
 	}
-	return c.await(cstsReady, 0)
+	return c.await(cstsReady, 0, c.patience)
 }
 
 // Isolate implements diskio.Device.

@@ -44,6 +44,7 @@ type fake struct {
 	resets  int
 	slow    time.Duration // until it is ready
 	settle  time.Duration // after CC.EN is cleared, during which a read of CSTS hangs it
+	busy    time.Duration // that Set Features and a shutdown take
 	settled time.Time
 	stopped bool
 	work    *sync.Cond
@@ -151,7 +152,9 @@ func (f *fake) control(v uint32) {
 		f.sq, f.cq = nil, nil
 		f.regs[regCSTS] = 0
 	}
-	if v>>14&3 == 1 {
+	if v>>14&3 == 1 && f.busy > 0 {
+		time.AfterFunc(f.busy, func() { f.Store(regCSTS, 1, cstsReady|cstsStopped) })
+	} else if v>>14&3 == 1 {
 		f.regs[regCSTS] = f.regs[regCSTS]&^cstsMask | cstsStopped
 	}
 }
@@ -185,6 +188,11 @@ func (f *fake) run() {
 		var st status
 		var result uint32
 		if w.queue == 0 {
+			if busy := f.busy; busy > 0 && w.cmd.op&0xff == adminSetFeatures {
+				f.mu.Unlock()
+				time.Sleep(busy)
+				f.mu.Lock()
+			}
 			st, result = f.adminCommand(&w.cmd)
 		} else {
 			if f.swallow > 0 {

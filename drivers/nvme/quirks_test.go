@@ -36,3 +36,14 @@ func TestDiscardInEverySlot(t *testing.T) {
 	}
 	require.NoError(t, c.Disks()[0].Close())
 }
+
+// After a power loss a large disk rebuilds its tables. CAP.TO says 5 s, and CRTO 20 s.
+func TestSlowController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, pcitest.New(), 9)
+		f.regs[regCAP+7], f.regs[0x68], f.slow, f.busy = 1<<3, 40, 15*time.Second, 20*time.Second
+		c, began := f.plug(), time.Now()
+		require.NoError(t, c.Disks()[0].Close())
+		require.GreaterOrEqual(t, time.Since(began), f.busy, "the shutdown was cut short")
+	})
+}

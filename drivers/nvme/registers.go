@@ -10,6 +10,7 @@ const (
 	regAQA      = 0x24
 	regASQ      = 0x28
 	regACQ      = 0x30
+	regCRTO     = 0x68
 	regDoorbell = 0x1000 // Linux: NVME_REG_DBS
 
 	ccEnable    = 1 << 0        // Linux: NVME_CC_ENABLE

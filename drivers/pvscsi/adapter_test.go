@@ -128,10 +128,10 @@ func TestStatus(t *testing.T) {
 		fail(1, scsitest.Check(5, 0x20, 0))
 		require.NoError(t, block.Do(d, &block.Request{Op: block.Flush}), "a unit without the command has no cache")
 
-		fail(5000, scsitest.Reply{Status: 8})
+		fail(15000, scsitest.Reply{Status: 8})
 		start := time.Now()
 		require.ErrorIs(t, block.ReadAt(d, sector, 0), block.ErrMedium)
-		require.InDelta(t, 60, time.Since(start).Seconds(), 2, "busy for ever")
+		require.InDelta(t, 180, time.Since(start).Seconds(), 2, "busy for ever")
 		require.Equal(t, 1, m.resets)
 	})
 }

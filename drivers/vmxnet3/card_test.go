@@ -173,7 +173,7 @@ func TestFailuresEndInAReset(t *testing.T) {
 			},
 		} {
 			fail()
-			time.Sleep(5500 * time.Millisecond)
+			time.Sleep(7500 * time.Millisecond)
 			synctest.Wait()
 			require.Equal(t, i+1, c.Resets())
 			works(t, m, c, to, 5000)
