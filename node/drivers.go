@@ -31,15 +31,15 @@ const (
 	// inDriverVM follows the name of Linux's driver in lists.
 	inDriverVM = " (driver VM)"
 	driverPoll = 100 * time.Millisecond
-	// driverShutdown is how long RAID controllers may take to flush their caches.
-	driverShutdown = time.Minute
+	// driverShutdown is how long RAID controllers may take to flush their caches; megaraid_sas allows 180 s.
+	driverShutdown = 200 * time.Second
 )
 
 // drivers is the state of the node's start as far as driver VMs go.
 type drivers struct {
-	pack     *driverpack.Pack // that of the boot loader, once it is parsed
-	packErr  error
-	deadline time.Time
+	pack    *driverpack.Pack // that of the boot loader, once it is parsed
+	packErr error
+	began   time.Time
 	// The configuration's lock guards these after Load.
 	ports  []*drivervm.Port // that the networks have
 	loaded bool
@@ -170,7 +170,8 @@ func namedDisks(b *bundle.Bundle) (names []string) {
 }
 
 // startDrivers starts driver VMs. It waits until they are up and the disks are there, or DriverWait has
-// passed since the first call. Meanwhile it shows what it waits for, and the log's warnings.
+// passed in vain; longer if a missing disk's controller may still be starting.
+// Meanwhile it shows what it waits for, and the log's warnings.
 func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 	d := &n.drivers
 	d.mu.Lock()
@@ -178,8 +179,8 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 	d.mu.Unlock()
 	defer n.addHeldDisks()
 	n.DriverVMs.Start(plan)
-	if d.deadline.IsZero() {
-		d.deadline = time.Now().Add(DriverWait)
+	if d.began.IsZero() {
+		d.began = time.Now()
 	}
 	if !slices.ContainsFunc(n.DriverVMs.VMs(), (*drivervm.VM).HasStorage) {
 		disks = nil
@@ -188,7 +189,8 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 	var seen uint64
 	for {
 		var awaited []string
-		for _, v := range n.DriverVMs.Starting() {
+		starting := n.DriverVMs.Starting()
+		for _, v := range starting {
 			awaited = append(awaited, v.Name)
 		}
 		if awaited == nil {
@@ -197,8 +199,14 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 		disks = slices.DeleteFunc(disks, n.hasDisk)
 		what := strings.Join(append(awaited, disks...), ", ")
 		if what == "" {
+			d.began = time.Time{} // a slow controller does not shorten the wait for NICs
 			return
 		}
+		limit := DriverWait
+		if len(disks) > 0 && slices.ContainsFunc(starting, (*drivervm.VM).HasStorage) {
+			limit = drivervm.StartLimit
+		}
+		left := limit - time.Since(d.began)
 		if show := n.host.Progress; show != nil {
 			for _, e := range n.Log.Since(seen) {
 				if seen = e.Seq + 1; e.Level >= log.LevelWarn && shown != "" {
@@ -206,12 +214,12 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 				}
 			}
 			if what != shown {
-				show(fmt.Sprintf("waiting up to %v for %s", time.Until(d.deadline).Round(time.Second), what))
+				show(fmt.Sprintf("waiting up to %v for %s", left.Round(time.Second), what))
 				shown = what
 			}
 		}
-		if time.Now().After(d.deadline) || !wait.Sleep(n.life, driverPoll) {
-			n.Log.Errorf("after %v the node starts without %s", DriverWait, what)
+		if left < 0 || !wait.Sleep(n.life, driverPoll) {
+			n.Log.Errorf("after %v the node starts without %s", limit, what)
 			return
 		}
 	}

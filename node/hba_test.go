@@ -25,7 +25,9 @@ func TestSANWithWWPNsClaimsItsLUNs(t *testing.T) {
 			before, local := len(n.Disks.List()), ""
 			for portal := range 2 {
 				card := hbatest.NewCard(t, n.SAN.HBAs.Fabric, 0x2100000000000001+uint64(portal), target, portal)
-				local = n.Disks.Add(hostdisk.Disk{Driver: "qla2xxx", Disk: <-card.Found})
+				for len(card.Found) > 0 {
+					local = n.Disks.Add(hostdisk.Disk{Driver: "qla2xxx", Disk: <-card.Found})
+				}
 			}
 			require.Equal(t, []string{"21:00:00:00:00:00:00:01", "21:00:00:00:00:00:00:02"}, n.WWPNs())
 
@@ -38,7 +40,7 @@ func TestSANWithWWPNsClaimsItsLUNs(t *testing.T) {
 			require.NoError(t, err)
 			if named {
 				require.ErrorContains(t, web.Start(), hba.ErrLocal.Error())
-				require.Len(t, n.Disks.List(), before+2)
+				require.Len(t, n.Disks.List(), before+1)
 				require.Empty(t, n.UnusedLUNs(t.Context()))
 				return
 			}

@@ -5,8 +5,9 @@ import (
 	"unsafe"
 )
 
-// Version is that of the registers and the memory layout. A driver pack outlives an image, so a
-// change needs a new version, and Queue must still serve the previous one.
+// Version is that of the registers and the memory layout. Image and driver pack may be of different
+// releases, and an image refuses a version that it does not know. So the protocol grows by additions that
+// the other side may ignore: a new Op, or new fields at the end of the header.
 const Version = 1
 
 // The PCI function.
@@ -48,6 +49,8 @@ const (
 	OpReset
 	// OpList returns a PathInfo for each path, as data.
 	OpList
+	// OpRescan has the adapters look for new LUNs. Packs before 0.4 answer NoPath.
+	OpRescan
 )
 
 // Request is what Ringo writes into a slot.
@@ -76,6 +79,9 @@ const (
 	Failed
 	// Lost: the path has failed while it had the command, which may still be executed.
 	Lost
+
+	// unanswered is what Ringo leaves in the reply of a new request.
+	unanswered Outcome = 0xff
 )
 
 // Reply is what the driver VM writes into a slot.
@@ -124,6 +130,11 @@ type header struct {
 		Request
 		Reply
 	}
+
+	// Since 0.4, a completion names which use of its slot it ends.
+	tagged         counter       // 1: the driver VM fills completionTags
+	tags           [Slots]uint16 // of each slot's request
+	completionTags [Slots]uint16 // beside completions
 }
 
 // counter has a cache line to itself.

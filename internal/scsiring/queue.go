@@ -6,9 +6,15 @@ import (
 	"sync"
 )
 
-// Grace is for how many seconds after its timeout a command may stay unanswered: Linux has to
-// abort it first.
-const Grace = 10
+// Seconds after a command's timeout.
+const (
+	// Grace is how long it may stay unanswered while Linux recovers. megaraid_sas extends the timeout to
+	// 180 s, waits as long again, and gives the firmware 180 s to restart. mpi3mr allows 510 s for its reset,
+	// after 60 s for each of two task management functions. The heartbeat detects a VM that has died.
+	Grace = 11 * 60
+	// overdue is when the wait is reported, and when a queue must have been started.
+	overdue = 10
+)
 
 // ErrProtocol says that the driver VM has broken the rules of the queue.
 var ErrProtocol = errors.New("the driver VM has sent an invalid message")
@@ -20,6 +26,8 @@ type Events struct {
 	// Failed is called once if the driver VM breaks the protocol or leaves a command unanswered. The
 	// queue has stopped by then.
 	Failed func(error)
+	// Slow is called when Linux begins to keep commands beyond their timeouts. It may be nil.
+	Slow func(error)
 }
 
 // Queue is Ringo's end of a queue, for one run of a driver VM. Commands wait until it is started.
@@ -35,6 +43,9 @@ type Queue struct {
 
 	buffers   buffers
 	sent      [Slots]*Command
+	tags      [Slots]uint16
+	tagged    bool     // the driver VM returns the tags
+	slow      bool     // a command was overdue at the last tick
 	free      []uint16 // slots
 	waiting   list     // for a slot or a buffer
 	submitted uint32
@@ -66,6 +77,7 @@ func (q *Queue) Start(version uint32, pages [][]byte, interrupt func()) {
 		err = fmt.Errorf("%w: %d pages", ErrProtocol, len(pages))
 	default:
 		q.shared, q.pages, q.buffers, q.interrupt = headerOf(pages[0]), pages, newBuffers(len(pages)), interrupt
+		q.tagged = q.shared.tagged.Load() != 0
 		q.send()
 	}
 	q.mu.Unlock()
@@ -81,7 +93,7 @@ func (q *Queue) Submit(c *Command) {
 	q.mu.Lock()
 	closed := q.closed
 	if !closed {
-		c.deadline = q.tick + uint32(c.Timeout) + Grace
+		c.deadline = q.tick + uint32(c.Timeout)
 		q.waiting.push(c)
 		q.send()
 	}
@@ -108,8 +120,10 @@ func (q *Queue) send() {
 		}
 		slot := q.free[len(q.free)-1]
 		q.free = q.free[:len(q.free)-1]
-		q.sent[slot], c.deadline = c, q.tick+uint32(c.Timeout)+Grace
+		q.sent[slot], c.deadline = c, q.tick+uint32(c.Timeout)
 		q.shared.slots[slot].Request = c.Request
+		q.tags[slot]++
+		q.shared.tags[slot], q.shared.slots[slot].Outcome = q.tags[slot], unanswered
 		q.shared.submissions[q.submitted%Slots] = slot
 		q.submitted++
 	}
@@ -156,6 +170,9 @@ func (q *Queue) collect() (done list, err error) {
 		if slot >= Slots || q.sent[slot] == nil {
 			return done, fmt.Errorf("%w: a reply for slot %d, which has no command", ErrProtocol, slot)
 		}
+		if q.tagged && q.shared.completionTags[q.completed%Slots] != q.tags[slot] {
+			return done, fmt.Errorf("%w: a reply for an earlier command of slot %d", ErrProtocol, slot)
+		}
 		c := q.sent[slot]
 		c.Reply = q.shared.slots[slot].Reply
 		r := &c.Reply
@@ -172,25 +189,36 @@ func (q *Queue) collect() (done list, err error) {
 	return done, nil
 }
 
-// Tick is called once a second. It fails the queue if a command is overdue.
+// Tick is called once a second. It fails the queue if a command has outlasted Grace.
 func (q *Queue) Tick() {
 	q.mu.Lock()
 	q.tick++
-	var err error
-	if c := q.waiting.first; q.shared == nil && c != nil && q.tick > c.deadline {
-		err = fmt.Errorf("a SCSI queue is not started after %d s", c.Timeout+Grace)
-	} else if len(q.free) < Slots {
-		for _, c := range q.sent {
-			if c != nil && q.tick > c.deadline {
-				err = fmt.Errorf("no answer to SCSI command %#02x within %d s", c.CDB[0], c.Timeout+Grace)
-				break
-			}
+	var late error
+	fatal := false
+	if c := q.waiting.first; q.shared == nil && c != nil && q.tick > c.deadline+overdue {
+		late, fatal = fmt.Errorf("a SCSI queue is not started after %d s", c.Timeout+overdue), true
+	} else if c := q.firstDue(); c != nil && q.tick > c.deadline+overdue {
+		late = fmt.Errorf("no answer to SCSI command %#02x within %d s", c.CDB[0], uint32(c.Timeout)+q.tick-1-c.deadline)
+		fatal = q.tick > c.deadline+Grace
+	}
+	report := late != nil && !q.slow && q.events.Slow != nil
+	q.slow = late != nil
+	q.mu.Unlock()
+	if fatal {
+		q.Fail(late)
+	} else if report {
+		q.events.Slow(late)
+	}
+}
+
+// firstDue returns the command in the ring with the earliest deadline, or nil.
+func (q *Queue) firstDue() (first *Command) {
+	for _, c := range &q.sent {
+		if c != nil && (first == nil || c.deadline < first.deadline) {
+			first = c
 		}
 	}
-	q.mu.Unlock()
-	if err != nil {
-		q.Fail(err)
-	}
+	return first
 }
 
 // Fail stops the queue and tells its owner why, unless it has stopped before.

@@ -44,8 +44,11 @@ func TestLayoutOfVersion1(t *testing.T) {
 		got = append(got, f.Offset)
 	}
 	got = append(got, reflect.TypeFor[Request]().Size(), reflect.TypeFor[Reply]().Size(), uintptr(binary.Size(PathInfo{})))
-	if want := []uintptr{0, 64, 128, 192, 256, 1280, slotsAt, 32, 96, 56}; !slices.Equal(got, want) {
+	if want := []uintptr{0, 64, 128, 192, 256, 1280, slotsAt, 67840, 67904, 68928, 32, 96, 56}; !slices.Equal(got, want) {
 		t.Errorf("offsets and sizes %v, want %v", got, want)
+	}
+	if units(headerBytes) != units(67840) {
+		t.Error("the header reaches into the buffers of release 0.3")
 	}
 }
 
@@ -105,7 +108,7 @@ func TestResidualIsNotCopied(t *testing.T) {
 	slot, _ := r.server.Next()
 	_, buffer, reply := r.server.Slot(slot)
 	copy(buffer, "newstale")
-	reply.Residual = 5
+	*reply = Reply{Residual: 5}
 	r.server.Complete(slot)
 	r.Doorbell()
 	if string(data) != "new\x00\x00\x00\x00\x00" {
@@ -158,6 +161,7 @@ func FuzzHostileServer(f *testing.F) {
 				commands, counts = append(commands, c), append(counts, n)
 			case 6, 7, 8:
 				if slot, ok := r.server.Next(); ok {
+					h.slots[slot%Slots].Outcome = Answered
 					r.server.Complete(slot)
 				}
 			case 9, 10:

@@ -10,26 +10,32 @@ type Server struct {
 }
 
 // NewServer makes a queue in zeroed memory, whose pages are given to Ringo afterwards.
-func NewServer(memory []byte) *Server { return &Server{memory: memory, shared: headerOf(memory)} }
+func NewServer(memory []byte) *Server {
+	s := &Server{memory: memory, shared: headerOf(memory)}
+	s.shared.tagged.Store(1)
+	return s
+}
 
-// Next returns the next slot that has a request.
+// Next returns the next slot that has a request. The number includes the request's tag, and fits in 31 bits.
 func (s *Server) Next() (slot int, ok bool) {
 	if s.taken == s.shared.submitted.Load() {
 		return 0, false
 	}
 	s.taken++
-	return int(s.shared.submissions[(s.taken-1)%Slots]), true
+	slot = int(s.shared.submissions[(s.taken-1)%Slots])
+	return slot + Slots*int(s.shared.tags[slot%Slots]), true
 }
 
 // Slot returns a slot's request, its data buffer, and the place for its reply.
 func (s *Server) Slot(slot int) (*Request, []byte, *Reply) {
-	r := &s.shared.slots[slot]
+	r := &s.shared.slots[slot%Slots]
 	return &r.Request, s.memory[r.Offset:][:r.Length], &r.Reply
 }
 
 // Complete hands a slot back, with all fields of its reply set.
 func (s *Server) Complete(slot int) {
-	s.shared.completions[s.completed%Slots] = uint16(slot)
+	s.shared.completions[s.completed%Slots] = uint16(slot % Slots)
+	s.shared.completionTags[s.completed%Slots] = uint16(slot / Slots)
 	s.completed++
 	s.shared.completed.Store(s.completed)
 }

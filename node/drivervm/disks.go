@@ -20,13 +20,12 @@ type Disks struct {
 	card  *ringdisk.Card
 	added func(block.Disk)
 	run   *ringdisk.Run // nil if the current run has no disks
+	// unsafe says that a card that was not reset may still have commands of an earlier run.
+	unsafe bool
 
 	mu      sync.Mutex
 	early   []*ringdisk.Disk // of the first scan, until it has ended
 	scanned bool
-	// unsafe says that a card that was not reset may still have commands of an earlier run.
-	unsafe bool
-	found  bool
 }
 
 // NewDisks returns the service of a VM. added is called once for each disk: for those of the first
@@ -43,7 +42,7 @@ func NewDisks(v *VM, fabric *ringdisk.Fabric, added func(block.Disk)) *Disks {
 func (s *Disks) add(d *ringdisk.Disk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.found = true; s.scanned {
+	if s.scanned {
 		s.added(d)
 	} else {
 		s.early = append(s.early, d)
@@ -94,15 +93,12 @@ func (s *Disks) Ended(_ *Run, reset bool) {
 	if s.run == nil {
 		return
 	}
-	usedBySAN := false
 	if reset {
 		s.run.Close()
 	} else {
-		usedBySAN = s.run.Abandon()
+		s.unsafe = s.run.Abandon()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unsafe = !reset && (s.found || usedBySAN); s.unsafe {
+	if s.unsafe {
 		s.vm.Logf(log.LevelError, "its card was not reset and may still execute old writes, so its disks are not used until the node restarts")
 	}
 }

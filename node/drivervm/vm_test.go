@@ -151,7 +151,7 @@ func TestBackOff(t *testing.T) {
 		g.beat(stableRun)
 		require.Zero(t, restart())
 		v.fail(errors.New("killed"))
-		time.Sleep(startLimit + 2*time.Second)
+		time.Sleep(StartLimit + 2*time.Second)
 		require.ErrorContains(t, v.Status().Failure, "not ready")
 		require.Empty(t, r.Starting(), "the node's start does not wait for it")
 	})

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"ringo/drivers/scsi/ringdisk"
 	"ringo/hv"
 	"ringo/internal/driverproto"
 	"ringo/internal/wait"
@@ -16,8 +17,8 @@ const (
 	silenceLimit = 2 * time.Second
 	// busyFactor is how much longer that lasts at most, while the host leaves guests no CPU time.
 	busyFactor = 10
-	// startLimit allows for RAID controllers that spin their disks up, and for fabric logins.
-	startLimit = 5 * time.Minute
+	// StartLimit allows for RAID controllers that spin their disks up, and for fabric logins.
+	StartLimit = ringdisk.RestartTimeout
 	dialRetry  = 20 * time.Millisecond
 	// messageGap bounds the CPU time that a VM can take by sending messages.
 	messageGap = 5 * time.Millisecond
@@ -25,7 +26,7 @@ const (
 
 // watch follows the init's messages, and returns why the run has ended.
 func (r *Run) watch(life context.Context) error {
-	late := time.AfterFunc(startLimit, func() { r.Fail(fmt.Errorf("it is not ready after %v", startLimit)) })
+	late := time.AfterFunc(StartLimit, func() { r.Fail(fmt.Errorf("it is not ready after %v", StartLimit)) })
 	defer late.Stop()
 	conn, err := r.connect(life)
 	if err != nil {

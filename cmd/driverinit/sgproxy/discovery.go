@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,8 +20,10 @@ const sdDriver = "/sys/bus/scsi/drivers/sd"
 type discovery struct {
 	log     func(format string, args ...any)
 	workers []*worker
-	seen    map[string]instance // by the device's directory in /sys/class
-	lastID  uint32
+
+	mu     sync.Mutex          // held during a scan
+	seen   map[string]instance // by the device's directory in /sys/class
+	lastID uint32
 }
 
 // instance is one device. Linux gives its name to another after it has gone, but not its inode.
@@ -43,23 +46,27 @@ func listenForUevents() (int, error) {
 	return fd, err
 }
 
-// follow scans after each burst of events about SCSI generic devices and Fibre Channel ports.
+// follow scans after each burst of events about SCSI generic devices, LUNs and Fibre Channel ports.
 func (d *discovery) follow(events int) error {
 	b := make([]byte, 8192)
-	for due := false; ; {
+	for due, luns := false, false; ; {
 		flags := 0
 		if due {
 			flags = unix.MSG_DONTWAIT
 		}
 		switch n, _, err := unix.Recvfrom(events, b, flags); {
+		case err == nil && bytes.Contains(b[:n], []byte(lunsChanged)), errors.Is(err, unix.ENOBUFS): // or events were dropped
+			due, luns = true, true
 		case err == nil && !bytes.Contains(b[:n], []byte("scsi_generic")) && !bytes.Contains(b[:n], []byte("fc_host")),
 			errors.Is(err, unix.EINTR):
-		case err == nil, errors.Is(err, unix.ENOBUFS): // which says that events were dropped
+		case err == nil:
 			due = true
 		case errors.Is(err, unix.EAGAIN):
 			time.Sleep(100 * time.Millisecond) // more may follow
-			d.scan()
-			due = false
+			if d.scan(); luns {
+				d.rescan()
+			}
+			due, luns = false, false
 		default:
 			return fmt.Errorf("uevents: %w", err)
 		}
@@ -67,6 +74,8 @@ func (d *discovery) follow(events int) error {
 }
 
 func (d *discovery) scan() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for dir, old := range d.seen {
 		if inode(dir) != old.inode {
 			d.remove(old.id)

@@ -39,6 +39,7 @@ func Start(log func(format string, args ...any), failed func(error)) error {
 		if err != nil {
 			return err
 		}
+		w.rescan = d.rescan
 		d.workers = append(d.workers, w)
 	}
 	events, err := listenForUevents()

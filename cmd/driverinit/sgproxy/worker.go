@@ -7,6 +7,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +23,7 @@ type path struct {
 	scsiring.PathInfo
 	dir         string // of the SCSI device in sysfs
 	descriptors []*descriptor
+	minTimeout  uint32 // milliseconds
 	removed     bool
 }
 
@@ -33,10 +35,21 @@ type descriptor struct {
 
 func (p *path) online() bool { return attribute(p.dir, "state") == "running" }
 
+// driverTimeout returns the timeout that an adapter's driver has set for a device, in milliseconds, or 0 if
+// it has left sd's. RAID drivers raise it up to 240 s, since an earlier abort resets their controllers.
+func driverTimeout(dir string) uint32 {
+	const sdTimeout = 30
+	if seconds, _ := strconv.ParseUint(attribute(dir, "timeout"), 10, 16); seconds > sdTimeout {
+		return uint32(seconds) * 1000
+	}
+	return 0
+}
+
 // worker serves one queue.
 type worker struct {
 	*function
-	epoll int
+	epoll  int
+	rescan func()
 
 	mu          sync.Mutex // held unless the worker waits
 	paths       map[uint32]*path
@@ -64,7 +77,7 @@ func (w *worker) watch(fd int) error {
 func (w *worker) add(info scsiring.PathInfo, dir, device string) (err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := &path{PathInfo: info, dir: dir}
+	p := &path{PathInfo: info, dir: dir, minTimeout: driverTimeout(dir)}
 	w.paths[p.ID] = p
 	for range descriptorsPerPath {
 		d := &descriptor{path: p}
@@ -150,6 +163,9 @@ func (w *worker) submit(slot int) {
 	switch p := w.paths[request.Path]; {
 	case request.Op == scsiring.OpList:
 		reply.Residual = w.list(data)
+	case request.Op == scsiring.OpRescan:
+		go w.answerRescan(slot)
+		return
 	case p == nil:
 		reply.Outcome = scsiring.NoPath
 	case request.Op == scsiring.OpReset: // Linux holds the adapter's other commands meanwhile
@@ -159,6 +175,7 @@ func (w *worker) submit(slot int) {
 		}
 	case request.Op <= scsiring.OpDataOut:
 		h := newHeader(slot, request, data, reply)
+		h.timeout = max(h.timeout, p.minTimeout)
 		errno := p.send(&h)
 		if errno == 0 {
 			return
@@ -168,6 +185,15 @@ func (w *worker) submit(slot int) {
 		reply.Outcome = scsiring.Failed
 	}
 	w.complete(slot)
+}
+
+// answerRescan runs beside the worker, since a scan waits for the targets.
+func (w *worker) answerRescan(slot int) {
+	w.rescan()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.Complete(slot)
+	w.write(scsiring.RegDoorbell, 0)
 }
 
 func (p *path) send(h *sgHeader) unix.Errno {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"sync"
+	"time"
 
 	"ringo/drivers/scsi"
 	"ringo/internal/scsiring"
@@ -13,7 +14,7 @@ import (
 type Config struct {
 	Name   string // for messages
 	Queues int
-	// Found is called once for each disk, when its first path is known.
+	// Found is called once for each disk, when its first path is known, unless another card has found it.
 	Found func(*Disk)
 	// Fabric gets the paths to Fibre Channel and SAS targets. It may be nil.
 	Fabric *Fabric
@@ -26,6 +27,9 @@ type Card struct {
 
 	mu    sync.Mutex
 	disks map[identity]*Disk
+	// restarting is set from the card's reset until the next run has scanned it, at scannedAt.
+	restarting bool
+	scannedAt  time.Time
 }
 
 // NewCard returns a card without disks.
@@ -60,7 +64,7 @@ func (c *Card) disk(p *scsiring.PathInfo, u *scsi.Unit) (*Disk, error) {
 	c.mu.Lock()
 	d, known := c.disks[id]
 	if !known && len(c.disks) < scsiring.MaxPaths {
-		d = newDisk(c, c.config.Name+" unit "+address(p), u)
+		d, known = c.config.Fabric.share(p, id, func() *Disk { return newDisk(c, c.config.Name+" unit "+address(p), u) })
 		c.disks[id] = d
 	}
 	c.mu.Unlock()
@@ -73,4 +77,17 @@ func (c *Card) disk(p *scsiring.PathInfo, u *scsi.Unit) (*Disk, error) {
 		c.config.Found(d)
 	}
 	return d, nil
+}
+
+func (c *Card) setRestarting(on bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.restarting, c.scannedAt = on, time.Now()
+}
+
+// settled reports whether the card's paths have had NoPathTimeout to come back since its last restart.
+func (c *Card) settled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.restarting && time.Since(c.scannedAt) >= NoPathTimeout
 }

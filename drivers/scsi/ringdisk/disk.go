@@ -18,7 +18,6 @@ const (
 
 // Disk is a logical unit of a Card.
 type Disk struct {
-	card  *Card
 	name  string
 	unit  scsi.Unit
 	shift uint8
@@ -37,10 +36,12 @@ type Disk struct {
 	closed  bool
 	claimed bool // it has become a LUN of a SAN
 
-	path     *path // nil while there is none
-	lostWith *path // a write that was sent through it may still be executed
+	path     *path     // nil while there is none
+	lostWith *path     // a write that was sent through it may still be executed
+	card     *Card     // of the last path
+	downAt   time.Time // when that has ended
 	noPath   *time.Timer
-	expired  bool // there was no path for NoPathTimeout
+	expired  bool // there was no path for too long
 
 	written, flushed uint64 // writes that went to the disk's cache, and how many of them are stable
 	vanished         bool   // the last path has ended as it does when a disk is unplugged
@@ -58,7 +59,7 @@ var (
 )
 
 func newDisk(c *Card, name string, u *scsi.Unit) *Disk {
-	d := &Disk{card: c, name: name, unit: *u, shift: uint8(bits.TrailingZeros32(u.Sector)), inUse: make(chan struct{}, 1)}
+	d := &Disk{card: c, downAt: time.Now(), name: name, unit: *u, shift: uint8(bits.TrailingZeros32(u.Sector)), inUse: make(chan struct{}, 1)}
 	d.unit.Queues = c.config.Queues
 	d.idle.L = &d.mu
 	d.noPath = time.AfterFunc(NoPathTimeout, d.expire)
@@ -137,7 +138,7 @@ func (d *Disk) dispatch() {
 		}
 		t.prepare(p)
 		d.sent++
-		last, q := len(d.ready) == 0 && len(d.waiting) == 0, p.run.Queues[t.queue]
+		last, q := len(d.ready) == 0 && len(d.waiting) == 0, p.run.Queues[t.queue%len(p.run.Queues)]
 		d.mu.Unlock()
 		if q.Submit(&t.command); last {
 			return

@@ -253,7 +253,7 @@ func TestWithoutAPath(t *testing.T) {
 			t.Errorf("Abort gave %v", err)
 		}
 		held := write(d, 1)
-		r.waits(held, NoPathTimeout-time.Second)
+		r.waits(held, RestartTimeout+NoPathTimeout-time.Second)
 		if first, later := <-held, <-write(d, 1); !errors.Is(first, block.ErrGone) || !errors.Is(later, block.ErrGone) {
 			t.Errorf("after the timeout: %v, then %v", first, later)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"ringo/internal/scsiring"
@@ -22,6 +23,8 @@ type Fabric struct {
 	local   map[unit]bool      // LUNs of claimed targets that stay local disks
 	paths   map[*Nexus]bool    // true if a SAN may use it
 	ports   map[*Card][]uint64 // as each card has last listed them
+	runs    map[*Card]*Run     // that has listed them
+	shared  map[identity]*Disk // the local disks that any card may have a path to
 	changed chan struct{}
 }
 
@@ -60,7 +63,7 @@ func (n *Nexus) Abandoned() bool { return n.run.notReset.Load() }
 func NewFabric() *Fabric {
 	return &Fabric{
 		claimed: map[uint64]bool{}, disks: map[unit][]*Disk{}, local: map[unit]bool{}, paths: map[*Nexus]bool{},
-		ports: map[*Card][]uint64{}, changed: make(chan struct{}),
+		ports: map[*Card][]uint64{}, runs: map[*Card]*Run{}, shared: map[identity]*Disk{}, changed: make(chan struct{}),
 	}
 }
 
@@ -79,6 +82,9 @@ func (f *Fabric) Claim(targets []uint64, inUse func(*Disk) bool) {
 
 	var gone []*Disk
 	f.mu.Lock()
+	if slices.ContainsFunc(targets, func(t uint64) bool { return !f.claimed[t] }) {
+		go f.Rescan(context.Background())
+	}
 	for _, target := range targets {
 		for _, lun := range stay {
 			f.local[unit{target, lun}] = f.local[unit{target, lun}] || !f.claimed[target]
@@ -141,7 +147,7 @@ func (f *Fabric) Ports() []uint64 {
 	return slices.Compact(all)
 }
 
-func (f *Fabric) setPorts(c *Card, list []scsiring.PathInfo) {
+func (f *Fabric) setPorts(r *Run, list []scsiring.PathInfo) {
 	if f == nil {
 		return
 	}
@@ -153,7 +159,21 @@ func (f *Fabric) setPorts(c *Card, list []scsiring.PathInfo) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.ports[c] = ports
+	f.ports[r.card], f.runs[r.card] = ports, r
+}
+
+// share returns the disk that another card has found with the same identity, or else a new one.
+func (f *Fabric) share(p *scsiring.PathInfo, id identity, create func() *Disk) (d *Disk, known bool) {
+	if f == nil || unitOf(p).target == 0 || strings.Trim(id.wwn, "0") == "" {
+		return create(), false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if d, known = f.shared[id]; !known {
+		d = create()
+		f.shared[id] = d
+	}
+	return d, known
 }
 
 // found records the local disk that a path leads to.
@@ -197,7 +217,7 @@ func (r *Run) follow(present context.Context, info scsiring.PathInfo, probed fun
 
 	f.mu.Lock()
 	if present.Err() == nil {
-		r.usedBySAN.Store(true)
+		r.used.Store(true)
 		f.paths[n] = true
 		close(f.changed)
 		f.changed = make(chan struct{})

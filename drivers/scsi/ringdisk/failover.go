@@ -10,8 +10,13 @@ import (
 	"ringo/storage/block"
 )
 
-// NoPathTimeout is how long requests wait for a path. Then they fail until there is one.
-const NoPathTimeout = 2 * time.Minute
+const (
+	// NoPathTimeout is how long requests wait for a path. Then they fail until there is one.
+	NoPathTimeout = 2 * time.Minute
+	// RestartTimeout is how much longer they wait at most while the card's driver VM restarts. Linux gives
+	// the firmware 180 s in megaraid_sas, smartpqi and aacraid, 300 s in mpt3sas, and 510 s in mpi3mr.
+	RestartTimeout = 10 * time.Minute
+)
 
 // use sends the disk's commands through a path when no other path is in use, until it fails.
 func (d *Disk) use(p *path) error {
@@ -45,7 +50,7 @@ func (d *Disk) use(p *path) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.vanished = p.run.life.Err() == nil && !p.onFabric() && (errors.Is(err, errPath) || errors.Is(err, context.Canceled))
-	d.path = nil
+	d.path, d.card, d.downAt = nil, p.run.card, time.Now()
 	d.noPath.Reset(NoPathTimeout)
 	for d.sent > 0 {
 		d.idle.Wait()
@@ -68,6 +73,9 @@ func (d *Disk) endLostWrites(p *path) error {
 	if lost == nil {
 		return nil
 	}
+	if lost.run.notReset.Load() {
+		return errors.New("the disk is not used, since an adapter that could not be reset may still send old writes; restart the node")
+	}
 	reply := p.run.execute(scsiring.Request{Op: scsiring.OpReset, Path: p.ID}, nil)
 	switch {
 	case reply.Outcome == scsiring.Answered:
@@ -75,9 +83,9 @@ func (d *Disk) endLostWrites(p *path) error {
 		return errPath
 	case lost.onFabric():
 		return errors.New("the disk is not used until it accepts a LUN reset, since a lost write may still be executed")
-	case lost.run == p.run: // many RAID controllers have no LUN reset
+	case lost.run.life.Err() == nil || lost.run.notReset.Load(): // many RAID controllers have no LUN reset
 		err := fmt.Errorf("%s has lost a write, and only a reset of the card ends it", d.name)
-		p.run.Queues[0].Fail(err)
+		lost.run.Queues[0].Fail(err)
 		return err
 	}
 	d.mu.Lock()
@@ -93,15 +101,21 @@ func (d *Disk) expire() {
 		d.mu.Unlock()
 		return
 	}
+	card, waited := d.card, time.Since(d.downAt)
+	if !card.settled() && waited < RestartTimeout+NoPathTimeout {
+		d.noPath.Reset(time.Second)
+		d.mu.Unlock()
+		return
+	}
 	d.expired = true
 	over := d.withdraw(func(*block.Request) bool { return true })
 	d.mu.Unlock()
-	d.card.config.Log("%s: no path for %v: requests fail until there is one", d.name, NoPathTimeout)
+	card.config.Log("%s: no path for %v: requests fail until there is one", d.name, waited.Round(time.Second))
 	for _, r := range over {
 		r.Finish(d.errNoPath(), false)
 	}
 }
 
 func (d *Disk) errNoPath() error {
-	return fmt.Errorf("%s: %w: no path for %v", d.name, block.ErrGone, NoPathTimeout)
+	return fmt.Errorf("%s: %w: no path for over %v", d.name, block.ErrGone, NoPathTimeout)
 }

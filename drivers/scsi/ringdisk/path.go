@@ -13,10 +13,11 @@ import (
 	"ringo/storage/block"
 )
 
-// Timeouts of commands, in seconds.
+// Timeouts of commands, in seconds, as in Linux's sd. The driver VM raises them where the adapter's driver does.
 const (
-	commandTimeout = 30
-	flushTimeout   = 60
+	commandTimeout   = 30
+	flushTimeout     = 60
+	writeSameTimeout = 120
 )
 
 // The time after which a path that has failed is probed again doubles up to maxRetry.
@@ -54,6 +55,7 @@ func (r *Run) serve(present context.Context, info scsiring.PathInfo, probed func
 		d, err := p.probe()
 		if err == nil {
 			r.card.config.Fabric.found(&info, d)
+			r.used.Store(true)
 			last = d
 		}
 		probed()

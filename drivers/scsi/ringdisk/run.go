@@ -28,14 +28,15 @@ type Run struct {
 	work    sync.WaitGroup
 	changed chan struct{}
 	scanned chan struct{}
+	rescans chan chan struct{} // gives a channel that is closed after the next rescan
 
-	usedBySAN, notReset atomic.Bool
+	used, notReset atomic.Bool
 }
 
 // Start begins a run. The last one must have been closed, and the card reset since. fail is called
 // when the driver VM has to be restarted; it must not block.
 func (c *Card) Start(fail func(error)) *Run {
-	r := &Run{card: c, changed: make(chan struct{}, 1), scanned: make(chan struct{})}
+	r := &Run{card: c, changed: make(chan struct{}, 1), scanned: make(chan struct{}), rescans: make(chan chan struct{})}
 	r.life, r.end = context.WithCancel(context.Background())
 	events := scsiring.Events{Failed: fail, PathsChanged: func() {
 		select {
@@ -43,11 +44,13 @@ func (c *Card) Start(fail func(error)) *Run {
 		default:
 		}
 	}}
+	events.Slow = func(err error) { c.config.Log("%s: %v; waiting for its driver's recovery", c.config.Name, err) }
 	for range c.config.Queues {
 		r.Queues = append(r.Queues, scsiring.NewQueue(events))
 	}
 	r.work.Go(r.tick)
 	r.work.Go(r.followPaths)
+	r.work.Go(r.serveRescans)
 	return r
 }
 
@@ -62,14 +65,15 @@ func (r *Run) Close() {
 		q.Close()
 	}
 	r.work.Wait()
+	r.card.setRestarting(!r.notReset.Load())
 }
 
 // Abandon is Close for a card that could not be reset, and so may still execute the commands. It reports
-// whether a SAN has used the run.
-func (r *Run) Abandon() (usedBySAN bool) {
+// whether a disk or a SAN has used the run.
+func (r *Run) Abandon() (used bool) {
 	r.notReset.Store(true)
 	r.Close()
-	return r.usedBySAN.Load()
+	return r.used.Load()
 }
 
 // sleep reports whether the time has passed before the context ended.
@@ -128,7 +132,7 @@ func (r *Run) followPaths() {
 			r.Queues[0].Fail(err)
 			return
 		}
-		r.card.config.Fabric.setPorts(r.card, list)
+		r.card.config.Fabric.setPorts(r, list)
 		var probed sync.WaitGroup
 		listed := map[uint32]context.CancelFunc{}
 		for _, info := range list {
@@ -161,6 +165,7 @@ func (r *Run) followPaths() {
 				scanned := sync.OnceFunc(func() { close(r.scanned) })
 				defer time.AfterFunc(scanLimit, scanned).Stop()
 				probed.Wait()
+				r.card.setRestarting(false)
 				scanned()
 			})
 		}

@@ -17,9 +17,9 @@ const (
 	maxFailures = 5  // after the adapter has ended it, perhaps by a timeout
 	suspectPath = 3  // of these failures, after which the path is probed again
 	busyDelay   = 20 * time.Millisecond
-	busyLimit   = time.Minute
+	busyLimit   = 3 * time.Minute // Linux's sd tries for six timeouts
 	// lossLimit ends a command that takes its path down every time.
-	lossLimit = 5 * NoPathTimeout
+	lossLimit = RestartTimeout + 2*NoPathTimeout
 )
 
 // maxRange is the most bytes of an UNMAP or a WRITE SAME.
@@ -92,7 +92,7 @@ func (t *task) prepare(p *path) {
 		t.own[0], c.Length = t.list[:], scsi.UnmapLength
 	case r.Op == block.WriteZeroes:
 		b.Length = limit(maxRange, d.unit.MaxWriteSame)
-		t.own[0], c.Length = zeroes[:], d.unit.Sector
+		t.own[0], c.Length, c.Timeout = zeroes[:], d.unit.Sector, writeSameTimeout
 	default:
 		b.Length = limit(uint64(min(p.MaxTransfer, scsiring.MaxTransfer)), d.unit.MaxTransfer)
 		c.Pieces, c.Skip, c.Length = r.Pieces, t.finished, uint32(b.Length)

@@ -78,7 +78,7 @@ type Registry struct {
 
 // Open returns a LUN when one path is up. ctx bounds only the opening.
 func (a *Adapters) Open(ctx context.Context, c Config) (*Disk, error) {
-	t, lun, err := a.newTransport(c, false)
+	t, lun, err := a.newTransport(ctx, c, false)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (a *Adapters) Open(ctx context.Context, c Config) (*Disk, error) {
 
 // OpenRegistry is Open for many writers.
 func (a *Adapters) OpenRegistry(ctx context.Context, c Config) (*Registry, error) {
-	t, lun, err := a.newTransport(c, true)
+	t, lun, err := a.newTransport(ctx, c, true)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (a *Adapters) OpenSecond(ctx context.Context, c Config) (*Registry, error) 
 	if first == nil {
 		return nil, errors.New("the LUN is not open")
 	}
-	t, lun, err := a.newTransport(c, true)
+	t, lun, err := a.newTransport(ctx, c, true)
 	if err != nil {
 		return nil, err
 	}

@@ -302,7 +302,8 @@ func TestClaim(t *testing.T) {
 			array := newArray()
 			n := &node{Adapters: New(), t: t, config: Config{SAN: "array", Targets: targets, LUN: 1}}
 			n.addCards(array, 1)
-			local, twin := <-n.cards[0].Found, <-n.cards[1].Found
+			local := <-n.cards[0].Found
+			require.Empty(t, n.cards[1].Found, "it is the same disk")
 			discard := func() error { return block.Do(local, &block.Request{Op: block.Discard, Length: 4096}) } // the target has no WRITE(10)
 			require.NoError(t, discard())
 			n.Fabric.Claim(targets, func(d *ringdisk.Disk) bool { return inUse && d == local })
@@ -315,7 +316,7 @@ func TestClaim(t *testing.T) {
 				return
 			}
 			require.ErrorIs(t, discard(), block.ErrGone)
-			require.True(t, twin.Claimed())
+			require.True(t, local.Claimed())
 			const inquiry = 0x12
 			before := array.Unit.Commands(inquiry)
 			n.cards[1].Restart()

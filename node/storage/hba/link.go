@@ -21,8 +21,9 @@ const (
 	silence = 15 * time.Second
 	// maxFailures is how many reads or writes the adapter may end, one after the other, without any answer.
 	maxFailures = 3
-	// disconnectGrace is how long Disconnect waits for commands before it has the driver VM restarted.
-	disconnectGrace = 2 * time.Second
+	// disconnectGrace is how long Disconnect waits for commands before it has the driver VM restarted,
+	// which stalls all LUNs of the card. Linux aborts them at their timeout, which takes lpfc up to 60 s.
+	disconnectGrace = (transferTimeout + 60 + 5) * time.Second
 )
 
 // Values of SPC-4 and SBC-3.

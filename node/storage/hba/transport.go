@@ -42,7 +42,7 @@ type transport struct {
 	lent    string
 }
 
-func (a *Adapters) newTransport(c Config, registry bool) (*transport, scsi.Config, error) {
+func (a *Adapters) newTransport(ctx context.Context, c Config, registry bool) (*transport, scsi.Config, error) {
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}
@@ -52,6 +52,11 @@ func (a *Adapters) newTransport(c Config, registry bool) (*transport, scsi.Confi
 		if a.Fabric.Local(target, uint64(c.LUN)) || a.Fabric.Local(target, uint64(c.LUN)|flat) {
 			return nil, lun, ErrLocal
 		}
+	}
+	if portals, _ := t.portals(); len(portals) == 0 {
+		a.Fabric.Rescan(ctx)
+	} else if len(t.unseen()) > 0 {
+		go a.Fabric.Rescan(context.Background())
 	}
 	for r, l := range t.losses() {
 		t.seen[r.portal], lun.Stale = l.target, append(lun.Stale, r.portal)

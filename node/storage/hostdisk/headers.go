@@ -89,8 +89,10 @@ func headersIn(l Location) (all []Header, err error) {
 func (s *Disks) Headers() (all []Header) {
 	disks := s.List()
 	for i := range disks {
-		found, _ := headersIn(Location{&disks[i], 0})
-		all = append(all, found...)
+		if !isLaterPath(disks, i) {
+			found, _ := headersIn(Location{&disks[i], 0})
+			all = append(all, found...)
+		}
 	}
 	return all
 }

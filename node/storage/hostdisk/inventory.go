@@ -110,7 +110,7 @@ func (s *Disks) guestOwns(l Location) bool {
 	disks := s.List()
 	return slices.ContainsFunc(s.inventory.Get().Guests, func(name string) bool {
 		found := append(matchEnumerated(disks, name), matchID(disks, name)...)
-		return len(found) == 1 && found[0].String() == l.String()
+		return len(found) == 1 && found[0].disk.same(l.disk) && found[0].partition == l.partition
 	})
 }
 

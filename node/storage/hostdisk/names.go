@@ -35,7 +35,7 @@ func (l Location) String() string {
 }
 
 func (l Location) overlaps(o Location) bool {
-	return l.disk.Name == o.disk.Name && (l.partition == o.partition || l.partition == 0 || o.partition == 0)
+	return l.disk.same(o.disk) && (l.partition == o.partition || l.partition == 0 || o.partition == 0)
 }
 
 // partitionName is how Linux names a partition.
@@ -111,7 +111,7 @@ func matchEnumerated(disks []Disk, name string) []Location {
 func matchID(disks []Disk, name string) (all []Location) {
 	for i := range disks {
 		for _, id := range disks[i].ids() {
-			if n, ok := partitionNumber(strings.ToLower(name), strings.ToLower(id), stablePartitionName); ok {
+			if n, ok := partitionNumber(strings.ToLower(name), strings.ToLower(id), stablePartitionName); ok && !isLaterPath(disks, i) {
 				all = append(all, Location{&disks[i], n})
 			}
 		}
@@ -131,7 +131,7 @@ func partUUID(p *part.Partition) string {
 func (s *Disks) matchPartUUID(disks []Disk, name string) (all []Location) {
 	for i := range disks {
 		d := &disks[i]
-		if s.guestOwns(Location{d, 0}) {
+		if isLaterPath(disks, i) || s.guestOwns(Location{d, 0}) {
 			continue
 		}
 		if t, err := part.Read(d.Disk); err == nil {

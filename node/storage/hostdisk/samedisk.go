@@ -1,8 +1,31 @@
 package hostdisk
 
+import (
+	"slices"
+	"strings"
+)
+
 // OnSameDisk reports whether two names are those of one disk, or of its partitions.
 func (s *Disks) OnSameDisk(a, b string) bool {
 	x, errA := s.Find(a)
 	y, errB := s.Find(b)
-	return errA == nil && errB == nil && x.disk.Name == y.disk.Name
+	return errA == nil && errB == nil && x.disk.same(y.disk)
+}
+
+// same reports whether two disks are one, perhaps through two controllers. USB bridges invent WWNs and
+// serial numbers, so theirs prove nothing.
+func (d *Disk) same(o *Disk) bool {
+	if d.Name == o.Name {
+		return true
+	}
+	if d.PCI == o.PCI || strings.HasPrefix(d.Driver, "usb") || strings.HasPrefix(o.Driver, "usb") {
+		return false
+	}
+	a, b := d.Info(), o.Info()
+	return strings.Trim(a.WWN, "0") != "" && a.WWN == b.WWN && a.Serial == b.Serial && a.Model == b.Model && a.Size == b.Size
+}
+
+// isLaterPath reports whether a disk is in the list before. Its stable names mean that entry.
+func isLaterPath(disks []Disk, i int) bool {
+	return slices.ContainsFunc(disks[:i], func(d Disk) bool { return d.same(&disks[i]) })
 }

@@ -118,6 +118,9 @@ func (m *Manager) beginScan(san bundle.SAN, node string) *scan {
 func (m *Manager) run(s *scan, initiator string, serial uint8) {
 	ctx, cancel := context.WithTimeout(m.env.Life, scanTimeout)
 	defer cancel()
+	if len(s.san.WWPNs) > 0 {
+		m.HBAs.Fabric.Rescan(ctx)
+	}
 	var portals sync.WaitGroup
 	for i := range s.portals {
 		portals.Go(func() {

@@ -33,6 +33,7 @@ type VM struct {
 
 	mu     sync.Mutex
 	paths  map[uint32]Path
+	mapped []Path // that the next rescan finds
 	frozen bool
 }
 
@@ -82,6 +83,9 @@ func (v *VM) Freeze(on bool) {
 
 // Add adds or replaces a path.
 func (v *VM) Add(p Path) { v.change(func() { v.paths[p.ID] = p }) }
+
+// Map adds a path that only a rescan finds.
+func (v *VM) Map(p Path) { v.change(func() { v.mapped = append(v.mapped, p) }) }
 
 // Remove removes a path.
 func (v *VM) Remove(id uint32) { v.change(func() { delete(v.paths, id) }) }
@@ -165,8 +169,16 @@ func (v *VM) execute(r *scsiring.Request, data []byte, reply *scsiring.Reply) {
 			data = data[n:]
 		}
 	}
+	if r.Op == scsiring.OpRescan && v.mapped != nil {
+		for _, p := range v.mapped {
+			v.paths[p.ID] = p
+		}
+		v.mapped = nil
+		v.queues[0].PathsChanged()
+	}
 	v.mu.Unlock()
 	switch {
+	case r.Op == scsiring.OpRescan:
 	case r.Op == scsiring.OpList:
 		reply.Residual = uint32(len(data))
 	case !ok:

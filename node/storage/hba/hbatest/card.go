@@ -167,7 +167,12 @@ func (c *Card) Unplug() {
 }
 
 // Plug brings the link up.
-func (c *Card) Plug() {
+func (c *Card) Plug() { c.connect((*ringtest.VM).Add) }
+
+// Map is Plug for a LUN that the array maps after the login: only a rescan finds it.
+func (c *Card) Map() { c.connect((*ringtest.VM).Map) }
+
+func (c *Card) connect(add func(*ringtest.VM, ringtest.Path)) {
 	c.mu.Lock()
 	vm, down := c.vm, c.down
 	var p ringtest.Path
@@ -176,7 +181,7 @@ func (c *Card) Plug() {
 	}
 	c.mu.Unlock()
 	if p.ID != 0 {
-		vm.Add(p)
+		add(vm, p)
 	}
 }
 
