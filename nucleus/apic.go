@@ -19,6 +19,7 @@ const (
 	apicEOI      = 0xB0
 	apicSVR      = 0xF0 // Linux: APIC_SPIV
 	apicISR      = 0x100
+	apicIRR      = 0x200
 	apicICR      = 0x300
 	apicICRHigh  = 0x310 // Linux: APIC_ICR2
 	apicLVTTimer = 0x320 // Linux: APIC_LVTT

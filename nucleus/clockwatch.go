@@ -45,7 +45,7 @@ func checkAdjust() {
 // counter that was ahead would come late.
 func (c *CPU) counterSet() {
 	c.expire(^uint64(0))
-	c.armed = 0
+	c.armed, c.irqCharged, c.irqResume = 0, 0, min(c.irqResume, 1)
 	c.rearm()
 }
 

@@ -83,6 +83,9 @@ type CPU struct {
 	Vendor VendorWords
 
 	stats cpuStats
+
+	irqCharged uint64 // TSC up to which device interrupts have used their budget: irqlimit.go
+	irqResume  uint64 // TSC until which they are held, or 0
 }
 
 type cpuStats struct {

@@ -124,7 +124,7 @@ func bindISA(irq, fd, pci uint64) uint64 {
 		irqLock.unlock()
 		return errno(syscall.EBUSY)
 	}
-	n := c.takeVector(irqBinding{fd: uint32(fd), gsi: gsi, low: bits, level: bits & redirectLevel})
+	n := c.takeVector(irqBinding{fd: uint32(fd), gsi: gsi, low: bits, level: bits&redirectLevel != 0})
 	if b := bindingOf(n); b != nil {
 		high, masked := c.apicID<<24, uint32(0)
 		if entry := uint32(pci >> pinEntry); entry != 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 )
 
 // Interrupt is a device interrupt that a driver waits for.
@@ -12,6 +13,8 @@ type Interrupt struct {
 	irq uintptr // CPU and vector
 	pin bool    // it comes by a pin of an I/O APIC
 	buf [8]byte
+
+	limited uint32 // of its binding, at the last call of Limited
 }
 
 // ISAInterrupt connects ISA interrupt irq, 0 to 15.
@@ -65,6 +68,22 @@ func (i *Interrupt) Message() (addr uint64, data uint32) {
 
 // CPU is the number of the CPU that gets the interrupt.
 func (i *Interrupt) CPU() int { return int(i.irq >> 8) }
+
+// SetAssigned says that a VM controls the device, whose interrupts then have a lower limit.
+func (i *Interrupt) SetAssigned() {
+	if b := bindingOf(uint64(i.irq)); b != nil {
+		b.assigned = true
+	}
+}
+
+// Limited returns for how long the interrupt has kept its CPU at the rate limit since the last call.
+func (i *Interrupt) Limited() time.Duration {
+	before := i.limited
+	if b := bindingOf(uint64(i.irq)); b != nil {
+		i.limited = b.limited
+	}
+	return time.Duration(i.limited-before) * time.Microsecond
+}
 
 // Wait returns after the interrupt has come at least once since the last Wait.
 func (i *Interrupt) Wait() error {

@@ -65,7 +65,7 @@ func newPin(name string, irq int, pci uintptr) (*Interrupt, error) {
 		return nil, err
 	}
 	b := bindingOf(uint64(i.irq))
-	if err := (*r).Route(a.id, entry, cpus[i.irq>>8].apicID, uint8(i.irq), b.level != 0); err != nil {
+	if err := (*r).Route(a.id, entry, cpus[i.irq>>8].apicID, uint8(i.irq), b.level); err != nil {
 		_ = i.Close()
 		return nil, err
 	}

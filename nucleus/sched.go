@@ -355,6 +355,9 @@ func (c *CPU) interrupt(vector uint32) {
 func (c *CPU) timerDue() {
 	now := reg.ReadTSC()
 	c.expire(now)
+	if c.irqResume != 0 && now >= c.irqResume {
+		c.resumeInterrupts(now)
+	}
 	if c.sliceEnd != 0 && now >= c.sliceEnd {
 		c.sliceEnd, c.sliceOver = 0, 1
 		c.resched.Store(1)

@@ -99,7 +99,7 @@ func bindSoftirq(irq, n uint64) uint64 {
 		v, b.soft = 0, 0
 		if n < maxSoftirqs {
 			softCounter[n].Store(b.fd)
-			b.soft = uint32(n) + 1
+			b.soft = uint16(n) + 1
 		}
 	}
 	irqLock.unlock()

@@ -80,7 +80,8 @@ func boundReset() {
 // look at, without the lock that other threads hold when they set one
 // (helper_vmrun). An interrupt that comes in the same moment then stays in the
 // APIC's IRR, and nobody looks: a CPU whose timer's was lost has no timer any
-// more. A write of the task priority makes QEMU look again. Nucleus code only.
+// more. A write of the task priority makes QEMU look again; it also ends a pause of
+// limitInterrupts until the next interrupt. Nucleus code only.
 func AfterExit() {
 	switch pollAt {
 	case 0:

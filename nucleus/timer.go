@@ -176,5 +176,8 @@ func (c *CPU) rearm() {
 	if c.sliceEnd != 0 {
 		c.armBy(c.sliceEnd)
 	}
+	if c.irqResume != 0 {
+		c.armBy(c.irqResume)
+	}
 	c.armGuest()
 }

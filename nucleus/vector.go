@@ -3,6 +3,8 @@ package nucleus
 import (
 	"syscall"
 	"unsafe"
+
+	"ringo/nucleus/reg"
 )
 
 // Each CPU has its own device vectors. A table in a frame of its own, which
@@ -24,11 +26,13 @@ const (
 
 // irqBinding is the destination of a vector.
 type irqBinding struct {
-	fd    uint32 // the counter; 0: the vector is free
-	gsi   uint32 // of an I/O APIC, or noGSI
-	low   uint32 // the low word of the redirection entry
-	level uint32
-	soft  uint32 // 1 + the number of its handler (softirq.go), or 0
+	fd       uint32 // the counter; 0: the vector is free
+	gsi      uint32 // of an I/O APIC, or noGSI
+	low      uint32 // the low word of the redirection entry
+	limited  uint32 // microseconds that it was charged at its CPU's limit (irqlimit.go)
+	soft     uint16 // 1 + the number of its handler (softirq.go), or 0
+	level    bool
+	assigned bool // a VM controls its device
 }
 
 type vectorTable [deviceEnd - vectorDevice]irqBinding
@@ -137,18 +141,24 @@ func freeIRQ(irq uint64) uint64 {
 // the device. That comes before the end of the interrupt: after it a pin that is
 // still up sends the next one.
 func (c *CPU) holdPin(vector uint32) {
-	if b := c.binding(vector); b != nil && b.level != 0 {
+	if b := c.binding(vector); b != nil && b.level {
 		b.mask(redirectMasked)
 	}
 }
 
 // deviceInterrupt passes an interrupt on to its driver.
 func (c *CPU) deviceInterrupt(vector uint32) {
-	b := c.binding(vector)
+	b, now := c.binding(vector), reg.ReadTSC()
+	c.chargeInterrupt(b, now)
+	c.limitInterrupts(now)
+	c.deliverInterrupt(b)
+}
+
+func (c *CPU) deliverInterrupt(b *irqBinding) {
 	switch {
 	case b == nil:
 	case b.soft != 0 && c.lends():
-		c.raiseSoftirq(b.soft - 1)
+		c.raiseSoftirq(uint32(b.soft) - 1)
 	default:
 		c.signal(b.fd)
 	}
@@ -161,7 +171,7 @@ func unmaskIRQ(irq uint64, first bool) uint64 {
 	if b == nil {
 		return errno(syscall.EINVAL)
 	}
-	if b.level != 0 || first {
+	if b.level || first {
 		b.mask(0)
 	}
 	return 0
