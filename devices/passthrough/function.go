@@ -21,6 +21,7 @@ type function struct {
 
 	// mu serializes the calls of host, except those for BARs. It is held during a reset.
 	mu        sync.Mutex
+	tuning    tuning
 	master    bool
 	kind      passthrough.Interrupts
 	connected uint64 // a bit for each vector, also if that has failed
@@ -38,12 +39,12 @@ func newFunction(host passthrough.Function, c Config) *function {
 	l := readLayout(host)
 	f.guest = pci.Function{
 		Name: f.info.Address, ID: l.id, Pin: l.pin, Capabilities: l.capabilities, MSI: l.msi, Vectors: l.vectors,
-		Physical: &pci.Physical{Config: &config{f, l}, OnChange: f.follow}, OnReset: f.reset,
+		Physical: &pci.Physical{Config: &config{f, l}, OnChange: f.follow, OnCommand: f.recover}, OnReset: f.reset,
 	}
 	if pf, is := host.(passthrough.PF); is && l.sriov != 0 {
 		f.sriov = &sriov{host: pf, at: l.sriov}
 	}
-	f.signals.guest = &f.guest
+	f.signals.guest, f.tuning = &f.guest, l.tuning
 	for i, b := range f.info.BARs {
 		if b.Size != 0 {
 			f.bars = append(f.bars, newBAR(f, i, l))
@@ -53,16 +54,34 @@ func newFunction(host passthrough.Function, c Config) *function {
 	return f
 }
 
+// recover sets the function up again if its driver has reset it through the vendor's registers. A driver
+// then rewrites the header, as mlx4 and tg3 do, or compares it with a copy; the emulated one has not changed.
+func (f *function) recover() {
+	f.mu.Lock()
+	switch {
+	case f.lost, f.absent:
+	case f.host.Recover():
+		f.forget()
+	case f.master && f.guest.Master():
+		f.host.SetMaster(true) // some resets clear only this
+	}
+	f.mu.Unlock()
+	f.follow()
+}
+
+// forget records that the host's function is in its reset state. mu is held.
+func (f *function) forget() {
+	f.master, f.kind, f.connected, f.tuning.applied = false, passthrough.NoInterrupts, 0, f.tuning.initial
+}
+
 // follow makes the host's function do what the guest's registers say.
 func (f *function) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.lost {
+	if f.lost || f.absent {
 		return
 	}
-	if f.absent {
-		return
-	}
+	f.tune()
 	kind := passthrough.NoInterrupts
 	if f.guest.MSIX() {
 		kind = passthrough.MSIX
@@ -120,7 +139,7 @@ func (f *function) suspend() (resume func()) {
 	f.mu.Lock()
 	f.block()
 	return func() {
-		f.master, f.kind, f.connected = false, passthrough.NoInterrupts, 0
+		f.forget()
 		f.signals.clear()
 		f.sriov.reset()
 		f.access.Lock()

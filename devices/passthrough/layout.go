@@ -46,6 +46,7 @@ type layout struct {
 	msi          bool
 	vectors      int
 	table, pba   place
+	tuning       tuning
 
 	access  [configSize]access
 	headers map[uint32]uint32 // of the extended capabilities that the guest sees, by offset
@@ -116,8 +117,8 @@ func (l *layout) readCapabilities(r reader) {
 		if c.ID != capVendor && slices.ContainsFunc(l.capabilities, func(other pci.Capability) bool { return other.ID == c.ID }) {
 			continue
 		}
-		l.capabilities = append(l.capabilities, *c)
 		l.admit(r, c, size)
+		l.capabilities = append(l.capabilities, *c)
 	}
 }
 
@@ -156,6 +157,10 @@ func (l *layout) admit(r reader, c *pci.Capability, size uint32) {
 	switch at := uint32(c.At); c.ID {
 	case capMSI:
 		l.msi = true
+	case capExpress:
+		if r.Info().Trusted {
+			l.tuning = newTuning(r, c)
+		}
 	case capMSIX:
 		entries := uint64(r.word(at)>>16&0x7ff) + 1
 		table, pba := r.word(at+4), r.word(at+8)

@@ -29,6 +29,8 @@ type card struct {
 	kind    passthrough.Interrupts
 	signals map[int]func()
 	resets  int
+	forgot  bool // it has reset itself
+	tuned   [2]uint16
 	ram     []passthrough.Extent
 	release func()
 	as      passthrough.Function // what the guest gets of it
@@ -49,7 +51,7 @@ func newCard(t *testing.T, trusted bool) *card {
 		0: 0x10fb_8086, 4: 0x0010_0406, 8: 0x0200_0001, 0x34: 0x40, 0x3c: 0x100,
 		0x40: 0x4823_5001, 0x50: 0x0180_7005, 0x68: 0x1234_5678, // power, MSI, and a register outside any capability
 		0x70: 0x007f_a011, 0x74: 0x1004, 0x78: 0x2004, // 128 vectors in BAR 4
-		0xa0: 0x0002_e010, 0xa4: 0x1000_8cc2, 0xe0: 0x0000_e803, 0xe8: 0x000c_0009, 0xec: 0xabcd, // Express, VPD, vendor
+		0xa0: 0x0002_e010, 0xa4: 0x1000_8cc2, 0xa8: 0x2030, 0xc4: 0x1f, 0xe0: 0x0000_e803, 0xe8: 0x000c_0009, 0xec: 0xabcd, // Express, VPD, vendor
 		0x100: 0x1401_0001, 0x104: 0xffff, 0x140: 0x1601_0003, 0x144: 0xc0ffee, // AER, serial number
 		0x160: 0x1a01_0010, 0x168: 0x7777, 0x1a0: 0x0001_000b, 0x1a4: 0x0100_0001, 0x1a8: 0x5555, // SR-IOV, vendor
 	} {
@@ -64,6 +66,13 @@ func (c *card) Close() error                      { c.release(); return nil }
 func (c *card) Info() passthrough.Info            { return c.info }
 func (c *card) SetMaster(on bool)                 { c.master = on }
 func (c *card) ReadConfig(off uint32, p []byte)   { copy(p, c.config[off:]) }
+
+func (c *card) Tune(control, control2 uint16) { c.tuned = [2]uint16{control, control2} }
+
+func (c *card) Recover() (forgot bool) {
+	forgot, c.forgot = c.forgot, false
+	return forgot
+}
 
 func (c *card) Attach(ram []passthrough.Extent, release func()) error {
 	c.ram, c.release = ram, release

@@ -57,6 +57,7 @@ func (r *Root) read(off uint64, p []byte) {
 	if h != nil {
 		h.Read(at, p)
 	}
+	f.accessed(reg)
 }
 
 // write changes up to 4 bytes of configuration space.
@@ -84,6 +85,7 @@ func (r *Root) write(off uint64, p []byte) {
 	if !was && f.Master() && f.OnMaster != nil {
 		f.OnMaster()
 	}
+	f.accessed(reg)
 	if changed && f.Physical != nil {
 		f.Physical.OnChange()
 	}

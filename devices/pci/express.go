@@ -52,5 +52,7 @@ func (x express) Write(off uint64, p []byte) {
 	x.f.root.mu.Unlock()
 	if binary.LittleEndian.Uint32(word[:])&expressInitiate != 0 {
 		x.f.root.resetFunction(x.f)
+	} else if x.f.Physical != nil {
+		x.f.Physical.OnChange()
 	}
 }

@@ -11,6 +11,21 @@ type Physical struct {
 	Config Handler
 	// OnChange is called after the guest has changed a register, with no lock held.
 	OnChange func()
+	// OnCommand is called after each read or write of the command register, with no lock held.
+	OnCommand func()
+}
+
+func (f *Function) accessed(reg int) {
+	if reg == regCommand && f.Physical != nil && f.Physical.OnCommand != nil {
+		f.Physical.OnCommand()
+	}
+}
+
+// Register returns 16 bits of the emulated configuration space.
+func (f *Function) Register(at int) uint16 {
+	f.root.mu.Lock()
+	defer f.root.mu.Unlock()
+	return f.get16(at)
 }
 
 // physicalPBA is where the Handler of a Physical's table has the pending bits.

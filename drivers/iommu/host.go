@@ -18,6 +18,7 @@ type Machine struct {
 func Host(on bool, log func(string)) (Machine, error) {
 	m := pci.Host()
 	devices := pci.Scan(m)
+	pci.WatchFloods(devices, log, nil)
 	found, err := Find(m, nucleus.ACPITable("DMAR"), nucleus.ACPITable("IVRS"))
 	if err != nil {
 		return Machine{Devices: devices, About: "not used, see the log"}, err

@@ -59,6 +59,7 @@ func (d *device) prepare() {
 	d.Wake()
 	d.CloseInterrupts()
 	d.ForbidBypass()
+	d.PrepareLink()
 	d.EnableRegisters()
 	d.state = d.Save()
 }

@@ -134,6 +134,21 @@ func (f *function) SetMaster(on bool) {
 	}
 }
 
+func (f *function) Recover() bool {
+	if f.virtual != nil || !f.Forgot(f.state) && (!f.Messages() || f.Gone() || f.MessagesEnabled()) {
+		return false
+	}
+	f.Restore(f.state)
+	_ = f.SetInterrupts(passthrough.NoInterrupts) // which cannot fail
+	return true
+}
+
+func (f *function) Tune(control, control2 uint16) {
+	if f.virtual == nil { // a VF has the settings of its PF
+		f.Device.Tune(f.state, control, control2)
+	}
+}
+
 func (f *function) SetInterrupts(kind passthrough.Interrupts) (err error) {
 	f.CloseInterrupts()
 	f.attending.Wait()
@@ -157,6 +172,7 @@ func (f *function) Connect(vector int, signal func()) error {
 	if err != nil {
 		return err
 	}
+	irq.(pci.Message).SetAssigned()
 	f.attending.Go(func() {
 		pci.Attend(irq, func() bool {
 			signal()

@@ -115,7 +115,7 @@ func (h *Host) ownBus(d *device) (bus []*device) {
 		if !slices.Contains(other.Bridges, d.Bridges[len(d.Bridges)-1]) {
 			continue
 		}
-		if other.group != d.group || other.Bus != d.Bus {
+		if other.group != d.group || other.Bus != d.Bus || !other.SurvivesBusReset() {
 			return nil
 		}
 		bus = append(bus, other)
@@ -132,6 +132,9 @@ func (h *Host) Devices() []passthrough.Device {
 		all[i] = passthrough.Device{
 			Address: d.Address.String(), Vendor: d.Vendor, Product: d.Product, Class: d.Class, Group: d.group, Reset: d.reset,
 			Driver: d.nativeDriver(), Owner: h.owners[d.group], Refusal: h.refusal(d, false), DriverVMRefusal: h.refusal(d, true),
+		}
+		if hostUse(d) != "" { // beside a driver VM
+			all[i].Owner = ""
 		}
 		if d.SRIOV != nil {
 			all[i].MaxVFs = d.SRIOV.Total()
@@ -222,12 +225,12 @@ func (h *Host) release(a *assignment, broken error) {
 	}
 }
 
-// members returns the devices of the groups of an assignment.
+// members returns the devices of the groups of an assignment. A driver VM leaves alone those that it can.
 func (h *Host) members(a *assignment) (all []*device) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, d := range h.devices {
-		if slices.ContainsFunc(a.functions, func(f *function) bool { return f.group == d.group }) {
+		if slices.ContainsFunc(a.functions, func(f *function) bool { return f.group == d.group && (!a.driverVM || f.inseparable(d)) }) {
 			all = append(all, d)
 		}
 	}

@@ -1,6 +1,9 @@
 package passthrough
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // refusal says why no VM can have a device, or returns "". Host.mu is held.
 func (h *Host) refusal(d *device, driverVM bool) string {
@@ -24,6 +27,7 @@ func (h *Host) refusal(d *device, driverVM bool) string {
 		case other.group != d.group:
 		case other.broken != nil:
 			return fmt.Sprintf("restart the node: %v", other.broken)
+		case driverVM && !d.inseparable(other): // it serves the node, which would otherwise lack the card
 		case use != "" && other != d:
 			return fmt.Sprintf("%v is in its isolation group, and %s; try another slot", other.Address, use)
 		case other.family != nil && !driverVM:
@@ -35,6 +39,13 @@ func (h *Host) refusal(d *device, driverVM bool) string {
 		return why
 	}
 	return hostUse(d) // last, since node.pci can take it from its driver
+}
+
+// inseparable reports whether whoever has d also has another device of its group: d's reset reaches that, or
+// the IOMMU cannot tell them apart.
+func (d *device) inseparable(other *device) bool {
+	theirs := other.Requesters()
+	return slices.Contains(d.bus, other) || slices.ContainsFunc(d.Requesters(), func(r uint16) bool { return slices.Contains(theirs, r) })
 }
 
 // unconfined says why the IOMMU does not confine a device's DMA and interrupts, or returns "".

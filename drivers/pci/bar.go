@@ -40,10 +40,28 @@ func (d *Device) BAR(i int) (BAR, error) {
 		return BAR{}, fmt.Errorf("%v does not answer", d)
 	case !implemented:
 		return BAR{}, fmt.Errorf("%v: base address register %d: %w", d, i, ErrAbsent)
+	case b.Ports && !validPort(b.Addr): // a server has too few ports for all slots, and drivers prefer memory
+		return b, fmt.Errorf("%v: the firmware gave base address register %d no address: %w", d, i, ErrAbsent)
 	case b.Addr == 0:
 		return b, fmt.Errorf("%v: the firmware gave base address register %d no address", d, i)
 	}
 	return b, nil
+}
+
+func validPort(addr uint64) bool { return addr != 0 && addr <= 0xffff }
+
+// decoding returns the command bits that enable the BARs. Ports without an address stay off: they would
+// answer in the place of the chip set's.
+func (d *Device) decoding() uint16 {
+	for i := uint32(0); i < nBARs; i++ {
+		switch low := d.Config.Load32(regBAR0 + 4*i); {
+		case low&barPorts != 0 && !validPort(uint64(low&^3)):
+			return commandMemory
+		case low&(barPorts|barWidths) == barWide:
+			i++
+		}
+	}
+	return commandMemory | commandPorts
 }
 
 // sizeBAR probes the BAR at an offset of configuration space, while it decodes nothing. hasNext is false

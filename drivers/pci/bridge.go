@@ -18,10 +18,11 @@ const (
 	bridgeOld                       // of PCI: it speaks for itself
 )
 
-// kindOf reads the kind from the PCI Express capability.
-func kindOf(c Registers) bridgeKind {
-	d := Device{Config: c}
+// kindOf reads the kind from the PCI Express capability. way are the bridges above d.
+func kindOf(d *Device, way []Bridge) bridgeKind {
 	switch kind, express := d.expressType(); {
+	case !express && hidesExpress(d) && len(way) > 0 && way[len(way)-1].kind == bridgePort:
+		return bridgeExpress
 	case !express || kind == typeFromPCI:
 		return bridgeOld
 	case kind == typeToPCI:
@@ -40,15 +41,6 @@ func AddressOf(segment, requester uint16) Address {
 	return Address{Segment: segment, Bus: uint8(requester >> 8), Device: uint8(requester >> 3 & 31), Function: uint8(requester & 7)}
 }
 
-// usesFunction1 matches SATA controllers that send DMA with the requester ID of function
-// 1, whether or not that function exists: Marvell's 88SE91xx and 88SE92xx, and
-// HighPoint's cards with these chips.
-func usesFunction1(d *Device) bool {
-	const marvell, highPoint = 0x1b4b, 0x1103
-	family := d.Product >> 8
-	return d.Vendor == marvell && (family == 0x91 || family == 0x92) || ByID(highPoint, 0x0642, 0x0645)(d)
-}
-
 // Requesters are the numbers by which the device's requests may arrive at the host. The
 // last is that of the bridge nearest to the host that speaks for others: devices that
 // share it cannot be told apart.
@@ -56,6 +48,9 @@ func (d *Device) Requesters() []uint16 {
 	list := []uint16{d.Requester()}
 	if d.Function != 1 && usesFunction1(d) {
 		list = append(list, d.Requester()&^7|1)
+	}
+	if usesDevice1(d) {
+		list = append(list, Address{Bus: d.Bus, Device: 1}.Requester())
 	}
 	for i := len(d.Bridges) - 1; i >= 0; i-- {
 		switch b := &d.Bridges[i]; b.kind {

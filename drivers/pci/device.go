@@ -30,6 +30,7 @@ type Device struct {
 	mem    dma.Memory
 	driver atomic.Pointer[string]
 	irqs   []Interrupt
+	floods *floodWatch
 	remap  Remapper // nil: its messages go to the CPUs
 }
 
@@ -85,12 +86,19 @@ func (d *Device) Enable() {
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
 	}
-	d.command(commandPorts|commandMemory|commandMaster, 0)
+	d.command(d.decoding()|commandMaster, 0)
 }
 
 // bridge returns access to the configuration space of one of d.Bridges.
-func (d *Device) bridge(b Bridge) *Device {
-	return &Device{Address: b.Address, Config: d.m.Config(b.Address)}
+func (d *Device) bridge(b Bridge) *Device { return bridgeAt(d.m, b.Address) }
+
+// port returns the last of d.Bridges.
+func (d *Device) port() *Device { return d.bridge(d.Bridges[len(d.Bridges)-1]) }
+
+func bridgeAt(m Machine, a Address) *Device {
+	c := m.Config(a)
+	id := c.Load32(regVendor)
+	return &Device{Address: a, Vendor: uint16(id), Product: uint16(id >> 16), Config: c, m: m}
 }
 
 // DisableASPM keeps the device's PCI Express link out of the power states L0s and L1.
@@ -116,7 +124,7 @@ func (d *Device) EnableRegisters() {
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
 	}
-	d.command(commandPorts|commandMemory|commandNoLine, commandMaster)
+	d.command(d.decoding()|commandNoLine, commandMaster)
 }
 
 // Disable ends its use of memory. A driver does this first when it gives up a

@@ -9,6 +9,18 @@ const (
 	expressLinkCtl = 0x10 // Linux: PCI_EXP_LNKCTL
 	expressDevCtl2 = 0x28 // Linux: PCI_EXP_DEVCTL2
 
+	expressSlotCtl = 0x18 // Linux: PCI_EXP_SLTCTL
+	expressSlotSta = 0x1a // Linux: PCI_EXP_SLTSTA
+
+	devCtlRelaxed   = 1 << 4  // Linux: PCI_EXP_DEVCTL_RELAX_EN
+	devCtlPayload   = 7 << 5  // Linux: PCI_EXP_DEVCTL_PAYLOAD
+	devCtlReadSize  = 7 << 12 // Linux: PCI_EXP_DEVCTL_READRQ
+	devCtl2Timeout  = 0x1f    // Linux: PCI_EXP_DEVCTL2_COMP_TIMEOUT | PCI_EXP_DEVCTL2_COMP_TMOUT_DIS
+	devCtl2LTR      = 1 << 10 // Linux: PCI_EXP_DEVCTL2_LTR_EN
+	linkCtlClockPM  = 1 << 8  // Linux: PCI_EXP_LNKCTL_CLKREQ_EN
+	slotCtlPresence = 0x1008  // Linux: PCI_EXP_SLTCTL_PDCE | PCI_EXP_SLTCTL_DLLSCE
+	slotStaPresence = 0x0108  // Linux: PCI_EXP_SLTSTA_PDC | PCI_EXP_SLTSTA_DLLSC
+
 	devCapFLR     = 1 << 28 // Linux: PCI_EXP_DEVCAP_FLR
 	devCtlNoSnoop = 1 << 11 // Linux: PCI_EXP_DEVCTL_NOSNOOP_EN
 	devCtlFLR     = 1 << 15 // Linux: PCI_EXP_DEVCTL_BCR_FLR
@@ -35,9 +47,11 @@ func (d *Device) expressType() (uint16, bool) {
 
 // IDs of extended capabilities.
 const (
-	extACS = 0x0d // Linux: PCI_EXT_CAP_ID_ACS
-	extATS = 0x0f // Linux: PCI_EXT_CAP_ID_ATS
-	extLTR = 0x18 // Linux: PCI_EXT_CAP_ID_LTR
+	extAER    = 0x01 // Linux: PCI_EXT_CAP_ID_ERR
+	extResize = 0x15 // Linux: PCI_EXT_CAP_ID_REBAR
+	extACS    = 0x0d // Linux: PCI_EXT_CAP_ID_ACS
+	extATS    = 0x0f // Linux: PCI_EXT_CAP_ID_ATS
+	extLTR    = 0x18 // Linux: PCI_EXT_CAP_ID_LTR
 )
 
 // ExtendedCapability returns where the first extended capability with an ID begins in Config, or 0.
@@ -60,4 +74,42 @@ func (d *Device) ExtendedCapability(id uint16) uint32 {
 		}
 	}
 	return 0
+}
+
+// setExpress changes bits of a register in the PCI Express capability, if the function has that register.
+func (d *Device) setExpress(reg uint32, mask, value uint16) {
+	if c := d.Capability(CapExpress); c != 0 && (reg < expressDevCtl2 || d.Config.Load16(c+expressFlags)&15 >= 2) {
+		d.Config.Store16(c+reg, d.Config.Load16(c+reg)&^mask|value&mask)
+	}
+}
+
+func (d *Device) acceptsLTR() bool {
+	c := d.Capability(CapExpress)
+	return c != 0 && d.Config.Load16(c+expressFlags)&15 >= 2 && d.Config.Load16(c+expressDevCtl2)&devCtl2LTR != 0
+}
+
+// PrepareLink applies the workarounds that a driver in a VM cannot, since it sees neither the link nor the
+// root port. Many drivers turn link power management off for their cards: igc, e1000e, r8169, mpt3sas.
+func (d *Device) PrepareLink() {
+	if d.PF != nil || len(d.Bridges) == 0 {
+		return
+	}
+	d.DisableASPM()
+	d.setExpress(expressLinkCtl, linkCtlClockPM, 0)
+	root := d.bridge(d.Bridges[0])
+	if slowRelaxedOrdering(root) {
+		d.setExpress(expressDevCtl, devCtlRelaxed, 0)
+	}
+	if dropsAttributes(d) {
+		root.setExpress(expressDevCtl, devCtlRelaxed|devCtlNoSnoop, 0)
+	}
+}
+
+// Tune takes from values of Device Control and Device Control 2 what concerns the function alone: the size
+// of its read requests, its completion timeout, and relaxed ordering if s allows that.
+func (d *Device) Tune(s *State, control, control2 uint16) {
+	const largest = 5 << 12 // 4 KiB
+	size := max(min(control&devCtlReadSize, largest), s.control&devCtlPayload<<7)
+	d.setExpress(expressDevCtl, devCtlReadSize|devCtlRelaxed, size|control&s.control&devCtlRelaxed)
+	d.setExpress(expressDevCtl2, devCtl2Timeout, control2)
 }

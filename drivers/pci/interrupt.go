@@ -77,6 +77,7 @@ func (d *Device) message() (addr uint64, data uint32, err error) {
 		return 0, 0, err
 	}
 	d.irqs = append(d.irqs, i)
+	d.watchMessages(d.irqs)
 	addr, data = i.Message()
 	if d.remap != nil {
 		return d.remap.Remap(addr, data)
@@ -130,6 +131,9 @@ func (d *Device) connectMSI(c uint32) error {
 		d.Config.Store32(at+4, 0)
 	}
 	d.Config.Store16(c+msiControl, control&^msiCount|msiEnable)
+	if msiNeedsINTx(d) {
+		d.command(0, commandNoLine)
+	}
 	return nil
 }
 
@@ -156,6 +160,7 @@ func (d *Device) CloseInterrupts() {
 	if d.remap != nil {
 		d.remap.Forget()
 	}
+	d.watchMessages(nil)
 	for _, i := range d.irqs {
 		_ = i.Close()
 	}
@@ -169,4 +174,10 @@ func (d *Device) disableMessages() {
 	if c := d.Capability(CapMSI); c != 0 {
 		d.Config.Store16(c+msiControl, d.Config.Load16(c+msiControl)&^msiEnable)
 	}
+}
+
+// MessagesEnabled reports whether MSI or MSI-X is on in the function.
+func (d *Device) MessagesEnabled() bool {
+	msix, msi := d.Capability(CapMSIX), d.Capability(CapMSI)
+	return msix != 0 && d.Config.Load16(msix+msixControl)&msixEnable != 0 || msi != 0 && d.Config.Load16(msi+msiControl)&msiEnable != 0
 }

@@ -12,6 +12,8 @@ const (
 	// acsBlock refuses requests that claim to be translated already.
 	acsBlock = 1 << 1 // Linux: PCI_ACS_TB
 
+	wideACSControl = 8 // Linux: none
+
 	atsControl = 6       // Linux: PCI_ATS_CTRL
 	atsEnable  = 1 << 15 // Linux: PCI_ATS_CTRL_ENABLE
 )
@@ -25,9 +27,25 @@ func (d *Device) EnableACS() {
 }
 
 func (d *Device) enableACS() {
-	if c := d.ExtendedCapability(extACS); c != 0 {
-		d.Config.Store16(c+acsControl, d.Config.Load16(c+acsControl)|d.Config.Load16(c+acsCap)&(acsNeeded|acsBlock))
+	c := d.ExtendedCapability(extACS)
+	if c == 0 {
+		d.isolatePCHPort()
+		return
 	}
+	on := d.acsEnabled(c) | d.Config.Load16(c+acsCap)&(acsNeeded|acsBlock)
+	if wideACS(d) {
+		d.Config.Store32(c+wideACSControl, uint32(on))
+	} else {
+		d.Config.Store16(c+acsControl, on)
+	}
+}
+
+// acsEnabled reads the control register of the ACS capability at c.
+func (d *Device) acsEnabled(c uint32) uint16 {
+	if wideACS(d) {
+		return uint16(d.Config.Load32(c + wideACSControl))
+	}
+	return d.Config.Load16(c + acsControl)
 }
 
 // ForbidBypass keeps the function from bypassing the processors' caches, and the IOMMU's translation.
@@ -45,22 +63,23 @@ func (d *Device) ForbidBypass() {
 func (d *Device) hasACS() bool {
 	c := d.ExtendedCapability(extACS)
 	if c == 0 {
-		return false
+		return d.isIsolatedPCHPort()
 	}
 	offered := d.Config.Load16(c+acsCap) & acsNeeded
-	return d.Config.Load16(c+acsControl)&offered == offered
+	return d.acsEnabled(c)&offered == offered
 }
 
 // isolates reports whether a function passes nothing sideways: to its sibling functions, or, as a
 // port, to its neighbors.
 func (d *Device) isolates(m Machine) bool {
-	const intel = 0x8086
 	switch kind, express := d.expressType(); {
+	case noPeerTraffic(d) && d.HasFLR(): // without FLR the functions share their reset
+		return true
 	case !express, kind == typeToPCI, kind == typeFromPCI:
 		return false
 	case kind == typeRootPort, kind == typeDownstream:
 		return d.hasACS()
-	case kind == typeIntegrated && d.Config.Load16(regVendor) == intel: // as the VT-d specification demands
+	case kind == typeIntegrated && d.Vendor == vendorIntel: // as the VT-d specification demands
 		return true
 	}
 	return d.hasACS() || !isMultifunction(m, d.Address)

@@ -3,6 +3,7 @@ package pci
 import (
 	"fmt"
 	"runtime"
+	"time"
 
 	"ringo/drivers/dma"
 )
@@ -62,6 +63,10 @@ func Attend(i Interrupt, f func() (more bool)) {
 type Message interface {
 	Interrupt
 	Message() (addr uint64, data uint32)
+	// SetAssigned gives it the rate limit of a device that a VM controls.
+	SetAssigned()
+	// Limited returns for how long it was at its rate limit since the last call.
+	Limited() time.Duration
 }
 
 // Remapper has one device send messages by an IOMMU, which knows whose they are.

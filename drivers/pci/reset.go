@@ -10,21 +10,23 @@ const (
 	resetTime = 100 * time.Millisecond // before a function may be accessed again
 	// readyTime is how long it may then take to answer. Linux grants as much.
 	readyTime = time.Minute
+	// selfResetTime is the same after a reset by a guest's driver; mlx4 grants as much.
+	selfResetTime = 2 * time.Second
+	drainTime     = 700 * time.Millisecond // for pending transactions, as in Linux
+	slowFLRTime   = 250 * time.Millisecond
+	// powerTime follows a change of the power state: the specification's 10 ms are too few for Ryzen's xHCI.
+	powerTime = 20 * time.Millisecond
 
 	capAdvanced     = 0x13   // conventional PCI's FLR; Linux: PCI_CAP_ID_AF
 	advancedCap     = 3      // Linux: PCI_AF_CAP
 	advancedControl = 4      // Linux: PCI_AF_CTRL
+	advancedStatus  = 5      // Linux: PCI_AF_STATUS
 	advancedHasFLR  = 3      // Linux: PCI_AF_CAP_TP | PCI_AF_CAP_FLR
 	powerNoReset    = 1 << 3 // Linux: PCI_PM_CTRL_NO_SOFT_RESET
 
 	regBridgeControl = 0x3e   // Linux: PCI_BRIDGE_CONTROL
 	bridgeBusReset   = 1 << 6 // Linux: PCI_BRIDGE_CTL_BUS_RESET
 )
-
-// brokenFLR matches functions that offer FLR, and hang with it, or hang the machine.
-func brokenFLR(d *Device) bool {
-	return ByID(0x1022, 0x1487, 0x148c, 0x149c, 0x1502, 0x17f0, 0x7901)(d) || ByID(0x8086, 0x1502, 0x1503)(d)
-}
 
 // HasFLR reports whether the function has a function-level reset.
 func (d *Device) HasFLR() bool { return d.flrControl() != nil }
@@ -34,7 +36,7 @@ func (d *Device) flrControl() func() {
 	express, advanced := d.Capability(CapExpress), d.Capability(capAdvanced)
 	switch {
 	case brokenFLR(d):
-	case express != 0 && d.Config.Load32(express+expressDevCap)&devCapFLR != 0:
+	case express != 0 && (d.PF != nil || d.Config.Load32(express+expressDevCap)&devCapFLR != 0): // the 82599's VFs do not announce it
 		return func() { d.Config.Store16(express+expressDevCtl, d.Config.Load16(express+expressDevCtl)|devCtlFLR) }
 	case advanced != 0 && d.Config.Load8(advanced+advancedCap)&advancedHasFLR == advancedHasFLR:
 		return func() { d.Config.Store8(advanced+advancedControl, 1) }
@@ -53,37 +55,106 @@ func (d *Device) FLR(s *State) error {
 		return fmt.Errorf("%v: function-level reset: %w", d, ErrAbsent)
 	}
 	d.Drain()
+	if disableBeforeFLR(d) {
+		d.disableNVMe()
+	}
+	if c := d.Capability(CapMSIX); c != 0 && activeDuringFLR(d) {
+		d.Config.Store16(c+msixControl, d.Config.Load16(c+msixControl)|msixEnable|msixMask)
+		d.command(commandMaster, 0)
+	}
 	start()
 	time.Sleep(resetTime)
+	if slowFLR(d) {
+		defer time.Sleep(slowFLRTime)
+	}
 	return d.recover(s, "a function-level reset")
 }
 
-// Drain is Disable, and gives the function 100 ms to complete the requests that it has begun.
-func (d *Device) Drain() {
-	d.Disable()
-	c := d.Capability(CapExpress)
-	for i := 0; i < 10 && c != 0 && d.Config.Load16(c+expressDevSta)&devStaPending != 0; i++ {
-		time.Sleep(10 * time.Millisecond)
+// disableNVMe clears CC.EN, and waits for CSTS.RDY to follow for as long as CAP.TO says.
+func (d *Device) disableNVMe() {
+	const capabilities, config, status, enableAndShutdown = 0, 0x14, 0x1c, 0xc001
+	r, err := d.Registers(0)
+	if err != nil {
+		return
 	}
+	d.command(commandMemory, 0)
+	r.Store32(config, r.Load32(config)&^enableAndShutdown)
+	poll(time.Duration(r.Load32(capabilities)>>24+1)*time.Second/2, func() bool { return r.Load32(status)&1 == 0 })
 }
 
-// recover waits until the function answers after a reset, and restores it. Its vendor ID would not do:
-// that reads as 1 while the function asks for a retry.
-func (d *Device) recover(s *State, after string) error {
-	for wait, end := time.Millisecond, time.Now().Add(readyTime); d.Config.Load32(regCommand) == ^uint32(0); wait = min(2*wait, time.Second) {
+// poll reports whether a condition comes true in time.
+func poll(limit time.Duration, done func() bool) bool {
+	for wait, end := time.Millisecond, time.Now().Add(limit); !done(); wait = min(2*wait, 100*time.Millisecond) {
 		if time.Now().After(end) {
-			return fmt.Errorf("%v: it did not come back from %s", d, after)
+			return false
 		}
 		time.Sleep(wait)
+	}
+	return true
+}
+
+// Drain is Disable, and gives the function time to complete the requests that it has begun.
+func (d *Device) Drain() {
+	d.Disable()
+	express, advanced := d.Capability(CapExpress), d.Capability(capAdvanced)
+	poll(drainTime, func() bool {
+		return (express == 0 || d.Config.Load16(express+expressDevSta)&devStaPending == 0) &&
+			(advanced == 0 || d.Config.Load8(advanced+advancedStatus)&1 == 0)
+	})
+}
+
+// answers reports whether a reset is over. The vendor ID would not do: that reads as 1 while the function
+// asks for a retry.
+func (d *Device) answers() bool { return d.Config.Load32(regCommand) != ^uint32(0) }
+
+// recover waits until the function answers after a reset, and restores it.
+func (d *Device) recover(s *State, after string) error {
+	if !poll(readyTime, d.answers) {
+		return fmt.Errorf("%v: it did not come back from %s", d, after)
 	}
 	d.Restore(s)
 	return nil
 }
 
+// Forgot reports whether the function has lost a State, as at a reset through its vendor's registers. It
+// waits for the end of such a reset.
+func (d *Device) Forgot(s *State) bool {
+	if !poll(selfResetTime, d.answers) {
+		return false
+	}
+	for at := uint32(regBAR0); at < regBAR0+4*nBARs; at += 4 {
+		if d.Config.Load32(at) != s.header[at/4] {
+			return true
+		}
+	}
+	c := d.Capability(CapExpress)
+	return s.header[regCommand/4]&^d.Config.Load32(regCommand)&commandMemory != 0 ||
+		c != 0 && (d.Config.Load16(c+expressDevCtl)^s.control)&(devCtlPayload|devCtlNoSnoop) != 0
+}
+
+// SurvivesBusReset reports whether the bridge above the function may reset it.
+func (d *Device) SurvivesBusReset() bool { return !brokenBusReset(d) }
+
+// muteSlot keeps a port from reporting that its link goes down, until the result is called. Firmware
+// that handles hot-plug would take the card for removed.
+func (d *Device) muteSlot() (unmute func()) {
+	const hasSlot = 1 << 8
+	c := d.Capability(CapExpress)
+	if c == 0 || d.Config.Load16(c+expressFlags)&hasSlot == 0 || d.Config.Load16(c+expressSlotCtl)&slotCtlPresence == 0 {
+		return func() {}
+	}
+	before := d.Config.Load16(c + expressSlotCtl)
+	d.setExpress(expressSlotCtl, slotCtlPresence, 0)
+	return func() {
+		d.Config.Store16(c+expressSlotSta, slotStaPresence)
+		d.setExpress(expressSlotCtl, slotCtlPresence, before)
+	}
+}
+
 // ResetsInD3 reports whether the function is reset on its way from D3hot to D0.
 func (d *Device) ResetsInD3() bool {
 	c := d.Capability(CapPower)
-	return c != 0 && d.Config.Load16(c+powerControl)&powerNoReset == 0
+	return c != 0 && d.Config.Load16(c+powerControl)&powerNoReset == 0 && !ignoresD3(d)
 }
 
 // ResetByD3 is FLR for such a function.
@@ -103,8 +174,9 @@ func ResetBus(devices []*Device, states []*State) error {
 	for _, d := range devices {
 		d.Drain()
 	}
-	first := devices[0]
-	bridge := first.bridge(first.Bridges[len(first.Bridges)-1]).Config
+	port := devices[0].port()
+	defer port.muteSlot()()
+	bridge := port.Config
 	control := bridge.Load16(regBridgeControl) &^ bridgeBusReset
 	bridge.Store16(regBridgeControl, control|bridgeBusReset)
 	time.Sleep(hold)
@@ -120,8 +192,10 @@ func ResetBus(devices []*Device, states []*State) error {
 
 // State is the configuration that the firmware has given a function, and that a reset clears.
 type State struct {
-	header header
-	words  []savedWord
+	header  header
+	control uint16 // Device Control
+	portLTR bool   // the port above accepts its latency reports
+	words   []savedWord
 }
 
 type savedWord struct {
@@ -134,23 +208,37 @@ func (d *Device) Save() *State {
 	s := &State{header: d.header()}
 	save := func(capability uint32, offsets ...uint32) {
 		for _, off := range offsets {
-			if capability != 0 {
+			if capability != 0 && capability+off < 0x1000 {
 				s.words = append(s.words, savedWord{capability + off, d.Config.Load16(capability + off)})
 			}
 		}
 	}
 	save(d.ExtendedCapability(extLTR), 4, 6) // before it is enabled in the second control register
 	save(d.ExtendedCapability(extACS), acsControl)
+	// The firmware masks the errors that it would otherwise take for fatal.
+	save(d.ExtendedCapability(extAER), 0x08, 0x0a, 0x0c, 0x0e, 0x14, 0x18)
+	if c := d.ExtendedCapability(extResize); c != 0 && c+8 < 0x1000 { // the sizes that it has chosen
+		for i := range min(uint32(d.Config.Load16(c+8)>>5&7), nBARs) {
+			save(c, 8+8*i)
+		}
+	}
 	express := d.Capability(CapExpress)
+	if express != 0 {
+		s.control = d.Config.Load16(express + expressDevCtl)
+	}
 	save(express, expressDevCtl, expressLinkCtl)
 	if express != 0 && d.Config.Load16(express+expressFlags)&15 >= 2 {
 		save(express, expressDevCtl2)
+		s.portLTR = len(d.Bridges) > 0 && d.port().acceptsLTR()
 	}
 	return s
 }
 
 // Restore writes a State back.
 func (d *Device) Restore(s *State) {
+	if s.portLTR { // a port clears this when its link goes down, and then takes a report for an error
+		d.port().setExpress(expressDevCtl2, devCtl2LTR, devCtl2LTR)
+	}
 	for _, w := range s.words {
 		d.Config.Store16(w.at, w.value)
 	}
@@ -205,5 +293,5 @@ func (d *Device) PowerCycle() error {
 
 func (d *Device) setPowerState(c uint32, state uint16) {
 	d.Config.Store16(c+powerControl, d.Config.Load16(c+powerControl)&^powerD3hot|state)
-	time.Sleep(10 * time.Millisecond)
+	time.Sleep(powerTime)
 }

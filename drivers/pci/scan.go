@@ -73,7 +73,7 @@ func (s *scanner) function(a Address, way []Bridge) (header uint8) {
 	header = c.Load8(regHeader)
 	if header&^headerMulti == headerBridge {
 		if behind := c.Load8(regSecondary); behind != 0 {
-			s.bus(a.Segment, behind, append(slices.Clip(way), Bridge{a, behind, kindOf(c)}))
+			s.bus(a.Segment, behind, append(slices.Clip(way), Bridge{a, behind, kindOf(bridgeAt(s.m, a), way)}))
 		}
 		return header
 	}

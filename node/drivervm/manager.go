@@ -21,7 +21,23 @@ import (
 const (
 	defaultMemory = 512 << 20
 	defaultVCPUs  = 2
+	// functionMemory is added for each further function. Fast NICs and storage adapters keep their firmware's
+	// contexts in the host's memory, for each port: bnxt_en those of 65,536 RDMA queue pairs.
+	functionMemory = 192 << 20
 )
+
+// smallDrivers need only rings and buffers for a port.
+var smallDrivers = []string{"tg3", "bnx2", "e1000e", "igb", "igc", "ixgbe", "r8169", "vmxnet3"}
+
+func (v *VM) defaultMemory() uint64 {
+	large := 0
+	for _, d := range v.Devices {
+		if !slices.Contains(smallDrivers, v.Pack.Driver(d.Vendor, d.Product)) {
+			large++
+		}
+	}
+	return defaultMemory + uint64(max(large-1, 0))*functionMemory
+}
 
 // startAttempts is how many runs of a VM the node's start waits for.
 const startAttempts = 3
@@ -168,7 +184,7 @@ func (m *Manager) plan(p Plan) (all []*VM) {
 		}
 	}
 	for _, v := range all {
-		v.Memory = cmp.Or(v.Memory, defaultMemory)
+		v.Memory = cmp.Or(v.Memory, v.defaultMemory())
 		v.VCPUs = cmp.Or(v.VCPUs, max(min(defaultVCPUs, c.CPUs), 1))
 	}
 	return all

@@ -145,6 +145,11 @@ func (v *VM) start() error {
 	for _, d := range v.Devices {
 		v.Logf(log.LevelInfo, "starts for the %s, with %s of Linux %s", describe(d), v.Pack.Driver(d.Vendor, d.Product), v.Pack.Release)
 	}
+	for _, d := range v.cfg.PCI.Devices() {
+		if d.Group == v.Devices[0].Group && d.Driver != "" {
+			v.Logf(log.LevelWarn, "the IOMMU does not isolate its card from %s (driver %s); enable ACS in the firmware's setup, or use another slot", d.Address, d.Driver)
+		}
+	}
 	life, shutDown := context.WithCancel(context.Background())
 	v.shutDown, v.off, v.restart = shutDown, make(chan struct{}), make(chan struct{}, 1)
 	go v.supervise(life)

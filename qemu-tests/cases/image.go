@@ -74,6 +74,8 @@ func devices() []qt.Case {
 		return "driver=blkdebug,image.driver=null-co,image.size=268435456,image.read-zeroes=on,inject-error.0.event=none,inject-error.0.errno=5," +
 			"inject-error.0.sector=8000,inject-error.0.once=off,inject-error.0.immediately=off,node-name=" + name
 	}
+	flood := run("pci-flood", "a flood of interrupts is limited, by the emulator's clock", "pci flood", 1, "-device", "edu")
+	flood.Icount = true
 	broken := run("iommu-broken", "a broken table of the firmware is a line in the log", "pci", 1, "-device", "edu", "-acpitable", "sig=DMAR,data=/dev/null")
 	broken.Script = qt.Expect("^log: the IOMMU is not used: ACPI table DMAR has 36 bytes, at least 48 are needed", "verdict: PASS")
 	sticks := behind(vtd, run("disks-usb", "sticks at SuperSpeed, at high speed and behind a hub, beside a CD drive and an empty card reader", "disks", 2,
@@ -107,6 +109,7 @@ func devices() []qt.Case {
 			"-device", "pvscsi,id=p", "-blockdev", spoilt("d"), "-device", "scsi-hd,drive=d,bus=p.0",
 			"-device", "qemu-xhci", "-blockdev", spoilt("e"), "-device", "usb-storage,drive=e"),
 		run("pci", "PCI by ports: registers, interrupts, DMA", "pci", 2, "-device", "edu", "-device", "pci-bridge,id=b,chassis_nr=1", "-device", "edu,bus=b,addr=3"),
+		flood,
 		run("pci-q35", "the same where the configuration space is memory", "pci", 2, "-machine", "q35", "-device", "edu"),
 		run("nics", "two NICs on a wire, each the uplink of a switch; one stops sending, and is pulled out in the end", "nics stop unplug", 2, wire("e1000")...),
 		run("nics-q35", "the same with 82574L and MSI-X", "nics", 2, append(wire("e1000e"), "-machine", "q35")...),

@@ -69,7 +69,37 @@ func testEdu(d *pci.Device, r *rand.Rand, rounds int) error {
 	if err := eduCopy(d, irqs[0], regs, r); err != nil {
 		return err
 	}
-	return eduStray(d, irqs[0], regs)
+	if err := eduStray(d, irqs[0], regs); err != nil {
+		return err
+	}
+	if _, flood := options()["flood"]; flood {
+		return eduFlood(irqs[0].(pci.Message), regs)
+	}
+	return nil
+}
+
+// eduFlood has the device interrupt as fast as it can. It needs one CPU, whose clock counts instructions.
+func eduFlood(irq pci.Message, regs pci.Registers) error {
+	const length, cost = 30 * time.Millisecond, 20 * time.Microsecond
+	irq.SetAssigned()
+	irq.Limited()
+	sent := 0
+	for began := time.Now(); time.Since(began) < length; sent++ {
+		regs.Store32(eduRaise, 1)
+	}
+	limited := irq.Limited()
+	fmt.Printf("flood: %d interrupts sent in %v, %d taken at the limit\n", sent, length, limited/cost)
+	if limited < length/2 || limited > 2*length {
+		return fmt.Errorf("a flood of %v was charged %v", length, limited)
+	}
+	for i := range uint32(100) { // none is lost in a pause
+		regs.Store32(eduAck, ^uint32(0))
+		regs.Store32(eduRaise, i+1)
+		if err := eduWait(irq, regs, i+1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eduWait waits for an interrupt, and for what it is about.

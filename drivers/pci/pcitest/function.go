@@ -12,6 +12,8 @@ import (
 type Function struct {
 	Wakes  atomic.Int32 // how often it has left D3hot
 	Resets atomic.Int32 // by FLR, or by the bridge above it
+	// OnReset is called before a reset changes Config, which it may access.
+	OnReset func()
 
 	// Config is the configuration space. Bits of it can be written where writable
 	// says so.
@@ -155,9 +157,19 @@ func (f *Function) AddExtended(id uint16, body ...byte) (at uint32) {
 	return at
 }
 
+// ResetItself is a reset that a driver has asked for through the vendor's registers.
+func (f *Function) ResetItself() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.forget()
+}
+
 // forget is a reset. f.mu is held.
 func (f *Function) forget() {
 	f.Resets.Add(1)
+	if f.OnReset != nil {
+		f.OnReset()
+	}
 	if f.sriov != nil {
 		f.sriov.reset()
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ringo/drivers/dma"
 	"ringo/drivers/pci"
@@ -152,6 +153,9 @@ type Interrupt struct {
 	once   sync.Once
 	closed chan struct{}
 	done   atomic.Int32
+
+	Assigned atomic.Bool
+	AtLimit  atomic.Int64 // what Limited returns next
 }
 
 func newInterrupt(data uint32) *Interrupt {
@@ -187,3 +191,16 @@ func (i *Interrupt) Close() error {
 
 // Message implements pci.Message.
 func (i *Interrupt) Message() (addr uint64, data uint32) { return msiAddress, i.data }
+
+// SetAssigned implements pci.Message.
+func (i *Interrupt) SetAssigned() { i.Assigned.Store(true) }
+
+// Limited implements pci.Message.
+func (i *Interrupt) Limited() time.Duration { return time.Duration(i.AtLimit.Swap(0)) }
+
+// LastMSI returns the interrupt that MSI has given last.
+func (m *Machine) LastMSI() *Interrupt {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.msis[len(m.msis)-1]
+}
