@@ -44,7 +44,7 @@ func (l *List) Table() []pci.Driver {
 		{Name: "virtio-blk", Match: blk.Match, Start: l.startBlk},
 		{Name: "virtio-scsi", Match: virtioscsi.Match, Start: l.startSCSI("virtio-scsi", virtioscsi.Open)},
 		{Name: "pvscsi", Match: pvscsi.Match, Start: l.startSCSI("pvscsi", pvscsi.Open)},
-		{Name: "ahci", Match: pci.ByClass(ahci.Class), Start: l.startAHCI},
+		{Name: "ahci", Match: ahci.Match, Start: l.startAHCI},
 	}
 }
 

@@ -85,13 +85,17 @@ func (r *Run) execute(life context.Context) {
 	r.tearDown(life)
 }
 
-func (r *Run) start() error {
-	v := r.VM
+func (v *VM) claim() passthrough.Claim {
 	claim := passthrough.Claim{Owner: v.Name, DriverVM: true}
 	for _, d := range v.Devices {
 		claim.Requests = append(claim.Requests, passthrough.Request{Address: d.Address, Trusted: true, NoReset: d.Reset == passthrough.ResetNone})
 	}
-	a, err := v.cfg.PCI.Claim(claim)
+	return claim
+}
+
+func (r *Run) start() error {
+	v := r.VM
+	a, err := v.cfg.PCI.Claim(v.claim())
 	if err != nil {
 		return err
 	}
