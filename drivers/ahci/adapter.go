@@ -146,7 +146,7 @@ func (a *adapter) start(p *port, name string) (*Disk, error) {
 	if p.id, err = p.own(ataIdentify, nil); err != nil {
 		return nil, err
 	}
-	info, err := p.identify(p.id, &limits, a.caps&capQueueing != 0)
+	info, err := p.identify(p.id, &limits, a.queues(quirksOf(p.id)))
 	if err != nil {
 		return nil, err
 	}
@@ -188,13 +188,20 @@ func (p *port) identify(id []byte, limits *diskio.Limits, queueing bool) (block.
 	}
 	i.Size *= uint64(i.Sector)
 	i.Cache = word(id, 85)&(1<<5) != 0
-	if i.Discard = word(id, 169)&1 != 0; i.Discard {
+	quirks := quirksOf(id)
+	if i.Discard = word(id, 169)&1 != 0 && quirks&noTrim == 0; i.Discard {
 		limits.Discard = maxTrim * uint64(i.Sector) &^ 4095
+	}
+	if quirks&shortTrims != 0 {
+		limits.Discard = min(limits.Discard, 128<<20)
+	}
+	if quirks&shortTransfers != 0 {
+		limits.Bytes = 1024 * 512
 	}
 	if p.queueing = queueing && word(id, 76)&(1<<8) != 0; p.queueing {
 		limits.Slots = min(limits.Slots, int(word(id, 75)&31)+1)
 	}
-	limits.FUA = p.queueing || word(id, 84)>>14 == 1 && word(id, 84)&(1<<6) != 0
+	limits.FUA = quirks&noFUA == 0 && (p.queueing || word(id, 84)>>14 == 1 && word(id, 84)&(1<<6) != 0)
 	return i, nil
 }
 

@@ -19,3 +19,9 @@ func (a *adapter) reach() uint64 {
 	}
 	return 0
 }
+
+// queues reports whether the adapter can use NCQ with a disk.
+func (a *adapter) queues(q diskQuirks) bool {
+	const vendorATI = 0x1002
+	return a.caps&capQueueing != 0 && q&noNCQ == 0 && (q&noNCQOnATI == 0 || a.dev.Vendor != vendorATI)
+}

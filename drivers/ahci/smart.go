@@ -53,11 +53,11 @@ var attributes = map[uint8]struct {
 	199: {"crc-errors", 4},
 }
 
-// parseAttribute reads an entry of the table of attributes.
-func parseAttribute(entry []byte) block.Attribute {
+// parseAttribute reads an entry of the table of attributes. vendors says that the disk gives it a meaning of its own.
+func parseAttribute(entry []byte, vendors bool) block.Attribute {
 	const rawBytes = 6
 	a, known := attributes[entry[0]]
-	if !known {
+	if !known || vendors {
 		a.name, a.bytes = fmt.Sprint("attribute-", entry[0]), rawBytes
 	}
 	var raw [8]byte
@@ -126,12 +126,17 @@ func (d *Disk) readAttributes(h *block.Health) error {
 	if err != nil {
 		return err
 	}
+	quirks := quirksOf(d.id)
 	for i := range count {
 		a := b[first+i*size:]
 		if a[0] == 0 || slices.ContainsFunc(h.Attributes, func(o block.Attribute) bool { return o.ID == a[0] }) {
 			continue
 		}
-		h.Attributes = append(h.Attributes, parseAttribute(a))
+		vendors := a[0] == attributePending && quirks&vendor197 != 0 || a[0] == attributeOffline && quirks&vendor198 != 0
+		h.Attributes = append(h.Attributes, parseAttribute(a, vendors))
+		if vendors {
+			continue
+		}
 		raw := uint64(binary.LittleEndian.Uint16(a[5:])) // some vendors use the upper bytes for other counts
 		switch a[0] {
 		case attributePending, attributeOffline:
@@ -146,7 +151,7 @@ func (d *Disk) readAttributes(h *block.Health) error {
 // readWear reads an SSD's endurance indicator from the device statistics.
 func (d *Disk) readWear(h *block.Health) error {
 	const hasLogs, nonRotating, supportedAndValid = 1 << 5, 1, 0xc0
-	if word(d.id, 84)&hasLogs == 0 || word(d.id, 217) != nonRotating {
+	if word(d.id, 84)&hasLogs == 0 || word(d.id, 217) != nonRotating || quirksOf(d.id)&noLogDirectory != 0 {
 		return nil
 	}
 	b, err := d.Query(queryLogDirectory)
