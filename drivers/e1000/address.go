@@ -44,7 +44,7 @@ func (c *card) address() (m ether.MAC, err error) {
 // eeprom reads a word.
 func (c *card) eeprom(word uint32) (uint32, error) {
 	address, done := eerdAddress, uint32(eerdDONE)
-	if c.device.Product == product82540EM {
+	if is8254x(c.device) {
 		address, done = eerdAddress540, eerdDONE540
 	}
 	c.regs.Store32(regEERD, eerdSTART|word<<address)

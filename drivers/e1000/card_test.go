@@ -31,7 +31,7 @@ func on(t *testing.T, test func(t *testing.T, f *fake, c *nicio.Card)) { onPairs
 // onPairs runs a test with each kind of card, in a time of its own.
 func onPairs(t *testing.T, pairs, vectors int, test func(t *testing.T, f *fake, c *nicio.Card)) {
 	for name, product := range map[string]uint16{
-		"82540EM": product82540EM, "82574L": product82574L, "82576": product82576, "I350": productI350, "I210": productI210, "I211": productI211,
+		"82540EM": product82540EM, "82545EM": product82545EM, "82574L": product82574L, "82576": product82576, "I350": productI350, "I210": productI210, "I211": productI211,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

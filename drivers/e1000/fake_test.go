@@ -29,18 +29,21 @@ type fake struct {
 	looked   func() // is called once, when somebody has read STATUS
 }
 
+// conventional reports whether a card is one for conventional PCI.
+func conventional(product uint16) bool { return product == 0x100e || product == 0x100f }
+
 func newFake(product uint16) *fake { return newFakeWith(product, 5) }
 
 // newFakeWith has so many vectors, if it is a card with MSI-X.
 func newFakeWith(product uint16, vectors int) *fake {
 	f := &fake{machine: pcitest.New(), function: pcitest.NewFunction(vendorIntel, product, 0x020000)}
-	if product != product82540EM && product != product82574L {
+	if !conventional(product) && product != product82574L {
 		f.igbFake = &igbFake{fake: f}
 	}
 	f.reset()
 	f.function.Config[0x2e] = 1 // subsystem ID
 	f.function.SetBAR(0, 128<<10, false, f)
-	if product != product82540EM {
+	if !conventional(product) {
 		f.function.AddMSIX(vectors, 4)
 	}
 	f.machine.Plug(pci.Address{Device: 3}, f.function)
@@ -113,7 +116,7 @@ func (f *fake) Store(off uint32, _ int, v uint64) {
 // eeprom reads one of the words of the address.
 func (f *fake) eeprom(v uint32) uint32 {
 	at, done := v>>2, uint32(1<<1)
-	if f.device.Product == product82540EM {
+	if conventional(f.device.Product) {
 		at, done = v>>8, 1<<4
 	}
 	return uint32([]uint16{0x5452, 0x1200, 0x5634}[at])<<16 | done

@@ -12,6 +12,7 @@ import (
 const (
 	vendorIntel    = 0x8086
 	product82540EM = 0x100E
+	product82545EM = 0x100F // VMware's E1000
 	product82574L  = 0x10D3
 
 	product82576         = 0x10C9
@@ -25,6 +26,7 @@ const (
 )
 
 var (
+	is8254x = pci.ByID(vendorIntel, product82540EM, product82545EM)
 	is82574 = pci.ByID(vendorIntel, product82574L)
 	is82576 = pci.ByID(vendorIntel, product82576, product82576Quad, product82576QuadET2, product82576NS)
 	isI350  = pci.ByID(vendorIntel, productI350)
@@ -32,7 +34,7 @@ var (
 )
 
 // Match is for a row of the table of drivers.
-var Match = pci.ByID(vendorIntel, product82540EM, product82574L)
+var Match = pci.ByID(vendorIntel, product82540EM, product82545EM, product82574L)
 
 // MatchIGB is for another: cards of the igb family.
 func MatchIGB(d *pci.Device) bool { return is82576(d) || isI350(d) || isI210(d) }
@@ -40,7 +42,7 @@ func MatchIGB(d *pci.Device) bool { return is82576(d) || isI350(d) || isI210(d) 
 // maxPairs is how many pairs of queues a card can be used with.
 func maxPairs(d *pci.Device) int {
 	switch d.Product {
-	case product82540EM:
+	case product82540EM, product82545EM:
 		return 1
 	case product82574L, productI211:
 		return 2
@@ -51,13 +53,13 @@ func maxPairs(d *pci.Device) int {
 // features is what a card takes.
 func features(d *pci.Device) ether.Features {
 	cuts := !makesFragments(d)
-	return ether.Features{Checksum: true, TCP4: cuts, TCP6: cuts && d.Product != product82540EM, MTU: nicio.MaxMTU}
+	return ether.Features{Checksum: true, TCP4: cuts, TCP6: cuts && !is8254x(d), MTU: nicio.MaxMTU}
 }
 
 // writeBackOf is the format of a card's receive descriptors.
 func writeBackOf(d *pci.Device) *writeBack {
 	switch d.Product {
-	case product82540EM:
+	case product82540EM, product82545EM:
 		return &legacyWriteBack
 	case product82574L:
 		return &extendedWriteBack

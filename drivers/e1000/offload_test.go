@@ -32,7 +32,7 @@ func sendLarge(t *testing.T, f *fake, c *nicio.Card, flow nettest.Flow, size, ms
 
 func TestSegmentation(t *testing.T) {
 	onPairs(t, 4, 5, func(t *testing.T, f *fake, c *nicio.Card) {
-		require.Equal(t, ether.Features{Checksum: true, TCP4: true, TCP6: f.device.Product != product82540EM, MTU: 9000}, c.Features())
+		require.Equal(t, ether.Features{Checksum: true, TCP4: true, TCP6: !conventional(f.device.Product), MTU: 9000}, c.Features())
 		for i := range 48 {
 			flow := nettest.Flow{Port: uint16(i / 24), IPv6: i&1 != 0 && c.Features().TCP6, Tagged: i&2 != 0}
 			require.True(t, sendLarge(t, f, c, flow, 65400-i*i*7, []int{1428, 8900, 1025}[i%3]))
@@ -89,7 +89,7 @@ func TestJumboFrames(t *testing.T) {
 func TestQueues(t *testing.T) {
 	for _, vectors := range []int{1, 2, 4, 5} {
 		onPairs(t, 4, vectors, func(t *testing.T, f *fake, c *nicio.Card) {
-			pairs := map[uint16]int{product82540EM: 1, product82574L: 2, productI211: 2, product82576: 4, productI350: 4, productI210: 4}[f.device.Product]
+			pairs := map[uint16]int{product82540EM: 1, product82545EM: 1, product82574L: 2, productI211: 2, product82576: 4, productI350: 4, productI210: 4}[f.device.Product]
 			want := make([]ether.QueueStats, max(1, min(pairs, vectors-1)))
 			to := &nettest.Sink{}
 			c.Connect(to)

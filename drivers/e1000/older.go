@@ -1,6 +1,6 @@
 package e1000
 
-// older is the family of the 82540EM and the 82574L.
+// older is the family of the 82540EM, the 82545EM and the 82574L.
 var older = family{
 	mask: regIMC, unmask: regIMS, causes: (*card).causesOlder,
 	mrqc: mrqcRSS574 | mrqcTCP6of574, retaShift: 7,
