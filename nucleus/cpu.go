@@ -68,6 +68,7 @@ type CPU struct {
 	sliceEnd  uint64        // TSC at which it will be, 0 while nobody waits
 
 	slow       uint32 // 1 unless it is the first thread of a performance core: hybrid.go
+	guestFree  uint32 // 1 if it runs no guests: affinity.go
 	quietSince uint64 // TSC since when it has run no thread and no guest: idle.go
 	quietWork  uint64 // its work at that time
 

@@ -1,7 +1,5 @@
 package nucleus
 
-import "sync/atomic"
-
 // Hybrid processors. Work goes to an idle performance core first, then to an efficiency core, and last
 // to the second thread of a busy performance core. A guest that keeps one of the slower CPUs busy
 // moves when a performance core is idle.
@@ -9,7 +7,7 @@ import "sync/atomic"
 // cores has the first thread of each core, by the core's type.
 var cores struct {
 	hybrid                  bool
-	performance, efficiency [MaxCPUs / 64]atomic.Uint64
+	performance, efficiency cpuSet
 }
 
 // slowSliceMicros is how often a guest on a slow CPU looks for an idle performance core.
@@ -36,17 +34,17 @@ func SetEfficiencyCores(is []bool) {
 }
 
 // takeIdleCore is takeIdleOf for the first thread of a core, of a performance core if possible.
-func takeIdleCore(from uint32) (uint32, bool) {
-	if n, ok := takeIdleOf(&cores.performance, from); ok {
+func takeIdleCore(except *cpuSet) (uint32, bool) {
+	if n, ok := takeIdleOf(&cores.performance, except); ok {
 		return n, true
 	}
-	return takeIdleOf(&cores.efficiency, from)
+	return takeIdleOf(&cores.efficiency, except)
 }
 
 // promote queues g, whose turn on the slow CPU c has ended, on an idle performance core. It reports
 // false if there is none.
 func (c *CPU) promote(g *Guest) bool {
-	n, ok := takeIdleOf(&cores.performance, firstGuestCPU)
+	n, ok := takeIdleOf(&cores.performance, &guestFree)
 	if !ok {
 		return false
 	}

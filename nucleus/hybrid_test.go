@@ -22,7 +22,7 @@ func TestHybridOrder(t *testing.T) {
 		for n := range uint32(6) {
 			setIdle(n)
 		}
-		for n, ok := takeIdle(prefer, 0); ok; n, ok = takeIdle(prefer, 0) {
+		for n, ok := takeIdle(prefer, &noCPUs); ok; n, ok = takeIdle(prefer, &noCPUs) {
 			all = append(all, n)
 		}
 		return all

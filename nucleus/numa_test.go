@@ -137,10 +137,10 @@ func TestIdleNeighbour(t *testing.T) {
 		setIdle(i)
 	}
 	for _, want := range []uint32{5, 0, 1} {
-		n, ok := takeIdle(4, 0)
+		n, ok := takeIdle(4, &noCPUs)
 		require.True(t, ok)
 		require.Equal(t, want, n)
 	}
-	_, ok := takeIdle(4, 0)
+	_, ok := takeIdle(4, &noCPUs)
 	require.False(t, ok)
 }

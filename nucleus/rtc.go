@@ -2,6 +2,9 @@ package nucleus
 
 import "ringo/nucleus/reg"
 
+// RTC is readRTC for one goroutine.
+func RTC() uint64 { return readRTC() }
+
 // readRTC reads the time of day from the CMOS clock, in seconds of the epoch,
 // UTC assumed (MC146818 data sheet). It reads until two readings agree.
 func readRTC() uint64 {

@@ -35,41 +35,37 @@ func setIdle(n uint32)   { idleMask[n/64].Or(1 << (n % 64)) }
 func clearIdle(n uint32) { idleMask[n/64].And(^uint64(1 << (n % 64))) }
 
 // takeIdle finds an idle CPU, prefer first and then its neighbours on the same node, and
-// claims it by clearing its bit.
-// CPUs with numbers below from will not do; from is below 64.
-func takeIdle(prefer, from uint32) (uint32, bool) {
-	if nCPU.Load() <= 64 && idleMask[0].Load()>>from == 0 {
+// claims it by clearing its bit. It takes none of except.
+func takeIdle(prefer uint32, except *cpuSet) (uint32, bool) {
+	if nCPU.Load() <= 64 && idleMask[0].Load()&^except[0].Load() == 0 {
 		return 0, false
 	}
 	if cores.hybrid && cpus[prefer].slow != 0 {
-		if n, ok := takeIdleOf(&cores.performance, from); ok {
+		if n, ok := takeIdleOf(&cores.performance, except); ok {
 			return n, true
 		}
 	}
 	w, bit := &idleMask[prefer/64], uint64(1)<<(prefer%64)
-	if prefer >= from && w.Load()&bit != 0 && w.And(^bit)&bit != 0 {
+	if w.Load()&^except[prefer/64].Load()&bit != 0 && w.And(^bit)&bit != 0 {
 		return prefer, true
 	}
 	if cores.hybrid {
-		if n, ok := takeIdleCore(from); ok {
+		if n, ok := takeIdleCore(except); ok {
 			return n, true
 		}
 	}
 	if numa.count != 0 {
-		if n, ok := takeIdleOf(&numa.cpus[cpus[prefer].node], from); ok {
+		if n, ok := takeIdleOf(&numa.cpus[cpus[prefer].node], except); ok {
 			return n, true
 		}
 	}
-	return takeIdleOf(nil, from)
+	return takeIdleOf(nil, except)
 }
 
 // takeIdleOf is takeIdle for the CPUs of a mask, nil for all.
-func takeIdleOf(mask *[MaxCPUs / 64]atomic.Uint64, from uint32) (uint32, bool) {
+func takeIdleOf(mask, except *cpuSet) (uint32, bool) {
 	for i := uint32(0); i <= nCPU.Load()/64 && i < uint32(len(idleMask)); i++ {
-		allowed := ^uint64(0)
-		if i == 0 {
-			allowed <<= from
-		}
+		allowed := ^except[i].Load()
 		if mask != nil {
 			allowed &= mask[i].Load()
 		}
@@ -122,7 +118,7 @@ func (c *CPU) popThread() *Thread {
 // one, one that runs no host thread, else its own.
 func ready(t *Thread) {
 	self := thisCPU()
-	n, ok := takeIdle(t.cpu, 0)
+	n, ok := takeIdle(t.cpu, &noCPUs)
 	if !ok {
 		n = leastBusy(t.cpu, self)
 	}
@@ -133,16 +129,16 @@ func ready(t *Thread) {
 	c.lock.unlock()
 	poke(c, self)
 	if !ok {
-		wakeIdle(c.number, 0, self)
+		wakeIdle(c.number, &noCPUs, self)
 	}
 }
 
-// wakeIdle pokes an idle CPU, from a number on, for work that was just queued on
+// wakeIdle pokes an idle CPU, but none of except, for work that was just queued on
 // CPU n. A CPU may have gone idle since the queue was chosen; one that goes idle
 // later sees the work itself (mayHalt): it announces itself before it looks, and
 // the work was queued before this looks.
-func wakeIdle(n, from uint32, self *CPU) {
-	if i, ok := takeIdle(n, from); ok {
+func wakeIdle(n uint32, except *cpuSet, self *CPU) {
+	if i, ok := takeIdle(n, except); ok {
 		poke(&cpus[i], self)
 	}
 }

@@ -99,10 +99,13 @@ func (g *Guest) Wake() {
 // that the guest does not wait behind such a thread for long (startSlice).
 func guestReady(g *Guest) {
 	self := thisCPU()
-	n := max(g.cpu.Load(), firstGuestCPU)
+	n := g.cpu.Load()
+	if !cpus[n].runsGuests() {
+		n = firstGuestCPU
+	}
 	ok := n == self.number && self.looks()
 	if !ok {
-		if i, found := takeIdle(n, firstGuestCPU); found {
+		if i, found := takeIdle(n, &guestFree); found {
 			n, ok = i, true
 		}
 	}
@@ -132,7 +135,7 @@ func guestReady(g *Guest) {
 		self.askOther()
 	}
 	if !ok {
-		wakeIdle(n, firstGuestCPU, self)
+		wakeIdle(n, &guestFree, self)
 	}
 }
 

@@ -21,19 +21,20 @@ func TestTakeIdle(t *testing.T) {
 			clearIdle(i)
 			delete(idle, i)
 		}
-		from := rapid.Uint32Range(0, 2).Draw(t, "from")
-		for i := range from {
+		except := new(cpuSet)
+		for _, i := range rapid.SliceOfN(number, 0, 8).Draw(t, "except") {
+			except[i/64].Or(1 << (i % 64))
 			delete(idle, i)
 		}
 		for len(idle) != 0 {
 			prefer := number.Draw(t, "prefer")
-			got, ok := takeIdle(prefer, from)
+			got, ok := takeIdle(prefer, except)
 			require.True(t, ok)
 			require.True(t, idle[got], "%d does not idle, or will not do", got)
 			require.True(t, got == prefer || !idle[prefer])
 			delete(idle, got)
 		}
-		_, ok := takeIdle(number.Draw(t, "prefer"), from)
+		_, ok := takeIdle(number.Draw(t, "prefer"), except)
 		require.False(t, ok)
 	})
 }

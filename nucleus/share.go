@@ -153,6 +153,6 @@ func (c *CPU) passOver() {
 	}
 	c.lock.unlock()
 	for ; n != 0; n-- {
-		wakeIdle(c.number, firstGuestCPU, c)
+		wakeIdle(c.number, &guestFree, c)
 	}
 }

@@ -177,7 +177,7 @@ func TestReadyBesideGoingIdle(t *testing.T) {
 		require.False(t, idler.mayHalt(), "a thread waits on CPU 0")
 		require.NotNil(t, idler.steal())
 		require.True(t, idler.mayHalt())
-		wakeIdle(0, 0, &cpus[2])
+		wakeIdle(0, &noCPUs, &cpus[2])
 		vector, dest := sent()
 		require.EqualValues(t, vectorResched, vector)
 		require.EqualValues(t, 1, dest)
@@ -246,8 +246,7 @@ func TestFirstGuestCPU(t *testing.T) {
 	resetThreads()
 	resetGuests(3)
 	guestsWaiting.Store(0)
-	firstGuestCPU = 1
-	defer func() { firstGuestCPU = 0 }()
+	withSparedCPU(t)
 	require.Equal(t, 2, GuestCPUs())
 	sent := asCPU(t, 0)
 	require.True(t, cpus[0].mayHalt())

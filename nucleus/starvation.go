@@ -24,7 +24,7 @@ const longAgo = 1
 
 // starvationLimit returns how long a guest may wait, in ticks.
 func starvationLimit() uint64 {
-	perCPU := guestsWaiting.Load() / max(nCPU.Load()-firstGuestCPU, 1)
+	perCPU := guestsWaiting.Load() / max(nCPU.Load()-sparedCPUs, 1)
 	return (starvationMicros + starvationEachMicros*uint64(perCPU)) * ticksPerUs
 }
 

@@ -248,8 +248,7 @@ func TestShareOut(t *testing.T) {
 // busy with a host thread, a third one hears of it.
 func TestReadyFromHostCPU(t *testing.T) {
 	guests := computing(4)
-	firstGuestCPU = 1
-	defer func() { firstGuestCPU = 0 }()
+	withSparedCPU(t)
 	sent := asCPU(t, 0)
 	cpus[0].busy.Store(1)
 	cpus[1].busy.Store(1)

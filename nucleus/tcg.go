@@ -9,7 +9,7 @@ import (
 )
 
 // Ways around faults of QEMU's emulator (TCG). Real processors and other
-// emulators never come here but for a test of pollAt and firstGuestCPU. One way costs
+// emulators never come here but for a test of pollAt and runsGuests. One way costs
 // nothing and stands where it is: maskPICs comes before initAPIC, since a request that
 // LINT0 no longer passes on stays pending.
 
@@ -20,7 +20,7 @@ var pollAt uintptr
 
 const pollByMSR = 1
 
-// firstGuestCPU is the number of the first CPU that runs guests. It is 1 where
+// sparedCPUs is how many of the first CPUs never run guests. It is 1 where
 // QEMU emulates several, else 0.
 //
 // Whenever one of QEMU's processors loads x87 state (FLDENV, FRSTOR, FXRSTOR,
@@ -30,13 +30,7 @@ const pollByMSR = 1
 // processor enters or leaves a guest in that moment, it may have the old ones
 // again: then a guest runs on the memory of the host, or the host on that of a
 // guest. See docs/internals/decisions/0005.
-var firstGuestCPU uint32
-
-// GuestCPUs is the number of processors that run guests.
-func GuestCPUs() int { return CPUs() - int(firstGuestCPU) }
-
-// runsGuests reports whether c is one of them.
-func (c *CPU) runsGuests() bool { return c.number >= firstGuestCPU }
+var sparedCPUs uint32
 
 // emulated reports whether QEMU emulates this processor.
 func emulated() bool {
@@ -61,8 +55,13 @@ func noteAPIC() {
 // spareFirstCPU keeps the first of several CPUs free of guests.
 func spareFirstCPU() {
 	if nCPU.Load() > 1 && emulated() {
-		firstGuestCPU = 1
+		spareCPU0()
 	}
+}
+
+func spareCPU0() {
+	sparedCPUs, firstGuestCPU = 1, 1
+	cpus[0].barGuests()
 }
 
 // boundReset has the timer of the calling CPU run out soon, for another that is about to
