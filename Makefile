@@ -191,7 +191,7 @@ stock: need-iso release drivers ## build build/ringo-stock.iso, which has no bun
 pxe: release drivers build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/operate/boot.md)
 	mkdir -p build/pxe
 	cp build/ringo-release build/pxe/ringo
-	cp scripts/ringo.ipxe build/ringo.drivers build/ringo.drivers.txt build/pxe
+	cp scripts/ringo.ipxe scripts/selftest.ipxe build/ringo.drivers build/ringo.drivers.txt build/pxe
 	cp build/alone.bundle build/pxe/ringo.bundle
 
 dist: release stock build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist

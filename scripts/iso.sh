@@ -8,6 +8,7 @@
 # two of Ringo, and storage/medium says which is started. With -u and without a bundle it is
 # the stock image, in which "ringoctl node install" finds room for one, and which reserves
 # room for a driver pack beside each image. -d puts one there, which GRUB appends to the bundle.
+# The stock image has a menu with the self-test, which an installation turns off.
 #
 # OPTIONS is the host's command line, as one word. GRUB's messages and Ringo's
 # console are on the first serial port, at 115200 bits a second.
@@ -51,7 +52,7 @@ if [ -n "$slots" ]; then
 	grub-editenv "$tree/boot/grub/grubenv" create
 	# The note "once" is gone before what it names is started.
 	choice='set slot=a
-load_env slot once
+load_env slot once menu
 if [ -n "$once" ]; then
 	set slot=$once
 	set once=
@@ -60,7 +61,7 @@ fi'
 else
 	cp "$image" "$tree/boot/ringo"
 fi
-initrd=
+initrd= menu=
 if [ -n "$bundle" ]; then
 	[ -z "$pack" ] || die "only the stock image has pack slots; append the pack to the bundle"
 	initrd=/boot/ringo.bundle
@@ -75,6 +76,21 @@ elif [ -n "$slots" ]; then
 		initrd="$initrd /boot/pack_\$slot"
 	fi
 	truncate -s 48M "$tree/boot/pack_a" "$tree/boot/pack_b"
+	grub-editenv "$tree/boot/grub/grubenv" set menu=5
+	# UEFI copies its console to the serial port itself. Without panic=reboot, a crash stays on the screen.
+	menu='if [ -n "$menu" ]; then
+	set timeout=$menu
+	if [ "$grub_platform" = efi ]; then
+		terminal_output console
+	elif serial --unit=0 --speed=115200; then
+		terminal_output console serial
+		terminal_input console serial
+	fi
+	menuentry "Self-test of this machine (writes to no disk)" --hotkey=t {
+		linux /boot/ringo_$slot selftest
+		initrd '$initrd'
+	}
+fi'
 fi
 words=
 for w in $options; do words="$words '$w'"; done
@@ -90,9 +106,11 @@ menuentry "Ringo" {
 	linux /boot/$file$words
 ${initrd:+	initrd $initrd}
 }
+$menu
 EOF
+# Under UEFI, the built-in script of grub-mkrescue loads the modules of all partition tables.
 grub-mkrescue -o "$tmp/iso" --compress=no --locales= --fonts= --themes= \
-	--install-modules="normal linux iso9660 loadenv serial terminal test all_video" \
+	--install-modules="normal linux iso9660 loadenv serial terminal test all_video $(xargs </usr/lib/grub/x86_64-efi/partmap.lst)" \
 	"$tree" >"$tmp/log" 2>&1 || { cat "$tmp/log" >&2; die "grub-mkrescue failed"; }
 
 # A disk with sectors of 4096 bytes needs an EFI system partition with such sectors. It gets the

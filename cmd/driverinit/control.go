@@ -24,33 +24,40 @@ type networkMTUs [driverproto.MaxPorts]atomic.Int32
 
 // acceptControl waits for Ringo, and starts the heartbeat.
 func acceptControl() (*control, error) {
+	conn, err := accept(driverproto.ControlPort)
+	if err != nil {
+		return nil, err
+	}
+	c := &control{conn: conn, status: make(chan *driverproto.Status)}
+	go c.send()
+	go c.receive()
+	return c, nil
+}
+
+// accept returns the first connection to a vsock port on which Ringo says hello.
+func accept(port uint32) (*os.File, error) {
 	l, err := unix.Socket(unix.AF_VSOCK, unix.SOCK_STREAM, 0)
 	if err != nil {
 		return nil, fmt.Errorf("vsock: %w", err)
 	}
 	defer unix.Close(l)
-	if err := unix.Bind(l, &unix.SockaddrVM{CID: unix.VMADDR_CID_ANY, Port: driverproto.ControlPort}); err != nil {
+	if err := unix.Bind(l, &unix.SockaddrVM{CID: unix.VMADDR_CID_ANY, Port: port}); err != nil {
 		return nil, fmt.Errorf("vsock: bind: %w", err)
 	}
 	if err := unix.Listen(l, 1); err != nil {
 		return nil, fmt.Errorf("vsock: listen: %w", err)
 	}
-	c := &control{status: make(chan *driverproto.Status)}
-	for c.conn == nil {
+	for {
 		fd, _, err := unix.Accept4(l, unix.SOCK_NONBLOCK)
 		if err != nil {
 			return nil, fmt.Errorf("vsock: accept: %w", err)
 		}
 		conn := os.NewFile(uintptr(fd), "vsock")
 		if _, err := conn.Read(make([]byte, 1)); err == nil { // driverproto.Hello
-			c.conn = conn
-		} else {
-			conn.Close()
+			return conn, nil
 		}
+		conn.Close()
 	}
-	go c.send()
-	go c.receive()
-	return c, nil
 }
 
 // report says that the VM is ready, with these ports.

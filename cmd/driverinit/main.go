@@ -5,8 +5,11 @@ import (
 	"log"
 	"os"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"ringo/internal/guestcheck"
 )
 
 const pciDevices = "/sys/bus/pci/devices"
@@ -33,6 +36,9 @@ func run() error {
 	}
 	if err := m.load("vmw_vsock_virtio_transport"); err != nil {
 		return err
+	}
+	if slices.Contains(os.Args[1:], guestcheck.Argument) {
+		return serveSelfTest()
 	}
 	c, err := acceptControl()
 	if err != nil {

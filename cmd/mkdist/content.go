@@ -36,6 +36,7 @@ func (r *release) collect(programs []program) (*content, error) {
 		{"ringo", "build/ringo-release"}, {"demo.bundle", "build/demo.bundle"}, {"demo.img.gz", "build/demo.img.gz"},
 		{"ringo.drivers", "build/ringo.drivers"}, {"ringo.drivers.txt", "build/ringo.drivers.txt"},
 		{"ringo-stock.iso", "build/ringo-stock.iso"}, {"pxe/ringo.bundle", "build/alone.bundle"}, {"pxe/ringo.ipxe", "scripts/ringo.ipxe"},
+		{"pxe/selftest.ipxe", "scripts/selftest.ipxe"},
 	} {
 		data, err := os.ReadFile(f.from)
 		if err != nil {

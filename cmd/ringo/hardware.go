@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/drivers/acpipm"
@@ -37,6 +38,9 @@ type hardware struct {
 	usb       []*usbBus
 	keyboards *keyboards
 
+	confined   bool                   // the IOMMU is in use
+	iommuFault atomic.Pointer[string] // the first
+
 	watchdog   *watchdog.Watchdog
 	noWatchdog error // why there is none
 }
@@ -49,7 +53,11 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 	var nics nics.List
 	h := &hardware{keyboards: newKeyboards()}
 	step("IOMMU", "if there is one")
-	found, unconfined := iommu.Host(opt.iommu, h.early.errorf)
+	found, unconfined := iommu.Host(opt.iommu, func(line string) {
+		h.iommuFault.CompareAndSwap(nil, &line)
+		h.early.errorf(line)
+	})
+	h.confined = found.System != nil
 	devices := found.Devices
 	h.devices, h.iommu, h.pci = devices, found.About, passthrough.NewHost(found, opt.iommu)
 	markScreen(devices, uint64(screen.Framebuffer()))
@@ -119,8 +127,8 @@ func (h *hardware) hostNICs() []network.NIC {
 	return list
 }
 
-// closeTime is how long the disks may take to flush their caches.
-const closeTime = 10 * time.Second
+// closeTime is how long the disks may take to flush their caches, which is what their drivers allow.
+const closeTime = time.Minute
 
 // powerOff closes the disks and switches the machine off.
 func (h *hardware) powerOff(pm *acpipm.PM) {

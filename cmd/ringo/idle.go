@@ -21,7 +21,7 @@ var wanted = map[uint32]string{
 func without(devices []*pci.Device, table []pci.Driver) (all []string) {
 	for _, d := range devices {
 		kind := wanted[d.Class>>8]
-		if _, pack := bootFiles(); pack != nil && drivervm.Drives(d.Class) {
+		if forDriverVM(d) {
 			continue
 		}
 		if kind != "" && !slices.ContainsFunc(table, func(r pci.Driver) bool { return r.Match(d) }) {
@@ -29,4 +29,9 @@ func without(devices []*pci.Device, table []pci.Driver) (all []string) {
 		}
 	}
 	return all
+}
+
+func forDriverVM(d *pci.Device) bool {
+	_, pack := bootFiles()
+	return pack != nil && drivervm.Drives(d.Class)
 }

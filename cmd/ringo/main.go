@@ -39,7 +39,11 @@ func main() {
 	machine, silent := findHardware(opt, r.printStep)
 	r.backend, r.why, r.machine, r.silent = backend, why, machine, silent
 	r.printEnd()
-	n, err := newNode(r, opt)
+	var n *node.Node
+	host, err := newHost(r, opt)
+	if err == nil {
+		n, err = node.New(host)
+	}
 	if err != nil {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
@@ -55,13 +59,22 @@ func main() {
 		n.Log.Errorf("VMs cannot run on this machine: %v", why)
 	}
 	machine.report(n.Log, silent)
+	if opt.selfTest {
+		go r.power.serveButton(n, opt.powerButton)
+		runSelfTest(n, host, r)
+	}
 	go watchErrors(n.Log, &n.HardwareErrors, every)
 	var settings bundle.Node
 	loaded, findKeys := false, keysOfBundle
 	if medium.Blank(bootBundle()) {
-		n.Log.Warnf("no bundle: there are no VMs. Make one with ringoctl bundle make and pass it beside the image, or adopt this node once it has an address, by DHCP or by net create")
+		advice := "Make one with ringoctl bundle make and pass it beside the image"
 		if loadPlaceholder(n) {
-			findKeys = awaitAdoption
+			findKeys, advice = awaitAdoption, advice+", or adopt this node once it has an address, by DHCP or by net create"
+		}
+		n.Log.Warnf("no bundle: there are no VMs. %s", advice)
+		under, _ := nucleus.Hypervisor()
+		for _, text := range missingDevices(len(n.Networks.NICs()), len(n.Disks.List()), machine.devices, under) {
+			n.Log.Warnf("%s", text)
 		}
 	} else {
 		settings, loaded = load(n)
@@ -113,18 +126,17 @@ func hostTime() time.Duration {
 	return time.Duration(float64(ticks) / float64(nucleus.TSCFrequency()) * float64(time.Second))
 }
 
-// newNode makes the node over this machine. Device models get timers that are
+// newHost describes this machine to the node. Device models get timers that are
 // exact to the interrupt.
-func newNode(r *report, opt options) (*node.Node, error) {
+func newHost(r *report, opt options) (node.Host, error) {
 	machine := r.machine
 	timers, err := alarm.New()
 	if err != nil {
-		return nil, err
+		return node.Host{}, err
 	}
 	after := func(d time.Duration, f func()) clock.Alarm { return timers.AfterFunc(d, f) }
 	_, pack := bootFiles()
-	progress := sync.OnceValue(startOutput)
-	return node.New(node.Host{
+	return node.Host{
 		HV: hv.Host{
 			Backend: r.backend, NoBackend: r.why, Frames: nucleus.Frames(), CPUID: reg.CPUID,
 			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(), Firmware: firmware.Open, NewTPM: reference.Factory(),
@@ -149,9 +161,9 @@ func newNode(r *report, opt options) (*node.Node, error) {
 		DriverSilence: driverSilence(),
 		HostTime:      hostTime,
 		GuestCPUs:     nucleus.GuestCPUs(),
-		Progress:      func(line string) { fmt.Fprintln(progress(), "ringo:", line) },
+		Progress:      func(line string) { fmt.Fprintln(startOutput(), "ringo:", line) },
 		Report:        r.text,
-	})
+	}, nil
 }
 
 // load takes over the bundle that came with the image. With a broken one, the node

@@ -48,7 +48,9 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 	}
 	if s == nil {
 		go confirmUpdate(n, cluster)
-		n.Log.Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
+		if n.Config.Bundle() != nil { // else the log says why there is none
+			n.Log.Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
+		}
 		return
 	}
 	r.power.maintenance.Store(s.Maintenance())

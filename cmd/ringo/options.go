@@ -18,6 +18,7 @@ type options struct {
 	iommu       bool   // is used if there is one
 	metrics     bool   // print lines for programs that measure
 	report      bool   // print what the machine has while it starts
+	selfTest    bool   // test the machine instead of loading the bundle
 	slot        string // of the image, on a disk with two
 	watchdog    time.Duration
 	power       cpupower.Policy
@@ -36,7 +37,7 @@ var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 var replaceable = []string{"e1000", "igb", "vmxnet3"}
 
 // optionNames are the options that users may set.
-var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "driver-vm", "x2apic", "power", "power-button", "attach", "watchdog", "report", "metrics", "with", "without", "evict", "emulated"}
+var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "driver-vm", "x2apic", "power", "power-button", "attach", "watchdog", "report", "selftest", "metrics", "with", "without", "evict", "emulated"}
 
 // optionName is what comes before the value of a word, or "..." if that is no name.
 func optionName(word string) string {
@@ -66,7 +67,7 @@ func publicOptions(words []string) (all []string) {
 func parseOptions(words []string) (options, []error) {
 	opt := options{mitigations: "auto", attach: true, iommu: true, watchdog: watchdogLimit, power: cpupower.Balanced, powerButton: true}
 	var problems []error
-	if len(words) > 0 && words[0] != "metrics" && words[0] != "report" && (!strings.Contains(words[0], "=") || optionName(words[0]) == "...") {
+	if len(words) > 0 && !slices.Contains([]string{"metrics", "report", "selftest"}, words[0]) && (!strings.Contains(words[0], "=") || optionName(words[0]) == "...") {
 		words = words[1:] // the program's name, which UEFI's shell and iPXE put there
 	}
 	for _, w := range words {
@@ -96,6 +97,8 @@ func parseOptions(words []string) (options, []error) {
 			opt.metrics = true
 		case "report":
 			opt.report = true
+		case "selftest":
+			opt.selfTest, opt.report = true, true
 		case "mitigations":
 			opt.mitigations = value
 		case "watchdog":
@@ -141,6 +144,9 @@ func parseOptions(words []string) (options, []error) {
 		default:
 			problems = append(problems, fmt.Errorf("option %s is not known; there are %s", optionName(w), strings.Join(optionNames, ", ")))
 		}
+	}
+	if opt.selfTest { // a reset would clear the screen, which shows where the machine hangs
+		opt.watchdog = 0
 	}
 	return opt, problems
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 
 	"ringo/drivers/screen"
 )
@@ -16,13 +17,13 @@ type onScreen struct {
 
 // startOutput is where the report goes while the machine starts: the serial port, and the
 // screen if there is one.
-func startOutput() io.Writer {
+var startOutput = sync.OnceValue(func() io.Writer {
 	s, err := screen.Open()
 	if err != nil {
 		return os.Stdout // logged later
 	}
 	return io.MultiWriter(os.Stdout, &onScreen{s, s.Terminal()})
-}
+})
 
 func (o *onScreen) Write(p []byte) (int, error) {
 	if _, err := io.WriteString(o.terminal, strings.ReplaceAll(string(p), "\n", "\r\n")); err != nil {

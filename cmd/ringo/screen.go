@@ -39,6 +39,7 @@ func showScreen(c console.Config, machine *hardware) {
 		return
 	}
 	k := findKeyboards(log, machine)
+	go noteNoKeyboard(log, k.some)
 	showLog(c.Node, s, c.Banner, k.some)
 	t := s.Terminal()
 	go func() {
@@ -49,6 +50,15 @@ func showScreen(c console.Config, machine *hardware) {
 		runConsole(c, func() (io.ReadWriter, error) { return &local{Terminal: t, typed: k.typed}, nil })
 	}()
 	showTerminal(c.Node, s, t)
+}
+
+// noteNoKeyboard says why the screen has no prompt, once USB devices have had their time.
+func noteNoKeyboard(log *log.Log, keyboard <-chan struct{}) {
+	select {
+	case <-keyboard:
+	case <-time.After(5 * time.Second):
+		log.Infof("there is no PS/2 or USB keyboard, so the screen shows only the log")
+	}
 }
 
 // clearAll erases the previous user's output.

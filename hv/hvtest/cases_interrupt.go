@@ -26,7 +26,7 @@ func interruptCases() []Case {
 		Case{Name: "interrupt/window", run: window},
 		Case{Name: "interrupt/pic", run: picInterrupt},
 		Case{Name: "interrupt/halt", run: halted},
-		Case{Name: "interrupt/timer", run: timer},
+		Case{Name: "interrupt/timer", run: func(r *rig) { timer(r) }},
 		Case{Name: "interrupt/redelivery", run: interruptRedelivery},
 	)
 	// The same in x2APIC mode, where the processor may serve the APIC.
@@ -245,8 +245,8 @@ func halted(r *rig) {
 	want(r, "interrupts taken", r.count(vector), 1)
 }
 
-// timer: the APIC timer ends HLT, with nobody else awake.
-func timer(r *rig) {
+// timer: the APIC timer ends HLT, with nobody else awake. It returns by how many ticks that was late.
+func timer(r *rig) uint64 {
 	r.startHalting()
 	const millisecond = 1_000_000 // timer ticks of 1 ns
 	before := r.env.TSC()
@@ -255,9 +255,11 @@ func timer(r *rig) {
 	apic.Write(r.area(), vcpu.APICInitCount, 5*millisecond, before)
 	r.reached(2)
 	want(r, "interrupts taken", r.count(vector), 1)
-	if took := r.env.TSC() - before; took < r.env.TSCHz/200 {
+	took := r.env.TSC() - before
+	if took < r.env.TSCHz/200 {
 		r.t.Fatalf("a timer of 5 ms fired after %d ticks of %d Hz", took, r.env.TSCHz)
 	}
+	return took - r.env.TSCHz/200
 }
 
 // interruptRedelivery: an interrupt that met a missing page on its way is not

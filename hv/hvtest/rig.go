@@ -163,13 +163,17 @@ const patience = 10 * time.Second
 func (r *rig) run(cpu int) *vcpu.Exit {
 	r.t.Helper()
 	v := r.cpus[cpu]
-	watchdog := time.AfterFunc(patience, func() {
+	defer r.limit(v).Stop()
+	r.must(v.Run(r.exits[cpu]), "Run")
+	return r.exits[cpu]
+}
+
+// limit kicks a vCPU out of Run after patience.
+func (r *rig) limit(v vcpu.VCPU) *time.Timer {
+	return time.AfterFunc(patience, func() {
 		v.Area().Request.Or(vcpu.RequestExit)
 		v.Kick()
 	})
-	defer watchdog.Stop()
-	r.must(v.Run(r.exits[cpu]), "Run")
-	return r.exits[cpu]
 }
 
 // background runs another vCPU to its next exit, and gives where its error

@@ -1,6 +1,7 @@
 package hvtest
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 
@@ -100,6 +101,20 @@ func Run(t T, b vcpu.Backend, env Env) Summary {
 	}
 	return sum
 }
+
+// Try runs the case without a log, and returns why it has failed.
+func (c *Case) Try(b vcpu.Backend, env Env) error {
+	if failure := c.attempt(silent{}, b, env); failure != "" {
+		return errors.New(failure)
+	}
+	return nil
+}
+
+// silent is the T of a collector that logs nothing.
+type silent struct{ T }
+
+func (silent) Helper()             {}
+func (silent) Logf(string, ...any) {}
 
 // attempt runs one case and gives what failed, or "".
 func (c *Case) attempt(t T, b vcpu.Backend, env Env) (failure string) {

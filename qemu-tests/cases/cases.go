@@ -39,6 +39,7 @@ func Cases() []qt.Case {
 	all = append(all, loaders()...)
 	all = append(all, updates()...)
 	all = append(all, reports()...)
+	all = append(all, selfTests()...)
 	all = append(all, platforms()...)
 	all = append(all, bochsNucleus()...)
 	return append(all, tinyGuests()...)

@@ -17,6 +17,8 @@ const (
 	// second before it boots.
 	varDefault = "slot"
 	varOnce    = "once"
+	// varMenu is the seconds for which the stock image shows its menu.
+	varMenu = "menu"
 )
 
 // Try selects a slot for the next boot only.
@@ -75,10 +77,9 @@ func (m *Medium) variables() ([]string, error) {
 	}
 	var all []string
 	for line := range strings.Lines(string(rest)) {
-		if line = strings.TrimSuffix(line, "\n"); strings.HasPrefix(line, "#") {
-			break
+		if !strings.HasPrefix(line, "#") { // the padding, or grub-editenv's comment before the variables
+			all = append(all, strings.TrimSuffix(line, "\n"))
 		}
-		all = append(all, line)
 	}
 	return all, nil
 }

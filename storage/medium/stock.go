@@ -28,7 +28,8 @@ func ESP4Kn(stock block.Disk) ([]byte, error) {
 	return esp, block.ReadAt(stock, esp, at)
 }
 
-// SetBundle puts a bundle into a copy of the stock image.
+// SetBundle puts a bundle into a copy of the stock image, and turns its boot menu off: noise on a serial
+// line must not hold up a node's restart.
 func SetBundle(d block.Disk, bundle []byte) error {
 	m, err := Open(d)
 	if err != nil {
@@ -51,6 +52,9 @@ func SetBundle(d block.Disk, bundle []byte) error {
 		return ErrNotStock
 	case uint64(len(bundle)) > size:
 		return fmt.Errorf("the node's bundle has %d KiB, and the stock image has room for %d; upload its files as volumes", len(bundle)>>10, size>>10)
+	}
+	if err := m.change(func(v []string) []string { return without(v, varMenu) }); err != nil {
+		return err
 	}
 	return m.write(room, bundle)
 }
