@@ -120,6 +120,7 @@ func efiCode(l layout, text int) *Asm {
 
 // finish is the way to the head once boot_params has command line and initrd.
 func (e *efi) finish() {
+	e.verify()
 	e.framebuffer()
 	e.executable()
 	e.leave()
@@ -291,6 +292,14 @@ func (e *efi) commandLine() {
 	e.Label("options.end")
 }
 
+// verify refuses a damaged payload while the firmware can still print, and boot something else.
+func (e *efi) verify() {
+	if e.l.checked != 0 {
+		e.Lea(RDI, At(e.head).Off(headSize))
+		checkCRC(e.Asm, int64(e.l.checked), Ptr(RBX, varMap))
+	}
+}
+
 // executable makes the head's memory so, where the firmware gives out none that
 // is: the processor passes through it on its way out of 64-bit mode.
 func (e *efi) executable() {
@@ -316,6 +325,9 @@ func (e *efi) start() {
 // fail returns to the firmware, which goes on with the next thing that it can
 // start. At fail.text a message is in RSI.
 func (e *efi) fail() {
+	e.Label("damaged")
+	e.Lea(RSI, At("text.damaged"))
+	e.JmpShort("fail.text")
 	e.Label("fail.memory")
 	e.Lea(RSI, At("text.memory"))
 	e.Label("fail.text")

@@ -8,6 +8,7 @@ func (e *efi) data() {
 	e.guid("guid.attributes", 0xf4560cf6, 0x40ec, 0x4b4a, 0xa1, 0x92, 0xbf, 0x1d, 0x57, 0xd0, 0xb1, 0x89)
 	e.Label("kinds")
 	e.Data8(e820Kinds...)
+	e.text("text.damaged", damaged+"\r\n")
 	e.text("text.memory", "Ringo: the firmware has no free memory below 4 GiB for the image\r\n")
 }
 

@@ -43,6 +43,7 @@ func head(p Payload, l layout, apBlob []byte) *Asm {
 		if err != nil {
 			a.Fail(err)
 		}
+		showText(a, "damaged.show", damaged)
 		a.Label("damaged.text")
 		a.String(damaged + "\r\n")
 		a.Align(64, 0)

@@ -1,10 +1,12 @@
 package entry
 
+import "hash/crc32"
+
 // Head layout, in offsets from the load address.
 const (
 	entry64Offset  = 0x200 // fixed by the boot protocol
 	handoverOffset = 0x1000
-	stackOffset    = 0x2000
+	stackOffset    = 0x3000
 	stackSize      = 16 << 10
 	stackTop       = stackOffset + stackSize
 	headSize       = stackTop
@@ -24,6 +26,7 @@ const (
 // layout says where everything lies, in offsets from the load address.
 type layout struct {
 	fileEnd   uint64 // end of what the loader reads from the file
+	checked   uint64 // bytes of the payload that a CRC-32 follows, or 0
 	dataEnd   uint64 // end of the image's data, where its bss begins
 	imageSize uint64 // image in memory, whole pages
 	tables    uint64 // boot page tables
@@ -36,6 +39,9 @@ func newLayout(p Payload) layout {
 	l := layout{imageSize: alignUp(p.Size, pageSize)}
 	l.dataEnd = headSize + uint64(len(p.Data))
 	l.fileEnd = headSize + alignUp(uint64(len(p.inFile())), pageSize) // for the PE header
+	if p.Format == LZMA {
+		l.checked = uint64(len(p.Packed) - crc32.Size)
+	}
 	l.tables = headSize + l.imageSize
 	l.firstPT = p.Virt / largePage * largePage
 	l.pts = (alignUp(p.Virt+l.imageSize, largePage) - l.firstPT) / largePage

@@ -32,7 +32,7 @@ func lzmaUnpacker(p Payload) *Asm {
 	a.Mov(Ptr(RBX, workOutput), RDI)
 	a.Lea(RAX, Ptr(RDI, int64(len(p.Data))))
 	a.Mov(Ptr(RBX, workOutputEnd), RAX)
-	checkCRC(a, stream)
+	checkCRC(a, stream, Ptr(RBX, workProbabilities))
 
 	// The stream moves up to the work area, out of the way of the output.
 	a.Std()
@@ -59,10 +59,10 @@ func lzmaUnpacker(p Payload) *Asm {
 	return a
 }
 
-// checkCRC goes to "damaged" unless the n bytes at RDI are followed by their CRC-32. Its table
-// takes the place of the probabilities.
-func checkCRC(a *Asm, n int64) {
-	table := Ptr(RBX, workProbabilities).Plus(RCX, 4)
+// checkCRC goes to "damaged" unless the n bytes at RDI are followed by their CRC-32. It builds its table
+// in 1 KiB of scratch memory.
+func checkCRC(a *Asm, n int64, scratch Mem) {
+	table := scratch.Plus(RCX, 4)
 	a.Mov(ECX, Imm(255))
 	a.Label("crc.entry")
 	a.Mov(EAX, ECX)
@@ -102,6 +102,7 @@ func unpackLZMA(a *Asm) {
 	a.CallTo(RAX)
 	a.Test(EAX, EAX)
 	a.JccShort(Z, "unpacked")
+	a.Call("damaged.show")
 	stop64(a, "damaged.text")
 	a.Label("unpacked")
 }
