@@ -25,11 +25,13 @@ func driverVMKills() qt.Case {
 	return qt.Case{
 		Name: "driver-vm-kills", About: "a guest's verified writes to a pool lose nothing while the driver VM under it is killed",
 		SMP: 2, Memory: "1536M", Timeout: time.Duration(5+kills) * time.Minute, Exit: qt.Killed, Soak: true, Drivers: true,
-		Args:  append(append(args, disk(1)...), disk(2)...),
-		Files: map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"}},
+		Args:   append(append(args, disk(1)...), disk(2)...),
+		Files:  map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"}},
+		Forbid: []string{"rescan: ", "update the pack", "no answer to SCSI command 0x00"},
 		Config: `
 node: {name: "{node}", state: wwn-5000c50000000001}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
+san: [{name: absent, wwpns: ["50:06:01:60:00:00:00:01"]}] # its claim has the adapter rescan
 pools: [{name: main, device: wwn-5000c50000000002}]
 vms: [{name: files, memory: 2M, kernel: vmlinuz, initrd: initramfs, autostart: false}]
 `,
