@@ -18,6 +18,7 @@ import (
 	"ringo/node/health"
 	"ringo/node/inventory"
 	"ringo/node/log"
+	"ringo/node/logstore"
 	"ringo/node/migration"
 	"ringo/node/network"
 	"ringo/node/overcommit"
@@ -36,6 +37,7 @@ import (
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
 type Node struct {
 	Log        *log.Log
+	StoredLog  *logstore.Store
 	Audit      *audit.Log
 	Memory     *admission.Controller
 	Overcommit *overcommit.Manager
@@ -87,7 +89,7 @@ func New(h Host) (*Node, error) {
 	life, end := context.WithCancel(context.Background())
 	n := &Node{Log: log.New(), host: h, started: time.Now(), life: life}
 	h.HV.Log = n.Log.Infof
-	n.Audit = audit.New(n.Log.Source())
+	n.StoredLog, n.Audit = logstore.New(n.Log), audit.New(n.Log.Source())
 	offHeap := &overcommit.OffHeap{}
 	n.Memory = admission.New(h.Memory, func() uint64 { return n.VMs.Held() }, offHeap.Wrap(h.Runtime))
 	n.Config = store.New(n.Log)
@@ -155,6 +157,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	b = n.Config.Bundle()
 	if d := n.Config.Store().Disk(); d != nil {
 		n.Audit.Open(d)
+		n.StoredLog.Open(d)
 	}
 	n.Log.SetLevel(log.ParseLevel(b.Node.LogLevel))
 	for _, p := range b.Notes {

@@ -102,6 +102,7 @@ func (n *Node) closeStorage() {
 	}
 	n.Shares.Close()
 	n.Audit.Close()
+	n.StoredLog.Close()
 	if err := n.Config.Close(); err != nil {
 		n.Log.Errorf("the node's settings: %v", err)
 	}

@@ -32,6 +32,10 @@ type Keeper interface {
 	ReadSpare(p []byte, offset uint64) error
 	WriteSpare(p []byte, offset uint64) error
 
+	LogSize() uint64
+	ReadLog(offset, length uint64) ([][]byte, error)
+	WriteLog(p []byte, offset uint64) error
+
 	CacheCapacity() int
 	ReadCache() []byte
 	WriteCache(data []byte) error

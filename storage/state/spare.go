@@ -36,9 +36,13 @@ func (s *Store) WriteSpare(p []byte, offset uint64) error {
 
 // writeBehindText writes to the last SpareSize bytes of a slot, unless its text reaches there.
 func (s *Store) writeBehindText(slot int, p []byte, offset uint64) error {
+	return s.writeArea(slot, slotSize(s.disk)-s.SpareSize(), p, offset)
+}
+
+// writeArea is writeBehindText for the SpareSize bytes from start.
+func (s *Store) writeArea(slot int, start uint64, p []byte, offset uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	start := slotSize(s.disk) - s.SpareSize()
 	switch {
 	case offset+uint64(len(p)) > s.SpareSize():
 		return block.ErrRange

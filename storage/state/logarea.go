@@ -1,0 +1,65 @@
+package state
+
+import (
+	"errors"
+	"slices"
+
+	"ringo/storage/block"
+)
+
+// LogSize is the size of the area for the node's log. It lies before the spare area, and a long text
+// overwrites it likewise.
+func (s *Store) LogSize() uint64 { return s.SpareSize() }
+
+// ReadLog reads from the log area. The result has one element, or for a Mirror one for each disk.
+func (s *Store) ReadLog(offset, length uint64) ([][]byte, error) {
+	if offset+length > s.LogSize() {
+		return nil, block.ErrRange
+	}
+	p := make([]byte, length)
+	if err := block.ReadAt(s.disk, p, s.spareStart()-s.LogSize()+offset); err != nil {
+		return nil, err
+	}
+	return [][]byte{p}, nil
+}
+
+// WriteLog writes to the log area, and waits for stable storage.
+func (s *Store) WriteLog(p []byte, offset uint64) error {
+	if err := s.writeArea(1, slotSize(s.disk)-s.SpareSize()-s.LogSize(), p, offset); err != nil {
+		return err
+	}
+	return block.Sync(s.disk)
+}
+
+// LogSize is Store.LogSize.
+func (m *Mirror) LogSize() uint64 { return m.geometry.Load().LogSize() }
+
+// ReadLog is Store.ReadLog. The disks differ if one has been missing. It fails only if none can be read.
+func (m *Mirror) ReadLog(offset, length uint64) (all [][]byte, err error) {
+	m.mu.Lock()
+	m.prune()
+	copies := slices.Clone(m.copies)
+	m.mu.Unlock()
+	if len(copies) == 0 {
+		return nil, ErrNoCopy
+	}
+	for _, c := range copies {
+		one, failure := c.store.ReadLog(offset, length)
+		all, err = append(all, one...), errors.Join(err, failure)
+	}
+	if all != nil {
+		return all, nil
+	}
+	return nil, err
+}
+
+// WriteLog is Store.WriteLog. It begins no branch, so disks do not diverge by the log alone.
+func (m *Mirror) WriteLog(p []byte, offset uint64) error {
+	p = slices.Clone(p) // a disk that is given up may still read it
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.prune(); len(m.copies) == 0 {
+		return ErrNoCopy
+	}
+	return m.each(func(c *Copy) error { return c.store.WriteLog(p, offset) })
+}
