@@ -134,6 +134,9 @@ type View struct {
 	// alone now.
 	Disarmed  bool
 	Failovers []core.Failover // the latest ones
+	// SuspensionAge has passed of the durations in State.Suspension.
+	SuspensionAge time.Duration
+	MayRun        bool // running VMs continue, by the lease or the suspension
 }
 
 // Boot identifies this start of the member.
@@ -161,6 +164,7 @@ func (a *Agent) view() View {
 	ids, _ := a.core.Voters()
 	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
+	v.SuspensionAge, v.MayRun = a.core.SuspensionAge(), a.core.MayRun()
 	for _, id := range ids {
 		if m := v.Member(id); m != nil {
 			v.Voters = append(v.Voters, m.Name)

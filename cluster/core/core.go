@@ -62,6 +62,7 @@ type Core struct {
 
 	raftState
 	lease      leaseState
+	suspension suspensionState
 	vms        localVMs
 	requests   requests
 	join       joinState
@@ -107,6 +108,7 @@ func (c *Core) Tick(now Time) {
 	c.now = now
 	c.tickRaft()
 	c.lease.renew(c)
+	c.suspension.tick(c)
 	c.requests.retry(c)
 	c.join.request(c)
 	c.quorumDisk.breakTie(c)

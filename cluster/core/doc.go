@@ -17,6 +17,8 @@
 //   - The leader fails over the VMs of a node only when that node's lease, plus a margin, has
 //     expired by the leader's clock. Until that decision is applied, it grants the node no lease;
 //     and a grant names the log index that the node must have applied.
+//   - While HA is suspended, an owner runs its VMs beyond its lease. The state refuses to take them
+//     from it until it has confirmed the end, or the suspension has expired by every clock.
 //
 // Package state has the replicated state, package place chooses nodes.
 //

@@ -18,7 +18,7 @@ func (l *leaderState) assignVMs(c *Core) {
 	var unplaced []*state.VM
 	var moves []state.Move
 	for _, v := range c.state.VMs {
-		lost := v.Owner != "" && l.peers[v.Owner] != nil && l.peers[v.Owner].lost
+		lost := v.Owner != "" && l.failsOver(c, v.Owner)
 		switch {
 		case v.On && c.state.Policy.Shutdown != nil:
 		case v.On && (v.Owner == "" || lost):
@@ -31,7 +31,7 @@ func (l *leaderState) assignVMs(c *Core) {
 	if len(unplaced) > 0 {
 		moves = append(moves, l.placeVMs(c, unplaced)...)
 	}
-	lost := slices.DeleteFunc(c.state.Names(), func(name string) bool { return !l.peer(name).lost || !c.state.Storage.Awaits(name) })
+	lost := slices.DeleteFunc(c.state.Names(), func(name string) bool { return !l.failsOver(c, name) || !c.state.Storage.Awaits(name) })
 	if len(moves) == 0 && len(lost) == 0 {
 		return
 	}
@@ -43,6 +43,11 @@ func (l *leaderState) assignVMs(c *Core) {
 	for _, m := range moves {
 		l.losingVMs[c.state.VMs[m.VM].Owner] = true
 	}
+}
+
+// failsOver reports whether a node's VMs and tasks may be taken from it.
+func (l *leaderState) failsOver(c *Core, name string) bool {
+	return l.peers[name] != nil && l.peers[name].lost && !c.state.Suspension.Covers(name)
 }
 
 // placeVMs chooses nodes for failover and for VMs that start. A VM that fits nowhere stays with its

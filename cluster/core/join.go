@@ -45,13 +45,16 @@ func (c *Core) rejoin(why string) {
 func (l *leaderState) handleJoin(c *Core, m *Message) {
 	j, member := m.Join, c.state.Members[m.From]
 	answer := &Welcome{Boot: j.Boot, Mark: l.mark(c)}
+	start := &state.Register{Name: m.From, ID: c.state.LastID + 1, Former: j.Not, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}
 	switch {
 	case member == nil:
 		answer.Refused = fmt.Sprintf("is not taken: %s is not a member of this cluster; let it join first", m.From)
 	case member.ID != 0 && member.Boot == j.Boot && member.ID != j.Not:
 		answer.ID = member.ID
 	case !c.o.follows(j.Heard, answer.Mark): // a node that does not hear the leader must not displace another
-	case l.register(c, member, &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
+	case c.state.SuspensionBars(start):
+		answer.Refused = fmt.Sprintf("waits until the suspension of HA expires: it has no log, and another node with the name %s may run VMs", m.From)
+	case l.register(c, member, start):
 		return
 	default:
 		answer.Refused = fmt.Sprintf("waits: a node with the name %s is active, or was until a moment ago", m.From)

@@ -101,7 +101,7 @@ func (l *leaseState) use(c *Core) {
 		return
 	}
 	l.end = until
-	c.command(Command{Kind: Extend, Until: until})
+	c.command(Command{Kind: Extend, Until: c.runUntil()})
 	c.vms.reconcileDue(c)
 }
 

@@ -312,6 +312,7 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	owners := c.ownersBefore(change.Assign)
 	names, err := c.state.Apply(change, e.GetTerm())
 	c.noteFailovers(owners, names)
+	c.suspension.follow(c)
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
 		c.vms.resumeAfterAbort(c, h)
 	}

@@ -99,4 +99,5 @@ func (c *Core) restore(s *raftpb.Snapshot) {
 	}
 	c.state, c.conf, c.applied, c.appliedTerm = read, meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
 	c.vms.reconcileAll(c)
+	c.suspension.follow(c) // after the VMs that have other owners are halted
 }

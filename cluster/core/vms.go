@@ -17,7 +17,7 @@ const (
 	// Run lets a VM run until a deadline, at which it must stop without a further command. A VM
 	// that is frozen here, or has arrived by live migration, resumes.
 	Run
-	// Extend moves the deadline of all VMs that got Run and no Halt.
+	// Extend moves the deadline of all VMs that got Run and no Halt. The end of a suspension moves it back.
 	Extend
 	// Halt destroys a VM and discards its memory. The answer is Halted.
 	Halt
@@ -96,7 +96,7 @@ func (l *localVMs) reconcile(c *Core, name string) {
 		c.command(Command{Kind: Fence, VM: name, Epoch: g.epoch})
 	default:
 		g.phase = running
-		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.lease.end})
+		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.runUntil()})
 	}
 }
 

@@ -85,12 +85,13 @@ func (s *session) checkPaths() {
 	w.down = down
 }
 
-// probe asks some of the members that could run a VM whether they reach its LUN.
+// probe asks some of the members that could run a VM whether they reach its LUN. While HA is suspended
+// it asks none, so the VM stays.
 func (s *session) probe(lun, vm string) {
 	var peers []string
 	s.host.view(func(st *state.State) {
 		v := st.VMs[vm]
-		if v == nil {
+		if v == nil || st.Suspension.Left > 0 {
 			return
 		}
 		peers = slices.DeleteFunc(core.NodesWithRoom(st, v), func(name string) bool { return name == s.m.Self() })

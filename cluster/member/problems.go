@@ -33,7 +33,14 @@ func (m *Member) Problems() (all []health.Problem) {
 	if s.lostCapacity != "" {
 		all = append(all, health.Warningf(health.Failover, "cluster", "the cluster lacks failover capacity: %s", s.lostCapacity).OfCluster())
 	}
-	if time.Since(s.leasedAt) >= graceTime {
+	if s.suspension != "" {
+		all = append(all, health.Warningf(health.HASuspended, "cluster", "%s", s.suspension).OfCluster())
+	}
+	switch {
+	case time.Since(s.leasedAt) < graceTime:
+	case s.mayRun:
+		all = append(all, health.Warningf(health.Membership, "", "this node has no lease, and runs its HA VMs only while HA is suspended: it is cut off, or the cluster has no quorum"))
+	default:
 		all = append(all, health.Criticalf(health.Membership, "", "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"))
 	}
 	if s.disarmed != "" {

@@ -57,6 +57,8 @@ type session struct {
 	leasedAt      time.Time // when the node last had a lease
 	armedAt       time.Time // when the quorum disk was last armed, or not needed
 	disarmed      string    // the problem, once it has been unarmed for too long
+	suspension    string    // describes that of HA
+	mayRun        bool      // as in agent.View
 	siteProblems  []string
 	quorumDiskErr error // of the last access to it
 
@@ -197,12 +199,14 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		}
 		now, own, member, lun := map[string][]string{}, state.Endpoints{}, false, ""
 		leased, disarmed, leads := false, false, false
+		suspension, mayRun := "", false
 		links, sites := s.m.Links(), []string(nil)
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
 			lun, leased, disarmed = v.Policy.QuorumDisk, v.Leased, v.Disarmed
+			suspension, mayRun = describeSuspension(v), v.MayRun
 			leads = v.Leader == s.m.Self()
 			sites = siteProblems(v, s.m.Self(), links)
 			for _, m := range v.Members {
@@ -216,6 +220,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 			return
 		}
 		s.observe(leased, lun, disarmed)
+		s.observeSuspension(suspension, mayRun)
 		s.mu.Lock()
 		s.siteProblems = sites
 		s.mu.Unlock()

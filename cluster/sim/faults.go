@@ -55,6 +55,9 @@ func (s *Sim) fault() {
 		s.net.second = !s.net.second
 		s.tracef("the address of %s changes hands", s.nodes[len(s.nodes)-1].name)
 	}
+	if s.Suspend && s.chance(0.25) {
+		s.suspend(m, max(0, s.between(-maxSuspension/2, maxSuspension)))
+	}
 	switch s.rand.IntN(13) {
 	case 12:
 		n.allocatable = uint64(s.rand.IntN(int(n.memory>>30)+1)) << 30
@@ -89,6 +92,19 @@ func (s *Sim) fault() {
 	default:
 		s.migrate(n, m)
 	}
+}
+
+// maxSuspension is short, so that suspensions also expire during the faults.
+const maxSuspension = 15 * time.Second
+
+// suspend simulates a user who suspends HA through a node, or with 0 ends that.
+func (s *Sim) suspend(n *node, d time.Duration) {
+	n.post(n.boot, func(now core.Time) {
+		if known := n.core.State(); known != nil {
+			s.tracef("a user of %s suspends HA for %v", n.name, d)
+			_, _ = n.core.Propose(now, state.Change{Suspend: &state.Suspend{Serial: known.Suspension.Serial, For: d}})
+		}
+	})
 }
 
 // isolate cuts a node off, at the least in one direction.

@@ -294,13 +294,17 @@ func (n *node) command(c core.Command) {
 
 // extend moves a VM's deadline. If that had passed, the VM was frozen meanwhile.
 func (n *node) extend(name string, g *guest, until core.Time) {
+	if until <= n.clock() { // it stops now, unless it has already
+		g.until = min(g.until, n.clock())
+		return
+	}
 	if !g.frozen && n.clock() >= g.until {
 		n.sim.tracef("%s lets %s go on", n.name, name)
 		n.sim.seen["a VM goes on after its node was cut off"]++
 		n.sim.check.recordRun(n, name, g)
 		g.since = n.sim.now
 	}
-	g.until = max(g.until, until)
+	g.until = until
 	if !g.frozen {
 		n.sim.check.checkExclusive(n, name, g)
 	}

@@ -61,6 +61,10 @@ func Run(seed uint64, o Options) (r Result, err error) {
 	}()
 	s.run(time.Duration(s.rand.IntN(int(6*time.Second))), nil)
 	s.faults(s.between(3*time.Second, 12*time.Second))
+	if s.Suspend {
+		s.faults(2 * maxSuspension)
+		s.run(healLimit+maxSuspension, nil)
+	}
 	from, limit := s.now, failoverLimit
 	if s.Twin {
 		limit = healLimit // the node that has the name now must wait for the other one's lease

@@ -22,6 +22,7 @@ type Options struct {
 	Pair    bool // two nodes with a quorum disk
 	Late    bool // the last node becomes a member only during the faults
 	Twin    bool // the last node has an empty disk and the keys of the one before it
+	Suspend bool // users suspend HA during the faults, and end that
 	// Sites has the site of each node, of which the first is preferred; nil: there are none.
 	Sites     []string
 	RoundTrip time.Duration // between sites

@@ -63,6 +63,7 @@ const (
 	QuorumDisk      Kind = "quorum-disk"       // the quorum disk is not armed
 	Membership      Kind = "membership"        // the node has no lease, or cannot write the cluster log
 	NodeLost        Kind = "node-lost"         // a member does not answer
+	HASuspended     Kind = "ha-suspended"      // HA is suspended, so VMs do not fail over
 	Sites           Kind = "sites"             // the cluster would not survive the loss of a site
 	Threshold       Kind = "threshold"         // a load exceeds an alert rule
 	GuestFileSystem Kind = "guest-file-system" // a file system in a guest is more than 95 % full
@@ -97,7 +98,7 @@ const (
 	Audit           Kind = "audit"             // the audit log cannot be stored
 	Settings        Kind = "settings"          // the node cannot apply the cluster's settings
 	Directory       Kind = "directory"         // an LDAP server or OIDC provider cannot be asked
-	Certificate     Kind = "certificate"       // a certificate expires soon
+	Certificate     Kind = "certificate"       // a certificate expires soon, or its renewal by ACME fails
 	Receiver        Kind = "receiver"          // a receiver fails; the others get this alert
 )
 
@@ -105,7 +106,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
-		QuorumDisk, Membership, NodeLost, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
+		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

@@ -33,6 +33,7 @@ type Change struct {
 	SetAllocatable *SetAllocatable `json:"lend,omitempty"`
 	Describe       *Describe       `json:"describe,omitempty"`
 	Policy         *Policy         `json:"policy,omitempty"`
+	Suspend        *Suspend        `json:"suspend,omitempty"`
 
 	Define  *VM     `json:"define,omitempty"`   // a VM, or its new definition
 	InEpoch uint64  `json:"in-epoch,omitempty"` // if not 0, Define fails unless the VM has this epoch
@@ -59,6 +60,8 @@ type Register struct {
 	Boot   uint64 `json:"boot"`
 	Memory uint64 `json:"memory,omitempty"`
 	CPUs   int    `json:"cpus,omitempty"`
+	// Former is the Raft ID whose log this start has given up. It matters only during a Suspension.
+	Former uint64 `json:"former,omitempty"`
 }
 
 // RemoveMember removes a member that has no VMs.
@@ -171,6 +174,8 @@ func (c *Change) Encode() []byte {
 	var level release.Level
 	if c.Policy != nil {
 		level = c.Policy.Level
+	} else if c.Suspend != nil {
+		level = release.Level04
 	}
 	return encode(c, c.Storage != nil || c.Claim != nil, c.MoveNVRAM != nil || c.Define != nil && c.Define.NVRAM.Volume != 0, level)
 }
@@ -229,6 +234,8 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return nil, s.applyStorage(c.Storage)
 	case c.Policy != nil:
 		return nil, s.setPolicy(*c.Policy)
+	case c.Suspend != nil:
+		return nil, s.suspend(c.Suspend)
 	case c.Define != nil && c.RunsOn != "":
 		return []string{c.Define.Name}, s.defineRunning(*c.Define, c.RunsOn)
 	case c.Delete != nil && c.RunsOn != "":
@@ -348,6 +355,8 @@ func (s *State) register(e *Register) ([]string, error) {
 		return nil, fmt.Errorf("%w: node %q", ErrNotFound, e.Name)
 	case e.ID != m.ID && e.ID != s.LastID+1:
 		return nil, fmt.Errorf("%w: the next node is %d, not %d", ErrStale, s.LastID+1, e.ID)
+	case s.SuspensionBars(e):
+		return nil, fmt.Errorf("%w: an earlier start of node %q may run its VMs", ErrInUse, e.Name)
 	}
 	s.LastID = max(s.LastID, e.ID)
 	var owned []string

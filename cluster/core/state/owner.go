@@ -15,7 +15,7 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 	moved := map[string]string{}
 	for _, m := range a.Moves {
 		v := s.VMs[m.VM]
-		if v == nil || v.Epoch != m.Epoch || m.To != "" && (s.Members[m.To] == nil || !v.MayRunOn(m.To)) {
+		if v == nil || v.Epoch != m.Epoch || s.Suspension.Covers(v.Owner) || m.To != "" && (s.Members[m.To] == nil || !v.MayRunOn(m.To)) {
 			continue
 		}
 		s.setOwner(v, m.To)

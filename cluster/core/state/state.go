@@ -23,6 +23,8 @@ type State struct {
 	Policy  Policy             `json:"policy"`
 	Storage *catalog.State     `json:"storage,omitempty"` // nil until the first cluster pool
 
+	Suspension Suspension `json:"suspension,omitzero"`
+
 	// Receipts are those of the latest changes that had one and succeeded, the oldest first. Earlier
 	// versions drop them all.
 	Receipts []uint64 `json:"receipts,omitempty"`

@@ -1,0 +1,83 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core"
+	"ringo/cluster/core/state"
+	"ringo/internal/release"
+	"ringo/internal/wait"
+)
+
+// SuspendHA lets the HA VMs run without quorum, and keeps them from failing over, for a time from now. 0 ends that.
+func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
+	s := m.session()
+	if s == nil {
+		return ErrNoCluster
+	}
+	if err := s.requireKnown("cannot suspend HA", state.FeatureLevels); err != nil {
+		return err
+	}
+	if err := m.level().Require(release.Level04, "the suspension of HA"); err != nil {
+		return err
+	}
+	for {
+		change := &state.Suspend{For: d}
+		s.host.view(func(st *state.State) { change.Serial = st.Suspension.Serial })
+		if err := m.propose(ctx, state.Change{Suspend: change}); err == nil {
+			s.awaitConfirmations(ctx)
+			return nil
+		} else if !errors.Is(err, state.ErrStale) {
+			return err
+		}
+	}
+}
+
+// awaitConfirmations gives the nodes the time of a lease to confirm the end of a suspension.
+func (s *session) awaitConfirmations(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, core.DefaultLease)
+	defer cancel()
+	for awaited := true; awaited && wait.Sleep(ctx, 100*time.Millisecond); {
+		s.host.view(func(st *state.State) { awaited = len(st.Suspension.Awaited) > 0 })
+	}
+}
+
+// SuspensionEnd returns when a view's active suspension of HA ends.
+func SuspensionEnd(v agent.View) time.Time {
+	left := v.Suspension.Left
+	if left == 0 {
+		left = v.Suspension.Wait
+	}
+	return time.Now().Add(left - v.SuspensionAge).Round(time.Second)
+}
+
+// describeSuspension is empty while HA is in effect.
+func describeSuspension(v agent.View) string {
+	switch s := v.Suspension; {
+	case v.SuspensionAge >= s.Wait:
+		return ""
+	case s.Left > 0:
+		return "HA is suspended: its VMs run without quorum, and do not fail over; ringoctl cluster set --ha on ends that"
+	default:
+		return fmt.Sprintf("HA is still suspended for the VMs of %s, until their nodes answer or the suspension expires", strings.Join(s.Awaited, ", "))
+	}
+}
+
+// observeSuspension keeps a result of describeSuspension for Problems, and logs its changes.
+func (s *session) observeSuspension(text string, mayRun bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch log := s.m.c.Node.Log; text {
+	case s.suspension:
+	case "":
+		log.Infof("cluster %s: the suspension of HA has ended", s.bootstrap.Name)
+	default:
+		log.Warnf("cluster %s: %s", s.bootstrap.Name, text)
+	}
+	s.suspension, s.mayRun = text, mayRun
+}
