@@ -133,6 +133,7 @@ const closeTime = time.Minute
 // powerOff closes the disks and switches the machine off.
 func (h *hardware) powerOff(pm *acpipm.PM) {
 	h.closeDisks()
+	h.armWake()
 	pm.PreparePowerOff()
 	nucleus.PowerOff()
 }
