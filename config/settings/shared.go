@@ -38,7 +38,7 @@ const (
 )
 
 // Shared are the definitions of a cluster for all its nodes: those lists of a ringo.yaml, in which a
-// definition may have the key nodes.
+// definition may have the key nodes, and some keys of its section node.
 type Shared struct{ *Tree }
 
 // ReadShared parses a text and checks its shape. The nodes check the values.
@@ -53,8 +53,13 @@ func ReadShared(text []byte) (Shared, error) {
 	for _, list := range keys(t.top) {
 		all := nonEmpty(value(t.top, list.Value))
 		switch {
+		case list.Value == "node":
+			if err := checkServices(all); err != nil {
+				return Shared{}, err
+			}
+			continue
 		case sharedLists[list.Value] == nil:
-			return Shared{}, lineError(list, "found the key %s; a cluster defines %s", limits.Quote(list.Value), strings.Join(sharedOrder, ", "))
+			return Shared{}, lineError(list, "found the key %s; a cluster defines %s, node", limits.Quote(list.Value), strings.Join(sharedOrder, ", "))
 		case all != nil && all.Kind != yaml.SequenceNode:
 			return Shared{}, lineError(all, "%s: expected a list", list.Value)
 		case len(content(all)) > limits.SharedEntries:
@@ -131,8 +136,8 @@ func (s Shared) CheckNodes(members []string, last Shared) error {
 
 // nodes are the places that name a node.
 func (s Shared) nodes() (all []*yaml.Node) {
-	for _, list := range keys(s.top) {
-		for _, d := range content(value(s.top, list.Value)) {
+	for _, list := range sharedOrder {
+		for _, d := range content(value(s.top, list)) {
 			all = append(all, keys(nonEmpty(value(d, perNode)))...)
 		}
 	}
@@ -141,7 +146,10 @@ func (s Shared) nodes() (all []*yaml.Node) {
 
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
 // cluster gives them; an empty value removes one. A pool without a device for the node is none of that node's.
-func (s Shared) Render(t *Tree, node string) { s.render(t, node, sharedOrder) }
+func (s Shared) Render(t *Tree, node string) {
+	s.render(t, node, sharedOrder)
+	s.renderServices(t)
+}
 
 // RenderFirewall is Render for only the firewall's lists.
 func (s Shared) RenderFirewall(t *Tree) { s.render(t, "", []string{"address-sets", "firewall-groups"}) }
@@ -214,6 +222,9 @@ func marked(d *yaml.Node) bool {
 
 // Unmark makes what Render has defined the node's own, and reports whether there was any.
 func (t *Tree) Unmark() (found bool) {
+	for _, k := range t.markedServices() {
+		k.HeadComment, found = "", true
+	}
 	for list := range sharedLists {
 		for _, d := range content(value(t.top, list)) {
 			if marked(d) {

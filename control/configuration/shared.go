@@ -187,6 +187,9 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	if err != nil {
 		return all, fault.New(fault.Invalid, err.Error(), "")
 	}
+	if err := s.Node.Level().Require(release.Level04, "NTP, syslog or a UPS for the whole cluster"); err != nil && shared.HasServices() {
+		return all, err
+	}
 	r, err := s.render(shared)
 	if err != nil {
 		return all, err
@@ -350,7 +353,11 @@ func (s *Shared) checkOwn(text []byte) error {
 	shared.Render(undone, s.Cluster.Self)
 	changed := settings.Diff(now, asked)
 	for _, c := range settings.Diff(asked, undone) {
-		if slices.ContainsFunc(changed, func(o settings.Change) bool { return o.Key == c.Key && o.Name == c.Name }) {
+		switch {
+		case !slices.ContainsFunc(changed, func(o settings.Change) bool { return o.Key == c.Key && o.Name == c.Name }):
+		case c.Key == "node":
+			return fault.New(fault.Conflict, "node: the cluster defines "+strings.Join(c.Keys, ", "), "change or remove that with ringoctl cluster set")
+		default:
 			return fault.New(fault.Conflict, strings.TrimSuffix(fmt.Sprintf("%s: %s is defined by the cluster: %s", c.Key, c.Name, strings.Join(c.Keys, ", ")), ": "),
 				"change it with ringoctl cluster export and ringoctl cluster apply")
 		}
