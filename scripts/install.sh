@@ -59,6 +59,7 @@
 #   restic       Debian's restic, unpacked into build/cache: the benchmark's peer for backups
 #   nut          the server of Network UPS Tools with its dummy driver, unpacked into build/cache
 #   tang         the Tang server and jose, unpacked into build/cache
+#   pebble       an ACME server for tests, and its DNS server, unpacked into build/cache
 #   opensmtpd    the mail server OpenSMTPD from Debian's backports, unpacked into build/cache
 #   nfs          the tools of Linux's NFS server, and NFS-Ganesha, unpacked into build/cache, for an emulated NAS
 #   slapd        Debian's LDAP server, unpacked into build/cache
@@ -163,7 +164,7 @@ packages_of() {
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	tang) echo libssl3 zlib1g ;;
 	seaweedfs | minio) ;;
-	opentofu) ;;
+	opentofu | pebble) ;;
 	ansible) echo ansible-core ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
@@ -560,6 +561,12 @@ step_tang() {
 	[ ! -s build/cache/tang/usr/libexec/tangd ] || return 0
 	is_debian || die "this is not Debian; unpack its packages tang-common and jose into build/cache/tang"
 	unpack_debian tang "tang-common jose libjose0 libjansson4 libhttp-parser2.9"
+}
+
+step_pebble() {
+	[ ! -s build/cache/pebble/usr/bin/pebble ] || return 0
+	is_debian || die "this is not Debian; unpack its package pebble into build/cache/pebble"
+	unpack_debian pebble pebble
 }
 
 step_nut() {
