@@ -2,11 +2,14 @@ package control
 
 import (
 	"context"
+	"net"
 	"sync"
 
+	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control/acmecert"
 	"ringo/control/auditlog"
 	"ringo/control/backup/target"
 	"ringo/control/backupjob"
@@ -48,6 +51,7 @@ import (
 	"ringo/control/users"
 	"ringo/control/vms"
 	"ringo/control/volume"
+	"ringo/control/wake"
 	"ringo/node/health"
 	"ringo/node/ups"
 )
@@ -109,6 +113,8 @@ type Control struct {
 	Library     *nas.Library
 	Fetches     *volume.Fetches
 	Imports     *imports.Manager
+	ACME        *acmecert.Manager
+	Waker       *wake.Waker
 
 	Discovery     *discovery.Finder
 	BackupTargets *backuptarget.Manager
@@ -134,6 +140,11 @@ func New(c Config) *Control {
 	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
 	x.Secrets = &secrets.Manager{Events: l.Events, Table: x.Tables.Table("secret")}
+	x.ACME = &acmecert.Manager{
+		Self: cluster.Self, Table: x.Tables.Table("acme"), Certificates: x.Users, Tasks: l.Tasks, Log: l.Log, Level: n.Level, Dial: c.Dial,
+		ListenHTTP: func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleManagement, 80) },
+	}
+	x.Waker = &wake.Waker{Node: n, Cluster: cluster, Tasks: l.Tasks, Addresses: x.Tables.Table("wake-addresses")}
 	n.Pools.SetTangClient(outbound.Config{Dial: c.Dial}.Client)
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	x.Library, x.Fetches = &nas.Library{Shares: n.Shares}, volume.NewFetches(l.Uploads, c.Dial)
@@ -147,7 +158,7 @@ func New(c Config) *Control {
 	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs}
 	x.Host = &host.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
-		Moves: x.Migrations.Outgoing, Update: rollout.Status, Software: c.Software, Machine: c.Machine,
+		Moves: x.Migrations.Outgoing, Update: rollout.Status, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
 	}
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
@@ -221,7 +232,7 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
-	problems.Add(x.Imports.Snapshots.Problems)
+	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems)
 	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x
@@ -252,7 +263,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	for _, run := range []func(context.Context){
 		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
 		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run, c.members.Run, c.Firewall.Tags.Run,
-		c.Imports.Snapshots.Run,
+		c.Imports.Snapshots.Run, c.ACME.Run, c.Waker.Run,
 	} {
 		running.Go(func() { run(ctx) })
 	}

@@ -31,11 +31,11 @@ var lacking = map[string]string{
 // irreversible are the command lines that ask, beside the deletes.
 var irreversible = []string{
 	"vm stop", "vm reset", "vm move-disk --erase", "snapshot revert", "backup prune", "backup restore --replace", "replica release", "replica promote", "replica reverse",
-	"node leave", "cluster remove", "cluster shutdown", "key revoke", "disk release", "disk wipe", "pool remove", "pool adopt", "pool add --erase", "pool create --erase",
+	"acme unregister", "node leave", "cluster remove", "cluster shutdown", "key revoke", "disk release", "disk wipe", "pool remove", "pool adopt", "pool add --erase", "pool create --erase",
 }
 
 // notCompleted matches the arguments that are new names, values or addresses.
-var notCompleted = regexp.MustCompile(` (NEW|POOL/NEW|TO|N|SIZE|PORT|POINT|ADDRESS|URL|PORTAL|KEY=VALUE|DIRECTORY/USER)$|^(cluster create|cluster prefer-site|backup restore) NAME$|^directory test USER$`)
+var notCompleted = regexp.MustCompile(` (NEW|POOL/NEW|TO|N|SIZE|PORT|POINT|ADDRESS|HOST|URL|PORTAL|KEY=VALUE|DIRECTORY/USER)$|^(cluster create|cluster prefer-site|backup restore) NAME$|^directory test USER$`)
 
 var exampleLine, shellWord = regexp.MustCompile(`(?m)^  ringoctl ([^#>\n]*)`), regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 

@@ -26,6 +26,9 @@ import (
 	"ringo/node/ups"
 )
 
+// GoingDown is in v1.Health.Cluster during a restart or power-off.
+const GoingDown = "it is about to restart or power off"
+
 // Host describes the node itself: its status, health and hardware.
 type Host struct {
 	Node     *node.Node
@@ -38,6 +41,7 @@ type Host struct {
 	Health   *health.Registry // the problems of the other parts
 	Moves    func() []v1.Moving
 	Update   func() *v1.RollingUpdate
+	Renewed  func(certificate string) bool // by ACME, which reports its own problems
 	Software string
 	Machine  v1.Machine
 }
@@ -82,7 +86,7 @@ func (h *Host) health() v1.Health {
 		}
 	}
 	if h.Cluster.Member != nil && h.Node.GoingDown() {
-		cluster = append(cluster, "it is about to restart or power off")
+		cluster = append(cluster, GoingDown)
 	}
 	if h.Cluster.Member != nil && h.Node.ImageOnTrial() {
 		cluster = append(cluster, "its image is not the default yet, so its next boot uses another")

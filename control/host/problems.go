@@ -59,7 +59,7 @@ func (h *Host) certificateProblems(now time.Time) (all []health.Problem) {
 		all = append(all, p)
 	}
 	for _, c := range h.Users.Keys().Certificates {
-		if end, ok := c.End(); ok && end.Sub(now) < browserExpiry {
+		if end, ok := c.End(); ok && end.Sub(now) < browserExpiry && !h.Renewed(c.Name) {
 			all = append(all, health.Warningf(health.Certificate, "certificate "+c.Name,
 				"the certificate for %s is valid until %s; renew it with: ringoctl certificate set", c.Name, end.UTC().Format(time.DateOnly)).OfCluster())
 		}

@@ -69,6 +69,9 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 			return
 		}
 		c.Name, c.PreferredSite, c.Failover, c.AutoBalance = v.Name, v.Policy.PreferredSite, v.Policy.Failover, v.Policy.Balance
+		if v.SuspensionAge < v.Suspension.Wait {
+			c.Suspension = &v1.HASuspension{Until: member.SuspensionEnd(v), Awaited: v.Suspension.Awaited}
+		}
 		for _, name := range v.Names() {
 			x := v.Members[name]
 			c.Members = append(c.Members, v1.Member{

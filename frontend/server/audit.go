@@ -121,7 +121,7 @@ func objectOf(op *huma.Operation, q *http.Request) string {
 // that is there names the object, if the path does not.
 var (
 	objectFields = []string{"name", "volume", "lun", "unit", "node", "member", "site", "portal"}
-	detailFields = []string{"to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for"}
+	detailFields = []string{"to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for", "names"}
 )
 
 // describe completes an entry from the body of its request.

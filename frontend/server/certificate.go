@@ -15,19 +15,26 @@ import (
 )
 
 func (s *Server) certificateRoutes(r *routes) {
-	users := s.control.Users
+	users, acme := s.control.Users, s.control.ACME
+	acmeRoutes(r, acme)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/certificates", "list-certificates", "List the TLS certificates for browsers"), listing(users.Certificates))
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/certificates", "set-certificate", "Add or renew a TLS certificate for browsers, on all nodes of the cluster")),
 		func(ctx context.Context, in *body[v1.NewCertificate]) (*body[v1.AccessChange], error) {
 			name, done, err := users.SetCertificate(ctx, in.Body.PEM)
 			noteAudit(ctx, name, "")
+			if err == nil {
+				done.Warnings = append(done.Warnings, acme.Forget(ctx, name)...)
+			}
 			return bodyOf(done, err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/certificates/{name}", "delete-certificate", "Remove a TLS certificate for browsers"),
 		func(ctx context.Context, in *struct {
 			Name string `path:"name" maxLength:"255"`
 		}) (*body[v1.AccessChange], error) {
-			return bodyOf(users.RemoveCertificate(ctx, in.Name))
+			warnings := acme.Forget(ctx, in.Name) // first, or its node would order it again
+			done, err := users.RemoveCertificate(ctx, in.Name)
+			done.Warnings = append(done.Warnings, warnings...)
+			return bodyOf(done, err)
 		})
 }
 

@@ -46,6 +46,14 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.Failover]) (*nothing, error) {
 			return nil, c.Cluster.SetFailover(ctx, in.Body.Nodes)
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/ha", "set-ha", "Suspend HA for a time, or end that"),
+		func(ctx context.Context, in *body[v1.SetHA]) (*nothing, error) {
+			return nil, c.HA.Set(ctx, in.Body)
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/members/{name}/poweron", "poweron-member", "Power a node on by Wake-on-LAN, and wait until it answers")),
+		func(ctx context.Context, in *namedBody[v1.PowerOn]) (*body[v1.Task], error) {
+			return taskBody(c.Waker.Start(userOf(ctx), in.Name, in.Body))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's VMs away, and place none on it until it is resumed")),
 		func(ctx context.Context, in *body[v1.Drain]) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))

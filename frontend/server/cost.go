@@ -80,7 +80,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
 	case id == applianceOperation:
 		bytes += applianceCost(body)
-	case id == "list-log" || id == "get-report":
+	case id == "list-log" || id == "list-log-history" || id == "get-report":
 		bytes += listCost + logCost
 	case id == guestProcessOperation:
 		bytes += guestagent.ProcessHeapBytes

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/event"
+	"ringo/control/host"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/quota"
 	"ringo/node/log"
@@ -114,7 +115,7 @@ func (st *eventStream) event(e *event.Event) error {
 
 // entry sends a log entry. A client resumes from its id after a reconnect.
 func (st *eventStream) entry(e log.Entry) error {
-	text, err := json.Marshal(entry(e))
+	text, err := json.Marshal(host.DescribeEntry(e))
 	if err == nil {
 		st.log = e.Seq + 1
 		_, err = fmt.Fprintf(st.to, "id: %d\nevent: %s\ndata: %s\n\n", st.log, v1.EventLog, text)

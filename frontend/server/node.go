@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringo/api/v1"
+	"ringo/control/host"
 	"ringo/node/log"
 )
 
@@ -26,6 +27,12 @@ func (s *Server) nodeRoutes(r *routes) {
 		})
 	s.historyRoute(r)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log", "list-log", "List the entries of the log that are kept"), s.entries)
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log/boots", "list-boots", "List the boots whose logs the node has"),
+		func(context.Context, *nothing) (*body[v1.Boots], error) { return bodyOf(c.Host.Boots(), nil) })
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log/history", "list-log-history", "List entries of the stored log, also of earlier boots"),
+		func(ctx context.Context, in *v1.LogQuery) (*body[v1.LogPage], error) {
+			return bodyOf(c.Host.LogHistory(ctx, *in, readsAudit(ctx)))
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/files", "list-files", "List the files of the bundle"), listing(c.Host.Files))
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/poweroff", "poweroff-node", "Power the machine off, after its guests have shut down")),
 		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
@@ -44,14 +51,10 @@ func (s *Server) entries(ctx context.Context, in *struct {
 	var all []v1.LogEntry
 	for _, e := range s.cfg.Node.Log.Since(in.Since) {
 		if e.Level >= levelOf(in.Level) && (!e.Audit || readsAudit(ctx)) {
-			all = append(all, entry(e))
+			all = append(all, host.DescribeEntry(e))
 		}
 	}
 	return list(all), nil
-}
-
-func entry(e log.Entry) v1.LogEntry {
-	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Audit: e.Audit, Repeats: e.Repeats}
 }
 
 func levelOf(name string) log.Level {

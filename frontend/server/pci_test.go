@@ -47,7 +47,7 @@ func assignPCI(t *testing.T) {
 	devices, err := oli.Node().PCI(ctx)
 	require.NoError(t, err)
 	require.Equal(t, v1.PCIDevice{
-		Address: "0000:01:00.0", ID: "144d:a808", Class: "010802", Kind: "NVMe", Product: "Samsung NVMe device",
+		Address: "0000:01:00.0", ID: "144d:a808", Class: "010802", Kind: "NVMe", Product: "Samsung Electronics Co Ltd NVMe SSD Controller SM981/PM981/PM983",
 		Group: new(7), Reset: "flr", Owner: "VM other", Name: "ssd", Use: "vm", VMs: []string{"other"},
 	}, devices[0])
 	var task v1.Task

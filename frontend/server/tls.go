@@ -19,6 +19,9 @@ func (s *Server) tlsConfig() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) { // since keys rotate
 			s.conns.noteHello(h.Conn)
+			if challenge := s.control.ACME.ChallengeConfig(h); challenge != nil {
+				return challenge, nil // net/http serves no request under its protocol
+			}
 			k := s.control.Users.Keys()
 			return &tls.Config{
 				MinVersion:             tls.VersionTLS13,

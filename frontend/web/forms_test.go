@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,17 +34,17 @@ func TestFormsReachOtherNodes(t *testing.T) {
 	require.Equal(t, before, p.Eval(top))
 
 	p.Click(`nav a[href="#/node"]`)
-	p.Click("Edit time, syslog and UPS")
+	p.Click("Edit for all nodes")
 	p.Fill("NTP servers", "192.0.2.1, 192.0.2.2")
 	p.Fill("Syslog server", "ftp://log")
 	p.Fill("NUT server of the UPS", nut)
 	p.Fill("UPS name", "rack")
 	refused(p, "Syslog server: ")
 	p.Fill("Syslog server", "192.0.2.3")
-	p.Click("Apply the filled-in and the changed fields to all nodes")
 	submit(p)
 	p.See("rack@" + nut)
 	for _, s := range all {
+		require.Eventually(t, func() bool { return s.Node.Config.Node().UPS != nil }, time.Minute, 20*time.Millisecond)
 		n := s.Node.Config.Node()
 		require.Equal(t, []any{[]string{"192.0.2.1", "192.0.2.2"}, "192.0.2.3:514", "rack"}, []any{n.NTP, n.Syslog.Address, n.UPS.Name})
 	}

@@ -34,6 +34,7 @@ const (
 	standbySeeds  = 1_800_000 // two clusters, of which one has a replica of the other's VM
 	firewallSeeds = 1_900_000 // VLANs and a firewall
 	shareSeeds    = 1_950_000 // a CD on a NAS
+	suspendSeeds  = 1_980_000 // HA is suspended and resumed between the faults
 	changeSeeds   = 2_000_000
 	releaseSeeds  = 3_000_000
 )
@@ -51,6 +52,8 @@ func TestSeeds(t *testing.T) {
 			switch {
 			case seed > changeSeeds:
 				runChanges(newRoom(t, seed, medium), seed)
+			case seed > suspendSeeds:
+				runWithSuspensions(newWorld(t, seed, medium), seed)
 			case seed > shareSeeds:
 				runWithShare(newRoom(t, seed, medium))
 			case seed > firewallSeeds:
@@ -94,6 +97,7 @@ func TestSeeds(t *testing.T) {
 	s.runSeeds(t, standbySeeds+1, standbySeeds+tier.Pick[uint64](0, 4, 300))
 	s.runSeeds(t, firewallSeeds+1, firewallSeeds+tier.Pick[uint64](1, 30, 1_000))
 	s.runSeeds(t, shareSeeds+1, shareSeeds+tier.Pick[uint64](1, 30, 2_000))
+	s.runSeeds(t, suspendSeeds+1, suspendSeeds+tier.Pick[uint64](0, 30, 3_000))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
 }
 

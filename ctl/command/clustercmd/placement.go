@@ -12,44 +12,6 @@ import (
 	"ringo/ctl/cli"
 )
 
-func clusterSetCommand() *cobra.Command {
-	var failover int
-	var balance string
-	c := &cobra.Command{
-		Use: "set [--failover NODES] [--balance auto|manual]", Args: cli.Exactly(0), Short: "reserve capacity for the failure of a node; balance automatically",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			ctx, out, reserve := cmd.Context(), cmd.OutOrStdout(), cmd.Flags().Changed("failover")
-			switch {
-			case balance != "" && balance != "auto" && balance != "manual":
-				return fmt.Errorf("%w: give --balance auto or --balance manual", cli.ErrUsage)
-			case !reserve && balance == "":
-				return fmt.Errorf("%w: give --failover 0 or --failover 1, or --balance", cli.ErrUsage)
-			case failover < 0 || failover > 1:
-				return fmt.Errorf("%w: give --failover 0 or --failover 1", cli.ErrUsage)
-			}
-			if balance != "" {
-				if err := c.Cluster().SetBalancing(ctx, balance == "auto"); err != nil {
-					return err
-				}
-				if _, err := fmt.Fprintln(out, balancing[balance == "auto"]); err != nil || !reserve {
-					return err
-				}
-			}
-			if err := c.Cluster().SetFailover(ctx, failover); err != nil {
-				return err
-			}
-			x, err := c.Cluster().Get(ctx)
-			if err == nil {
-				_, err = fmt.Fprintln(out, failoverCapacity(&x))
-			}
-			return err
-		}),
-	}
-	c.Flags().StringVar(&balance, "balance", "", "auto: the cluster migrates HA VMs for their rules and an even load; manual: only ringoctl cluster balance does")
-	c.Flags().IntVar(&failover, "failover", 0, "1: refuse starts after which the loss of a node would leave HA VMs without capacity; 0: reserve none")
-	return c
-}
-
 // failoverCapacity says whether a cluster has the room that it should keep.
 func failoverCapacity(x *v1.Cluster) string {
 	switch {

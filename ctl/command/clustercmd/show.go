@@ -80,6 +80,9 @@ func WriteCluster(out io.Writer, x *v1.Cluster) error {
 		if x.Failover > 0 {
 			fmt.Fprintf(out, "\n%s\n", failoverCapacity(x))
 		}
+		if x.Suspension != nil {
+			fmt.Fprintf(out, "\n%s\n", describeHA(x.Suspension))
+		}
 		writeRules(out, x)
 	}
 	if warning := fragile(x.Members); err == nil && warning != "" {

@@ -44,7 +44,7 @@ func NewEvents() *cobra.Command {
 // printEvent prints an event for people, in one line but for reports in the log.
 func printEvent(out io.Writer, e client.Event) error {
 	say := func(kind, format string, args ...any) {
-		fmt.Fprintf(out, "%s %-5s %s\n", time.Now().Format("15:04:05.000"), kind, cli.OneLine(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(out, "%s %-5s %s\n", time.Now().Format(clockLayout), kind, cli.OneLine(fmt.Sprintf(format, args...)))
 	}
 	switch e.Name {
 	case v1.EventVM:
@@ -70,7 +70,7 @@ func printEvent(out io.Writer, e client.Event) error {
 		if err := json.Unmarshal(e.Data, &l); err != nil {
 			return err
 		}
-		printEntry(out, &l)
+		printEntry(out, &l, clockLayout)
 	}
 	return nil
 }

@@ -21,24 +21,7 @@ import (
 
 func New() *cobra.Command {
 	all := &cobra.Command{Use: "node", Short: "adopt, install, show, drain, update, restart or power off a node"}
-	level := ""
-	log := &cobra.Command{Use: "log", Short: "print the node's log", Args: cli.Exactly(0)}
-	log.Flags().StringVar(&level, "level", "info", "least important level: debug, info, warn or error")
-	_ = log.RegisterFlagCompletionFunc("level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
-	log.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		entries, err := c.Node().Log(cmd.Context(), level)
-		if err != nil {
-			return err
-		}
-		if cli.Structured(cmd) {
-			return cli.Show(cmd, entries, nil)
-		}
-		for i := range entries {
-			printEntry(cmd.OutOrStdout(), &entries[i])
-		}
-		return nil
-	})
-	all.AddCommand(log, reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
+	all.AddCommand(logCommand(), powerOnCommand(), reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
 	all.AddCommand(clustercmd.AddDriversFlag(&cobra.Command{
 		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
 		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
@@ -96,18 +79,6 @@ func New() *cobra.Command {
 		all.AddCommand(down)
 	}
 	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes})
-}
-
-// printEntry prints an entry of the log; further lines of it are indented.
-func printEntry(out io.Writer, e *v1.LogEntry) {
-	at := e.Time.Local().Format("15:04:05.000")
-	for line := range strings.SplitSeq(e.Text, "\n") {
-		fmt.Fprintf(out, "%s %-5s %s\n", at, cli.OneLine(e.Level), cli.OneLine(line))
-		at = strings.Repeat(" ", len(at))
-	}
-	if e.Repeats > 0 {
-		fmt.Fprintf(out, "%s       (%d times more)\n", at, e.Repeats)
-	}
 }
 
 func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {

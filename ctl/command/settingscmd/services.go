@@ -33,15 +33,10 @@ func SetServices() *cobra.Command {
 	all := false
 	c := &cobra.Command{
 		Use: "set [flags]", Short: "set the time servers, the syslog server and the UPS", Args: cli.Exactly(0),
-		Long: "Sets the time servers, the syslog server and the UPS. An empty value removes the setting.",
+		Long: "Sets a node's own time servers, syslog server and UPS. An empty value removes the setting.\n" +
+			"ringoctl cluster set defines them for all nodes, also for those that join later.",
 	}
-	for _, f := range serviceFlags {
-		if f.List {
-			c.Flags().StringSlice(f.Name, nil, f.Help)
-		} else {
-			c.Flags().String(f.Name, "", f.Help)
-		}
-	}
+	AddServiceFlags(c)
 	c.Flags().BoolVar(&all, "all", false, "on all present nodes of the cluster")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		keys, err := serviceKeys(cmd)
@@ -54,6 +49,39 @@ func SetServices() *cobra.Command {
 		return setNodeKeys(cmd, c, keys)
 	})
 	return c
+}
+
+// AddServiceFlags gives a command the flags for the time servers, the syslog server and the UPS.
+func AddServiceFlags(c *cobra.Command) {
+	for _, f := range serviceFlags {
+		if f.List {
+			c.Flags().StringSlice(f.Name, nil, f.Help)
+		} else {
+			c.Flags().String(f.Name, "", f.Help)
+		}
+	}
+}
+
+// HasServiceFlags reports whether the user has given one of them.
+func HasServiceFlags(cmd *cobra.Command) bool {
+	return slices.ContainsFunc(serviceFlags, func(f settings.Flag) bool { return cmd.Flags().Changed(f.Name) })
+}
+
+// SetSharedServices writes them into the cluster's settings.
+func SetSharedServices(cmd *cobra.Command, c *client.Client) error {
+	keys, err := serviceKeys(cmd)
+	if err != nil {
+		return err
+	}
+	now, err := c.Settings().Shared(cmd.Context())
+	if err != nil {
+		return err
+	}
+	s, err := readText(now, true)
+	if err != nil {
+		return err
+	}
+	return storeNodeKeys(cmd, c, s, keys)
 }
 
 func serviceKeys(cmd *cobra.Command) (keys []nodeKey, err error) {
@@ -89,6 +117,10 @@ func setNodeKeys(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
 	if err != nil {
 		return err
 	}
+	return storeNodeKeys(cmd, c, s, keys)
+}
+
+func storeNodeKeys(cmd *cobra.Command, c *client.Client, s *SettingsText, keys []nodeKey) error {
 	for _, k := range keys {
 		if err := s.SetNodeKey(k.value, k.path...); err != nil {
 			return err

@@ -21,10 +21,10 @@ func NewAudit() *cobra.Command {
 	f.StringVar(&q.User, "user", "", "only what this user did")
 	f.StringVar(&q.Action, "action", "", "only this action, such as delete-vm")
 	f.StringVar(&q.Object, "object", "", "only objects with this in their names")
-	f.StringVar(&since, "since", "", "a date such as 2026-12-24, or a time before now such as 2h")
+	f.StringVar(&since, "since", "", cli.TimeHelp)
 	f.IntVarP(&q.Limit, "lines", "n", 50, "how many of the newest entries")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
-		if q.Since, err = parseSince(since); err != nil {
+		if q.Since, err = cli.ParseTime("since", since, time.Now()); err != nil {
 			return err
 		}
 		log, err := c.Access().Audit(cmd.Context(), q)
@@ -44,20 +44,4 @@ func NewAudit() *cobra.Command {
 		})
 	})
 	return c
-}
-
-// parseSince reads --since; empty is the zero time.
-func parseSince(text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
-		return time.Now().Add(-d), nil
-	}
-	for _, layout := range []string{time.DateOnly, time.DateTime, time.RFC3339} {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%w: --since: found %q, expected a date such as 2026-12-24, or a time before now such as 2h", cli.ErrUsage, text)
 }

@@ -3,6 +3,7 @@ import {moment} from "../format"
 import {dialog, warn} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {Admin, Await, Section, Table} from "../ui/parts"
+import {ACME} from "./acme"
 import {reportChange} from "./change"
 import {Keys} from "./keys"
 
@@ -18,10 +19,11 @@ const remove = (name: string) => warn(`Delete the certificate for ${name}?`, "Br
 export const Certificates = () => <><BrowserCertificates/><Keys/></>
 
 function BrowserCertificates() {
-	const certificates = useLoad(() => api("GET /v1/certificates"))
-	return <Section title="TLS certificates" actions={<Admin run={() => add().then(certificates.reload)}>Upload a certificate</Admin>}>
+	const certificates = useLoad(() => api("GET /v1/certificates")), acme = useLoad(() => api("GET /v1/acme"))
+	const reload = () => [certificates, acme].forEach(x => x.reload())
+	return <><Section title="TLS certificates" actions={<Admin run={() => add().then(reload)}>Upload a certificate</Admin>}>
 		<Await from={certificates}>{all => <Table head={["Hosts", "Issuer", "Expires", ""]} none="Browsers get the certificate of the installation's own CA." rows={all.map(c => [
-			c.hosts.join(", "), c.issuer, <time>{moment(c.expires)}</time>, <Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(certificates.reload)}>Delete</Admin>,
+			c.hosts.join(", "), c.issuer, <time>{moment(c.expires)}</time>, <Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(reload)}>Delete</Admin>,
 		])}/>}</Await>
-	</Section>
+	</Section>{acme.data && <ACME acme={acme.data} reload={reload}/>}</>
 }

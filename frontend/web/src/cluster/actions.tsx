@@ -41,6 +41,21 @@ export const shutDown = () => dialog({
 export const remove = ({name}: Member) => warn(`Remove ${name}?`, "It cannot rejoin as the same member. Do not remove a node that is only down for a while.", "Remove",
 	() => api("DELETE /v1/cluster/members/{name}", {name}))
 
+export async function powerOn({name}: Member): Promise<void> {
+	const task = await api("POST /v1/cluster/members/{name}/poweron", {name, body: {}})
+	say(`Wake-on-LAN is sent to ${name} until it answers.`)
+	say((await finished(task.id)).result ?? "")
+}
+
+export const suspendHA = () => dialog({
+	title: "Suspend HA?", yes: "Suspend", values: {for: "1800"},
+	body: f => <>
+		<p>HA VMs keep running without quorum, as while a switch restarts. Those of a node that fails meanwhile stay down until it returns or this time is over.</p>
+		{f.select("for", "Duration", [["600", "10 minutes"], ["1800", "30 minutes"], ["3600", "1 hour"], ["14400", "4 hours"]])}
+	</>,
+	submit: v => api("PUT /v1/cluster/ha", {body: {on: false, for: Number(v.for)}}),
+})
+
 export const quorumDisk = () => dialog({
 	title: "Quorum disk", yes: "Save", values: {unit: ""},
 	body: f => f.text("unit", "LUN", {required: true, placeholder: "array/9", help: "It breaks the tie between two nodes. It must hold zeros, and have no other use."}),

@@ -1,8 +1,9 @@
 // The cluster: its map, its nodes, and the VMs of all of them.
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, url, type Schema} from "../api"
-import {isHibernated, join, percent, size, span, to} from "../format"
+import {isHibernated, join, moment, percent, size, span, to} from "../format"
 import {editSharedSettings} from "../node/settings"
+import {editSharedServices} from "../node/services"
 import {check} from "../node/check"
 import {Upgrade} from "../node/upgrade"
 import {may, poll, state, visit} from "../state"
@@ -13,7 +14,7 @@ import {canMigrate, migrate} from "../vm/migrate"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
 import {protect, unprotect} from "../vm/protection"
-import {balance, create, drain, resume, joinCluster, leave, preferSite, quorumDisk, remove, shutDown, update} from "./actions"
+import {balance, create, drain, resume, joinCluster, leave, powerOn, preferSite, quorumDisk, remove, shutDown, suspendHA, update} from "./actions"
 import {addNode} from "./add"
 import {clusterMap} from "./map"
 import {condition, wires} from "./wires"
@@ -34,15 +35,21 @@ function ClusterMap({c}: Props) {
 }
 
 function Nodes({c}: Props) {
-	const voters = c.members.filter(m => m.votes), u = c.update
+	const voters = c.members.filter(m => m.votes), u = c.update, suspension = c["ha-suspension"]
 	return <Section title="Nodes">
+		{suspension && <p class="buttons" role="status">
+			<span class="wrong">HA is suspended until {moment(suspension.until)}{suspension.awaited && ` for the VMs of ${suspension.awaited.join(", ")}, unless their nodes answer`}.</span>
+			{!suspension.awaited && <Change run={() => api("PUT /v1/cluster/ha", {body: {on: true}})}>Resume HA</Change>}
+		</p>}
 		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node or a quorum disk.</p>}
 		<Table head={["Node", "State", "CPU", "Memory", "Role", ""]} rows={c.members.map(m => [
 			m.problem || m.witness ? m.name : <Button look="quiet" label={`Show ${m.name}`} run={() => visit(m.name, to("node"))}>{m.name}</Button>,
 			m.problem || m.health.problems.length ? <span class="wrong">{m.problem ?? m.health.problems.join("; ")}</span> : "up",
 			!m.problem && percent(m.load.cpu / Math.max(1, m.cpus)), m.problem ? size(m.memory.total) : `${size(m.memory.free)} of ${size(m.memory.total)} free`,
 			join(m.leads ? "leader" : m.witness ? "witness" : m.votes && "voter", m.away && "in maintenance mode"),
-			m.problem ? <Change run={() => remove(m)}>Remove</Change> : !m.witness && c.members.length > 1 && (m.away
+			m.problem ? <Buttons>
+				{!m.witness && <Change label={`Power on ${m.name}`} run={() => powerOn(m)}>Power on</Change>}<Change run={() => remove(m)}>Remove</Change>
+			</Buttons> : !m.witness && c.members.length > 1 && (m.away
 				? <Change label={`Resume ${m.name}`} run={() => resume(m)}>Resume</Change> : <Change label={`Drain ${m.name}`} run={() => drain(m)}>Drain</Change>),
 		])}/>
 		<p><label class="check">
@@ -112,7 +119,7 @@ export function ClusterView() {
 		<Head title={`Cluster ${c.name}`}><span class="sum">{totals(c)}</span>{may("administer") && <Buttons>
 			<Change run={addNode}>Add a node</Change><Admin run={() => check("cluster")}>Check</Admin>{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
 			<Menu label="More">
-				<Admin run={editSharedSettings}>Edit the shared settings</Admin>
+				<Admin run={editSharedSettings}>Edit the shared settings</Admin><Admin run={editSharedServices}>Time, syslog and UPS</Admin><Change run={suspendHA}>Suspend HA</Change>
 				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}
 				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={shutDown}>Shut down</Change><Change run={leave}>Leave the cluster</Change>
 			</Menu>

@@ -1,10 +1,10 @@
-// The node's log, as it grows.
+// The node's log, as it grows, and as it is stored.
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {api, type Schema} from "../api"
 import {byTime, moment} from "../format"
 import {may, state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Head, Search} from "../ui/parts"
+import {Await, Button, Head, Hint, Search} from "../ui/parts"
 
 type Entry = Schema["LogEntry"]
 
@@ -28,18 +28,41 @@ function Lines({entries}: {entries: Entry[]}) {
 	</li>)}</ol>
 }
 
+// Stored shows the stored log of a boot, or of all, from its end. Other props need another key.
+function Stored({boot, since, shows}: {boot: string, since: string, shows(e: Entry): boolean}) {
+	const read = (before?: string) => api("GET /v1/log/history", {query: {boot: boot === "all" ? undefined : boot, since: since ? new Date(since).toISOString() : undefined, before}})
+	const [earlier, setEarlier] = useState<Schema["LogPage"][]>([])
+	return <Await from={useLoad(read)}>{newest => {
+		const pages = [...earlier, newest], before = pages[0]?.earlier
+		return <>
+			{[...new Set(pages.flatMap(p => p.warnings ?? []))].map(text => <Hint>{text}</Hint>)}
+			{before && <p><Button run={async () => setEarlier([await read(before), ...earlier])}>Load earlier entries</Button></p>}
+			<Lines entries={pages.flatMap(p => p.entries).filter(shows)}/>
+		</>
+	}}</Await>
+}
+
+const bootLabel = (b: Schema["NodeBoot"]): string => b.offset ? `Boot ${b.offset}, until ${moment(b.last)}${b.end === "unexpected" ? ", ended unexpectedly" : ""}` : "This boot"
+
 export function LogView() {
+	const [boot, setBoot] = useState("")
+	const [since, setSince] = useState("")
+	const stored = useLoad(() => api("GET /v1/log/boots")).data, live = useLog()
 	const [least, setLeast] = useState(1)
 	const [wanted, setWanted] = useState("")
 	const [audit, setAudit] = useState(false)
-	const entries = useLog().filter(e => levels.indexOf(e.level) >= least && (audit || !e.audit) && e.text.toLowerCase().includes(wanted.toLowerCase()))
+	const shows = (e: Entry) => levels.indexOf(e.level) >= least && (audit || !e.audit) && e.text.toLowerCase().includes(wanted.toLowerCase())
 	return <>
 		<Head title="Log">
+			{stored && <select aria-label="Boot" value={boot} onChange={e => setBoot(e.currentTarget.value)}>
+				<option value="">Live</option><option value="all">All boots</option>{stored.boots.map(b => <option value={b.offset}>{bootLabel(b)}</option>).reverse()}
+			</select>}
+			{boot && <input type="datetime-local" aria-label="Since" title="Since" max="9999-12-31T00:00" value={since} onChange={e => setSince(e.currentTarget.value)}/>}
 			<select aria-label="Least level" value={least} onChange={e => setLeast(+e.currentTarget.value)}>{levels.map((l, i) => <option value={i}>{i ? `${l} and above` : "everything"}</option>)}</select>
 			{may("administer") && <label class="check"><input type="checkbox" checked={audit} onChange={e => setAudit(e.currentTarget.checked)}/><span>With audit lines</span></label>}
 			<Search label="Find in the log" value={wanted} set={setWanted}/>
 		</Head>
-		<Lines entries={entries}/>
+		{boot ? <Stored key={`${boot} ${since}`} boot={boot} since={since} shows={shows}/> : <>{stored?.warnings?.map(text => <Hint>{text}</Hint>)}<Lines entries={live.filter(shows)}/></>}
 	</>
 }
 

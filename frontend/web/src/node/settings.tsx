@@ -34,7 +34,7 @@ function reportShared({warnings}: Schema["SharedChanges"]): void {
 // withoutLines keeps the keys that an error names, and drops the lines of a text that the user has not seen.
 export function withoutLines(e: unknown): never {
 	if (!(e instanceof Refused)) throw e
-	const found = [...e.found.matchAll(/(?:\.yaml:\d+|line \d+: \w+: \S+): (\S+): (.*?)(?=\n|; \S+\.yaml:|$)/g)].map(([, field, message = ""]) => ({field, message}))
+	const found = [...e.found.matchAll(/(?:\.yaml:\d+: |line \d+: \w+: \S+: |(?:^|\n)(?=node\.))(\S+): (.*?)(?=\n|; \S+\.yaml:|$)/g)].map(([, field, message = ""]) => ({field, message}))
 	throw new Refused(e.status, {found: e.message, problems: e.problems.length ? e.problems.map(p => ({...p, line: undefined})) : found})
 }
 
