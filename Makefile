@@ -273,6 +273,9 @@ $(CACHE)/initramfs-path.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qe
 $(CACHE)/initramfs-thin.cpio: $(INITRAMFS) $(wildcard qemu-tests/linuxio/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-drivers need-thin tools
 	build/bin/mkdemo -o $(CACHE) thin
 
+$(CACHE)/initramfs-usb.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/testinit/*.go) | need-drivers tools
+	build/bin/mkdemo -o $(CACHE) usb
+
 $(CACHE)/initramfs-netfilter.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-drivers need-packages tools
 	build/bin/mkdemo -o $(CACHE) netfilter
 

@@ -197,10 +197,13 @@ func (b *board) closeMemory() error {
 	return err
 }
 
-// movable fails if some of the board's state is in the host's PCI devices.
+// movable fails if some of the board's state is in the host's PCI or USB devices.
 func (b *board) movable(what string) error {
 	if b.backends != nil && b.backends.PCI != nil {
 		return fmt.Errorf("VM %s: %s: %w", b.vm.cfg.Name, what, machine.ErrAssigned)
+	}
+	if b.backends != nil && b.backends.USB != nil {
+		return fmt.Errorf("VM %s: %s: %w", b.vm.cfg.Name, what, machine.ErrAssignedUSB)
 	}
 	return nil
 }

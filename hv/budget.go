@@ -57,6 +57,9 @@ func (b *board) fixedMemory() uint64 {
 		disks, nics = len(b.backends.Disks)+len(b.backends.CDROMs), len(b.backends.NICs)
 	}
 	fixed, _ := b.vm.cfg.hostMemory(disks, nics)
+	if b.backends != nil && b.backends.USB != nil {
+		fixed += machine.AssignedUSBMemory
+	}
 	return fixed
 }
 

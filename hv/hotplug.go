@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/internal/usbdev"
 	"ringo/machine"
 )
 
@@ -108,6 +109,14 @@ func (vm *VM) PlugDisk(at int, d machine.Disk) error {
 func (vm *VM) PlugNIC(at int, n machine.NIC) error {
 	if err := vm.hotplug(func(b *board) error { return b.machine.PlugNIC(at, n) }); err != nil {
 		return errors.Join(err, n.Close())
+	}
+	return nil
+}
+
+// PlugUSB is PlugDisk for the controller of the host's USB devices.
+func (vm *VM) PlugUSB(a usbdev.Assignment) error {
+	if err := vm.hotplug(func(b *board) error { return b.machine.PlugUSB(a) }); err != nil {
+		return errors.Join(err, a.Close())
 	}
 	return nil
 }

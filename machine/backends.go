@@ -6,6 +6,7 @@ import (
 	"ringo/devices/dma"
 	"ringo/internal/passthrough"
 	"ringo/internal/scsiring"
+	"ringo/internal/usbdev"
 	"ringo/network/ether"
 	"ringo/storage/block"
 )
@@ -18,6 +19,7 @@ type Backends struct {
 	// These need a Q35.
 	CDROMs []CDROM
 	PCI    passthrough.Assignment // the host's devices, or nil
+	USB    usbdev.Assignment      // likewise
 	// SCSIRings are the queues that a driver VM serves with those devices. Close leaves them open.
 	SCSIRings []*scsiring.Queue
 }
@@ -105,6 +107,9 @@ func (c *Backends) Unplug() error {
 // Close closes all backends. Disks come last, since they wait for their requests.
 func (c *Backends) Close() error {
 	errs := []error{c.Unplug()}
+	if c.USB != nil {
+		errs = append(errs, c.USB.Close())
+	}
 	if c.PCI != nil {
 		errs = append(errs, c.PCI.Close())
 	}

@@ -16,7 +16,7 @@ import (
 // ErrHotplug means that a device cannot be added or removed while the machine is on.
 var ErrHotplug = errors.New("no hot-plug")
 
-// pluggable is the PCI device of a disk or a NIC.
+// pluggable is the PCI device of a disk, a NIC or the host's USB devices.
 type pluggable interface {
 	devices.Device
 	Function() *pci.Function
@@ -153,6 +153,8 @@ func (m *Machine) Unplug(slot int) (release func() error, err error) {
 	if i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.Slot == slot }); i >= 0 {
 		release = new(c.Disks[i]).Release
 		c.Disks = slices.Delete(c.Disks, i, i+1)
+	} else if slot == AssignedUSBSlot && c.USB != nil {
+		release, c.USB = c.USB.Close, nil
 	} else {
 		i = slices.IndexFunc(c.NICs, func(n NIC) bool { return n.Slot == slot })
 		release = c.NICs[i].Close

@@ -131,7 +131,7 @@ func New(c Config) (*Machine, error) {
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}
-	steps = append(steps, m.addAssigned)
+	steps = append(steps, m.addAssigned, m.addAssignedUSB)
 	if c.Firmware.Kind != NoFirmware {
 		steps = append(steps, m.addFirmware)
 	}

@@ -93,7 +93,8 @@ func (n *Node) bootDisks() (found bootDisks, err error) {
 			if (d.Driver == "usb-storage") != usb || guests[d.Name] {
 				continue
 			}
-			if m, err := medium.Open(d.Disk); err == nil && n.mayHaveBooted(m) {
+			// A guest may have written a USB disk. Only the bundle, with its keys, proves that it is the node's.
+			if m, err := medium.Open(d.Disk); err == nil && n.mayHaveBooted(m) && (!usb || len(n.host.BootBundle) == 0 || m.HasBundle()) {
 				found = append(found, bootDisk{m, d.Name})
 			}
 		}

@@ -83,7 +83,8 @@ func (n *Node) StartDriverVMs(b *bundle.Bundle) {
 			disks = append(disks, localPoolPrefix+p.ID)
 		}
 	}
-	n.startDrivers(plan, disks)
+	n.startDrivers(plan, slices.Clone(disks))
+	n.awaitUSBDisks(disks...)
 	n.addPorts(nil) // Networks.Load restores their names
 }
 
@@ -195,6 +196,7 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 		}
 		if awaited == nil {
 			n.addHeldDisks()
+			n.USB.UpdateDisks()
 		}
 		disks = slices.DeleteFunc(disks, n.hasDisk)
 		what := strings.Join(append(awaited, disks...), ", ")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/internal/passthrough"
+	"ringo/node/hostusb"
 
 	"ringo/hv"
 	"ringo/node/admission"
@@ -39,6 +40,8 @@ type Host struct {
 	SRIOV passthrough.SRIOV
 	// Unbind stops Ringo's driver of one of them, and closes its Disks and NICs.
 	Unbind func(address string) error
+	// USB has the devices at the USB controllers; nil without any controller.
+	USB hostusb.Bus
 	// DriverPack is what the boot loader has appended to the bundle, or nil.
 	DriverPack []byte
 	// DriverSilence is how long a driver VM may miss its heartbeats; 0 is 2 s.

@@ -16,6 +16,7 @@ import (
 	"ringo/node/diskmove"
 	"ringo/node/drivervm"
 	"ringo/node/health"
+	"ringo/node/hostusb"
 	"ringo/node/inventory"
 	"ringo/node/log"
 	"ringo/node/logstore"
@@ -57,6 +58,7 @@ type Node struct {
 	Migrations *migration.Manager
 	DiskMoves  *diskmove.Manager
 	DriverVMs  *drivervm.Manager
+	USB        *hostusb.Manager
 	// HardwareErrors is told of machine checks by whoever runs the node.
 	HardwareErrors health.HardwareErrors
 
@@ -95,6 +97,7 @@ func New(h Host) (*Node, error) {
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
+	n.USB = n.newUSB()
 	n.smart.ReportsLatency = func(user string) bool {
 		pool, ok := strings.CutPrefix(user, "pool ")
 		return ok && n.Pools.Manager(pool) != nil
@@ -125,7 +128,7 @@ func New(h Host) (*Node, error) {
 	})
 	n.VMs = vm.NewManager(vm.Env{
 		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: n.Backends, SAN: n.SAN, Shares: n.Shares, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},
-		Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
+		USB: n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
 	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.applied}
@@ -153,6 +156,7 @@ func (n *Node) dialer(role bundle.Role) func(ctx context.Context, network, addre
 // machine cannot have is left out, and the error says why.
 func (n *Node) Load(b *bundle.Bundle) error {
 	n.startStateDrivers(b)
+	n.awaitUSBDisks(b.Node.State)
 	err := n.Config.Load(b, n.Disks, &n.inventory)
 	b = n.Config.Bundle()
 	if d := n.Config.Store().Disk(); d != nil {
@@ -183,6 +187,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.startSyslog()
 	go n.watchProblems()
 	go n.watchMirror()
+	go n.USB.Run(n.life)
 	go n.Shares.Run()
 	go n.smart.Run(n.life)
 	go n.Snapshots.Run(n.life)

@@ -194,7 +194,7 @@ func (n *Node) pciUser(tx store.Tx, b *bundle.Bundle, d passthrough.Device) stri
 			return "the node boots from its disk " + k.Name
 		}
 	}
-	return ""
+	return n.usbUser(d.Address)
 }
 
 // checkPCI refuses the new entries of node.pci that would take a device from the node.

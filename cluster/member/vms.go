@@ -195,6 +195,9 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(d.USB) > 0 {
+		return nil, fmt.Errorf("VM %s: %w: it has the USB device %v, and a VM with an assigned USB device cannot be an HA VM", v.Name, ErrLocal, d.USB[0])
+	}
 	if len(d.PCI) > 0 {
 		return nil, fmt.Errorf("VM %s: %w: it has the PCI device %s, and a VM with an assigned PCI device cannot be an HA VM", v.Name, ErrLocal, d.PCI[0].Device)
 	}

@@ -15,6 +15,7 @@ import (
 	"ringo/drivers/passthrough"
 	"ringo/drivers/pci"
 	"ringo/drivers/screen"
+	"ringo/drivers/usb/registry"
 	"ringo/drivers/usb/xhci"
 	"ringo/drivers/watchdog"
 	"ringo/node"
@@ -35,8 +36,9 @@ type hardware struct {
 	early   earlyLog // for messages from before the node exists
 	plugged plugged
 
-	usb       []*usbBus
-	keyboards *keyboards
+	usb        []*usbBus
+	usbDevices registry.Registry
+	keyboards  *keyboards
 
 	confined   bool                   // the IOMMU is in use
 	iommuFault atomic.Pointer[string] // the first
@@ -147,6 +149,9 @@ func (h *hardware) restart() {
 func (h *hardware) closeDisks() {
 	var closed sync.WaitGroup
 	for _, d := range h.disks {
+		closed.Go(func() { _ = d.Close() })
+	}
+	for _, d := range h.usbDisks() { // a second Close does nothing
 		closed.Go(func() { _ = d.Close() })
 	}
 	all := make(chan struct{})

@@ -156,6 +156,7 @@ func newHost(r *report, opt options) (node.Host, error) {
 		Disks:         machine.hostDisks(),
 		PCI:           machine.pci,
 		SRIOV:         machine.pci,
+		USB:           machine.hostUSB(),
 		Unbind:        machine.unbind,
 		DriverPack:    pack,
 		DriverSilence: driverSilence(),

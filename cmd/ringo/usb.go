@@ -11,7 +11,9 @@ import (
 	"ringo/drivers/usb/hid"
 	"ringo/drivers/usb/storage"
 	"ringo/drivers/usb/xhci"
+	"ringo/node/hostusb"
 	"ringo/node/log"
+	"ringo/storage/block"
 )
 
 // usbBus is a USB controller with the keyboards and disks that are plugged into it.
@@ -38,11 +40,27 @@ func (h *hardware) startUSB(d *pci.Device) error {
 	return nil
 }
 
+// hostUSB returns the USB devices for the node's configuration.
+func (h *hardware) hostUSB() hostusb.Bus {
+	if len(h.usb) == 0 {
+		return nil
+	}
+	return &h.usbDevices
+}
+
+// usbDisks returns those that are plugged in now.
+func (h *hardware) usbDisks() (all []block.Disk) {
+	for _, d := range h.usbDevices.Devices() {
+		all = append(all, d.Disks...)
+	}
+	return all
+}
+
 // serve starts the controller anew when it has failed, until ctx ends.
 func (b *usbBus) serve(ctx context.Context, c *xhci.Controller) {
 	defer close(b.stopped)
 	early, name := &b.machine.early, b.controller.Address.String()
-	host := usb.Host{Drive: b.drive, Problem: b.problem, Settled: b.storage.Settled}
+	host := b.machine.usbDevices.Wrap(name, usb.Host{Drive: b.drive, Problem: b.problem, Settled: b.storage.Settled}, b.storage.DisksOf)
 	err := usb.Guard(func() error {
 		for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 			keep := context.AfterFunc(ctx, c.Abort)
@@ -53,7 +71,7 @@ func (b *usbBus) serve(ctx context.Context, c *xhci.Controller) {
 				return nil
 			}
 			b.machine.plugged.note(name, err.Error())
-			early.devicef(log.LevelWarn, "%v; its keyboards are tried again in %s, its disks after a restart", err, wait)
+			early.devicef(log.LevelWarn, "%v; its devices are tried again in %s", err, wait)
 			select {
 			case <-time.After(wait):
 			case <-ctx.Done():
@@ -113,7 +131,7 @@ func (b *usbBus) driveStorage(d *usb.Device, about string) error {
 		}
 		b.note(d.Where, what)
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, storage.ErrRevoked) {
 		early.devicef(log.LevelWarn, "%s: %v", place, err)
 	}
 	return err

@@ -61,7 +61,7 @@ func testAll(o options) suite {
 			}},
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+clusters,
-			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "debian.img", "tpm.iso"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),

@@ -116,7 +116,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 
 // isolate removes what would let a copy reach a network or a device, restart, or be taken for its original.
 func isolate(top *yaml.Node) {
-	for _, key := range []string{"template", "nics", "pci", "tags", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep"} {
+	for _, key := range []string{"template", "nics", "pci", "usb", "tags", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep"} {
 		set(top, key, "")
 	}
 	for _, key := range []string{"address", "gateway", "dns"} {

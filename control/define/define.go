@@ -73,6 +73,14 @@ func (s *Editor) obstacles(d *draft, last *bundle.VM, planned []string) (all []v
 	if total, least := s.memoryForVMs(d.Name), d.vm.MinMemory(); least > total && least > last.MinMemory() {
 		say("memory", "%s is more than this node has for VMs (%dM)", bundle.FormatSize(least), total>>20)
 	}
+	for i, a := range d.vm.USB {
+		if slices.Contains(last.USB, a) {
+			continue
+		}
+		if why := s.Node.USB.Obstacle(a); why != "" {
+			say(fmt.Sprintf("usb[%d]", i), "%s", why)
+		}
+	}
 	for i, a := range d.vm.PCI {
 		if why := s.Node.VMs.PCIObstacle(a); why != "" && !slices.Contains(last.PCI, a) {
 			say(fmt.Sprintf("pci[%d]", i), "%s", why)

@@ -68,6 +68,7 @@ var kinds = []struct {
 	{pool.ErrAbsent, errcode.NotFound, "ringoctl volume list shows them"},
 	{bundle.ErrNoFile, errcode.NotFound, "look at the list of files"},
 	{vm.ErrAssigned, errcode.Conflict, ""},
+	{vm.ErrAssignedUSB, errcode.Conflict, ""},
 	{hv.ErrMoving, errcode.Conflict, "wait for the end of that task, or cancel it"},
 	{hv.ErrState, errcode.Conflict, "look at the VM's state"},
 	{budget.ErrExceeded, errcode.Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},

@@ -96,6 +96,11 @@ func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quo
 			return "volume " + volume
 		}
 	}
+	for _, a := range then.USB {
+		if !slices.Contains(now.USB, a) {
+			return "USB device " + a.String()
+		}
+	}
 	for _, a := range then.PCI {
 		if !slices.Contains(now.PCI, a) {
 			return "PCI device " + a.Device

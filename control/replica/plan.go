@@ -73,7 +73,10 @@ func (p *plan) dropResources(top *yaml.Node) {
 	if len(get(top, "pci").Content) > 0 {
 		p.note("its PCI devices are left out")
 	}
-	remove(top, "pci", "memory-group")
+	if len(get(top, "usb").Content) > 0 {
+		p.note("its USB devices are left out")
+	}
+	remove(top, "pci", "usb", "memory-group")
 	for i, drive := range get(top, "cdroms").Content {
 		if len(drive.Content) > 0 {
 			drive.Content = nil
@@ -173,7 +176,7 @@ func (h *held) verify(p *plan, x *instant, volumes, networks []string) error {
 		return refuse("boots from a kernel in a volume, which is not replicated")
 	case len(d.Files()) > 0 && !h.AllowFiles:
 		return refuse("names the file " + limits.Quote(d.Files()[0]) + " of this node's bundle; allow that with --allow-files")
-	case d.Name != p.Name || d.Autostart || d.MemoryGroup != "" || len(d.PCI) > 0 || slices.ContainsFunc(d.CDROMs, func(c bundle.CDROM) bool { return c.Disk() != nil }):
+	case d.Name != p.Name || d.Autostart || d.MemoryGroup != "" || len(d.PCI)+len(d.USB) > 0 || slices.ContainsFunc(d.CDROMs, func(c bundle.CDROM) bool { return c.Disk() != nil }):
 		return refuse("names resources of this node")
 	}
 	return nil

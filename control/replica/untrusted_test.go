@@ -124,17 +124,17 @@ func TestSourceIsUntrusted(t *testing.T) {
 		standby.set()
 		const head = "name: x\nmemory: 8M\n"
 		for text, obstacle := range map[string]string{
-			"kernel: talk\ndisks: [{volume: main/x}, {volume: main/private}]":                    "disk 1 that the source has not sent",
-			"kernel: talk\ndisks: [{volume: main/x}, {device: sda}]":                             "could not|cannot have|disk 1 that",
-			"kernel: \"volume:main/private\"\ndisks: [{volume: main/x}]":                         "kernel in a volume",
-			"kernel: talk\ninitrd: \"volume:main/private\"\ndisks: [{volume: main/x}]":           "kernel in a volume",
-			"kernel: talk\ndisks: [{<<: {volume: main/private}}, {<<: {volume: main/private}}]":  ".",
-			"kernel: talk\ndisks: [{volume: main/x}]\n<<: {cdroms: [{volume: main/private}]}":    ".",
-			"kernel: talk\ndisks: [&a {volume: main/x}]\ncdroms: [*a]":                           ".",
-			"kernel: talk\ndisks: [{volume: main/private, format: qcow2}]\nautostart: true":      "",
-			"kernel: talk\ndisks: [{device: sda}]\ncdroms: [{volume: main/private}]":             "",
-			"kernel: talk\ndisks: [{san: a/1}]\npci: [{device: gpu}]\nmemory-group: shared":      "",
-			"kernel: talk\ndisks: [{volume: main/x}]\nnics: [{network: wan, promiscuous: true}]": "",
+			"kernel: talk\ndisks: [{volume: main/x}, {volume: main/private}]":                                         "disk 1 that the source has not sent",
+			"kernel: talk\ndisks: [{volume: main/x}, {device: sda}]":                                                  "could not|cannot have|disk 1 that",
+			"kernel: \"volume:main/private\"\ndisks: [{volume: main/x}]":                                              "kernel in a volume",
+			"kernel: talk\ninitrd: \"volume:main/private\"\ndisks: [{volume: main/x}]":                                "kernel in a volume",
+			"kernel: talk\ndisks: [{<<: {volume: main/private}}, {<<: {volume: main/private}}]":                       ".",
+			"kernel: talk\ndisks: [{volume: main/x}]\n<<: {cdroms: [{volume: main/private}]}":                         ".",
+			"kernel: talk\ndisks: [&a {volume: main/x}]\ncdroms: [*a]":                                                ".",
+			"kernel: talk\ndisks: [{volume: main/private, format: qcow2}]\nautostart: true":                           "",
+			"kernel: talk\ndisks: [{device: sda}]\ncdroms: [{volume: main/private}]":                                  "",
+			"kernel: talk\ndisks: [{san: a/1}]\npci: [{device: gpu}]\nusb: [{port: 00:14.0/1}]\nmemory-group: shared": "",
+			"kernel: talk\ndisks: [{volume: main/x}]\nnics: [{network: wan, promiscuous: true}]":                      "",
 		} {
 			export.Text = head + text
 			standby.sync()
@@ -150,7 +150,7 @@ func TestSourceIsUntrusted(t *testing.T) {
 			v := standby.nodes[0].FindVM("db-test")
 			d := v.Definition()
 			require.Regexp(t, `^main/db-\w+-test-0$`, strings.Join(d.Volumes(), " "), text)
-			require.False(t, d.Autostart || len(d.PCI) > 0 || d.MemoryGroup != "" || len(d.NICs) > 0 && (!d.NICs[0].Disconnected || d.NICs[0].Promiscuous), text)
+			require.False(t, d.Autostart || len(d.PCI)+len(d.USB) > 0 || d.MemoryGroup != "" || len(d.NICs) > 0 && (!d.NICs[0].Disconnected || d.NICs[0].Promiscuous), text)
 			require.NoError(t, standby.c.Replicas().EndTest(ctx, "db"))
 		}
 		s := standby.settings()

@@ -46,6 +46,8 @@ func pendingChanges(old, next v1.Definition, problem func(slot int) error) (all 
 			if old.CloudInit != nil && next.CloudInit != nil {
 				add(key, cmp.Or(old.CloudInitSlot, len(old.Disks)+1), cmp.Or(next.CloudInitSlot, len(next.Disks)+1), noSlot)
 			}
+		case "usb":
+			add(key, was[key], is[key], bundle.USBSlot)
 		case "vcpus", "cpu-weight", "cpu-cap":
 			add(key, was[key], is[key], vm.CPUSlot)
 		default:

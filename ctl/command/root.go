@@ -71,7 +71,7 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 	}
 	section("Setup", trycmd.New(), keycmd.NewInit(), contextcmd.New(), usercmd.NewLogin(), usercmd.NewLogout())
 	section("VMs", vmcmd.New(importcmd.New()), snapshotcmd.New(), backupcmd.New(), replicacmd.New())
-	section("Nodes and clusters", nodecmd.New(), clustercmd.New(), clustercmd.NewWitness(), nodecmd.NewPCI(), nodecmd.NewDriver())
+	section("Nodes and clusters", nodecmd.New(), clustercmd.New(), clustercmd.NewWitness(), nodecmd.NewPCI(), nodecmd.NewUSB(), nodecmd.NewDriver())
 	section("Storage and networks", volumecmd.New(), poolcmd.New(), poolcmd.NewDisk(), poolcmd.NewSAN(), sharecmd.New(), netcmd.New(), netcmd.NewNIC(), firewallcmd.New())
 	section("Monitoring", alertcmd.New(), nodecmd.NewTop(), nodecmd.NewEvents(), nodecmd.NewTask(), usercmd.NewAudit())
 	section("Access", usercmd.New(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewACME(), keycmd.NewSecret(), keycmd.New())

@@ -1,5 +1,7 @@
 package xhci
 
+import "math/bits"
+
 // maxCommands is how many commands one doorbell may bring.
 const maxCommands = 256
 
@@ -7,6 +9,7 @@ const maxCommands = 256
 func (c *Controller) runCommands() {
 	for n := 0; c.running(); n++ {
 		c.commandsRun = true
+		before := c.commands
 		t, ok := c.next(&c.commands)
 		if !ok {
 			return
@@ -16,6 +19,10 @@ func (c *Controller) runCommands() {
 			return
 		}
 		id, code := c.execute(&t)
+		if code == codePending {
+			c.commands = before
+			return
+		}
 		c.post(trb{parameter: t.at, status: code << 24, control: uint32(id)<<24 | typeCommandEvent<<typeShift})
 	}
 }
@@ -40,7 +47,7 @@ func (c *Controller) execute(t *trb) (id uint8, code uint32) {
 	case s.state == slotEnabled:
 		return id, codeContextState
 	case kind == typeResetDevice:
-		c.setEndpointState(s, reportEndpoint, endpointDisabled)
+		c.dropEndpoints(s, c.dataEndpoints())
 		c.setSlotState(id, slotDefault)
 		return id, codeSuccess
 	case kind == typeConfigureEndpoint:
@@ -62,18 +69,18 @@ func (c *Controller) enableSlot() (id uint8, code uint32) {
 	return 0, codeNoSlots
 }
 
-// input is the part of an input context that can concern the tablet.
+// input is an input context, up to the last endpoint that the controller can have.
 type input struct {
 	drop, add uint32 // a bit for each entry
-	entries   [reportEndpoint + 1]context
+	entries   [maxEndpoint + 1]contextEntry
 }
 
 func (c *Controller) readInput(t *trb) (in input) {
 	var b [(len(in.entries) + 1) * contextSize]byte
-	c.read(b[:], t.parameter&^0xF)
+	c.read(b[:(bits.Len32(c.dataEndpoints())+1)*contextSize], t.parameter&^0xF)
 	in.drop, in.add = le.Uint32(b[:]), le.Uint32(b[4:])
 	for i := range in.entries {
-		in.entries[i] = context(b[(i+1)*contextSize:])
+		in.entries[i] = contextEntry(b[(i+1)*contextSize:])
 	}
 	return in
 }
@@ -87,11 +94,17 @@ func (c *Controller) addressDevice(id uint8, t *trb) uint32 {
 		return codeContextState
 	case in.add&3 != 3 || !c.read(pointer[:], c.contexts+8*uint64(id)):
 		return codeParameter
+	case c.host != nil:
+		d := c.host.deviceAt(int(in.entries[0][rootPort]))
+		if d == nil {
+			return codeTransaction
+		}
+		s.device = d
 	case in.entries[0][rootPort] != tabletPort:
 		return codeTransaction
 	}
 	s.context = le.Uint64(pointer[:]) &^ 0x3F
-	c.editContext(s, 0, func(x *context) { *x = in.entries[0] })
+	c.editContext(s, 0, func(x *contextEntry) { *x = in.entries[0] })
 	c.addEndpoint(s, controlEndpoint, &in.entries[controlEndpoint])
 	if t.control&trbFlag != 0 {
 		c.setSlotState(id, slotDefault)
@@ -102,26 +115,28 @@ func (c *Controller) addressDevice(id uint8, t *trb) uint32 {
 }
 
 func (c *Controller) configureEndpoint(id uint8, t *trb) uint32 {
-	const report, lastEntryByte = 1 << reportEndpoint, 3
-	s, in := &c.slots[id-1], input{drop: report}
+	const lastEntryByte = 3
+	s, in := &c.slots[id-1], input{drop: c.dataEndpoints()}
 	if t.control&trbFlag == 0 {
 		in = c.readInput(t)
 	}
 	switch {
 	case s.state < slotAddressed:
 		return codeContextState
-	case in.add&^(3|report) != 0:
+	case in.add&^(3|c.dataEndpoints()) != 0:
 		return codeResource
-	case in.add&report != 0:
-		c.addEndpoint(s, reportEndpoint, &in.entries[reportEndpoint])
-	case in.drop&report != 0:
-		c.setEndpointState(s, reportEndpoint, endpointDisabled)
 	}
+	c.dropEndpoints(s, in.drop&^in.add)
 	state, last := uint8(slotAddressed), uint8(controlEndpoint)
-	if s.endpoint(reportEndpoint).state != endpointDisabled {
-		state, last = slotConfigured, reportEndpoint
+	for index := uint8(controlEndpoint + 1); index <= maxEndpoint; index++ {
+		if in.add>>index&1 != 0 {
+			c.addEndpoint(s, index, &in.entries[index])
+		}
+		if s.endpoint(index).state != endpointDisabled {
+			state, last = slotConfigured, index
+		}
 	}
-	c.editContext(s, 0, func(x *context) { x[lastEntryByte] = x[lastEntryByte]&7 | last<<3 })
+	c.editContext(s, 0, func(x *contextEntry) { x[lastEntryByte] = x[lastEntryByte]&7 | last<<3 })
 	c.setSlotState(id, state)
 	return codeSuccess
 }
@@ -131,10 +146,10 @@ func (c *Controller) configureEndpoint(id uint8, t *trb) uint32 {
 func (c *Controller) evaluateContext(s *slot, t *trb) uint32 {
 	in := c.readInput(t)
 	if in.add&1 != 0 {
-		c.editContext(s, 0, func(x *context) { copy(x[4:6], in.entries[0][4:]) })
+		c.editContext(s, 0, func(x *contextEntry) { copy(x[4:6], in.entries[0][4:]) })
 	}
 	if in.add&(1<<controlEndpoint) != 0 {
-		c.editContext(s, controlEndpoint, func(x *context) { copy(x[6:8], in.entries[controlEndpoint][6:]) })
+		c.editContext(s, controlEndpoint, func(x *contextEntry) { copy(x[6:8], in.entries[controlEndpoint][6:]) })
 	}
 	return codeSuccess
 }
@@ -147,12 +162,17 @@ func (c *Controller) endpointCommand(id uint8, t *trb) uint32 {
 		return codeNoEndpoint
 	case kind == typeResetEndpoint && e.state == endpointHalted:
 	case kind == typeSetDequeue && e.state == endpointStopped:
-		e.ring = ringOf(t.parameter)
+		e.ring, e.progress = ringOf(t.parameter), progress{}
+	case kind == typeStopEndpoint && e.job != nil: // the driver must learn how far it has got
+		e.job.cancel()
+		c.host.stopping = true
+		return codePending
 	case kind == typeStopEndpoint && e.state == endpointRunning:
-		position := e.ring
-		if waiting, ok := c.next(&position); ok && e.rung {
-			e.ring = ring{waiting.at, position.cycle}
-			c.transferEvent(id, index, waiting.at, waiting.length(), codeStopped, 0)
+		if !e.rung {
+			break
+		}
+		if waiting, ok := c.peek(e); ok {
+			c.transferEvent(id, index, waiting.at, e.left(&waiting), codeStopped, 0)
 		}
 	default:
 		return codeContextState

@@ -21,7 +21,7 @@ func (c *Controller) writeInterrupter(off uint64, v uint32) {
 	switch off {
 	case regManagement:
 		c.management = c.management&^v&interruptPending | v&interruptEnabled
-	case regModeration: // a pointer makes too few events to moderate
+	case regModeration: // a pointer makes few events, and the host's controller moderates the others
 		c.moderation = v
 	case regTableSize:
 		c.tableSize = v & 0xFFFF
@@ -50,6 +50,15 @@ func (c *Controller) openSegment() bool {
 	c.segment, c.length = le.Uint64(entry[:])&^0x3F, uint32(le.Uint16(entry[8:]))
 	c.enqueue, c.producerCycle = 0, true
 	return c.length != 0
+}
+
+// hasRoom reports whether the ring takes n more events, or is at least half empty.
+func (i *interrupter) hasRoom(n int) bool {
+	if i.length == 0 {
+		return true
+	}
+	free := (uint32((i.dequeue-i.segment)/trbSize) + i.length - i.enqueue - 1) % i.length
+	return free >= min(uint32(n), i.length/2)
 }
 
 // post puts an event on the ring and interrupts.

@@ -1,5 +1,7 @@
 package xhci
 
+import "ringo/internal/usbdev"
+
 // PORTSC.
 const (
 	portConnected      = 1 << 0
@@ -11,21 +13,45 @@ const (
 	portSpeedShift     = 10
 	portLinkStrobe     = 1 << 16
 	portConnectChanged = 1 << 17
+	portWarmChanged    = 1 << 19
 	portResetChanged   = 1 << 21
 	portLinkChanged    = 1 << 22
 	portChanges        = 0x7F << 17
 	portWake           = 7 << 25
+	portWarmReset      = 1 << 31
+
+	portEmpty = portPower | linkRxDetect<<portLinkShift
 )
 
-// Link states, and the tablet's speed.
+// Link states.
 const (
 	linkU0       = 0
 	linkU3       = 3
 	linkRxDetect = 5
 	linkPolling  = 7
 	linkResume   = 15
-	fullSpeed    = 1
 )
+
+// portStatus is PORTSC after a device has connected, or with the speed 0 disconnected. Only a port of USB 3
+// enables itself.
+func portStatus(speed usbdev.Speed) uint32 {
+	v := portPower | portConnected | portConnectChanged | uint32(speed)<<portSpeedShift
+	switch speed {
+	case 0:
+		return portEmpty | portConnectChanged
+	case usbdev.Super:
+		return v | portEnabled
+	}
+	return v | linkPolling<<portLinkShift
+}
+
+func (c *Controller) setConnection(port int, speed usbdev.Speed) {
+	before := c.ports[port-1]
+	c.ports[port-1] = before&(portChanges|portWake) | portStatus(speed)
+	if c.started() && before&portConnectChanged == 0 {
+		c.portEvent(port)
+	}
+}
 
 // writePort serves PORTSC. A reset and a change of the link are complete at once.
 func (c *Controller) writePort(port int, v uint32) {
@@ -33,10 +59,16 @@ func (c *Controller) writePort(port int, v uint32) {
 	*p = *p&^(v&portChanges|portWake) | v&portWake
 	before, link := *p, v&portLink>>portLinkShift
 	setLink := func(state uint32) { *p = *p&^portLink | state<<portLinkShift }
+	warm := v&portWarmReset != 0 && port > c.sockets
 	switch {
 	case *p&portConnected == 0:
-	case v&portReset != 0:
-		c.tablet = tablet{}
+	case v&portReset != 0 || warm:
+		if c.tablet = (tablet{}); c.host != nil {
+			c.host.deviceAt(port).Reset()
+		}
+		if warm {
+			*p |= portWarmChanged
+		}
 		*p |= portEnabled | portResetChanged
 		setLink(linkU0)
 	case v&portEnabled != 0:

@@ -29,15 +29,18 @@ const (
 )
 
 // capabilities are the registers before regCommand.
-var capabilities = [regCommand / 4]uint32{
-	0x0100<<16 | regCommand,
-	ports<<24 | 1<<8 | slots,
-	0, 0,
-	regProtocols/4<<16 | 1, // addresses have 64 bits
-	regDoorbells, regFrameIndex, 0,
-	// Supported Protocol: version and link, "USB ", number of ports and the first one.
-	0x0200<<16 | 4<<8 | 2, 0x2042_5355, 1<<8 | 1, 0,
-	0x0300<<16 | 2, 0x2042_5355, 1<<8 | 2, 0,
+func (c *Controller) capabilities() [regCommand / 4]uint32 {
+	n := uint32(c.sockets)
+	return [...]uint32{
+		0x0100<<16 | regCommand,
+		2*n<<24 | 1<<8 | slots,
+		0, 0,
+		regProtocols/4<<16 | 1, // addresses have 64 bits
+		regDoorbells, regFrameIndex, 0,
+		// Supported Protocol: version and link, "USB ", number of ports and the first one.
+		0x0200<<16 | 4<<8 | 2, 0x2042_5355, n<<8 | 1, 0,
+		0x0300<<16 | 2, 0x2042_5355, n<<8 | (n + 1), 0,
+	}
 }
 
 // USBCMD.
@@ -83,11 +86,14 @@ func (r registers) Write(off uint64, p []byte) {
 	for ; len(p) >= 4 && off&3 == 0; p, off = p[4:], off+4 {
 		r.store(off, uint32(devices.Value(p[:4])))
 	}
+	if r.host != nil {
+		r.host.review()
+	}
 }
 
 // portAt is the number of the port whose PORTSC is at off; 0 if there is none.
-func portAt(off uint64) int {
-	if i := (off - regPorts) / portStride; i < ports && off%portStride == 0 {
+func (r registers) portAt(off uint64) int {
+	if i := (off - regPorts) / portStride; i < uint64(2*r.sockets) && off%portStride == 0 {
 		return int(i) + 1
 	}
 	return 0
@@ -103,9 +109,9 @@ func setHalf(v *uint64, off uint64, word uint32) {
 
 func (r registers) load(off uint64) uint32 {
 	if off < regCommand {
-		return capabilities[off/4]
+		return r.capabilities()[off/4]
 	}
-	if port := portAt(off); port != 0 {
+	if port := r.portAt(off); port != 0 {
 		return r.ports[port-1]
 	}
 	switch off {
@@ -142,7 +148,7 @@ func (r registers) load(off uint64) uint32 {
 }
 
 func (r registers) store(off uint64, v uint32) {
-	if port := portAt(off); port != 0 {
+	if port := r.portAt(off); port != 0 {
 		r.writePort(port, v)
 		return
 	}
@@ -187,8 +193,10 @@ func (r registers) writeCommand(v uint32) {
 		r.status, r.commandsRun = r.status|statusHalted, false
 	default:
 		r.status &^= statusHalted
-		if r.ports[tabletPort-1]&portChanges != 0 {
-			r.portEvent(tabletPort)
+		for i, v := range r.ports {
+			if v&portChanges != 0 {
+				r.portEvent(i + 1)
+			}
 		}
 	}
 	r.signal()

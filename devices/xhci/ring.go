@@ -24,6 +24,7 @@ const (
 	trbShort     = 1 << 2 // interrupt on a short packet; in an event: it carries event data
 	trbChain     = 1 << 4
 	trbInterrupt = 1 << 5
+	trbImmediate = 1 << 6 // the data is in the parameter
 	trbFlag      = 1 << 9 // Address Device: send no request; Configure Endpoint: deconfigure
 	typeShift    = 10
 	trbIn        = 1 << 16 // of a data stage
@@ -57,7 +58,9 @@ const (
 
 // Completion codes.
 const (
+	codePending        = 0 // never posted: it has not ended yet
 	codeSuccess        = 1
+	codeBabble         = 3
 	codeTransaction    = 4
 	codeTRB            = 5
 	codeStall          = 6
@@ -101,6 +104,15 @@ func (c *Controller) next(r *ring) (t trb, ok bool) {
 	}
 	c.fail()
 	return t, false
+}
+
+// peek returns an endpoint's next TRB, and moves its dequeue pointer past the links before that.
+func (c *Controller) peek(e *endpoint) (t trb, ok bool) {
+	position := e.ring
+	if t, ok = c.next(&position); ok {
+		e.ring = ring{t.at, position.cycle}
+	}
+	return t, ok
 }
 
 // read and write are DMA. What is not RAM is a host controller error.

@@ -1,9 +1,12 @@
 package xhci
 
-// Device context indices of the tablet's endpoints.
+import "ringo/internal/usbdev"
+
+// Device context indices.
 const (
 	controlEndpoint = 1
-	reportEndpoint  = 3
+	reportEndpoint  = 3 // the tablet's
+	maxEndpoint     = 31
 )
 
 // States of a slot. The others are those of its context, which has 0 for both of the first two.
@@ -25,8 +28,9 @@ const (
 
 type slot struct {
 	state     uint8
-	context   uint64 // the output device context
-	endpoints [2]endpoint
+	context   uint64                    // the output device context
+	endpoints [maxEndpoint + 1]endpoint // by index
+	device    usbdev.Device             // the host's, as it was when the slot got its address
 }
 
 type endpoint struct {
@@ -34,14 +38,37 @@ type endpoint struct {
 	rung  bool // since it was configured or stopped
 	ring  ring
 	setup uint64 // the request of a control transfer
+
+	// These are not saved: the tablet completes a descriptor at once.
+	progress
+	packet uint32 // its maximum size
+	job    *job   // in flight
 }
 
-// endpoint finds one by its index; nil if the tablet has none there.
+// endpoint finds one by its index; nil if that is out of range.
 func (s *slot) endpoint(index uint8) *endpoint {
-	if index != controlEndpoint && index != reportEndpoint {
+	if index == 0 || index > maxEndpoint {
 		return nil
 	}
-	return &s.endpoints[index/2]
+	return &s.endpoints[index]
+}
+
+// dataEndpoints has a bit for each index that Configure Endpoint can add.
+func (c *Controller) dataEndpoints() uint32 {
+	if c.host != nil {
+		return ^uint32(3)
+	}
+	return 1 << reportEndpoint
+}
+
+// dropEndpoints disables those with a bit in a mask.
+func (c *Controller) dropEndpoints(s *slot, mask uint32) {
+	for index := range uint8(len(s.endpoints)) {
+		if mask&c.dataEndpoints()>>index&1 != 0 {
+			s.endpoints[index].job = nil
+			c.setEndpointState(s, index, endpointDisabled)
+		}
+	}
 }
 
 // slot finds an enabled one by its ID, or nil.
@@ -52,14 +79,14 @@ func (c *Controller) slot(id uint8) *slot {
 	return &c.slots[id-1]
 }
 
-// context is a slot, endpoint or input control context.
-type context [contextSize]byte
+// contextEntry is a slot, endpoint or input control context.
+type contextEntry [contextSize]byte
 
 const contextSize = 32
 
 // editContext changes entry index of a slot's output context.
-func (c *Controller) editContext(s *slot, index uint8, edit func(*context)) {
-	var x context
+func (c *Controller) editContext(s *slot, index uint8, edit func(*contextEntry)) {
+	var x contextEntry
 	if at := s.context + uint64(index)*contextSize; c.read(x[:], at) {
 		edit(&x)
 		c.write(x[:], at)
@@ -70,7 +97,7 @@ func (c *Controller) editContext(s *slot, index uint8, edit func(*context)) {
 func (c *Controller) setSlotState(id uint8, state uint8) {
 	s := &c.slots[id-1]
 	s.state = state
-	c.editContext(s, 0, func(x *context) {
+	c.editContext(s, 0, func(x *contextEntry) {
 		address := uint32(id)
 		if state < slotAddressed {
 			address = 0
@@ -83,7 +110,7 @@ func (c *Controller) setSlotState(id uint8, state uint8) {
 func (c *Controller) setEndpointState(s *slot, index, state uint8) {
 	e := s.endpoint(index)
 	e.state, e.rung = state, e.rung && state == endpointRunning
-	c.editContext(s, index, func(x *context) {
+	c.editContext(s, index, func(x *contextEntry) {
 		x[0] = x[0]&^7 | state
 		if le.PutUint64(x[8:], e.ring.at); e.ring.cycle {
 			x[8] |= ringCycle
@@ -95,8 +122,8 @@ func (c *Controller) setEndpointState(s *slot, index, state uint8) {
 func ringOf(pointer uint64) ring { return ring{pointer &^ 0xF, pointer&ringCycle != 0} }
 
 // addEndpoint takes an endpoint over from an input context.
-func (c *Controller) addEndpoint(s *slot, index uint8, in *context) {
-	*s.endpoint(index) = endpoint{ring: ringOf(le.Uint64(in[8:]))}
-	c.editContext(s, index, func(x *context) { *x = *in })
+func (c *Controller) addEndpoint(s *slot, index uint8, in *contextEntry) {
+	*s.endpoint(index) = endpoint{ring: ringOf(le.Uint64(in[8:])), packet: uint32(max(le.Uint16(in[6:]), 1))}
+	c.editContext(s, index, func(x *contextEntry) { *x = *in })
 	c.setEndpointState(s, index, endpointRunning)
 }

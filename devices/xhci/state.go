@@ -9,6 +9,9 @@ func (c *Controller) Schema() snapshot.Schema { return schema }
 
 // Save writes the registers, the slots and the tablet. No transfer is ever in flight.
 func (c *Controller) Save(e *snapshot.Encoder) error {
+	if c.host != nil {
+		return ErrAssigned
+	}
 	c.lock()
 	defer c.unlock()
 	c.state.fields(
@@ -24,6 +27,9 @@ func (c *Controller) Save(e *snapshot.Encoder) error {
 
 // Restore takes back a state.
 func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
+	if c.host != nil {
+		return ErrAssigned
+	}
 	if err := from.Require(schema); err != nil {
 		return err
 	}
@@ -58,7 +64,7 @@ func (s *state) fields(u64 func(string, *uint64), u32 func(string, *uint32), u8 
 	u64("command-ring", &s.commands.at)
 	flag("command-cycle", &s.commands.cycle)
 	flag("commands-run", &s.commandsRun)
-	for i := range s.ports {
+	for i := range tabletPorts {
 		u32("port", &s.ports[i])
 	}
 	u32("management", &s.management)
@@ -74,7 +80,7 @@ func (s *state) fields(u64 func(string, *uint64), u32 func(string, *uint32), u8 
 		slot := &s.slots[i]
 		u8("slot", &slot.state)
 		u64("context", &slot.context)
-		for j := range slot.endpoints {
+		for _, j := range [...]int{controlEndpoint, reportEndpoint} {
 			e := &slot.endpoints[j]
 			u8("endpoint", &e.state)
 			flag("rung", &e.rung)

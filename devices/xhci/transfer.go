@@ -17,8 +17,11 @@ func (c *Controller) ring(id, index uint8) {
 		c.setEndpointState(s, index, endpointRunning)
 	}
 	if e != nil && e.state == endpointRunning {
-		e.rung = true
-		c.transfer(id, index)
+		if e.rung = true; c.host != nil {
+			c.host.start(id, index)
+		} else {
+			c.transfer(id, index)
+		}
 	}
 }
 
@@ -89,31 +92,43 @@ func (c *Controller) exchange(e *endpoint, index uint8, first *trb) (data []byte
 	return data, codeSuccess
 }
 
-// complete spreads data over a descriptor's buffers and posts the events that it asks for (xHCI
-// section 4.10.1). After a short packet one event tells of it, and then only event data follows.
+// complete spreads the tablet's data over a descriptor's buffers.
 func (c *Controller) complete(id, index uint8, td []trb, data []byte) {
-	code, sum, told := uint32(codeSuccess), uint32(0), false
-	for i := range td {
-		t := &td[i]
-		left := uint32(0)
-		switch t.kind() {
-		case typeEventData:
-			if t.control&trbInterrupt != 0 {
-				c.transferEvent(id, index, t.parameter, sum, code, trbShort)
-			}
-			sum = 0
-			continue
-		case typeNormal, typeData:
+	e := c.slots[id-1].endpoint(index)
+	for _, t := range td {
+		if t.hasData() {
 			n := min(t.length(), uint32(len(data)))
 			c.write(data[:n], t.parameter)
-			if data, sum, left = data[n:], sum+n, t.length()-n; left > 0 {
-				code = codeShortPacket
-			}
+			data, e.offset, e.sum, e.short = data[n:], n, e.sum+n, e.short || n < t.length()
 		}
-		if !told && (t.control&trbInterrupt != 0 || left > 0 && t.control&trbShort != 0) {
-			c.transferEvent(id, index, t.at, left, code, 0)
-			told = code == codeShortPacket
+		c.retire(id, index, &t)
+	}
+}
+
+// retire posts the event that a consumed TRB asks for (xHCI section 4.10.1). After a short packet one event
+// tells of it, and then only event data follows.
+func (c *Controller) retire(id, index uint8, t *trb) {
+	const maxSum = 1<<24 - 1
+	e := c.slots[id-1].endpoint(index)
+	code, left := uint32(codeSuccess), uint32(0)
+	if e.short {
+		code = codeShortPacket
+	}
+	if t.hasData() {
+		left = e.left(t)
+	}
+	switch asked := t.control&trbInterrupt != 0; {
+	case t.kind() == typeEventData:
+		if asked {
+			c.transferEvent(id, index, t.parameter, e.sum&maxSum, code, trbShort)
 		}
+		e.sum = 0
+	case !e.told && (asked || left > 0 && t.control&trbShort != 0):
+		c.transferEvent(id, index, t.at, left, code, 0)
+		e.told = e.short
+	}
+	if e.offset = 0; t.control&trbChain == 0 {
+		e.progress = progress{}
 	}
 }
 

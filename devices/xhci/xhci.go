@@ -5,6 +5,7 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/pci"
+	"ringo/internal/usbdev"
 	"ringo/memory"
 )
 
@@ -14,7 +15,10 @@ type Controller struct {
 	function pci.Function
 	memory   memory.Guest
 	clock    devices.Clock
-	timer    devices.Timer // delivers the tablet's reports
+	timer    devices.Timer // delivers the tablet's reports, or the results of host
+	// Each socket has a port of USB 2 and one of USB 3. Those of USB 2 come first.
+	sockets int
+	host    *passthrough // nil: it has the tablet
 
 	pointer pointer
 
@@ -28,7 +32,7 @@ type state struct {
 	contexts                        uint64 // DCBAAP
 	commands                        ring
 	commandsRun                     bool
-	ports                           [ports]uint32 // PORTSC
+	ports                           [2 * usbdev.MaxDevices]uint32 // PORTSC
 	interrupter
 	slots  [slots]slot
 	tablet tablet
@@ -36,21 +40,26 @@ type state struct {
 
 const (
 	slots = 8
-	// The first port is of USB 2 and has the tablet. The second is of USB 3 and empty.
-	ports      = 2
-	tabletPort = 1
+	// With the tablet, there is one socket.
+	tabletPorts = 2
+	tabletPort  = 1
 )
 
-// New makes a halted controller.
-func New(mem memory.Guest, clock devices.Clock) *Controller {
+func newController(name string, mem memory.Guest, clock devices.Clock, sockets int) *Controller {
 	const serialBusRelease, usb3 = 0x60, 0x30
-	c := &Controller{memory: mem, clock: clock}
+	c := &Controller{memory: mem, clock: clock, sockets: sockets}
 	c.function = pci.Function{
-		Name: "xhci", Pin: 1, MSI: true, Conventional: true,
+		Name: name, Pin: 1, MSI: true, Conventional: true,
 		ID:        pci.ID{Vendor: 0x1B36, Device: 0x000D, SubVendor: 0x1AF4, Subsystem: 0x1100, Class: 0x0C_03_30, Revision: 1},
 		Registers: []pci.Register{{Offset: serialBusRelease, Value: []byte{usb3}}},
 	}
 	c.function.BARs[0] = pci.BAR{Size: barSize, Wide: true, Handler: registers{c}}
+	return c
+}
+
+// New makes a halted controller with the tablet.
+func New(mem memory.Guest, clock devices.Clock) *Controller {
+	c := newController("xhci", mem, clock, tabletPorts/2)
 	c.timer = clock.NewTimer(func() {
 		c.lock()
 		defer c.unlock()
@@ -62,8 +71,8 @@ func New(mem memory.Guest, clock devices.Clock) *Controller {
 	return c
 }
 
-// Name is "xhci".
-func (c *Controller) Name() string { return "xhci" }
+// Name is "xhci" or "xhci-passthrough".
+func (c *Controller) Name() string { return c.function.Name }
 
 // Function is the controller on its bus.
 func (c *Controller) Function() *pci.Function { return &c.function }
@@ -77,13 +86,25 @@ func (c *Controller) Reset() {
 
 func (c *Controller) reset() {
 	c.state = state{status: statusHalted}
-	c.ports[0] = portPower | portConnected | portConnectChanged | linkPolling<<portLinkShift | fullSpeed<<portSpeedShift
-	c.ports[1] = portPower | linkRxDetect<<portLinkShift
+	for i := range 2 * c.sockets {
+		c.ports[i] = portEmpty
+	}
+	if c.host != nil {
+		c.host.resetDevices()
+	} else {
+		c.ports[tabletPort-1] = portStatus(usbdev.Full)
+	}
 	c.driveINTx()
 }
 
-// Close stops the timer for good.
+// Close stops the timer for good, and cancels the transfers on the host.
 func (c *Controller) Close() error {
+	if c.host != nil {
+		c.lock()
+		defer c.unlock()
+		c.state = state{status: statusHalted}
+		c.host.review()
+	}
 	c.timer.Stop()
 	return nil
 }
@@ -101,7 +122,7 @@ func (c *Controller) fail() { c.status |= statusError }
 // polling is the slot by which a driver reads the tablet's reports; 0 if none does.
 func (c *Controller) polling() uint8 {
 	for i := range c.slots {
-		if e := c.slots[i].endpoint(reportEndpoint); c.started() && e.state == endpointRunning && e.rung {
+		if e := &c.slots[i].endpoints[reportEndpoint]; c.started() && e.state == endpointRunning && e.rung {
 			return uint8(i + 1)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"ringo/devices/devtest"
 	"ringo/devices/pci"
 	"ringo/devices/xhci"
+	"ringo/internal/usbdev"
 	"ringo/memory"
 )
 
@@ -46,6 +47,7 @@ type driver struct {
 	produced              map[uint64]int // TRBs, links included, by ring
 	consumed              int
 	beforeRead            func()
+	assigned              bool
 }
 
 // slowMemory calls a function, if there is one, before the controller reads.
@@ -61,9 +63,14 @@ func (m slowMemory) ReadAt(p []byte, a memory.GPA) error {
 	return m.Memory.ReadAt(p, a)
 }
 
-func newDriver(t testing.TB, mem *devtest.Memory) *driver {
+// newDriver has the tablet, or else the devices of an assignment.
+func newDriver(t testing.TB, mem *devtest.Memory, a usbdev.Assignment) *driver {
 	d := &driver{t: t, memory: mem, clock: clocktest.NewFake(time.Time{}), produced: map[uint64]int{}}
-	d.Controller = xhci.New(slowMemory{mem, &d.beforeRead}, d.clock)
+	if d.assigned = a != nil; d.assigned {
+		d.Controller = xhci.NewPassthrough(mem, d.clock, a, t.Logf)
+	} else {
+		d.Controller = xhci.New(slowMemory{mem, &d.beforeRead}, d.clock)
+	}
 	d.root = pci.New(pci.Config{MMIO: devices.NewMMIOBus(), INTx: [4]devices.Line{1: &d.line}, Low: pci.Window{Start: 1 << 31, Size: 1 << 20}})
 	require.NoError(t, d.root.Add(1, d.Function()))
 	require.NoError(t, d.root.Start())
@@ -102,6 +109,9 @@ func (d *driver) push(ring uint64, kind uint32, t trb) {
 
 // take handles the interrupt, if there is one.
 func (d *driver) take() (all []trb) {
+	if d.assigned {
+		d.settle()
+	}
 	if !d.line.Level() {
 		return nil
 	}
@@ -144,7 +154,12 @@ func (d *driver) request(kind, request uint8, value uint16, n int) ([]byte, trb)
 
 // enumerate starts the controller and configures the tablet.
 func enumerate(t testing.TB) *driver {
-	d := newDriver(t, devtest.NewMemory(64<<10))
+	return newDriver(t, devtest.NewMemory(64<<10), nil).enumerate()
+}
+
+// enumerate does that for a full-speed device at port 1.
+func (d *driver) enumerate() *driver {
+	t := d.t
 	d.set(d.op, 2)
 	d.put(table, events, 0, 16)
 	d.put(contextArray+8, output)
@@ -213,7 +228,7 @@ func TestReports(t *testing.T) {
 	}
 	require.Empty(t, d.take(), "the VM's time stands still")
 
-	other := newDriver(t, d.memory)
+	other := newDriver(t, d.memory, nil)
 	other.produced, other.consumed = d.produced, d.consumed
 	devtest.RoundTrip(t, d, other)
 	devtest.Golden(t, "testdata/xhci.state", d, other)

@@ -19,6 +19,8 @@ const (
 	// ReadyTime is how long a unit may be busy or becoming ready when it is probed.
 	ReadyTime = 20 * time.Second
 	readyPoll = 100 * time.Millisecond
+	// spinUpTime is ReadyTime for a USB disk, which may have got its power only now.
+	spinUpTime = 100 * time.Second
 	// probeTries bounds the repetitions of a command: unit attentions queue up.
 	probeTries = 8
 )
@@ -39,6 +41,8 @@ type Executor func(cdb CDB, data []byte) error
 type Unit struct {
 	block.Info
 	FUA bool
+	// Removable says that its medium can be changed.
+	Removable bool
 	// UnmappedZero says that unmapped sectors read as zeros.
 	UnmappedZero bool
 	// The most sectors of a READ or WRITE, an UNMAP and a WRITE SAME; 0 if it names no limit.
@@ -98,23 +102,46 @@ func Probe(execute Executor) (u Unit, err error) {
 
 // ProbeBasic is Probe with only the commands and lengths that common operating systems send to
 // USB devices, many of which hang on others. It reads no vital product data.
+//
+// Without the caching page, a stick or a card counts as write-through, as in Linux. A fixed disk is
+// flushed if it accepts that, since many enclosures hide the cache of their drive.
 func ProbeBasic(execute Executor) (u Unit, err error) {
-	p := newProber(execute)
+	p := &prober{execute, time.Now().Add(spinUpTime)}
 	if err := p.identify(&u); err != nil {
 		return u, err
 	}
-	large, err := p.capacity10(&u)
-	if large {
-		_, err = p.capacity16(&u)
-	}
-	if err != nil {
+	if err := p.basicCapacity(&u); err != nil {
 		return u, err
 	}
-	if reported := p.modes(&u, modeAll, 192); !reported {
+	switch reported := p.modes(&u, modeAll, 192); {
+	case reported:
+	case u.Removable:
+		u.Cache = false
+	default:
 		_, err := p.ask(CDB{opSynchronizeCache}, 0)
 		u.Cache = err == nil
 	}
 	return u, nil
+}
+
+// ProbeCapacity is the part of ProbeBasic that waits for the unit and reads its size.
+func ProbeCapacity(execute Executor) (u Unit, err error) {
+	p := &prober{execute, time.Now().Add(spinUpTime)}
+	if err = p.awaitReady(); err == nil {
+		err = p.basicCapacity(&u)
+	}
+	return u, err
+}
+
+// IsOptional reports whether ProbeBasic succeeds although the command fails.
+func (c *CDB) IsOptional() bool { return c[0] == opModeSense6 || c[0] == opSynchronizeCache }
+
+func (p *prober) basicCapacity(u *Unit) error {
+	large, err := p.capacity10(u)
+	if large {
+		_, err = p.capacity16(u)
+	}
+	return err
 }
 
 // identify reads the standard INQUIRY data, and waits until the unit is ready.
@@ -127,8 +154,14 @@ func (p *prober) identify(u *Unit) error {
 	if b[0] != 0 { // connected, and a direct-access block device
 		return fmt.Errorf("%w: SCSI device type %#02x", ErrNotDisk, b[0])
 	}
+	u.Removable = b[1]&(1<<7) != 0
 	u.Model = strings.Join(strings.Fields(text(b[8:32])), " ")
-	_, err = p.ask(CDB{opTestUnitReady}, 0)
+	return p.awaitReady()
+}
+
+// awaitReady starts a unit that is stopped.
+func (p *prober) awaitReady() error {
+	_, err := p.ask(CDB{opTestUnitReady}, 0)
 	if errors.Is(err, ErrStopped) {
 		if _, err = p.ask(StartUnit(), 0); err == nil {
 			_, err = p.ask(CDB{opTestUnitReady}, 0)

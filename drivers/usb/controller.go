@@ -1,25 +1,31 @@
 package usb
 
 import (
+	"context"
 	"errors"
 	"time"
+
+	"ringo/internal/usbdev"
 )
 
 // ErrGone says that a device is not there any more, or its controller.
-var ErrGone = errors.New("the device was unplugged")
+var ErrGone = usbdev.ErrGone
 
 // ErrStall is how a device refuses a request.
-var ErrStall = errors.New("the device refuses")
+var ErrStall = usbdev.ErrStall
+
+// ErrReset is how a driver asks for a port reset and a new enumeration. It does not count as a failure.
+var ErrReset = errors.New("its port is reset")
 
 // Speed is how fast a device is, as xHCI counts.
-type Speed uint8
+type Speed = usbdev.Speed
 
 // Speeds.
 const (
-	Full  Speed = 1 // 12 Mbit/s
-	Low   Speed = 2 // 1.5 Mbit/s
-	High  Speed = 3 // 480 Mbit/s
-	Super Speed = 4 // 5 Gbit/s and more
+	Full  = usbdev.Full
+	Low   = usbdev.Low
+	High  = usbdev.High
+	Super = usbdev.Super
 )
 
 // Ports are the sockets of a hub, or of the controller itself. They count from 1. Wait is for
@@ -65,11 +71,23 @@ type Link interface {
 	Listen(e Endpoint) (Pipe, error)
 	// OpenBulk opens a pair of bulk endpoints. A device has one at most, and then no Pipe.
 	OpenBulk(in, out Endpoint) (Bulk, error)
+	// Raw gives access to all endpoints. It is called once, in place of Listen and OpenBulk.
+	Raw() Raw
 	// BecomeHub says that the device is one, with how many ports, and how long its
 	// translator thinks, as its descriptor has it.
 	BecomeHub(ports, think int) error
 	// Close forgets the device, after whatever hangs behind it.
 	Close()
+}
+
+// Raw carries the transfers of a guest's driver. All calls must have returned before the Link is closed.
+type Raw interface {
+	// Control and Transfer are those of usbdev.Device. An endpoint that is not enabled stalls.
+	Control(ctx context.Context, r Request, data []byte) (int, error)
+	Transfer(ctx context.Context, endpoint uint8, data []byte) (int, error)
+	// Reconfigure replaces sanitized endpoints in the controller, and sends the request that does so in
+	// the device. It cancels their transfers. After an error the old ones stay. Calls must not overlap.
+	Reconfigure(ctx context.Context, drop, add []Endpoint, r Request) error
 }
 
 // Pipe gives what an interrupt endpoint sends.

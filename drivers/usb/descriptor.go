@@ -47,11 +47,42 @@ type Endpoint struct {
 	MaxBurst   uint8 // at SuperSpeed: packets in a burst, less one
 }
 
+// Transfer types, in an endpoint's attributes.
+const (
+	transferType        = 3 // Linux: USB_ENDPOINT_XFERTYPE_MASK
+	transferIsochronous = 1 // Linux: USB_ENDPOINT_XFER_ISOC
+	transferBulk        = 2 // Linux: USB_ENDPOINT_XFER_BULK
+	transferInterrupt   = 3 // Linux: USB_ENDPOINT_XFER_INT
+)
+
+// IsInterrupt reports whether that is its transfer type.
+func (e Endpoint) IsInterrupt() bool { return e.Attributes&transferType == transferInterrupt }
+
+// IsIsochronous reports whether that is its transfer type.
+func (e Endpoint) IsIsochronous() bool { return e.Attributes&transferType == transferIsochronous }
+
+// Sanitized returns a bulk or interrupt endpoint within the limits of a speed, and false for any other.
+// Some low-speed devices have bulk endpoints, which USB forbids; they work as interrupt endpoints.
+func (e Endpoint) Sanitized(speed Speed) (Endpoint, bool) {
+	ok := e.Address&0xf != 0 && e.PacketSize() > 0 && e.Attributes&transferType >= transferBulk
+	limit := 1024
+	switch speed {
+	case Low:
+		limit, e.Attributes = 8, transferInterrupt
+	case Full:
+		limit = 64
+	}
+	if speed < Super {
+		e.MaxBurst = 0
+	}
+	e.Address, e.MaxPacket = e.Address&(ToHost|0xf), uint16(min(e.PacketSize(), limit))
+	return e, ok
+}
+
 // Listening finds the interrupt endpoint that sends.
 func (i *Interface) Listening() (Endpoint, bool) {
-	const kind, interrupt = 3, 3
 	for _, e := range i.Endpoints {
-		if e.Address&ToHost != 0 && e.Address&0xf != 0 && e.Attributes&kind == interrupt && e.PacketSize() > 0 {
+		if e.Address&ToHost != 0 && e.Address&0xf != 0 && e.IsInterrupt() && e.PacketSize() > 0 {
 			return e, true
 		}
 	}
@@ -60,10 +91,9 @@ func (i *Interface) Listening() (Endpoint, bool) {
 
 // BulkPair finds the first bulk endpoint of each direction.
 func (i *Interface) BulkPair() (in, out Endpoint, ok bool) {
-	const kind, bulk = 3, 2
 	for _, e := range slices.Backward(i.Endpoints) {
 		switch {
-		case e.Address&0xf == 0 || e.Attributes&kind != bulk || e.PacketSize() == 0:
+		case e.Address&0xf == 0 || e.Attributes&transferType != transferBulk || e.PacketSize() == 0:
 		case e.Address&ToHost != 0:
 			in = e
 		default:
@@ -74,7 +104,7 @@ func (i *Interface) BulkPair() (in, out Endpoint, ok bool) {
 }
 
 // PacketSize is how long a packet can be; the bits above say how many follow each other.
-func (e *Endpoint) PacketSize() int { return int(e.MaxPacket & 0x7ff) }
+func (e Endpoint) PacketSize() int { return int(e.MaxPacket & 0x7ff) }
 
 // identity is what a device's first descriptor says.
 type identity struct {

@@ -19,6 +19,8 @@ type Device struct {
 	Unplugged <-chan struct{}
 	// Ready tells that its driver has started it. That counts for Host.Settled.
 	Ready func()
+	// Revoked, unless nil, is closed when its driver is to give it up, by returning ErrReset.
+	Revoked <-chan struct{}
 
 	speed               Speed
 	class, name, serial uint8
@@ -43,7 +45,7 @@ func identify(l Link, where string, speed Speed) (*Device, error) {
 		return nil, err
 	}
 	d := &Device{Link: l, Where: where, Vendor: id.vendor, Product: id.product, speed: speed, class: id.class, name: id.name, serial: id.serial}
-	d.configuration, d.Interfaces, err = configuration(l)
+	d.configuration, d.Interfaces, err = configuration(l, 0)
 	return d, err
 }
 
@@ -69,15 +71,35 @@ func packetSize(l Link, speed Speed) (int, error) {
 	return 0, fmt.Errorf("its endpoint 0 has packets of %d bytes, which its speed does not allow", size)
 }
 
-// configuration reads the first one.
-func configuration(l Link) (number uint8, all []Interface, err error) {
-	b, err := read(l, descriptor(kindConfiguration, 0, 0), configurationLength)
+// Speed is that of its link.
+func (d *Device) Speed() Speed { return d.speed }
+
+// Configuration returns the interfaces of the configuration with a number, and none for 0.
+func (d *Device) Configuration(number uint8) ([]Interface, error) {
+	const maxConfigurations = 8
+	switch number {
+	case d.configuration:
+		return d.Interfaces, nil
+	case 0:
+		return nil, nil
+	}
+	for index := uint8(1); index < maxConfigurations; index++ {
+		if n, all, err := configuration(d, index); err != nil || n == number {
+			return all, err
+		}
+	}
+	return nil, ErrStall
+}
+
+// configuration reads the one with an index.
+func configuration(l Link, index uint8) (number uint8, all []Interface, err error) {
+	b, err := read(l, descriptor(kindConfiguration, index, 0), configurationLength)
 	if err != nil {
 		return 0, nil, err
 	}
 	if len(b) == configurationLength {
 		length := int(binary.LittleEndian.Uint16(b[2:]))
-		if b, err = read(l, descriptor(kindConfiguration, 0, 0), min(max(length, configurationLength), maxConfiguration)); err != nil {
+		if b, err = read(l, descriptor(kindConfiguration, index, 0), min(max(length, configurationLength), maxConfiguration)); err != nil {
 			return 0, nil, err
 		}
 	}

@@ -32,7 +32,7 @@ const (
 	restTime = 20 * time.Millisecond
 	// againTime is before a device is tried again; its hub tells meanwhile if it was pulled.
 	againTime = 500 * time.Millisecond
-	maxTries  = 3
+	maxTries  = 4
 	// provenTime is how long a device works that may be tried as often as a new one.
 	provenTime = time.Minute
 	// maxDepth is how many hubs USB allows behind each other.
@@ -120,7 +120,7 @@ func (h *hub) use(port int, gone <-chan struct{}, ready func()) {
 	defer ready()
 	where := h.where + strconv.Itoa(port)
 	var err error
-	for try, wait := 0, settleTime; try < maxTries; try, wait = try+1, againTime {
+	for try, wait := 0, settleTime; try < maxTries; try++ {
 		if !still(gone, wait) {
 			return
 		}
@@ -128,7 +128,10 @@ func (h *hub) use(port int, gone <-chan struct{}, ready func()) {
 		if err = Guard(func() error { return h.try(port, where, gone, ready) }); isUnfit(err) {
 			break
 		}
-		if time.Since(start) > provenTime {
+		switch wait = againTime; {
+		case errors.Is(err, ErrReset):
+			try, wait = -1, settleTime
+		case time.Since(start) > provenTime:
 			try = -1
 		}
 	}

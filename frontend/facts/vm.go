@@ -212,6 +212,9 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	for i, p := range d.PCI {
 		w.value(fmt.Sprint("pci ", i), assignedPCI(p))
 	}
+	for i, u := range d.USB {
+		w.value(fmt.Sprint("usb ", i), bundle.AssignedUSB(u).String())
+	}
 }
 
 // guest describes what the guest agent reports.

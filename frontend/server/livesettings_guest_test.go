@@ -40,6 +40,7 @@ func newTunedVM(t *testing.T, i *servertest.Installation) *tunedVM {
 		if h.DialSAN = new(memnet.Network).Dial; customize != nil {
 			customize(h)
 		}
+		h.USB = threeUSBDevices()
 		h.Memory, h.HV.TimerCost, p.backend = 200<<20, time.Millisecond, h.HV.Backend.(*hvtest.Fake)
 	}
 	p.pluggedVM = pluggedVM{i.Add("a"), t}

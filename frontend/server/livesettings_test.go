@@ -53,6 +53,7 @@ var liveSettings = []liveSetting{
 	{name: "nics", effect: (*tunedVM).cards, values: []string{
 		"", "nics: [{network: lan}]", "nics: [{network: lan}, {network: lan, model: e1000e, vlan: 7, rate: 1M}]", "nics: [{network: lan}]",
 	}},
+	{name: "usb", effect: (*tunedVM).usbDevices, values: []string{"", "usb: [{id: '0403:6001'}]", "usb: [{id: '0403:6001'}, {port: '00:14.0/2'}]", "usb: [{port: '00:14.0/2'}]"}},
 	{name: "NIC modes", effect: (*tunedVM).forwarded, values: nicsWith(
 		"", ", vlan: 7", ", trunk: 5-9", ", extra-macs: any", ", promiscuous: true", ", disconnected: true", ", isolated: true", ", rate: 64K", ", addresses: 192.0.2.7",
 	)},
@@ -93,7 +94,7 @@ var restartSettings = []string{
 	"kernel: volume:main/one\ninitrd: talk\ncmdline: quiet", "modules: [{file: talk}]\nboot-protocol: multiboot",
 	"console: {scrollback: 8K, device: virtio}", "clock: local\nclock-offset: 1h", "clock-pause: stand-still",
 	"cloud-init: {hostname: a}\ncloud-init-slot: 9", "unattend: <unattend/>", "agent: true", "vsock: true", "debug-exit: true",
-	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]", "usb: [{id: '0403:6001', port: '00:14.0/1'}]",
+	"cpuid: {baseline: host, hide: [pni]}", "pci: [{device: card, reset: none, trusted: true}]",
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",
 	"disks: [{san: east/1, multi-writer: true}]", "disks: [{backup: offsite/a/20260101T020000Z/0, size: 1M}]",

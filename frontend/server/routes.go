@@ -65,7 +65,7 @@ func (s *Server) newRoutes() *routes {
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 	}, r)
-	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, replicaRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute,

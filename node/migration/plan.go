@@ -53,9 +53,11 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 		p.latest = p.now // the cluster tells the destination
 	}
 	state := v.Machine().State()
-	switch pci := slices.Concat(p.now.PCI, p.latest.PCI); {
+	switch pci, usb := slices.Concat(p.now.PCI, p.latest.PCI), slices.Concat(p.now.USB, p.latest.USB); {
 	case len(pci) > 0:
 		return nil, migrate.PrecheckError{fmt.Sprintf("it has the PCI device %s of this machine, and %v", pci[0].Device, vm.ErrAssigned)}
+	case len(usb) > 0:
+		return nil, migrate.PrecheckError{fmt.Sprintf("it has the USB device %v of this machine, and %v", usb[0], vm.ErrAssignedUSB)}
 	case state == hv.StateCrashed && !v.IsHA():
 		return nil, migrate.PrecheckError{"it has crashed; stop it first"}
 	case v.IsHA() && len(o.Pools)+len(o.Networks) > 0:

@@ -56,12 +56,13 @@ func (m *Manager) Check(vmName, name string, disksOnly bool) error {
 	return m.checkFree(vmName, name)
 }
 
-// checkMemory refuses a snapshot with memory of a VM whose state is partly in PCI devices.
+// checkMemory refuses a snapshot with memory of a VM whose state is partly in the node's devices.
 func checkMemory(v *vm.VM, disksOnly bool) error {
-	if disksOnly || len(v.Definition().PCI) == 0 || !vm.IsOn(v.Machine().State()) {
+	err := vm.CheckSavable(v.Definition())
+	if disksOnly || err == nil || !vm.IsOn(v.Machine().State()) {
 		return nil
 	}
-	return fmt.Errorf("VM %s: a snapshot with memory: %w; take one of the disks only", v.Name(), vm.ErrAssigned)
+	return fmt.Errorf("VM %s: a snapshot with memory: %w; take one of the disks only", v.Name(), err)
 }
 
 // checkFree refuses the name of a snapshot that exists.

@@ -26,6 +26,9 @@ func (c *Clone) plan() error {
 	if c.options.Linked && !d.Template {
 		return errcode.Conflict.New("VM "+d.Name+" is no template, and only those have linked clones", "convert it to a template, or make a full clone")
 	}
+	if len(d.USB) > 0 {
+		return d.Problem("usb", bundle.ErrValue, "the USB device %v cannot be copied; VM %s can be cloned without it", d.USB[0], d.Name)
+	}
 	if len(d.PCI) > 0 {
 		return d.Problem("pci", bundle.ErrValue, "%s is a PCI device of the machine, which cannot be copied; VM %s can be cloned without it", d.PCI[0].Device, d.Name)
 	}

@@ -349,6 +349,9 @@ func (e *Export) noteOmitted(v *vm.VM) {
 			e.omit("the medium %s of CD drive %d", medium, i)
 		}
 	}
+	for _, a := range e.VM.USB {
+		e.omit("whatever the USB device %v stores", a)
+	}
 	for _, a := range e.VM.PCI {
 		e.omit("whatever the PCI device %s stores", a.Device)
 	}

@@ -56,9 +56,9 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 // CheckHibernate finds what would make Hibernate fail at once.
 func (m *Manager) CheckHibernate(v *vm.VM) error {
 	d := v.Definition()
-	switch {
-	case len(d.PCI) > 0:
-		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, vm.ErrAssigned)
+	switch err := vm.CheckSavable(d); {
+	case err != nil:
+		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, err)
 	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):

@@ -44,6 +44,9 @@ func (m *Manager) CheckTemplate(d *bundle.VM) error {
 	if i := slices.IndexFunc(d.Disks, func(k bundle.Disk) bool { return k.SAN+k.Device != "" }); i >= 0 {
 		return errcode.Conflict.New(fmt.Sprintf("disk %d of VM %s is %s, which cannot be cloned", i, d.Name, d.Disks[i].Source()), "move the disk to a volume, or remove it")
 	}
+	if len(d.USB) > 0 {
+		return errcode.Conflict.New("VM "+d.Name+" has the USB device "+d.USB[0].String()+", which cannot be cloned", "remove it")
+	}
 	if len(d.PCI) > 0 {
 		return errcode.Conflict.New("VM "+d.Name+" has the PCI device "+d.PCI[0].Device+", which cannot be cloned", "remove it")
 	}

@@ -16,6 +16,7 @@ import (
 	hw "ringo/machine"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
+	"ringo/node/hostusb"
 	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/node/storage"
@@ -26,13 +27,14 @@ import (
 	"ringo/storage/relocate"
 )
 
-// Backends are the disks, switch ports and PCI devices behind a VM's devices.
+// Backends are the disks, switch ports and PCI and USB devices behind a VM's devices.
 type Backends struct {
 	vm       *VM
 	env      *Env
 	owner    san.Owner
 	volumes  clusterVolumes
 	lastHeld atomic.Pointer[heldRequest]
+	usb      atomic.Pointer[hostusb.Assignment] // the last one; it may be closed
 
 	mu       sync.Mutex      // guards the fields below, which describe the last start
 	disks    []*block.Handle // in the order of the definition
@@ -56,8 +58,8 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}()
 	l := s.vm.state()
 	arriving := l.job == incoming
-	if arriving && len(v.PCI) > 0 {
-		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", ErrAssigned)
+	if err := CheckSavable(v); arriving && err != nil {
+		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", err)
 	}
 	var disks []*block.Handle
 	limiters := map[int]*qos.Limiter{}
@@ -102,6 +104,9 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}
 	if c.PCI, err = s.vm.manager.claimPCI(v); err != nil {
 		return c, err
+	}
+	if len(v.USB) > 0 {
+		c.USB = s.openUSB()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -63,6 +63,9 @@ func overheadOf(d *bundle.VM) uint64 {
 		disks++
 	}
 	n := c.HostMemory(disks, len(d.NICs)) + unattend.HeapBytes(d.Unattend)
+	if len(d.USB) > 0 {
+		n += hw.AssignedUSBMemory
+	}
 	if d.Agent {
 		n += guestagent.HeapBytes
 	}

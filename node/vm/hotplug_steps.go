@@ -30,6 +30,9 @@ func stepsTo(last, next *instance) (all []step) {
 	if s, ok := cpuStep(last, next); ok {
 		all = append(all, s)
 	}
+	if s, ok := usbStep(last, next); ok {
+		all = append(all, s)
+	}
 	if last.def.Machine != next.def.Machine || last.def.OS != next.def.OS { // defaults of devices depend on these
 		return all
 	}
@@ -192,7 +195,7 @@ func withDevice(definition []byte, next *instance, c device, at int) ([]byte, er
 	return withSlot(text, c, at)
 }
 
-// SameDevices reports whether two definitions have the same disks, NICs and vCPUs.
+// SameDevices reports whether two definitions have the same disks, NICs, USB devices and vCPUs.
 func SameDevices(a, b *bundle.VM) bool {
-	return a.VCPUs == b.VCPUs && slices.EqualFunc(devicesOf(a), devicesOf(b), func(x, y device) bool { return x.slot == y.slot && x.id == y.id })
+	return a.VCPUs == b.VCPUs && slices.Equal(a.USB, b.USB) && slices.EqualFunc(devicesOf(a), devicesOf(b), func(x, y device) bool { return x.slot == y.slot && x.id == y.id })
 }

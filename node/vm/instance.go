@@ -12,6 +12,7 @@ import (
 	"ringo/devices/virtio/serial"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/internal/usbdev"
 	hw "ringo/machine"
 	"ringo/memory/budget"
 	"ringo/node/log"
@@ -50,6 +51,7 @@ type machine interface {
 	SetCPUs(hv.CPUs) error
 	PlugDisk(at int, d hw.Disk) error
 	PlugNIC(at int, n hw.NIC) error
+	PlugUSB(usbdev.Assignment) error
 	RequestEjects(slots []int) (ejected []int, err error)
 	Unplug(slot int) error
 	Agent() *serial.Port
@@ -192,6 +194,7 @@ func (v *VM) redefine(next *instance) {
 		v.applyNext()
 		v.nvram.followDisks(last)
 		v.drives.applyMedia()
+		v.backends.selectUSB()
 		v.applyNodeKeys()
 		v.applyTuning()
 		v.memory.applySize()

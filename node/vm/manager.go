@@ -16,6 +16,7 @@ import (
 	"ringo/internal/wait"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
+	"ringo/node/hostusb"
 	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/node/overcommit"
@@ -37,6 +38,7 @@ type Env struct {
 	Networks   *network.Manager
 	Config     *store.Config
 	PCI        passthrough.Host
+	USB        *hostusb.Manager
 	// StoreEject is Editor.StoreEject.
 	StoreEject func(v *VM, drive int) error
 	// Life is canceled by EndLife when the node begins to power off.

@@ -60,6 +60,7 @@ pools:
 	long = append(long, hotPlugs(node, disks)...)
 	long = append(long, bootsOnce(node, disks)...)
 	long = append(long, passthroughs(disks)...)
+	long = append(long, usbPassthroughs()...)
 	long = append(long, sriovCases(disks)...)
 	long = append(long, nodesPowerButton(files, disks), secureBoot2023(node, disks), nodeTPM(node, disks))
 	if tier.Soak() { // each node proves itself for a minute

@@ -87,15 +87,6 @@ networks:
   - {name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}
   - {name: far, uplinks: [eth1]}
 `
-	ofPack := func(part func(*driverpack.Pack) *driverpack.File) qt.Source {
-		return qt.Source{Build: "ringo.drivers", Make: func(data []byte) ([]byte, error) {
-			pack, err := driverpack.Parse(data)
-			if err != nil {
-				return nil, err
-			}
-			return io.ReadAll(io.NewSectionReader(part(pack), 0, part(pack).Size()))
-		}}
-	}
 	files, initrd := nodeFiles(), ofPack((*driverpack.Pack).Initramfs)
 	initrd.Then = new(files["initramfs"])
 	files["vf-kernel"], files["vf-initrd"] = ofPack((*driverpack.Pack).Kernel), initrd
@@ -109,6 +100,17 @@ networks:
 		},
 		Forbid: []string{"was not given"},
 	}
+}
+
+// ofPack is a file of the driver pack.
+func ofPack(part func(*driverpack.Pack) *driverpack.File) qt.Source {
+	return qt.Source{Build: "ringo.drivers", Make: func(data []byte) ([]byte, error) {
+		pack, err := driverpack.Parse(data)
+		if err != nil {
+			return nil, err
+		}
+		return io.ReadAll(io.NewSectionReader(part(pack), 0, part(pack).Size()))
+	}}
 }
 
 func useNICVF(ctx context.Context, nodes []*qt.Managed) error {

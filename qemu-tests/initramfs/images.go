@@ -33,6 +33,7 @@ func Images() []Image {
 		{"bond", "is the other end of a node's bonds", bondFiles},
 		{"switch", "is a bridge with VLANs, and an iSCSI target", switchFiles},
 		{"agent", "the test program with Debian's qemu-guest-agent", agentFiles},
+		{"usb", "the test program with the USB drivers of the driver pack's kernel", usbFiles},
 		{"bench", "prints the time of its first instruction", benchFiles},
 	}
 }

@@ -92,3 +92,6 @@ func NFSServer() []string {
 
 // NFSClient are those for a client of it.
 func NFSClient() []string { return []string{"virtio_net", "nfsv4"} }
+
+// USB are those for USB disks and serial adapters.
+func USB() []string { return []string{"xhci-pci", "sd_mod", "usb-storage", "ftdi_sio"} }

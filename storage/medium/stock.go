@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ringo/storage/block"
 	"ringo/storage/iso9660"
@@ -62,9 +63,19 @@ func SetBundle(d block.Disk, bundle []byte) error {
 // comparedBytes bounds what HasOtherBundle reads. It is the room for the bundle of an installed node.
 const comparedBytes = 2 << 20
 
+var bundlePaths = []string{"BOOT/BUNDLE", "BOOT/RINGO.BUN"} // the second is ringo.bundle
+
+// HasBundle reports whether the disk has a file for one.
+func (m *Medium) HasBundle() bool {
+	return slices.ContainsFunc(bundlePaths, func(path string) bool {
+		_, _, err := iso9660.Find(m.disk, path)
+		return err == nil
+	})
+}
+
 // HasOtherBundle reports whether the disk's boot loader passes a bundle that differs from this one.
 func (m *Medium) HasOtherBundle(bundle []byte) (bool, error) {
-	for _, path := range []string{"BOOT/BUNDLE", "BOOT/RINGO.BUN"} { // the second is ringo.bundle
+	for _, path := range bundlePaths {
 		at, size, err := iso9660.Find(m.disk, path)
 		if errors.Is(err, iso9660.ErrAbsent) {
 			continue

@@ -137,7 +137,7 @@ var drivers = []area{
 		packages: "drivers/scsi drivers/pvscsi drivers/virtio/scsi",
 		headers:  "include/scsi/scsi*.h drivers/scsi/vmw_pvscsi.h include/uapi/linux/virtio_scsi.h",
 	},
-	{packages: "drivers/usb drivers/usb/storage", headers: "include/uapi/linux/usb/ch9.h include/uapi/linux/usb/ch11.h include/linux/usb/storage.h"},
+	{packages: "drivers/usb drivers/usb/registry drivers/usb/storage", headers: "include/uapi/linux/usb/ch9.h include/uapi/linux/usb/ch11.h include/linux/usb/storage.h"},
 }
 
 func TestDrivers(t *testing.T) {

@@ -1,2 +1,2 @@
-// Package nodecmd has ringoctl node, pci, driver, task, events and top.
+// Package nodecmd has ringoctl node, pci, usb, driver, task, events and top.
 package nodecmd

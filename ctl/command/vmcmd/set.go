@@ -29,6 +29,7 @@ var setLists = []struct{ key, word, add, remove string }{
 	{"nics", "nic", "NETWORK, or with more keys such as lan,vlan=5", "its number from 0, its MAC address or its network"},
 	{"cdroms", "cdrom", "POOL/NAME, share:SHARE/PATH, or none for an empty drive", "its number from 0, or POOL/NAME"},
 	{"pci", "pci", "a name of node.pci, or with more keys such as gpu,reset=none", "its number from 0, or its name"},
+	{"usb", "usb", "an ID of usb list such as 0403:6001, or a port such as 0000:00:14.0/3", "its number from 0, its ID or its port"},
 	{"tags", "tag", "a word", "a word"},
 }
 
@@ -141,7 +142,10 @@ func addition(list, value string) v1.Edit {
 	for part := range strings.SplitSeq(value, ",") {
 		k, v, named := strings.Cut(part, "=")
 		if !named {
-			k, v = cmp.Or(map[string]string{"nics": "network", "pci": "device"}[list], "volume"), part
+			k, v = cmp.Or(map[string]string{"nics": "network", "pci": "device", "usb": "id"}[list], "volume"), part
+			if list == "usb" && strings.Contains(part, "/") {
+				k = "port"
+			}
 		}
 		if _, err := strconv.ParseUint(v, 10, 32); err != nil && v != "true" && v != "false" {
 			v = strconv.Quote(v)

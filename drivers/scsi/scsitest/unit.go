@@ -37,6 +37,7 @@ type Unit struct {
 	Protected  bool
 	NoCaching  bool // it has no caching mode page
 	NoMedium   bool
+	Removable  bool
 	Stopped    bool            // until START STOP UNIT
 	ReadyAt    time.Time       // it is becoming ready until then
 	Rejects    []byte          // operation codes that it does not implement
@@ -223,7 +224,11 @@ func (u *Unit) modeSense(cdb []byte) Reply {
 func (u *Unit) inquiry(cdb []byte) Reply {
 	allocation := int(binary.BigEndian.Uint16(cdb[3:]))
 	if cdb[1]&1 == 0 {
-		return data(append([]byte{u.Type, 2: 6, 3: 2, 4: 31, 7: 0}, "FAKE    DISK            1.0 "...), allocation)
+		rmb := byte(0)
+		if u.Removable {
+			rmb = 0x80
+		}
+		return data(append([]byte{u.Type, rmb, 2: 6, 3: 2, 4: 31, 7: 0}, "FAKE    DISK            1.0 "...), allocation)
 	}
 	u.VPDs++
 	var page []byte

@@ -42,22 +42,33 @@ type Keyboard struct {
 	dark   bool // it has no lamps
 }
 
+// find returns the interface of a keyboard, with its endpoint.
+func find(d *usb.Device) (number uint8, e usb.Endpoint, ok bool) {
+	for _, f := range d.Interfaces {
+		if f.Class == classHID && f.Subclass == subclassBoot && f.Protocol == protocolKeys && f.Alternate == 0 {
+			if e, ok = f.Listening(); ok {
+				return f.Number, e, true
+			}
+		}
+	}
+	return 0, e, false
+}
+
+// Match reports whether Open takes a device.
+func Match(d *usb.Device) bool {
+	_, _, ok := find(d)
+	return ok
+}
+
 // Open finds and starts the keyboard of a device. Others give ErrNone, and are not touched.
 func Open(d *usb.Device) (*Keyboard, error) {
-	for i := range d.Interfaces {
-		f := &d.Interfaces[i]
-		if f.Class != classHID || f.Subclass != subclassBoot || f.Protocol != protocolKeys || f.Alternate != 0 {
-			continue
-		}
-		e, ok := f.Listening()
-		if !ok {
-			continue
-		}
-		k := &Keyboard{device: d, number: f.Number}
-		k.board.Locks.Num = true
-		return k, k.start(e)
+	number, e, ok := find(d)
+	if !ok {
+		return nil, ErrNone
 	}
-	return nil, ErrNone
+	k := &Keyboard{device: d, number: number}
+	k.board.Locks.Num = true
+	return k, k.start(e)
 }
 
 func (k *Keyboard) start(e usb.Endpoint) (err error) {

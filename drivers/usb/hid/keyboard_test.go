@@ -18,6 +18,8 @@ type fake struct {
 	refuses  bool
 }
 
+func (f *fake) Raw() usb.Raw { return nil }
+
 func (f *fake) Control(r usb.Request, data []byte) (int, error) {
 	f.requests = append(f.requests, r)
 	if f.refuses && r.Type != 0 {

@@ -19,24 +19,28 @@ const (
 	maxTries  = 5
 	maxResets = 3
 	// busyTime is how long a command is repeated for a unit that is not ready.
-	busyTime  = time.Minute
+	busyTime  = 3 * time.Minute
 	busyDelay = 100 * time.Millisecond
 	// returnTime is how long a device may take to be enumerated again after a port reset.
-	returnTime = 15 * time.Second
+	returnTime = time.Minute
 )
 
 var (
 	errUnplugged = fmt.Errorf("%w: %w", block.ErrGone, usb.ErrGone)
-	errRemoved   = fmt.Errorf("%w: its medium was removed", block.ErrGone)
+	// ErrRevoked ends Set.Drive, and fails the disks, when usb.Device.Revoked is closed.
+	ErrRevoked = fmt.Errorf("%w: a VM has the device; %w", block.ErrGone, usb.ErrReset)
+	errRemoved = fmt.Errorf("%w: its medium was removed", block.ErrGone)
 )
 
-// device is a mass storage device for as long as it stays plugged in. Its worker executes the
+// device is a mass storage device for as long as it stays plugged in and with the host. Its worker executes the
 // requests of all its disks.
 type device struct {
 	port      string
 	serial    string
 	unplugged <-chan struct{}
-	disks     []*Disk
+	revoked   <-chan struct{}
+	fatal     map[probeCommand]bool
+	disks     []*Disk    // set once, under the lock of the Set
 	transport *transport // the worker's; nil during a port reset
 
 	returned chan *transport // after a port reset
@@ -51,9 +55,9 @@ type device struct {
 	dead     error
 }
 
-func newDevice(t *transport) *device {
+func newDevice(u *usb.Device) *device {
 	d := &device{
-		port: t.device.Where, unplugged: t.device.Unplugged, transport: t,
+		port: u.Where, unplugged: u.Unplugged, revoked: u.Revoked, fatal: map[probeCommand]bool{},
 		returned: make(chan *transport), work: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	d.finished.L = &d.mu
@@ -63,7 +67,6 @@ func newDevice(t *transport) *device {
 // run is the worker. It ends when the device is lost.
 func (d *device) run() {
 	defer close(d.ended)
-	d.transport.timeout = commandTimeout
 	for d.dead == nil { // only the worker writes it
 		if j, ok := d.take(); ok {
 			d.finish(j, d.perform(j))
@@ -71,6 +74,8 @@ func (d *device) run() {
 		}
 		select {
 		case <-d.work:
+		case <-d.revoked:
+			d.lose(ErrRevoked)
 		case <-d.unplugged:
 			d.lose(errUnplugged)
 		}
@@ -155,6 +160,9 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 			return block.ErrAborted
 		}
 		t, rest := d.transport, *data
+		if t.timeout = commandTimeout; c.Op == block.Flush {
+			t.timeout = flushTimeout
+		}
 		if c.Op == block.Write {
 			rest.gather(t.data(n))
 		}
@@ -168,16 +176,16 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 			return nil
 		case errors.Is(err, errTransport):
 			resets++
-			if d.recover(err, resets); resets == maxResets && d.dead == nil {
+			if d.recover(err); resets == maxResets && d.dead == nil {
 				return fmt.Errorf("%w: %w", block.ErrMedium, err)
 			}
-		case errors.Is(err, scsi.ErrNoMedium) || errors.Is(err, scsi.ErrMediumChanged) && k.used: // else left from its start
+		case k.removable && (errors.Is(err, scsi.ErrNoMedium) || errors.Is(err, scsi.ErrMediumChanged) && k.used): // else left from its start
 			k.removed = errRemoved
 		case errors.Is(err, scsi.ErrStopped) && tries < maxTries: // some enclosures spin their disk down
 			tries++
 			spinUp := scsi.StartUnit()
 			if _, err := t.execute(k.lun, &spinUp, false, 0); errors.Is(err, errTransport) {
-				d.recover(err, 1)
+				d.recover(err)
 			}
 		case errors.Is(err, diskio.ErrBusy) && time.Since(start) < busyTime:
 			time.Sleep(busyDelay)
@@ -189,18 +197,16 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 	}
 }
 
-// recover follows the nth transport error of a command: by a reset recovery, and by a port reset
-// if that fails or has not helped.
-func (d *device) recover(err error, n int) {
+// recover resets the port after a transport error. Like Linux, it does not try the class's reset
+// request first, which many devices mishandle.
+func (d *device) recover(err error) {
 	if errors.Is(err, usb.ErrGone) {
 		d.lose(errUnplugged)
 		return
 	}
-	if n != 2 && d.transport.reset() == nil && d.verify() == nil {
-		return
-	}
-	for late := time.After(returnTime); ; {
-		d.release(err)
+	// Only the first reset is free: package usb gives up a device that fails after each.
+	for late, why := time.After(returnTime), fmt.Errorf("%w; %w", err, usb.ErrReset); ; why = err {
+		d.release(why)
 		select {
 		case d.transport = <-d.returned:
 			if err = d.verify(); err == nil {
@@ -216,19 +222,17 @@ func (d *device) recover(err error, n int) {
 	}
 }
 
-// verify probes the disks after a reset. That takes the unit attentions of the reset, which on
+// verify checks the disks' sizes after a reset. That takes the unit attentions of the reset, which on
 // many devices look like a change of the medium.
 func (d *device) verify() error {
-	t := d.transport
-	t.timeout = probeTimeout
-	defer func() { t.timeout = commandTimeout }()
+	deadline := time.Now().Add(mediumTime)
 	for _, k := range d.disks {
 		if k.removed != nil {
 			continue
 		}
-		u, err := t.probe(k.lun)
+		u, err := d.transport.probe(k.lun, scsi.ProbeCapacity, deadline, nil)
 		switch {
-		case errors.Is(err, scsi.ErrNoMedium), err == nil && (u.Size != k.info.Size || u.Sector != k.info.Sector):
+		case k.removable && errors.Is(err, scsi.ErrNoMedium), err == nil && (u.Size != k.info.Size || u.Sector != k.info.Sector):
 			k.removed = errRemoved
 		case err != nil:
 			return err

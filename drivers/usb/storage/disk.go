@@ -9,10 +9,11 @@ import (
 
 // Disk is a logical unit of a device.
 type Disk struct {
-	Port   string // as usb.Device.Where
-	device *device
-	lun    uint8
-	info   block.Info
+	Port      string // as usb.Device.Where
+	device    *device
+	lun       uint8
+	info      block.Info
+	removable bool // its medium is
 
 	// Protected by the device's lock.
 	closed   bool

@@ -11,16 +11,16 @@ import (
 
 	"ringo/drivers/scsi"
 	"ringo/drivers/usb"
+	"ringo/storage/block"
 )
 
 const (
 	// enumerationTime is how long the start waits for devices of which none is mass storage.
 	enumerationTime = 5 * time.Second
 	// startTime is how long it waits at most.
-	startTime = enumerationTime + probeTimeout + scsi.ReadyTime
-	// mediumTime is how long a device may report no medium: some sticks do while they start.
-	mediumTime = time.Second
-	mediumPoll = 250 * time.Millisecond
+	startTime = enumerationTime + commandTimeout
+	// scanDelay is the time that a device gets before its first command, as in Linux.
+	scanDelay = time.Second
 )
 
 // Match reports whether a device is mass storage with the Bulk-Only Transport.
@@ -29,16 +29,13 @@ func Match(d *usb.Device) bool {
 	return ok
 }
 
-// Set is the mass storage devices of one controller. Those that are ready by the time Disks
-// returns are used.
+// Set is the mass storage devices of one controller.
 type Set struct {
 	began   time.Time
 	settled chan struct{}
 
 	mu      sync.Mutex
-	devices []*device
-	seen    bool // a device, ready or not
-	closed  bool // Disks has returned
+	devices []*device // the last one at each port, probed or not
 }
 
 // NewSet returns the set of a controller that has just been started.
@@ -48,18 +45,17 @@ func NewSet() *Set { return &Set{began: time.Now(), settled: make(chan struct{})
 func (s *Set) Settled() { close(s.settled) }
 
 // Disks waits for the devices that were connected at the start, and returns their disks by port
-// and LUN.
+// and LUN. DisksOf has those that come later.
 func (s *Set) Disks() (all []*Disk) {
 	s.await(enumerationTime)
 	s.mu.Lock()
-	seen := s.seen
+	seen := len(s.devices) > 0
 	s.mu.Unlock()
 	if seen {
 		s.await(startTime)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.closed = true
 	for _, d := range s.devices {
 		all = append(all, d.disks...)
 	}
@@ -74,79 +70,77 @@ func (s *Set) await(limit time.Duration) {
 	}
 }
 
-// ErrLate is reported of a device that came after the set's disks were taken.
-var ErrLate = errors.New("it came after the start, and is used after the next restart")
+// DisksOf returns the disks of a device that is ready.
+func (s *Set) DisksOf(u *usb.Device) (all []block.Disk) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d := s.find(u); d != nil {
+		for _, k := range d.disks {
+			all = append(all, k)
+		}
+	}
+	return all
+}
 
 // Drive is the usb.Host's function of that name, for a device that matches. It reports what the
 // device has: a number of disks, and why other logical units are not used.
 func (s *Set) Drive(u *usb.Device, report func(disks int, unused error)) error {
-	d, closed := s.lookUp(u)
-	if d == nil && closed {
-		report(0, ErrLate)
-		return nil
-	}
+	d := s.enter(u)
 	t, err := openTransport(u)
 	if err != nil {
 		return err
 	}
-	if d != nil {
+	if len(d.disks) > 0 {
 		return d.resume(t)
 	}
-	d = newDevice(t)
-	unused, err := d.probe()
+	time.Sleep(scanDelay)
+	disks, unused, err := d.probe(t)
 	if err != nil {
 		return err
 	}
-	if len(d.disks) == 0 {
-		report(0, unused)
+	if report(len(disks), unused); len(disks) == 0 {
 		return nil
 	}
-	if !s.add(d) {
-		report(0, ErrLate)
-		return nil
-	}
-	report(len(d.disks), unused)
+	s.mu.Lock()
+	d.disks, d.transport = disks, t
+	s.mu.Unlock()
 	u.Ready()
 	go d.run()
 	return <-t.released
 }
 
-// lookUp returns the device that has been enumerated again without being unplugged, if it is one.
-func (s *Set) lookUp(u *usb.Device) (d *device, closed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.seen = true
-	if i := slices.IndexFunc(s.devices, func(d *device) bool { return d.unplugged == u.Unplugged }); i >= 0 {
-		d = s.devices[i]
+// find returns nil for a device that has been plugged in, or has returned from a VM. The caller holds mu.
+func (s *Set) find(u *usb.Device) *device {
+	for _, d := range s.devices {
+		if d.unplugged == u.Unplugged && d.revoked == u.Revoked {
+			return d
+		}
 	}
-	return d, s.closed
+	return nil
 }
 
-func (s *Set) add(d *device) bool {
+// enter returns the same device after each port reset.
+func (s *Set) enter(u *usb.Device) *device {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.closed { // an earlier device at the port has been unplugged
-		s.devices = slices.DeleteFunc(s.devices, func(o *device) bool { return o.port == d.port })
-		s.devices = append(s.devices, d)
+	d := s.find(u)
+	if d == nil {
+		d = newDevice(u)
+		s.devices = append(slices.DeleteFunc(s.devices, func(o *device) bool { return o.port == d.port }), d)
 	}
-	return !s.closed
+	return d
 }
 
 // probe makes a disk of each logical unit that is one.
-func (d *device) probe() (unused, err error) {
-	t := d.transport
+func (d *device) probe(t *transport) (disks []*Disk, unused, err error) {
 	d.serial = t.device.Serial()
 	var reasons []string
 	luns, deadline := t.luns(), time.Now().Add(mediumTime)
 	for lun := range uint8(luns) {
-		u, err := t.probe(lun)
-		for errors.Is(err, scsi.ErrNoMedium) && time.Now().Before(deadline) {
-			time.Sleep(mediumPoll)
-			u, err = t.probe(lun)
-		}
+		u, err := t.probe(lun, scsi.ProbeBasic, deadline, d.fatal)
 		switch {
-		case errors.Is(err, errTransport) && lun == 0:
-			return nil, err
+		case errors.Is(err, errTransport):
+			return nil, nil, err
 		case err != nil:
 			reasons = append(reasons, fmt.Sprintf("LUN %d: %v", lun, err))
 			continue
@@ -155,10 +149,10 @@ func (d *device) probe() (unused, err error) {
 		if lun > 0 && d.serial != "" {
 			u.Serial += fmt.Sprintf("-lun%d", lun)
 		}
-		d.disks = append(d.disks, &Disk{Port: d.port, device: d, lun: lun, info: u.Info})
+		disks = append(disks, &Disk{Port: d.port, device: d, lun: lun, info: u.Info, removable: u.Removable})
 	}
 	if len(reasons) > 0 {
 		unused = errors.New(strings.Join(reasons, "; "))
 	}
-	return unused, nil
+	return disks, unused, nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,7 +20,6 @@ const (
 	protocolBulkOnly = 0x50 // Linux: USB_PR_BULK
 
 	requestMaxLUN = 0xfe // Linux: US_BULK_GET_MAX_LUN
-	requestReset  = 0xff // Linux: US_BULK_RESET_REQUEST
 )
 
 // The command block wrapper (CBW) and the command status wrapper (CSW).
@@ -43,14 +43,15 @@ const (
 )
 
 const (
-	// probeTimeout and commandTimeout bound each phase of a command.
-	probeTimeout   = 10 * time.Second
+	// commandTimeout and flushTimeout bound each phase of a command. They are those of Linux.
 	commandTimeout = 30 * time.Second
-	// resetDelay is the time that a device gets after a reset request.
-	resetDelay = 100 * time.Millisecond
+	flushTimeout   = 2 * commandTimeout
+	// mediumTime is how long a device may report no medium: some sticks do while they start.
+	mediumTime = time.Second
+	mediumPoll = 250 * time.Millisecond
 )
 
-// errTransport is part of errors after which the device needs a reset.
+// errTransport is part of errors after which the device needs a port reset.
 var errTransport = errors.New("USB transport error")
 
 // transport is a device from one enumeration to the next. One goroutine at a time uses it.
@@ -84,7 +85,7 @@ func openTransport(d *usb.Device) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &transport{device: d, number: number, bulk: bulk, timeout: probeTimeout, released: make(chan error, 1)}, d.Configure()
+	return &transport{device: d, number: number, bulk: bulk, timeout: commandTimeout, released: make(chan error, 1)}, d.Configure()
 }
 
 // luns returns the number of logical units. A device with one may refuse the request.
@@ -202,34 +203,33 @@ func (t *transport) isStatus(b []byte) bool {
 	return len(b) == cswLength && binary.LittleEndian.Uint32(b) == cswSignature && binary.LittleEndian.Uint32(b[4:]) == t.tag
 }
 
-// reset is the reset recovery of the specification, section 5.3.4.
-func (t *transport) reset() error {
-	if _, err := t.device.Control(usb.Request{Type: usb.Class | usb.ToInterface, Code: requestReset, Index: uint16(t.number)}, nil); err != nil {
-		return err
-	}
-	time.Sleep(resetDelay)
-	if err := t.bulk.ClearHalt(true); err != nil {
-		return err
-	}
-	return t.bulk.ClearHalt(false)
-}
+// probeCommand is an operation code for a logical unit.
+type probeCommand struct{ lun, op uint8 }
 
-// probe probes a logical unit. An errTransport says that the device needs a port reset.
-func (t *transport) probe(lun uint8) (scsi.Unit, error) {
+var errFatal = errors.New("the device hangs when it is probed")
+
+// probe probes a logical unit, and waits for its medium until a deadline. fatal, unless nil, has the
+// commands that are not sent. A command that needs a port reset joins them, with usb.ErrReset, if
+// the device can be used without it.
+func (t *transport) probe(lun uint8, how func(scsi.Executor) (scsi.Unit, error), deadline time.Time, fatal map[probeCommand]bool) (scsi.Unit, error) {
 	var broken error
-	u, err := scsi.ProbeBasic(func(cdb scsi.CDB, data []byte) error {
-		if broken != nil {
-			return broken
+	execute := func(cdb scsi.CDB, data []byte) error {
+		command := probeCommand{lun, cdb[0]}
+		if broken != nil || fatal[command] {
+			return errFatal
 		}
 		n, err := t.execute(lun, &cdb, true, len(data))
 		copy(data, t.data(n))
-		if errors.Is(err, errTransport) && t.reset() != nil {
-			broken = err
+		if errors.Is(err, errTransport) {
+			if broken = err; fatal != nil && (lun > 0 || cdb.IsOptional()) {
+				fatal[command], broken = true, fmt.Errorf("%w; %w", err, usb.ErrReset)
+			}
 		}
 		return err
-	})
-	if broken != nil {
-		return u, broken
 	}
-	return u, err
+	for ; ; time.Sleep(mediumPoll) {
+		if u, err := how(execute); broken != nil || !errors.Is(err, scsi.ErrNoMedium) || time.Now().After(deadline) {
+			return u, cmp.Or(broken, err)
+		}
+	}
 }

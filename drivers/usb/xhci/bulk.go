@@ -1,6 +1,7 @@
 package xhci
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -37,19 +38,24 @@ func (l *link) OpenBulk(in, out usb.Endpoint) (usb.Bulk, error) {
 	l.bulk.Store(b)
 	return b, l.configure(trbConfigure, 1<<0|1<<b.in.id|1<<b.out.id, func(in input) {
 		l.describe(in.context(0), l.endpoints())
-		b.in.describeBulk(in)
-		b.out.describeBulk(in)
+		b.in.describeData(in, b.in.Endpoint, b.speed)
+		b.out.describeData(in, b.out.Endpoint, b.speed)
 	})
 }
 
-func (e *bulkEndpoint) describeBulk(in input) {
+// describeData fills in the context of a bulk or interrupt endpoint.
+func (e *endpoint) describeData(in input, d usb.Endpoint, speed usb.Speed) {
 	const averageTRB = 3 << 10 // what the specification suggests
-	kind, w := uint32(kindBulkOut), in.context(e.id)
-	if e.Address&usb.ToHost != 0 {
-		kind = kindBulkIn
+	direction, w := uint32(0), in.context(e.id)
+	if d.Address&usb.ToHost != 0 {
+		direction = kindIn
 	}
-	e.describe(w, kind, e.PacketSize(), 0)
-	w[1].Or(uint32(e.MaxBurst) << endpointBurst)
+	if d.IsInterrupt() {
+		e.describe(w, kindInterruptOut|direction, d.PacketSize(), interval(speed, d.Interval))
+		return
+	}
+	e.describe(w, kindBulkOut|direction, d.PacketSize(), 0)
+	w[1].Or(uint32(d.MaxBurst) << endpointBurst)
 	w[4].Store(averageTRB)
 }
 
@@ -101,10 +107,10 @@ func (b *bulk) transfer(e *bulkEndpoint, addr uint64, n int, timeout time.Durati
 	drop(e.ended)
 	e.putChain(trbs[:count], at[:count])
 	b.bell(&e.endpoint)
-	late := time.NewTimer(timeout)
-	defer late.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	for {
-		t, err := b.next(&e.endpoint, late.C)
+		t, err := b.next(&e.endpoint, ctx.Done())
 		if err != nil {
 			return 0, err
 		}
@@ -125,11 +131,11 @@ func (b *bulk) transfer(e *bulkEndpoint, addr uint64, n int, timeout time.Durati
 // the endpoint was not halted. The controller does so only when the endpoint is configured anew.
 func (b *bulk) ClearHalt(in bool) error {
 	e := b.direction(in)
-	_, _ = b.command(trb{control: trbStopEndpoint | uint32(e.id)<<endpointShift}, b.slot) // it may be stopped already
+	_ = b.stop(&e.endpoint) // it may be stopped already
 	err := b.configure(trbConfigure, 1<<0|1<<e.id, func(in input) {
 		in.words[0].Store(1 << e.id) // the endpoints to drop
 		b.describe(in.context(0), b.endpoints())
-		e.describeBulk(in)
+		e.describeData(in, e.Endpoint, b.speed)
 	})
 	if err != nil {
 		return err

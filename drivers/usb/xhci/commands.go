@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/drivers/usb"
+	"ringo/internal/usbdev"
 )
 
 // commandTime is how long the controller may take for a command. To give an address it waits
@@ -24,8 +25,6 @@ type codeError uint8
 
 func (e codeError) Error() string {
 	switch e {
-	case codeBabble:
-		return "the device sends more than it was asked for"
 	case codeWire, codeSplit:
 		return "the device does not answer"
 	case codeNoSlots:
@@ -39,6 +38,8 @@ func failure(code uint8) error {
 	switch code {
 	case codeSuccess, codeShort:
 		return nil
+	case codeBabble:
+		return usbdev.ErrBabble
 	case codeStall:
 		return usb.ErrStall
 	}

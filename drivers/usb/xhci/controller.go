@@ -23,7 +23,7 @@ const (
 // How long the controller may take.
 const (
 	haltTime  = 100 * time.Millisecond
-	resetTime = 5 * time.Second
+	resetTime = 10 * time.Second
 	// healthTime is how often it is looked at while nothing happens.
 	healthTime = 2 * time.Second
 )

@@ -1,8 +1,8 @@
 // Package xhci drives USB host controllers with the eXtensible Host Controller Interface. It
 // is the usb.Controller: it resets ports, gives devices their addresses, and carries control
-// requests, what one interrupt endpoint of each device sends, and bulk transfers.
+// requests, and interrupt and bulk transfers.
 //
-// Imports allowed: drivers/dma, drivers/pci, drivers/usb.
+// Imports allowed: drivers/dma, drivers/pci, drivers/usb, internal/usbdev.
 //
 // Sources: eXtensible Host Controller Interface for Universal Serial Bus 1.2, chapters 4
 // "Operational Model", 5 "Register Interface", 6 "Data Structures" and 7 "xHCI Extended

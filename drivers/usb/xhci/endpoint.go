@@ -1,6 +1,7 @@
 package xhci
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"math/bits"
@@ -38,7 +39,7 @@ func (e *endpoint) describe(w []atomic.Uint32, kind uint32, packet, interval int
 	w[2].Store(uint32(e.position()) | e.cycle)
 	w[3].Store(uint32(e.position() >> 32))
 	average := uint32(8)
-	if kind == kindListen {
+	if kind&^kindIn == kindInterruptOut {
 		average = uint32(packet) | uint32(packet)<<16
 	}
 	w[4].Store(average)
@@ -48,7 +49,7 @@ func (e *endpoint) describe(w []atomic.Uint32, kind uint32, packet, interval int
 func (l *link) bell(e *endpoint) { l.regs.Store32(l.doorbells+4*uint32(l.slot), uint32(e.id)) }
 
 // next waits for an event of an endpoint; without a limit for as long as there is a device.
-func (l *link) next(e *endpoint, late <-chan time.Time) (trb, error) {
+func (l *link) next(e *endpoint, late <-chan struct{}) (trb, error) {
 	select {
 	case t := <-e.ended:
 		return t, nil
@@ -65,10 +66,17 @@ func (l *link) next(e *endpoint, late <-chan time.Time) (trb, error) {
 func (l *link) Control(r usb.Request, data []byte) (int, error) {
 	l.using.Lock()
 	defer l.using.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), controlTime)
+	defer cancel()
+	return l.perform(ctx, r, data)
+}
+
+// perform is Control for the holder of using. It returns errLate when ctx ends.
+func (l *link) perform(ctx context.Context, r usb.Request, data []byte) (int, error) {
 	if len(data) > bulkInAt-dataAt {
 		return 0, errors.New("the request is too long")
 	}
-	n, err := l.request(r, data)
+	n, err := l.request(ctx, r, data)
 	if err == nil || errors.Is(err, usb.ErrGone) {
 		return n, err
 	}
@@ -82,7 +90,7 @@ func (l *link) Control(r usb.Request, data []byte) (int, error) {
 }
 
 // request puts the parts of a request on the ring, and waits for its end.
-func (l *link) request(r usb.Request, data []byte) (n int, err error) {
+func (l *link) request(ctx context.Context, r usb.Request, data []byte) (n int, err error) {
 	e, buffer := &l.control, l.block.Bytes[dataAt:][:len(data)]
 	drop(e.ended)
 	setup, part, answer := uint32(0), uint32(0), uint32(trbIn)
@@ -104,8 +112,8 @@ func (l *link) request(r usb.Request, data []byte) (n int, err error) {
 	last := e.put(trb{control: trbStatus | trbIOC | answer})
 	l.bell(e)
 	n = len(data)
-	for late := time.After(controlTime); ; {
-		t, err := l.next(e, late)
+	for {
+		t, err := l.next(e, ctx.Done())
 		if err == nil {
 			err = failure(t.code())
 		}
@@ -127,13 +135,21 @@ func (l *link) request(r usb.Request, data []byte) (n int, err error) {
 // restart gets an endpoint going that has failed: the controller has halted it, or waits
 // for the device still.
 func (l *link) restart(e *endpoint, why error) error {
-	command := uint32(trbResetEndpoint)
-	if errors.Is(why, errLate) {
-		command = trbStopEndpoint
+	if !errors.Is(why, errLate) || l.stop(e) != nil { // it may have halted meanwhile
+		_, _ = l.command(trb{control: trbResetEndpoint | uint32(e.id)<<endpointShift}, l.slot) // not every error halts it
 	}
-	of := uint32(e.id) << endpointShift
-	_, _ = l.command(trb{control: command | of}, l.slot) // it may have ended otherwise meanwhile
-	_, err := l.command(trb{parameter: e.position() | uint64(e.cycle), control: trbSetDequeue | of}, l.slot)
+	return l.skip(e)
+}
+
+// stop stops an endpoint. It fails unless that is running.
+func (l *link) stop(e *endpoint) error {
+	_, err := l.command(trb{control: trbStopEndpoint | uint32(e.id)<<endpointShift}, l.slot)
+	return err
+}
+
+// skip drops the TRBs of a stopped endpoint.
+func (l *link) skip(e *endpoint) error {
+	_, err := l.command(trb{parameter: e.position() | uint64(e.cycle), control: trbSetDequeue | uint32(e.id)<<endpointShift}, l.slot)
 	return err
 }
 

@@ -41,6 +41,7 @@ type link struct {
 	control endpoint
 	listen  atomic.Pointer[endpoint]
 	bulk    atomic.Pointer[bulk]
+	raw     atomic.Pointer[raw]
 }
 
 // Words of contexts.
@@ -58,8 +59,9 @@ const (
 	endpointInterval = 16
 	endpointBurst    = 8
 	kindBulkOut      = 2
+	kindInterruptOut = 3
 	kindControl      = 4
-	kindBulkIn       = 6
+	kindIn           = 4 // added to a kind for OUT
 	kindListen       = 7
 )
 
@@ -196,6 +198,11 @@ func (l *link) endpoint(id int) *endpoint {
 	if b := l.bulk.Load(); b != nil && (b.in.id == id || b.out.id == id) {
 		return &b.direction(b.in.id == id).endpoint
 	}
+	if r := l.raw.Load(); r != nil {
+		if e := r.all[id].Load(); e != nil {
+			return &e.endpoint
+		}
+	}
 	return nil
 }
 
@@ -224,6 +231,9 @@ func (l *link) Close() {
 	}
 	if b := l.bulk.Load(); b != nil {
 		own = append(own, b.buffer)
+	}
+	if r := l.raw.Load(); r != nil {
+		own = append(own, r.memory()...)
 	}
 	if _, err := l.command(trb{control: trbDisableSlot}, l.slot); err != nil {
 		l.blocks = append(l.blocks, own...)

@@ -60,6 +60,7 @@ type modelEndpoint struct {
 	cursor
 	halted  bool
 	armed   bool
+	partial int    // bytes that the current TRB has received
 	context uint32 // its second word
 	packets int    // their parity is the data toggle
 }

@@ -101,7 +101,7 @@ func TestLateFault(t *testing.T) {
 		pass(time.Hour)
 		m.stir(func() { k.noisy = 1000 })
 		pass(time.Minute)
-		require.Len(t, u.found, 1+3)
+		require.Len(t, u.found, 1+4)
 		require.Len(t, u.problems, 1)
 	})
 }

@@ -101,6 +101,7 @@ const (
 	trbChain           = 1 << 4 // the transfer continues in the next TRB
 	trbIOC             = 1 << 5 // an event at the end
 	trbIDT             = 1 << 6 // the data is in the TRB itself
+	trbPreserve        = 1 << 9 // Reset Endpoint keeps the data toggle
 	trbIn              = 1 << 16
 	trbSetupOut        = 2 << 16
 	trbSetupIn         = 3 << 16
@@ -124,4 +125,8 @@ const (
 	codeStopped = 24 // the command ring
 	codeAborted = 25
 	codeSplit   = 36
+
+	codeStoppedTransfer = 26 // with the bytes that are left
+	codeStoppedInvalid  = 27 // without a length
+	codeStoppedShort    = 28 // with the bytes that were transferred
 )

@@ -72,15 +72,25 @@ func (m *model) change(s *slot, id int, t trb) uint32 {
 					panic("an endpoint beyond Context Entries")
 				}
 				m.open(s, t.parameter, i)
+			} else if m.words(t.parameter, 1)[0].Load()>>i&1 != 0 {
+				s.endpoints[i] = nil
 			}
 		}
 	case trbResetEndpoint:
 		if !e.halted {
 			return 19 // the context's state is another
 		}
-		e.halted, e.packets = false, 0
+		if e.halted, e.armed = false, false; t.control&(1<<9) == 0 { // Transfer State Preserve
+			e.packets = 0
+		}
 	case trbStopEndpoint:
-		e.armed = false
+		if e.halted {
+			return 19
+		}
+		if pending, at, ok := m.take(new(e.cursor)); ok && e.armed {
+			m.transferred(at, 26, pending.status&0x1ffff-uint32(e.partial), id, int(t.control>>endpointShift&0x1f))
+		}
+		e.armed, e.partial = false, 0
 	case trbSetDequeue:
 		e.cursor = cursor{t.parameter &^ 0xf, uint32(t.parameter & 1)}
 	default:

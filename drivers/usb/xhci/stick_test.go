@@ -116,7 +116,7 @@ func (s *stick) receive(b []byte) (code uint32) {
 	if op := b[15]; op&0x1d == 8 && len(s.faults) > 0 {
 		s.fault, s.faults = s.faults[0], s.faults[1:]
 	} else if slices.Contains(s.hangOn, op) {
-		s.fault = hangs
+		s.fault = hangsHard
 	}
 	if b[12] != 0 || s.pending == 0 {
 		s.execute(nil)

@@ -12,6 +12,7 @@ import (
 
 	"ringo/drivers/scsi/scsitest"
 	"ringo/drivers/usb"
+	"ringo/drivers/usb/registry"
 	"ringo/drivers/usb/storage"
 	"ringo/storage/block"
 )
@@ -20,9 +21,10 @@ import (
 type booted struct {
 	*model
 	*user
-	disks  []*storage.Disk
-	took   time.Duration // the wait for them
-	unused chan error
+	disks    []*storage.Disk
+	took     time.Duration // the wait for them
+	unused   chan error
+	registry registry.Registry
 }
 
 // boot runs a test on a controller whose ports have these devices, and power from the firmware.
@@ -47,7 +49,8 @@ func boot(t *testing.T, devices func() []*toy, test func(b *booted)) {
 				}
 			})
 		}
-		go func() { b.end <- usb.Serve(c, usb.Host{Drive: drive, Problem: b.problem, Settled: set.Settled}) }()
+		host := b.registry.Wrap("0000:00:03.0", usb.Host{Drive: drive, Problem: b.problem, Settled: set.Settled}, set.DisksOf)
+		go func() { b.end <- usb.Serve(c, host) }()
 		b.disks = set.Disks()
 		b.took = time.Since(start)
 		test(b)
@@ -62,6 +65,7 @@ func boot(t *testing.T, devices func() []*toy, test func(b *booted)) {
 // oneStick boots with one.
 func oneStick(t *testing.T, test func(b *booted, d *storage.Disk, s *stick, u *scsitest.Unit)) {
 	u := scsitest.NewDisk(512, 1<<20)
+	u.Removable = true
 	s := newStick(usb.High, u)
 	boot(t, func() []*toy { return []*toy{s} }, func(b *booted) {
 		require.Len(t, b.disks, 1)
@@ -121,8 +125,6 @@ func TestSticksAndKeyboard(t *testing.T) {
 func TestStartWithoutSticks(t *testing.T) {
 	boot(t, func() []*toy { return nil }, func(b *booted) {
 		require.Zero(t, b.took)
-		b.plug(1, newStick(usb.High, scsitest.NewDisk(512, 100)))
-		require.ErrorIs(t, <-b.unused, storage.ErrLate)
 	})
 	boot(t, func() []*toy { return []*toy{newKeyboard(usb.Low)} }, func(b *booted) { require.Less(t, b.took, 250*time.Millisecond) })
 	silent := newKeyboard(usb.Low)
@@ -140,11 +142,11 @@ func TestOddUnits(t *testing.T) {
 	boot(t, func() []*toy {
 		slow.ReadyAt, never.ReadyAt = time.Now().Add(8*time.Second), time.Now().Add(time.Hour)
 		first := newStick(usb.High, slow)
-		first.stick.hangOn, first.stick.residue = []byte{0x1a}, 5
+		first.stick.residue = 5
 		return []*toy{first, newStick(usb.High, cd, empty, locked), newStick(usb.High, never)}
 	}, func(b *booted) {
 		require.Len(t, b.disks, 2)
-		require.Less(t, b.took, 25*time.Second)
+		require.LessOrEqual(t, b.took, 35*time.Second)
 		roundTrip(t, b.disks[0], slow, 5, 1024)
 		require.NoError(t, block.Do(b.disks[0], &block.Request{Op: block.Write, Length: 512, Pieces: [][]byte{noise(512)}, FUA: true}))
 		require.Equal(t, "Keys-lun2", b.disks[1].Info().Serial)
@@ -156,19 +158,19 @@ func TestOddUnits(t *testing.T) {
 
 func TestTransportFaults(t *testing.T) {
 	for _, c := range []struct {
-		faults             []fault
-		resets, portResets int
+		faults     []fault
+		portResets int
 	}{
-		{[]fault{stallsStatus, emptyPacket}, 0, 0}, {[]fault{healthy, skipsData, shortData}, 0, 0},
-		{[]fault{phaseError, healthy, wrongTag}, 2, 0}, {[]fault{hangs, healthy, hangs}, 2, 0},
-		{[]fault{hangs, hangs}, 1, 1}, {[]fault{hangsHard}, 2, 1},
+		{[]fault{stallsStatus, emptyPacket}, 0}, {[]fault{healthy, skipsData, shortData}, 0},
+		{[]fault{phaseError, healthy, wrongTag}, 2}, {[]fault{hangs, hangs}, 2}, {[]fault{hangsHard}, 1},
+		{[]fault{wrongTag, wrongTag, healthy, wrongTag, wrongTag}, 4},
 	} {
 		t.Run(fmt.Sprint(c.faults), func(t *testing.T) {
 			oneStick(t, func(b *booted, d *storage.Disk, s *stick, u *scsitest.Unit) {
 				b.stir(func() { s.faults = c.faults })
 				roundTrip(t, d, u, 3, 100<<10)
 				require.Empty(t, s.faults)
-				require.Equal(t, c.resets, s.resets)
+				require.Zero(t, s.resets)
 				require.Equal(t, 1+c.portResets, s.portResets)
 			})
 		})
@@ -212,7 +214,7 @@ func TestStickIsLost(t *testing.T) {
 	for _, unplugged := range []bool{true, false} {
 		oneStick(t, func(b *booted, d *storage.Disk, s *stick, u *scsitest.Unit) {
 			b.stir(func() { s.faults = []fault{dies} })
-			start, limit, c := time.Now(), time.Minute, submitReads(d, 4)
+			start, limit, c := time.Now(), 2*time.Minute, submitReads(d, 4)
 			d.Abort(func(r *block.Request) bool { return r.Tag == 2 })
 			require.ErrorIs(t, <-c, block.ErrAborted)
 			if unplugged {

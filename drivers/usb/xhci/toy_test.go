@@ -20,6 +20,7 @@ type toy struct {
 	status   []uint32
 	depth    int // as a SuperSpeed hub was told
 	stick    *stick
+	gadget   *gadget
 
 	reset   time.Time     // it listens to address 0 since then
 	slow    time.Duration // or so much later
@@ -85,6 +86,8 @@ func (t *toy) control(setup [8]byte, data []byte) (answer []byte, code uint32) {
 		return nil, codeStall
 	case setup[1] == 6:
 		return t.describe(value)
+	case t.gadget != nil:
+		return t.gadget.control(setup)
 	case t.stick != nil:
 		return t.stick.control(setup)
 	case t.status != nil && setup[1] == 12:

@@ -9,12 +9,14 @@ func (m *model) ring(id, endpoint int) {
 		panic("the bell of what is not there")
 	}
 	e := s.endpoints[endpoint]
-	switch {
+	switch e.armed = true; {
 	case e.halted || s.toy.silent:
 	case s.toy.out:
 		m.vain(e, id, endpoint)
 	case endpoint == 1:
 		m.requests(s, id, e)
+	case s.toy.gadget != nil:
+		m.loop(s, id)
 	case s.toy.stick != nil:
 		m.bulk(s, id, endpoint)
 	default:
@@ -119,7 +121,7 @@ func (m *model) stir(f func()) {
 	defer m.mu.Unlock()
 	f()
 	for id, s := range m.slots {
-		if s != nil && s.endpoints[3] != nil && !s.endpoints[3].halted && !s.toy.out {
+		if s != nil && s.endpoints[3] != nil && !s.endpoints[3].halted && !s.toy.out && s.toy.gadget == nil {
 			m.poll(s, id, 3)
 		}
 	}

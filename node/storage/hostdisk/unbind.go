@@ -1,11 +1,9 @@
 package hostdisk
 
 import (
-	"fmt"
 	"slices"
 
 	"ringo/api/bundle"
-	"ringo/node/errdefs"
 )
 
 // UserOf names who has a part of a disk, open or in the settings b or among vms; "" if nobody has.
@@ -40,11 +38,5 @@ func (s *Disks) openedBy(which func(*Disk) bool) string {
 
 // RemoveBehind forgets the disks of a PCI device, unless one is open. The caller closes them.
 func (s *Disks) RemoveBehind(address string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if user := s.openedBy(func(d *Disk) bool { return d.PCI == address }); user != "" {
-		return fmt.Errorf("one of its disks is %w by %s", errdefs.ErrInUse, user)
-	}
-	s.host = slices.DeleteFunc(slices.Clone(s.host), func(d Disk) bool { return d.PCI == address })
-	return nil
+	return s.RemoveUnused(func(d *Disk) bool { return d.PCI == address })
 }

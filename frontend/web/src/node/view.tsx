@@ -12,6 +12,7 @@ import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, replaceBootDisk} from "./install"
 import {PCI} from "./pci"
+import {USB} from "./usb"
 import {Services} from "./services"
 import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
@@ -77,6 +78,7 @@ export function NodeView() {
 			{may("administer") && <Services/>}
 			<DriverVMs/>
 			<PCI/>
+			<USB/>
 			<Certificates/>
 			<Section title="Support and API">
 				<p><a href={url("GET /v1/node/report")} target="_blank">Report about this machine</a>, to send when something does not work.</p>

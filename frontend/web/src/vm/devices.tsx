@@ -111,7 +111,7 @@ export async function moveDisk(vm: VM, d: Disk, disk: number) {
 	})
 }
 
-export function removeDevice(vm: VM, list: "disks" | "cdroms" | "nics" | "pci", i: number, what: string, outcome: string) {
+export function removeDevice(vm: VM, list: "disks" | "cdroms" | "nics" | "pci" | "usb", i: number, what: string, outcome: string) {
 	const key = `${list}[${i}]`, patch = patcher(vm)
 	return warn(`Remove ${what} from ${vm.name}?`, outcome, "Remove", () => patch({edits: [{op: "remove", key}]}, [key]))
 }

@@ -12,7 +12,7 @@ import {editSchedule} from "./settings"
 type VM = Schema["VM"]
 
 const excludes = (vm: VM): boolean => !!vm.definition.disks?.some(d => d.snapshot === false && !d["read-only"])
-const mayHaveMemory = (vm: VM): boolean => !vm.definition.pci && !excludes(vm)
+const mayHaveMemory = (vm: VM): boolean => !vm.definition.pci && !vm.definition.usb && !excludes(vm)
 
 const take = (vm: VM, maxLength: number) => dialog({
 	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), notes: "", keep: "", memory: mayHaveMemory(vm)},
