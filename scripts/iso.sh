@@ -94,10 +94,11 @@ fi'
 fi
 words=
 for w in $options; do words="$words '$w'"; done
+# With all_video, GRUB would drive QEMU's VGA itself, with 24 bits for a pixel, which Ringo cannot use.
 cat >"$tree/boot/grub/grub.cfg" <<EOF
 if serial --unit=0 --speed=115200; then terminal_output serial; fi
 if [ "\$grub_platform" = efi ]; then
-	insmod all_video
+	insmod efi_gop
 	set gfxpayload=keep
 fi
 set timeout=0
