@@ -2,12 +2,19 @@ package selftest
 
 import (
 	"context"
+	"time"
 
+	"ringo/internal/wait"
 	"ringo/node/health"
 )
 
-func (m *Machine) checkDriverVMs(_ context.Context, f *Findings) {
+func (m *Machine) checkDriverVMs(ctx context.Context, f *Findings) {
 	m.Node.StartDriverVMs(nil)
+	for len(m.Node.DriverVMs.Starting()) > 0 && wait.Sleep(ctx, time.Second) { // slow firmware is no failure
+	}
+	if ctx.Err() == nil {
+		m.Node.StartDriverVMs(nil) // adds the ports that came late
+	}
 	for _, p := range m.Node.DriverVMs.Problems() {
 		if p.Severity != health.Critical { // failed VMs follow
 			f.Addf(Warning, "%s", p.Text)

@@ -10,6 +10,7 @@ import (
 
 	"ringo/hv"
 	"ringo/node"
+	"ringo/node/drivervm"
 )
 
 // Machine is what is tested.
@@ -66,7 +67,7 @@ func (m *Machine) checks() []check {
 		withVMs("timers", 2*time.Minute, m.checkTimers),
 		withVMs("exits", 2*time.Minute, m.measureExits),
 		withVMs("Linux guest", 4*time.Minute, m.checkLinux),
-		{"driver VMs", node.DriverWait + time.Minute, m.checkDriverVMs},
+		{"driver VMs", drivervm.StartLimit, m.checkDriverVMs},
 		{"disks", 4 * time.Minute, m.checkDisks},
 		{"links", time.Minute, m.checkLinks},
 		// These come last, since they judge what the others have caused.

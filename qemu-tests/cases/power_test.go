@@ -35,7 +35,7 @@ func powerOn(t *testing.T, m *qt.Machine, serial string, arguments ...string) (*
 	q, err := qt.NewMonitor()
 	require.NoError(t, err)
 	t.Cleanup(q.Close)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), max(m.Timeout, 3*time.Minute))
 	args := append(append(m.Command(), q.Args()...), arguments...)
 	args[slices.Index(args, "stdio")] = serial
 	c := exec.CommandContext(ctx, args[0], args[1:]...)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,7 +29,7 @@ func TestSelfTest(t *testing.T) {
 	t.Parallel()
 	for _, boot := range []string{"BIOS", "UEFI", "PXE"} {
 		t.Run(boot, func(t *testing.T) {
-			m, folder, web := prepared(t, qt.Case{UEFI: boot == "UEFI", SMP: 2, Memory: "1536M"}), t.TempDir(), unusedAddress(t)
+			m, folder, web := prepared(t, qt.Case{UEFI: boot == "UEFI", SMP: 2, Memory: "1536M", Timeout: 10 * time.Minute}), t.TempDir(), unusedAddress(t)
 			m.Stick, m.Disc = true, copyOfBuild(t, "ringo-stock.iso", folder)
 			net := "user,id=net,restrict=on,hostfwd=tcp:" + web + "-:80"
 			if boot == "PXE" {
