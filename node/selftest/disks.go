@@ -31,6 +31,7 @@ func (m *Machine) checkDisks(ctx context.Context, f *Findings) {
 		text   string
 		done   chan struct{}
 	}
+	m.Node.USB.UpdateDisks() // those that came after the start
 	disks := m.Node.Disks.List()
 	results := make([]result, len(disks))
 	for i, d := range disks {
