@@ -132,6 +132,10 @@ func checkUSBCard() error {
 		return err
 	}
 	defer f.Close()
+	const usbfsClaimInterface = 2<<30 | 4<<16 | 'U'<<8 | 15
+	if err := unix.IoctlSetPointerInt(int(f.Fd()), usbfsClaimInterface, 0); err != nil {
+		return err
+	}
 	for present := false; !present; {
 		b, err := usbTransfer(f, notifications, make([]byte, 64), time.Second)
 		if errors.Is(err, unix.ETIMEDOUT) {
