@@ -50,7 +50,7 @@ func startWithUSB(ctx context.Context, nodes []*qt.Managed) error {
 	n := nodes[0]
 	steps := []func() error{func() error { return n.AwaitAPI(ctx) }}
 	for _, firmware := range []string{"uefi", "bios"} {
-		vm := v1.Definition{Name: firmware, Memory: 320 << 20, Firmware: firmware, Disks: []v1.DefinedDisk{{Image: "cd"}}, USB: []v1.DefinedUSB{{ID: "46f4:0001"}}}
+		vm := v1.Definition{Name: firmware, Memory: 512 << 20, Firmware: firmware, Disks: []v1.DefinedDisk{{Image: "cd"}}, USB: []v1.DefinedUSB{{ID: "46f4:0001"}}}
 		steps = append(steps, startNew(ctx, n, vm),
 			func() error { return n.AwaitOutput(ctx, firmware, `RINGO-GUEST-DONE failed=0`) }, func() error { return n.AwaitOff(ctx, firmware) })
 	}
