@@ -274,6 +274,7 @@ $(CACHE)/initramfs-thin.cpio: $(INITRAMFS) $(wildcard qemu-tests/linuxio/*.go qe
 	build/bin/mkdemo -o $(CACHE) thin
 
 $(CACHE)/initramfs-usb.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/testinit/*.go) | need-drivers tools
+	cp $(CACHE)/drivers/boot/vmlinuz-* $(CACHE)/vmlinuz-usb
 	build/bin/mkdemo -o $(CACHE) usb
 
 $(CACHE)/initramfs-netfilter.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-drivers need-packages tools

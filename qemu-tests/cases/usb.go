@@ -13,7 +13,6 @@ import (
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
-	"ringo/boot/driverpack"
 	qt "ringo/qemu-tests"
 )
 
@@ -36,7 +35,7 @@ networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.
 	hot := qt.Case{
 		Name: "usb-passthrough", About: "Linux uses a USB disk, serial adapter and smart card reader of the node, which come and go while it runs",
 		SMP: 2, Memory: "1G", Timeout: 12 * time.Minute, Exit: qt.Killed, Config: node, Args: args, Manage: useUSB,
-		Files: map[string]qt.Source{"vmlinuz": ofPack((*driverpack.Pack).Kernel), "initramfs": {Build: "cache/initramfs-usb.cpio"}},
+		Files: map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-usb"}, "initramfs": {Build: "cache/initramfs-usb.cpio"}},
 	}
 	cold := hot
 	cold.Name, cold.About, cold.Manage = "usb-passthrough-firmware", "guests with UEFI and a BIOS start with a USB disk of a node that has an IOMMU", startWithUSB
