@@ -25,6 +25,7 @@ type card struct {
 	link    vector
 	// sharesContext: the 82574L keeps one context for both its queues.
 	sharesContext bool
+	shortest      int // see shortestFrame
 	// slow: an 82574L's link is below 1 Gb/s, where its segmentation can hang.
 	slow atomic.Bool
 }
@@ -80,6 +81,7 @@ func (c *card) makeQueues(irqs []pci.Interrupt) error {
 	if pairs > 2 {
 		size /= 2
 	}
+	c.shortest = shortestFrame(c.device)
 	c.sharesContext = is82574(c.device) && pairs > 1
 	for i := range pairs {
 		in, err := c.newRing(regRDBAL+uint32(i)*queueStride, size)

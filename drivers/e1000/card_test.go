@@ -67,6 +67,7 @@ func TestSend(t *testing.T) {
 			require.Equal(t, raw(i, 1500), sent[0])
 			require.Equal(t, append(raw(i, 10), make([]byte, 36)...), sent[1], "padded, with nothing of others")
 		}
+		require.Equal(t, conventional(f.device.Product), f.padded == 0, "the driver pads where Linux's does")
 		require.Equal(t, 1, c.Send([]ether.Frame{frame(1, 9005)}))
 		require.Empty(t, f.take(), "too large")
 	})

@@ -54,6 +54,10 @@ func (f *fake) transmit() {
 			f.partial[queue] = append(f.partial[queue], f.read(d)...)
 			if d[11]&1 != 0 { // EOP
 				for _, frame := range f.finish(f.partial[queue], d, *context) {
+					if n := len(frame); n >= 17 && n < 60 && f.regs[regTCTL]&tctlPSP != 0 {
+						frame = append(frame, make([]byte, 60-n)...)
+						f.padded++
+					}
 					f.sent, f.by = append(f.sent, frame), append(f.by, int(queue))
 				}
 				f.partial[queue] = nil

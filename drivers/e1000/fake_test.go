@@ -24,6 +24,7 @@ type fake struct {
 	sent     [][]byte  // what has left
 	by       []int     // and by which queue
 	cut      int       // frames that the card has cut
+	padded   int       // and padded
 	resets   int
 	irqs     int
 	looked   func() // is called once, when somebody has read STATUS

@@ -72,7 +72,7 @@ func (s *sender) putFrame(f *ether.Frame) bool {
 // write copies a frame into the ring and gives the copy, or nil if there is no room. It needs
 // the context want unless that is 0. Header is how many of its bytes each segment repeats.
 func (s *sender) write(f *ether.Frame, want context, flags uint64, header int) []byte {
-	before, n := s.buffer.Mark(), nicio.WireLen(f)
+	before, n := s.buffer.Mark(), uint32(max(f.Len, s.card.shortest))
 	for !s.hasRoom(n, f.Priority) {
 		if !s.reclaim() {
 			return nil
