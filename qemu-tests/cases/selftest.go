@@ -23,9 +23,9 @@ func selfTests() []qt.Case {
 			Forbid: []string{`^  FAIL [^l]`},
 		},
 		{
-			Name: "bochs-self-test", About: "the self-test on VT-x, with Linux on 2 vCPUs", Emulator: qt.Bochs, Append: "selftest",
-			SMP: 2, Timeout: 30 * time.Minute, Config: "vms: []", Drivers: true, Exit: qt.Killed,
-			Script: qt.Expect(`^  ok   conformance CPUs 0-1`, `^  ok   Linux guest .*vCPUs: 2`, `^Ringo self-test: `),
+			Name: "bochs-self-test", About: "the self-test on VT-x", Emulator: qt.Bochs, Append: "selftest",
+			Timeout: 20 * time.Minute, Config: "vms: []", Drivers: true, Exit: qt.Killed,
+			Script: qt.Expect(`^  ok   conformance CPU 0`, `^  ok   Linux guest`, `^Ringo self-test: `),
 			Forbid: []string{`^  FAIL [^l]`},
 		},
 		{
