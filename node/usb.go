@@ -1,7 +1,9 @@
 package node
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -10,8 +12,10 @@ import (
 	"ringo/internal/wait"
 	"ringo/node/hostusb"
 	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
 	"ringo/storage/iso9660"
 	"ringo/storage/medium"
+	"ringo/storage/part"
 )
 
 const (
@@ -61,14 +65,49 @@ func (n *Node) usbDiskRefusal(k hostdisk.Disk) string {
 		return fmt.Sprintf("its disk %s is used by %s", k.Name, user)
 	}
 	// Which medium the firmware has booted is not always known, and it may choose another next time.
-	_, noSlots := medium.Open(k.Disk)
-	if _, _, noImage := iso9660.Find(k.Disk, "BOOT/RINGO"); noSlots == nil || noImage == nil {
+	probed := &probedDisk{Disk: k.Disk}
+	if k.Disk = probed; isBootMedium(probed) {
 		return fmt.Sprintf("its disk %s is a boot medium of Ringo", k.Name)
 	}
 	if err := n.Disks.CheckForGuest(k); err != nil {
 		return err.Error()
 	}
+	if probed.err != nil {
+		return fmt.Sprintf("its disk %s may be the node's, and cannot be read: %v", k.Name, probed.err)
+	}
 	return ""
+}
+
+func isBootMedium(d block.Disk) bool {
+	r := block.Reader(d)
+	_, noSlots := medium.Open(d)
+	if _, _, noImage := iso9660.Find(d, "BOOT/RINGO"); noSlots == nil || noImage == nil || medium.IsFATBoot(r) {
+		return true
+	}
+	t, err := part.Read(d)
+	return err == nil && slices.ContainsFunc(t.Partitions, func(p part.Partition) bool {
+		return medium.IsFATBoot(io.NewSectionReader(r, int64(p.Start), int64(p.Size)))
+	})
+}
+
+// probedDisk keeps the first I/O error, which the reader of a format takes for another format, and fails all
+// later requests with it. It is for one goroutine, and waits for each request.
+type probedDisk struct {
+	block.Disk
+	err error
+}
+
+// Submit implements block.Disk.
+func (d *probedDisk) Submit(_ int, batch []*block.Request) {
+	for _, r := range batch {
+		if r.Err = d.err; r.Err == nil {
+			r.Err = block.Do(d.Disk, new(*r))
+		}
+		if !errors.Is(r.Err, block.ErrRange) {
+			d.err = r.Err
+		}
+	}
+	block.FinishAll(batch)
 }
 
 // usbUser names a VM that has a device at the USB controller with an address; "" if none has.

@@ -4,7 +4,7 @@
 // the stock image, has room for one.
 //
 // The files never move: they are overwritten in place, and no other part of the disk is ever
-// written.
+// written. A FAT volume that was set up by hand is only recognized.
 //
 // Imports allowed: storage/block, storage/iso9660.
 package medium
