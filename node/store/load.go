@@ -131,7 +131,7 @@ func openOrCreate(d block.Disk) (_ *state.Store, created bool, _ error) {
 	if s, err = state.Create(d); err != nil {
 		return nil, false, err
 	}
-	return s, true, errors.Join(s.WriteSpare(make([]byte, s.SpareSize()), 0), s.WriteCache(nil)) // a wiped device has an old audit log and plots
+	return s, true, errors.Join(s.WriteSpare(make([]byte, s.SpareSize()), 0), s.WriteCache(nil), state.EraseLog(s)) // a wiped device has old logs and plots
 }
 
 // merge applies the node's stored changes to a bundle, and logs them.

@@ -48,7 +48,7 @@ func CreateMirror(b *bundle.Bundle, partitions ...block.Disk) error {
 		c.Lost, copies = func(err error) { lost = err }, append(copies, c)
 	}
 	m := state.NewMirror(copies, MirrorCopies)
-	err = errors.Join(m.Save(text), m.WriteSpare(make([]byte, m.SpareSize()), 0), m.WriteCache(nil))
+	err = errors.Join(m.Save(text), m.WriteSpare(make([]byte, m.SpareSize()), 0), m.WriteCache(nil), state.EraseLog(m))
 	return errors.Join(err, lost)
 }
 

@@ -63,3 +63,6 @@ func (m *Mirror) WriteLog(p []byte, offset uint64) error {
 	}
 	return m.each(func(c *Copy) error { return c.store.WriteLog(p, offset) })
 }
+
+// EraseLog clears the log area, where a disk that was used before has another installation's log.
+func EraseLog(k Keeper) error { return k.WriteLog(make([]byte, k.LogSize()), 0) }

@@ -126,6 +126,11 @@ func (m *Mirror) Accepts(c *Copy) bool {
 
 // Join adds a copy and brings it up to date. It refuses one that has gone on alone with ErrDiverged.
 func (m *Mirror) Join(c *Copy) error {
+	if c.found.generation == 0 {
+		if err := EraseLog(c.store); err != nil {
+			return err
+		}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.slot.supersedes(&c.found) {
