@@ -72,6 +72,10 @@ func checkDisk(d block.Disk) (Status, string) {
 		return Warning, "it has no medium"
 	}
 	size, sector := min(sampleBytes, info.Size), uint64(info.Sector)
+	// A disk that hangs keeps its buffers, so it gets a small one first.
+	if err := block.ReadAt(d, make([]byte, sector), 0); err != nil && !errors.Is(err, block.ErrFenced) {
+		return Failed, fmt.Sprintf("at byte 0: %v", err)
+	}
 	whole, pieces := make([]byte, size), make([]byte, size)
 	began := time.Now()
 	for i := range uint64(samples) {

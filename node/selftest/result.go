@@ -60,7 +60,8 @@ func (r *Result) details(entries []log.Entry) string {
 			fmt.Fprintf(&logged, "%s %-5s %s\n", e.Time.UTC().Format(time.TimeOnly), e.Level, e.Text)
 		}
 	}
-	section("warnings and errors of the log", logged.String())
+	wwn := regexp.MustCompile(`(\b|x)[125][[:xdigit:]]{15}\b`) // as Linux prints SAS addresses and WWPNs
+	section("warnings and errors of the log", wwn.ReplaceAllString(logged.String(), "$1..."))
 	return s.String()
 }
 

@@ -83,12 +83,14 @@ func TestReportOfAMachineWithoutVMs(t *testing.T) {
 			h.Disks = []hostdisk.Disk{{Name: "sda", Disk: disk}}
 		})
 		m.Node.Log.Warnf("S3EVNX0K at 0000:03:00.0 and 3c:ec:ef:12:34:56")
+		m.Node.Log.Warnf("sas_addr(0x500605b00a1b2c30), WWPN x21000024ff3dd7a4, RIP ffffffff81000000")
 		m.IOMMU = func(f *Findings) { f.Addf(Warning, "a\x1b[2J\nb") }
 		var progress strings.Builder
 		r := Run(m, &progress)
 		require.Regexp(t, `^Ringo self-test: FAILED .*\n  FAIL links .*\n  skip conformance `, r.Summary)
 		require.Contains(t, r.Summary, "a?[2J; b")
 		require.Contains(t, r.Details, " ... at 0000:03:00.0 and 3c:ec:ef:...\n")
+		require.Contains(t, r.Details, "sas_addr(0x...), WWPN x..., RIP ffffffff81000000\n")
 		require.Contains(t, progress.String(), "self-test: disks ...\n  ok   disks ")
 		for _, op := range []block.Op{block.Write, block.WriteZeroes, block.Discard, block.Flush} {
 			require.Zero(t, disk.Count(op))
