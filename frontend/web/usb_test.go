@@ -27,9 +27,11 @@ func TestUSBDialog(t *testing.T) {
 	for by, want := range map[string]bundle.AssignedUSB{"Vendor and product, at any port": {ID: "0403:6001"}, "Port, with any device": {Port: "0000:00:14.0/1"}} {
 		p.Click("Add a USB device")
 		p.Choose("Device", "<b>UART, 0403:6001, 0000:00:14.0/1")
+		p.See("cannot be assigned: it is a keyboard")
 		p.Choose("Select by", by)
 		submit(p)
 		require.Equal(t, []bundle.AssignedUSB{want}, s.FindVM("other").Latest().USB)
+		p.See("<b>UART")
 		confirm(p, "Remove USB device 0")
 		gone(p, "USB device 0")
 	}

@@ -4,16 +4,19 @@ import {moment, words} from "../format"
 import {state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"
-import {Admin, Facts, Section} from "../ui/parts"
+import {Admin, Buttons, Facts, Section} from "../ui/parts"
 import {reportChange} from "./change"
 
 const directories = [
 	["https://acme-v02.api.letsencrypt.org/directory", "Let's Encrypt"], ["https://acme-staging-v02.api.letsencrypt.org/directory", "Let's Encrypt, staging"], ["", "Another CA"],
 ] as const
 
-const register = () => dialog({
+const register = (last?: Schema["ACME"]["account"]) => dialog({
 	title: "Register an ACME account", yes: "Register",
-	values: {known: directories[0][0] as string, directory: "", email: "", ca: "", proxy: "", "eab-key-id": "", "eab-key": "", "accept-terms": false},
+	values: {
+		known: (directories.find(([url]) => !last || url === last.directory)?.[0] ?? "") as string, directory: last?.directory ?? "", email: last?.email ?? "",
+		ca: "", proxy: "", "eab-key-id": "", "eab-key": "", "accept-terms": false,
+	},
 	body: f => <>
 		{f.select("known", "Certificate authority", directories)}
 		{!f.values.known && <>
@@ -42,11 +45,11 @@ const order = (last?: Schema["ACMECertificate"]) => dialog({
 })
 
 export function ACME({acme: {account, certificate: c}, reload}: {acme: Schema["ACME"], reload(): void}) {
-	return <Section title="ACME" actions={<>
+	return <Section title="ACME" actions={<Buttons>
 		{account && <Admin run={() => order(c).then(reload)}>Order a certificate</Admin>}
-		<Admin run={() => register().then(reload)}>{account ? "Replace the account" : "Register an account"}</Admin>
+		<Admin run={() => register(account).then(reload)}>{account ? "Replace the account" : "Register an account"}</Admin>
 		{account && <Admin run={() => unregister().then(reload)}>Deactivate the account</Admin>}
-	</>}>
+	</Buttons>}>
 		{account ? <Facts list={[
 			["Directory", account.directory], ["Email", account.email || "none"], ["Names of this node", c?.names.join(", ") ?? "none"], ["Next renewal", c?.renews ? moment(c.renews) : "none"],
 		]}/> : <p class="none">With an account, each node gets and renews its certificate by itself.</p>}

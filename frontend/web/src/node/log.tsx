@@ -57,7 +57,7 @@ export function LogView() {
 			{stored && <select aria-label="Boot" value={boot} onChange={e => setBoot(e.currentTarget.value)}>
 				<option value="">Live</option><option value="all">All boots</option>{stored.boots.map(b => <option value={b.offset}>{bootLabel(b)}</option>).reverse()}
 			</select>}
-			{boot && <input type="datetime-local" aria-label="Since" title="Since" max="9999-12-31T00:00" value={since} onChange={e => setSince(e.currentTarget.value)}/>}
+			{boot && <label class="check"><span>Since</span><input type="datetime-local" max="9999-12-31T00:00" value={since} onChange={e => setSince(e.currentTarget.value)}/></label>}
 			<select aria-label="Least level" value={least} onChange={e => setLeast(+e.currentTarget.value)}>{levels.map((l, i) => <option value={i}>{i ? `${l} and above` : "everything"}</option>)}</select>
 			{may("administer") && <label class="check"><input type="checkbox" checked={audit} onChange={e => setAudit(e.currentTarget.checked)}/><span>With audit lines</span></label>}
 			<Search label="Find in the log" value={wanted} set={setWanted}/>

@@ -5,7 +5,7 @@ import {changed, state} from "../state"
 import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Facts, Section} from "../ui/parts"
+import {Admin, Await, Buttons, Facts, Section} from "../ui/parts"
 import {withoutLines} from "./settings"
 import type {Services as Values} from "./yaml"
 
@@ -47,9 +47,9 @@ export async function editSharedServices(): Promise<void> {
 
 export function Services() {
 	const now = useLoad(load, [useEvents("settings")])
-	return <Section title="Time, syslog and UPS" actions={<>
+	return <Section title="Time, syslog and UPS" actions={<Buttons>
 		<Admin label="Edit time, syslog and UPS" run={edit}>Edit</Admin>{state.cluster && <Admin run={editSharedServices}>Edit for all nodes</Admin>}
-	</>}>
+	</Buttons>}>
 		<Await from={now}>{v => <Facts list={[
 			["NTP servers", v.ntp || "those of DHCP"], ["Syslog server", v.syslog || "none"], ["UPS", v.server ? `${v.name}@${v.server}` : "none"],
 		]}/>}</Await>

@@ -9,7 +9,7 @@ import {insertOwn} from "./owner"
 import {editText} from "../ui/text"
 import {addDisk, addDrive, addNIC, defaultModel, diskName, editDisk, editNIC, eject, insert, moveDisk, nicModels, nicPort, removeDevice, resizeDisk, sourceOf} from "./devices"
 import {addPCI, editPCI} from "./pci"
-import {addUSB} from "./usb"
+import {addUSB, AssignedUSB} from "./usb"
 import {editBoot, editCloudInit, editMemory, editOptions, editProcessors, isDynamic, memoryRange, resizeMemory} from "./settings"
 import {editUnattend} from "./unattend"
 
@@ -74,7 +74,7 @@ export function Hardware({vm}: Props) {
 		...(d.pci ?? []).map((p, i) => [`PCI device ${i}`, join(p.device, p.reset === "none" && "without a reset", p.trusted && "trusted"), <Buttons>
 			<Edit what={`PCI device ${i}`} run={() => editPCI(vm, p, i)}/><Remove what={`PCI device ${i}`} run={() => removeDevice(vm, "pci", i, p.device, "The device stays reserved for VMs, with its data.")}/>
 		</Buttons>]),
-		...(d.usb ?? []).map((u, i) => [`USB device ${i}`, join(u.id, u.port && `port ${u.port}`), <Buttons>
+		...(d.usb ?? []).map((u, i) => [`USB device ${i}`, <AssignedUSB vm={vm.name} entry={u}/>, <Buttons>
 			<Remove what={`USB device ${i}`} run={() => removeDevice(vm, "usb", i, `USB device ${i}`, "The guest loses it at once, as if it were unplugged. Unmount a disk first.")}/>
 		</Buttons>]),
 	]
