@@ -30,8 +30,9 @@ func TestCertificateFromACME(t *testing.T) {
 		return conn.Close()
 	}
 
-	refused(t, "unknown authority", "acme", "register", ca.Directory)
-	refused(t, "terms of service: data:", "acme", "register", ca.Directory, "--ca", caFile)
+	refused(t, "for a private CA", "acme", "register", ca.Directory)
+	refused(t, "--challenge: ", "acme", "order", "--challenge", "dns-01")
+	refused(t, "--accept-terms: the CA requires agreement to its terms of service: data:", "acme", "register", ca.Directory, "--ca", caFile)
 	ok(t, "acme", "register", ca.Directory, "--ca", caFile, "--accept-terms", "--email", "ann@example.org")
 	refused(t, "cannot validate b.ringo.test by tls-alpn-01", "acme", "order", "b.ringo.test") // the name leads to b
 	require.Error(t, browse("b.ringo.test"))

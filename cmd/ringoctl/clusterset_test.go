@@ -24,7 +24,7 @@ func TestClusterSetsServersAndSuspendsHA(t *testing.T) {
 	refused(t, "the cluster defines ntp", "node", "set", "--ntp", "192.0.2.2")
 	ok(t, "node", "join", a.Address, "--node=b="+b.Address)
 	require.Eventually(t, func() bool { return len(b.Node.Config.Node().NTP) == 1 }, time.Minute, 20*time.Millisecond)
-	ok(t, "cluster", "set", "--ntp", "")
+	require.Contains(t, ok(t, "cluster", "set", "--ntp", ""), "node: ntp")
 	require.Eventually(t, func() bool { return len(b.Node.Config.Node().NTP) == 0 }, time.Minute, 20*time.Millisecond)
 	require.Equal(t, "192.0.2.3:514", b.Node.Config.Node().Syslog.Address)
 	ok(t, "node", "set", "--ntp", "192.0.2.2")
@@ -54,4 +54,6 @@ func TestNodeLogWithoutState(t *testing.T) {
 	refused(t, "no usable node.state", "node", "log", "--boot", "-1")
 	refused(t, "boot: ", "node", "log", "--boot", "1")
 	refused(t, "--since: ", "node", "log", "--since", "soon")
+	refused(t, "--level: ", "node", "log", "--level", "warning")
+	require.Contains(t, succeeds(t, "node", "log", "--since", "2200-01-01"), "--since is in the future")
 }

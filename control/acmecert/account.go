@@ -71,7 +71,11 @@ func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 	if _, own := errors.AsType[*v1.Error](err); own || err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return fault.New(http.StatusBadGateway, "ACME server "+directory.Host+": "+fault.Text(certfile.Explain(err).Error()), "")
+	var hint string
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		hint = "for a private CA, register the account with its root certificate (--ca)"
+	}
+	return fault.New(http.StatusBadGateway, "ACME server "+directory.Host+": "+fault.Text(strings.TrimSpace(certfile.Explain(err).Error())), hint)
 }
 
 // backoff gives up at a rate limit, which lasts for hours.

@@ -77,7 +77,7 @@ func (w *Waker) Start(u users.User, name string, o v1.PowerOn) (*task.Task, erro
 	case within < minWithin || within > maxWithin:
 		return nil, fault.Field("within", "found %d seconds, expected 10 seconds to 1 hour", within)
 	case name != w.Cluster.Self && !slices.Contains(w.Cluster.OtherNodes(), name):
-		return nil, fault.New(fault.NotFound, "this node is in no cluster with a node "+limits.Quote(name), "ringoctl node list shows them; a witness cannot be powered on")
+		return nil, fault.New(fault.NotFound, "there is no cluster member "+limits.Quote(name)+" to power on", "ringoctl node list shows them; a witness cannot be powered on")
 	}
 	return w.Tasks.OfVM("").Start(u.Name, "power on "+name, 0, func(ctx context.Context, t *task.Task) error {
 		if name == w.Cluster.Self || w.answers(ctx, name) {

@@ -19,7 +19,7 @@ var (
 // ParseTime reads the value of a flag such as --since, in the zone of now. An empty one is the zero time.
 func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
-	if t, ok := map[string]time.Time{"": {}, "now": now, "today": today, "yesterday": today.AddDate(0, 0, -1)}[text]; ok {
+	if t, ok := map[string]time.Time{"": {}, "now": now}[text]; ok {
 		return t, nil
 	}
 	span := strings.TrimSuffix(strings.TrimPrefix(text, "-"), " ago")
@@ -30,8 +30,9 @@ func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 		n, _ := strconv.Atoi(m[1])
 		return now.Add(-time.Duration(n) * spanUnits[m[2][0]]), nil
 	}
-	for _, dated := range []string{text, today.Format(time.DateOnly) + " " + text} {
-		for _, layout := range []string{time.DateOnly, time.DateTime, "2006-01-02 15:04", time.RFC3339} {
+	days := strings.NewReplacer("today", today.Format(time.DateOnly), "yesterday", today.AddDate(0, 0, -1).Format(time.DateOnly))
+	for _, dated := range []string{days.Replace(text), days.Replace("today " + text)} {
+		for _, layout := range []string{time.DateOnly, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
 			if t, err := time.ParseInLocation(layout, dated, now.Location()); err == nil {
 				return t, nil
 			}

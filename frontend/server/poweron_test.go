@@ -77,7 +77,7 @@ func TestPowerOnWithoutQuorum(t *testing.T) {
 			return task
 		}
 		_, err := ann.Cluster().PowerOn(t.Context(), "c", v1.PowerOn{})
-		require.ErrorContains(t, err, `no cluster with a node "c"`)
+		require.ErrorContains(t, err, `no cluster member "c"`)
 		task, err := ann.Cluster().PowerOn(t.Context(), "b", v1.PowerOn{Within: 10})
 		require.NoError(t, err)
 		require.ErrorContains(t, after(30*time.Second, task).Error, "b does not answer after 10s of magic packets for [02:00:00:00:00:02] on office")

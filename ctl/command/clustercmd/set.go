@@ -24,7 +24,7 @@ func clusterSetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "set [flags]", Args: cli.Exactly(0), Short: "set failover capacity, balancing, NTP, syslog and the UPS; suspend HA", RunE: cli.OnNode(s.run),
 		Long: "Changes settings of the cluster. NTP, syslog and the UPS replace those of all nodes, also of those\n" +
-			"that join later. An empty value removes the cluster's setting.",
+			"that join later. An empty value removes the cluster's setting; ringoctl cluster export shows them.",
 	}
 	f := c.Flags()
 	f.StringVar(&s.balance, "balance", "", "auto: the cluster migrates HA VMs for their rules and an even load; manual: only ringoctl cluster balance does")

@@ -1,6 +1,7 @@
 package keycmd
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,10 +19,13 @@ func NewACME() *cobra.Command {
 		Long: "Gets a certificate for the DNS names by which the CA reaches this node; --on chooses another.\n" +
 			"Without names it renews the last one now. ringoctl certificate delete ends the renewals.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, names []string) error {
+			if challenge != "" && challenge != "tls-alpn-01" && challenge != "http-01" {
+				return fmt.Errorf("%w: --challenge: found %q, expected tls-alpn-01 or http-01", cli.ErrUsage, challenge)
+			}
 			return cli.FollowStarted(cmd, c)(c.ACME().Order(cmd.Context(), v1.ACMEOrder{Names: names, Challenge: challenge}))
 		}),
 	}
-	order.Flags().StringVar(&challenge, "challenge", "", "tls-alpn-01, the first default, validates at port 443; http-01 at port 80")
+	order.Flags().StringVar(&challenge, "challenge", "", "tls-alpn-01 at port 443, or http-01 at port 80 (default: as in the last order, else tls-alpn-01)")
 	return cli.Group("acme", "get the web page's certificate from Let's Encrypt or another ACME server", registerCommand(), order,
 		&cobra.Command{Use: "show", Short: "show the account, and the certificate that the node renews", Args: cli.Exactly(0), RunE: cli.OnNode(showACME)},
 		cli.Irreversible("The ACME account is deactivated, and no certificate is renewed any more.", &cobra.Command{
@@ -59,7 +63,12 @@ func registerCommand() *cobra.Command {
 			err = cli.Applied(cmd)(c.ACME().Register(cmd.Context(), a))
 		}
 		if err != nil {
-			return err
+			return cli.Explain(err, func(p v1.Problem) string {
+				if f.Lookup(p.Field) != nil {
+					return "--" + p.Field
+				}
+				return p.Field
+			})
 		}
 		return cli.Say(cmd, "registered; each node gets its certificate by: ringoctl acme order HOST")
 	})

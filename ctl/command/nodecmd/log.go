@@ -25,6 +25,7 @@ func logCommand() *cobra.Command {
 	var q v1.LogQuery
 	var since, until string
 	var list bool
+	levels := []string{"debug", "info", "warn", "error"}
 	c := &cobra.Command{
 		Use: "log", Short: "print the node's log, also of earlier boots", Args: cli.Exactly(0),
 		Long: "Prints the newest entries of the node's log. With --boot, --since or --until it prints\n" +
@@ -36,9 +37,11 @@ func logCommand() *cobra.Command {
 	f.StringVar(&since, "since", "", cli.TimeHelp)
 	f.StringVar(&until, "until", "", "the end, written as for --since")
 	f.BoolVar(&list, "list-boots", false, "list the boots whose logs the node has")
-	_ = c.RegisterFlagCompletionFunc("level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = c.RegisterFlagCompletionFunc("level", cobra.FixedCompletions(levels, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 		switch stored := q.Boot+since+until != ""; {
+		case !slices.Contains(levels, q.Level):
+			return fmt.Errorf("%w: --level: found %q, expected debug, info, warn or error", cli.ErrUsage, q.Level)
 		case list && (stored || f.Changed("level")):
 			return fmt.Errorf("%w: --list-boots takes no filter", cli.ErrUsage)
 		case list:
@@ -59,6 +62,9 @@ func logCommand() *cobra.Command {
 		all, err := readHistory(cmd.Context(), c, q)
 		if err != nil {
 			return err
+		}
+		if len(all.Entries) == 0 && q.Since.After(time.Now()) {
+			all.Warnings = append(all.Warnings, "--since is in the future: "+q.Since.Format(time.DateTime))
 		}
 		defer cli.Warn(cmd, all.Warnings)
 		return printLog(cmd, all.Entries, time.DateOnly+" "+clockLayout)

@@ -143,7 +143,7 @@ func showChanges(cmd *cobra.Command, done v1.SharedChanges) error {
 			row("no changes")
 		}
 		for _, x := range done.Changes {
-			row(x.Node, x.Action, strings.TrimSuffix(x.Key+" "+x.Name+": "+strings.Join(x.Keys, ", "), ": "))
+			row(x.Node, x.Action, strings.TrimSuffix(strings.TrimSpace(x.Key+" "+x.Name)+": "+strings.Join(x.Keys, ", "), ": "))
 		}
 	})
 }

@@ -73,6 +73,9 @@ func (o *setOptions) run(cmd *cobra.Command, c *client.Client, args []string) er
 	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", d.Name); d.Pending {
 		printPending(cmd, c, d.Name)
 	}
+	if len(*o.add["usb"]) > 0 {
+		cli.Warn(cmd, usbWarnings(cmd.Context(), c, d.Name))
+	}
 	return err
 }
 
