@@ -86,7 +86,7 @@ elif [ -n "$slots" ]; then
 		terminal_output console serial
 		terminal_input console serial
 	fi
-	menuentry "Self-test of this machine (writes to no disk)" --hotkey=t {
+	menuentry "Self-test, which writes to no disk (key t)" --hotkey=t {
 		linux /boot/ringo_$slot selftest
 		initrd '$initrd'
 	}

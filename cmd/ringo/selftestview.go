@@ -41,7 +41,9 @@ func serveReport(n *node.Node, text string) (urls []string) {
 	if err != nil {
 		return nil // the check of the links has said why
 	}
-	path, mux := "/"+strings.ToLower(rand.Text()[:8]), http.NewServeMux()
+	var secret [5]byte
+	rand.Read(secret[:])
+	path, mux := fmt.Sprintf("/%x", secret), http.NewServeMux() // it is typed from the screen
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=us-ascii")
 		_, _ = io.WriteString(w, text)

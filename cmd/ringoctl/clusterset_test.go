@@ -31,6 +31,7 @@ func TestClusterSetsServersAndSuspendsHA(t *testing.T) {
 
 	refused(t, "--for 30m", "cluster", "set", "--ha", "off")
 	refused(t, "--for: ", "cluster", "set", "--ha", "off", "--for", "25h")
+	refused(t, "expected 1m to 24h", "cluster", "set", "--ha", "off", "--for", "30")
 	ok(t, "cluster", "set", "--ha", "off", "--for", "30m")
 	require.Contains(t, ok(t, "cluster", "show"), "HA is suspended until")
 	require.Contains(t, ok(t, "cluster", "set", "--ha", "on"), "HA is on")

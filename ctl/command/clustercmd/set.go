@@ -16,7 +16,8 @@ import (
 type setFlags struct {
 	failover    int
 	balance, ha string
-	duration    time.Duration
+	length      string
+	duration    time.Duration // check parses it from length
 }
 
 func clusterSetCommand() *cobra.Command {
@@ -30,12 +31,13 @@ func clusterSetCommand() *cobra.Command {
 	f.StringVar(&s.balance, "balance", "", "auto: the cluster migrates HA VMs for their rules and an even load; manual: only ringoctl cluster balance does")
 	f.IntVar(&s.failover, "failover", 0, "1: refuse starts after which the loss of a node would leave HA VMs without capacity; 0: reserve none")
 	f.StringVar(&s.ha, "ha", "", "off: HA VMs keep running without quorum, and do not fail over; on ends that")
-	f.DurationVar(&s.duration, "for", 0, "how long HA stays off, from 1m to 24h")
+	f.StringVar(&s.length, "for", "", "how long HA stays off, from 1m to 24h")
 	settingscmd.AddServiceFlags(c)
 	return c
 }
 
 func (s *setFlags) check(cmd *cobra.Command) error {
+	s.duration, _ = cli.ParseLength("--for", s.length) // 0 is refused below
 	switch given := cmd.Flags().Changed; {
 	case s.balance != "" && s.balance != "auto" && s.balance != "manual":
 		return fmt.Errorf("%w: give --balance auto or --balance manual", cli.ErrUsage)
@@ -44,7 +46,7 @@ func (s *setFlags) check(cmd *cobra.Command) error {
 	case given("ha") && s.ha != "on" && s.ha != "off" || given("for") != (s.ha == "off"):
 		return fmt.Errorf("%w: give --ha on, or --ha off with a time such as --for 30m", cli.ErrUsage)
 	case given("for") && (s.duration < time.Minute || s.duration > 24*time.Hour):
-		return fmt.Errorf("%w: --for: found %v, expected 1m to 24h", cli.ErrUsage, s.duration)
+		return fmt.Errorf("%w: --for: found %q, expected 1m to 24h", cli.ErrUsage, s.length)
 	case !given("failover") && s.balance+s.ha == "" && !settingscmd.HasServiceFlags(cmd):
 		return fmt.Errorf("%w: give --failover 0 or --failover 1, or --balance, --ha, --ntp, --syslog or --ups", cli.ErrUsage)
 	}
