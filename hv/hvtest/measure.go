@@ -18,7 +18,7 @@ type ExitCost struct {
 	Ticks uint64 // of the TSC
 }
 
-// ExitCosts measures an exit that the run loop serves, one that returns to Go, and one that Go emulates.
+// ExitCosts measures an exit that the run loop serves, and one that returns to Go.
 func ExitCosts(b vcpu.Backend, env Env) (all []ExitCost, err error) {
 	for _, exit := range []struct {
 		name string
@@ -26,7 +26,6 @@ func ExitCosts(b vcpu.Backend, env Env) (all []ExitCost, err error) {
 	}{
 		{"CPUID", func(a *asm.Asm) { a.Xor(asm.EAX, asm.EAX); a.Cpuid() }},
 		{"port", func(a *asm.Asm) { a.Out(asm.Imm(markPort+1), asm.AL) }},
-		{"MMIO", func(a *asm.Asm) { a.Mov(asm.Abs(deviceBase), asm.EAX) }},
 	} {
 		c := Case{run: func(r *rig) { all = append(all, ExitCost{exit.name, r.cost(exit.code)}) }}
 		if err := c.Try(b, env); err != nil {
@@ -66,8 +65,6 @@ func (r *rig) runBatch() {
 	for {
 		r.must(v.Run(e), "Run")
 		switch {
-		case e.Kind == vcpu.KindStage2 || e.Kind == vcpu.KindMMIO:
-			r.must(r.finish(0, e), "emulation")
 		case e.Kind != vcpu.KindPIO:
 			r.t.Fatalf("exit %v (%s) at RIP %#x", e.Kind, vcpu.NameOf(v, e), r.area().RIP)
 		case e.Port == markPort:

@@ -39,7 +39,7 @@ func TestFaultOfOneKindOfCore(t *testing.T) {
 	}
 	requireLines(t, lines(m.checkConformance), `ok CPUs 0-1,4 \(fast\): \d+ cases passed, 0 failed`,
 		`FAIL CPU 2 \(slow\): 0 cases passed.*exit/in/16-bit on CPU 2 fails 3 of 3 times: NewStage2: erratum`)
-	requireLines(t, lines(m.measureExits), `(ok|warn) CPUs 0-1,4: CPUID [1-9]\d* ns, port [1-9]\d* ns, MMIO [1-9]`, "FAIL CPU 2: .*erratum")
+	requireLines(t, lines(m.measureExits), `(ok|warn) CPUs 0-1,4: CPUID [1-9]\d* ns, port [1-9]\d* ns`, "FAIL CPU 2: .*erratum")
 	requireLines(t, lines(m.checkTimers)[:1], "FAIL CPU 2: .*erratum")
 
 	m.Confine = func([]int) {}
