@@ -182,6 +182,7 @@ vms:
   snapshot-every: 1h
   snapshot-keep: 3
   pci: [{device: gpu, reset: none, trusted: true}]
+  usb: [{id: "0403:6001", port: "0000:00:14.0/3"}]
   cdroms: [{}, {share: nas/a.iso}]
   cloud-init: {user-data: "#cloud-config", meta-data: "a: b", network-config: "version: 2"}
 - name: windows-without-defaults

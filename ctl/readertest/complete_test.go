@@ -21,6 +21,7 @@ var notFileReaders = map[string]string{
 	"frontend/screen":            "writes PNG",
 	"frontend/web":               "unpacks files of the image",
 	"boot/firmware":              "unpacks files of the image",
+	"internal/pcinames":          "unpacks a file of the image",
 	"hv/migrate":                 "reads a stream from another node",
 	"control/restore":            "passes the entries of a tar stream on; package backup reads them",
 	"testkit/nucleusrules":       "checks the compiled nucleus",

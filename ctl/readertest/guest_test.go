@@ -27,6 +27,7 @@ import (
 	"ringo/storage/ext4"
 	"ringo/storage/iso9660"
 	"ringo/storage/lvm"
+	"ringo/storage/medium"
 	"ringo/storage/part"
 	"ringo/storage/ram"
 )
@@ -150,6 +151,18 @@ func guestReaders() []reader {
 			read:  onDisk(func(d block.Disk) error { _, _, err := iso9660.Find(d, "A"); return err }),
 			inputs: []input{{name: "a directory of 2 GiB", says: "a folder of", make: func(_ *testing.T, b []byte) []byte {
 				le.PutUint32(b[16*2048+156+10:], 2*limits.GiB)
+				return b
+			}}},
+		},
+		{
+			name: "FAT", packages: []string{"storage/medium"}, fixed: 20 * mib,
+			sound: func(*testing.T) []byte { return []byte{12: 2, 13: 1, 14: 1, 16: 1, 20: 100, 36: 1, 44: 2, 1535: 0} },
+			read: func(_ *testing.T, file []byte, _ int64) (int64, error) {
+				medium.IsFATBoot(bytes.NewReader(file))
+				return 0, nil
+			},
+			inputs: []input{{name: "an endless directory of 64 KiB clusters", make: func(_ *testing.T, b []byte) []byte {
+				b[13], b[512+2*4] = 128, 2
 				return b
 			}}},
 		},
