@@ -179,6 +179,8 @@ func TestPage(t *testing.T) {
 	p.See("Bond: LACP at the slow rate, hashed by layer3+4.")
 	p.See("02:00:00:00:00:02, key 1, port 1")
 	p.Click("Log")
+	p.See("no usable node.state") // the view is loaded, and moves no more
+	p.See("VM shop: deleted")
 	p.Click("With audit lines")
 	p.See("action=login")
 	p.Click("Node")

@@ -54,9 +54,9 @@ export function LogView() {
 	const shows = (e: Entry) => levels.indexOf(e.level) >= least && (audit || !e.audit) && e.text.toLowerCase().includes(wanted.toLowerCase())
 	return <>
 		<Head title="Log">
-			{stored && <select aria-label="Boot" value={boot} onChange={e => setBoot(e.currentTarget.value)}>
-				<option value="">Live</option><option value="all">All boots</option>{stored.boots.map(b => <option value={b.offset}>{bootLabel(b)}</option>).reverse()}
-			</select>}
+			<select aria-label="Boot" disabled={!stored} style={{width: "12em"}} value={boot} onChange={e => setBoot(e.currentTarget.value)}>
+				<option value="">Live</option><option value="all">All boots</option>{stored?.boots.map(b => <option value={b.offset}>{bootLabel(b)}</option>).reverse()}
+			</select>
 			{boot && <label class="check"><span>Since</span><input type="datetime-local" max="9999-12-31T00:00" value={since} onChange={e => setSince(e.currentTarget.value)}/></label>}
 			<select aria-label="Least level" value={least} onChange={e => setLeast(+e.currentTarget.value)}>{levels.map((l, i) => <option value={i}>{i ? `${l} and above` : "everything"}</option>)}</select>
 			{may("administer") && <label class="check"><input type="checkbox" checked={audit} onChange={e => setAudit(e.currentTarget.checked)}/><span>With audit lines</span></label>}
