@@ -8,15 +8,15 @@ import (
 	"ringo/x86"
 )
 
-// exitWriteCR finishes a MOV to CR0 or CR4 where the processor says which register it is
-// from. Kernels flush the TLB in this way, and a BIOS changes modes.
+// exitWriteCR finishes a MOV to CR0 or CR4. Kernels flush the TLB and patch their code in this
+// way, and a BIOS changes modes.
 func (c *vcpuMem) exitWriteCR(cr uint8) (nucleus.Verdict, bool) {
-	info := c.vmcb.Control.ExitInfo1
-	if c.features&(featureDecode|featureNRIP) != featureDecode|featureNRIP || info&crMOV == 0 {
+	source, next, ok := c.decodeWriteCR()
+	if !ok {
 		return nucleus.VerdictExit, true
 	}
-	s, v := &c.vmcb.Save, c.area.GPR[info&crRegMask]
-	switch info & crRegMask { // the VMCB has these
+	s, v := &c.vmcb.Save, c.area.GPR[source&crRegMask]
+	switch source { // the VMCB has these
 	case x86.RAX:
 		v = s.RAX
 	case x86.RSP:
@@ -26,8 +26,23 @@ func (c *vcpuMem) exitWriteCR(cr uint8) (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	c.area.CountFast(vcpu.KindCR)
-	c.stepOver(c.vmcb.Control.NRIP)
+	c.stepOver(next)
 	return 0, false
+}
+
+// decodeWriteCR returns the source register of an intercepted MOV to a control register, and the
+// next RIP. Without decode assists it uses the instruction that Go cached at an earlier exit.
+func (c *vcpuMem) decodeWriteCR() (source uint8, next uint64, ok bool) {
+	if ctl := &c.vmcb.Control; c.features&(featureDecode|featureNRIP) == featureDecode|featureNRIP {
+		return uint8(ctl.ExitInfo1 & crRegMask), ctl.NRIP, ctl.ExitInfo1&crMOV != 0
+	}
+	p := c.place()
+	e := c.code.At(p.RIP)
+	if !e.Holds(&p) {
+		return 0, 0, false
+	}
+	source, ok = crSource(e.Bytes())
+	return source, advance(&c.vmcb.Save, e.Length()), ok
 }
 
 // writeCR moves a general register to CR0 or CR4. It reports false, and has done nothing,

@@ -76,3 +76,33 @@ func TestLMSWIsNoMOV(t *testing.T) {
 	_, ok := crSource([]byte{0x0F, 0x01, 0x35, 0x0F, 0x22, 0xC0, 0x00}) // LMSW [0xC0220F]
 	require.False(t, ok)
 }
+
+func TestRepeatedWriteOfCR0StaysInTheLoopWithoutDecodeAssists(t *testing.T) {
+	const at, plain = 0x1000, x86.CR0ET
+	r := newRig(t, 0)
+	code := r.ram(t)[at:]
+	copy(code, []byte{0x0F, 0x22, 0xC3}) // MOV CR0, EBX
+	s := &r.c.vmcb.Save
+	s.CS.Base = 0
+	r.c.setCR0(plain)
+	write := func(v uint64) (inLoop bool) {
+		s.RIP, r.c.area.GPR[x86.RBX], r.c.asid.asid = at, v, 7
+		if _, toGo := r.left(ExitCR0SelWr, nil); !toGo {
+			return true
+		}
+		var e vcpu.Exit
+		fill(r.c, &e)
+		r.v.resolve(&e)
+		return false
+	}
+	require.False(t, write(plain|x86.CR0WP))
+	for _, v := range []uint64{plain, plain | x86.CR0WP | x86.CR0CD} {
+		require.True(t, write(v))
+		requireCR0(t, r, v)
+		require.EqualValues(t, at+3, s.RIP)
+		require.Zero(t, r.c.asid.asid)
+	}
+	copy(code, []byte{0x0F, 0x01, 0xF3}) // LMSW BX
+	require.False(t, write(plain), "the cached instruction is stale")
+	require.False(t, write(plain), "the cached instruction is no MOV")
+}

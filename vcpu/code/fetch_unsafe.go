@@ -193,3 +193,8 @@ func leading(p []byte) uint64 {
 
 // load64 reads a word of guest memory through the direct map.
 func load64(p uintptr) uint64 { return atomic.LoadUint64((*uint64)(unsafe.Add(nil, p))) }
+
+// Bytes returns the instruction.
+func (e *Entry) Bytes() []byte {
+	return (*[2 * wordBytes]byte)(unsafe.Pointer(&e.bytes))[:e.length%(2*wordBytes)]
+}
