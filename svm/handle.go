@@ -115,7 +115,7 @@ func (c *vcpuMem) exitVMMCALL() (nucleus.Verdict, bool) {
 		return c.needLength()
 	}
 	s := &c.vmcb.Save
-	rax, r := loop.Hypercall(&c.area, s.RAX, s.CPL, s.EFER&x86.EFERLMA != 0 && s.CS.Attrib&attribL != 0, wakeArea)
+	rax, r := loop.Hypercall(&c.area, s.RAX, s.CPL, s.EFER&x86.EFERLMA != 0 && s.CS.Attrib&attribL != 0, wakeArea, areaRuns)
 	if r == loop.ToGo {
 		return nucleus.VerdictExit, true
 	}
@@ -124,6 +124,9 @@ func (c *vcpuMem) exitVMMCALL() (nucleus.Verdict, bool) {
 	c.stepOver(next)
 	return nucleus.VerdictYield, r == loop.DoneYield
 }
+
+// areaRuns reports whether the vCPU that owns an Area is in the run function.
+func areaRuns(a *vcpu.Area) bool { return guestMem(areaGuest(a)).active.Load() != 0 }
 
 // exitHLT halts the vCPU; prepare wakes it at once if something waits.
 func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"ringo/memory"
 	"ringo/x86"
 	"ringo/x86/posted"
 )
@@ -224,6 +225,8 @@ type VMArea struct {
 	// with TSCFraction fraction bits; 0 stands for 1. It is set before the VM
 	// first runs, and only where Caps.TSCScaling says that it has an effect.
 	TSCRatio uint64
+	// Memory reads guest RAM for the loop.
+	Memory memory.Walker
 }
 
 // Vcpu returns the Area of vCPU i, or nil.

@@ -30,6 +30,23 @@ const (
 	HyperVSendIPI  = 1<<16 | 0x0B // HvCallSendSyntheticClusterIpi: RDX has the vector, R8 the vCPUs
 )
 
+// HyperVFlush reports whether a control value is a well-formed HvCallFlushVirtualAddressSpace or
+// HvCallFlushVirtualAddressList with its input in memory, and returns the result of its success.
+func HyperVFlush(control uint64) (result uint64, ok bool) {
+	const space, list, repCount, repStart = 0x02, 0x03, 0xFFF << 32, 0xFFF << 48
+	result = control & repCount
+	return result, control == space || control&^(repCount|repStart) == list && control&repStart>>16 < result
+}
+
+// HyperVFlushSet returns the vCPUs that the input of such a call names.
+func HyperVFlushSet(input *[3]uint64) uint64 {
+	const allProcessors = 1 << 0
+	if flags, set := input[1], input[2]; flags&allProcessors == 0 && set != 0 {
+		return set
+	}
+	return ^uint64(0) // Windows Server 2012 means all by an empty set
+}
+
 // HypercallRAX is v as RAX holds it: code of 32 bits has no more.
 func HypercallRAX(v uint64, mode64 bool) uint64 {
 	if !mode64 {

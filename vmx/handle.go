@@ -254,7 +254,7 @@ func (c *vcpuMem) endMSR(kind vcpu.Kind, r loop.Result) (nucleus.Verdict, bool) 
 // exitVMCALL answers a hypercall.
 func (c *vcpuMem) exitVMCALL() (nucleus.Verdict, bool) {
 	c.fetch(partCode)
-	rax, r := loop.Hypercall(&c.area, c.area.GPR[x86.RAX], c.cpl(), c.code64(), wakeArea)
+	rax, r := loop.Hypercall(&c.area, c.area.GPR[x86.RAX], c.cpl(), c.code64(), wakeArea, areaRuns)
 	if r == loop.ToGo {
 		return nucleus.VerdictExit, true
 	}
@@ -269,6 +269,9 @@ func (c *vcpuMem) exitWindow() {
 	c.area.CountFast(vcpu.KindIntrWindow)
 	c.busy = 1
 }
+
+// areaRuns reports whether the vCPU that owns an Area is in the run function.
+func areaRuns(a *vcpu.Area) bool { return guestMem(areaGuest(a)).active.Load() != 0 }
 
 // exitHLT halts the vCPU; prepare wakes it at once if something waits.
 func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {

@@ -160,16 +160,11 @@ func (h *Interface) read(c call, n int) (words [3]uint64, ok bool) {
 
 // flush drops all translations of the vCPUs, whatever the address space and the list of pages.
 func (h *Interface) flush(c call) uint64 {
-	const allProcessors = 1 << 0
 	in, ok := h.read(c, 3)
 	if !ok {
 		return invalidInput
 	}
-	flags, set := in[1], in[2]
-	if flags&allProcessors != 0 || set == 0 { // Windows Server 2012 means all by an empty set
-		set = ^uint64(0)
-	}
-	h.cfg.Enlightened.FlushTLBs(set)
+	h.cfg.Enlightened.FlushTLBs(vcpu.HyperVFlushSet(&in))
 	return success | c.repCount()<<32
 }
 

@@ -73,7 +73,7 @@ func ringoRules(sizes map[string]int) *Rules {
 		},
 		Parameters: []string{
 			"ringo/nucleus.eachFree", "ringo/nucleus.eachRAM", "ringo/nucleus.eachWord", "ringo/nucleus.addFree.func2",
-			"ringo/vcpu/apic.Send", "ringo/vcpu/apic.deliver", "ringo/vcpu/apic.accept",
+			"ringo/vcpu/apic.Send", "ringo/vcpu/apic.deliver", "ringo/vcpu/apic.accept", "ringo/vcpu/loop.flushTLBs",
 		},
 		Extended: []string{
 			"irqCommon", "trapCommon", "resumeAX",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/vcpu"
+	"ringo/vcpu/loop"
 )
 
 // A flush waits by giving the processor away flushSpins times for each vCPU, and
@@ -57,16 +58,13 @@ func (g *Group[V]) FlushTLBs(set uint64) {
 		a := v.Area()
 		for spins := 0; set>>a.ID&1 != 0 && a.Request.Load()&vcpu.RequestFlush != 0 && v.Behind(inside); spins++ {
 			if spins < busySpins {
-				pause()
+				loop.Pause()
 			} else {
 				backOff(spins - busySpins)
 			}
 		}
 	})
 }
-
-// pause leaves the core to its other thread, which may run the awaited vCPU.
-func pause()
 
 // raiseTo sets a to v unless it is higher.
 func raiseTo(a *atomic.Uint64, v uint64) {

@@ -45,6 +45,9 @@ func (g *Group[V]) Open(s2 memory.Stage2, area *vcpu.VMArea, tscHz uint64) {
 	if t, ok := s2.(flusher); ok {
 		t.OnFlush(g.flush)
 	}
+	if t, ok := s2.(interface{ Walker() memory.Walker }); ok {
+		area.Memory = t.Walker()
+	}
 	groups.Store(area, g.ask)
 }
 

@@ -6,7 +6,7 @@
 // integers and pointers into memory outside the Go heap; no allocation, map,
 // interface, defer, closure, string or stored pointer.
 //
-// Imports allowed: vcpu, vcpu/apic, x86, x86/insn.
+// Imports allowed: memory, vcpu, vcpu/apic, x86, x86/insn.
 //
 // Sources: Intel SDM volume 2A, CPUID; volume 3A, sections 9.4
 // "Multiple-Processor (MP) Initialization" and 11.12 "Extended XAPIC (x2APIC)".
