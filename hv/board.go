@@ -47,7 +47,8 @@ type board struct {
 
 	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
 	missing   *Missing                  // of the post-copy migration by which it came, or nil
-	collapser collapser
+
+	stopCollapser func() // nil until the board is complete
 
 	resets   resets        // that the guest asked for
 	reload   *time.Timer   // for a reset that has to wait, or nil
@@ -123,7 +124,9 @@ func (b *board) close() error {
 		b.space.Reclaimer().Hold(true)
 		b.space.OnLost(nil)
 	}
-	b.collapser.stop()
+	if b.stopCollapser != nil {
+		b.stopCollapser()
+	}
 	if b.missing != nil {
 		b.missing.Finish()
 	}

@@ -1,54 +1,64 @@
 package hv
 
 import (
-	"sync"
+	"context"
 	"time"
+
+	"ringo/internal/wait"
 )
 
-// A chunk with a pinned page cannot be collapsed, so there are several passes at growing intervals.
 const (
-	collapseBatch  = 16 // chunks
-	collapsePasses = 10
-	collapsePause  = 100 * time.Millisecond
+	// collapseRest is the pause after a step, in multiples of its duration: a VM's collapser takes at
+	// most a tenth of a CPU.
+	collapseRest = 9
+	// Passes are at least collapseInterval apart. While only deferred chunks are left, the interval
+	// doubles up to collapseMaxInterval.
+	collapseInterval    = time.Second
+	collapseMaxInterval = 10 * time.Minute
 )
 
-// collapser is a goroutine that restores the large pages which post-copy has split.
-type collapser struct {
-	mu         sync.Mutex // guards the fields below
-	quit, done chan struct{}
-	stopped    bool
-}
-
-func (c *collapser) start(b *board) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stopped {
-		return
-	}
-	c.quit, c.done = make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(c.done)
-		defer b.survive("the recovery of large pages")
-		for pass, pause := 0, time.Duration(0); pass < collapsePasses; {
-			select {
-			case <-c.quit:
-				return
-			case <-time.After(pause):
-			}
-			if pause = 0; b.space.Reclaimer().Collapse(collapseBatch) < collapseBatch {
-				pause, pass = collapsePause<<pass, pass+1
-			}
-		}
-	}()
-}
-
+// startCollapser starts the goroutine that restores the guest's large pages, whatever has split them.
 // stop must be called before the board's stage-2 table is closed.
-func (c *collapser) stop() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.stopped && c.quit != nil {
-		close(c.quit)
-		<-c.done
+func (b *board) startCollapser() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer b.survive("the recovery of large pages")
+		b.collapse(ctx)
+	}()
+	return func() {
+		cancel()
+		<-done
 	}
-	c.stopped = true
+}
+
+// collapse sets no timer unless work is left.
+func (b *board) collapse(ctx context.Context) {
+	var retry <-chan time.Time
+	for interval := collapseInterval; ; wait.Sleep(ctx, collapseInterval) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-b.space.Reclaimer().CollapseWanted():
+			interval = collapseInterval
+		case <-retry:
+			interval = min(2*interval, collapseMaxInterval)
+		}
+		if retry = nil; b.collapsePass(ctx) {
+			retry = time.After(interval)
+		}
+	}
+}
+
+// collapsePass runs a pass at the VM's expense, and reports whether it has deferred chunks.
+func (b *board) collapsePass(ctx context.Context) (deferred bool) {
+	for pass := b.space.Reclaimer().NewCollapsePass(); ; {
+		began, ticks := time.Now(), b.meter.Now()
+		more := pass.Step()
+		b.meter.Charge(ticks, 1)
+		if !more || !wait.Sleep(ctx, min(collapseRest*time.Since(began), collapseInterval)) {
+			return pass.Deferred
+		}
+	}
 }

@@ -39,6 +39,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 		return nil, err
 	}
 	b.space.Reclaimer().Hold(false)
+	b.stopCollapser = b.startCollapser()
 	done = true
 	return b.board, nil
 }

@@ -117,14 +117,11 @@ func (m *Missing) Left() uint64 {
 	}
 }
 
-// Finish ends post-copy when no more pages are needed. A reserved VM gets its large pages back; for
-// a dynamic VM the Pager decides.
+// Finish ends post-copy when no more pages are needed, and has the large pages restored.
 func (m *Missing) Finish() {
 	m.once.Do(func() {
 		close(m.done)
-		if m.board.pager == nil {
-			m.board.collapser.start(m.board)
-		}
+		m.board.space.Reclaimer().WantCollapse()
 	})
 }
 

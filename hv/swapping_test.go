@@ -69,7 +69,7 @@ func (p *testPager) keepEvicting() (stop func()) {
 			p.space.Reclaimer().Evict(memory.Tier(rand.N(5)), 0, 1+rand.N(64))
 			if n%100 == 0 {
 				p.space.Reclaimer().Scan(n%200 == 0)
-				p.space.Reclaimer().Collapse(1)
+				pagingtest.Collapse(p.space, 1)
 			}
 			for left := p.parts.Swap.Pending(); left > 0; left-- {
 				p.parts.Swap.Complete(rand.N(left), nil)

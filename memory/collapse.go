@@ -1,71 +1,134 @@
 package memory
 
-// collapsePages of a chunk must be resident for it to be copied into a large frame.
-const collapsePages = entryCount * 7 / 8
+const (
+	// maxReleased pages of a chunk may have been discarded or evicted for it to be collapsed. More
+	// would undo the work of the balloon or of an eviction.
+	maxReleased = entryCount / 8
+	// stepChunks is how many chunks a step examines at most.
+	stepChunks = 64
+	// passLoads is for how many chunks a pass reads from swap: the faults of all VMs queue behind that.
+	passLoads = 32
+)
 
-// Collapse copies up to n chunks from small frames into frames of 2 MiB, and returns how many. In a
-// dynamic Space these are warm chunks that are nearly all resident; in another, those that post-copy
-// has left in small frames. The caller holds no lock that an exit needs.
-func (rc *Reclaimer) Collapse(n int) (done int) {
-	s := rc.space
+// CollapseWanted receives a value when a CollapsePass may find new work.
+func (rc *Reclaimer) CollapseWanted() <-chan struct{} { return rc.collapseWanted }
+
+// WantCollapse signals CollapseWanted. It never blocks.
+func (rc *Reclaimer) WantCollapse() {
+	select {
+	case rc.collapseWanted <- struct{}{}:
+	default:
+	}
+}
+
+// noteSmall is called when the small pages around g have come closer to a collapse. In a dynamic Space
+// the next Scan decides.
+func (s *Space) noteSmall(sl *slot, g GPA) {
+	if s.pager.backing == nil && s.large && sl.plainRAM() && sl.holds2M(g) {
+		s.reclaimer.WantCollapse()
+	}
+}
+
+// CollapsePass goes once over a Space, and copies chunks from small frames into frames of 2 MiB. In a
+// dynamic Space it takes only warm chunks, and none while the node is short of memory.
+type CollapsePass struct {
+	Collapsed int // chunks
+	// Deferred says that a later pass may do more: a chunk was pinned, logged or in swap, or no large
+	// frame was free.
+	Deferred bool
+
+	rc    *Reclaimer
+	sweep sweep
+	loads int
+}
+
+// NewCollapsePass begins a pass. It may be dropped after any step.
+func (rc *Reclaimer) NewCollapsePass() *CollapsePass {
+	return &CollapsePass{rc: rc, sweep: rc.space.sweepFrom(0)}
+}
+
+// Step collapses at most one chunk, and reports whether the pass continues. The caller holds no lock
+// that an exit needs.
+func (cp *CollapsePass) Step() bool {
+	rc, s := cp.rc, cp.rc.space
 	rc.mu.Lock()
 	defer rc.mu.Unlock()
-	for _, sl := range s.slots.all() {
-		for i := 0; i < len(sl.chunks) && n > 0 && !rc.held; i++ {
-			c, base := &sl.chunks[i], GPA(sl.first+uint64(i))<<largeShift
-			if c.pages.Load() == nil {
-				continue
-			}
-			h, loads, err := rc.beginCollapse(sl, c, base)
+	if rc.held || rc.pressure {
+		cp.Deferred = rc.held
+		return false
+	}
+	for range stepChunks {
+		sl, c, base := cp.sweep.next()
+		if c == nil {
+			return false
+		}
+		h, loads, err := cp.begin(sl, c, base)
+		switch {
+		case err != nil:
+			cp.Deferred = true
+			return false
+		case len(loads) > 0:
 			for _, l := range loads {
 				l.start()
 			}
-			if h != 0 || len(loads) > 0 {
-				n--
-			}
-			if err != nil {
-				return done // no large frame
-			}
-			if h != 0 {
-				s.frames.quiesce()
-				s.pager.gap(gapUnmapped)
-				rc.endCollapse(c, base, h)
-				done++
-			}
+			return true
+		case h != 0:
+			s.frames.quiesce()
+			s.pager.gap(gapUnmapped)
+			rc.endCollapse(c, base, h)
+			cp.Collapsed++
+			return true
 		}
 	}
-	return done
+	return true
 }
 
-// beginCollapse takes a large frame for a chunk that should have one, and unmaps its pages. Pages in
-// swap are loaded first, and a later call collapses the chunk.
-func (rc *Reclaimer) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads []*load, err error) {
-	s := rc.space
+// collapsible reports whether a locked chunk should have a large frame, and whether a page of it is pinned.
+func (rc *Reclaimer) collapsible(sl *slot, c *chunk, base GPA) (ok, pinned bool) {
+	cells := c.pages.Load()
+	if cells == nil || !rc.space.large || !sl.holds2M(base) {
+		return false, false
+	}
+	if p := c.paging; rc.space.pager.backing != nil && (p.large || p.probe > 0 || !rc.wantsLarge(sl, p, base) || contiguous(c)) {
+		return false, false
+	}
+	released := 0
+	for i := range cells {
+		switch r := cells[i].load(); r.state() {
+		case Absent:
+		case Present:
+			pinned = pinned || r.pins() > 0
+		case Remote, Lost:
+			return false, false
+		default:
+			if released++; released > maxReleased {
+				return false, false
+			}
+		}
+	}
+	return true, pinned
+}
+
+// begin takes a large frame for a chunk that should have one, and unmaps its pages. Pages in swap are
+// loaded first, and a later pass collapses the chunk.
+func (cp *CollapsePass) begin(sl *slot, c *chunk, base GPA) (h HPA, loads []*load, err error) {
+	s := cp.rc.space
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.paging
-	if p == nil || p.large || p.busy || p.probe > 0 || !s.large || !sl.holds2M(base) || s.logs.logged(base, uint64(Page2M)) {
+	switch ok, pinned := cp.rc.collapsible(sl, c, base); {
+	case !ok:
+		return 0, nil, nil
+	case pinned || s.logs.logged(base, uint64(Page2M)):
+		cp.Deferred = true
 		return 0, nil, nil
 	}
-	if s.pager.backing != nil && (p.resident.count() < collapsePages || !rc.wantsLarge(sl, p, base) || contiguous(c)) {
-		return 0, nil, nil
+	if err := s.pager.ensurePaging(sl, c); err != nil {
+		return 0, nil, err
 	}
-	cells := c.pages.Load()
-	for i := range cells {
-		if r := cells[i].load(); r.pins() > 0 || r.state() == Remote || r.state() == Lost {
-			return 0, nil, nil
-		}
-	}
+	cells, p := c.pages.Load(), c.paging
 	if p.swapped > 0 {
-		for i := range cells {
-			if cells[i].load().state() != Swapped {
-				continue
-			}
-			if l, _ := s.pager.pageIn(c, pageAt(base, uint64(i))); l != nil {
-				l.unasked, loads = true, append(loads, l)
-			}
-		}
-		return 0, loads, nil
+		cp.Deferred = true
+		return 0, cp.swapIn(c, base), nil
 	}
 	if h, err = s.frames.take(Page2M); err != nil {
 		return 0, nil, err
@@ -76,6 +139,23 @@ func (rc *Reclaimer) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads [
 	}
 	p.busy, p.collapsing = true, true
 	return h, nil, nil
+}
+
+// swapIn returns the loads for a locked chunk's pages in swap.
+func (cp *CollapsePass) swapIn(c *chunk, base GPA) (loads []*load) {
+	if cp.loads++; cp.loads > passLoads {
+		return nil
+	}
+	cells := c.pages.Load()
+	for i := range cells {
+		if cells[i].load().state() != Swapped {
+			continue
+		}
+		if l, _ := cp.rc.space.pager.pageIn(c, pageAt(base, uint64(i))); l != nil {
+			l.unasked, loads = true, append(loads, l)
+		}
+	}
+	return loads
 }
 
 // endCollapse moves the chunk's pages into the zeroed frame h. Nobody can reach the old ones.

@@ -15,11 +15,28 @@ func (s *Space) Discard(g GPA, n uint64) error {
 	return d.Add(g, n)
 }
 
-// Clear is Discard, except that a part of a large frame is zeroed in place, so that the frame stays large.
+// Clear is Discard, except that a part of a large frame is zeroed in place, so that the frame stays large,
+// and that small pages can still be collapsed.
 func (s *Space) Clear(g GPA, n uint64) error {
 	d := Discarder{space: s, keepLarge: true}
 	defer d.Finish()
 	return d.Add(g, n)
+}
+
+// Reuse notes that the guest has taken the discarded page at g back, so that it no longer keeps its chunk
+// from being collapsed. Any other address is ignored.
+func (s *Space) Reuse(g GPA) {
+	sl := s.slots.find(g)
+	if sl == nil {
+		return
+	}
+	c := sl.chunk(g)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cell := c.cellOf(g); cell.load().state() == Zero {
+		cell.store(record(Absent))
+		s.noteSmall(sl, g)
+	}
 }
 
 // Discarder is Discard for many ranges, which share TLB flushes.
@@ -171,7 +188,11 @@ func (d *Discarder) page(c *chunk, g GPA) {
 	case Remote:
 		defer s.Wake()
 	}
-	s.pager.set(c, i, record(Zero))
+	to := Zero
+	if d.keepLarge {
+		to = Absent
+	}
+	s.pager.set(c, i, record(to))
 	if c.paging != nil {
 		c.paging.ages.expirePage(i)
 	}

@@ -91,6 +91,7 @@ func (s *Space) allocate(sl *slot, c *chunk, g GPA) (*load, error) {
 			s.frames.give(h, Page2M)
 		}
 	}
+	defer s.noteSmall(sl, g)
 	if c.paging != nil {
 		l, err := s.pager.pageIn(c, g)
 		if l != nil {

@@ -291,4 +291,4 @@ func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 }
 
 // pageable reports whether pages of the slot may be evicted.
-func (pg *pager) pageable(sl *slot) bool { return pg.backing != nil && !sl.ReadOnly && !sl.movable() }
+func (pg *pager) pageable(sl *slot) bool { return pg.backing != nil && sl.plainRAM() }

@@ -186,7 +186,7 @@ func TestPagingAgainstAModel(t *testing.T) {
 		}
 		actions := map[string]func(*rapid.T){
 			"": func(*rapid.T) { m.check() }, "evict": evict, "evict more": evict, "evict again": evict,
-			"collapse": func(*rapid.T) { m.reclaim(func() { m.Reclaimer().Collapse(2) }) },
+			"collapse": func(*rapid.T) { m.reclaim(func() { pagingtest.Collapse(m.Space, 2) }) },
 			"scan":     func(*rapid.T) { m.Reclaimer().Scan(true) },
 			"log":      func(*rapid.T) { m.toggleLog() },
 			"harvest": func(*rapid.T) {

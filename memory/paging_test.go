@@ -229,11 +229,11 @@ func TestCollapse(t *testing.T) {
 	p.ForgetFresh()
 	require.Equal(t, 10, p.Reclaimer().Evict(memory.SwapResident, 0, 10))
 	require.Equal(t, 10, p.Reclaimer().Evict(memory.Compress, 0, 10))
-	require.Zero(t, p.Reclaimer().Collapse(1), "it loads the swapped pages")
-	require.Zero(t, p.Reclaimer().Collapse(1), "there is no large frame")
+	require.Zero(t, pagingtest.Collapse(p.Space, 1), "it loads the swapped pages")
+	require.Zero(t, pagingtest.Collapse(p.Space, 1), "there is no large frame")
 	p.Frames.SetLimit(8 * mib)
 	p.OnGap(func(memory.Gap) { require.ErrorIs(t, p.Fault(100*pageSize, memory.Read), memory.ErrPaging) })
-	require.Equal(t, 1, p.Reclaimer().Collapse(1))
+	require.Equal(t, 1, pagingtest.Collapse(p.Space, 1))
 	p.OnGap(nil)
 	require.EqualValues(t, 2*mib, p.Used())
 	for i := range 500 {
@@ -292,10 +292,10 @@ func TestPostCopyOfAReservedVM(t *testing.T) {
 		require.ErrorIs(t, p.Fault(pageSize+8, memory.Read), memory.ErrPaging)
 	}
 	require.Equal(t, []memory.GPA{pageSize}, asked)
-	require.Zero(t, p.Reclaimer().Collapse(8))
+	require.Zero(t, pagingtest.Collapse(p.Space, 8))
 	require.NoError(t, p.PostCopy().Supply(0, bytes.Repeat(filled(2), 3)))
 	require.EqualValues(t, pageSize, p.Usage().Remote)
-	require.Equal(t, 1, p.Reclaimer().Collapse(8))
+	require.Equal(t, 1, pagingtest.Collapse(p.Space, 8))
 	p.has(t, 0, 1)
 	p.has(t, pageSize, 2)
 	p.touch(t, 0, true)
@@ -323,7 +323,7 @@ func TestEvictionGivesUpAndGoesOnLater(t *testing.T) {
 	}
 }
 
-func TestCollapseLoadsNoMoreChunksThanItMayCopy(t *testing.T) {
+func TestCollapseLoadsOneChunkInAStep(t *testing.T) {
 	p := newPager(t, ram(0, 6*mib))
 	defer p.end(t)
 	for g := memory.GPA(0); g < 6*mib; g += pageSize {
@@ -334,8 +334,8 @@ func TestCollapseLoadsNoMoreChunksThanItMayCopy(t *testing.T) {
 		require.Equal(t, 1, p.Reclaimer().Evict(memory.SwapResident, 0, 1))
 	}
 	p.Swap.Hold(true)
-	require.Zero(t, p.Reclaimer().Collapse(2))
-	require.Equal(t, 2, p.Swap.Pending(), "the faults of all VMs queue behind these reads")
+	require.True(t, p.Reclaimer().NewCollapsePass().Step())
+	require.Equal(t, 1, p.Swap.Pending(), "the faults of all VMs queue behind these reads")
 }
 
 func TestSequentialFaultsReadAhead(t *testing.T) {

@@ -79,7 +79,7 @@ func (pc *PostCopy) markRemote(g GPA) error {
 // not in ROM or in a Movable.
 func (pc *PostCopy) MayBeRemote(g GPA) bool {
 	sl := pc.space.slots.find(g)
-	return sl != nil && !sl.ReadOnly && !sl.movable()
+	return sl != nil && sl.plainRAM()
 }
 
 // IsRemote reports whether the page at g is Remote. It takes no lock.
@@ -137,7 +137,7 @@ func (pc *PostCopy) supply(g GPA, page []byte) error {
 	case r.state() != Remote:
 		return nil
 	case isZero(page):
-		s.pager.set(c, pageIndex(g), record(Zero))
+		s.pager.set(c, pageIndex(g), record(Absent)) // the guest has not discarded it
 		return nil
 	}
 	h, err := s.frames.take(Page4K)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/pagingtest"
 )
 
 // once runs f at the next gap of a kind.
@@ -253,7 +254,7 @@ func TestCollapseDoesNotFillARemotePage(t *testing.T) {
 		go func() { marked <- p.PostCopy().MarkRemote(memory.Range{Size: pageSize}) }()
 		time.Sleep(20 * time.Millisecond)
 	})
-	require.Equal(t, 1, p.Reclaimer().Collapse(1))
+	require.Equal(t, 1, pagingtest.Collapse(p.Space, 1))
 	require.NoError(t, <-marked)
 	p.is(t, 0, memory.Remote)
 }

@@ -35,16 +35,19 @@ type Reclaimer struct {
 	space   *Space
 	tracker AccessTracker // the stage-2 table, if the Space is dynamic and the processor sets accessed bits
 
-	mu     oplock.Mutex // held by Scan, Evict and Collapse; guards what follows
-	cursor GPA          // where the next eviction begins
-	scans  uint64
-	held   bool
+	collapseWanted chan struct{}
+
+	mu       oplock.Mutex // held by Scan, Evict and a CollapsePass; guards what follows
+	cursor   GPA          // where the next eviction begins
+	scans    uint64
+	held     bool
+	pressure bool // at the last Scan
 	// oldest is for each tier an age that none of its pages exceeds. It spares most evictions that would
 	// find nothing their sweep, which takes 0.1 s for 512 GiB.
 	oldest [numTiers]Age
 }
 
-// Hold makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
+// Hold makes Scan, Evict and a CollapsePass do nothing, from its return until it is called with false.
 // They flush the stage-2 table, which must not happen while its vCPUs are made or closed.
 func (rc *Reclaimer) Hold(hold bool) {
 	rc.mu.Lock()

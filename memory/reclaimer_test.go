@@ -142,7 +142,7 @@ func TestAStepThatFoundNothingFindsPagesThatComeLater(t *testing.T) {
 				p.put(t, memory.GPA(i*pageSize), 1)
 			}
 			p.Frames.SetLimit(8 * mib)
-			return func() { require.Equal(t, 1, p.Reclaimer().Collapse(1)) }
+			return func() { require.Equal(t, 1, pagingtest.Collapse(p.Space, 1)) }
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 type State uint8
 
 const (
-	Absent     State = iota // never touched: reads as zeros, has no frame
+	Absent     State = iota // the guest's, but untouched: reads as zeros, has no frame
 	Zero                    // given back by Discard: reads as zeros, has no frame
 	Present                 // in a frame
 	Unplugged               // of a whole chunk in a Hotplug slot: no RAM
@@ -89,13 +89,9 @@ func pageIndex(g GPA) uint64 { return uint64(g) >> pageShift % entryCount }
 // touched reports whether some page of the chunk may have a frame.
 func (c *chunk) touched() bool { return c.whole.load().present() || c.pages.Load() != nil }
 
-// setPages gives a locked chunk without a frame zeroed page records. Its state goes to every page.
+// setPages gives a locked chunk without a frame zeroed page records. Its pages are Absent even if it was
+// discarded whole: it is in use again, and would have got a large frame if one were free.
 func (c *chunk) setPages(cells *[entryCount]cell) {
-	if r := c.whole.load(); r != 0 {
-		for i := range cells {
-			cells[i].store(r)
-		}
-	}
 	c.pages.Store(cells)
 	c.whole.store(0)
 }

@@ -19,6 +19,7 @@ func (rc *Reclaimer) Scan(pressure bool) {
 		return
 	}
 	rc.scans++
+	rc.pressure = pressure
 	rc.raiseOldest(1)
 	var active, large int
 	scan := func(sl *slot, c *chunk, base GPA) {
@@ -37,8 +38,11 @@ func (rc *Reclaimer) Scan(pressure bool) {
 			if rc.tracker == nil || rc.tracker.Split(base) == nil {
 				p.large, p.probe = false, probeScans
 			}
-		case !p.large && p.probe == 0 && rc.wantsLarge(sl, p, base) && contiguous(c):
+		case p.large || p.probe > 0 || !rc.wantsLarge(sl, p, base):
+		case contiguous(c):
 			p.large = sl.table.Unmap(base, uint64(Page2M)) == nil // the next fault maps it in one piece
+		case !pressure:
+			rc.WantCollapse()
 		}
 		n := p.ages.below(ColdAge)
 		if active += n; p.large {

@@ -36,6 +36,9 @@ func (s *slot) movable() bool {
 	return ok
 }
 
+// plainRAM reports whether the slot is neither ROM nor a Movable.
+func (s *slot) plainRAM() bool { return !s.ReadOnly && !s.movable() }
+
 // end is the address after the slot.
 func (s *slot) end() GPA { return s.GPA + GPA(s.Size) }
 

@@ -47,6 +47,7 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	s.waiters = waitQueue{closed: &s.closed, made: time.Now()}
 	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, records: &s.pager.records, quota: quota}
 	s.pager = pager{frames: &s.frames, waiters: &s.waiters, remote: &s.postCopy.source, made: time.Now()}
+	s.reclaimer.collapseWanted = make(chan struct{}, 1)
 	s.logs.slots = &s.slots
 	s.logs.writes, _ = stage2.(WriteLogger)
 	s.reclaimer.space, s.postCopy.space, s.hotplug.space = s, s, s

@@ -1,8 +1,7 @@
 package memory
 
-// sweep goes once round the touched chunks of a Space's pageable slots. It is not safe for concurrent use.
+// sweep goes once round the chunks of plain RAM that have page records. It is not safe for concurrent use.
 type sweep struct {
-	pager *pager
 	slots []*slot // all
 	start GPA
 	// pass counts the slots, twice: from start on, and then up to it.
@@ -12,7 +11,7 @@ type sweep struct {
 }
 
 func (s *Space) sweepFrom(start GPA) sweep {
-	return sweep{pager: &s.pager, slots: s.slots.all(), start: start}
+	return sweep{slots: s.slots.all(), start: start}
 }
 
 // next returns a nil chunk at the end.
@@ -27,7 +26,7 @@ func (w *sweep) next() (sl *slot, c *chunk, base GPA) {
 		if w.pass == 2*len(w.slots) {
 			return nil, nil, 0
 		}
-		if sl = w.slots[w.pass%len(w.slots)]; w.pager.pageable(sl) {
+		if sl = w.slots[w.pass%len(w.slots)]; sl.plainRAM() {
 			n := uint64(len(sl.chunks))
 			w.slot, w.i, w.end = sl, min(max(uint64(w.start)>>largeShift, sl.first)-sl.first, n), n
 			if w.pass >= len(w.slots) {

@@ -14,11 +14,9 @@ const (
 	// scans follow each other after quickScanTime, so that it can tell them apart.
 	scanTime      = 10 * time.Second
 	quickScanTime = 2 * time.Second
-	// collapseChunks is how many large pages a VM may regain after a scan.
-	collapseChunks = 32
 )
 
-// scan ages the pages of all guests until ctx ends, and restores large pages while there is room.
+// scan ages the pages of all guests until ctx ends.
 func (m *Manager) scan(ctx context.Context) {
 	for last := time.Now(); wait.Sleep(ctx, quickScanTime); {
 		if !m.blind.Swap(false) && time.Since(last) < scanTime {
@@ -28,9 +26,6 @@ func (m *Manager) scan(ctx context.Context) {
 		pressure := m.pool.free() < m.pool.mark(2*highPercent)
 		for _, g := range m.attached() {
 			g.space().Reclaimer().Scan(pressure)
-			if !pressure {
-				g.space().Reclaimer().Collapse(collapseChunks)
-			}
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"ringo/memory"
+	"ringo/memory/pagingtest"
 	"ringo/testkit/tier"
 )
 
@@ -37,7 +38,7 @@ func TestAllAtOnce(t *testing.T) {
 		v := n.start(s)
 		repeat(func() { assert.NoError(t, v.Update(uint64(1+rand.N(5))*mibs, 20, 100)) })
 		repeat(func() { v.space.Reclaimer().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 64) })
-		repeat(func() { v.space.Reclaimer().Scan(rand.N(2) == 0); v.space.Reclaimer().Collapse(1) })
+		repeat(func() { v.space.Reclaimer().Scan(rand.N(2) == 0); pagingtest.Collapse(v.space, 1) })
 		guests.Go(func() {
 			for range 4 {
 				v.use(8 * mibs)

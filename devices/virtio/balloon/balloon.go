@@ -139,7 +139,8 @@ func (m *model) Serve(q *virtio.Queue) {
 		switch q.Index {
 		case inflateQueue:
 			done = m.inflate(c)
-		case deflateQueue: // a page that is touched again gets a frame by itself
+		case deflateQueue:
+			done = m.eachPage(c, deflateWork, m.memory.Reuse) // a page gets its frame when it is touched
 		default:
 			done = m.reported(c)
 		}
@@ -155,6 +156,7 @@ func (m *model) Serve(q *virtio.Queue) {
 // What freeing costs of a turn.
 const (
 	listWork     = 4         // to read 256 page numbers
+	deflateWork  = 16        // and to note that they are in use again
 	discardWork  = 1         // for each range,
 	bytesPerWork = 256 << 10 // and 1 more for so many of its bytes
 	reportStep   = 64 << 20  // of a reported buffer is freed at a time
@@ -163,11 +165,29 @@ const (
 // inflate frees the pages whose numbers the chain holds, neighbours together. It says false if
 // the turn ends first.
 func (m *model) inflate(c *virtio.Chain) bool {
-	q, size := c.Queue(), virtio.Len(c.Out)&^3
-	d := m.memory.NewDiscarder()
+	q, d := c.Queue(), m.memory.NewDiscarder()
 	defer d.Finish()
 	var run memory.Range
-	for more := true; more && c.Progress < size; {
+	done := m.eachPage(c, listWork, func(g memory.GPA) {
+		switch {
+		case run.Size != 0 && g == run.GPA+memory.GPA(run.Size):
+			run.Size += pageSize
+		case run.Size != 0 && g+pageSize == run.GPA:
+			run = memory.Range{GPA: g, Size: run.Size + pageSize}
+		default:
+			free(&d, q, run)
+			run = memory.Range{GPA: g, Size: pageSize}
+		}
+	})
+	free(&d, q, run)
+	return done
+}
+
+// eachPage calls f with the pages whose numbers the chain holds, and spends work for each 256. It
+// returns false if the turn ends first.
+func (m *model) eachPage(c *virtio.Chain, work int, f func(memory.GPA)) bool {
+	size := virtio.Len(c.Out) &^ 3
+	for more := true; more && c.Progress < size; more = c.Queue().Spend(work) {
 		p := m.pages[:min(size-c.Progress, uint64(len(m.pages)))]
 		if err := c.ReadAt(p, c.Progress); err != nil {
 			c.Fail(err)
@@ -175,20 +195,9 @@ func (m *model) inflate(c *virtio.Chain) bool {
 		}
 		c.Progress += uint64(len(p))
 		for ; len(p) > 0; p = p[4:] {
-			g := memory.GPA(binary.LittleEndian.Uint32(p)) << pageShift
-			switch {
-			case run.Size != 0 && g == run.GPA+memory.GPA(run.Size):
-				run.Size += pageSize
-			case run.Size != 0 && g+pageSize == run.GPA:
-				run = memory.Range{GPA: g, Size: run.Size + pageSize}
-			default:
-				free(&d, q, run)
-				run = memory.Range{GPA: g, Size: pageSize}
-			}
+			f(memory.GPA(binary.LittleEndian.Uint32(p)) << pageShift)
 		}
-		more = q.Spend(listWork)
 	}
-	free(&d, q, run)
 	return c.Progress == size
 }
 
