@@ -18,6 +18,7 @@ import (
 	"ringo/control"
 	"ringo/control/users"
 	"ringo/frontend/server/auth"
+	"ringo/frontend/server/bind"
 	"ringo/frontend/server/quota"
 )
 
@@ -61,9 +62,8 @@ func (s *Server) newRoutes() *routes {
 			},
 			Security: []map[string][]string{{auth.ByToken: {}}, {auth.BySession: {}}, {auth.ByCertificate: {}}},
 		},
-		Formats:                      map[string]huma.Format{"application/json": huma.DefaultJSONFormat, "json": huma.DefaultJSONFormat},
-		DefaultFormat:                "application/json",
-		RejectUnknownQueryParameters: true,
+		Formats:       map[string]huma.Format{"application/json": huma.DefaultJSONFormat, "json": huma.DefaultJSONFormat},
+		DefaultFormat: "application/json",
 	}, r)
 	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
 		add(r)
@@ -108,16 +108,19 @@ func created(op huma.Operation) huma.Operation {
 // roleKey is where an operation keeps the role that it needs.
 const roleKey = "x-ringo-role"
 
-// whole is every answer of huma's. It has one type, since huma's code for an operation is
-// made anew for each pair of types, and the description gets its schema from O.
-type whole struct{ Body any }
-
 // add makes an operation that answers with JSON: O is a body, or nothing.
 func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	mark(&op, roleKey, role)
+	r.add(role, &op, f)
+}
+
+// add is not generic, so that all operations share its code.
+func (r *routes) add(role string, op *huma.Operation, handler any) {
+	f := reflect.ValueOf(handler)
+	input, output := f.Type().In(1).Elem(), f.Type().Out(0).Elem()
+	mark(op, roleKey, role)
 	op.Errors = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict}
 	op.MaxBodyBytes = -1 // admit has checked it
-	empty := reflect.TypeFor[O]().NumField() == 0
+	empty := output.NumField() == 0
 	if op.DefaultStatus == 0 {
 		op.DefaultStatus = http.StatusOK
 		if empty {
@@ -127,21 +130,22 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 	success := &huma.Response{Description: http.StatusText(op.DefaultStatus)}
 	op.Responses = map[string]*huma.Response{strconv.Itoa(op.DefaultStatus): success}
 	if !empty {
-		success.Content = r.json(reflect.New(reflect.TypeFor[O]().Field(0).Type).Elem().Interface())
+		success.Content = r.json(reflect.New(output.Field(0).Type).Elem().Interface())
 	}
-	huma.Register(r.api, op, func(ctx context.Context, in *I) (*whole, error) {
-		var out *O
+	bind.Register(r.api, *op, input, func(ctx context.Context, in reflect.Value) (any, error) {
+		var out []reflect.Value
 		err := users.CheckGuards(ctx) // the body may have come long after the head
 		if err == nil {
-			out, err = f(ctx, in)
+			out = f.Call([]reflect.Value{reflect.ValueOf(ctx), in})
+			err, _ = out[1].Interface().(error)
 		}
 		if err != nil {
 			return nil, errorFor(auth.From(ctx), err)
 		}
 		if empty {
-			return &whole{}, nil
+			return nil, nil
 		}
-		return &whole{reflect.ValueOf(out).Elem().Field(0).Interface()}, nil
+		return out[0].Elem().Field(0).Interface(), nil
 	})
 	if empty {
 		success.Content = nil
