@@ -4,103 +4,117 @@ import (
 	. "ringo/x86/asm"
 )
 
-// lz4Margin is how much room a block of n bytes needs behind what it becomes, so that
-// it can be unpacked towards itself. Source: lz4.h, LZ4_DECOMPRESS_INPLACE_MARGIN.
-func lz4Margin(n int) uint64 { return uint64(n)>>8 + 32 }
+// lz4Margin is how much room a block of n bytes needs behind what it becomes, so that it can be
+// unpacked towards itself (lz4.h, LZ4_DECOMPRESS_INPLACE_MARGIN), and for what is copied in excess.
+func lz4Margin(n int) uint64 { return uint64(n)>>8 + 32 + 2*lz4MoveStep }
+
+// lz4MoveStep is how many bytes of the block are moved at a time.
+const lz4MoveStep = 128
 
 // unpackLZ4 turns the LZ4 block behind the head into the image, with EBP = load address. The
 // block first goes to the end of the image's memory, where there is bss.
 //
-// Most pieces are of a few bytes, for which REP takes long to begin: those are copied 4 or 8
-// bytes at a time, and what that writes too much is overwritten by the next piece, or cleared
-// with the bss.
+// Most pieces are of a few bytes, for which REP takes long to begin. So all are copied 16 bytes
+// at a time, and the excess is overwritten by the next piece, or cleared with the bss.
 func unpackLZ4(a *Asm, p Payload, l layout) {
-	n := (int64(len(p.Packed)) + 3) / 4 * 4
-	top := int64(headSize + l.imageSize)
-	a.Std()
-	a.Lea(ESI, Ptr(EBP, headSize+n-4))
-	a.Lea(EDI, Ptr(EBP, top-4))
-	a.Mov(ECX, Imm(n/4))
-	a.Rep()
-	a.Movs(32)
-	a.Cld()
-	a.Lea(ESI, Ptr(EDI, 4))
+	a.Mov(EAX, Imm(bootCR0&^cr0PG)) // for SSE
+	a.Mov(CR0, EAX)
+	a.Mov(EAX, Imm(bootCR4))
+	a.Mov(CR4, EAX)
+
+	n := int64(alignUp(uint64(len(p.Packed)), lz4MoveStep))
+	a.Lea(ESI, Ptr(EBP, int64(headSize+l.imageSize)-n))
 	a.Lea(EDI, Ptr(EBP, headSize))
-	a.Lea(EDX, Ptr(EBP, top-(n-int64(len(p.Packed)))))
+	a.Mov(ECX, Imm(n-lz4MoveStep))
+	a.Label("move")
+	for i := int64(0); i < lz4MoveStep; i += 16 {
+		copy16(a, Ptr(ESI, i).Plus(ECX, 1), Ptr(EDI, i).Plus(ECX, 1))
+	}
+	a.Sub(ECX, Imm(lz4MoveStep))
+	a.JccShort(NC, "move")
 
-	a.Label("sequence")
-	a.Movzx(EAX, Ptr(ESI, 0).Byte())
-	a.Inc(ESI)
-	a.Mov(EBX, EAX)
-	a.And(EBX, Imm(15))
-	a.Shr(EAX, Imm(4))
-	a.JccShort(Z, "match")
-	a.Cmp(EAX, Imm(4))
-	a.JccShort(A, "literals")
-	a.Mov(ECX, Ptr(ESI, 0))
-	a.Mov(Ptr(EDI, 0), ECX)
-	a.Add(ESI, EAX)
-	a.Add(EDI, EAX)
-
-	a.Label("match") // EBX + 4 bytes from EAX bytes before
-	a.Movzx(EAX, Ptr(ESI, 0).Word())
-	a.Add(ESI, Imm(2))
-	a.Cmp(EBX, Imm(4))
-	a.JccShort(A, "match.long")
-	a.Mov(ECX, EDI)
-	a.Sub(ECX, EAX)
-	a.Cmp(EAX, Imm(4))
-	a.JccShort(B, "match.close")
-	a.Mov(EAX, Ptr(ECX, 0))
-	a.Mov(Ptr(EDI, 0), EAX)
-	a.Mov(EAX, Ptr(ECX, 4))
-	a.Mov(Ptr(EDI, 4), EAX)
-	a.Lea(EDI, Ptr(EDI, 4).Plus(EBX, 1))
+	// The last sequence has no match. Its end gets the offset 0, which no other has. This may write
+	// to the page tables, which are cleared later.
+	a.Mov(Ptr(ESI, int64(len(p.Packed))).Word(), Imm(0))
+	a.Sub(ESI, Imm(2)) // a token follows the previous offset, which is at ESI
 	a.JmpShort("sequence")
 
-	a.Label("literals")
-	length(a, EAX, "literals.length")
-	a.Mov(ECX, EAX)
-	a.Rep()
-	a.Movs(8)
-	a.Cmp(ESI, EDX) // the last sequence has literals only, and 5 of them or more
-	a.JccShort(B, "match")
-	a.JmpShort("unpacked")
+	a.Label("match.short") // of EBX+4 bytes, at most 16
+	matchSource(a)
+	copy16(a, Ptr(EDI, 0), Ptr(EDI, 0).Plus(EAX, 1))
+	a.Lea(EDI, Ptr(EDI, 4).Plus(EBX, 1))
 
-	a.Label("match.long")
-	length(a, EBX, "match.length")
-	a.Mov(ECX, EDI)
-	a.Sub(ECX, EAX)
-	a.Cmp(EAX, Imm(4))
-	a.JccShort(B, "match.close")
-	a.Xchg(ESI, ECX)
-	a.Mov(EAX, ECX)
-	a.Lea(ECX, Ptr(EBX, 4+3))
-	a.Shr(ECX, Imm(2))
+	a.Label("sequence")
+	a.Movzx(EBX, Ptr(ESI, 2).Byte())
+	a.Add(ESI, Imm(3))
+	a.Cmp(EBX, Imm(13))
+	a.JccShort(B, "match.short") // and no literals
+	a.Mov(EAX, EBX)
+	a.And(EBX, Imm(15))
+	a.Shr(EAX, Imm(4))
+	a.Cmp(EAX, Imm(15))
+	a.JccShort(E, "literals.long")
+	copy16(a, Ptr(EDI, 0), Ptr(ESI, 0))
+	a.Label("literals.end")
+	a.Add(ESI, EAX)
+	a.Add(EDI, EAX)
+	a.Cmp(EBX, Imm(13))
+	a.JccShort(B, "match.short")
+
+	matchSource(a)
+	length(a, EBX, 2, "match.length")
 	a.Lea(EBX, Ptr(EDI, 4).Plus(EBX, 1))
-	a.Rep()
-	a.Movs(32)
+	a.Label("match.next")
+	copy16(a, Ptr(EDI, 0), Ptr(EDI, 0).Plus(EAX, 1))
+	a.Add(EDI, Imm(16))
+	a.Cmp(EDI, EBX)
+	a.JccShort(B, "match.next")
 	a.Mov(EDI, EBX)
-	a.Mov(ESI, EAX)
 	a.Jmp("sequence")
 
-	a.Label("match.close") // it overlaps by less than 4 bytes, and repeats them
-	a.Xchg(ESI, ECX)
-	a.Mov(EAX, ECX)
+	a.Label("literals.long")
+	length(a, EAX, 0, "literals.length")
+	a.Xor(ECX, ECX)
+	a.Label("literals.next")
+	copy16(a, Ptr(EDI, 0).Plus(ECX, 1), Ptr(ESI, 0).Plus(ECX, 1))
+	a.Add(ECX, Imm(16))
+	a.Cmp(ECX, EAX)
+	a.JccShort(B, "literals.next")
+	a.Jmp("literals.end")
+
+	a.Label("match.close") // it may overlap its source, and then repeats it
+	a.Neg(EAX)
+	a.JccShort(Z, "unpacked")
+	length(a, EBX, 2, "close.length")
+	a.Mov(EDX, ESI)
+	a.Lea(ESI, Ptr(EDI, 0).Plus(EAX, 1))
 	a.Lea(ECX, Ptr(EBX, 4))
 	a.Rep()
 	a.Movs(8)
-	a.Mov(ESI, EAX)
+	a.Mov(ESI, EDX)
 	a.Jmp("sequence")
 	a.Label("unpacked")
 }
 
-// length adds the bytes that follow to a length of 15.
-func length(a *Asm, r Reg, name string) {
+func copy16(a *Asm, to, from Mem) {
+	a.Movups(XMM0, from)
+	a.Movups(to, XMM0)
+}
+
+// matchSource loads EAX with the negated offset at ESI, or jumps to match.close with one below 16.
+func matchSource(a *Asm) {
+	a.Movzx(EAX, Ptr(ESI, 0).Word())
+	a.Cmp(EAX, Imm(16))
+	a.Jcc(B, "match.close")
+	a.Neg(EAX)
+}
+
+// length adds the bytes from ESI+at on to a length of 15, and advances ESI by their number.
+func length(a *Asm, r Reg, at int64, name string) {
 	a.Cmp(r, Imm(15))
 	a.JccShort(NE, name)
 	a.Label(name + ".more")
-	a.Movzx(ECX, Ptr(ESI, 0).Byte())
+	a.Movzx(ECX, Ptr(ESI, at).Byte())
 	a.Inc(ESI)
 	a.Add(r, ECX)
 	a.Cmp(ECX, Imm(255))

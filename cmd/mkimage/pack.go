@@ -22,8 +22,8 @@ func packLZ4(p *entry.Payload) error {
 	if err != nil {
 		return fmt.Errorf("LZ4: %w", err)
 	}
-	if p.Packs(n) {
-		p.Packed = block[:n]
+	if block = dropShortMatches(block[:n], p.Data); p.Packs(len(block)) {
+		p.Packed = block
 	}
 	return nil
 }
