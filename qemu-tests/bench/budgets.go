@@ -17,6 +17,7 @@ var svmBudgets = append([]budget{
 	{"cpuid", unitTicks, 600, 280},
 	{"port-read", unitTicks, 900, 450},
 	{"port-read-uart", unitTicks, 900, 450},
+	{"cr0-wp", unitTicks, 1500, 600},
 	{"mmio-write", unitTicks, 1800, 700},
 	{"self-ipi-xapic", unitTicks, 2500, 900},
 	{"self-ipi-x2apic", unitTicks, 2500, 900},
@@ -25,6 +26,8 @@ var svmBudgets = append([]budget{
 	{"cpuid: vmsave", unitCount, 1, none},
 	{"port-read: wrmsr", unitCount, 0, none},
 	{"port-read: xcr", unitCount, 1, none}, // an XGETBV, for the emulator's sake
+
+	{rowShootdownShare, unitPercent, 100, 60},
 
 	{"linux-boot", unitMTicks, 1550, none},
 	{"linux-boot-exits", unitCount, 8000, none},
@@ -75,11 +78,11 @@ var commonBudgets = []budget{
 
 	{"linux-boot-host", unitPercent, 5, none},
 
-	{"entry-to-guest", unitMillis, 300, 100},
+	{"entry-to-guest", unitMillis, 130, 100},
 	{"entry-to-api", unitMillis, 500, 200},
 	{"entry-to-banner-8", unitMillis, 300, 150},
 	{"image", unitMiB, 12, 10.4},
-	{"host-memory", unitMiB, 64, 24},
+	{"host-memory", unitMiB, 45, 32},
 	{"managed-memory", unitMiB, 96, 48},
 }
 

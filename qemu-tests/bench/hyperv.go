@@ -33,25 +33,42 @@ var hyperVGuests = []struct{ name, machine, peerCPU string }{
 	{"enlightened", "ringo-4", hyperVBase + ",hv-tlbflush,hv-ipi,hv-vapic,hv-spinlocks=0x1fff"},
 }
 
+// rowShootdownShare is the enlightened shootdown's share of the plain one's ticks.
+const rowShootdownShare = "hyper-v-shootdown-enlightened/plain"
+
 // hyperV measures what two vCPUs on two CPUs take to interrupt each other. The ticks are those of all CPUs.
 func (l *lab) hyperV(ctx context.Context) (rows []Row) {
+	var shootdowns []float64
 	for _, g := range hyperVGuests {
 		console, failure := l.run(ctx, hyperVRun(g.name, g.machine))
-		peerConsole, peerFailure := l.hyperVPeer(ctx, g.name, g.peerCPU)
+		var peerConsole []byte
+		var peerFailure error
+		if !l.alone {
+			peerConsole, peerFailure = l.hyperVPeer(ctx, g.name, g.peerCPU)
+		}
 		for _, row := range smpRows {
 			name := fmt.Sprintf("hyper-v-%s-%s", row.name, g.name)
 			ticks, err := counter(console, row.line)
-			ofPeer, peerErr := counter(peerConsole, row.line)
-			if err := errors.Join(err, peerErr); err != nil {
-				rows = append(rows, failed(errors.Join(err, failure, peerFailure), name)...)
+			if err != nil {
+				rows = append(rows, failed(errors.Join(err, failure), name)...)
 				continue
 			}
+			if row.name == "shootdown" {
+				shootdowns = append(shootdowns, float64(ticks))
+			}
 			r := newRow(name, unitTicks, float64(ticks))
-			r.compare(float64(ofPeer))
+			if ofPeer, err := counter(peerConsole, row.line); err == nil {
+				r.compare(float64(ofPeer))
+			} else if !l.alone {
+				rows = append(rows, failed(errors.Join(err, peerFailure), name+" of the peer")...)
+			}
 			rows = append(rows, r)
 		}
 	}
-	return rows
+	if len(shootdowns) != 2 {
+		return append(rows, failed(ErrSilent, rowShootdownShare)...)
+	}
+	return append(rows, newRow(rowShootdownShare, unitPercent, 100*shootdowns[1]/shootdowns[0]))
 }
 
 // hyperVPeer returns the console of the guest under KVM. The emulator sometimes delivers twice what KVM injects

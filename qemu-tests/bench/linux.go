@@ -24,6 +24,10 @@ const million = 1e6
 
 // linux measures the boot of a Linux kernel to its init's first instruction.
 func (l *lab) linux(ctx context.Context) []Row {
+	if l.alone {
+		console, err := l.run(ctx, bootRun())
+		return append(bootRows(console, err), metricRows(console, err)...)
+	}
 	bare, bareErr := l.bare(ctx, "")
 	quiet, quietErr := l.bare(ctx, noAPICTimer)
 	console, err := l.run(ctx, bootRun())

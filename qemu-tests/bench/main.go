@@ -26,7 +26,7 @@ func main() {
 	what := flag.String("profile", "", "measure nothing, print where the host's instructions of one row go, such as net-round-trip")
 	pgo := flag.String("pgo", "", "measure nothing, write the profile by which the compiler optimizes the image, such as cmd/ringo/calls.pgo")
 	pattern := flag.String("rows", "", "of the cluster's data path, measure only the rows that match this regular expression")
-	alone := flag.Bool("alone", false, "measure the cluster's data path without Linux beside it")
+	alone := flag.Bool("alone", false, "measure without Linux or KVM beside Ringo")
 	flag.Parse()
 	rows, err := regexp.Compile(*pattern)
 	if err != nil {

@@ -36,7 +36,7 @@ const (
 // guests. What is missing is in the error.
 func (l *lab) measurePeer(ctx context.Context, chosen []part) (peerFigures, error) {
 	w := wantedOf(chosen)
-	if w == (wanted{}) {
+	if l.alone || w == (wanted{}) {
 		return nil, nil
 	}
 	jobs, files, err := l.peerJobs(w)

@@ -24,6 +24,8 @@ var quickSuite = []string{
 	"TestCases/nucleus-2",
 	"TestCases/conformance-2",
 	"TestCases/bochs-conformance-1",
+	// The time and memory of a boot.
+	"TestFootprint",
 	// vCPUs in parallel.
 	"TestCases/tiny-smp",
 	// Linux guests: vCPUs and NICs.
