@@ -20,7 +20,7 @@ export CGO_ENABLED := 0
 # Without the folder's name in them, compiled packages in Go's cache serve every checkout.
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 
-LINK := -ldflags "-E ringo/nucleus.entry"
+LINK := -ldflags "-E ringo/nucleus.entry -funcalign 16"
 # The compiler inlines the calls that the image makes most while guests read and send.
 PROFILE := "-pgo=$$PWD/cmd/ringo/calls.pgo"
 DEBUG :=

@@ -4,11 +4,12 @@ import (
 	"encoding/json"
 	"net/mail"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
+
+	"ringo/internal/lazyregexp"
 )
 
 // Receiver is where alerts go. It has one of Mail, Webhook and Heartbeat.
@@ -60,7 +61,7 @@ var (
 	// eventPlaceholders are those of a single event.
 	eventPlaceholders = []string{"{{id}}", "{{event}}", "{{action}}", "{{kind}}", "{{object}}"}
 	placeholders      = slices.Concat([]string{"{{title}}", "{{text}}", "{{severity}}", "{{source}}", SecretPlaceholder}, eventPlaceholders)
-	placeholder       = regexp.MustCompile(`\{\{[^{}"]*\}\}`)
+	placeholder       = lazyregexp.New(`\{\{[^{}"]*\}\}`)
 )
 
 // PerEvent reports whether the receiver gets a message for each event, since its template names an event's fields.

@@ -2,12 +2,12 @@ package bundle
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringo/internal/lazyregexp"
 	"ringo/storage/share"
 	_ "time/tzdata" // a node has no files with time zones, and Windows has others
 )
@@ -278,7 +278,7 @@ func (f field) skippedDisks() (numbered []SkippedDisk, named []NamedDisk) {
 	return numbered, named
 }
 
-var diskName = regexp.MustCompile(`^([A-Za-z]|[0-9][\w.-]*/)[\w./:@-]{0,190}$`)
+var diskName = lazyregexp.New(`^([A-Za-z]|[0-9][\w.-]*/)[\w./:@-]{0,190}$`)
 
 // IsDiskName reports whether a text can be the Name of a disk. A number is none.
 func IsDiskName(s string) bool { return diskName.MatchString(s) }

@@ -2,11 +2,12 @@ package bundle
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
+
+	"ringo/internal/lazyregexp"
 )
 
-var backupDiskText = regexp.MustCompile(`^([\w.-]{1,63})/([\w.-]{1,63}/[\w-]{1,40})/(\d{1,2})$`)
+var backupDiskText = lazyregexp.New(`^([\w.-]{1,63})/([\w.-]{1,63}/[\w-]{1,40})/(\d{1,2})$`)
 
 // SplitBackup returns the parts of Disk.Backup: the target, the backup's ID, and the number of its disk.
 func (d *Disk) SplitBackup() (target, id string, disk int) {

@@ -3,11 +3,12 @@ package bundle
 import (
 	"cmp"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/lazyregexp"
 )
 
 // CloudInit is the configuration of a guest's cloud-init, passed by the NoCloud data source.
@@ -176,7 +177,7 @@ func (f field) document() string {
 	return s
 }
 
-var hostNames = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
+var hostNames = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
 
 func (f field) hostname() string {
 	const what = "a host name of letters, digits, '-' and '.', such as web or web.example.org"
@@ -187,7 +188,7 @@ func (f field) hostname() string {
 	return s
 }
 
-var userNames = regexp.MustCompile(`^[a-z_][a-z0-9_.-]{0,31}$`)
+var userNames = lazyregexp.New(`^[a-z_][a-z0-9_.-]{0,31}$`)
 
 func (f field) userName() string {
 	const what = "a user name of at most 32 lower-case letters, digits, '_', '.' and '-' that begins with a letter or '_'"
@@ -199,7 +200,7 @@ func (f field) userName() string {
 }
 
 // publicKey is a line of authorized_keys: perhaps options, then type, key and comment.
-var publicKey = regexp.MustCompile(`^([^\n]* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\n]*)?$`)
+var publicKey = lazyregexp.New(`^([^\n]* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\n]*)?$`)
 
 func (f field) sshKeys() []string {
 	if f.node.Kind == yaml.ScalarNode && !f.absent() {
@@ -224,7 +225,7 @@ func (f field) sshKeys() []string {
 const Yescrypt = "$y$"
 
 // passwordHash matches the hashes SHA-256, SHA-512 and yescrypt of crypt(3).
-var passwordHash = regexp.MustCompile(`^\$[56y]\$[^:$\s]+(\$[^:$\s]+)+$`)
+var passwordHash = lazyregexp.New(`^\$[56y]\$[^:$\s]+(\$[^:$\s]+)+$`)
 
 func (f field) hash() string {
 	const what = "the hash of a password, which begins with $6$ or $y$ and which openssl passwd -6 or mkpasswd prints"

@@ -3,10 +3,11 @@ package bundle
 import (
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"ringo/internal/lazyregexp"
 )
 
 // Firmware is what a VM runs first. Without any, the node loads its kernel.
@@ -166,7 +167,7 @@ func (f field) cdroms() (all []CDROM) {
 	return all
 }
 
-var bootEntry = regexp.MustCompile(`^(disk|cdrom|nic)(0|[1-9][0-9]?)?$`)
+var bootEntry = lazyregexp.New(`^(disk|cdrom|nic)(0|[1-9][0-9]?)?$`)
 
 func (f field) bootOrder() (all []string) {
 	const what = "disk, cdrom or nic, alone or with a number from 0 on, such as cdrom0"
@@ -181,7 +182,7 @@ func (f field) bootOrder() (all []string) {
 	return all
 }
 
-var uuidText = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var uuidText = lazyregexp.New(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 func (f field) uuid() string {
 	const what = "a UUID such as 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8"

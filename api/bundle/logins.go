@@ -2,10 +2,11 @@ package bundle
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"ringo/internal/lazyregexp"
 )
 
 // Login is a directory whose users may log in. It has one of LDAP and OIDC.
@@ -55,9 +56,9 @@ const (
 )
 
 var (
-	attributeName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+	attributeName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9-]*$`)
 	// dnPattern is the shape of RFC 4514: TYPE=VALUE, with commas between them.
-	dnPattern = regexp.MustCompile(`^ *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+(, *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+)*$`)
+	dnPattern = lazyregexp.New(`^ *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+(, *[A-Za-z0-9.-]+ *=([^,\\]|\\.)+)*$`)
 )
 
 var loginKeys = []key[Login]{
@@ -204,7 +205,7 @@ func (f field) ldapURL() string {
 }
 
 var (
-	parameterPair = regexp.MustCompile(`^([A-Za-z0-9_.-]+)=.`)
+	parameterPair = lazyregexp.New(`^([A-Za-z0-9_.-]+)=.`)
 	// flowParameters are those that the node sets, or that would replace them.
 	flowParameters = []string{
 		"client_id", "client_secret", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "request", "request_uri",

@@ -3,9 +3,10 @@ package bundle
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringo/internal/lazyregexp"
 )
 
 // PCIDevice is an entry of node.pci: a PCI function of the machine, and what it is for.
@@ -98,8 +99,8 @@ var assignedPCIKeys = []key[AssignedPCI]{
 }
 
 var (
-	pciAddressForm = regexp.MustCompile(`^(?:([0-9a-f]{4}):)?([0-9a-f]{2}):([01][0-9a-f])\.([0-7])$`)
-	pciIDForm      = regexp.MustCompile(`^\[?([0-9a-f]{4}:[0-9a-f]{4})\]?$`)
+	pciAddressForm = lazyregexp.New(`^(?:([0-9a-f]{4}):)?([0-9a-f]{2}):([01][0-9a-f])\.([0-7])$`)
+	pciIDForm      = lazyregexp.New(`^\[?([0-9a-f]{4}:[0-9a-f]{4})\]?$`)
 )
 
 // ParsePCIAddress returns the full form of an address as lspci prints it, with or without a segment.

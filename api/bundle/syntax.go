@@ -3,12 +3,12 @@ package bundle
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/internal/lazyregexp"
 	"ringo/internal/yamltext"
 )
 
@@ -63,16 +63,16 @@ func second(lines []string) int {
 
 // mistakes are common YAML syntax errors, with their fixes.
 var mistakes = []struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	advice  string
 }{
-	{regexp.MustCompile("^\\s*```"), "leave out the marks around the text, ```"},
-	{regexp.MustCompile(`^ *(- *)?\t`), "the key is indented with a tab; indent with spaces"},
-	{regexp.MustCompile(`^\s*-[\w"']`), "write a space after the -"},
-	{regexp.MustCompile(`^\s*(- +)?[\w.-]+ *=`), "write a colon and a space after the key, in the place of ="},
-	{regexp.MustCompile(`^\s*(- +)?[\w.-]+:[^\s]`), "write a space after the colon"},
-	{regexp.MustCompile(`^\s*(- +)?[\w.-]+: +"[^"]*\\`), `in double quotes a \ begins a control character; write / in file names, or take single quotes`},
-	{regexp.MustCompile(`^\s*(- +)?[\w.-]+: +([@%*&!|>{\[` + "`]|[^\"'].*: )"), "put the value in quotes"},
+	{lazyregexp.New("^\\s*```"), "leave out the marks around the text, ```"},
+	{lazyregexp.New(`^ *(- *)?\t`), "the key is indented with a tab; indent with spaces"},
+	{lazyregexp.New(`^\s*-[\w"']`), "write a space after the -"},
+	{lazyregexp.New(`^\s*(- +)?[\w.-]+ *=`), "write a colon and a space after the key, in the place of ="},
+	{lazyregexp.New(`^\s*(- +)?[\w.-]+:[^\s]`), "write a space after the colon"},
+	{lazyregexp.New(`^\s*(- +)?[\w.-]+: +"[^"]*\\`), `in double quotes a \ begins a control character; write / in file names, or take single quotes`},
+	{lazyregexp.New(`^\s*(- +)?[\w.-]+: +([@%*&!|>{\[` + "`]|[^\"'].*: )"), "put the value in quotes"},
 }
 
 // suspect looks for the cause of an error in its line and in the previous one, since the parser

@@ -4,16 +4,17 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"ringo/internal/lazyregexp"
 )
 
 // yamlLine is the directive that names a version of YAML. The parser takes one
 // version only, and to this schema they are all the same.
-var yamlLine = regexp.MustCompile(`(?m)\A((?:[#%].*\n|[ \t]*\n)*)%YAML\b`)
+var yamlLine = lazyregexp.New(`(?m)\A((?:[#%].*\n|[ \t]*\n)*)%YAML\b`)
 
 // plainText gives a text as the parser takes it: in UTF-8, with line feeds, and
 // without a %YAML line. What is no text stays as it is, and the parser refuses it.

@@ -2,9 +2,10 @@ package bundle
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringo/internal/lazyregexp"
 )
 
 // AssignedUSB is an entry of a VM's usb. It selects one USB device of the node.
@@ -41,7 +42,7 @@ var assignedUSBKeys = []key[AssignedUSB]{
 }
 
 // usbPathForm is a root port, and the ports of up to five hubs.
-var usbPathForm = regexp.MustCompile(`^[1-9][0-9]{0,2}(\.[1-9][0-9]?){0,5}$`)
+var usbPathForm = lazyregexp.New(`^[1-9][0-9]{0,2}(\.[1-9][0-9]?){0,5}$`)
 
 func (f field) usbPort() string {
 	const what = "a controller's PCI address and a port, such as 0000:00:14.0/3 or 00:14.0/3.1"

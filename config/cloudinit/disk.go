@@ -6,13 +6,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
+	"ringo/internal/lazyregexp"
 	"ringo/storage/iso9660"
 )
 
@@ -126,7 +126,7 @@ type route struct {
 	Scope string       `yaml:"scope"`
 }
 
-var viaLine = regexp.MustCompile(`(?m)^ +via: .*\n`)
+var viaLine = lazyregexp.New(`(?m)^ +via: .*\n`)
 
 type ethernet struct {
 	Match struct {

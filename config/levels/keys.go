@@ -1,8 +1,7 @@
 package levels
 
 import (
-	"regexp"
-
+	"ringo/internal/lazyregexp"
 	"ringo/internal/release"
 )
 
@@ -36,17 +35,17 @@ var keys = map[release.Level][]string{
 var values = []struct {
 	level     release.Level
 	key, what string
-	pattern   *regexp.Regexp
+	pattern   *lazyregexp.Regexp
 }{
-	{release.Level02, "vms.machine", "the machine ringo-3", regexp.MustCompile(`(?i)ringo-3`)},
-	{release.Level02, "vms.clock", "clock: local", regexp.MustCompile(`(?i)local`)},
-	{release.Level02, "vms.cloud-init.password", "a yescrypt hash in cloud-init.password", regexp.MustCompile(`^\$y\$`)},
-	{release.Level02, "san.target", "a SAN with NVMe/TCP", regexp.MustCompile(`^nqn\.`)},
-	{release.Level03, "vms.machine", "the machine ringo-4", regexp.MustCompile(`(?i)ringo-4`)},
-	{release.Level04, "backup-jobs.skip-disks", "the name of a disk in skip-disks", regexp.MustCompile(`:[\d_.-]*[A-Za-z/]`)},
-	{release.Level04, "backup-targets.url", "a backup target on NFS or SMB", regexp.MustCompile(`(?i)^(nfs|smb):`)},
-	{release.Level04, "node.state", "a mirrored node.state", regexp.MustCompile(`^mirror-`)},
-	{release.Level04, "networks.bond", "bond: static", regexp.MustCompile(`(?i)static`)},
-	{release.Level04, "logins.groups.role", "the role own", regexp.MustCompile(`(?i)^own$`)},
-	{release.Level04, "alerts.template", "a template with the fields of an event", regexp.MustCompile(`\{\{(id|event|action|kind|object)\}\}`)},
+	{release.Level02, "vms.machine", "the machine ringo-3", lazyregexp.New(`(?i)ringo-3`)},
+	{release.Level02, "vms.clock", "clock: local", lazyregexp.New(`(?i)local`)},
+	{release.Level02, "vms.cloud-init.password", "a yescrypt hash in cloud-init.password", lazyregexp.New(`^\$y\$`)},
+	{release.Level02, "san.target", "a SAN with NVMe/TCP", lazyregexp.New(`^nqn\.`)},
+	{release.Level03, "vms.machine", "the machine ringo-4", lazyregexp.New(`(?i)ringo-4`)},
+	{release.Level04, "backup-jobs.skip-disks", "the name of a disk in skip-disks", lazyregexp.New(`:[\d_.-]*[A-Za-z/]`)},
+	{release.Level04, "backup-targets.url", "a backup target on NFS or SMB", lazyregexp.New(`(?i)^(nfs|smb):`)},
+	{release.Level04, "node.state", "a mirrored node.state", lazyregexp.New(`^mirror-`)},
+	{release.Level04, "networks.bond", "bond: static", lazyregexp.New(`(?i)static`)},
+	{release.Level04, "logins.groups.role", "the role own", lazyregexp.New(`(?i)^own$`)},
+	{release.Level04, "alerts.template", "a template with the fields of an event", lazyregexp.New(`\{\{(id|event|action|kind|object)\}\}`)},
 }

@@ -6,13 +6,13 @@ import (
 	"io/fs"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -156,7 +156,7 @@ func (a *Appliance) UnusedFiles() (unused []string) {
 	return unused
 }
 
-var chunkNumber = regexp.MustCompile(`\.\d{9}$`)
+var chunkNumber = lazyregexp.New(`\.\d{9}$`)
 
 // Open gives a file of the appliance, such as an extent of a disk. Verify covers what was opened.
 func (a *Appliance) Open(name string) (diskimage.File, error) {

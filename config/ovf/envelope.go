@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"ringo/internal/lazyregexp"
 )
 
 // envelope is the part of a descriptor that is used. Names match in any namespace, since those
@@ -251,8 +252,8 @@ func (i *item) isDisk() bool {
 func (i *item) isDrive() bool { return i.ResourceType == typeCD || i.ResourceType == typeDVD }
 
 var (
-	powerUnits = regexp.MustCompile(`^bytes?\*(\d{1,13})(?:\^(\d{1,2}))?$`)
-	namedUnits = regexp.MustCompile(`^([kmgt]i?b|(kilo|mega|giga|tera)?bytes?)$`)
+	powerUnits = lazyregexp.New(`^bytes?\*(\d{1,13})(?:\^(\d{1,2}))?$`)
+	namedUnits = lazyregexp.New(`^([kmgt]i?b|(kilo|mega|giga|tera)?bytes?)$`)
 )
 
 // parseUnits returns the bytes in a unit such as "byte * 2^20" or "MegaBytes"; 0 if it is not known.

@@ -12,10 +12,10 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"regexp"
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
@@ -24,7 +24,7 @@ import (
 var ErrChecksum = errcode.Invalid.New("the checksum differs from the manifest's", "")
 
 var (
-	manifestLine = regexp.MustCompile(`^(\w+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
+	manifestLine = lazyregexp.New(`^(\w+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
 	algorithms   = map[string]func() hash.Hash{"SHA1": sha1.New, "SHA256": sha256.New, "SHA512": sha512.New}
 )
 

@@ -3,11 +3,11 @@ package ovf
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -56,9 +56,9 @@ func (r *systemReader) defaultOf(p *propertyElement) string {
 }
 
 var (
-	lengthQualifier = regexp.MustCompile(`(Min|Max)Len\(\s*(\d+)\s*\)`)
-	valueMap        = regexp.MustCompile(`ValueMap\s*\{(.*)\}`)
-	mappedValue     = regexp.MustCompile(`"([^"]*)"|([^",\s]+)`)
+	lengthQualifier = lazyregexp.New(`(Min|Max)Len\(\s*(\d+)\s*\)`)
+	valueMap        = lazyregexp.New(`ValueMap\s*\{(.*)\}`)
+	mappedValue     = lazyregexp.New(`"([^"]*)"|([^",\s]+)`)
 )
 
 // readProperties lists the properties that the guest gets. The VM's own hide those of a collection.

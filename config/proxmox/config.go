@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -99,7 +99,7 @@ func (vm *VM) options(key, first string) map[string]string {
 	return all
 }
 
-var numbered = regexp.MustCompile(`^([a-z]+)(\d{1,3})$`)
+var numbered = lazyregexp.New(`^([a-z]+)(\d{1,3})$`)
 
 // devices returns the keys of some kinds, such as scsi0, in the order of the kinds and their numbers.
 func (vm *VM) devices(kinds ...string) []string {

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/lazyregexp"
 )
 
 // Flag is a flag of ringoctl or of the console that gives a key of a definition.
@@ -93,7 +95,7 @@ func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error)
 }
 
 // placeInText matches the line and the definition in a problem of a text that the user has not seen.
-var placeInText = regexp.MustCompile(`(?m)^(line \d+: ((networks|san): [^:]+: )?|ringo\.yaml:\d+: ((networks|san|pools)\[\d+\]\.?)?)`)
+var placeInText = lazyregexp.New(`(?m)^(line \d+: ((networks|san): [^:]+: )?|ringo\.yaml:\d+: ((networks|san|pools)\[\d+\]\.?)?)`)
 
 // ByFlags makes the text of an error name flags in the place of lines and keys.
 func ByFlags(text string, flags []Flag) string {

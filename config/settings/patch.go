@@ -3,13 +3,13 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 )
@@ -122,9 +122,9 @@ func appendTo(list, v *yaml.Node) {
 }
 
 var (
-	keyPath = regexp.MustCompile(`^[\w-]+(\.[\w-]+|\[\d{1,4}\]){0,4}$`)
+	keyPath = lazyregexp.New(`^[\w-]+(\.[\w-]+|\[\d{1,4}\]){0,4}$`)
 	// unquoted values need no quotes, although YAML takes them for numbers or booleans.
-	unquoted = regexp.MustCompile(`^(true|false|\d+)$`)
+	unquoted = lazyregexp.New(`^(true|false|\d+)$`)
 )
 
 // node returns the value of an edit.

@@ -1,14 +1,14 @@
 package unattend
 
 import (
-	"regexp"
 	"strings"
 
+	"ringo/internal/lazyregexp"
 	"ringo/storage/iso9660"
 )
 
 // declaration is that of an XML file, whose encoding may be one that the text no longer has.
-var declaration = regexp.MustCompile(`^<\?xml\s[^>]*>`)
+var declaration = lazyregexp.New(`^<\?xml\s[^>]*>`)
 
 // CD returns the image for an answer file.
 func CD(text string) []byte {

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -20,9 +20,9 @@ import (
 type settings map[string]string
 
 var (
-	escape = regexp.MustCompile(`\|[0-9A-Fa-f]{2}`)
+	escape = lazyregexp.New(`\|[0-9A-Fa-f]{2}`)
 	// deviceKey matches the key that any device has.
-	deviceKey = regexp.MustCompile(`^([a-z]+)(\d{0,3})(?::(\d{1,3}))?\.present$`)
+	deviceKey = lazyregexp.New(`^([a-z]+)(\d{0,3})(?::(\d{1,3}))?\.present$`)
 )
 
 func parseSettings(text []byte) (settings, error) {

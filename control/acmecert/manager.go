@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"ringo/control/outbound"
 	"ringo/control/replicated"
 	"ringo/control/task"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/internal/oplock"
 	"ringo/internal/release"
@@ -107,7 +107,7 @@ func (m *Manager) Forget(ctx context.Context, certificate string) (warnings []st
 }
 
 // hostName excludes wildcards and addresses, which need other challenges.
-var hostName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z]([a-z0-9-]*[a-z0-9])?$`)
+var hostName = lazyregexp.New(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z]([a-z0-9-]*[a-z0-9])?$`)
 
 // complete checks an order, and fills in its defaults.
 func (m *Manager) complete(asked v1.ACMEOrder) (v1.ACMEOrder, error) {

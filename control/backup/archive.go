@@ -84,5 +84,5 @@ func (a *Archive) get(s Sum, size int) ([]byte, error) {
 	if s != (Sum{}) {
 		return nil, errors.New("an archive takes only whole disks")
 	}
-	return zeroChunk[:size:size], nil
+	return zeroChunk()[:size:size], nil
 }

@@ -55,7 +55,7 @@ func (s Sum) path() string {
 }
 
 var (
-	zeroChunk [chunkSize]byte
+	zeroChunk = sync.OnceValue(func() []byte { return make([]byte, chunkSize) })
 	decoder   = sync.OnceValue(func() *zstd.Decoder { return newFileDecoder(workers()) })
 	// The encoder is not made by an initializer, which would link it into the node's image.
 	encoderOnce sync.Once
@@ -100,7 +100,7 @@ func (s Sum) checkSize(data []byte, size int) error {
 }
 
 func sumOf(data []byte) Sum {
-	if bytes.Equal(data, zeroChunk[:len(data)]) {
+	if bytes.Equal(data, zeroChunk()[:len(data)]) {
 		return Sum{}
 	}
 	return sha256.Sum256(data)
@@ -173,7 +173,7 @@ func (c *chunks) check(s Sum) error {
 // next backup with that content stores it again.
 func (c *chunks) get(s Sum, size int) ([]byte, error) {
 	if s == (Sum{}) {
-		return zeroChunk[:size:size], nil
+		return zeroChunk()[:size:size], nil
 	}
 	packed, err := c.files.Read(s.path())
 	var data []byte

@@ -10,10 +10,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -54,7 +54,7 @@ func newLabel() []byte {
 	return append(text, '\n')
 }
 
-var ownerText = regexp.MustCompile(`^[a-z0-9]{4}$`)
+var ownerText = lazyregexp.New(`^[a-z0-9]{4}$`)
 
 // Folder is an open backup folder. Any goroutine may use it.
 type Folder struct {

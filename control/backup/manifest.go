@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -151,7 +151,7 @@ func NewDisk(d v1.ExportDisk, base *Disk) (Disk, error) {
 
 func pages(size uint64) int { return int((size + pageSpan - 1) / pageSpan) }
 
-var nameText = regexp.MustCompile(`^\w[\w.-]*$`)
+var nameText = lazyregexp.New(`^\w[\w.-]*$`)
 
 // CheckName fails for what cannot be the name of a backup.
 func CheckName(name string) error {

@@ -43,7 +43,7 @@ func (r *Reader) chunkAt(at uint64) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case s == Sum{}:
-		return zeroChunk[:], nil
+		return zeroChunk()[:], nil
 	case s == r.chunk.sum:
 		return r.chunk.data, nil
 	}

@@ -2,12 +2,12 @@ package backup
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 )
@@ -53,7 +53,7 @@ func NotReplaced(volume string) string {
 }
 
 // restoredSuffix is what restores append to the name of a volume that is taken.
-var restoredSuffix = regexp.MustCompile(`^(-([2-9]|[1-9]\d))*$`)
+var restoredSuffix = lazyregexp.New(`^(-([2-9]|[1-9]\d))*$`)
 
 // derives reports whether restores or moves to other pools can have made a volume's name of a stem.
 func derives(volume, stem string) bool {

@@ -25,7 +25,7 @@ func kept(t *testing.T, f *Folder, r Retention, all []*Backup) (days []int) {
 	return days
 }
 
-func chunkOf(text string) Sum { return sumOf(append([]byte(text), zeroChunk[len(text):]...)) }
+func chunkOf(text string) Sum { return sumOf(append([]byte(text), zeroChunk()[len(text):]...)) }
 
 func TestDamagedBackupTakesThePlaceOfNoGoodOne(t *testing.T) {
 	m := newMemory(nil)

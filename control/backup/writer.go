@@ -69,7 +69,7 @@ func (w *Writer) addZeroes() (err error) {
 	for err == nil && w.zeroes > 0 {
 		n := min(w.zeroes, chunkSize-w.at%chunkSize)
 		if w.zeroes -= n; n < chunkSize {
-			err = w.add(zeroChunk[:n])
+			err = w.add(zeroChunk()[:n])
 		} else if err = w.load(); err == nil {
 			*w.entry() = Sum{}
 			w.at += n
@@ -180,7 +180,7 @@ func (w *Writer) Finish() error {
 	err := w.addZeroes()
 	if end := w.at - w.at%chunkSize + chunkSize; err == nil && w.chunk != nil {
 		if err = w.skip(min(end, w.disk.Size)); err == nil && w.chunk != nil {
-			err = w.add(zeroChunk[:end-w.at])
+			err = w.add(zeroChunk()[:end-w.at])
 		}
 	}
 	_ = w.fail(err) // storePage returns it

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/control/version"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/internal/release"
 	"ringo/internal/wait"
@@ -234,7 +234,7 @@ func (s *Shared) render(shared settings.Shared) (r rendering, err error) {
 	return r, err
 }
 
-var problemKey = regexp.MustCompile(`^([a-z-]+)\[(\d+)\]\.?([a-z-]*)`)
+var problemKey = lazyregexp.New(`^([a-z-]+)\[(\d+)\]\.?([a-z-]*)`)
 
 // explain returns what is wrong with the rendered ringo.yaml t, by the lines of the cluster's text.
 func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) string {

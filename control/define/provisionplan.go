@@ -3,7 +3,6 @@ package define
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/control/fault"
+	"ringo/internal/lazyregexp"
 	"ringo/node/snapshot"
 )
 
@@ -192,7 +192,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 	return nil, edits, nil
 }
 
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+var notInNames = lazyregexp.New(`[^A-Za-z0-9._-]+`)
 
 // isoVolume names the volume of an ISO after its file. Before the upload it avoids the names that are taken.
 func (p *provisioning) isoVolume(pool string, uploaded bool) string {

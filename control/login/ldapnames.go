@@ -3,11 +3,12 @@ package login
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
+
+	"ringo/internal/lazyregexp"
 )
 
 // This file finds the entry for the name that a user has typed.
@@ -59,7 +60,7 @@ func (c *ldapConn) searchUsers(filter, attribute string) ([]*ldap.Entry, error) 
 }
 
 // compatTree matches a DN in the tree in which FreeIPA repeats its users for older clients.
-var compatTree = regexp.MustCompile(`(?i)[^\\],cn=users,cn=compat(,dc=[^,]+)+$`)
+var compatTree = lazyregexp.New(`(?i)[^\\],cn=users,cn=compat(,dc=[^,]+)+$`)
 
 // withoutCompat drops those copies, unless there is no other entry.
 func withoutCompat(found []*ldap.Entry) []*ldap.Entry {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/node/storage/shares"
 	"ringo/storage/share"
@@ -45,7 +45,7 @@ func (m *Manager) Folder(ctx context.Context, name, folder string) (v1.ShareFold
 }
 
 // imageName matches what a fetch makes a volume of, but for a plain ISO.
-var imageName = regexp.MustCompile(`(?i)\.(qcow2|img|raw|vmdk|vhdx?|vdi)(\.(gz|xz|zst|bz2))?$`)
+var imageName = lazyregexp.New(`(?i)\.(qcow2|img|raw|vmdk|vhdx?|vdi)(\.(gz|xz|zst|bz2))?$`)
 
 func entryOf(i share.Info) v1.ShareEntry {
 	e := v1.ShareEntry{Name: limits.Cut(i.Name, limits.ProblemText), Kind: v1.EntryFile, Size: uint64(max(i.Size, 0))}

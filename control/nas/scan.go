@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/lazyregexp"
 	"ringo/node/storage/shares"
 	"ringo/storage/share"
 )
@@ -30,9 +30,9 @@ const (
 
 var (
 	// hiddenName matches what a NAS or a PC keeps for itself: recycle bins, snapshots, thumbnails and resource forks.
-	hiddenName = regexp.MustCompile(`^([.#@$~]|lost\+found$|System Volume Information$)`)
+	hiddenName = lazyregexp.New(`^([.#@$~]|lost\+found$|System Volume Information$)`)
 	// vmDiskName matches the disks of Proxmox's VMs, and the extents of a VMDK.
-	vmDiskName = regexp.MustCompile(`^(vm|base)-\d+-|-(flat|delta|sesparse|ctk|[sf]\d{3})\.vmdk$`)
+	vmDiskName = lazyregexp.New(`^(vm|base)-\d+-|-(flat|delta|sesparse|ctk|[sf]\d{3})\.vmdk$`)
 )
 
 // backupLabel is the file at the top of a repository of backups.

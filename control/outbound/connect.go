@@ -12,8 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"time"
-
-	_ "golang.org/x/crypto/x509roots/fallback" // a node has no files with the public CAs
 )
 
 const (
@@ -111,6 +109,8 @@ func (c Config) TLS(host string) *tls.Config {
 	} else if c.CA != "" {
 		t.RootCAs = x509.NewCertPool()
 		t.RootCAs.AppendCertsFromPEM([]byte(c.CA)) // without a certificate it trusts nobody
+	} else {
+		loadPublicCAs()
 	}
 	return t
 }

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringo/api/bundle"
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/storage/diskimage"
 )
 
@@ -123,7 +123,7 @@ func (s *hyperV) leaves(l *loader) (all []leaf, err error) {
 }
 
 // checkpointID is what Hyper-V adds to the name of a disk.
-var checkpointID = regexp.MustCompile(`_[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$`)
+var checkpointID = lazyregexp.New(`_[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$`)
 
 // diskName is the part of a file's name that a disk shares with its checkpoints.
 func diskName(file string) string {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringo/config/vmware"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -27,9 +27,9 @@ func VMX(f Folder, file, label string, toUTF8 func([]byte) ([]byte, error)) Sour
 
 var (
 	// extentFile matches the files that a VMDK descriptor names.
-	extentFile = regexp.MustCompile(`(?i)-(flat|delta|sesparse|ctk|rdmp?|digest|[sf]\d{3,})\.vmdk$`)
+	extentFile = lazyregexp.New(`(?i)-(flat|delta|sesparse|ctk|rdmp?|digest|[sf]\d{3,})\.vmdk$`)
 	// onDatastore matches what a path of ESXi has before the datastore's own folders.
-	onDatastore = regexp.MustCompile(`^/vmfs/volumes/[^/]+/`)
+	onDatastore = lazyregexp.New(`^/vmfs/volumes/[^/]+/`)
 )
 
 func (s *vmx) read(l *loader) error {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 
 	"ringo/api/bundle"
@@ -16,6 +15,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/internal/certfile"
+	"ringo/internal/lazyregexp"
 	"ringo/node/storage/shares"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -36,7 +36,7 @@ func isInterruption(err error) bool {
 	return errors.Is(err, download.ErrInterrupted) || shares.IsOutage(err)
 }
 
-var checksumText = regexp.MustCompile(`^(?:(?:sha256:)?[0-9a-f]{64}|(?:sha512:)?[0-9a-f]{128})$`)
+var checksumText = lazyregexp.New(`^(?:(?:sha256:)?[0-9a-f]{64}|(?:sha512:)?[0-9a-f]{128})$`)
 
 // checkFetch refuses wrong fields, and gives the others one spelling.
 func (s *Fetches) checkFetch(q *v1.Fetch) error {

@@ -1,13 +1,13 @@
 package volume
 
 import (
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
+	"ringo/internal/lazyregexp"
 )
 
 const (
@@ -17,7 +17,7 @@ const (
 	probeTime = 3 * time.Second
 )
 
-var isoName = regexp.MustCompile(`(?i)[-._]iso$`)
+var isoName = lazyregexp.New(`(?i)[-._]iso$`)
 
 // isoCache remembers which volumes hold an ISO image.
 type isoCache struct {

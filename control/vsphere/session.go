@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 
 	"ringo/control/outbound"
 	"ringo/internal/certfile"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -76,7 +76,7 @@ func (e *UntrustedError) Error() string {
 // ErrLogin says that the server has refused the password. Further tries could lock the account.
 var ErrLogin = errors.New("wrong user name or password")
 
-var apiVersion = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){1,4}$`)
+var apiVersion = lazyregexp.New(`^\d{1,3}(\.\d{1,3}){1,4}$`)
 
 // Connect verifies the server's certificate, and logs in.
 func Connect(ctx context.Context, c Config) (*Session, error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"ringo/api/v1"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/proxy"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/node/audit"
 )
@@ -106,7 +106,7 @@ func audited(op *huma.Operation) bool {
 	return op.Method != http.MethodGet || strings.HasPrefix(op.OperationID, "download-")
 }
 
-var pathParameter = regexp.MustCompile(`{(\w+)}`)
+var pathParameter = lazyregexp.New(`{(\w+)}`)
 
 // objectOf is what the path of a request names, such as main/web.
 func objectOf(op *huma.Operation, q *http.Request) string {

@@ -8,8 +8,9 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"ringo/internal/lazyregexp"
 )
 
 // derVersion3 is the first field of a certificate in DER.
@@ -17,7 +18,7 @@ const derVersion3 = "\xa0\x03\x02\x01\x02"
 
 var (
 	// marker matches the BEGIN or END line of a block.
-	marker = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]{1,40})-----`)
+	marker = lazyregexp.New(`-----(BEGIN|END) ([A-Z0-9 #]{1,40})-----`)
 	// toASCII takes the PEM out of UTF-8 and UTF-16, also where files of both were joined.
 	toASCII = strings.NewReplacer("\x00", "", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\u00a0", " ")
 

@@ -5,17 +5,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
+
+	"ringo/internal/lazyregexp"
 )
 
 // declaration matches the encoding in an XML declaration, a VMDK descriptor or a .vmx file.
-var declaration = regexp.MustCompile(`(?im)(?:\A\s*<\?xml[^>]*\s|^[ \t]*\.?)encoding\s*=\s*["']([^"'\n]*)["']`)
+var declaration = lazyregexp.New(`(?im)(?:\A\s*<\?xml[^>]*\s|^[ \t]*\.?)encoding\s*=\s*["']([^"'\n]*)["']`)
 
 // ToUTF8 converts a text, and removes its byte order mark. UTF-16 is recognized with or without one.
 // Valid UTF-8 stays whatever it declares, since editors convert a file and leave its declaration.
@@ -42,7 +43,7 @@ func ToUTF8(text []byte) ([]byte, error) {
 }
 
 // codePage matches the names that Windows and ICU, which VMware uses, have for a code page, such as windows-949-2000.
-var codePage = regexp.MustCompile(`^(?:x-)?(?:windows|cp|ms|ibm)-?(\d+)(?:[-_].*)?$`)
+var codePage = lazyregexp.New(`^(?:x-)?(?:windows|cp|ms|ibm)-?(\d+)(?:[-_].*)?$`)
 
 // codePages are those whose name in the Encoding Standard is not windows-NUMBER. From 5346 on they are IBM's numbers.
 var codePages = map[string]string{

@@ -1,5 +1,5 @@
 // Package charset converts the descriptors that other products write to UTF-8. Its tables are large, so
 // only ringoctl uses it.
 //
-// Imports allowed: none.
+// Imports allowed: internal/lazyregexp.
 package charset

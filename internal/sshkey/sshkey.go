@@ -6,18 +6,19 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"ringo/internal/lazyregexp"
 )
 
 var (
 	// keyStart matches a key's type with the start of its data.
-	keyStart = regexp.MustCompile(`(sk-)?(ssh-(rsa|dss|ed25519)|ecdsa-sha2-nistp\d+)[a-z0-9@.-]* +AAAA`)
+	keyStart = lazyregexp.New(`(sk-)?(ssh-(rsa|dss|ed25519)|ecdsa-sha2-nistp\d+)[a-z0-9@.-]* +AAAA`)
 	// option matches those that sshd(8) knows. It ignores a key that has any other.
-	option = regexp.MustCompile(`(?is)^(restrict|cert-authority|(no-)?((port|agent|x11)-forwarding|(touch|verify)-required|pty|user-rc)|` +
+	option = lazyregexp.New(`(?is)^(restrict|cert-authority|(no-)?((port|agent|x11)-forwarding|(touch|verify)-required|pty|user-rc)|` +
 		`(command|environment|expiry-time|from|permitlisten|permitopen|principals|tunnel)=".*")$`)
 	// pasted replaces what mail programs, web pages and other systems put into a text.
 	pasted = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")

@@ -58,7 +58,7 @@ func (r *Record) Encode() ([]byte, error) {
 var compressor struct {
 	sync.Mutex
 	writer *flate.Writer
-	output [VariablesSize + 1<<10]byte
+	output []byte
 }
 
 // compress returns p in Deflate, or nothing for nil. The result is valid while the caller holds compressor.
@@ -67,10 +67,11 @@ func compress(p []byte) []byte {
 		return nil
 	}
 	c := &compressor
-	packed := bytes.NewBuffer(c.output[:0])
 	if c.writer == nil {
 		c.writer, _ = flate.NewWriter(nil, flate.BestSpeed) // the level exists
+		c.output = make([]byte, 0, VariablesSize+1<<10)
 	}
+	packed := bytes.NewBuffer(c.output)
 	c.writer.Reset(packed)
 	_, _ = c.writer.Write(p) // into memory
 	_ = c.writer.Close()

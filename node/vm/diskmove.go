@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/hv"
+	"ringo/internal/lazyregexp"
 	"ringo/node/log"
 	"ringo/node/store"
 	"ringo/storage/block"
@@ -96,7 +96,7 @@ func (m *DiskMove) defines(d bundle.Disk) bool {
 	return m.index < len(all) && all[m.index] == d
 }
 
-var serials = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+var serials = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 // plan completes To, and checks that the VM can use it and that the change can be stored.
 func (m *DiskMove) plan() error {

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
+	"ringo/internal/lazyregexp"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
@@ -20,7 +20,7 @@ const minSlabs = 8
 // ErrForeign says that a LUN holds something that adding it to a pool would destroy.
 var ErrForeign = errors.New("it is not empty")
 
-var poolNames = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+var poolNames = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 // CheckPoolName refuses what cannot name a pool.
 func CheckPoolName(name string) error {

@@ -6,7 +6,7 @@
 // used, and an image whose tables and blocks take more bytes than its file has is refused, so that
 // the work and the data follow the file's length.
 //
-// Imports allowed: internal/limits, storage/inflate, storage/qcow2, storage/sparse.
+// Imports allowed: internal/lazyregexp, internal/limits, storage/inflate, storage/qcow2, storage/sparse.
 //
 // Sources: VMware, Virtual Disk Format 5.0; Microsoft, Virtual Hard Disk Image Format
 // Specification, and [MS-VHDX]; QEMU, docs/interop/qcow2.txt. SEsparse has no specification;

@@ -3,10 +3,11 @@ package diskimage
 import (
 	"bytes"
 	"encoding/binary"
-	"regexp"
+
+	"ringo/internal/lazyregexp"
 )
 
-var parentHint = regexp.MustCompile(`(?im)^\s*parentFileNameHint\s*=\s*"([^"\n]+)"`)
+var parentHint = lazyregexp.New(`(?im)^\s*parentFileNameHint\s*=\s*"([^"\n]+)"`)
 
 // ParentName returns the path of the parent that a VMDK descriptor, a sparse VMDK extent or a qcow2
 // image names, or "". head is the beginning of the file.

@@ -2,11 +2,11 @@ package diskimage
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 )
 
@@ -62,7 +62,7 @@ func errVMDKDelta() error {
 	return unsupported("it is a differencing VMDK image, such as a snapshot, which needs its parent; delete the snapshots of its VM, or merge them with: qemu-img convert -O qcow2 FILE disk.qcow2")
 }
 
-var descriptorStart = regexp.MustCompile(`(?i)\A\s*(# ?disk ?descriptor ?file|(#[^\x00\n]*\n\s*)*version\s*=\s*\d\s[^\x00]*\bcreateType\s*=)`)
+var descriptorStart = lazyregexp.New(`(?i)\A\s*(# ?disk ?descriptor ?file|(#[^\x00\n]*\n\s*)*version\s*=\s*\d\s[^\x00]*\bcreateType\s*=)`)
 
 // IsDescriptor reports whether a file that begins so is a VMDK descriptor, also as an editor saves it: with a
 // byte order mark, in UTF-16, or without the first comment.
@@ -125,7 +125,7 @@ func readDescriptor(f File) (*descriptor, error) {
 	return d, nil
 }
 
-var splitName = regexp.MustCompile(`-[sf]\d{3,}\.vmdk$`)
+var splitName = lazyregexp.New(`-[sf]\d{3,}\.vmdk$`)
 
 // split reports whether the extent is named as one of a series.
 func (e *vmdkExtent) split() bool { return splitName.MatchString(e.name) }
@@ -171,7 +171,7 @@ func contentID(text string) string {
 }
 
 // extentLine has the access, the sectors, the type, the file and the offset in sectors.
-var extentLine = regexp.MustCompile(`^(RW|RDONLY|NOACCESS)\s+(\d{1,14})\s+(\w+)(?:\s+"([^"]*)"(?:\s+(\d{1,14}))?)?$`)
+var extentLine = lazyregexp.New(`^(RW|RDONLY|NOACCESS)\s+(\d{1,14})\s+(\w+)(?:\s+"([^"]*)"(?:\s+(\d{1,14}))?)?$`)
 
 func parseExtent(line string) (vmdkExtent, error) {
 	m := extentLine.FindStringSubmatch(line)

@@ -2,8 +2,9 @@ package pool
 
 import (
 	"fmt"
-	"regexp"
 	"sync/atomic"
+
+	"ringo/internal/lazyregexp"
 )
 
 const (
@@ -35,7 +36,7 @@ type volume struct {
 }
 
 // names matches VOLUME and VOLUME@SNAPSHOT.
-var names = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._+-]*)?$`)
+var names = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._+-]*)?$`)
 
 // MaxSize is the size of the largest volume in a pool with such extents.
 func MaxSize(extent uint64) uint64 { return maxExtents * extent }

@@ -1,6 +1,7 @@
 package relocate
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"ringo/storage/block"
@@ -45,7 +46,7 @@ func (e *emulator) Submit(queue int, batch []*block.Request) {
 	e.Handle.Submit(queue, batch[first:])
 }
 
-var blank [maxCopy]byte
+var blank = sync.OnceValue(func() []byte { return make([]byte, maxCopy) })
 
 // zeroWriter is the Completer of the writes that stand for a write of zeroes.
 type zeroWriter struct {
@@ -62,7 +63,7 @@ func (e *emulator) writeZeroes(r *block.Request) error {
 		if z.aborted.Load() {
 			return block.ErrAborted
 		}
-		w := transfer(block.Write, blank[:min(r.Length-done, maxCopy)], r.Offset+done)
+		w := transfer(block.Write, blank()[:min(r.Length-done, maxCopy)], r.Offset+done)
 		w.FUA, w.Done = r.FUA, z
 		e.Handle.Submit(0, []*block.Request{&w})
 		if <-z.done; w.Err != nil {

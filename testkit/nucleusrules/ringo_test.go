@@ -73,7 +73,8 @@ func ringoRules(sizes map[string]int) *Rules {
 		},
 		Parameters: []string{
 			"ringo/nucleus.eachFree", "ringo/nucleus.eachRAM", "ringo/nucleus.eachWord", "ringo/nucleus.addFree.func2",
-			"ringo/vcpu/apic.Send", "ringo/vcpu/apic.deliver", "ringo/vcpu/apic.accept", "ringo/vcpu/loop.flushTLBs",
+			"ringo/vcpu/apic.Send", "ringo/vcpu/apic.deliver", "ringo/vcpu/apic.accept",
+			"ringo/vcpu/loop.Hypercall", "ringo/vcpu/loop.flushTLBs",
 		},
 		Extended: []string{
 			"irqCommon", "trapCommon", "resumeAX",
@@ -101,7 +102,7 @@ func imageFlags(t *testing.T) []string {
 	text, err := os.ReadFile("../../cmd/ringo/build.flags")
 	require.NoError(t, err)
 	flags := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !strings.HasPrefix(line, "-") })
-	return append(flags, "-ldflags=-E ringo/nucleus.entry", "-pgo="+calls)
+	return append(flags, "-ldflags=-E ringo/nucleus.entry -funcalign 16", "-pgo="+calls)
 }
 
 func TestRingo(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"net/textproto"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/outbound"
+	"ringo/internal/lazyregexp"
 )
 
 const (
@@ -71,7 +71,7 @@ func (s Sender) mail(ctx context.Context, route outbound.Config, r bundle.Receiv
 	return submit(c, r, msg, password != "")
 }
 
-var qualified = regexp.MustCompile(`^(?i)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])$`)
+var qualified = lazyregexp.New(`^(?i)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])$`)
 
 // greeting is the argument of EHLO: a fully qualified name, or else an address literal (RFC 5321, section 4.1.4).
 func greeting(node string, local net.Addr) string {

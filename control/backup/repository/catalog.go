@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringo/control/backup"
 	"ringo/control/backup/target"
+	"ringo/internal/lazyregexp"
 )
 
 // The suffixes of the objects in a VM's directory of backups.
@@ -42,7 +42,7 @@ const (
 	maxBackups = (target.MaxDirectory - 768) / 4
 )
 
-var documentName = regexp.MustCompile(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed|kept|damaged)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
+var documentName = lazyregexp.New(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed|kept|damaged)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
 
 // namespace is the part of a repository that belongs to one name.
 type namespace struct {

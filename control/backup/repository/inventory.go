@@ -10,13 +10,13 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"ringo/control/backup"
 	"ringo/control/backup/target"
+	"ringo/internal/lazyregexp"
 )
 
 const (
@@ -56,7 +56,7 @@ func (n *namespace) object(p packID) string {
 	return fmt.Sprintf("%s/%x-%05x/%03x", n.packs, p.run, p.number/shardSize, p.number%shardSize)
 }
 
-var packName = regexp.MustCompile(`^([0-9a-f]{32})-([0-9a-f]{5})/([0-9a-f]{3})(|\.damaged|(\.damaged)?\.\w{8}\.tmp)$`)
+var packName = lazyregexp.New(`^([0-9a-f]{32})-([0-9a-f]{5})/([0-9a-f]{3})(|\.damaged|(\.damaged)?\.\w{8}\.tmp)$`)
 
 func parseRun(text string) (run runID) {
 	_, _ = hex.Decode(run[:], []byte(text[:2*len(run)])) // a pattern has matched it

@@ -10,13 +10,13 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strings"
 
 	"filippo.io/age"
 
 	"ringo/control/backup"
 	"ringo/control/backup/target"
+	"ringo/internal/lazyregexp"
 )
 
 const (
@@ -43,7 +43,7 @@ func (l label) encode() []byte {
 	return append(text, '\n')
 }
 
-var ownerText = regexp.MustCompile(`^[a-z0-9]{4}$`)
+var ownerText = lazyregexp.New(`^[a-z0-9]{4}$`)
 
 var errNewerFormat = errors.New("take a newer one")
 

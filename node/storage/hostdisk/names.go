@@ -2,11 +2,11 @@ package hostdisk
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ringo/internal/lazyregexp"
 	"ringo/node/errdefs"
 	"ringo/storage/part"
 )
@@ -56,9 +56,9 @@ func IsStable(name string) bool {
 }
 
 var (
-	nvmeName    = regexp.MustCompile(`^nvme\d+(n\d+)$`)
-	notInAName  = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
-	endsInDigit = regexp.MustCompile(`[1-9]\d*$`)
+	nvmeName    = lazyregexp.New(`^nvme\d+(n\d+)$`)
+	notInAName  = lazyregexp.New(`[^A-Za-z0-9._-]+`)
+	endsInDigit = lazyregexp.New(`[1-9]\d*$`)
 )
 
 // ids are the names that a disk has by its serial number and its WWN. Other disks may have
