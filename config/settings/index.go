@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"hash/maphash"
 	"slices"
 
 	"go.yaml.in/yaml/v4"
@@ -17,7 +18,12 @@ type Index struct {
 	at      int // of the list in the top mapping's Content
 	mark    placeholder
 	entries []*indexed
+	hashes  []uint32 // of their names, which find scans without a cache miss for each
 	text    []byte
+
+	// inner is the part of text with all entries but the first and the last; nil if there is none.
+	inner  []byte
+	values int // of all entries
 }
 
 // indexed is a serialized definition.
@@ -39,7 +45,8 @@ func (t *Tree) Index(list string) *Index {
 		if err != nil {
 			return nil
 		}
-		x.entries = append(x.entries, e)
+		x.entries, x.values = append(x.entries, e), x.values+e.values
+		x.hashes = append(x.hashes, hashOf(e.name))
 	}
 	return x
 }
@@ -49,8 +56,18 @@ func (x *Index) serialize(n *yaml.Node) (*indexed, error) {
 	return &indexed{nameOf(n), bytes.Clone(text), yamltext.Count(text, limits.ConfigBytes)}, err
 }
 
+var seed = maphash.MakeSeed()
+
+func hashOf(name string) uint32 { return uint32(maphash.String(seed, name)) }
+
 func (x *Index) find(name string) int {
-	return slices.IndexFunc(x.entries, func(e *indexed) bool { return e.name == name })
+	want := hashOf(name)
+	for i, hash := range x.hashes {
+		if hash == want && x.entries[i].name == name {
+			return i
+		}
+	}
+	return -1
 }
 
 // With returns an index in which a definition is as another tree has it, or is deleted if that has none.
@@ -60,6 +77,7 @@ func (x *Index) With(name string, from *Tree) *Index {
 	list, nodes := x.tree.top.Content[x.at-1].Value, x.tree.top.Content[x.at].Content
 	var node []*yaml.Node
 	var entry []*indexed
+	var hash []uint32
 	switch all := content(value(from.top, list)); {
 	case len(all) > 1 || len(all) == 1 && nameOf(all[0]) != name:
 		return nil
@@ -68,7 +86,7 @@ func (x *Index) With(name string, from *Tree) *Index {
 		if err != nil {
 			return nil
 		}
-		node, entry = all, []*indexed{e}
+		node, entry, hash = all, []*indexed{e}, []uint32{hashOf(name)}
 	}
 	start, end := len(nodes), len(nodes)
 	if i := x.find(name); i >= 0 {
@@ -77,19 +95,34 @@ func (x *Index) With(name string, from *Tree) *Index {
 	next := &Index{
 		tree: &Tree{withEntries(x.tree.top, x.at, slices.Concat(nodes[:start], node, nodes[end:]))},
 		at:   x.at, mark: x.mark, entries: slices.Concat(x.entries[:start], entry, x.entries[end:]),
+		hashes: slices.Concat(x.hashes[:start], hash, x.hashes[end:]),
 	}
-	if !next.join() {
+	next.values = x.values - valuesOf(x.entries[start:end]) + valuesOf(entry)
+	var known []byte
+	rest := next.entries[min(1, len(next.entries)):]
+	if last := len(x.entries) - 1; x.inner != nil && start >= last && entry != nil {
+		known, rest = x.inner, next.entries[last:]
+	}
+	if !next.join(known, rest) {
 		return nil
 	}
 	return next
 }
 
+func valuesOf(entries []*indexed) (n int) {
+	for _, e := range entries {
+		n += e.values
+	}
+	return n
+}
+
 // join makes the text, and reports whether it is within the limits of Read. The outline has the comments
-// at both ends of the list; it is read back, since the library misplaces some.
-func (x *Index) join() bool {
-	outline, inner := x.tree.top, []*indexed(nil)
-	if n := len(x.entries); n > 2 {
-		outline, inner = x.mark.outline(outline, x.at), x.entries[1:n-1]
+// at both ends of the list; it is read back, since the library misplaces some. known is the text of
+// the entries between the first and rest.
+func (x *Index) join(known []byte, rest []*indexed) bool {
+	outline, n := x.tree.top, len(x.entries)
+	if n > 2 {
+		outline = x.mark.outline(outline, x.at)
 	}
 	text, err := write(outline)
 	if err != nil {
@@ -98,19 +131,17 @@ func (x *Index) join() bool {
 	if back, err := Read(text); err != nil || !sameValues(back.top, outline) {
 		return false
 	}
-	if x.text = text; inner == nil {
+	if x.text = text; n <= 2 {
 		return true
 	}
-	size, values := len(text), yamltext.Count(text, limits.ConfigBytes)
-	for _, e := range inner {
-		size, values = size+len(e.text), values+e.values
-	}
 	head, tail := x.mark.cut(text)
-	x.text = append(make([]byte, 0, size), head...)
-	for _, e := range inner {
-		x.text = append(x.text, e.text...)
+	pieces := append(make([][]byte, 0, len(rest)+2), head, known)
+	for _, e := range rest[:len(rest)-1] {
+		pieces = append(pieces, e.text)
 	}
-	x.text = append(x.text, tail...)
+	x.text = bytes.Join(append(pieces, tail), nil)
+	x.inner = x.text[len(head) : len(x.text)-len(tail)]
+	values := yamltext.Count(text, limits.ConfigBytes) + x.values - x.entries[0].values - x.entries[n-1].values
 	return values <= yamltext.ConfigValues(x.text)
 }
 

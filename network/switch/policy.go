@@ -102,14 +102,17 @@ func (p *Port) replacePolicy(next *policy) (last *policy, err error) {
 			return nil, err
 		}
 	}
-	ports := *to.ports.Load()
-	if from != to && !p.closed {
+	moves := from != to && !p.closed
+	if moves {
 		from.forget(p)
 		from.removePort(p)
-		ports = append(slices.Clip(ports), p)
 	}
 	last = p.policy.Swap(next)
-	to.setPorts(ports)
+	if moves {
+		to.addPort(p)
+	} else if last.promiscuous != next.promiscuous {
+		to.listPromiscuous()
+	}
 	if p.up.Load() {
 		to.own(p)
 	}

@@ -73,7 +73,7 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	p := &Port{name: c.Name, priority: c.Priority, private: c.Private, failed: c.Failed, onClose: c.Closed}
 	p.policy.Store(newPolicy(s, c))
 	s.mu.Lock()
-	s.setPorts(append(slices.Clip(*s.ports.Load()), p))
+	s.addPort(p)
 	s.mu.Unlock()
 	if c.Down {
 		return p, nil
@@ -84,10 +84,17 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	return p, nil
 }
 
-// setPorts replaces the list of ports. The lock is held.
-func (s *Switch) setPorts(list []*Port) {
-	s.ports.Store(&list)
-	if some := slices.DeleteFunc(slices.Clone(list), func(p *Port) bool { return !p.policy.Load().promiscuous }); len(some) > 0 {
+// addPort appends to the list, of which no reader sees more than it has loaded. The lock is held.
+func (s *Switch) addPort(p *Port) {
+	s.ports.Store(new(append(*s.ports.Load(), p)))
+	if p.policy.Load().promiscuous {
+		s.listPromiscuous()
+	}
+}
+
+// listPromiscuous follows a change of a port that is or was promiscuous. The lock is held.
+func (s *Switch) listPromiscuous() {
+	if some := slices.DeleteFunc(s.Ports(), func(p *Port) bool { return !p.policy.Load().promiscuous }); len(some) > 0 {
 		s.promiscuous.Store(&some)
 	} else {
 		s.promiscuous.Store(nil)
@@ -96,7 +103,10 @@ func (s *Switch) setPorts(list []*Port) {
 
 // removePort takes a port from the list. The lock is held.
 func (s *Switch) removePort(p *Port) {
-	s.setPorts(slices.DeleteFunc(slices.Clone(*s.ports.Load()), func(o *Port) bool { return o == p }))
+	s.ports.Store(new(slices.DeleteFunc(slices.Clone(*s.ports.Load()), func(o *Port) bool { return o == p })))
+	if p.policy.Load().promiscuous {
+		s.listPromiscuous()
+	}
 }
 
 // Ports lists the ports that are there, without the uplinks.

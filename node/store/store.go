@@ -129,11 +129,13 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 		return nil
 	}
 	rotated := s.storedKeys()
-	data, err := record{
+	e := encoders.Get().(*encoder)
+	defer encoders.Put(e)
+	data, err := e.encode(record{
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: s.Level(),
-	}.encode(s.bundle.Config(), text, s.tables.text())
+	}, s.bundle.Config(), text, s.tables.text())
 	if err != nil {
 		return err
 	}

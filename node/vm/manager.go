@@ -58,15 +58,16 @@ type Manager struct {
 	remote   atomic.Pointer[RemoteUsers]
 	closing  atomic.Bool
 
-	mu        sync.Mutex // guards the lists, which are replaced and never changed in place
-	local     []*VM      // in the order of ringo.yaml
-	clustered []*VM      // HA VMs
-	autostart []*VM      // in their start order
+	mu        sync.Mutex     // guards the lists, which are replaced and never changed in place
+	local     []*VM          // in the order of ringo.yaml
+	clustered []*VM          // HA VMs
+	autostart []*VM          // in their start order
+	named     map[string]*VM // those of local
 }
 
 // NewManager makes a manager without VMs.
 func NewManager(env Env) *Manager {
-	m := &Manager{env: env}
+	m := &Manager{env: env, named: map[string]*VM{}}
 	m.ha.manager = m
 	m.env.HV.OnHold = func() { m.anyHeld.Store(true) }
 	return m
@@ -92,6 +93,9 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.local, m.autostart = all, order
+	for _, v := range all {
+		m.named[v.Name()] = v
+	}
 	return err
 }
 
@@ -141,10 +145,11 @@ func (m *Manager) Find(name string) (*VM, error) {
 func (m *Manager) lookup(name string) *VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, list := range [][]*VM{m.local, m.clustered} {
-		if i := slices.IndexFunc(list, func(v *VM) bool { return v.Name() == name }); i >= 0 {
-			return list[i]
-		}
+	if v := m.named[name]; v != nil {
+		return v
+	}
+	if i := slices.IndexFunc(m.clustered, func(v *VM) bool { return v.Name() == name }); i >= 0 {
+		return m.clustered[i]
 	}
 	return nil
 }

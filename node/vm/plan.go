@@ -140,6 +140,12 @@ func (p *plan) apply() {
 	}
 	m.mu.Lock()
 	m.local = p.vms
+	for _, v := range p.gone {
+		delete(m.named, v.Name())
+	}
+	for _, v := range p.added {
+		m.named[v.Name()] = v
+	}
 	m.mu.Unlock()
 	for v, next := range p.changed {
 		v.redefine(next)

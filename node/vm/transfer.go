@@ -184,6 +184,9 @@ func (m *Manager) switchSide(v *VM, local []*VM) {
 	v.ha.Store(ha)
 	if m.local, m.clustered = local, without(m.clustered, v); ha != nil {
 		m.clustered = append(m.clustered, v)
+		delete(m.named, v.Name())
+	} else {
+		m.named[v.Name()] = v
 	}
 }
 

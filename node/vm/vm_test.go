@@ -91,7 +91,7 @@ func newFake(t *testing.T, crash bundle.CrashPolicy) (*VM, *fakeMachine) {
 	v := &VM{manager: vms, log: vms.env.Log.Source(), terminal: terminal.New(mutePort{}, 10, nil)}
 	v.instances.current.Store(&instance{def: &bundle.VM{Name: "a", Memory: 60, OnCrash: crash}, machine: m})
 	v.linkParts()
-	vms.local = []*VM{v}
+	vms.local, vms.named[v.Name()] = []*VM{v}, v
 	t.Cleanup(func() { v.fire(restartCanceled) })
 	return v, m
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
+	"sync"
 
 	"ringo/internal/oplock"
 	"ringo/storage/block"
@@ -117,11 +119,11 @@ func (s *Store) read() error {
 	return nil
 }
 
-// Text returns the text that was saved last. It must not be changed.
+// Text returns a copy of the text that was saved last.
 func (s *Store) Text() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.text
+	return slices.Clone(s.text)
 }
 
 // Capacity is the length of the longest text that Save takes.
@@ -152,7 +154,7 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	next := slot{version, generation, uint64(len(text)), crc32.Checksum(text, castagnoli), h}
 	start := uint64(to) * size
 	s.lengths[to] = max(s.lengths[to], next.length)
-	whole := make([]byte, aligned(uint64(len(text))))
+	whole := bufferFor(len(text))
 	if copy(whole, text) > 0 {
 		if err := block.WriteAt(s.disk, whole, start+unit); err != nil {
 			return err
@@ -167,7 +169,21 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	if err := block.Sync(s.disk); err != nil {
 		return err
 	}
-	s.text, s.at, s.slot = whole[:len(text):len(text)], to, next
+	buffers.Put(new(s.text))
+	s.text, s.at, s.slot = whole[:len(text)], to, next
 	s.lengths[to] = next.length
 	return nil
+}
+
+// buffers has those of replaced texts. One whose write has failed is not used again.
+var buffers sync.Pool
+
+// bufferFor returns whole units, with zeroes after n bytes.
+func bufferFor(n int) []byte {
+	size := int(aligned(uint64(n)))
+	if b, ok := buffers.Get().(*[]byte); ok && cap(*b) == size {
+		clear((*b)[n:size])
+		return (*b)[:size]
+	}
+	return make([]byte, size)
 }
