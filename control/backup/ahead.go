@@ -45,7 +45,7 @@ func (a *readAhead) start(c *chunks, s Sum) {
 	if n := len(a.free); n > 0 {
 		f.buffer, a.free = a.free[n-1], a.free[:n-1]
 	} else {
-		f.buffer = make([]byte, chunkSize)
+		f.buffer = make([]byte, 0, chunkRoom)
 	}
 	a.queue = append(a.queue, f)
 	go func() {

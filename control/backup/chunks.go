@@ -21,6 +21,8 @@ import (
 const (
 	// chunkSize is how many bytes of a disk a chunk has.
 	chunkSize = 1 << 20
+	// chunkRoom is the capacity of its buffer. With room behind the data, zstd copies by whole vectors.
+	chunkRoom = chunkSize + 64
 	// pageLength is how many chunks a page of an index names, and pageSpan how many bytes of the disk.
 	pageLength = 4096
 	pageSpan   = pageLength * chunkSize
@@ -140,7 +142,7 @@ func (c *chunks) has(name string, data []byte) bool {
 	if err != nil {
 		return false
 	}
-	stored, err := decoder().DecodeAll(packed, make([]byte, 0, len(data)))
+	stored, err := decoder().DecodeAll(packed, make([]byte, 0, chunkRoom))
 	return err == nil && bytes.Equal(stored, data)
 }
 
@@ -185,7 +187,7 @@ func (c *chunks) get(s Sum, size int) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	default:
-		data, err = s.unpack(decoder(), packed, make([]byte, 0, chunkSize)) // also for a page: an intact chunk is never set aside
+		data, err = s.unpack(decoder(), packed, make([]byte, 0, chunkRoom)) // also for a page: an intact chunk is never set aside
 	}
 	if err != nil {
 		_ = c.files.Rename(s.path(), s.path()+damagedSuffix) // the folder may be read-only

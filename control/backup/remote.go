@@ -30,7 +30,7 @@ type Remote struct {
 
 // NewRemote makes one.
 func NewRemote(fetch Fetch) *Remote {
-	return &Remote{fetch: fetch, decoder: newFileDecoder(1), packed: make([]byte, limits.BackupChunk), data: make([]byte, chunkSize)}
+	return &Remote{fetch: fetch, decoder: newFileDecoder(1), packed: make([]byte, limits.BackupChunk), data: make([]byte, 0, chunkRoom)}
 }
 
 // Missing is the error of a Fetch for a file that the folder does not have.
