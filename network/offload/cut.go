@@ -21,61 +21,98 @@ type segment struct {
 	last  bool
 }
 
+// cutter has the sums of the header words that all segments of a packet share (RFC 1624).
+type cutter struct {
+	*packet.Packet
+	ipSum, pseudoSum, transportSum uint64
+}
+
+func newCutter(p *packet.Packet) cutter {
+	header := p.Head[p.CsumStart:p.HeaderLen]
+	// The checksum's field holds the sum of the pseudo-header, in which only the length changes.
+	c := cutter{Packet: p, pseudoSum: uint64(get16(header[p.CsumOffset:])) + uint64(^uint16(p.Len-int(p.CsumStart)))}
+	if p.Type != packet.TypeIPv6 {
+		c.ipSum = sumWithout(p.Head[p.Network:p.CsumStart], 2, 4, 10)
+	}
+	if p.Segment == ether.UDP {
+		c.transportSum = sumWithout(header, 4, p.CsumOffset)
+	} else {
+		c.transportSum = sumWithout(header, 4, 6, 12, p.CsumOffset)
+	}
+	return c
+}
+
+// sumWithout adds up a header without the words at some offsets.
+func sumWithout(header []byte, offsets ...uint16) uint64 {
+	total := swapped(fold(plainSum(header)))
+	for _, at := range offsets {
+		total += uint64(^get16(header[at:]))
+	}
+	return total
+}
+
 // cut makes frames of SegmentSize bytes of payload each, the last one of what is
 // left.
 func (b *Batch) cut(p *packet.Packet) {
-	load := behind(p, int(p.HeaderLen))
+	c, load := newCutter(p), behind(p, int(p.HeaderLen))
 	left := p.Len - int(p.HeaderLen)
 	for i := 0; left > 0; i++ {
 		s := segment{index: i, size: min(left, int(p.SegmentSize))}
 		left -= s.size
 		s.last = left == 0
 		f := b.put(p.Head[:p.HeaderLen], &load, s.size)
-		s.network(p, f.Pieces[0][:p.HeaderLen])
-		s.transport(p, f.Pieces[0][:p.HeaderLen])
-		f.Offload, f.Flow = ether.Offload{Checksum: true, CsumStart: p.CsumStart, CsumOffset: p.CsumOffset}, p.Flow
-		b.finish(f)
+		f.Flow = p.Flow
+		head := f.Pieces[0]
+		header := head[p.CsumStart:p.HeaderLen]
+		c.network(s, head[p.Network:p.HeaderLen])
+		pseudo, own := c.pseudoSum+uint64(len(header)+s.size), c.transport(s, header)
+		if b.takes.Checksum {
+			f.Offload = ether.Offload{Checksum: true, CsumStart: p.CsumStart, CsumOffset: p.CsumOffset}
+			put16(header[p.CsumOffset:], fold(pseudo))
+			continue
+		}
+		total := sum{value: (pseudo + own) << 8} // the shift swaps the bytes of a ones' complement sum
+		if first := head[p.HeaderLen:]; len(first) > 0 {
+			total.add(first)
+		}
+		for _, piece := range f.Pieces[1:] {
+			total.add(piece)
+		}
+		put16(header[p.CsumOffset:], total.checksum())
 	}
 }
 
-// network makes the IP header that of the segment.
-func (s segment) network(p *packet.Packet, head []byte) {
-	ip := head[p.Network:]
-	length := len(ip) + s.size
-	if p.Type == packet.TypeIPv6 {
-		put16(ip[4:], uint16(length-packet.IPv6Size))
+// network makes the IP header that of a segment.
+func (c *cutter) network(s segment, ip []byte) {
+	length := uint16(len(ip) + s.size)
+	if c.Type == packet.TypeIPv6 {
+		put16(ip[4:], length-packet.IPv6Size)
 		return
 	}
-	put16(ip[2:], uint16(length))
-	put16(ip[4:], get16(ip[4:])+uint16(s.index))
-	put16(ip[10:], 0)
-	var c sum
-	c.add(ip[:int(p.CsumStart)-p.Network])
-	put16(ip[10:], ^c.total())
+	h := (*[ipv4Size]byte)(ip)
+	id := get16(h[4:]) + uint16(s.index)
+	put16(h[2:], length)
+	put16(h[4:], id)
+	put16(h[10:], ^fold(c.ipSum+uint64(length)+uint64(id)))
 }
 
-// transport makes the TCP or UDP header that of the segment. The checksum's field
-// holds the sum of the pseudo-header, in which only the length changes.
-func (s segment) transport(p *packet.Packet, head []byte) {
-	header := head[p.CsumStart:]
-	var c sum
-	field := header[p.CsumOffset:]
-	c.add(field[:2])
-	c.word(^uint16(p.Len - int(p.CsumStart)))
-	c.word(uint16(len(header) + s.size))
-	put16(field, c.total())
-	if p.Segment == ether.UDP {
-		put16(header[4:], uint16(len(header)+s.size))
-		return
+// transport makes the TCP or UDP header that of a segment, and returns its sum without the checksum.
+func (c *cutter) transport(s segment, header []byte) uint64 {
+	if c.Segment == ether.UDP {
+		length := uint16(len(header) + s.size)
+		put16(header[4:], length)
+		return c.transportSum + uint64(length)
 	}
-	sequence := binary.BigEndian.Uint32(header[4:])
-	binary.BigEndian.PutUint32(header[4:], sequence+uint32(s.index)*uint32(p.SegmentSize))
+	h := (*[packet.TCPSize]byte)(header)
+	sequence := binary.BigEndian.Uint32(h[4:]) + uint32(s.index)*uint32(c.SegmentSize)
+	binary.BigEndian.PutUint32(h[4:], sequence)
 	if !s.last {
-		header[13] &^= tcpFIN | tcpPSH
+		h[13] &^= tcpFIN | tcpPSH
 	}
 	if s.index > 0 {
-		header[13] &^= tcpCWR
+		h[13] &^= tcpCWR
 	}
+	return c.transportSum + uint64(sequence) + uint64(get16(h[12:]))
 }
 
 func get16(b []byte) uint16    { return binary.BigEndian.Uint16(b) }

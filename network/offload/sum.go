@@ -97,9 +97,7 @@ func plainSum(b []byte) uint64 {
 
 // fold brings a sum down to one word.
 func fold(v uint64) uint16 {
-	v = v>>32 + v&0xFFFFFFFF
-	v = v>>32 + v&0xFFFFFFFF
-	v = v>>16 + v&0xFFFF
-	v = v>>16 + v&0xFFFF
-	return uint16(v>>16 + v&0xFFFF)
+	// Adding the swapped halves leaves their sum, with its carry, in the upper one.
+	w := uint32((v + bits.RotateLeft64(v, 32)) >> 32)
+	return uint16((w + bits.RotateLeft32(w, 16)) >> 16)
 }
