@@ -59,6 +59,9 @@ func SharesMAC(all, versions []bundle.VM) bool {
 			macs, stated = append(macs, macText(&versions[i], n)), stated || c.MAC != ""
 		}
 	}
+	if len(versions) == 1 && !stated { // a new VM, which gets random ones
+		return false
+	}
 	for i := 0; i < len(all) && len(macs) > 0; i++ {
 		v := &all[i]
 		for n := range v.NICs {

@@ -31,7 +31,7 @@ func prepare(m *Manager, d *store.Draft, mode editMode, remove func(*VM) error) 
 	var behind []*VM
 	if d.OnlyVM != "" && len(local) == len(last.VMs) { // else some could not be loaded, and are tried again
 		start, end := len(local), len(local)
-		if i := last.VMIndex(d.OnlyVM); i >= 0 {
+		if i := slices.Index(local, m.lookup(d.OnlyVM)); i >= 0 {
 			start, end = i, i+1
 		}
 		p.vms, behind = append(make([]*VM, 0, len(defined)), local[:start]...), local[end:]
