@@ -26,6 +26,7 @@ func (c *cpu) cpuid(*vcpu.Exit) bool {
 
 // halt blocks the vCPU inside the backend: Run skips HLT and returns at the next event.
 func (c *cpu) halt(*vcpu.Exit) bool {
+	c.board.machine.Halted(int(c.id))
 	c.area.Activity = uint32(x86.ActivityHalted)
 	return true
 }

@@ -24,6 +24,7 @@ func (c *cpu) main() {
 		}
 	}()
 	if c.board.gate.pass() {
+		c.area.ReportHalts = c.board.machine.WantsHalts()
 		c.loop()
 	}
 }

@@ -92,6 +92,8 @@ type NIC struct {
 	MAC   ether.MAC
 	Model Model
 	Slot  int // on the PCI bus, 17 to 24; 0: that of its position
+	// Coalesce batches what a busy guest sends. It is for a virtio NIC that is never plugged or unplugged.
+	Coalesce bool
 }
 
 // Unplug closes the NICs' links: no more frames reach the guest, and their addresses become free.

@@ -117,6 +117,8 @@ type Machine struct {
 	agent   *serial.Port     // nil without
 	slots   slots
 	all     []devices.Device // except those in slots
+
+	onHalt []func(vcpu int)
 }
 
 // New makes the devices and puts them on the buses. After an error nothing is

@@ -11,9 +11,12 @@ import (
 func (m *Machine) addNIC(n NIC) error {
 	c, name := &m.cfg, fmt.Sprintf("nic%d", n.Slot-firstNIC)
 	if n.Model != ModelE1000e || !c.Version.Has(Q35) {
-		v, err := net.New(c.virtioHost(), net.Config{Name: name, Link: n.Link, MAC: n.MAC, Pairs: min(len(c.Areas), net.MaxPairs)})
+		v, err := net.New(c.virtioHost(), net.Config{Name: name, Link: n.Link, MAC: n.MAC, Pairs: min(len(c.Areas), net.MaxPairs), Coalesce: n.Coalesce})
 		if err != nil {
 			return err
+		}
+		if n.Coalesce {
+			m.onHalt = append(m.onHalt, func(vcpu int) { net.Halted(v, vcpu) })
 		}
 		return m.occupy(n.Slot, v)
 	}
@@ -25,4 +28,14 @@ func (m *Machine) addNIC(n NIC) error {
 		return err
 	}
 	return m.occupy(n.Slot, nic)
+}
+
+// WantsHalts reports whether a device defers work until Halted.
+func (m *Machine) WantsHalts() bool { return len(m.onHalt) > 0 }
+
+// Halted is called on the thread of a vCPU that halts.
+func (m *Machine) Halted(vcpu int) {
+	for _, f := range m.onHalt {
+		f(vcpu)
+	}
 }

@@ -150,6 +150,9 @@ type Area struct {
 	// has used up the interrupts that it may have: package apic.
 	TimerPaid uint64
 
+	// ReportHalts makes Run return KindHLT instead of halting.
+	ReportHalts bool
+
 	// PVEOI is the guest's MSR_KVM_PV_EOI_EN. A backend is free never to set the flag there.
 	PVEOI uint64
 	// EOIAssist is the same for Hyper-V's VP assist page, in the same format. It comes first.

@@ -23,7 +23,7 @@ const (
 	KindRDMSR // completes with Data in EDX:EAX; steps over
 	KindWRMSR // steps over
 	KindCR    // mov to/from a control register; completes like CPUID
-	// KindHLT: only when the fast path is not allowed to halt; steps over. The
+	// KindHLT: only with Area.ReportHalts; steps over. The
 	// caller sets Area.Activity to have the next Run wait.
 	KindHLT
 	KindPAUSE // steps over

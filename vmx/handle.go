@@ -275,6 +275,9 @@ func areaRuns(a *vcpu.Area) bool { return guestMem(areaGuest(a)).active.Load() !
 
 // exitHLT halts the vCPU; prepare wakes it at once if something waits.
 func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {
+	if c.area.ReportHalts {
+		return nucleus.VerdictExit, true
+	}
 	c.area.CountFast(vcpu.KindHLT)
 	c.stepOver()
 	c.area.Activity = uint32(x86.ActivityHalted)

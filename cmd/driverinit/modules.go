@@ -19,6 +19,9 @@ var parameters = map[string]string{
 	"sg":       "allow_dio=1",
 	"scsi_mod": "scan=sync", // a driver's load returns when its disks are known
 
+	// Forwarded frames have no socket that waits for them, so they need no transmit interrupt.
+	"virtio_net": "napi_tx=0",
+
 	// An assigned device has no INTx.
 	"mptbase": "mpt_msi_enable_sas=1 mpt_msi_enable_fc=1",
 	"aacraid": "msi=1",

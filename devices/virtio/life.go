@@ -199,6 +199,7 @@ func (d *Device) Close() error {
 	for i, t := range d.tasks {
 		t.Stop()
 		d.queues[i].lazy.reminder.Stop()
+		d.queues[i].stopCoalescing()
 		d.queues[i].closeLoan()
 	}
 	if c, ok := d.model.(Closer); ok {

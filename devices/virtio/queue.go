@@ -62,6 +62,8 @@ type Queue struct {
 	busy     atomic.Int32 // chains that the Model has
 	waiting  atomic.Int32 // kept and again
 	requeued atomic.Bool  // the next deferred turn takes what is kept
+
+	coalescing coalescing
 }
 
 // newRing makes a ring of the format that the driver has chosen.

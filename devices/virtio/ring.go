@@ -26,6 +26,8 @@ type ring interface {
 	// arm reports whether a chain is available. If not, the driver notifies when it
 	// makes the next one available.
 	arm(w *memory.Windows) bool
+	// postpone lets the driver make n more entries available without a notification, until the next arm.
+	postpone(w *memory.Windows, n uint16)
 	// publish gives chains back, shows them to the driver together, and reports whether it wants
 	// an interrupt for them.
 	publish(w *memory.Windows, chains []*Chain) bool

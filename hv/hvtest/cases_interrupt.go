@@ -26,6 +26,7 @@ func interruptCases() []Case {
 		Case{Name: "interrupt/window", run: window},
 		Case{Name: "interrupt/pic", run: picInterrupt},
 		Case{Name: "interrupt/halt", run: halted},
+		Case{Name: "interrupt/reported-halt", run: reportedHalt},
 		Case{Name: "interrupt/timer", run: func(r *rig) { timer(r) }},
 		Case{Name: "interrupt/redelivery", run: interruptRedelivery},
 	)
@@ -241,6 +242,18 @@ func halted(r *rig) {
 		apic.SetIRR(area, vector, false)
 		v.Kick()
 	})
+	r.reached(2)
+	want(r, "interrupts taken", r.count(vector), 1)
+}
+
+// reportedHalt: an interrupt that the handler of KindHLT raises ends the halt, despite the shadow of STI.
+func reportedHalt(r *rig) {
+	r.startHalting()
+	area := r.area()
+	area.ReportHalts = true
+	r.next(vcpu.KindHLT)
+	apic.SetIRR(area, vector, false)
+	area.ReportHalts, area.Activity = false, uint32(x86.ActivityHalted)
 	r.reached(2)
 	want(r, "interrupts taken", r.count(vector), 1)
 }

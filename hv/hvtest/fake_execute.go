@@ -37,6 +37,9 @@ func (v *fakeCPU) owner(in *insn.Inst) bool {
 		t := v.area.GuestTSC(v.vm.fake.TSC())
 		s.GPR[x86.RAX], s.GPR[x86.RDX] = t&0xFFFF_FFFF, t>>32
 	case insn.HLT:
+		if v.area.ReportHalts {
+			return v.leave(vcpu.KindHLT)
+		}
 		v.area.Activity = uint32(x86.ActivityHalted)
 	case insn.INVLPG:
 	case insn.VMCALL: // belongs to the other vendor

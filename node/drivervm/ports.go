@@ -43,7 +43,7 @@ func (s *ports) Prepare(_ *Run, b *machine.Backends) error {
 	for i := range s.wires {
 		w := new(wire)
 		s.current = append(s.current, w)
-		b.NICs = append(b.NICs, machine.NIC{Link: w, MAC: driverproto.WireMAC(i)})
+		b.NICs = append(b.NICs, machine.NIC{Link: w, MAC: driverproto.WireMAC(i), Coalesce: true})
 	}
 	return nil
 }

@@ -28,6 +28,8 @@ type Config struct {
 	Link  ether.Link // stays the caller's, who closes it after the device
 	MAC   ether.MAC
 	Pairs int // of queues, 1 to MaxPairs: one for each vCPU is best
+	// Coalesce batches the frames of a busy driver. It needs a pair for each vCPU, and calls of Halted.
+	Coalesce bool
 }
 
 // model is the network device.
@@ -82,11 +84,15 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 		ID: 1, Class: 0x02_00_00, Features: f, Queues: sizes, Chain: chainMax, Head: headerSize, Config: configSize, Schema: schema,
 	}, m)
 	for i := range m.pairs {
+		m.pairs[i].send.coalesce = c.Coalesce
 		m.pairs[i].receive.device = m.device
 		m.pairs[i].receive.backlog.Budget = h.Budget
 	}
 	return m.device, err
 }
+
+// Halted sends the frames that a vCPU has queued on a device with Config.Coalesce.
+func Halted(d *virtio.Device, vcpu int) { d.Queue(2*(vcpu%MaxPairs) + 1).Halted() }
 
 // The configuration (section 5.1.4 "Device configuration layout").
 const (

@@ -15,6 +15,12 @@ const sendBatch = 64
 // memory.
 const dynamicBatch = 16
 
+// With Config.Coalesce, a busy driver notifies for about so many bytes, or for so many frames.
+const (
+	coalesceBytes  = 192 << 10
+	coalesceFrames = 48
+)
+
 // Bounds of a frame. The first piece has addresses, a tag and the type, as far as
 // the frame has them.
 const (
@@ -30,6 +36,8 @@ type sender struct {
 	frames []ether.Frame
 	chains []*virtio.Chain
 	pinned bool // some of the chains are
+
+	coalesce bool
 }
 
 // packet is a chain's state during transmission. It is made once for each chain.
@@ -52,6 +60,7 @@ const copyMax = 128
 // serve hands on what the driver sends, in batches. Frames for which the link has
 // no room are lost, as on a wire.
 func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
+	frames, bytes := 0, 0
 	for more := true; more; {
 		s.frames, s.chains = s.frames[:0], s.chains[:0]
 		for len(s.frames) < m.batch {
@@ -62,18 +71,22 @@ func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
 			s.add(m, c, pair)
 		}
 		if len(s.chains) == 0 {
-			return
+			break
 		}
 		if len(s.frames) != 0 {
 			m.link.Send(s.frames)
 		}
 		for i := range s.frames {
 			s.frames[i].Pieces = nil // or they would keep the slices that Shed drops
+			frames, bytes = frames+1, bytes+s.frames[i].Len
 		}
 		if s.pinned {
 			s.unpin()
 		}
 		q.PushLazily(s.chains)
+	}
+	if s.coalesce && frames > 0 {
+		q.Coalesce(min(coalesceBytes*frames/bytes, coalesceFrames))
 	}
 }
 
