@@ -137,7 +137,12 @@ type clockWindow struct {
 	first, last clockSample
 	ticks       uint64
 	still       uint32 // samples since the source has last counted
+	// brief windows last 2 ms. That is enough to confirm an earlier one, but not to give the frequencies.
+	brief bool
 }
+
+// complete reports whether the source has counted for long enough.
+func (w *clockWindow) complete() bool { return w.ticks >= w.hz/100 || w.brief && w.ticks >= w.hz/500 }
 
 // maxStill bounds the consecutive samples that may be equal. Each takes longer than a tick of the
 // slowest source.
@@ -157,13 +162,13 @@ func (w *clockWindow) add(s clockSample) bool {
 	w.ticks += (s.count - w.last.count) & w.mask
 	w.last = s
 	precise := w.last.tsc-w.first.tsc >= tolerance*w.first.width
-	return w.ticks >= w.hz/100 && precise || w.still >= maxStill
+	return w.complete() && precise || w.still >= maxStill
 }
 
 // frequencies are those of the TSC and the APIC timer in Hz; 0 if the source did
 // not count to the end.
 func (w *clockWindow) frequencies() (tsc, apic uint64) {
-	if w.ticks < w.hz/100 || w.ticks == 0 {
+	if !w.complete() || w.ticks == 0 {
 		return 0, 0
 	}
 	return mulDiv(w.last.tsc-w.first.tsc, w.hz, w.ticks), mulDiv(uint64(w.first.apic-w.last.apic), w.hz, w.ticks)
@@ -183,16 +188,16 @@ func (c *calibration) add(w *clockWindow) bool {
 	if c.tsc != 0 && max(tsc, c.tsc)-min(tsc, c.tsc) <= c.tsc/tolerance {
 		return true
 	}
-	if c.tsc == 0 || tsc < c.tsc {
+	if !w.brief && (c.tsc == 0 || tsc < c.tsc) {
 		c.tsc, c.apic = tsc, apic
 	}
 	return false
 }
 
 // measureWindow starts the APIC timer and samples it with the others.
-func measureWindow(s *timeSource) clockWindow {
+func measureWindow(s *timeSource, brief bool) clockWindow {
 	apicTimerStart(^uint32(0))
-	w := clockWindow{hz: s.hz, mask: s.mask, first: sampleClocks(s)}
+	w := clockWindow{hz: s.hz, mask: s.mask, first: sampleClocks(s), brief: brief}
 	w.last = w.first
 	for !w.add(sampleClocks(s)) {
 	}
@@ -207,8 +212,8 @@ func calibrate() (tsc, apic uint64) {
 		s := timeSourceOf(i)
 		var c calibration
 		for tries := 0; s.hz != 0 && tries < 100; tries++ {
-			w := measureWindow(&s)
-			if w.ticks < w.hz/100 {
+			w := measureWindow(&s, tries == 1)
+			if !w.complete() {
 				break // it stands still
 			}
 			if !c.add(&w) {

@@ -227,3 +227,13 @@ func TestSlowSamplesLengthenTheWindow(t *testing.T) {
 		require.Equal(t, want, w.ticks)
 	}
 }
+
+func TestBriefWindowOnlyConfirms(t *testing.T) {
+	const hz = 1_000_000
+	for tsc, agrees := range map[uint64]bool{1999: true, 1900: false} {
+		w, c := clockWindow{hz: hz, mask: 1<<32 - 1, brief: true}, calibration{tsc: hz}
+		require.True(t, w.add(clockSample{tsc: tsc, count: 2000}))
+		require.Equal(t, agrees, c.add(&w))
+		require.EqualValues(t, hz, c.tsc)
+	}
+}

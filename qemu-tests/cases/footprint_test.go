@@ -18,7 +18,7 @@ import (
 func TestFootprint(t *testing.T) {
 	const (
 		maxMiB     = 52
-		maxMillis  = 110
+		maxMillis  = 100
 		maxInitKiB = 1100
 	)
 	schedule(t)
