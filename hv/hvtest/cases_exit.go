@@ -27,6 +27,7 @@ func exitCases() []Case {
 		Case{Name: "exit/cpuid-table", run: cpuidTable},
 		Case{Name: "exit/cpuid-apic", run: cpuidAPIC},
 		Case{Name: "exit/hypercall/user", run: hypercallUser},
+		Case{Name: "exit/hypercall/flush", run: hypercallFlush},
 		Case{Name: "exit/xsetbv", run: xsetbv},
 		Case{Name: "exit/cr4", run: writeCR4},
 		Case{Name: "exit/emulated", run: emulated},

@@ -31,6 +31,26 @@ func hypercallOwner(r *rig, m mode) {
 	r.wantAnswer(0x1234)
 }
 
+// hypercallFlush: the loop reads the input of Hyper-V's TLB flush through stage 2, and the caller
+// flushes before it continues. The fake backend has no loop, and leaves the call to its owner.
+func hypercallFlush(r *rig) {
+	const flushList, oneRep = 3, 1 << 32
+	r.start(mode64, func(a *asm.Asm) {
+		a.Mov(asm.RCX, asm.Imm(flushList|oneRep))
+		a.Mov(asm.EDX, asm.Imm(scratch))
+		callHypervisor(a, r, 42)
+		mark(a, 1)
+	})
+	r.write64(scratch, 0, 0, 1)
+	r.area().HyperV.Store(vcpu.HyperVCalls)
+	if r.b.Name() == "fake" {
+		r.next(vcpu.KindHypercall)
+		return
+	}
+	r.wantAnswer(oneRep)
+	want(r, "pending requests", r.area().Request.Load(), 0)
+}
+
 // wantAnswer expects a hypercall's answer behind callHypervisor and mark(1),
 // which changes AL.
 func (r *rig) wantAnswer(rax uint64) {
