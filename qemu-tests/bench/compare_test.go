@@ -27,7 +27,7 @@ const twoReportsTable = `| Row | QEMU 7.2 | must | aim | KVM+QEMU | ratio | Boch
 | cpuid | 493 ticks | 600 | 280 | 2841 | 0.17 | **500 ticks** | 450 | 250 | 1115 | 0.45 |
 | vmcall | | | | | | 3179 ticks |  |  | 1046 | 3.04 |
 | vmmcall | 1318 ticks |  |  | 2789 | 0.47 | | | | | |
-| cr0-wp | 7 ticks |  |  | 8700 | 0.0008 | not measured |  | 40 | 4148 |  |
+| cr0-wp | 7 ticks | 1500 | 600 | 8700 | 0.0008 | not measured |  | 40 | 4148 |  |
 `
 
 func TestSideBySide(t *testing.T) {
