@@ -105,7 +105,7 @@ race: need-go need-gcc ## what VMs, node and console can do, all at once and at 
 	CGO_ENABLED=1 go test -count 1 -v -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 
 bench: DEBUG := $(filter --profile --pgo,$(ARGS))
-bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio $(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio ## measure applications, exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
@@ -272,6 +272,9 @@ $(CACHE)/initramfs-path.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qe
 
 $(CACHE)/initramfs-thin.cpio: $(INITRAMFS) $(wildcard qemu-tests/linuxio/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-drivers need-thin tools
 	build/bin/mkdemo -o $(CACHE) thin
+
+$(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio: $(CACHE)/initramfs-%.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/apps/*.go qemu-tests/apps/guest/*.go) | need-apps tools
+	build/bin/mkdemo -o $(CACHE) $*
 
 $(CACHE)/initramfs-usb.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/testinit/*.go) | need-drivers tools
 	cp $(CACHE)/drivers/boot/vmlinuz-* $(CACHE)/vmlinuz-usb

@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, restic, thin, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, restic, thin, apps, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -38,6 +38,8 @@
 #   keepalived   Debian's keepalived, unpacked into build/cache, for guests of the tests
 #   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
 #                the benchmark's peer for the cluster's data path
+#   apps         that kernel's vhost-net, and PostgreSQL, nginx and Redis with their clients, unpacked into
+#                build/cache, for the benchmark
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
 #                reservations since Linux 6.13
 #   generic      Debian's kernel for PCs, with the modules by which the benchmark's peer swaps
@@ -91,6 +93,7 @@ PEER_MODULES="irqbypass kvm ccp kvm-amd lz4_compress lz4 zsmalloc crct10dif_comm
 	crc64 crc64_rocksoft_generic crc64-rocksoft t10-pi nvme-core nvme"
 INITIATOR_MODULES="crc32c-intel scsi_common scsi_mod sd_mod scsi_transport_iscsi libiscsi libiscsi_tcp iscsi_tcp
 	nvme-fabrics nvme-tcp"
+VHOST_MODULES="llc stp bridge tun tap vhost_iotlb vhost vhost_net"
 FIRMWARE="ovmf=2022.11-6+deb12u2 seabios=1.16.2-1"
 
 say() { echo "install: $*"; }
@@ -153,6 +156,7 @@ packages_of() {
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;
 	thin) echo dmsetup qemu-utils ;;
+	apps) echo qemu-utils ;;
 	qemu-iscsi) echo qemu-block-extra ;;
 	initiators) echo iproute2 libkmod2 libssl3 ;;
 	agent) echo e2fsprogs libglib2.0-0 libnuma1 libudev1 liburing2 ;;
@@ -324,8 +328,8 @@ fetch_kernel() {
 		cp "$tmp"/unpacked/boot/vmlinuz-* "build/cache/$1.new"
 	fi
 	if [ "$1" = vmlinuz-cloud ]; then
-		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators build/cache/bond
-		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond"
+		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators build/cache/bond build/cache/vhost
+		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond" "$tmp/vhost"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
 			-o -name cdrom.ko -o -name isofs.ko -o -name efivarfs.ko -o -name watchdog.ko -o -name wdat_wdt.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
@@ -337,7 +341,10 @@ fetch_kernel() {
 		for module in $INITIATOR_MODULES; do
 			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/initiators" \;
 		done
-		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond" build/cache
+		for module in $VHOST_MODULES; do
+			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/vhost" \;
+		done
+		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond" "$tmp/vhost" build/cache
 	fi
 	if [ "$1" = vmlinuz-generic ]; then
 		rm -rf build/cache/generic
@@ -390,6 +397,17 @@ step_initiators() {
 	is_debian || die "this is not Debian; put the initiators' modules of build/cache/vmlinuz-cloud into build/cache/initiators, and unpack open-iscsi into build/cache/open-iscsi"
 	[ -s build/cache/initiators/nvme-tcp.ko ] || fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
 	unpack_debian open-iscsi "open-iscsi libopeniscsiusr"
+}
+
+step_apps() {
+	step_kernel
+	[ ! -s build/cache/vhost/vhost_net.ko ] || [ ! -s build/cache/apps/usr/sbin/nginx ] || return 0
+	is_debian || die "this is not Debian; put the modules $VHOST_MODULES of build/cache/vmlinuz-cloud into build/cache/vhost, and unpack the packages of step_apps into build/cache/apps"
+	[ -s build/cache/vhost/vhost_net.ko ] || fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
+	wanted="postgresql-15 postgresql-client-15 nginx apache2-utils redis-server redis-tools dash e2fsprogs"
+	apt-cache show nginx >/dev/null 2>&1 || update_lists
+	# shellcheck disable=SC2086 # a list
+	unpack_debian apps "busybox-static $wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \(lib[^ ]*\) .*/\1/p')"
 }
 
 step_generic() { require_kernel vmlinuz-generic linux-image-amd64 amd64; }

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/node"
@@ -17,7 +18,8 @@ import (
 type metrics struct {
 	// Event is "up" when the node is ready and has started no VM yet, "start"
 	// when a VM was started, "end" when one has come to an end, "api" when the node
-	// listens on the network, "paging" each second while dynamic VMs run.
+	// listens on the network, "paging" each second while dynamic VMs run, "mark" when
+	// a guest has asked for it.
 	Event string `json:"event"`
 	Ticks uint64 `json:"ticks"` // since the image's first instruction
 	Idle  uint64 `json:"idle"`  // idle ticks, summed over all CPUs
@@ -30,7 +32,7 @@ type metrics struct {
 	Paging *overcommit.Status `json:"paging,omitempty"`
 	Guests uint64             `json:"guests,omitempty"`
 
-	// In "start" and "end": the VM, its exits and ticks since its last start.
+	// In "start" and "end": the VM, its exits and ticks since its last start. In "mark": the exits of all VMs.
 	VM    string            `json:"vm,omitempty"`
 	Guest uint64            `json:"guest,omitempty"`
 	Host  uint64            `json:"host,omitempty"` // in the nucleus alone
@@ -84,6 +86,9 @@ func (m *meter) look() {
 	for _, v := range m.node.VMs.List() {
 		s := v.Status()
 		if s.Starts != m.starts[v] {
+			if m.starts[v] == 0 && slices.Contains(v.Definition().Tags, markTag) {
+				go m.followMarks(v)
+			}
 			m.starts[v] = s.Starts
 			m.print("start", v)
 		}
@@ -92,6 +97,36 @@ func (m *meter) look() {
 			m.print("end", v)
 		}
 	}
+}
+
+// A VM with markTag asks for a line by printing markLine on its console, and then waits a moment.
+const markTag, markLine = "metrics", "RINGO-MARK\r\n"
+
+func (m *meter) followMarks(v *vm.VM) {
+	defer m.node.Log.Recover("the measuring")
+	t, last, seen := v.Terminal(), make([]byte, len(markLine)), uint64(len(markLine)-1)
+	for range t.Watch().C {
+		end := t.End()
+		if end <= seen {
+			continue
+		}
+		seen = end
+		if n, _ := t.Read(last, end-uint64(len(last))); string(last[:n]) == markLine {
+			m.mark()
+		}
+	}
+}
+
+func (m *meter) mark() {
+	var exits [vcpu.NumKinds]uint64
+	x := m.read("mark")
+	for _, v := range m.node.VMs.List() {
+		for kind, n := range v.Machine().Stats().Exits {
+			exits[kind] += n
+		}
+	}
+	x.Exits = byKind(&exits)
+	x.print()
 }
 
 // print writes one line. v is the VM it is about, or nil. Without metrics there is no

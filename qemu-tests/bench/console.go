@@ -59,6 +59,7 @@ const (
 	eventStart = "start" // a VM was started
 	eventEnd   = "end"   // a VM has ended by itself
 	eventAPI   = "api"   // the node listens on the network
+	eventMark  = "mark"  // a guest has asked for the counters
 	// eventPaging comes each second while dynamic VMs run.
 	eventPaging = "paging"
 )

@@ -16,6 +16,7 @@
 //     first instruction of its init, in a VM and bare;
 //   - ticks from power-on to a boot loader, by UEFI and by BIOS, in QEMU;
 //   - reads of a guest's disk on each bus, and packets between two guests, in QEMU;
+//   - transactions of PostgreSQL, nginx and Redis, also beside Linux alone, in QEMU;
 //   - the cluster's data path beside Linux alone, in QEMU and in a network namespace of its own;
 //   - faults, evictions and scans of dynamic memory, and a busy guest beside idle ones, in QEMU;
 //   - with --only density, how many idle guests a node of 2 GiB runs, in real time;

@@ -10,36 +10,36 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/client"
+	"github.com/coder/websocket"
+
 	v1 "ringo/api/v1"
 	qemutests "ringo/qemu-tests"
 )
 
-// The guest reports each batch of reads. One warms up, the second is quiet, and the administrator begins during
-// the third.
 const (
-	latencyReads   = 10_000
-	quietBatch     = 1
-	loadedBatches  = 3
-	stoppedVMs     = 100
-	requestsPerSec = 10
+	latencyReads = 10_000 // in a batch
+	stoppedVMs   = 100
 )
 
 // latencies are those of a batch, in nanoseconds.
-type latencies struct{ median, p999, longest float64 }
+type latencies struct{ median, p999, longest, mean float64 }
 
-// tail is what a guest's reads take without and with an administrator.
+// tail is what a guest's reads take without and with management work.
 type tail struct {
-	quiet, loaded latencies // of the worst batch
+	quiet, loaded latencies // each figure of its worst batch
+	work          management
 	collections   float64
 }
 
-// latency measures the slowest reads of a guest while its node serves the API and collects garbage: on one CPU,
-// by instructions, and with a second one that runs no guests, in real time.
+// latency measures the slowest reads of a guest while its node serves the API, backs up, scrubs and collects
+// garbage: on one CPU, by instructions, and with a second one that runs no guests, in real time.
 func (l *lab) latency(ctx context.Context) (rows []Row) {
 	for _, cpus := range []int{1, 2} {
 		var t tail
 		name := fmt.Sprintf("disk-p99.9-%d-cpu", cpus)
+		if !l.rows.MatchString(name) {
+			continue
+		}
 		_, err := l.runAsItIs(ctx, t.run(cpus))
 		if err == nil && t.collections == 0 {
 			err = errors.New("the node did not collect")
@@ -48,81 +48,96 @@ func (l *lab) latency(ctx context.Context) (rows []Row) {
 			rows = append(rows, failed(err, name)...)
 			continue
 		}
-		rows = append(rows, newRow(name, unitMicros, t.loaded.p999/1e3),
+		row := newRow(name, unitMicros, t.loaded.p999/1e3)
+		if cpus == 1 {
+			row.hold(budget{must: 1000, aim: 250})
+		}
+		rows = append(rows, row,
 			newRow(name+": longest", unitMicros, t.loaded.longest/1e3), newRow(name+": median", unitMicros, t.loaded.median/1e3),
-			newRow(name+": quiet", unitMicros, t.quiet.p999/1e3), newRow(name+": collections", unitCount, t.collections))
+			newRow(name+": quiet", unitMicros, t.quiet.p999/1e3), newRow(name+": reads lost", unitPercent, 100-100*t.quiet.mean/t.loaded.mean),
+			newRow(name+": lists", unitCount, float64(t.work.lists)), newRow(name+": scrubs", unitCount, float64(t.work.scrubs)),
+			newRow(name+": collections", unitCount, t.collections))
 	}
 	return rows
 }
 
 func (t *tail) run(cpus int) qemutests.Case {
 	var config strings.Builder
-	fmt.Fprintf(&config, `node: {name: "{node}"}
+	fmt.Fprintf(&config, `node: {name: "{node}", state: nvme0n1}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24}]
 vms:
-- {name: linux, memory: 192M, kernel: vmlinuz, initrd: initramfs, disks: [{ram: 64M}], cmdline: "%s ringo.test=disk-latency ringo.speed=1,%d"}
+- {name: linux, autostart: false, memory: 192M, kernel: vmlinuz, initrd: initramfs, disks: [{ram: 64M}], cmdline: "%s ringo.test=disk-latency ringo.speed=1,%d"}
 `, guestCmdline, latencyReads)
 	for i := range stoppedVMs {
 		fmt.Fprintf(&config, "- {name: off%d, memory: 64M, kernel: vmlinuz, autostart: false}\n", i)
 	}
+	var disks []string
+	for i, size := range []string{"16M", "8G", "8G"} {
+		disks = append(disks, "-drive", fmt.Sprintf("if=none,driver=null-co,size=%s,read-zeroes=on,snapshot=on,id=d%d", size, i), "-device", fmt.Sprintf("nvme,drive=d%[1]d,serial=%[1]d", i))
+	}
 	return qemutests.Case{
 		Name: fmt.Sprint("bench-latency-", cpus), About: "a guest's slowest reads beside an administrator", Timeout: 8 * time.Minute,
-		SMP: cpus, Icount: cpus == 1, RealIdle: true, Append: "attach=no", Config: config.String(),
+		SMP: cpus, Icount: cpus == 1, RealIdle: true, Append: "attach=no", Config: config.String(), Args: disks,
 		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
 		Manage: t.measure, Exit: qemutests.Killed,
 	}
 }
 
-func (t *tail) measure(ctx context.Context, nodes []*qemutests.Managed) (err error) {
+func (t *tail) measure(ctx context.Context, nodes []*qemutests.Managed) error {
 	n := nodes[0]
-	if err := n.AwaitAPI(ctx); err != nil {
-		return err
-	}
-	if t.quiet, err = batchOf(ctx, n, quietBatch); err != nil {
-		return err
-	}
-	scraper := n.Scraper()
-	before, err := collections(ctx, n, scraper)
+	server, err := startSFTP()
 	if err != nil {
 		return err
 	}
-	busy, stop := context.WithCancel(ctx)
-	defer stop()
-	administered := make(chan error, 1)
-	go func() { administered <- listVMs(busy, n) }()
-	const first = quietBatch + 2
-	for i := first + loadedBatches - 1; i >= first; i-- { // the others are in the console's history by then
-		b, err := batchOf(ctx, n, i)
-		if err != nil {
-			return err
-		}
-		if stop(); b.p999 > t.loaded.p999 {
-			t.loaded.median, t.loaded.p999 = b.median, b.p999
-		}
-		t.loaded.longest = max(t.loaded.longest, b.longest)
+	defer server.close()
+	t.work.node = n
+	if err := errors.Join(n.AwaitAPI(ctx), t.work.prepare(ctx, server), n.Power(ctx, "linux", v1.ActionStart)); err != nil {
+		return err
+	}
+	console, err := n.Console(ctx, "linux", 100, true)
+	if err != nil {
+		return err
+	}
+	defer console.CloseNow()
+	batches, ticks := make(chan latencies, 1000), make(chan struct{}, 1)
+	go followLatencies(ctx, console, batches, ticks)
+	t.quiet = <-batches
+	scraper := n.Scraper()
+	before, err := collections(ctx, n, scraper)
+	if err = errors.Join(err, t.work.run(ctx, ticks)); err != nil {
+		return err
+	}
+	for range len(batches) + 1 { // with the one that is under way
+		b, w := <-batches, t.loaded
+		t.loaded = latencies{max(w.median, b.median), max(w.p999, b.p999), max(w.longest, b.longest), max(w.mean, b.mean)}
 	}
 	after, err := collections(ctx, n, scraper)
 	t.collections = after - before
-	return errors.Join(err, <-administered)
+	return err
 }
 
-// listVMs asks for all VMs again and again, until the context ends.
-func listVMs(ctx context.Context, n *qemutests.Managed) error {
-	for ; ; time.Sleep(time.Second / requestsPerSec) {
-		if _, err := client.Get[[]v1.VM](ctx, n.Client, "/v1/vms"); ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			return err
+// followLatencies passes on what the guest prints. A tick is dropped while an earlier one waits.
+func followLatencies(ctx context.Context, console *websocket.Conn, batches chan<- latencies, ticks chan<- struct{}) {
+	defer close(batches)
+	defer close(ticks)
+	for rest := ""; ; {
+		kind, data, err := console.Read(ctx)
+		if err != nil {
+			return
+		} else if kind != websocket.MessageBinary {
+			continue
+		}
+		lines := strings.Split(rest+string(data), "\r\n")
+		rest = lines[len(lines)-1]
+		for _, line := range lines[:len(lines)-1] {
+			var b latencies
+			if _, err := fmt.Sscanf(line, "latency %f %f %f %f", &b.median, &b.p999, &b.longest, &b.mean); err == nil {
+				batches <- b
+			} else if line == "tick" && len(ticks) == 0 {
+				ticks <- struct{}{}
+			}
 		}
 	}
-}
-
-func batchOf(ctx context.Context, n *qemutests.Managed, batch int) (b latencies, err error) {
-	line, err := n.FindOutput(ctx, "linux", fmt.Sprintf(`latency %d: \d+ \d+ \d+\.`, batch))
-	if err == nil {
-		_, err = fmt.Sscanf(line, "latency %d: %f %f %f", &batch, &b.median, &b.p999, &b.longest)
-	}
-	return b, err
 }
 
 var cyclesMetric = regexp.MustCompile(`(?m)^ringo_gc_cycles_total (\S+)$`)

@@ -25,8 +25,8 @@ func main() {
 	saved := flag.Bool("compare", false, "measure nothing, print reports saved as JSON side by side: --compare FILE...")
 	what := flag.String("profile", "", "measure nothing, print where the host's instructions of one row go, such as net-round-trip")
 	pgo := flag.String("pgo", "", "measure nothing, write the profile by which the compiler optimizes the image, such as cmd/ringo/calls.pgo")
-	pattern := flag.String("rows", "", "of the cluster's data path, measure only the rows that match this regular expression")
 	alone := flag.Bool("alone", false, "measure without Linux or KVM beside Ringo")
+	pattern := flag.String("rows", "", "of the applications and the cluster's data path, measure only the rows that match this regular expression")
 	flag.Parse()
 	rows, err := regexp.Compile(*pattern)
 	if err != nil {
@@ -137,6 +137,7 @@ var parts = []part{
 	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
 	{"hyper-v", unlessQuickSVM, (*lab).hyperV},
 	{"many-cpus", unlessQuickSVM, (*lab).manyCPUs},
+	{"apps", unlessQuickSVM, (*lab).applications},
 	{"latency", unlessQuickSVM, (*lab).latency},
 	{"disks", unlessQuickSVM, (*lab).disks},
 	{"assigned", unlessQuickSVM, (*lab).assigned},

@@ -67,6 +67,7 @@ func profiles(disk swapFile) map[string]profiled {
 	overISCSI.profiles(all)
 	overNVMe.profiles(all)
 	overNFS.profiles(all)
+	appProfiles(all)
 	poolProfiles(all)
 	thinProfiles(all)
 	mirrorProfiles(all)

@@ -80,6 +80,12 @@ func (r *Row) hold(b budget) {
 	r.Missed = r.Must != nil && r.Value > *r.Must
 }
 
+// holdToPeer compares a row with the peer's figure, of which the budget gives parts.
+func (r *Row) holdToPeer(peer float64, parts budget) {
+	r.compare(peer)
+	r.hold(budget{must: parts.must * peer, aim: parts.aim * peer})
+}
+
 func figure(v float64) *float64 {
 	if v == none {
 		return nil

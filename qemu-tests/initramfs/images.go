@@ -25,6 +25,8 @@ func Images() []Image {
 		{"path", "measures Linux's initiators and TCP", pathFiles},
 		{"thin", "measures dm-thin and qcow2", thinFiles},
 		{"netfilter", "measures nftables", netfilterFiles},
+		{"web", "measures nginx and Redis", webFiles},
+		{"postgres", "measures PostgreSQL", postgresFiles},
 		{"kexec", "starts Ringo by kexec", kexecFiles},
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},

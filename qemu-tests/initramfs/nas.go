@@ -3,10 +3,7 @@ package initramfs
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/u-root/u-root/pkg/cpio"
 
@@ -17,7 +14,8 @@ import (
 func nasFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	files, err := packModules(root, modules.NFSServer()...)
 	if err == nil {
-		err = addNFSPrograms(ctx, files, filepath.Join(root, "build/cache/nfs"))
+		err = addUnpacked(ctx, files, filepath.Join(root, "build/cache/nfs"),
+			"/sbin/rpcbind", "/usr/sbin/exportfs", "/usr/sbin/rpc.mountd", "/usr/sbin/rpc.nfsd", "/usr/bin/ganesha.nfsd", libraryDir+"/ganesha/libfsalvfs.so")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w (scripts/install.sh drivers nfs installs it)", err)
@@ -32,31 +30,6 @@ func nasFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	}
 	files["init"], err = program(ctx, root, "amd64", "./qemu-tests/targetinit")
 	return withFolders(files), err
-}
-
-// addNFSPrograms adds programs from unpacked packages, with their libraries from there or from this machine.
-func addNFSPrograms(ctx context.Context, files map[string][]byte, packages string) error {
-	const libraries = "/usr/lib/x86_64-linux-gnu"
-	packages, err := filepath.Abs(packages)
-	if err != nil {
-		return err
-	}
-	for _, name := range []string{
-		"/sbin/rpcbind", "/usr/sbin/exportfs", "/usr/sbin/rpc.mountd", "/usr/sbin/rpc.nfsd", "/usr/bin/ganesha.nfsd", libraries + "/ganesha/libfsalvfs.so",
-	} {
-		ldd := exec.CommandContext(ctx, "ldd", packages+name)
-		ldd.Env = append(os.Environ(), "LD_LIBRARY_PATH="+packages+libraries+":"+packages+"/usr/lib/ganesha")
-		out, err := ldd.Output()
-		if err != nil || strings.Contains(string(out), "not found") {
-			return fmt.Errorf("ldd %s: %v: %s", name, err, out)
-		}
-		for _, file := range append(libraryPaths(string(out)), packages+name) {
-			if files[strings.TrimPrefix(file, packages)[1:]], err = os.ReadFile(file); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // nfsClientFiles has the init that measures Linux's NFS client.

@@ -1,9 +1,12 @@
 package linuxio
 
 import (
+	"errors"
 	"os"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // IdleTime is how long the kernel had nothing to do, in nanoseconds. In QEMU, where
@@ -19,4 +22,12 @@ func IdleTime() (ns uint64, err error) {
 		}
 	}
 	return ns, err
+}
+
+// BusyTime is the rest of the time since the start of a machine with one CPU.
+func BusyTime() (ns uint64, err error) {
+	var now unix.Timespec
+	idle, err := IdleTime()
+	err = errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &now))
+	return uint64(now.Nano()) - idle, err
 }

@@ -12,6 +12,9 @@ const JobsFile = "jobs.json"
 // OptionsFile has the options of the modules kvm-amd and kvm-intel, if the RAM disk has it.
 const OptionsFile = "kvm.options"
 
+// NetworkModules are those of a bridge with vhost-net, each behind those that it needs.
+var NetworkModules = []string{"llc", "stp", "bridge", "tun", "tap", "vhost_iotlb", "vhost", "vhost_net"}
+
 // Job is a VM to run.
 type Job struct {
 	Name string
@@ -25,6 +28,10 @@ type Job struct {
 	// Until is a regular expression for the guest's console. When it comes, the VM
 	// is measured and ended. A guest without one ends by itself.
 	Until string
+	// Detached leaves the VM running beside the later jobs.
+	Detached bool `json:",omitempty"`
+	// Sampled is for a guest of package apps: the machine's counters are printed at each of its marks.
+	Sampled bool `json:",omitempty"`
 	// Paging has the guest's pages evicted to the machine's NVMe disk, or to zswap before it.
 	Paging *Paging `json:",omitempty"`
 	// Servers is how many such VMs to start at most, each with a NIC, for Grow. KSM, zswap and swap are on.

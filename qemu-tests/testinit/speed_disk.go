@@ -58,21 +58,28 @@ func checkDiskSpeed() error { return randomReads(meanRead) }
 
 func checkDiskLatency() error { return randomReads(readLatencies) }
 
-// readLatencies prints the median, the 99.9th percentile and the longest of one batch after another, in nanoseconds.
+// readLatencies prints the median, the 99.9th percentile, the longest and the mean of one batch after another, in
+// nanoseconds. Ten times a second it prints "tick", by which a load can follow this machine's clock.
 func readLatencies(q *linuxio.Queue, reads, depth int, offset func() int64) error {
 	took, start := make([]time.Duration, 0, reads), time.Now()
-	for batch := 0; ; batch++ {
+	const period = 100 * time.Millisecond
+	for tick := period; ; {
 		took = took[:0]
 		last := time.Since(start)
+		first := last
 		if err := q.Run(reads, depth, func() int64 {
 			now := time.Since(start)
 			took, last = append(took, now-last), now
+			if now >= tick {
+				fmt.Println("tick")
+				tick, last = tick+period, time.Since(start)
+			}
 			return offset()
 		}); err != nil {
 			return err
 		}
 		slices.Sort(took)
-		fmt.Printf("latency %d: %d %d %d.\n", batch, took[reads/2], took[reads*999/1000], took[reads-1])
+		fmt.Printf("latency %d %d %d %d\n", took[reads/2], took[reads*999/1000], took[reads-1], (last-first)/time.Duration(reads))
 	}
 }
 

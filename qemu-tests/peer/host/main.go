@@ -56,7 +56,7 @@ func prepare() {
 			fmt.Printf("mount %s: %v\n", m[1], err)
 		}
 	}
-	for _, name := range modules {
+	for _, name := range append(modules, peer.NetworkModules...) {
 		if err := load("/modules/" + name + ".ko"); err != nil && !errors.Is(err, os.ErrNotExist) {
 			fmt.Printf("module %s: %v\n", name, err)
 		}

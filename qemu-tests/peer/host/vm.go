@@ -34,6 +34,9 @@ func run(j peer.Job) (peer.Result, error) {
 	if j.Command != nil {
 		return r, onConsole(j.Command)
 	}
+	if j.Detached {
+		return r, startDetached(j.Args)
+	}
 	until, err := regexp.Compile(j.Until)
 	if err == nil && j.Pinned > 0 {
 		err = set("/sys/module/kvm/parameters/halt_poll_ns", 0)
@@ -67,6 +70,9 @@ func run(j peer.Job) (peer.Result, error) {
 			return r, errors.Join(err, cmd.Wait())
 		}
 		return r, byItself(cmd.Wait())
+	}
+	if j.Sampled {
+		return r, sample(console)
 	}
 	if j.Until == "" {
 		_, _ = io.Copy(os.Stdout, console)
@@ -122,10 +128,13 @@ func follow(console io.Reader, until *regexp.Regexp) bool {
 	}
 }
 
+// exitsFile has the exits of all VMs.
+const exitsFile = "/sys/kernel/debug/kvm/exits"
+
 // measure gives the exits of the one VM that there is, and the memory of its
 // process beside the guest's RAM.
 func measure(pid int) (exits, memory uint64, err error) {
-	text, err := os.ReadFile("/sys/kernel/debug/kvm/exits")
+	text, err := os.ReadFile(exitsFile)
 	if err != nil {
 		return 0, 0, err
 	}

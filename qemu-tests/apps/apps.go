@@ -1,0 +1,69 @@
+package apps
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+)
+
+// Lines of the guest.
+const (
+	Mark   = "RINGO-MARK"
+	Done   = "RINGO-APPS-DONE"
+	Failed = "RINGO-APPS-FAILED"
+)
+
+// The applications.
+const (
+	Postgres = "postgres"
+	Nginx    = "nginx"
+	Redis    = "redis"
+)
+
+// PostgresBin is the folder of PostgreSQL's programs.
+const PostgresBin = "/usr/lib/postgresql/15/bin/"
+
+// The guest's roles, for role= on the kernel's command line. loads= has the names of the loads.
+const (
+	Server = "server"
+	Client = "client"
+	Both   = "both"
+)
+
+// Load is one run of a client.
+type Load struct {
+	App          string
+	Connections  int
+	Transactions int
+}
+
+// Loads has each application with one connection, where latency counts, and with many.
+var Loads = []Load{
+	{Postgres, 1, 400}, {Postgres, 8, 400},
+	{Nginx, 1, 2000}, {Nginx, 50, 5000},
+	{Redis, 1, 2000}, {Redis, 50, 10000},
+}
+
+// Name is the load's row, such as redis-50.
+func (l Load) Name() string { return fmt.Sprint(l.App, "-", l.Connections) }
+
+// Sample has a machine's counters at a Mark.
+type Sample struct {
+	Busy  uint64 // ticks in which the CPU was not idle
+	Exits uint64 // of all VMs
+}
+
+// String is the line by which a Linux reports a Sample.
+func (s Sample) String() string { return fmt.Sprintf("sample %d %d.", s.Busy, s.Exits) }
+
+var sampleLine = regexp.MustCompile(`sample (\d{1,19}) (\d{1,19})\.`)
+
+// Samples reads those lines.
+func Samples(console []byte) (all []Sample) {
+	for _, m := range sampleLine.FindAllStringSubmatch(string(console), -1) {
+		busy, _ := strconv.ParseUint(m[1], 10, 64) // 19 digits fit
+		exits, _ := strconv.ParseUint(m[2], 10, 64)
+		all = append(all, Sample{busy, exits})
+	}
+	return all
+}
