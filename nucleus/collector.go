@@ -16,13 +16,35 @@ import (
 
 // collector has addresses in the runtime. cmd/mkimage fills them in from the debug information.
 var collector = struct {
-	marking   uintptr // gcBlackenEnabled, a uint32
-	dedicated uintptr // gcController.dedicatedMarkWorkersNeeded, an int64
-	idle      uintptr // gcController.idleMarkWorkers: the maximum in the upper half, those that run in the lower
-}{unknownAddress, unknownAddress, unknownAddress}
+	marking   uintptr    // gcBlackenEnabled, a uint32
+	dedicated uintptr    // gcController.dedicatedMarkWorkersNeeded, an int64
+	idle      uintptr    // gcController.idleMarkWorkers: the maximum in the upper half, those that run in the lower
+	stopping  uintptr    // sched.gcwaiting, a bool
+	curg      uintptr    // the offset of m.curg from a thread's FS.base
+	startPC   uintptr    // the offset of g.startpc
+	workers   [3]uintptr // where the goroutines start that mark, sweep and scavenge
+}{marking: unknownAddress}
 
 // unknownAddress is not 0, so that the variable is in the image's file.
 const unknownAddress = 1
+
+// collects reports whether t, which is in the nucleus or blocked, runs one of the collector's goroutines.
+func (t *Thread) collects() bool {
+	if collector.curg == 0 || t.fsBase == 0 {
+		return false
+	}
+	g := uintptr(load64(uintptr(t.fsBase) + collector.curg))
+	if g == 0 {
+		return false
+	}
+	pc, w := uintptr(load64(g+collector.startPC)), &collector.workers
+	return pc == w[0] || pc == w[1] || pc == w[2]
+}
+
+// worldStops reports whether the runtime is stopping all goroutines, or has stopped them.
+func worldStops() bool {
+	return collector.stopping != 0 && *(*bool)(unsafe.Pointer(collector.stopping))
+}
 
 // wasMarking is collector.marking at the last poll.
 var wasMarking atomic.Uint32

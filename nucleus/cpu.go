@@ -62,6 +62,8 @@ type CPU struct {
 
 	quickEntries uint64 // quick entries so far
 	quickLimited uint64 // the one that guestSlice was set for
+	quickLong    uint32 // 1 if it was set for more than quickMicros
+	staleTimer   uint32 // 1 if the hardware timer may be set for something that is over
 
 	busy      atomic.Uint32 // 1 while a host thread runs here
 	sliceOver uint32        // the host thread's turn is over
@@ -87,6 +89,17 @@ type CPU struct {
 
 	irqCharged uint64 // TSC up to which device interrupts have used their budget: irqlimit.go
 	irqResume  uint64 // TSC until which they are held, or 0
+
+	// background.go
+	turn         uint32 // its thread's kind of turn
+	turnStart    uint64 // TSC when that began, unless it is ordinary
+	reservedAt   uint64 // TSC from which a reserved turn is due
+	reviewAt     uint64 // TSC at which its thread's class is looked at again, or 0
+	reviewAfter  uint64 // ticks until the review after that; 0 for a guest's thread
+	interleaving interleaving
+
+	polls      atomic.Uint32 // 1 while it sees kicks without an IPI: haltpoll.go
+	coalescing coalescing
 }
 
 type cpuStats struct {

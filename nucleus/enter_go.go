@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"syscall"
 	"unsafe" // also for go:linkname
+
+	"ringo/nucleus/reg"
 )
 
 // Enter lets the guest run until its run function returns VerdictExit. The
 // calling goroutine is locked to its thread.
 //
-// The first call is hopeful: it keeps the P, and comes back after twice
-// quickMicros at the latest. A guest that needs no Go in that time, or halts, gets the
+// The first call is hopeful: it keeps the P, and comes back after
+// quickTurns at the latest. A guest that needs no Go in that time, or halts, gets the
 // patient form, which gives the P to other goroutines at once; leaving that to
 // sysmon would keep them waiting for 20 us to 10 ms.
 func (g *Guest) Enter() error {
@@ -28,6 +30,37 @@ func (g *Guest) Enter() error {
 			return fmt.Errorf("enter guest: %w", e)
 		}
 	}
+}
+
+// Intervals of EnterPolling. Where guests share a CPU they wait for whole slices anyway.
+const pollMicros, sharedPollMicros = 100, 500
+
+// EnterPolling is Enter that calls poll at intervals until that returns false, or else for the last time when the
+// quick form ends. So nothing is left unpolled while the guest waits.
+func (g *Guest) EnterPolling(poll func(last bool) (more bool)) error {
+	for more := true; more; {
+		interval := uint64(pollMicros)
+		if cpus[g.cpu.Load()].guestCount.Load() != 0 {
+			interval = sharedPollMicros
+		}
+		g.pollAt = reg.ReadTSC() + interval*ticksPerUs
+		e := syscall.Errno(-callQuick(g.addr()))
+		for ; e == syscall.EINTR; e = syscall.Errno(-callQuick(g.addr())) {
+			g.serveSoftirqs()
+		}
+		g.pollAt = 0
+		more = poll(e != syscall.ETIME) && e == syscall.ETIME
+		if e == syscall.EAGAIN {
+			e = syscall.Errno(-patientEnter(g.addr()))
+		}
+		switch e {
+		case 0:
+			return nil
+		case syscall.EINTR:
+			g.serveSoftirqs()
+		}
+	}
+	return g.Enter()
 }
 
 // callQuick calls quickEnter without telling the Go scheduler.

@@ -60,6 +60,13 @@ type Guest struct {
 	yields  uint32 // 1 if its next patient entry is a directed yield
 
 	capParts uint64 // vCPUs that have equal parts of CapPercent; 0 counts as 1
+
+	// PollTicks is the time that CPUs have spun while it halted.
+	PollTicks  atomic.Uint64
+	quickSince uint64        // TSC of the first quick entry since the last patient one
+	haltPoll   uint64        // ticks that a CPU spins at its next halt
+	pollAt     uint64        // TSC at which its thread polls a queue next, or 0: EnterPolling
+	interrupts atomic.Uint32 // of device models since its CPU last looked: coalesce.go
 }
 
 // Arm sets the CPU's timer so that the run function is called at WakeTSC at

@@ -59,9 +59,22 @@ func (c *CPU) haltGuest(g *Guest, before uint64) bool {
 // running here, so that a wake-up is an interrupt and no work for any queue. It
 // reports true when g shall go on, or its thread.
 func (c *CPU) doze(g *Guest) bool {
-	if g.CapPercent != 0 {
+	if g.CapPercent != 0 || c.runCount.Load()|c.guestCount.Load() != 0 || c.interleaving.until != 0 {
 		return false
 	}
+	start := reg.ReadTSC()
+	if g.haltPoll != 0 {
+		c.pollHalt(g, start)
+	}
+	kicked := g.kicked.Load() != 0
+	goesOn := c.wants&wantsSoftirqs != 0 || c.idleFor(g)
+	if !kicked {
+		g.adaptHaltPoll(reg.ReadTSC()-start, g.kicked.Load() != 0)
+	}
+	return goesOn
+}
+
+func (c *CPU) idleFor(g *Guest) bool {
 	for {
 		c.resched.Store(0)
 		switch {

@@ -29,6 +29,14 @@ func (g *Guest) Kick() {
 	}
 }
 
+// Interrupt is Kick for an interrupt of a device model, which may wait for a moment while g runs.
+func (g *Guest) Interrupt() {
+	g.kicked.Store(1)
+	if state := g.state.Load(); state != guestIdle && (state != guestRunning || !g.coalesced()) {
+		g.Kick()
+	}
+}
+
 // NotifyFromGo is Notify for Go code, which cannot be held up inside it.
 func NotifyFromGo(d *posted.Descriptor) (done bool) {
 	r, _, _ := syscall.RawSyscall(callNotify, uintptr(unsafe.Pointer(d)), 0, 0)

@@ -12,8 +12,9 @@ package nucleus
 const monitorSleep = 20_000
 
 // monitorSlack is the monitor's timer slack, in nanoseconds. It looks for what has lasted ten
-// milliseconds, and for a P in a system call that blocks: guests give theirs up by themselves.
-const monitorSlack = 2_000_000
+// milliseconds, and for a P in a system call that blocks: guests give theirs up by themselves. Each of its
+// turns costs a guest an exit.
+const monitorSlack = 8_000_000
 
 // noteSleep identifies the monitor thread from a sleep of t, and returns how long the sleep may take.
 func (t *Thread) noteSleep(ns uint64) uint64 {

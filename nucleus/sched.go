@@ -8,9 +8,9 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// Two classes share a CPU. Host threads run Go; they come first, first come
+// Three classes share a CPU. Host threads run Go; they come first, first come
 // first served, with a time slice when others wait. Guests run when no host
-// thread wants the CPU (sched_guest.go).
+// thread wants the CPU (sched_guest.go), and background threads last (background.go).
 
 const sliceMicros = 4000
 
@@ -86,10 +86,13 @@ func (c *CPU) pushThread(t *Thread) {
 		threadAt(c.runTail).next = t.id
 	} else {
 		c.runHead = t.id
-		queuedMask[c.number/64].Or(1 << (c.number % 64))
 	}
 	c.runTail = t.id
-	c.runCount.Store(c.runCount.Load() + 1)
+	if c.interleaving.until != 0 {
+		c.interleaving.held++
+	} else if c.runCount.Add(1) == 1 {
+		queuedMask[c.number/64].Or(1 << (c.number % 64))
+	}
 }
 
 // popThread takes the first thread of c's queue, or returns nil.
@@ -99,7 +102,7 @@ func (c *CPU) popThread() *Thread {
 	}
 	c.lock.lock()
 	id := c.runHead
-	if id == 0 {
+	if c.runCount.Load() == 0 {
 		c.lock.unlock()
 		return nil
 	}
@@ -118,6 +121,10 @@ func (c *CPU) popThread() *Thread {
 // one, one that runs no host thread, else its own.
 func ready(t *Thread) {
 	self := thisCPU()
+	if t.inBackground() {
+		self.readyBackground(t)
+		return
+	}
 	n, ok := takeIdle(t.cpu, &noCPUs)
 	if !ok {
 		n = leastBusy(t.cpu, self)
@@ -175,6 +182,13 @@ func poke(c, self *CPU) {
 // yield puts the current thread at the end of the queue.
 func (c *CPU) yield(t *Thread) *Thread {
 	c.account(t)
+	if t.inBackground() {
+		pushBackground(t)
+		if c.runCount.Load()|c.guestCount.Load() != 0 {
+			wakeIdle(c.number, &background.spare, c)
+		}
+		return schedule(c)
+	}
 	t.state.Store(threadRunnable)
 	c.lock.lock()
 	c.pushThread(t)
@@ -205,7 +219,15 @@ func (c *CPU) dispatch(t *Thread) *Thread {
 	}
 	c.stats.Switches++
 	c.sliceOver, c.sliceEnd = 0, 0
-	if c.runCount.Load()|c.guestCount.Load() != 0 {
+	c.reviewAfter = 0
+	if t.lends == 0 {
+		c.reviewAfter = reservedSlice()
+	} else if c.interleaving.displaced != 0 {
+		c.endDisplacement(t.started)
+	}
+	if t.turn != turnOrdinary {
+		c.beginBackgroundTurn(t)
+	} else if c.runCount.Load()|c.guestCount.Load() != 0 {
 		c.startSlice(t.started)
 	}
 	return t
@@ -215,6 +237,12 @@ func (c *CPU) dispatch(t *Thread) *Thread {
 // do not end it, but another CPU hears of them then.
 func (c *CPU) startSlice(now uint64) {
 	c.sliceEnd = now + sliceMicros*ticksPerUs
+	if c.reviewAfter != 0 {
+		if c.interleaves(now) { // the thread that waits may be a vCPU's
+			c.sliceEnd = now + reservedSlice()
+		}
+		c.scheduleReview(now)
+	}
 	c.armBy(c.sliceEnd)
 }
 
@@ -224,10 +252,17 @@ func schedule(c *CPU) *Thread {
 	if c.wants != 0 {
 		c.passSoftirqs()
 	}
+	if c.turn != turnOrdinary {
+		c.endBackgroundTurn(reg.ReadTSC())
+	}
 	for {
+		if c.interleaving.displaced != 0 {
+			c.interleave(reg.ReadTSC())
+		}
+		c.reserveTurn()
 		c.resched.Store(0)
 		c.busy.Store(0)
-		c.sliceEnd = 0
+		c.sliceEnd, c.reviewAt = 0, 0
 		tlbPoll()
 		if t := c.popThread(); t != nil {
 			return c.dispatch(t)
@@ -240,7 +275,12 @@ func schedule(c *CPU) *Thread {
 				return c.dispatch(t)
 			}
 		}
-		if c.runCount.Load() == 0 && c.guestCount.Load() == 0 {
+		if c.interleaving.until != 0 {
+			c.releaseThreads()
+		} else if c.runCount.Load() == 0 && c.guestCount.Load() == 0 {
+			if t := c.spareThread(); t != nil {
+				return c.dispatch(t)
+			}
 			c.idleOnce()
 		}
 	}
@@ -248,6 +288,9 @@ func schedule(c *CPU) *Thread {
 
 // steal takes a host thread that waits on another CPU.
 func (c *CPU) steal() *Thread {
+	if c.interleaving.until != 0 {
+		return nil
+	}
 	for i := nextQueued(c.number + 1); i < MaxCPUs; i = nextQueued(i + 1) {
 		if t := cpus[i].popThread(); t != nil {
 			return t
@@ -289,105 +332,17 @@ func (c *CPU) idleOnce() bool {
 	return halts
 }
 
-// mayHalt announces that c idles, and reports whether there still is nothing that it could do: no thread
-// waits on any CPU, and no guest.
+// mayHalt announces that c idles, and reports whether there still is nothing that it could do.
 func (c *CPU) mayHalt() bool {
 	c.idle.Store(1)
+	return c.offerIdle() && background.waiting.Load() == 0
+}
+
+// offerIdle lets others claim c, and reports whether still no host thread waits on any CPU, and no guest.
+func (c *CPU) offerIdle() bool {
 	setIdle(c.number)
 	if c.resched.Load() != 0 || c.runsGuests() && guestsWaiting.Load() != 0 || c.anyPending() {
 		return false
 	}
 	return nextQueued(0) == MaxCPUs
-}
-
-func (c *CPU) anyPending() bool {
-	return c.pending[0]|c.pending[1]|c.pending[2]|c.pending[3] != 0
-}
-
-// handlePending serves the vectors that came in a window.
-func (c *CPU) handlePending() {
-	for w := range c.pending {
-		for c.pending[w] != 0 {
-			b := uint(bits.TrailingZeros64(c.pending[w]))
-			c.pending[w] &^= 1 << b
-			c.interrupt(uint32(w)*64 + uint32(b))
-		}
-	}
-}
-
-// interrupt serves one external interrupt on this CPU.
-func (c *CPU) interrupt(vector uint32) {
-	c.stats.Interrupts++
-	if vector == vectorSpurious {
-		return
-	}
-	c.holdPin(vector)
-	apicEndOfInterrupt()
-	switch vector {
-	case vectorTimer:
-		c.armed = 0
-		c.timerDue()
-	case vectorResched:
-		c.resched.Store(1)
-		// A quick entry ends: somebody wants its thread, by a signal, or the
-		// CPU, and the patient form of Enter sorts it out.
-		c.guestOver |= c.quick
-		if c.expects.Load() != 0 && (c.busy.Load() != 0 || c.guest != 0) {
-			c.passOver()
-		}
-		c.preferWaiting()
-		c.armGuest()
-	case vectorTLB:
-		tlbPoll()
-	case vectorCall:
-		c.runCall()
-	case vectorError, vectorPosted: // the guest was just gone; posted.go
-	default:
-		c.deviceInterrupt(vector)
-	}
-}
-
-// timerDue ends waits and turns whose time is up.
-func (c *CPU) timerDue() {
-	now := reg.ReadTSC()
-	c.expire(now)
-	if c.irqResume != 0 && now >= c.irqResume {
-		c.resumeInterrupts(now)
-	}
-	if c.sliceEnd != 0 && now >= c.sliceEnd {
-		c.sliceEnd, c.sliceOver = 0, 1
-		c.resched.Store(1)
-		if c.guestCount.Load() != 0 {
-			c.askOther()
-		}
-	}
-	if c.wants != 0 && c.guest == 0 {
-		c.passSoftirqs()
-	}
-	c.guestTimer(now)
-	c.rearm()
-}
-
-// threadInterrupt is called with the interrupted thread saved.
-func threadInterrupt(t *Thread, vector, _ uint64) *Thread {
-	c := thisCPU()
-	c.interrupt(uint32(vector))
-	return c.leave(t)
-}
-
-// leave returns the thread to resume after t was in the nucleus: t itself unless its turn is over, with
-// a signal if one is due.
-func (c *CPU) leave(t *Thread) *Thread {
-	if c.resched.Load() != 0 {
-		c.resched.Store(0)
-		switch {
-		case c.runCount.Load() == 0:
-			c.sliceOver = 0
-		case c.sliceOver != 0:
-			t = c.yield(t)
-		case c.sliceEnd == 0:
-			c.startSlice(reg.ReadTSC())
-		}
-	}
-	return deliver(t)
 }

@@ -74,7 +74,7 @@ func (g *Guest) Wake() {
 	switch g.state.Load() {
 	case guestRunning:
 		self := thisCPU()
-		if c := &cpus[g.cpu.Load()]; c != self {
+		if c := &cpus[g.cpu.Load()]; c != self && c.polls.Load() == 0 {
 			sendIPI(c, vectorResched)
 		}
 	case guestHalted:
@@ -122,6 +122,8 @@ func guestReady(g *Guest) {
 	c.pushGuest(g)
 	c.lock.unlock()
 	switch {
+	case c.turn == turnSpare:
+		poke(c, self)
 	case ok && c == self: // and looks at its queues next
 	case ok || c != self && atomic.LoadUintptr(&c.guest) != 0:
 		poke(c, self) // it wakes up, or looks whether g comes before its guest

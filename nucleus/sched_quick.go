@@ -12,7 +12,7 @@ import (
 // when it last entered by the patient form, unless one that has had clearly less
 // has come to wait on this CPU.
 
-// quickMicros bounds how long a guest runs while its thread still holds a P: no
+// quickMicros bounds a quick entry while another guest waits for the CPU: it lasts no
 // longer than twice that.
 const quickMicros = 100
 
@@ -22,13 +22,29 @@ const quickMicros = 100
 const quickTurns = 10
 
 // limitQuick ends the quick entry of g that runs at the end of quickMicros, if it
-// is still the same one then.
+// is still the same one then. That timer costs an exit, so unless the CPU is contended
+// it is set only for the end of quickTurns, and if no guest waits anywhere, for that of a
+// host thread's slice. Most guests have a timer of their own before.
 func (c *CPU) limitQuick(g *Guest, now uint64) {
-	g.turns++
-	c.quickLimited = c.quickEntries
-	c.guestSlice = now + quickMicros*ticksPerUs
+	step := quickMicros * ticksPerUs
+	if g.turns == 0 {
+		g.quickSince = now
+	}
+	g.turns = max(g.turns, 1+uint32(min((now-g.quickSince)/step, quickTurns)))
+	c.quickLimited, c.guestSlice, c.quickLong = c.quickEntries, now+step, 0
+	switch {
+	case c.contended(g) || g.limited():
+	case guestsWaiting.Load() != 0:
+		c.guestSlice, c.quickLong = max(c.guestSlice, g.quickSince+quickTurns*step), 1
+	default:
+		c.guestSlice, c.quickLong = max(c.guestSlice, g.quickSince+sliceMicros*ticksPerUs), 1
+	}
 	c.armBy(c.guestSlice)
 }
+
+// contended reports whether g has to consider a guest that waits for c. One that is polled
+// finishes its batch first.
+func (c *CPU) contended(g *Guest) bool { return c.guestCount.Load() != 0 && g.pollAt == 0 }
 
 // quickEnter serves the first, hopeful form of Enter on CPU c: the thread keeps
 // its P, because most guests that need Go once need it again soon. It is a host
@@ -36,17 +52,16 @@ func (c *CPU) limitQuick(g *Guest, now uint64) {
 // Else next goes on, and the result is in its registers: EAGAIN says that the
 // time is up, the guest waits, or something else is due; Enter then calls again
 // in the patient form. EINTR says that the monitor had its turn, or that
-// interrupts are to be served; Enter then calls again in this form.
+// interrupts are to be served; Enter then calls again in this form. ETIME says that a poll is due.
 //
 // The time is not taken anew for each entry. When the limit that an earlier one
-// has set is reached, guestTimer sets another: an entry lasts between one and
-// two times quickMicros.
+// has set is reached, guestTimer sets another.
 func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 	g := guestAt(guest)
 	if c.wants != 0 {
 		return c.leave(c.serve(t)), false
 	}
-	if c.guestCount.Load() != 0 && c.answersFirst(t, g) {
+	if c.contended(g) && c.answersFirst(t, g) {
 		g.yields = 1
 		return c.leave(t.ret(errno(syscall.EAGAIN))), false
 	}
@@ -63,13 +78,19 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 		c.quickEntries++
 	}
 	g.resumes, g.halts = 0, 0
-	if c.guestSlice == 0 {
+	if c.guestSlice == 0 || c.contended(g) && c.quickLong != 0 {
 		c.limitQuick(g, reg.ReadTSC())
 	}
 	if w := g.WakeTSC; w != 0 && (c.armed == 0 || w < c.armed) {
 		c.armBy(w)
 	}
 	c.guest = guest
+	if c.staleTimer != 0 {
+		c.refreshTimer()
+	}
+	if g.pollAt != 0 {
+		c.armBy(g.pollAt)
+	}
 	before := g.RunTicks
 	v := guestRunFn(g, &c.Vendor)
 	c.guest, c.quick = 0, 0
@@ -88,6 +109,8 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 	case v == VerdictHalt:
 		c.leaveGuest()
 		g.halts = 1
+	case g.pollAt != 0 && reg.ReadTSC() >= g.pollAt:
+		return c.leave(t.ret(errno(syscall.ETIME))), false
 	case v == VerdictPreempt && c.guestOver == 0:
 		g.resumes = 1
 		return c.notQuick(t, g), false
@@ -99,7 +122,7 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 // about to enter, must give way to.
 func (c *CPU) othersFirst(t *Thread, g *Guest) bool {
 	h := headTime[c.number].Load()
-	return c.runCount.Load() != 0 || h != 0 && h+preferMicros*ticksPerUs < g.vtime && !t.sendsMore()
+	return c.runCount.Load() != 0 || h != 0 && h+preferMicros*ticksPerUs < g.vtime && g.pollAt == 0 && !t.sendsMore()
 }
 
 // notQuick ends a quick entry of g because something else is due. The monitor

@@ -52,6 +52,7 @@ func (c *CPU) raiseSoftirq(n uint32) {
 		c.guestOver = 1
 	} else if c.dozes == 0 {
 		c.armBy(reg.ReadTSC() + softMicros*ticksPerUs)
+		c.staleTimer = 1
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"syscall"
 
 	"gvisor.dev/gvisor/pkg/abi/linux"
+
+	"ringo/nucleus/reg"
 )
 
 // System calls: what the Go runtime and the standard library make, and our
@@ -164,8 +166,11 @@ func sysNanosleep(t *Thread, ts uintptr) *Thread {
 func sysYield(t *Thread) *Thread {
 	t.Regs.RAX = 0
 	c := thisCPU()
-	if c.runCount.Load() == 0 {
-		return t
+	if c.runCount.Load() == 0 && c.turn == turnOrdinary && !t.inBackground() {
+		if background.waiting.Load() == 0 {
+			return t
+		}
+		c.promoteBackground(reg.ReadTSC()) // the runtime yields while it waits for another thread
 	}
 	return c.yield(t)
 }

@@ -41,8 +41,26 @@ func emulated() bool {
 	return emulator.TCG(ebx, ecx, edx)
 }
 
+// slowdown is the power of two by which the slices of background threads are longer. In real time, QEMU would
+// use one up with the switch to its thread.
+var slowdown uint
+
+// noteSpeed sets that, unless the TSC counts instructions.
+func noteSpeed() {
+	if !emulated() {
+		return
+	}
+	const instructions = 200 // more than lie between the readings
+	start := reg.ReadTSC()
+	apicWrite(apicTPR, 0) // takes QEMU a microsecond
+	if reg.ReadTSC()-start > instructions {
+		slowdown = 4
+	}
+}
+
 // noteAPIC turns AfterExit on where it is needed, once the APIC's registers are there.
 func noteAPIC() {
+	noteSpeed()
 	switch {
 	case !emulated():
 	case apicPage == 0:

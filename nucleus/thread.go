@@ -80,6 +80,9 @@ type Thread struct {
 	monitor uint32 // 1 if it is the runtime's monitor
 	lends   uint32 // 1 while it works for a guest that it is about to enter
 	talk    talk
+
+	background uint32 // 1 after SetBackground
+	turn       uint32 // the kind that it is queued for
 }
 
 // threadBase is the address of the records. It is a variable so that tests can put them where a program

@@ -166,18 +166,28 @@ func (c *CPU) armBy(when uint64) {
 	}
 }
 
-// rearm sets the timer, which is not armed, for the earliest thing due on c.
+// refreshTimer sets the timer anew before a guest runs, which is cheaper than the exit for a needless interrupt.
+func (c *CPU) refreshTimer() {
+	c.armed, c.staleTimer = 0, 0
+	c.reserveTurn()
+	if c.rearm(); c.armed == 0 {
+		setHardwareTimer(0)
+	}
+}
+
+// rearm sets the timer, which is not armed, for the earliest thing due on c. It writes to the hardware once.
 func (c *CPU) rearm() {
+	when := earlier(earlier(c.sliceEnd, c.reviewAt), earlier(c.coalescing.until, c.interleaving.until))
+	when = earlier(when, earlier(c.irqResume, c.guestDue()))
 	c.lock.lock()
 	if c.timers != 0 {
-		c.armBy(threadAt(c.timers).timer.when)
+		when = earlier(when, threadAt(c.timers).timer.when)
 	}
 	c.lock.unlock()
-	if c.sliceEnd != 0 {
-		c.armBy(c.sliceEnd)
+	if when != 0 {
+		c.armBy(when)
 	}
-	if c.irqResume != 0 {
-		c.armBy(c.irqResume)
-	}
-	c.armGuest()
 }
+
+// earlier returns the earlier of two times, where 0 is never.
+func earlier(a, b uint64) uint64 { return min(a-1, b-1) + 1 }

@@ -36,6 +36,9 @@ func (c *CPU) runGuest(g *Guest) *Thread {
 	runTime[c.number].Store(g.vtime + 1)
 	c.guestStart = reg.ReadTSC()
 	c.startGuestSlice(g, c.guestStart)
+	if c.staleTimer != 0 {
+		c.refreshTimer()
+	}
 	for {
 		// A time that has passed needs no timer, which would only end the
 		// guest's turn at once: the run function looks at the clock first.
@@ -158,13 +161,20 @@ func (c *CPU) guestTimer(now uint64) {
 	if c.guest == 0 {
 		return
 	}
+	g := guestAt(c.guest)
 	switch {
+	case c.quick != 0 && now-g.quickSince >= quickTurns*quickMicros*ticksPerUs:
+		g.endQuickEntries()
+		c.guestOver = 1
 	case over && c.quick != 0 && c.quickEntries != c.quickLimited:
-		c.limitQuick(guestAt(c.guest), now)
+		c.limitQuick(g, now)
 	case over:
 		c.guestOver = 1
 	}
-	if g := guestAt(c.guest); g.WakeTSC != 0 && now >= g.WakeTSC {
+	if g.pollAt != 0 && now >= g.pollAt {
+		c.guestOver = 1
+	}
+	if g.WakeTSC != 0 && now >= g.WakeTSC {
 		g.kicked.Store(1)
 	}
 }
@@ -181,17 +191,24 @@ func (g *Guest) alarmTime(now uint64) uint64 {
 
 // armGuest arms the timer for the guest that runs here.
 func (c *CPU) armGuest() {
-	if c.guest != 0 {
-		if w := guestAt(c.guest).alarmTime(reg.ReadTSC()); w != 0 {
-			c.armBy(w)
-		}
-		if c.guestSlice == 0 && c.guestOver == 0 && guestsWaiting.Load() != 0 {
-			c.guestSlice = reg.ReadTSC() + guestSliceMicros*ticksPerUs
-		}
+	if when := c.guestDue(); when != 0 {
+		c.armBy(when)
 	}
-	if c.guestSlice != 0 {
-		c.armBy(c.guestSlice)
+}
+
+// guestDue returns when that guest needs the timer, or 0. It gets a slice if others have come to wait.
+func (c *CPU) guestDue() uint64 {
+	if c.guest == 0 {
+		return c.guestSlice
 	}
+	g, now := guestAt(c.guest), reg.ReadTSC()
+	if c.guestOver != 0 {
+		return earlier(c.guestSlice, g.alarmTime(now))
+	}
+	if c.guestSlice == 0 && guestsWaiting.Load() != 0 {
+		c.guestSlice = now + guestSliceMicros*ticksPerUs
+	}
+	return earlier(earlier(c.guestSlice, g.pollAt), g.alarmTime(now))
 }
 
 // enterGuest serves the patient form of Enter: the thread has given up its P.
@@ -202,6 +219,11 @@ func enterGuest(t *Thread, g *Guest) *Thread {
 	}
 	c.wants = 0
 	c.account(t)
+	if c.turn != turnOrdinary { // t was the collector's when it began
+		c.endBackgroundTurn(t.started)
+		c.reserveTurn()
+	}
+	c.sliceEnd, c.reviewAt, c.interleaving.displaced = 0, 0, 0
 	g.chargeHost(t)
 	g.resumes, g.turns, t.talk.since = 0, 0, 0
 	t.guest, t.wait = g.addr(), waitGuest

@@ -11,7 +11,7 @@ import (
 	"ringo/boot/entry"
 )
 
-// collectorSymbol is where the nucleus wants the addresses by which it limits the collector's workers.
+// collectorSymbol is where the nucleus wants the addresses by which it recognizes and limits the collector's workers.
 const collectorSymbol = "ringo/nucleus.collector"
 
 // errRuntime: this Go's runtime differs from what the nucleus knows. The image works all the same.
@@ -22,21 +22,24 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	if !slices.ContainsFunc(symbols, func(s elf.Symbol) bool { return s.Name == collectorSymbol }) {
 		return nil
 	}
-	find := func(name string) (elf.Symbol, error) {
-		i := slices.IndexFunc(symbols, func(s elf.Symbol) bool { return s.Name == name })
-		if i < 0 {
-			return elf.Symbol{}, fmt.Errorf("no symbol %s", name)
-		}
-		return symbols[i], nil
+	r := runtimeLayout{file: f, symbols: symbols}
+	const fsBaseInTLS = 8 // the runtime's settls points FS.base behind the slot of g
+	controller := r.symbol("runtime.gcController").Value
+	target, marking := r.symbol(collectorSymbol), r.symbol("runtime.gcBlackenEnabled")
+	words := []uint64{
+		marking.Value,
+		controller + r.offset("runtime.gcController", "dedicatedMarkWorkersNeeded", 8),
+		controller + r.offset("runtime.gcController", "idleMarkWorkers", 8),
+		r.symbol("runtime.sched").Value + r.offset("runtime.sched", "gcwaiting", 1),
+		r.offset("runtime.m0", "curg", 8) - r.offset("runtime.m0", "tls", 48) - fsBaseInTLS,
+		r.offset("runtime.g0", "startpc", 8),
+		r.symbol("runtime.gcBgMarkStartWorkers.gowrap1").Value,
+		r.symbol("runtime.gcenable.gowrap1").Value,
+		r.symbol("runtime.gcenable.gowrap2").Value,
 	}
-	target, _ := find(collectorSymbol)
-	marking, err1 := find("runtime.gcBlackenEnabled")
-	controller, err2 := find("runtime.gcController")
-	offsets, err3 := wordOffsets(f, "runtime.gcController", "dedicatedMarkWorkersNeeded", "idleMarkWorkers")
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return fmt.Errorf("%w: %w", errRuntime, err)
+	if r.err != nil {
+		return fmt.Errorf("%w: %w", errRuntime, r.err)
 	}
-	words := []uint64{marking.Value, controller.Value + offsets[0], controller.Value + offsets[1]}
 	at := target.Value - p.Virt
 	if marking.Size != 4 || target.Size != 8*uint64(len(words)) || at+target.Size > uint64(len(p.Data)) {
 		return fmt.Errorf("%w: %s or %s has changed", errRuntime, marking.Name, target.Name)
@@ -45,21 +48,35 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	return err
 }
 
-// wordOffsets returns where fields of 64 bits lie in a variable.
-func wordOffsets(f *elf.File, variable string, fields ...string) ([]uint64, error) {
-	s, err := structOf(f, variable)
-	if err != nil {
-		return nil, err
+// runtimeLayout finds the runtime's variables and fields, and collects what is missing.
+type runtimeLayout struct {
+	file    *elf.File
+	symbols []elf.Symbol
+	err     error
+}
+
+func (r *runtimeLayout) symbol(name string) elf.Symbol {
+	i := slices.IndexFunc(r.symbols, func(s elf.Symbol) bool { return s.Name == name })
+	if i < 0 {
+		r.err = errors.Join(r.err, fmt.Errorf("no symbol %s", name))
+		return elf.Symbol{}
 	}
-	var offsets []uint64
-	for _, name := range fields {
-		i := slices.IndexFunc(s.Field, func(f *dwarf.StructField) bool { return f.Name == name && f.Type.Size() == 8 })
-		if i < 0 {
-			return nil, fmt.Errorf("%s has no field %s of 64 bits", variable, name)
+	return r.symbols[i]
+}
+
+// offset returns where a field of that size lies in a variable.
+func (r *runtimeLayout) offset(variable, field string, size int64) uint64 {
+	s, err := structOf(r.file, variable)
+	if err == nil {
+		for _, f := range s.Field {
+			if f.Name == field && f.Type.Size() == size {
+				return uint64(f.ByteOffset)
+			}
 		}
-		offsets = append(offsets, uint64(s.Field[i].ByteOffset))
+		err = fmt.Errorf("%s has no field %s of %d bytes", variable, field, size)
 	}
-	return offsets, nil
+	r.err = errors.Join(r.err, err)
+	return 0
 }
 
 func structOf(f *elf.File, variable string) (*dwarf.StructType, error) {
