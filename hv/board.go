@@ -9,6 +9,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/devices"
+	"ringo/devices/dma"
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/machine"
@@ -27,6 +28,7 @@ type board struct {
 	clock    Clock
 	budget   *budget.Account // this run's charge to Config.Budget, or nil
 	meter    *devices.Meter
+	polls    dma.PollOffer
 	share    atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
 	gate     *gate
 	stage2   memory.Stage2

@@ -38,7 +38,7 @@ func (b builder) addDevices() (err error) {
 		CommitVariables: b.commitVariables, StoreNVRAM: b.vm.storeNVRAM, NewTPM: b.vm.host.NewTPM,
 		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
 		Backends: b.backends, Log: b.logf, Failed: b.devicePanicked,
-		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space, Stage2: b.stage2,
+		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, PollOffer: &b.polls, Layout: b.layout, Memory: b.space, Stage2: b.stage2,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),
 		LINT0:       b.cpus[0].lapic.LINT(apic.LINT0), Deliver: b.deliver,

@@ -22,7 +22,7 @@
 // Locks, outermost first: VM.ctl, the operation lock, is held for a whole operation;
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
-// Imports allowed: internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/hyperv, devices/lapic, devices/tpm,
+// Imports allowed: internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/dma, devices/hyperv, devices/lapic, devices/tpm,
 // devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
 // hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
 // snapshot, storage/block, x86, x86/insn.

@@ -11,7 +11,7 @@ import (
 // stage2 handles a stage-2 fault. RAM is faulted in and the guest retries; an address outside RAM is
 // MMIO; a write to ROM is ignored.
 func (c *cpu) stage2(e *vcpu.Exit) bool {
-	if c.emul.Transfer(e) {
+	if c.transfer(e) {
 		return true
 	}
 	err := c.space.Fault(e.GPA, accessOf(e))
@@ -44,7 +44,20 @@ func (c *cpu) Unpark() {
 
 // deviceMemory handles an access to guest-physical memory that is not RAM.
 func (c *cpu) deviceMemory(e *vcpu.Exit) bool {
-	return c.emul.Transfer(e) || c.survives(c.emul.Device(e))
+	return c.transfer(e) || c.survives(c.emul.Device(e))
+}
+
+// transfer serves a plain MOV to or from a device, and begins to poll a queue that the device offers.
+func (c *cpu) transfer(e *vcpu.Exit) bool {
+	if !c.emul.Transfer(e) {
+		return false
+	}
+	if q := c.board.polls.Take(); q != nil {
+		if v, ok := c.v.(vcpu.Poller); ok && q.Begin() {
+			v.Poll(q.Poll)
+		}
+	}
+	return true
 }
 
 // accessOf returns the permission that the faulting access needs.

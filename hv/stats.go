@@ -42,6 +42,9 @@ func (s *Stats) add(c *cpu) {
 		s.Fast[k] += atomic.LoadUint64(&a.Fast[k])
 	}
 	s.HostTicks += atomic.LoadUint64(&a.HostTicks)
+	if v, ok := c.v.(vcpu.Poller); ok {
+		s.HostTicks += v.HaltPollTicks()
+	}
 	s.Moves += atomic.LoadUint64(&a.Moves)
 	s.Recalls += atomic.LoadUint64(&a.Recalls)
 }

@@ -128,5 +128,5 @@ func (c *Backends) Close() error {
 }
 
 func (c *Config) dmaHost() dma.Host {
-	return dma.Host{Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed}
+	return dma.Host{Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, PollOffer: c.PollOffer, Log: c.Log, Failed: c.Failed}
 }

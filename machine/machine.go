@@ -6,6 +6,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/devices"
+	"ringo/devices/dma"
 	"ringo/devices/hyperv"
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
@@ -70,6 +71,8 @@ type Config struct {
 	// them. Either may be nil.
 	Budget *budget.Account
 	Meter  *devices.Meter
+	// PollOffer, if set, is where devices offer busy queues to the vCPUs.
+	PollOffer *dma.PollOffer
 
 	// LINT0 is the bootstrap processor's input for the PIC, Deliver carries an
 	// interrupt message to the local APICs and reports whether one has accepted it.

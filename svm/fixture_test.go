@@ -69,6 +69,7 @@ func newRig(t *testing.T, extra uint32) *rig {
 	swap(t, &hostPAT, func() uint64 { return x86.PATDefault })
 	swap(t, &tscFrequency, func() uint64 { return 1e9 })
 	swap(t, &enterGuest, func(g *nucleus.Guest) error { r.enter(guestMem(g)); return nil })
+	swap(t, &interruptGuest, func(g *nucleus.Guest) { kickGuest(g) })
 	swap(t, &kickGuest, func(*nucleus.Guest) { r.kicks++ })
 	var err error
 	r.b, err = newBackend(epyc(extra))

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/memory"
+	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/vcpu/code"
 	"ringo/x86"
@@ -31,6 +32,8 @@ type VCPU struct {
 	next  uint64 // RIP behind the instruction of the last exit
 	last  vcpu.Kind
 	tries int // how often in a row an instruction could not be read
+
+	poll func(last bool) bool // for the next entry, or nil
 }
 
 // Area is the vCPU's shared memory.
@@ -52,7 +55,13 @@ func (v *VCPU) Run(e *vcpu.Exit) error {
 		v.begin(e)
 	}
 	for {
-		if err := enterGuest(&c.guest); err != nil {
+		var err error
+		if v.poll == nil {
+			err = enterGuest(&c.guest)
+		} else {
+			err = v.enterPolling()
+		}
+		if err != nil {
 			return fmt.Errorf("entering the guest: %w", err)
 		}
 		c.leaveState()
@@ -314,10 +323,15 @@ func (v *VCPU) Window(on bool) {
 }
 
 // Kick makes the vCPU leave the guest or a halt and look at its Area.
-func (v *VCPU) Kick() {
+func (v *VCPU) Kick() { v.wake(kickGuest) }
+
+// Notify implements vcpu.Notifier.
+func (v *VCPU) Notify() { v.wake(interruptGuest) }
+
+func (v *VCPU) wake(how func(*nucleus.Guest)) {
 	v.lock.RLock()
 	if v.c != nil {
-		kickGuest(&v.c.guest)
+		how(&v.c.guest)
 	}
 	v.lock.RUnlock()
 }

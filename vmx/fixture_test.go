@@ -83,6 +83,7 @@ func newRig(t testing.TB) *rig {
 	swap(t, &frames, func() memory.PageAllocator { return arena })
 	swap(t, &tscFrequency, func() uint64 { return 1e9 })
 	swap(t, &enterGuest, func(g *nucleus.Guest) error { r.enter(guestMem(g)); return nil })
+	swap(t, &interruptGuest, func(g *nucleus.Guest) { kickGuest(g) })
 	swap(t, &kickGuest, func(*nucleus.Guest) { r.kicks++ })
 	swap(t, &onCPU, func(_ func(), cpu uint32) {
 		r.releases = append(r.releases, cpu)

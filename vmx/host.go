@@ -12,6 +12,7 @@ var (
 	freeContiguous  = nucleus.FreeContiguous
 	frames          = func() memory.PageAllocator { return nucleus.Frames() }
 	enterGuest      = (*nucleus.Guest).Enter
+	interruptGuest  = (*nucleus.Guest).Interrupt
 	kickGuest       = (*nucleus.Guest).Kick
 	notifyPosted    = nucleus.NotifyFromGo
 	tscFrequency    = nucleus.TSCFrequency

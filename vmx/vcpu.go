@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/memory"
+	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/vcpu/code"
@@ -36,6 +37,8 @@ type VCPU struct {
 	told int // the next entry of the page-modification log to tell; stage2.lock guards it
 
 	fetch code.Fetcher
+
+	poll func(last bool) bool // for the next entry, or nil
 }
 
 // Area is the vCPU's shared memory.
@@ -56,7 +59,13 @@ func (v *VCPU) Run(e *vcpu.Exit) error {
 	if !port {
 		v.begin(e)
 	}
-	if err := enterGuest(&c.guest); err != nil || c.reason >= reasonMoved {
+	var err error
+	if v.poll == nil {
+		err = enterGuest(&c.guest)
+	} else {
+		err = v.enterPolling()
+	}
+	if err != nil || c.reason >= reasonMoved {
 		if err = v.enterAgain(err); err != nil {
 			return err
 		}
@@ -270,7 +279,7 @@ func (v *VCPU) Kick() {
 	v.lock.RLock()
 	defer v.lock.RUnlock()
 	if v.c != nil {
-		v.kick()
+		v.kick(kickGuest)
 	}
 }
 
@@ -284,15 +293,15 @@ func (v *VCPU) Notify() {
 	if v.c == nil || apic.Notifiable(&v.c.area) && notifyPosted(&v.c.area.Descriptor) {
 		return
 	}
-	v.kick()
+	v.kick(interruptGuest)
 }
 
 // kick makes the vCPU look at its Area. v.lock is held.
-func (v *VCPU) kick() {
+func (v *VCPU) kick(how func(*nucleus.Guest)) {
 	if v.c.area.Descriptor.Used() {
 		apic.RequestsWait(&v.c.area)
 	}
-	kickGuest(&v.c.guest)
+	how(&v.c.guest)
 }
 
 // Close frees the vCPU's memory. It does not run any more, and no IPI of

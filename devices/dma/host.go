@@ -16,6 +16,8 @@ type Host struct {
 	Budget *budget.Account
 	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
 	Meter *devices.Meter
+	// PollOffer, if set, takes busy queues.
+	PollOffer *PollOffer
 	// Log, if set, is told once what a driver did wrong.
 	Log func(format string, args ...any)
 	// Failed, if set, is told of a panic on a thread that also works for others. It ends the VM.

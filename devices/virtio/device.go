@@ -135,7 +135,7 @@ func (d *Device) Running() bool { return d.running.Load() }
 // notify serves a queue for the driver, on the vCPU's own thread.
 func (d *Device) notify(i uint64) {
 	if i < uint64(len(d.queues)) {
-		d.queues[i].serve()
+		d.queues[i].notified()
 	}
 }
 

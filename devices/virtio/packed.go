@@ -136,6 +136,14 @@ func (r *packed) arm(w *memory.Windows) bool {
 	return r.next.available(uint16(table.Load64(off) >> 48))
 }
 
+func (r *packed) disarm(w *memory.Windows) bool {
+	if r.event {
+		r.armed = position{at: r.size} // next is never there
+		w.At(areaDevice).Store32(0, eventDisable<<16)
+	}
+	return r.event
+}
+
 // use advances past a chain, and returns the offset and the second half of its used descriptor.
 func (r *packed) use(c *Chain) (off, half uint64) {
 	off, half = uint64(r.used.at)*16+8, uint64(c.written)|uint64(c.id)<<32

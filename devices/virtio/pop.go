@@ -41,6 +41,7 @@ func (q *Queue) PopBatch(list []*Chain) int {
 		q.room, n, err = q.room+n, 0, errMany
 	}
 	q.busy.Add(int32(n))
+	q.polling.taken += n
 	if err != nil {
 		q.fail(err)
 	}

@@ -44,6 +44,7 @@ type Queue struct {
 	again   []*Chain // those that Pop gives first, from the end
 	table   []byte   // copy of an indirect table that is not in one frame
 	loan    dma.Loan // for the slices of the chains
+	polling polling
 
 	mu       sync.Mutex
 	live     bool // the queue is enabled; changes only under both locks

@@ -82,6 +82,14 @@ func (r *split) arm(w *memory.Windows) bool {
 	return w.At(areaDriver).Load16(ringIndex) != r.next
 }
 
+func (r *split) disarm(w *memory.Windows) bool {
+	if r.event {
+		r.armed = r.next - 1
+		w.At(areaDevice).Store16(ringStart+8*uint64(r.size), r.armed)
+	}
+	return r.event
+}
+
 func (r *split) publish(w *memory.Windows, chains []*Chain) bool {
 	ring := w.At(areaDevice)
 	for _, c := range chains {

@@ -17,6 +17,7 @@ type fakeCPU struct {
 	area   *vcpu.Area
 	closed atomic.Bool
 	kick   chan struct{}
+	poll   func(last bool) bool
 
 	s        x86.State // inside Run also GPR, RIP and RFLAGS
 	emul     insn.Emulator

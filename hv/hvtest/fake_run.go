@@ -30,11 +30,30 @@ func (v *fakeCPU) Run(e *vcpu.Exit) error {
 	v.pending = vcpu.Event{}
 	*e, v.why = vcpu.Exit{}, ""
 	v.exit = e
-	for !v.turn() {
+	for steps := 1; !v.turn(); steps++ {
+		if steps%pollSteps == 0 {
+			v.pollQueue(false)
+		}
 	}
+	v.pollQueue(true)
 	a.GPR, a.RIP, a.RFLAGS = v.s.GPR, v.s.RIP, v.s.RFLAGS
 	atomic.AddUint64(&a.Exits[e.Kind], 1)
 	return nil
+}
+
+// pollSteps is the interval of Poll, in instructions.
+const pollSteps = 256
+
+// Poll implements vcpu.Poller.
+func (v *fakeCPU) Poll(poll func(last bool) bool) { v.poll = poll }
+
+// HaltPollTicks implements vcpu.Poller.
+func (v *fakeCPU) HaltPollTicks() uint64 { return 0 }
+
+func (v *fakeCPU) pollQueue(last bool) {
+	if v.poll != nil && (!v.poll(last) || last) {
+		v.poll = nil
+	}
 }
 
 // complete finishes the instruction of the exit in e.
@@ -61,6 +80,7 @@ func (v *fakeCPU) turn() bool {
 	}
 	apic.TimerDue(v.area, v.vm.fake.TSC())
 	if v.area.Parked.Load() != 0 || x86.Activity(v.area.Activity) != x86.ActivityRunning && !v.awake() {
+		v.pollQueue(true)
 		v.sleep()
 		return false
 	}

@@ -91,10 +91,16 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	m.device, err = virtio.New(c.Name, h, virtio.Type{
 		ID: 2, Class: 0x01_80_00, Features: f, Queues: sizes, Chain: segMax + 2, Head: headerSize, Config: configSize, Schema: schema,
 	}, m)
-	if r, ok := c.Disk.(block.Resizer); ok && err == nil {
+	if err != nil {
+		return nil, err
+	}
+	for i := range sizes {
+		m.device.Queue(i).AllowPolling()
+	}
+	if r, ok := c.Disk.(block.Resizer); ok {
 		r.OnResize(m.device.ConfigChanged)
 	}
-	return m.device, err
+	return m.device, nil
 }
 
 // Ready sets the cache as a driver that knows nothing of it expects: writes are

@@ -83,12 +83,18 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	m.device, err = virtio.New(c.Name, h, virtio.Type{
 		ID: 1, Class: 0x02_00_00, Features: f, Queues: sizes, Chain: chainMax, Head: headerSize, Config: configSize, Schema: schema,
 	}, m)
+	if err != nil {
+		return nil, err
+	}
 	for i := range m.pairs {
 		m.pairs[i].send.coalesce = c.Coalesce
+		if !c.Coalesce {
+			m.device.Queue(2*i + 1).AllowPolling()
+		}
 		m.pairs[i].receive.device = m.device
 		m.pairs[i].receive.backlog.Budget = h.Budget
 	}
-	return m.device, err
+	return m.device, nil
 }
 
 // Halted sends the frames that a vCPU has queued on a device with Config.Coalesce.

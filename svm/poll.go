@@ -1,0 +1,14 @@
+package svm
+
+// Poll implements vcpu.Poller.
+func (v *VCPU) Poll(poll func(last bool) bool) { v.poll = poll }
+
+// HaltPollTicks implements vcpu.Poller.
+func (v *VCPU) HaltPollTicks() uint64 { return v.c.guest.PollTicks.Load() }
+
+// enterPolling is the first entry after Poll.
+func (v *VCPU) enterPolling() error {
+	poll := v.poll
+	v.poll = nil
+	return v.c.guest.EnterPolling(poll)
+}
