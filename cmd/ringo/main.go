@@ -19,6 +19,7 @@ import (
 	"ringo/drivers/uart"
 	"ringo/frontend/console"
 	"ringo/hv"
+	"ringo/internal/background"
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/nucleus"
@@ -80,6 +81,7 @@ func main() {
 		settings, loaded = load(n)
 		r.refused = !loaded
 	}
+	background.Install(nucleus.SetBackground)
 	var m *meter
 	if opt.metrics {
 		m = startMetrics(n)

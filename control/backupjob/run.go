@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/internal/background"
 	"ringo/internal/limits"
 	"ringo/internal/wait"
 	"ringo/node/errdefs"
@@ -87,6 +88,7 @@ func (r *run) do(ctx context.Context) {
 	ended, returned := make(chan struct{}), false
 	t, err := r.cfg.Tasks.Start("", "backup job "+r.job.Name, 0, func(work context.Context, t *task.Task) error {
 		defer close(ended)
+		defer background.Enter()()
 		err := r.all(work, session, t)
 		if returned = true; work.Err() != nil && ctx.Err() == nil {
 			r.canceled()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -19,6 +21,7 @@ import (
 	"ringo/control/secrets"
 	"ringo/control/task"
 	"ringo/control/users"
+	"ringo/internal/background"
 	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node"
@@ -118,6 +121,9 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 	if nas, err := s.Node.Shares.Config(t.URL, ""); err == nil && t.Proxy == "" {
 		dial = nas.Dial
 	}
+	if dial != nil && !strings.HasPrefix(t.URL, "nfs:") { // that client needs the TCP connection itself, and encrypts nothing
+		dial = inBackground(dial)
+	}
 	key, err := s.Secrets.Value(t.Key)
 	if err != nil {
 		return nil, err
@@ -191,4 +197,15 @@ func FormatTime(d time.Duration) string {
 		return fmt.Sprintf("%dm", d/time.Minute)
 	}
 	return d.String()
+}
+
+// inBackground makes the transfers of a dialer's connections background work.
+func inBackground(dial outbound.Dialer) outbound.Dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return background.Conn(c), nil
+	}
 }

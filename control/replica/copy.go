@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/background"
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/pool"
@@ -37,6 +38,7 @@ var errSaveDue = errors.New("it is time to save the progress")
 
 // copyDisk downloads the rest of a disk into its volume. Whatever it returns, the disk is done as far as it says.
 func (s *syncing) copyDisk(ctx context.Context, e *v1.Export, x *instant, k *disk, to block.Disk) error {
+	defer background.Enter()()
 	p, _, err := s.env.Node.Pools.Volume(k.Volume)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/internal/background"
 	"ringo/storage/clusterpool"
 )
 
@@ -40,6 +41,7 @@ func (m *Manager) StartCheck(user, name string, data bool) (*task.Task, error) {
 		return nil, err
 	}
 	return m.tasks.Start(user, "check pool "+name, 0, func(ctx context.Context, t *task.Task) error {
+		defer background.Enter()()
 		report, err := m.Check(ctx, name, data)
 		t.SetResult(report...)
 		return err

@@ -7,6 +7,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/internal/background"
 	"ringo/node/storage"
 	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
@@ -93,6 +94,7 @@ func (m *Manager) startCopy(user, verb, from, to string, run func(progress func(
 		return nil, err
 	}
 	return m.tasks.Start(user, verb+" "+from+" to "+to, v.Used, func(ctx context.Context, t *task.Task) error {
+		defer background.Enter()()
 		done, total := uint64(0), v.Used
 		return run(func(n uint64) error {
 			if done += n; done > total { // the data of a template is read too

@@ -6,6 +6,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/task"
+	"ringo/internal/background"
 	"ringo/storage/block"
 )
 
@@ -28,6 +29,7 @@ func (m *Manager) StartImport(user string, i v1.Import) (*task.Task, error) {
 		return nil, err
 	}
 	t, err := m.tasks.Start(user, "import "+i.Volume, image.Info().Size, func(ctx context.Context, t *task.Task) error {
+		defer background.Enter()()
 		return m.fill(i, image, t.Track(ctx))
 	})
 	if err != nil {

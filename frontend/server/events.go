@@ -32,6 +32,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	if seen, err := strconv.ParseUint(r.Header.Get("Last-Event-ID"), 10, 62); err == nil {
 		next = min(next, seen)
 	}
+	leaveBackground(r)
 	w.Header().Set("Content-Type", "text/event-stream")
 	st := eventStream{server: s, request: r, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {

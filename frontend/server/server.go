@@ -144,6 +144,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		MaxHeaderBytes:    limits.RequestHeadBytes,
 		ErrorLog:          stdlog.New(logWriter{s.log}, "", 0),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
+		ConnState:         followState,
 		ConnContext:       withConn,
 		Protocols:         new(http.Protocols),
 	}

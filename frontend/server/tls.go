@@ -19,6 +19,7 @@ func (s *Server) tlsConfig() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) { // since keys rotate
 			s.conns.noteHello(h.Conn)
+			setBackground(h.Conn, true)
 			if challenge := s.control.ACME.ChallengeConfig(h); challenge != nil {
 				return challenge, nil // net/http serves no request under its protocol
 			}

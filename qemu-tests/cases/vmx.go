@@ -41,6 +41,7 @@ func vmxImage() []qt.Case {
 		run("conformance-page", "the same on a processor that serves the registers alone",
 			"test=conformance cases=^xapic/ without=virtual-interrupt-delivery", 1),
 		run("latency", "wake-up and stop-the-world beside guests that spin, on VT-x", "test=latency,pauses,ports", 1),
+		run("interrupt-rates", "frequent interrupts are coalesced, and short halts are polled", "test=interrupt-rates", 2),
 		run("shares", "shares and weights of guests, on VT-x", "test=shares,weights,greedy", 1),
 		run("hostile", "guests that misbehave at random, on VT-x", "test=hostile limit=100ms", 2),
 		run("wander", "vCPUs change CPUs all the time, with a VMCLEAR and a VMPTRLD", "test=wander", 2),

@@ -128,22 +128,31 @@ func testLatency(_ *rand.Rand, rounds int) error {
 		return err
 	}
 	defer end()
-	alarm, err := nucleus.NewAlarm()
+	late, err := wakeUps(500 * rounds)
 	if err != nil {
 		return err
+	}
+	return report("wake-up beside spinning guests", late, 100*time.Microsecond, time.Millisecond)
+}
+
+// wakeUps returns how late a goroutine runs after each of n alarms.
+func wakeUps(n int) ([]time.Duration, error) {
+	alarm, err := nucleus.NewAlarm()
+	if err != nil {
+		return nil, err
 	}
 	defer alarm.Close()
 	perSecond := nucleus.TSCFrequency()
 	var late []time.Duration
-	for i := 0; i < 500*rounds; i++ {
+	for i := range n {
 		due := nucleus.TSC() + perSecond*uint64(200+i%900)/1_000_000
 		alarm.Set(due)
 		if err := alarm.Wait(); err != nil {
-			return err
+			return nil, err
 		}
 		late = append(late, time.Duration((nucleus.TSC()-due)*1_000_000_000/perSecond))
 	}
-	return report("wake-up beside spinning guests", late, 100*time.Microsecond, time.Millisecond)
+	return late, nil
 }
 
 // report prints the distribution and compares it with the limits, which hold

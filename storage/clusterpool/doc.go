@@ -15,7 +15,7 @@
 // docs/internals/cluster-pools.md has the promises and the rules that keep them. Package pooltest
 // runs nodes without a cluster, for tests.
 //
-// Imports allowed: internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
+// Imports allowed: internal/background, internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
 // storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
 // storage/crypt/xts, storage/state.

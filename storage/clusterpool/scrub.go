@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/background"
 	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/storage/catalog"
@@ -184,6 +185,7 @@ type scrubber struct {
 }
 
 func (r *scrubber) run(ctx context.Context) error {
+	defer background.Enter()()
 	for first := true; ; first = false {
 		s, v, err := r.legs.owner()
 		if err != nil || !r.manager.needsScrub(s, v) || !s.Pools[v.Pool].AwaitsScrub(v) || r.legs.mirror.Unequal() {

@@ -3,6 +3,8 @@ package repository
 import (
 	"context"
 	"sync"
+
+	"ringo/internal/background"
 )
 
 // parallelRequests is how many requests a reader, a prune or the extension of locks has in flight.
@@ -33,6 +35,7 @@ func (g *group) start(f func(context.Context) error) error {
 	}
 	g.running.Go(func() {
 		defer func() { <-g.slots }()
+		defer background.Enter()()
 		if err := f(g.ctx); err != nil {
 			g.cancel(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"ringo/control/backup/target"
+	"ringo/internal/background"
 )
 
 const (
@@ -122,7 +123,10 @@ func (p *packer) flush() {
 		return
 	}
 	object, data, done := p.object(p.next), slices.Clip(p.buffer), make(chan error, 1)
-	go func() { done <- p.store.Put(p.ctx, object, data, target.PutOptions{LockUntil: p.lock}) }()
+	go func() {
+		defer background.Enter()()
+		done <- p.store.Put(p.ctx, object, data, target.PutOptions{LockUntil: p.lock})
+	}()
 	p.uploading, p.buffer, p.spare = done, p.spare[:0], p.buffer
 	p.stored += uint64(len(data))
 	p.next.number++

@@ -1,0 +1,8 @@
+// Package background marks work that yields to guests: API requests, backups and scrubs. In the image it runs in
+// the nucleus's background class. Elsewhere the marks have no effect.
+//
+// A mark covers one goroutine, and not those that it starts. So whatever a request leaves running, such as a
+// VM, an iSCSI session or the cluster's heartbeats, keeps its priority.
+//
+// Imports allowed: none.
+package background
