@@ -27,7 +27,7 @@ func setBackground(raw net.Conn, on bool) {
 	switch c, ok := raw.(*conn); {
 	case !ok || on == (c.leaveBackground != nil):
 	case on:
-		c.leaveBackground = background.Enter()
+		c.leaveBackground = background.EnterRequest()
 	default:
 		c.leaveBackground()
 		c.leaveBackground = nil

@@ -9,7 +9,9 @@ import (
 
 const (
 	// maxThreads bounds the marked goroutines, each of which holds a thread. Further ones run unmarked.
-	maxThreads = 64
+	maxThreads = 96
+	// requestThreads is that bound for requests. The rest is for jobs, which ask once and may run for hours.
+	requestThreads = 64
 	// A change of GOMAXPROCS stops the world, so it goes up in steps and comes down late.
 	procsStep   = 4
 	shrinkAfter = 30 * time.Second
@@ -37,10 +39,13 @@ func Install(setThread func(on bool) (changed bool)) {
 }
 
 // Enter marks the calling goroutine until it calls leave. Marks may nest.
-func Enter() (leave func()) { return installed.Load().enter() }
+func Enter() (leave func()) { return installed.Load().enter(maxThreads) }
 
-func (c *class) enter() (leave func()) {
-	if c == nil || !c.add() {
+// EnterRequest is Enter for work of which clients can start any amount.
+func EnterRequest() (leave func()) { return installed.Load().enter(requestThreads) }
+
+func (c *class) enter(limit int) (leave func()) {
+	if c == nil || !c.add(limit) {
 		return func() {}
 	}
 	runtime.LockOSThread()
@@ -54,10 +59,10 @@ func (c *class) enter() (leave func()) {
 	}
 }
 
-func (c *class) add() bool {
+func (c *class) add(limit int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.threads == maxThreads {
+	if c.threads >= limit {
 		return false
 	}
 	if c.procs == 0 {

@@ -21,8 +21,8 @@ func TestMarksNest(t *testing.T) {
 	Enter()() // not installed
 	marked := false
 	c := oneThread(&marked)
-	leave := c.enter()
-	c.enter()()
+	leave := c.enter(maxThreads)
+	c.enter(maxThreads)()
 	require.True(t, marked)
 	leave()
 	require.False(t, marked)
@@ -35,7 +35,7 @@ func TestEachThreadBringsItsP(t *testing.T) {
 		c := &class{setProcs: func(extra int) { changes <- extra }, setThread: func(bool) bool { return true }}
 		var leaves []func()
 		for i := 1; i <= 2*maxThreads; i++ {
-			leaves = append(leaves, c.enter())
+			leaves = append(leaves, c.enter(maxThreads))
 			require.Equal(t, min(i, maxThreads), c.threads)
 			require.Greater(t, c.procs, c.threads)
 		}
@@ -49,12 +49,24 @@ func TestEachThreadBringsItsP(t *testing.T) {
 		require.Empty(t, changes)
 		for range 100 { // a scraper
 			time.Sleep(14 * time.Second)
-			c.enter()()
+			c.enter(maxThreads)()
 		}
 		require.Equal(t, procsStep, <-changes)
 		require.Empty(t, changes)
 		require.Zero(t, <-changes)
 	})
+}
+
+func TestRequestsLeaveMarksForJobs(t *testing.T) {
+	c := &class{setProcs: func(int) {}, setThread: func(bool) bool { return true }}
+	installed.Store(c)
+	defer installed.Store(nil)
+	for range 1000 {
+		defer EnterRequest()()
+	}
+	requests := c.threads
+	defer Enter()()
+	require.Equal(t, requests+1, c.threads)
 }
 
 type spyConn struct {
