@@ -11,6 +11,9 @@ import (
 // Coalescing of notifications. A guest that forwards frames notifies for each of them. Once it has done so twice
 // without halting, the event index is set ahead, and the queue is served at the first of three events: a
 // batch is full, the vCPU halts, or coalesceTime has passed. So chains wait only while the guest has other work.
+//
+// It is for driver VMs. Polling (poll.go) ends whenever a vCPU loses its CPU, which theirs do to each thread
+// that receives their frames.
 
 const (
 	coalesceTime = time.Millisecond

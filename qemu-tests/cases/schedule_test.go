@@ -26,6 +26,8 @@ var quickSuite = []string{
 	"TestCases/bochs-conformance-1",
 	// The time and memory of a boot.
 	"TestFootprint",
+	// Management work yields to guests.
+	"TestCases/background",
 	// vCPUs in parallel.
 	"TestCases/tiny-smp",
 	// Linux guests: vCPUs and NICs.
