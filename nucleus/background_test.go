@@ -5,6 +5,8 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/nucleus/reg"
 )
 
 // The test image's group "background" shows shares and delays with the real runtime.
@@ -112,4 +114,77 @@ func TestInterleaving(t *testing.T) {
 	require.Same(t, first, cpus[1].steal())
 	require.Same(t, second, c.popThread())
 	require.EqualValues(t, MaxCPUs, nextQueued(0))
+}
+
+// Times from a counter that was ahead hold up neither threads nor interrupts.
+func TestCounterSetBack(t *testing.T) {
+	ahead := reg.ReadTSC() + 1<<50
+	correct := func(c *CPU) {
+		c.counterSet()
+		if c.armed != 0 && c.armed < ahead {
+			c.interrupt(vectorTimer)
+		}
+	}
+	t.Run("held threads", func(t *testing.T) {
+		c, _ := backgroundCPU(t, 1)
+		c.pushThread(mustThread(t))
+		c.holdThreads(ahead)
+		correct(c)
+		require.NotNil(t, c.popThread())
+	})
+	t.Run("reserved turns", func(t *testing.T) {
+		c, th := backgroundCPU(t, 1)
+		c.promoteBackground(ahead)
+		pushBackground(th)
+		correct(c)
+		require.NotNil(t, c.popThread())
+	})
+	t.Run("end of a reserved turn", func(t *testing.T) {
+		c, th := backgroundCPU(t, 1)
+		th.turn, th.started = turnReserved, ahead
+		c.beginBackgroundTurn(th)
+		heartbeat := mustThread(t)
+		ready(heartbeat)
+		correct(c)
+		require.Equal(t, heartbeat.id, c.leave(th).id)
+		require.Less(t, c.reservedAt, ahead)
+	})
+	t.Run("coalescing", func(t *testing.T) {
+		c, _ := backgroundCPU(t, 1)
+		g := &busyGuest
+		for c.guest = g.addr(); !g.coalesced(); {
+			c.noteInterrupts(g, ahead)
+		}
+		correct(c)
+		require.Less(t, c.coalescing.until, ahead)
+	})
+}
+
+func TestReleasedThreadsWakeIdleCPUs(t *testing.T) {
+	c, _ := backgroundCPU(t, 2)
+	c.pushThread(mustThread(t))
+	c.pushThread(mustThread(t))
+	c.holdThreads(testNow)
+	require.True(t, cpus[1].mayHalt())
+	c.releaseThreads()
+	require.NotZero(t, cpus[1].resched.Load())
+}
+
+func TestThreadAvoidsHeldQueue(t *testing.T) {
+	c, _ := backgroundCPU(t, 2)
+	c.pushThread(mustThread(t))
+	c.holdThreads(testNow)
+	ready(mustThread(t))
+	require.EqualValues(t, 1, cpus[1].runCount.Load(), "no host thread wants that CPU")
+}
+
+func TestCappedGuestInheritsNoLongQuickLimit(t *testing.T) {
+	c, _ := backgroundCPU(t, 1)
+	was := guestRunFn
+	defer func() { guestRunFn, busyGuest = was, Guest{} }()
+	guestRunFn = func(*Guest, *VendorWords) Verdict { return VerdictExit }
+	c.limitQuick(new(Guest), reg.ReadTSC()) // whose thread then blocks
+	busyGuest.SetShare(100, 1, 1)
+	quickEnter(c.dispatch(mustThread(t)), c, busyGuest.addr())
+	require.LessOrEqual(t, c.armed, reg.ReadTSC()+quickMicros*ticksPerUs)
 }

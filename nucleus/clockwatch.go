@@ -46,6 +46,11 @@ func checkAdjust() {
 func (c *CPU) counterSet() {
 	c.expire(^uint64(0))
 	c.armed, c.irqCharged, c.irqResume = 0, 0, min(c.irqResume, 1)
+	c.sliceEnd, c.reviewAt, c.guestSlice = min(c.sliceEnd, 1), min(c.reviewAt, 1), min(c.guestSlice, 1)
+	c.reservedAt, c.turnStart, c.interleaving.displaced = 0, 0, 0
+	c.coalescing.until = min(c.coalescing.until, 1)
+	c.releaseThreads()
+	c.reserveTurn()
 	c.rearm()
 }
 

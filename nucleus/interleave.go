@@ -89,6 +89,10 @@ func (c *CPU) releaseThreads() {
 		queuedMask[c.number/64].Or(1 << (c.number % 64))
 		c.resched.Store(1)
 	}
+	held := s.held
 	s.until, s.held = 0, 0
 	c.lock.unlock()
+	for ; held > 1; held-- { // CPUs that went idle meanwhile have not seen them
+		wakeIdle(c.number, &noCPUs, c)
+	}
 }

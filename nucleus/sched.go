@@ -169,7 +169,9 @@ func leastBusy(prefer uint32, self *CPU) uint32 {
 }
 
 // free reports whether c neither runs a host thread nor has one waiting.
-func (c *CPU) free() bool { return c.busy.Load() == 0 && c.runCount.Load() == 0 }
+func (c *CPU) free() bool {
+	return c.busy.Load() == 0 && c.runCount.Load() == 0 && atomic.LoadUint64(&c.interleaving.until) == 0
+}
 
 // poke makes c look at its queues soon.
 func poke(c, self *CPU) {

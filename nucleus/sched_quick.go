@@ -78,7 +78,7 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 		c.quickEntries++
 	}
 	g.resumes, g.halts = 0, 0
-	if c.guestSlice == 0 || c.contended(g) && c.quickLong != 0 {
+	if c.guestSlice == 0 || c.quickLong != 0 && (c.contended(g) || g.limited()) {
 		c.limitQuick(g, reg.ReadTSC())
 	}
 	if w := g.WakeTSC; w != 0 && (c.armed == 0 || w < c.armed) {
