@@ -63,13 +63,16 @@ func TestSpareTurnEndsForAnyThread(t *testing.T) {
 	require.Zero(t, idleMask[0].Load()|background.spare[0].Load())
 }
 
-func TestBackgroundThreadsSpread(t *testing.T) {
+// A thread of either class ends a spare turn only if no other CPU is idle.
+func TestThreadsPreferIdleCPUs(t *testing.T) {
 	c, th := backgroundCPU(t, 3)
 	setIdle(1)
-	setIdle(2)
 	background.spare[0].Store(1 << 1)
-	ready(th)
-	require.Equal(t, []uint32{0, 0, 1}, []uint32{c.runCount.Load(), cpus[1].resched.Load(), cpus[2].resched.Load()})
+	for _, th := range []*Thread{th, mustThread(t)} {
+		setIdle(2)
+		ready(th)
+		require.Equal(t, []uint32{0, 0, 1}, []uint32{c.runCount.Load(), cpus[1].resched.Load(), cpus[2].resched.Swap(0)})
+	}
 }
 
 var fakeRuntime struct {

@@ -125,7 +125,10 @@ func ready(t *Thread) {
 		self.readyBackground(t)
 		return
 	}
-	n, ok := takeIdle(t.cpu, &noCPUs)
+	n, ok := takeIdle(t.cpu, &background.spare)
+	if !ok {
+		n, ok = takeIdle(t.cpu, &noCPUs)
+	}
 	if !ok {
 		n = leastBusy(t.cpu, self)
 	}
