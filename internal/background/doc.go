@@ -2,7 +2,8 @@
 // the nucleus's background class. Elsewhere the marks have no effect.
 //
 // A mark covers one goroutine, and not those that it starts. So whatever a request leaves running, such as a
-// VM, an iSCSI session or the cluster's heartbeats, keeps its priority.
+// VM, an iSCSI session or the cluster's heartbeats, keeps its priority. A mark locks the goroutine to its
+// thread, so an iterator of iter.Pull must not be used both inside and outside of one.
 //
 // Imports allowed: none.
 package background
