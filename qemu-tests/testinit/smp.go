@@ -119,8 +119,13 @@ func wakeUps(rounds int) (ticks uint64, err error) {
 
 // shootdowns returns the ticks of a change of a page's protection while the other CPU computes.
 func shootdowns(rounds int) (ticks uint64, err error) {
-	page, err := unix.Mmap(-1, 0, 4096, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	// Without guard pages, Linux would merge and split the mapping with whatever lies beside it in this run.
+	guarded, err := unix.Mmap(-1, 0, 3*4096, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {
+		return 0, err
+	}
+	page := guarded[4096 : 2*4096]
+	if err := unix.Mprotect(page, unix.PROT_READ|unix.PROT_WRITE); err != nil {
 		return 0, err
 	}
 	var busy atomic.Bool
