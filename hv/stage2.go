@@ -14,12 +14,12 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 	if c.transfer(e) {
 		return true
 	}
-	err := c.space.Fault(e.GPA, accessOf(e))
+	err := c.space.Fault(e.GPA, e.Access())
 	if err == memory.ErrPaging && c.space.Park(e.GPA, c) {
 		return true
 	}
 	if err == memory.ErrPaging || err != nil && errors.Is(err, memory.ErrNoFrames) {
-		err = c.space.Await(e.GPA, accessOf(e), c.board.gate.closing())
+		err = c.space.Await(e.GPA, e.Access(), c.board.gate.closing())
 	}
 	switch {
 	case err == nil:
@@ -58,15 +58,4 @@ func (c *cpu) transfer(e *vcpu.Exit) bool {
 		}
 	}
 	return true
-}
-
-// accessOf returns the permission that the faulting access needs.
-func accessOf(e *vcpu.Exit) memory.Prot {
-	switch {
-	case e.Write:
-		return memory.Read | memory.Write
-	case e.Fetch:
-		return memory.Read | memory.Exec
-	}
-	return memory.Read
 }

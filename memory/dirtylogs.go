@@ -9,7 +9,8 @@ import (
 
 // dirtyLogs are the running dirty logs of a Space.
 type dirtyLogs struct {
-	views  atomic.Pointer[[]*logView] // nil if none runs
+	views  atomic.Pointer[[]*logView] // nil if nobody needs to know of writes
+	shadow *Shadow                    // or nil
 	slots  *slotList
 	writes WriteLogger // the stage-2 table, if the processor can log writes
 
@@ -43,17 +44,40 @@ func (dl *dirtyLogs) remove(v *logView) {
 	defer dl.mu.Unlock()
 	defer dl.slots.thaw()
 	views := slices.DeleteFunc(slices.Clone(*dl.views.Load()), func(o *logView) bool { return o == v })
-	if len(views) == 0 {
+	if len(views) == 0 && dl.shadow == nil {
 		dl.views.Store(nil)
-		dl.endWriteLog()
-		return
+	} else {
+		dl.views.Store(&views)
 	}
-	dl.views.Store(&views)
+	if len(views) == 0 {
+		dl.endWriteLog()
+	}
 }
+
+// attach has writes reported to a Shadow too.
+func (dl *dirtyLogs) attach(s *Shadow) {
+	dl.mu.Lock()
+	defer dl.mu.Unlock()
+	dl.shadow = s
+	dl.views.CompareAndSwap(nil, new([]*logView))
+}
+
+// running reports whether there is a log. A Shadow is attached.
+func (dl *dirtyLogs) running() bool { return len(*dl.views.Load()) != 0 }
 
 // mark notes a write of [g, g+n) in every log that runs there. n is not 0 and
 // the range is RAM.
 func (dl *dirtyLogs) mark(g GPA, n uint64) {
+	if dl.views.Load() == nil {
+		return
+	}
+	if dl.markLogs(g, n); dl.shadow != nil {
+		dl.shadow.written(g, n)
+	}
+}
+
+// markLogs is mark for a write that outdates no shadow table.
+func (dl *dirtyLogs) markLogs(g GPA, n uint64) {
 	views := dl.views.Load()
 	if views == nil {
 		return
@@ -85,7 +109,7 @@ func (dl *dirtyLogs) logged(g GPA, n uint64) bool {
 // that runs; endWriteLog ends it after the last. mu is held.
 func (dl *dirtyLogs) startWriteLog() {
 	if dl.writes != nil {
-		dl.writes.LogWrites(func(g GPA) { dl.mark(dl.slots.home(g), uint64(Page4K)) })
+		dl.writes.LogWrites(func(g GPA) { dl.markLogs(dl.slots.home(g), uint64(Page4K)) })
 	}
 }
 

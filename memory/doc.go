@@ -9,6 +9,7 @@
 //     pages, hot-add; and the Remote pages of a post-copy migration;
 //   - Movable, a slot that follows a PCI BAR;
 //   - the dirty logs of a Space;
+//   - Shadow, the stage-2 tables for the guests of a hypervisor in the VM;
 //   - Model, which finds missing TLB flushes in debug runs.
 //
 // The package builds and tests on plain Linux; the image hands it the nucleus's frames
@@ -34,7 +35,7 @@
 // Imports allowed: internal/oplock.
 //
 // Lock order: a dirty log, Hotplug or the Reclaimer; then dirtyLogs, then slotList; then a chunk; then a Movable, an eviction, the loadSet, the recordStore, or the locks of a
-// Backing; then Table.change, then Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.
+// Backing; then Shadow.flushing, Table.change and Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.
 //
 // Sources: AMD APM volume 2 section 15.25 "Nested Paging"; Intel SDM volume
 // 3C section 29.3 "The Extended Page Table Mechanism (EPT)".

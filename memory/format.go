@@ -124,6 +124,9 @@ func (f *Format) prot(e uint64) Prot {
 	return 0
 }
 
+// writeBit is the right to write.
+func (f *Format) writeBit() uint64 { return f.Rights[RWX] &^ f.Rights[Read|Exec] }
+
 // smaller makes the first entry of the table that replaces the page e of level
 // l. Each next entry is span(l-1) more.
 func (f *Format) smaller(e uint64, l int) uint64 {

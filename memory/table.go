@@ -32,6 +32,9 @@ type Table struct {
 
 	flush func()
 	watch watcher
+
+	walker Walker
+	shadow atomic.Pointer[Shadow] // nil unless the VM runs a hypervisor; changes under change
 }
 
 // watcher is told of host memory that pages gain and lose, and of tables that
@@ -56,6 +59,7 @@ func NewTable(f Format, a PageAllocator) (*Table, error) {
 		return nil, fmt.Errorf("root of a stage-2 table: %w", err)
 	}
 	t.root = root
+	t.walker = t.newWalker()
 	return t, nil
 }
 

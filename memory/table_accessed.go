@@ -8,7 +8,17 @@ var _ AccessTracker = (*Table)(nil)
 func (t *Table) TracksAccess() bool { return t.format.Accessed != 0 }
 
 // Accessed implements AccessTracker. Dirty bits stay, since a WriteLogger relies on them.
-func (t *Table) Accessed(g GPA, reset bool) (pages PageSet) {
+func (t *Table) Accessed(g GPA, reset bool) PageSet {
+	pages := t.accessed(g, reset)
+	if s := t.shadow.Load(); s != nil {
+		for i, word := range s.accessed(g, reset) {
+			pages[i] |= word
+		}
+	}
+	return pages
+}
+
+func (t *Table) accessed(g GPA, reset bool) (pages PageSet) {
 	t.walkers.RLock()
 	defer t.walkers.RUnlock()
 	n := t.at(t.root)
@@ -63,6 +73,9 @@ func (t *Table) Split(g GPA) error {
 			var err error
 			if e, err = t.split(slot, l); err != nil {
 				return err
+			}
+			if s := t.shadow.Load(); s != nil {
+				s.split(g)
 			}
 			t.generation.Add(1) // a CPU that has cached the large page would set no bit in the small ones
 		}

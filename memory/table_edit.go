@@ -63,6 +63,10 @@ func (t *Table) edit(g GPA, n uint64, f func(uint64) uint64) error {
 	}
 	t.change.Lock()
 	defer t.change.Unlock()
+	return t.editLocked(g, n, f)
+}
+
+func (t *Table) editLocked(g GPA, n uint64, f func(uint64) uint64) error {
 	t.walkers.RLock()
 	defer t.walkers.RUnlock()
 	ed := &edit{apply: f}
@@ -94,7 +98,7 @@ func (t *Table) editEntry(slot *atomic.Uint64, l int, g, end GPA, ed *edit) erro
 	}
 	if t.format.isPage(e, l) {
 		if uint64(end-g) == span(l) {
-			t.editPage(slot, l, ed)
+			t.editPage(slot, l, g, ed)
 			return nil
 		}
 		if ed.apply(e) == e {
@@ -116,10 +120,14 @@ func (t *Table) editEntry(slot *atomic.Uint64, l int, g, end GPA, ed *edit) erro
 
 // editPage changes the page at slot. The processor may set status bits in it
 // at any moment, so the swap is tried until it holds.
-func (t *Table) editPage(slot *atomic.Uint64, l int, ed *edit) {
+func (t *Table) editPage(slot *atomic.Uint64, l int, g GPA, ed *edit) {
+	shadow := t.shadow.Load()
 	for {
 		old := slot.Load()
 		e := t.format.fit(ed.apply(old), l)
+		if shadow != nil && (e == 0 || e&^old&t.format.writeBit() != 0) {
+			shadow.written(g, span(l))
+		}
 		if !slot.CompareAndSwap(old, e) {
 			continue
 		}
@@ -128,6 +136,9 @@ func (t *Table) editPage(slot *atomic.Uint64, l int, ed *edit) {
 		}
 		if old&t.format.Present != 0 && t.outdates(old, e) {
 			ed.stale = true
+			if shadow != nil {
+				shadow.restrict(g, l, e)
+			}
 		}
 		return
 	}

@@ -10,3 +10,10 @@ type node [entryCount]atomic.Uint64
 // size and alignment at the address until Free, and Table frees a frame only
 // when no walker can hold it.
 func (t *Table) at(h HPA) *node { return (*node)(t.alloc.Pointer(h)) }
+
+// mapFrames points at the frames of a new shadow table.
+func (n *shadowTable) mapFrames(t *Table) {
+	n.entries = t.at(n.frames[0])
+	n.sources = (*[entryCount]uint64)(t.alloc.Pointer(n.frames[1]))
+	n.links = (*[entryCount]shadowLink)(t.alloc.Pointer(n.frames[2]))
+}

@@ -167,6 +167,9 @@ type Area struct {
 	// Parked is 1 while the vCPU waits for a page of its guest (any CPU; a Kick follows its end). It then
 	// halts whatever is pending, and leaves Run only for requests and the deadline.
 	Parked atomic.Uint32
+
+	// ReflectedExits counts L2's exits to L1, and ShadowFaults the pages entered in shadow tables.
+	ReflectedExits, ShadowFaults uint64
 }
 
 // Bits of Area.HyperV.
@@ -230,6 +233,8 @@ type VMArea struct {
 	TSCRatio uint64
 	// Memory reads guest RAM for the loop.
 	Memory memory.Walker
+	// Shadow is used by a NestingVM.
+	Shadow memory.ShadowState
 }
 
 // Vcpu returns the Area of vCPU i, or nil.

@@ -95,6 +95,9 @@ type Caps struct {
 	HideCPUID []string
 	// AddCPUID names those that guests have though the processor does not say so.
 	AddCPUID []string
+	// Nested names what a hypervisor in a VM can be offered: "svm" or "vmx", then optional features.
+	// It is empty if the backend cannot nest.
+	Nested []string
 	// ArchCapabilities is IA32_ARCH_CAPABILITIES of the processor, 0 without it.
 	ArchCapabilities uint64
 }

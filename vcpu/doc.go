@@ -3,7 +3,7 @@
 // says, and Area, the pointer-free memory of one vCPU that the fast path in
 // the nucleus, the backends and the device models share.
 //
-// Imports allowed: memory, x86, x86/posted.
+// Imports allowed: memory, snapshot, x86, x86/posted.
 //
 // It is imported by devices, hv, svm, vmx and hv/hvtest, and holds no policy.
 package vcpu

@@ -86,6 +86,11 @@ type Exit struct {
 	MSR    uint32
 	Data   uint64
 	GPA    memory.GPA
+	// L2Offset, added to GPA, gives the address by which an inner guest has made the access.
+	L2Offset memory.GPA
+	// Control says that the stage-2 fault is for a control structure or a table of an inner hypervisor.
+	// No instruction can be emulated for it: the page must be RAM.
+	Control bool
 
 	// CR: number and the general register that takes part.
 	CR, Reg uint8
@@ -103,6 +108,17 @@ type Exit struct {
 	// Raw is the vendor's own view for reports: exit code, then up to three
 	// words of information in the manual's order. Namer has its name.
 	Raw [4]uint64
+}
+
+// Access returns the rights that the access of a stage-2 fault needs.
+func (e *Exit) Access() memory.Prot {
+	switch {
+	case e.Write:
+		return memory.Read | memory.Write
+	case e.Fetch:
+		return memory.Read | memory.Exec
+	}
+	return memory.Read
 }
 
 // TaskCause is what causes a hardware task switch.

@@ -1,0 +1,134 @@
+package memory
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+)
+
+// Shadow holds the shadow stage-2 tables of a VM that runs a hypervisor (L1). Each combines one of L1's
+// stage-2 tables with the VM's Table, and so maps the addresses of an inner guest (L2) to host frames.
+//
+// A shadow is a cache of both, with one rule for each:
+//
+//   - It never allows more than the Table. Entries are made under Table.change, and Table.edit
+//     restricts them with the entry that they came from. So Table.Flush covers them. Isolation
+//     rests on this rule alone.
+//   - After Sync it agrees with L1's tables. A page of those is either write-protected or stale, and
+//     Sync compares the stale ones with the entries that were used.
+//
+// A key names one of L1's tables together with its format; GuestFormat decodes it.
+type Shadow struct {
+	table  *Table
+	format GuestFormat
+	state  *ShadowState
+	// logWrite marks a page in the dirty logs, and isROM reports whether it must not be written.
+	logWrite func(GPA)
+	isROM    func(GPA) bool
+
+	// flushing serializes Sync and recycling, which release Table.change while they flush.
+	flushing sync.Mutex
+
+	// Guarded by Table.change.
+	pool    shadowPool
+	roots   map[uint64]*shadowTable
+	sources map[GPA]map[*shadowTable]struct{} // by the page of L1 that they mirror
+
+	chunks shadowIndex
+	stale  staleSet
+}
+
+// ShadowState is what run loops read of a Shadow. It holds no pointer.
+type ShadowState struct {
+	// Stale is not 0 if a TLB flush by L1 needs Sync.
+	Stale atomic.Uint32
+	// Epoch rises before the Table's generation does when a root is recycled.
+	Epoch atomic.Uint64
+	// Empty is a root that maps nothing, for an entry whose shadow is not known.
+	Empty HPA
+}
+
+// ShadowRoot is the shadow of one key. It is valid while ShadowState.Epoch is unchanged.
+type ShadowRoot struct {
+	Key, Epoch uint64
+	HPA        HPA
+}
+
+// ShadowBudget is the host memory for the shadows of a VM with that much RAM. It is enough to map all
+// of it once in pages of 4 KiB.
+func ShadowBudget(ram uint64) uint64 { return ram/128 + 2<<20 }
+
+// NewShadow gives the table its Shadow, before a vCPU runs. state is zeroed, and outlives the Shadow.
+func (t *Table) NewShadow(f GuestFormat, budget uint64, state *ShadowState) (*Shadow, error) {
+	empty, err := t.newTable()
+	if err != nil {
+		return nil, fmt.Errorf("empty shadow table: %w", err)
+	}
+	state.Empty = empty
+	s := &Shadow{
+		table: t, format: f, state: state, logWrite: func(GPA) {}, isROM: func(GPA) bool { return false },
+		roots: map[uint64]*shadowTable{}, sources: map[GPA]map[*shadowTable]struct{}{},
+	}
+	s.pool.init(t, budget)
+	s.stale.pages, s.stale.flag = map[GPA]struct{}{}, &state.Stale
+	t.change.Lock()
+	defer t.change.Unlock()
+	t.shadow.Store(s)
+	return s, nil
+}
+
+// Close frees the shadows. No vCPU runs any more.
+func (s *Shadow) Close() {
+	t := s.table
+	t.change.Lock()
+	defer t.change.Unlock()
+	t.shadow.Store(nil)
+	for _, root := range s.roots {
+		s.dropTable(root)
+	}
+	s.stale.close()
+	s.pool.release(s.pool.takeRetired())
+	t.freeTable(s.state.Empty)
+}
+
+// AttachShadow connects the Shadow of the Space's stage-2 table, before a vCPU or a dirty log runs. The
+// logs then see L2's writes, and the Shadow sees those of devices.
+func (s *Space) AttachShadow(shadow *Shadow) {
+	shadow.logWrite = func(g GPA) {
+		if s.logs.running() {
+			s.logs.markLogs(s.slots.home(g), uint64(Page4K))
+		}
+	}
+	shadow.isROM = func(g GPA) bool {
+		sl := s.slots.find(g)
+		return sl != nil && sl.ReadOnly
+	}
+	s.logs.attach(shadow)
+}
+
+// Touch does to the entry of a page of RAM what the processor does at an access, so that
+// Walker.Page finds it. It reports false if the page needs a stage-2 fault first.
+func (s *Shadow) Touch(g GPA, access Prot) bool {
+	t := s.table
+	t.change.Lock()
+	defer t.change.Unlock()
+	p := t.leaf(g)
+	if !t.isRAM(p) || access&^t.format.prot(p.entry) != 0 {
+		return false
+	}
+	s.use(p, g, access)
+	return true
+}
+
+// use records an access that bypasses the Table. With the dirty flag set, Table.Clean revokes the
+// right to write, and the next write is logged again.
+func (s *Shadow) use(p leaf, g GPA, access Prot) {
+	flags := s.table.format.Accessed
+	if access&Write != 0 {
+		flags |= s.table.format.Dirty
+		s.logWrite(g &^ pageMask)
+	}
+	if flags&^p.entry != 0 {
+		p.slot.Or(flags)
+	}
+}

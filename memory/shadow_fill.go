@@ -1,0 +1,173 @@
+package memory
+
+// Fill serves a stage-2 fault of L2. If the outcome is Translated, L2 repeats its access under root. A
+// root without an HPA is none. The caller holds no lock that an exit needs.
+//
+// A page at exclude is reported as missing although the Table maps it.
+func (s *Shadow) Fill(key uint64, g GPA, access Prot, exclude GPA) (Translation, ShadowRoot) {
+	t, root, full := s.tryFill(key, g, access, exclude)
+	if full {
+		s.recycle()
+		t, root, _ = s.tryFill(key, g, access, exclude)
+	}
+	return t, root
+}
+
+func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Translation, root ShadowRoot, full bool) {
+	t := s.table
+	t.change.Lock()
+	defer t.change.Unlock()
+	var w guestWalk
+	if s.walk(&w, key, g, access); w.Outcome != Translated {
+		return w.Translation, root, false
+	}
+	host := t.leaf(w.GPA)
+	rights := w.Rights & t.format.prot(host.entry)
+	if host.slot == nil || access&^rights != 0 || w.GPA&^pageMask == exclude {
+		w.Outcome = MissingPage
+		return w.Translation, root, false
+	}
+	if w.dirty&^w.entries[w.level] != 0 {
+		rights &^= Write // the first write must set L1's dirty flag
+	}
+	top, level := s.root(key, &w), min(w.level, host.level, 2)
+	n := top
+	for n != nil && n.level > level {
+		n = s.child(n, g, &w)
+	}
+	if n == nil {
+		return w.Translation, root, true
+	}
+	memoryType := WriteBack
+	if !t.isRAM(host) {
+		memoryType = Uncacheable
+	}
+	s.use(host, w.GPA, rights)
+	s.setPage(n, index(g, level), w.source(level), t.format.page(t.frame(host, w.GPA, level), level, rights, memoryType))
+	return w.Translation, ShadowRoot{key, s.state.Epoch.Load(), top.frames[0]}, false
+}
+
+// source is what a shadow entry of level l is made from: L1's entry, or below L1's large page the address
+// of a part of that.
+func (w *guestWalk) source(l int) uint64 {
+	if l < w.level {
+		return uint64(w.GPA) &^ (span(l) - 1)
+	}
+	return w.entries[l]
+}
+
+// root finds or makes the top table for a key; nil if the budget is used up.
+func (s *Shadow) root(key uint64, w *guestWalk) *shadowTable {
+	n := s.roots[key]
+	if n == nil {
+		if n = s.newTable(levels, w); n != nil {
+			n.key, s.roots[key] = key, n
+		}
+	}
+	return n
+}
+
+// child finds or makes the table below n on the way to g; nil if the budget is used up.
+func (s *Shadow) child(n *shadowTable, g GPA, w *guestWalk) *shadowTable {
+	i, source := index(g, n.level), w.source(n.level)
+	if e := n.entries[i].Load(); e != 0 {
+		if !s.table.format.isPage(e, n.level) && n.agrees(i, source) {
+			n.sources[i] = source
+			return s.pool.tables[n.links[i].next]
+		}
+		s.dropEntry(n, i)
+	}
+	c := s.newTable(n.level-1, w)
+	if c == nil {
+		return nil
+	}
+	c.parent, c.index = n, i
+	n.used++
+	n.children++
+	n.sources[i], n.links[i].next = source, c.id
+	n.entries[i].Store(s.table.format.table(c.frames[0]))
+	return c
+}
+
+func (s *Shadow) newTable(level int, w *guestWalk) *shadowTable {
+	n := s.pool.take()
+	if n == nil {
+		return nil
+	}
+	n.level, n.flags = level, w.accessed|w.dirty
+	if level >= w.level {
+		s.track(n, w.tables[level])
+	}
+	return n
+}
+
+// setPage replaces entry i by one for a page.
+func (s *Shadow) setPage(n *shadowTable, i, source, entry uint64) {
+	if n.entries[i].Load() != 0 {
+		s.dropEntry(n, i)
+	}
+	n.used++
+	n.sources[i] = source
+	s.link(n, i)
+	s.table.noteMapped(entry, n.level)
+	n.entries[i].Store(entry)
+}
+
+// dropEntry removes the page or the table of entry i.
+//
+// It causes no flush. A TLB may keep L1's old translation until L1 flushes, and the Table's entry still
+// allows all that was cached: a change of that one raises the generation.
+func (s *Shadow) dropEntry(n *shadowTable, i uint64) {
+	e := n.entries[i].Load()
+	if !s.table.format.isPage(e, n.level) {
+		s.dropTable(s.pool.tables[n.links[i].next])
+		return
+	}
+	n.entries[i].Store(0)
+	n.used--
+	s.unlink(n, i)
+	s.table.noteUnmapped(e, n.level)
+}
+
+// dropTable removes a table and all below it. A CPU may walk it until the next flush, so it is emptied too.
+func (s *Shadow) dropTable(n *shadowTable) {
+	if p := n.parent; p != nil {
+		p.entries[n.index].Store(0)
+		p.used--
+		p.children--
+	} else {
+		delete(s.roots, n.key)
+		s.state.Epoch.Add(1)
+	}
+	for i := uint64(0); n.used > 0; i++ {
+		if n.entries[i].Load() != 0 {
+			s.dropEntry(n, i)
+		}
+	}
+	s.untrack(n)
+	s.pool.retire(n)
+}
+
+// recycle frees the retired tables, and the oldest ones with them if those are few.
+func (s *Shadow) recycle() {
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
+	s.table.change.Lock()
+	defer s.table.change.Unlock()
+	for n := s.pool.victim(); n != nil; n = s.pool.victim() {
+		s.dropTable(n)
+	}
+	s.flush()
+}
+
+// flush is Table.Flush, and frees the retired tables. It releases Table.change meanwhile.
+func (s *Shadow) flush() {
+	t, retired := s.table, s.pool.takeRetired()
+	if len(retired) != 0 {
+		t.Outdate()
+	}
+	t.change.Unlock()
+	t.Flush()
+	t.change.Lock()
+	s.pool.release(retired)
+}

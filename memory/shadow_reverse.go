@@ -1,0 +1,174 @@
+package memory
+
+// This file is the reverse map, from a page of the VM to the shadow entries that map it, and what the
+// Table does through it.
+
+import "sync/atomic"
+
+// shadowLink names the neighbours of an entry in its list, each by its table's id and its index; 0 is none.
+type shadowLink struct{ previous, next uint32 }
+
+// shadowChunk is what a Shadow knows of 2 MiB of the VM.
+type shadowChunk struct {
+	large uint32              // the first entry that maps all of it
+	small *[entryCount]uint32 // the first for each page; nil until there is one
+	// protected are those of L1's tables that Sync has write-protected. Devices read it without a lock.
+	protected [wordsPerChunk]atomic.Uint64
+	tables    PageSet // all of L1's tables
+}
+
+// shadowIndex finds chunks without a lock. It has only those that the Table has mapped at some time.
+type (
+	radix[T any] [entryCount]atomic.Pointer[T]
+	shadowIndex  struct {
+		top radix[radix[radix[shadowChunk]]]
+	}
+)
+
+// find returns the chunk of g, or nil.
+func (x *shadowIndex) find(g GPA) *shadowChunk {
+	if upper := x.top[index(g, 4)].Load(); upper != nil {
+		if lower := upper[index(g, 3)].Load(); lower != nil {
+			return lower[index(g, 2)].Load()
+		}
+	}
+	return nil
+}
+
+// get finds or makes the chunk of g. Table.change is held.
+func (x *shadowIndex) get(g GPA) *shadowChunk {
+	if c := x.find(g); c != nil {
+		return c
+	}
+	return x.top.get(index(g, 4)).get(index(g, 3)).get(index(g, 2))
+}
+
+func (r *radix[T]) get(i uint64) *T {
+	if r[i].Load() == nil {
+		r[i].Store(new(T))
+	}
+	return r[i].Load()
+}
+
+// head returns the start of the list to which entry i belongs.
+func (s *Shadow) head(n *shadowTable, i uint64) *uint32 {
+	g := guestAddress(n.sources[i], n.level)
+	c := s.chunks.get(g)
+	if n.level > 1 {
+		return &c.large
+	}
+	if c.small == nil {
+		c.small = new([entryCount]uint32)
+	}
+	return &c.small[pageIndex(g)]
+}
+
+func (s *Shadow) linkOf(entry uint32) *shadowLink {
+	return &s.pool.tables[entry>>levelBits].links[entry%entryCount]
+}
+
+func (s *Shadow) link(n *shadowTable, i uint64) {
+	head, entry := s.head(n, i), n.id<<levelBits|uint32(i)
+	if n.links[i] = (shadowLink{next: *head}); *head != 0 {
+		s.linkOf(*head).previous = entry
+	}
+	*head = entry
+}
+
+func (s *Shadow) unlink(n *shadowTable, i uint64) {
+	l := n.links[i]
+	if l.next != 0 {
+		s.linkOf(l.next).previous = l.previous
+	}
+	if l.previous != 0 {
+		s.linkOf(l.previous).next = l.next
+	} else {
+		*s.head(n, i) = l.next
+	}
+}
+
+// each calls f for the entries of a list. f may drop the one that it is given.
+func (s *Shadow) each(entry uint32, f func(n *shadowTable, i uint64)) {
+	for entry != 0 {
+		n, i := s.pool.tables[entry>>levelBits], uint64(entry%entryCount)
+		entry = n.links[i].next
+		f(n, i)
+	}
+}
+
+// restrict follows a change of the Table's entry for the page of level l at g: its shadow entries keep at
+// most the rights of the new entry, and the right to write only if that is dirty.
+func (s *Shadow) restrict(g GPA, l int, entry uint64) {
+	f := &s.table.format
+	rights := f.prot(entry)
+	if f.Dirty&^entry != 0 {
+		rights &^= Write
+	}
+	restrict := func(n *shadowTable, i uint64) {
+		e := n.entries[i].Load()
+		switch lost := f.prot(e) &^ rights; lost {
+		case 0:
+		case Write:
+			n.entries[i].And(^f.writeBit())
+		default:
+			s.dropEntry(n, i)
+		}
+	}
+	for end := g + GPA(span(l)); g < end; g += GPA(Page2M) {
+		c := s.chunks.find(g)
+		if c == nil {
+			continue
+		}
+		s.each(c.large, restrict)
+		if c.small != nil {
+			for _, head := range c.small[pageIndex(g):][:min(span(l)>>pageShift, entryCount)] {
+				s.each(head, restrict)
+			}
+		}
+	}
+}
+
+// split follows the split of the Table's large page at g.
+func (s *Shadow) split(g GPA) {
+	if c := s.chunks.find(g); c != nil {
+		s.each(c.large, s.dropEntry)
+	}
+}
+
+// accessed is Table.Accessed for what L2 uses of the chunk at g, L1's tables included. Where the
+// processor sets no flags, a reset drops the entries, and Fill reports their next use.
+func (s *Shadow) accessed(g GPA, reset bool) (pages PageSet) {
+	c, t := s.chunks.find(g), s.table
+	if c == nil {
+		return pages
+	}
+	t.change.Lock()
+	defer t.change.Unlock()
+	var used, changed bool
+	test := func(n *shadowTable, i uint64) {
+		switch {
+		case n.flags == 0 && reset:
+			s.dropEntry(n, i)
+			changed = true
+		case n.entries[i].Load()&t.format.Accessed != 0:
+			if used = true; reset {
+				t.resetAccessed(&n.entries[i])
+				changed = true
+			}
+		}
+	}
+	pages = c.tables
+	if s.each(c.large, test); used {
+		pages = allPages
+	}
+	for i := uint64(0); c.small != nil && i < entryCount; i++ {
+		used = false
+		if s.each(c.small[i], test); used {
+			pages.add(i)
+		}
+	}
+	if changed {
+		t.Outdate()
+	}
+	return pages
+}

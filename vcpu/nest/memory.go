@@ -1,0 +1,68 @@
+package nest
+
+import (
+	"fmt"
+
+	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/x86"
+)
+
+// NewShadow makes the shadow tables of a VM.
+func NewShadow(s2 memory.Stage2, vm *vcpu.VMArea, f memory.GuestFormat, budget uint64) (*memory.Shadow, error) {
+	t, ok := s2.(interface {
+		NewShadow(memory.GuestFormat, uint64, *memory.ShadowState) (*memory.Shadow, error)
+	})
+	if !ok {
+		return nil, fmt.Errorf("shadows of a %T: %w", s2, vcpu.ErrUnsupported)
+	}
+	return t.NewShadow(f, budget, &vm.Shadow)
+}
+
+// Memory is the Go side of a vCPU's Cache.
+type Memory struct {
+	Shadow *memory.Shadow
+	Cache  *Cache
+	Area   *vcpu.Area
+}
+
+// Provide follows a Cache.Page that has failed. It reports true if the loop may try again, and otherwise
+// makes e the stage-2 fault that the owner must serve first.
+func (m *Memory) Provide(e *vcpu.Exit) bool {
+	c := m.Cache
+	if m.Shadow.Touch(c.missing, c.missingAccess) {
+		return true
+	}
+	*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: c.missing, Write: c.missingAccess&memory.Write != 0, Control: true, Raw: e.Raw}
+	return false
+}
+
+// Fault serves e, a stage-2 fault of L2 under the table key. If the result is Refused, the caller reflects
+// the exit, and if it is Translated, L2 continues. Otherwise e has become a fault for the owner.
+func (m *Memory) Fault(key uint64, e *vcpu.Exit) memory.Translation {
+	// VT-x maps a frame at the APIC's address that only L1's controls give a meaning.
+	t, root := m.Shadow.Fill(key, e.GPA, e.Access(), x86.APICBaseDefault)
+	switch t.Outcome {
+	case memory.Translated:
+		m.Area.ShadowFaults++
+		m.Area.Exits[vcpu.KindStage2]++
+		m.Cache.remember(root)
+	case memory.MissingTable:
+		*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: t.GPA, Control: true, Raw: e.Raw}
+	case memory.MissingPage:
+		e.GPA, e.L2Offset = t.GPA, e.GPA-t.GPA
+	}
+	return t
+}
+
+func (c *Cache) remember(root memory.ShadowRoot) {
+	if root.HPA == 0 || root == c.roots[0] {
+		return
+	}
+	i := 0
+	for i < len(c.roots)-1 && c.roots[i].Key != root.Key {
+		i++
+	}
+	copy(c.roots[1:], c.roots[:i])
+	c.roots[0] = root
+}
