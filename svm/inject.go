@@ -147,7 +147,9 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 		return false
 	}
 	if !c.open() {
-		c.openWindow(vector, ext || c.window != 0)
+		if forGo := ext || c.window != 0; forGo || !c.offerEarly(vector) {
+			c.openWindow(vector, forGo)
+		}
 		return false
 	}
 	if ext || c.window != 0 {

@@ -44,10 +44,11 @@ func TestInterruptIsPulled(t *testing.T) {
 	r := newRig(t, 0)
 	r.long(0x1000)
 	r.enableAPIC(t)
+	apic.Accept(&r.c.area, 0x30)
 	apic.SetIRR(&r.c.area, 0x41, false)
 	apic.SetIRR(&r.c.area, 0x52, false)
 
-	// IF is clear: a window is opened at the priority of the higher one.
+	// IF is clear in the handler of a third: a window is opened at the priority of the higher one.
 	r.entered(t)
 	require.Zero(t, injected(r))
 	v := r.c.vmcb.Control.VIntr

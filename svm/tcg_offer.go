@@ -1,7 +1,8 @@
 package svm
 
 // This file is part of the loop in the nucleus. It is how a guest gets an
-// external interrupt where QEMU's TCG emulates the processor.
+// external interrupt where QEMU's TCG emulates the processor. offerEarly
+// uses the same means on all processors.
 //
 // QEMU's VMRUN delivers an interrupt of EVENTINJ itself, but leaves its vector
 // in the place of an exception that is still to be delivered (helper_vmrun,
@@ -38,13 +39,19 @@ func (c *vcpuMem) offer() bool {
 	if from == offerNone {
 		from = offerEvent
 	}
-	c.offered = from
-	ctl.VIntr = ctl.VIntr&^uint64(VINTRVectorMask) | windowBits | uint64(eventVector(c.event))<<VINTRVecShift
+	c.setOffer(eventVector(c.event), from)
 	ctl.EventInj = 0
 	c.event, c.eventSoft, c.injectedSoft = 0, 0, 0
-	ctl.InterceptCRWrite |= InterceptCR8Write // as openWindow does
-	ctl.dirty(CleanTPR | CleanI)
 	return true
+}
+
+// setOffer makes a virtual interrupt pending until the next exit.
+func (c *vcpuMem) setOffer(vector, from uint8) {
+	ctl := &c.vmcb.Control
+	c.offered = from
+	ctl.VIntr = ctl.VIntr&^uint64(VINTRVectorMask) | windowBits | uint64(vector)<<VINTRVecShift
+	ctl.InterceptCRWrite |= InterceptCR8Write // the interrupt ignores the task priority
+	ctl.dirty(CleanTPR | CleanI)
 }
 
 // settleOffer finds out whether the guest has taken the interrupt: then V_IRQ
@@ -55,7 +62,7 @@ func (c *vcpuMem) settleOffer() (cut bool) {
 	ctl := &c.vmcb.Control
 	if ctl.VIntr&VIRQ != 0 {
 		vector := uint8(ctl.VIntr >> VINTRVecShift)
-		cut = ctl.ExitIntInfo&EventV != 0 && eventVector(ctl.ExitIntInfo) == vector
+		cut = ctl.ExitIntInfo&EventV != 0 && eventVector(ctl.ExitIntInfo) == vector && c.vmcb.Save.RFLAGS&x86.FlagIF != 0
 		if c.offered == offerAPIC && !cut {
 			apic.Return(&c.area, vector)
 		} else {

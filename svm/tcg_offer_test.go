@@ -76,9 +76,43 @@ func TestOfferClosed(t *testing.T) {
 	r.offered(t, 0x41)
 	r.left(ExitINTR, nil)
 	r.c.vmcb.Save.RFLAGS = x86.FlagReserved1
+	r.offered(t, 0x41)
+}
+
+func TestInterruptNeedsNoWindow(t *testing.T) {
+	r := newRig(t, 0)
+	r.long(0x1000)
+	r.enableAPIC(t)
+	apic.SetIRR(&r.c.area, 0x41, false)
+	r.offered(t, 0x41)
+	r.left(ExitNPF, func(c *ControlArea) { c.ExitIntInfo = 0x41 | EventTypeSoft | EventV }) // INT 41h
+	require.False(t, inService(r, 0x41))
+	require.Zero(t, r.c.event)
+
+	// A processor clears V_IRQ before a delivery that an exit then interrupts.
+	r.offered(t, 0x41)
+	r.c.vmcb.Save.RFLAGS = flagsIF
+	r.left(ExitNPF, func(c *ControlArea) { took(c); c.ExitIntInfo = 0x41 | EventV })
+	require.True(t, inService(r, 0x41))
 	r.entered(t)
-	require.Zero(t, injected(r))
-	require.NotZero(t, r.c.vmcb.Control.InterceptMisc1&InterceptVINTR, "a window")
+	require.EqualValues(t, 0x41|EventV, injected(r))
+	require.Zero(t, r.c.vmcb.Control.VIntr&windowBits)
+}
+
+// No exit follows an automatic EOI, so the second interrupt needs the window.
+func TestAutoEOIKeepsTheWindow(t *testing.T) {
+	r := newRig(t, 0)
+	r.long(0x1000)
+	r.enableAPIC(t)
+	r.c.area.AutoEOI[0x52/32] = 1 << (0x52 % 32)
+	apic.SetIRR(&r.c.area, 0x41, false)
+	apic.SetIRR(&r.c.area, 0x52, false)
+	r.entered(t)
+	require.NotZero(t, r.c.vmcb.Control.InterceptMisc1&InterceptVINTR)
+	r.left(ExitVINTR, nil)
+	r.c.vmcb.Save.RFLAGS = flagsIF
+	r.entered(t)
+	require.EqualValues(t, 0x52|EventV, injected(r))
 }
 
 // TestOfferCutShort: a fault of the stack ends the delivery; QEMU calls the

@@ -10,6 +10,25 @@ import (
 
 const windowBits = VIRQ | VIgnTPR | VINTRPrioMask
 
+// offerEarly saves the window's exit for a guest that has IF clear: the processor delivers the APIC's interrupt as
+// a virtual one when IF is set. The guest cannot see that it is in service too early, since settleOffer undoes
+// that at any exit. No other may be in service, whose paravirtual EOI would end this one.
+func (c *vcpuMem) offerEarly(vector uint8) bool {
+	a := &c.area
+	if inService, _ := apic.NextEOI(a); inService >= 0 || c.event != 0 || c.shadow() {
+		return false
+	}
+	apic.Accept(a, vector)
+	if _, more := apic.Pending(a); more {
+		apic.Return(a, vector)
+		return false
+	}
+	c.pvEOI.wanted = uint8((a.PVEOI | a.EOIAssist) & x86.KVMPVEOIEnable)
+	c.setVIntr(0)
+	c.setOffer(vector, offerAPIC)
+	return true
+}
+
 // openWindow asks for VMEXIT_VINTR when the guest can take an interrupt of
 // this vector's priority: a virtual interrupt of that priority is made pending
 // and its delivery intercepted (APM volume 2, section 15.21.4 "Injecting
