@@ -22,14 +22,17 @@ var (
 const (
 	appMemory    = "512M" // of each VM
 	appDiskBytes = 1 << 30
+	// appDiskLatency is that of a write to a data center's NVMe disk.
+	appDiskLatency = 20 * time.Microsecond
 )
 
 // appSetup is a group of loads that run in the same VMs. PostgreSQL has one VM with a disk. The others have
 // the client in a second VM, or on the loopback interface of the bare machine.
 type appSetup struct {
-	name    string // of the RAM disk
-	loads   []apps.Load
-	options string // for the guests' command line
+	name     string // of the RAM disk
+	loads    []apps.Load
+	options  string // for the guests' command line
+	emulator string // or empty for the installed one
 }
 
 func setupOf(l apps.Load) appSetup {
@@ -79,7 +82,17 @@ func (l *lab) applications(ctx context.Context) (rows []Row) {
 			setups = append(setups, s)
 		}
 	}
+	folder, err := os.MkdirTemp("", "bench")
+	if err != nil {
+		return failed(err, "apps")
+	}
+	defer os.RemoveAll(folder)
+	emulator, err := patchedQEMU(folder)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+	}
 	for _, s := range setups {
+		s.emulator = emulator
 		rows = append(rows, l.measureSetup(ctx, s)...)
 	}
 	return rows
@@ -145,13 +158,24 @@ func markedSamples(console []byte) (samples []apps.Sample, err error) {
 func (s appSetup) machine(system, drive string) qemutests.Case {
 	run := qemutests.Case{
 		Name: "bench-" + s.name + system, About: "ticks and exits of transactions", Memory: "2G", Timeout: 8 * time.Minute,
-		Args:   []string{"-machine", "q35"},
+		Args: []string{"-machine", "q35"}, Emulator: s.emulator,
 		Script: qemutests.Expect(apps.Done), Forbid: []string{apps.Failed + `.*"\s`}, Exit: qemutests.Killed,
 	}
 	if run.RealIdle = s.hasDisk(); s.hasDisk() {
-		run.Args = append(run.Args, "-drive", "if=none,id=d,snapshot=on,"+drive, "-device", "nvme,drive=d,serial=1")
+		run.Args = append(run.Args, timedDisk(drive)...)
 	}
 	return run
+}
+
+// timedDisk is an NVMe disk whose writes and flushes take at least appDiskLatency: they also go to a null disk
+// with that latency.
+func timedDisk(drive string) []string {
+	return []string{
+		"-drive", "if=none,id=data,snapshot=on," + drive,
+		"-blockdev", fmt.Sprintf("%s,node-name=delay,latency-ns=%d", emptyDrive, appDiskLatency.Nanoseconds()),
+		"-drive", "if=none,id=d,driver=quorum,children.0=data,children.1=delay,vote-threshold=2,read-pattern=fifo",
+		"-device", "nvme,drive=d,serial=1",
+	}
 }
 
 var emptyDrive = fmt.Sprint("driver=null-co,read-zeroes=on,size=", 2*appDiskBytes)

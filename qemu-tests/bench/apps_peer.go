@@ -36,12 +36,11 @@ func (l *lab) peerApps(ctx context.Context, s appSetup) (map[apps.Load]appCost, 
 	if err != nil {
 		return nil, 0, err
 	}
-	emulator, err := patchedQEMU(folder) // or the installed one
 	all := map[apps.Load]appCost{}
 	for i := range peerTries {
 		run := s.machine(fmt.Sprint("-peer-", i+1), "format=raw,file="+image)
 		run.Kernel, run.Initrd, run.Script = kernelFile, peerInitrd, qemutests.Expect(peer.Done)
-		run.Emulator, run.Append = emulator, guestCmdline+" mitigations=off tsc=reliable cryptomgr.notests"
+		run.Append = guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests"
 		console, failure := l.run(ctx, run)
 		if maps.Copy(all, s.costs(apps.Samples(console))); len(all) == len(s.loads) {
 			return all, i + 1, err

@@ -12,12 +12,21 @@ import (
 
 // QEMU's VMRUN leaves the vector of an injected interrupt in exception_index, and may then deliver it twice
 // (docs/internals/decisions/0004). Ringo avoids that. KVM cannot, and its guests deadlock before an application
-// has run. So the peer gets a copy of the emulator without that one store, which changes no instruction count.
+// has run. So applications get a copy of the emulator without that one store, which changes no instruction count.
 var (
 	// In Debian 12's build: MOVZX ESI, R12B; MOV [RBX+error_code], R13D; then MOV [RBX+exception_index], ESI.
 	beforeStore = "\x41\x0f\xb6\xf4\x44\x89\xab\x80\x33\x00\x00"
 	staleStore  = []byte(beforeStore + "\x89\xb3\x54\xef\xff\xff")
 	noStore     = []byte(beforeStore + "\x90\x90\x90\x90\x90\x90")
+)
+
+// The latency of QEMU's null disk is real time. In the copy, qemu_co_sleep_ns_wakeable takes the emulated clock,
+// and the main loop's timers, which expire at an exact instruction. Nothing else in these machines calls it.
+var (
+	// LEA RSI, [RAX+tlg] becomes XOR ESI, ESI; PUSH QEMU_CLOCK_VIRTUAL; POP RDX; MOV EBP, EDX.
+	callTimerInit = "\xe8\x61\x47\xff\xff\x89\xef"
+	givenClock    = []byte("\x48\x8d\xb0\xe0\x01\x00\x00" + callTimerInit)
+	emulatedClock = []byte("\x31\xf6\x6a\x01\x5a\x89\xd5" + callTimerInit)
 )
 
 // patchedQEMU writes that copy into a folder, and returns its path.
@@ -30,9 +39,10 @@ func patchedQEMU(folder string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if bytes.Count(program, staleStore) != 1 {
-		return "", errors.New("this build of QEMU is not known, so KVM's guests may hang")
+	if bytes.Count(program, staleStore) != 1 || bytes.Count(program, givenClock) != 1 {
+		return "", errors.New("this build of QEMU is not known, so KVM's guests may hang, and disks answer in real time")
 	}
+	program = bytes.Replace(program, givenClock, emulatedClock, 1)
 	patched := filepath.Join(folder, "bin", qemutests.QEMU)
 	return patched, errors.Join(
 		os.Mkdir(filepath.Dir(patched), 0o755), os.WriteFile(patched, bytes.Replace(program, staleStore, noStore, 1), 0o755),
