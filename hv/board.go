@@ -93,6 +93,11 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	config.PVEOI, config.Hypercalls, config.VirtualAPIC = version.PVEOI, version.Hypercalls, caps.VirtualAPIC
 	config.HyperV, config.NoKVM = c.HyperV, slices.Contains(config.Hide, HideKVM)
 	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
+	if c.Nested {
+		if config.Nested = caps.Nested; len(caps.Nested) == 0 {
+			return nil, fmt.Errorf("%w: VM %s: this host does not support nested virtualization", ErrConfig, c.Name)
+		}
+	}
 	var p *cpuid.Policy
 	var err error
 	if c.CPU != nil {

@@ -51,6 +51,8 @@ type Config struct {
 
 	// IgnoreMSRs makes an MSR that does not exist read as 0 and drop writes, instead of raising #GP.
 	IgnoreMSRs bool
+	// Nested lets the guest run a hypervisor.
+	Nested bool
 
 	// Options are passed to the machine unchanged.
 	machine.Options

@@ -240,6 +240,7 @@ vms:
     clock-offset: 2h
     hyper-v: false
     ignore-msrs: true
+    nested: true
     disks:
       - ram: 2G
         bus: sata

@@ -78,17 +78,17 @@ func (v *VM) checkMSRs(lines map[string]int, complain func(key string, err error
 // HasChipset reports whether the VM's machine version has a screen and NVRAM, and can have firmware.
 func (v *VM) HasChipset() bool { return v.MachineAtLeast(machineWithFirmware) }
 
-// TotalMemory is the bytes that the VM takes of a node's memory for VMs: its RAM, its video memory
-// and its ROMs.
+// TotalMemory is the bytes that the VM takes of a node's memory for VMs: its RAM, its video memory,
+// its ROMs and the tables of nested virtualization.
 func (v *VM) TotalMemory() uint64 {
 	const video, smallROMs, uefi = 16 << 20, 2 << 20, 4 << 20
 	switch {
 	case !v.HasChipset():
 		return v.Memory
 	case v.Firmware == FirmwareUEFI:
-		return v.Memory + video + smallROMs + uefi
+		return v.Memory + video + smallROMs + uefi + v.NestingMemory()
 	}
-	return v.Memory + video + smallROMs
+	return v.Memory + video + smallROMs + v.NestingMemory()
 }
 
 // MaxCDROMs is how many CD drives a VM can have.

@@ -31,6 +31,19 @@ func TestIgnoreMSRs(t *testing.T) {
 	require.ErrorContains(t, err, "ignore-msrs: bad value: it needs machine: ringo-4")
 }
 
+func TestNested(t *testing.T) {
+	v, err := firmwareVM(t, "os: windows, nested: true")
+	require.NoError(t, err)
+	require.Equal(t, []any{"ringo-4", true, true}, []any{v.Machine, v.Nested, v.IgnoreMSRs})
+	v, err = firmwareVM(t, "os: windows, nested: false")
+	require.NoError(t, err)
+	require.Equal(t, "ringo-3", v.Machine)
+	_, err = firmwareVM(t, "firmware: bios, machine: ringo-3, nested: true")
+	require.ErrorContains(t, err, "nested: bad value: it needs machine: ringo-4")
+	_, err = firmwareVM(t, "firmware: bios, nested: true, cpuid: {hide: [vmx]}")
+	require.ErrorContains(t, err, "it needs vmx, which is in cpuid.hide")
+}
+
 func TestWindowsDefaults(t *testing.T) {
 	v, err := firmwareVM(t, "os: windows, clock-offset: -5h, disks: [{ram: 1M}, {ram: 1M, bus: virtio}], nics: [{network: lan}], "+
 		"cdroms: [{volume: main/setup}, {}], boot-order: [CDROM1, disk], uuid: 6F1C0E52-8d3b-4a7e-9c41-2b5d7e90a3f8")

@@ -176,6 +176,8 @@ var vmKeys = []key[VM]{
 	{"hyper-v", func(f field, v *VM) { v.HyperV = f.boolean() }},
 	// An MSR that does not exist reads as 0 and drops writes, instead of raising #GP. The log names it either way. Needs `ringo-4`. Default: `true` for Windows on `ringo-4`.
 	{"ignore-msrs", func(f field, v *VM) { v.IgnoreMSRs = f.boolean() }},
+	// The guest can run a hypervisor of its own: it sees AMD-V or VT-x. Needs `ringo-4`. Default: `false`.
+	{"nested", func(f field, v *VM) { v.Nested = f.boolean() }},
 	// Adds a port by which test guests exit with a code. Default: `false`.
 	{"debug-exit", func(f field, v *VM) { v.DebugExit = f.boolean() }},
 }
@@ -255,6 +257,7 @@ func (f field) vm() VM {
 		f.d.report(v.Problem(key, err, format, args...))
 	}
 	v.checkFirmware(lines, complain)
+	v.checkNested(complain)
 	v.checkMSRs(lines, complain)
 	v.checkMemory(lines, complain)
 	v.checkSchedule(lines, complain)

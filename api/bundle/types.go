@@ -58,6 +58,7 @@ type VM struct {
 	BootOrder     []string // such as cdrom0 or disk; none: the disks, then the CD drives
 	HyperV        bool     // the guest sees Hyper-V's interface
 	IgnoreMSRs    bool     // an MSR that does not exist reads as 0, and drops writes
+	Nested        bool     // the guest can run a hypervisor
 	Disks         []Disk
 	CDROMs        []CDROM
 	Unattend      string // an answer file for Windows, in a CD drive after those

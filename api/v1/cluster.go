@@ -60,6 +60,7 @@ type Processor struct {
 	Vendor      string   `json:"vendor" doc:"CPUID vendor: GenuineIntel or AuthenticAMD"`
 	AddressBits int      `json:"address-bits" doc:"width of physical addresses"`
 	Features    []string `json:"features" maxItems:"1024" doc:"CPU features, named as in Linux's /proc/cpuinfo"`
+	Nested      []string `json:"nested,omitempty" maxItems:"1024" doc:"features of nested virtualization: svm or vmx, then optional ones"`
 }
 
 // Member is a node of a cluster.

@@ -36,15 +36,16 @@ type Node struct {
 
 // Machine describes the node's hardware.
 type Machine struct {
-	Model     string `json:"model,omitempty" doc:"the server's maker and model, as its firmware names them"`
-	Serial    string `json:"serial,omitempty" doc:"its serial number"`
-	Processor string `json:"processor" doc:"the processor's name"`
-	CPUs      int    `json:"cpus" doc:"logical processors"`
-	GuestCPUs int    `json:"guest-cpus" doc:"the CPUs that run VMs"`
-	MHz       int    `json:"mhz" doc:"TSC frequency"`
-	Memory    uint64 `json:"memory" doc:"all RAM, in bytes"`
-	Backend   string `json:"backend,omitempty" doc:"the virtualization backend, such as svm; absent if VMs cannot run"`
-	IOMMU     string `json:"iommu,omitempty" doc:"the kind of IOMMU in use, or none"`
+	Model     string   `json:"model,omitempty" doc:"the server's maker and model, as its firmware names them"`
+	Serial    string   `json:"serial,omitempty" doc:"its serial number"`
+	Processor string   `json:"processor" doc:"the processor's name"`
+	CPUs      int      `json:"cpus" doc:"logical processors"`
+	GuestCPUs int      `json:"guest-cpus" doc:"the CPUs that run VMs"`
+	MHz       int      `json:"mhz" doc:"TSC frequency"`
+	Memory    uint64   `json:"memory" doc:"all RAM, in bytes"`
+	Backend   string   `json:"backend,omitempty" doc:"the virtualization backend, such as svm; absent if VMs cannot run"`
+	IOMMU     string   `json:"iommu,omitempty" doc:"the kind of IOMMU in use, or none"`
+	Nested    []string `json:"nested,omitempty" doc:"what a hypervisor in a VM is offered: svm or vmx, then optional features; absent if VMs cannot be nested"`
 	// Microcode is what the processor runs.
 	Microcode *Microcode `json:"microcode,omitempty" doc:"the processor's microcode"`
 	// Mitigations are each a name, a colon and the reason.

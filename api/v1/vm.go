@@ -92,6 +92,9 @@ type CPUTime struct {
 	Guest float64           `json:"guest" doc:"seconds inside the guest"`
 	Host  float64           `json:"host" doc:"seconds that the host has spent on its behalf"`
 	Exits map[string]uint64 `json:"exits" doc:"number of VM exits, by reason"`
+
+	ReflectedExits uint64 `json:"reflected-exits,omitempty" doc:"with nested: exits of inner guests that went to the VM's own hypervisor"`
+	ShadowFaults   uint64 `json:"shadow-faults,omitempty" doc:"with nested: faults on the shadow page tables of inner guests"`
 }
 
 // Clone is the body of POST /v1/vms/NAME/clone.
@@ -207,6 +210,7 @@ type Definition struct {
 	CPUID         DefinedCPUID    `json:"cpuid" required:"false"`
 	HyperV        *bool           `json:"hyper-v,omitempty" doc:"offer Hyper-V's interface. Default: true for Windows"`
 	IgnoreMSRs    *bool           `json:"ignore-msrs,omitempty" doc:"an MSR that does not exist reads as 0 and drops writes. Needs machine ringo-4, where it is the default for Windows"`
+	Nested        bool            `json:"nested,omitempty" doc:"nested virtualization: the guest can run a hypervisor. Needs machine ringo-4"`
 	DebugExit     bool            `json:"debug-exit,omitempty"`
 	Disks         []DefinedDisk   `json:"disks" required:"false"`
 	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`

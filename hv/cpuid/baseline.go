@@ -30,6 +30,9 @@ type Baseline struct {
 	Vendor       Vendor   // what guests are told
 	PhysAddrBits uint8    // MAXPHYADDR, the smallest of all hosts'
 	Features     []string // names of x86.Features: these are shown and no other; and immunities (speculation.go)
+	// Nested freezes Config.Nested. Without it a guest that may run a hypervisor gets its host's vendor and
+	// all of Config.Nested.
+	Nested []string `json:",omitempty"`
 }
 
 // oneVendor are features that only one vendor's processors have, or that mean
@@ -66,10 +69,7 @@ func OfferOf(host Host, cfg Config) (Baseline, error) {
 	if err != nil {
 		return Baseline{}, err
 	}
-	b := Baseline{Vendor: Intel, PhysAddrBits: p.PhysAddrBits()}
-	if p.AMD() {
-		b.Vendor = AMD
-	}
+	b := Baseline{Vendor: p.vendor(), PhysAddrBits: p.PhysAddrBits()}
 	for _, name := range p.Names() {
 		if stays(name) == "" && !slices.Contains(tscBound, name) {
 			b.Features = append(b.Features, name)
@@ -127,8 +127,12 @@ func (b Baseline) Without(names ...string) Baseline {
 			gone = append(gone, d.names...)
 		}
 	}
-	b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(name string) bool { return slices.Contains(gone, name) })
+	b.Features, b.Nested = except(b.Features, gone), except(b.Nested, gone)
 	return b
+}
+
+func except(names, gone []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(gone, name) })
 }
 
 // Lacks names what the baseline has not of another one, but for flaws.
@@ -231,10 +235,16 @@ func NewFrozen(host Host, cfg Config, b Baseline) (*Policy, error) {
 		return nil, err
 	}
 	real, err := newOffer(host, Config{
-		VCPUs: 1, Hide: cfg.Hide, Add: cfg.Add, PhysAddrBits: cfg.PhysAddrBits, ArchCapabilities: cfg.ArchCapabilities,
+		VCPUs: 1, Hide: except(cfg.Hide, cfg.Nested), Add: cfg.Add, PhysAddrBits: cfg.PhysAddrBits, ArchCapabilities: cfg.ArchCapabilities,
 	})
 	if err != nil {
 		return nil, err
+	}
+	if len(cfg.Nested) > 0 {
+		if b, err = b.nestedOn(real.vendor(), except(cfg.Nested, cfg.Hide)); err != nil {
+			return nil, err
+		}
+		cfg.Nested = b.Nested
 	}
 	if err := b.fits(real); err != nil {
 		return nil, err

@@ -35,6 +35,8 @@ type Config struct {
 	Hypercalls, VirtualAPIC bool
 	// PVEOI adds the paravirtual end of interrupt to KVM's features.
 	PVEOI bool
+	// Nested is vcpu.Caps.Nested for a guest that may run a hypervisor. Hide applies to it.
+	Nested []string
 }
 
 // registers are the four results of CPUID, indexed by x86.CPUIDRegister.
@@ -48,15 +50,17 @@ type word struct {
 
 // Policy is what one VM's vCPUs see. It does not change once made.
 type Policy struct {
-	host     Host
-	cfg      Config
-	maxBasic uint32 // of the host
-	maxExt   uint32 // of the host
-	hidden   map[word]uint32
-	xcr0     uint64 // components that the guest may enable
-	areas    []component
-	frozen   bool // made of a Baseline
-	foreign  bool // it says another vendor than the host's
+	host       Host
+	cfg        Config
+	maxBasic   uint32 // of the host
+	maxExt     uint32 // of the host
+	hidden     map[word]uint32
+	xcr0       uint64 // components that the guest may enable
+	areas      []component
+	nested     []string
+	nestedBits map[word]uint32 // those of nested that CPUID shows
+	frozen     bool            // made of a Baseline
+	foreign    bool            // it says another vendor than the host's
 }
 
 // New makes a policy. It refuses a name that no feature has.
@@ -84,7 +88,7 @@ func newPolicy(host Host, cfg Config) (*Policy, error) {
 	}
 	for _, name := range cfg.Hide {
 		f, ok := x86.FindFeature(name)
-		if !ok && immunity(name) == 0 {
+		if !ok && immunity(name) == 0 && !slices.Contains(cfg.Nested, name) {
 			return nil, fmt.Errorf("%w %q: names are those of Linux's /proc/cpuinfo, such as \"avx2\"", ErrFeature, name)
 		}
 		p.hide(f)
@@ -92,6 +96,7 @@ func newPolicy(host Host, cfg Config) (*Policy, error) {
 	if f, _ := x86.FindFeature("arch_capabilities"); p.AMD() || cfg.ArchCapabilities&immunityBits(immunityNames(^uint64(0))) == 0 {
 		p.hide(f) // it says nothing, and Windows does not start on an AMD processor with it
 	}
+	p.offerNesting()
 	p.hideOrphans()
 	p.findComponents()
 	return p, nil
@@ -149,7 +154,7 @@ func (p *Policy) Names() []string {
 func (p *Policy) features(leaf, subleaf uint32, r x86.CPUIDRegister) uint32 {
 	w := word{leaf, subleaf, r}
 	s := supported[w]
-	v := p.hostLeaf(leaf, subleaf)[r]&s.host | s.emulated
+	v := p.hostLeaf(leaf, subleaf)[r]&s.host | s.emulated | p.nestedBits[w]
 	return v &^ p.hidden[w]
 }
 
@@ -171,6 +176,13 @@ func (p *Policy) AMD() bool {
 	v := p.hostLeaf(x86.CPUIDVendor, 0)
 	return v[x86.EBX] == amdEBX && v[x86.EDX] == amdEDX && v[x86.ECX] == amdECX ||
 		v[x86.EBX] == hygonEBX
+}
+
+func (p *Policy) vendor() Vendor {
+	if p.AMD() {
+		return AMD
+	}
+	return Intel
 }
 
 // "AuthenticAMD" in EBX, EDX, ECX, and the first letters of "HygonGenuine".

@@ -99,6 +99,9 @@ func (p *Policy) ifSMP(bits uint32) uint32 {
 // extendedLeaves appends leaves 8000_0000H and up.
 func (p *Policy) extendedLeaves(t *table, id uint32) {
 	last := min(p.maxExt, maxExtLeaf)
+	if p.Has("svm") {
+		last = max(last, x86.CPUIDSVM)
+	}
 	if last < x86.CPUIDExtFeatures {
 		return
 	}
@@ -114,6 +117,9 @@ func (p *Policy) extendedLeaves(t *table, id uint32) {
 	}
 	if last >= x86.CPUIDAddressSizes {
 		p.addressSizes(t)
+	}
+	if p.Has("svm") {
+		t.any(x86.CPUIDSVM, registers{svmRevision, svmASIDs, 0, p.features(x86.CPUIDSVM, 0, x86.EDX)})
 	}
 	if p.Has("topoext") && last >= x86.CPUIDProcTopology {
 		p.cacheLeaves(t, x86.CPUIDCacheTopology)
@@ -154,6 +160,9 @@ func (p *Policy) addressSizes(t *table) {
 	}
 	// GuestTable fills bits 23:16.
 	eax := r[x86.EAX]&0xFF00 | uint32(p.PhysAddrBits())
+	if p.Has("svm") { // which hides la57
+		eax = x86.LinearBits4<<8 | eax&0xFF
+	}
 	t.any(x86.CPUIDAddressSizes, registers{eax, p.features(x86.CPUIDAddressSizes, 0, x86.EBX), ecx, 0})
 }
 

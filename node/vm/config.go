@@ -18,7 +18,7 @@ func settingsOf(d *bundle.VM) hv.Config {
 		VCPUs: cpus.Count, VCPUsMax: uint32(d.VCPUsMax),
 		Weight: cpus.Weight, CapPercent: cpus.CapPercent, CapRemainder: cpus.CapRemainder,
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
-		HideCPUID: d.CPUID.Hide, IgnoreMSRs: d.IgnoreMSRs, StandStill: d.ClockPause == bundle.ClockStandStill,
+		HideCPUID: d.CPUID.Hide, IgnoreMSRs: d.IgnoreMSRs, Nested: d.Nested, StandStill: d.ClockPause == bundle.ClockStandStill,
 		Options: hw.Options{
 			UUID: d.UUIDBytes(), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio,
 			Vsock: d.Vsock, Agent: d.Agent, DebugExit: d.DebugExit, HyperV: d.HyperV, TPM: d.TPM, Watchdog: hw.WatchdogAction(d.Watchdog),

@@ -1,0 +1,51 @@
+package cpuid
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/x86"
+)
+
+var (
+	offerSVM = []string{"svm", "npt", "nrip_save", "flushbyasid"}
+	offerVMX = []string{"vmx", "vmx_ept", "vmx_vpid"}
+)
+
+func TestNested(t *testing.T) {
+	p := policy(t, amdZen(), Config{})
+	require.Nil(t, p.Nested())
+	require.Zero(t, lookup(t, p, 0, x86.CPUIDSVM, 0))
+	require.True(t, p.Has("la57"))
+
+	p = policy(t, amdZen(), Config{Nested: offerSVM, Hide: []string{"nrip_save"}})
+	require.Equal(t, []string{"svm", "npt", "flushbyasid"}, p.Nested())
+	require.Equal(t, registers{1, 32768, 0, 1<<0 | 1<<6}, lookup(t, p, 0, x86.CPUIDSVM, 0))
+	require.Equal(t, []bool{true, false, false}, []bool{p.Has("svm"), p.Has("vmx"), p.Has("la57")})
+
+	p = policy(t, intelCore(), Config{Nested: offerVMX, Hide: []string{"vmx_vpid"}})
+	require.Equal(t, []string{"vmx", "vmx_ept"}, p.Nested())
+	require.Equal(t, []bool{false, true, true}, []bool{p.Has("svm"), p.Has("vmx"), p.Has("la57")})
+}
+
+func TestNestedOnABaseline(t *testing.T) {
+	b, _ := Level("x86-64-v3")
+	on := func(m machine, offer []string) (*Policy, error) {
+		return NewFrozen(m.cpuid, Config{VCPUs: 1, Nested: offer}, b)
+	}
+	p, err := on(amdZen(), offerSVM)
+	require.NoError(t, err)
+	require.True(t, p.AMD() && !p.Foreign(), "the level's vendor gives way to the host's")
+	require.Equal(t, offerSVM, p.Nested())
+	require.EqualValues(t, x86.CPUIDSVM, lookup(t, p, 0, x86.CPUIDExtVendor, 0)[x86.EAX])
+
+	b.Nested = offerSVM[:3]
+	p, err = on(amdZen(), offerSVM)
+	require.NoError(t, err)
+	require.Equal(t, b.Nested, p.Nested())
+	_, err = on(amdZen(), offerSVM[:2])
+	require.ErrorContains(t, err, "lacks nrip_save")
+	_, err = on(intelCore(), offerVMX)
+	require.ErrorContains(t, err, "the guest has seen AMD-V, and the host has VT-x")
+}
