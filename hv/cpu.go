@@ -51,6 +51,9 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 	}
 	c.lapic = lapic.New(b.backVM.Area(), c.area, lapic.Host{TSC: b.tsc, Wake: b.waker, EOI: b.endOfInterrupt})
 	c.regs.VCPU, c.regs.ID = v, id
+	if b.policy.Nested() != nil {
+		c.regs.Nester = v.(vcpu.Nester)
+	}
 	c.emul = newEmulator(c)
 	c.notify = v.Kick
 	if n, ok := v.(vcpu.Notifier); ok {
@@ -72,6 +75,7 @@ func newEmulator(c *cpu) *emulate.Emulator {
 // prepares; the others wait for a start-up IPI.
 func (c *cpu) reset() error {
 	c.exit = vcpu.Exit{}
+	c.resetNesting(false)
 	c.msrs.Reset()
 	c.area.TSCAdjust, c.area.PVEOI = 0, 0
 	c.regs.State.Reset()

@@ -34,6 +34,7 @@ func (c *cpu) initialize(e *vcpu.Exit) bool {
 		return c.board.gate.pass()
 	}
 	const groups = x86.GroupAll &^ x86.GroupTSC // the TSC goes on
+	c.resetNesting(true)
 	s := c.store(groups)
 	s.Init()
 	s.Activity = x86.ActivityWaitSIPI

@@ -65,6 +65,9 @@ func (b builder) addCPUs() (err error) {
 	if err := b.actForeign(); err != nil {
 		return err
 	}
+	if err := b.enableNesting(); err != nil {
+		return err
+	}
 	for id := range b.vm.cfg.possibleVCPUs() {
 		c, err := newCPU(b.board, id)
 		if err != nil {

@@ -68,6 +68,9 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 		v, ok := h.ReadMSR(c.id, number)
 		return v, okOrFault(ok)
 	}
+	if v, r, known := c.readNestedMSR(number); known {
+		return v, r
+	}
 	v, r := c.msrs.Read(number)
 	if r != msr.IsLive {
 		return v, r
@@ -106,6 +109,9 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	}
 	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {
 		return okOrFault(h.WriteMSR(c.id, number, v))
+	}
+	if r, known := c.writeNestedMSR(number, v); known {
+		return r
 	}
 	if r := c.msrs.Write(number, v); r != msr.IsLive {
 		return r
@@ -236,6 +242,7 @@ func validEFER(policy *cpuid.Policy) uint64 {
 		bits uint64
 	}{
 		{"lm", x86.EFERLME | x86.EFERLMA},
+		{"svm", x86.EFERSVME},
 		{"nx", x86.EFERNXE},
 		{"fxsr_opt", x86.EFERFFXSR},
 		{"autoibrs", x86.EFERIBRS},

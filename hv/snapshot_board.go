@@ -85,6 +85,9 @@ func (b boardState) parts() []state.Part {
 	for _, c := range b.cpus {
 		s := cpuState(c)
 		all = append(all, state.Part{Name: s.Name(), State: s})
+		if n := c.regs.Nester; n != nil {
+			all = append(all, state.Part{Name: s.Name(), State: state.Nested{Vendor: b.policy.Nested()[0], VCPU: n}})
+		}
 	}
 	for _, d := range b.all {
 		all = append(all, state.Part{Name: d.Name(), State: d})

@@ -11,7 +11,7 @@ import (
 // stage2 handles a stage-2 fault. RAM is faulted in and the guest retries; an address outside RAM is
 // MMIO; a write to ROM is ignored.
 func (c *cpu) stage2(e *vcpu.Exit) bool {
-	if c.transfer(e) {
+	if !e.Control && c.transfer(e) {
 		return true
 	}
 	err := c.space.Fault(e.GPA, e.Access())
@@ -25,6 +25,9 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 	case err == nil:
 		return true
 	case err == memory.ErrNotRAM, err == memory.ErrReadOnly:
+		if e.Control {
+			return c.crash(CauseGuest, fmt.Sprintf("its hypervisor has a control structure or a page table at %#x: %v", uint64(e.GPA), err))
+		}
 		return c.survives(c.emul.Device(e))
 	case errors.Is(err, memory.ErrNoFrames):
 		return c.board.gate.pass() // a vCPU never fails for lack of memory: it faults again

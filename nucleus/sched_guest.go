@@ -63,6 +63,9 @@ func TakeInterrupts() {
 	c.handlePending()
 }
 
+// ForceExit ends the next entry of a guest on this CPU as soon as its injected event is delivered.
+func ForceExit() { sendIPI(thisCPU(), vectorPosted) }
+
 // TakeInterrupt serves an interrupt that the processor has acknowledged for the
 // host: the local APIC counts it as in service, and no stub has run for it.
 func TakeInterrupt(vector uint32) { thisCPU().interrupt(vector) }

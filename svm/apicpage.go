@@ -23,6 +23,10 @@ func (c *vcpuMem) onAPICPage() bool {
 
 // exitNPF serves a nested page fault.
 func (c *vcpuMem) exitNPF() (nucleus.Verdict, bool) {
+	if c.shadowed() {
+		c.reason = reasonShadowFault
+		return nucleus.VerdictExit, true
+	}
 	if !c.onAPICPage() {
 		return nucleus.VerdictExit, true
 	}

@@ -22,6 +22,8 @@ const (
 	featureAutoIBRS
 	featureTimer // the host's clock is not the TSC: clock.go
 	featureSSBD  // the host turns speculative store bypass off for guests: ssbd.go
+	featureVGIF
+	featureVirtualVMLOAD
 )
 
 // cpuidFunc executes CPUID.
@@ -150,6 +152,7 @@ func (p *processor) caps() vcpu.Caps {
 		PhysAddrBits: p.physBits,
 		MaxPage:      memory.Page2M,
 		MXCSR:        p.mxcsr,
+		Nested:       p.nestedFeatures(),
 	}
 	if p.page1G {
 		c.MaxPage = memory.Page1G
@@ -188,6 +191,8 @@ func (p *processor) features() uint32 {
 		{p.has(x86.CPUID8000000AEDXTscRateMsr), featureTSCRatio},
 		{p.emulated, featureOffer | featureEmulated},
 		{p.ssbdBits().MSR != 0, featureSSBD},
+		{p.has(x86.CPUID8000000AEDXVGIF), featureVGIF},
+		{p.virtualVMLOAD(), featureVirtualVMLOAD},
 	} {
 		if x.have {
 			f |= x.bit

@@ -30,7 +30,7 @@ func (c *vcpuMem) exitTSC(withAux bool) (nucleus.Verdict, bool) {
 	if !ok {
 		return c.needLength()
 	}
-	v := c.area.GuestTSC(c.left)
+	v := c.levelTSC()
 	c.vmcb.Save.RAX, c.area.GPR[x86.RDX] = uint64(uint32(v)), v>>32
 	if withAux {
 		c.area.GPR[x86.RCX] = uint64(uint32(c.tscAux))

@@ -10,6 +10,9 @@ import (
 	"ringo/x86/insn"
 )
 
+// codeTagShadowed keeps an L2 with its own physical addresses from finding the instructions of L1.
+const codeTagShadowed = 1 << 32
+
 // place is where the processor fetched the instruction that caused the exit.
 // The bits of the mode do not overlap.
 func (c *vcpuMem) place() code.Place {
@@ -17,7 +20,7 @@ func (c *vcpuMem) place() code.Place {
 	return code.Place{
 		RIP: s.RIP, CR3: s.CR3, CSBase: s.CS.Base, Generation: c.ack.Load(),
 		Mode: s.CR0&(x86.CR0PE|x86.CR0PG) | s.CR4&(x86.CR4PSE|x86.CR4PAE|x86.CR4LA57) |
-			s.EFER&x86.EFERLMA | uint64(s.CS.Attrib)<<40,
+			s.EFER&x86.EFERLMA | uint64(s.CS.Attrib)<<40 | c.codeTag,
 	}
 }
 
@@ -26,9 +29,13 @@ func (v *VCPU) source() code.Source {
 	s := &v.c.vmcb.Save
 	p := v.c.place()
 	p.Generation = v.vm.Area().Stage2Generation.Load()
-	return code.Source{
+	source := code.Source{
 		Place: p, CR0: s.CR0, CR4: s.CR4, EFER: s.EFER, RFLAGS: s.RFLAGS, CPL: s.CPL, Size: codeSize(s),
 	}
+	if v.c.shadowed() {
+		source.Nested = v
+	}
+	return source
 }
 
 // codeSize is the size of the code that the guest executes.

@@ -38,7 +38,12 @@ func (c *vcpuMem) writeCR8(n uint8) (step bool) {
 		c.raise(x86.VectorGP, true, 0)
 		return false
 	}
-	apic.SetTPR(&c.area, uint8(v)<<x86.CR8TPRShift)
+	if c.inL2 && c.nested().controls.masks() {
+		k := &c.nested().controls
+		k.vintr = k.vintr&^VTPRMask | v
+	} else {
+		apic.SetTPR(&c.area, uint8(v)<<x86.CR8TPRShift)
+	}
 	return true
 }
 

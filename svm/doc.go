@@ -11,7 +11,7 @@
 // defer, closure or VEX instruction).
 //
 // Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
-// vcpu/mitigation, vcpu/stub, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
+// vcpu/mitigation, vcpu/nest, vcpu/stub, snapshot, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
 // x86/insn.
 //
 // It is imported by cmd/ringo only.

@@ -102,7 +102,7 @@ var reasonKinds = [...]vcpu.Kind{
 func fill(c *vcpuMem, e *vcpu.Exit) {
 	*e = vcpu.Exit{}
 	ctl := &c.vmcb.Control
-	if c.reason != reasonExit && c.reason != reasonLength && c.reason != reasonMove {
+	if c.reason > reasonShadowFault {
 		e.Kind, e.Data = reasonKinds[c.reason], c.reasonData
 		return
 	}

@@ -53,6 +53,8 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 	switch {
 	case code == ExitNPF:
 		return c.exitNPF()
+	case c.nesting && (code >= ExitVMRUN && code <= ExitCLGI || code == ExitINVLPGA):
+		return c.exitSVM(code)
 	case code == ExitCRWrite+4:
 		return c.exitWriteCR(4)
 	case code == ExitCRWrite, code == ExitCR0SelWr:

@@ -35,6 +35,9 @@ func softException(e uint64) bool {
 // it as the processor does; an interrupt or NMI that it meets is lost, as it
 // is on a processor.
 func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
+	if c.inL2 && c.reflectException(vector, code, 0) {
+		return
+	}
 	first := uint8(x86.VectorNMI)
 	if eventType(c.event) == EventTypeExcept {
 		first = eventVector(c.event)
@@ -42,9 +45,12 @@ func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
 	if c.event != 0 {
 		switch x86.Combine(first, vector) {
 		case x86.CombineDoubleFault:
+			if c.inL2 && c.reflectException(x86.VectorDF, 0, 0) {
+				return
+			}
 			vector, hasError, code = x86.VectorDF, true, 0
 		case x86.CombineShutdown:
-			c.tripleFault, c.busy, c.event = 1, 1, 0
+			c.shutDown()
 			return
 		}
 	}
@@ -89,7 +95,7 @@ func (c *vcpuMem) loadEvent() {
 	if c.event == 0 {
 		return
 	}
-	if c.features&featureOffer != 0 && c.offer() {
+	if c.features&featureOffer != 0 && !c.inL2 && c.offer() {
 		return
 	}
 	if save.CR0&x86.CR0PE == 0 {
@@ -100,7 +106,8 @@ func (c *vcpuMem) loadEvent() {
 		save.CR2 = c.eventCR2
 		ctl.dirty(CleanCR2)
 	}
-	if eventType(c.event) == EventTypeExcept && c.eventSoft == 0 && x86.SetsRF(eventVector(c.event)) {
+	if eventType(c.event) == EventTypeExcept && c.eventSoft == 0 && x86.SetsRF(eventVector(c.event)) &&
+		!(c.inL2 && c.nested().injected) {
 		save.RFLAGS |= x86.FlagRF
 	}
 	switch {

@@ -97,8 +97,12 @@ type vcpuHead struct {
 	foreign                  uint8
 	sysenterESP, sysenterEIP uint64
 
-	hiddenCR0 uint64 // cr0.go
-	hiddenCR4 uint64 // cr4.go
+	hiddenCR0  uint64 // cr0.go
+	hiddenCR4  uint64 // cr4.go
+	hiddenEFER uint64 // SVME, unless the guest has set it
+
+	nesting, inL2 bool   // nested_unsafe.go
+	codeTag       uint64 // part of code.Place.Mode
 
 	cpuidHint loop.CPUIDHints
 }

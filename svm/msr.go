@@ -13,8 +13,11 @@ import (
 
 // fastRDMSR reads an MSR into v.
 func (c *vcpuMem) fastRDMSR(msr uint32) (v uint64, r loop.Result) {
-	if msr == x86.MSREFER {
-		return c.vmcb.Save.EFER &^ x86.EFERSVME, loop.Done
+	switch msr {
+	case x86.MSREFER:
+		return c.efer(), loop.Done
+	case x86.MSRTSC:
+		return c.levelTSC(), loop.Done
 	}
 	return loop.ReadMSR(&c.area, msr, c.left)
 }

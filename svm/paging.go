@@ -13,7 +13,7 @@ func (v *VCPU) Paging(p *vcpu.Paging) {
 		return
 	}
 	s := &c.vmcb.Save
-	p.CR0, p.CR3, p.CR4, p.EFER, p.CPL = c.cr0(), s.CR3, c.cr4(), s.EFER&^x86.EFERSVME, s.CPL
+	p.CR0, p.CR3, p.CR4, p.EFER, p.CPL = c.cr0(), s.CR3, c.cr4(), c.efer(), s.CPL
 	p.Plain = c.event == 0 && !c.shadow()
 	p.Mode, p.Flat = 16, false
 	switch {

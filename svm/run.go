@@ -12,16 +12,20 @@ import (
 	"ringo/x86"
 )
 
-// reason is why the loop leaves an exit to Go.
+// reason is why the loop leaves an exit to Go. Up to reasonShadowFault the VMCB describes that exit.
 type reason uint8
 
 const (
-	reasonExit     reason = iota // the exit code in the VMCB
-	reasonLength                 // Go must find the length of the instruction
-	reasonMove                   // reasonExit, and Go shall decode the instruction for the next time
-	reasonEOIFlag                // Go shall look up the flag of the paravirtual EOI
-	reasonKick                   // RequestExit
-	reasonDeadline               // RunUntil has passed
+	reasonExit        reason = iota // the exit code in the VMCB
+	reasonLength                    // Go must find the length of the instruction
+	reasonMove                      // reasonExit, and Go shall decode the instruction for the next time
+	reasonShadowFault               // a nested page fault of L2 under L1's table
+	reasonPage                      // Go shall provide a page of L1
+	reasonSync                      // Go shall synchronize the shadow tables
+	reasonAgain                     // Go shall only enter again
+	reasonEOIFlag                   // Go shall look up the flag of the paravirtual EOI
+	reasonKick                      // RequestExit
+	reasonDeadline                  // RunUntil has passed
 	reasonINIT
 	reasonSIPI       // reasonData is the vector
 	reasonIntrWindow // interrupts are open
@@ -100,9 +104,13 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		if c.pvEOI.wanted != 0 {
 			c.offerEOI()
 		}
-		enter(c)
-		nucleus.AfterExit()
-		c.afterExit()
+		if !c.inL2 {
+			enter(c)
+			nucleus.AfterExit()
+			c.afterExit()
+		} else if c.runL2() {
+			continue
+		}
 		switch ExitCode(c.vmcb.Control.ExitCode) {
 		case ExitINTR, ExitNMI, ExitSMI, ExitINIT:
 			c.area.CountFast(vcpu.KindExtInt)
@@ -203,14 +211,24 @@ func (c *vcpuMem) prepareAll() (nucleus.Verdict, bool) {
 		c.reason = reasonShutdown
 		return nucleus.VerdictExit, true
 	}
-	if a.Parked.Load() != 0 || a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
-		return nucleus.VerdictHalt, true
+	ordinary := true
+	if c.nesting {
+		var v nucleus.Verdict
+		var stop bool
+		if v, stop, ordinary = c.prepareNested(); stop {
+			return v, true
+		}
 	}
-	if c.nmi.pending != 0 {
-		c.takeNMI()
-	}
-	if c.pullInterrupts() {
-		return nucleus.VerdictExit, true
+	if ordinary {
+		if a.Parked.Load() != 0 || a.Activity != uint32(x86.ActivityRunning) && !c.wakes() {
+			return nucleus.VerdictHalt, true
+		}
+		if c.nmi.pending != 0 {
+			c.takeNMI()
+		}
+		if c.pullInterrupts() {
+			return nucleus.VerdictExit, true
+		}
 	}
 	c.loadTPR()
 	if off := a.TSCOffset; c.vmcb.Control.TSCOffset != off {
@@ -234,7 +252,7 @@ func (c *vcpuMem) takeRequests() (toGo bool) {
 	}
 	do, asked := loop.TakeRequests(&c.area)
 	if do&vcpu.RequestFlush != 0 {
-		c.asid.asid = 0
+		c.flushTLB()
 	}
 	if do&vcpu.RequestNMIs != 0 {
 		c.holdNMI(do)
@@ -242,6 +260,9 @@ func (c *vcpuMem) takeRequests() (toGo bool) {
 	switch asked {
 	case vcpu.RequestINIT:
 		c.reason = reasonINIT
+		if c.nesting && (c.inL2 || !c.gif()) {
+			c.nested().initHeld, c.reason = true, reasonAgain
+		}
 	case vcpu.RequestSIPI:
 		c.reason, c.reasonData = reasonSIPI, uint64(c.area.SIPI.Load())
 	case vcpu.RequestExit:

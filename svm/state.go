@@ -66,15 +66,13 @@ func storeGPR(c *vcpuMem, s *x86.State) { s.GPR = c.area.GPR }
 func loadIP(c *vcpuMem, s *x86.State)  { c.area.LoadIP(s) }
 func storeIP(c *vcpuMem, s *x86.State) { s.RIP, s.RFLAGS = c.area.RIP, c.area.RFLAGS }
 
-// loadCR sets EFER.SVME beside the guest's bits: VMRUN wants it, and guests
-// never see it. It also drops the guest's own translations, as a MOV does that the
-// owner has emulated.
+// loadCR also drops the guest's own translations, as a MOV does that the owner has emulated.
 func loadCR(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
 	save.CR2, save.CR3 = s.CR2, s.CR3
 	c.setCR0(s.CR0)
 	c.setCR4(s.CR4)
-	save.EFER = s.EFER | x86.EFERSVME
+	c.setEFER(s.EFER)
 	if tpr := uint8(*c.area.APIC.Reg(vcpu.APICTPR)); uint64(tpr>>x86.CR8TPRShift) != s.CR8&x86.CR8Valid {
 		apic.SetTPR(&c.area, uint8(s.CR8&x86.CR8Valid)<<x86.CR8TPRShift)
 	}
@@ -85,7 +83,7 @@ func loadCR(c *vcpuMem, s *x86.State) {
 func storeCR(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
 	s.CR0, s.CR2, s.CR3, s.CR4 = c.cr0(), save.CR2, save.CR3, c.cr4()
-	s.EFER = save.EFER &^ x86.EFERSVME
+	s.EFER = c.efer()
 	s.CR8 = uint64(uint8(*c.area.APIC.Reg(vcpu.APICTPR)) >> x86.CR8TPRShift)
 }
 

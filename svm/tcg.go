@@ -55,3 +55,21 @@ func (c *vcpuMem) mendCode64() {
 		c.vmcb.Control.dirty(CleanSEG)
 	}
 }
+
+// mayRepeatEvent reports whether TCG could deliver this entry's interrupt twice (tcg_offer.go). In L2 the
+// virtual interrupt is L1's, so an exit directly behind the delivery prevents that.
+func (c *vcpuMem) mayRepeatEvent() bool {
+	return c.features&featureOffer != 0 && c.vmcb.Control.EventInj&(EventV|EventTypeMask) == EventV|EventTypeINTR
+}
+
+// mendVirtualInterrupt follows an exit during the delivery of a virtual interrupt, which TCG reports as
+// an exception and leaves pending. injected was the entry's EVENTINJ.
+func (c *vcpuMem) mendVirtualInterrupt(injected uint64) {
+	ctl := &c.vmcb.Control
+	vector := ctl.VIntr >> VINTRVecShift & EventVectorMask
+	cut := uint32(vector | EventTypeExcept | EventV)
+	if ctl.VIntr&VIRQ != 0 && ctl.InterceptMisc1&InterceptVINTR == 0 && uint32(ctl.ExitIntInfo) == cut && uint32(injected) != cut {
+		ctl.VIntr &^= VIRQ
+		ctl.ExitIntInfo = vector | EventTypeINTR | EventV
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/vcpu/code"
+	"ringo/vcpu/nest"
 	"ringo/x86"
 )
 
@@ -24,14 +25,15 @@ var _ vcpu.Charger = (*VCPU)(nil)
 
 // VCPU is one virtual processor; see vcpu.VCPU for who may call what.
 type VCPU struct {
-	lock  sync.RWMutex // c, against a Kick of a vCPU that closes
-	c     *vcpuMem     // nil when closed
-	pa    memory.HPA
-	vm    *VM
-	fetch code.Fetcher
-	next  uint64 // RIP behind the instruction of the last exit
-	last  vcpu.Kind
-	tries int // how often in a row an instruction could not be read
+	lock   sync.RWMutex // c, against a Kick of a vCPU that closes
+	c      *vcpuMem     // nil when closed
+	pa     memory.HPA
+	vm     *VM
+	fetch  code.Fetcher
+	memory nest.Memory // of a vCPU with two levels
+	next   uint64      // RIP behind the instruction of the last exit
+	last   vcpu.Kind
+	tries  int // how often in a row an instruction could not be read
 
 	poll func(last bool) bool // for the next entry, or nil
 }
@@ -95,6 +97,9 @@ func (v *VCPU) begin(e *vcpu.Exit) {
 	}
 	if !e.Emulated || !e.Quiet || e.Cancel {
 		c.busy = 1 // whoever served the exit may have changed anything
+		if c.shadowed() {
+			v.memory.Refill(c.nested().key(), e)
+		}
 	}
 }
 
@@ -108,6 +113,8 @@ func (v *VCPU) resolve(e *vcpu.Exit) bool {
 		return true
 	case e.Kind == vcpu.KindCR:
 		return v.resolveCR(e)
+	case c.reason >= reasonShadowFault && c.reason <= reasonAgain:
+		return v.resolveNested(e)
 	case c.reason == reasonMove:
 		s := v.source()
 		v.fetch.Learn(&c.code, &s)
@@ -152,7 +159,7 @@ func (v *VCPU) length(e *vcpu.Exit) (n uint8, ok bool) {
 		return n, true
 	}
 	if at, missing := v.fetch.Missing(); missing {
-		*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: at, Fetch: true, Raw: e.Raw}
+		*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: at, Fetch: true, Control: v.c.shadowed(), Raw: e.Raw}
 	} else {
 		v.unreadable(e)
 	}
@@ -236,6 +243,9 @@ func (v *VCPU) Inject(ev vcpu.Event) error {
 	case vcpu.EventException:
 		if ev.Vector >= x86.NumExceptions {
 			return fmt.Errorf("exception vector %d: vectors of exceptions end at %d", ev.Vector, x86.NumExceptions-1)
+		}
+		if c.inL2 && c.reflectException(ev.Vector, ev.ErrorCode, ev.CR2) {
+			return nil
 		}
 		c.raise(ev.Vector, ev.HasError, ev.ErrorCode)
 		if ev.Vector == x86.VectorPF && eventVector(c.event) == x86.VectorPF {
@@ -349,6 +359,6 @@ func (v *VCPU) Close() error {
 	v.lock.Lock()
 	v.c = nil
 	v.lock.Unlock()
-	freeContiguous(v.pa, vcpuBytes)
+	freeContiguous(v.pa, v.vm.vcpuBytes())
 	return nil
 }

@@ -26,6 +26,16 @@ type VM struct {
 	pa          memory.HPA
 	iopm, msrpm memory.HPA
 	foreign     bool
+
+	shadow *memory.Shadow // nil without nesting
+	offer  nestedOffer
+}
+
+func (vm *VM) vcpuBytes() uint64 {
+	if vm.shadow != nil {
+		return nestedVCPUBytes
+	}
+	return vcpuBytes
 }
 
 // NewVM makes the memory that a VM's vCPUs share.
@@ -56,13 +66,16 @@ func (vm *VM) NewVCPU(id uint32) (vcpu.VCPU, error) {
 	if err := vm.Vacant(id); err != nil {
 		return nil, err
 	}
-	pa, err := allocContiguous(vcpuBytes)
+	pa, err := allocContiguous(vm.vcpuBytes())
 	if err != nil {
-		return nil, fmt.Errorf("memory of vCPU %d, %d bytes: %w", id, vcpuBytes, err)
+		return nil, fmt.Errorf("memory of vCPU %d, %d bytes: %w", id, vm.vcpuBytes(), err)
 	}
 	c := (*vcpuMem)(frames().Pointer(pa))
 	v := &VCPU{c: c, pa: pa, vm: vm, fetch: code.NewFetcher(vm.Stage2(), frames(), vm.backend.cpu.physBits)}
 	vm.initVCPU(v, id)
+	if vm.shadow != nil {
+		v.initNesting()
+	}
 	vm.Add(v)
 	if reg.TimerIsClock() {
 		c.leaveTSC() // the clock may have changed since the backend was made
@@ -138,6 +151,9 @@ func (b *Backend) initControl(ctl *ControlArea) {
 func (vm *VM) Close() error {
 	if err := vm.Group.Close(); err != nil {
 		return err
+	}
+	if vm.shadow != nil {
+		vm.shadow.Close()
 	}
 	freeContiguous(vm.pa, vmBytes)
 	return nil

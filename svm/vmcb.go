@@ -115,10 +115,12 @@ type SaveArea struct {
 const (
 	VTPRMask        = 0xFF                  // Linux: none
 	VIRQ            = 1 << 8                // Linux: V_IRQ_MASK
+	VGIF            = 1 << 9                // Linux: V_GIF_MASK
 	VINTRPrioShift  = 16                    // Linux: V_INTR_PRIO_SHIFT
 	VINTRPrioMask   = 0xF << VINTRPrioShift // Linux: V_INTR_PRIO_MASK
 	VIgnTPR         = 1 << 20               // Linux: V_IGN_TPR_MASK
 	VINTRMasking    = 1 << 24               // Linux: V_INTR_MASKING_MASK
+	VGIFEnable      = 1 << 25               // Linux: V_GIF_ENABLE_MASK
 	VINTRVecShift   = 32                    // Linux: none
 	VINTRVectorMask = 0xFF << VINTRVecShift // Linux: none
 )
@@ -135,6 +137,9 @@ const (
 	TLBFlushGuest          = 3 // the guest's ASID, with FlushByAsid; Linux: TLB_CONTROL_FLUSH_ASID
 	TLBFlushGuestNonGlobal = 7 // Linux: TLB_CONTROL_FLUSH_ASID_LOCAL
 )
+
+// VirtualVMLOADEnable is bit 1 of ControlArea.LBRVirtualization.
+const VirtualVMLOADEnable = 1 << 1 // Linux: VIRTUAL_VMLOAD_VMSAVE_ENABLE_MASK
 
 // NPEnable is bit 0 of ControlArea.NestedControl.
 const NPEnable = 1 << 0 // Linux: SVM_NESTED_CTL_NP_ENABLE

@@ -10,9 +10,10 @@ import (
 // goroutine that runs the vCPU. A backend that refuses a transfer cannot go on with the guest, so
 // Load and Store panic, and the vCPU's recover boundary stops the VM.
 type Registers struct {
-	VCPU  VCPU
-	ID    uint32 // the vCPU's number, for messages
-	State x86.State
+	VCPU   VCPU
+	Nester Nester // VCPU, if its VM has nesting enabled
+	ID     uint32 // the vCPU's number, for messages
+	State  x86.State
 }
 
 // Load gives the vCPU the groups g of State.

@@ -30,6 +30,9 @@ type codeCache struct {
 	paging  insn.PagingState // what the owner knows of the processor; else scratch
 	entries [codeEntries]codeEntry
 
+	second   secondStage
+	uncached codeEntry // for L2, whose fetch also rests on the tables of L1
+
 	learning bool           // at is in learn,
 	section  memory.Section // in this Section
 }
@@ -99,6 +102,11 @@ func codeKey(p *vcpu.Paging) uint64 {
 // is flat. The result is good until the next call.
 func (c *codeCache) at(rip uint64, p *vcpu.Paging) *insn.Transfer {
 	e := &c.entries[(rip^rip>>5^p.CR3>>12)%codeEntries]
+	if c.second.nester != nil {
+		if c.paging.Stage2 = c.second.current(); c.paging.Stage2 != nil {
+			e, c.uncached.known = &c.uncached, false
+		}
+	}
 	same := e.known && e.rip == rip && e.cr3 == p.CR3 && e.key == codeKey(p)
 	if same && e.insn.Len == 0 {
 		return nil

@@ -117,6 +117,7 @@ var cr4Features = []struct {
 	{"xsave", x86.CR4OSXSAVE},
 	{"smep", x86.CR4SMEP},
 	{"smap", x86.CR4SMAP},
+	{"vmx", x86.CR4VMXE},
 	{"pku", x86.CR4PKE},
 }
 

@@ -9,6 +9,7 @@
 //   - emulator: the type, its Config, and injection of exceptions;
 //   - transfer, code, pager: the fast path for a plain MOV to or from a device;
 //   - exits, machine, control_registers, pdpte: the general path through x86/insn;
+//   - nested: the guest of a hypervisor in the VM;
 //   - foreign, fastcall: SYSCALL, SYSENTER and hypercalls after a cross-vendor migration.
 //
 // Imports allowed: devices, devices/lapic, hv/cpuid, vcpu, vcpu/apic, memory, x86, x86/insn.

@@ -52,6 +52,8 @@ func New(cfg Config) *Emulator {
 	paging := &c.machine.insn.Paging
 	paging.PhysBits, paging.NoPage1G = cfg.PhysAddrBits, !cfg.Page1G
 	c.code.space, c.code.paging = cfg.Space, *paging
+	c.machine.second = secondStage{nester: cfg.Registers.Nester, space: cfg.Space}
+	c.code.second.nester = cfg.Registers.Nester
 	c.setPager()
 	return c
 }
@@ -68,6 +70,7 @@ func (c *Emulator) Peek(s *x86.State, seg int, offset uint64, n int) []byte {
 
 // FetchError tells why the instruction at RIP of s cannot be read, or nil if it can.
 func (c *Emulator) FetchError(s *x86.State) error {
+	c.machine.useLevel(&vcpu.Exit{})
 	_, err := c.machine.insn.Fetch(&c.machine, s, nil)
 	return err
 }

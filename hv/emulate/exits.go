@@ -21,6 +21,9 @@ const (
 // Device emulates an access to guest-physical memory that is not RAM.
 func (c *Emulator) Device(e *vcpu.Exit) error {
 	if ev, ok := c.regs.VCPU.Pending(); ok {
+		if c.machine.second.inL2() {
+			return c.RaiseGP(e) // ends in L2's triple fault, which need not end the VM
+		}
 		return GuestError(fmt.Sprintf(
 			"delivery of event %d touches %#x, where no RAM is", ev.Vector, uint64(e.GPA)))
 	}
@@ -63,8 +66,14 @@ func (c *Emulator) Instruction(e *vcpu.Exit) error {
 func (c *Emulator) emulate(e *vcpu.Exit, changed x86.Groups) error {
 	s := c.regs.Store(GroupsUsed)
 	shadow := s.Interrupt
+	c.machine.useLevel(e)
 	r, err := c.machine.step(s, e.Insn[:e.InsnLen&15])
+	if in := c.machine.insn.Inst(); (err != nil || r.Status == insn.StatusFault) && in != nil && in.Repeats() {
+		c.regs.Load(groupsChanged) // the iterations before the fault have happened
+	}
 	switch {
+	case c.reflectFault(e):
+		return nil
 	case err != nil:
 		return c.cannotEmulate(e, err)
 	case r.Status == insn.StatusFault:
@@ -89,10 +98,10 @@ func (c *Emulator) emulate(e *vcpu.Exit, changed x86.Groups) error {
 	return nil
 }
 
-// cannotEmulate ends what cannot be carried out: a program gets #UD, and a
-// kernel's instruction stops the VM.
+// cannotEmulate ends what cannot be carried out: a program or an inner guest gets #UD, and
+// an instruction of the VM's kernel stops the VM.
 func (c *Emulator) cannotEmulate(e *vcpu.Exit, err error) error {
-	if errors.Is(err, insn.ErrUnsupported) && (e.Kind == vcpu.KindInsn || c.regs.State.CPL == 3) {
+	if c.machine.second.inL2() || errors.Is(err, insn.ErrUnsupported) && (e.Kind == vcpu.KindInsn || c.regs.State.CPL == 3) {
 		return c.RaiseUD(e)
 	}
 	return GuestError(fmt.Sprintf("cannot emulate the instruction at %#x that accesses %#x: %v",

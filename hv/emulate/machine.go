@@ -26,6 +26,9 @@ type machine struct {
 	cr4   uint64 // bits that the guest may set
 	insn  insn.Emulator
 
+	second secondStage
+	only   insn.Intercept
+
 	fpuLoaded, fpuChanged bool
 }
 
@@ -174,7 +177,7 @@ func (m *machine) FPU(write bool) error {
 
 // peek implements Emulator.Peek.
 func (m *machine) peek(s *x86.State, seg int, offset uint64, n int) []byte {
-	var paging insn.PagingState
+	paging := insn.PagingState{Stage2: m.second.current()}
 	paging.Set(s)
 	var access insn.Access
 	if seg == x86.CS {

@@ -5,7 +5,7 @@ import "ringo/x86"
 // LoadPDPTEs gives a vCPU in PAE paging its four top entries from memory, if it has none.
 func (c *Emulator) LoadPDPTEs() {
 	s := c.regs.Store(x86.GroupCR)
-	if !paePaging(s.CR0, s.CR4, s.EFER) || s.PDPTE != [4]uint64{} {
+	if !paePaging(s.CR0, s.CR4, s.EFER) || s.PDPTE != [4]uint64{} || c.machine.second.inL2() {
 		return
 	}
 	if pdpte, ok := c.machine.readPDPTEs(s.CR3); ok {
@@ -23,8 +23,15 @@ func paePaging(cr0, cr4, efer uint64) bool {
 // registers take them: without accessed bits. It says false if they are not in
 // RAM or the processor would refuse them.
 func (m *machine) readPDPTEs(cr3 uint64) (pdpte [4]uint64, ok bool) {
+	table := cr3 & x86.CR3MaskPAE
+	if m.second.inL2() {
+		var err error
+		if table, err = m.second.Translate(table, 0, true); err != nil {
+			return pdpte, false
+		}
+	}
 	for i := range pdpte {
-		v, ok := m.Load64(cr3&x86.CR3MaskPAE + 8*uint64(i))
+		v, ok := m.Load64(table + 8*uint64(i))
 		if !ok || v&x86.PTEPresent != 0 && v&m.insn.Paging.ReservedPDPTE() != 0 {
 			return pdpte, false
 		}

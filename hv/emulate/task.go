@@ -18,7 +18,11 @@ func (c *Emulator) switchTask(e *vcpu.Exit) error {
 		t.Event, t.HasError, t.ErrorCode = true, ev.HasError, ev.ErrorCode
 	}
 	e.Emulated = true
+	c.machine.useLevel(e)
 	r, err := c.machine.insn.SwitchTask(&c.machine, s, t)
+	if c.reflectFault(e) {
+		return nil
+	}
 	if err != nil {
 		return GuestError(fmt.Sprintf("cannot switch to task %#x at %#x: %v", t.Selector, s.RIP, err))
 	}

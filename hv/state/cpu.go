@@ -66,16 +66,24 @@ func (c *CPU) Save(e *snapshot.Encoder) error {
 	}
 	e.Uint32("msrs", uint32(len(flat)/2))
 	e.Uint64s("msr-values", flat)
-	ev, _ := c.regs.VCPU.Pending()
+	ev := c.pending()
 	saveEvent(e, &ev)
 	return e.Err()
+}
+
+// pending returns the event that waits for delivery. That of an inner guest is in the section of Nested.
+func (c *CPU) pending() (ev vcpu.Event) {
+	if n := c.regs.Nester; n == nil || !n.InL2() {
+		ev, _ = c.regs.VCPU.Pending()
+	}
+	return ev
 }
 
 // recallNMI turns an NMI whose injection an exit interrupted back into a pending request. Requests
 // are saved with the local APIC, after the vCPU. The guest has not seen the NMI, so NMIs are not
 // blocked yet.
 func (c *CPU) recallNMI() {
-	if ev, _ := c.regs.VCPU.Pending(); ev.Type != vcpu.EventNMI {
+	if c.pending().Type != vcpu.EventNMI {
 		return
 	}
 	c.regs.Store(x86.GroupInterrupt).Interrupt.NMIBlocked = false

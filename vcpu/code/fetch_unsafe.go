@@ -15,6 +15,7 @@ type Fetcher struct {
 	stage2 memory.Stage2
 	frames memory.PageAllocator
 	paging insn.PagingState
+	nested Translator
 	access insn.Access // a fetch with the guest's privilege
 
 	// tables are the page table entries that the last walk read.
@@ -92,6 +93,23 @@ type Source struct {
 	CR0, CR4, EFER, RFLAGS uint64
 	CPL                    uint8
 	Size                   insn.Mode // of the code
+	// Nested is set for an inner guest with physical addresses of its own. Its instructions are not cached.
+	Nested Translator
+}
+
+// Translator is that part of vcpu.Nester.
+type Translator interface {
+	Translate(memory.GPA, memory.Prot) memory.Translation
+}
+
+// Translate implements insn.Stage2. The processor has checked the rights.
+func (f *Fetcher) Translate(gpa uint64, _ insn.Access, _ bool) (uint64, error) {
+	t := f.nested.Translate(memory.GPA(gpa), memory.Read)
+	if t.Outcome != memory.Translated {
+		f.missing, f.missingAt = !t.Refused(), t.GPA
+		return 0, insn.ErrNotRAM
+	}
+	return uint64(t.GPA), nil
 }
 
 // linear is the linear address of an offset in the code segment.
@@ -111,6 +129,9 @@ func (f *Fetcher) Length(c *Cache, s *Source) uint8 {
 	defer f.stage2.Leave(f.stage2.Enter())
 	f.paging.CR0, f.paging.CR3, f.paging.CR4 = s.CR0, s.CR3, s.CR4
 	f.paging.EFER, f.paging.RFLAGS = s.EFER, s.RFLAGS
+	if f.nested, f.paging.Stage2 = s.Nested, nil; s.Nested != nil {
+		f.paging.Stage2 = f
+	}
 	f.access = insn.AccessFetch
 	if s.CPL == 3 {
 		f.access |= insn.AccessUser
@@ -134,7 +155,7 @@ func (f *Fetcher) Length(c *Cache, s *Source) uint8 {
 	}
 	f.n = n
 	words := (n + wordBytes - 1) / wordBytes
-	if inPage >= words*wordBytes && f.depth <= levels {
+	if inPage >= words*wordBytes && f.depth <= levels && s.Nested == nil {
 		f.remember(c, s, code)
 	}
 	return uint8(n)

@@ -40,17 +40,32 @@ func (m *Memory) Provide(e *vcpu.Exit) bool {
 // Fault serves e, a stage-2 fault of L2 under the table key. If the result is Refused, the caller reflects
 // the exit, and if it is Translated, L2 continues. Otherwise e has become a fault for the owner.
 func (m *Memory) Fault(key uint64, e *vcpu.Exit) memory.Translation {
-	// VT-x maps a frame at the APIC's address that only L1's controls give a meaning.
-	t, root := m.Shadow.Fill(key, e.GPA, e.Access(), x86.APICBaseDefault)
+	t := m.fill(key, e.GPA, e.Access())
 	switch t.Outcome {
 	case memory.Translated:
-		m.Area.ShadowFaults++
 		m.Area.Exits[vcpu.KindStage2]++
-		m.Cache.remember(root)
 	case memory.MissingTable:
 		*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: t.GPA, Control: true, Raw: e.Raw}
 	case memory.MissingPage:
 		e.GPA, e.L2Offset = t.GPA, e.GPA-t.GPA
+	}
+	return t
+}
+
+// Refill takes the exit that the owner has served. If Fault has passed that on, it maps the page at once,
+// which saves L2 a second fault.
+func (m *Memory) Refill(key uint64, e *vcpu.Exit) {
+	if e.Kind == vcpu.KindStage2 && !e.Emulated && !e.Control {
+		m.fill(key, e.GPA+e.L2Offset, e.Access())
+	}
+}
+
+func (m *Memory) fill(key uint64, gpa memory.GPA, access memory.Prot) memory.Translation {
+	// VT-x maps a frame at the APIC's address that only L1's controls give a meaning.
+	t, root := m.Shadow.Fill(key, gpa, access, x86.APICBaseDefault)
+	if t.Outcome == memory.Translated {
+		m.Area.ShadowFaults++
+		m.Cache.remember(root)
 	}
 	return t
 }

@@ -18,6 +18,9 @@ type Emulator struct {
 	// clears it.
 	Known Known
 
+	// Only, if set, makes every instruction with another Intercept ErrUnsupported.
+	Only *Intercept
+
 	m     Machine
 	phys  Phys // m, or what Fetch was given
 	s     *x86.State
@@ -77,6 +80,9 @@ func (e *Emulator) Step(m Machine, s *x86.State, code []byte) (Result, error) {
 	e.begin(m, s)
 	traced := s.RFLAGS&x86.FlagTF != 0
 	err := e.decode(code)
+	if err == nil && e.Only != nil && e.in.Intercept() != *e.Only {
+		err = ErrUnsupported
+	}
 	if err == nil {
 		e.next, e.segments, e.loadedSS = e.nextIP(), false, false
 		e.Known.Valid = e.Known.Valid && !e.in.usesStack()

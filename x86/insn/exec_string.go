@@ -53,6 +53,9 @@ func (e *Emulator) doString() error {
 	return ErrAgain
 }
 
+// Repeats reports whether the instruction is a string instruction with a REP prefix.
+func (in *Inst) Repeats() bool { return in.act == actString && in.Rep != 0 }
+
 // count is RCX in the address size.
 func (e *Emulator) count() Operand { return Operand{Kind: KindReg, Reg: x86.RCX, Size: e.in.AddrSize} }
 

@@ -30,8 +30,11 @@ type PagingState struct {
 	PhysBits uint8
 	// NoPage1G says that the guest's processor has no 1 GiB pages.
 	NoPage1G bool
+	// Stage2 is set for an inner guest. Walk passes its errors on.
+	Stage2 Stage2
 
-	fault Fault // what Walk returns, so that a fault allocates nothing
+	tables nestedTables
+	fault  Fault // what Walk returns, so that a fault allocates nothing
 }
 
 // Set takes over the registers of s and keeps the rest.
@@ -87,6 +90,9 @@ const walkTries = 8
 // mode. PAE's page-directory pointers are read from memory, as AMD's
 // processors do under nested paging.
 func Walk(mem Phys, p *PagingState, gva uint64, access Access) (Translation, error) {
+	if p.Stage2 != nil {
+		return p.nestedWalk(mem, gva, access)
+	}
 	if p.CR0&x86.CR0PG == 0 {
 		return Translation{GPA: gva, PageSize: 1 << 32, Flags: x86.PTEWrite | x86.PTEUser | x86.PTEDirty}, nil
 	}

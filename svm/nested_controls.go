@@ -1,0 +1,125 @@
+package svm
+
+// This file is part of the loop in the nucleus: what is taken of L1's VMCB, and its checks (APM volume 2,
+// section 15.5.1 "Basic Operation"). Each field is read once, and only the copy is checked and used.
+
+import (
+	"ringo/memory/npt"
+	"ringo/x86"
+)
+
+// The bits that L1 may use. Others are ignored, as a processor without their features does.
+const (
+	offeredMisc2 = InterceptEFERWriteTr - 1                                      // Linux: none
+	offeredMisc3 = InterceptINVPCID                                              // Linux: none
+	offeredVIntr = VTPRMask | windowBits | VINTRMasking | VINTRVectorMask        // Linux: none
+	offeredEvent = EventVectorMask | EventTypeMask | EventEV | EventV | highHalf // Linux: none
+)
+
+// nestedControls are L1's controls for L2.
+type nestedControls struct {
+	intercepts  intercepts
+	iopm, msrpm uint64
+	tscOffset   uint64
+	vintr       uint64
+	ncr3        uint64
+	asid        uint32
+	paging      bool // NP_ENABLE
+}
+
+func (k *nestedControls) copyFrom(ctl *ControlArea) {
+	k.intercepts = *ctl.intercepts()
+	k.iopm, k.msrpm, k.ncr3 = ctl.IOPMBasePA, ctl.MSRPMBasePA, ctl.NCR3
+	k.tscOffset, k.vintr, k.asid = ctl.TSCOffset, ctl.VIntr, ctl.GuestASID
+	k.paging = ctl.NestedControl&NPEnable != 0
+}
+
+// sanitize drops what is not offered, and reports whether VMRUN accepts the rest. L1's nested page
+// tables have the format of its own, and only that of long mode is supported.
+func (k *nestedControls) sanitize(o *nestedOffer, l1EFER uint64) bool {
+	k.intercepts[2] &= offeredMisc2 | offeredMisc3<<32
+	k.vintr &= offeredVIntr
+	k.iopm &^= x86.PageOffset4K
+	k.msrpm &^= x86.PageOffset4K
+	k.ncr3 &^= x86.PageOffset4K
+	k.paging = k.paging && o.npt
+	end := uint64(1) << o.physBits
+	return k.asid != 0 && k.intercepts.has(ExitVMRUN) && k.iopm <= end-IOPMSize && k.msrpm <= end-MSRPMSize &&
+		(!k.paging || k.ncr3 < end && l1EFER&x86.EFERLMA != 0)
+}
+
+// masks reports whether L2's IF and CR8 apply to virtual interrupts only.
+func (k *nestedControls) masks() bool { return k.vintr&VINTRMasking != 0 }
+
+// key names L1's nested page table in the memory.Shadow.
+func (n *nestedState) key() uint64 {
+	if n.l1.efer&x86.EFERNXE != 0 {
+		return n.controls.ncr3 | npt.KeyNX
+	}
+	return n.controls.ncr3
+}
+
+// levelState are the registers that VMRUN exchanges.
+type levelState struct {
+	es, cs, ss, ds, gdtr, idtr SegmentRegister
+	efer, cr0, cr2, cr3, cr4   uint64
+	dr6, dr7, pat              uint64
+	rflags, rip, rsp, rax      uint64
+	cpl                        uint8
+}
+
+func (l *levelState) copyFrom(s *SaveArea) {
+	l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr = s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR
+	l.efer, l.cr0, l.cr2, l.cr3, l.cr4 = s.EFER, s.CR0, s.CR2, s.CR3, s.CR4
+	l.dr6, l.dr7, l.pat = s.DR6, s.DR7, s.GPAT
+	l.rflags, l.rip, l.rsp, l.rax, l.cpl = s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL
+}
+
+// copyTo leaves PAT out, which is L2's own only with nested paging.
+func (l *levelState) copyTo(s *SaveArea) {
+	s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR = l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr
+	s.EFER, s.CR0, s.CR2, s.CR3, s.CR4 = l.efer, l.cr0, l.cr2, l.cr3, l.cr4
+	s.DR6, s.DR7 = l.dr6, l.dr7
+	s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL = l.rflags, l.rip, l.rsp, l.rax, l.cpl&3
+}
+
+// offered reports whether the state uses only features of L1's processor. cr4 has those of CR4.
+func (l *levelState) offered(o *nestedOffer, cr4 uint64) bool {
+	return l.efer&^o.efer == 0 && l.cr4&^cr4 == 0
+}
+
+// consistent makes VMRUN's other checks; check.go has their texts.
+func (l *levelState) consistent(o *nestedOffer) bool {
+	if l.efer&x86.EFERSVME == 0 || l.cr0&cachingCR0 == x86.CR0NW || (l.cr0|l.dr6|l.dr7)&highHalf != 0 {
+		return false
+	}
+	if l.cr0&x86.CR0PG == 0 {
+		return true
+	}
+	if l.efer&(x86.EFERLME|x86.EFERLMA) != 0 && l.cr3>>o.physBits != 0 {
+		return false
+	}
+	return l.efer&x86.EFERLME == 0 ||
+		l.cr4&x86.CR4PAE != 0 && l.cr0&x86.CR0PE != 0 && l.cs.Attrib&(attribL|attribDB) != attribL|attribDB
+}
+
+// storeLevel copies the running level's registers as it has set them.
+func (c *vcpuMem) storeLevel(l *levelState) {
+	l.copyFrom(&c.vmcb.Save)
+	l.cr0, l.cr4, l.efer = c.cr0(), c.cr4(), c.efer()
+}
+
+// loadLevel is the reverse, for a level that has EFER.SVME set.
+func (c *vcpuMem) loadLevel(l *levelState) {
+	l.copyTo(&c.vmcb.Save)
+	c.vmcb.Save.GPAT = l.pat
+	c.setCR0(l.cr0)
+	c.setCR4(l.cr4)
+}
+
+// copyUnswitched copies the registers of VMLOAD and VMSAVE (section 15.5.2).
+func copyUnswitched(to, from *SaveArea) {
+	to.FS, to.GS, to.TR, to.LDTR = from.FS, from.GS, from.TR, from.LDTR
+	to.KernelGSBase, to.STAR, to.LSTAR, to.CSTAR, to.SFMASK = from.KernelGSBase, from.STAR, from.LSTAR, from.CSTAR, from.SFMASK
+	to.SysenterCS, to.SysenterESP, to.SysenterEIP = from.SysenterCS, from.SysenterESP, from.SysenterEIP
+}
