@@ -50,22 +50,23 @@ var (
 
 // rig is one case's VM.
 type rig struct {
-	t      T
-	b      vcpu.Backend
-	env    Env
-	stage2 memory.Stage2
-	vm     vcpu.VM
-	cpus   []vcpu.VCPU
-	exits  []*vcpu.Exit
-	frames map[uint64]memory.HPA
-	ends   []func() // end what a failed case left running
-	x2apic bool     // the guest's APIC is in x2APIC mode
-	ended  []uint8  // level-triggered interrupts whose end the rig was told
+	t       T
+	b       vcpu.Backend
+	env     Env
+	stage2  memory.Stage2
+	vm      vcpu.VM
+	cpus    []vcpu.VCPU
+	exits   []*vcpu.Exit
+	frames  map[uint64]memory.HPA
+	ends    []func() // end what a failed case left running
+	nesting *nesting // or nil
+	x2apic  bool     // the guest's APIC is in x2APIC mode
+	ended   []uint8  // level-triggered interrupts whose end the rig was told
 }
 
-func newRig(t T, b vcpu.Backend, env Env) *rig {
+func newRig(t T, b vcpu.Backend, env Env, n *nesting) *rig {
 	t.Helper()
-	r := &rig{t: t, b: b, env: env, frames: map[uint64]memory.HPA{}}
+	r := &rig{t: t, b: b, env: env, nesting: n, frames: map[uint64]memory.HPA{}}
 	var err error
 	r.stage2, err = b.NewStage2(env.Frames)
 	r.must(err, "NewStage2")
@@ -78,6 +79,9 @@ func newRig(t T, b vcpu.Backend, env Env) *rig {
 	r.vm, err = b.NewVM(r.stage2)
 	r.must(err, "NewVM")
 	r.vm.Area().TSCPerSec = env.TSCHz
+	if n != nil {
+		r.enableNesting()
+	}
 	r.addCPU()
 	return r
 }
@@ -138,6 +142,9 @@ func (r *rig) unmapPage(gpa uint64) {
 func (r *rig) write(gpa uint64, p []byte) {
 	for len(p) > 0 {
 		offset := gpa & x86.PageOffset4K
+		if r.nesting != nil {
+			r.makeWritable(gpa)
+		}
 		n := copy(frameBytes(r.env.Frames, r.frames[gpa-offset])[offset:], p)
 		gpa, p = gpa+uint64(n), p[n:]
 	}
@@ -164,7 +171,11 @@ func (r *rig) run(cpu int) *vcpu.Exit {
 	r.t.Helper()
 	v := r.cpus[cpu]
 	defer r.limit(v).Stop()
-	r.must(v.Run(r.exits[cpu]), "Run")
+	if r.nesting != nil {
+		r.runNested(cpu)
+	} else {
+		r.must(v.Run(r.exits[cpu]), "Run")
+	}
 	return r.exits[cpu]
 }
 

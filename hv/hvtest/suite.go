@@ -37,8 +37,9 @@ type Case struct {
 	Name string
 	// Needs gives the reason for which a backend with these abilities cannot
 	// run the case, or "". It may be nil.
-	Needs func(vcpu.Caps) string
-	run   func(*rig)
+	Needs   func(vcpu.Caps) string
+	run     func(*rig)
+	nesting *nesting
 }
 
 // Cases is the suite in the order of the contract: state, exits, events,
@@ -47,7 +48,7 @@ func Cases() []Case {
 	var all []Case
 	for _, part := range [][]Case{
 		stateCases(), exitCases(), memoryCases(), eventCases(), interruptCases(), requestCases(), tscCases(),
-		dirtyCases(), speculationCases(), sharedCases(),
+		dirtyCases(), speculationCases(), sharedCases(), svmCases(),
 	} {
 		all = append(all, part...)
 	}
@@ -57,7 +58,7 @@ func Cases() []Case {
 // Run runs the case, in a VM of its own.
 func (c *Case) Run(t T, b vcpu.Backend, env Env) {
 	t.Helper()
-	r := newRig(t, b, env)
+	r := newRig(t, b, env, c.nesting)
 	defer r.close()
 	c.run(r)
 }

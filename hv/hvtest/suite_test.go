@@ -50,7 +50,13 @@ func TestRunPasses(t *testing.T) {
 	f, env := fakeEnv(t)
 	var l logger
 	sum := Run(&l, f, env)
-	require.Equal(t, Summary{Passed: len(Cases()) - 1, Skipped: 1}, sum, "the fake has no SPEC_CTRL: %q", l.lines)
+	skipped := 1
+	for _, c := range Cases() {
+		if c.nesting != nil {
+			skipped++
+		}
+	}
+	require.Equal(t, Summary{Passed: len(Cases()) - skipped, Skipped: skipped}, sum, "the fake has no SPEC_CTRL and runs no hypervisor: %q", l.lines)
 	require.Contains(t, sum.String(), "0 failed")
 }
 
