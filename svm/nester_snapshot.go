@@ -109,7 +109,6 @@ func (v *VCPU) RestoreNesting(d *snapshot.Decoder) error {
 		n.controls = s.controls
 		c.switchLevel(true)
 		c.event, c.eventRIP, c.eventCR2, c.eventSoft, c.eventHasCR2 = s.event, s.eventRIP, s.eventCR2, s.eventSoft, s.eventHasCR2
-		n.syncDue = true // a flush may have been due
 	}
 	n.nestedState = s.nestedState
 	c.setGIF(!s.gifClear)

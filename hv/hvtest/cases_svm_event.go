@@ -77,9 +77,9 @@ func svmVirtualInterrupt(r *rig) {
 		a.Nop()
 	})
 	const control = vIntrMasking | 2<<16 | vector<<32
-	r.write64(vmcbVIntr, control|vIRQ|2)
+	r.write64(vmcbVIntr, control|vIRQ|3)
 	r.reached(1)
-	want(r, "interrupts at priority 2", r.count(vector), 0)
+	want(r, "interrupts at priority 3", r.count(vector), 0)
 	r.wantSVMExit(svmVMMCALL)
 	want(r, "interrupts", r.count(vector), 1)
 	want(r, "V_IRQ and V_TPR", r.word64(vmcbVIntr), control|1)
