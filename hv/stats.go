@@ -14,6 +14,8 @@ type Stats struct {
 	GuestTicks, HostTicks uint64
 	// Moves and Recalls count how vCPUs changed CPUs; see vcpu.Area.
 	Moves, Recalls uint64
+	// ReflectedExits and ShadowFaults are those of nested virtualization; see vcpu.Area.
+	ReflectedExits, ShadowFaults uint64
 	// UnknownMSRs counts accesses to registers that do not exist.
 	UnknownMSRs uint64
 	// UnclaimedPIO and UnclaimedMMIO count accesses that no device claims.
@@ -45,6 +47,8 @@ func (s *Stats) add(c *cpu) {
 	if v, ok := c.v.(vcpu.Poller); ok {
 		s.HostTicks += v.HaltPollTicks()
 	}
+	s.ReflectedExits += atomic.LoadUint64(&a.ReflectedExits)
+	s.ShadowFaults += atomic.LoadUint64(&a.ShadowFaults)
 	s.Moves += atomic.LoadUint64(&a.Moves)
 	s.Recalls += atomic.LoadUint64(&a.Recalls)
 }

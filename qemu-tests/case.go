@@ -169,6 +169,8 @@ type Source struct {
 	Then *Source
 	// Medium is a CD or a disk that is made of other files, in the place of all that.
 	Medium *Medium
+	// Archive makes the contents of other sources, likewise.
+	Archive func(Lab) ([]byte, error)
 }
 
 // Expect makes a script of steps that send nothing.

@@ -48,8 +48,8 @@ type Nested struct {
 	Command, Files []string
 }
 
-// haswell is the processor of Bochs on which Linux keeps XSAVE: SkylakeX gives a wrong size for it.
-const haswell = "corei7_haswell_4770"
+// Haswell is the processor of Bochs on which Linux keeps XSAVE: SkylakeX gives a wrong size for it.
+const Haswell = "corei7_haswell_4770"
 
 // slowClock has Linux take its TSC for one of 30 GHz, with no timer to correct it. Time then passes
 // about ten times slower for all above it. A nested exit takes a millisecond, so at the real rate
@@ -80,7 +80,7 @@ func (l Lab) prepareNested(s Case) (*Machine, error) {
 		Kernel: "cache/vmlinuz-cloud", Initrd: initrd, Append: "console=ttyS0,115200 quiet mitigations=off cryptomgr.notests panic=-1",
 	}
 	if s.isBochs() {
-		outer.Emulator, outer.CPU, outer.Memory, outer.CD = Bochs, haswell, "1G", true
+		outer.Emulator, outer.CPU, outer.Memory, outer.CD = Bochs, Haswell, "1G", true
 	} else {
 		outer.Append += slowClock
 	}
@@ -119,21 +119,14 @@ func (l Lab) nestedCommand(s Case) (command []string, sources map[string]string,
 }
 
 func writeNestedInitrd(name string, job peer.Job, sources map[string]string, options string) error {
-	jobs, err := json.Marshal([]peer.Job{job})
-	if err != nil {
-		return err
-	}
-	files := map[string][]byte{peer.JobsFile: jobs, peer.OptionsFile: []byte(cmp.Or(options, "nested=1"))}
+	var err error
+	files := map[string][]byte{}
 	for path, source := range sources {
 		if files[path[1:]], err = os.ReadFile(source); err != nil {
 			return err
 		}
 	}
-	module, err := FromRoot("go.mod")
-	if err != nil {
-		return err
-	}
-	data, err := initramfs.Peer(context.Background(), filepath.Dir(module), files)
+	data, err := kvmInitrd(job, files, cmp.Or(options, "nested=1"))
 	if err != nil {
 		return err
 	}
@@ -141,4 +134,18 @@ func writeNestedInitrd(name string, job peer.Job, sources map[string]string, opt
 		return err
 	}
 	return os.WriteFile(name, data, 0o644)
+}
+
+// kvmInitrd returns the RAM disk of a Linux that loads KVM with options, and runs a job. It adds to files.
+func kvmInitrd(job peer.Job, files map[string][]byte, options string) ([]byte, error) {
+	jobs, err := json.Marshal([]peer.Job{job})
+	if err != nil {
+		return nil, err
+	}
+	module, err := FromRoot("go.mod")
+	if err != nil {
+		return nil, err
+	}
+	files[peer.JobsFile], files[peer.OptionsFile] = jobs, []byte(options)
+	return initramfs.Peer(context.Background(), filepath.Dir(module), files)
 }

@@ -188,6 +188,9 @@ func (l Lab) Read(s Source) ([]byte, error) {
 	if s.Bytes != nil {
 		return s.Bytes(), nil
 	}
+	if s.Archive != nil {
+		return s.Archive(l)
+	}
 	if s.Medium != nil {
 		return l.makeMedium(s.Medium)
 	}

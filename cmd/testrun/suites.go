@@ -37,6 +37,7 @@ func testAll(o options) suite {
 	const (
 		bochs    = `^TestCases$/^bochs-`
 		kvm      = `^TestCases$/^kvm-`
+		nested   = `^TestCases$/^nested-`
 		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay)$`
 	)
 	emulated := func(name, about, run, skip string, wants ...string) part {
@@ -60,11 +61,12 @@ func testAll(o options) suite {
 				packages: strings.Fields(o.racePackages), run: o.raceTests, flags: []string{"-race"}, env: []string{"CGO_ENABLED=1"}, timeout: time.Hour,
 			}},
 		},
-		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+clusters,
+		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+nested+"|"+clusters,
 			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
+		emulated("nested", "KVM and Ringo inside a VM", nested, "", "test-image", "need-qemu"),
 		emulated("clusters", "several nodes: migration, failover, sites, replication, upgrades", clusters, "",
 			slices.Concat(cache("initramfs-lio.cpio", "initramfs-nas.cpio", "initramfs-switch.cpio", "tpm.iso"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived", "need-openssh", "need-samba", "need-seaweedfs", "need-nut"})...),
 	}}

@@ -31,6 +31,7 @@ func Cases() []qt.Case {
 	all = append(all, driverVMKills())
 	all = append(all, newer()...)
 	all = append(all, underKVM()...)
+	all = append(all, innerHypervisors()...)
 	all = append(all, mistakes()...)
 	all = append(all, debianGuests()...)
 	all = append(all, managedNodes()...)

@@ -16,5 +16,7 @@
 //	vms=3 vcpus=2      boots: how many VMs boot at once, and their size
 //	guest=, vendor=    save, continue: tiny, smp or linux; intel or amd
 //	stop, unplug       nics: a NIC stops sending; nics, disks: a device is unplugged
+//	emulated=on        as for Ringo
+//	steps=pause,lease  nested: what is done to the VM
 //	stand=             watchdog: how the machine hangs
 package main

@@ -54,7 +54,7 @@ func backend() (vcpu.Backend, error) {
 		}
 		return vmx.New(vmx.Options{PatchText: nucleus.PatchText, With: with, Without: without})
 	}
-	return svm.New(svm.Options{PatchText: nucleus.PatchText})
+	return svm.New(svm.Options{PatchText: nucleus.PatchText, Emulated: options()["emulated"] == "on"})
 }
 
 // features reads an option that lists features of VT-x.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"strings"
 	"syscall"
 	"time"
@@ -73,5 +74,16 @@ func load(name string) error {
 	if strings.Contains(name, "kvm-") {
 		options, _ = os.ReadFile("/" + peer.OptionsFile) // none without it
 	}
-	return unix.FinitModule(int(f.Fd()), string(options), 0)
+	if err := unix.FinitModule(int(f.Fd()), string(options), 0); err != nil {
+		return err
+	}
+	// A module silently turns off what the processor lacks, so the values in effect are printed.
+	module := strings.ReplaceAll(strings.TrimSuffix(path.Base(name), ".ko"), "-", "_")
+	for option := range strings.FieldsSeq(string(options)) {
+		key, _, _ := strings.Cut(option, "=")
+		if value, err := os.ReadFile(path.Join("/sys/module", module, "parameters", key)); err == nil {
+			fmt.Printf("%s.%s=%s", module, key, value)
+		}
+	}
+	return nil
 }

@@ -1,0 +1,37 @@
+package qemutests
+
+import (
+	"os"
+	"slices"
+
+	"ringo/qemu-tests/peer"
+)
+
+// This file makes the RAM disks of hypervisors that run inside a VM.
+
+// InnerBundle is the bundle of such a Ringo.
+func InnerBundle(config string, files map[string]Source) Source {
+	return Source{Archive: func(l Lab) ([]byte, error) { return l.makeBundle(Case{Config: config, Files: files}) }}
+}
+
+// InnerKVM is the RAM disk of a Linux that loads its vendor's KVM module with options, and runs QEMU on
+// its console with args. The files are in its root directory.
+func InnerKVM(options string, files map[string]Source, args ...string) Source {
+	const bios = "/usr/share/qemu/bios-microvm.bin"
+	command := slices.Concat([]string{
+		"/usr/bin/" + QEMU, "-L", "/usr/share/qemu", "-accel", "kvm", "-cpu", "host",
+		"-nodefaults", "-nic", "none", "-display", "none", "-serial", "stdio", "-no-reboot",
+	}, args)
+	return Source{Archive: func(l Lab) (_ []byte, err error) {
+		all := map[string][]byte{}
+		if all[bios[1:]], err = os.ReadFile(bios); err != nil {
+			return nil, err
+		}
+		for name, source := range files {
+			if all[name], err = l.Read(source); err != nil {
+				return nil, err
+			}
+		}
+		return kvmInitrd(peer.Job{Name: "inner", Command: command}, all, options)
+	}}
+}
