@@ -15,6 +15,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/auth"
+	"ringo/internal/background"
 	"ringo/internal/limits"
 	"ringo/memory/budget"
 )
@@ -60,6 +61,7 @@ type conn struct {
 	once    sync.Once
 	// leaveBackground is set while its goroutine is marked as background work.
 	leaveBackground func()
+	enterBackground func() (leave func())
 }
 
 type guardedListener struct {
@@ -75,7 +77,7 @@ func (l guardedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &conn{Conn: c, all: l.all, from: auth.ClientPrefix(c.RemoteAddr().String()), since: time.Now()}
+	n := &conn{Conn: c, all: l.all, from: auth.ClientPrefix(c.RemoteAddr().String()), since: time.Now(), enterBackground: background.EnterRequest}
 	l.all.heap.Force(connBytes)
 	l.all.add(n)
 	return n, nil

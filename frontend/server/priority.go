@@ -4,8 +4,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-
-	"ringo/internal/background"
 )
 
 // Handshakes and requests are background work. A connection leaves that class while it is idle, and for good
@@ -27,7 +25,7 @@ func setBackground(raw net.Conn, on bool) {
 	switch c, ok := raw.(*conn); {
 	case !ok || on == (c.leaveBackground != nil):
 	case on:
-		c.leaveBackground = background.EnterRequest()
+		c.leaveBackground = c.enterBackground()
 	default:
 		c.leaveBackground()
 		c.leaveBackground = nil
