@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/devices/dma"
 	"ringo/memory"
 	"ringo/vcpu"
 )
@@ -56,7 +57,9 @@ func (c *cpu) transfer(e *vcpu.Exit) bool {
 		return false
 	}
 	if q := c.board.polls.Take(); q != nil {
-		if v, ok := c.v.(vcpu.Poller); ok && q.Begin() {
+		if v, ok := c.v.(vcpu.Poller); ok && q == dma.InFlight {
+			v.ExpectCompletion()
+		} else if ok && q.Begin() {
 			v.Poll(q.Poll)
 		}
 	}

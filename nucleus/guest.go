@@ -67,6 +67,7 @@ type Guest struct {
 	haltPoll   uint64        // ticks that a CPU spins at its next halt
 	pollAt     uint64        // TSC at which its thread polls a queue next, or 0: EnterPolling
 	interrupts atomic.Uint32 // of device models since its CPU last looked: coalesce.go
+	early      earlyHalt
 }
 
 // Arm sets the CPU's timer so that the run function is called at WakeTSC at

@@ -33,14 +33,14 @@ func (c *CPU) leaveGuest() {
 func (c *CPU) haltGuest(g *Guest, before uint64) bool {
 	g.endWait()
 	c.stopGuest(g, before)
-	if c.doze(g) {
+	if wake := c.beginHalt(g); c.doze(g, wake) {
 		g.clampTime(reg.ReadTSC())
 	} else {
 		c.leaveGuest()
 		t := threadAt(g.thread)
 		c.noteHalt(t, g)
-		if g.WakeTSC != 0 {
-			c.sleepUntil(t, g.WakeTSC)
+		if wake != 0 {
+			c.sleepUntil(t, wake)
 		}
 		g.state.Store(guestHalted)
 		if g.kicked.Load() == 0 || !g.state.CompareAndSwap(guestHalted, guestClaimed) {
@@ -58,32 +58,32 @@ func (c *CPU) haltGuest(g *Guest, before uint64) bool {
 // doze idles for g, which halts, while c has nothing else to do. g still counts as
 // running here, so that a wake-up is an interrupt and no work for any queue. It
 // reports true when g shall go on, or its thread.
-func (c *CPU) doze(g *Guest) bool {
+func (c *CPU) doze(g *Guest, wake uint64) bool {
 	if g.CapPercent != 0 || c.runCount.Load()|c.guestCount.Load() != 0 || c.interleaving.until != 0 {
 		return false
 	}
 	start := reg.ReadTSC()
 	if g.haltPoll != 0 {
-		c.pollHalt(g, start)
+		c.pollHalt(g, start, wake)
 	}
 	kicked := g.kicked.Load() != 0
-	goesOn := c.wants&wantsSoftirqs != 0 || c.idleFor(g)
+	goesOn := c.wants&wantsSoftirqs != 0 || c.idleFor(g, wake)
 	if !kicked {
 		g.adaptHaltPoll(reg.ReadTSC()-start, g.kicked.Load() != 0)
 	}
 	return goesOn
 }
 
-func (c *CPU) idleFor(g *Guest) bool {
+func (c *CPU) idleFor(g *Guest, wake uint64) bool {
 	for {
 		c.resched.Store(0)
 		switch {
 		case c.runCount.Load()|c.guestCount.Load() != 0:
 			return false
-		case g.kicked.Load() != 0, g.WakeTSC != 0 && reg.ReadTSC() >= g.WakeTSC:
+		case g.kicked.Load() != 0, wake != 0 && reg.ReadTSC() >= wake:
 			return true
-		case g.WakeTSC != 0:
-			c.armBy(g.WakeTSC) // each time: another's timer may have taken its place
+		case wake != 0:
+			c.armBy(wake) // each time: another's timer may have taken its place
 		}
 		c.dozes = 1
 		halted := c.idleOnce()

@@ -13,11 +13,8 @@ const (
 )
 
 // pollHalt spins for g's window at most, and charges that time to g.
-func (c *CPU) pollHalt(g *Guest, start uint64) {
-	end := start + g.haltPoll
-	if g.WakeTSC != 0 {
-		end = min(end, g.WakeTSC)
-	}
+func (c *CPU) pollHalt(g *Guest, start, wake uint64) {
+	end := earlier(start+g.haltPoll, wake)
 	c.resched.Store(0)
 	c.polls.Store(1)
 	if c.offerIdle() && background.waiting.Load() == 0 {

@@ -288,18 +288,18 @@ func TestDoze(t *testing.T) {
 	resetGuests(1)
 	asCPU(t, 0)
 	c, g := &cpus[0], &Guest{WakeTSC: 1}
-	require.True(t, c.doze(g), "its time has come")
+	require.True(t, c.doze(g, g.WakeTSC), "its time has come")
 	g.WakeTSC = 0
 	g.kicked.Store(1)
-	require.True(t, c.doze(g), "somebody has woken it")
+	require.True(t, c.doze(g, g.WakeTSC), "somebody has woken it")
 	c.pushThread(mustThread(t))
-	require.False(t, c.doze(g), "a host thread waits")
+	require.False(t, c.doze(g, g.WakeTSC), "a host thread waits")
 	c.popThread()
 	c.pushGuest(&Guest{})
-	require.False(t, c.doze(g), "another guest waits")
+	require.False(t, c.doze(g, g.WakeTSC), "another guest waits")
 	c.popGuest()
 	g.CapPercent = 10
-	require.False(t, c.doze(g), "it may have to rest")
+	require.False(t, c.doze(g, g.WakeTSC), "it may have to rest")
 
 	runTime[1].Store(500_000_000 + 1)
 	nCPU.Store(2)

@@ -3,6 +3,9 @@ package vmx
 // Poll implements vcpu.Poller.
 func (v *VCPU) Poll(poll func(last bool) bool) { v.poll = poll }
 
+// ExpectCompletion implements vcpu.Poller.
+func (v *VCPU) ExpectCompletion() { v.c.guest.ExpectCompletion() }
+
 // HaltPollTicks implements vcpu.Poller.
 func (v *VCPU) HaltPollTicks() uint64 { return v.c.guest.PollTicks.Load() }
 

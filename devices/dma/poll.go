@@ -11,6 +11,9 @@ type Polled struct {
 	Poll func(last bool) (more bool)
 }
 
+// InFlight is offered instead of a queue that is not to be polled, but has requests that an interrupt will complete.
+var InFlight = new(Polled)
+
 // PollOffer passes a busy queue from the device that was notified to the vCPU that has done so. It does no harm
 // if an offer is lost, or taken by another vCPU.
 type PollOffer struct{ queue atomic.Pointer[Polled] }

@@ -14,6 +14,7 @@ const maxPollBackoff = 1024
 // polling is a queue's part of this. Queue.serving guards it.
 type polling struct {
 	hooks   *dma.Polled // nil unless the queue may be polled
+	awaited bool        // the driver may be waiting for the chains
 	on      bool
 	paid    bool // in this attempt
 	taken   int  // chains since the last notification or poll
@@ -29,6 +30,9 @@ func (q *Queue) AllowPolling() {
 	}
 }
 
+// ReportInFlight is for a queue of requests whose completion a driver waits for.
+func (q *Queue) ReportInFlight() { q.polling.awaited = q.device.host.PollOffer != nil }
+
 // notified is serve for a notification of the driver.
 func (q *Queue) notified() {
 	if !q.Begin() {
@@ -40,6 +44,8 @@ func (q *Queue) notified() {
 	q.device.model.Serve(q)
 	if p.skip--; p.skip < 0 && p.hooks != nil {
 		q.device.host.PollOffer.Make(p.hooks)
+	} else if q.busy.Load() != 0 && p.awaited {
+		q.device.host.PollOffer.Make(dma.InFlight)
 	}
 }
 

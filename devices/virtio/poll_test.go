@@ -118,3 +118,18 @@ func TestPollingLosesNothing(t *testing.T) {
 		})
 	})
 }
+
+func TestOnlyUnfinishedRequestsAreReported(t *testing.T) {
+	for _, c := range []struct{ slow, reports bool }{{true, true}, {true, false}, {false, true}} {
+		r := newPollRig(t, virtio.FeatureEvent)
+		if r.echo.slow = c.slow; c.reports {
+			r.echo.Queue(1).ReportInFlight()
+		}
+		r.Queues[1].Add(r.request, nil)
+		r.Queues[1].Kick()
+		require.Equal(t, c.slow && c.reports, r.offer.Take() == dma.InFlight, "%+v", c)
+		for _, chain := range r.echo.take() {
+			r.echo.answer(chain, false)
+		}
+	}
+}

@@ -47,6 +47,9 @@ const pollSteps = 256
 // Poll implements vcpu.Poller.
 func (v *fakeCPU) Poll(poll func(last bool) bool) { v.poll = poll }
 
+// ExpectCompletion implements vcpu.Poller.
+func (v *fakeCPU) ExpectCompletion() {}
+
 // HaltPollTicks implements vcpu.Poller.
 func (v *fakeCPU) HaltPollTicks() uint64 { return 0 }
 

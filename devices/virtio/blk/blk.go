@@ -96,6 +96,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	}
 	for i := range sizes {
 		m.device.Queue(i).AllowPolling()
+		m.device.Queue(i).ReportInFlight()
 	}
 	if r, ok := c.Disk.(block.Resizer); ok {
 		r.OnResize(m.device.ConfigChanged)
