@@ -21,21 +21,16 @@ const (
 
 // earlyHalt is a guest's part of this.
 type earlyHalt struct {
-	requested uint32 // 1 from ExpectCompletion to the next entry
-	streak    uint32 // requests in a row that the guest has waited for
-	probing   bool   // it was entered after the last one, and has not halted soon
-	soon      uint64 // Guest.RunTicks up to which a halt belongs to the last one
-	until     uint64 // TSC at which the early halt ends that is about to begin, or 0
+	streak  uint32 // requests in a row that the guest has waited for
+	probing bool   // it was entered after the last one, and has not halted soon
+	soon    uint64 // Guest.RunTicks up to which a halt belongs to the last one
+	until   uint64 // TSC at which the early halt ends that is about to begin, or 0
 }
 
-// ExpectCompletion says that the guest's last exit has begun a request that an interrupt will complete. The owner
-// calls it outside Enter.
-func (g *Guest) ExpectCompletion() { g.early.requested = 1 }
-
-// haltsEarly decides at the entry after ExpectCompletion. A guest that shares c keeps its turn.
+// haltsEarly decides on a request of g, which ran on c. A guest that shares c keeps its turn.
 func (c *CPU) haltsEarly(g *Guest, now uint64) bool {
 	e := &g.early
-	if e.requested = 0; g.kicked.Load()|c.guestCount.Load() != 0 || guestWantedFn(g) {
+	if g.kicked.Load()|c.guestCount.Load() != 0 || g.limited() {
 		return false
 	}
 	if e.probing {

@@ -32,6 +32,15 @@ func (g *Guest) Enter() error {
 	}
 }
 
+// ExpectCompletion says that the guest's last exit has begun a request that an interrupt will complete. The owner
+// calls it outside Enter.
+func (g *Guest) ExpectCompletion() {
+	if cpus[g.cpu.Load()].haltsEarly(g, reg.ReadTSC()) {
+		g.halts = 1
+		g.endQuickEntries()
+	}
+}
+
 // Intervals of EnterPolling. Where guests share a CPU they wait for whole slices anyway.
 const pollMicros, sharedPollMicros = 100, 500
 

@@ -68,10 +68,6 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 	if c.runCount.Load()|c.guestCount.Load() != 0 && c.othersFirst(t, g) || g.turns > quickTurns || t.sigPending.Load() != 0 || !c.runsGuests() {
 		return c.notQuick(t, g), false
 	}
-	if g.early.requested != 0 && c.haltsEarly(g, reg.ReadTSC()) {
-		g.halts = 1
-		return c.leave(t.ret(errno(syscall.EAGAIN))), false
-	}
 	g.thread, t.lends = t.id, 1
 	if g.cpu.Load() != c.number {
 		g.cpu.Store(c.number)

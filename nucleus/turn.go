@@ -228,7 +228,7 @@ func enterGuest(t *Thread, g *Guest) *Thread {
 	}
 	c.sliceEnd, c.reviewAt, c.interleaving.displaced = 0, 0, 0
 	g.chargeHost(t)
-	g.resumes, g.turns, g.early.requested, t.talk.since = 0, 0, 0, 0
+	g.resumes, g.turns, t.talk.since = 0, 0, 0
 	t.guest, t.wait = g.addr(), waitGuest
 	g.thread = t.id
 	t.state.Store(threadBlocked)
