@@ -22,6 +22,11 @@ var svmBudgets = append([]budget{
 	{"self-ipi-xapic", unitTicks, 2500, 900},
 	{"self-ipi-x2apic", unitTicks, 2500, 900},
 
+	{"nested-exit", unitTicks, 2500, none},
+	{"nested-shadow-fault", unitTicks, 4000, none},
+	{"nested-cpuid-kvm", unitTicks, 12000, none},
+	{"nested-cpuid-ringo", unitTicks, 7000, none},
+
 	{"cpuid: vmload", unitCount, 2, none}, // one set: the guest's and the host's
 	{"cpuid: vmsave", unitCount, 1, none},
 	{"port-read: wrmsr", unitCount, 0, none},
@@ -59,6 +64,11 @@ var vmxBudgets = append([]budget{
 	{"self-ipi-xapic", unitTicks, 1800, 700},
 	{"eoi-x2apic", unitTicks, 500, 40},
 	{"self-ipi-x2apic", unitTicks, 1800, 700},
+
+	{"nested-exit", unitTicks, 4000, none},
+	{"nested-shadow-fault", unitTicks, 4000, none},
+	{"nested-cpuid-kvm", unitTicks, 6000, none},
+	{"nested-cpuid-ringo", unitTicks, 8000, none},
 
 	{"port-read: wrmsr", unitCount, 2, none}, // LSTAR, there and back
 	{"port-read: xcr", unitCount, 0, none},

@@ -26,7 +26,7 @@ func main() {
 	what := flag.String("profile", "", "measure nothing, print where the host's instructions of one row go, such as net-round-trip")
 	pgo := flag.String("pgo", "", "measure nothing, write the profile by which the compiler optimizes the image, such as cmd/ringo/calls.pgo")
 	alone := flag.Bool("alone", false, "measure without Linux or KVM beside Ringo")
-	pattern := flag.String("rows", "", "of the applications and the cluster's data path, measure only the rows that match this regular expression")
+	pattern := flag.String("rows", "", "of the applications, the nested hypervisors and the cluster's data path, measure only the rows that match this regular expression")
 	flag.Parse()
 	rows, err := regexp.Compile(*pattern)
 	if err != nil {
@@ -134,6 +134,7 @@ var parts = []part{
 	{"heavy", always, (*lab).heavy},
 	{"mitigations", unlessQuick, (*lab).mitigations},
 	{"linux", unlessQuick, (*lab).linux},
+	{"nested", unlessQuick, (*lab).nested},
 	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
 	{"hyper-v", unlessQuickSVM, (*lab).hyperV},
 	{"many-cpus", unlessQuickSVM, (*lab).manyCPUs},

@@ -49,3 +49,25 @@ func patchedQEMU(folder string) (string, error) {
 		// It looks for its modules and firmware beside its own folder.
 		os.Symlink("/usr/lib", filepath.Join(folder, "lib")), os.Symlink("/usr/share", filepath.Join(folder, "share")))
 }
+
+// patchedNewerQEMU is the same for qemutests.NewerQEMU of a build folder, without the change of the clock.
+func patchedNewerQEMU(build, folder string) (string, error) {
+	const before, store = "\x41\x0f\xb6\xf4\x44\x89\xab\xe0\x33\x00\x00", "\x89\xb3\x10\xd7\xff\xff"
+	wrapper, err := filepath.Abs(filepath.Join(build, qemutests.NewerQEMU))
+	if err != nil {
+		return "", err
+	}
+	from, to := filepath.Join(filepath.Dir(wrapper), "usr"), filepath.Join(folder, "usr")
+	program, err := os.ReadFile(filepath.Join(from, "bin", qemutests.QEMU))
+	if err != nil {
+		return "", err
+	}
+	if bytes.Count(program, []byte(before+store)) != 1 {
+		return "", errors.New("this build of the newer QEMU is not known, so KVM's guests may hang")
+	}
+	program = bytes.Replace(program, []byte(before+store), []byte(before+"\x90\x90\x90\x90\x90\x90"), 1)
+	patched := filepath.Join(folder, qemutests.QEMU) // the wrapper looks beside the link
+	return patched, errors.Join(
+		os.MkdirAll(filepath.Join(to, "bin"), 0o755), os.WriteFile(filepath.Join(to, "bin", qemutests.QEMU), program, 0o755),
+		os.Symlink(from+"/lib", to+"/lib"), os.Symlink(from+"/share", to+"/share"), os.Symlink(wrapper, patched))
+}

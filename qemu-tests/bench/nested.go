@@ -1,0 +1,186 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	qemutests "ringo/qemu-tests"
+	"ringo/qemu-tests/initramfs"
+	"ringo/qemu-tests/peer"
+	"ringo/qemu-tests/tiny"
+)
+
+const (
+	nestedPrefix = "nested-"
+	// rowNestedBoot is a Linux boot under KVM in a VM, and rowNestedExtra what that takes beyond the same KVM on
+	// the bare machine.
+	rowNestedBoot, rowNestedExtra = "nested-boot", "nested-boot-extra"
+
+	nestedCmdline = guestCmdline + " mitigations=off cryptomgr.notests"
+)
+
+// innerHypervisor runs in a VM of Ringo, and in one of the peer.
+type innerHypervisor struct {
+	name, cmdline  string
+	mib            int
+	kernel, initrd qemutests.Source // initrd is an Archive, or none
+	until          string           // what it prints last
+	rows           []string         // that tiny guests print
+}
+
+// innerHypervisors ends with KVM, whose last line also ends the peer's run.
+func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
+	ringoGuest := qemutests.Source{Bytes: func() []byte { return tiny.BenchCPUID("cpuid-ringo") }}
+	ringoOptions := "mitigations=off"
+	if l.program == qemutests.QEMU {
+		ringoOptions += " emulated=on"
+	}
+	return []innerHypervisor{
+		{name: "tiny", mib: 32, kernel: qemutests.Source{Bytes: tiny.Hypervisor}, until: `bench exit \d+\s`, rows: []string{"exit", "shadow-fault"}},
+		{
+			name: "ringo", mib: 256, cmdline: ringoOptions, until: `bench cpuid-ringo \d+\s`, rows: []string{"cpuid-ringo"},
+			kernel: qemutests.Source{Build: l.image}, initrd: qemutests.InnerBundle(tinyConfig, map[string]qemutests.Source{"guest": ringoGuest}),
+		},
+		{
+			// Below 512 MiB Linux has no transparent huge pages.
+			name: "kvm", mib: 640, cmdline: nestedCmdline, until: peer.Done, rows: []string{"cpuid-kvm"},
+			kernel: qemutests.Source{Build: kernelFile},
+			initrd: qemutests.Source{Archive: func(qemutests.Lab) ([]byte, error) { return l.innerKVM(ctx) }},
+		},
+	}
+}
+
+// innerKVM makes the RAM disk of a Linux that times a guest's CPUID and a boot.
+func (l *lab) innerKVM(ctx context.Context) ([]byte, error) {
+	jobs, files, err := l.peerJobs(wanted{linux: true})
+	if err != nil {
+		return nil, err
+	}
+	files[jobExits] = tiny.BenchCPUID("cpuid-kvm")
+	if files[peer.JobsFile], err = json.Marshal(append(jobs, peer.Job{Name: jobExits, Args: tinyArgs(jobExits, 16)})); err != nil {
+		return nil, err
+	}
+	return initramfs.Peer(ctx, ".", files)
+}
+
+// nestedLab has the machine in which KVM can be nested (docs/internals/emulators.md).
+type nestedLab struct {
+	*lab
+	emulator, cpu string
+}
+
+func (l nestedLab) machine(s qemutests.Case) qemutests.Case {
+	s.Emulator, s.CPU, s.Memory, s.Timeout, s.Exit = l.emulator, l.cpu, "1536M", 10*time.Minute, qemutests.Killed
+	return s
+}
+
+// nested measures hypervisors in a VM. --rows chooses among them by name.
+func (l *lab) nested(ctx context.Context) (rows []Row) {
+	n := nestedLab{lab: l, cpu: qemutests.Haswell}
+	if l.program == qemutests.QEMU {
+		folder, err := os.MkdirTemp("", "bench")
+		if err == nil {
+			defer os.RemoveAll(folder)
+			n.cpu = ""
+			n.emulator, err = patchedNewerQEMU(l.Build, folder)
+		}
+		if err != nil {
+			return failed(err, "nested")
+		}
+	}
+	inner := slices.DeleteFunc(l.innerHypervisors(ctx), func(h innerHypervisor) bool { return !l.rows.MatchString(h.name) })
+	var peerConsole []byte
+	var peerFailure error
+	if !l.alone {
+		peerConsole, peerFailure = n.underPeer(ctx, inner)
+	}
+	for _, h := range inner {
+		own := h.measured(l.run(ctx, n.underRingo(h)))
+		for i, ofPeer := range h.measured(peerConsole, peerFailure) {
+			if ofPeer.Problem == "" {
+				own[i].compare(ofPeer.Value)
+			} else if !l.alone {
+				rows = append(rows, failed(errors.New(ofPeer.Problem), ofPeer.Name+" of the peer")...)
+			}
+		}
+		rows = append(rows, own...)
+		if boot := own[len(own)-1]; boot.Name == rowNestedBoot && boot.Ratio != nil {
+			rows = append(rows, n.extra(ctx, boot))
+		}
+	}
+	return rows
+}
+
+func (h innerHypervisor) measured(console []byte, failure error) []Row {
+	rows := pickRows(console, failure, h.rows, func(name string) string { return nestedPrefix + name })
+	if h.until == peer.Done {
+		rows = append(rows, innerBoot(console, failure))
+	}
+	return rows
+}
+
+func innerBoot(console []byte, failure error) Row {
+	figures := peerFigures{}
+	if err := figures.boot(peer.Part{Console: console}, peer.Part{Console: console}); err != nil {
+		return failed(errors.Join(err, failure), rowNestedBoot)[0]
+	}
+	return newRow(rowNestedBoot, unitMTicks, figures["linux-boot"])
+}
+
+// extra subtracts the boot without an outer hypervisor from both sides of a row.
+func (l nestedLab) extra(ctx context.Context, boot Row) Row {
+	jobs, files, err := l.peerJobs(wanted{linux: true})
+	if err != nil {
+		return failed(err, rowNestedExtra)[0]
+	}
+	single := innerBoot(l.peerConsole(ctx, "bench-nested-single", jobs, files))
+	if single.Problem != "" {
+		return failed(errors.New(single.Problem), rowNestedExtra)[0]
+	}
+	r := newRow(rowNestedExtra, unitMTicks, boot.Value-single.Value)
+	r.holdToPeer(*boot.Peer-single.Value, budget{must: 0.6, aim: 0.3})
+	return r
+}
+
+func (l nestedLab) underRingo(h innerHypervisor) qemutests.Case {
+	files, keys := map[string]qemutests.Source{"kernel": h.kernel}, "boot-protocol: pvh, debug-exit: true"
+	if h.initrd.Archive != nil {
+		files["initrd"], keys = h.initrd, fmt.Sprintf("initrd: initrd, cmdline: %q", h.cmdline)
+	}
+	return l.machine(qemutests.Case{
+		Name: "bench-nested-" + h.name, About: "ticks of a hypervisor in a VM", Append: "mitigations=off", Files: files,
+		Config: fmt.Sprintf("vms: [{name: outer, nested: true, memory: %dM, kernel: kernel, %s}]\n", h.mib, keys),
+		Script: qemutests.Expect(h.until),
+	})
+}
+
+func (l nestedLab) underPeer(ctx context.Context, inner []innerHypervisor) (console []byte, err error) {
+	var jobs []peer.Job
+	files := map[string][]byte{}
+	for _, h := range inner {
+		job := peer.Job{Name: h.name, Until: h.until, Args: []string{"-m", fmt.Sprint(h.mib, "M"), "-kernel", "/" + h.name}}
+		if files[h.name], err = l.Read(h.kernel); err == nil && h.initrd.Archive != nil {
+			files[h.name+".initrd"], err = l.Read(h.initrd)
+			job.Args = append(job.Args, "-initrd", "/"+h.name+".initrd", "-append", h.cmdline)
+		}
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, job)
+	}
+	return l.peerConsole(ctx, "bench-nested-peer", jobs, files)
+}
+
+func (l nestedLab) peerConsole(ctx context.Context, name string, jobs []peer.Job, files map[string][]byte) ([]byte, error) {
+	if err := l.writePeer(ctx, jobs, files); err != nil {
+		return nil, err
+	}
+	run := l.machine(l.peerRun(name))
+	run.Append = nestedCmdline
+	return l.run(ctx, run)
+}
