@@ -41,9 +41,9 @@ func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 		ringoOptions += " emulated=on"
 	}
 	return []innerHypervisor{
-		{name: "tiny", mib: 32, kernel: qemutests.Source{Bytes: tiny.Hypervisor}, until: `bench exit \d+\s`, rows: []string{"exit", "shadow-fault"}},
+		tinyHypervisor(1000),
 		{
-			name: "ringo", mib: 256, cmdline: ringoOptions, until: `bench cpuid-ringo \d+\s`, rows: []string{"cpuid-ringo"},
+			name: "ringo", mib: 256, cmdline: ringoOptions, until: tiny.BenchEnd, rows: []string{"cpuid-ringo"},
 			kernel: qemutests.Source{Build: l.image}, initrd: qemutests.InnerBundle(tinyConfig, map[string]qemutests.Source{"guest": ringoGuest}),
 		},
 		{
@@ -52,6 +52,13 @@ func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 			kernel: qemutests.Source{Build: kernelFile},
 			initrd: qemutests.Source{Archive: func(qemutests.Lab) ([]byte, error) { return l.innerKVM(ctx) }},
 		},
+	}
+}
+
+func tinyHypervisor(exits int) innerHypervisor {
+	return innerHypervisor{
+		name: "tiny", mib: 32, until: tiny.BenchEnd, rows: []string{"exit", "shadow-fault"},
+		kernel: qemutests.Source{Bytes: func() []byte { return tiny.Hypervisor(exits) }},
 	}
 }
 

@@ -64,6 +64,7 @@ func profiles(disk swapFile) map[string]profiled {
 	all[rowCompress] = profiled{run: compressedTier.run(disk), ready: tiny.PagingFilled, rest: 2 * time.Second}
 	all[rowCompressed] = profiled{run: compressedTier.run(disk), ready: tiny.PagingTouches}
 	all[rowSwapped] = profiled{run: swapTier.run(disk), ready: tiny.PagingTouches, rest: time.Second}
+	all[nestedPrefix+"exit"] = profiled{run: nestedLab{}.underRingo(tinyHypervisor(1e8)), ready: "bench shadow-fault", rest: 2 * time.Second, bytes: profileBytes / 8}
 	overISCSI.profiles(all)
 	overNVMe.profiles(all)
 	overNFS.profiles(all)

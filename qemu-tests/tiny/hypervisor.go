@@ -14,9 +14,12 @@ const (
 	cr4MCE       = 1 << 6
 )
 
+// BenchEnd is the last line of Hypervisor and BenchCPUID.
+const BenchEnd = "end of the rows"
+
 // Hypervisor is the least that runs a guest on either vendor. As Bench does, it prints the ticks of "shadow-fault",
 // that guest's first write to a page which is present and mapped, and of "exit", an entry and the exit of a CPUID.
-func Hypervisor() []byte {
+func Hypervisor(exits int) []byte {
 	return Long(func(g *Guest) {
 		g.Mov(EDI, Imm(hostPage))
 		g.Mov(ECX, Imm((innerTouched+innerPages<<12-hostPage)/8))
@@ -27,9 +30,9 @@ func Hypervisor() []byte {
 		g.Cpuid()
 		g.Bt(ECX, Imm(5))
 		g.Jcc(C, "vmx")
-		g.measureInner(g.prepareSVM())
+		g.measureInner(exits, g.prepareSVM())
 		g.Label("vmx")
-		g.measureInner(g.prepareVMX())
+		g.measureInner(exits, g.prepareVMX())
 
 		g.Label("inner")
 		g.tsc(R14)
@@ -46,16 +49,17 @@ func Hypervisor() []byte {
 }
 
 // measureInner takes the code that enters the guest, and sets ZF if CPUID has ended that.
-func (g *Guest) measureInner(enter func(first bool)) {
+func (g *Guest) measureInner(exits int, enter func(first bool)) {
 	wrong := g.Unique("wrong")
 	g.settle()
 	enter(true)
 	g.Jcc(NZ, wrong)
 	g.result(innerPages, "shadow-fault", R13)
-	g.row(BenchOptions{Iterations: 1000}, "exit", func() {
+	g.row(BenchOptions{Iterations: exits}, "exit", func() {
 		enter(false)
 		g.Jcc(NZ, wrong)
 	})
+	g.Print(BenchEnd + "\n")
 	g.Exit(ExitOK)
 	g.Label(wrong)
 	g.Fail("the inner guest has not come to its CPUID")
@@ -183,5 +187,6 @@ func BenchCPUID(name string) []byte {
 			g.Xor(EAX, EAX)
 			g.Cpuid()
 		})
+		g.Print(BenchEnd + "\n")
 	})
 }
