@@ -112,8 +112,8 @@ func (s *Shadow) Touch(g GPA, access Prot) bool {
 	t := s.table
 	t.change.Lock()
 	defer t.change.Unlock()
-	p := t.leaf(g)
-	if !t.isRAM(p) || access&^t.format.prot(p.entry) != 0 {
+	p := t.walker.leaf(g)
+	if !t.walker.isRAM(p) || access&^t.format.prot(p.entry) != 0 {
 		return false
 	}
 	s.use(p, g, access)

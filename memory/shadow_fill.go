@@ -21,7 +21,7 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 	if s.walk(&w, key, g, access); w.Outcome != Translated {
 		return w.Translation, root, false
 	}
-	host := t.leaf(w.GPA)
+	host := t.walker.leaf(w.GPA)
 	rights := w.Rights & t.format.prot(host.entry)
 	if host.slot == nil || access&^rights != 0 || w.GPA&^pageMask == exclude {
 		w.Outcome = MissingPage
@@ -30,7 +30,10 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 	if w.dirty&^w.entries[w.level] != 0 {
 		rights &^= Write // the first write must set L1's dirty flag
 	}
-	top, level := s.root(key, &w), min(w.level, host.level, 2)
+	top, level := s.root(key, &w), min(w.level, 2)
+	if host.shift == pageShift {
+		level = 1
+	}
 	n := top
 	for n != nil && n.level > level {
 		n = s.child(n, g, &w)
@@ -39,11 +42,11 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 		return w.Translation, root, true
 	}
 	memoryType := WriteBack
-	if !t.isRAM(host) {
+	if !t.walker.isRAM(host) {
 		memoryType = Uncacheable
 	}
 	s.use(host, w.GPA, rights)
-	s.setPage(n, index(g, level), w.source(level), t.format.page(t.frame(host, w.GPA, level), level, rights, memoryType))
+	s.setPage(n, index(g, level), w.source(level), t.format.page(t.walker.frame(host, w.GPA)&^HPA(span(level)-1), level, rights, memoryType))
 	return w.Translation, ShadowRoot{key, s.state.Epoch.Load(), top.frames[0]}, false
 }
 

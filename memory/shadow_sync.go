@@ -135,7 +135,7 @@ func (s *Shadow) protect(g GPA) {
 	}
 	t := s.table
 	readOnly := func(e uint64) uint64 { return e &^ t.format.writeBit() }
-	if t.leaf(g).slot == nil || t.editLocked(g, uint64(Page4K), readOnly) != nil {
+	if t.walker.leaf(g).slot == nil || t.editLocked(g, uint64(Page4K), readOnly) != nil {
 		s.stale.add(g)
 		return
 	}
@@ -145,7 +145,7 @@ func (s *Shadow) protect(g GPA) {
 // compare drops the entries that came from the table at g and differ from it. A mirror is dropped whole
 // if it is left empty, since L1 may use the page for data now, or if the table cannot be read.
 func (s *Shadow) compare(g GPA) {
-	table := s.table.guestTable(g)
+	table := s.table.walker.ram(g)
 	for n := range s.sources[g] {
 		for i, left := uint64(0), n.used; table != nil && left > 0; i++ {
 			if n.entries[i].Load() == 0 {

@@ -80,7 +80,7 @@ func (s *Shadow) descend(w *guestWalk, key uint64, g GPA, access Prot) {
 	e, rights := key, RWX
 	for l := levels; ; l-- {
 		at := guestAddress(e, 1)
-		table := s.table.guestTable(at)
+		table := s.table.walker.ram(at)
 		if table == nil {
 			w.Translation = Translation{Outcome: MissingTable, GPA: at}
 			return

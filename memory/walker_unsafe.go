@@ -6,8 +6,8 @@ import (
 )
 
 // Walker reads guest RAM through a Table as the processor does, for the run loops in the nucleus: it
-// takes no lock and holds no Go pointer. Only a vCPU that Table.Flush waits for may use it. The zero
-// value finds nothing.
+// takes no lock and holds no Go pointer. Only a vCPU that Table.Flush waits for may use it, or whoever
+// holds Table.change. The zero value finds nothing.
 type Walker struct {
 	root   HPA
 	direct uintptr // the address of HPA 0
@@ -36,19 +36,14 @@ func (t *Table) newWalker() Walker {
 	return w
 }
 
-// Read fills words from g. It reports false unless they are aligned, and within 4 KiB of mapped RAM:
-// the registers of an assigned device are never read.
+// Read fills words from g. It reports false unless they are aligned, and within 4 KiB of mapped RAM.
 func (w *Walker) Read(words []uint64, g GPA) bool {
-	first := uint64(g) & pageMask / 8
-	if w.root == 0 || g >= maxGPA || g%8 != 0 || first+uint64(len(words)) > entryCount {
-		return false
-	}
-	h, _, ok := w.translate(g &^ pageMask)
-	if !ok {
+	first, page := uint64(g)&pageMask/8, w.ram(g)
+	if page == nil || g%8 != 0 || first+uint64(len(words)) > entryCount {
 		return false
 	}
 	for i := range words {
-		words[i] = w.word(h, first+uint64(i)).Load()
+		words[i] = page[(first+uint64(i))%entryCount].Load()
 	}
 	return true
 }
@@ -56,43 +51,60 @@ func (w *Walker) Read(words []uint64, g GPA) bool {
 // Page returns this program's address of the page of RAM at g, or 0, and marks it as accessed. For a write
 // the page must be dirty already, so that every dirty log has it: see Shadow.Touch.
 func (w *Walker) Page(g GPA, write bool) uintptr {
-	if w.root == 0 || g >= maxGPA {
+	p := w.leaf(g)
+	if !w.isRAM(p) || write && p.entry&w.written != w.written {
 		return 0
 	}
-	h, entry, ok := w.translate(g &^ pageMask)
-	if !ok || write && entry.value&w.written != w.written {
-		return 0
+	if w.accessed&^p.entry != 0 {
+		p.slot.CompareAndSwap(p.entry, p.entry|w.accessed)
 	}
-	if w.accessed&^entry.value != 0 {
-		entry.slot.CompareAndSwap(entry.value, entry.value|w.accessed)
-	}
-	return w.direct + uintptr(h)
+	return w.direct + uintptr(w.frame(p, g))
 }
 
-// walked is an entry as a walk has read it.
-type walked struct {
+// leaf is the entry that maps an address, as a walk has read it. The zero value stands for none.
+type leaf struct {
 	slot  *atomic.Uint64
-	value uint64
+	entry uint64
+	shift uint // of the page's size
 }
 
-func (w *Walker) translate(g GPA) (h HPA, entry walked, ok bool) {
-	h = w.root
-	for l := levels; ; l-- {
-		slot := w.word(h, index(g, l))
+func (w *Walker) leaf(g GPA) leaf {
+	if w.root == 0 || g >= maxGPA {
+		return leaf{}
+	}
+	for h, bits := w.root, shift(levels); ; bits -= levelBits {
+		slot := &w.node(h)[uint64(g)>>(bits%64)%entryCount]
 		e := slot.Load()
-		switch h = HPA(e & w.address); {
-		case e&w.present == 0:
-			return 0, walked{}, false
-		case l == 1:
-			return h, walked{slot, e}, e&w.typeMask[0] == w.writeBack[0]
-		case e&w.large != 0:
-			offset := HPA(span(l) - 1)
-			return h&^offset | HPA(g)&offset, walked{slot, e}, e&w.typeMask[1] == w.writeBack[1]
+		if e&w.present == 0 {
+			return leaf{}
 		}
+		if bits == pageShift || e&w.large != 0 {
+			return leaf{slot, e, bits}
+		}
+		h = HPA(e & w.address)
 	}
 }
 
-// word is word i of the frame at h.
-func (w *Walker) word(h HPA, i uint64) *atomic.Uint64 {
-	return &(*node)(unsafe.Add(nil, w.direct+uintptr(h)))[i%entryCount]
+// isRAM reports whether p maps memory that the host may access: not the registers of an assigned device.
+func (w *Walker) isRAM(p leaf) bool {
+	if p.shift == pageShift {
+		return p.entry&w.typeMask[0] == w.writeBack[0]
+	}
+	return p.slot != nil && p.entry&w.typeMask[1] == w.writeBack[1]
 }
+
+// frame returns the host address of the 4 KiB around g, which p maps.
+func (w *Walker) frame(p leaf, g GPA) HPA {
+	offset := uint64(1)<<(p.shift%64) - 1
+	return HPA((p.entry&^offset | uint64(g)&offset) & w.address)
+}
+
+// ram returns the page of RAM around g, or nil if none is mapped.
+func (w *Walker) ram(g GPA) *node {
+	if p := w.leaf(g); w.isRAM(p) {
+		return w.node(w.frame(p, g))
+	}
+	return nil
+}
+
+func (w *Walker) node(h HPA) *node { return (*node)(unsafe.Add(nil, w.direct+uintptr(h))) }

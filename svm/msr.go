@@ -16,6 +16,8 @@ func (c *vcpuMem) fastRDMSR(msr uint32) (v uint64, r loop.Result) {
 	switch msr {
 	case x86.MSREFER:
 		return c.efer(), loop.Done
+	case x86.MSRDebugCtl: // KVM reads it before each entry
+		return c.vmcb.Save.DBGCTL, loop.Done
 	case x86.MSRTSC:
 		return c.levelTSC(), loop.Done
 	}

@@ -47,8 +47,8 @@ func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 			kernel: qemutests.Source{Build: l.image}, initrd: qemutests.InnerBundle(tinyConfig, map[string]qemutests.Source{"guest": ringoGuest}),
 		},
 		{
-			// Below 512 MiB Linux has no transparent huge pages.
-			name: "kvm", mib: 640, cmdline: nestedCmdline, until: peer.Done, rows: []string{"cpuid-kvm"},
+			// With less than 512 MiB beside its RAM disk, Linux has no transparent huge pages.
+			name: "kvm", mib: 768, cmdline: nestedCmdline, until: peer.Done, rows: []string{"cpuid-kvm"},
 			kernel: qemutests.Source{Build: kernelFile},
 			initrd: qemutests.Source{Archive: func(qemutests.Lab) ([]byte, error) { return l.innerKVM(ctx) }},
 		},

@@ -112,10 +112,11 @@ func atShell(cpus int) []qt.Step {
 	}
 }
 
-// kvmWithLinux is Debian's KVM, whose module must keep an option, with shellLinux on a machine of QEMU.
+// kvmWithLinux is Debian's KVM, whose module must keep an option, with shellLinux on a machine of QEMU. With less
+// memory it would not use transparent huge pages, and take minutes more.
 func kvmWithLinux(option, machine string, cpus int) hypervisor {
 	return hypervisor{
-		keys: fmt.Sprintf("memory: 512M, vcpus: %d", cpus), kernel: "cache/vmlinuz-cloud", cmdline: quickLinux,
+		keys: fmt.Sprintf("memory: 768M, vcpus: %d", cpus), kernel: "cache/vmlinuz-cloud", cmdline: quickLinux,
 		initrd: new(qt.InnerKVM(option, shellLinux,
 			"-machine", machine, "-m", "160M", "-smp", fmt.Sprint(cpus), "-kernel", "/vmlinuz", "-initrd", "/initramfs", "-append", quickLinux)),
 		script: append(qt.Expect(`^kvm_\w+\.`+option), atShell(cpus)...),

@@ -98,7 +98,10 @@ func (c *Cache) room(rip uint64) *Entry {
 	case e.place.RIP == rip || e.length == 0:
 		return e
 	case beside.place.RIP != rip:
-		*beside = *e
+		// One that was displaced before is not moved back, or neighbours would evict each other for ever.
+		if slot(e.place.RIP) == slot(rip) {
+			*beside = *e
+		}
 		return e
 	}
 	return beside

@@ -154,3 +154,15 @@ func TestCacheBeside(t *testing.T) {
 	require.True(t, known(same[1]) && known(same[2]))
 	require.False(t, known(same[0]), "the oldest has gone")
 }
+
+func TestNeighboursInALoopBothStay(t *testing.T) {
+	var c Cache
+	misses := 0
+	for _, rip := range []uint64{1 << 20, 0, 1, 0, 1, 0, 1, 0, 1} {
+		if e := c.At(rip); e.place.RIP != rip || e.length == 0 {
+			*c.room(rip) = Entry{place: Place{RIP: rip}, length: 3}
+			misses++
+		}
+	}
+	require.Equal(t, 3, misses)
+}
