@@ -158,7 +158,7 @@ func TestCacheBeside(t *testing.T) {
 func TestNeighboursInALoopBothStay(t *testing.T) {
 	var c Cache
 	misses := 0
-	for _, rip := range []uint64{1 << 20, 0, 1, 0, 1, 0, 1, 0, 1} {
+	for _, rip := range []uint64{1<<20 | 2, 2, 3, 2, 3, 2, 3, 2, 3} {
 		if e := c.At(rip); e.place.RIP != rip || e.length == 0 {
 			*c.room(rip) = Entry{place: Place{RIP: rip}, length: 3}
 			misses++
