@@ -12,13 +12,14 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 const enabled = x86.APICBaseDefault | x86.APICBaseEnable
 
 // touches makes the exit of the first access to the APIC's page.
 func (r *rig) touches() (nucleus.Verdict, bool) {
-	r.left(ExitReasonEPTViolation, 0)
+	r.left(vmcs.ExitReasonEPTViolation, 0)
 	r.c.exit.gpa, r.c.exit.qualification = x86.APICBaseDefault+0x80, eptRead|eptLinearValid|eptFinal
 	v, stop := r.c.handle()
 	if r.c.reason == reasonLearn { // there is no code
@@ -238,21 +239,21 @@ func TestVirtualXAPIC(t *testing.T) {
 	// Software disables it: what is requested stays.
 	r.c.modeIn, r.c.statusDue = modeXAPIC, 0
 	*r.c.area.APIC.Reg(vcpu.APICSVR) = 0xFF
-	r.left(ExitReasonAPICWrite, 0)
+	r.left(vmcs.ExitReasonAPICWrite, 0)
 	r.c.written(vcpu.APICSVR)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	r.entered(t)
 	require.EqualValues(t, modePage, r.c.apicMode)
 	require.Zero(t, r.c.virtual)
-	require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 }
 
 // TestAPICModes: no mode has the two controls that exclude each other.
 func TestAPICModes(t *testing.T) {
-	const both = SecondaryVirtualizeAPIC | SecondaryVirtualizeX2APIC
+	const both = vmcs.SecondaryVirtualizeAPIC | vmcs.SecondaryVirtualizeX2APIC
 	for mode := uint8(modeSoftware); mode <= modeXAPIC; mode++ {
 		require.NotEqual(t, uint32(both), apicControls(mode)&both)
-		require.Equal(t, mode >= modePage, apicControls(mode)&SecondaryVirtualizeAPIC != 0)
+		require.Equal(t, mode >= modePage, apicControls(mode)&vmcs.SecondaryVirtualizeAPIC != 0)
 	}
 }
 
@@ -263,7 +264,7 @@ func TestAPICWriteExits(t *testing.T) {
 	a := &r.c.area
 	write := func(n, v uint32) (nucleus.Verdict, bool) {
 		*a.APIC.Reg(n) = v
-		r.left(ExitReasonAPICWrite, 0)
+		r.left(vmcs.ExitReasonAPICWrite, 0)
 		return r.c.written(n)
 	}
 	rip := r.c.regs[regRIP]
@@ -292,7 +293,7 @@ func TestAPICAccessExit(t *testing.T) {
 		accessWalkEvent: {Walk: true}, accessWalk: {Walk: true},
 	} {
 		r := ready(t)
-		r.left(ExitReasonAPICAccess, 0)
+		r.left(vmcs.ExitReasonAPICAccess, 0)
 		r.c.exit.qualification = kind<<accessTypeShift | 0x390
 		_, stop := r.c.handle()
 		require.True(t, stop)

@@ -9,6 +9,7 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // arenaBase is the address that an arena says its memory begins at.
@@ -35,7 +36,7 @@ func moveRig(t *testing.T, code string) (r *rig, ram []byte, access func(offset 
 	copy(ram[0x9000:], code)
 	r.c.regs[regCR3] = 0x1000
 	access = func(offset uint64, write bool) bool {
-		r.left(ExitReasonEPTViolation, 0)
+		r.left(vmcs.ExitReasonEPTViolation, 0)
 		r.c.regs[regRIP] = 0x9000
 		r.c.exit.gpa, r.c.exit.qualification = x86.APICBaseDefault+offset, eptRead|eptLinearValid|eptFinal
 		if write {
@@ -117,7 +118,7 @@ func TestAPICMoveToGo(t *testing.T) {
 		"x2APIC mode":     func(r *rig, _ []byte) { apic.WriteBase(&r.c.area, enabled|x86.APICBaseX2APIC, 0) },
 		"a disabled APIC": func(r *rig, _ []byte) { r.c.area.APICBase &^= x86.APICBaseEnable },
 		"single-step":     func(r *rig, _ []byte) { r.c.regs[regRFLAGS] |= x86.FlagTF },
-		"an event":        func(r *rig, _ []byte) { r.c.event = EventValid | x86.VectorPF },
+		"an event":        func(r *rig, _ []byte) { r.c.event = vmcs.EventValid | x86.VectorPF },
 		"changed code":    func(_ *rig, ram []byte) { ram[0x9001] = 0x47 },
 		"changed tables":  func(_ *rig, ram []byte) { ram[0x2000] ^= x86.PTEWrite },
 		"32-bit code":     func(r *rig, _ []byte) { r.c.regs[regAR+x86.CS] &^= x86.AttrL },
@@ -141,7 +142,7 @@ func TestAPICMoveOfThePage(t *testing.T) {
 	r, _, access := moveRig(t, loadESP)
 	*r.c.area.APIC.Reg(vcpu.APICPPR) = 0x40
 	access(vcpu.APICPPR<<4, false)
-	r.left(ExitReasonAPICAccess, 0)
+	r.left(vmcs.ExitReasonAPICAccess, 0)
 	r.c.regs[regRIP] = 0x9000
 	r.c.exit.qualification = accessRead<<accessTypeShift | vcpu.APICPPR<<4
 	_, stop := r.c.handle()

@@ -16,6 +16,7 @@ import (
 	"ringo/nucleus/reg"
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // attach makes the vCPU's VMCS, which this CPU does not have, current on it. It
@@ -87,39 +88,39 @@ func releaseThisCPU() {
 // buildVMCS writes the fields that do not change while the vCPU lives.
 func (c *vcpuMem) buildVMCS() {
 	ctl := &c.controls
-	vmwrite(uint64(FieldPinBasedControls), uint64(ctl.pin))
-	vmwrite(uint64(FieldPrimaryControls), uint64(ctl.primary))
-	vmwrite(uint64(FieldSecondaryControls), uint64(ctl.secondary))
-	vmwrite(uint64(FieldExitControls), uint64(ctl.exit))
-	vmwrite(uint64(FieldExceptionBitmap), uint64(c.exceptions))
-	vmwrite(uint64(FieldPageFaultMask), 0)
-	vmwrite(uint64(FieldPageFaultMatch), 0)
-	vmwrite(uint64(FieldCR3TargetCount), 0)
-	vmwrite(uint64(FieldExitMSRStoreCount), 0)
-	vmwrite(uint64(FieldExitMSRLoadCount), 0)
-	vmwrite(uint64(FieldEntryMSRLoadCount), 0)
-	vmwrite(uint64(FieldEntryInterruptionInfo), 0)
-	vmwrite(uint64(FieldTPRThreshold), 0)
-	vmwrite(uint64(FieldVMCSLinkPointer), ^uint64(0))
-	vmwrite(uint64(FieldGuestActivity), 0)
-	vmwrite(uint64(FieldMSRBitmaps), c.bitmapPA)
+	vmwrite(uint64(vmcs.FieldPinBasedControls), uint64(ctl.pin))
+	vmwrite(uint64(vmcs.FieldPrimaryControls), uint64(ctl.primary))
+	vmwrite(uint64(vmcs.FieldSecondaryControls), uint64(ctl.secondary))
+	vmwrite(uint64(vmcs.FieldExitControls), uint64(ctl.exit))
+	vmwrite(uint64(vmcs.FieldExceptionBitmap), uint64(c.exceptions))
+	vmwrite(uint64(vmcs.FieldPageFaultMask), 0)
+	vmwrite(uint64(vmcs.FieldPageFaultMatch), 0)
+	vmwrite(uint64(vmcs.FieldCR3TargetCount), 0)
+	vmwrite(uint64(vmcs.FieldExitMSRStoreCount), 0)
+	vmwrite(uint64(vmcs.FieldExitMSRLoadCount), 0)
+	vmwrite(uint64(vmcs.FieldEntryMSRLoadCount), 0)
+	vmwrite(uint64(vmcs.FieldEntryInterruptionInfo), 0)
+	vmwrite(uint64(vmcs.FieldTPRThreshold), 0)
+	vmwrite(uint64(vmcs.FieldVMCSLinkPointer), ^uint64(0))
+	vmwrite(uint64(vmcs.FieldGuestActivity), 0)
+	vmwrite(uint64(vmcs.FieldMSRBitmaps), c.bitmapPA)
 	c.specDue = c.specOn
-	vmwrite(uint64(FieldVirtualAPICAddr), c.apicPA)
-	vmwrite(uint64(FieldEPTP), c.eptp)
-	vmwrite(uint64(FieldTSCOffset), c.tscOffset)
+	vmwrite(uint64(vmcs.FieldVirtualAPICAddr), c.apicPA)
+	vmwrite(uint64(vmcs.FieldEPTP), c.eptp)
+	vmwrite(uint64(vmcs.FieldTSCOffset), c.tscOffset)
 	c.scaleTSC()
-	vmwrite(uint64(FieldCR0Mask), ^uint64(guestCR0))
-	vmwrite(uint64(FieldCR4Mask), ^(guestCR4 & c.area.VMArea().CR4))
-	if ctl.secondary&SecondaryVPID != 0 {
-		vmwrite(uint64(FieldVPID), uint64(c.vpid))
+	vmwrite(uint64(vmcs.FieldCR0Mask), ^uint64(guestCR0))
+	vmwrite(uint64(vmcs.FieldCR4Mask), ^(guestCR4 & c.area.VMArea().CR4))
+	if ctl.secondary&vmcs.SecondaryVPID != 0 {
+		vmwrite(uint64(vmcs.FieldVPID), uint64(c.vpid))
 	}
-	if ctl.secondary&SecondaryPAUSELoopExiting != 0 {
-		vmwrite(uint64(FieldPLEGap), pleGap)
-		vmwrite(uint64(FieldPLEWindow), pleWindow)
+	if ctl.secondary&vmcs.SecondaryPAUSELoopExiting != 0 {
+		vmwrite(uint64(vmcs.FieldPLEGap), pleGap)
+		vmwrite(uint64(vmcs.FieldPLEWindow), pleWindow)
 	}
 	if c.features&featureClosed != 0 {
 		c.stayIn = c.stay
-		vmwrite(uint64(FieldPreemptionTimer), c.stay)
+		vmwrite(uint64(vmcs.FieldPreemptionTimer), c.stay)
 	}
 	c.clearVirtualAPIC()
 	c.timed, c.primary, c.threshold, c.busy = neverTimed, ctl.primary, 0, 1
@@ -148,28 +149,28 @@ func (c *vcpuMem) writeHostState() {
 	var gdtr, idtr [10]byte
 	tr := hostTables(&gdtr, &idtr)
 	_, exit, _ := entryText()
-	vmwrite(uint64(FieldHostCR0), reg.ReadCR0())
-	vmwrite(uint64(FieldHostCR3), reg.ReadCR3())
-	vmwrite(uint64(FieldHostCR4), reg.ReadCR4())
-	vmwrite(uint64(FieldHostESSelector), hostData)
-	vmwrite(uint64(FieldHostCSSelector), hostCode)
-	vmwrite(uint64(FieldHostSSSelector), hostData)
-	vmwrite(uint64(FieldHostDSSelector), hostData)
-	vmwrite(uint64(FieldHostFSSelector), 0)
-	vmwrite(uint64(FieldHostGSSelector), 0)
-	vmwrite(uint64(FieldHostTRSelector), uint64(tr))
-	vmwrite(uint64(FieldHostFSBase), reg.ReadMSR(x86.MSRFSBase))
-	vmwrite(uint64(FieldHostGSBase), reg.ReadMSR(x86.MSRGSBase))
+	vmwrite(uint64(vmcs.FieldHostCR0), reg.ReadCR0())
+	vmwrite(uint64(vmcs.FieldHostCR3), reg.ReadCR3())
+	vmwrite(uint64(vmcs.FieldHostCR4), reg.ReadCR4())
+	vmwrite(uint64(vmcs.FieldHostESSelector), hostData)
+	vmwrite(uint64(vmcs.FieldHostCSSelector), hostCode)
+	vmwrite(uint64(vmcs.FieldHostSSSelector), hostData)
+	vmwrite(uint64(vmcs.FieldHostDSSelector), hostData)
+	vmwrite(uint64(vmcs.FieldHostFSSelector), 0)
+	vmwrite(uint64(vmcs.FieldHostGSSelector), 0)
+	vmwrite(uint64(vmcs.FieldHostTRSelector), uint64(tr))
+	vmwrite(uint64(vmcs.FieldHostFSBase), reg.ReadMSR(x86.MSRFSBase))
+	vmwrite(uint64(vmcs.FieldHostGSBase), reg.ReadMSR(x86.MSRGSBase))
 	gdt := binary.LittleEndian.Uint64(gdtr[2:])
-	vmwrite(uint64(FieldHostGDTRBase), gdt)
-	vmwrite(uint64(FieldHostIDTRBase), binary.LittleEndian.Uint64(idtr[2:]))
-	vmwrite(uint64(FieldHostTRBase), tssBase(gdt, tr))
-	vmwrite(uint64(FieldHostSysenterCS), 0)
-	vmwrite(uint64(FieldHostSysenterESP), 0)
-	vmwrite(uint64(FieldHostSysenterEIP), 0)
-	vmwrite(uint64(FieldHostPAT), reg.ReadMSR(x86.MSRPAT))
-	vmwrite(uint64(FieldHostEFER), reg.ReadMSR(x86.MSREFER))
-	vmwrite(uint64(FieldHostRIP), uint64(exit))
+	vmwrite(uint64(vmcs.FieldHostGDTRBase), gdt)
+	vmwrite(uint64(vmcs.FieldHostIDTRBase), binary.LittleEndian.Uint64(idtr[2:]))
+	vmwrite(uint64(vmcs.FieldHostTRBase), tssBase(gdt, tr))
+	vmwrite(uint64(vmcs.FieldHostSysenterCS), 0)
+	vmwrite(uint64(vmcs.FieldHostSysenterESP), 0)
+	vmwrite(uint64(vmcs.FieldHostSysenterEIP), 0)
+	vmwrite(uint64(vmcs.FieldHostPAT), reg.ReadMSR(x86.MSRPAT))
+	vmwrite(uint64(vmcs.FieldHostEFER), reg.ReadMSR(x86.MSREFER))
+	vmwrite(uint64(vmcs.FieldHostRIP), uint64(exit))
 }
 
 // loadRegisters puts the guest's registers into the CPU that neither a VM entry
@@ -255,7 +256,7 @@ func (c *vcpuMem) saveCR2() {
 func (c *vcpuMem) loadDR() {
 	writeDR(&c.dr)
 	c.live |= liveDR
-	c.wantPrimary &^= PrimaryMOVDRExiting
+	c.wantPrimary &^= vmcs.PrimaryMOVDRExiting
 }
 
 // saveDR takes them back, and looks whether the guest has breakpoints on. The
@@ -265,7 +266,7 @@ func (c *vcpuMem) saveDR() {
 	readDR(&c.dr)
 	c.fetch(partDebug)
 	c.live &^= liveDR
-	c.wantPrimary |= PrimaryMOVDRExiting
+	c.wantPrimary |= vmcs.PrimaryMOVDRExiting
 }
 
 // noteDebug does to the debug registers what the delivery of a debug exception does,

@@ -16,6 +16,7 @@ import (
 	"ringo/vcpu/group"
 	"ringo/vcpu/mitigation"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // ErrNoXSAVE says that the host does not use XSAVE, which every processor with
@@ -122,7 +123,7 @@ func (b *Backend) Mitigations() []string {
 // NewStage2 makes an empty extended page table.
 func (b *Backend) NewStage2(a memory.PageAllocator) (memory.Stage2, error) {
 	t, err := ept.New(a, ept.Options{
-		IgnorePAT: true, MaxPage: b.cpu.maxPage(), SmallCode: b.features&featureSmallCode != 0, NoAccessed: b.cpu.eptVPID&eptAccessed == 0,
+		IgnorePAT: true, MaxPage: b.cpu.maxPage(), SmallCode: b.features&featureSmallCode != 0, NoAccessed: b.cpu.eptVPID&vmcs.CapEPTAccessed == 0,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("extended page table: %w", err)
@@ -135,9 +136,9 @@ func (b *Backend) NewStage2(a memory.PageAllocator) (memory.Stage2, error) {
 
 // eptp is the EPT pointer for a table.
 func (b *Backend) eptp(root memory.HPA) uint64 {
-	p := uint64(root) | eptpWalk4 | eptpWriteBack
-	if b.cpu.eptVPID&eptAccessed != 0 {
-		p |= eptpAccessed
+	p := uint64(root) | vmcs.EPTPWalk4 | vmcs.EPTPWriteBack
+	if b.cpu.eptVPID&vmcs.CapEPTAccessed != 0 {
+		p |= vmcs.EPTPAccessed
 	}
 	return p
 }

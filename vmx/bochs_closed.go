@@ -22,11 +22,12 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/emulator"
+	"ringo/x86/vmcs"
 )
 
 // holdsInterrupts reports whether the processor is Bochs', and has the timer that is needed.
 func (p *processor) holdsInterrupts() bool {
-	return p.revision() == emulator.BochsRevision && p.controls.pin&PinPreemptionTimer != 0
+	return p.revision() == emulator.BochsRevision && p.controls.pin&vmcs.PinPreemptionTimer != 0
 }
 
 // virtualTooEarly says why with= refuses what it cannot have there.
@@ -60,19 +61,19 @@ func (c *vcpuMem) boundStay() {
 	pin := c.controls.pin
 	c.timed, c.closedBy = 0, never
 	if c.regs[regRFLAGS]&x86.FlagIF == 0 {
-		pin |= PinPreemptionTimer
+		pin |= vmcs.PinPreemptionTimer
 		stay := c.stay
 		c.timed, c.closedBy = 1, c.now+stay<<c.stayShift
-		if c.exitReason == uint32(ExitReasonPreemptionTimer) {
+		if c.exitReason == uint32(vmcs.ExitReasonPreemptionTimer) {
 			stay = longStay(c.area.VMArea().TSCPerSec, reg.ReadTSC(), nucleus.TimerDue())>>c.stayShift + 1
 			c.timed = 0
 		}
 		if stay != c.stayIn {
 			c.stayIn = stay
-			vmwrite(uint64(FieldPreemptionTimer), stay)
+			vmwrite(uint64(vmcs.FieldPreemptionTimer), stay)
 		}
 	}
-	vmwrite(uint64(FieldPinBasedControls), uint64(pin))
+	vmwrite(uint64(vmcs.FieldPinBasedControls), uint64(pin))
 }
 
 // letIn lets the host's interrupts in before an entry, because the guest has had
@@ -133,7 +134,7 @@ func (c *vcpuMem) delivered() {
 	if c.offered == 0 || c.regs[regRIP] != c.offeredAt || c.regs[regRFLAGS]&x86.FlagIF == 0 {
 		return
 	}
-	if vmread(uint64(FieldGuestInterruptStatus))>>8 == uint64(c.offered) {
-		c.exit.vectoring, c.exit.vectoringEC = EventValid|EventTypeExternal|uint32(c.offered), 0
+	if vmread(uint64(vmcs.FieldGuestInterruptStatus))>>8 == uint64(c.offered) {
+		c.exit.vectoring, c.exit.vectoringEC = vmcs.EventValid|vmcs.EventTypeExternal|uint32(c.offered), 0
 	}
 }

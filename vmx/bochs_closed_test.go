@@ -9,6 +9,7 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // TestOffer: in Bochs the processor gets one interrupt, which the guest takes at
@@ -35,7 +36,7 @@ func TestOffer(t *testing.T) {
 		{name: "one below that in service", vectors: []uint8{0x41}, service: 0x51, flags: flagsIF},
 		{name: "one below that in service, closed", vectors: []uint8{0x41}, service: 0x51, virtual: true, held: true},
 		{name: "one below the task priority", vectors: []uint8{0x41}, tpr: 0x50, flags: flagsIF},
-		{name: "one behind STI", vectors: []uint8{0x41}, flags: flagsIF, shadow: BlockingSTI, virtual: true, held: true},
+		{name: "one behind STI", vectors: []uint8{0x41}, flags: flagsIF, shadow: vmcs.BlockingSTI, virtual: true, held: true},
 		{name: "one with an NMI", vectors: []uint8{0x41}, flags: flagsIF, nmi: 1},
 		{name: "two of a word", vectors: []uint8{0x41, 0x42}, flags: flagsIF},
 		{name: "two far apart", vectors: []uint8{0x41, 0xE2}, flags: flagsIF},
@@ -44,7 +45,7 @@ func TestOffer(t *testing.T) {
 			r := x2apic(t)
 			a := &r.c.area
 			r.c.features |= features
-			r.left(ExitReasonCPUID, 2)
+			r.left(vmcs.ExitReasonCPUID, 2)
 			if c.service != 0 {
 				apic.SetIRR(a, c.service, false)
 				_, ok := apic.Pending(a)
@@ -76,34 +77,34 @@ func TestHeld(t *testing.T) {
 	r := x2apic(t)
 	a := &r.c.area
 	r.c.features |= featureClosed
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	apic.SetIRR(a, 0x41, false)
 	for range 2 { // with and without something new
 		r.entered(t)
 		require.NotZero(t, r.c.virtual)
 		require.Zero(t, r.c.statusDue, "the processor need not know")
-		require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+		require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 		require.NotZero(t, r.c.busy)
-		r.exitTo(ExitReasonCPUID, 2)
+		r.exitTo(vmcs.ExitReasonCPUID, 2)
 	}
-	r.exitTo(ExitReasonInterruptWindow, 0)
+	r.exitTo(vmcs.ExitReasonInterruptWindow, 0)
 	r.c.regs[regRFLAGS] = flagsIF
 	r.entered(t)
 	require.EqualValues(t, 0x41, r.c.requested)
 	require.EqualValues(t, statusRequested, r.c.statusDue)
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 	require.Zero(t, r.taken())
 
 	// The processor has given it to the guest, whose handler is closed.
 	apic.Accept(a, 0x41)
 	r.c.statusDue = 0
-	r.exitTo(ExitReasonCPUID, 2)
+	r.exitTo(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	r.c.busy = 1
 	r.entered(t)
 	require.Zero(t, r.c.requested)
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 	require.Zero(t, r.c.busy)
 }
 
@@ -113,7 +114,7 @@ func TestTwoInterrupts(t *testing.T) {
 	r := x2apic(t)
 	a := &r.c.area
 	r.c.features |= featureClosed
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = flagsIF
 	apic.SetIRR(a, 0x41, false)
 	apic.SetIRR(a, 0x42, false)
@@ -121,18 +122,18 @@ func TestTwoInterrupts(t *testing.T) {
 	require.Zero(t, r.c.virtual)
 	require.EqualValues(t, 0x42, eventVector(r.taken()))
 	a.GPR[x86.RCX], a.GPR[x86.RAX], a.GPR[x86.RDX] = msrEOI, 0, 0
-	r.exitTo(ExitReasonWRMSR, 2)
+	r.exitTo(vmcs.ExitReasonWRMSR, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	r.entered(t)
 	require.NotZero(t, r.c.virtual)
 	require.EqualValues(t, statusAll, r.c.statusDue)
-	require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
-	r.exitTo(ExitReasonInterruptWindow, 0)
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
+	r.exitTo(vmcs.ExitReasonInterruptWindow, 0)
 	r.c.regs[regRFLAGS] = flagsIF
 	r.entered(t)
 	require.NotZero(t, r.c.virtual)
 	require.EqualValues(t, 0x41, r.c.requested)
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 }
 
 // TestPostedLater: of what another CPU posts while the loop looks at what is
@@ -151,7 +152,7 @@ func TestPostedLater(t *testing.T) {
 		}
 	}()
 	for range 200_000 {
-		r.left(ExitReasonCPUID, 2)
+		r.left(vmcs.ExitReasonCPUID, 2)
 		r.c.regs[regRFLAGS] = flagsIF
 		apic.SetIRR(a, 0x41, false)
 		r.c.chooseAPIC()
@@ -185,7 +186,7 @@ func TestLongStay(t *testing.T) {
 func TestStayOver(t *testing.T) {
 	r := ready(t)
 	for _, flags := range []uint64{flagsIF, x86.FlagReserved1} {
-		r.left(ExitReasonPreemptionTimer, 0)
+		r.left(vmcs.ExitReasonPreemptionTimer, 0)
 		r.c.regs[regRFLAGS] = flags
 		r.c.stayOver()
 		require.EqualValues(t, flags&x86.FlagIF>>flagIFShift, r.c.timed)

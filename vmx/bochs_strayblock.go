@@ -9,14 +9,16 @@ package vmx
 // NMIs blocked too, and its exits say so: it would wait for an IRET that never
 // comes.
 
+import "ringo/x86/vmcs"
+
 // noteBlocking looks at the interruptibility state that an exit has left, and
 // takes a blocking back for which this guest had no reason.
 func (c *vcpuMem) noteBlocking() {
 	switch {
-	case c.regs[regInterruptibility]&BlockingNMI == 0:
+	case c.regs[regInterruptibility]&vmcs.BlockingNMI == 0:
 		c.inNMI = 0
 	case c.inNMI == 0:
-		c.regs[regInterruptibility] &^= BlockingNMI
+		c.regs[regInterruptibility] &^= vmcs.BlockingNMI
 		c.changed(partInterrupt)
 	}
 }

@@ -8,7 +8,10 @@ package vmx
 // the option with= turns on, each ends in an exit; the access has been made. The guest
 // rests for a moment then, so that it cannot make many of them.
 
-import "ringo/nucleus"
+import (
+	"ringo/nucleus"
+	"ringo/x86/vmcs"
+)
 
 // exitBusLock in the exit reason says that the guest has locked the bus, whatever else
 // the exit is about.
@@ -19,7 +22,7 @@ func (c *vcpuMem) lockedBus(p *perCPU) {
 	c.exitReason &^= exitBusLock
 	c.guest.Slow(c.now)
 	nucleus.EndTurn(p.words())
-	if r := c.basic(); r == ExitReasonIO || r == ExitReasonEPTViolation {
+	if r := c.basic(); r == vmcs.ExitReasonIO || r == vmcs.ExitReasonEPTViolation {
 		// exited takes more out for these two, but did not know them.
 		c.launched = 1
 		c.readExit(saysQualification)

@@ -5,35 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// VMX capability MSRs (SDM volume 3D, appendix A "VMX Capability Reporting
-// Facility").
-const (
-	msrBasic        = 0x480 // Linux: MSR_IA32_VMX_BASIC
-	msrPinBased     = 0x481 // Linux: MSR_IA32_VMX_PINBASED_CTLS
-	msrPrimary      = 0x482 // Linux: MSR_IA32_VMX_PROCBASED_CTLS
-	msrExit         = 0x483 // Linux: MSR_IA32_VMX_EXIT_CTLS
-	msrEntry        = 0x484 // Linux: MSR_IA32_VMX_ENTRY_CTLS
-	msrMisc         = 0x485 // Linux: MSR_IA32_VMX_MISC
-	msrCR0Fixed0    = 0x486 // Linux: MSR_IA32_VMX_CR0_FIXED0
-	msrCR0Fixed1    = 0x487 // Linux: MSR_IA32_VMX_CR0_FIXED1
-	msrCR4Fixed0    = 0x488 // Linux: MSR_IA32_VMX_CR4_FIXED0
-	msrCR4Fixed1    = 0x489 // Linux: MSR_IA32_VMX_CR4_FIXED1
-	msrSecondary    = 0x48B // Linux: MSR_IA32_VMX_PROCBASED_CTLS2
-	msrEPTVPID      = 0x48C // Linux: MSR_IA32_VMX_EPT_VPID_CAP
-	msrTruePinBased = 0x48D // Linux: MSR_IA32_VMX_TRUE_PINBASED_CTLS
-	msrTruePrimary  = 0x48E // Linux: MSR_IA32_VMX_TRUE_PROCBASED_CTLS
-	msrTrueExit     = 0x48F // Linux: MSR_IA32_VMX_TRUE_EXIT_CTLS
-	msrTrueEntry    = 0x490 // Linux: MSR_IA32_VMX_TRUE_ENTRY_CTLS
-)
-
-// Fields of IA32_VMX_BASIC (section A.1).
-const (
-	basicRevision  = 0x7FFF_FFFF
-	basicSizeShift = 32
-	basicSizeMask  = 0x1FFF
-	basicTrue      = 1 << 55 // the TRUE_ registers exist; Linux: VMX_BASIC_TRUE_CTLS
+	"ringo/x86/vmcs"
 )
 
 // ErrNoControl says that the processor lacks a VMX feature that Ringo needs.
@@ -58,65 +31,65 @@ type controlField struct {
 // Controls in the manual's order. What is switched while a vCPU lives is
 // listed too, so that its absence is found at the start.
 var (
-	pinField = controlField{"pin-based VM-execution control", msrPinBased, msrTruePinBased, []control{
-		{"external-interrupt exiting", PinExternalInterruptExiting, true},
-		{"NMI exiting", PinNMIExiting, true},
-		{"virtual NMIs", PinVirtualNMIs, true},
-		{"activate VMX-preemption timer", PinPreemptionTimer, false},
-		{"process posted interrupts", PinPostedInterrupts, false},
+	pinField = controlField{"pin-based VM-execution control", vmcs.MSRPinBased, vmcs.MSRTruePinBased, []control{
+		{"external-interrupt exiting", vmcs.PinExternalInterruptExiting, true},
+		{"NMI exiting", vmcs.PinNMIExiting, true},
+		{"virtual NMIs", vmcs.PinVirtualNMIs, true},
+		{"activate VMX-preemption timer", vmcs.PinPreemptionTimer, false},
+		{"process posted interrupts", vmcs.PinPostedInterrupts, false},
 	}}
-	primaryField = controlField{"primary processor-based VM-execution control", msrPrimary, msrTruePrimary, []control{
-		{"interrupt-window exiting", PrimaryInterruptWindowExiting, true},
-		{"use TSC offsetting", PrimaryUseTSCOffsetting, true},
-		{"HLT exiting", PrimaryHLTExiting, true},
-		{"MWAIT exiting", PrimaryMWAITExiting, true},
-		{"RDPMC exiting", PrimaryRDPMCExiting, true},
-		{"use TPR shadow", PrimaryUseTPRShadow, true},
-		{"NMI-window exiting", PrimaryNMIWindowExiting, true},
-		{"MOV-DR exiting", PrimaryMOVDRExiting, true},
-		{"unconditional I/O exiting", PrimaryUnconditionalIO, true},
-		{"use MSR bitmaps", PrimaryUseMSRBitmaps, true},
-		{"MONITOR exiting", PrimaryMONITORExiting, true},
-		{"activate secondary controls", PrimarySecondaryControls, true},
+	primaryField = controlField{"primary processor-based VM-execution control", vmcs.MSRPrimary, vmcs.MSRTruePrimary, []control{
+		{"interrupt-window exiting", vmcs.PrimaryInterruptWindowExiting, true},
+		{"use TSC offsetting", vmcs.PrimaryUseTSCOffsetting, true},
+		{"HLT exiting", vmcs.PrimaryHLTExiting, true},
+		{"MWAIT exiting", vmcs.PrimaryMWAITExiting, true},
+		{"RDPMC exiting", vmcs.PrimaryRDPMCExiting, true},
+		{"use TPR shadow", vmcs.PrimaryUseTPRShadow, true},
+		{"NMI-window exiting", vmcs.PrimaryNMIWindowExiting, true},
+		{"MOV-DR exiting", vmcs.PrimaryMOVDRExiting, true},
+		{"unconditional I/O exiting", vmcs.PrimaryUnconditionalIO, true},
+		{"use MSR bitmaps", vmcs.PrimaryUseMSRBitmaps, true},
+		{"MONITOR exiting", vmcs.PrimaryMONITORExiting, true},
+		{"activate secondary controls", vmcs.PrimarySecondaryControls, true},
 	}}
-	secondaryField = controlField{"secondary processor-based VM-execution control", msrSecondary, 0, []control{
-		{"virtualize APIC accesses", SecondaryVirtualizeAPIC, false},
-		{"enable EPT", SecondaryEPT, true},
-		{"enable RDTSCP", SecondaryRDTSCP, false},
-		{"virtualize x2APIC mode", SecondaryVirtualizeX2APIC, false},
-		{"enable VPID", SecondaryVPID, false},
-		{"WBINVD exiting", SecondaryWBINVDExiting, false},
-		{"unrestricted guest", SecondaryUnrestrictedGuest, true},
-		{"APIC-register virtualization", SecondaryAPICRegister, false},
-		{"virtual-interrupt delivery", SecondaryVirtualInterrupt, false},
-		{"PAUSE-loop exiting", SecondaryPAUSELoopExiting, false},
-		{"enable INVPCID", SecondaryINVPCID, false},
-		{"enable PML", SecondaryPML, false},
-		{"use TSC scaling", SecondaryTSCScaling, false},
-		{"VMM bus-lock detection", SecondaryBusLockDetection, false},
+	secondaryField = controlField{"secondary processor-based VM-execution control", vmcs.MSRSecondary, 0, []control{
+		{"virtualize APIC accesses", vmcs.SecondaryVirtualizeAPIC, false},
+		{"enable EPT", vmcs.SecondaryEPT, true},
+		{"enable RDTSCP", vmcs.SecondaryRDTSCP, false},
+		{"virtualize x2APIC mode", vmcs.SecondaryVirtualizeX2APIC, false},
+		{"enable VPID", vmcs.SecondaryVPID, false},
+		{"WBINVD exiting", vmcs.SecondaryWBINVDExiting, false},
+		{"unrestricted guest", vmcs.SecondaryUnrestrictedGuest, true},
+		{"APIC-register virtualization", vmcs.SecondaryAPICRegister, false},
+		{"virtual-interrupt delivery", vmcs.SecondaryVirtualInterrupt, false},
+		{"PAUSE-loop exiting", vmcs.SecondaryPAUSELoopExiting, false},
+		{"enable INVPCID", vmcs.SecondaryINVPCID, false},
+		{"enable PML", vmcs.SecondaryPML, false},
+		{"use TSC scaling", vmcs.SecondaryTSCScaling, false},
+		{"VMM bus-lock detection", vmcs.SecondaryBusLockDetection, false},
 	}}
-	exitField = controlField{"VM-exit control", msrExit, msrTrueExit, []control{
-		{"save debug controls", ExitSaveDebugControls, true},
-		{"host address-space size", ExitHostAddressSpace, true},
-		{"acknowledge interrupt on exit", ExitAcknowledgeInterrupt, false},
-		{"save IA32_PAT", ExitSavePAT, true},
-		{"load IA32_PAT", ExitLoadPAT, true},
-		{"load IA32_EFER", ExitLoadEFER, true},
+	exitField = controlField{"VM-exit control", vmcs.MSRExit, vmcs.MSRTrueExit, []control{
+		{"save debug controls", vmcs.ExitSaveDebugControls, true},
+		{"host address-space size", vmcs.ExitHostAddressSpace, true},
+		{"acknowledge interrupt on exit", vmcs.ExitAcknowledgeInterrupt, false},
+		{"save IA32_PAT", vmcs.ExitSavePAT, true},
+		{"load IA32_PAT", vmcs.ExitLoadPAT, true},
+		{"load IA32_EFER", vmcs.ExitLoadEFER, true},
 	}}
-	entryField = controlField{"VM-entry control", msrEntry, msrTrueEntry, []control{
-		{"load debug controls", EntryLoadDebugControls, true},
-		{"IA-32e mode guest", EntryIA32eGuest, true},
-		{"load IA32_PAT", EntryLoadPAT, true},
-		{"load IA32_EFER", EntryLoadEFER, true},
+	entryField = controlField{"VM-entry control", vmcs.MSREntry, vmcs.MSRTrueEntry, []control{
+		{"load debug controls", vmcs.EntryLoadDebugControls, true},
+		{"IA-32e mode guest", vmcs.EntryIA32eGuest, true},
+		{"load IA32_PAT", vmcs.EntryLoadPAT, true},
+		{"load IA32_EFER", vmcs.EntryLoadEFER, true},
 	}}
 )
 
 // Controls that are set only while they are wanted.
 const (
-	dynamicPin       = PinPreemptionTimer | PinPostedInterrupts
-	dynamicPrimary   = PrimaryInterruptWindowExiting | PrimaryNMIWindowExiting
-	dynamicSecondary = SecondaryPML | SecondaryTSCScaling | virtualX2APIC | virtualXAPIC
-	dynamicEntry     = EntryIA32eGuest
+	dynamicPin       = vmcs.PinPreemptionTimer | vmcs.PinPostedInterrupts
+	dynamicPrimary   = vmcs.PrimaryInterruptWindowExiting | vmcs.PrimaryNMIWindowExiting
+	dynamicSecondary = vmcs.SecondaryPML | vmcs.SecondaryTSCScaling | virtualX2APIC | virtualXAPIC
+	dynamicEntry     = vmcs.EntryIA32eGuest
 )
 
 // build makes the value of a control field from the allowed 0-settings (bits
@@ -162,7 +135,7 @@ func (c controls) start() controls {
 // buildControls asks the capability MSRs.
 func buildControls(rdmsr msrFunc, without []string) (controls, error) {
 	var c controls
-	hasTrue := rdmsr(msrBasic)&basicTrue != 0
+	hasTrue := rdmsr(vmcs.MSRBasic)&vmcs.BasicTrue != 0
 	for _, x := range []struct {
 		field *controlField
 		value *uint32

@@ -10,6 +10,7 @@ import (
 	"ringo/memory"
 	"ringo/x86"
 	"ringo/x86/emulator"
+	"ringo/x86/vmcs"
 )
 
 func fields() []*controlField {
@@ -57,14 +58,14 @@ func TestTrueControls(t *testing.T) {
 	msrs := skylakeMSRs()
 	c, err := buildControls(reader(msrs), nil)
 	require.NoError(t, err)
-	require.Zero(t, c.primary&(PrimaryCR3LoadExiting|PrimaryCR3StoreExiting), "CR3 is the guest's")
+	require.Zero(t, c.primary&(vmcs.PrimaryCR3LoadExiting|vmcs.PrimaryCR3StoreExiting), "CR3 is the guest's")
 	require.Zero(t, c.start().primary&dynamicPrimary)
-	require.Zero(t, c.start().entry&EntryIA32eGuest)
-	require.NotZero(t, c.start().primary&PrimaryUnconditionalIO)
-	msrs[msrBasic] &^= basicTrue
+	require.Zero(t, c.start().entry&vmcs.EntryIA32eGuest)
+	require.NotZero(t, c.start().primary&vmcs.PrimaryUnconditionalIO)
+	msrs[vmcs.MSRBasic] &^= vmcs.BasicTrue
 	c, err = buildControls(reader(msrs), nil)
 	require.NoError(t, err)
-	require.NotZero(t, c.primary&PrimaryCR3LoadExiting, "the old register demands it")
+	require.NotZero(t, c.primary&vmcs.PrimaryCR3LoadExiting, "the old register demands it")
 }
 
 func TestRefusedProcessors(t *testing.T) {
@@ -75,12 +76,12 @@ func TestRefusedProcessors(t *testing.T) {
 	_, err := newBackend(none, reader(nil), nil)
 	require.ErrorIs(t, err, ErrNoVMX)
 	for name, change := range map[string]func(map[uint32]uint64){
-		"secondary": func(m map[uint32]uint64) { m[msrPrimary] &^= PrimarySecondaryControls << 32 },
-		"length 4":  func(m map[uint32]uint64) { m[msrEPTVPID] &^= eptWalk4 },
+		"secondary": func(m map[uint32]uint64) { m[vmcs.MSRPrimary] &^= vmcs.PrimarySecondaryControls << 32 },
+		"length 4":  func(m map[uint32]uint64) { m[vmcs.MSREPTVPID] &^= vmcs.CapEPTWalk4 },
 		"write-back": func(m map[uint32]uint64) {
-			m[msrEPTVPID] &^= eptWriteBack
+			m[vmcs.MSREPTVPID] &^= vmcs.CapEPTWriteBack
 		},
-		"INVEPT": func(m map[uint32]uint64) { m[msrEPTVPID] &^= eptINVEPT },
+		"INVEPT": func(m map[uint32]uint64) { m[vmcs.MSREPTVPID] &^= vmcs.CapINVEPT },
 	} {
 		m := skylakeMSRs()
 		change(m)
@@ -102,7 +103,7 @@ func TestCaps(t *testing.T) {
 	require.EqualValues(t, 0x1000|0x5E, b.eptp(0x1000), "write-back, length 4, accessed and dirty flags")
 	require.Zero(t, b.features&featureClosed)
 	m := skylakeMSRs()
-	m[msrBasic] = m[msrBasic]&^basicRevision | emulator.BochsRevision
+	m[vmcs.MSRBasic] = m[vmcs.MSRBasic]&^vmcs.BasicRevision | emulator.BochsRevision
 	b, err = newBackend(skylakeCPUID, reader(m), nil)
 	require.NoError(t, err)
 	require.NotZero(t, b.features&featureClosed, "Bochs")

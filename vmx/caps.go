@@ -6,6 +6,7 @@ import (
 	"ringo/memory"
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Bits of vcpuHead.features: what the loop in the nucleus needs to know.
@@ -69,25 +70,25 @@ func readProcessor(cpuid cpuidFunc, rdmsr msrFunc, without []string) (processor,
 			p.linearBits = x86.LinearBits5
 		}
 	}
-	p.basic = rdmsr(msrBasic)
-	p.cr0Fixed0, p.cr0Fixed1 = rdmsr(msrCR0Fixed0), rdmsr(msrCR0Fixed1)
-	p.cr4Fixed0, p.cr4Fixed1 = rdmsr(msrCR4Fixed0), rdmsr(msrCR4Fixed1)
+	p.basic = rdmsr(vmcs.MSRBasic)
+	p.cr0Fixed0, p.cr0Fixed1 = rdmsr(vmcs.MSRCR0Fixed0), rdmsr(vmcs.MSRCR0Fixed1)
+	p.cr4Fixed0, p.cr4Fixed1 = rdmsr(vmcs.MSRCR4Fixed0), rdmsr(vmcs.MSRCR4Fixed1)
 	var err error
 	if p.controls, err = p.readControls(rdmsr, without); err != nil {
 		return p, err
 	}
-	p.misc = rdmsr(msrMisc)
-	p.eptVPID, err = buildEPT(rdmsr(msrEPTVPID), without)
+	p.misc = rdmsr(vmcs.MSRMisc)
+	p.eptVPID, err = buildEPT(rdmsr(vmcs.MSREPTVPID), without)
 	if p.model == avoton {
-		p.eptVPID &^= eptAccessed
+		p.eptVPID &^= vmcs.CapEPTAccessed
 	}
 	return p, err
 }
 
 // readControls asks first whether the MSR of the secondary controls exists.
 func (p *processor) readControls(rdmsr msrFunc, without []string) (controls, error) {
-	primary := rdmsr(msrPrimary) >> 32
-	if primary&PrimarySecondaryControls == 0 {
+	primary := rdmsr(vmcs.MSRPrimary) >> 32
+	if primary&vmcs.PrimarySecondaryControls == 0 {
 		_, err := primaryField.build(primary<<32, without)
 		return controls{}, err
 	}
@@ -95,20 +96,22 @@ func (p *processor) readControls(rdmsr msrFunc, without []string) (controls, err
 }
 
 // revision is the identifier that VMXON and VMCS regions begin with.
-func (p *processor) revision() uint32 { return uint32(p.basic & basicRevision) }
+func (p *processor) revision() uint32 { return uint32(p.basic & vmcs.BasicRevision) }
 
 func (p *processor) secondary(bits uint32) bool { return p.controls.secondary&bits == bits }
 
 // logsPages reports whether there is page-modification logging, which needs dirty
 // flags.
-func (p *processor) logsPages() bool { return p.secondary(SecondaryPML) && p.eptVPID&eptAccessed != 0 }
+func (p *processor) logsPages() bool {
+	return p.secondary(vmcs.SecondaryPML) && p.eptVPID&vmcs.CapEPTAccessed != 0
+}
 
 // maxPage is the largest page of the extended page tables.
 func (p *processor) maxPage() memory.PageSize {
 	switch {
-	case p.eptVPID&ept1G != 0:
+	case p.eptVPID&vmcs.CapEPT1G != 0:
 		return memory.Page1G
-	case p.eptVPID&ept2M != 0:
+	case p.eptVPID&vmcs.CapEPT2M != 0:
 		return memory.Page2M
 	}
 	return memory.Page4K
@@ -121,28 +124,28 @@ func (p *processor) caps() vcpu.Caps {
 	}
 	c.ArchCapabilities = p.guestArch()
 	c.VirtualAPIC = p.secondary(virtualX2APIC)
-	c.TSCScaling = p.secondary(SecondaryTSCScaling)
+	c.TSCScaling = p.secondary(vmcs.SecondaryTSCScaling)
 	for _, f := range [...]struct {
 		have bool
 		name string
 	}{
 		{true, "EPT"},
 		{true, "unrestricted guest"},
-		{p.eptVPID&eptAccessed != 0, "EPT accessed and dirty flags"},
-		{p.secondary(SecondaryVPID), "VPID"},
-		{p.secondary(SecondaryPAUSELoopExiting), "PAUSE-loop exiting"},
+		{p.eptVPID&vmcs.CapEPTAccessed != 0, "EPT accessed and dirty flags"},
+		{p.secondary(vmcs.SecondaryVPID), "VPID"},
+		{p.secondary(vmcs.SecondaryPAUSELoopExiting), "PAUSE-loop exiting"},
 		{p.logsPages(), "page-modification logging"},
 		{c.TSCScaling, "TSC scaling"},
 		{p.secondary(apicPage), "APIC-register virtualization"},
 		{c.VirtualAPIC, "virtual-interrupt delivery"},
-		{p.controls.pin&PinPostedInterrupts != 0, "posted interrupts"},
+		{p.controls.pin&vmcs.PinPostedInterrupts != 0, "posted interrupts"},
 		{p.specCtrlBits()&x86.SpecCtrlSTIBP != 0, "SpecCtrl"},
 	} {
 		if f.have {
 			c.Features = append(c.Features, f.name)
 		}
 	}
-	if p.secondary(SecondaryVPID) {
+	if p.secondary(vmcs.SecondaryVPID) {
 		c.ASIDs = 1 << 16
 	}
 	return c
@@ -157,20 +160,20 @@ func (p *processor) features() uint32 {
 	if p.secondary(apicPage) {
 		f |= featureAPICPage
 	}
-	if p.controls.pin&PinPostedInterrupts != 0 {
+	if p.controls.pin&vmcs.PinPostedInterrupts != 0 {
 		f |= featurePosted
 	}
-	if p.secondary(SecondaryRDTSCP) {
+	if p.secondary(vmcs.SecondaryRDTSCP) {
 		f |= featureRDTSCP
 	}
-	if p.eptVPID&eptINVEPTSingle != 0 {
+	if p.eptVPID&vmcs.CapINVEPTSingle != 0 {
 		f |= featureINVEPTSingle
 	}
-	if p.eptVPID&vpidINVVPID != 0 {
-		if p.eptVPID&vpidSingle != 0 {
+	if p.eptVPID&vmcs.CapINVVPID != 0 {
+		if p.eptVPID&vmcs.CapVPIDSingle != 0 {
 			f |= featureINVVPIDSingle
 		}
-		if p.eptVPID&vpidAll != 0 {
+		if p.eptVPID&vmcs.CapVPIDAll != 0 {
 			f |= featureINVVPIDAll
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // limits are what the checks of VM entry depend on.
@@ -98,7 +99,7 @@ var rules = [...]rule{
 // debugCtlValid are the bits of DEBUGCTL that VM entry takes everywhere.
 const debugCtlValid = 0xDFC3
 
-func (c *vcpuMem) long() bool { return c.regs[regEntryControls]&EntryIA32eGuest != 0 }
+func (c *vcpuMem) long() bool { return c.regs[regEntryControls]&vmcs.EntryIA32eGuest != 0 }
 
 func (c *vcpuMem) v8086() bool { return c.regs[regRFLAGS]&x86.FlagVM != 0 }
 
@@ -171,15 +172,15 @@ func (c *vcpuMem) badLDTR() bool {
 
 func (c *vcpuMem) badShadow() bool {
 	bits := c.regs[regInterruptibility]
-	return bits&shadowBits == shadowBits || bits&^(shadowBits|BlockingNMI) != 0 ||
-		bits&BlockingSTI != 0 && c.regs[regRFLAGS]&x86.FlagIF == 0
+	return bits&shadowBits == shadowBits || bits&^(shadowBits|vmcs.BlockingNMI) != 0 ||
+		bits&vmcs.BlockingSTI != 0 && c.regs[regRFLAGS]&x86.FlagIF == 0
 }
 
 // explain returns why VM entry refused a guest.
 func (l limits) explain(c *vcpuMem) string {
-	what := "VM-entry failure: " + ExitReason(c.exitReason).String()
+	what := "VM-entry failure: " + vmcs.ExitReason(c.exitReason).String()
 	if c.reason == reasonFailed {
-		what = InstructionError(c.exit.instructionError).String()
+		what = vmcs.InstructionError(c.exit.instructionError).String()
 	}
 	var found string
 	for _, r := range rules {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // TestRules breaks each check in turn: its text is in the explanation, and a
@@ -20,7 +21,7 @@ func TestRules(t *testing.T) {
 		"64-bit mode without":              func(c *vcpuMem) { c.regs[regCR4] &^= x86.CR4PAE },
 		"CR4.PCIDE": func(c *vcpuMem) {
 			c.regs[regCR4] |= x86.CR4PCIDE
-			c.regs[regEntryControls] &^= EntryIA32eGuest
+			c.regs[regEntryControls] &^= vmcs.EntryIA32eGuest
 		},
 		"CR3 has a bit":              func(c *vcpuMem) { c.regs[regCR3] = 1 << 50 },
 		"DR7[63:32]":                 func(c *vcpuMem) { c.regs[regDR7] = 1 << 32 },
@@ -39,7 +40,7 @@ func TestRules(t *testing.T) {
 		"RIP is not canonical":       func(c *vcpuMem) { c.regs[regRIP] = 1 << 60 },
 		"a bit of RFLAGS":            func(c *vcpuMem) { c.regs[regRFLAGS] = 0 },
 		"RFLAGS.VM":                  func(c *vcpuMem) { c.regs[regRFLAGS] |= x86.FlagVM },
-		"the interruptibility state": func(c *vcpuMem) { c.regs[regInterruptibility] = BlockingSTI },
+		"the interruptibility state": func(c *vcpuMem) { c.regs[regInterruptibility] = vmcs.BlockingSTI },
 	}
 	require.Len(t, changes, len(rules), "each rule is broken once")
 	r := newRig(t)

@@ -8,12 +8,13 @@ import (
 	"ringo/nucleus/reg"
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // leaveTSC is for a vCPU that has run with the processor's TSC until now.
 func (c *vcpuMem) leaveTSC() {
 	c.features |= featureTimer
-	c.want(PrimaryRDTSCExiting, true)
+	c.want(vmcs.PrimaryRDTSCExiting, true)
 	c.clock = c.now
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringo/nucleus/reg"
 	"ringo/vcpu"
+	"ringo/x86/vmcs"
 )
 
 // timerCount is the register of a timer, at an address that does not change.
@@ -24,5 +25,5 @@ func TestClockChanged(t *testing.T) {
 	r.c.area.Request.Store(vcpu.RequestFlush)
 	require.False(t, r.c.takeRequests())
 	require.NotZero(t, r.c.features&featureTimer)
-	require.NotZero(t, r.c.wantPrimary&PrimaryRDTSCExiting)
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryRDTSCExiting)
 }

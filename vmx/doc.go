@@ -18,7 +18,7 @@
 //
 // Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
 // vcpu/mitigation, vcpu/stub, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
-// x86/insn, x86/posted.
+// x86/insn, x86/posted, x86/vmcs.
 //
 // It is imported by cmd/ringo and by the test image.
 //

@@ -82,13 +82,13 @@ TEXT ·enter(SB), NOSPLIT|NOFRAME, $0-16
 	CMPQ CX, vcpuHead_hostRSP(BX)
 	JEQ  stack
 	MOVQ CX, vcpuHead_hostRSP(BX)
-	MOVL $const_FieldHostRSP, AX
+	MOVL $const_fieldHostRSP, AX
 	VMWRITE_AX_CX
 stack:
 	TESTB $const_partIP, vcpuHead_dirty(BX)
 	JEQ  rip
 	MOVQ vcpuHead_regs+8*const_regRIP(BX), CX
-	MOVL $const_FieldGuestRIP, AX
+	MOVL $const_fieldGuestRIP, AX
 	VMWRITE_AX_CX
 rip:
 	SLOT(3)
@@ -184,22 +184,22 @@ TEXT ·exited(SB), NOSPLIT|NOFRAME, $0-0
 	SHLQ $32, DX
 	ORQ  AX, DX
 	MOVQ DX, vcpuHead_now(BX)
-	MOVL $const_FieldExitReason, AX
+	MOVL $const_fieldExitReason, AX
 	VMREAD_AX_CX
 	MOVL CX, vcpuHead_exitReason(BX)
-	CMPL CX, $const_ExitReasonIO
+	CMPL CX, $const_exitReasonIO
 	JEQ  out
-	CMPL CX, $const_ExitReasonEPTViolation
+	CMPL CX, $const_exitReasonEPTViolation
 	JEQ  out
 	SAVE_XMM
 common:
-	MOVL $const_FieldGuestRIP, AX
+	MOVL $const_fieldGuestRIP, AX
 	VMREAD_AX_CX
 	MOVQ CX, vcpuHead_regs+8*const_regRIP(BX)
-	MOVL $const_FieldGuestRFLAGS, AX
+	MOVL $const_fieldGuestRFLAGS, AX
 	VMREAD_AX_CX
 	MOVQ CX, vcpuHead_regs+8*const_regRFLAGS(BX)
-	MOVL $const_FieldExitInstructionLength, AX
+	MOVL $const_fieldExitInstructionLength, AX
 	VMREAD_AX_CX
 	MOVL CX, vcpuHead_exitLength(BX)
 	MOVQ $0, STATUS
@@ -230,10 +230,10 @@ same:
 	MOVQ CR2, AX
 	MOVQ AX, vcpuHead_cr2(BX)
 	MOVW $0, vcpuHead_loaded(BX) // and cr2Live
-	MOVL $const_FieldExitQualification, AX
+	MOVL $const_fieldExitQualification, AX
 	VMREAD_AX_CX
 	MOVQ CX, vcpuHead_exit+exitInfo_qualification(BX)
-	MOVL $const_FieldGuestRSP, AX
+	MOVL $const_fieldGuestRSP, AX
 	VMREAD_AX_CX
 	MOVQ CX, vcpuHead_regs+8*const_regRSP(BX)
 	JMP  common

@@ -4,6 +4,7 @@ import (
 	"ringo/memory"
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Exit qualification of an I/O instruction (SDM volume 3C, table "Exit
@@ -55,75 +56,75 @@ const (
 // kindTable has the kinds of the reasons in the manual's order. A reason that
 // is not listed is one that no control asks for, or that stops the VM:
 // KindNone here, KindUnknown from kindOf.
-var kindTable = [len(reasonNames)]vcpu.Kind{
-	ExitReasonExceptionNMI:      vcpu.KindException,
-	ExitReasonExternalInterrupt: vcpu.KindExtInt,
-	ExitReasonTripleFault:       vcpu.KindShutdown,
-	ExitReasonINIT:              vcpu.KindExtInt,
-	ExitReasonInterruptWindow:   vcpu.KindIntrWindow,
-	ExitReasonNMIWindow:         vcpu.KindNMIWindow,
-	ExitReasonTaskSwitch:        vcpu.KindInsn,
-	ExitReasonCPUID:             vcpu.KindCPUID,
-	ExitReasonGETSEC:            vcpu.KindInsn,
-	ExitReasonHLT:               vcpu.KindHLT,
-	ExitReasonINVD:              vcpu.KindInsn,
-	ExitReasonINVLPG:            vcpu.KindInsn,
-	ExitReasonRDPMC:             vcpu.KindInsn,
-	ExitReasonRDTSC:             vcpu.KindInsn,
-	ExitReasonRSM:               vcpu.KindInsn,
-	ExitReasonVMCALL:            vcpu.KindHypercall,
-	ExitReasonVMCLEAR:           vcpu.KindInsn,
-	ExitReasonVMLAUNCH:          vcpu.KindInsn,
-	ExitReasonVMPTRLD:           vcpu.KindInsn,
-	ExitReasonVMPTRST:           vcpu.KindInsn,
-	ExitReasonVMREAD:            vcpu.KindInsn,
-	ExitReasonVMRESUME:          vcpu.KindInsn,
-	ExitReasonVMWRITE:           vcpu.KindInsn,
-	ExitReasonVMXOFF:            vcpu.KindInsn,
-	ExitReasonVMXON:             vcpu.KindInsn,
-	ExitReasonCR:                vcpu.KindCR,
-	ExitReasonIO:                vcpu.KindPIO,
-	ExitReasonRDMSR:             vcpu.KindRDMSR,
-	ExitReasonWRMSR:             vcpu.KindWRMSR,
-	ExitReasonMWAIT:             vcpu.KindInsn,
-	ExitReasonMONITOR:           vcpu.KindInsn,
-	ExitReasonPAUSE:             vcpu.KindPAUSE,
-	ExitReasonAPICAccess:        vcpu.KindStage2,
-	ExitReasonGDTRIDTR:          vcpu.KindInsn,
-	ExitReasonLDTRTR:            vcpu.KindInsn,
-	ExitReasonEPTViolation:      vcpu.KindStage2,
-	ExitReasonINVEPT:            vcpu.KindInsn,
-	ExitReasonRDTSCP:            vcpu.KindInsn,
-	ExitReasonINVVPID:           vcpu.KindInsn,
-	ExitReasonWBINVD:            vcpu.KindInsn,
-	ExitReasonXSETBV:            vcpu.KindXSETBV,
-	ExitReasonRDRAND:            vcpu.KindInsn,
-	ExitReasonINVPCID:           vcpu.KindInsn,
-	ExitReasonVMFUNC:            vcpu.KindInsn,
-	ExitReasonENCLS:             vcpu.KindInsn,
-	ExitReasonRDSEED:            vcpu.KindInsn,
-	ExitReasonXSAVES:            vcpu.KindInsn,
-	ExitReasonXRSTORS:           vcpu.KindInsn,
-	ExitReasonPCONFIG:           vcpu.KindInsn,
-	ExitReasonUMWAIT:            vcpu.KindInsn,
-	ExitReasonTPAUSE:            vcpu.KindInsn,
-	ExitReasonLOADIWKEY:         vcpu.KindInsn,
-	ExitReasonENCLV:             vcpu.KindInsn,
-	ExitReasonSEAMCALL:          vcpu.KindInsn,
-	ExitReasonTDCALL:            vcpu.KindInsn,
-	ExitReasonRDMSRLIST:         vcpu.KindInsn,
-	ExitReasonWRMSRLIST:         vcpu.KindInsn,
-	ExitReasonURDMSR:            vcpu.KindInsn,
-	ExitReasonUWRMSR:            vcpu.KindInsn,
-	ExitReasonRDMSRImmediate:    vcpu.KindInsn,
-	ExitReasonWRMSRNSImmediate:  vcpu.KindInsn,
+var kindTable = [vmcs.NumExitReasons]vcpu.Kind{
+	vmcs.ExitReasonExceptionNMI:      vcpu.KindException,
+	vmcs.ExitReasonExternalInterrupt: vcpu.KindExtInt,
+	vmcs.ExitReasonTripleFault:       vcpu.KindShutdown,
+	vmcs.ExitReasonINIT:              vcpu.KindExtInt,
+	vmcs.ExitReasonInterruptWindow:   vcpu.KindIntrWindow,
+	vmcs.ExitReasonNMIWindow:         vcpu.KindNMIWindow,
+	vmcs.ExitReasonTaskSwitch:        vcpu.KindInsn,
+	vmcs.ExitReasonCPUID:             vcpu.KindCPUID,
+	vmcs.ExitReasonGETSEC:            vcpu.KindInsn,
+	vmcs.ExitReasonHLT:               vcpu.KindHLT,
+	vmcs.ExitReasonINVD:              vcpu.KindInsn,
+	vmcs.ExitReasonINVLPG:            vcpu.KindInsn,
+	vmcs.ExitReasonRDPMC:             vcpu.KindInsn,
+	vmcs.ExitReasonRDTSC:             vcpu.KindInsn,
+	vmcs.ExitReasonRSM:               vcpu.KindInsn,
+	vmcs.ExitReasonVMCALL:            vcpu.KindHypercall,
+	vmcs.ExitReasonVMCLEAR:           vcpu.KindInsn,
+	vmcs.ExitReasonVMLAUNCH:          vcpu.KindInsn,
+	vmcs.ExitReasonVMPTRLD:           vcpu.KindInsn,
+	vmcs.ExitReasonVMPTRST:           vcpu.KindInsn,
+	vmcs.ExitReasonVMREAD:            vcpu.KindInsn,
+	vmcs.ExitReasonVMRESUME:          vcpu.KindInsn,
+	vmcs.ExitReasonVMWRITE:           vcpu.KindInsn,
+	vmcs.ExitReasonVMXOFF:            vcpu.KindInsn,
+	vmcs.ExitReasonVMXON:             vcpu.KindInsn,
+	vmcs.ExitReasonCR:                vcpu.KindCR,
+	vmcs.ExitReasonIO:                vcpu.KindPIO,
+	vmcs.ExitReasonRDMSR:             vcpu.KindRDMSR,
+	vmcs.ExitReasonWRMSR:             vcpu.KindWRMSR,
+	vmcs.ExitReasonMWAIT:             vcpu.KindInsn,
+	vmcs.ExitReasonMONITOR:           vcpu.KindInsn,
+	vmcs.ExitReasonPAUSE:             vcpu.KindPAUSE,
+	vmcs.ExitReasonAPICAccess:        vcpu.KindStage2,
+	vmcs.ExitReasonGDTRIDTR:          vcpu.KindInsn,
+	vmcs.ExitReasonLDTRTR:            vcpu.KindInsn,
+	vmcs.ExitReasonEPTViolation:      vcpu.KindStage2,
+	vmcs.ExitReasonINVEPT:            vcpu.KindInsn,
+	vmcs.ExitReasonRDTSCP:            vcpu.KindInsn,
+	vmcs.ExitReasonINVVPID:           vcpu.KindInsn,
+	vmcs.ExitReasonWBINVD:            vcpu.KindInsn,
+	vmcs.ExitReasonXSETBV:            vcpu.KindXSETBV,
+	vmcs.ExitReasonRDRAND:            vcpu.KindInsn,
+	vmcs.ExitReasonINVPCID:           vcpu.KindInsn,
+	vmcs.ExitReasonVMFUNC:            vcpu.KindInsn,
+	vmcs.ExitReasonENCLS:             vcpu.KindInsn,
+	vmcs.ExitReasonRDSEED:            vcpu.KindInsn,
+	vmcs.ExitReasonXSAVES:            vcpu.KindInsn,
+	vmcs.ExitReasonXRSTORS:           vcpu.KindInsn,
+	vmcs.ExitReasonPCONFIG:           vcpu.KindInsn,
+	vmcs.ExitReasonUMWAIT:            vcpu.KindInsn,
+	vmcs.ExitReasonTPAUSE:            vcpu.KindInsn,
+	vmcs.ExitReasonLOADIWKEY:         vcpu.KindInsn,
+	vmcs.ExitReasonENCLV:             vcpu.KindInsn,
+	vmcs.ExitReasonSEAMCALL:          vcpu.KindInsn,
+	vmcs.ExitReasonTDCALL:            vcpu.KindInsn,
+	vmcs.ExitReasonRDMSRLIST:         vcpu.KindInsn,
+	vmcs.ExitReasonWRMSRLIST:         vcpu.KindInsn,
+	vmcs.ExitReasonURDMSR:            vcpu.KindInsn,
+	vmcs.ExitReasonUWRMSR:            vcpu.KindInsn,
+	vmcs.ExitReasonRDMSRImmediate:    vcpu.KindInsn,
+	vmcs.ExitReasonWRMSRNSImmediate:  vcpu.KindInsn,
 }
 
 // kindOf is the vendor-neutral kind of an exit reason field.
 func kindOf(reason uint32) vcpu.Kind {
-	r := ExitReason(reason)
+	r := vmcs.ExitReason(reason)
 	switch {
-	case reason&entryFailure != 0:
+	case reason&vmcs.EntryFailure != 0:
 		return vcpu.KindInvalid
 	case int(r) < len(kindTable) && kindTable[r] != vcpu.KindNone:
 		return kindTable[r]
@@ -168,7 +169,7 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	case vcpu.KindXSETBV:
 		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.area.EDXEAX()
 	case vcpu.KindStage2:
-		if e.GPA = memory.GPA(x.gpa); c.basic() == ExitReasonAPICAccess {
+		if e.GPA = memory.GPA(x.gpa); c.basic() == vmcs.ExitReasonAPICAccess {
 			fillAPICAccess(c, e)
 		} else {
 			fillEPT(c, e)
@@ -176,12 +177,12 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	case vcpu.KindCR:
 		fillCR(c, e)
 	case vcpu.KindInsn:
-		if c.basic() == ExitReasonTaskSwitch {
+		if c.basic() == vmcs.ExitReasonTaskSwitch {
 			e.Data, e.Task = x.qualification&0xFFFF, taskCauses[x.qualification>>30&3]
 		}
 	case vcpu.KindException:
 		e.Vector = eventVector(x.interruption)
-		e.HasError, e.ErrorCode = x.interruption&EventErrorCode != 0, x.errCode
+		e.HasError, e.ErrorCode = x.interruption&vmcs.EventErrorCode != 0, x.errCode
 		e.Fault = memory.GVA(x.qualification)
 	}
 }
@@ -235,9 +236,9 @@ func fillCR(c *vcpuMem, e *vcpu.Exit) {
 func (v *VCPU) ExitName(e *vcpu.Exit) string {
 	switch {
 	case e.Kind == vcpu.KindInvalid && e.Raw[0] == 0:
-		return InstructionError(e.Raw[1]).String()
+		return vmcs.InstructionError(e.Raw[1]).String()
 	case e.Raw[0] == 0 && e.Kind != vcpu.KindException:
 		return ""
 	}
-	return ExitReason(e.Raw[0]).String()
+	return vmcs.ExitReason(e.Raw[0]).String()
 }

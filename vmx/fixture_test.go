@@ -10,6 +10,7 @@ import (
 	"ringo/memory/memorytest"
 	"ringo/nucleus"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // skylakeCPUID answers as Bochs' corei7_skylake_x does.
@@ -30,22 +31,22 @@ func skylakeCPUID(leaf, _ uint32) (a, b, c, d uint32) {
 // skylakeMSRs are its capability MSRs.
 func skylakeMSRs() map[uint32]uint64 {
 	return map[uint32]uint64{
-		msrBasic:        1<<55 | 6<<50 | 4096<<32 | 0x12,
-		msrPinBased:     0x7F<<32 | 0x16,
-		msrPrimary:      0xFFF9_FFFE<<32 | 0x0401_E172,
-		msrExit:         0x7F_FFFF<<32 | 0x3_6DFF,
-		msrEntry:        0xFFFF<<32 | 0x11FF,
-		msrMisc:         0x2000_0065,
-		msrCR0Fixed0:    0x8000_0021,
-		msrCR0Fixed1:    0xFFFF_FFFF,
-		msrCR4Fixed0:    0x2000,
-		msrCR4Fixed1:    0x37_27FF | 1<<22,
-		msrSecondary:    0x0217_D7FF << 32,
-		msrEPTVPID:      0x0F01_0633_4141,
-		msrTruePinBased: 0x7F<<32 | 0x16,
-		msrTruePrimary:  0xFFF9_FFFE<<32 | 0x0400_6172,
-		msrTrueExit:     0x7F_FFFF<<32 | 0x3_6DFB,
-		msrTrueEntry:    0xFFFF<<32 | 0x11FB,
+		vmcs.MSRBasic:        1<<55 | 6<<50 | 4096<<32 | 0x12,
+		vmcs.MSRPinBased:     0x7F<<32 | 0x16,
+		vmcs.MSRPrimary:      0xFFF9_FFFE<<32 | 0x0401_E172,
+		vmcs.MSRExit:         0x7F_FFFF<<32 | 0x3_6DFF,
+		vmcs.MSREntry:        0xFFFF<<32 | 0x11FF,
+		vmcs.MSRMisc:         0x2000_0065,
+		vmcs.MSRCR0Fixed0:    0x8000_0021,
+		vmcs.MSRCR0Fixed1:    0xFFFF_FFFF,
+		vmcs.MSRCR4Fixed0:    0x2000,
+		vmcs.MSRCR4Fixed1:    0x37_27FF | 1<<22,
+		vmcs.MSRSecondary:    0x0217_D7FF << 32,
+		vmcs.MSREPTVPID:      0x0F01_0633_4141,
+		vmcs.MSRTruePinBased: 0x7F<<32 | 0x16,
+		vmcs.MSRTruePrimary:  0xFFF9_FFFE<<32 | 0x0400_6172,
+		vmcs.MSRTrueExit:     0x7F_FFFF<<32 | 0x3_6DFB,
+		vmcs.MSRTrueEntry:    0xFFFF<<32 | 0x11FB,
 	}
 }
 
@@ -128,7 +129,7 @@ func (r *rig) long(t testing.TB, rip uint64) {
 
 // exit makes the next entry end with a reason; f may fill in more. All copies
 // count as read.
-func (r *rig) exit(reason ExitReason, length uint32, f func(*vcpuMem)) {
+func (r *rig) exit(reason vmcs.ExitReason, length uint32, f func(*vcpuMem)) {
 	r.enter = func(c *vcpuMem) {
 		c.wantParts = 0
 		r.left(reason, length)
@@ -139,7 +140,7 @@ func (r *rig) exit(reason ExitReason, length uint32, f func(*vcpuMem)) {
 }
 
 // left is what a stay in the guest leaves that ended with a reason.
-func (r *rig) left(why ExitReason, length uint32) {
+func (r *rig) left(why vmcs.ExitReason, length uint32) {
 	c := r.c
 	c.exitReason, c.exitLength, c.exit = uint32(why), length, exitInfo{}
 	c.reason, c.dirty, c.stepped, c.valid = reasonExit, 0, 0, partAll

@@ -5,6 +5,7 @@ import (
 
 	"ringo/memory"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // offsetGPR is the offset of Area's registers for the stubs, which see
@@ -18,6 +19,19 @@ const (
 	msrLSTAR        = x86.MSRLSTAR
 	msrSFMASK       = x86.MSRSFMASK
 	eferSCE         = x86.EFERSCE
+)
+
+// Fields and exit reasons for them.
+const (
+	exitReasonEPTViolation     = vmcs.ExitReasonEPTViolation
+	exitReasonIO               = vmcs.ExitReasonIO
+	fieldExitInstructionLength = vmcs.FieldExitInstructionLength
+	fieldExitQualification     = vmcs.FieldExitQualification
+	fieldExitReason            = vmcs.FieldExitReason
+	fieldGuestRFLAGS           = vmcs.FieldGuestRFLAGS
+	fieldGuestRIP              = vmcs.FieldGuestRIP
+	fieldGuestRSP              = vmcs.FieldGuestRSP
+	fieldHostRSP               = vmcs.FieldHostRSP
 )
 
 // hostImage is stub.HostImage, from before the first vCPU runs.

@@ -9,6 +9,7 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/vcpu/loop"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // What an exit says beside its reason (SDM volume 3C, section 28.2 "Recording
@@ -23,25 +24,25 @@ const (
 )
 
 // says is what has to be read of each exit, by reason.
-var says = [len(reasonNames)]uint8{
-	ExitReasonExceptionNMI:         saysQualification | saysInterruption | saysVectoring,
-	ExitReasonTaskSwitch:           saysQualification | saysVectoring,
-	ExitReasonINVLPG:               saysQualification,
-	ExitReasonCR:                   saysQualification | saysPaging,
-	ExitReasonMOVDR:                saysQualification,
-	ExitReasonIO:                   saysQualification,
-	ExitReasonInvalidGuestState:    saysQualification,
-	ExitReasonMSRLoading:           saysQualification,
-	ExitReasonAPICAccess:           saysQualification | saysVectoring | saysPaging,
-	ExitReasonVirtualizedEOI:       saysQualification,
-	ExitReasonEPTViolation:         saysHeld | saysGPA | saysVectoring | saysPaging,
-	ExitReasonEPTMisconfiguration:  saysGPA | saysVectoring,
-	ExitReasonPageModificationFull: saysQualification | saysVectoring,
-	ExitReasonSPPEvent:             saysQualification | saysGPA | saysVectoring,
+var says = [vmcs.NumExitReasons]uint8{
+	vmcs.ExitReasonExceptionNMI:         saysQualification | saysInterruption | saysVectoring,
+	vmcs.ExitReasonTaskSwitch:           saysQualification | saysVectoring,
+	vmcs.ExitReasonINVLPG:               saysQualification,
+	vmcs.ExitReasonCR:                   saysQualification | saysPaging,
+	vmcs.ExitReasonMOVDR:                saysQualification,
+	vmcs.ExitReasonIO:                   saysQualification,
+	vmcs.ExitReasonInvalidGuestState:    saysQualification,
+	vmcs.ExitReasonMSRLoading:           saysQualification,
+	vmcs.ExitReasonAPICAccess:           saysQualification | saysVectoring | saysPaging,
+	vmcs.ExitReasonVirtualizedEOI:       saysQualification,
+	vmcs.ExitReasonEPTViolation:         saysHeld | saysGPA | saysVectoring | saysPaging,
+	vmcs.ExitReasonEPTMisconfiguration:  saysGPA | saysVectoring,
+	vmcs.ExitReasonPageModificationFull: saysQualification | saysVectoring,
+	vmcs.ExitReasonSPPEvent:             saysQualification | saysGPA | saysVectoring,
 }
 
 // basic is the basic exit reason of the last exit.
-func (c *vcpuMem) basic() ExitReason { return ExitReason(c.exitReason) }
+func (c *vcpuMem) basic() vmcs.ExitReason { return vmcs.ExitReason(c.exitReason) }
 
 // noteExit notes what is the same for all exits.
 func (c *vcpuMem) noteExit() {
@@ -63,15 +64,15 @@ func (c *vcpuMem) noteOut(p *perCPU) {
 // afterExit puts the results of an entry where they belong. It reports true
 // if the exit was the host's own and the guest goes on.
 func (c *vcpuMem) afterExit() (again bool) {
-	if c.exitReason&entryFailure != 0 {
+	if c.exitReason&vmcs.EntryFailure != 0 {
 		c.readExit(saysQualification)
 		c.fetch(partAll)
 		return false
 	}
 	c.launched = 1
 	r := c.basic()
-	if r == ExitReasonExternalInterrupt || r == ExitReasonINIT || r == ExitReasonPreemptionTimer {
-		if r == ExitReasonPreemptionTimer {
+	if r == vmcs.ExitReasonExternalInterrupt || r == vmcs.ExitReasonINIT || r == vmcs.ExitReasonPreemptionTimer {
+		if r == vmcs.ExitReasonPreemptionTimer {
 			c.stayOver()
 		}
 		c.area.CountFast(vcpu.KindExtInt)
@@ -84,16 +85,16 @@ func (c *vcpuMem) afterExit() (again bool) {
 	}
 	c.readExit(says[r])
 	switch {
-	case c.exit.vectoring&EventValid != 0:
+	case c.exit.vectoring&vmcs.EventValid != 0:
 		if c.features&featureClosed != 0 {
 			c.delivered()
 		}
 		c.takeBack()
-	case (r == ExitReasonEPTViolation || r == ExitReasonPageModificationFull) && c.exit.qualification&eptNMIUnblocked != 0,
-		c.exit.interruption&(EventValid|EventUnblockedNMI) == EventValid|EventUnblockedNMI:
+	case (r == vmcs.ExitReasonEPTViolation || r == vmcs.ExitReasonPageModificationFull) && c.exit.qualification&eptNMIUnblocked != 0,
+		c.exit.interruption&(vmcs.EventValid|vmcs.EventUnblockedNMI) == vmcs.EventValid|vmcs.EventUnblockedNMI:
 		c.blockNMI(true) // IRET did not complete
 	}
-	if r == ExitReasonExceptionNMI && eventType(c.exit.interruption) == EventTypeNMI {
+	if r == vmcs.ExitReasonExceptionNMI && eventType(c.exit.interruption) == vmcs.EventTypeNMI {
 		c.area.CountFast(vcpu.KindExtInt)
 		c.saveCR2()
 		hostNMI()
@@ -107,9 +108,9 @@ func (c *vcpuMem) afterExit() (again bool) {
 
 // takeInterrupt serves the interrupt of the host that ended the guest's stay. The
 // processor has acknowledged it where it can: no gate is needed then.
-func (c *vcpuMem) takeInterrupt(r ExitReason) {
-	if r == ExitReasonExternalInterrupt && c.controls.exit&ExitAcknowledgeInterrupt != 0 {
-		nucleus.TakeInterrupt(uint32(vmread(uint64(FieldExitInterruptionInfo)) & EventVectorMask))
+func (c *vcpuMem) takeInterrupt(r vmcs.ExitReason) {
+	if r == vmcs.ExitReasonExternalInterrupt && c.controls.exit&vmcs.ExitAcknowledgeInterrupt != 0 {
+		nucleus.TakeInterrupt(uint32(vmread(uint64(vmcs.FieldExitInterruptionInfo)) & vmcs.EventVectorMask))
 	} else {
 		nucleus.TakeInterrupts()
 	}
@@ -126,21 +127,21 @@ func (c *vcpuMem) readExit(what uint8) {
 		e.qualification = 0
 	}
 	if what&saysQualification != 0 {
-		e.qualification = vmread(uint64(FieldExitQualification))
+		e.qualification = vmread(uint64(vmcs.FieldExitQualification))
 	}
 	if what&saysGPA != 0 {
-		e.gpa = vmread(uint64(FieldGuestPhysicalAddress))
+		e.gpa = vmread(uint64(vmcs.FieldGuestPhysicalAddress))
 	}
 	if what&saysInterruption != 0 {
-		e.interruption = uint32(vmread(uint64(FieldExitInterruptionInfo)))
-		if e.interruption&EventErrorCode != 0 {
-			e.errCode = uint32(vmread(uint64(FieldExitInterruptionError)))
+		e.interruption = uint32(vmread(uint64(vmcs.FieldExitInterruptionInfo)))
+		if e.interruption&vmcs.EventErrorCode != 0 {
+			e.errCode = uint32(vmread(uint64(vmcs.FieldExitInterruptionError)))
 		}
 	}
 	if what&saysVectoring != 0 {
-		e.vectoring = uint32(vmread(uint64(FieldIDTVectoringInfo)))
-		if e.vectoring&(EventValid|EventErrorCode) == EventValid|EventErrorCode {
-			e.vectoringEC = uint32(vmread(uint64(FieldIDTVectoringErrorCode)))
+		e.vectoring = uint32(vmread(uint64(vmcs.FieldIDTVectoringInfo)))
+		if e.vectoring&(vmcs.EventValid|vmcs.EventErrorCode) == vmcs.EventValid|vmcs.EventErrorCode {
+			e.vectoringEC = uint32(vmread(uint64(vmcs.FieldIDTVectoringErrorCode)))
 		}
 	}
 }
@@ -157,7 +158,7 @@ func (c *vcpuMem) failed(status uint64) {
 	c.reason = reasonFailed
 	c.exit = exitInfo{}
 	if status == 2 {
-		c.exit.instructionError = uint32(vmread(uint64(FieldInstructionError)))
+		c.exit.instructionError = uint32(vmread(uint64(vmcs.FieldInstructionError)))
 	}
 	c.fetch(partAll)
 }
@@ -165,55 +166,55 @@ func (c *vcpuMem) failed(status uint64) {
 // handle serves the last exit. stop says that the verdict holds; without it
 // the guest is entered again.
 func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
-	if c.exitReason&entryFailure != 0 {
-		if c.basic() == ExitReasonMachineCheckEntry && !nucleus.MachineCheck() {
+	if c.exitReason&vmcs.EntryFailure != 0 {
+		if c.basic() == vmcs.ExitReasonMachineCheckEntry && !nucleus.MachineCheck() {
 			return 0, false
 		}
 		return nucleus.VerdictExit, true
 	}
 	switch c.basic() {
-	case ExitReasonRDMSR:
+	case vmcs.ExitReasonRDMSR:
 		return c.exitRDMSR()
-	case ExitReasonHLT:
+	case vmcs.ExitReasonHLT:
 		return c.exitHLT()
-	case ExitReasonRDTSC, ExitReasonRDTSCP:
-		c.exitTSC(c.basic() == ExitReasonRDTSCP)
+	case vmcs.ExitReasonRDTSC, vmcs.ExitReasonRDTSCP:
+		c.exitTSC(c.basic() == vmcs.ExitReasonRDTSCP)
 		return 0, false
-	case ExitReasonInterruptWindow, ExitReasonTPRBelowThreshold:
+	case vmcs.ExitReasonInterruptWindow, vmcs.ExitReasonTPRBelowThreshold:
 		c.exitWindow()
 		return 0, false
-	case ExitReasonNMIWindow:
+	case vmcs.ExitReasonNMIWindow:
 		c.area.CountFast(vcpu.KindNMIWindow)
-		c.want(PrimaryNMIWindowExiting, false)
+		c.want(vmcs.PrimaryNMIWindowExiting, false)
 		c.busy = 1
 		return 0, false
-	case ExitReasonPAUSE:
+	case vmcs.ExitReasonPAUSE:
 		c.area.CountFast(vcpu.KindPAUSE)
 		c.stepOver()
 		return nucleus.VerdictYield, true
-	case ExitReasonVMCALL:
+	case vmcs.ExitReasonVMCALL:
 		return c.exitVMCALL()
-	case ExitReasonBusLock: // lockedBus has done it
+	case vmcs.ExitReasonBusLock: // lockedBus has done it
 		c.area.CountFast(vcpu.KindInsn)
 		return 0, false
-	case ExitReasonWBINVD, ExitReasonINVD:
+	case vmcs.ExitReasonWBINVD, vmcs.ExitReasonINVD:
 		// Guest memory is coherent write-back memory whatever the guest does.
 		c.area.CountFast(vcpu.KindInsn)
 		c.stepOver()
 		return 0, false
-	case ExitReasonVirtualizedEOI:
+	case vmcs.ExitReasonVirtualizedEOI:
 		return c.exitEOI()
-	case ExitReasonAPICAccess:
+	case vmcs.ExitReasonAPICAccess:
 		return c.exitAPICAccess()
-	case ExitReasonEPTViolation:
+	case vmcs.ExitReasonEPTViolation:
 		return c.exitEPT()
-	case ExitReasonMOVDR:
+	case vmcs.ExitReasonMOVDR:
 		c.area.CountFast(vcpu.KindCR)
 		c.loadDR()
 		return 0, false
-	case ExitReasonExceptionNMI:
+	case vmcs.ExitReasonExceptionNMI:
 		return c.exitException()
-	case ExitReasonPageModificationFull:
+	case vmcs.ExitReasonPageModificationFull:
 		c.area.CountFast(vcpu.KindStage2)
 		c.reason = reasonLogFull
 	}
@@ -292,7 +293,7 @@ func (c *vcpuMem) exitException() (nucleus.Verdict, bool) {
 	case x86.VectorDB:
 		c.area.CountFast(vcpu.KindException)
 		c.noteDebug(c.exit.qualification)
-		if eventType(info) == EventTypePrivSoft {
+		if eventType(info) == vmcs.EventTypePrivSoft {
 			c.moveRIP(c.nextRIP()) // a trap behind INT1; the event alone would run it again
 		}
 		c.raise(x86.VectorDB, false, 0)

@@ -1,15 +1,17 @@
 package vmx
 
+import "ringo/x86/vmcs"
+
 // guestInstructions are the secondary controls without which instructions of
 // the CPUID features named are #UD in a guest, whatever the host has.
 var guestInstructions = [...]struct {
 	control  uint32
 	features []string
 }{
-	{SecondaryRDTSCP, []string{"rdtscp", "rdpid"}},
-	{SecondaryINVPCID, []string{"invpcid"}},
-	{SecondaryXSAVES, []string{"xsaves"}},
-	{SecondaryUserWait, []string{"waitpkg"}},
+	{vmcs.SecondaryRDTSCP, []string{"rdtscp", "rdpid"}},
+	{vmcs.SecondaryINVPCID, []string{"invpcid"}},
+	{vmcs.SecondaryXSAVES, []string{"xsaves"}},
+	{vmcs.SecondaryUserWait, []string{"waitpkg"}},
 }
 
 // hidden names the CPUID features that guests do not have because their

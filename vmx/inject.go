@@ -8,17 +8,18 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // eventType returns the type field of an interruption information.
-func eventType(e uint32) uint32 { return e & EventTypeMask }
+func eventType(e uint32) uint32 { return e & vmcs.EventTypeMask }
 
 // eventVector returns its vector.
 func eventVector(e uint32) uint8 { return uint8(e) }
 
 // isException reports whether an event is an exception, whoever raised it.
 func isException(e uint32) bool {
-	return e != 0 && (eventType(e) == EventTypeException || eventType(e) == EventTypeSoftExc)
+	return e != 0 && (eventType(e) == vmcs.EventTypeException || eventType(e) == vmcs.EventTypeSoftExc)
 }
 
 // raise queues an exception. One that meets another on its way combines with
@@ -39,10 +40,10 @@ func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
 			return
 		}
 	}
-	c.event = uint32(vector) | EventTypeException | EventValid
+	c.event = uint32(vector) | vmcs.EventTypeException | vmcs.EventValid
 	c.eventError, c.eventHasCR2 = code, 0
 	if hasError {
-		c.event |= EventErrorCode
+		c.event |= vmcs.EventErrorCode
 	}
 }
 
@@ -50,10 +51,10 @@ func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
 // NMIs from its delivery on, which has not happened then.
 func (c *vcpuMem) takeBack() {
 	c.busy = 1
-	c.event = c.exit.vectoring &^ EventUnblockedNMI
+	c.event = c.exit.vectoring &^ vmcs.EventUnblockedNMI
 	c.eventError, c.eventLen = c.exit.vectoringEC, c.exitLength
 	c.eventHasCR2 = 0 // CR2 is right already
-	if eventType(c.event) == EventTypeNMI {
+	if eventType(c.event) == vmcs.EventTypeNMI {
 		c.blockNMI(false)
 	}
 }
@@ -61,16 +62,16 @@ func (c *vcpuMem) takeBack() {
 // loadEvent moves the queued event into the VMCS for this entry.
 func (c *vcpuMem) loadEvent() {
 	info := c.entryInfo()
-	if info&EventErrorCode != 0 {
-		vmwrite(uint64(FieldEntryExceptionErrorCode), uint64(c.eventError&errorCodeMask))
+	if info&vmcs.EventErrorCode != 0 {
+		vmwrite(uint64(vmcs.FieldEntryExceptionErrorCode), uint64(c.eventError&errorCodeMask))
 	}
-	if t := eventType(info); t >= EventTypeSoftInt {
-		vmwrite(uint64(FieldEntryInstructionLength), uint64(c.eventLen))
+	if t := eventType(info); t >= vmcs.EventTypeSoftInt {
+		vmwrite(uint64(vmcs.FieldEntryInstructionLength), uint64(c.eventLen))
 	}
 	if c.eventHasCR2 != 0 {
 		c.cr2, c.cr2Live = c.eventCR2, 0
 	}
-	if eventType(info) == EventTypeException && x86.SetsRF(eventVector(info)) {
+	if eventType(info) == vmcs.EventTypeException && x86.SetsRF(eventVector(info)) {
 		c.regs[regRFLAGS] |= x86.FlagRF
 		c.changed(partFlags)
 	}
@@ -78,8 +79,8 @@ func (c *vcpuMem) loadEvent() {
 		c.fetch(partInterrupt)
 		c.endShadow() // a delivery ends it
 	}
-	vmwrite(uint64(FieldEntryInterruptionInfo), uint64(info))
-	if eventType(info) == EventTypeNMI {
+	vmwrite(uint64(vmcs.FieldEntryInterruptionInfo), uint64(info))
+	if eventType(info) == vmcs.EventTypeNMI {
 		c.inNMI = 1
 	}
 	c.event, c.eventHasCR2 = 0, 0
@@ -89,10 +90,10 @@ func (c *vcpuMem) loadEvent() {
 // the exceptions that have one, outside of real mode, and with nothing else
 // (SDM volume 3C, section 27.2.1.3 "VM-Entry Control Fields").
 func (c *vcpuMem) entryInfo() uint32 {
-	info := c.event &^ EventErrorCode
-	if eventType(info) == EventTypeException && c.regs[regCR0Shadow]&x86.CR0PE != 0 &&
+	info := c.event &^ vmcs.EventErrorCode
+	if eventType(info) == vmcs.EventTypeException && c.regs[regCR0Shadow]&x86.CR0PE != 0 &&
 		eventVector(info) < x86.NumExceptions && withErrorCode>>eventVector(info)&1 != 0 {
-		info |= EventErrorCode
+		info |= vmcs.EventErrorCode
 	}
 	return info
 }
@@ -117,7 +118,7 @@ func (c *vcpuMem) open() bool {
 // freshWindow tells that the guest has just come out because it can take an
 // interrupt, and that nobody has changed that.
 func (c *vcpuMem) freshWindow() bool {
-	return c.valid&partInterrupt == 0 && c.exitReason == uint32(ExitReasonInterruptWindow)
+	return c.valid&partInterrupt == 0 && c.exitReason == uint32(vmcs.ExitReasonInterruptWindow)
 }
 
 // pullInterrupts gives the guest the interrupt that waits in its APIC, or asks
@@ -131,22 +132,22 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 		vector, ok = apic.Pending(a)
 	}
 	ext := a.ExtINT.Load() != 0 && apic.ExtINT(a)
-	c.want(PrimaryInterruptWindowExiting, false)
+	c.want(vmcs.PrimaryInterruptWindowExiting, false)
 	c.wantThreshold = 0
 	switch {
 	case !ok && !ext && c.window|c.held == 0:
 		c.waitForTPR()
 	case !c.open():
-		c.want(PrimaryInterruptWindowExiting, true)
+		c.want(vmcs.PrimaryInterruptWindowExiting, true)
 	case ext || c.window != 0:
 		c.reason = reasonIntrWindow
 		return true
 	default:
 		apic.Accept(a, vector)
-		c.event = uint32(vector) | EventTypeExternal | EventValid
+		c.event = uint32(vector) | vmcs.EventTypeExternal | vmcs.EventValid
 		if a.PendingIRQ.Load() != 0 {
 			_, more := apic.Pending(a)
-			c.want(PrimaryInterruptWindowExiting, more)
+			c.want(vmcs.PrimaryInterruptWindowExiting, more)
 		}
 	}
 	return false
@@ -171,18 +172,18 @@ func (c *vcpuMem) want(bit uint32, on bool) {
 // takeNMI queues a waiting NMI, or arranges for an exit when it can go in.
 func (c *vcpuMem) takeNMI() {
 	if c.event != 0 || c.nmiBlocked() || c.shadow() {
-		c.want(PrimaryNMIWindowExiting, true)
+		c.want(vmcs.PrimaryNMIWindowExiting, true)
 		return
 	}
 	c.nmi--
-	c.want(PrimaryNMIWindowExiting, c.nmi != 0)
-	c.event = x86.VectorNMI | EventTypeNMI | EventValid
+	c.want(vmcs.PrimaryNMIWindowExiting, c.nmi != 0)
+	c.event = x86.VectorNMI | vmcs.EventTypeNMI | vmcs.EventValid
 }
 
 // returnNMI makes NMIs that wait requests again: what a vCPU still has to be told is
 // where whoever saves it looks.
 func (c *vcpuMem) returnNMI() {
-	c.want(PrimaryNMIWindowExiting, false)
+	c.want(vmcs.PrimaryNMIWindowExiting, false)
 	for ; c.nmi != 0; c.nmi-- {
 		c.area.PostNMI()
 	}
@@ -192,15 +193,15 @@ func (c *vcpuMem) returnNMI() {
 // the processor keeps that itself.
 func (c *vcpuMem) nmiBlocked() bool {
 	c.fetch(partInterrupt)
-	return c.regs[regInterruptibility]&BlockingNMI != 0
+	return c.regs[regInterruptibility]&vmcs.BlockingNMI != 0
 }
 
 func (c *vcpuMem) blockNMI(on bool) {
 	c.fetch(partInterrupt)
-	c.regs[regInterruptibility] &^= BlockingNMI
+	c.regs[regInterruptibility] &^= vmcs.BlockingNMI
 	c.inNMI = 0
 	if on {
-		c.regs[regInterruptibility] |= BlockingNMI
+		c.regs[regInterruptibility] |= vmcs.BlockingNMI
 		c.inNMI = 1
 	}
 	c.changed(partInterrupt)
@@ -215,3 +216,14 @@ func (c *vcpuMem) syncTPR(tpr uint8) {
 		apic.SetTPR(&c.area, tpr)
 	}
 }
+
+// shadowBits are the interruptibility state of an interrupt shadow.
+const shadowBits = vmcs.BlockingSTI | vmcs.BlockingMovSS
+
+// pendingBS is bit 14 of the pending debug exceptions: a single step.
+const pendingBS = 1 << 14 // Linux: DR_STEP
+
+// exceptionBitmap: #DB and #AC, because a guest whose delivery of either
+// raises it again would keep the processor in microcode for ever; #MC, because
+// the error is the host's.
+const exceptionBitmap = 1<<1 | 1<<17 | 1<<18 // Linux: none

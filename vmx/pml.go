@@ -6,6 +6,8 @@ package vmx
 // side (writelog.go) empties the log; here it is turned on and off, and its
 // index, which only the CPU with the VMCS can read, is published.
 
+import "ringo/x86/vmcs"
+
 // logEntries are the entries of a page-modification log.
 const logEntries = pageSize / 8
 
@@ -14,14 +16,14 @@ const logEntries = pageSize / 8
 func (c *vcpuMem) syncLog() {
 	if want := c.wantLog.Load(); want != c.logging {
 		c.logging, c.emptied = want, 1
-		vmwrite(uint64(FieldPMLAddress), c.logPA)
-		c.setSecondary(SecondaryPML, want != 0)
+		vmwrite(uint64(vmcs.FieldPMLAddress), c.logPA)
+		c.setSecondary(vmcs.SecondaryPML, want != 0)
 	}
 	switch {
 	case c.logging == 0:
 	case c.emptied != 0:
 		c.emptied = 0
-		vmwrite(uint64(FieldGuestPMLIndex), logEntries-1)
+		vmwrite(uint64(vmcs.FieldGuestPMLIndex), logEntries-1)
 		c.publish(logEntries - 1)
 	default:
 		c.publishLog()
@@ -35,14 +37,14 @@ func (c *vcpuMem) setSecondary(bit uint32, on bool) {
 	if on {
 		c.controls.secondary |= bit
 	}
-	vmwrite(uint64(FieldSecondaryControls), uint64(c.controls.secondary|apicControls(c.modeIn)))
+	vmwrite(uint64(vmcs.FieldSecondaryControls), uint64(c.controls.secondary|apicControls(c.modeIn)))
 }
 
 // publishLog tells the Go side how far the log is filled. A log that Go has
 // emptied is so although the processor's index does not say it yet.
 func (c *vcpuMem) publishLog() {
 	if c.emptied == 0 {
-		c.publish(vmread(uint64(FieldGuestPMLIndex)))
+		c.publish(vmread(uint64(vmcs.FieldGuestPMLIndex)))
 	}
 }
 

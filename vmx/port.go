@@ -3,6 +3,7 @@ package vmx
 import (
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // This file is the short way of Run for plain port accesses, which come in
@@ -35,7 +36,7 @@ func (v *VCPU) portAgain(e *vcpu.Exit) bool {
 func (v *VCPU) portExit(e *vcpu.Exit) bool {
 	c := v.c
 	q := c.exit.qualification
-	if c.reason != reasonExit || c.exitReason != uint32(ExitReasonIO) || q&ioString != 0 {
+	if c.reason != reasonExit || c.exitReason != uint32(vmcs.ExitReasonIO) || q&ioString != 0 {
 		return false
 	}
 	e.Write, e.Rep = q&ioTypeIN == 0, q&ioREP != 0

@@ -7,6 +7,7 @@ import (
 
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // TestPortsInRow: an Exit that describes a port access is right about the next
@@ -17,7 +18,7 @@ func TestPortsInRow(t *testing.T) {
 	a := &r.c.area
 	var e vcpu.Exit
 	access := func(q uint64, length uint32) {
-		r.exit(ExitReasonIO, length, func(c *vcpuMem) { c.exit.qualification = q })
+		r.exit(vmcs.ExitReasonIO, length, func(c *vcpuMem) { c.exit.qualification = q })
 		r.run(t, &e)
 	}
 	a.GPR[x86.RAX] = 0x1234_5678
@@ -45,7 +46,7 @@ func TestPortsInRow(t *testing.T) {
 	require.NotZero(t, r.c.dr[4]&x86.DR6BS)
 
 	// Something else follows, and then a string access, which is not plain.
-	r.exit(ExitReasonCPUID, 2, nil)
+	r.exit(vmcs.ExitReasonCPUID, 2, nil)
 	r.run(t, &e)
 	require.Equal(t, vcpu.KindCPUID, e.Kind)
 	require.False(t, e.Write)

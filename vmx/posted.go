@@ -13,12 +13,13 @@ import (
 	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
+	"ringo/x86/vmcs"
 )
 
 // writePosted is the part of writeAPIC for a processor that begins or ends to serve
 // the APIC.
 func (c *vcpuMem) writePosted() {
-	vmwrite(uint64(FieldPinBasedControls), uint64(c.switchPosted()))
+	vmwrite(uint64(vmcs.FieldPinBasedControls), uint64(c.switchPosted()))
 }
 
 // switchPosted opens or closes the descriptor, and gives the pin-based controls for
@@ -34,7 +35,7 @@ func (c *vcpuMem) switchPosted() (pin uint32) {
 		apic.Suppress(&c.area)
 	}
 	if c.virtual != 0 {
-		return c.controls.pin | PinPostedInterrupts
+		return c.controls.pin | vmcs.PinPostedInterrupts
 	}
 	return c.controls.pin
 }

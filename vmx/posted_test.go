@@ -12,6 +12,7 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/posted"
+	"ringo/x86/vmcs"
 )
 
 // postedRig is a vCPU whose processor takes posted interrupts, on a CPU whose
@@ -81,7 +82,7 @@ func (p *postedRig) enter() {
 	c.tscOffset = c.area.TSCOffset
 	if c.apicMode != c.modeIn { // writeAPIC
 		c.modeIn = c.apicMode
-		p.posts = c.switchPosted()&PinPostedInterrupts != 0
+		p.posts = c.switchPosted()&vmcs.PinPostedInterrupts != 0
 	}
 	if c.statusDue&statusTriggers != 0 {
 		for i := range p.exits {
@@ -95,7 +96,7 @@ func (p *postedRig) enter() {
 func (p *postedRig) exit() {
 	if p.inside {
 		p.inside = false
-		p.left(ExitReasonCPUID, 0)
+		p.left(vmcs.ExitReasonCPUID, 0)
 	}
 }
 
@@ -159,7 +160,7 @@ func (p *postedRig) act(t require.TestingT, what int, vector uint8) {
 	case 10:
 		if p.inside {
 			p.exit()
-			p.exitTo(ExitReasonHLT, 1)
+			p.exitTo(vmcs.ExitReasonHLT, 1)
 		}
 	case 11: // the guest changes who serves its APIC
 		if p.exit(); !p.halted {

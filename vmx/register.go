@@ -7,6 +7,7 @@ import (
 	"math/bits"
 
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Indices of vcpuHead.regs. RIP, RFLAGS and RSP come first because they move
@@ -49,40 +50,40 @@ const (
 )
 
 // fieldOf are the VMCS fields of the copies.
-var fieldOf = [numRegs]Field{
-	regRIP: FieldGuestRIP, regRFLAGS: FieldGuestRFLAGS, regRSP: FieldGuestRSP,
+var fieldOf = [numRegs]vmcs.Field{
+	regRIP: vmcs.FieldGuestRIP, regRFLAGS: vmcs.FieldGuestRFLAGS, regRSP: vmcs.FieldGuestRSP,
 
-	regAR + x86.ES: FieldGuestESAccessRights, regAR + x86.CS: FieldGuestCSAccessRights,
-	regAR + x86.SS: FieldGuestSSAccessRights, regAR + x86.DS: FieldGuestDSAccessRights,
-	regAR + x86.FS: FieldGuestFSAccessRights, regAR + x86.GS: FieldGuestGSAccessRights,
-	regAR + x86.LDTR: FieldGuestLDTRAccessRights, regAR + x86.TR: FieldGuestTRAccessRights,
+	regAR + x86.ES: vmcs.FieldGuestESAccessRights, regAR + x86.CS: vmcs.FieldGuestCSAccessRights,
+	regAR + x86.SS: vmcs.FieldGuestSSAccessRights, regAR + x86.DS: vmcs.FieldGuestDSAccessRights,
+	regAR + x86.FS: vmcs.FieldGuestFSAccessRights, regAR + x86.GS: vmcs.FieldGuestGSAccessRights,
+	regAR + x86.LDTR: vmcs.FieldGuestLDTRAccessRights, regAR + x86.TR: vmcs.FieldGuestTRAccessRights,
 
-	regSelector + x86.ES: FieldGuestESSelector, regSelector + x86.CS: FieldGuestCSSelector,
-	regSelector + x86.SS: FieldGuestSSSelector, regSelector + x86.DS: FieldGuestDSSelector,
-	regSelector + x86.FS: FieldGuestFSSelector, regSelector + x86.GS: FieldGuestGSSelector,
-	regSelector + x86.LDTR: FieldGuestLDTRSelector, regSelector + x86.TR: FieldGuestTRSelector,
+	regSelector + x86.ES: vmcs.FieldGuestESSelector, regSelector + x86.CS: vmcs.FieldGuestCSSelector,
+	regSelector + x86.SS: vmcs.FieldGuestSSSelector, regSelector + x86.DS: vmcs.FieldGuestDSSelector,
+	regSelector + x86.FS: vmcs.FieldGuestFSSelector, regSelector + x86.GS: vmcs.FieldGuestGSSelector,
+	regSelector + x86.LDTR: vmcs.FieldGuestLDTRSelector, regSelector + x86.TR: vmcs.FieldGuestTRSelector,
 
-	regBase + x86.ES: FieldGuestESBase, regBase + x86.CS: FieldGuestCSBase,
-	regBase + x86.SS: FieldGuestSSBase, regBase + x86.DS: FieldGuestDSBase,
-	regBase + x86.FS: FieldGuestFSBase, regBase + x86.GS: FieldGuestGSBase,
-	regBase + x86.LDTR: FieldGuestLDTRBase, regBase + x86.TR: FieldGuestTRBase,
+	regBase + x86.ES: vmcs.FieldGuestESBase, regBase + x86.CS: vmcs.FieldGuestCSBase,
+	regBase + x86.SS: vmcs.FieldGuestSSBase, regBase + x86.DS: vmcs.FieldGuestDSBase,
+	regBase + x86.FS: vmcs.FieldGuestFSBase, regBase + x86.GS: vmcs.FieldGuestGSBase,
+	regBase + x86.LDTR: vmcs.FieldGuestLDTRBase, regBase + x86.TR: vmcs.FieldGuestTRBase,
 
-	regLimit + x86.ES: FieldGuestESLimit, regLimit + x86.CS: FieldGuestCSLimit,
-	regLimit + x86.SS: FieldGuestSSLimit, regLimit + x86.DS: FieldGuestDSLimit,
-	regLimit + x86.FS: FieldGuestFSLimit, regLimit + x86.GS: FieldGuestGSLimit,
-	regLimit + x86.LDTR: FieldGuestLDTRLimit, regLimit + x86.TR: FieldGuestTRLimit,
+	regLimit + x86.ES: vmcs.FieldGuestESLimit, regLimit + x86.CS: vmcs.FieldGuestCSLimit,
+	regLimit + x86.SS: vmcs.FieldGuestSSLimit, regLimit + x86.DS: vmcs.FieldGuestDSLimit,
+	regLimit + x86.FS: vmcs.FieldGuestFSLimit, regLimit + x86.GS: vmcs.FieldGuestGSLimit,
+	regLimit + x86.LDTR: vmcs.FieldGuestLDTRLimit, regLimit + x86.TR: vmcs.FieldGuestTRLimit,
 
-	regGDTRBase: FieldGuestGDTRBase, regGDTRLimit: FieldGuestGDTRLimit,
-	regIDTRBase: FieldGuestIDTRBase, regIDTRLimit: FieldGuestIDTRLimit,
-	regCR0: FieldGuestCR0, regCR3: FieldGuestCR3, regCR4: FieldGuestCR4,
-	regPDPTE0: FieldGuestPDPTE0, regPDPTE1: FieldGuestPDPTE1,
-	regPDPTE2: FieldGuestPDPTE2, regPDPTE3: FieldGuestPDPTE3,
-	regEFER: FieldGuestEFER, regCR0Shadow: FieldCR0ReadShadow, regCR4Shadow: FieldCR4ReadShadow,
-	regEntryControls: FieldEntryControls,
-	regDR7:           FieldGuestDR7, regDebugCtl: FieldGuestDebugCtl,
-	regSysenterCS: FieldGuestSysenterCS, regSysenterESP: FieldGuestSysenterESP, regSysenterEIP: FieldGuestSysenterEIP,
-	regPAT:              FieldGuestPAT,
-	regInterruptibility: FieldGuestInterruptibility, regPendingDebug: FieldGuestPendingDebug,
+	regGDTRBase: vmcs.FieldGuestGDTRBase, regGDTRLimit: vmcs.FieldGuestGDTRLimit,
+	regIDTRBase: vmcs.FieldGuestIDTRBase, regIDTRLimit: vmcs.FieldGuestIDTRLimit,
+	regCR0: vmcs.FieldGuestCR0, regCR3: vmcs.FieldGuestCR3, regCR4: vmcs.FieldGuestCR4,
+	regPDPTE0: vmcs.FieldGuestPDPTE0, regPDPTE1: vmcs.FieldGuestPDPTE1,
+	regPDPTE2: vmcs.FieldGuestPDPTE2, regPDPTE3: vmcs.FieldGuestPDPTE3,
+	regEFER: vmcs.FieldGuestEFER, regCR0Shadow: vmcs.FieldCR0ReadShadow, regCR4Shadow: vmcs.FieldCR4ReadShadow,
+	regEntryControls: vmcs.FieldEntryControls,
+	regDR7:           vmcs.FieldGuestDR7, regDebugCtl: vmcs.FieldGuestDebugCtl,
+	regSysenterCS: vmcs.FieldGuestSysenterCS, regSysenterESP: vmcs.FieldGuestSysenterESP, regSysenterEIP: vmcs.FieldGuestSysenterEIP,
+	regPAT:              vmcs.FieldGuestPAT,
+	regInterruptibility: vmcs.FieldGuestInterruptibility, regPendingDebug: vmcs.FieldGuestPendingDebug,
 }
 
 // Parts of the copies that are valid or changed together.

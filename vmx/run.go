@@ -10,6 +10,7 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/vcpu/loop"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // reason is why the loop leaves an exit to Go.
@@ -136,27 +137,27 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		}
 	again:
 		switch c.exitReason {
-		case uint32(ExitReasonIO): // the most frequent one that needs Go
+		case uint32(vmcs.ExitReasonIO): // the most frequent one that needs Go
 			c.noteOut(p)
 			return nucleus.VerdictExit
-		case uint32(ExitReasonEPTViolation):
+		case uint32(vmcs.ExitReasonEPTViolation):
 			c.noteOut(p)
-		case uint32(ExitReasonCPUID):
+		case uint32(vmcs.ExitReasonCPUID):
 			if !c.exitCPUID() {
 				return nucleus.VerdictExit
 			}
 			continue
-		case uint32(ExitReasonWRMSR):
+		case uint32(vmcs.ExitReasonWRMSR):
 			c.launched = 1
 			if v, stop := c.exitWRMSR(); stop {
 				return v
 			}
 			continue
-		case uint32(ExitReasonInterruptWindow):
+		case uint32(vmcs.ExitReasonInterruptWindow):
 			c.launched = 1
 			c.exitWindow()
 			continue
-		case uint32(ExitReasonAPICWrite):
+		case uint32(vmcs.ExitReasonAPICWrite):
 			c.launched = 1
 			if v, stop := c.exitAPICWrite(); stop {
 				return v
@@ -218,7 +219,7 @@ func (c *vcpuMem) prepare() (nucleus.Verdict, bool) {
 	}
 	c.tpr = uint8(*a.APIC.Reg(vcpu.APICTPR))
 	if c.nmi == 0 && c.window == 0 && c.wantThreshold == 0 &&
-		c.wantPrimary&PrimaryInterruptWindowExiting == 0 {
+		c.wantPrimary&vmcs.PrimaryInterruptWindowExiting == 0 {
 		c.busy = 0
 	}
 	return 0, false
@@ -228,15 +229,15 @@ func (c *vcpuMem) prepare() (nucleus.Verdict, bool) {
 func (c *vcpuMem) writeControls() {
 	if c.wantPrimary != c.primary {
 		c.primary = c.wantPrimary
-		vmwrite(uint64(FieldPrimaryControls), uint64(c.primary))
+		vmwrite(uint64(vmcs.FieldPrimaryControls), uint64(c.primary))
 	}
 	if c.wantThreshold != c.threshold {
 		c.threshold = c.wantThreshold
-		vmwrite(uint64(FieldTPRThreshold), uint64(c.threshold))
+		vmwrite(uint64(vmcs.FieldTPRThreshold), uint64(c.threshold))
 	}
 	if off := c.area.TSCOffset; c.tscOffset != off {
 		c.tscOffset = off
-		vmwrite(uint64(FieldTSCOffset), off)
+		vmwrite(uint64(vmcs.FieldTSCOffset), off)
 	}
 	if c.virtual != 0 || c.apicMode != c.modeIn {
 		c.writeAPIC()

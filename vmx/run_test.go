@@ -10,14 +10,15 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 const flagsIF = x86.FlagIF | x86.FlagReserved1
 
 // exitTo handles an exit as the loop does.
-func (r *rig) exitTo(why ExitReason, length uint32) (nucleus.Verdict, bool) {
+func (r *rig) exitTo(why vmcs.ExitReason, length uint32) (nucleus.Verdict, bool) {
 	r.left(why, length)
-	if why == ExitReasonWRMSR {
+	if why == vmcs.ExitReasonWRMSR {
 		return r.c.exitWRMSR()
 	}
 	return r.c.handle()
@@ -75,8 +76,8 @@ func TestAParkedVCPULeavesOnlyForRequests(t *testing.T) {
 
 func TestHaltAndWake(t *testing.T) {
 	r := ready(t)
-	r.left(ExitReasonHLT, 1)
-	r.c.regs[regInterruptibility] = BlockingSTI // STI; HLT
+	r.left(vmcs.ExitReasonHLT, 1)
+	r.c.regs[regInterruptibility] = vmcs.BlockingSTI // STI; HLT
 	_, stop := r.c.handle()
 	require.False(t, stop)
 	require.EqualValues(t, 0x1001, r.c.regs[regRIP])
@@ -86,48 +87,48 @@ func TestHaltAndWake(t *testing.T) {
 	require.Equal(t, nucleus.VerdictHalt, v)
 	apic.SetIRR(&r.c.area, 0x41, false)
 	r.entered(t)
-	require.EqualValues(t, 0x41|EventTypeExternal|uint32(1)<<31, r.taken())
+	require.EqualValues(t, 0x41|vmcs.EventTypeExternal|uint32(1)<<31, r.taken())
 	require.EqualValues(t, x86.ActivityRunning, r.c.area.Activity)
 
 	// With interrupts off only an NMI wakes it.
-	r.exitTo(ExitReasonHLT, 1)
+	r.exitTo(vmcs.ExitReasonHLT, 1)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	apic.SetIRR(&r.c.area, 0x51, false)
 	_, stop = r.c.prepare()
 	require.True(t, stop)
 	r.c.area.Request.Or(vcpu.RequestNMI)
 	r.entered(t)
-	require.EqualValues(t, x86.VectorNMI|EventTypeNMI|uint32(1)<<31, r.taken())
+	require.EqualValues(t, x86.VectorNMI|vmcs.EventTypeNMI|uint32(1)<<31, r.taken())
 }
 
 func TestWindows(t *testing.T) {
 	r := ready(t)
 	require.Zero(t, r.c.busy)
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	apic.SetIRR(&r.c.area, 0x41, false)
 	r.entered(t)
-	require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting, "interrupts are closed")
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting, "interrupts are closed")
 	require.Zero(t, r.taken())
-	r.exitTo(ExitReasonInterruptWindow, 0)
+	r.exitTo(vmcs.ExitReasonInterruptWindow, 0)
 	r.c.regs[regRFLAGS] = flagsIF
 	r.entered(t)
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 	require.EqualValues(t, 0x41, eventVector(r.taken()))
 	apic.EOI(&r.c.area)
 
 	// An NMI waits for the handler of the last one, and for a shadow.
-	for _, blocked := range []uint64{BlockingNMI, BlockingSTI, BlockingMovSS} {
-		r.left(ExitReasonCPUID, 2)
+	for _, blocked := range []uint64{vmcs.BlockingNMI, vmcs.BlockingSTI, vmcs.BlockingMovSS} {
+		r.left(vmcs.ExitReasonCPUID, 2)
 		r.c.regs[regInterruptibility] = blocked
 		require.NoError(t, r.v.Inject(vcpu.Event{Type: vcpu.EventNMI}))
 		r.entered(t)
-		require.NotZero(t, r.c.wantPrimary&PrimaryNMIWindowExiting)
+		require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryNMIWindowExiting)
 		require.Zero(t, r.taken())
 		r.c.regs[regInterruptibility] = 0
-		r.exitTo(ExitReasonNMIWindow, 0)
+		r.exitTo(vmcs.ExitReasonNMIWindow, 0)
 		r.entered(t)
-		require.Zero(t, r.c.wantPrimary&PrimaryNMIWindowExiting)
+		require.Zero(t, r.c.wantPrimary&vmcs.PrimaryNMIWindowExiting)
 		require.EqualValues(t, x86.VectorNMI, eventVector(r.taken()))
 	}
 }
@@ -136,7 +137,7 @@ func TestWindows(t *testing.T) {
 // when it lowers it.
 func TestTPRThreshold(t *testing.T) {
 	r := ready(t)
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	*r.c.area.APIC.Reg(vcpu.APICTPR) = 0x50 // MOV CR8
 	r.c.syncTPR(0x50)
 	apic.SetIRR(&r.c.area, 0x41, false)
@@ -145,7 +146,7 @@ func TestTPRThreshold(t *testing.T) {
 	require.Zero(t, r.taken())
 	*r.c.area.APIC.Reg(vcpu.APICTPR) = 0
 	r.c.syncTPR(0)
-	r.exitTo(ExitReasonTPRBelowThreshold, 0)
+	r.exitTo(vmcs.ExitReasonTPRBelowThreshold, 0)
 	r.entered(t)
 	require.Zero(t, r.c.wantThreshold)
 	require.EqualValues(t, 0x41, eventVector(r.taken()))
@@ -155,9 +156,9 @@ func TestTPRThreshold(t *testing.T) {
 // instruction.
 func TestStepOver(t *testing.T) {
 	r := ready(t)
-	r.left(ExitReasonWBINVD, 2)
+	r.left(vmcs.ExitReasonWBINVD, 2)
 	r.c.regs[regRFLAGS] = flagsIF | x86.FlagTF | x86.FlagRF
-	r.c.regs[regInterruptibility] = BlockingMovSS
+	r.c.regs[regInterruptibility] = vmcs.BlockingMovSS
 	r.c.handle()
 	require.EqualValues(t, 0x1002, r.c.regs[regRIP])
 	require.EqualValues(t, flagsIF|x86.FlagTF, r.c.regs[regRFLAGS])
@@ -166,20 +167,20 @@ func TestStepOver(t *testing.T) {
 	require.NotZero(t, r.c.dr[4]&x86.DR6BS)
 
 	// With single steps on branches this one is none.
-	r.left(ExitReasonWBINVD, 2)
+	r.left(vmcs.ExitReasonWBINVD, 2)
 	r.c.regs[regDebugCtl] = x86.DebugCtlBTF
 	r.c.handle()
 	require.Zero(t, r.taken())
 
 	// What was not read is looked up before the next event.
-	r.left(ExitReasonWBINVD, 2)
+	r.left(vmcs.ExitReasonWBINVD, 2)
 	r.c.valid &^= partInterrupt
 	r.c.regs[regRFLAGS] = flagsIF
 	r.c.handle()
 	require.NotZero(t, r.c.stepped)
 
 	// Only 64-bit code has a RIP of more than 32 bits.
-	r.left(ExitReasonWBINVD, 2)
+	r.left(vmcs.ExitReasonWBINVD, 2)
 	r.c.regs[regRIP] = 0xFFFF_FFFF
 	r.c.stepOver()
 	require.EqualValues(t, 0x1_0000_0001, r.c.regs[regRIP])
@@ -197,7 +198,7 @@ func TestTimerClock(t *testing.T) {
 	r.c.features |= featureTimer
 	a := &r.c.area
 	a.TSCOffset, r.c.tscAux = 1<<40, 7
-	for _, why := range []ExitReason{ExitReasonRDTSCP, ExitReasonRDTSC} {
+	for _, why := range []vmcs.ExitReason{vmcs.ExitReasonRDTSCP, vmcs.ExitReasonRDTSC} {
 		r.c.now = 5 << 32
 		_, stop := r.exitTo(why, 2)
 		require.False(t, stop)
@@ -216,15 +217,15 @@ func TestTimerClock(t *testing.T) {
 
 func TestTakeBack(t *testing.T) {
 	r := ready(t)
-	r.left(ExitReasonEPTViolation, 2)
-	r.c.exit.vectoring = 0x80 | EventTypeSoftInt | EventValid
+	r.left(vmcs.ExitReasonEPTViolation, 2)
+	r.c.exit.vectoring = 0x80 | vmcs.EventTypeSoftInt | vmcs.EventValid
 	r.c.takeBack()
 	ev, ok := r.v.Pending()
 	require.True(t, ok)
 	require.Equal(t, vcpu.Event{Type: vcpu.EventSoftInt, Vector: 0x80, Len: 2}, ev)
 	r.c.event = 0
-	r.c.exit.vectoring = x86.VectorNMI | EventTypeNMI | EventValid
-	r.c.regs[regInterruptibility] = BlockingNMI
+	r.c.exit.vectoring = x86.VectorNMI | vmcs.EventTypeNMI | vmcs.EventValid
+	r.c.regs[regInterruptibility] = vmcs.BlockingNMI
 	r.c.takeBack()
 	require.False(t, r.c.nmiBlocked(), "VM entry refuses an NMI that is blocked")
 }
@@ -234,12 +235,12 @@ func TestTakeBack(t *testing.T) {
 func TestEntryInfo(t *testing.T) {
 	r := ready(t)
 	r.c.raise(x86.VectorGP, false, 0)
-	require.NotZero(t, r.taken()&EventErrorCode)
+	require.NotZero(t, r.taken()&vmcs.EventErrorCode)
 	r.c.raise(x86.VectorUD, true, 7)
-	require.Zero(t, r.taken()&EventErrorCode)
+	require.Zero(t, r.taken()&vmcs.EventErrorCode)
 	r.c.regs[regCR0Shadow] &^= x86.CR0PE
 	r.c.raise(x86.VectorGP, true, 7)
-	require.Zero(t, r.taken()&EventErrorCode)
+	require.Zero(t, r.taken()&vmcs.EventErrorCode)
 }
 
 func TestSyscallMSRs(t *testing.T) {
@@ -247,13 +248,13 @@ func TestSyscallMSRs(t *testing.T) {
 	a := &r.c.area
 	write := func(msr uint32, v uint64) {
 		a.GPR[x86.RCX], a.GPR[x86.RAX], a.GPR[x86.RDX] = uint64(msr), v&0xFFFF_FFFF, v>>32
-		_, stop := r.exitTo(ExitReasonWRMSR, 2)
+		_, stop := r.exitTo(vmcs.ExitReasonWRMSR, 2)
 		require.False(t, stop)
 	}
 	write(x86.MSRLSTAR, 0xFFFF_8000_0000_1000)
 	require.Equal(t, uint64(0xFFFF_8000_0000_1000), r.c.syscall.lstar)
 	a.GPR[x86.RDX] = 0
-	r.exitTo(ExitReasonRDMSR, 2)
+	r.exitTo(vmcs.ExitReasonRDMSR, 2)
 	require.EqualValues(t, 0xFFFF_8000, a.GPR[x86.RDX])
 	rip := r.c.regs[regRIP]
 	write(x86.MSRLSTAR, 1<<63)
@@ -265,16 +266,16 @@ func TestSyscallMSRs(t *testing.T) {
 
 func TestExceptions(t *testing.T) {
 	r := ready(t)
-	r.left(ExitReasonExceptionNMI, 1)
-	r.c.exit.interruption = x86.VectorDB | EventTypePrivSoft | EventValid // INT1
+	r.left(vmcs.ExitReasonExceptionNMI, 1)
+	r.c.exit.interruption = x86.VectorDB | vmcs.EventTypePrivSoft | vmcs.EventValid // INT1
 	_, stop := r.c.handle()
 	require.False(t, stop)
 	require.EqualValues(t, 0x1001, r.c.regs[regRIP], "a trap")
-	require.EqualValues(t, x86.VectorDB|EventTypeException, r.taken()&^(1<<31))
+	require.EqualValues(t, x86.VectorDB|vmcs.EventTypeException, r.taken()&^(1<<31))
 
 	// The VM exit has left the debug registers alone.
-	r.left(ExitReasonExceptionNMI, 0)
-	r.c.exit.interruption, r.c.exit.qualification = x86.VectorDB|EventTypeException|EventValid, x86.DR6BD
+	r.left(vmcs.ExitReasonExceptionNMI, 0)
+	r.c.exit.interruption, r.c.exit.qualification = x86.VectorDB|vmcs.EventTypeException|vmcs.EventValid, x86.DR6BD
 	r.c.regs[regDR7] = x86.DR7Reserved | x86.DR7GD | x86.DR7G0
 	r.c.regs[regDebugCtl] = x86.DebugCtlLBR | x86.DebugCtlBTF
 	r.c.handle()
@@ -284,8 +285,8 @@ func TestExceptions(t *testing.T) {
 	require.Zero(t, r.c.regs[regDebugCtl])
 	require.NotZero(t, r.c.dirty&partDebug)
 
-	r.left(ExitReasonExceptionNMI, 0)
-	r.c.exit.interruption = x86.VectorMC | EventTypeException | EventValid
+	r.left(vmcs.ExitReasonExceptionNMI, 0)
+	r.c.exit.interruption = x86.VectorMC | vmcs.EventTypeException | vmcs.EventValid
 	v, stop := r.c.handle()
 	require.True(t, stop)
 	require.Equal(t, nucleus.VerdictExit, v)
@@ -331,10 +332,10 @@ func FuzzExit(f *testing.F) {
 		r.left(0, length&0xF)
 		r.c.exitReason = reason
 		r.c.exit = exitInfo{qualification: q, gpa: gpa, interruption: info, vectoring: info}
-		if info&EventValid != 0 {
+		if info&vmcs.EventValid != 0 {
 			r.c.takeBack()
 		}
-		if ExitReason(reason) == ExitReasonMOVDR {
+		if vmcs.ExitReason(reason) == vmcs.ExitReasonMOVDR {
 			return // touches the host's debug registers
 		}
 		if _, stop := r.c.handle(); stop && r.c.reason == reasonExit {

@@ -7,7 +7,10 @@ package vmx
 // The others get their own with each VM entry, and the host's comes back with each exit, by
 // the lists of MSRs that the processor goes through; only they pay for that.
 
-import "ringo/x86"
+import (
+	"ringo/x86"
+	"ringo/x86/vmcs"
+)
 
 // listEntry is an entry of such a list (SDM volume 3C, table "Format of an MSR Entry").
 type listEntry struct {
@@ -73,13 +76,13 @@ func (c *vcpuMem) guestSpecCtrl() uint64 {
 // current.
 func (c *vcpuMem) passSpecCtrl() {
 	c.specDue = 0
-	vmwrite(uint64(FieldExitMSRStoreAddr), c.specPA)
-	vmwrite(uint64(FieldEntryMSRLoadAddr), c.specPA)
-	vmwrite(uint64(FieldExitMSRLoadAddr), c.specPA+16)
-	vmwrite(uint64(FieldExitMSRStoreCount), 1)
-	vmwrite(uint64(FieldEntryMSRLoadCount), 1)
-	vmwrite(uint64(FieldExitMSRLoadCount), 1)
-	vmwrite(uint64(FieldMSRBitmaps), c.msrBitmap())
+	vmwrite(uint64(vmcs.FieldExitMSRStoreAddr), c.specPA)
+	vmwrite(uint64(vmcs.FieldEntryMSRLoadAddr), c.specPA)
+	vmwrite(uint64(vmcs.FieldExitMSRLoadAddr), c.specPA+16)
+	vmwrite(uint64(vmcs.FieldExitMSRStoreCount), 1)
+	vmwrite(uint64(vmcs.FieldEntryMSRLoadCount), 1)
+	vmwrite(uint64(vmcs.FieldExitMSRLoadCount), 1)
+	vmwrite(uint64(vmcs.FieldMSRBitmaps), c.msrBitmap())
 }
 
 // msrBitmap is the address of the bitmap for the next entry.

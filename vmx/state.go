@@ -5,6 +5,7 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Bits of CR0 and CR4 that belong to the guest: it changes them without an
@@ -106,7 +107,7 @@ func loadCR(c *vcpuMem, s *x86.State) {
 	c.regs[regEFER] = s.EFER
 	c.regs[regEntryControls] = uint64(c.controls.entry)
 	if s.EFER&x86.EFERLMA != 0 {
-		c.regs[regEntryControls] |= EntryIA32eGuest
+		c.regs[regEntryControls] |= vmcs.EntryIA32eGuest
 	}
 	c.cr2, c.cr2Live = s.CR2, 0
 	if tpr := uint8(*c.area.APIC.Reg(vcpu.APICTPR)); uint64(tpr>>x86.CR8TPRShift) != s.CR8&x86.CR8Valid {
@@ -235,13 +236,13 @@ func loadInterrupt(c *vcpuMem, s *x86.State) {
 	i, bits := &s.Interrupt, uint64(0)
 	switch {
 	case i.MovSSShadow: // never both
-		bits = BlockingMovSS
+		bits = vmcs.BlockingMovSS
 	case i.STIShadow:
-		bits = BlockingSTI
+		bits = vmcs.BlockingSTI
 	}
 	c.inNMI = 0
 	if i.NMIBlocked {
-		bits |= BlockingNMI
+		bits |= vmcs.BlockingNMI
 		c.inNMI = 1
 	}
 	c.regs[regInterruptibility], c.regs[regPendingDebug] = bits, 0
@@ -258,9 +259,9 @@ func storeInterrupt(c *vcpuMem, s *x86.State) {
 	c.returnNMI()
 	bits := c.regs[regInterruptibility]
 	s.Interrupt = x86.Interruptibility{
-		STIShadow:   bits&BlockingSTI != 0,
-		MovSSShadow: bits&BlockingMovSS != 0,
-		NMIBlocked:  bits&BlockingNMI != 0,
+		STIShadow:   bits&vmcs.BlockingSTI != 0,
+		MovSSShadow: bits&vmcs.BlockingMovSS != 0,
+		NMIBlocked:  bits&vmcs.BlockingNMI != 0,
 	}
 	s.Activity = x86.Activity(c.area.Activity)
 	if c.tripleFault != 0 {

@@ -1,5 +1,7 @@
 package vmx
 
+import "ringo/x86/vmcs"
+
 // The assembly of entry_amd64.s, vmcs_amd64.s and fpu_amd64.s. All of it needs
 // CPL0, and what reads or writes a VMCS that one is current.
 
@@ -18,12 +20,12 @@ func vmwrite(field, v uint64)
 // partRange, fieldOf and vcpuHead.regs.
 //
 //go:noescape
-func vmreadParts(parts uint32, ranges *uint8, fields *Field, regs *uint64)
+func vmreadParts(parts uint32, ranges *uint8, fields *vmcs.Field, regs *uint64)
 
 // vmwriteAll writes n values to n fields.
 //
 //go:noescape
-func vmwriteAll(fields *Field, values *uint64, n int)
+func vmwriteAll(fields *vmcs.Field, values *uint64, n int)
 
 //go:noescape
 func vmxon(pa *uint64) (status uint64)

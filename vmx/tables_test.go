@@ -7,6 +7,7 @@ import (
 
 	"ringo/vcpu"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // TestFieldEncodings checks width and type of the copied fields, which are
@@ -20,7 +21,7 @@ func TestFieldEncodings(t *testing.T) {
 		natural
 	)
 	const guestState = 2
-	seen := map[Field]bool{}
+	seen := map[vmcs.Field]bool{}
 	for i, f := range fieldOf {
 		require.NotZero(t, f, "copy %d has a field", i)
 		require.False(t, seen[f], "field %#x is used twice", f)
@@ -36,13 +37,13 @@ func TestFieldEncodings(t *testing.T) {
 		require.EqualValues(t, width32, fieldOf[regLimit+i]>>13)
 		require.EqualValues(t, width32, fieldOf[regAR+i]>>13)
 		require.EqualValues(t, natural, fieldOf[regBase+i]>>13)
-		require.Equal(t, fieldOf[regSelector]+Field(2*i), fieldOf[regSelector+i], "the order of Sreg")
-		require.Equal(t, fieldOf[regLimit]+Field(2*i), fieldOf[regLimit+i])
-		require.Equal(t, fieldOf[regAR]+Field(2*i), fieldOf[regAR+i])
-		require.Equal(t, fieldOf[regBase]+Field(2*i), fieldOf[regBase+i])
+		require.Equal(t, fieldOf[regSelector]+vmcs.Field(2*i), fieldOf[regSelector+i], "the order of Sreg")
+		require.Equal(t, fieldOf[regLimit]+vmcs.Field(2*i), fieldOf[regLimit+i])
+		require.Equal(t, fieldOf[regAR]+vmcs.Field(2*i), fieldOf[regAR+i])
+		require.Equal(t, fieldOf[regBase]+vmcs.Field(2*i), fieldOf[regBase+i])
 	}
-	require.EqualValues(t, width64, FieldEPTP>>13)
-	require.EqualValues(t, natural, FieldGuestRIP>>13)
+	require.EqualValues(t, width64, vmcs.FieldEPTP>>13)
+	require.EqualValues(t, natural, vmcs.FieldGuestRIP>>13)
 }
 
 func TestParts(t *testing.T) {
@@ -64,25 +65,25 @@ func TestParts(t *testing.T) {
 }
 
 func TestExitReasonNames(t *testing.T) {
-	for r, want := range map[ExitReason]string{
+	for r, want := range map[vmcs.ExitReason]string{
 		0: "Exception or non-maskable interrupt (NMI)", 10: "CPUID", 28: "Control-register accesses", 30: "I/O instruction",
 		33: "VM-entry failure due to invalid guest state", 48: "EPT violation", 55: "XSETBV", 77: "TDCALL",
 		85: "WRMSRNS (immediate)", 35: "basic exit reason 35", 82: "basic exit reason 82", 0xFFFF: "basic exit reason 65535",
 	} {
 		require.Equal(t, want, r.String())
 	}
-	require.Equal(t, "VM-instruction error 7, VM entry with invalid control field(s)", InstructionError(7).String())
-	require.Equal(t, "VM-instruction error 14", InstructionError(14).String())
-	require.Equal(t, "VM-instruction error 99", InstructionError(99).String())
+	require.Equal(t, "VM-instruction error 7, VM entry with invalid control field(s)", vmcs.InstructionError(7).String())
+	require.Equal(t, "VM-instruction error 14", vmcs.InstructionError(14).String())
+	require.Equal(t, "VM-instruction error 99", vmcs.InstructionError(99).String())
 }
 
 func TestKinds(t *testing.T) {
-	require.Equal(t, vcpu.KindInvalid, kindOf(entryFailure|33))
-	require.Equal(t, vcpu.KindInsn, kindOf(uint32(ExitReasonTaskSwitch)))
-	require.Equal(t, vcpu.KindUnknown, kindOf(uint32(ExitReasonEPTMisconfiguration)))
+	require.Equal(t, vcpu.KindInvalid, kindOf(vmcs.EntryFailure|33))
+	require.Equal(t, vcpu.KindInsn, kindOf(uint32(vmcs.ExitReasonTaskSwitch)))
+	require.Equal(t, vcpu.KindUnknown, kindOf(uint32(vmcs.ExitReasonEPTMisconfiguration)))
 	require.Equal(t, vcpu.KindUnknown, kindOf(0xFFFF))
 	require.Equal(t, vcpu.KindShutdown, kindOf(2))
-	for _, r := range []ExitReason{ExitReasonINVVPID, ExitReasonSEAMCALL, ExitReasonTDCALL, ExitReasonRDMSRImmediate} {
+	for _, r := range []vmcs.ExitReason{vmcs.ExitReasonINVVPID, vmcs.ExitReasonSEAMCALL, vmcs.ExitReasonTDCALL, vmcs.ExitReasonRDMSRImmediate} {
 		require.Equal(t, vcpu.KindInsn, kindOf(uint32(r)), "a guest can cause it: %v", r)
 	}
 }

@@ -12,6 +12,8 @@ package vmx
 // must go, INVVPID drops those of the vCPU. Without VPID nothing has to be done
 // then, because VM entries and exits drop them.
 
+import "ringo/x86/vmcs"
+
 // Types of INVEPT and INVVPID (sections 31.3 "VMX Instructions", INVEPT and
 // INVVPID).
 const (
@@ -26,7 +28,7 @@ const tlbStale = 1 << 31
 
 // flushTLB makes the next entry drop the guest's own translations.
 func (c *vcpuMem) flushTLB() {
-	if c.controls.secondary&SecondaryVPID != 0 {
+	if c.controls.secondary&vmcs.SecondaryVPID != 0 {
 		c.tlbOf |= tlbStale
 	}
 }

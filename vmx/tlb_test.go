@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // TestOnlyVPID: INVVPID is for the guest's own translations only; a change of
@@ -32,7 +33,7 @@ func TestOnlyVPID(t *testing.T) {
 func TestNoVPID(t *testing.T) {
 	r := newRig(t)
 	r.c.tlbOf = 3
-	r.c.controls.secondary &^= SecondaryVPID
+	r.c.controls.secondary &^= vmcs.SecondaryVPID
 	r.c.flushTLB()
 	require.EqualValues(t, 3, r.c.tlbOf)
 }

@@ -3,7 +3,10 @@ package vmx
 // This file is part of the loop in the nucleus: a guest whose time stamp
 // counter runs at another rate than the host's.
 
-import "ringo/vcpu"
+import (
+	"ringo/vcpu"
+	"ringo/x86/vmcs"
+)
 
 // multiplierShift makes the multiplier, which has 48 fraction bits, of a ratio.
 const multiplierShift = 48 - vcpu.TSCFraction
@@ -15,6 +18,6 @@ func (c *vcpuMem) scaleTSC() {
 	if ratio == 0 {
 		return
 	}
-	c.setSecondary(SecondaryTSCScaling, true)
-	vmwrite(uint64(FieldTSCMultiplier), ratio<<multiplierShift)
+	c.setSecondary(vmcs.SecondaryTSCScaling, true)
+	vmwrite(uint64(vmcs.FieldTSCMultiplier), ratio<<multiplierShift)
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/vcpu/code"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // errBusy is returned where an event waits that must be delivered first.
@@ -210,14 +211,14 @@ func (c *vcpuMem) injectOther(ev vcpu.Event) error {
 	if c.event != 0 {
 		return fmt.Errorf("event type %d, vector %d: %w", ev.Type, ev.Vector, errBusy)
 	}
-	e := uint32(ev.Vector) | EventValid
+	e := uint32(ev.Vector) | vmcs.EventValid
 	switch ev.Type {
 	case vcpu.EventInterrupt:
-		e |= EventTypeExternal
+		e |= vmcs.EventTypeExternal
 	case vcpu.EventSoftInt:
-		e |= EventTypeSoftInt
+		e |= vmcs.EventTypeSoftInt
 	case vcpu.EventSoftException:
-		e |= EventTypeSoftExc
+		e |= vmcs.EventTypeSoftExc
 	default:
 		return fmt.Errorf("event type %d: unknown", ev.Type)
 	}
@@ -227,12 +228,12 @@ func (c *vcpuMem) injectOther(ev vcpu.Event) error {
 
 // eventTypes are the contract's types by the manual's.
 var eventTypes = [8]vcpu.EventType{
-	EventTypeExternal >> 8:  vcpu.EventInterrupt,
-	EventTypeNMI >> 8:       vcpu.EventNMI,
-	EventTypeException >> 8: vcpu.EventException,
-	EventTypeSoftInt >> 8:   vcpu.EventSoftInt,
-	EventTypePrivSoft >> 8:  vcpu.EventSoftException,
-	EventTypeSoftExc >> 8:   vcpu.EventSoftException,
+	vmcs.EventTypeExternal >> 8:  vcpu.EventInterrupt,
+	vmcs.EventTypeNMI >> 8:       vcpu.EventNMI,
+	vmcs.EventTypeException >> 8: vcpu.EventException,
+	vmcs.EventTypeSoftInt >> 8:   vcpu.EventSoftInt,
+	vmcs.EventTypePrivSoft >> 8:  vcpu.EventSoftException,
+	vmcs.EventTypeSoftExc >> 8:   vcpu.EventSoftException,
 }
 
 // Pending is the event that waits to be delivered again.
@@ -242,10 +243,10 @@ func (v *VCPU) Pending() (vcpu.Event, bool) {
 		return vcpu.Event{}, false
 	}
 	ev := vcpu.Event{Type: eventTypes[eventType(c.event)>>8], Vector: eventVector(c.event)}
-	if eventType(c.event) >= EventTypeSoftInt {
+	if eventType(c.event) >= vmcs.EventTypeSoftInt {
 		ev.Len = uint8(c.eventLen)
 	}
-	if c.event&EventErrorCode != 0 {
+	if c.event&vmcs.EventErrorCode != 0 {
 		ev.HasError, ev.ErrorCode = true, c.eventError
 	}
 	if ev.Vector == x86.VectorPF && ev.Type == vcpu.EventException {

@@ -8,6 +8,7 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/group"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // run runs the vCPU once on an exit that the rig prepared.
@@ -23,7 +24,7 @@ func TestPortIO(t *testing.T) {
 	a := &r.c.area
 	port := func(q uint64) func(*vcpuMem) { return func(c *vcpuMem) { c.exit.qualification = q } }
 	a.GPR[x86.RAX] = 0x11223344_55667788
-	r.exit(ExitReasonIO, 2, port(0x3F8<<16))
+	r.exit(vmcs.ExitReasonIO, 2, port(0x3F8<<16))
 	r.run(t, &e)
 	require.Equal(t, vcpu.KindPIO, e.Kind)
 	require.True(t, e.Write)
@@ -40,7 +41,7 @@ func TestPortIO(t *testing.T) {
 		r.long(t, 0x1000)
 		e = vcpu.Exit{}
 		a.GPR[x86.RAX] = 0x11223344_55667788
-		r.exit(ExitReasonIO, 2, port(0x60<<16|ioTypeIN|x.size-1))
+		r.exit(vmcs.ExitReasonIO, 2, port(0x60<<16|ioTypeIN|x.size-1))
 		r.run(t, &e)
 		require.False(t, e.Write)
 		require.EqualValues(t, x.size, e.Size)
@@ -53,7 +54,7 @@ func TestPortIO(t *testing.T) {
 	// A string form is the caller's, RIP included.
 	r.long(t, 0x1000)
 	e = vcpu.Exit{}
-	r.exit(ExitReasonIO, 2, port(0x60<<16|ioString|ioREP|ioTypeIN))
+	r.exit(vmcs.ExitReasonIO, 2, port(0x60<<16|ioString|ioREP|ioTypeIN))
 	r.run(t, &e)
 	require.True(t, e.String && e.Rep)
 	a.RIP, e.Emulated = 0x1234, true
@@ -64,9 +65,9 @@ func TestPortIO(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	r := newRig(t)
 	a := &r.c.area
-	for reason, kind := range map[ExitReason]vcpu.Kind{
-		ExitReasonCPUID: vcpu.KindCPUID,
-		ExitReasonRDMSR: vcpu.KindRDMSR, ExitReasonWRMSR: vcpu.KindWRMSR, ExitReasonXSETBV: vcpu.KindXSETBV,
+	for reason, kind := range map[vmcs.ExitReason]vcpu.Kind{
+		vmcs.ExitReasonCPUID: vcpu.KindCPUID,
+		vmcs.ExitReasonRDMSR: vcpu.KindRDMSR, vmcs.ExitReasonWRMSR: vcpu.KindWRMSR, vmcs.ExitReasonXSETBV: vcpu.KindXSETBV,
 	} {
 		r.long(t, 0x1000)
 		a.GPR[x86.RCX], a.GPR[x86.RAX], a.GPR[x86.RDX] = 0x123, 3, 0
@@ -112,7 +113,7 @@ func TestEPTViolation(t *testing.T) {
 		eptRead | eptWrite | eptLinearValid:  {Write: true, Walk: true},
 		eptRead:                              {}, // by the processor for itself
 	} {
-		r.exit(ExitReasonEPTViolation, 0, func(c *vcpuMem) { c.exit.qualification, c.exit.gpa = q, 0xFEC0_0123 })
+		r.exit(vmcs.ExitReasonEPTViolation, 0, func(c *vcpuMem) { c.exit.qualification, c.exit.gpa = q, 0xFEC0_0123 })
 		var e vcpu.Exit
 		r.run(t, &e)
 		require.Equal(t, vcpu.KindStage2, e.Kind)
@@ -124,14 +125,14 @@ func TestEPTViolation(t *testing.T) {
 func TestControlRegisterExit(t *testing.T) {
 	r := newRig(t)
 	r.long(t, 0x1000)
-	r.exit(ExitReasonCR, 3, func(c *vcpuMem) { c.exit.qualification = 4 | 0<<4 | 9<<8 })
+	r.exit(vmcs.ExitReasonCR, 3, func(c *vcpuMem) { c.exit.qualification = 4 | 0<<4 | 9<<8 })
 	var e vcpu.Exit
 	r.run(t, &e)
 	require.Equal(t, vcpu.KindCR, e.Kind)
 	require.EqualValues(t, 4, e.CR)
 	require.EqualValues(t, 9, e.Reg)
 	require.True(t, e.Write)
-	r.exit(ExitReasonCR, 3, func(c *vcpuMem) { c.exit.qualification = 4 | crTypeFrom<<4 })
+	r.exit(vmcs.ExitReasonCR, 3, func(c *vcpuMem) { c.exit.qualification = 4 | crTypeFrom<<4 })
 	r.run(t, &e)
 	require.False(t, e.Write)
 }
@@ -146,7 +147,7 @@ func TestMove(t *testing.T) {
 			c.reason = reasonMoved
 			return
 		}
-		r.left(ExitReasonHLT, 1)
+		r.left(vmcs.ExitReasonHLT, 1)
 	}
 	var e vcpu.Exit
 	r.run(t, &e)
@@ -178,7 +179,7 @@ func TestCloseReleases(t *testing.T) {
 func TestFetch(t *testing.T) {
 	r := newRig(t)
 	r.long(t, 0x1000)
-	r.exit(ExitReasonVMCALL, 3, nil)
+	r.exit(vmcs.ExitReasonVMCALL, 3, nil)
 	var e vcpu.Exit
 	r.run(t, &e)
 	r.c.valid = partExit | partSP
@@ -236,7 +237,7 @@ func TestInvalid(t *testing.T) {
 	r := newRig(t)
 	r.long(t, 0x1000)
 	r.exit(0, 0, func(c *vcpuMem) {
-		c.exitReason = entryFailure | uint32(ExitReasonInvalidGuestState)
+		c.exitReason = vmcs.EntryFailure | uint32(vmcs.ExitReasonInvalidGuestState)
 		c.regs[regCR0] &^= x86.CR0PE
 	})
 	var e vcpu.Exit

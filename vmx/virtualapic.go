@@ -25,14 +25,15 @@ import (
 	"ringo/vcpu/apic"
 	"ringo/vcpu/loop"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Secondary controls of a virtualized APIC. Those of a mode are used together or
 // not at all.
 const (
-	virtualX2APIC = SecondaryVirtualizeX2APIC | SecondaryAPICRegister | SecondaryVirtualInterrupt
-	apicPage      = SecondaryVirtualizeAPIC | SecondaryAPICRegister
-	virtualXAPIC  = apicPage | SecondaryVirtualInterrupt
+	virtualX2APIC = vmcs.SecondaryVirtualizeX2APIC | vmcs.SecondaryAPICRegister | vmcs.SecondaryVirtualInterrupt
+	apicPage      = vmcs.SecondaryVirtualizeAPIC | vmcs.SecondaryAPICRegister
+	virtualXAPIC  = apicPage | vmcs.SecondaryVirtualInterrupt
 )
 
 // Who serves the APIC: values of vcpuHead.apicMode.
@@ -166,18 +167,18 @@ func (c *vcpuMem) setMode(mode uint8) {
 func (c *vcpuMem) clearVirtualAPIC() {
 	c.modeIn, c.eoiExit = modeSoftware, [4]uint64{}
 	if c.accessPA != 0 {
-		vmwrite(uint64(FieldAPICAccessAddr), c.accessPA)
+		vmwrite(uint64(vmcs.FieldAPICAccessAddr), c.accessPA)
 	}
 	if c.features&(featureVirtualX2APIC|featureVirtualXAPIC) == 0 {
 		return
 	}
-	vmwrite(uint64(FieldGuestInterruptStatus), 0)
+	vmwrite(uint64(vmcs.FieldGuestInterruptStatus), 0)
 	if c.features&featurePosted != 0 {
-		vmwrite(uint64(FieldPostedVector), uint64(nucleus.PostedTarget().Vector()))
-		vmwrite(uint64(FieldPostedDescriptor), c.descriptorPA)
+		vmwrite(uint64(vmcs.FieldPostedVector), uint64(nucleus.PostedTarget().Vector()))
+		vmwrite(uint64(vmcs.FieldPostedDescriptor), c.descriptorPA)
 	}
 	for i := range c.eoiExit {
-		vmwrite(uint64(FieldEOIExitBitmap0)+2*uint64(i), 0)
+		vmwrite(uint64(vmcs.FieldEOIExitBitmap0)+2*uint64(i), 0)
 	}
 }
 
@@ -185,8 +186,8 @@ func (c *vcpuMem) clearVirtualAPIC() {
 func (c *vcpuMem) writeAPIC() {
 	if c.apicMode != c.modeIn {
 		c.modeIn = c.apicMode
-		vmwrite(uint64(FieldSecondaryControls), uint64(c.controls.secondary|apicControls(c.modeIn)))
-		vmwrite(uint64(FieldMSRBitmaps), c.msrBitmap())
+		vmwrite(uint64(vmcs.FieldSecondaryControls), uint64(c.controls.secondary|apicControls(c.modeIn)))
+		vmwrite(uint64(vmcs.FieldMSRBitmaps), c.msrBitmap())
 		if c.features&featurePosted != 0 {
 			c.writePosted()
 		}
@@ -194,11 +195,11 @@ func (c *vcpuMem) writeAPIC() {
 	if c.virtual == 0 || c.statusDue == 0 {
 		return
 	}
-	status := vmread(uint64(FieldGuestInterruptStatus))&^0xFF | uint64(c.requested)
+	status := vmread(uint64(vmcs.FieldGuestInterruptStatus))&^0xFF | uint64(c.requested)
 	if c.statusDue&statusInService != 0 {
 		status = uint64(apic.InService(&c.area))<<8 | uint64(c.requested)
 	}
-	vmwrite(uint64(FieldGuestInterruptStatus), status)
+	vmwrite(uint64(vmcs.FieldGuestInterruptStatus), status)
 	if c.statusDue&statusTriggers != 0 {
 		c.writeTriggers()
 	}
@@ -210,7 +211,7 @@ func (c *vcpuMem) writeTriggers() {
 	for i := range c.eoiExit {
 		if exits := c.levelTriggered(uint32(i)); c.eoiExit[i] != exits {
 			c.eoiExit[i] = exits
-			vmwrite(uint64(FieldEOIExitBitmap0)+2*uint64(i), exits)
+			vmwrite(uint64(vmcs.FieldEOIExitBitmap0)+2*uint64(i), exits)
 		}
 	}
 }
@@ -231,7 +232,7 @@ func (c *vcpuMem) exitEOI() (nucleus.Verdict, bool) {
 // exitAPICWrite is a register write that the processor has done on the page but
 // knows no more about. The instruction is complete.
 func (c *vcpuMem) exitAPICWrite() (nucleus.Verdict, bool) {
-	return c.written(uint32(vmread(uint64(FieldExitQualification)) & accessOffset >> 4))
+	return c.written(uint32(vmread(uint64(vmcs.FieldExitQualification)) & accessOffset >> 4))
 }
 
 // written does what follows from a write of register r. In x2APIC mode it is the

@@ -9,6 +9,7 @@ import (
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // x2apic is ready with the APIC in x2APIC mode.
@@ -28,7 +29,7 @@ func x2apic(t *testing.T) *rig {
 // injected or waited for.
 func TestVirtualRequests(t *testing.T) {
 	r := x2apic(t)
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1 // closed
 	require.True(t, r.c.quiet())
 	apic.SetIRR(&r.c.area, 0x41, false)
@@ -38,7 +39,7 @@ func TestVirtualRequests(t *testing.T) {
 	require.EqualValues(t, 0x41, r.c.requested)
 	require.EqualValues(t, statusRequested, r.c.statusDue)
 	require.Zero(t, r.taken())
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 	require.Zero(t, r.c.wantThreshold)
 	require.True(t, r.c.quiet(), "it is the processor's now")
 
@@ -59,7 +60,7 @@ func TestVirtualHalt(t *testing.T) {
 	r := x2apic(t)
 	apic.SetIRR(&r.c.area, 0x41, false)
 	r.entered(t)
-	r.exitTo(ExitReasonHLT, 1) // STI; HLT
+	r.exitTo(vmcs.ExitReasonHLT, 1) // STI; HLT
 	r.c.regs[regRFLAGS] = flagsIF
 	r.entered(t)
 	require.EqualValues(t, x86.ActivityRunning, r.c.area.Activity)
@@ -67,7 +68,7 @@ func TestVirtualHalt(t *testing.T) {
 	require.False(t, ok, "no mark is left")
 	apic.Accept(&r.c.area, 0x41) // the processor
 
-	r.exitTo(ExitReasonHLT, 1)
+	r.exitTo(vmcs.ExitReasonHLT, 1)
 	v, stop := r.c.prepare()
 	require.True(t, stop)
 	require.Equal(t, nucleus.VerdictHalt, v)
@@ -83,10 +84,10 @@ func TestVirtualPIC(t *testing.T) {
 	r := x2apic(t)
 	apic.VirtualWire(&r.c.area)
 	r.c.area.ExtINT.Store(1)
-	r.left(ExitReasonCPUID, 2)
+	r.left(vmcs.ExitReasonCPUID, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	r.entered(t)
-	require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 	r.c.regs[regRFLAGS] = flagsIF
 	_, stop := r.c.prepare()
 	require.True(t, stop)
@@ -101,17 +102,17 @@ func TestVirtualAPICEnds(t *testing.T) {
 	apic.SetIRR(a, 0x41, false)
 	r.entered(t)
 	a.GPR[x86.RCX], a.GPR[x86.RAX], a.GPR[x86.RDX] = x86.MSRx2APICBase+vcpu.APICSVR, 0xFF, 0
-	r.exitTo(ExitReasonWRMSR, 2)
+	r.exitTo(vmcs.ExitReasonWRMSR, 2)
 	r.c.regs[regRFLAGS] = x86.FlagReserved1
 	r.entered(t)
 	require.Zero(t, r.c.virtual)
-	require.NotZero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting, "what was requested stays")
+	require.NotZero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting, "what was requested stays")
 	a.GPR[x86.RAX] = 0x1FF
-	r.exitTo(ExitReasonWRMSR, 2)
+	r.exitTo(vmcs.ExitReasonWRMSR, 2)
 	r.entered(t)
 	require.NotZero(t, r.c.virtual)
 	require.EqualValues(t, 0x41, r.c.requested)
-	require.Zero(t, r.c.wantPrimary&PrimaryInterruptWindowExiting)
+	require.Zero(t, r.c.wantPrimary&vmcs.PrimaryInterruptWindowExiting)
 
 	r.c.features &^= featureVirtualX2APIC
 	r.c.virtual = 0
@@ -123,19 +124,19 @@ func TestVirtualAPICEnds(t *testing.T) {
 
 func TestVirtualAPICExits(t *testing.T) {
 	r := x2apic(t)
-	exit := func(why ExitReason, qualification uint64) (nucleus.Verdict, bool) {
+	exit := func(why vmcs.ExitReason, qualification uint64) (nucleus.Verdict, bool) {
 		r.left(why, 2)
 		r.c.exit.qualification = qualification
 		return r.c.handle()
 	}
 	rip := r.c.regs[regRIP]
-	_, stop := exit(ExitReasonVirtualizedEOI, 0x51)
+	_, stop := exit(vmcs.ExitReasonVirtualizedEOI, 0x51)
 	require.True(t, stop)
 	require.Equal(t, reasonEOI, r.c.reason)
 	require.EqualValues(t, 0x51, r.c.reasonData)
 
 	*r.c.area.APIC.Reg(vcpu.APICSelfIPI) = 5
-	r.left(ExitReasonAPICWrite, 2)
+	r.left(vmcs.ExitReasonAPICWrite, 2)
 	_, stop = r.c.written(vcpu.APICSelfIPI)
 	require.False(t, stop)
 	apic.Write(&r.c.area, vcpu.APICESR, 0, 0)

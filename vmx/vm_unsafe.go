@@ -11,6 +11,7 @@ import (
 	"ringo/vcpu/code"
 	"ringo/vcpu/group"
 	"ringo/x86"
+	"ringo/x86/vmcs"
 )
 
 // Sizes in bytes of what a VM and a vCPU take outside the Go heap.
@@ -90,7 +91,7 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	setRevision(memory.HPA(c.vmcsPA), b.cpu.revision())
 	c.saveMask, c.mxcsr, c.features, c.controls = b.saveMask, b.cpu.mxcsr, b.features, b.cpu.controls.start()
 	if b.features&featureTimer != 0 {
-		c.controls.primary |= PrimaryRDTSCExiting
+		c.controls.primary |= vmcs.PrimaryRDTSCExiting
 	}
 	c.linearBits = b.cpu.linearBits
 	c.specPA = uint64(v.pa) + uint64(unsafe.Offsetof(c.guestSpec))
@@ -101,7 +102,7 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	if vm.foreign {
 		c.exceptions |= 1 << x86.VectorUD
 	}
-	c.wantPrimary = c.controls.primary | PrimaryMOVDRExiting
+	c.wantPrimary = c.controls.primary | vmcs.PrimaryMOVDRExiting
 	c.closedBy = never
 	c.stay, c.stayShift = stayTicks(vm.Area().TSCPerSec, b.cpu.misc), uint8(b.cpu.misc&preemptionShift)
 	c.id, c.vpid = b.nextID.Add(1), id+1

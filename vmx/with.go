@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ringo/x86/vmcs"
 )
 
 // extra is a feature that is used only if Options.With names it, because nothing
@@ -29,18 +31,18 @@ const (
 
 var extras = [...]extra{
 	{name: postedInterrupts, needs: []need{
-		{&pinField, func(c *controls) uint32 { return c.pin }, PinPostedInterrupts},
-		{&exitField, func(c *controls) uint32 { return c.exit }, ExitAcknowledgeInterrupt},
-		{&secondaryField, func(c *controls) uint32 { return c.secondary }, SecondaryVirtualizeX2APIC},
-		{&secondaryField, func(c *controls) uint32 { return c.secondary }, SecondaryAPICRegister},
-		{&secondaryField, func(c *controls) uint32 { return c.secondary }, SecondaryVirtualInterrupt},
+		{&pinField, func(c *controls) uint32 { return c.pin }, vmcs.PinPostedInterrupts},
+		{&exitField, func(c *controls) uint32 { return c.exit }, vmcs.ExitAcknowledgeInterrupt},
+		{&secondaryField, func(c *controls) uint32 { return c.secondary }, vmcs.SecondaryVirtualizeX2APIC},
+		{&secondaryField, func(c *controls) uint32 { return c.secondary }, vmcs.SecondaryAPICRegister},
+		{&secondaryField, func(c *controls) uint32 { return c.secondary }, vmcs.SecondaryVirtualInterrupt},
 	}},
 	{name: "VMM bus-lock detection", needs: []need{
-		{&secondaryField, func(c *controls) uint32 { return c.secondary }, SecondaryBusLockDetection},
+		{&secondaryField, func(c *controls) uint32 { return c.secondary }, vmcs.SecondaryBusLockDetection},
 	}},
 	// KVM offers it on a processor without posted interrupts too, and then ignores the EOI-exit bitmap.
 	{name: virtualDelivery, nested: true, needs: []need{
-		{&secondaryField, func(c *controls) uint32 { return c.secondary }, SecondaryVirtualInterrupt},
+		{&secondaryField, func(c *controls) uint32 { return c.secondary }, vmcs.SecondaryVirtualInterrupt},
 	}},
 }
 

@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/x86/emulator"
+	"ringo/x86/vmcs"
 )
 
 // newer are the capability MSRs of a processor with posted interrupts.
 func newer() map[uint32]uint64 {
 	m := skylakeMSRs()
-	m[msrPinBased] |= PinPostedInterrupts << 32
-	m[msrTruePinBased] |= PinPostedInterrupts << 32
+	m[vmcs.MSRPinBased] |= vmcs.PinPostedInterrupts << 32
+	m[vmcs.MSRTruePinBased] |= vmcs.PinPostedInterrupts << 32
 	return m
 }
 
@@ -43,14 +44,14 @@ func TestWithPosted(t *testing.T) {
 	b, err := asked(newer(), Options{})
 	require.NoError(t, err)
 	require.Zero(t, b.features&featurePosted, "not by default")
-	require.Zero(t, b.cpu.controls.pin&PinPostedInterrupts)
+	require.Zero(t, b.cpu.controls.pin&vmcs.PinPostedInterrupts)
 	require.NotContains(t, b.Caps().Features, "posted interrupts")
 	b, err = asked(newer(), with)
 	require.NoError(t, err)
 	require.NotZero(t, b.features&featurePosted)
 	require.Contains(t, b.Caps().Features, "posted interrupts")
-	require.Zero(t, b.cpu.controls.start().pin&PinPostedInterrupts)
-	require.NotZero(t, b.cpu.controls.start().exit&ExitAcknowledgeInterrupt)
+	require.Zero(t, b.cpu.controls.start().pin&vmcs.PinPostedInterrupts)
+	require.NotZero(t, b.cpu.controls.start().exit&vmcs.ExitAcknowledgeInterrupt)
 }
 
 func TestVirtualDeliveryUnderHypervisor(t *testing.T) {
@@ -85,7 +86,7 @@ func TestWithRefused(t *testing.T) {
 	require.EqualError(t, err, `with=posted-interrupts needs pin-based VM-execution control "process posted interrupts" `+
 		`(bit mask 0x80); leave it out: `+ErrNoControl.Error())
 	m := newer()
-	m[msrBasic] = m[msrBasic]&^basicRevision | emulator.BochsRevision
+	m[vmcs.MSRBasic] = m[vmcs.MSRBasic]&^vmcs.BasicRevision | emulator.BochsRevision
 	_, err = asked(m, Options{With: with})
 	require.ErrorContains(t, err, "Bochs")
 }

@@ -7,6 +7,7 @@ import (
 
 	"ringo/x86"
 	"ringo/x86/emulator"
+	"ringo/x86/vmcs"
 )
 
 func TestParseWithout(t *testing.T) {
@@ -45,9 +46,9 @@ func TestWithoutCapabilities(t *testing.T) {
 	}
 	b, err := without("1-GByte EPT pages", "EPT accessed and dirty flags", "activate VMX-preemption timer")
 	require.NoError(t, err)
-	require.Zero(t, b.cpu.eptVPID&(ept1G|eptAccessed))
-	require.NotZero(t, b.cpu.eptVPID&ept2M)
-	require.Zero(t, b.cpu.controls.pin&PinPreemptionTimer)
+	require.Zero(t, b.cpu.eptVPID&(vmcs.CapEPT1G|vmcs.CapEPTAccessed))
+	require.NotZero(t, b.cpu.eptVPID&vmcs.CapEPT2M)
+	require.Zero(t, b.cpu.controls.pin&vmcs.PinPreemptionTimer)
 	require.NotContains(t, b.Caps().Features, "EPT accessed and dirty flags")
 	_, err = without("single-context INVEPT", "all-context INVEPT")
 	require.ErrorIs(t, err, ErrNoControl)
@@ -59,11 +60,11 @@ func TestWithoutCapabilities(t *testing.T) {
 func TestStartControls(t *testing.T) {
 	b, err := newBackend(skylakeCPUID, reader(skylakeMSRs()), nil)
 	require.NoError(t, err)
-	require.NotZero(t, b.cpu.controls.pin&PinPreemptionTimer)
-	require.NotZero(t, b.cpu.controls.secondary&SecondaryTSCScaling)
+	require.NotZero(t, b.cpu.controls.pin&vmcs.PinPreemptionTimer)
+	require.NotZero(t, b.cpu.controls.secondary&vmcs.SecondaryTSCScaling)
 	start := b.cpu.controls.start()
-	require.Zero(t, start.pin&PinPreemptionTimer)
-	require.Zero(t, start.secondary&SecondaryTSCScaling)
+	require.Zero(t, start.pin&vmcs.PinPreemptionTimer)
+	require.Zero(t, start.secondary&vmcs.SecondaryTSCScaling)
 }
 
 // TestHidden: a CPUID feature whose instruction the processor denies to guests
@@ -83,7 +84,7 @@ func TestHidden(t *testing.T) {
 	require.Equal(t, []string{"invpcid", "xsaves", "waitpkg"}, hidden("enable INVPCID"))
 
 	m := skylakeMSRs()
-	m[msrBasic] = m[msrBasic]&^basicRevision | emulator.BochsRevision
+	m[vmcs.MSRBasic] = m[vmcs.MSRBasic]&^vmcs.BasicRevision | emulator.BochsRevision
 	b, err := newBackend(skylakeCPUID, reader(m), nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{"xsavec", "xsaves", "waitpkg"}, b.Caps().HideCPUID, "Bochs' XSAVEC is wrong")

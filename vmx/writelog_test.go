@@ -8,6 +8,7 @@ import (
 	"ringo/memory"
 	"ringo/memory/memorytest"
 	"ringo/vcpu"
+	"ringo/x86/vmcs"
 )
 
 // fillLog has the processor note n pages from page first on, and publishes the
@@ -67,14 +68,14 @@ func TestFullLog(t *testing.T) {
 		entries++
 		if entries == 1 {
 			r.fillLog(0, logEntries)
-			r.left(ExitReasonPageModificationFull, 0)
+			r.left(vmcs.ExitReasonPageModificationFull, 0)
 			_, stop := c.handle()
 			require.True(t, stop)
 			return
 		}
 		require.NotZero(t, c.emptied)
 		require.Zero(t, c.tlbOf, "the loop looks at the log")
-		r.left(ExitReasonTripleFault, 0)
+		r.left(vmcs.ExitReasonTripleFault, 0)
 	}
 	require.NoError(t, r.v.Run(new(vcpu.Exit)))
 	require.Equal(t, 2, entries)

@@ -47,7 +47,7 @@ var processor = []area{{
 	registers: "exitcode.go intercept.go vmcb.go",
 	prefixes:  Prefixes{"Exit": {"SVM_EXIT_"}, "Intercept": {"INTERCEPT_"}},
 }, {
-	packages: "vmx", headers: x86Headers + "arch/x86/include/asm/vmx*.h arch/x86/include/uapi/asm/vmx.h",
+	packages: "vmx x86/vmcs", headers: x86Headers + "arch/x86/include/asm/vmx*.h arch/x86/include/uapi/asm/vmx.h",
 	registers: "control.go field.go reason.go",
 	prefixes: Prefixes{
 		"Field": {"", "VM_"}, "ExitReason": {"EXIT_REASON_"}, "Pin": {"PIN_BASED_"}, "Primary": {"CPU_BASED_"}, "Secondary": {"SECONDARY_EXEC_", "SECONDARY_EXEC_ENABLE_"},

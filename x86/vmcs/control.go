@@ -1,4 +1,4 @@
-package vmx
+package vmcs
 
 // Bits of the pin-based VM-execution controls (SDM volume 3C, section 25.6.1).
 const (
@@ -92,9 +92,9 @@ const (
 
 // Bits of the EPT pointer (section 25.6.11).
 const (
-	eptpWriteBack = 6      // Linux: VMX_EPTP_MT_WB
-	eptpWalk4     = 3 << 3 // Linux: VMX_EPTP_PWL_4
-	eptpAccessed  = 1 << 6 // accessed and dirty flags; Linux: VMX_EPTP_AD_ENABLE_BIT
+	EPTPWriteBack = 6      // Linux: VMX_EPTP_MT_WB
+	EPTPWalk4     = 3 << 3 // Linux: VMX_EPTP_PWL_4
+	EPTPAccessed  = 1 << 6 // accessed and dirty flags; Linux: VMX_EPTP_AD_ENABLE_BIT
 )
 
 // Fields of the interruption information of an entry or exit, and of the
@@ -119,14 +119,4 @@ const (
 	BlockingMovSS = 1 << 1 // Linux: GUEST_INTR_STATE_MOV_SS
 	BlockingSMI   = 1 << 2 // Linux: GUEST_INTR_STATE_SMI
 	BlockingNMI   = 1 << 3 // Linux: GUEST_INTR_STATE_NMI
-
-	shadowBits = BlockingSTI | BlockingMovSS
 )
-
-// pendingBS is bit 14 of the pending debug exceptions: a single step.
-const pendingBS = 1 << 14 // Linux: DR_STEP
-
-// exceptionBitmap: #DB and #AC, because a guest whose delivery of either
-// raises it again would keep the processor in microcode for ever; #MC, because
-// the error is the host's.
-const exceptionBitmap = 1<<1 | 1<<17 | 1<<18 // Linux: none

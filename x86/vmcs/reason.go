@@ -1,4 +1,4 @@
-package vmx
+package vmcs
 
 import "strconv"
 
@@ -90,8 +90,8 @@ const (
 	ExitReasonWRMSRNSImmediate     ExitReason = 85 // Linux: none
 )
 
-// entryFailure is bit 31 of the exit reason: the VM entry failed.
-const entryFailure = 1 << 31 // Linux: VMX_EXIT_REASONS_FAILED_VMENTRY
+// EntryFailure is bit 31 of the exit reason: the VM entry failed.
+const EntryFailure = 1 << 31 // Linux: VMX_EXIT_REASONS_FAILED_VMENTRY
 
 // reasonNames are the manual's names by number.
 var reasonNames = [...]string{
@@ -184,3 +184,6 @@ func (r ExitReason) String() string {
 	}
 	return "basic exit reason " + strconv.Itoa(int(r))
 }
+
+// NumExitReasons is one more than the highest known reason.
+const NumExitReasons = len(reasonNames)

@@ -1,4 +1,4 @@
-package vmx
+package vmcs
 
 import "fmt"
 

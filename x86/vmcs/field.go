@@ -1,4 +1,4 @@
-package vmx
+package vmcs
 
 // Field is the encoding of a VMCS field (SDM volume 3D, appendix B "Field
 // Encoding in VMCS").
