@@ -67,6 +67,9 @@ func (p *perCPU) evict() {
 	c := p.currentOf()
 	p.current = 0
 	vmclear(&c.vmcsPA)
+	if c.shadowPA != 0 {
+		vmclear(&c.shadowPA) // VM entry has made it active
+	}
 	c.launched = 0
 	c.loadedOn.Store(0) // last: another CPU may take it now
 }
@@ -121,6 +124,9 @@ func (c *vcpuMem) buildVMCS() {
 	if c.features&featureClosed != 0 {
 		c.stayIn = c.stay
 		vmwrite(uint64(vmcs.FieldPreemptionTimer), c.stay)
+	}
+	if c.shadowPA != 0 {
+		c.buildShadowing()
 	}
 	c.clearVirtualAPIC()
 	c.timed, c.primary, c.threshold, c.busy = neverTimed, ctl.primary, 0, 1
@@ -225,7 +231,7 @@ func (c *vcpuMem) unloadRare() {
 
 // syscallLive reports whether the SYSCALL registers are the guest's. They come and go with its
 // extended state: the nucleus uses the host's only when a thread calls. A guest that has
-// not enabled SYSCALL has no use of them, and only Go changes that, between two turns.
+// not enabled SYSCALL has no use of them, and within a turn only loadMode changes that.
 func (c *vcpuMem) syscallLive() bool { return c.loaded != 0 && c.regs[regEFER]&eferSCE != 0 }
 
 // exchangeSyscall brings the registers from what old says to what is in next. Those of

@@ -22,3 +22,9 @@ func (c *vcpuMem) noteBlocking() {
 		c.changed(partInterrupt)
 	}
 }
+
+// missesNMIWindow reports whether the processor may hold back the NMI-window exit that L1 asks for, by a
+// blocking that L1 has left. The loop then looks for the window itself.
+func (n *nestedMem) missesNMIWindow() bool {
+	return n.features&featureClosed != 0 && n.v12.Primary&vmcs.PrimaryNMIWindowExiting != 0
+}

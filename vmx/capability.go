@@ -48,6 +48,7 @@ var (
 		{"NMI-window exiting", vmcs.PrimaryNMIWindowExiting, true},
 		{"MOV-DR exiting", vmcs.PrimaryMOVDRExiting, true},
 		{"unconditional I/O exiting", vmcs.PrimaryUnconditionalIO, true},
+		{"monitor trap flag", vmcs.PrimaryMonitorTrapFlag, false},
 		{"use MSR bitmaps", vmcs.PrimaryUseMSRBitmaps, true},
 		{"MONITOR exiting", vmcs.PrimaryMONITORExiting, true},
 		{"activate secondary controls", vmcs.PrimarySecondaryControls, true},
@@ -55,6 +56,7 @@ var (
 	secondaryField = controlField{"secondary processor-based VM-execution control", vmcs.MSRSecondary, 0, []control{
 		{"virtualize APIC accesses", vmcs.SecondaryVirtualizeAPIC, false},
 		{"enable EPT", vmcs.SecondaryEPT, true},
+		{"descriptor-table exiting", vmcs.SecondaryDescriptorTable, false},
 		{"enable RDTSCP", vmcs.SecondaryRDTSCP, false},
 		{"virtualize x2APIC mode", vmcs.SecondaryVirtualizeX2APIC, false},
 		{"enable VPID", vmcs.SecondaryVPID, false},
@@ -63,7 +65,10 @@ var (
 		{"APIC-register virtualization", vmcs.SecondaryAPICRegister, false},
 		{"virtual-interrupt delivery", vmcs.SecondaryVirtualInterrupt, false},
 		{"PAUSE-loop exiting", vmcs.SecondaryPAUSELoopExiting, false},
+		{"RDRAND exiting", vmcs.SecondaryRDRANDExiting, false},
 		{"enable INVPCID", vmcs.SecondaryINVPCID, false},
+		{"VMCS shadowing", vmcs.SecondaryVMCSShadowing, false},
+		{"RDSEED exiting", vmcs.SecondaryRDSEEDExiting, false},
 		{"enable PML", vmcs.SecondaryPML, false},
 		{"use TSC scaling", vmcs.SecondaryTSCScaling, false},
 		{"VMM bus-lock detection", vmcs.SecondaryBusLockDetection, false},
@@ -87,9 +92,10 @@ var (
 // Controls that are set only while they are wanted.
 const (
 	dynamicPin       = vmcs.PinPreemptionTimer | vmcs.PinPostedInterrupts
-	dynamicPrimary   = vmcs.PrimaryInterruptWindowExiting | vmcs.PrimaryNMIWindowExiting
-	dynamicSecondary = vmcs.SecondaryPML | vmcs.SecondaryTSCScaling | virtualX2APIC | virtualXAPIC
-	dynamicEntry     = vmcs.EntryIA32eGuest
+	dynamicPrimary   = vmcs.PrimaryInterruptWindowExiting | vmcs.PrimaryNMIWindowExiting | vmcs.PrimaryMonitorTrapFlag
+	dynamicSecondary = vmcs.SecondaryPML | vmcs.SecondaryTSCScaling | virtualX2APIC | virtualXAPIC |
+		vmcs.SecondaryDescriptorTable | vmcs.SecondaryRDRANDExiting | vmcs.SecondaryVMCSShadowing | vmcs.SecondaryRDSEEDExiting
+	dynamicEntry = vmcs.EntryIA32eGuest
 )
 
 // build makes the value of a control field from the allowed 0-settings (bits

@@ -123,6 +123,7 @@ func (p *processor) caps() vcpu.Caps {
 		NextRIP: true, VMCALL: true, ASIDs: 1, PhysAddrBits: p.physBits, MaxPage: p.maxPage(), MXCSR: p.mxcsr, HideCPUID: p.hidden(),
 	}
 	c.ArchCapabilities = p.guestArch()
+	c.Nested = p.nested()
 	c.VirtualAPIC = p.secondary(virtualX2APIC)
 	c.TSCScaling = p.secondary(vmcs.SecondaryTSCScaling)
 	for _, f := range [...]struct {

@@ -16,8 +16,11 @@
 // copies of its guest fields with a note of which are valid and which have
 // changed; attach.go says on which CPU a VMCS is.
 //
+// The files nested_*.go run a hypervisor and its guest in a vCPU; nested_run.go is their loop.
+//
 // Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
-// vcpu/mitigation, vcpu/stub, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
+// vcpu/mitigation, vcpu/nest, vcpu/stub, vmx/vmcs12, snapshot,
+// memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
 // x86/insn, x86/posted, x86/vmcs.
 //
 // It is imported by cmd/ringo and by the test image.

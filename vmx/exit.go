@@ -23,6 +23,7 @@ const (
 	eptRead         = 1 << 0
 	eptWrite        = 1 << 1
 	eptFetch        = 1 << 2
+	eptRightsShift  = 3 // the same three for what the entries allow
 	eptLinearValid  = 1 << 7
 	eptFinal        = 1 << 8  // in the access itself, not in the guest's page walk
 	eptNMIUnblocked = 1 << 12 // IRET had ended the blocking of NMIs

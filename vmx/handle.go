@@ -375,7 +375,8 @@ func (c *vcpuMem) settleStep() {
 	if c.regs[regRFLAGS]&x86.FlagTF == 0 {
 		return
 	}
-	if c.fetch(partDebug); c.regs[regDebugCtl]&x86.DebugCtlBTF == 0 { // else only branches trap
+	// With BTF only branches trap.
+	if c.fetch(partDebug); c.regs[regDebugCtl]&x86.DebugCtlBTF == 0 && !c.exceptionExits(x86.VectorDB, 0, x86.DR6BS) {
 		c.noteDebug(x86.DR6BS)
 		c.raise(x86.VectorDB, false, 0)
 	}

@@ -26,6 +26,9 @@ func isException(e uint32) bool {
 // it as the processor does; an interrupt or NMI that it meets is lost, as it
 // is on a processor.
 func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
+	if c.exceptionExits(vector, code, 0) {
+		return
+	}
 	first := uint8(x86.VectorNMI)
 	if isException(c.event) {
 		first = eventVector(c.event)
@@ -34,7 +37,10 @@ func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
 	if c.event != 0 {
 		switch x86.Combine(first, vector) {
 		case x86.CombineDoubleFault:
-			vector, hasError, code = x86.VectorDF, true, 0
+			c.event = 0
+			if vector, hasError, code = x86.VectorDF, true, 0; c.exceptionExits(vector, code, 0) {
+				return
+			}
 		case x86.CombineShutdown:
 			c.tripleFault, c.event = 1, 0
 			return
@@ -92,16 +98,11 @@ func (c *vcpuMem) loadEvent() {
 func (c *vcpuMem) entryInfo() uint32 {
 	info := c.event &^ vmcs.EventErrorCode
 	if eventType(info) == vmcs.EventTypeException && c.regs[regCR0Shadow]&x86.CR0PE != 0 &&
-		eventVector(info) < x86.NumExceptions && withErrorCode>>eventVector(info)&1 != 0 {
+		eventVector(info) < x86.NumExceptions && vmcs.WithErrorCode>>eventVector(info)&1 != 0 {
 		info |= vmcs.EventErrorCode
 	}
 	return info
 }
-
-// withErrorCode has a bit for each vector with which VM entry demands an error
-// code.
-const withErrorCode = 1<<x86.VectorDF | 1<<x86.VectorTS | 1<<x86.VectorNP | 1<<x86.VectorSS | 1<<x86.VectorGP |
-	1<<x86.VectorPF | 1<<x86.VectorAC
 
 // errorCodeMask are the bits of an error code that VM entry accepts.
 const errorCodeMask = 0x7FFF

@@ -177,6 +177,11 @@ type vcpuHead struct {
 	specPA, specMask, specPlain uint64
 	specWrites                  uint32
 	specOn, specDue             uint8
+
+	// nesting says that this is the start of a nestedMem. shadowPA is the host-physical address of its
+	// shadow VMCS, or 0.
+	nesting  bool
+	shadowPA uint64
 }
 
 // Bits of vcpuHead.live: what not every guest uses.

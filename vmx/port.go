@@ -26,7 +26,7 @@ func (v *VCPU) portAgain(e *vcpu.Exit) bool {
 		c.enterState()
 	}
 	if c.step(v.next) {
-		c.settleStep()
+		v.settleStep()
 	}
 	return true
 }

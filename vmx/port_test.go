@@ -57,3 +57,13 @@ func TestPortsInRow(t *testing.T) {
 	require.Equal(t, rip, a.RIP, "the caller moves over a string access")
 	require.False(t, e.String)
 }
+
+// Go may run on a CPU that has another vCPU's VMCS, so only the loop reads the debug registers.
+func TestSingleStepAsksTheLoop(t *testing.T) {
+	r := ready(t)
+	r.c.regs[regRFLAGS] |= x86.FlagTF
+	r.c.valid = partExit
+	r.enter = func(c *vcpuMem) { c.valid |= c.wantParts }
+	r.v.settleStep()
+	require.EqualValues(t, x86.VectorDB, uint8(r.taken()))
+}

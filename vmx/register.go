@@ -107,6 +107,8 @@ const (
 	numParts = iota
 	partAll  = 1<<numParts - 1
 
+	// partShadow, in wantParts, is what L1 has written to the shadow VMCS.
+	partShadow = 1 << numParts
 	// partExit is what exited has read.
 	partExit = partIP | partFlags | partMode
 	// partAR is all access rights.
@@ -143,6 +145,13 @@ func (c *vcpuMem) fetch(parts uint32) {
 		if c.stepped != 0 {
 			c.endShadow()
 		}
+	}
+}
+
+// fetchWanted reads what Go has asked for.
+func (c *vcpuMem) fetchWanted() {
+	if c.fetch(c.wantParts & partAll); c.wantParts&partShadow != 0 {
+		c.nested().drainShadow()
 	}
 }
 

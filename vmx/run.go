@@ -23,13 +23,18 @@ const (
 	reasonKick                   // RequestExit
 	reasonDeadline               // RunUntil has passed
 	reasonINIT
-	reasonSIPI       // reasonData is the vector
-	reasonIntrWindow // interrupts are open
-	reasonEOI        // reasonData is the vector
-	reasonShutdown   // an exception met #DF
-	reasonMoved      // another CPU has the VMCS; from here on Go runs the loop again
-	reasonLogFull    // pml.go
-	reasonMapAPIC    // apicaccess.go
+	reasonSIPI        // reasonData is the vector
+	reasonIntrWindow  // interrupts are open
+	reasonEOI         // reasonData is the vector
+	reasonShutdown    // an exception met #DF
+	reasonPage        // from here on nestedVCPU.serve: the loop lacks a page of L1
+	reasonShadowFault // an EPT violation under L1's EPT
+	reasonSync        // INVEPT has met stale tables
+	reasonListedMSR   // nested_lists.go
+	reasonAgain       // more requests may wait
+	reasonMoved       // another CPU has the VMCS; from here on Go runs the loop again
+	reasonLogFull     // pml.go
+	reasonMapAPIC     // apicaccess.go
 	reasonUnmapAPIC
 	reasonLearn // apicmove.go; then it is reasonExit
 )
@@ -44,7 +49,7 @@ func run(g *nucleus.Guest, words *nucleus.VendorWords) nucleus.Verdict {
 		return nucleus.VerdictExit
 	}
 	if c.wantParts != 0 {
-		c.fetch(c.wantParts)
+		c.fetchWanted()
 		c.wantParts, c.reason = 0, reasonFetched
 		return nucleus.VerdictExit
 	}
@@ -59,7 +64,12 @@ func run(g *nucleus.Guest, words *nucleus.VendorWords) nucleus.Verdict {
 		}
 		p.lastVCPU = c.id
 	}
-	v := c.loop(p)
+	var v nucleus.Verdict
+	if c.nesting {
+		v = c.nested().turn(p)
+	} else {
+		v = c.loop(p)
+	}
 	if c.loaded != 0 {
 		c.unloadRegisters(p)
 	}

@@ -104,16 +104,20 @@ func loadCR(c *vcpuMem, s *x86.State) {
 	for i, v := range s.PDPTE {
 		c.regs[regPDPTE0+i] = v
 	}
-	c.regs[regEFER] = s.EFER
-	c.regs[regEntryControls] = uint64(c.controls.entry)
-	if s.EFER&x86.EFERLMA != 0 {
-		c.regs[regEntryControls] |= vmcs.EntryIA32eGuest
-	}
+	c.setEFER(s.EFER)
 	c.cr2, c.cr2Live = s.CR2, 0
 	if tpr := uint8(*c.area.APIC.Reg(vcpu.APICTPR)); uint64(tpr>>x86.CR8TPRShift) != s.CR8&x86.CR8Valid {
 		apic.SetTPR(&c.area, uint8(s.CR8&x86.CR8Valid)<<x86.CR8TPRShift)
 	}
 	c.flushTLB()
+}
+
+// setEFER sets the copy, and the VM-entry control that must agree with it.
+func (c *vcpuMem) setEFER(efer uint64) {
+	c.regs[regEFER], c.regs[regEntryControls] = efer, uint64(c.controls.entry)
+	if efer&x86.EFERLMA != 0 {
+		c.regs[regEntryControls] |= vmcs.EntryIA32eGuest
+	}
 }
 
 // cr0 and cr4 are what the guest reads.

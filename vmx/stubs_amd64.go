@@ -1,6 +1,9 @@
 package vmx
 
-import "ringo/x86/vmcs"
+import (
+	"ringo/vmx/vmcs12"
+	"ringo/x86/vmcs"
+)
 
 // The assembly of entry_amd64.s, vmcs_amd64.s and fpu_amd64.s. All of it needs
 // CPL0, and what reads or writes a VMCS that one is current.
@@ -26,6 +29,14 @@ func vmreadParts(parts uint32, ranges *uint8, fields *vmcs.Field, regs *uint64)
 //
 //go:noescape
 func vmwriteAll(fields *vmcs.Field, values *uint64, n int)
+
+// vmwriteFields copies n > 0 fields from v to the current VMCS, and vmreadFields back.
+//
+//go:noescape
+func vmwriteFields(list *shadowField, n int, v *vmcs12.VMCS)
+
+//go:noescape
+func vmreadFields(list *shadowField, n int, v *vmcs12.VMCS)
 
 //go:noescape
 func vmxon(pa *uint64) (status uint64)

@@ -17,10 +17,12 @@ import "ringo/x86/vmcs"
 // Types of INVEPT and INVVPID (sections 31.3 "VMX Instructions", INVEPT and
 // INVVPID).
 const (
-	inveptSingle  = 1
-	inveptAll     = 2
-	invvpidSingle = 1
-	invvpidAll    = 2
+	inveptSingle     = 1
+	inveptAll        = 2
+	invvpidAddress   = 0
+	invvpidSingle    = 1
+	invvpidAll       = 2
+	invvpidNonGlobal = 3
 )
 
 // tlbStale in vcpuHead.tlbOf asks for the end of the guest's own translations.
@@ -42,19 +44,32 @@ func (c *vcpuMem) useTLB(p *perCPU, g uint64) {
 	vpid := c.onlyVPID(p.number+1, g)
 	c.tlbOf = p.number + 1
 	c.ack.Store(g)
-	if vpid {
-		how := uint64(invvpidAll)
-		if c.features&featureINVVPIDSingle != 0 {
-			how = invvpidSingle
-		}
-		invvpid(how, &[2]uint64{uint64(c.vpid), 0})
-		return
+	if c.nesting {
+		c.nested().flushedL1(vpid)
 	}
+	if vpid {
+		c.dropVPID(uint64(c.vpid))
+	} else {
+		c.dropEPT(c.eptp)
+	}
+}
+
+// dropVPID drops at least the translations of a VPID.
+func (c *vcpuMem) dropVPID(vpid uint64) {
+	how := uint64(invvpidAll)
+	if c.features&featureINVVPIDSingle != 0 {
+		how = invvpidSingle
+	}
+	invvpid(how, &[2]uint64{vpid, 0})
+}
+
+// dropEPT drops at least those under an EPT pointer.
+func (c *vcpuMem) dropEPT(eptp uint64) {
 	how := uint64(inveptAll)
 	if c.features&featureINVEPTSingle != 0 {
 		how = inveptSingle
 	}
-	invept(how, &[2]uint64{c.eptp, 0})
+	invept(how, &[2]uint64{eptp, 0})
 }
 
 // onlyVPID reports whether INVVPID is enough: on CPU here, less 1, nothing but

@@ -76,6 +76,12 @@ func (v *VCPU) Run(e *vcpu.Exit) error {
 		return nil
 	}
 	fill(c, e)
+	return v.report(e)
+}
+
+// report notes the exit that Run returns.
+func (v *VCPU) report(e *vcpu.Exit) error {
+	c := v.c
 	v.last = e.Kind
 	c.area.Exits[e.Kind]++
 	switch {
@@ -95,11 +101,19 @@ func (v *VCPU) begin(e *vcpu.Exit) {
 	c := v.c
 	step := c.complete(e) && v.last == e.Kind
 	c.enterState()
-	if step {
-		c.stepTo(v.next)
+	if step && c.step(v.next) {
+		v.settleStep()
 	}
 	if quiet := step && v.last == vcpu.KindPIO || e.Emulated && e.Quiet; !quiet || e.Cancel {
 		c.busy, c.statusDue = 1, statusAll // whoever served the exit may have changed anything
+	}
+}
+
+// settleStep is that of the loop. A single step needs the debug registers, which Go cannot read itself. If
+// the nucleus refuses that entry, it refuses Run's too.
+func (v *VCPU) settleStep() {
+	if v.c.regs[regRFLAGS]&x86.FlagTF == 0 || v.need(partDebug) == nil {
+		v.c.settleStep()
 	}
 }
 
@@ -316,6 +330,6 @@ func (v *VCPU) Close() error {
 	v.lock.Lock()
 	v.c = nil
 	v.lock.Unlock()
-	freeContiguous(v.pa, vcpuBytes)
+	freeContiguous(v.pa, v.vm.vcpuSize())
 	return nil
 }

@@ -28,6 +28,9 @@ type VM struct {
 	bitmap  memory.HPA
 	foreign bool
 	access  apicAccess
+
+	shadow  *memory.Shadow // nil without nesting
+	nesting vcpu.NestedConfig
 }
 
 // NewVM makes the memory that a VM's vCPUs share.
@@ -61,9 +64,9 @@ func (vm *VM) NewVCPU(id uint32) (vcpu.VCPU, error) {
 	if err := vm.Vacant(id); err != nil {
 		return nil, err
 	}
-	pa, err := allocContiguous(vcpuBytes)
+	pa, err := allocContiguous(vm.vcpuSize())
 	if err != nil {
-		return nil, fmt.Errorf("memory of vCPU %d, %d bytes: %w", id, vcpuBytes, err)
+		return nil, fmt.Errorf("memory of vCPU %d, %d bytes: %w", id, vm.vcpuSize(), err)
 	}
 	c := (*vcpuMem)(frames().Pointer(pa))
 	v := &VCPU{c: c, pa: pa, vm: vm, fetch: code.NewFetcher(vm.Stage2(), frames(), vm.backend.cpu.physBits)}
@@ -74,6 +77,9 @@ func (vm *VM) NewVCPU(id uint32) (vcpu.VCPU, error) {
 	vm.Add(v)
 	if reg.TimerIsClock() {
 		c.leaveTSC() // the clock may have changed since the backend was made
+	}
+	if vm.shadow != nil {
+		return vm.initNested(v), nil
 	}
 	return v, nil
 }
@@ -124,6 +130,9 @@ func (vm *VM) Close() error {
 	vm.unmapAPIC()
 	if err := vm.Group.Close(); err != nil {
 		return err
+	}
+	if vm.shadow != nil {
+		vm.shadow.Close()
 	}
 	vm.freeAPICAccess()
 	if t, ok := vm.Stage2().(*stage2); ok {

@@ -1,4 +1,5 @@
 #include "textflag.h"
+#include "go_asm.h"
 #include "vmx.h"
 
 // func vmread(field uint64) uint64
@@ -57,6 +58,40 @@ again:
 	DECQ DX
 	JNE  again
 done:
+	RET
+
+// func vmwriteFields(list *shadowField, n int, v *vmcs12.VMCS)
+//
+// VMWRITE ignores the bits beyond a field's width.
+TEXT ·vmwriteFields(SB), NOSPLIT, $0-24
+	MOVQ list+0(FP), SI
+	MOVQ n+8(FP), DX
+	MOVQ v+16(FP), DI
+again:
+	MOVL (shadowField_field-shadowField__size)(SI)(DX*8), AX
+	MOVWLZX (shadowField_offset-shadowField__size)(SI)(DX*8), BX
+	MOVQ (DI)(BX*1), CX
+	VMWRITE_AX_CX
+	DECQ DX
+	JNE  again
+	RET
+
+// func vmreadFields(list *shadowField, n int, v *vmcs12.VMCS)
+TEXT ·vmreadFields(SB), NOSPLIT, $0-24
+	MOVQ list+0(FP), SI
+	MOVQ n+8(FP), DX
+	MOVQ v+16(FP), DI
+again:
+	MOVL (shadowField_field-shadowField__size)(SI)(DX*8), AX
+	MOVWLZX (shadowField_offset-shadowField__size)(SI)(DX*8), BX
+	VMREAD_AX_CX
+	MOVL CX, (DI)(BX*1)
+	CMPW (shadowField_size-shadowField__size)(SI)(DX*8), $8
+	JNE  next
+	MOVQ CX, (DI)(BX*1)
+next:
+	DECQ DX
+	JNE  again
 	RET
 
 // func vmxon(pa *uint64) (status uint64)

@@ -5,15 +5,17 @@ import "ringo/vcpu"
 const (
 	hyperVFirst  = 0x4000_0000
 	hyperVAdvice = hyperVFirst + 4
+	hyperVNested = hyperVFirst + 0xA
 )
 
 // Recommendations of the advice leaf.
 const (
-	adviseRemoteFlush = 1 << 2
-	adviseAPICMSRs    = 1 << 3 // and the EOI assist
-	adviseNoWatchdogs = 1 << 5
-	adviseNoAutoEOI   = 1 << 9
-	adviseClusterIPI  = 1 << 10
+	adviseRemoteFlush     = 1 << 2
+	adviseAPICMSRs        = 1 << 3 // and the EOI assist
+	adviseNoWatchdogs     = 1 << 5
+	adviseNoAutoEOI       = 1 << 9
+	adviseClusterIPI      = 1 << 10
+	adviseEnlightenedVMCS = 1 << 14
 )
 
 // hyperVLeaves describe devices/hyperv (Hypervisor Top Level Functional Specification, section 2.4
@@ -37,8 +39,12 @@ func (p *Policy) hyperVLeaves(t *table) {
 			advice |= adviseAPICMSRs
 		}
 	}
+	last := uint32(hyperVFirst + 5)
+	if p.cfg.Hypercalls && p.Has("vmx") { // it needs the VP assist page
+		last, advice = hyperVNested, advice|adviseEnlightenedVMCS
+	}
 	for i, r := range []registers{
-		{hyperVFirst + 5, 0x7263_694D, 0x666F_736F, 0x7648_2074}, // "Microsoft Hv"
+		{last, 0x7263_694D, 0x666F_736F, 0x7648_2074}, // "Microsoft Hv"
 		{0x3123_7648},     // "Hv#1"
 		{14393, 10 << 16}, // build and version: those of Server 2016
 		{privileges, 0, 0, features},
@@ -46,6 +52,9 @@ func (p *Policy) hyperVLeaves(t *table) {
 		{vcpu.MaxVCPUs, vcpu.MaxVCPUs},
 	} {
 		t.any(hyperVFirst+uint32(i), r)
+	}
+	if last == hyperVNested {
+		t.any(last, registers{1<<8 | 1}) // the highest and the lowest version of that VMCS
 	}
 }
 

@@ -49,3 +49,13 @@ func TestNestedOnABaseline(t *testing.T) {
 	_, err = on(intelCore(), offerVMX)
 	require.ErrorContains(t, err, "the guest has seen AMD-V, and the host has VT-x")
 }
+
+func TestEnlightenedVMCS(t *testing.T) {
+	leaves := func(offer []string) []uint32 {
+		p := policy(t, intelCore(), Config{HyperV: true, Hypercalls: true, Nested: offer})
+		eax := func(leaf uint32) uint32 { return lookup(t, p, 0, leaf, 0)[x86.EAX] }
+		return []uint32{eax(0x4000_0000), eax(0x4000_0004) & (1 << 14), eax(0x4000_000A)}
+	}
+	require.Equal(t, []uint32{0x4000_0005, 0, 0}, leaves(nil))
+	require.Equal(t, []uint32{0x4000_000A, 1 << 14, 0x101}, leaves(offerVMX))
+}

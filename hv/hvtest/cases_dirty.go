@@ -46,19 +46,23 @@ func newLogged(r *rig, marks bool) *logged {
 	r.ends = append(r.ends, func() { r.must(l.space.Close(), "Space.Close") })
 	r.start(mode64, func(a *asm.Asm) {
 		a.Label("again")
-		a.Mov(asm.EDI, asm.Abs(scratch))
-		a.Mov(asm.ECX, asm.Abs(scratch+4))
-		a.Label("page")
-		a.Inc(asm.Mem{Base: asm.RDI}.Dword())
-		a.Add(asm.EDI, asm.Imm(x86.PageSize4K))
-		a.Dec(asm.ECX)
-		a.Jcc(asm.NE, "page")
+		writePages(a)
 		if marks {
 			mark(a, 1)
 		}
 		a.Jmp("again")
 	})
 	return l
+}
+
+func writePages(a *asm.Asm) {
+	a.Mov(asm.EDI, asm.Abs(scratch))
+	a.Mov(asm.ECX, asm.Abs(scratch+4))
+	a.Label("page")
+	a.Inc(asm.Mem{Base: asm.RDI}.Dword())
+	a.Add(asm.EDI, asm.Imm(x86.PageSize4K))
+	a.Dec(asm.ECX)
+	a.Jcc(asm.NE, "page")
 }
 
 // serve makes present what an exit asks for; false for any other exit.

@@ -9,7 +9,7 @@
 // promises; none knows which backend it is given.
 //
 // Imports allowed: vcpu, vcpu/apic, vcpu/loop, memory, memory/npt, snapshot, x86, x86/asm,
-// x86/insn.
+// x86/insn, x86/vmcs.
 //
 // Sources: Intel SDM volume 3A chapter 6 "Interrupt and Exception Handling";
 // AMD APM volume 2 chapter 8 "Exceptions and Interrupts".

@@ -60,8 +60,9 @@ type rig struct {
 	frames  map[uint64]memory.HPA
 	ends    []func() // end what a failed case left running
 	nesting *nesting // or nil
-	x2apic  bool     // the guest's APIC is in x2APIC mode
-	ended   []uint8  // level-triggered interrupts whose end the rig was told
+	shadow  *memory.Shadow
+	x2apic  bool    // the guest's APIC is in x2APIC mode
+	ended   []uint8 // level-triggered interrupts whose end the rig was told
 }
 
 func newRig(t T, b vcpu.Backend, env Env, n *nesting) *rig {

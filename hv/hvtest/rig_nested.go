@@ -13,6 +13,8 @@ import (
 type nesting struct {
 	// disturbed takes all RAM away before each Run, and saves and restores the vCPU at each fault.
 	disturbed bool
+	// enlightened offers the enlightened VMCS.
+	enlightened bool
 }
 
 // nestedCases returns a case for the vendor "svm" or "vmx", and the same one disturbed.
@@ -39,10 +41,11 @@ func (r *rig) enableNesting() {
 	if slices.Contains(caps.Nested, "vmx") {
 		r.vm.Area().CR4 |= x86.CR4VMXE
 	}
-	_, err := r.vm.(vcpu.NestingVM).EnableNesting(vcpu.NestedConfig{
+	var err error
+	r.shadow, err = r.vm.(vcpu.NestingVM).EnableNesting(vcpu.NestedConfig{
 		Features: caps.Nested, Has: func(name string) bool { return name == "lm" || name == "nx" },
 		PhysAddrBits: min(caps.PhysAddrBits, nestedPhysBits), EFER: x86.EFERSCE | x86.EFERLME | x86.EFERLMA | x86.EFERNXE,
-		ShadowBytes: memory.ShadowBudget(ramSize), Enlightened: true,
+		ShadowBytes: memory.ShadowBudget(ramSize), Enlightened: r.nesting.enlightened,
 	})
 	r.must(err, "EnableNesting")
 }

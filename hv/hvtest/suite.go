@@ -48,7 +48,7 @@ func Cases() []Case {
 	var all []Case
 	for _, part := range [][]Case{
 		stateCases(), exitCases(), memoryCases(), eventCases(), interruptCases(), requestCases(), tscCases(),
-		dirtyCases(), speculationCases(), sharedCases(), svmCases(),
+		dirtyCases(), speculationCases(), sharedCases(), svmCases(), vmxCases(),
 	} {
 		all = append(all, part...)
 	}

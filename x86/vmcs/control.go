@@ -108,6 +108,7 @@ const (
 	EventTypeSoftInt   = 4 << 8  // Linux: INTR_TYPE_SOFT_INTR
 	EventTypePrivSoft  = 5 << 8  // INT1; Linux: INTR_TYPE_PRIV_SW_EXCEPTION
 	EventTypeSoftExc   = 6 << 8  // INT3, INTO; Linux: INTR_TYPE_SOFT_EXCEPTION
+	EventTypeOther     = 7 << 8  // a pending monitor trap; Linux: INTR_TYPE_OTHER_EVENT
 	EventErrorCode     = 1 << 11 // Linux: INTR_INFO_DELIVER_CODE_MASK
 	EventUnblockedNMI  = 1 << 12 // of an exit: IRET had ended the blocking; Linux: INTR_INFO_UNBLOCK_NMI
 	EventValid         = 1 << 31 // Linux: INTR_INFO_VALID_MASK
@@ -120,3 +121,12 @@ const (
 	BlockingSMI   = 1 << 2 // Linux: GUEST_INTR_STATE_SMI
 	BlockingNMI   = 1 << 3 // Linux: GUEST_INTR_STATE_NMI
 )
+
+// Activity states (section 25.4.2).
+const (
+	ActivityActive = 0 // Linux: GUEST_ACTIVITY_ACTIVE
+	ActivityHLT    = 1 // Linux: GUEST_ACTIVITY_HLT
+)
+
+// WithErrorCode has a bit for each vector with which VM entry demands an error code: #DF, #TS to #PF, and #AC.
+const WithErrorCode = 1<<8 | 0x1F<<10 | 1<<17 // Linux: none

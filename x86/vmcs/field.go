@@ -43,6 +43,8 @@ const (
 	FieldPostedDescriptor     Field = 0x2016 // Linux: POSTED_INTR_DESC_ADDR
 	FieldEPTP                 Field = 0x201A // Linux: EPT_POINTER
 	FieldEOIExitBitmap0       Field = 0x201C // to 0x2022, for 64 vectors each
+	FieldVMREADBitmap         Field = 0x2026
+	FieldVMWRITEBitmap        Field = 0x2028
 	FieldXSSExitingBitmap     Field = 0x202C // Linux: XSS_EXIT_BITMAP
 	FieldTSCMultiplier        Field = 0x2032
 	FieldGuestPhysicalAddress Field = 0x2400

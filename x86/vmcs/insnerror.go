@@ -6,6 +6,24 @@ import "fmt"
 // 31.4 "VM Instruction Error Numbers").
 type InstructionError uint32
 
+// The errors outside SMM.
+const (
+	ErrorVMCLEARAddress   InstructionError = 2  // Linux: VMXERR_VMCLEAR_INVALID_ADDRESS
+	ErrorVMCLEAROfVMXON   InstructionError = 3  // Linux: VMXERR_VMCLEAR_VMXON_POINTER
+	ErrorNotClear         InstructionError = 4  // Linux: VMXERR_VMLAUNCH_NONCLEAR_VMCS
+	ErrorNotLaunched      InstructionError = 5  // Linux: VMXERR_VMRESUME_NONLAUNCHED_VMCS
+	ErrorControls         InstructionError = 7  // Linux: VMXERR_ENTRY_INVALID_CONTROL_FIELD
+	ErrorHostState        InstructionError = 8  // Linux: VMXERR_ENTRY_INVALID_HOST_STATE_FIELD
+	ErrorVMPTRLDAddress   InstructionError = 9  // Linux: VMXERR_VMPTRLD_INVALID_ADDRESS
+	ErrorVMPTRLDOfVMXON   InstructionError = 10 // Linux: VMXERR_VMPTRLD_VMXON_POINTER
+	ErrorRevision         InstructionError = 11 // Linux: VMXERR_VMPTRLD_INCORRECT_VMCS_REVISION_ID
+	ErrorUnsupportedField InstructionError = 12 // Linux: VMXERR_UNSUPPORTED_VMCS_COMPONENT
+	ErrorReadOnlyField    InstructionError = 13 // Linux: VMXERR_VMWRITE_READ_ONLY_VMCS_COMPONENT
+	ErrorVMXONInRoot      InstructionError = 15 // Linux: VMXERR_VMXON_IN_VMX_ROOT_OPERATION
+	ErrorMovSS            InstructionError = 26 // Linux: VMXERR_ENTRY_EVENTS_BLOCKED_BY_MOV_SS
+	ErrorInvalidation     InstructionError = 28 // Linux: VMXERR_INVALID_OPERAND_TO_INVEPT_INVVPID
+)
+
 // instructionErrors are the manual's descriptions by number.
 var instructionErrors = [...]string{
 	0:  "VMPTRLD refused the VMCS, or VMfailInvalid",

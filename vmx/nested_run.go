@@ -1,0 +1,204 @@
+package vmx
+
+// This file is part of the loop in the nucleus: the turn of a vCPU with two levels. Its functions that
+// report whether they are done leave in reason what Go must do first.
+
+import (
+	"ringo/nucleus"
+	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vmx/vmcs12"
+	"ringo/x86"
+	"ringo/x86/vmcs"
+)
+
+// turn is loop for both levels.
+func (n *nestedMem) turn(p *perCPU) (v nucleus.Verdict) {
+	if n.timerWakes {
+		n.timerWakes, n.guest.WakeTSC, n.rearm, n.busy = false, n.times.Quiet+1, 1, 1
+	}
+	for stop := false; !stop; {
+		switch n.phase {
+		case phaseL1:
+			v, stop = n.runL1(p)
+		case phaseEntering, phaseL2:
+			v, stop = n.runL2(p)
+		default:
+			if !n.advance() {
+				return n.suspend()
+			}
+		}
+	}
+	return v
+}
+
+// advance finishes a phase in which no guest code runs.
+func (n *nestedMem) advance() (done bool) {
+	switch n.phase {
+	case phaseEntryLoad:
+		return n.serveList(vmcs12.EntryLoad, phaseEntering)
+	case phaseExitLoad:
+		return n.serveList(vmcs12.ExitLoad, phaseL1)
+	}
+	return n.finishExit()
+}
+
+// suspend leaves for Go in such a phase. Pauses and the lease come first, since a page may never arrive.
+func (n *nestedMem) suspend() nucleus.Verdict {
+	a := &n.area
+	n.guest.Seen()
+	switch {
+	case a.Request.Load()&vcpu.RequestExit != 0:
+		a.Request.And(^uint32(vcpu.RequestExit))
+		n.reason = reasonKick
+	case !n.lookAtTimes() && a.Parked.Load() != 0:
+		return nucleus.VerdictHalt
+	}
+	return nucleus.VerdictExit
+}
+
+// idL2 in vcpuHead.id makes L2 another guest for the branch predictors.
+const idL2 = 1 << 63
+
+// setPhase begins a phase.
+func (n *nestedMem) setPhase(to phase) {
+	n.phase, n.listIndex, n.answer = to, 0, vcpu.MSRUnknown
+}
+
+// switchLevel begins a phase of the other level. The loop serves the APIC until L1's next entry.
+func (n *nestedMem) switchLevel(to phase) {
+	n.setPhase(to)
+	if n.id &^= idL2; n.inL2() {
+		n.id |= idL2
+	}
+	n.setMode(modeSoftware)
+	n.held, n.offered, n.busy, n.controlsDue = 0, 0, 1, true
+	n.want(windows, false)
+}
+
+// runL1 is the loop of any guest, up to an exit that concerns VMX operation.
+func (n *nestedMem) runL1(p *perCPU) (v nucleus.Verdict, stop bool) {
+	if p.lastVCPU != n.id {
+		if p.lastVCPU = n.id; n.features&featureIBPB != 0 {
+			reg.WriteMSR(x86.MSRPredCmd, x86.PredCmdIBPB)
+		}
+	}
+	if n.controlsDue {
+		n.writeL1Controls()
+	}
+	if n.dirty == partAll {
+		n.settlePendingDebug()
+		n.writeRegisters()
+	}
+	if !n.shadowLive && n.shadowing() {
+		n.fillShadow()
+	}
+	switch v = n.loop(p); {
+	case v != nucleus.VerdictExit:
+	case n.reason == reasonINIT && n.vmxOn:
+		n.initHeld = true
+		return v, false
+	case n.reason != reasonExit:
+	case isVMXInstruction(n.exitReason):
+		n.vmxInstruction()
+		return v, n.reason != reasonExit
+	case n.exitReason == uint32(vmcs.ExitReasonCR) && n.vmxOn && n.clearsFixedBit():
+		n.raise(x86.VectorGP, true, 0)
+		return v, false
+	}
+	return v, true
+}
+
+// writeRegisters is writeBack for all parts.
+func (n *nestedMem) writeRegisters() {
+	vmwriteAll(&fieldOf[0], &n.regs[0], numRegs)
+	n.dirty = 0
+}
+
+// runL2 is one round of loop for L2.
+func (n *nestedMem) runL2(p *perCPU) (v nucleus.Verdict, stop bool) {
+	if n.now > n.closedBy {
+		n.letIn()
+	}
+	if nucleus.PreemptOn(p.words()) {
+		return nucleus.VerdictPreempt, true
+	}
+	n.guest.Seen()
+	if v, stop = n.prepareL2(); stop || n.phase == phaseExiting {
+		return v, stop
+	}
+	if n.rearm != 0 {
+		n.rearm = 0
+		n.guest.Arm()
+	}
+	if g := n.area.VMArea().Stage2Generation.Load(); n.tlbOf != p.number+1 || g != n.ack.Load() {
+		n.useTLB(p, g)
+		n.controlsDue = true // it may have switched the page-modification log
+	}
+	if n.regs[regDR7]&x86.DR7Enable != 0 && n.live&liveDR == 0 {
+		n.loadDR()
+	}
+	if !n.writeL2Controls() {
+		return nucleus.VerdictExit, true
+	}
+	n.useL2TLB()
+	if n.loaded == 0 && n.registersDue(p) {
+		n.loadRegisters(p)
+	}
+	n.writeL2State()
+	if uint8(n.regs[regRFLAGS]>>flagIFShift&1) == n.timed {
+		n.boundStay()
+	}
+	p.lastVCPU = n.id
+	status, limited := n.enterFor(n.timeLimit())
+	if status != 0 {
+		n.failed(status)
+		return nucleus.VerdictExit, true
+	}
+	n.noteExit()
+	return n.exitL2(p, limited)
+}
+
+// writeL2State gives the processor L2's event and its changed registers.
+func (n *nestedMem) writeL2State() {
+	v := &n.v12
+	if n.phase == phaseEntering {
+		if v.EntryEvent&vmcs.EventValid != 0 {
+			n.injectForL1()
+		}
+		n.regs[regPendingDebug] = v.PendingDebug
+		n.writeRegisters()
+		n.writeReadShadows()
+		return
+	}
+	if n.event != 0 {
+		n.monitorTrap = false // the processor traps after the delivery
+		n.loadEvent()
+	}
+	if dirty := n.dirty; dirty&^partIP != 0 {
+		if n.writeBack(); dirty&partMode != 0 {
+			n.writeReadShadows()
+		}
+	}
+}
+
+// enterFor enters the guest for at most that many ticks of the host's TSC, unless that is never. limited
+// says that an exit by the preemption timer is due to this limit.
+func (n *nestedMem) enterFor(ticks uint64) (status uint64, limited bool) {
+	if ticks == never {
+		return enter(&n.vcpuMem), false
+	}
+	if ticks != 0 {
+		ticks = min(ticks>>n.stayShift+2, 1<<32-1) // some processors miscount from 1
+	}
+	pin := vmread(uint64(vmcs.FieldPinBasedControls))
+	if pin&vmcs.PinPreemptionTimer != 0 && n.stayIn < ticks { // boundStay has an earlier one
+		return enter(&n.vcpuMem), false
+	}
+	vmwrite(uint64(vmcs.FieldPinBasedControls), pin|vmcs.PinPreemptionTimer)
+	vmwrite(uint64(vmcs.FieldPreemptionTimer), ticks)
+	status = enter(&n.vcpuMem)
+	vmwrite(uint64(vmcs.FieldPinBasedControls), pin)
+	vmwrite(uint64(vmcs.FieldPreemptionTimer), n.stayIn)
+	return status, true
+}

@@ -1,0 +1,186 @@
+package vmx
+
+import (
+	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/nest"
+	"ringo/x86"
+	"ringo/x86/vmcs"
+)
+
+var _ vcpu.Nester = (*nestedVCPU)(nil)
+
+// nestedVCPU is the Go side of a vCPU with two levels.
+type nestedVCPU struct {
+	*VCPU
+	n      *nestedMem
+	memory nest.Memory
+}
+
+// Run is VCPU.Run, and serves what only nesting needs Go for.
+func (v *nestedVCPU) Run(e *vcpu.Exit) error {
+	if v.c == nil {
+		return vcpu.ErrClosed
+	}
+	v.complete(e)
+	for {
+		var err error
+		if v.poll == nil {
+			err = v.enter()
+		} else {
+			err = v.enterAgain(v.enterPolling())
+		}
+		if err != nil {
+			return err
+		}
+		if !v.serve(e) {
+			v.c.leaveState()
+			return v.report(e)
+		}
+	}
+}
+
+// complete is begin for both levels.
+func (v *nestedVCPU) complete(e *vcpu.Exit) {
+	n := v.n
+	if e.Raw[0] == uint64(vmcs.ExitReasonMSRLoading) {
+		if n.answer, n.listed.value = vcpu.MSRDone, e.Data; e.Emulated {
+			n.answer = vcpu.MSRFault
+		}
+		*e = vcpu.Exit{}
+	}
+	if v.begin(e); e.Kind.Steps() || e.Kind == vcpu.KindStage2 && e.Emulated {
+		n.completed()
+	}
+	if n.phase == phaseL2 && n.v12.UsesEPT() {
+		v.memory.Refill(n.v12.EPTP, e)
+	}
+}
+
+// serve reports true if the loop may continue. Otherwise e is an exit for the owner.
+func (v *nestedVCPU) serve(e *vcpu.Exit) bool {
+	switch n := v.n; n.reason {
+	case reasonAgain:
+		return true
+	case reasonSync:
+		v.memory.Shadow.Sync()
+		return true
+	case reasonPage:
+		*e = vcpu.Exit{}
+		return v.memory.Provide(e)
+	case reasonShadowFault:
+		n.reason = reasonExit
+		fill(v.c, e)
+		t := v.memory.Fault(n.v12.EPTP, e)
+		if t.Refused() {
+			n.exitForEPT(e.GPA, n.exit.qualification&(eptRead|eptWrite|eptFetch|eptLinearValid|eptFinal), t)
+		}
+		return t.Refused() || t.Outcome == memory.Translated
+	case reasonListedMSR:
+		*e = vcpu.Exit{Kind: vcpu.KindRDMSR, MSR: n.listed.index, Raw: [4]uint64{uint64(vmcs.ExitReasonMSRLoading)}}
+		if n.phase != phaseExiting {
+			e.Kind, e.Write, e.Data = vcpu.KindWRMSR, true, n.listed.value
+		}
+		n.exitLength = 0 // there is no instruction
+	default:
+		fill(v.c, e)
+	}
+	return false
+}
+
+// eptBits are rights, or an access, as the exit qualification of an EPT violation has them.
+func eptBits(p memory.Prot) (bits uint64) {
+	if p&memory.Read != 0 {
+		bits |= eptRead
+	}
+	if p&memory.Write != 0 {
+		bits |= eptWrite
+	}
+	if p&memory.Exec != 0 {
+		bits |= eptFetch
+	}
+	return bits
+}
+
+// exitForEPT begins the exit for an access that L1's tables refuse.
+func (n *nestedMem) exitForEPT(gpa memory.GPA, access uint64, t memory.Translation) {
+	if n.v12.PhysicalAddress = uint64(gpa); t.Outcome == memory.Reserved {
+		n.beginExit(vmcs.ExitReasonEPTMisconfiguration, 0)
+	} else {
+		n.beginExit(vmcs.ExitReasonEPTViolation, access|eptBits(t.Rights)<<eptRightsShift)
+	}
+}
+
+// Inject is VCPU.Inject, unless the event is an exit to L1.
+func (v *nestedVCPU) Inject(ev vcpu.Event) error {
+	switch n := v.n; {
+	case v.c == nil, n.phase == phaseL1, ev.Type == vcpu.EventNMI, ev.Type == vcpu.EventNone:
+	case n.phase != phaseL2:
+		if ev.Type != vcpu.EventException {
+			return errBusy
+		}
+		return nil // of an MSR list, whose Exit tells of the failure
+	case ev.Type == vcpu.EventInterrupt && n.interceptsInterrupts():
+		n.exitForInterrupt(ev.Vector)
+		return nil
+	case ev.Type == vcpu.EventException:
+		var qualification uint64
+		switch ev.Vector {
+		case x86.VectorPF:
+			qualification = ev.CR2
+		case x86.VectorDB: // the emulator finds no breakpoints
+			qualification = x86.DR6BS
+		}
+		if n.exceptionExits(ev.Vector, ev.ErrorCode, qualification) {
+			return nil
+		}
+	}
+	return v.VCPU.Inject(ev)
+}
+
+// InL2 implements vcpu.Nester.
+func (v *nestedVCPU) InL2() bool { return v.n.inL2() }
+
+// Translate implements vcpu.Nester.
+func (v *nestedVCPU) Translate(gpa memory.GPA, access memory.Prot) memory.Translation {
+	if n := v.n; n.inL2() && n.v12.UsesEPT() {
+		return v.memory.Shadow.Translate(n.v12.EPTP, gpa, access)
+	}
+	return memory.Translation{Rights: memory.RWX, GPA: gpa}
+}
+
+// ReflectFault implements vcpu.Nester. The exit has no linear address, and so does not tell a walk apart.
+func (v *nestedVCPU) ReflectFault(gpa memory.GPA, access memory.Prot, _ bool, t memory.Translation) {
+	if access != memory.Read {
+		access &^= memory.Read
+	}
+	if v.n.phase == phaseL2 {
+		v.n.exitForEPT(gpa, eptBits(access), t)
+	}
+}
+
+// ReadMSR implements vcpu.Nester. IA32_FEATURE_CONTROL is as a firmware leaves it.
+func (v *nestedVCPU) ReadMSR(number uint32) (uint64, vcpu.MSRResult) {
+	if number == x86.MSRFeatureControl {
+		return featureControlLock | featureControlVMX, vcpu.MSRDone
+	}
+	if value, ok := v.n.caps.MSR(number); ok {
+		return value, vcpu.MSRDone
+	}
+	return 0, vcpu.MSRUnknown
+}
+
+// WriteMSR implements vcpu.Nester. All are read-only.
+func (v *nestedVCPU) WriteMSR(number uint32, _ uint64) vcpu.MSRResult {
+	if _, r := v.ReadMSR(number); r == vcpu.MSRUnknown {
+		return r
+	}
+	return vcpu.MSRFault
+}
+
+// ResetNesting implements vcpu.Nester.
+func (v *nestedVCPU) ResetNesting(bool) {
+	n := v.n
+	n.nestedState, n.l2TLB, n.shadowLive, *n.l2TPR() = nestedState{}, l2TLB{}, false, 0
+	n.switchLevel(phaseL1)
+}
