@@ -23,14 +23,14 @@ type Arrival struct {
 var _ Content = (*Arrival)(nil)
 
 // Arrive prepares a VM that is off as the destination of a live migration. Its definition must
-// match the source's.
-func (vm *VM) Arrive() (*Arrival, error) {
+// match the source's. nested is the source's Traits.Nested.
+func (vm *VM) Arrive(nested ...string) (*Arrival, error) {
 	a := &Arrival{vm: vm}
 	err := vm.operate("arrive", func() error {
 		if err := vm.in("arrive", StateCreated, StateStopped, StateCrashed); err != nil {
 			return err
 		}
-		b, err := vm.build()
+		b, err := vm.build(nested)
 		if err != nil {
 			return err
 		}

@@ -23,8 +23,9 @@ import (
 type board struct {
 	vm       *VM
 	policy   *cpuid.Policy
-	efer     uint64 // bits that the guest may set in EFER
-	cr4      uint64 // and in CR4
+	nested   []string // of policy, which a restore may replace
+	efer     uint64   // bits that the guest may set in EFER
+	cr4      uint64   // and in CR4
 	clock    Clock
 	budget   *budget.Account // this run's charge to Config.Budget, or nil
 	meter    *devices.Meter
@@ -94,9 +95,7 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	config.HyperV, config.NoKVM = c.HyperV, slices.Contains(config.Hide, HideKVM)
 	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
 	if c.Nested {
-		if config.Nested = caps.Nested; len(caps.Nested) == 0 {
-			return nil, fmt.Errorf("%w: VM %s: this host does not support nested virtualization", ErrConfig, c.Name)
-		}
+		config.Nested = h.Nested()
 	}
 	var p *cpuid.Policy
 	var err error

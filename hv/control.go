@@ -130,9 +130,9 @@ func (vm *VM) holdOverdue() {
 
 // build replaces the VM's board by a new one. The VM owns it at once, so that release can free it
 // if the start fails later.
-func (vm *VM) build() (*board, error) {
+func (vm *VM) build(nested []string) (*board, error) {
 	_ = vm.release() // release logs its error, and the new board does not depend on the old
-	b, err := newBoard(vm)
+	b, err := newBoard(vm, nested)
 	if err != nil {
 		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
 	}

@@ -130,7 +130,7 @@ type plainVM struct{ vcpu.VM }
 // TestForeignNeedsBackend: without the ability the VM is refused.
 func TestForeignNeedsBackend(t *testing.T) {
 	v := newTestVM(t, func(c *Config) { c.CPU = baseline(t, cpuid.Intel) }, forever)
-	b, err := newBoard(v.VM)
+	b, err := newBoard(v.VM, nil)
 	require.NoError(t, err)
 	real := b.backVM
 	b.backVM = plainVM{real}

@@ -19,6 +19,8 @@ type Host struct {
 	Backend vcpu.Backend
 	// NoBackend says why Backend is nil.
 	NoBackend error
+	// NoNesting forbids nested virtualization.
+	NoNesting bool
 	Frames    memory.PageAllocator
 	// NewClock creates the running clock of one VM's devices; onPanic receives the value of a panic in
 	// a timer's function. Nil selects devices/clock.

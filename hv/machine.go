@@ -13,8 +13,8 @@ import (
 type builder struct{ *board }
 
 // newBoard builds a machine: memory, vCPUs and devices, all in their state
-// before power-on. On an error nothing is left behind.
-func newBoard(vm *VM) (_ *board, err error) {
+// before power-on. On an error nothing is left behind. nested is as for policyAsSeen.
+func newBoard(vm *VM, nested []string) (_ *board, err error) {
 	b := builder{&board{vm: vm, gate: newGate(), pio: devices.NewPortBus(), mmio: devices.NewMMIOBus()}}
 	b.waker, b.tscHz = b.wake, vm.host.TSCHz
 	b.stopTSC.Store(b.hostTSC())
@@ -25,9 +25,10 @@ func newBoard(vm *VM) (_ *board, err error) {
 		}
 	}()
 	b.clock = vm.host.newClock(b.timerPanicked)
-	if b.policy, err = newPolicy(vm.host, &vm.cfg); err != nil {
+	if b.policy, err = policyAsSeen(vm.host, vm.cfg, nested); err != nil {
 		return nil, err
 	}
+	b.nested = b.policy.Nested()
 	b.efer, b.cr4 = validEFER(b.policy), emulate.ValidCR4(b.policy)
 	if err = b.addMemory(); err != nil {
 		return nil, err

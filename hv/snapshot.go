@@ -41,7 +41,7 @@ func (vm *VM) Restore(r io.Reader) error {
 		if err := vm.in("restore", StateCreated, StateStopped, StateCrashed); err != nil {
 			return err
 		}
-		b, err := vm.build()
+		b, err := vm.build(nil)
 		if err != nil {
 			return err
 		}

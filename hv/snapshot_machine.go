@@ -116,6 +116,9 @@ func (m *machineState) tscBound() string {
 	if m.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"
 	}
+	if m.nested != nil {
+		return "the guest may run a hypervisor, whose guests count on its TSC"
+	}
 	tscPage := m.machine.HyperV() != nil && m.machine.HyperV().UsesTSCPage()
 	for _, c := range m.cpus {
 		if x86.Activity(c.area.Activity) == x86.ActivityWaitSIPI {

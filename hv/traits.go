@@ -22,6 +22,8 @@ type Traits struct {
 	CPUID     []vcpu.CPUIDEntry // of vCPU 0
 	// ArchCapabilities is the guest's value of IA32_ARCH_CAPABILITIES; 0 if it lacks the register.
 	ArchCapabilities uint64 `json:",omitempty"`
+	// Nested lists the guest's features of nested virtualization.
+	Nested []string `json:",omitempty"`
 }
 
 // Traits returns the traits of a powered-on VM.
@@ -33,7 +35,7 @@ func (vm *VM) Traits() (t *Traits, err error) {
 		b := vm.board
 		t = &Traits{
 			Machine: vm.cfg.Machine, Memory: vm.cfg.Memory, HotAdd: vm.cfg.hotAdd(), VCPUs: vm.cpus().Count, DebugExit: vm.cfg.DebugExit,
-			TSCHz: b.tscHz, CPU: vm.cfg.CPU, Invariant: b.policy.Has("invtsc"),
+			TSCHz: b.tscHz, CPU: vm.cfg.CPU, Invariant: b.policy.Has("invtsc"), Nested: b.nested,
 		}
 		t.ArchCapabilities, _ = b.policy.ArchCapabilities()
 		t.CPUID, err = b.policy.Table(0)
@@ -45,14 +47,16 @@ func (vm *VM) Traits() (t *Traits, err error) {
 // Offer returns the CPU features that a host can offer to migratable guests.
 func Offer(h *Host) (cpuid.Baseline, error) {
 	caps := h.Backend.Caps()
-	return cpuid.OfferOf(h.CPUID, cpuid.Config{
+	b, err := cpuid.OfferOf(h.CPUID, cpuid.Config{
 		PhysAddrBits: caps.PhysAddrBits, Hide: caps.HideCPUID, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	})
+	b.Nested = h.Nested()
+	return b, err
 }
 
 // Misses is the migration precheck on the destination: it lists each trait in t that this VM
 // cannot provide on this host. Some guests need the same TSC frequency for reasons that only their
-// saved state shows; Arrival.State reports those.
+// saved state shows; Arrival.State reports those. Host.CheckNesting comes first.
 func (vm *VM) Misses(t *Traits) []string {
 	var all []string
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
@@ -64,7 +68,7 @@ func (vm *VM) Misses(t *Traits) []string {
 	if t.HotAdd != c.hotAdd() {
 		say("the guest has a memory-max of %d MiB, this VM of %d MiB", (t.Memory+t.HotAdd)>>20, (c.Memory+c.hotAdd())>>20)
 	}
-	policy, err := newPolicy(vm.host, c)
+	policy, err := policyAsSeen(vm.host, *c, t.Nested)
 	if err != nil {
 		say("%v", err)
 		return all

@@ -149,7 +149,7 @@ func (vm *VM) StartFrom(first machine.BootOnce) error {
 		if err := vm.in("start", StateCreated, StateStopped, StateCrashed); err != nil {
 			return err
 		}
-		b, err := vm.build()
+		b, err := vm.build(nil)
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func (l *leaderState) inBackoff(c *Core, vm string) bool {
 
 // WhyUnschedulable explains why no node can run a VM, or returns "" if a node that is up could.
 func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) string {
-	var all, gone, away, far []string
+	var all, gone, away, far, flat []string
 	var candidates []*place.Node
 	_, nodes := placementNodes(s, up)
 	addOwned(nodes, others(s, v.Name))
@@ -45,6 +45,8 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 			gone = append(gone, name)
 		case !v.MayRunOn(name):
 			far = append(far, name)
+		case v.Nested && !m.Nests():
+			flat = append(flat, name)
 		case v.Refused[name] != "":
 			all = append(all, fmt.Sprintf("%s cannot have it: %s", name, v.Refused[name]))
 		default:
@@ -66,7 +68,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 	for _, x := range []struct {
 		names []string
 		is    string
-	}{{far, "not among its nodes"}, {away, "in maintenance mode"}, {gone, "not up"}} {
+	}{{far, "not among its nodes"}, {flat, "without nested virtualization"}, {away, "in maintenance mode"}, {gone, "not up"}} {
 		if len(x.names) > 0 {
 			all = append(all, x.is+": "+strings.Join(x.names, ", "))
 		}

@@ -152,8 +152,9 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 		if v.Version == 0 {
 			return *next, next.On
 		}
-		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
-		v.Memory, v.MemoryMin, v.DeviceMemory, v.Nodes = next.Memory, next.MemoryMin, next.DeviceMemory, next.Nodes
+		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || next.Nested && !v.Nested ||
+			len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
+		v.Memory, v.MemoryMin, v.DeviceMemory, v.Nodes, v.Nested = next.Memory, next.MemoryMin, next.DeviceMemory, next.Nodes, next.Nested
 		return v, grows
 	}
 }

@@ -24,7 +24,7 @@ func Host(n *node.Node, off func(vm string, epoch uint64, why error)) interface 
 	agent.Host
 	Close()
 } {
-	return closer{newHost(n, "self", off, func(func(*state.State)) {}, func() *cpuid.Baseline { return nil })}
+	return closer{newHost(n, "self", off, func(func(*state.State)) {}, func(bool) *cpuid.Baseline { return nil })}
 }
 
 type closer struct{ *host }

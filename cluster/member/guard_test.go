@@ -52,7 +52,7 @@ func onLoneHost(t *testing.T, test func(*testing.T, *loneHost)) {
 		require.NoError(t, err)
 		h := &loneHost{state: state.State{VMs: map[string]*state.VM{}}}
 		h.host = newHost(n, "self", func(_ string, epoch uint64, _ error) { h.released = append(h.released, epoch) },
-			func(f func(*state.State)) { f(&h.state) }, func() *cpuid.Baseline { return nil })
+			func(f func(*state.State)) { f(&h.state) }, func(bool) *cpuid.Baseline { return nil })
 		defer func() {
 			h.close()
 			require.NoError(t, n.Close())

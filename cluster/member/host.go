@@ -26,7 +26,7 @@ type host struct {
 	release func(vm string, epoch uint64, why error) // the guest has powered off, or cannot be started
 	view    func(func(*state.State))                 // skips the function if the node has no cluster state
 	self    string
-	cpu     func() *cpuid.Baseline
+	cpu     func(nested bool) *cpuid.Baseline
 
 	proposeNVRAM func(context.Context, *state.SetNVRAM) error
 
@@ -59,7 +59,7 @@ type haVM struct {
 	definition string // the last one passed to the node
 }
 
-func newHost(n *node.Node, self string, off func(string, uint64, error), view func(func(*state.State)), cpu func() *cpuid.Baseline) *host {
+func newHost(n *node.Node, self string, off func(string, uint64, error), view func(func(*state.State)), cpu func(nested bool) *cpuid.Baseline) *host {
 	h := &host{node: n, self: self, release: off, view: view, cpu: cpu, vms: map[string]*haVM{}, refused: map[string]*refusal{}}
 	n.SAN.SetGuard(h)
 	return h
@@ -112,7 +112,7 @@ func (h *host) run(g *haVM, v *state.VM) {
 		return
 	}
 	if g.vm == nil {
-		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) },
+		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(v.Nested), func(why error) { h.ended(v.Name, g, why) },
 			func(added *vm.VM) error { return h.attachNVRAM(g, v, added) })
 		if err != nil {
 			g.closeNVRAM()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"ringo/cluster/agent"
@@ -30,7 +31,7 @@ func (m *Member) Offer() *state.Processor {
 		m.c.Node.Log.Errorf("what this processor offers to VMs of a cluster is not known: %v", err)
 		return nil
 	}
-	return &state.Processor{Vendor: string(b.Vendor), PhysAddrBits: b.PhysAddrBits, Features: b.Features}
+	return &state.Processor{Vendor: string(b.Vendor), PhysAddrBits: b.PhysAddrBits, Features: b.Features, Nested: b.Nested}
 }
 
 // Processors returns the CPUs of the cluster's nodes, as far as this node knows.
@@ -55,7 +56,7 @@ func (s *session) processors() Processors {
 			case x == nil:
 				p.Unreported = append(p.Unreported, name)
 			default:
-				p.Offers[name] = cpuid.Baseline{Vendor: cpuid.Vendor(x.Vendor), PhysAddrBits: x.PhysAddrBits, Features: x.Features}
+				p.Offers[name] = cpuid.Baseline{Vendor: cpuid.Vendor(x.Vendor), PhysAddrBits: x.PhysAddrBits, Features: x.Features, Nested: x.Nested}
 				all = append(all, p.Offers[name])
 			}
 		}
@@ -65,6 +66,19 @@ func (s *session) processors() Processors {
 		p.Common = &c
 	}
 	return p
+}
+
+// baseline returns that of an HA VM which starts on this node now, or nil.
+func (s *session) baseline(nested bool) *cpuid.Baseline {
+	p := s.processors()
+	if !nested || p.Common == nil {
+		return p.Common
+	}
+	own, err := s.m.c.Node.VMs.Offer() // the cluster may still have that of this node's last start
+	if err != nil {
+		return nil
+	}
+	return new(cpuid.CommonNested(own, slices.Collect(maps.Values(p.Offers))))
 }
 
 // bootIDs maps each member to its state.Member.Boot.

@@ -93,9 +93,9 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 				f(v.State)
 			}
 		})
-	}, func() *cpuid.Baseline {
+	}, func(nested bool) *cpuid.Baseline {
 		<-ready
-		return s.processors().Common
+		return s.baseline(nested)
 	})
 	s.nvramTurn = make(chan struct{}, 1)
 	s.host.proposeNVRAM = func(ctx context.Context, n *state.SetNVRAM) error {

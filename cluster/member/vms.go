@@ -229,6 +229,7 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	}
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
+	v.Nested = d.Nested
 	if v.MemoryMin = 0; d.Dynamic() {
 		v.MemoryMin = d.MinMemory()
 	}

@@ -140,7 +140,7 @@ func newHost(r *report, opt options) (node.Host, error) {
 	_, pack := bootFiles()
 	return node.Host{
 		HV: hv.Host{
-			Backend: r.backend, NoBackend: r.why, Frames: nucleus.Frames(), CPUID: reg.CPUID,
+			Backend: r.backend, NoBackend: r.why, NoNesting: !opt.nested, Frames: nucleus.Frames(), CPUID: reg.CPUID,
 			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(), Firmware: firmware.Open, NewTPM: reference.Factory(),
 			NewClock:  func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
 			TimerCost: alarm.DispatchCost,

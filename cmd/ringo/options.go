@@ -23,6 +23,7 @@ type options struct {
 	watchdog    time.Duration
 	power       cpupower.Policy
 	powerButton bool     // shuts the node down
+	nested      bool     // VMs may run hypervisors
 	evict       bool     // random pages of dynamic VMs, to find faults
 	emulated    bool     // the hypervisor below runs in an emulator
 	driverVM    []string // native drivers whose cards go to driver VMs
@@ -37,7 +38,7 @@ var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 var replaceable = []string{"e1000", "igb", "vmxnet3"}
 
 // optionNames are the options that users may set.
-var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "driver-vm", "x2apic", "power", "power-button", "attach", "watchdog", "report", "selftest", "metrics", "with", "without", "evict", "emulated"}
+var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "nested", "iommu", "driver-vm", "x2apic", "power", "power-button", "attach", "watchdog", "report", "selftest", "metrics", "with", "without", "evict", "emulated"}
 
 // optionName is what comes before the value of a word, or "..." if that is no name.
 func optionName(word string) string {
@@ -65,7 +66,7 @@ func publicOptions(words []string) (all []string) {
 // parseOptions parses the command line. Each invalid word is an error, and leaves the default in
 // place.
 func parseOptions(words []string) (options, []error) {
-	opt := options{mitigations: "auto", attach: true, iommu: true, watchdog: watchdogLimit, power: cpupower.Balanced, powerButton: true}
+	opt := options{mitigations: "auto", attach: true, iommu: true, nested: true, watchdog: watchdogLimit, power: cpupower.Balanced, powerButton: true}
 	var problems []error
 	if len(words) > 0 && !slices.Contains([]string{"metrics", "report", "selftest"}, words[0]) && (!strings.Contains(words[0], "=") || optionName(words[0]) == "...") {
 		words = words[1:] // the program's name, which UEFI's shell and iPXE put there
@@ -123,6 +124,8 @@ func parseOptions(words []string) (options, []error) {
 					problems = append(problems, fmt.Errorf("option %s: driver-vm takes some of %s", w, strings.Join(replaceable, ", ")))
 				}
 			}
+		case "nested":
+			problems = appendSwitch(problems, w, &opt.nested)
 		case "emulated":
 			problems = appendSwitch(problems, w, &opt.emulated)
 		case "evict":

@@ -157,7 +157,7 @@ func processor(b *cpuid.Baseline) *v1.Processor {
 	if b == nil {
 		return nil
 	}
-	return &v1.Processor{Vendor: string(b.Vendor), AddressBits: int(b.PhysAddrBits), Features: append([]string{}, b.Features...)}
+	return &v1.Processor{Vendor: string(b.Vendor), AddressBits: int(b.PhysAddrBits), Features: append([]string{}, b.Features...), Nested: b.Nested}
 }
 
 // compareProcessors fills in each member's CPU features, and those that only this member is missing.

@@ -145,6 +145,7 @@ func emptyDetails(v v1.VM) v1.VMDetails {
 func (l *Local) cpuTime(v *vm.VM) v1.CPUTime {
 	st, hz := v.Machine().Stats(), float64(max(l.Node.TSCHz(), 1))
 	t := v1.CPUTime{Guest: float64(st.GuestTicks) / hz, Host: float64(st.HostTicks) / hz, Exits: map[string]uint64{}}
+	t.ReflectedExits, t.ShadowFaults = st.ReflectedExits, st.ShadowFaults
 	for kind, n := range st.Exits {
 		if n > 0 {
 			t.Exits[vcpu.Kind(kind).String()] = n
@@ -160,12 +161,13 @@ func (s *Manager) incompatibleNodes(v *vm.VM, offers map[string]cpuid.Baseline) 
 	}
 	self := s.Cluster.Self
 	here, known := offers[self]
-	seen := v.CPU()
+	seen, nested := v.CPU(), v.Machine().Nested()
 	for _, name := range slices.Sorted(maps.Keys(offers)) {
 		switch offer := offers[name]; {
 		case name == self:
-		case seen != nil && offer.Takes(*seen) != "",
-			seen == nil && known && !reflect.DeepEqual(offer, here): // it sees the host's processor
+		case cpuid.NestingLacks(offer.Nested, nested) != "",
+			seen != nil && offer.Takes(*seen) != "",
+			seen == nil && known && !offer.SameProcessor(here): // it sees the host's processor
 			names = append(names, name)
 		}
 	}

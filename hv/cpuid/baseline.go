@@ -165,12 +165,18 @@ func (b Baseline) Takes(seen Baseline) string {
 // If one of them is Intel's, guests are told Intel, for the same reason.
 func Common(all []Baseline) Baseline {
 	c := all[0]
+	c.Nested = nil
 	for _, b := range all[1:] {
 		if c = c.Intersect(b); b.Vendor == Intel {
 			c.Vendor = Intel
 		}
 	}
 	return c
+}
+
+// SameProcessor reports whether two baselines are equal but for Nested.
+func (b Baseline) SameProcessor(other Baseline) bool {
+	return b.Vendor == other.Vendor && b.PhysAddrBits == other.PhysAddrBits && slices.Equal(b.Features, other.Features)
 }
 
 // String describes the baseline in a line.

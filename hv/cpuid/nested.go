@@ -47,6 +47,20 @@ func (b Baseline) nestedOn(vendor Vendor, offer []string) (Baseline, error) {
 	return b, nil
 }
 
+// CommonNested is Common for a guest that may run a hypervisor and starts on the host own. Only hosts that
+// offer the same vendor's nested virtualization count, since it can migrate to no other.
+func CommonNested(own Baseline, all []Baseline) Baseline {
+	c := own
+	for _, b := range all {
+		if len(own.Nested) > 0 && slices.Contains(b.Nested, own.Nested[0]) {
+			shared := except(c.Nested, except(c.Nested, b.Nested))
+			c = c.Intersect(b)
+			c.Nested = shared
+		}
+	}
+	return c
+}
+
 // NestingLacks returns why a host's offer of nested virtualization does not cover what a guest has seen, or "".
 func NestingLacks(offer, seen []string) string {
 	lacks := except(seen, offer)

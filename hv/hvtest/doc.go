@@ -8,7 +8,7 @@
 // looks at the exits, registers and memory that the contract in vcpu
 // promises; none knows which backend it is given.
 //
-// Imports allowed: vcpu, vcpu/apic, vcpu/loop, memory, memory/npt, snapshot, x86, x86/asm,
+// Imports allowed: vcpu, vcpu/apic, vcpu/loop, vcpu/nest, memory, memory/npt, snapshot, x86, x86/asm,
 // x86/insn, x86/vmcs.
 //
 // Sources: Intel SDM volume 3A chapter 6 "Interrupt and Exception Handling";

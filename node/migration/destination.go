@@ -36,9 +36,9 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 	}
 	in := &incoming{records: d.records, id: h.ID}
 	if h.Epoch == 0 {
-		err = d.prepareLocal(h, t.CPU, in, next)
+		err = d.prepareLocal(h, &t, in, next)
 	} else {
-		in.vm, in.live, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, t.CPU)
+		in.vm, in.live, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, &t)
 		in.Incoming = in.live
 	}
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/hv/cpuid"
+	"ringo/hv"
 	"ringo/hv/migrate"
 	"ringo/node/snapshot"
 	"ringo/node/storage/chain"
@@ -87,7 +87,7 @@ func (d *destination) addDisks(m *manifest, h *migrate.Hello, def *bundle.VM) {
 }
 
 // prepareLocal stores the record first, so that a restart finds all that was created.
-func (d *destination) prepareLocal(h *migrate.Hello, cpu *cpuid.Baseline, in *incoming, next migrate.NextPart) (err error) {
+func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming, next migrate.NextPart) (err error) {
 	def, err := d.VMs.Validate(h.VM, []byte(h.Definition))
 	if err != nil {
 		return err
@@ -136,12 +136,12 @@ func (d *destination) prepareLocal(h *migrate.Hello, cpu *cpuid.Baseline, in *in
 		in.Incoming, err = in.vm.ArriveStopped(slices.Collect(maps.Keys(h.Disks)))
 		return err
 	}
-	if cpu != nil && def.CPUID.Baseline == "" {
-		if err := in.vm.SetBaseline(cpu); err != nil {
+	if t.CPU != nil && def.CPUID.Baseline == "" {
+		if err := in.vm.SetBaseline(t.CPU); err != nil {
 			return err
 		}
 	}
-	return d.arrive(m, in)
+	return d.arrive(m, in, t.Nested)
 }
 
 // receiveParts makes the checkpoints, under the given names, and the volumes with their snapshots.
@@ -190,8 +190,8 @@ func (d *destination) define(h *migrate.Hello, m *manifest, in *incoming) (err e
 }
 
 // arrive makes a VM ready for its memory, and gives it its pending changes.
-func (d *destination) arrive(m *manifest, in *incoming) (err error) {
-	if in.live, err = in.vm.ArriveFromPeer(); err != nil {
+func (d *destination) arrive(m *manifest, in *incoming, nested []string) (err error) {
+	if in.live, err = in.vm.ArriveFromPeer(nested); err != nil {
 		return err
 	}
 	in.Incoming, in.updaters = in.live, map[int]*relocate.Updater{}

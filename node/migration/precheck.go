@@ -54,6 +54,8 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	}
 	if d.addDisks(m, h, def); !h.Stopped {
 		found = d.checkMachine(h, def, dry)
+	} else if def.Nested {
+		found = problemsOf(d.VMs.CheckNesting(nil, 0))
 	}
 	for _, group := range d.Config.Bundle().LostGroups(def, h.Firewall) {
 		found.add("it would lose its firewall: this node has no firewall group %s with a tag of the VM; define that, in a cluster for all nodes", limits.Quote(group))
@@ -224,6 +226,9 @@ func (d *destination) checkMachine(h *migrate.Hello, def *bundle.VM, dry *hv.VM)
 	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
 		found.add("%v: %v", migrate.ErrProtocol, err)
 		return found
+	}
+	if err := d.VMs.CheckNesting(t.Nested, t.TSCHz); def.Nested && err != nil {
+		return append(found, err.Error()) // differences in CPUID would only obscure it
 	}
 	if def.CPUID.Baseline != "" || t.CPU == nil {
 		return append(found, dry.Misses(&t)...)

@@ -55,7 +55,11 @@ func runChanges(w *world, seed uint64) {
 // install defines two HA VMs, of which one has a LUN too, and two local VMs of one name.
 func (c *changer) install() {
 	a, b := c.machines[0], c.machines[1]
-	c.define(a, "web", false, func(d *v1.Definition) { d.Machine, d.Memory = "ringo-3", 8*mib })
+	c.define(a, "web", false, func(d *v1.Definition) {
+		if d.Machine, d.Memory = "ringo-3", 8*mib; !c.layout.released {
+			d.Machine, d.Nested = "ringo-4", true
+		}
+	})
 	c.define(a, "db", false, func(d *v1.Definition) { d.Disks = append(d.Disks, v1.DefinedDisk{SAN: rawDisk}) })
 	for _, m := range []*machine{a, b} {
 		c.define(m, "router", true, asDefined)

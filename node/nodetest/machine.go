@@ -82,6 +82,7 @@ func NewMachine(t testing.TB, ram uint64) *Machine {
 		require.NoError(t, arena.Close())
 	})
 	fake := hvtest.NewFake(arena)
+	fake.Nested = []string{"svm", "npt", "vmcb_clean", "flushbyasid"}
 	m := &Machine{Arena: arena}
 	m.Host = node.Host{
 		HV: hv.Host{

@@ -166,13 +166,13 @@ func discardAdvice(vm string) string {
 }
 
 func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
-	if err := m.checkFiles(s.about); err != nil {
+	if err := errors.Join(m.checkFiles(s.about), m.checkNesting(s.about)); err != nil {
 		return err
 	}
 	if err := restoreCPU(v, s.about); err != nil {
 		return err
 	}
-	in, err := v.ArriveAs([]byte(s.about.Definition))
+	in, err := v.ArriveAs([]byte(s.about.Definition), s.about.Nested)
 	if err != nil {
 		return err
 	}

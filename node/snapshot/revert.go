@@ -124,9 +124,17 @@ func (m *Manager) checkFiles(a *checkpoint.About) error {
 	return nil
 }
 
+// checkNesting fails if the node cannot continue the hypervisor in a snapshot's memory.
+func (m *Manager) checkNesting(a *checkpoint.About) error {
+	if err := m.env.VMs.CheckNesting(a.Nested, a.TSCHz); len(a.Nested) > 0 && err != nil {
+		return errcode.Conflict.Errorf("%v", err)
+	}
+	return nil
+}
+
 // checkRevert finds what would make a revert fail, before anything is changed.
 func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
-	if err := m.checkFiles(a); err != nil {
+	if err := errors.Join(m.checkFiles(a), m.checkNesting(a)); err != nil {
 		return err
 	}
 	then, err := m.env.VMs.Validate(a.VM, []byte(a.Definition))
@@ -243,7 +251,7 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 	if err := restoreCPU(v, &f.About); err != nil {
 		return err
 	}
-	in, err := v.Arrive()
+	in, err := v.Arrive(f.About.Nested)
 	if err != nil {
 		return err
 	}

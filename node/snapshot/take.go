@@ -210,6 +210,13 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		return err
 	}
 	defer out.End()
+	if v.Definition().Nested && !disksOnly {
+		traits, err := v.Machine().Traits()
+		if err != nil {
+			return err
+		}
+		t.about.Nested, t.about.TSCHz = traits.Nested, traits.TSCHz
+	}
 	if !vm.SameDevices(t.planned, v.Definition()) {
 		return fmt.Errorf("%w: a disk, NIC or vCPU was hot-plugged just now; try again", hv.ErrState)
 	}

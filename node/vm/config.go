@@ -36,6 +36,9 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 		c.CPU = &b
 	} else if d.CPUID.Baseline == "" && cpu != nil {
 		x := cpu.Without(d.CPUID.Hide...)
+		if !d.Nested {
+			x.Nested = nil
+		}
 		c.CPU = &x
 	}
 	for _, m := range d.Modules {

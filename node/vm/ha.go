@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
+	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/memory/backing"
 	"ringo/node/log"
@@ -163,12 +164,12 @@ func (h *HA) create(tx store.Tx, name string, definition []byte, ha *haState) (*
 }
 
 // Receive creates the destination of a live migration of an HA VM, which the source owns in an epoch.
-func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Baseline) (*VM, *Incoming, error) {
+func (h *HA) Receive(name string, definition []byte, epoch uint64, t *hv.Traits) (*VM, *Incoming, error) {
 	if h.member() == nil {
 		return nil, nil, errcode.NoCluster.Errorf("this node is in no cluster")
 	}
 	tx := h.manager.env.Config.Lock()
-	v, err := h.create(tx, name, definition, &haState{cpu: cpu, from: epoch})
+	v, err := h.create(tx, name, definition, &haState{cpu: t.CPU, from: epoch})
 	if err == nil {
 		h.publish(v)
 	}
@@ -176,7 +177,7 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Ba
 	if err != nil {
 		return nil, nil, err
 	}
-	in, err := v.ArriveFromPeer()
+	in, err := v.ArriveFromPeer(t.Nested)
 	if err != nil {
 		h.Destroy(v)
 		return nil, nil, err

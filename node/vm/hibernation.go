@@ -100,11 +100,11 @@ func (v *VM) applyLiveChanges() {
 
 // ArriveAs is Arrive for SavedStates, with the definition that the VM had when it was saved. What has changed
 // since becomes pending.
-func (v *VM) ArriveAs(definition []byte) (*Incoming, error) {
+func (v *VM) ArriveAs(definition []byte, nested []string) (*Incoming, error) {
 	if err := v.goBackTo(definition); err != nil {
 		return nil, err
 	}
-	in, err := v.Arrive()
+	in, err := v.Arrive(nested)
 	if err != nil {
 		return nil, err
 	}

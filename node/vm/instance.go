@@ -30,6 +30,7 @@ type Machine interface {
 	// Listens reports whether the guest has enabled its power button.
 	Listens() bool
 	Traits() (*hv.Traits, error)
+	Nested() []string
 	Memory() hv.MemoryStatus
 }
 
@@ -65,7 +66,7 @@ type machine interface {
 	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
 	Depart(disks []int) (*hv.Departure, error)
-	Arrive() (*hv.Arrival, error)
+	Arrive(nested ...string) (*hv.Arrival, error)
 }
 
 // instance is the hv.VM of one definition. A changed definition makes a new instance, which

@@ -152,13 +152,13 @@ type Incoming struct {
 	run bool // see AwaitCluster
 }
 
-// Arrive admits a stopped VM and makes it ready for its content.
-func (v *VM) Arrive() (*Incoming, error) { return v.arrive(false) }
+// Arrive admits a stopped VM and makes it ready for its content. nested is as for hv.VM.Arrive.
+func (v *VM) Arrive(nested []string) (*Incoming, error) { return v.arrive(false, nested) }
 
 // ArriveFromPeer is Arrive for a live migration, whose source has the shared disks until the commit.
-func (v *VM) ArriveFromPeer() (*Incoming, error) { return v.arrive(true) }
+func (v *VM) ArriveFromPeer(nested []string) (*Incoming, error) { return v.arrive(true, nested) }
 
-func (v *VM) arrive(fromPeer bool) (*Incoming, error) {
+func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
 	in := &Incoming{vm: v}
 	err := v.operate(func() error {
 		if v.state().deleted {
@@ -174,7 +174,7 @@ func (v *VM) arrive(fromPeer bool) (*Incoming, error) {
 		v.update(func(l *lifecycle) { l.fromPeer = fromPeer })
 		v.applyNext()
 		if err = v.memory.reserve(); err == nil {
-			in.Arrival, err = v.machine().Arrive()
+			in.Arrival, err = v.machine().Arrive(nested...)
 			v.memory.releaseIfOff()
 		}
 		if err != nil {

@@ -204,6 +204,14 @@ func (m *Manager) Autostart() {
 // Offer returns the CPU features that this machine offers to migratable guests.
 func (m *Manager) Offer() (cpuid.Baseline, error) { return hv.Offer(&m.env.HV) }
 
+// Nested is hv.Host.Nested.
+func (m *Manager) Nested() []string { return m.env.HV.Nested() }
+
+// CheckNesting is hv.Host.CheckNesting.
+func (m *Manager) CheckNesting(seen []string, tscHz uint64) error {
+	return m.env.HV.CheckNesting(seen, tscHz)
+}
+
 // DryRun makes the hv.VM of a definition without adding it to the node. The caller closes it.
 // cpu is the baseline for a definition that has none.
 func (m *Manager) DryRun(name string, definition []byte, cpu *cpuid.Baseline) (*bundle.VM, *hv.VM, error) {

@@ -68,7 +68,7 @@ func (m *fakeMachine) Listens() bool                          { return true }
 func (m *fakeMachine) Close() error                           { return m.do(hv.StateStopped) }
 func (m *fakeMachine) Traits() (*hv.Traits, error)            { return nil, m.err }
 func (m *fakeMachine) Depart([]int) (*hv.Departure, error)    { return nil, m.err }
-func (m *fakeMachine) Arrive() (*hv.Arrival, error)           { return nil, m.err }
+func (m *fakeMachine) Arrive(...string) (*hv.Arrival, error)  { return nil, m.err }
 func (m *fakeMachine) Screen() (hv.Screen, error)             { return hv.Screen{}, m.err }
 func (m *fakeMachine) Held() uint64                           { return m.held }
 func (m *fakeMachine) AbortMemoryWaits() func()               { return func() {} }

@@ -58,6 +58,9 @@ type About struct {
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
 	// CPU is the baseline that the guest has seen, or null for the host's processor. Releases up to 0.3 did not set it.
 	CPU json.RawMessage `json:"cpu,omitempty"`
+	// Nested and TSCHz are the hv.Traits of a guest with nested virtualization, if its memory was kept.
+	Nested []string `json:"nested,omitempty"`
+	TSCHz  uint64   `json:"tsc-hz,omitempty"`
 	// On says that the VM was running or paused. Releases up to 0.3 did not set it.
 	On      bool      `json:"on,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`

@@ -52,7 +52,7 @@ func Shortfalls(nodes []*Node, running, waiting []*VM) (all []Shortfall) {
 
 // allowedOn leaves out the VMs that are bound to other nodes.
 func allowedOn(nodes []*Node, vms []*VM) []*VM {
-	return slices.DeleteFunc(slices.Clone(vms), func(v *VM) bool { return len(v.Nodes) > 0 && Closest(nodes, v) == nil })
+	return slices.DeleteFunc(slices.Clone(vms), func(v *VM) bool { return v.bound() && Closest(nodes, v) == nil })
 }
 
 // surelyFit spares running Choose where there is plenty of room. A VM is left out only when each node
@@ -60,7 +60,7 @@ func allowedOn(nodes []*Node, vms []*VM) []*VM {
 func surelyFit(nodes []*Node, vms []*VM) bool {
 	var largest, sum, room uint64
 	for _, v := range vms {
-		if len(v.Nodes) > 0 {
+		if v.bound() {
 			return false
 		}
 		largest, sum = max(largest, v.Memory), sum+v.Memory
@@ -94,7 +94,7 @@ func describe(lost string, nodes []*Node, vms []*VM, chosen map[string]string) S
 func Closest(nodes []*Node, v *VM) (best *Node) {
 	lack := func(n *Node) int64 { return int64(n.Grant(v).RAM) - int64(n.Free().RAM) }
 	for _, n := range nodes {
-		if (len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name)) && (best == nil || lack(n) < lack(best)) {
+		if n.allowed(v) && (best == nil || lack(n) < lack(best)) {
 			best = n
 		}
 	}

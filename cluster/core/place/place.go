@@ -13,6 +13,7 @@ type Node struct {
 	Site         string
 	Memory       uint64 // for guests, in bytes
 	CPUs         int
+	Nests        bool   // it offers nested virtualization
 	UsedMemory   uint64 // reserved
 	UsedCPUs     int
 	AntiAffinity map[string]int // the number of its VMs in each anti-affinity group
@@ -38,6 +39,7 @@ type VM struct {
 	Avoid        []string // the nodes to which Balance does not move it for the sake of load
 	Site         string   // the preferred site; empty: none
 	Nodes        []string // the allowed nodes; empty: all
+	Nested       bool     // only a node that Nests is allowed
 	Near         []string // the nodes whose disks have a copy of one of its volumes
 	Last         string   // its last node; only breaks ties
 	// Refused are the nodes that refused the VM. They are chosen only if it fits nowhere else.
@@ -123,9 +125,15 @@ func bestOf(nodes []*Node, v *VM) (best *Node) {
 
 // Fits reports whether the node is allowed for a VM, and has the RAM for its reservation.
 func (n *Node) Fits(v *VM) bool {
-	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory &&
-		(len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name))
+	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory && n.allowed(v)
 }
+
+func (n *Node) allowed(v *VM) bool {
+	return (len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name)) && (n.Nests || !v.Nested)
+}
+
+// bound reports whether some nodes may not be allowed for the VM.
+func (v *VM) bound() bool { return len(v.Nodes) > 0 || v.Nested }
 
 // prefers reports whether a node is among the VM's preferred ones, if it has any.
 func (v *VM) prefers(n *Node) bool {

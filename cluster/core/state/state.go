@@ -89,12 +89,16 @@ type Overcommit struct {
 	Wanted uint64 `json:"wanted,omitempty"`
 }
 
-// Processor mirrors cpuid.Baseline. It is opaque to this package.
+// Processor mirrors cpuid.Baseline.
 type Processor struct {
 	Vendor       string   `json:"vendor"`
 	PhysAddrBits uint8    `json:"physAddrBits"`
 	Features     []string `json:"features,omitempty"`
+	Nested       []string `json:"nested,omitempty"` // releases up to 0.3 drop it
 }
+
+// Nests reports whether the member offers nested virtualization.
+func (m *Member) Nests() bool { return m.Processor != nil && len(m.Processor.Nested) > 0 }
 
 // Endpoints are the addresses of a member.
 type Endpoints struct {
@@ -126,6 +130,8 @@ type VM struct {
 	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
 	// MemoryMin is the minimum of a dynamic VM, and 0 for any other. It needs FeatureMemory.
 	MemoryMin uint64 `json:"memoryMin,omitempty"`
+	// Nested keeps it to members that offer nested virtualization, of either vendor. It needs level 0.4.
+	Nested bool `json:"nested,omitempty"`
 
 	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
 	Identity string `json:"identity,omitempty"`
