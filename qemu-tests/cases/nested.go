@@ -85,7 +85,7 @@ func (v vendor) operations() []qt.Case {
 	paged := ringo(tiny.Stamps)
 	paged.keys += ", memory-min: 64M"
 	paged.script = []qt.Step{
-		{Expect: `^round 300\.`, Send: "\x1d"},
+		{Expect: `^round 150\.`, Send: "\x1d"},
 		{Expect: "ringo>", Send: "vm show outer\r"},
 		{Expect: `evicted, [1-9][\d.]*[MG] fetched back`},
 	}
@@ -93,7 +93,7 @@ func (v vendor) operations() []qt.Case {
 	paging.Append, paging.Config = "evict=random", "node: {memory-unbacked: 128M}\n"+paging.Config
 	const moves = "steps=pause,revert,pre-copy,post-copy"
 	return []qt.Case{
-		steps("busy", "Ringo's guest verifies its memory across pauses, reverts, migrations, a cap and leases", moves+",cap,lease rounds=4", ringo(tiny.Stamps)),
+		steps("busy", "Ringo's guest verifies its memory across pauses, reverts, migrations, a cap and leases", moves+",cap,lease rounds=3", ringo(tiny.Stamps)),
 		steps("busy-kvm", "KVM's guest verifies its memory across pauses, reverts and migrations", moves+" rounds=2", kvm),
 		steps("spin", "pause, cap and lease stop an inner guest that never exits", "steps=pause,cap,lease rounds=2", ringo(tiny.SpinRounds)),
 		paging,

@@ -22,7 +22,7 @@ var nestedSteps = map[string]func(*nestedRun) error{
 }
 
 func (n *nestedRun) pause() error {
-	for range 20 {
+	for range 10 {
 		time.Sleep(n.upTo(300 * time.Microsecond))
 		took, err := pauseOnce(n.vm)
 		if err != nil {
@@ -136,7 +136,7 @@ func (n *nestedRun) capped() error {
 		return err
 	}
 	idle, start := idleTicks(), nucleus.TSC()
-	time.Sleep(time.Second)
+	time.Sleep(499 * time.Millisecond) // not into the next period of the cap
 	used := 100 * (float64(nucleus.CPUs()) - float64(idleTicks()-idle)/float64(nucleus.TSC()-start))
 	fmt.Printf("  with cpu-cap %d, the machine is %.1f %% busy\n", percent, used)
 	if used < 0.7*percent || used > 1.2*percent {

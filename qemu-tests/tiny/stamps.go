@@ -5,7 +5,7 @@ import . "ringo/x86/asm"
 // Stamps verifies and rewrites 8 MiB of memory from 4 MiB on without end, and prints "round N." after
 // each pass. Meanwhile it exits for CPUID, and takes timer interrupts; a round needs one of them.
 func Stamps() []byte {
-	const begin, end, page, pagesPerExit = 4 << 20, 12 << 20, 4096, 64
+	const begin, end, page, pagesPerExit = 4 << 20, 12 << 20, 4096, 256
 	return Long(func(g *Guest) {
 		g.APIC()
 		g.startPeriodic("tick", tickCount)
