@@ -29,6 +29,7 @@ var vmFields = []field{
 	{name: "firmware", mode: unmanaged, canonical: canonicalChoice, about: "uefi, bios, or \"\" for none. Default: uefi, unless kernel is set."},
 	{name: "secure_boot", kind: kindBool, mode: unmanaged},
 	{name: "tpm", kind: kindBool, mode: unmanaged},
+	{name: "nested", kind: kindBool, mode: unmanaged},
 	{name: "boot_order", kind: kindList, mode: unmanaged, canonical: canonicalChoice},
 	{name: "kernel", mode: unmanaged, canonical: canonicalFile},
 	{name: "initrd", mode: unmanaged, canonical: canonicalFile},

@@ -20,7 +20,7 @@ const (
 
 func (r *systemReader) readFirmware() {
 	h := r.hardware
-	r.Firmware, r.TPM = bundle.FirmwareBIOS, r.hasTPM()
+	r.Firmware, r.TPM, r.Nested = bundle.FirmwareBIOS, r.hasTPM(), r.hasNesting()
 	kind := cmp.Or(h.setting("firmware"), field(h.setting("HVM_boot_params"), "firmware"), fold(r.vm.VirtualBox.Firmware.Type), fold(r.vm.BiosType))
 	switch kind {
 	case "", "bios", oVirtI440FX, oVirtQ35:

@@ -43,9 +43,6 @@ func (r *systemReader) noteLosses() {
 // noteSettings reports the settings of the VM and of its disks on which the guest may depend.
 func (r *systemReader) noteSettings() {
 	notes := vmimport.LostSettings(r.hardware.setting)
-	if platform := r.hardware.setting("platform"); r.vm.VirtualBox.Nested.Enabled.isTrue() || flag(cmp.Or(field(platform, "nested-virt"), field(platform, "exp-nested-hvm"))).isTrue() {
-		notes = append(notes, vmimport.NoNesting)
-	}
 	for _, i := range r.items {
 		mode := (&hardware{Config: i.Config}).setting("backing.diskMode")
 		if lost := vmimport.LostDiskMode(fmt.Sprintf("%.40q", cmp.Or(i.ElementName, i.InstanceID)), mode); lost != "" {
@@ -55,6 +52,12 @@ func (r *systemReader) noteSettings() {
 	for _, text := range notes {
 		r.note("%s", text)
 	}
+}
+
+func (r *systemReader) hasNesting() bool {
+	platform := r.hardware.setting("platform")
+	return vmimport.HadNesting(r.hardware.setting) || r.vm.VirtualBox.Nested.Enabled.isTrue() ||
+		flag(cmp.Or(field(platform, "nested-virt"), field(platform, "exp-nested-hvm"))).isTrue()
 }
 
 func (r *systemReader) hasTPM() bool {

@@ -260,14 +260,22 @@ func TestIsolatedNetworks(t *testing.T) {
 func TestLostSettingsAreNoted(t *testing.T) {
 	mode := `<Config key="backing.diskMode" value="independent_nonpersistent"/></Item>`
 	for p, want := range map[parts]string{
-		{hardware: vmware("nestedHVEnabled", "true")}:                                                  "nested",
-		{hardware: vmware("flags.vbsEnabled", "true")}:                                                 "Credential Guard",
 		{hardware: vmware("disk.EnableUUID", "TRUE")}:                                                  "by-id",
 		{hardware: vmware("managedvm.autoAddVTPM", "software")}:                                        "new TPM",
-		{hardware: xen("platform", "nested-virt=true")}:                                                "nested",
-		{system: vbox(`<CPU><NestedHWVirt enabled="true"/></CPU>`)}:                                    "nested",
 		{hardware: strings.Replace(device(typeDisk, "HostResource=ovf:/disk/da"), "</Item>", mode, 1)}: "non-persistent",
 	} {
 		require.Contains(t, fmt.Sprint(p.read(t).Notes), want)
 	}
+}
+
+func TestNestingIsKept(t *testing.T) {
+	for _, p := range []parts{
+		{hardware: vmware("nestedHVEnabled", "true")},
+		{hardware: vmware("flags.vbsEnabled", "true")},
+		{hardware: xen("platform", "nested-virt=true")},
+		{system: vbox(`<CPU><NestedHWVirt enabled="true"/></CPU>`)},
+	} {
+		require.True(t, p.read(t).Nested, p)
+	}
+	require.False(t, parts{}.read(t).Nested)
 }

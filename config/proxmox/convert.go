@@ -26,6 +26,7 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	if vm.settings["bios"] == "ovmf" {
 		s.Firmware, s.SecureBoot = bundle.FirmwareUEFI, isOn(vm.options("efidisk0", "file")["pre-enrolled-keys"])
 	}
+	s.Nested = vm.nesting()
 	namesakes := vm.namesakes(find)
 	for _, slot := range vm.drivesInBootOrder() {
 		d, ok := vm.drive(slot, s.OS, find)
@@ -50,6 +51,23 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	}
 	vm.noteLosses(s)
 	return s
+}
+
+// nesting reports whether a CPU flag asks for nested virtualization. The type host alone does not: it has that
+// wherever the host's KVM allows it, and is usually chosen for speed.
+func (vm *VM) nesting() bool {
+	cpu := vm.options("cpu", "cputype")
+	var on, off bool
+	for flag := range strings.FieldsFuncSeq(cpu["flags"]+" "+vm.settings["args"], func(r rune) bool { return strings.ContainsRune(` ,;'"`, r) }) {
+		for _, name := range []string{"vmx", "svm", "nested-virt"} {
+			on = on || flag == "+"+name || flag == name+"=on"
+			off = off || flag == "-"+name || flag == name+"=off"
+		}
+	}
+	if kind := cpu["cputype"]; !on && !off && (kind == "host" || kind == "max") {
+		vm.Note("with the CPU type %s the guest may have run a hypervisor; if it needs that, set nested=true", kind)
+	}
+	return on
 }
 
 // bootOrder returns the keys of the devices, also of the older notation with bootdisk.

@@ -110,3 +110,16 @@ func TestNamesakesOnTwoStorages(t *testing.T) {
 		require.Len(t, vm.Obstacles, refused, text)
 	}
 }
+
+func TestNesting(t *testing.T) {
+	for line, want := range map[string][2]bool{
+		"cpu: x86-64-v3":                       {},
+		"cpu: host":                            {false, true},
+		"cpu: cputype=host,flags=-nested-virt": {},
+		"cpu: EPYC,flags=+aes;+nested-virt":    {true, false},
+		"args: -cpu 'host,+vmx'":               {true, false},
+	} {
+		vm, s, _ := convert(t, "name: a\nmemory: 512\n"+line)
+		require.Equal(t, want, [2]bool{s.Nested, strings.Contains(strings.Join(vm.Notes, " "), "nested=true")}, line)
+	}
+}

@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// NoNesting is the note for a guest that had nested virtualization.
-const NoNesting = "the VM had nested virtualization, which it does not get: Hyper-V, WSL 2, KVM and other hypervisors will not run in it"
-
 // Notes that several sources have.
 const (
 	NewTPM          = "the VM gets a new TPM: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended"
@@ -21,11 +18,6 @@ var lostSettings = []struct {
 	keys []string
 	note string
 }{
-	{[]string{"vhv.enable", "nestedhvenabled"}, NoNesting},
-	{
-		[]string{"windows.vbs.enabled", "flags.vbsenabled"},
-		"the VM had virtualization-based security (VBS), which needs nested virtualization: Credential Guard and memory integrity will not run",
-	},
 	{[]string{"vvtd.enable", "flags.vvtdenabled"}, "the VM had a virtual IOMMU, which it does not get"},
 	{
 		[]string{"disk.enableuuid", "flags.diskuuidenabled"},
@@ -52,11 +44,8 @@ var lostSettings = []struct {
 
 // LostSettings returns the notes for a VM of VMware. setting returns the value of a key in lower case.
 func LostSettings(setting func(key string) string) (notes []string) {
-	isSet := func(key string) bool {
-		return !slices.Contains([]string{"", "false", "f", "no", "n", "0"}, strings.ToLower(strings.TrimSpace(setting(key))))
-	}
 	for _, s := range lostSettings {
-		if slices.ContainsFunc(s.keys, isSet) {
+		if anySet(setting, s.keys...) {
 			notes = append(notes, s.note)
 		}
 	}
@@ -67,6 +56,17 @@ func LostSettings(setting func(key string) string) (notes []string) {
 		notes = append(notes, "the hypervisor was hidden from the guest (hypervisor.cpuid.v0), and here is not")
 	}
 	return notes
+}
+
+// HadNesting reports whether a VM of VMware had nested virtualization, or virtualization-based security, which needs it.
+func HadNesting(setting func(key string) string) bool {
+	return anySet(setting, "vhv.enable", "nestedhvenabled", "windows.vbs.enabled", "flags.vbsenabled")
+}
+
+func anySet(setting func(key string) string, keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool {
+		return !slices.Contains([]string{"", "false", "f", "no", "n", "0"}, strings.ToLower(strings.TrimSpace(setting(key))))
+	})
 }
 
 // LostDiskMode returns the note for a mode of a VMware disk, such as independent-nonpersistent; "" for the usual one.

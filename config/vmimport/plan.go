@@ -22,6 +22,7 @@ type definition struct {
 	Firmware   bundle.Firmware `yaml:"firmware"`
 	SecureBoot bool            `yaml:"secure-boot,omitempty"`
 	TPM        bool            `yaml:"tpm,omitempty"`
+	Nested     bool            `yaml:"nested,omitempty"`
 	BootOrder  []string        `yaml:"boot-order,omitempty,flow"`
 	VCPUs      int             `yaml:"vcpus"`
 	Memory     string          `yaml:"memory"`
@@ -40,6 +41,7 @@ type Options struct {
 	Name        string // "": the source's
 	Pool        string
 	Machine     string
+	Nests       bool // the node offers nested virtualization
 	Networks    NetworkMap
 	Properties  map[string]string
 	Autostart   bool
@@ -94,6 +96,12 @@ func Make(s *System, o Options) (*Plan, error) {
 	if len(vm.Notes) > bundle.MaxNotes {
 		vm.Notes = strings.ToValidUTF8(vm.Notes[:bundle.MaxNotes], "")
 		p.note("the annotation is cut to the %d bytes that notes can have", bundle.MaxNotes)
+	}
+	switch vm.Nested = s.Nested && o.Nests; {
+	case s.Nested && !o.Nests:
+		p.note("the VM had nested virtualization, which this node does not offer: Hyper-V, WSL 2, Credential Guard, KVM and other hypervisors will not run in it")
+	case s.Nested && s.OS == bundle.OSWindows:
+		p.note("the VM keeps nested virtualization, but Hyper-V, which VBS and WSL 2 use, is untested in Ringo; if Windows does not boot, set nested=false")
 	}
 	if s.CDFirst {
 		vm.BootOrder = []string{"cdrom", "disk"}

@@ -16,6 +16,7 @@ type System struct {
 	Firmware   bundle.Firmware
 	SecureBoot bool
 	TPM        bool
+	Nested     bool   // the guest could run a hypervisor
 	CDFirst    bool   // it boots from a CD before its disks
 	Disks      []Disk // the boot disk first
 	Detached   []Disk // the disks with a file that are not connected to the VM

@@ -89,6 +89,7 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
 		Name: vm.Name, Annotation: strings.TrimSpace(strings.ReplaceAll(vm.Annotation, "\r\n", "\n")), UUID: vm.guestUUID(), VCPUs: vm.VCPUs, Memory: vm.Memory,
 		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.TPM, NICs: vm.NICs, Properties: vm.Properties,
+		Nested: vmimport.HadNesting(vm.setting),
 	}
 	if vm.isWindows() {
 		s.OS = bundle.OSWindows
@@ -112,6 +113,8 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 	vm.noteLosses()
 	return s
 }
+
+func (vm *VM) setting(key string) string { return vm.Settings[key] }
 
 // Common returns the drive as all sources describe one. On a server its path begins with its datastore.
 func (d Drive) Common() vmimport.Drive {
@@ -195,7 +198,7 @@ func (vm *VM) noteLosses() {
 	if vm.EFI && !vm.isWindows() {
 		vm.Note(vmimport.NoUEFIVariables)
 	}
-	vm.Notes = append(vm.Notes, vmimport.LostSettings(func(key string) string { return vm.Settings[key] })...)
+	vm.Notes = append(vm.Notes, vmimport.LostSettings(vm.setting)...)
 	if strings.HasPrefix(strings.ToLower(vm.GuestID), "darwin") {
 		vm.Note("the guest is macOS, which needs Apple's hardware, and will not boot")
 	}

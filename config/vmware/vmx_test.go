@@ -160,11 +160,23 @@ func TestIsolatedNetworksNeedAMapping(t *testing.T) {
 	require.Regexp(t, `(?s)vlan: 10.*vlan: 20`, string(p.Definition))
 }
 
+func TestNestingIsKept(t *testing.T) {
+	for line, had := range map[string]bool{"vhv.enable = TRUE": true, "windows.vbs.enabled = TRUE": true, "vhv.enable = FALSE": false} {
+		_, s := convert(t, base+drive("sata0:0", "a.vmdk", "disk")+line)
+		for _, nests := range []bool{true, false} {
+			p, err := vmimport.Make(s, vmimport.Options{Name: "a", Pool: "main", Nests: nests})
+			require.NoError(t, err)
+			require.Equal(t, had && nests, strings.Contains(string(p.Definition), "nested: true"), line)
+			require.Equal(t, had && !nests, strings.Contains(strings.Join(p.Notes, " "), "does not offer"), line)
+		}
+	}
+}
+
 func TestLostSettingsAreNoted(t *testing.T) {
 	disk := base + drive("sata0:0", "a.vmdk", "disk")
 	for lines, want := range map[string]string{
 		"sata0:0.mode = independent-nonpersistent": "sata0:0 was non-persistent", "sata0:0.mode = independent-persistent": "independent of snapshots",
-		"vhv.enable = TRUE": "nested", "windows.vbs.enabled = TRUE": "Credential Guard", "disk.EnableUUID = 1": "by-id",
+		"disk.EnableUUID = 1":              "by-id",
 		"managedVM.autoAddVTPM = software": "new TPM", "guestinfo.userdata = abc": "guestinfo", "SMBIOS.reflectHost = TRUE": "SMBIOS",
 		nic(1, "networkName = DMZ"): "VLAN", nic(0, "opaqueNetwork.id = 1"): "NSX", nic(0, "connectionType = nat"): "NAT",
 	} {

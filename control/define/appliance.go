@@ -66,6 +66,7 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 // ImportOptions returns what this node has for the import of a system, with a mapping of its networks.
 func (s *Editor) ImportOptions(system *vmimport.System, networks map[string]string) vmimport.Options {
 	o := vmimport.Options{Machine: s.Host.NewVMMachine(), Networks: vmimport.NetworkMap{Given: networks, Theirs: system.Networks()}}
+	o.Nests = len(s.Host.Nested()) > 0
 	for _, n := range system.NICs {
 		o.Networks.Aliases = append(o.Networks.Aliases, n.Alias)
 	}

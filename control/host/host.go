@@ -56,7 +56,7 @@ func (h *Host) Status() v1.Node {
 	return v1.Node{
 		Name: n.Config.Node().Name, Version: h.Boot, Software: h.Software, Slot: n.Slot(),
 		Level: n.Level().String(), CanGoBack: n.CanGoBack(),
-		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.Machine,
+		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine(),
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
@@ -198,6 +198,20 @@ func (h *Host) NetworkChange() v1.NetworkChange {
 		}
 	}
 	return x
+}
+
+func (h *Host) machine() v1.Machine {
+	m := h.Machine
+	m.Nested = h.Nested()
+	return m
+}
+
+// Nested returns the features of nested virtualization; nil if the host or the level lacks it.
+func (h *Host) Nested() []string {
+	if h.Node.Level() < release.Level04 {
+		return nil
+	}
+	return h.Node.VMs.Nested()
 }
 
 // NewVMMachine returns the machine version of new VMs with firmware, or "" if the level or a member lacks it.

@@ -48,6 +48,7 @@ type Counters struct {
 	Starts                        uint64
 	Ticks                         uint64
 	Read, Written, Received, Sent uint64 // bytes
+	ReflectedExits, ShadowFaults  uint64
 	Reads, Writes                 uint64
 	Latency                       block.Latency
 	Memory                        uint64
@@ -162,6 +163,7 @@ func (m *Meter) Counters() map[string]Counters {
 		}
 		st := v.Machine().Stats()
 		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled(), Dynamic: DynamicMemory(v)}
+		c.ReflectedExits, c.ShadowFaults = st.ReflectedExits, st.ShadowFaults
 		for _, d := range v.Backends().DiskCounts(block.Read) {
 			c.Read, c.Reads = c.Read+d.Bytes, c.Reads+d.Requests
 		}

@@ -61,7 +61,7 @@ func (s *hyperV) read(l *loader) error {
 	if len(taken) > 0 {
 		s.guess(l, taken[0])
 	}
-	l.Note("Hyper-V's settings are not read: the VM gets one NIC, a new MAC address and UUID, and neither Secure Boot nor a TPM; its firmware and OS follow from its partitions")
+	l.Note("Hyper-V's settings are not read: the VM gets one NIC, a new MAC address and UUID, and no Secure Boot, TPM or nested virtualization; its firmware and OS follow from its partitions")
 	l.Note(mustBeOff)
 	return nil
 }

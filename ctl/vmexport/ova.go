@@ -149,6 +149,9 @@ func (l *lines) hardware(x *v1.Export) {
 	if len(controllers) > 1 {
 		l.add(`      <vmw:ExtraConfig ovf:required="false" vmw:key="bios.hddOrder" vmw:value="%s"/>`, strings.Join(order, ","))
 	}
+	if d.Nested {
+		l.add(`      <vmw:Config ovf:required="false" vmw:key="nestedHVEnabled" vmw:value="true"/>`)
+	}
 	if d.Firmware == "uefi" {
 		l.add(`      <vmw:Config ovf:required="false" vmw:key="firmware" vmw:value="efi"/>`)
 		l.add(`      <vmw:Config ovf:required="false" vmw:key="bootOptions.efiSecureBootEnabled" vmw:value="%s"/>`, d.SecureBoot)

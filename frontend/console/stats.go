@@ -69,6 +69,9 @@ func vmStats(k *Console, v *vm.VM) string {
 	}
 	text += fmt.Sprintf("unknown MSRs %d; accesses to nothing: ports %d, memory %d; stage-2 tables %s\n",
 		s.UnknownMSRs, s.UnclaimedPIO, s.UnclaimedMMIO, size(s.Tables))
+	if v.Definition().Nested {
+		text += fmt.Sprintf("nested: %d reflected exits, %d shadow faults\n", s.ReflectedExits, s.ShadowFaults)
+	}
 	return text + ioTable("CARD", trafficOf(v))
 }
 

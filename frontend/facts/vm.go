@@ -67,6 +67,9 @@ func (w Writer) CPUTime(t *v1.CPUTime) {
 	for _, kind := range slices.Sorted(maps.Keys(t.Exits)) {
 		w.row("exits "+kind, fmt.Sprint(t.Exits[kind]))
 	}
+	if t.ReflectedExits+t.ShadowFaults > 0 {
+		w.row("inner guests", fmt.Sprintf("%d reflected exits, %d shadow faults", t.ReflectedExits, t.ShadowFaults))
+	}
 }
 
 // value writes a row, with a dash for an empty value.
@@ -134,6 +137,9 @@ func (w vmWriter) resources(v *v1.VM) {
 		limit = fmt.Sprintf("%d %% of one CPU", d.CPUCap)
 	}
 	w.value("cpu-cap", limit)
+	if d.Nested {
+		w.value("nested", "yes")
+	}
 }
 
 func (w vmWriter) boot(d *v1.Definition) {

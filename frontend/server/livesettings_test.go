@@ -89,7 +89,7 @@ var restartSettings = []string{
 	"memory: 10M", "memory: 64M\nmemory-min: 32M\nmemory-max: 256M\nmemory-group: a", "vcpus-max: 4",
 	"memory-hot-add: manual", "watchdog: reset",
 	"machine: ringo-2\nvcpus-max:", "uuid: 11111111-2222-3333-4444-555555555555", "os: windows", "hyper-v: true",
-	"machine: ringo-4\nignore-msrs: true",
+	"machine: ringo-4\nignore-msrs: true", "machine: ringo-4\nnested: true",
 	"memory: 256M\nkernel:\nfirmware: uefi\nsecure-boot: true\ntpm: true\nboot-order: [disk]",
 	"kernel: volume:main/one\ninitrd: talk\ncmdline: quiet", "modules: [{file: talk}]\nboot-protocol: multiboot",
 	"console: {scrollback: 8K, device: virtio}", "clock: local\nclock-offset: 1h", "clock-pause: stand-still",

@@ -123,6 +123,8 @@ func (s *Server) vmMetrics(e *exposition) {
 		value            func(load.Counters) float64
 	}{
 		{"ringo_vm_cpu_seconds_total", "counter", "Processor time of a VM.", func(c load.Counters) float64 { return float64(c.Ticks) / hz }},
+		{"ringo_vm_reflected_exits_total", "counter", "Exits of inner guests that went to the hypervisor in a VM.", func(c load.Counters) float64 { return float64(c.ReflectedExits) }},
+		{"ringo_vm_shadow_faults_total", "counter", "Faults of a VM's inner guests on shadow page tables.", func(c load.Counters) float64 { return float64(c.ShadowFaults) }},
 		{"ringo_vm_memory_bytes", "gauge", "RAM that a VM has touched.", func(c load.Counters) float64 { return float64(c.Memory) }},
 		{"ringo_vm_disk_read_bytes_total", "counter", "Bytes read from a VM's disks.", func(c load.Counters) float64 { return float64(c.Read) }},
 		{"ringo_vm_disk_written_bytes_total", "counter", "Bytes written to a VM's disks.", func(c load.Counters) float64 { return float64(c.Written) }},

@@ -166,6 +166,8 @@ func TestInstallForm(t *testing.T) {
 	require.Equal(t, d, edit("win", "processors", func() { p.Fill("vCPUs", "1") }), "all else stays")
 	d = edit("other", "boot", func() { p.Choose("Firmware", "BIOS") })
 	require.Equal(t, []string{"ringo-3", "bios", ""}, []string{d.Machine, d.Firmware, d.Kernel})
+	d = edit("other", "processors", func() { p.Click("Nested virtualization") })
+	require.Equal(t, []any{"ringo-4", true}, []any{d.Machine, d.Nested})
 
 	// The page is ahead of the VM's event.
 	p.Eval(`location.hash = "#/vms/late"`)

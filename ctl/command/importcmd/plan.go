@@ -44,7 +44,7 @@ func (o *importOptions) importer(cmd *cobra.Command, c *client.Client, name stri
 	if node.UploadFormats == "" {
 		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", node.Name, cli.OneLine(node.Software))
 	}
-	choices := vmimport.Options{Name: name, Pool: o.pool, Machine: node.NewVMMachine, NewIdentity: o.newIdentity}
+	choices := vmimport.Options{Name: name, Pool: o.pool, Machine: node.NewVMMachine, Nests: len(node.Machine.Nested) > 0, NewIdentity: o.newIdentity}
 	if o.pool == "" {
 		pools, err := c.Volumes().Pools(ctx)
 		if err != nil {

@@ -104,6 +104,9 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 			row("microcode", strings.TrimSuffix(m.Revision+", "+m.Note, ", "))
 		}
 		row("backend", n.Machine.Backend)
+		if len(n.Machine.Nested) > 0 {
+			row("nested", cli.Commas(n.Machine.Nested))
+		}
 		if len(n.WWPNs) > 0 {
 			row("WWPNs", cli.Commas(n.WWPNs))
 		}

@@ -59,6 +59,7 @@ func createCommand() *cobra.Command {
 	f.Bool("agent", true, "a port for qemu-guest-agent; --agent=false leaves it out")
 	f.StringVar(&o.OS, "os", "", "linux or windows")
 	f.StringVar(&o.Firmware, "firmware", "", "uefi or bios (default: uefi)")
+	f.Bool("nested", false, "nested virtualization: the guest can run a hypervisor")
 	f.Bool("tpm", false, "a TPM 2.0 (default: for Windows with UEFI; --tpm=false leaves it out)")
 	f.Var((*cli.SizeFlag)(&o.Disk), "disk", "the size of the disk (default: that of the image, or 32G)")
 	f.StringVar(&o.Pool, "pool", "", "the pool for the disk (default: that of the original, or the only one)")
@@ -82,7 +83,7 @@ func createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "nested", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", cli.ErrUsage, name)
 			}
@@ -100,7 +101,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.Password, err = readGuestPassword(cmd, o.passwordFile); err != nil {
 		return err
 	}
-	for _, key := range []string{"agent", "vcpus-max", "tpm"} {
+	for _, key := range []string{"agent", "vcpus-max", "tpm", "nested"} {
 		if f := cmd.Flags().Lookup(key); f.Changed {
 			o.Edits = append(o.Edits, v1.Edit{Op: v1.EditSet, Key: key, Value: f.Value.String()})
 		}

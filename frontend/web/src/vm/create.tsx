@@ -47,7 +47,7 @@ async function placeOf(node?: string): Promise<Place> {
 
 const initial = ({r}: Place) => ({
 	node: state.node?.name ?? "", name: "", tags: "", mode: "full", clonePool: "", cloneNetwork: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", shared: "", from: "",
-	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
+	os: "linux", firmware: "uefi", "secure-boot": false, tpm: false, vcpus: "1", "vcpus-max": "", agent: true, nested: false, memory: fittingMemory(), pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
 	cloudInit: true, user: "", password: "", "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "", unattend: "", windowsTemplate: false,
 	start: true, autostart: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
 })
@@ -146,7 +146,7 @@ function fields(f: Form<Values>) {
 					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}{f.size("memory", "Memory", memoryStep, {required: true})}
 					{f.select("pool", "Pool", r.pools, {required: true})}{f.size("disk", "Disk size", 4096, {placeholder: isImage(v) ? "as image" : String(fittingDisk(r, v.pool) / GiB)})}
 				</div>
-				{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "automatic"})}{f.check("agent", "Guest agent")}
+				{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "automatic"})}{f.check("agent", "Guest agent")}{f.check("nested", "Nested virtualization")}
 				{v.firmware === "uefi" && f.check("secure-boot", "Secure Boot")}
 				{v.firmware && f.check("tpm", "TPM 2.0")}
 			</fieldset>
@@ -186,7 +186,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		...mayCloudInit(v) && v.cloudInit && guestOf(v),
 		edits: [
 			...autostart, ...unattend, ...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
-			...v.firmware ? [set("tpm", String(v.tpm))] : [],
+			...v.firmware ? [set("tpm", String(v.tpm))] : [], ...v.nested ? [set("nested", "true")] : [],
 			...v.agent ? [] : [set("agent", "false")], ...v["vcpus-max"] ? [set("vcpus-max", v["vcpus-max"])] : [],
 			...nic && v.mac ? [set("nics[0].mac", v.mac.trim())] : [], ...mayCloudInit(v) && !v.cloudInit ? unset("cloud-init") : [],
 		],

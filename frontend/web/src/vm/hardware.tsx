@@ -52,7 +52,7 @@ export function Hardware({vm}: Props) {
 		["Memory", join(size(d.memory), isDynamic(d) && `dynamic from ${memoryRange(d).map(size).join(" to ")}`), <Buttons>
 			<Edit what="memory" run={() => editMemory(vm)}/>{isOn(vm) && vm.definition["memory-max"] && <Admin label="Resize memory" run={() => resizeMemory(vm)}>Resize</Admin>}
 		</Buttons>],
-		["Processors", join(d.vcpus === 1 ? "1 vCPU" : `${d.vcpus} vCPUs`, d["vcpus-max"] && `hot-plug up to ${d["vcpus-max"]}`, d.cpuid?.baseline, d["cpu-cap"] && `at most ${d["cpu-cap"]} % of one CPU`), <Edit what="processors" run={() => editProcessors(vm)}/>],
+		["Processors", join(d.vcpus === 1 ? "1 vCPU" : `${d.vcpus} vCPUs`, d["vcpus-max"] && `hot-plug up to ${d["vcpus-max"]}`, d.cpuid?.baseline, d.nested && "nested virtualization", d["cpu-cap"] && `at most ${d["cpu-cap"]} % of one CPU`), <Edit what="processors" run={() => editProcessors(vm)}/>],
 		["Boot", join(d.os === "windows" && "Windows", bootOf(d), `machine ${d.machine}`), <Edit what="boot" run={() => editBoot(vm)}/>],
 		...disks.map((disk, i) => [
 			`Disk ${i} (${diskName(disks, i).replace(/^\d+, /, "")})`,

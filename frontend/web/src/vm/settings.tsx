@@ -52,17 +52,20 @@ export const resizeMemory = ({name, definition, load}: VM) => dialog({
 })
 
 export function editProcessors(vm: VM) {
-	const d = latest(vm)
+	const d = latest(vm), old = /^ringo-[123]$/.test(d.machine ?? "")
 	return editKeys(vm, {
 		title: `Processors of ${vm.name}`,
-		values: {vcpus: String(d.vcpus ?? 1), "vcpus-max": String(d["vcpus-max"] ?? ""), "cpu-weight": String(d["cpu-weight"] ?? ""), "cpu-cap": String(d["cpu-cap"] ?? ""), "cpuid.baseline": d.cpuid?.baseline as string ?? ""},
+		values: {vcpus: String(d.vcpus ?? 1), "vcpus-max": String(d["vcpus-max"] ?? ""), "cpu-weight": String(d["cpu-weight"] ?? ""), "cpu-cap": String(d["cpu-cap"] ?? ""), "cpuid.baseline": d.cpuid?.baseline as string ?? "", nested: !!d.nested},
 		body: f => <>
 			{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
 			{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "none", help: "The limit for adding vCPUs while the VM runs."})}
 			{f.select("cpuid.baseline", "CPU type", [["", "Default"], "host", "x86-64-v2", "x86-64-v3"], {help: "With a named level the VM migrates between different processors."})}
 			{f.number("cpu-weight", "CPU weight", 1, 10000, {placeholder: "100", help: "Its share against other VMs when CPUs are short."})}
 			{f.number("cpu-cap", "CPU limit", 1, 6400, {placeholder: "none", help: "In percent of one CPU."})}
+			{f.check("nested", "Nested virtualization")}
+			{f.values.nested && <Hint>The guest can run a hypervisor. It migrates live only between processors of one vendor.{old && " Its machine version becomes ringo-4."}</Hint>}
 		</>,
+		stored: v => ({...v, machine: v.nested && old ? "ringo-4" : d.machine ?? ""}),
 	})
 }
 
