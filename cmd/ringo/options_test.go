@@ -10,7 +10,7 @@ import (
 func TestOptions(t *testing.T) {
 	opt, problems := parseOptions([]string{"panic=reboot", "mitigations=off", "attach=no", "BOOT_IMAGE=/ringo"})
 	require.Empty(t, problems)
-	require.Equal(t, options{power: "balanced", powerButton: true, mitigations: "off", attach: false, iommu: true, watchdog: watchdogLimit}, opt)
+	require.Equal(t, options{power: "balanced", powerButton: true, nested: true, mitigations: "off", attach: false, iommu: true, watchdog: watchdogLimit}, opt)
 	opt, problems = parseOptions([]string{"BOOT_IMAGE=/boot/ringo_b"})
 	require.Empty(t, problems)
 	require.Equal(t, "b", opt.slot)
@@ -30,7 +30,7 @@ func TestOptionsWithName(t *testing.T) {
 func TestOptionsDefaults(t *testing.T) {
 	opt, problems := parseOptions(nil)
 	require.Empty(t, problems)
-	require.Equal(t, options{power: "balanced", powerButton: true, mitigations: "auto", attach: true, iommu: true, watchdog: watchdogLimit}, opt)
+	require.Equal(t, options{power: "balanced", powerButton: true, nested: true, mitigations: "auto", attach: true, iommu: true, watchdog: watchdogLimit}, opt)
 }
 
 func TestOptionsIOMMU(t *testing.T) {
@@ -104,4 +104,10 @@ func TestPowerOptions(t *testing.T) {
 	require.EqualError(t, problems[1], "option power-button=no: power-button takes on or off")
 	require.EqualValues(t, "balanced", opt.power)
 	require.True(t, opt.powerButton)
+}
+
+func TestOptionsNested(t *testing.T) {
+	opt, problems := parseOptions([]string{"nested=off"})
+	require.Empty(t, problems)
+	require.False(t, opt.nested)
 }
