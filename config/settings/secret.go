@@ -56,6 +56,9 @@ func (s *Secrets) Text(t *Tree) ([]byte, error) {
 // Restore puts the secrets of t back into a masked text that a user has edited. Line numbers are
 // kept.
 func (s *Secrets) Restore(text []byte, t *Tree) []byte {
+	if !bytes.Contains(text, []byte(s.Mark)) {
+		return text
+	}
 	changed, err := Read(text)
 	if err != nil {
 		return text // the next parser reports the error
