@@ -10,6 +10,8 @@
 // rules of the fast path (no allocation, write barrier, map, interface,
 // defer, closure or VEX instruction).
 //
+// The files nested_* and nester* run a hypervisor inside a VM (docs/internals/nested.md).
+//
 // Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
 // vcpu/mitigation, vcpu/nest, vcpu/stub, snapshot, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
 // x86/insn.

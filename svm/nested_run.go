@@ -128,8 +128,8 @@ func (c *vcpuMem) afterL2(host *hostControls) bool {
 	return true
 }
 
-// exitUndefined serves the exits after which the VMCB's state is undefined. L1 must see nothing of the
-// host's in it.
+// exitUndefined serves the exits after which the VMCB's state is undefined. After a refused entry it
+// may be the host's, which L1 must not see.
 func (c *vcpuMem) exitUndefined(code ExitCode) bool {
 	n := c.nested()
 	c.event = 0
