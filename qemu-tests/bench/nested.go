@@ -62,14 +62,30 @@ func tinyHypervisor(exits int) innerHypervisor {
 	}
 }
 
-// innerKVM makes the RAM disk of a Linux that times a guest's CPUID and a boot.
-func (l *lab) innerKVM(ctx context.Context) ([]byte, error) {
+// innerJobs time a guest's CPUID and a boot. The machine is the simplest, since a PC's BIOS crashes under
+// KVM on KVM in the emulator.
+func (l *lab) innerJobs() ([]peer.Job, map[string][]byte, error) {
+	const bios = "/usr/share/qemu/bios-microvm.bin"
 	jobs, files, err := l.peerJobs(wanted{linux: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	jobs = slices.Insert(jobs, 0, peer.Job{Name: jobExits, Args: tinyArgs(jobExits, 16)})
+	for i := range jobs {
+		jobs[i].Args = append(jobs[i].Args, "-machine", "microvm", "-cpu", "qemu64")
+	}
+	files[jobExits] = tiny.BenchCPUID("cpuid-kvm")
+	files[bios[1:]], err = os.ReadFile(bios)
+	return jobs, files, err
+}
+
+// innerKVM makes the RAM disk of a Linux that runs them.
+func (l *lab) innerKVM(ctx context.Context) ([]byte, error) {
+	jobs, files, err := l.innerJobs()
 	if err != nil {
 		return nil, err
 	}
-	files[jobExits] = tiny.BenchCPUID("cpuid-kvm")
-	if files[peer.JobsFile], err = json.Marshal(append(jobs, peer.Job{Name: jobExits, Args: tinyArgs(jobExits, 16)})); err != nil {
+	if files[peer.JobsFile], err = json.Marshal(jobs); err != nil {
 		return nil, err
 	}
 	return initramfs.Peer(ctx, ".", files)
@@ -83,6 +99,7 @@ type nestedLab struct {
 
 func (l nestedLab) machine(s qemutests.Case) qemutests.Case {
 	s.Emulator, s.CPU, s.Memory, s.Timeout, s.Exit = l.emulator, l.cpu, "1536M", 10*time.Minute, qemutests.Killed
+	s.Forbid = append(s.Forbid, "KVM internal error", "KVM: entry failed")
 	return s
 }
 
@@ -141,7 +158,7 @@ func innerBoot(console []byte, failure error) Row {
 
 // extra subtracts the boot without an outer hypervisor from both sides of a row.
 func (l nestedLab) extra(ctx context.Context, boot Row) Row {
-	jobs, files, err := l.peerJobs(wanted{linux: true})
+	jobs, files, err := l.innerJobs()
 	if err != nil {
 		return failed(err, rowNestedExtra)[0]
 	}
