@@ -69,12 +69,7 @@ type levelState struct {
 }
 
 func (l *levelState) copyFrom(s *SaveArea) {
-	l.es.set(&s.ES)
-	l.cs.set(&s.CS)
-	l.ss.set(&s.SS)
-	l.ds.set(&s.DS)
-	l.gdtr.set(&s.GDTR)
-	l.idtr.set(&s.IDTR)
+	l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr = s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR
 	l.efer, l.cr0, l.cr2, l.cr3, l.cr4 = s.EFER, s.CR0, s.CR2, s.CR3, s.CR4
 	l.dr6, l.dr7, l.pat = s.DR6, s.DR7, s.GPAT
 	l.rflags, l.rip, l.rsp, l.rax, l.cpl = s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL
@@ -82,12 +77,7 @@ func (l *levelState) copyFrom(s *SaveArea) {
 
 // copyTo leaves PAT out, which is L2's own only with nested paging.
 func (l *levelState) copyTo(s *SaveArea) {
-	s.ES.set(&l.es)
-	s.CS.set(&l.cs)
-	s.SS.set(&l.ss)
-	s.DS.set(&l.ds)
-	s.GDTR.set(&l.gdtr)
-	s.IDTR.set(&l.idtr)
+	s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR = l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr
 	s.EFER, s.CR0, s.CR2, s.CR3, s.CR4 = l.efer, l.cr0, l.cr2, l.cr3, l.cr4
 	s.DR6, s.DR7 = l.dr6, l.dr7
 	s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL = l.rflags, l.rip, l.rsp, l.rax, l.cpl&3
@@ -129,10 +119,7 @@ func (c *vcpuMem) loadLevel(l *levelState) {
 
 // copyUnswitched copies the registers of VMLOAD and VMSAVE (section 15.5.2).
 func copyUnswitched(to, from *SaveArea) {
-	to.FS.set(&from.FS)
-	to.GS.set(&from.GS)
-	to.TR.set(&from.TR)
-	to.LDTR.set(&from.LDTR)
+	to.FS, to.GS, to.TR, to.LDTR = from.FS, from.GS, from.TR, from.LDTR
 	to.KernelGSBase, to.STAR, to.LSTAR, to.CSTAR, to.SFMASK = from.KernelGSBase, from.STAR, from.LSTAR, from.CSTAR, from.SFMASK
 	to.SysenterCS, to.SysenterESP, to.SysenterEIP = from.SysenterCS, from.SysenterESP, from.SysenterEIP
 }

@@ -78,11 +78,6 @@ func (ctl *ControlArea) intercepts() *intercepts { return (*intercepts)(unsafe.P
 
 func (i *intercepts) has(code ExitCode) bool { return code/64 < 3 && i[code/64]>>(code%64)&1 != 0 }
 
-// set copies in one move, where an assignment takes one for each field.
-func (r *SegmentRegister) set(from *SegmentRegister) {
-	*(*[2]uint64)(unsafe.Pointer(r)) = *(*[2]uint64)(unsafe.Pointer(from))
-}
-
 // guestPage returns a page of L1's memory. If that is nil, the next prepare has Go provide it.
 func (c *vcpuMem) guestPage(gpa uint64, write bool) *[pageSize]byte {
 	n := c.nested()
