@@ -32,6 +32,7 @@ type Shadow struct {
 	// Guarded by Table.change.
 	pool    shadowPool
 	roots   map[uint64]*shadowTable
+	orphans []*shadowTable
 	sources map[GPA]map[*shadowTable]struct{} // by the page of L1 that they mirror
 
 	chunks shadowIndex
@@ -83,8 +84,10 @@ func (s *Shadow) Close() {
 	t.change.Lock()
 	defer t.change.Unlock()
 	t.shadow.Store(nil)
-	for _, root := range s.roots {
-		s.dropTable(root)
+	for _, n := range s.pool.tables {
+		if n != nil {
+			s.dropTable(n)
+		}
 	}
 	s.stale.close()
 	s.pool.release(s.pool.takeRetired())

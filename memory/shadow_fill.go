@@ -1,14 +1,16 @@
 package memory
 
-// Fill serves a stage-2 fault of L2. If the outcome is Translated, L2 repeats its access under root. A
-// root without an HPA is none. The caller holds no lock that an exit needs.
+// Fill serves a stage-2 fault of L2. If the outcome is Translated, L2 repeats its access under root.
+// The caller holds no lock that an exit needs.
 //
 // A page at exclude is reported as missing although the Table maps it.
 func (s *Shadow) Fill(key uint64, g GPA, access Prot, exclude GPA) (Translation, ShadowRoot) {
 	t, root, full := s.tryFill(key, g, access, exclude)
 	if full {
 		s.recycle()
-		t, root, _ = s.tryFill(key, g, access, exclude)
+		if t, root, full = s.tryFill(key, g, access, exclude); full {
+			t.Outcome = NoFrames
+		}
 	}
 	return t, root
 }
@@ -27,8 +29,8 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 		w.Outcome = MissingPage
 		return w.Translation, root, false
 	}
-	if w.dirty&^w.entries[w.level] != 0 {
-		rights &^= Write // the first write must set L1's dirty flag
+	if access&Write == 0 && w.dirty&^w.entries[w.level]|t.format.Dirty&^host.entry != 0 {
+		rights &^= Write // the first write must set both dirty flags
 	}
 	top, level := s.root(key, &w), min(w.level, 2)
 	if host.shift == pageShift {
@@ -116,14 +118,16 @@ func (s *Shadow) setPage(n *shadowTable, i, source, entry uint64) {
 	n.entries[i].Store(entry)
 }
 
-// dropEntry removes the page or the table of entry i.
+// dropEntry removes the page of entry i, or makes its table an orphan.
 //
 // It causes no flush. A TLB may keep L1's old translation until L1 flushes, and the Table's entry still
 // allows all that was cached: a change of that one raises the generation.
 func (s *Shadow) dropEntry(n *shadowTable, i uint64) {
 	e := n.entries[i].Load()
 	if !s.table.format.isPage(e, n.level) {
-		s.dropTable(s.pool.tables[n.links[i].next])
+		c := s.pool.tables[n.links[i].next]
+		c.detach()
+		s.orphans = append(s.orphans, c)
 		return
 	}
 	n.entries[i].Store(0)
@@ -132,13 +136,9 @@ func (s *Shadow) dropEntry(n *shadowTable, i uint64) {
 	s.table.noteUnmapped(e, n.level)
 }
 
-// dropTable removes a table and all below it. A CPU may walk it until the next flush, so it is emptied too.
+// dropTable retires a table. A CPU may walk it until the next flush, so it is emptied too.
 func (s *Shadow) dropTable(n *shadowTable) {
-	if p := n.parent; p != nil {
-		p.entries[n.index].Store(0)
-		p.used--
-		p.children--
-	} else {
+	if n.detach(); n.level == levels {
 		delete(s.roots, n.key)
 		s.state.Epoch.Add(1)
 	}
@@ -151,16 +151,39 @@ func (s *Shadow) dropTable(n *shadowTable) {
 	s.pool.retire(n)
 }
 
+// locked runs one bounded step of a longer work. The node's reclaimer needs the lock in between.
+func (s *Shadow) locked(step func()) {
+	s.table.change.Lock()
+	defer s.table.change.Unlock()
+	step()
+}
+
+// dropOrphans drops the tables that have lost their parent, and so all below them. Other vCPUs cannot
+// prolong that for ever: the caller holds flushing, so no table is freed meanwhile.
+func (s *Shadow) dropOrphans() {
+	for more := true; more; {
+		s.locked(func() {
+			if more = len(s.orphans) > 0; more {
+				n := s.orphans[0]
+				if s.orphans = s.orphans[1:]; s.pool.has(n) {
+					s.dropTable(n)
+				}
+			}
+		})
+	}
+}
+
 // recycle frees the retired tables, and the oldest ones with them if those are few.
 func (s *Shadow) recycle() {
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
-	s.table.change.Lock()
-	defer s.table.change.Unlock()
-	for n := s.pool.victim(); n != nil; n = s.pool.victim() {
-		s.dropTable(n)
-	}
-	s.flush()
+	s.dropOrphans()
+	s.locked(func() {
+		for n := s.pool.victim(); n != nil; n = s.pool.victim() {
+			s.dropTable(n)
+		}
+		s.flush()
+	})
 }
 
 // flush is Table.Flush, and frees the retired tables. It releases Table.change meanwhile.

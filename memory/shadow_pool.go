@@ -22,6 +22,14 @@ type shadowTable struct {
 	source  GPA  // L1's table
 }
 
+// detach takes the table out of its parent, if it has one.
+func (n *shadowTable) detach() {
+	if p := n.parent; p != nil {
+		p.entries[n.index].Store(0)
+		p.used, p.children, n.parent = p.used-1, p.children-1, nil
+	}
+}
+
 // agrees reports whether entry i is still right for an entry of L1: that has at most gained flags.
 func (n *shadowTable) agrees(i, source uint64) bool { return n.sources[i]|source&n.flags == source }
 
@@ -31,7 +39,7 @@ const (
 	// minShadowTables is enough for the pages of one instruction.
 	minShadowTables = 128
 	// recycleShare says that one flush frees an eighth of the tables, and maxRecycle bounds its work.
-	recycleShare, maxRecycle = 8, 256
+	recycleShare, maxRecycle = 8, 64
 )
 
 // shadowPool allocates the tables of a Shadow within its budget.
@@ -72,6 +80,8 @@ func (p *shadowPool) take() *shadowTable {
 	p.live++
 	return n
 }
+
+func (p *shadowPool) has(n *shadowTable) bool { return p.tables[n.id] == n }
 
 func (p *shadowPool) retire(n *shadowTable) {
 	p.tables[n.id], p.retired = nil, append(p.retired, n)

@@ -8,10 +8,15 @@ import "sync/atomic"
 // shadowLink names the neighbours of an entry in its list, each by its table's id and its index; 0 is none.
 type shadowLink struct{ previous, next uint32 }
 
+// maxChunkEntries bounds the work of a change of one chunk, however often L1 maps its pages. At that number
+// all its entries are dropped.
+const maxChunkEntries = 32 * entryCount
+
 // shadowChunk is what a Shadow knows of 2 MiB of the VM.
 type shadowChunk struct {
-	large uint32              // the first entry that maps all of it
-	small *[entryCount]uint32 // the first for each page; nil until there is one
+	entries int                 // in all its lists
+	large   uint32              // the first entry that maps all of it
+	small   *[entryCount]uint32 // the first for each page; nil until there is one
 	// protected are those of L1's tables that Sync has write-protected. Devices read it without a lock.
 	protected [wordsPerChunk]atomic.Uint64
 	tables    PageSet // all of L1's tables
@@ -50,17 +55,17 @@ func (r *radix[T]) get(i uint64) *T {
 	return r[i].Load()
 }
 
-// head returns the start of the list to which entry i belongs.
-func (s *Shadow) head(n *shadowTable, i uint64) *uint32 {
+// head returns the start of the list to which entry i belongs, and its chunk.
+func (s *Shadow) head(n *shadowTable, i uint64) (*uint32, *shadowChunk) {
 	g := guestAddress(n.sources[i], n.level)
 	c := s.chunks.get(g)
 	if n.level > 1 {
-		return &c.large
+		return &c.large, c
 	}
 	if c.small == nil {
 		c.small = new([entryCount]uint32)
 	}
-	return &c.small[pageIndex(g)]
+	return &c.small[pageIndex(g)], c
 }
 
 func (s *Shadow) linkOf(entry uint32) *shadowLink {
@@ -68,7 +73,12 @@ func (s *Shadow) linkOf(entry uint32) *shadowLink {
 }
 
 func (s *Shadow) link(n *shadowTable, i uint64) {
-	head, entry := s.head(n, i), n.id<<levelBits|uint32(i)
+	head, c := s.head(n, i)
+	if c.entries >= maxChunkEntries {
+		s.restrict(guestAddress(n.sources[i], 2), 2, 0)
+	}
+	c.entries++
+	entry := n.id<<levelBits | uint32(i)
 	if n.links[i] = (shadowLink{next: *head}); *head != 0 {
 		s.linkOf(*head).previous = entry
 	}
@@ -76,6 +86,8 @@ func (s *Shadow) link(n *shadowTable, i uint64) {
 }
 
 func (s *Shadow) unlink(n *shadowTable, i uint64) {
+	head, c := s.head(n, i)
+	c.entries--
 	l := n.links[i]
 	if l.next != 0 {
 		s.linkOf(l.next).previous = l.previous
@@ -83,7 +95,7 @@ func (s *Shadow) unlink(n *shadowTable, i uint64) {
 	if l.previous != 0 {
 		s.linkOf(l.previous).next = l.next
 	} else {
-		*s.head(n, i) = l.next
+		*head = l.next
 	}
 }
 

@@ -113,19 +113,18 @@ func (s *Shadow) Sync() {
 	if len(pages) == 0 {
 		return
 	}
-	// The lock is taken for each page, since the node's reclaimer needs it too.
-	locked := func(f func()) {
-		s.table.change.Lock()
-		defer s.table.change.Unlock()
-		f()
-	}
 	for _, g := range pages {
-		locked(func() { s.protect(g) })
+		s.locked(func() { s.protect(g) })
 	}
-	locked(s.flush)
+	s.locked(s.flush)
+	var mirrors []*shadowTable
 	for _, g := range pages {
-		locked(func() { s.compare(g) })
+		s.locked(func() { mirrors = slices.AppendSeq(mirrors[:0], maps.Keys(s.sources[g])) })
+		for _, n := range mirrors {
+			s.locked(func() { s.compare(n) })
+		}
 	}
+	s.dropOrphans()
 }
 
 // protect write-protects one of L1's tables, or leaves it stale.
@@ -142,21 +141,19 @@ func (s *Shadow) protect(g GPA) {
 	setBit(s.chunks.get(g).protected[:], pageIndex(g))
 }
 
-// compare drops the entries that came from the table at g and differ from it. A mirror is dropped whole
-// if it is left empty, since L1 may use the page for data now, or if the table cannot be read.
-func (s *Shadow) compare(g GPA) {
-	table := s.table.walker.ram(g)
-	for n := range s.sources[g] {
-		for i, left := uint64(0), n.used; table != nil && left > 0; i++ {
-			if n.entries[i].Load() == 0 {
-				continue
-			}
-			if left--; !n.agrees(i, table[i].Load()) {
-				s.dropEntry(n, i)
-			}
+// compare drops the entries of a mirror that differ from L1's table. The mirror is dropped whole if it is
+// left empty, since L1 may use the page for data now, or if the table cannot be read.
+func (s *Shadow) compare(n *shadowTable) {
+	table := s.table.walker.ram(n.source)
+	for i, left := uint64(0), n.used; table != nil && left > 0; i++ {
+		if n.entries[i].Load() == 0 {
+			continue
 		}
-		if table == nil || n.used == 0 {
-			s.dropTable(n)
+		if left--; !n.agrees(i, table[i].Load()) {
+			s.dropEntry(n, i)
 		}
+	}
+	if table == nil || n.used == 0 {
+		s.dropTable(n)
 	}
 }

@@ -195,7 +195,7 @@ func TestShadowStaysWithinItsBudget(t *testing.T) {
 			for i := range 500 {
 				key := rand.Uint64N(mib/pageSize) * pageSize
 				got, _ := shadow.Fill(key, memory.GPA(rand.Uint64N(1<<36)*pageSize), memory.Read, nothingExcluded)
-				if got.Outcome != memory.Translated || got.GPA != memory.GPA(key) || table.Tables() > shadowBudget {
+				if got.Refused() || got.GPA != memory.GPA(key) || table.Tables() > shadowBudget {
 					t.Errorf("root %#x gives %+v, with %d bytes of tables", key, got, table.Tables())
 				}
 				if i%50 == 0 {
@@ -211,4 +211,21 @@ func TestShadowStaysWithinItsBudget(t *testing.T) {
 	shadow.Close()
 	require.NoError(t, table.Close())
 	require.Zero(t, arena.InUse())
+}
+
+// The reclaimer walks a chunk's entries under the table's lock.
+func TestAliasesOfOneChunkAreBounded(t *testing.T) {
+	const aliases = 17_000
+	m := newNestedMachine(t)
+	for i := range memory.GPA(512) {
+		m.store(l1PD+8*i, l1PT|l1Write)
+		m.store(l1PT+8*i, 2*mib|l1Write)
+	}
+	for i := range memory.GPA(aliases) {
+		m.access(l1Root, i*pageSize, false)
+	}
+	m.flushL2()
+	m.access(l1Root, 0, false)
+	m.access(l1Root, (aliases-1)*pageSize, false)
+	require.Equal(t, aliases+1, m.fills, "only the first is mapped anew")
 }

@@ -21,6 +21,7 @@ const (
 	// tables, or the access itself.
 	MissingTable
 	MissingPage
+	NoFrames // for a shadow table: L2 must try again later
 	// The others are faults for L1.
 	NotPresent
 	Reserved // an entry has a reserved bit or value

@@ -20,8 +20,9 @@ const (
 	featureOffer    // tcg_offer.go
 	featureEmulated // tcg.go
 	featureAutoIBRS
-	featureTimer // the host's clock is not the TSC: clock.go
-	featureSSBD  // the host turns speculative store bypass off for guests: ssbd.go
+	featureTimer   // the host's clock is not the TSC: clock.go
+	featureSSBD    // the host turns speculative store bypass off for guests: ssbd.go
+	featureFalseGP // nested_erratum.go
 	featureVGIF
 	featureVirtualVMLOAD
 )
@@ -192,6 +193,7 @@ func (p *processor) features() uint32 {
 		{p.emulated, featureOffer | featureEmulated},
 		{p.ssbdBits().MSR != 0, featureSSBD},
 		{p.has(x86.CPUID8000000AEDXVGIF), featureVGIF},
+		{!p.has(cpuidAddressCheck), featureFalseGP},
 		{p.virtualVMLOAD(), featureVirtualVMLOAD},
 	} {
 		if x.have {

@@ -59,6 +59,8 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 		return c.exitWriteCR(4)
 	case code == ExitCRWrite, code == ExitCR0SelWr:
 		return c.exitWriteCR(0)
+	case code == ExitExcp+x86.VectorGP && c.nesting:
+		return c.exitGP()
 	}
 	if code >= ExitDRRead && code < ExitExcp {
 		c.area.CountFast(vcpu.KindCR)

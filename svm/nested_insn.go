@@ -108,6 +108,9 @@ func (c *vcpuMem) useAssists(on bool) {
 	ctl.InterceptMisc2 |= interceptMisc2
 	ctl.VIntr &^= VGIFEnable | VGIF
 	ctl.LBRVirtualization, ctl.Clean = 0, 0
+	if ctl.InterceptException &^= 1 << x86.VectorGP; on && c.features&featureFalseGP != 0 {
+		ctl.InterceptException |= 1 << x86.VectorGP
+	}
 	if on && c.features&featureVGIF != 0 {
 		ctl.VIntr |= VGIFEnable
 		ctl.InterceptMisc2 &^= InterceptSTGI | InterceptCLGI

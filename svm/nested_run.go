@@ -110,7 +110,7 @@ func (c *vcpuMem) afterL2(host *hostControls) bool {
 		if stepped {
 			return false // raise tells L1 of a #DB that is not the step's
 		}
-	case ExitCRWrite: // takes priority over the selective intercept
+	case ExitCRWrite: // hides the selective intercept while L2 has CR0.CD set, so L1 gets changes of TS too
 		if !k.intercepts.has(code) && k.intercepts.has(ExitCR0SelWr) {
 			code, ctl.ExitCode = ExitCR0SelWr, uint64(ExitCR0SelWr)
 		}
@@ -139,6 +139,8 @@ func (c *vcpuMem) exitUndefined(code ExitCode) bool {
 		return true
 	}
 	if n.controls.intercepts.has(ExitShutdown) {
+		s := &c.vmcb.Save
+		s.CR2, s.DR6, s.GPAT = n.l1.cr2, n.l1.dr6, n.l1.pat // which L1 would inherit
 		c.leaveL2(ExitShutdown, 0, 0)
 	}
 	return n.exit.pending

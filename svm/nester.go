@@ -79,6 +79,8 @@ func (v *VCPU) resolveNested(e *vcpu.Exit) bool {
 	switch c.reason {
 	case reasonAgain:
 		return false
+	case reasonSuspectGP:
+		return v.resolveGP(e)
 	case reasonPage:
 		return !v.memory.Provide(e)
 	case reasonSync:

@@ -20,6 +20,7 @@ const (
 	reasonLength                    // Go must find the length of the instruction
 	reasonMove                      // reasonExit, and Go shall decode the instruction for the next time
 	reasonShadowFault               // a nested page fault of L2 under L1's table
+	reasonSuspectGP                 // nested_erratum.go
 	reasonPage                      // Go shall provide a page of L1
 	reasonSync                      // Go shall synchronize the shadow tables
 	reasonAgain                     // Go shall only enter again
@@ -250,7 +251,12 @@ func (c *vcpuMem) takeRequests() (toGo bool) {
 	if reg.TimerIsClock() && c.features&featureTimer == 0 {
 		c.leaveTSC()
 	}
-	do, asked := loop.TakeRequests(&c.area)
+	var do, asked uint32
+	if c.nesting && c.nested().initHeld {
+		do, asked = loop.TakeRequestsBehindINIT(&c.area)
+	} else {
+		do, asked = loop.TakeRequests(&c.area)
+	}
 	if do&vcpu.RequestFlush != 0 {
 		c.flushTLB()
 	}

@@ -56,6 +56,7 @@ func (n *nestedMem) vmEntry(launch bool) {
 		n.failEntry(vmcs.ExitReasonInvalidGuestState, invalidLink)
 	default:
 		n.loadGuestState(pdptes)
+		n.followEPTP()
 	}
 }
 

@@ -230,7 +230,7 @@ func (n *nestedMem) exitINVEPT(how, eptp uint64) {
 		n.fail(vmcs.ErrorInvalidation)
 		return
 	}
-	n.l2TLB = l2TLB{vpid: n.l2TLB.vpid}
+	n.l2TLB, n.lastEPTP = l2TLB{vpid: n.l2TLB.vpid}, 0
 	if n.conclude(succeeded); n.area.VMArea().Shadow.Stale.Load() != 0 {
 		n.reason = reasonSync
 	}

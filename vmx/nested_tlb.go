@@ -55,3 +55,14 @@ func (t *l2TLB) use(eptp uint64) bool {
 	t.roots = [...]uint64{eptp, t.roots[0], t.roots[1], t.roots[2]}
 	return false
 }
+
+// followEPTP is part of an entry. L1 owes no INVEPT on a processor that has not used its table since the last
+// one, but the shadow may have what another vCPU has cached.
+func (n *nestedMem) followEPTP() {
+	if !n.v12.UsesEPT() || n.v12.EPTP == n.lastEPTP {
+		return
+	}
+	if n.lastEPTP = n.v12.EPTP; n.area.VMArea().Shadow.Stale.Load() != 0 {
+		n.reason, n.l2TLB = reasonSync, l2TLB{vpid: n.l2TLB.vpid}
+	}
+}

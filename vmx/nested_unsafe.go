@@ -33,6 +33,7 @@ type nestedMem struct {
 	timerWakes  bool   // guest.WakeTSC includes L1's preemption timer
 	exitAtOnce  bool   // the next entry into L2 only delivers its event
 	eptpIn      uint64 // what the hardware VMCS has in L2
+	lastEPTP    uint64 // L1's at its last entry; 0 after INVEPT
 	l2TLB       l2TLB
 }
 

@@ -23,6 +23,12 @@ func TakeRequests(a *vcpu.Area) (do, toGo uint32) {
 	return do, take(a, vcpu.RequestExit)
 }
 
+// TakeRequestsBehindINIT is TakeRequests for a vCPU that holds an INIT back. A start-up IPI waits with it.
+func TakeRequestsBehindINIT(a *vcpu.Area) (do, toGo uint32) {
+	take(a, vcpu.RequestINIT)
+	return take(a, vcpu.RequestFlush|vcpu.RequestNMIs), take(a, vcpu.RequestExit)
+}
+
 // take takes requests and gives the bits of those that were there.
 func take(a *vcpu.Area, bits uint32) uint32 {
 	if a.Request.Load()&bits == 0 {

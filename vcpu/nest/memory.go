@@ -2,6 +2,7 @@ package nest
 
 import (
 	"fmt"
+	"time"
 
 	"ringo/memory"
 	"ringo/vcpu"
@@ -38,7 +39,7 @@ func (m *Memory) Provide(e *vcpu.Exit) bool {
 }
 
 // Fault serves e, a stage-2 fault of L2 under the table key. If the result is Refused, the caller reflects
-// the exit, and if it is Translated, L2 continues. Otherwise e has become a fault for the owner.
+// the exit, and if it is Translated, L2 continues. Otherwise e has become an exit for the owner.
 func (m *Memory) Fault(key uint64, e *vcpu.Exit) memory.Translation {
 	t := m.fill(key, e.GPA, e.Access())
 	switch t.Outcome {
@@ -46,6 +47,9 @@ func (m *Memory) Fault(key uint64, e *vcpu.Exit) memory.Translation {
 		m.Area.Exits[vcpu.KindStage2]++
 	case memory.MissingTable:
 		*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: t.GPA, Control: true, Raw: e.Raw}
+	case memory.NoFrames: // admission has counted them, so this does not last
+		time.Sleep(time.Millisecond)
+		*e = vcpu.Exit{}
 	case memory.MissingPage:
 		e.GPA, e.L2Offset = t.GPA, e.GPA-t.GPA
 	}
@@ -71,7 +75,7 @@ func (m *Memory) fill(key uint64, gpa memory.GPA, access memory.Prot) memory.Tra
 }
 
 func (c *Cache) remember(root memory.ShadowRoot) {
-	if root.HPA == 0 || root == c.roots[0] {
+	if root == c.roots[0] {
 		return
 	}
 	i := 0
