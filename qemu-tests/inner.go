@@ -9,6 +9,9 @@ import (
 
 // This file makes the RAM disks of hypervisors that run inside a VM.
 
+// MicroVM is QEMU's smallest machine. Without an RTC, Linux would poll for one for seconds.
+const MicroVM = "microvm,rtc=on"
+
 // InnerBundle is the bundle of such a Ringo.
 func InnerBundle(config string, files map[string]Source) Source {
 	return Source{Archive: func(l Lab) ([]byte, error) { return l.makeBundle(Case{Config: config, Files: files}) }}

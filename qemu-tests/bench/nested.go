@@ -72,7 +72,7 @@ func (l *lab) innerJobs() ([]peer.Job, map[string][]byte, error) {
 	}
 	jobs = slices.Insert(jobs, 0, peer.Job{Name: jobExits, Args: tinyArgs(jobExits, 16)})
 	for i := range jobs {
-		jobs[i].Args = append(jobs[i].Args, "-machine", "microvm", "-cpu", "qemu64")
+		jobs[i].Args = append(jobs[i].Args, "-machine", qemutests.MicroVM, "-cpu", "qemu64")
 	}
 	files[jobExits] = tiny.BenchCPUID("cpuid-kvm")
 	files[bios[1:]], err = os.ReadFile(bios)

@@ -22,7 +22,7 @@ type vendor struct {
 func innerHypervisors() []qt.Case {
 	amd := vendor{name: "svm", emulator: qt.NewerQEMU, paging: "npt", ringo: "emulated=on", except: "^event/resume-flag$"}
 	intel := vendor{name: "vmx", emulator: qt.Bochs, cpu: qt.Haswell, paging: "ept", except: "^event/nmi-other$"}
-	enlightened := kvmWithLinux("enlightened_vmcs=Y", "microvm", 1)
+	enlightened := kvmWithLinux("enlightened_vmcs=Y", qt.MicroVM, 1)
 	enlightened.keys += ", hyper-v: true, cpuid: {hide: [kvm]}" // Linux would prefer KVM's interface
 	return slices.Concat(amd.boots(), amd.operations(), intel.boots(), intel.operations(), []qt.Case{
 		intel.run("kvm-enlightened", "KVM in a VM uses Hyper-V's enlightened VMCS", enlightened),
@@ -56,8 +56,8 @@ func (v vendor) boots() []qt.Case {
 	linux := fmt.Sprintf("vms:\n- {name: inner, memory: 160M, kernel: vmlinuz, initrd: initramfs, cmdline: %s}\n", quickLinux)
 	return []qt.Case{
 		v.run("kvm-1", "KVM and QEMU in a VM boot Linux to a shell", kvmWithLinux(v.paging+"=Y", "pc", 1)),
-		v.run("kvm-2", "the same with 2 vCPUs on both levels", kvmWithLinux(v.paging+"=Y", "microvm", 2)),
-		v.run("kvm-shadow", "the same with KVM's own shadow paging", kvmWithLinux(v.paging+"=N", "microvm", 1)),
+		v.run("kvm-2", "the same with 2 vCPUs on both levels", kvmWithLinux(v.paging+"=Y", qt.MicroVM, 2)),
+		v.run("kvm-shadow", "the same with KVM's own shadow paging", kvmWithLinux(v.paging+"=N", qt.MicroVM, 1)),
 		v.run("ringo-conformance", "Ringo in a VM passes the conformance suite", hypervisor{
 			keys: "memory: 256M", kernel: "ringo-test", cmdline: "seed={seed} test=conformance except=" + v.except + " " + v.ringo,
 			script: qt.Expect("PASS msr/pat", "verdict: PASS"),
