@@ -84,19 +84,12 @@ func (v vendor) operations() []qt.Case {
 	}
 	paged := ringo(tiny.Stamps)
 	paged.keys += ", memory-min: 64M"
-	paged.script = []qt.Step{
-		{Expect: `^round 150\.`, Send: "\x1d"},
-		{Expect: "ringo>", Send: "vm show outer\r"},
-		{Expect: `evicted, [1-9][\d.]*[MG] fetched back`},
-	}
-	paging := v.run("paging", "the pages of both levels are evicted at random while the inner guest verifies its own", paged)
-	paging.Append, paging.Config = "evict=random", "node: {memory-unbacked: 128M}\n"+paging.Config
 	const moves = "steps=pause,revert,pre-copy,post-copy"
 	return []qt.Case{
 		steps("busy", "Ringo's guest verifies its memory across pauses, reverts, migrations, a cap and leases", moves+",cap,lease rounds=3", ringo(tiny.Stamps)),
 		steps("busy-kvm", "KVM's guest verifies its memory across pauses, reverts and migrations", moves+" rounds=2", kvm),
 		steps("spin", "pause, cap and lease stop an inner guest that never exits", "steps=pause,cap,lease rounds=2", ringo(tiny.SpinRounds)),
-		paging,
+		steps("paging", "all pages of both levels are evicted while the inner guest verifies its own", "steps=evict,pre-copy rounds=2", paged),
 	}
 }
 

@@ -40,6 +40,7 @@ type nestedRun struct {
 	random *rand.Rand
 	config hv.Config
 	vm     *hv.VM
+	pager  *compressor // of vm, if that is dynamic
 	ended  chan hv.Reason
 
 	mu  sync.Mutex
@@ -83,6 +84,9 @@ func testNested(random *rand.Rand, rounds int) error {
 		HideCPUID: d.CPUID.Hide, StandStill: true, OnStop: func(_ *hv.VM, r hv.Reason) { n.ended <- r },
 	}
 	n.config.HyperV = d.HyperV
+	if d.Dynamic() {
+		n.config.Pager = n.newPager
+	}
 	n.config.Kernel, _ = b.File(d.Kernel)
 	n.config.Initrd, _ = b.File(d.Initrd)
 	if n.vm, err = n.newVM(); err != nil {

@@ -17,6 +17,7 @@ var nestedSteps = map[string]func(*nestedRun) error{
 	"revert":    (*nestedRun).revert,
 	"pre-copy":  func(n *nestedRun) error { return n.migrate(false) },
 	"post-copy": func(n *nestedRun) error { return n.migrate(true) },
+	"evict":     (*nestedRun).evict,
 	"cap":       (*nestedRun).capped,
 	"lease":     (*nestedRun).lease,
 }
