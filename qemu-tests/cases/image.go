@@ -18,7 +18,10 @@ func imageGuests() []qt.Case {
 			Script: qt.Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
 		}
 	}
+	assists := run("nested-svm-assists", "an inner hypervisor with virtual GIF and virtual VMLOAD", "conformance cases=^nested/svm", 2, false)
+	assists.CPU = qt.EPYC + ",+vgif,+v-vmsave-vmload"
 	list := []qt.Case{
+		assists,
 		run("conformance-1", "the conformance suite on svm, 1 CPU", "conformance", 1, false),
 		run("conformance-2", "the conformance suite on svm, 2 CPUs", "conformance", 2, false),
 		run("latency", "wake-up and stop-the-world beside guests that spin, and requests to guests that rest, by the emulator's clock", "latency,pauses,ports,sleeper,capped,button", 1, true),
