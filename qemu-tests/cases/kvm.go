@@ -24,7 +24,8 @@ func underKVM() []qt.Case {
 	return slices.Concat(kvmConformance(), kvmTry(), []qt.Case{kvmNode(), kvmCrash()})
 }
 
-// kvmConformance leaves out the cases that the emulators get wrong (docs/internals/emulators.md).
+// kvmConformance leaves out the cases that the emulators get wrong (docs/internals/emulators.md), and those
+// with a third level, which need the workarounds.
 func kvmConformance() []qt.Case {
 	run := func(name, about, emulator, options string, want ...string) qt.Case {
 		return nested(qt.Nested{}, qt.Case{
@@ -32,12 +33,12 @@ func kvmConformance() []qt.Case {
 			Append: "seed={seed} test=conformance " + options, Script: qt.Expect(append(want, "verdict: PASS")...), Forbid: []string{"^FAIL "},
 		})
 	}
-	svm := run("conformance-svm", "the conformance suite under kvm_amd", qt.QEMU, "except=^event/resume-flag$", "PASS msr/pat")
+	svm := run("conformance-svm", "the conformance suite under kvm_amd", qt.QEMU, "except=^event/resume-flag$|^nested/", "PASS msr/pat")
 	svm.Soak = true
 	return []qt.Case{
 		svm,
 		run("conformance-vmx", "the conformance suite under kvm_intel", qt.Bochs,
-			"except=^event/nmi-other$", "PASS msr/pat"),
+			"except=^event/nmi-other$|^nested/", "PASS msr/pat"),
 		run("interrupts-vmx", "the cases of interrupts under kvm_intel, with virtual-interrupt delivery", qt.Bochs,
 			"with=virtual-interrupt-delivery prefault cases=^(interrupt|x2apic|xapic)/ except=/(redelivery|level|closed)|shadow"),
 	}
