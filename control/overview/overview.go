@@ -144,7 +144,7 @@ func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.Clus
 		if p, ok := ha[v.Name]; ok && v.Protected {
 			x.Site, x.Protection = p.Site, new(vms.Protection(&p))
 		}
-		if v.Protected && v.Node == "" {
+		if v.Protected && (v.Node == "" || v.State == v1.StateUnknown) {
 			why := o.Cluster.WhyUnplaced(v.Name, members)
 			x.Unplaced, x.Reason = why != "", cmp.Or(why, v.Reason)
 		}

@@ -29,20 +29,24 @@ func (c *Cluster) HAVMs() (map[string]state.VM, error) {
 	return known, err
 }
 
-// WhyUnplaced returns why an HA VM that should run has no node; "" if it is about to get one.
+// WhyUnplaced returns why an HA VM that should run has no node that answers; "" if it is about to get one.
 func (c *Cluster) WhyUnplaced(name string, members []v1.Member) (why string) {
-	c.View(func(v agent.View) {
-		if v.VMs[name] == nil || !v.VMs[name].On || v.VMs[name].Owner != "" {
-			return
-		}
-		why = core.WhyUnschedulable(v.State, v.VMs[name], func(node string) bool {
-			return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
-		})
-	})
+	c.View(func(v agent.View) { why = whyUnplaced(v.State, name, members) })
 	if why != "" {
 		why = "finds no node: " + log.Printable(why)
 	}
 	return why
+}
+
+func whyUnplaced(s *state.State, name string, members []v1.Member) string {
+	up := func(node string) bool {
+		return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
+	}
+	// A lost node stays the owner until another has room.
+	if v := s.VMs[name]; v != nil && v.On && (v.Owner == "" || !up(v.Owner)) {
+		return core.WhyUnschedulable(s, v, up)
+	}
+	return ""
 }
 
 // CheckBound refuses to make an HA VM, or a copy that boots, a local VM of a node on which it must not run. v may be nil.

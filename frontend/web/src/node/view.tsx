@@ -67,6 +67,7 @@ export function NodeView() {
 			<Section title="Machine"><Facts list={[
 				["Server", n.machine.model], ["Serial number", n.machine.serial],
 				["Processor", `${n.machine.cpus} × ${n.machine.processor}`], ["Memory", size(n.machine.memory)],
+				["Nested virtualization", n.machine.nested?.length ? "offered" : "not offered"],
 				["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`], ["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
 				["Uptime", span(n.uptime)], ["Clock", clock(n.time)], ["Ringo", n.software], ["UPS", n.ups],
 			]}/></Section>

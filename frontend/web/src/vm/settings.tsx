@@ -63,7 +63,7 @@ export function editProcessors(vm: VM) {
 			{f.number("cpu-weight", "CPU weight", 1, 10000, {placeholder: "100", help: "Its share against other VMs when CPUs are short."})}
 			{f.number("cpu-cap", "CPU limit", 1, 6400, {placeholder: "none", help: "In percent of one CPU."})}
 			{f.check("nested", "Nested virtualization")}
-			{f.values.nested && <Hint>The guest can run a hypervisor. It migrates live only between processors of one vendor.{old && " Its machine version becomes ringo-4."}</Hint>}
+			{f.values.nested && <Hint>The guest can run a hypervisor. Whatever its CPU type, it then migrates live only between processors of one vendor.{old && " Its machine version becomes ringo-4, so Windows may need a new activation."}</Hint>}
 		</>,
 		stored: v => ({...v, machine: v.nested && old ? "ringo-4" : d.machine ?? ""}),
 	})
