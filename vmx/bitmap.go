@@ -38,6 +38,7 @@ func fillBitmap(p []byte) {
 		passRead(p, msr)
 		passWrite(p, msr)
 	}
+	passRead(p, x86.MSRDebugCtl) // KVM reads it before each entry
 }
 
 // passVirtualAPIC passes what the processor virtualizes of an APIC in x2APIC

@@ -144,7 +144,7 @@ func (n *nestedMem) writeL2Controls() (done bool) {
 var passedBytes = [...]uint16{
 	x86.MSRSpecCtrl / 8, bitmapWrite + x86.MSRSpecCtrl/8, bitmapWrite + x86.MSRFlushCmd/8,
 	x86.MSRSysenterCS / 8, bitmapWrite + x86.MSRSysenterCS/8,
-	x86.MSRPAT / 8, bitmapWrite + x86.MSRPAT/8,
+	x86.MSRDebugCtl / 8, x86.MSRPAT / 8, bitmapWrite + x86.MSRPAT/8,
 	bitmapBytes + (x86.MSRFSBase-bitmapHigh)/8, bitmapWrite + bitmapBytes + (x86.MSRFSBase-bitmapHigh)/8,
 }
 

@@ -55,7 +55,9 @@ func (n *nestedMem) vmEntry(launch bool) {
 	case v.LinkPointer != noLink:
 		n.failEntry(vmcs.ExitReasonInvalidGuestState, invalidLink)
 	default:
-		n.loadGuestState(pdptes)
+		if n.loadGuestState(pdptes); v.ListCount[vmcs12.EntryLoad] == 0 {
+			n.phase = phaseEntering
+		}
 		n.followEPTP()
 	}
 }
@@ -103,7 +105,12 @@ func (n *nestedMem) checkEntry(launch bool) vmcs.InstructionError {
 	case !launch && n.v12.Launched == 0:
 		return vmcs.ErrorNotLaunched
 	}
-	return n.caps.Check(&n.v12)
+	if v := &n.v12; !n.checked || v.Primary != n.checkedPrimary || !n.caps.ValidInjection(v) {
+		e := n.caps.Check(v)
+		n.checked, n.checkedPrimary = e == 0, v.Primary
+		return e
+	}
+	return 0
 }
 
 // failEntry begins the exit of an entry that fails after its controls were accepted (section 27.8).

@@ -31,7 +31,7 @@ func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 	}
 	n.want(windows, false)
 	n.wantThreshold, n.exitAtOnce, n.tpr = 0, false, uint8(*a.APIC.Reg(vcpu.APICTPR))
-	vector, requested := apic.Pending(a)
+	vector, requested := n.pendingInterrupt()
 	external := n.window != 0 || apic.ExtINT(a)
 	if !requested {
 		n.waitForTPR()
@@ -59,6 +59,17 @@ func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 		n.exitForInterrupt(vector)
 	}
 	return v, false
+}
+
+// pendingInterrupt is apic.Pending. In L2 the loop serves L1's APIC, but it takes that over from the processor
+// only when an interrupt waits or L2 can change the APIC: most entries end in an exit to L1 before.
+func (n *nestedMem) pendingInterrupt() (vector uint8, ok bool) {
+	a := &n.area
+	if n.virtual != 0 && n.phase == phaseEntering && n.v12.UsesTPRShadow() && a.PendingIRQ.Load() == 0 && !apic.Requested(a) {
+		return 0, false
+	}
+	n.setMode(modeSoftware)
+	return apic.Pending(a)
 }
 
 func (n *nestedMem) interceptsInterrupts() bool {

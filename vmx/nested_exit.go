@@ -71,7 +71,7 @@ func (n *nestedMem) finishExit() (done bool) {
 
 // saveGuestState stores L2's registers (section 28.3), and notes those that L1 inherits.
 func (n *nestedMem) saveGuestState() {
-	n.fetch(partAll)
+	n.fetchRegisters()
 	v, r := &n.v12, &n.regs
 	v.RIP, v.RFLAGS, v.RSP = r[regRIP], r[regRFLAGS], r[regRSP]
 	if eventType(v.ExitEvent) == vmcs.EventTypeException && x86.SetsRF(eventVector(v.ExitEvent)) {
@@ -152,5 +152,7 @@ func (n *nestedMem) loadHostState() {
 	if v.Secondary()&vmcs.SecondaryVPID == 0 {
 		n.flushTLB()
 	}
-	n.switchLevel(phaseExitLoad)
+	if n.switchLevel(phaseExitLoad); v.ListCount[vmcs12.ExitLoad] == 0 {
+		n.phase = phaseL1
+	}
 }

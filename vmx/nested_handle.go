@@ -127,6 +127,7 @@ func (n *nestedMem) interceptsMSR(half int) bool {
 // serveL2 serves an exit that L1 does not intercept, mostly like one of L1.
 func (n *nestedMem) serveL2(r vmcs.ExitReason) (v nucleus.Verdict, stop bool) {
 	a := &n.area
+	n.setMode(modeSoftware)
 	switch {
 	case r == vmcs.ExitReasonIO:
 		return nucleus.VerdictExit, true

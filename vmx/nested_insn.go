@@ -113,7 +113,7 @@ func (n *nestedMem) releaseCurrent() (done bool) {
 		n.drainShadow()
 		*region = n.v12
 	}
-	n.hasCurrent, n.enlightened, n.controlsDue = false, false, true
+	n.hasCurrent, n.enlightened, n.checked, n.controlsDue = false, false, false, true
 	return true
 }
 
@@ -214,7 +214,7 @@ func (n *nestedMem) exitVMWRITE(o operands) {
 	case vmcs12.ReadOnly(field):
 		n.fail(vmcs.ErrorReadOnlyField)
 	default:
-		if n.isShadowed(field) {
+		if n.checked = false; n.isShadowed(field) {
 			n.drainShadow()
 		}
 		if v := n.current(true); v != nil {

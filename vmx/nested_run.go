@@ -65,13 +65,12 @@ func (n *nestedMem) setPhase(to phase) {
 	n.phase, n.listIndex, n.answer = to, 0, vcpu.MSRUnknown
 }
 
-// switchLevel begins a phase of the other level. The loop serves the APIC until L1's next entry.
+// switchLevel begins a phase of the other level.
 func (n *nestedMem) switchLevel(to phase) {
 	n.setPhase(to)
 	if n.id &^= idL2; n.inL2() {
 		n.id |= idL2
 	}
-	n.setMode(modeSoftware)
 	n.held, n.offered, n.busy, n.controlsDue = 0, 0, 1, true
 	n.want(windows, false)
 }
@@ -111,8 +110,23 @@ func (n *nestedMem) runL1(p *perCPU) (v nucleus.Verdict, stop bool) {
 
 // writeRegisters is writeBack for all parts.
 func (n *nestedMem) writeRegisters() {
-	vmwriteAll(&fieldOf[0], &n.regs[0], numRegs)
+	vmwriteRegisters(&fieldOf, &n.regs)
 	n.dirty = 0
+}
+
+// fetchRegisters is fetch for all parts. The VMCS has the read shadows merged with L1's.
+func (n *nestedMem) fetchRegisters() {
+	if n.valid == partAll || n.dirty != 0 || n.stepped != 0 {
+		n.fetch(partAll)
+		return
+	}
+	r := &n.regs
+	cr0, cr4 := r[regCR0Shadow], r[regCR4Shadow]
+	vmreadRegisters(&fieldOf, r)
+	r[regCR0Shadow], r[regCR4Shadow], n.valid = cr0, cr4, partAll
+	if n.features&featureClosed != 0 {
+		n.noteBlocking()
+	}
 }
 
 // runL2 is one round of loop for L2.

@@ -193,3 +193,13 @@ func TestNestingFollowsTheProcessor(t *testing.T) {
 	require.Equal(t, slices.Delete(nested(), 1, 3), nested("EPT accessed and dirty flags", "monitor trap flag"))
 	require.Empty(t, nested("activate VMX-preemption timer"))
 }
+
+// An entry skips the checks of fields that L1 cannot have changed without an exit.
+func TestShadowedWritesAreChecked(t *testing.T) {
+	r := newNestedRig(t)
+	for _, f := range shadowed[:shadowWritable] {
+		require.True(t, r.launch(t))
+		r.n.v12.Write(vmcs12.Place{Offset: f.offset, Size: f.size}, ^uint64(0))
+		require.Equal(t, r.n.caps.Check(&r.n.v12), r.n.checkEntry(false), "%#x", f.field)
+	}
+}

@@ -28,6 +28,11 @@ type nestedMem struct {
 	// passed has what the host's MSR bitmaps say in the bytes of passedBytes: without and with SPEC_CTRL.
 	passed [2][len(passedBytes)]byte
 
+	// checked says that v12 has passed Caps.Check with these primary controls, and that L1 has since written
+	// only to the shadow VMCS. Of the fields there, Check reads those controls and the event to inject.
+	checked        bool
+	checkedPrimary uint32
+
 	controlsDue bool   // the hardware VMCS has the controls of another level or entry
 	shadowLive  bool   // the shadow VMCS is up to date, and L1 may have written to it
 	timerWakes  bool   // guest.WakeTSC includes L1's preemption timer

@@ -181,6 +181,7 @@ func (v *nestedVCPU) WriteMSR(number uint32, _ uint64) vcpu.MSRResult {
 // ResetNesting implements vcpu.Nester.
 func (v *nestedVCPU) ResetNesting(bool) {
 	n := v.n
-	n.nestedState, n.l2TLB, n.shadowLive, *n.l2TPR() = nestedState{}, l2TLB{}, false, 0
+	n.nestedState, n.l2TLB, *n.l2TPR() = nestedState{}, l2TLB{}, 0
+	n.shadowLive, n.checked = false, false
 	n.switchLevel(phaseL1)
 }

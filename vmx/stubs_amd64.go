@@ -30,6 +30,14 @@ func vmreadParts(parts uint32, ranges *uint8, fields *vmcs.Field, regs *uint64)
 //go:noescape
 func vmwriteAll(fields *vmcs.Field, values *uint64, n int)
 
+// vmreadRegisters and vmwriteRegisters move all of vcpuHead.regs. They are unrolled, so the length is a number.
+//
+//go:noescape
+func vmreadRegisters(fields *[58]vmcs.Field, regs *[58]uint64)
+
+//go:noescape
+func vmwriteRegisters(fields *[58]vmcs.Field, regs *[58]uint64)
+
 // vmwriteFields copies n > 0 fields from v to the current VMCS, and vmreadFields back.
 //
 //go:noescape

@@ -99,7 +99,7 @@ func TestMSRBitmap(t *testing.T) {
 		for n := base; n < base+0x2000; n++ {
 			at, bit, ok := bitmapPosition(n)
 			require.True(t, ok)
-			require.Equal(t, passed[n], p[at]&bit == 0, "read of MSR %#x", n)
+			require.Equal(t, passed[n] || n == x86.MSRDebugCtl, p[at]&bit == 0, "read of MSR %#x", n)
 			require.Equal(t, passed[n], p[at+bitmapWrite]&bit == 0, "write of MSR %#x", n)
 		}
 	}

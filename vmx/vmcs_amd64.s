@@ -60,6 +60,29 @@ again:
 done:
 	RET
 
+// These apply VMREAD or VMWRITE to the fields at SI and their copies at DI, from number i on. The opcode
+// is 0F op, with the operands AX and [DI+disp32].
+#define FIELD(op, i) MOVL (4*(i))(SI), AX; BYTE $0x0F; BYTE $op; BYTE $0x87; LONG $(8*(i))
+#define FIELDS2(op, i) FIELD(op, i); FIELD(op, i+1)
+#define FIELDS8(op, i) FIELDS2(op, i); FIELDS2(op, i+2); FIELDS2(op, i+4); FIELDS2(op, i+6)
+#define ALL_FIELDS(op) \
+	FIELDS8(op, 0); FIELDS8(op, 8); FIELDS8(op, 16); FIELDS8(op, 24); \
+	FIELDS8(op, 32); FIELDS8(op, 40); FIELDS8(op, 48); FIELDS2(op, 56)
+
+// func vmreadRegisters(fields *[58]vmcs.Field, regs *[58]uint64)
+TEXT ·vmreadRegisters(SB), NOSPLIT, $0-16
+	MOVQ fields+0(FP), SI
+	MOVQ regs+8(FP), DI
+	ALL_FIELDS(0x78)
+	RET
+
+// func vmwriteRegisters(fields *[58]vmcs.Field, regs *[58]uint64)
+TEXT ·vmwriteRegisters(SB), NOSPLIT, $0-16
+	MOVQ fields+0(FP), SI
+	MOVQ regs+8(FP), DI
+	ALL_FIELDS(0x79)
+	RET
+
 // func vmwriteFields(list *shadowField, n int, v *vmcs12.VMCS)
 //
 // VMWRITE ignores the bits beyond a field's width.

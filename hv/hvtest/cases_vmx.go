@@ -23,7 +23,7 @@ func vmxCases() []Case {
 		both("interrupt", vmxInterrupt), both("passed-interrupt", vmxPassedInterrupt), both("injection", vmxInjection),
 		both("tpr", vmxTaskPriority), both("cut-event", vmxCutEvent), both("nmi", vmxNMI), both("init", vmxINIT),
 		both("exception", vmxRaised), both("shutdown", vmxTripleFault), both("timer", vmxTimer),
-		plain("single-step", vmxSingleStep), plain("dirty", vmxDirty), plain("deadline", vmxDeadline), plain("random", vmxRandom), enlightened,
+		plain("x2apic", vmxVirtualAPIC), plain("single-step", vmxSingleStep), plain("dirty", vmxDirty), plain("deadline", vmxDeadline), plain("random", vmxRandom), enlightened,
 	)
 }
 

@@ -63,6 +63,17 @@ func vmxInjection(r *vmxRig) {
 	r.wantField("the event cut short", vmcs.FieldIDTVectoringInfo, 0)
 }
 
+// vmxVirtualAPIC: an interrupt that the processor holds in L1's virtual APIC ends L2 too.
+func vmxVirtualAPIC(r *vmxRig) {
+	r.x2apic = true
+	r.startL2(func(*asm.Asm) {})
+	r.add(vmcs.FieldPinBasedControls, vmcs.PinExternalInterruptExiting)
+	r.add(vmcs.FieldPrimaryControls, vmcs.PrimaryUseTPRShadow)
+	r.wantExit(vmcs.ExitReasonVMCALL)
+	apic.SetIRR(r.area(), vector, false)
+	r.wantExit(vmcs.ExitReasonExternalInterrupt)
+}
+
 // vmxTaskPriority: with a TPR shadow L2 has a priority of its own, and without one it has L1's.
 func vmxTaskPriority(r *vmxRig) {
 	const shadow = vmxAPICPage + 16*vcpu.APICTPR

@@ -15,6 +15,7 @@ import (
 func vmxInvalid(r *vmxRig) {
 	const controls, host, guest = vmcs.ErrorControls, vmcs.ErrorHostState, 0
 	r.startL2(func(*asm.Asm) {})
+	r.wantExit(vmcs.ExitReasonVMCALL)
 	for _, bad := range []struct {
 		field vmcs.Field
 		flip  uint64

@@ -9,8 +9,7 @@ import (
 // volume 3C, section 27.2). L1 is in 64-bit mode.
 func (c *Caps) Check(v *VMCS) vmcs.InstructionError {
 	switch {
-	case !c.validControls(v) || !c.validAddresses(v),
-		!c.ValidEvent(v.EntryEvent, v.EntryLength) || !v.validErrorCode():
+	case !c.validControls(v) || !c.validAddresses(v) || !c.ValidInjection(v):
 		return vmcs.ErrorControls
 	case !c.validHost(v):
 		return vmcs.ErrorHostState
@@ -76,12 +75,15 @@ func (c *Caps) ValidEvent(event, length uint32) bool {
 	return false
 }
 
-// validErrorCode checks that the event to inject has an error code exactly if its delivery pushes one.
-func (v *VMCS) validErrorCode() bool {
+// ValidInjection is the part of Check for the event to inject, which has an error code exactly if its
+// delivery pushes one.
+func (c *Caps) ValidInjection(v *VMCS) bool {
 	e := v.EntryEvent
 	switch {
 	case e&vmcs.EventValid == 0:
 		return true
+	case !c.ValidEvent(e, v.EntryLength):
+		return false
 	case e&vmcs.EventTypeMask == vmcs.EventTypeException && v.CR0&x86.CR0PE != 0 && vmcs.WithErrorCode>>uint8(e)&1 != 0:
 		return e&vmcs.EventErrorCode != 0 && v.EntryErrorCode>>16 == 0
 	}
