@@ -12,17 +12,13 @@ import (
 // constants of this package only.
 const offsetGPR = int(unsafe.Offsetof(vcpuMem{}.area) + unsafe.Offsetof(vcpuMem{}.area.GPR))
 
-// Numbers of MSRs and a bit of EFER for them.
+// MSRs, a bit of EFER, exit reasons and fields for them.
 const (
-	msrKernelGSBase = x86.MSRKernelGSBase
-	msrSTAR         = x86.MSRSTAR
-	msrLSTAR        = x86.MSRLSTAR
-	msrSFMASK       = x86.MSRSFMASK
-	eferSCE         = x86.EFERSCE
-)
-
-// Fields and exit reasons for them.
-const (
+	msrKernelGSBase            = x86.MSRKernelGSBase
+	msrSTAR                    = x86.MSRSTAR
+	msrLSTAR                   = x86.MSRLSTAR
+	msrSFMASK                  = x86.MSRSFMASK
+	eferSCE                    = x86.EFERSCE
 	exitReasonEPTViolation     = vmcs.ExitReasonEPTViolation
 	exitReasonIO               = vmcs.ExitReasonIO
 	fieldExitInstructionLength = vmcs.FieldExitInstructionLength
