@@ -101,8 +101,7 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		if c.shadow() {
 			c.noteShadow()
 		}
-		c.useASID(&p.asid, p.number)
-		if c.pvEOI.wanted != 0 {
+		if c.useASID(&p.asid, p.number); c.pvEOI.wanted != 0 {
 			c.offerEOI()
 		}
 		if !c.inL2 {
@@ -112,19 +111,17 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		} else if c.runL2() {
 			continue
 		}
-		switch ExitCode(c.vmcb.Control.ExitCode) {
-		case ExitINTR, ExitNMI, ExitSMI, ExitINIT:
+		switch code := ExitCode(c.vmcb.Control.ExitCode); {
+		case code >= ExitINTR && code <= ExitINIT: // the host's interrupt, NMI, SMI or INIT
 			c.area.CountFast(vcpu.KindExtInt)
 			nucleus.TakeInterrupts()
-			continue
-		case ExitIOIO: // the most frequent exit that needs Go
-			if c.step.on == 0 {
-				c.reason = reasonExit
-				return nucleus.VerdictExit
+		case code == ExitIOIO && c.step.on == 0: // the most frequent exit that needs Go
+			c.reason = reasonExit
+			return nucleus.VerdictExit
+		default:
+			if v, stop := c.handle(); stop {
+				return v
 			}
-		}
-		if v, stop := c.handle(); stop {
-			return v
 		}
 	}
 }
