@@ -57,8 +57,9 @@ func TestLossesFromVSphere(t *testing.T) {
 		Vswitch:   []types.HostVirtualSwitch{{Name: "internal"}},
 		Portgroup: []types.HostPortGroup{{Spec: types.HostPortGroupSpec{Name: "lab", VswitchName: "internal"}}},
 	}
-	_, _, notes := call(v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
-	for _, want := range []string{"non-persistent", "had nested virtualization", "Credential Guard", "disk.EnableUUID", `isolated network "lab"`} {
+	_, definition, notes := call(v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
+	require.Contains(t, definition, "nested: true")
+	for _, want := range []string{"non-persistent", "disk.EnableUUID", `isolated network "lab"`} {
 		require.Contains(t, notes, want)
 	}
 }

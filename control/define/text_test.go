@@ -109,6 +109,7 @@ pools: [{name: main, device: nvme0}]
 shares: [{name: nas, url: "nfs://nas/isos"}]
 san: [{name: array, portals: [192.0.2.9], target: "iqn.2020-01.com.example:array"}]
 vms:
+- {name: lab, memory: 64M, kernel: file, machine: ringo-4, nested: true}
 - name: direct
   tags: [a]
   notes: "two\nlines"
