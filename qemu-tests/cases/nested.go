@@ -84,10 +84,10 @@ func (v vendor) operations() []qt.Case {
 	}
 	paged := ringo(tiny.Stamps)
 	paged.keys += ", memory-min: 64M"
-	const moves = "steps=pause,revert,pre-copy,post-copy"
+	const moves = "pause,revert,pre-copy,post-copy"
 	return []qt.Case{
-		steps("busy", "Ringo's guest verifies its memory across pauses, reverts, migrations, a cap and leases", moves+",cap,lease rounds=3", ringo(tiny.Stamps)),
-		steps("busy-kvm", "KVM's guest verifies its memory across pauses, reverts and migrations", moves+" rounds=2", kvm),
+		steps("busy", "Ringo's guest verifies its memory across pauses, reverts, migrations, a cap and leases", "steps=cap,lease,"+moves+" rounds=3", ringo(tiny.Stamps)),
+		steps("busy-kvm", "KVM's guest verifies its memory across pauses, reverts and migrations", "steps="+moves+" rounds=2", kvm),
 		steps("spin", "pause, cap and lease stop an inner guest that never exits", "steps=pause,cap,lease rounds=2", ringo(tiny.SpinRounds)),
 		steps("paging", "all pages of both levels are evicted while the inner guest verifies its own", "steps=evict,pre-copy rounds=2", paged),
 	}
