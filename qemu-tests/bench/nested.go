@@ -22,6 +22,9 @@ const (
 	rowNestedBoot, rowNestedExtra = "nested-boot", "nested-boot-extra"
 
 	nestedCmdline = guestCmdline + " mitigations=off cryptomgr.notests"
+	// Bochs counts each round of a REP instruction, and only Ringo tells Linux that those are fast. So no
+	// inner KVM uses them to clear and copy pages.
+	withoutREP = " clearcpuid=erms,rep_good"
 )
 
 // innerHypervisor runs in a VM of Ringo, and in one of the peer.
@@ -36,9 +39,9 @@ type innerHypervisor struct {
 // innerHypervisors ends with KVM, whose last line also ends the peer's run.
 func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 	ringoGuest := qemutests.Source{Bytes: func() []byte { return tiny.BenchCPUID("cpuid-ringo") }}
-	ringoOptions := "mitigations=off"
+	ringoOptions, kvmOptions := "mitigations=off", nestedCmdline+withoutREP
 	if l.program == qemutests.QEMU {
-		ringoOptions += " emulated=on"
+		ringoOptions, kvmOptions = ringoOptions+" emulated=on", nestedCmdline
 	}
 	return []innerHypervisor{
 		tinyHypervisor(1000),
@@ -48,7 +51,7 @@ func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 		},
 		{
 			// With less than 512 MiB beside its RAM disk, Linux has no transparent huge pages.
-			name: "kvm", mib: 768, cmdline: nestedCmdline, until: peer.Done, rows: []string{"cpuid-kvm"},
+			name: "kvm", mib: 768, cmdline: kvmOptions, until: peer.Done, rows: []string{"cpuid-kvm"},
 			kernel: qemutests.Source{Build: kernelFile},
 			initrd: qemutests.Source{Archive: func(qemutests.Lab) ([]byte, error) { return l.innerKVM(ctx) }},
 		},
