@@ -22,6 +22,13 @@ type brokenBackend struct {
 	broken bool
 }
 
+// Caps hides the fake's offer of nesting, under which no hypervisor can run.
+func (b *brokenBackend) Caps() vcpu.Caps {
+	caps := b.Backend.Caps()
+	caps.Nested = nil
+	return caps
+}
+
 func (b *brokenBackend) NewStage2(frames memory.PageAllocator) (memory.Stage2, error) {
 	if b.broken {
 		return nil, errors.New("erratum")
