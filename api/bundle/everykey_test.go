@@ -202,6 +202,8 @@ vms:
     snapshot-keep: 24
     shutdown-timeout: 10m
     delete-protection: true
+    fault-tolerant: true
+    secondary-site: west
     keyboard: de
     memory: 4M
     kernel: initrd

@@ -178,6 +178,10 @@ var vmKeys = []key[VM]{
 	{"ignore-msrs", func(f field, v *VM) { v.IgnoreMSRs = f.boolean() }},
 	// The guest can run a hypervisor of its own: it sees AMD-V or VT-x. Needs `ringo-4`. Default: `false`.
 	{"nested", func(f field, v *VM) { v.Nested = f.boolean() }},
+	// For an HA VM: a secondary on another node continues it without a restart when its node is lost. Default: `false`.
+	{"fault-tolerant", func(f field, v *VM) { v.FaultTolerant = f.boolean() }},
+	// The site of the secondary. While the VM itself runs there, the secondary is in another site. Default: the VM's site.
+	{"secondary-site", func(f field, v *VM) { v.SecondarySite = f.word(maxSite) }},
 	// Adds a port by which test guests exit with a code. Default: `false`.
 	{"debug-exit", func(f field, v *VM) { v.DebugExit = f.boolean() }},
 }
@@ -264,6 +268,7 @@ func (f field) vm() VM {
 	v.checkHotplug(complain)
 	v.checkPCI(complain)
 	v.checkUSB(complain)
+	v.checkFaultTolerance(complain)
 	for _, name := range requiredKeys {
 		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))

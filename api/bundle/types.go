@@ -102,6 +102,9 @@ type VM struct {
 	ShutdownTimeout  time.Duration  // that the guest has to shut down; 0: not given
 	DeleteProtection bool           // neither the VM nor its disks can be deleted or replaced
 
+	FaultTolerant bool   // a secondary on another node continues it after the loss of its own
+	SecondarySite string // where the secondary is; "": in the primary's site
+
 	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
 	SnapshotKeep  int           // how many of them stay
 

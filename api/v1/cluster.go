@@ -109,6 +109,8 @@ type ClusterVM struct {
 	Protection *Protect `json:"protection,omitempty" doc:"of an HA VM"`
 	// Barred is that of VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
+
+	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
 }
 
 // Moving is a VM on its way from a node to another one.

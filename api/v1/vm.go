@@ -52,6 +52,8 @@ type VM struct {
 	Hibernated   bool `json:"hibernated,omitempty" doc:"it is stopped, and its next start resumes it from its saved memory"`
 	AgentAnswers bool `json:"agent-answers,omitempty" doc:"the guest's agent has answered its last poll"`
 
+	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
+
 	Node        string `json:"node,omitempty" doc:"in the list of a cluster: its node; absent for an HA VM that is off"`
 	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
 	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
@@ -224,6 +226,9 @@ type Definition struct {
 	Unattend         string `json:"unattend,omitempty" doc:"an answer file for Windows Setup and sysprep, which the guest gets in one more CD drive"`
 	ShutdownTimeout  string `json:"shutdown-timeout,omitempty" doc:"how long the guest has to shut down, such as 10m. Default: 1m"`
 	DeleteProtection bool   `json:"delete-protection,omitempty" doc:"neither the VM nor its disks can be deleted or replaced"`
+
+	FaultTolerant bool   `json:"fault-tolerant,omitempty" doc:"for an HA VM: a secondary on another node continues it without a restart when its node is lost"`
+	SecondarySite string `json:"secondary-site,omitempty" doc:"the site of the secondary; while the VM itself runs there, another site. Default: the VM's site"`
 
 	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"interval of scheduled disk snapshots while the VM is on, such as 1h"`
 	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"number of scheduled snapshots to keep"`

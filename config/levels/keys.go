@@ -25,6 +25,7 @@ var keys = map[release.Level][]string{
 		"node.ups.below-charge", "node.ups.after", "logins.parameters",
 		"backup-jobs.verify-within", "backup-jobs.test-every", "backup-jobs.test-pool",
 		"vms.shutdown-timeout", "vms.delete-protection", "vms.watchdog", "vms.memory-hot-add", "vms.nested",
+		"vms.fault-tolerant", "vms.secondary-site",
 		"vms.keyboard", "vms.usb", "vms.unattend", "vms.cloud-init.search", "vms.cloud-init.nic-addresses",
 		"shares", "vms.cdroms.share", "pools.id", "vms.template", "vms.disks.snapshot", "networks.nat", "networks.nat-via", "networks.forwards",
 		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets", "vms.nics.firewall", "vms.nics.connections",

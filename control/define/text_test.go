@@ -166,6 +166,8 @@ vms:
   memory: 64M
   firmware: bios
   unattend: <unattend/>
+  fault-tolerant: true
+  secondary-site: west
   nics: [{network: lan}, {network: lan}]
   cloud-init: {search: [example.org], nic-addresses: [1=192.0.2.3/24, 1=dhcp]}
 - name: windows

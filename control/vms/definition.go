@@ -18,7 +18,7 @@ func Definition(d *bundle.VM) v1.Definition {
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		MemoryHotAdd: string(d.MemoryHotAdd), Watchdog: string(d.Watchdog),
 		VCPUsMax: d.VCPUsMax, Agent: d.Agent, Keyboard: d.Keyboard, Unattend: d.Unattend, CloudInitSlot: d.CloudInitSlot,
-		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap, Nested: d.Nested,
+		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap, Nested: d.Nested, FaultTolerant: d.FaultTolerant, SecondarySite: d.SecondarySite,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
 		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),
 		OnCrash: string(d.OnCrash), OnPoweroff: string(d.OnPoweroff),

@@ -159,7 +159,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "name":
 			value.Value = c.name
-		case "uuid", "template", "delete-protection":
+		case "uuid", "template", "delete-protection", "fault-tolerant", "secondary-site":
 			return false
 		case "autostart":
 			return template

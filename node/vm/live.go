@@ -13,7 +13,7 @@ import (
 // immediately. Each names the field of bundle.VM with the same letters.
 var nodeKeys = []string{
 	"tags", "notes", "autostart", "start-order", "start-delay", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep",
-	"shutdown-timeout", "delete-protection", "keyboard",
+	"shutdown-timeout", "delete-protection", "keyboard", "fault-tolerant", "secondary-site",
 }
 
 // applyNodeKeys applies the nodeKeys of the next definition to a powered-on VM. If nothing else
