@@ -19,6 +19,8 @@
 //     and a grant names the log index that the node must have applied.
 //   - While HA is suspended, an owner runs its VMs beyond its lease. The state refuses to take them
 //     from it until it has confirmed the end, or the suspension has expired by every clock.
+//   - The one exception is the takeover by a secondary, which waits for no lease. The old primary may
+//     still compute, but it releases no output that this secondary has not acknowledged.
 //
 // Package state has the replicated state, package place chooses nodes.
 //

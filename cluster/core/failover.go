@@ -21,6 +21,10 @@ func (l *leaderState) assignVMs(c *Core) {
 		lost := v.Owner != "" && l.failsOver(c, v.Owner)
 		switch {
 		case v.On && c.state.Policy.Shutdown != nil:
+		case lost && l.survivor(v) != "":
+			if to := l.survivor(v); l.schedulable(to) {
+				moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch, To: to})
+			}
 		case v.On && (v.Owner == "" || lost):
 			unplaced = append(unplaced, v)
 		case lost:
@@ -43,6 +47,17 @@ func (l *leaderState) assignVMs(c *Core) {
 	for _, m := range moves {
 		l.losingVMs[c.state.VMs[m.VM].Owner] = true
 	}
+}
+
+// survivor returns the node of a protected secondary that is not lost; empty if there is none. That node
+// restarts the VM if it cannot take over.
+func (l *leaderState) survivor(v *state.VM) string {
+	for _, x := range v.Secondaries {
+		if x.Protected && !l.peer(x.Node).lost {
+			return x.Node
+		}
+	}
+	return ""
 }
 
 // failsOver reports whether a node's VMs and tasks may be taken from it.
@@ -112,6 +127,7 @@ func (c *Core) Lost() []string {
 type Failover struct {
 	VM, From, To string
 	Epoch        uint64
+	Takeover     bool // by a secondary, without a restart
 }
 
 // keptFailovers is how many a node remembers.
@@ -121,8 +137,12 @@ const keptFailovers = 2048
 // caller must not keep or change the result.
 func (c *Core) Failovers() []Failover { return c.failovers }
 
-// ownersBefore returns the owners of the VMs that an assignment moves. a may be nil.
-func (c *Core) ownersBefore(a *state.Assign) map[string]string {
+// ownersBefore returns the owners of the VMs that an assignment or a takeover moves.
+func (c *Core) ownersBefore(change *state.Change) map[string]string {
+	a := change.Assign
+	if x := change.Secondary; x != nil && x.Op == state.Promote {
+		a = &state.Assign{Moves: []state.Move{{VM: x.VM}}}
+	}
 	if a == nil {
 		return nil
 	}
@@ -139,7 +159,7 @@ func (c *Core) ownersBefore(a *state.Assign) map[string]string {
 func (c *Core) noteFailovers(before map[string]string, moved []string) {
 	for _, name := range moved {
 		if v, from := c.state.VMs[name], before[name]; from != "" && v.Owner != "" && v.Owner != from {
-			c.failovers = append(c.failovers, Failover{VM: name, From: from, To: v.Owner, Epoch: v.Epoch})
+			c.failovers = append(c.failovers, Failover{VM: name, From: from, To: v.Owner, Epoch: v.Epoch, Takeover: v.Promoted != 0})
 		}
 	}
 	c.failovers = c.failovers[max(len(c.failovers)-keptFailovers, 0):]

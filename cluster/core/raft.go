@@ -272,6 +272,9 @@ func (c *Core) leaderReady() bool { return c.lead != nil && c.appliedTerm == c.l
 func (c *Core) apply(e *raftpb.Entry) {
 	c.applying = true
 	defer func() { c.applying = false }()
+	if e.GetTerm() != c.appliedTerm && e.GetTerm() == c.term {
+		c.requests.expire(c)
+	}
 	c.applied, c.appliedTerm, c.changed = e.GetIndex(), e.GetTerm(), true
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2 || e.GetType() == raftpb.EntryConfChange:
@@ -309,7 +312,7 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	if change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
 		c.nvramLogged += len(e.GetData())
 	}
-	owners := c.ownersBefore(change.Assign)
+	owners := c.ownersBefore(change)
 	names, err := c.state.Apply(change, e.GetTerm())
 	c.noteFailovers(owners, names)
 	c.suspension.follow(c)

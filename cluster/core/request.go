@@ -74,6 +74,13 @@ func (q requests) retry(c *Core) {
 	}
 }
 
+// expire has the next tick resend all requests, because a new leader is ready for them.
+func (q requests) expire(c *Core) {
+	for _, r := range q {
+		r.sent = c.now - resendInterval
+	}
+}
+
 // handleProposal proposes a change that a member has sent, on the leader.
 func (l *leaderState) handleProposal(c *Core, data []byte) {
 	change, err := state.DecodeChange(data)

@@ -42,6 +42,8 @@ type VM struct {
 	button    powerButton
 	postCopy  postCopy
 
+	checkpoints atomic.Pointer[func() []CheckpointStats]
+
 	op oplock.Mutex // held by each operation
 
 	mu   sync.Mutex // guards life

@@ -50,6 +50,8 @@ type Change struct {
 	Handover *Handover `json:"hand,omitempty"`
 	Claim    *Move     `json:"claim,omitempty"` // turns a VM on, on the node that proposes it
 
+	Secondary *SecondaryChange `json:"secondary,omitempty"`
+
 	Storage *catalog.Change `json:"storage,omitempty"`
 }
 
@@ -174,7 +176,7 @@ func (c *Change) Encode() []byte {
 	var level release.Level
 	if c.Policy != nil {
 		level = c.Policy.Level
-	} else if c.Suspend != nil {
+	} else if c.Suspend != nil || c.Secondary != nil {
 		level = release.Level04
 	}
 	return encode(c, c.Storage != nil || c.Claim != nil, c.MoveNVRAM != nil || c.Define != nil && c.Define.NVRAM.Volume != 0, level)
@@ -256,6 +258,8 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.Claim.VM}, s.claim(c.Claim)
 	case c.Handover != nil:
 		return []string{c.Handover.VM}, s.handover(c.Handover)
+	case c.Secondary != nil:
+		return []string{c.Secondary.VM}, s.changeSecondary(c.Secondary)
 	case c.Receipt != 0:
 		return nil, nil
 	}
@@ -312,6 +316,7 @@ func (s *State) removeMember(d *RemoveMember) error {
 		return fmt.Errorf("%w: node %q is the last one", ErrInUse, d.Name)
 	}
 	delete(s.Members, d.Name)
+	s.dropSecondariesOn(d.Name, "its node has left the cluster")
 	s.Storage.Reset(d.Name)
 	return nil
 }
@@ -371,6 +376,7 @@ func (s *State) register(e *Register) ([]string, error) {
 		for _, name := range owned {
 			s.setOwner(s.VMs[name], e.Name)
 		}
+		s.dropSecondariesOn(e.Name, "its node has restarted")
 		s.Storage.Reset(e.Name)
 		m.Features = nil // it may run another version now
 	}

@@ -6,6 +6,7 @@ import "fmt"
 func (s *State) setOwner(v *VM, owner string) {
 	s.LastEpoch++
 	v.Owner, v.Previous, v.Epoch = owner, v.Epoch, s.LastEpoch
+	v.Secondaries, v.Dropped, v.Promoted = nil, Dropped{}, 0
 }
 
 func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
@@ -18,7 +19,7 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 		if v == nil || v.Epoch != m.Epoch || s.Suspension.Covers(v.Owner) || m.To != "" && (s.Members[m.To] == nil || !v.MayRunOn(m.To)) {
 			continue
 		}
-		s.setOwner(v, m.To)
+		s.failOver(v, m.To)
 		names, moved[m.VM] = append(names, m.VM), m.To
 	}
 	s.Storage.MoveVMs(moved, false)

@@ -133,6 +133,10 @@ type VM struct {
 	// Nested keeps it to members that offer nested virtualization, of either vendor. It needs level 0.4.
 	Nested bool `json:"nested,omitempty"`
 
+	// FaultTolerant asks for a secondary while it runs. It needs level 0.4.
+	FaultTolerant bool `json:"faultTolerant,omitempty"`
+	// SecondarySite is where its secondary should stand. It needs level 0.4.
+	SecondarySite string `json:"secondarySite,omitempty"`
 	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
 	Identity string `json:"identity,omitempty"`
 	// Replaces is the VM that is being renamed to this one, until that is deleted. Earlier versions drop it.
@@ -150,6 +154,13 @@ type VM struct {
 	Epoch uint64 `json:"epoch,omitempty"` // of the last change of the owner
 	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
 	Previous uint64 `json:"previous,omitempty"`
+
+	// Secondaries are those of this epoch, the oldest first. The list is never modified, only replaced.
+	Secondaries []Secondary `json:"secondaries,omitempty"`
+	// Dropped is the last one that has failed in this epoch, until another is protected.
+	Dropped Dropped `json:"dropped,omitzero"`
+	// Promoted is the ID of the secondary from which the owner continues; 0 if the epoch began otherwise.
+	Promoted uint64 `json:"promoted,omitempty"`
 }
 
 // MayRunOn reports whether a node is among the VM's Nodes, if it has any.

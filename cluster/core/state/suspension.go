@@ -61,6 +61,9 @@ func (s *State) suspend(c *Suspend) error {
 	}
 	if next.Left > 0 {
 		next.Awaited = nil
+		for _, v := range s.VMs { // without quorum, a primary that loses its secondary could release no output
+			v.dropSecondaries("", func(Secondary) bool { return true })
+		}
 	} else if s.Suspension.Left > 0 {
 		next.Awaited = s.owners() // another node gets a VM only by a later entry
 	}

@@ -31,6 +31,8 @@ func (s *State) define(v VM, epoch uint64) error {
 		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces
 	}
 	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
+	v.Secondaries, v.Dropped, v.Promoted = old.Secondaries, old.Dropped, old.Promoted
+	v.dropSecondaries("", func(x Secondary) bool { return !v.FaultTolerant || !v.MayRunOn(x.Node) })
 	s.VMs[v.Name] = &v
 	return nil
 }
@@ -96,6 +98,7 @@ func (s *State) setPower(t *SetPower) error {
 	v, err := s.vm(t.VM, t.Version)
 	if err == nil {
 		v.On, v.Refused = t.On, nil
+		v.dropSecondaries("", func(Secondary) bool { return !t.On })
 		v.Version++
 	}
 	return err
