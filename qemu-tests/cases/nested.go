@@ -22,6 +22,7 @@ type vendor struct {
 func innerHypervisors() []qt.Case {
 	amd := vendor{name: "svm", emulator: qt.NewerQEMU, paging: "npt", ringo: "emulated=on", except: "^event/resume-flag$"}
 	intel := vendor{name: "vmx", emulator: qt.Bochs, cpu: qt.Haswell, paging: "ept", except: "^event/nmi-other$"}
+	intel.except += "|^nested/vmx-random$" // three levels deep its deadline ends before the VMCS is written
 	enlightened := kvmWithLinux("enlightened_vmcs=Y", qt.MicroVM, 1)
 	enlightened.keys += ", hyper-v: true, cpuid: {hide: [kvm]}" // Linux would prefer KVM's interface
 	return slices.Concat(amd.boots(), amd.operations(), intel.boots(), intel.operations(), []qt.Case{
