@@ -13,6 +13,7 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/machine"
+	"ringo/machine/output"
 	"ringo/memory"
 	"ringo/memory/budget"
 	"ringo/vcpu"
@@ -50,6 +51,12 @@ type board struct {
 
 	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
 	missing   *Missing                  // of the post-copy migration by which it came, or nil
+
+	output        *output.Gate
+	primaries     atomic.Pointer[[]*Primary] // one for each secondary; replaced, never changed
+	poweredOff    atomic.Bool                // the guest has ended, and waits for the secondaries to know
+	runsAfterMove bool                       // while VM.moving: the VM was running before
+	takenOver     bool                       // restored from a checkpoint
 
 	stopCollapser func() // nil until the board is complete
 
@@ -139,6 +146,10 @@ func (b *board) close() error {
 	if d := b.departure.Load(); d != nil {
 		_, _ = d.end() // the dirty log is not needed any more
 		d.sweep.stop()
+	}
+	for _, p := range b.allPrimaries() {
+		_, _ = p.end()
+		p.sweep.stop()
 	}
 	if b.poisoned.Load() {
 		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.cfg.Name)

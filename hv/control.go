@@ -142,6 +142,10 @@ func (vm *VM) build(nested []string) (*board, error) {
 
 // finish completes what board.end began, on a goroutine of its own.
 func (vm *VM) finish(b *board, run uint32, r Reason) {
+	if r.Cause != CauseHost { // after a fault of this node a secondary may take over
+		b.poweredOff.Store(true)
+		_ = b.output.Commit(context.Background()) // it fails if the VM is off already
+	}
 	if vm.settle(b, run, r) {
 		vm.tell(r)
 	}

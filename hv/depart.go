@@ -39,6 +39,7 @@ type Departure struct {
 	again  bool // the first round is over
 	ran    bool // it ran when it was frozen
 	frozen bool
+	froze  bool // it has set VM.moving, and not another Departure
 
 	mu    sync.Mutex // guards dirty and changes of ended: board.close may end the log during Copy
 	dirty memory.DirtyLog
@@ -219,6 +220,13 @@ func (d *Departure) Slow(percent uint32) error {
 // Freeze pauses the VM for the stop-and-copy phase. Afterwards only Leave, Stay and Stop can
 // change its state, and Copy fails with ErrSwapStalled instead of waiting long.
 func (d *Departure) Freeze(ctx context.Context) error {
+	if err := d.freeze(ctx); err != nil {
+		return err
+	}
+	return d.board.output.Commit(ctx) // a snapshot is output too
+}
+
+func (d *Departure) freeze(ctx context.Context) error {
 	vm := d.vm
 	return vm.operate("move", func() error {
 		if err := d.here(StateRunning, StatePaused); err != nil {
@@ -230,6 +238,8 @@ func (d *Departure) Freeze(ctx context.Context) error {
 			}
 			vm.become(StatePaused, vm.reason, vm.board)
 		}
+		d.board.runsAfterMove = d.ran || vm.moving && d.board.runsAfterMove
+		d.froze = d.froze || !vm.moving
 		vm.moving, d.frozen = true, true
 		return nil
 	})
@@ -245,9 +255,7 @@ func (d *Departure) State() ([]byte, error) {
 		if err := d.here(StatePaused); err != nil {
 			return err
 		}
-		if input := d.board.machine.Input(); input != nil {
-			input.Release()
-		}
+		d.board.releaseKeys()
 		return boardState{d.board}.write(&p, SaveOptions{unusedTPM: true})
 	})
 	return p.Bytes(), err
@@ -284,10 +292,10 @@ func (d *Departure) Stay() error {
 			d.disks[i].disk.Unwatch()
 		}
 		err = errors.Join(err, d.board.changeShare(d.vm.cpus().share()))
-		if !d.vm.moving {
+		if !d.vm.moving || !d.froze {
 			return err
 		}
-		d.vm.moving = false
+		d.vm.moving, d.froze = false, false
 		if d.ran {
 			if err := d.vm.resume(); err != nil {
 				return fmt.Errorf("VM %s: migrate: %w", d.vm.cfg.Name, err)

@@ -34,10 +34,10 @@ func (b builder) addDevices() (err error) {
 	}
 	b.machine, err = machine.New(machine.Config{
 		Version: b.vm.version, Name: cfg.Name, Options: cfg.Options,
-		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
-		CommitVariables: b.commitVariables, StoreNVRAM: b.vm.storeNVRAM, NewTPM: b.vm.host.NewTPM,
+		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.written,
+		CommitVariables: b.commitVariables, StoreNVRAM: b.storeNVRAM, NewTPM: b.vm.host.NewTPM,
 		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
-		Backends: b.backends, Log: b.logf, Failed: b.devicePanicked,
+		Backends: b.backends, Output: b.output, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, PollOffer: &b.polls, Layout: b.layout, Memory: b.space, Stage2: b.stage2,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),
@@ -55,7 +55,10 @@ func (b builder) addDevices() (err error) {
 	b.wire = newWire(b.machine.Serial(), b.inputPanicked)
 	b.all = append(b.all, b.machine.Devices()...)
 	b.vm.vsock.Store(b.machine.Vsock())
-	b.vm.agent.Store(b.machine.Agent())
+	b.vm.output.Store(b.output)
+	if port := b.machine.Agent(); port != nil {
+		b.vm.agent.Store(&AgentPort{port, b.output})
+	}
 	b.watchMemory()
 	return nil
 }

@@ -12,7 +12,8 @@
 //   - exits: loop, exits, stage2, msr, interrupt, hypercall;
 //   - snapshots: snapshot*, which connect a board to hv/state;
 //   - live migration: depart, copy* and sweep on the source, arrive on the
-//     destination, traits for the precheck.
+//     destination, traits for the precheck;
+//   - fault tolerance: primary, checkpoint, output.
 //
 // Other packages do the rest: machine describes the machine versions, makes their
 // devices and loads the kernel; hv/cpuid defines the guest's CPUID, hv/msr which
@@ -24,8 +25,8 @@
 //
 // Imports allowed: internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/dma, devices/hyperv, devices/lapic, devices/tpm,
 // devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
-// hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
-// snapshot, storage/block, x86, x86/insn.
+// hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, machine/output, memory, memory/budget,
+// network/ether, snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

@@ -15,6 +15,7 @@ func (vm *VM) release() error {
 	if b == nil {
 		return nil
 	}
+	b.output.ShutDown()
 	err := b.quit()
 	if err := vm.nvram.detach(); err != nil {
 		b.logf("its last changes of NVRAM are lost: %v", err)

@@ -50,6 +50,8 @@ type Clock interface {
 	// ctx ends first.
 	Pause(ctx context.Context) error
 	Resume()
+	// CatchUp makes the next Resume continue as if the clock had not stopped.
+	CatchUp()
 	// Set moves a stopped clock to the time of a restored VM.
 	Set(now time.Duration)
 }

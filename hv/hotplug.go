@@ -32,6 +32,9 @@ func (vm *VM) hotplug(change func(b *board) error) error {
 			return err
 		}
 		b := vm.board
+		if err := b.checkUnprotected(op); err != nil {
+			return err
+		}
 		if b.departure.Load().underWay() {
 			return fmt.Errorf("VM %s: %w", vm.cfg.Name, ErrMoving)
 		}

@@ -61,6 +61,7 @@ func (b *board) quiet(ctx context.Context, devices func(context.Context) error) 
 func (b *board) spawn(m mode) {
 	b.runs.Add(1)
 	b.ending.Store(endNone)
+	b.poweredOff.Store(false)
 	b.expired.Store(false)
 	b.began = time.Now()
 	b.gate.open(m)
@@ -102,16 +103,31 @@ func (b *board) resume() error {
 		}
 		b.restored = false
 		b.emptyBalloon()
+		if b.takenOver {
+			b.releaseKeys()
+			b.catchUp()
+		}
 	} else if !b.vm.cfg.StandStill {
 		b.catchUp()
 	}
 	if err := b.startTime(); err != nil {
 		return err
 	}
-	b.expired.Store(false)
-	b.gate.set(modeRun)
-	b.vm.console.connect(b.wire)
+	b.runVCPUs()
 	return nil
+}
+
+// runVCPUs is the last step of a resume.
+func (b *board) runVCPUs() {
+	b.goOn()
+	b.vm.console.connect(b.wire)
+}
+
+// releaseKeys lets go of the keys and buttons of a user whose connection ends.
+func (b *board) releaseKeys() {
+	if input := b.machine.Input(); input != nil {
+		input.Release()
+	}
 }
 
 // kickAll forces every vCPU to exit to the gate. Any goroutine may call it.

@@ -6,6 +6,7 @@ import (
 
 	"ringo/devices"
 	"ringo/hv/emulate"
+	"ringo/machine/output"
 	"ringo/vcpu"
 )
 
@@ -15,7 +16,7 @@ type builder struct{ *board }
 // newBoard builds a machine: memory, vCPUs and devices, all in their state
 // before power-on. On an error nothing is left behind. nested is as for policyAsSeen.
 func newBoard(vm *VM, nested []string) (_ *board, err error) {
-	b := builder{&board{vm: vm, gate: newGate(), pio: devices.NewPortBus(), mmio: devices.NewMMIOBus()}}
+	b := builder{&board{vm: vm, gate: newGate(), output: output.New(), pio: devices.NewPortBus(), mmio: devices.NewMMIOBus()}}
 	b.waker, b.tscHz = b.wake, vm.host.TSCHz
 	b.stopTSC.Store(b.hostTSC())
 	done := false

@@ -15,6 +15,9 @@ func (vm *VM) ChangeMedium(drive int, medium block.Disk) error {
 		if err := vm.in(op, StateRunning, StatePaused); err != nil {
 			return err
 		}
+		if err := vm.board.checkUnprotected(op); err != nil {
+			return err
+		}
 		old, err := vm.board.machine.ChangeMedium(drive, medium)
 		if err == nil {
 			unused = old

@@ -1,12 +1,14 @@
 package hv
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"ringo/machine"
 	"ringo/machine/nvram"
+	"ringo/machine/output"
 	"ringo/snapshot"
 )
 
@@ -16,11 +18,18 @@ type NVRAM struct {
 	changed    func()
 	committing atomic.Pointer[chan struct{}] // nil unless the vCPUs wait; see commitVariables
 	queued     atomic.Bool                   // the last commit has not read the content yet
+	dirty      atomic.Bool                   // since the last checkpoint
 
 	mu      sync.Mutex
 	repaid  time.Time // when a whole burst of commits is allowed again
 	stored  []byte
 	machine *machine.Machine // has the current content while it is not nil
+	// released is the content at the last acknowledged checkpoint. It counts while its gate holds output.
+	released struct {
+		gate    *output.Gate
+		content []byte
+		err     error
+	}
 }
 
 // NVRAM returns the VM's NVRAM.
@@ -30,6 +39,28 @@ func (vm *VM) NVRAM() *NVRAM { return &vm.nvram }
 func (n *NVRAM) Get() ([]byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if r := &n.released; r.gate != nil && r.gate.IsHolding() {
+		return r.content, r.err
+	}
+	return n.current()
+}
+
+// written is called after each change by the guest.
+func (n *NVRAM) written() {
+	n.dirty.Store(true)
+	n.changed()
+}
+
+// commit sets the content that Get returns while gate holds output.
+func (n *NVRAM) commit(gate *output.Gate, content []byte, err error) {
+	n.mu.Lock()
+	n.released.gate, n.released.content, n.released.err = gate, content, err
+	n.mu.Unlock()
+	n.changed()
+}
+
+// current encodes the content. mu is held.
+func (n *NVRAM) current() ([]byte, error) {
 	if n.machine == nil {
 		return n.stored, nil
 	}
@@ -72,19 +103,26 @@ func (n *NVRAM) detach() error {
 	last, err := n.Get()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.machine = nil; err == nil {
+	if n.machine, n.released.gate = nil, nil; err == nil {
 		n.stored = last
 	}
 	return err
 }
 
 // storeNVRAM implements machine.Config.StoreNVRAM.
-func (vm *VM) storeNVRAM(done func(error)) {
-	if vm.cfg.SyncNVRAM == nil {
+func (b *board) storeNVRAM(done func(error)) {
+	vm := b.vm
+	if vm.nvram.dirty.Store(true); vm.cfg.SyncNVRAM == nil {
 		done(nil)
 		return
 	}
-	go func() { done(vm.cfg.SyncNVRAM()) }()
+	go func() {
+		err := b.output.Commit(context.Background())
+		if err == nil {
+			err = vm.cfg.SyncNVRAM()
+		}
+		done(err)
+	}()
 }
 
 // unusedTPM is the last section of a migrating VM's state if its NVRAM has a TPM and its machine has
@@ -92,17 +130,26 @@ func (vm *VM) storeNVRAM(done func(error)) {
 var unusedTPM = snapshot.Schema{Name: "unused-tpm", Version: 1}
 
 func (vm *VM) saveUnusedTPM(w *snapshot.Writer) error {
+	sections, err := vm.unusedTPMSections()
+	if len(sections) == 0 {
+		return err
+	}
+	return w.Section(&sections[0])
+}
+
+// unusedTPMSections returns that section, or none.
+func (vm *VM) unusedTPMSections() ([]snapshot.Section, error) {
 	if vm.cfg.TPM {
-		return nil
+		return nil, nil
 	}
 	n := &vm.nvram
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	record, err := nvram.WithTPM(nil, n.stored)
 	if err != nil || record == nil {
-		return err
+		return nil, err
 	}
-	return w.Section(&snapshot.Section{Schema: unusedTPM, Instance: unusedTPM.Name, Payload: record})
+	return []snapshot.Section{{Schema: unusedTPM, Instance: unusedTPM.Name, Payload: record}}, nil
 }
 
 func (n *NVRAM) restoreUnusedTPM(s *snapshot.Section) error {

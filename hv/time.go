@@ -40,6 +40,11 @@ func (b *board) stopTime(ctx context.Context) error {
 // startTime resumes time and devices. After an error they stay stopped.
 func (b *board) startTime() error {
 	b.moveStop(b.hostTSC())
+	return b.resumeDevices()
+}
+
+// resumeDevices is startTime at the tick at which the time stands.
+func (b *board) resumeDevices() error {
 	for i, d := range b.all {
 		if err := d.Resume(); err != nil {
 			err = fmt.Errorf("device %s: %w", d.Name(), err)

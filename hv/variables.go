@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -29,7 +30,7 @@ func (b *board) commitVariables() {
 	go func() {
 		time.Sleep(n.nextCommit())
 		n.queued.Store(false)
-		vm.storeNVRAM(func(error) {
+		b.storeNVRAM(func(error) {
 			n.committing.CompareAndSwap(&done, nil)
 			close(done)
 		})
@@ -57,11 +58,15 @@ func (n *NVRAM) AwaitCommit(ctx context.Context) error {
 	return nil
 }
 
-// awaitCommit is AwaitCommit for a vCPU, which can be paused meanwhile. It reports whether that continues.
+// awaitCommit is AwaitCommit for a vCPU, which also waits for an overdue checkpoint, and can be paused
+// meanwhile. It reports whether the vCPU continues.
 func (c *cpu) awaitCommit() bool {
 	b := c.board
 	for b.gate.pass() {
 		done := b.vm.nvram.committing.Load()
+		for _, p := range b.allPrimaries() {
+			done = cmp.Or(done, p.stall.Load())
+		}
 		if done == nil {
 			return true
 		}

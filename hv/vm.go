@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/machine"
 	"ringo/machine/diskboot"
+	"ringo/machine/output"
 )
 
 // restTimeout bounds how long Stop and Reset wait for vCPUs and devices to quiesce. A vCPU exits
@@ -27,7 +27,8 @@ type VM struct {
 	console     *Console
 	nvram       NVRAM
 	vsock       atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
-	agent       atomic.Pointer[serial.Port] // likewise
+	agent       atomic.Pointer[AgentPort]   // likewise
+	output      atomic.Pointer[output.Gate] // of the last start
 	changedCPUs atomic.Pointer[CPUs]        // nil while those of cfg hold
 	// patience is restTimeout, except in tests.
 	patience time.Duration
@@ -100,7 +101,7 @@ func (vm *VM) Config() Config {
 }
 
 // Agent returns the guest agent's port of the last start; nil before the first start, or if there is none.
-func (vm *VM) Agent() *serial.Port { return vm.agent.Load() }
+func (vm *VM) Agent() *AgentPort { return vm.agent.Load() }
 
 // Console returns the VM's serial console, which outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }

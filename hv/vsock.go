@@ -40,5 +40,5 @@ func (vm *VM) Dial(ctx context.Context, port uint32) (Stream, error) {
 	if err != nil {
 		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
 	}
-	return c, nil
+	return newCommittedStream(c, vm.output.Load()), nil
 }

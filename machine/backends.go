@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 
 	"ringo/devices/dma"
@@ -71,11 +72,12 @@ type Disk struct {
 }
 
 // forGuest returns the disk that receives the guest's requests.
-func (d *Disk) forGuest() block.Disk {
-	if d.Limited != nil {
-		return d.Limited
+func (c *Config) forGuest(d *Disk) block.Disk {
+	disk := cmp.Or(d.Limited, d.Disk)
+	if c.Output != nil {
+		return c.Output.Disk(disk)
 	}
-	return d.Disk
+	return disk
 }
 
 // Release closes the disk with its limiter.

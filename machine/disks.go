@@ -34,7 +34,7 @@ func (m *Machine) addSATA() error {
 	var drives []ahci.Drive
 	for _, d := range c.Backends.Disks {
 		if d.Bus == BusSATA {
-			drives = append(drives, ahci.Drive{Backend: d.backend(), Serial: cmp.Or(d.Serial, serialOf(m.driveID(bootDisk, d.Slot-firstDisk)))})
+			drives = append(drives, ahci.Drive{Backend: c.backend(&d), Serial: cmp.Or(d.Serial, serialOf(m.driveID(bootDisk, d.Slot-firstDisk)))})
 		}
 	}
 	m.sata.firstCD, m.sata.cds = len(drives), len(c.Backends.CDROMs)
@@ -52,8 +52,8 @@ func (m *Machine) addSATA() error {
 	return m.pci.AddFunction(layout.LPCSlot, sataFunction, controller.Function())
 }
 
-func (d *Disk) backend() diskio.Backend {
-	return diskio.Backend{Disk: d.forGuest(), Hold: d.Hold, OnHold: d.OnHold}
+func (c *Config) backend(d *Disk) diskio.Backend {
+	return diskio.Backend{Disk: c.forGuest(d), Hold: d.Hold, OnHold: d.OnHold}
 }
 
 // addDisk makes the device of a disk that has a PCI function of its own.
@@ -63,11 +63,11 @@ func (m *Machine) addDisk(d Disk) error {
 	if d.Bus == BusNVMe && c.Version.Has(Q35) {
 		id := m.driveID(bootDisk, number)
 		return m.occupy(d.Slot, nvme.New(c.dmaHost(), nvme.Config{
-			Name: name, Backend: d.backend(), Serial: cmp.Or(d.Serial, serialOf(id)), NGUID: id, VCPUs: len(c.Areas),
+			Name: name, Backend: c.backend(&d), Serial: cmp.Or(d.Serial, serialOf(id)), NGUID: id, VCPUs: len(c.Areas),
 		}))
 	}
 	v, err := blk.New(c.virtioHost(), blk.Config{
-		Name: name, Disk: d.forGuest(), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold, Queues: min(len(c.Areas), blk.MaxQueues),
+		Name: name, Disk: c.forGuest(&d), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold, Queues: min(len(c.Areas), blk.MaxQueues),
 	})
 	if err != nil {
 		return err

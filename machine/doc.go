@@ -13,5 +13,5 @@
 // devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/mem,
 // devices/virtio/net, devices/virtio/rng, devices/virtio/serial, devices/virtio/vsock,
 // devices/scsiring, devices/vmgenid, devices/watchdog, devices/xhci, internal/passthrough, internal/scsiring, internal/usbdev, vcpu, vcpu/apic,
-// machine/nvram, memory, memory/budget, network/ether, storage/block, x86.
+// machine/nvram, machine/output, memory, memory/budget, network/ether, storage/block, x86.
 package machine

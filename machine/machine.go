@@ -18,6 +18,7 @@ import (
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/machine/nvram"
+	"ringo/machine/output"
 	"ringo/memory"
 	"ringo/memory/budget"
 	"ringo/vcpu"
@@ -54,6 +55,7 @@ type Config struct {
 
 	// Backends belong to the caller, who closes them after the devices.
 	Backends *Backends
+	Output   *output.Gate // in front of the disks and NICs, or nil
 
 	PIO, MMIO *devices.Bus
 	Clock     devices.Clock

@@ -10,6 +10,9 @@ import (
 // addNIC makes the device of a NIC.
 func (m *Machine) addNIC(n NIC) error {
 	c, name := &m.cfg, fmt.Sprintf("nic%d", n.Slot-firstNIC)
+	if c.Output != nil {
+		n.Link = c.Output.Link(n.Link)
+	}
 	if n.Model != ModelE1000e || !c.Version.Has(Q35) {
 		v, err := net.New(c.virtioHost(), net.Config{Name: name, Link: n.Link, MAC: n.MAC, Pairs: min(len(c.Areas), net.MaxPairs), Coalesce: n.Coalesce})
 		if err != nil {

@@ -31,6 +31,7 @@ type logPart struct {
 	// summary has a bit for each chunk, which is set after one of the chunk's bits and
 	// cleared before them. Harvest reads only the words of those chunks.
 	summary []atomic.Uint64
+	limit   *dirtyLimit // or nil
 }
 
 // dirtyChunk is the dirty pages of the chunk at gpa.
@@ -42,7 +43,7 @@ type dirtyChunk struct {
 func newLogPart(sl *slot, g, end GPA) logPart {
 	first, last := uint64(g)>>largeShift, uint64(end-1)>>largeShift
 	chunks := last - first + 1
-	return logPart{sl, g, end, make([]atomic.Uint64, chunks*wordsPerChunk), make([]atomic.Uint64, (chunks+63)/64)}
+	return logPart{sl, g, end, make([]atomic.Uint64, chunks*wordsPerChunk), make([]atomic.Uint64, (chunks+63)/64), nil}
 }
 
 // chunkIndex is the number in the part of the chunk that holds g.
@@ -58,17 +59,21 @@ func (p *logPart) chunkWords(g GPA) []atomic.Uint64 {
 func (p *logPart) mark(g, end GPA) {
 	g, end = max(g&^pageMask, p.gpa), min(end, p.end)
 	for ; g < end; g += GPA(Page4K) {
-		setBit(p.chunkWords(g), pageIndex(g))
-		setBit(p.summary, p.chunkIndex(g))
+		fresh := setBit(p.chunkWords(g), pageIndex(g))
+		if setBit(p.summary, p.chunkIndex(g)); fresh && p.limit != nil {
+			p.limit.count()
+		}
 	}
 }
 
 // setBit writes only if the bit is clear: most writes hit a page that is marked, and
-// they share the cache line.
-func setBit(words []atomic.Uint64, i uint64) {
+// they share the cache line. It reports whether it did.
+func setBit(words []atomic.Uint64, i uint64) bool {
 	if word, bit := &words[i/64], uint64(1)<<(i%64); word.Load()&bit == 0 {
 		word.Or(bit)
+		return true
 	}
+	return false
 }
 
 // eachMarked calls f for every chunk that was marked since the last call, in ascending

@@ -13,7 +13,8 @@ import (
 type dirtyLog struct {
 	space  *Space
 	name   string
-	ranges []Range // in ascending order
+	ranges []Range     // in ascending order
+	limit  *dirtyLimit // of a checkpoint log, or nil
 
 	mu   sync.Mutex
 	view *logView // nil while stopped
@@ -87,6 +88,7 @@ func (d *dirtyLog) parts() []logPart {
 			g, end := max(r.GPA, sl.GPA), min(r.GPA+GPA(r.Size), sl.end())
 			if g < end && !sl.ReadOnly {
 				parts = append(parts, newLogPart(sl, g, end))
+				parts[len(parts)-1].limit = d.limit
 			}
 		}
 	}
@@ -103,6 +105,9 @@ func (d *dirtyLog) Harvest(f func(GPA)) error {
 		return fmt.Errorf("dirty log %s: harvest: %w", d.name, ErrStopped)
 	}
 	d.space.logs.collectWrites()
+	if d.limit != nil {
+		d.limit.pages.Store(0)
+	}
 	var err error
 	for i := 0; i < len(d.view.parts) && err == nil; i++ {
 		p := &d.view.parts[i]
@@ -136,7 +141,11 @@ func (d *dirtyLog) take(p *logPart, g GPA) error {
 	for i := range words {
 		dirty.pages[i] = words[i].Swap(0)
 	}
-	err := dirty.pages.runs(dirty.gpa, func(g GPA, n uint64) error {
+	cold := dirty.pages
+	if d.limit != nil {
+		cold = d.limit.keepHot(p, &dirty)
+	}
+	err := cold.runs(dirty.gpa, func(g GPA, n uint64) error {
 		return d.space.logs.expectWrites(p.slot, g, n)
 	})
 	if err != nil {

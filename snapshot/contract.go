@@ -14,3 +14,9 @@ type Snapshotter interface {
 	Save(*Encoder) error
 	Restore(Schema, *Decoder) error
 }
+
+// Tracker is a Snapshotter that is costly to save, and knows when that is needless.
+type Tracker interface {
+	// Revision changes whenever Save might write something else.
+	Revision() uint64
+}

@@ -3,11 +3,12 @@ package snapshot
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // Encoder collects the fields of one state. It is deterministic: the same
 // calls give the same bytes. The first error sticks and is returned by Payload;
-// calls after it do nothing, so a Save need not check each field.
+// calls after it have no effect, so a Save need not check each field.
 type Encoder struct {
 	schema Schema
 	buf    []byte
@@ -19,72 +20,50 @@ type Encoder struct {
 // appears in errors only, the Writer stores it.
 func NewEncoder(s Schema) *Encoder { return &Encoder{schema: s} }
 
+// Reset empties the Encoder, and reuses the memory of its Payload.
+func (e *Encoder) Reset() { e.buf, e.groups, e.err = e.buf[:0], e.groups[:0], nil }
+
 // Uint8 adds an 8-bit field.
-func (e *Encoder) Uint8(name string, v uint8) { e.field(kindUint8, name, v) }
+func (e *Encoder) Uint8(name string, v uint8) { e.field(kindUint8, name, uint64(v), 1) }
 
 // Uint16 adds a 16-bit field.
-func (e *Encoder) Uint16(name string, v uint16) {
-	e.field(kindUint16, name, byte(v), byte(v>>8))
-}
+func (e *Encoder) Uint16(name string, v uint16) { e.field(kindUint16, name, uint64(v), 2) }
 
 // Uint32 adds a 32-bit field.
-func (e *Encoder) Uint32(name string, v uint32) {
-	e.field(kindUint32, name)
-	e.append32(v)
-}
+func (e *Encoder) Uint32(name string, v uint32) { e.field(kindUint32, name, uint64(v), 4) }
 
 // Uint64 adds a 64-bit field.
-func (e *Encoder) Uint64(name string, v uint64) {
-	e.field(kindUint64, name)
-	e.append64(v)
-}
+func (e *Encoder) Uint64(name string, v uint64) { e.field(kindUint64, name, v, 8) }
 
 // Int64 adds a signed field; it travels as its two's complement.
 func (e *Encoder) Int64(name string, v int64) { e.Uint64(name, uint64(v)) }
 
 // Bool adds a truth value.
 func (e *Encoder) Bool(name string, v bool) {
-	var b byte
+	var b uint64
 	if v {
 		b = 1
 	}
-	e.field(kindBool, name, b)
+	e.field(kindBool, name, b, 1)
 }
 
 // Bytes adds a byte string.
-func (e *Encoder) Bytes(name string, p []byte) {
-	if !e.fits(name, len(p)) {
-		return
-	}
-	e.field(kindBytes, name)
-	e.append32(uint32(len(p)))
-	e.append(p...)
-}
+func (e *Encoder) Bytes(name string, p []byte) { copy(e.list(kindBytes, name, len(p), 1), p) }
 
 // String adds a text.
 func (e *Encoder) String(name, s string) { e.Bytes(name, []byte(s)) }
 
 // Uint32s adds a list of 32-bit numbers.
 func (e *Encoder) Uint32s(name string, v []uint32) {
-	if !e.fits(name, 4*len(v)) {
-		return
-	}
-	e.field(kindUint32s, name)
-	e.append32(uint32(len(v)))
-	for _, x := range v {
-		e.append32(x)
+	for i, p := 0, e.list(kindUint32s, name, len(v), 4); 4*i < len(p); i++ {
+		binary.LittleEndian.PutUint32(p[4*i:], v[i])
 	}
 }
 
 // Uint64s adds a list of 64-bit numbers.
 func (e *Encoder) Uint64s(name string, v []uint64) {
-	if !e.fits(name, 8*len(v)) {
-		return
-	}
-	e.field(kindUint64s, name)
-	e.append32(uint32(len(v)))
-	for _, x := range v {
-		e.append64(x)
+	for i, p := 0, e.list(kindUint64s, name, len(v), 8); 8*i < len(p); i++ {
+		binary.LittleEndian.PutUint64(p[8*i:], v[i])
 	}
 }
 
@@ -94,7 +73,7 @@ func (e *Encoder) Begin(name string) {
 		e.fail(name, fmt.Errorf("%w: groups nest deeper than %d", ErrTooLarge, maxDepth))
 		return
 	}
-	e.field(kindBegin, name)
+	e.field(kindBegin, name, 0, 0)
 	e.groups = append(e.groups, name)
 }
 
@@ -107,7 +86,7 @@ func (e *Encoder) End() {
 	}
 	name := e.groups[n-1]
 	e.groups = e.groups[:n-1]
-	e.field(kindEnd, name)
+	e.field(kindEnd, name, 0, 0)
 }
 
 // Payload is the encoded state. It fails if a call
@@ -125,13 +104,34 @@ func (e *Encoder) Payload() ([]byte, error) {
 // Err is the first error so far.
 func (e *Encoder) Err() error { return e.err }
 
-func (e *Encoder) field(k kind, name string, value ...byte) {
-	if e.err == nil && (len(name) == 0 || len(name) > MaxName) {
-		e.fail(name, fmt.Errorf("%w: a name has 1 to %d bytes, not %d", ErrField, MaxName, len(name)))
+// field adds a field with the low size bytes of v.
+func (e *Encoder) field(k kind, name string, v uint64, size int) {
+	at, n := len(e.buf), 2+len(name)
+	if uint(len(name)-1) >= MaxName || at+n+8 > min(cap(e.buf), MaxPayload) {
+		if len(name) == 0 || len(name) > MaxName {
+			e.fail(name, fmt.Errorf("%w: a name has 1 to %d bytes, not %d", ErrField, MaxName, len(name)))
+		}
+		if !e.fits(name, n+size) {
+			return
+		}
+		e.buf = slices.Grow(e.buf, n+8)
 	}
-	e.append(byte(k), byte(len(name)))
-	e.append([]byte(name)...)
-	e.append(value...)
+	p := e.buf[at : at+n+8]
+	e.buf = e.buf[:at+n+size]
+	p[0], p[1] = byte(k), byte(len(name))
+	binary.LittleEndian.PutUint64(p[n:], v)
+	copy(p[2:], name)
+}
+
+// list adds a field of count elements, and returns the room for them; nil after an error.
+func (e *Encoder) list(k kind, name string, count, size int) []byte {
+	e.field(k, name, uint64(count), 4)
+	at, n := len(e.buf), count*size
+	if !e.fits(name, n) {
+		return nil
+	}
+	e.buf = slices.Grow(e.buf, n)[:at+n]
+	return e.buf[at:]
 }
 
 // fits refuses a value before it is encoded, so that a huge one costs nothing.
@@ -140,24 +140,6 @@ func (e *Encoder) fits(name string, n int) bool {
 		e.fail(name, fmt.Errorf("%w: the state would pass %d bytes", ErrTooLarge, MaxPayload))
 	}
 	return e.err == nil
-}
-
-func (e *Encoder) append(p ...byte) {
-	if e.fits("", len(p)) {
-		e.buf = append(e.buf, p...)
-	}
-}
-
-func (e *Encoder) append32(v uint32) {
-	if e.fits("", 4) {
-		e.buf = binary.LittleEndian.AppendUint32(e.buf, v)
-	}
-}
-
-func (e *Encoder) append64(v uint64) {
-	if e.fits("", 8) {
-		e.buf = binary.LittleEndian.AppendUint64(e.buf, v)
-	}
 }
 
 func (e *Encoder) fail(name string, err error) {

@@ -15,12 +15,13 @@ type Real struct {
 	onPanic func(any)
 	made    time.Time
 
-	mu     sync.Mutex
-	paused bool
-	at     time.Duration // Now at the last Pause, Resume or Set
-	since  time.Time     // when that was
-	timers map[*realTimer]struct{}
-	calls  *devices.Calls // of the timers' functions; they begin under mu
+	mu      sync.Mutex
+	paused  bool
+	catchUp bool          // Resume counts the pause
+	at      time.Duration // Now at the last Pause, Resume or Set
+	since   time.Time     // when that was
+	timers  map[*realTimer]struct{}
+	calls   *devices.Calls // of the timers' functions; they begin under mu
 }
 
 // Alarm is a timer as time.AfterFunc makes it.
@@ -82,7 +83,8 @@ func (c *Real) stop() {
 	if c.paused {
 		return
 	}
-	c.at, c.paused = c.now(), true
+	now := time.Now()
+	c.at, c.since, c.paused = c.at+now.Sub(c.since), now, true
 	for t := range c.timers {
 		t.timer.Stop()
 	}
@@ -95,10 +97,21 @@ func (c *Real) Resume() {
 	if !c.paused {
 		return
 	}
-	c.since, c.paused = time.Now(), false
+	now := time.Now()
+	if c.catchUp {
+		c.at += now.Sub(c.since)
+	}
+	c.since, c.paused, c.catchUp = now, false, false
 	for t := range c.timers {
 		t.timer.Reset(t.due - c.at)
 	}
+}
+
+// CatchUp makes the next Resume continue as if the clock had not stopped.
+func (c *Real) CatchUp() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.catchUp = true
 }
 
 // Set moves the clock to a restored VM's time. It is for a paused clock with

@@ -58,19 +58,27 @@ func (e *Engine) Busy() bool { return slices.ContainsFunc(e.queues, (*Queue).Bus
 // patience is how long Pause waits for requests before it aborts them.
 const patience = 500 * time.Millisecond
 
-// Pause returns when no disk has a request. Those that take long are aborted, and kept.
+// Pause returns when only frozen disks have requests. Those that take long are aborted, and kept.
 func (e *Engine) Pause(ctx context.Context) error {
 	e.running.Store(false)
+	var draining []*Queue
+	cancelling := slices.ContainsFunc(e.queues, (*Queue).isCancelling) // which cannot be saved
 	for _, q := range e.queues {
-		q.recall()
+		if q.settle(); q.Busy() && (cancelling || !q.freeze()) {
+			q.recall()
+			draining = append(draining, q)
+		}
+	}
+	if len(draining) == 0 {
+		return nil
 	}
 	late := time.NewTimer(patience)
 	defer late.Stop()
-	for e.Busy() {
+	for slices.ContainsFunc(draining, (*Queue).Busy) {
 		select {
 		case <-e.landed:
 		case <-late.C:
-			for _, q := range e.queues {
+			for _, q := range draining {
 				q.abort()
 			}
 			late.Reset(patience) // an abort misses a request that is between two layers of a disk

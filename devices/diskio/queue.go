@@ -131,7 +131,27 @@ func (q *Queue) abort() {
 	}
 }
 
-// recall waits for the end of a turn, and takes back the requests that wait for the disk's limits.
+// settle waits for the end of a turn.
+func (q *Queue) settle() {
+	q.serving.Lock()
+	defer q.serving.Unlock()
+}
+
+func (q *Queue) isCancelling() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.stale != 0
+}
+
+// freeze reports whether the disk keeps its requests during this pause.
+func (q *Queue) freeze() bool {
+	q.mu.Lock()
+	f, ok := q.disk.(block.Freezer)
+	q.mu.Unlock()
+	return ok && f.Freeze()
+}
+
+// recall takes back the requests that wait for the disk's limits.
 func (q *Queue) recall() {
 	q.serving.Lock()
 	defer q.serving.Unlock()

@@ -14,6 +14,11 @@ func (q *Queue) Save(e *snapshot.Encoder) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	all := slices.Concat(q.done, q.ready, q.again, q.kept)
+	for _, c := range q.commands[:q.made] {
+		if c.flying { // on a frozen disk
+			all = append(all, c)
+		}
+	}
 	e.Uint32("commands", uint32(len(all)))
 	for i, c := range all {
 		e.Bool("done", i < len(q.done))

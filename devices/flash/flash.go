@@ -42,6 +42,7 @@ type Flash struct {
 	mu         sync.Mutex
 	programmed int  // bytes since the last command that was not Program
 	last       byte // of those
+	revision   uint64
 	state
 }
 
@@ -70,6 +71,7 @@ func (f *Flash) Load(content []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state = state{}
+	f.revision++
 	return f.space.WriteROM(content, f.base)
 }
 
@@ -103,6 +105,7 @@ func (f *Flash) readArray() {
 		f.put([]byte{f.covered}, uint64(f.statusAt))
 	}
 	f.state = state{}
+	f.revision++
 }
 
 // put and Read cannot fail: Load has given all of the range its frames.

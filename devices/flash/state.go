@@ -55,5 +55,13 @@ func (f *Flash) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.state = s
+	f.revision++
 	return f.space.WriteROM(content, f.base)
+}
+
+// Revision implements snapshot.Tracker.
+func (f *Flash) Revision() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.revision
 }

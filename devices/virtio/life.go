@@ -23,6 +23,12 @@ type Aborter interface{ Abort() }
 // to be kept.
 type Recaller interface{ Recall() }
 
+// Freezer is a Model that can keep its chains during a checkpoint; see block.Freezer. If Freeze returns
+// true, it has called keep for each of them.
+type Freezer interface {
+	Freeze(keep func(*Chain)) bool
+}
+
 // patience is Pause's wait for requests before it aborts them.
 const patience = 500 * time.Millisecond
 
@@ -62,10 +68,10 @@ func (d *Device) finish() {
 	}
 }
 
-// busy reports whether the Model has chains.
+// busy reports whether the Model has chains that are not frozen.
 func (d *Device) busy() bool {
 	for i := range d.queues {
-		if d.queues[i].busy.Load() != 0 {
+		if q := &d.queues[i]; int(q.busy.Load()) != len(q.frozen) {
 			return true
 		}
 	}
@@ -118,7 +124,7 @@ func (d *Device) Pause(ctx context.Context) error {
 	for i := range d.queues {
 		d.queues[i].settle()
 	}
-	if r, ok := d.model.(Recaller); ok {
+	if r, ok := d.model.(Recaller); ok && !d.freeze() {
 		r.Recall()
 	}
 	if err := d.drain(ctx); err != nil {
@@ -133,9 +139,25 @@ func (d *Device) Pause(ctx context.Context) error {
 	return nil
 }
 
+// freeze reports whether the Model keeps its chains during this pause. A reset must end first, since
+// it cannot be saved.
+func (d *Device) freeze() bool {
+	d.mu.Lock()
+	resetting := d.resetting
+	for i := range d.queues {
+		resetting = resetting || d.queues[i].regs.resetting
+	}
+	d.mu.Unlock()
+	f, ok := d.model.(Freezer)
+	return ok && !resetting && f.Freeze(func(c *Chain) { c.queue.frozen = append(c.queue.frozen, c) })
+}
+
 func (d *Device) setPaused(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	for i := range d.queues {
+		d.queues[i].frozen = d.queues[i].frozen[:0]
+	}
 	d.paused = on
 	d.run()
 }
@@ -144,8 +166,7 @@ func (d *Device) setPaused(on bool) {
 func (d *Device) drain(ctx context.Context) error {
 	d.draining.Store(true)
 	defer d.draining.Store(false)
-	late := time.NewTimer(patience)
-	defer late.Stop()
+	var late <-chan time.Time
 	for {
 		for i := range d.queues {
 			d.queues[i].finishLate() // their timers stand still
@@ -153,11 +174,14 @@ func (d *Device) drain(ctx context.Context) error {
 		if !d.busy() {
 			return nil
 		}
+		if late == nil {
+			late = time.After(patience)
+		}
 		select {
 		case <-d.drained:
-		case <-late.C:
+		case <-late:
 			d.abort()
-			late.Reset(patience) // it misses a request that is between two layers of a disk
+			late = nil // it misses a request that is between two layers of a disk
 		case <-ctx.Done():
 			return fmt.Errorf("requests are still under way: %w", ctx.Err())
 		}

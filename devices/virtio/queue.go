@@ -64,6 +64,8 @@ type Queue struct {
 	waiting  atomic.Int32 // kept and again
 	requeued atomic.Bool  // the next deferred turn takes what is kept
 
+	frozen []*Chain // that the Model keeps during this pause
+
 	coalescing coalescing
 }
 

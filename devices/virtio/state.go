@@ -2,6 +2,7 @@ package virtio
 
 import (
 	"fmt"
+	"strconv"
 
 	"ringo/memory"
 	"ringo/snapshot"
@@ -31,7 +32,7 @@ func (d *Device) Save(e *snapshot.Encoder) error {
 	e.Uint32("access-offset", w.offset)
 	e.Uint32("access-length", w.length)
 	for i := range d.queues {
-		e.Begin(fmt.Sprintf("queue%d", i))
+		e.Begin("queue" + strconv.Itoa(i))
 		d.queues[i].save(e)
 		e.End()
 	}
@@ -58,7 +59,10 @@ func (q *Queue) save(e *snapshot.Encoder) {
 		return
 	}
 	q.ring.save(e)
-	e.Uint16("unfinished", uint16(len(q.again)+len(q.kept)))
+	e.Uint16("unfinished", uint16(len(q.frozen)+len(q.again)+len(q.kept)))
+	for _, c := range q.frozen {
+		c.save(e)
+	}
 	for i := len(q.again); i > 0; i-- {
 		q.again[i-1].save(e)
 	}

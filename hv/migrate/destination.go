@@ -188,7 +188,7 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 		return err
 	}
 	switch k {
-	case kindAsk, kindForget, kindChannel, kindJoin:
+	case kindAsk, kindForget, kindChannel, kindJoin, kindRejoin:
 		return t.reply(l, k, p)
 	case kindHello:
 		var h Hello
@@ -220,6 +220,9 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	}
 	if k == kindJoin {
 		return t.serveJoin(l, q)
+	}
+	if k == kindRejoin {
+		return t.rejoin(l, q)
 	}
 	if k == kindAsk {
 		runs, err := t.resolve(q.ID)
@@ -275,7 +278,10 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	if err := l.sendJSON(kindAnswer, a); err != nil {
 		return err
 	}
-	if err := l.receiveVM(vm, in, pages); err != nil {
+	if err := l.receiveVM(vm, in, pages); err == errFollow && h.Secondary {
+		runs, err = t.follow(l, h, vm)
+		return err
+	} else if err != nil {
 		return in.cause(err)
 	}
 	k, p, err := l.receive(nil)
@@ -336,6 +342,8 @@ func (l *stream) receiveVM(vm Incoming, others *fanIn, pages *fetcher) error {
 		switch k {
 		case kindBarrier:
 			err = others.await(p)
+		case kindFollow:
+			return errFollow
 		case kindRound:
 			err = l.sendNow(kindRound)
 		case kindPostponed:

@@ -48,6 +48,10 @@ const (
 	kindJoin    kind = 'j' // question as JSON: the connection is for content; answered
 	kindBarrier kind = 'y' // their number 1: the content of a round ends on this one
 
+	// Fault tolerance. After the answer the connection belongs to package ft.
+	kindFollow kind = 'u' // the pre-copy has ended; answered
+	kindRejoin kind = 'i' // question as JSON; answered
+
 	// Post-copy.
 	kindPostponed kind = 'o' // ranges (address 8, length 8) that are fetched after the switchover
 	kindChannel   kind = 'n' // question as JSON: the connection is for fetching pages; answered
@@ -68,6 +72,7 @@ var ErrProtocol = errors.New("the other node sent what it should not")
 
 // stream frames messages on a connection.
 type stream struct {
+	conn    io.ReadWriter
 	r       *bufio.Reader
 	w       *bufio.Writer
 	sending oplock.Mutex // held by sendNow, which a destination's heartbeats call from another goroutine
@@ -145,7 +150,7 @@ func (m *meter) advance(n uint64) {
 }
 
 func newStream(c io.ReadWriter) *stream {
-	return &stream{r: bufio.NewReaderSize(c, streamBuffer), w: bufio.NewWriterSize(c, streamBuffer), meter: new(meter)}
+	return &stream{conn: c, r: bufio.NewReaderSize(c, streamBuffer), w: bufio.NewWriterSize(c, streamBuffer), meter: new(meter)}
 }
 
 // send writes a message of several parts. It may wait in a buffer until flush.

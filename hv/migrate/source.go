@@ -61,6 +61,8 @@ type Hello struct {
 	Needs string `json:"needs,omitempty"`
 	// Firewall names the firewall groups that the VM has by its tags. The destination must confirm that it checks them.
 	Firewall []string `json:"firewall,omitempty"`
+	// Secondary says that the VM stays on the source, which sends checkpoints.
+	Secondary bool `json:"secondary,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -189,6 +191,9 @@ func handshake(l *stream, h Hello) (answer, error) {
 }
 
 func (h *Hello) version() int {
+	if h.Secondary {
+		return secondaryVersion
+	}
 	if h.Needs != "" {
 		return manifestVersion
 	}

@@ -1,6 +1,9 @@
 package block
 
-import "errors"
+import (
+	"errors"
+	"iter"
+)
 
 // ErrAborted says that Abort ended a request. It may have been carried out, in part or in whole.
 var ErrAborted = errors.New("the request was given back before it was done")
@@ -21,4 +24,14 @@ type Aborter interface {
 // begun with ErrAborted, at once. mine is as for Abort.
 type Recaller interface {
 	Recall(mine func(*Request) bool)
+}
+
+// Freezer is a Disk that lets a checkpoint pause its device with requests in flight. The device saves
+// them as unfinished.
+type Freezer interface {
+	// Freeze reports whether the pause is for a checkpoint. If so, no request completes from now on
+	// until the device has resumed.
+	Freeze() bool
+	// InFlight lists the requests of a frozen disk.
+	InFlight() iter.Seq[*Request]
 }

@@ -137,6 +137,18 @@ func (m *model) Recall() {
 	}
 }
 
+// Freeze implements virtio.Freezer.
+func (m *model) Freeze(keep func(*virtio.Chain)) bool {
+	f, ok := m.disk.(block.Freezer)
+	if !ok || !f.Freeze() {
+		return false
+	}
+	for r := range f.InFlight() {
+		keep((*r.Done.(*queue).requests.Load())[r.Tag].chain)
+	}
+	return true
+}
+
 // owns reports whether a request is one of the device's.
 func (m *model) owns(r *block.Request) bool {
 	q, ok := r.Done.(*queue)

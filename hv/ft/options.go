@@ -1,0 +1,42 @@
+package ft
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"ringo/hv"
+	"ringo/hv/migrate"
+	"ringo/memory/budget"
+)
+
+const (
+	// DefaultTimeout can be short, because a false suspicion is harmless.
+	DefaultTimeout = 200 * time.Millisecond
+	// slowTimeouts is how many times the Timeout a checkpoint may take until it is acknowledged.
+	slowTimeouts = 25
+
+	// HostMemory is the heap of a primary whose guest writes without rest: the cache, one checkpoint, and
+	// the held output. A secondary needs less.
+	HostMemory = (2*cachePages+hv.MaxNewPages)*pageSize + 32<<20
+)
+
+// The reasons for which Run ends, besides errors of the connection and of the VM.
+var (
+	ErrSilent     = errors.New("the other node is silent")
+	ErrTooSlow    = errors.New("the secondary or its link cannot keep up with the checkpoints")
+	ErrPoweredOff = errors.New("the guest has powered off")
+	ErrSwitchover = errors.New("the last checkpoint of a switchover is acknowledged")
+)
+
+// Options of either side.
+type Options struct {
+	// Timeout is how long the peer may be silent, the same on both sides; 0 is DefaultTimeout.
+	Timeout time.Duration
+	// Heap is charged for the cache and for checkpoints during Run. It may be nil.
+	Heap *budget.Account
+	// Network has the state of the primary's NICs in the node's switches. It may be nil.
+	Network migrate.NetworkSource
+}
+
+func (o *Options) timeout() time.Duration { return cmp.Or(o.Timeout, DefaultTimeout) }

@@ -1,0 +1,140 @@
+package ft
+
+import (
+	"fmt"
+
+	"ringo/memory"
+	"ringo/memory/budget"
+)
+
+const (
+	pageSize = 4096
+	// cachePages is how many pages are kept as the secondary has them.
+	cachePages = 8192
+	// hotAge is for how many checkpoints a page stays writable after it has changed twice within as many.
+	// So many needless copies cost about as much as one write fault.
+	hotAge = 4
+	// coldAge is after how many checkpoints without a change a page may be evicted.
+	coldAge = 16
+	// sparePages is how many unused buffers are kept, besides those of the last checkpoint.
+	sparePages = 256
+)
+
+type page = [pageSize]byte
+
+var zeroPage page
+
+// cachedPage is a page as the secondary has it.
+type cachedPage struct {
+	gpa     memory.GPA
+	content *page
+	changed uint64 // the checkpoint in which it last did
+	hot     bool
+}
+
+// dirtyPage is a page of the present checkpoint.
+type dirtyPage struct {
+	gpa     memory.GPA
+	content *page
+}
+
+// pages is the hv.PageSink of a Sender.
+type pages struct {
+	heap       *budget.Account
+	checkpoint uint64
+	dirty      []dirtyPage
+	zeros      []memory.Range // of the present checkpoint; none of them is cached
+	spare      []*page
+
+	cache map[memory.GPA]*cachedPage
+	clock []*cachedPage // the same, for eviction
+	hand  int
+}
+
+func newPages(heap *budget.Account) *pages {
+	return &pages{heap: heap, cache: map[memory.GPA]*cachedPage{}}
+}
+
+// IsHot implements hv.PageSink.
+func (s *pages) IsHot(g memory.GPA) bool {
+	c := s.cache[g]
+	return c != nil && c.hot && s.checkpoint-c.changed <= hotAge
+}
+
+// CopyPage implements hv.PageSink.
+func (s *pages) CopyPage(space *memory.Space, g memory.GPA) error {
+	if len(s.spare) == 0 {
+		if !s.heap.Take(pageSize) {
+			return fmt.Errorf("%w: the primary has no memory for a checkpoint of over %d MiB", budget.ErrExceeded, len(s.dirty)*pageSize>>20)
+		}
+		s.spare = append(s.spare, new(page))
+	}
+	last := len(s.spare) - 1
+	p := s.spare[last]
+	if err := space.ReadAt(p[:], g); err != nil {
+		return err
+	}
+	if n := len(s.zeros); s.cache[g] != nil || *p != zeroPage {
+		s.dirty, s.spare[last], s.spare = append(s.dirty, dirtyPage{g, p}), nil, s.spare[:last]
+	} else if n > 0 && s.zeros[n-1].GPA+memory.GPA(s.zeros[n-1].Size) == g {
+		s.zeros[n-1].Size += pageSize
+	} else {
+		s.zeros = append(s.zeros, memory.Range{GPA: g, Size: pageSize})
+	}
+	return nil
+}
+
+// send writes the changes of the present checkpoint.
+func (s *pages) send(w *writer) {
+	for _, r := range s.zeros {
+		w.record(tagZero, uint64(r.GPA/pageSize), r.Size/pageSize)
+	}
+	for _, d := range s.dirty {
+		unused := d.content
+		if c := s.cache[d.gpa]; c == nil {
+			w.record(tagPage, uint64(d.gpa/pageSize))
+			w.data(d.content[:], 0, pageSize)
+			unused = s.remember(d)
+		} else if *c.content != *d.content {
+			w.record(tagPage, uint64(d.gpa/pageSize))
+			w.difference(c.content[:], d.content[:])
+			unused, c.content = c.content, d.content
+			c.hot, c.changed = s.checkpoint-c.changed <= hotAge, s.checkpoint
+		}
+		if unused != nil {
+			s.spare = append(s.spare, unused)
+		}
+	}
+	s.trim(len(s.dirty))
+	clear(s.dirty)
+	s.dirty, s.zeros = s.dirty[:0], s.zeros[:0]
+	s.checkpoint++
+}
+
+// remember caches a page if there is room, and returns the buffer that is left over, if any.
+func (s *pages) remember(d dirtyPage) (unused *page) {
+	var c *cachedPage
+	if len(s.clock) < cachePages {
+		c = new(cachedPage)
+		s.clock = append(s.clock, c)
+	} else {
+		s.hand = (s.hand + 1) % len(s.clock)
+		if c = s.clock[s.hand]; s.checkpoint-c.changed < coldAge {
+			return d.content
+		}
+		delete(s.cache, c.gpa)
+	}
+	unused, *c = c.content, cachedPage{gpa: d.gpa, content: d.content, changed: s.checkpoint}
+	s.cache[d.gpa] = c
+	return unused
+}
+
+// trim frees some of the buffers that a checkpoint of n pages does not need.
+func (s *pages) trim(n int) {
+	if excess := (len(s.spare) - n - sparePages) / 16; excess > 0 {
+		keep := len(s.spare) - excess
+		clear(s.spare[keep:])
+		s.spare = s.spare[:keep]
+		s.heap.Give(uint64(excess) * pageSize)
+	}
+}

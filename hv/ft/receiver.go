@@ -1,0 +1,153 @@
+package ft
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"ringo/hv/migrate"
+	"ringo/memory"
+	"ringo/memory/budget"
+	"ringo/snapshot"
+)
+
+// spareBodies is how many unused buffers a Receiver keeps, besides those of the last checkpoint.
+const spareBodies = 4
+
+// Standby is the paused VM of a secondary: an hv.Arrival. It may also be a migrate.NetworkSink.
+type Standby interface {
+	Memory(at memory.GPA, p []byte) error
+	ZeroMemory(at memory.GPA, n uint64) error
+	CatchUp(age time.Duration, running bool)
+	State([]byte) error
+}
+
+// Receiver keeps a Standby at the last whole checkpoint.
+type Receiver struct {
+	options  Options
+	replica  replica
+	ready    atomic.Bool
+	running  bool
+	received time.Time // when the checkpoint began to arrive
+}
+
+// NewReceiver returns a Receiver for a VM whose pre-copy is done.
+func NewReceiver(vm Standby, o Options) *Receiver {
+	return &Receiver{options: o, replica: replica{vm: vm}}
+}
+
+// Ready reports whether there is a checkpoint to continue from. It is final once Run has returned.
+func (r *Receiver) Ready() bool { return r.ready.Load() }
+
+// Run receives checkpoints until an error, and closes conn. After ErrSwitchover it may be called again,
+// for the new primary.
+func (r *Receiver) Run(ctx context.Context, conn io.ReadWriteCloser) error {
+	heap := budget.From(r.options.Heap)
+	defer func() { heap.Give(heap.Used()) }()
+	l := newLink(ctx, conn, r.options.timeout())
+	return l.close(r.run(l, &staging{heap: heap}))
+}
+
+func (r *Receiver) run(l *link, s *staging) error {
+	if _, err := l.r.Peek(1); err != nil {
+		return err
+	}
+	l.startHeartbeats(r.options.timeout())
+	ack := make([]byte, headerSize)
+	for {
+		end, began, err := s.receive(l)
+		if err != nil {
+			return err
+		}
+		if end&flagPoweredOff != 0 {
+			r.ready.Store(false)
+			_ = l.send(kindAck, ack) // else the cluster drops this secondary
+			return ErrPoweredOff
+		}
+		r.ready.Store(true)
+		broken := l.send(kindAck, ack)
+		for _, body := range s.bodies[:s.used] {
+			if err := r.replica.apply(body); err != nil {
+				r.ready.Store(false)
+				return err
+			}
+		}
+		r.running, r.received = end&flagRunning != 0, began
+		if broken != nil {
+			return broken
+		}
+		if end&flagLast != 0 {
+			return ErrSwitchover
+		}
+	}
+}
+
+// Load restores the last checkpoint after Run has returned, and reports whether the VM was running.
+func (r *Receiver) Load() (running bool, err error) {
+	if !r.Ready() {
+		return false, errors.New("the secondary has no checkpoint to continue from")
+	}
+	vm := r.replica.vm
+	var state bytes.Buffer
+	w, err := snapshot.NewWriter(&state)
+	sink, _ := vm.(migrate.NetworkSink)
+	for i := 0; i < len(r.replica.sections) && err == nil; i++ {
+		switch s := &r.replica.sections[i]; {
+		case s.Schema != schemaConnections && s.Schema != schemaAddresses:
+			err = w.Section(s)
+		case sink == nil:
+			err = errors.New("the secondary cannot take the state of the VM's switch ports")
+		case s.Schema == schemaConnections:
+			err = sink.ExpectConnections(s.Payload)
+		default:
+			err = sink.ExpectAddresses(s.Payload)
+		}
+	}
+	if err = errors.Join(err, w.Close()); err != nil {
+		return false, err
+	}
+	vm.CatchUp(time.Since(r.received), r.running)
+	return r.running, vm.State(state.Bytes())
+}
+
+// staging holds the messages of one checkpoint.
+type staging struct {
+	heap   *budget.Account
+	bodies [][]byte
+	used   int
+}
+
+// receive replaces the content by the next checkpoint, and returns the kind of its last message.
+func (s *staging) receive(l *link) (end kind, began time.Time, err error) {
+	if len(s.bodies) > s.used+spareBodies {
+		s.bodies = resize(s.bodies, len(s.bodies)-1)
+		s.heap.Give(maxBody)
+	}
+	for s.used = 0; end&kindEnd == 0; s.used++ {
+		var size int
+		if end, size, err = l.next(); err != nil {
+			return 0, began, err
+		}
+		if end != kindRecords && end&^(flagRunning|flagLast|flagPoweredOff) != kindEnd {
+			return 0, began, fmt.Errorf("%w: %q from a primary", migrate.ErrProtocol, end)
+		}
+		if s.used == 0 {
+			began = time.Now()
+		}
+		if s.used == len(s.bodies) {
+			if !s.heap.Take(maxBody) {
+				return 0, began, fmt.Errorf("%w: the secondary has no memory for a checkpoint of over %d MiB", budget.ErrExceeded, s.used*maxBody>>20)
+			}
+			s.bodies = append(s.bodies, make([]byte, maxBody))
+		}
+		s.bodies[s.used] = s.bodies[s.used][:size]
+		if _, err := io.ReadFull(l.r, s.bodies[s.used]); err != nil {
+			return 0, began, err
+		}
+	}
+	return end, began, nil
+}

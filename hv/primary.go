@@ -1,0 +1,180 @@
+package hv
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"ringo/machine/output"
+	"ringo/memory"
+	"ringo/storage/block"
+)
+
+// MaxNewPages is how many pages a fault-tolerant guest may dirty besides its hot ones before it has to
+// wait for a checkpoint.
+const MaxNewPages = 4096
+
+// ErrFaultTolerant refuses a change that a secondary would miss.
+var ErrFaultTolerant = errors.New("the VM is fault-tolerant")
+
+// Primary is a fault-tolerant VM's side toward one secondary. Its owner runs a pre-copy as with a
+// Departure, calls Converge, and from then on Checkpoint and Acknowledge in turns. Output is held from
+// the first checkpoint until Stay.
+type Primary struct {
+	*Departure
+	hold    *output.Hold
+	limited atomic.Bool                   // by MaxNewPages
+	stall   atomic.Pointer[chan struct{}] // nil unless the vCPUs wait for a checkpoint
+	saver                                 // guarded by the VM's operation lock
+}
+
+// Protect starts dirty logging for a new secondary of a powered-on VM. For the first one it pauses
+// the VM briefly. All writable disks must be on shared storage.
+func (vm *VM) Protect() (*Primary, error) {
+	p := &Primary{Departure: &Departure{vm: vm}}
+	var cached []block.Disk
+	err := vm.operate("protect", func() error {
+		if err := vm.in("move", StateRunning, StatePaused); err != nil {
+			return err
+		}
+		b := vm.board
+		if b.space.Dynamic() || b.nested != nil {
+			return fmt.Errorf("%w: it has dynamic memory or nested virtualization", ErrConfig)
+		}
+		if err := errors.Join(b.movable("fault tolerance"), b.whole()); err != nil {
+			return err
+		}
+		if b.backends != nil && !b.restored {
+			for _, d := range b.backends.Disks {
+				if !d.Info().ReadOnly {
+					cached = append(cached, d.Disk)
+				}
+			}
+		}
+		return p.start(b)
+	})
+	for i := 0; i < len(cached) && err == nil; i++ { // later writes have FUA
+		if err = block.Do(cached[i], &block.Request{Op: block.Flush}); err != nil {
+			err = errors.Join(err, p.Stay())
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("VM %s: fault tolerance: %w", vm.cfg.Name, err)
+	}
+	return p, nil
+}
+
+// start attaches p to a board. The caller holds the operation lock.
+func (p *Primary) start(b *board) (err error) {
+	p.board, p.hold, p.run = b, b.output.NewHold(), b.runs.Load()
+	p.dirty = b.space.NewCheckpointLog(fmt.Sprintf("secondary %p", p), memory.CheckpointPolicy{
+		IsHot: p.isHot, Limit: MaxNewPages, OnLimit: p.stallGuest,
+	})
+	if !b.output.IsEngaged() {
+		ctx, cancel := context.WithTimeout(context.Background(), b.vm.patience)
+		defer cancel()
+		err = b.vm.quiesced(ctx, func() error { b.output.Engage(); return nil })
+	}
+	if err == nil {
+		err = p.dirty.Start()
+	}
+	if err != nil {
+		p.hold.End()
+		return err
+	}
+	all := slices.DeleteFunc(slices.Clone(b.allPrimaries()), func(old *Primary) bool {
+		old.sweep.stop() // the new log's sweep will cover the remaining pages
+		return !old.underWay()
+	})
+	b.primaries.Store(new(append(all, p)))
+	return nil
+}
+
+// allPrimaries includes those that have ended. Any goroutine may call it.
+func (b *board) allPrimaries() []*Primary {
+	if all := b.primaries.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// checkUnprotected refuses op while the VM has a secondary.
+func (b *board) checkUnprotected(op string) error {
+	if slices.ContainsFunc(b.allPrimaries(), (*Primary).underWay) {
+		return fmt.Errorf("VM %s: cannot %s: %w: %w", b.vm.cfg.Name, op, ErrState, ErrFaultTolerant)
+	}
+	return nil
+}
+
+// Converge replaces the throttling of Slow by the limit of MaxNewPages, before the last round of the
+// pre-copy.
+func (p *Primary) Converge() error {
+	p.limited.Store(true)
+	return p.vm.operate("protect", func() error {
+		if err := p.here(StateRunning, StatePaused); err != nil {
+			return err
+		}
+		return p.board.changeShare(p.vm.cpus().share())
+	})
+}
+
+// SkipPreCopy is for a VM that has not run since a switchover, and a secondary that has the same
+// checkpoint. Output is held from now on.
+func (p *Primary) SkipPreCopy() {
+	p.limited.Store(true)
+	_ = p.vm.operate("protect", func() error {
+		p.again = true
+		p.holdNVRAM()
+		p.hold.Cut()
+		return nil
+	})
+}
+
+// stallGuest keeps the vCPUs out of the guest until the next checkpoint. It does not block.
+func (p *Primary) stallGuest() {
+	if !p.limited.Load() || p.stall.Load() != nil || !p.stall.CompareAndSwap(nil, new(make(chan struct{}))) {
+		return
+	}
+	p.hold.Demand()
+	if p.board.kickAll(); !p.limited.Load() { // Stay was called meanwhile
+		p.endStall()
+	}
+}
+
+func (p *Primary) endStall() {
+	if stall := p.stall.Swap(nil); stall != nil {
+		close(*stall)
+	}
+}
+
+// Wanted has a token when output or the guest waits for a checkpoint.
+func (p *Primary) Wanted() <-chan struct{} { return p.hold.Wanted() }
+
+// Acknowledge releases the output before a checkpoint that the secondary has received.
+func (p *Primary) Acknowledge(c *Checkpoint) {
+	defer p.board.survive("the release of output")
+	if c.PoweredOff {
+		p.endHold()
+	} else {
+		p.hold.Acknowledge(c.epoch)
+	}
+}
+
+func (p *Primary) endHold() {
+	p.hold.End()
+	p.vm.nvram.changed()
+}
+
+// Freeze pauses the VM for a switchover. The next checkpoint is the last.
+func (p *Primary) Freeze(ctx context.Context) error { return p.freeze(ctx) }
+
+// Stay gives up a secondary that can no longer take over. It releases the output, and resumes the VM if
+// Freeze paused it.
+func (p *Primary) Stay() error {
+	p.limited.Store(false)
+	p.endStall()
+	p.endHold()
+	return p.Departure.Stay()
+}

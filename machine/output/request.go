@@ -1,0 +1,101 @@
+package output
+
+import (
+	"math/bits"
+	"sync"
+
+	"ringo/storage/block"
+)
+
+// request stands in for a guest's request at the backend.
+type request struct {
+	block.Request
+	guest *block.Request
+	disk  *Disk
+	queue int
+	index int     // in the disk's inFlight
+	data  *[]byte // the copy of a write, or nil
+	piece [1][]byte
+}
+
+func newRequest(d *Disk, queue int, guest *block.Request) *request {
+	r := &request{guest: guest, disk: d, queue: queue}
+	r.Request = block.Request{
+		Op: guest.Op, Offset: guest.Offset, Length: guest.Length, Pieces: guest.Pieces, Unmap: guest.Unmap,
+		FUA: guest.Op == block.Write || guest.Op == block.WriteZeroes, Done: r,
+	}
+	return r
+}
+
+// buffers has the unused copies of 1<<i bytes at index i.
+var buffers [bits.UintSize]sync.Pool
+
+// copyData separates a write from guest memory, and returns the bytes that this takes.
+func (r *request) copyData() int {
+	if r.Op != block.Write || r.Length == 0 {
+		return 0
+	}
+	class := bits.Len64(r.Length - 1)
+	if r.data, _ = buffers[class].Get().(*[]byte); r.data == nil {
+		r.data = new(make([]byte, 1<<class))
+	}
+	r.piece[0] = (*r.data)[:0]
+	for _, p := range r.Pieces {
+		r.piece[0] = append(r.piece[0], p...)
+	}
+	r.Pieces = r.piece[:]
+	return len(*r.data)
+}
+
+// Complete implements block.Completer.
+func (r *request) Complete(*block.Request, bool) {
+	if r.data != nil {
+		g, size := r.disk.gate, len(*r.data)
+		buffers[bits.TrailingZeros(uint(size))].Put(r.data)
+		g.mu.Lock()
+		if g.used.writes -= size; len(g.writes) > 0 && g.used.writes < maxWrites {
+			g.demand()
+		}
+		g.mu.Unlock()
+	}
+	r.disk.complete(r)
+}
+
+// Guarded implements block.Guard.
+func (r *request) Guarded(f func()) {
+	if g, ok := r.guest.Done.(block.Guard); ok {
+		g.Guarded(f)
+	} else {
+		f()
+	}
+}
+
+// submit passes requests to their backends.
+func submit(list []*request) {
+	var batch []*block.Request
+	for i, r := range list {
+		batch = append(batch, &r.Request)
+		if i+1 == len(list) || list[i+1].disk != r.disk || list[i+1].queue != r.queue {
+			r.disk.Disk.Submit(r.queue, batch)
+			batch = batch[:0]
+		}
+	}
+}
+
+// abort gives held requests back to their devices.
+func abort(list []*request) {
+	for _, r := range list {
+		r.Err = block.ErrAborted
+		r.Complete(&r.Request, false)
+	}
+}
+
+// byGuest adapts a selection of the guest's requests to those that the backend has.
+func byGuest(mine func(*block.Request) bool) func(*block.Request) bool {
+	return func(r *block.Request) bool {
+		if own, ok := r.Done.(*request); ok {
+			r = own.guest
+		}
+		return mine(r)
+	}
+}
