@@ -232,7 +232,7 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
-	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems)
+	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems)
 	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
 	x.extendLocal(cluster)
 	return x

@@ -103,7 +103,31 @@ func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node)
 	if err := p.awaitRejoin(ctx, n); err != nil {
 		return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", name, err)
 	}
-	return nil
+	return p.awaitSecondaries(ctx, n)
+}
+
+// awaitSecondaries waits until no fault-tolerant VM is being copied to its only secondary.
+func (p *Plan) awaitSecondaries(ctx context.Context, n Node) error {
+	for end, last := time.Now().Add(RestartTimeout), ""; ; {
+		c, err := Within(ctx, CallTimeout, n.Cluster)
+		if err == nil {
+			i := slices.IndexFunc(c.VMs, func(v v1.ClusterVM) bool { return v.FaultTolerance != nil && v.FaultTolerance.State == v1.FTSyncing })
+			if i < 0 {
+				return nil
+			}
+			if c.VMs[i].Name != last {
+				last = c.VMs[i].Name
+				p.report("waits for the secondary of " + last)
+			}
+			err = fmt.Errorf("the fault-tolerant VM %s is not protected again", last)
+		}
+		if time.Now().After(end) {
+			return err
+		}
+		if !wait.Sleep(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
 }
 
 func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.Node) error {

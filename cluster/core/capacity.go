@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -49,18 +50,38 @@ func (c *Capacity) Shortfalls() Shortfalls {
 		byName[n.Name] = n.Clone()
 		nodes = append(nodes, byName[n.Name])
 	}
+	slices.SortFunc(c.vms, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) }) // pair depends on the order
 	addOwned(byName, slices.Values(c.vms))
 	var running, waiting []*place.VM
 	for _, v := range c.vms {
 		p := placementOf(v)
 		p.Near = v.Near(c.hosts)
-		if byName[v.Owner] != nil {
+		switch {
+		case v.FaultTolerant && c.pair(nodes, byName, *v, p):
+		case byName[p.Last] != nil:
 			running = append(running, p)
-		} else {
+		default:
 			waiting = append(waiting, p)
 		}
 	}
 	return place.Shortfalls(nodes, running, waiting)
+}
+
+// pair places what a fault-tolerant VM lacks of its primary and its secondary, and sets p.Last to the primary's
+// node. It reports whether the VM has both, and so needs no more room after the loss of a node.
+func (c *Capacity) pair(nodes []*place.Node, byName map[string]*place.Node, v state.VM, p *place.VM) bool {
+	v.Secondaries = slices.DeleteFunc(slices.Clone(v.Secondaries), func(x state.Secondary) bool { return byName[x.Node] == nil })
+	switch {
+	case byName[v.Owner] != nil:
+	case len(v.Secondaries) > 0:
+		v.Owner, v.Secondaries = v.Secondaries[0].Node, v.Secondaries[1:]
+	default:
+		v.Owner = place.Choose(nodes, []*place.VM{p})[v.Name]
+	}
+	if p.Last = v.Owner; v.Owner == "" {
+		return false
+	}
+	return len(v.Secondaries) > 0 || placeSecondary(secondaryCandidates(nodes, &v, byName[v.Owner].Site), &v, c.hosts, nil) != ""
 }
 
 // Shortfalls is empty if the cluster can lose any one node.

@@ -32,6 +32,7 @@ type leaderState struct {
 	unschedulable  map[string]bool
 	refusals       map[string]*refusals
 	returns        returnWatch
+	secondaries    secondaryScheduler
 }
 
 // refusals records the nodes that refused one VM.
@@ -179,6 +180,7 @@ func (l *leaderState) grant(c *Core, r renewal) {
 
 // applied updates the leader's state for an applied change.
 func (l *leaderState) applied(c *Core, change *state.Change) {
+	l.secondaries.applied(change)
 	switch {
 	case change.Assign != nil && change.Assign.Term == l.term:
 		l.assigning = false
@@ -210,6 +212,7 @@ func (l *leaderState) reconcile(c *Core) {
 	}
 	l.returns.check(c)
 	l.assignVMs(c)
+	l.assignSecondaries(c)
 	l.reconcileVoters(c)
 	l.transferLeadership(c)
 	c.quorumDisk.arm(c)

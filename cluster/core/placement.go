@@ -25,10 +25,15 @@ func placementNodes(s *state.State, up func(node string) bool) (nodes []*place.N
 }
 
 // addOwned puts VMs on their owners, whose reports have their demand. Dynamic VMs are backed in the
-// order of their names, on which those reports count.
+// order of their names, on which those reports count. Secondaries take memory too.
 func addOwned(nodes map[string]*place.Node, vms iter.Seq[*state.VM]) {
 	dynamic := map[*place.Node][]*place.VM{}
 	for v := range vms {
+		for _, x := range v.Secondaries {
+			if n := nodes[x.Node]; n != nil {
+				n.Add(standbyOf(v))
+			}
+		}
 		switch n := nodes[v.Owner]; {
 		case n == nil:
 		case v.MemoryMin == 0:

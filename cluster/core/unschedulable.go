@@ -14,12 +14,17 @@ const maxRefusalBackoff = time.Minute
 
 // recordRefusal notes that a node has refused a VM, and doubles the backoff.
 func (l *leaderState) recordRefusal(c *Core, vm, by string) {
-	r := l.refusals[vm]
-	if r == nil {
-		r = &refusals{order: map[string]int{}}
-		l.refusals[vm] = r
+	if l.refusals[vm] == nil {
+		l.refusals[vm] = &refusals{}
 	}
-	r.next = c.now + min(time.Second<<min(r.count, 10), maxRefusalBackoff)
+	l.refusals[vm].record(by, c.now)
+}
+
+func (r *refusals) record(by string, now Time) {
+	if r.order == nil {
+		r.order = map[string]int{}
+	}
+	r.next = now + min(time.Second<<min(r.count, 10), maxRefusalBackoff)
 	r.count++
 	r.order[by] = r.count
 }

@@ -153,8 +153,9 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 			return *next, next.On
 		}
 		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || next.Nested && !v.Nested ||
-			len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
+			next.FaultTolerant && !v.FaultTolerant || len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
 		v.Memory, v.MemoryMin, v.DeviceMemory, v.Nodes, v.Nested = next.Memory, next.MemoryMin, next.DeviceMemory, next.Nodes, next.Nested
+		v.FaultTolerant, v.SecondarySite = next.FaultTolerant, next.SecondarySite
 		return v, grows
 	}
 }

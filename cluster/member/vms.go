@@ -229,7 +229,7 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	}
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
-	v.Nested = d.Nested
+	v.Nested, v.FaultTolerant, v.SecondarySite = d.Nested, d.FaultTolerant, d.SecondarySite
 	if v.MemoryMin = 0; d.Dynamic() {
 		v.MemoryMin = d.MinMemory()
 	}
@@ -247,7 +247,7 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 			}
 		}
 	}
-	return d, nil
+	return d, m.checkFaultTolerant(d)
 }
 
 // writerOf names a writer of a LUN, under any of its names, other than the VM except. Two

@@ -36,7 +36,11 @@ func vmObject(o *operation, v *placedVM) (object, error) {
 		if err != nil {
 			return nil, err
 		}
-		actual["ha"] = fromAPI(haFields, p)
+		actual["ha"] = fromAPI(haFields, struct {
+			v1.Protect
+			FaultTolerant bool   `json:"fault-tolerant,omitempty"`
+			SecondarySite string `json:"secondary-site,omitempty"`
+		}{p, v.Latest().FaultTolerant, v.Latest().SecondarySite})
 	}
 	return actual, nil
 }
@@ -98,7 +102,11 @@ func (vms) update(o *operation, config, prior object) (object, error) {
 			return err
 		}
 		// First, so that a definition that the node refuses costs no downtime.
-		if p := patchFor(config, actual, v.Latest()); len(p.Edits) > 0 {
+		p := patchFor(config, actual, v.Latest())
+		if v.Latest().FaultTolerant && !wanted.child("ha").flag("fault_tolerant") {
+			p.Edits = append(p.Edits, client.FaultToleranceEdits(false, "")...)
+		}
+		if len(p.Edits) > 0 {
 			_, err = o.on(v.node).VMs().Patch(o.ctx, v.Name, v.Version, p)
 		}
 		return err
@@ -125,6 +133,9 @@ func (vms) update(o *operation, config, prior object) (object, error) {
 			}
 		}
 	}
+	if err == nil {
+		err = setFaultTolerance(o, state, wanted.child("ha"))
+	}
 	if wanted.flag("running") && (err == nil || actual.flag("running")) {
 		err = errors.Join(err, startVM(o, state))
 	}
@@ -148,6 +159,20 @@ func renameVM(o *operation, state object, name string) error {
 			state["name"] = name
 		}
 		return err
+	})
+}
+
+// setFaultTolerance comes after protectVM, since only an HA VM takes these keys.
+func setFaultTolerance(o *operation, state, ha object) error {
+	on, site := ha.flag("fault_tolerant"), ha.text("secondary_site")
+	if !on && site == "" {
+		return nil
+	}
+	return withVM(o, state, func(v *placedVM) error {
+		if d := v.Latest(); d.FaultTolerant == on && d.SecondarySite == site {
+			return nil
+		}
+		return o.on(v.node).VMs().SetFaultTolerance(o.ctx, v.Name, v.Version, on, site)
 	})
 }
 

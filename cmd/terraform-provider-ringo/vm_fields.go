@@ -94,6 +94,8 @@ var haFields = []field{
 	{name: "site"},
 	{name: "nodes", kind: kindSet},
 	{name: "strict", kind: kindBool},
+	{name: "fault_tolerant", kind: kindBool, about: "A secondary continues it without a restart when its node is lost."},
+	{name: "secondary_site"},
 }
 
 func protectionOf(ha object) v1.Protect {

@@ -53,7 +53,8 @@ type Member struct {
 // Failover is the move of a VM away from a lost node.
 type Failover struct {
 	v1.FailedOverVM
-	Epoch uint64
+	Epoch    uint64
+	Takeover bool // by its secondary
 }
 
 // Report is a member's answer.
@@ -202,23 +203,24 @@ func firstOf(items []string, n int) string {
 
 // recordFailovers adds an event for each node whose VMs have failed over since the ledger's epoch, and names these nodes.
 func recordFailovers(l *ledger, c *Cluster, r round) []string {
-	byNode := map[string][]v1.FailedOverVM{}
+	byNode, moves := map[string][]v1.FailedOverVM{}, map[string][]string{}
 	for _, f := range c.Failovers {
 		if f.Epoch > l.Epoch {
 			byNode[f.From] = append(byNode[f.From], f.FailedOverVM)
+			move := f.Name + " to " + f.To
+			if f.Takeover {
+				move += " without a restart"
+			}
+			moves[f.From] = append(moves[f.From], move)
 		}
 	}
 	l.Epoch = max(l.Epoch, c.Epoch)
 	nodes := slices.Sorted(maps.Keys(byNode))
 	for _, node := range nodes {
 		vms := byNode[node]
-		var moves []string
-		for _, v := range vms {
-			moves = append(moves, v.Name+" to "+v.To)
-		}
 		a := v1.Alert{
 			Kind: FailoverKind, Object: "node " + node, Node: node, Severity: critical, Since: stamp(r.now),
-			Text: notify.Line(fmt.Sprintf("HA VMs of the lost node %s fail over: %s", node, firstOf(moves, 5)), maxText),
+			Text: notify.Line(fmt.Sprintf("HA VMs of the lost node %s fail over: %s", node, firstOf(moves[node], 5)), maxText),
 		}
 		a.Silenced = r.silenced(a)
 		l.record(v1.AlertOccurred, a, r.now).VMs = vms[:min(len(vms), maxVMs)]

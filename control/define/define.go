@@ -379,8 +379,11 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	}, keep...)
 }
 
-// checkNewVM refuses a definition with a new damaged key or certificate.
+// checkNewVM refuses a definition with a new damaged key or certificate, or that makes a local VM fault-tolerant.
 func (s *Editor) checkNewVM(d *draft) error {
+	if d.vm.FaultTolerant && s.VMs.HAVM(d.Name) == nil && !cmp.Or(s.Node.VMs.Stored(d.Name), &bundle.VM{}).FaultTolerant {
+		return fault.Field("fault-tolerant", "it needs an HA VM; use ringoctl vm protect %s --fault-tolerant", d.Name)
+	}
 	wrong := configuration.Strictly(s.Node.Config.Bundle(), s.Cluster, func(c *strict.Checker) bundle.Problems { return c.CheckVM(d.vm) })
 	if wrong == nil {
 		return nil

@@ -97,6 +97,9 @@ func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precon
 	if v == nil {
 		return v1.VM{}, fmt.Errorf("%w: VM %q has only now come to the cluster", state.ErrStale, name)
 	}
+	if v.FaultTolerant {
+		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is fault-tolerant, which needs HA", "turn that off first: ringoctl vm protect "+name+" --fault-tolerant=false")
+	}
 	if err := h.Cluster.CheckBound(v); err != nil {
 		return v1.VM{}, err
 	}

@@ -56,7 +56,8 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 	var stay []error
 	for i, v := range vms {
 		name := v.need.Name
-		err := placeOn(ctx, nodes, v.need, companions(v.need, vms[i+1:]), func(to string) error {
+		k, following := m.Cluster.Member.VM(name), companions(v.need, vms[i+1:])
+		migrate := func(to string) error {
 			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check})
 			if err == nil && d.Check {
 				lines = append(lines, name+": can migrate to "+to)
@@ -64,12 +65,25 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 				lines, drained[name] = append(lines, name+": migrated to "+to), recordOf(&c, v.vm.Latest(), to)
 				m.setDrained(drained)
 			}
+			if err == nil && v.vm.IsHA() && k.SecondaryOn(to).ID != 0 && len(k.Secondaries) == 1 {
+				lines = append(lines, "warning: "+name+" is not protected after that, since no third node can take it")
+			}
 			return err
-		})
+		}
+		var err error
+		if v.vm.IsHA() && k != nil && len(k.Secondaries) > 0 && len(nodes) > 0 {
+			err = placePrimary(ctx, &c, k, nodes, v.need, following, migrate)
+		} else {
+			err = placeOn(ctx, nodes, v.need, following, migrate)
+		}
 		if err != nil {
 			stay = append(stay, fmt.Errorf("%s: %w", name, err))
 		}
 		progress(uint64(i+1), uint64(len(vms)))
+	}
+	moved, err := m.moveSecondaries(ctx, d.Check)
+	if lines = append(lines, moved...); err != nil {
+		stay = append(stay, err)
 	}
 	if len(stay) > 0 {
 		err = fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")

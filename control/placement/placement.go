@@ -44,7 +44,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 		setRules(p, &k)
 		x.nodes[at].Count(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return name != v.Node && (slices.Contains(v.Barred, name) || !k.MayRunOn(name))
+			return name != v.Node && (slices.Contains(v.Barred, name) || !k.MayRunOn(name) || !keepsSecondary(c, &k, name))
 		})
 		if v.State == v1.StateRunning {
 			x.vms = append(x.vms, p)

@@ -192,7 +192,8 @@ func (s *Manager) publishChanges(published map[string]string) {
 	exists := map[string]bool{}
 	for _, v := range s.List() {
 		exists[v.Name] = true
-		if now := v.Version + v.Waiting; published[v.Name] != now {
+		f := cmp.Or(v.FaultTolerance, &v1.FaultTolerance{})
+		if now := v.Version + v.Waiting + f.State + f.Secondary; published[v.Name] != now {
 			published[v.Name] = now
 			s.publish(v)
 		}

@@ -31,6 +31,7 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	x := statusOf(v, st)
 	x.Incoming, x.MigratingTo = s.Node.Migrations.Role(x.Name)
 	s.Scheduler.Describe(&x)
+	x.FaultTolerance, _ = s.faultTolerance(v)
 	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
 	return x
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -102,8 +103,12 @@ func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1
 		r.powerOn(ctx, s)
 	}
 	err := r.form(ctx)
+	var counter net.Addr
 	if err == nil {
-		err = r.printAccess()
+		counter, err = r.serveCounter(ctx)
+	}
+	if err == nil {
+		err = r.printAccess(counter)
 	}
 	if err == nil {
 		err = r.prompt(ctx, o.In)
@@ -185,6 +190,9 @@ func (r *cluster) newNode(demo *single, i int) (*node, error) {
 	if m.Ports, err = (emulator.Ports{}).FreeFor(i); err != nil {
 		return nil, err
 	}
+	if m.Ports, err = m.Ports.WithCounter(i); err != nil {
+		return nil, err
+	}
 	m.Bundle, m.Log, m.Memory, m.More = filepath.Join(dir, bundleFile), filepath.Join(dir, "console.log"), nodeMemory, r.lan.Arguments(i)
 	c, err := client.Keys(r.keys)
 	if err != nil {
@@ -221,7 +229,7 @@ func (s *node) powerOff() {
 }
 
 // printAccess prints the addresses and the login.
-func (r *cluster) printAccess() error {
+func (r *cluster) printAccess(counter net.Addr) error {
 	fmt.Fprintln(r.out, "The cluster is up. Each node has a web page that shows all of it, under Cluster (the browser does not know the certificates yet):")
 	for _, s := range r.nodes {
 		fmt.Fprintf(r.out, "  %s  https://127.0.0.1:%d/\n", s.name, s.machine.Ports.Page)
@@ -233,7 +241,8 @@ func (r *cluster) printAccess() error {
 	for line := range strings.Lines(string(login)) {
 		fmt.Fprint(r.out, "  ", line)
 	}
-	fmt.Fprintf(r.out, "The same from another terminal: %s --config %s cluster show\n\n%s", shell.Quote(os.Args[0]), shell.Quote(r.keys), promptHelp)
+	fmt.Fprintf(r.out, "A counter in the memory of the VM %s: http://%v/\n", demoVM, counter)
+	fmt.Fprintf(r.out, "From another terminal: %s --config %s cluster show\n\n%s", shell.Quote(os.Args[0]), shell.Quote(r.keys), promptHelp)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/frontend/facts"
 )
@@ -19,6 +20,7 @@ const promptHelp = `Commands: off NODE    powers a node off             on NODE 
           pull NODE   unplugs its network cable     plug NODE   plugs it in
           cut NODE    cuts its storage link         mend NODE   restores the link
           off ARRAY   powers array1 or array2 off   on ARRAY    powers it on
+          protect     makes the VM fault-tolerant   unprotect   back to failover
           show        nodes, VMs and the pool       quit        stops everything
 `
 
@@ -64,6 +66,9 @@ func (r *cluster) do(ctx context.Context, words []string) error {
 	if words[0] == "show" {
 		return r.show(ctx)
 	}
+	if len(words) == 1 && (words[0] == "protect" || words[0] == "unprotect") {
+		return r.protect(ctx, words[0] == "protect")
+	}
 	if len(words) == 2 && (words[0] == "off" || words[0] == "on") && r.arrays.setPower(words[1], words[0] == "on") {
 		return nil
 	}
@@ -92,20 +97,44 @@ func (r *cluster) do(ctx context.Context, words []string) error {
 	return nil
 }
 
-// show asks the first node that answers.
-func (r *cluster) show(ctx context.Context) error {
-	err := errors.New("no node has power")
+// overview asks the first node that answers.
+func (r *cluster) overview(ctx context.Context) (_ *node, x v1.Cluster, err error) {
+	err = errors.New("no node has power")
 	for _, s := range r.nodes {
 		if s.off == nil {
 			continue
 		}
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
-		var x v1.Cluster
 		x, err = s.client.Cluster().Get(short)
 		cancel()
 		if err == nil {
-			return errors.Join(r.printStatus(r.out, &x), r.showPool(ctx, s))
+			return s, x, nil
 		}
+	}
+	return nil, x, err
+}
+
+func (r *cluster) show(ctx context.Context) error {
+	s, x, err := r.overview(ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.printStatus(r.out, &x), r.showPool(ctx, s))
+}
+
+// protect turns the fault tolerance of the VM on or off.
+func (r *cluster) protect(ctx context.Context, on bool) error {
+	s, _, err := r.overview(ctx)
+	if err == nil {
+		err = s.client.VMs().SetFaultTolerance(ctx, demoVM, client.Any, on, "")
+	}
+	if err != nil || !on {
+		return err
+	}
+	fmt.Fprintf(r.out, "%s is fault-tolerant, and its memory is copied to a secondary.\n", demoVM)
+	secondary, err := s.client.VMs().AwaitSecondary(ctx, demoVM)
+	if secondary != "" {
+		fmt.Fprintf(r.out, "The secondary on %s is ready. Watch the counter, and power the VM's node off.\n", secondary)
 	}
 	return err
 }

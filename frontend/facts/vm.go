@@ -40,6 +40,7 @@ type vmWriter struct {
 func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x := vmWriter{w, style}
 	x.state(&v.VM)
+	x.faultTolerance(&v.VM)
 	x.guest(v.Guest)
 	x.resources(&v.VM)
 	x.boot(&v.Definition)

@@ -53,7 +53,7 @@ func testDashboard(t *testing.T) {
 
 	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)
-	page += backedUpSite(t).metricsPage()
+	page += backedUpSite(t).metricsPage() + unprotectedSite(t).metricsPage()
 	var d dashboard
 	require.NoError(t, json.Unmarshal(text, &d))
 	var asked []string

@@ -152,6 +152,7 @@ func TestEverySettingIsLiveOrWaits(t *testing.T) {
 		i.NewRack()                                                                     // for a SAN
 		p, covered := newTunedVM(t, i), map[string]bool{"Name": true, "Template": true} // a running VM can change neither
 		covered["Disks.Share"] = true                                                   // only media have it
+		covered["FaultTolerant"], covered["SecondarySite"] = true, true                 // only HA VMs take them
 		for _, s := range liveSettings {
 			for _, keys := range s.values[1:] {
 				changedFields(covered, "", reflect.ValueOf(*p.parse(s.values[0])), reflect.ValueOf(*p.parse(keys)))

@@ -118,6 +118,7 @@ func (s *Server) vmMetrics(e *exposition) {
 		e.value("ringo_vm_running", oneIf(v.State == v1.StateRunning), "vm", v.Name)
 	}
 	dynamicVMMetrics(e, all)
+	faultToleranceMetrics(e, all)
 	for _, m := range []struct {
 		name, kind, help string
 		value            func(load.Counters) float64

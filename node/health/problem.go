@@ -74,6 +74,7 @@ const (
 	MachineCheck    Kind = "machine-check"     // memory or a processor reports errors
 	Swap            Kind = "swap"              // the swap device fails
 	Failover        Kind = "failover"          // the cluster lacks the capacity for a failover
+	FaultTolerance  Kind = "fault-tolerance"   // a fault-tolerant VM has no secondary that can take over
 	Bond            Kind = "bond"              // some uplinks of a network are down
 	NoLink          Kind = "no-link"           // all uplinks of a network are down, missing or in use by another
 	NAT             Kind = "nat"               // the guests of a NAT network lack a way out, a name server or an address
@@ -106,7 +107,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
-		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, Bond, NoLink, TimeServer, Syslog, Snapshot,
+		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/config/settings"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/memory/budget"
@@ -142,6 +143,9 @@ func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.Ab
 		then = new(*then)
 		then.DeleteProtection = now.DeleteProtection // a revert keeps it
 		err = vm.CheckKeepsDisks(now, then)
+		if err == nil && now.FaultTolerant {
+			err = m.checkFaultTolerant(a)
+		}
 	}
 	if err != nil {
 		return err
@@ -155,6 +159,15 @@ func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.Ab
 		}
 	}
 	return m.checkVolumes(ctx, a)
+}
+
+// checkFaultTolerant refuses a snapshot with whose definition the VM could not stay fault-tolerant.
+func (m *Manager) checkFaultTolerant(a *checkpoint.About) error {
+	text, err := settings.CopyKeys([]byte(a.Definition), []byte("fault-tolerant: true"), "fault-tolerant")
+	if err == nil {
+		_, err = m.env.VMs.Validate(a.VM, text)
+	}
+	return err
 }
 
 // checkVolumes refuses a revert that would overwrite the volume of another VM, or cannot have a volume.

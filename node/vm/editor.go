@@ -49,10 +49,10 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 }
 
 // Revert is Restore for an existing VM, local or HA. The VM keeps its tags, since they control
-// access to it, and its delete-protection.
+// access to it, its delete-protection and its fault tolerance.
 func (e *Editor) Revert(v *VM, definition []byte) error {
 	return e.amend(v, true, func(now []byte) ([]byte, error) {
-		return settings.CopyKeys(definition, now, "tags", "delete-protection")
+		return settings.CopyKeys(definition, now, "tags", "delete-protection", "fault-tolerant", "secondary-site")
 	})
 }
 

@@ -31,6 +31,7 @@ func main() {
 // serveDevices does not return.
 func serveDevices() {
 	report("no power button", obeyPowerButton())
+	go func() { report("no counter", serveCounter()) }()
 	report("no screen", serveScreen())
 	for {
 		_ = syscall.Pause()

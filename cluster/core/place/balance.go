@@ -111,7 +111,7 @@ func (b *balance) returnToNodes() {
 	}
 	slices.SortStableFunc(away, func(x, y step) int { return cmp.Compare(y.vm.Priority, x.vm.Priority) })
 	for _, s := range away {
-		if s.to = bestOf(b.nodes, s.vm); s.to != nil && s.vm.prefers(s.to) {
+		if s.to = Best(b.nodes, s.vm); s.to != nil && s.vm.prefers(s.to) {
 			b.do(s)
 		}
 	}

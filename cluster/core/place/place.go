@@ -101,9 +101,9 @@ func Choose(nodes []*Node, vms []*VM) map[string]string {
 func chooseInOrder(nodes []*Node, vms []*VM) map[string]string {
 	chosen := make(map[string]string, len(vms))
 	for i, v := range vms {
-		best := bestOf(roomForGroup(nodes, vms[i:]), v)
+		best := Best(roomForGroup(nodes, vms[i:]), v)
 		if best == nil {
-			best = bestOf(nodes, v)
+			best = Best(nodes, v)
 		}
 		if best != nil {
 			best.Add(v)
@@ -113,8 +113,8 @@ func chooseInOrder(nodes []*Node, vms []*VM) map[string]string {
 	return chosen
 }
 
-// bestOf returns the best node on which a VM fits, or nil.
-func bestOf(nodes []*Node, v *VM) (best *Node) {
+// Best returns the best node on which a VM fits, or nil.
+func Best(nodes []*Node, v *VM) (best *Node) {
 	for _, n := range nodes {
 		if n.Fits(v) && (best == nil || n.better(best, v)) {
 			best = n

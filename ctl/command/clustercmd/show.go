@@ -18,6 +18,7 @@ import (
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/vmcmd"
+	"ringo/frontend/facts"
 	"ringo/hv/cpuid"
 )
 
@@ -67,6 +68,9 @@ func WriteCluster(out io.Writer, x *v1.Cluster) error {
 				remark := cmp.Or(v.Reason, v.Waiting)
 				if len(v.Barred) > 0 {
 					remark = strings.TrimPrefix(remark+", until its next start not to "+strings.Join(v.Barred, ", "), ", ")
+				}
+				if remark == "" && v.FaultTolerance != nil {
+					remark = "fault-tolerant: " + facts.FaultTolerance(v.FaultTolerance)
 				}
 				row(v.Name, v.State, v.Node, cli.YesNo(v.Protected), v.VCPUs, cli.Size(v.Memory), cli.Span(v.Uptime), remark)
 			}

@@ -56,6 +56,22 @@ func (p *protectFlags) over(x v1.Protect) (_ v1.Protect, given bool) {
 	return x, given
 }
 
+// apply turns HA on, or changes the rules of an HA VM.
+func (p *protectFlags) apply(cmd *cobra.Command, c *client.Client, name string) error {
+	rules, given := p.over(v1.Protect{})
+	if now, absent := c.VMs().Protection(cmd.Context(), name); absent == nil && given {
+		rules, _ = p.over(now)
+		if err := c.VMs().SetProtection(cmd.Context(), name, rules); err != nil {
+			return err
+		}
+		return cli.Say(cmd, "%s: has %s; ringoctl cluster balance moves running VMs by their rules", name, cli.OneLine(strings.Join(ProtectWords(rules), " ")))
+	}
+	if err := c.VMs().Protect(cmd.Context(), name, client.Any, rules); err != nil {
+		return err
+	}
+	return cli.Say(cmd, "%s: belongs to the cluster, and fails over when its node is lost", name)
+}
+
 // ProtectWords returns the flags that give a VM a protection.
 func ProtectWords(p v1.Protect) []string {
 	words := []string{"--priority", strconv.Itoa(p.Priority)}
@@ -72,26 +88,26 @@ func ProtectWords(p v1.Protect) []string {
 
 // protectCommands turn high availability on and off for a VM.
 func protectCommands() []*cobra.Command {
-	flags := newProtectFlags()
+	flags, tolerance := newProtectFlags(), &faultToleranceFlags{}
 	protect := &cobra.Command{
 		Use: "protect NAME", Args: cli.Exactly(1),
 		Short: "turn HA on, also for a running VM: it fails over when its node is lost; or change the rules of an HA VM",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			p, given := flags.over(v1.Protect{})
-			if now, absent := c.VMs().Protection(cmd.Context(), args[0]); absent == nil && given {
-				p, _ = flags.over(now)
-				if err := c.VMs().SetProtection(cmd.Context(), args[0], p); err != nil {
-					return err
-				}
-				return cli.Say(cmd, "%s: has %s; ringoctl cluster balance moves running VMs by their rules", args[0], cli.OneLine(strings.Join(ProtectWords(p), " ")))
+			if !tolerance.given(cmd) {
+				return flags.apply(cmd, c, args[0])
 			}
-			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
+			v, err := c.VMs().Get(cmd.Context(), args[0])
+			if _, rules := flags.over(v1.Protect{}); err == nil && (rules || tolerance.on && !v.Protected) {
+				err = flags.apply(cmd, c, args[0])
+			}
+			if err != nil {
 				return err
 			}
-			return cli.Say(cmd, "%s: belongs to the cluster, and fails over when its node is lost", args[0])
+			return tolerance.apply(cmd, c, &v)
 		}),
 	}
 	protect.Flags().AddFlagSet(flags.set)
+	tolerance.addTo(protect)
 	unprotect := &cobra.Command{
 		Use: "unprotect NAME", Args: cli.Exactly(1), Short: "turn HA off; a VM that is off stays on this node",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {

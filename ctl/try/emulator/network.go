@@ -25,7 +25,7 @@ const (
 	// first behind them, where it can begin too.
 	lease, afterLease = 15, 31
 
-	pagePort, webPort = 443, 80
+	pagePort, webPort, counterPort = 443, 80, 81
 )
 
 // Network is the one that QEMU makes for a node.
@@ -99,7 +99,10 @@ func add(a netip.Addr, n int) netip.Addr {
 }
 
 // Ports are those of this PC that lead to the node's page and to the first VM's web server.
-type Ports struct{ Page, Web int }
+type Ports struct {
+	Page, Web int
+	Counter   int // to the counter of the demonstration's guest; 0: none
+}
 
 // option is QEMU's for the network.
 func (n *Network) option(p Ports) string {
@@ -108,6 +111,9 @@ func (n *Network) option(p Ports) string {
 		s += fmt.Sprintf(",net=%v,host=%v,dns=%v,dhcpstart=%v", n.prefix, n.router, n.dns, n.VM)
 	}
 	s += fmt.Sprintf(",hostfwd=tcp:127.0.0.1:%d-%v:%d", p.Web, n.VM, webPort)
+	if p.Counter != 0 {
+		s += fmt.Sprintf(",hostfwd=tcp:127.0.0.1:%d-%v:%d", p.Counter, n.VM, counterPort)
+	}
 	if n.Node.IsValid() {
 		s += fmt.Sprintf(",hostfwd=tcp:127.0.0.1:%d-%v:%d", p.Page, n.Node, pagePort)
 	}
@@ -116,8 +122,9 @@ func (n *Network) option(p Ports) string {
 
 // Usual ports of this PC.
 const (
-	UsualPage = 8443
-	UsualWeb  = 8080
+	UsualPage    = 8443
+	UsualWeb     = 8080
+	UsualCounter = 8091
 )
 
 // Free takes the ports that are asked for, and where that is none the usual one, or any
@@ -126,12 +133,12 @@ func (p Ports) Free() (Ports, error) { return p.FreeFor(0) }
 
 // FreeFor is Free for one of several machines, which have their usual ports in a row.
 func (p Ports) FreeFor(machine int) (Ports, error) {
-	page, err := listen(p.Page, UsualPage+machine)
+	page, err := Listen(p.Page, UsualPage+machine)
 	if err != nil {
 		return p, err
 	}
 	defer page.Close()
-	web, err := listen(p.Web, UsualWeb+machine)
+	web, err := Listen(p.Web, UsualWeb+machine)
 	if err != nil {
 		return p, err
 	}
@@ -140,7 +147,18 @@ func (p Ports) FreeFor(machine int) (Ports, error) {
 	return Ports{Page: number(page), Web: number(web)}, nil
 }
 
-func listen(asked, usual int) (net.Listener, error) {
+// WithCounter adds a free port for the counter.
+func (p Ports) WithCounter(machine int) (Ports, error) {
+	l, err := Listen(0, UsualCounter+machine)
+	if err != nil {
+		return p, err
+	}
+	p.Counter = l.Addr().(*net.TCPAddr).Port
+	return p, l.Close()
+}
+
+// Listen opens the port that is asked for; if that is 0 the usual one, or else any.
+func Listen(asked, usual int) (net.Listener, error) {
 	at := func(port int) (net.Listener, error) {
 		return net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	}

@@ -53,7 +53,7 @@ func TestPorts(t *testing.T) {
 	port := taken.Addr().(*net.TCPAddr).Port
 	_, err = Ports{Page: port}.Free()
 	require.ErrorContains(t, err, "cannot be had", "who asks for a port gets no other")
-	l, err := listen(0, port)
+	l, err := Listen(0, port)
 	require.NoError(t, err, "where nobody asks, any will do")
 	require.NoError(t, l.Close())
 	p, err := Ports{}.Free()

@@ -83,11 +83,12 @@ function Links({c}: Props) {
 const mostVMs = 100
 
 function VMs({c}: Props) {
+	const protectionOf = ({protected: ha, "fault-tolerance": f}: Schema["ClusterVM"]) => ha && (!f ? "protected" : `fault-tolerant, ${f.state === "protected" ? `secondary on ${f.secondary}` : f.state}`)
 	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason && !isHibernated(vm) // it shall run, and has no node
 	const shown = [...c.vms].sort((a, b) => +(waits(b) || !!b.failure) - +(waits(a) || !!a.failure)).slice(0, mostVMs)
 	return <Section title="VMs">
 		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [
-			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, vm.protected && "protected", size(vm.memory), <Buttons>
+			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, protectionOf(vm), size(vm.memory), <Buttons>
 				{canMigrate(vm) && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
 				{waits(vm) ? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button> : vm.state !== "unknown" && (vm.protected
 					? <><Power vm={vm} only={["start"]}/><Change run={() => unprotect(vm)}>Unprotect</Change></> : <Change run={() => protect(vm)}>Protect</Change>)}

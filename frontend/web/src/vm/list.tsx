@@ -43,7 +43,7 @@ function useStorage(): (vm: Listed) => number | undefined {
 }
 
 const columns: Column[] = [
-	{name: "Name", order: vm => vm.name, cell: vm => <><VMLink vm={vm}/>{vm.protected && <span class="tag ha">HA</span>}{!!vm.pending && <span class="tag waits" title="Some changes are not in effect yet.">pending</span>}<Tags tags={vm.tags}/></>},
+	{name: "Name", order: vm => vm.name, cell: vm => <><VMLink vm={vm}/>{vm.protected && <span class="tag ha">{vm["fault-tolerance"] ? "FT" : "HA"}</span>}{!!vm.pending && <span class="tag waits" title="Some changes are not in effect yet.">pending</span>}<Tags tags={vm.tags}/></>},
 	{name: "State", order: stateOf, cell: vm => <Status vm={vm}/>},
 	{name: "Node", order: vm => vm.node, cell: vm => vm.node},
 	{name: "IP address", order: vm => vm.addresses?.[0] ?? "", cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>},

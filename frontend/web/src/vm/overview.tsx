@@ -6,6 +6,7 @@ import {Charts} from "../ui/charts"
 import {Admin, Facts, Section, Table, type Fact} from "../ui/parts"
 import {enrollCertificates} from "./actions"
 import {diskName, nicPort, sourceOf} from "./devices"
+import {FaultTolerance} from "./faulttolerance"
 import {FileSystems} from "./guest"
 import {bootOf} from "./hardware"
 import {editNotes, isDynamic, memoryRange} from "./settings"
@@ -38,6 +39,7 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
 				...backupFacts(details), ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
+			<FaultTolerance vm={vm} details={details}/>
 			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
 		</div>
 		<Charts vm={vm.name} roams={vm.protected} cpus={d.vcpus ?? 1} memory={d.memory}/>

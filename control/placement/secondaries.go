@@ -1,0 +1,134 @@
+package placement
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/core"
+	"ringo/cluster/core/place"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/internal/wait"
+)
+
+// secondaryPoll is how often a drain looks at a secondary that is being replaced.
+const secondaryPoll = 100 * time.Millisecond
+
+// keepsSecondary reports whether a VM that migrates to a node can keep the secondaries that it has.
+func keepsSecondary(c *v1.Cluster, k *state.VM, to string) bool {
+	site := func(node string) string {
+		if i := slices.IndexFunc(c.Members, func(m v1.Member) bool { return m.Name == node }); i >= 0 {
+			return c.Members[i].Site
+		}
+		return ""
+	}
+	return !slices.ContainsFunc(k.Secondaries, func(x state.Secondary) bool {
+		return x.Node == to || !core.SitesSuit(k, site(to), site(x.Node))
+	})
+}
+
+// placePrimary is placeOn for a VM that has a secondary. It goes to a third node if it can, and so stays
+// protected. Else it switches over to the secondary, which has its memory already.
+func placePrimary(ctx context.Context, c *v1.Cluster, k *state.VM, nodes []*place.Node, v *place.VM, following []*place.VM, migrate func(to string) error) error {
+	var third, secondaries, rest []*place.Node
+	for _, n := range nodes {
+		switch {
+		case k.SecondaryOn(n.Name).ID != 0:
+			secondaries = append(secondaries, n)
+		case keepsSecondary(c, k, n.Name) && n.Fits(v):
+			third = append(third, n)
+		default:
+			rest = append(rest, n)
+		}
+	}
+	present := *v
+	present.Memory = 0
+	var failed []error
+	try := func(nodes []*place.Node, v *place.VM) bool {
+		if len(nodes) == 0 {
+			return false
+		}
+		err := placeOn(ctx, nodes, v, following, migrate)
+		failed = append(failed, err)
+		return err == nil
+	}
+	if try(third, v) || try(secondaries, &present) || try(rest, v) {
+		return nil
+	}
+	return errors.Join(failed...)
+}
+
+// moveSecondaries replaces the secondaries on this node, and returns a line about each. One that no other node can
+// take stays, and protects its VM for as long as this node is up.
+func (m *Drainer) moveSecondaries(ctx context.Context, check bool) (lines []string, err error) {
+	known, err := m.Cluster.HAVMs()
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		k := known[name]
+		if k.SecondaryOn(m.Cluster.Self).ID == 0 {
+			continue
+		}
+		to, why := m.Cluster.Member.NodeForSecondary(&k)
+		verb := "can move"
+		if !check {
+			verb = "has moved"
+			if to, why, err = m.moveSecondary(ctx, name); err != nil {
+				return lines, fmt.Errorf("the secondary of %s: %w", name, err)
+			}
+		}
+		if why != "" {
+			lines = append(lines, fmt.Sprintf("warning: %s is not protected while this node is down, since its secondary cannot move: %s", name, why))
+		} else if to != "" {
+			lines = append(lines, fmt.Sprintf("%s: its secondary %s to %s", name, verb, to))
+		}
+	}
+	return lines, err
+}
+
+// moveSecondary tries each node once. The leader drops the secondary on this node when a newer one is protected.
+func (m *Drainer) moveSecondary(ctx context.Context, name string) (to, why string, err error) {
+	var tried, failures []string
+	for {
+		if err := m.Cluster.Commit(ctx, awaitQuorum); err != nil {
+			return "", "", err
+		}
+		k := m.Cluster.Member.VM(name)
+		if k.SecondaryOn(m.Cluster.Self).ID == 0 {
+			if k != nil && len(k.Secondaries) > 0 {
+				to = k.Secondaries[0].Node
+			}
+			return to, "", nil
+		}
+		if len(k.Secondaries) == 1 {
+			if text := k.Dropped.Node + ": " + k.Dropped.Why; k.Dropped.ID != 0 && !slices.Contains(failures, text) {
+				failures = append(failures, text)
+			}
+			next, why := m.Cluster.Member.NodeForSecondary(k, tried...)
+			if next == "" {
+				return "", strings.Join(append(failures, why), "; "), nil
+			}
+			tried = append(tried, next)
+			err := m.Cluster.Commit(ctx, func(ctx context.Context, c *member.Member) error { return c.AddSecondary(ctx, k, next) })
+			if err != nil && !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrInUse) { // else the leader was first
+				return "", "", err
+			}
+		}
+		if !wait.Sleep(ctx, secondaryPoll) {
+			return "", "", ctx.Err()
+		}
+	}
+}
+
+// awaitQuorum is CatchUp that outlasts an election.
+func awaitQuorum(ctx context.Context, m *member.Member) error {
+	for {
+		if err := m.CatchUp(ctx); err == nil || !wait.Sleep(ctx, secondaryPoll) {
+			return err
+		}
+	}
+}

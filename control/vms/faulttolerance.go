@@ -1,0 +1,77 @@
+package vms
+
+import (
+	"cmp"
+	"fmt"
+
+	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
+	"ringo/node/health"
+	"ringo/node/log"
+	"ringo/node/vm"
+)
+
+// faultTolerance describes the protection of a VM; nil unless it is fault-tolerant and on. lost says why it has lost
+// its protection or cannot get it, and is empty during the first copy to a secondary.
+func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
+	if !v.Latest().FaultTolerant || !vm.IsOn(v.Machine().State()) {
+		return nil, ""
+	}
+	if !v.IsHA() || s.Cluster.Member == nil {
+		return &v1.FaultTolerance{State: v1.FTUnprotected, Reason: "it is no HA VM"}, ""
+	}
+	k := s.Cluster.Member.VM(v.Name())
+	if k == nil || !k.On || k.Owner != s.Cluster.Self {
+		return nil, ""
+	}
+	f = describeSecondaries(k.Secondaries, v.Checkpoints())
+	if f.State == v1.FTProtected {
+		return f, ""
+	}
+	if k.Dropped.ID != 0 {
+		lost = fmt.Sprintf("the secondary on %s has failed: %s", k.Dropped.Node, log.Printable(k.Dropped.Why))
+	} else if k.Promoted != 0 {
+		lost = "its secondary has taken over"
+	}
+	if f.State == v1.FTUnprotected {
+		if _, why := s.Cluster.Member.NodeForSecondary(k); lost == "" {
+			lost = why
+		} else if why != "" {
+			lost += "; " + why
+		}
+		f.Reason = cmp.Or(lost, "a secondary is being chosen")
+	}
+	return f, lost
+}
+
+// describeSecondaries shows the oldest secondary that can take over, or else the oldest.
+func describeSecondaries(all []state.Secondary, streams []vm.CheckpointStats) *v1.FaultTolerance {
+	f := &v1.FaultTolerance{State: v1.FTUnprotected}
+	for _, x := range all {
+		switch {
+		case x.Protected && f.State != v1.FTProtected:
+			f.State, f.Secondary = v1.FTProtected, x.Node
+		case f.Secondary == "":
+			f.State, f.Secondary = v1.FTSyncing, x.Node
+		case !x.Successor:
+			f.MovingTo = x.Node
+		}
+	}
+	for _, c := range streams {
+		if c.Node == f.Secondary {
+			f.Checkpoints, f.Bytes, f.CheckpointRate, f.Traffic = c.Checkpoints, c.Bytes, c.Rate, c.Traffic
+			f.AddedLatency, f.Pause = c.Latency.Seconds(), c.Pause.Seconds()
+		}
+	}
+	return f
+}
+
+// Problems lists the fault-tolerant VMs that the loss of this node would restart.
+func (s *Manager) Problems() (all []health.Problem) {
+	for _, v := range s.Node.VMs.List() {
+		if _, lost := s.faultTolerance(v); lost != "" {
+			all = append(all, health.Warningf(health.FaultTolerance, "vm "+v.Name(), "the fault-tolerant VM %s is not protected: %s", v.Name(), lost).OfCluster())
+		}
+	}
+	return all
+}

@@ -1,0 +1,94 @@
+package try
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"ringo/ctl/try/emulator"
+	"ringo/internal/wait"
+)
+
+//go:embed counter.html
+var counterPage string
+
+const (
+	// countInterval is how often the guest is asked for the next number.
+	countInterval = 100 * time.Millisecond
+	// countTimeout is how long it may take to answer, and redialInterval how soon its node is tried again.
+	countTimeout   = 2 * time.Second
+	redialInterval = 200 * time.Millisecond
+)
+
+// counter serves a page that shows the counter in the guest's memory. Each emulator forwards a port of its own
+// to the guest, so all are tried.
+type counter struct {
+	nodes []string
+	dial  func(ctx context.Context, node int) (net.Conn, error)
+}
+
+// ServeHTTP answers with the page, and under /events with the number and the node of each of the guest's answers.
+func (c counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path != "/events" {
+		fmt.Fprint(w, counterPage)
+		return
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	var writing sync.Mutex
+	var all sync.WaitGroup
+	for i, name := range c.nodes {
+		all.Go(func() {
+			for wait.Sleep(r.Context(), redialInterval) {
+				c.follow(r.Context(), i, func(n uint64) {
+					writing.Lock()
+					defer writing.Unlock()
+					fmt.Fprintf(w, "data: %d %s\n\n", n, name)
+					_ = http.NewResponseController(w).Flush() // a failure ends the context
+				})
+			}
+		})
+	}
+	all.Wait()
+}
+
+// follow counts for as long as the guest answers through a node.
+func (c counter) follow(ctx context.Context, node int, show func(uint64)) {
+	conn, err := c.dial(ctx, node)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	for conn.SetDeadline(time.Now().Add(countTimeout)) == nil {
+		var n uint64
+		if _, err := fmt.Fscanln(io.LimitReader(conn, 32), &n); err != nil {
+			return
+		}
+		if show(n); !wait.Sleep(ctx, countInterval) {
+			return
+		}
+		fmt.Fprintln(conn)
+	}
+}
+
+// serveCounter serves the counter's page until ctx ends, and returns its address.
+func (r *cluster) serveCounter(ctx context.Context) (net.Addr, error) {
+	c := counter{dial: func(ctx context.Context, node int) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp4", fmt.Sprintf("127.0.0.1:%d", r.nodes[node].machine.Ports.Counter))
+	}}
+	for _, s := range r.nodes {
+		c.nodes = append(c.nodes, s.name)
+	}
+	l, err := emulator.Listen(0, emulator.UsualCounter-1)
+	if err != nil {
+		return nil, err
+	}
+	server := &http.Server{Handler: c, ReadHeaderTimeout: time.Minute}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	go func() { _ = server.Serve(l) }()
+	return l.Addr(), nil
+}

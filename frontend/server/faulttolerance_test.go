@@ -1,0 +1,90 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+// tolerantCluster runs the HA VM db on node a, with the rules that are given.
+func tolerantCluster(t *testing.T, rules v1.Protect, names ...string) *powered {
+	i, ctx := install(t), t.Context()
+	nodes := i.NewRack().AddCluster(i, names...)
+	p := &powered{t, nodes, nodes[0].As("ann")}
+	_, err := p.Pools().Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1"}})
+	require.NoError(t, err)
+	require.NoError(t, nodes[0].Control.Volumes.Create("tank/db", mib, 0))
+	require.NoError(t, nodes[0].Node.Editor.Define("db", []byte("{name: db, memory: 8M, kernel: talk, disks: [{volume: tank/db}]}"), ""))
+	p.start()
+	require.ErrorContains(t, p.tolerate(true), "it needs an HA VM")
+	require.NoError(t, p.VMs().Protect(ctx, "db", client.Any, rules))
+	return p
+}
+
+func (p *powered) tolerate(on bool) error {
+	return p.VMs().SetFaultTolerance(p.t.Context(), "db", client.Any, on, "")
+}
+
+func (p *powered) problems() string {
+	return strings.Join(p.site().Control.Host.Status().Health.Problems, "\n")
+}
+
+// unprotectedSite has a fault-tolerant VM, and no node for its secondary.
+func unprotectedSite(t *testing.T) *site {
+	p := tolerantCluster(t, v1.Protect{}, "a")
+	require.NoError(t, p.tolerate(true))
+	time.Sleep(time.Second)
+	return &site{p.site(), t}
+}
+
+func TestAFaultTolerantVMWithoutASecondarySaysWhy(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p, ctx := tolerantCluster(t, v1.Protect{Nodes: "a", Strict: true}, "a", "b"), t.Context()
+		require.ErrorContains(t, p.VMs().SetFaultTolerance(ctx, "db", client.Any, true, "moon"), "moon")
+		require.NoError(t, p.tolerate(true))
+		_, err := p.VMs().AwaitSecondary(ctx, "db")
+		require.ErrorContains(t, err, "no other of its strict nodes")
+		require.Empty(t, p.get().Pending)
+		require.Contains(t, p.problems(), "the fault-tolerant VM db is not protected: no other of its strict nodes")
+		require.Contains(t, (&site{p.site(), t}).metricsPage(), `ringo_vm_ft_protected{vm="db",secondary=""} 0`)
+		require.ErrorContains(t, p.VMs().Unprotect(ctx, "db", client.Any), "is fault-tolerant")
+
+		require.NoError(t, p.tolerate(false))
+		require.Nil(t, p.get().FaultTolerance)
+		require.NotContains(t, p.problems(), "fault-tolerant")
+	})
+}
+
+func TestARevertKeepsFaultToleranceAndACloneLacksIt(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p, ctx := tolerantCluster(t, v1.Protect{}, "a"), t.Context()
+		_, err := p.VMs().Act(ctx, "db", client.Any, v1.ActionStop)
+		require.NoError(t, err)
+		for _, vcpus := range []string{"9", "1"} {
+			p.set("vcpus", vcpus)
+			p.done(p.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "with" + vcpus}))
+		}
+		require.NoError(t, p.tolerate(true))
+		require.Contains(t, p.fails(p.Snapshots().Revert(ctx, "db", "with9")), "up to 8 vcpus")
+		p.done(p.Snapshots().Revert(ctx, "db", "with1"))
+		require.True(t, p.get().Definition.FaultTolerant)
+		p.done(p.VMs().Clone(ctx, "db", client.Any, "copy"))
+		require.Equal(t, []any{1, false}, []any{p.named("copy").Definition.VCPUs, p.named("copy").Definition.FaultTolerant})
+	})
+}
+
+func TestFaultToleranceRefusesNAT(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p := tolerantCluster(t, v1.Protect{}, "a")
+		_, err := p.Settings().ApplyShared(t.Context(), client.Any, "networks: [{name: inside, nat: 10.77.0.1/24}]", false)
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		require.NoError(t, p.edit(v1.Edit{Op: v1.EditAdd, Key: "nics", Value: "{network: inside}", YAML: true}))
+		require.ErrorContains(t, p.tolerate(true), "NIC 0 is on the NAT network inside")
+	})
+}

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"sync/atomic"
+	"syscall"
+)
+
+// counterPort is where "ringoctl try" expects the counter.
+const counterPort = 81
+
+// serveCounter keeps a number in memory alone. A connection gets it as a line, and for each byte that it sends
+// the next one. Package net would double the size of this program.
+func serveCounter() error {
+	listener, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err == nil {
+		err = syscall.Bind(listener, &syscall.SockaddrInet4{Port: counterPort})
+	}
+	if err == nil {
+		err = syscall.Listen(listener, syscall.SOMAXCONN)
+	}
+	var counter atomic.Uint64
+	for err == nil || err == syscall.EINTR || err == syscall.ECONNABORTED {
+		var fd int
+		if fd, _, err = syscall.Accept4(listener, syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK); err == nil {
+			go count(os.NewFile(uintptr(fd), "connection"), &counter)
+		}
+	}
+	return err
+}
+
+func count(conn *os.File, counter *atomic.Uint64) {
+	defer conn.Close()
+	for n := counter.Load(); ; n = counter.Add(1) {
+		fmt.Fprintln(conn, n)
+		if _, err := conn.Read(make([]byte, 1)); err != nil {
+			return
+		}
+	}
+}
