@@ -103,31 +103,7 @@ func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node)
 	if err := p.awaitRejoin(ctx, n); err != nil {
 		return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", name, err)
 	}
-	return p.awaitSecondaries(ctx, n)
-}
-
-// awaitSecondaries waits until no fault-tolerant VM is being copied to its only secondary.
-func (p *Plan) awaitSecondaries(ctx context.Context, n Node) error {
-	for end, last := time.Now().Add(RestartTimeout), ""; ; {
-		c, err := Within(ctx, CallTimeout, n.Cluster)
-		if err == nil {
-			i := slices.IndexFunc(c.VMs, func(v v1.ClusterVM) bool { return v.FaultTolerance != nil && v.FaultTolerance.State == v1.FTSyncing })
-			if i < 0 {
-				return nil
-			}
-			if c.VMs[i].Name != last {
-				last = c.VMs[i].Name
-				p.report("waits for the secondary of " + last)
-			}
-			err = fmt.Errorf("the fault-tolerant VM %s is not protected again", last)
-		}
-		if time.Now().After(end) {
-			return err
-		}
-		if !wait.Sleep(ctx, time.Second) {
-			return ctx.Err()
-		}
-	}
+	return nil
 }
 
 func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.Node) error {
@@ -196,6 +172,7 @@ func Within[T any](ctx context.Context, limit time.Duration, call func(context.C
 // awaitRejoin waits until the cluster can stand the restart of another node.
 func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
 	var last v1.Resync
+	awaited := map[string]bool{}
 	for end := time.Now().Add(rejoinTimeout); ; {
 		c, err := Within(ctx, CallTimeout, n.Cluster)
 		if err == nil {
@@ -206,6 +183,13 @@ func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
 				last, end = now, time.Now().Add(rejoinTimeout)
 			}
 			why := unhealthy(&c, p.voters)
+			if vm := syncing(&c); why == "" && vm != "" {
+				if !awaited[vm] {
+					p.report("waits for the secondary of " + vm)
+					awaited[vm], end = true, time.Now().Add(RestartTimeout)
+				}
+				why = "the fault-tolerant VM " + vm + " is not protected again"
+			}
 			if why == "" {
 				return nil
 			}
@@ -232,6 +216,16 @@ func unhealthy(c *v1.Cluster, votes int) string {
 	}
 	if n := voters(c); n < votes || len(c.Members) == 0 {
 		return fmt.Sprintf("%d nodes vote, and %d did before", n, votes)
+	}
+	return ""
+}
+
+// syncing names a fault-tolerant VM that is being copied to its only secondary, if there is one.
+func syncing(c *v1.Cluster) string {
+	for _, v := range c.VMs {
+		if f := v.FaultTolerance; f != nil && f.State == v1.FTSyncing {
+			return v.Name
+		}
 	}
 	return ""
 }

@@ -57,3 +57,26 @@ func TestUpdateEndsWhereverANodeHangs(t *testing.T) {
 		})
 	}
 }
+
+// syncingNode has a fault-tolerant VM that is protected from a time on.
+type syncingNode struct {
+	Node
+	until time.Time
+}
+
+func (n syncingNode) Cluster(context.Context) (v1.Cluster, error) {
+	f := &v1.FaultTolerance{State: v1.FTProtected}
+	if time.Now().Before(n.until) {
+		f.State = v1.FTSyncing
+	}
+	return v1.Cluster{Members: []v1.Member{{Name: "a"}}, VMs: []v1.ClusterVM{{Name: "db", FaultTolerance: f}}}, nil
+}
+
+func TestUpdateWaitsForASecondary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, n := &Plan{report: func(string) {}}, syncingNode{until: time.Now().Add(RestartTimeout + 10*time.Minute)}
+		require.ErrorContains(t, p.awaitRejoin(t.Context(), n), "db is not protected again")
+		require.NoError(t, p.awaitRejoin(t.Context(), n))
+		require.False(t, time.Now().Before(n.until))
+	})
+}

@@ -119,6 +119,19 @@ func TestHAVM(t *testing.T) {
 	require.False(t, slices.ContainsFunc(heir.Cluster(t).VMs, func(v v1.ClusterVM) bool { return v.Name == "db" }))
 }
 
+func TestFaultTolerantVM(t *testing.T) {
+	w, all := threeNodes(t)
+	c := all[0].As("ann")
+	_, err := c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1"}})
+	require.NoError(t, err)
+	w.edit("POOL", "tank", "# ha", "ha = { fault_tolerant = true }\n running = false")
+	w.apply("3 added, 0 changed, 0 destroyed")
+	require.True(t, vmOn(t, c, "db").Definition.FaultTolerant)
+	w.edit("ha = { fault_tolerant = true }", "")
+	w.apply("0 added, 1 changed, 0 destroyed")
+	require.False(t, vmOn(t, c, "db").Definition.FaultTolerant)
+}
+
 // TestTemplateAndProtection: a running VM on a linked clone becomes an HA VM and a local one again, and
 // gains and loses devices.
 func TestTemplateAndProtection(t *testing.T) {

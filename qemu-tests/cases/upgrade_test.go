@@ -132,7 +132,7 @@ func serveQuorumDisk(t *testing.T, s *qt.Case) *memtarget.Unit {
 
 // awaitArmed waits until the record on a quorum disk lets either node go on alone.
 func awaitArmed(ctx context.Context, disk *memtarget.Unit) error {
-	const count = 48 // offset of the number of nodes that may (docs/internals/cluster.md)
+	const count = 48 // offset of the number of nodes that may (cluster/agent/shared)
 	for {
 		err := disk.View(func(record []byte) error {
 			if record[count] != 2 {
