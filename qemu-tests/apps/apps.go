@@ -28,7 +28,15 @@ const (
 	Server = "server"
 	Client = "client"
 	Both   = "both"
+	// Repeat is a Server that prints Mark when it is up, and after each round of work=: Postgres, Compute or none.
+	Repeat = "repeat"
 )
+
+// Compute is the work that rewrites 16 MiB with pseudorandom numbers.
+const Compute = "compute"
+
+// ServerAddress is the address of a Server.
+const ServerAddress = "10.0.0.1"
 
 // Load is one run of a client.
 type Load struct {

@@ -48,6 +48,14 @@ var svmBudgets = append([]budget{
 	{"migrate-busy", unitMillis, 50, 25},
 	{"migrate-link-unused", unitPercent, 20, 10},
 
+	{"ft-idle-pause", unitMicros, 500, 200},
+	{"ft-idle-traffic", unitKBPerSecond, 1000, 100},
+	{rowPauseGrowth, unitPercent, 200, 120},
+	{"ft-request-median", unitMicros, 3000, 1000},
+	{"ft-request-p99", unitMicros, 10000, 3000},
+	{"ft-compute-slowdown", unitPercent, 15, 5},
+	{"ft-postgres-slowdown", unitPercent, 200, 50},
+
 	{rowScanLarge, unitPercent, 1, 0.5},
 	{rowScanSmall, unitPercent, 1, 0.5},
 	{rowLoss, unitPercent, 10, 3},

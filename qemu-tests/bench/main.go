@@ -26,7 +26,7 @@ func main() {
 	what := flag.String("profile", "", "measure nothing, print where the host's instructions of one row go, such as net-round-trip")
 	pgo := flag.String("pgo", "", "measure nothing, write the profile by which the compiler optimizes the image, such as cmd/ringo/calls.pgo")
 	alone := flag.Bool("alone", false, "measure without Linux or KVM beside Ringo")
-	pattern := flag.String("rows", "", "of the applications, the nested hypervisors and the cluster's data path, measure only the rows that match this regular expression")
+	pattern := flag.String("rows", "", "of the applications, the nested hypervisors, fault tolerance and the cluster's data path, measure only the rows that match this regular expression")
 	flag.Parse()
 	rows, err := regexp.Compile(*pattern)
 	if err != nil {
@@ -146,6 +146,7 @@ var parts = []part{
 	{"networks", unlessQuickSVM, (*lab).networks},
 	{connectionRows, unlessQuickSVM, (*lab).connections},
 	{"migration", unlessQuickSVM, (*lab).migrations},
+	{"ft", unlessQuickSVM, (*lab).faultTolerance},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},

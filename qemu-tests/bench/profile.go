@@ -75,6 +75,7 @@ func profiles(disk swapFile) map[string]profiled {
 	driverVMProfiles(all)
 	driverPortProfiles(all)
 	transferProfiles(all)
+	ftProfiles(all)
 	return all
 }
 

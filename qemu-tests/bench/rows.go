@@ -24,6 +24,9 @@ const (
 	unitMicros  = "µs"
 	unitMiB     = "MiB"
 	unitKiB     = "KiB"
+
+	unitPerSecond   = "/s"
+	unitKBPerSecond = "kB/s"
 )
 
 // newRow is a row that is not held against anything yet.

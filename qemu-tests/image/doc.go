@@ -18,5 +18,6 @@
 //	stop, unplug       nics: a NIC stops sending; nics, disks: a device is unplugged
 //	emulated=on        as for Ringo
 //	steps=pause,lease  nested: what is done to the VM
+//	load=, endless     fault-tolerance: one of ftLoads; it runs on, for a profile
 //	stand=             watchdog: how the machine hangs
 package main

@@ -28,6 +28,8 @@ type traveller struct {
 	last   int    // its last step
 	done   string // what it prints at the end
 	cards  bool   // it has a disk and a NIC
+	// checkpoints moves it as the stream of a fault-tolerant VM, instead of a snapshot.
+	checkpoints bool
 	// foreign is how often at least it uses instructions that the second
 	// machine's processor does not have.
 	foreign uint64
@@ -40,7 +42,7 @@ func newTraveller(opt map[string]string, boot bool) (*traveller, error) {
 	if !ok {
 		return nil, fmt.Errorf("vendor=%q on the command line: want intel or amd", opt["vendor"])
 	}
-	t := &traveller{}
+	t := &traveller{checkpoints: opt["checkpoints"] == "yes"}
 	t.config.VCPUs = 1
 	switch opt["guest"] {
 	case "tiny":

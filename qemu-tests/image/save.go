@@ -41,6 +41,15 @@ func testSave(_ *rand.Rand, _ int) error {
 	if err := vm.Start(); err != nil {
 		return err
 	}
+	pause := func() error { return vm.Pause(context.Background()) }
+	save := func(w io.Writer) error { return vm.Save(w, hv.SaveOptions{Memory: true}) }
+	if t.checkpoints {
+		r, err := t.record(h, vm, out)
+		if err != nil {
+			return err
+		}
+		pause, save = r.finish, r.save
+	}
 	select {
 	case <-out.seen:
 	case r := <-ended:
@@ -48,10 +57,22 @@ func testSave(_ *rand.Rand, _ int) error {
 	case <-time.After(travelTime):
 		return fmt.Errorf("the guest did not come to %q", stop)
 	}
-	if err := vm.Pause(context.Background()); err != nil {
+	if err := pause(); err != nil {
 		return err
 	}
-	return t.write(vm, out.String())
+	return t.write(save, out.String())
+}
+
+// record protects the guest from its first step on.
+func (t *traveller) record(h *hv.Host, vm *hv.VM, out *console) (*checkpointRecording, error) {
+	for !strings.Contains(out.String(), t.step) && vm.State() == hv.StateRunning {
+		time.Sleep(10 * time.Millisecond)
+	}
+	secondary, _, err := t.vm(h, newConsole(""))
+	if err != nil {
+		return nil, err
+	}
+	return recordCheckpoints(vm, secondary)
 }
 
 // vm makes the guest's VM. ended gets the reason if it stops by itself.
@@ -70,7 +91,7 @@ func (t *traveller) vm(h *hv.Host, out *console) (vm *hv.VM, ended chan hv.Reaso
 }
 
 // write puts what a paused guest has printed so far on the disk, and its snapshot.
-func (t *traveller) write(vm *hv.VM, text string) error {
+func (t *traveller) write(save func(io.Writer) error, text string) error {
 	if err := t.complete(text, t.leave-1); err != nil { // the last line may not be through
 		return fmt.Errorf("before it was saved: %w", err)
 	}
@@ -81,7 +102,7 @@ func (t *traveller) write(vm *hv.VM, text string) error {
 	if _, err := io.WriteString(d, text); err != nil {
 		return err
 	}
-	if err := vm.Save(d, hv.SaveOptions{Memory: true}); err != nil {
+	if err := save(d); err != nil {
 		return err
 	}
 	if err := d.Close(); err != nil {
@@ -117,7 +138,11 @@ func testContinue(_ *rand.Rand, _ int) error {
 	}
 	defer vm.Close()
 	start := time.Now()
-	if err := vm.Restore(d); err != nil {
+	restore := (*hv.VM).Restore
+	if t.checkpoints {
+		restore = replayCheckpoints
+	}
+	if err := restore(vm, d); err != nil {
 		return err
 	}
 	fmt.Printf("  goes on after %q on %s, restored in %.1fs\n", lastLine(before), h.Backend.Name(), time.Since(start).Seconds())

@@ -122,3 +122,9 @@ func (w *way) read(p []byte) (int, error) {
 	w.change.Broadcast()
 	return n, nil
 }
+
+func (w *way) written() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.in
+}

@@ -63,6 +63,7 @@ var checks = []check{
 	{"network", "bytes go to another guest and come back as they were", checkNetwork},
 	{"network-speed", "what packets and a stream to another guest take", checkNetSpeed},
 	{"footprint", "the balloon's driver loads, and 120 MiB of files are written to RAM", takeFootprint},
+	{"ledger", "each request of one connection is flushed to the first disk; then a line is typed", checkLedger},
 	{"http", "a web server numbers its answers, until the VM is stopped", serveHTTP},
 	{"hostile", "the virtio devices are abused, until the VM is stopped", abuseDevices},
 	{"host-clock", "the module ptp_kvm has the host's time", checkHostClock},

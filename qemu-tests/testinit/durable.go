@@ -26,18 +26,23 @@ type durable struct {
 	got, want []byte
 }
 
+func openDurable() (d *durable, err error) {
+	d = &durable{want: make([]byte, blockSize)}
+	if d.got, err = aligned(blockSize); err == nil {
+		d.f, err = await("/dev/vda", os.O_RDWR|syscall.O_DIRECT)
+	}
+	return d, err
+}
+
 // checkDurable writes and flushes numbered blocks until a line is typed, and goes on where an earlier
 // start has stopped. It prints the number that it has found, and those that it has flushed. A block
 // names its start, so a late write of an earlier one is noticed.
-func checkDurable() (err error) {
-	d := &durable{want: make([]byte, blockSize)}
-	if d.f, err = await("/dev/vda", os.O_RDWR|syscall.O_DIRECT); err != nil {
+func checkDurable() error {
+	d, err := openDurable()
+	if err != nil {
 		return err
 	}
 	defer d.f.Close()
-	if d.got, err = aligned(blockSize); err != nil {
-		return err
-	}
 	if err := d.recover(); err != nil {
 		return err
 	}

@@ -3,21 +3,13 @@ package main
 import (
 	"bufio"
 	"fmt"
-	"net"
 	"net/textproto"
 )
 
 // serveHTTP answers each request on port 80 with its number, for as long as the guest runs.
 // net/http would double the size of every test guest.
 func serveHTTP() error {
-	own, _, err := netAddresses()
-	if err == nil {
-		err = configure("eth0", own)
-	}
-	if err != nil {
-		return err
-	}
-	l, err := net.Listen("tcp4", ":80")
+	l, err := listenOn("80")
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 	"ringo/qemu-tests/modules"
 )
 
-var addresses = map[string]string{apps.Server: "10.0.0.1", apps.Client: "10.0.0.2"}
+var addresses = map[string]string{apps.Server: apps.ServerAddress, apps.Client: "10.0.0.2"}
 
 func main() {
 	if err := run(os.Getenv("role"), strings.Split(os.Getenv("loads"), ",")); err != nil {
@@ -29,6 +29,12 @@ func main() {
 }
 
 func run(role string, names []string) error {
+	if role == apps.Repeat {
+		if err := run(apps.Server, names); err != nil {
+			return err
+		}
+		return repeat(os.Getenv("work"))
+	}
 	server, err := prepare(role)
 	if err != nil {
 		return err

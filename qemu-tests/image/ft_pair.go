@@ -1,0 +1,171 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/devices/clock"
+	"ringo/drivers/alarm"
+	"ringo/hv"
+	"ringo/hv/ft"
+	"ringo/machine"
+	"ringo/memory"
+	"ringo/network/ether"
+	"ringo/network/stack"
+	vswitch "ringo/network/switch"
+	"ringo/node/admission"
+	"ringo/nucleus"
+	"ringo/qemu-tests/apps"
+	"ringo/storage/block"
+	"ringo/storage/ram"
+)
+
+// ftPair is a primary and its secondary in this machine, where they share the CPU. It lasts until power-off.
+type ftPair struct {
+	primary, secondary *hv.VM
+	cable              *end         // the primary's
+	client             *stack.Stack // on the primary's network
+	frames             *aliasedFrames
+	marks              chan time.Duration // for each apps.Mark, the time since the previous one
+
+	life context.Context // ends with the first failure
+	fail context.CancelCauseFunc
+}
+
+// newFTPair boots the bundle's Linux, on a host with a node's timers and garbage collection.
+func newFTPair(size uint64) (*ftPair, error) {
+	var linux traveller
+	h, err := host()
+	timers, failure := alarm.New()
+	if err := errors.Join(err, failure, linux.loadLinux()); err != nil {
+		return nil, err
+	}
+	admission.GoRuntime(nucleus.Memory().Total)
+	p := &ftPair{frames: &aliasedFrames{PageAllocator: h.Frames}, marks: make(chan time.Duration)}
+	p.life, p.fail = context.WithCancelCause(context.Background())
+	after := func(d time.Duration, f func()) clock.Alarm { return timers.AfterFunc(d, f) }
+	volume, err := ram.NewSparse(1<<30, nil, h.Frames)
+	if err != nil {
+		return nil, err
+	}
+	h.Frames, h.NewClock = p.frames, func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) }
+	c := linux.config
+	c.Name, c.Machine, c.Memory, c.VCPUs = "guest", hv.MachineRingo4, size, 1
+	c.Backends = func() (*machine.Backends, error) { return p.backends(&arrayDisk{volume, after}) }
+	p.primary, err = hv.New(h, c)
+	p.secondary, failure = hv.New(h, c)
+	if err := errors.Join(err, failure); err != nil {
+		return nil, err
+	}
+	p.watchConsole()
+	if err := p.primary.Start(); err != nil {
+		return nil, err
+	}
+	_, err = p.nextMark()
+	return p, err
+}
+
+// backends gives each VM a switch of its own, and connects the client to the first.
+func (p *ftPair) backends(disk block.Disk) (*machine.Backends, error) {
+	lan, err := vswitch.New(vswitch.Config{MTU: 1500})
+	if err != nil {
+		return nil, err
+	}
+	guest, client := ether.MAC{2, 0, 0, 0, 0, 1}, ether.MAC{2, 0, 0, 0, 0, 2}
+	near, err := lan.Add(vswitch.PortConfig{Name: "guest", MAC: guest})
+	far, failure := lan.Add(vswitch.PortConfig{Name: "client", MAC: client})
+	if err = errors.Join(err, failure); err == nil && p.client == nil {
+		address := netip.PrefixFrom(netip.MustParseAddr(apps.ServerAddress).Next(), 24)
+		p.client, err = stack.New(stack.Config{Link: far, MAC: client, Addresses: []netip.Prefix{address}})
+	}
+	return &machine.Backends{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: near, MAC: guest}}}, err
+}
+
+func (p *ftPair) watchConsole() {
+	out, seen, last := newConsole(""), 0, time.Now()
+	p.primary.Console().SetOutput(func(text []byte) {
+		if out.write(text); strings.Count(out.String(), apps.Mark) == seen {
+			return
+		}
+		select {
+		case p.marks <- time.Since(last):
+		default:
+		}
+		seen, last = seen+1, time.Now()
+	})
+}
+
+func (p *ftPair) nextMark() (time.Duration, error) {
+	select {
+	case took := <-p.marks:
+		return took, nil
+	case <-p.life.Done():
+		return 0, context.Cause(p.life)
+	}
+}
+
+// protect returns when the secondary has acknowledged its first checkpoint.
+func (p *ftPair) protect() (*ft.Sender, error) {
+	near, far, err := newCable()
+	if err != nil {
+		return nil, err
+	}
+	p.cable = near
+	return protect(p.primary, p.secondary, near, far, ft.Options{}, p.fail)
+}
+
+// populate maps the memory that the guest has not touched.
+func (p *ftPair) populate() error {
+	space, _, _ := p.primary.Buses()
+	return p.primary.Quiesce(p.life, func() (err error) {
+		p.frames.aliasing = true
+		defer func() { p.frames.aliasing = false }()
+		for _, s := range space.Slots() {
+			err = errors.Join(err, space.Populate(s.GPA, s.Size))
+		}
+		return err
+	})
+}
+
+// aliasedFrames hands out the same large frames in turn while aliasing is set. An idle guest then has the
+// page tables of 16 GiB on a far smaller machine.
+type aliasedFrames struct {
+	memory.PageAllocator
+	aliasing bool
+	ring     [251]memory.HPA
+	next     int
+}
+
+func (a *aliasedFrames) Alloc(size memory.PageSize) (_ memory.HPA, err error) {
+	if !a.aliasing || size != memory.Page2M {
+		return a.PageAllocator.Alloc(size)
+	}
+	if a.next = (a.next + 1) % len(a.ring); a.ring[a.next] == 0 {
+		a.ring[a.next], err = a.PageAllocator.Alloc(size)
+	}
+	return a.ring[a.next], err
+}
+
+// arrayLatency is a round trip on the wire, and a write to a data center's NVMe disk.
+const arrayLatency = 2*wireDelay + 20*time.Microsecond
+
+// arrayDisk is a shared volume with a write cache, whose requests take arrayLatency.
+type arrayDisk struct {
+	block.Disk
+	after func(time.Duration, func()) clock.Alarm
+}
+
+func (d *arrayDisk) Info() block.Info {
+	info := d.Disk.Info()
+	info.Cache = true
+	return info
+}
+
+func (d *arrayDisk) Submit(queue int, batch []*block.Request) {
+	batch = slices.Clone(batch)
+	d.after(arrayLatency, func() { d.Disk.Submit(queue, batch) })
+}

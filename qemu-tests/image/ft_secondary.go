@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"ringo/hv"
+	"ringo/hv/ft"
+	"ringo/hv/migrate"
+)
+
+// protect connects two VMs by the ends of a cable, and returns when the first checkpoint is acknowledged.
+// ended gets the result of each side.
+func protect(primary, secondary *hv.VM, near, far io.ReadWriteCloser, o ft.Options, ended func(error)) (*ft.Sender, error) {
+	go func() {
+		_, _, err := follow(secondary, far, o)
+		ended(fmt.Errorf("secondary: %w", err))
+	}()
+	p, err := primary.Protect()
+	if err == nil {
+		err = migrate.Seed(context.Background(), near, migrate.Hello{ID: "one"}, p, migrate.Options{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	s, result := ft.NewSender(p, o), make(chan error, 1)
+	go func() {
+		err := fmt.Errorf("primary: %w", s.Run(context.Background(), near))
+		result <- err
+		ended(err)
+	}()
+	select {
+	case <-s.Protected():
+	case err = <-result:
+	}
+	return s, err
+}
+
+// follow makes a VM a secondary, until its stream ends.
+func follow(vm *hv.VM, conn io.ReadWriteCloser, o ft.Options) (*hv.Arrival, *ft.Receiver, error) {
+	h := &secondaryHost{taker: taker{vm: vm}, options: o}
+	err := (&migrate.Destination{Host: h}).Serve(conn)
+	return h.arrival, h.receiver, errors.Join(err, h.result)
+}
+
+type secondaryHost struct {
+	taker
+	options  ft.Options
+	arrival  *hv.Arrival
+	receiver *ft.Receiver
+	result   error
+}
+
+func (h *secondaryHost) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWriteCloser) bool {
+	h.arrival = vm.(*hv.Arrival)
+	h.receiver = ft.NewReceiver(h.arrival, h.options)
+	h.result = h.receiver.Run(context.Background(), conn)
+	return true
+}
+
+func (*secondaryHost) Rejoin(string) (func(io.ReadWriteCloser), error) {
+	return nil, errors.ErrUnsupported
+}
+
+type duplex struct {
+	io.Reader
+	io.Writer
+	io.Closer
+}
+
+// checkpointRecording carries a primary's stream to a secondary in another emulator. QEMU and Bochs cannot
+// be a live pair, because their clocks run at very different rates.
+type checkpointRecording struct {
+	stream bytes.Buffer
+	sender *ft.Sender
+	ended  chan error
+}
+
+// recordCheckpoints protects a running VM. The secondary only acknowledges.
+func recordCheckpoints(primary, secondary *hv.VM) (*checkpointRecording, error) {
+	near, far, err := newCable()
+	if err := errors.Join(err, primary.Pause(context.Background())); err != nil { // or the guest would end during the pre-copy
+		return nil, err
+	}
+	r := &checkpointRecording{ended: make(chan error, 2)}
+	r.sender, err = protect(primary, secondary, near, duplex{io.TeeReader(far, &r.stream), far, far}, ft.Options{Timeout: travelTime}, func(err error) { r.ended <- err })
+	return r, errors.Join(err, primary.Resume())
+}
+
+// finish freezes the VM with a last checkpoint.
+func (r *checkpointRecording) finish() error {
+	err := r.sender.Switchover(context.Background())
+	fmt.Printf("  %d checkpoints; %v; %v\n", r.sender.Stats().Checkpoints, <-r.ended, <-r.ended)
+	return err
+}
+
+func (r *checkpointRecording) save(w io.Writer) error {
+	_, err := r.stream.WriteTo(w)
+	return err
+}
+
+// replayCheckpoints leaves a VM paused at the last checkpoint of a recording.
+func replayCheckpoints(vm *hv.VM, stream io.Reader) error {
+	arrival, receiver, err := follow(vm, duplex{stream, io.Discard, io.NopCloser(nil)}, ft.Options{Timeout: travelTime})
+	if !errors.Is(err, ft.ErrSwitchover) {
+		return err
+	}
+	if _, err := receiver.Load(); err != nil {
+		return err
+	}
+	return arrival.Activate(false)
+}
