@@ -194,3 +194,23 @@ func TestFreezeFailsAfterAFailedWriteToAMirror(t *testing.T) {
 		d.Thaw()
 	})
 }
+
+func TestTakeoverDoesNotWaitForTheDiskOfTheLostNode(t *testing.T) {
+	for _, luns := range [][]string{{"a:sdb", "b:sdb"}, {"a:sdb", "c:sdb"}, {"c:sdb", "a:sdb"}, {x, y}} {
+		inBed(t, pooltest.Standard, 2, luns, func(b *bed) {
+			d := b.create("a", "v")
+			to := b.arrive("b")
+			b.put(d, 0, 1)
+			time.Sleep(time.Minute)
+			b.isolate("a", true)
+			b.powerCut("a")
+			time.Sleep(300 * time.Millisecond) // so that a read of the journal is under way
+			began := time.Now()
+			b.move("b", false)
+			require.NoError(b, to.Arrived())
+			b.expect(to, 0, 1)
+			b.put(to, 0, 2)
+			require.Less(b, time.Since(began), 300*time.Millisecond, luns)
+		})
+	}
+}

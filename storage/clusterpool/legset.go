@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/mirror"
@@ -17,17 +18,19 @@ import (
 
 // legSet is the legs of a volume that this node has open, and their mirror.
 type legSet struct {
-	manager  *Manager
-	id       catalog.ID
-	name     string // POOL/NAME, for the log
-	pool     catalog.Pool
-	layout   atomic.Pointer[slab.Layout]
-	mirror   *mirror.Mirror
-	epoch    atomic.Uint64 // in which this node owns the volume; 0 while it only reads
-	life     context.Context
-	end      context.CancelFunc
-	stamper  stamper
-	findings findings
+	manager *Manager
+	id      catalog.ID
+	name    string // POOL/NAME, for the log
+	pool    catalog.Pool
+	layout  atomic.Pointer[slab.Layout]
+	mirror  *mirror.Mirror
+	epoch   atomic.Uint64 // in which this node owns the volume; 0 while it only reads
+	// takenOver is when a running VM got the volume without the consent of its last owner; nil otherwise.
+	takenOver atomic.Pointer[time.Time]
+	life      context.Context
+	end       context.CancelFunc
+	stamper   stamper
+	findings  findings
 	// storeBadRanges is that of the owner; nil for a reader, which never writes.
 	storeBadRanges func() error
 
@@ -133,7 +136,9 @@ func (s *legSet) owner() (*catalog.State, *catalog.Volume, error) {
 
 // absent reports whether a comparison of the legs goes on without one, which is nil if it was removed. An owner
 // waits until the leg is dropped; a reader cannot drop it.
-func (s *legSet) absent(l *leg) bool { return l == nil || s.epoch.Load() == 0 && !l.ready() }
+func (s *legSet) absent(l *leg) bool {
+	return l == nil || s.epoch.Load() == 0 && (!l.ready() || s.lostWithOwner(s.manager.State(), l))
+}
 
 func (s *legSet) hasOwner() bool {
 	v := s.manager.State().Volumes[s.id]

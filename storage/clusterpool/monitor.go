@@ -15,6 +15,8 @@ const (
 	busyReview = 100 * time.Millisecond
 	// fenceLimit is how long a new owner waits for the fence of a leg before it goes on without it.
 	fenceLimit = 8 * time.Second
+	// takeoverFenceLimit is the same for a VM that is running, and a leg on the disk of the node that it has lost.
+	takeoverFenceLimit = busyReview
 )
 
 var (
@@ -54,11 +56,12 @@ func (m *Manager) review() (busy bool) {
 	state := m.State()
 	reasons, counts := map[string]error{}, map[string]int{}
 	for _, set := range sets {
+		urgent := set.takenOver.Load() != nil
 		for _, l := range set.list() {
-			if l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview && !l.failedByHand(state) {
+			if !urgent && l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview && !l.failedByHand(state) {
 				continue
 			}
-			busy = busy || !l.ready() || l.failure() != nil
+			busy = busy || urgent || !l.ready() || l.failure() != nil
 			if why := set.review(l); why != nil {
 				if drop = append(drop, set.ref(l)); !isUnreadable(why) { // else the leg is sound, and its resync says why
 					reasons[l.domain] = why
@@ -98,7 +101,7 @@ func (s *legSet) review(l *leg) (why error) {
 	if why == nil && l.failedByHand(state) {
 		why = errFailedByHand
 	}
-	if why == nil && time.Since(l.opened) > fenceLimit && !state.Fenced(l.in(v)) {
+	if why == nil && (time.Since(l.opened) > fenceLimit && !state.Fenced(l.in(v)) || s.lostWithOwner(state, l)) {
 		why = errNotFenced
 	}
 	survivor := func(o *leg) bool {
@@ -110,4 +113,14 @@ func (s *legSet) review(l *leg) (why error) {
 		return nil
 	}
 	return why
+}
+
+// lostWithOwner reports whether a takeover should go on without a leg: it is on the disk of a node that has
+// not answered its fence. The connection to that node would take seconds to time out.
+func (s *legSet) lostWithOwner(state *catalog.State, l *leg) bool {
+	at := s.takenOver.Load()
+	return at != nil && time.Since(*at) >= takeoverFenceLimit && slices.ContainsFunc(*l.luns.Load(), func(x legLUN) bool {
+		lun := state.LUNs[x.id]
+		return lun != nil && lun.Node != "" && lun.Routes[lun.Node].Number == 0
+	})
 }

@@ -19,6 +19,9 @@ import (
 // catchUpInterval is how often the destination of a live migration reads the journal's tail.
 const catchUpInterval = 250 * time.Millisecond
 
+// standbyInterval is catchUpInterval for a secondary, which may follow for months.
+const standbyInterval = 5 * time.Second
+
 // claimWait is how long Arrived waits for a claim. Afterwards the source closes the volume, which the destination
 // then has to fence and check as after a crash.
 const claimWait = 5 * time.Second
@@ -43,6 +46,7 @@ type arrival struct {
 	follower *pool.Follower
 	arrived  context.CancelFunc
 	epoch    atomic.Uint64 // in which the volume came with the VM; 0 if it has not
+	standby  atomic.Bool
 	starts   uint64        // the volume's, while the source has it
 	claimed  chan struct{} // closed when claim has returned
 	done     chan struct{} // closed when the volume is active, or never will be
@@ -104,14 +108,25 @@ func (p *Pool) OpenArriving(name string, holder catalog.Holder, definition strin
 	following, a.arrived = context.WithCancel(o.legs.life)
 	go func() {
 		defer close(a.done)
-		for wait.Sleep(following, catchUpInterval) {
+		for wait.Sleep(following, a.interval()) {
 			o.legs.followAsReader()
 			_ = a.follower.CatchUp() // the takeover reads what is missing
 		}
 		d.activate(d.takeOver(definition))
+		o.legs.takenOver.Store(nil)
 	}()
 	return d, nil
 }
+
+func (a *arrival) interval() time.Duration {
+	if a.standby.Load() {
+		return standbyInterval
+	}
+	return catchUpInterval
+}
+
+// StandBy says that a volume of OpenArriving is not expected to arrive soon.
+func (d *Disk) StandBy() { d.arrival.standby.Store(true) }
 
 // follow reads the private pool of a volume that another node owns.
 func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
@@ -236,6 +251,10 @@ func (d *Disk) Arrived() error {
 		return fmt.Errorf("volume %s was released meanwhile", d.owned.legs.name)
 	}
 	d.arrival.epoch.CompareAndSwap(0, v.Epoch)
+	if !v.Handed {
+		d.owned.legs.takenOver.Store(new(time.Now()))
+		d.manager.failures.Notify()
+	}
 	return nil
 }
 

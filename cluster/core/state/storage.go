@@ -20,7 +20,26 @@ func (s *State) applyStorage(c *catalog.Change) error {
 	if s.Storage == nil {
 		s.Storage = catalog.New()
 	}
+	if c.Edit != nil {
+		defer s.watchSize(c.Edit.Volume)()
+	} else if c.Update != nil {
+		defer s.watchSize(c.Update.Volume)()
+	}
 	return s.Storage.Apply(c)
+}
+
+// watchSize returns a function that drops the secondaries of a volume's VM if the volume has been resized:
+// their disks have the old size.
+func (s *State) watchSize(id catalog.ID) func() {
+	was := s.volume(id)
+	if was == nil || was.Holder.Kind != catalog.HAVM || s.VMs[was.Holder.Name] == nil {
+		return func() {}
+	}
+	size, v := was.Size, s.VMs[was.Holder.Name]
+	return func() {
+		now := s.volume(id)
+		v.dropSecondaries("", func(Secondary) bool { return now != nil && now.Size != size })
+	}
 }
 
 // Near returns the nodes whose disks have a copy of one of the VM's volumes. hosts is catalog.State.Hosts.
