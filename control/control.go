@@ -269,5 +269,8 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	}
 	running.Go(func() { c.BackupJobs.Run(ctx, c.backupHost) })
 	c.Node.Migrations.FollowUp(c.Migrations.SystemDialer)
+	if m := c.Migrations.Cluster.Member; m != nil {
+		m.SetDialer(c.Migrations.SystemDialer)
+	}
 	return running.Wait
 }

@@ -17,6 +17,7 @@ import (
 	"ringo/cluster/agent/journal"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/wait"
 )
 
 // Config holds the dependencies of an Agent.
@@ -56,6 +57,7 @@ type Agent struct {
 	inputs   chan func(core.Time)
 	logFails atomic.Bool
 	storage  storageLog
+	changed  wait.Signal
 
 	mu      sync.Mutex    // protects writes
 	writes  []*core.Write // not yet passed to the journal
@@ -65,6 +67,7 @@ type Agent struct {
 	core       *core.Core
 	waiters    map[uint64]chan<- error
 	vms        map[string]*vmQueue
+	notified   uint64 // the log index at which changed last fired
 	describing uint64 // the request that announces this node's features, while it has no result
 }
 
@@ -141,6 +144,9 @@ type View struct {
 
 // Boot identifies this start of the member.
 func (a *Agent) Boot() uint64 { return a.boot }
+
+// Watch fires when the state may have changed.
+func (a *Agent) Watch() *wait.Watch { return a.changed.Watch() }
 
 // View calls f with the current view, which f must not keep or change.
 func (a *Agent) View(f func(View)) error {
@@ -258,6 +264,10 @@ func (a *Agent) run() {
 func (a *Agent) dispatch() {
 	out := a.core.Take()
 	a.storage.publish() // before a command or a result lets anybody look
+	if index := a.core.Applied(); index != a.notified {
+		a.notified = index
+		a.changed.Notify()
+	}
 	if len(out.Writes) > 0 {
 		a.mu.Lock()
 		a.writes = append(a.writes, out.Writes...)

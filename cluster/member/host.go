@@ -29,6 +29,7 @@ type host struct {
 	cpu     func(nested bool) *cpuid.Baseline
 
 	proposeNVRAM func(context.Context, *state.SetNVRAM) error
+	takeOver     func(*state.VM) // ftvm.Manager.TakeOver
 
 	mu          sync.Mutex // protects the maps, and the fields of haVM that say so
 	vms         map[string]*haVM
@@ -112,6 +113,9 @@ func (h *host) run(g *haVM, v *state.VM) {
 		return
 	}
 	if g.vm == nil {
+		if v.Promoted != 0 {
+			h.takeOver(v)
+		}
 		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(v.Nested), func(why error) { h.ended(v.Name, g, why) },
 			func(added *vm.VM) error { return h.attachNVRAM(g, v, added) })
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -23,6 +24,7 @@ import (
 	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/node"
+	"ringo/node/migration"
 	"ringo/node/network"
 	"ringo/node/storage"
 	"ringo/storage/block"
@@ -48,6 +50,8 @@ type Config struct {
 	OpenLUN func(name string) (d block.Shared, free func() error, err error)
 	// Drift is that of agent.Config.
 	Drift float64
+	// CheckpointTimeout is the Timeout of ftvm.Env.
+	CheckpointTimeout time.Duration
 }
 
 var (
@@ -61,8 +65,9 @@ var (
 
 // Member is a node's membership in a cluster, if it has one. Any goroutine may use it.
 type Member struct {
-	c   Config
-	end context.CancelFunc // ends resumeLater
+	c    Config
+	end  context.CancelFunc // ends resumeLater
+	dial atomic.Pointer[func(node string) migration.Dialer]
 
 	change  oplock.Mutex // serializes Create, Join, Leave, Close and SetKeys; protects keys
 	keys    *keys.Node   // after the last rotation

@@ -47,6 +47,9 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return migrate.PrecheckError{v.CheckNode(to).Error()}
 	}
 	o.To = to
+	if len(v.Secondaries) > 0 {
+		return s.switchOver(ctx, v, open, o)
+	}
 	o.Abandoned = func() bool {
 		now := m.VM(name)
 		return now != nil && now.Epoch > v.Epoch && (now.Owner != to || !now.On)

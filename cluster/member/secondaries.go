@@ -2,21 +2,67 @@ package member
 
 import (
 	"context"
+	"errors"
+	"io"
 
 	"ringo/cluster/core/state"
+	"ringo/hv/migrate"
+	"ringo/node/migration"
+	"ringo/node/vm"
 )
 
 // AddSecondary has a node keep a secondary of a VM, if that is still in the epoch of v. The primary then seeds it.
 func (m *Member) AddSecondary(ctx context.Context, v *state.VM, node string) error {
-	return m.changeSecondary(ctx, v, state.SecondaryChange{Op: state.AddSecondary, Node: node})
+	return m.propose(ctx, state.Change{Secondary: &state.SecondaryChange{Op: state.AddSecondary, VM: v.Name, Epoch: v.Epoch, Node: node}})
 }
 
-// DropSecondary ends a secondary. why is its failure; empty if it is merely not needed.
-func (m *Member) DropSecondary(ctx context.Context, v *state.VM, id uint64, why string) error {
-	return m.changeSecondary(ctx, v, state.SecondaryChange{Op: state.DropSecondary, ID: id, Why: why})
+// SetDialer says how primaries connect to the nodes of their secondaries.
+func (m *Member) SetDialer(dial func(node string) migration.Dialer) { m.dial.Store(&dial) }
+
+func (m *Member) dialer(node string) migration.Dialer {
+	if dial := m.dial.Load(); dial != nil {
+		return (*dial)(node)
+	}
+	return func(context.Context) (io.ReadWriteCloser, error) {
+		return nil, errors.New("this node is still starting")
+	}
 }
 
-func (m *Member) changeSecondary(ctx context.Context, v *state.VM, c state.SecondaryChange) error {
-	c.VM, c.Epoch = v.Name, v.Epoch
-	return m.propose(ctx, state.Change{Secondary: &c})
+// DropSecondaries implements vm.Cluster.
+func (s *session) DropSecondaries(ctx context.Context, name string) error {
+	return s.ft.DropSecondaries(ctx, name)
+}
+
+// owned implements ftvm.Env.Owned.
+func (h *host) owned(name string) (*vm.VM, uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if g := h.vms[name]; g != nil {
+		return g.vm, g.epoch
+	}
+	return nil, 0
+}
+
+// switchOver is Migrate for a VM that has a secondary.
+func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Dialer, o migration.Options) error {
+	n := s.m.c.Node
+	running, err := n.VMs.Find(v.Name)
+	switch {
+	case err != nil:
+		return err
+	case o.Limit != 0 || len(o.Pools)+len(o.Networks) > 0:
+		return migrate.PrecheckError{"a fault-tolerant VM moves by a switchover, which takes no limit, pools or networks"}
+	case v.SecondaryOn(o.To).ID == 0:
+		if s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) }); err != nil {
+			return migrate.PrecheckError{err.Error()}
+		}
+		err = n.Migrations.MigrateHA(ctx, v.Name, v.Epoch, open, migration.Options{To: o.To, Check: true}, nil)
+	}
+	if err != nil || o.Check {
+		return err
+	}
+	if err := running.Busy(); err != nil {
+		return err
+	}
+	return s.ft.Switchover(ctx, v, o.To, o.Progress)
 }

@@ -19,6 +19,7 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/cluster/keyupdate"
+	"ringo/cluster/member/ftvm"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
@@ -36,6 +37,7 @@ type session struct {
 	heartbeats *heartbeat.Service // nil if links are not measured
 	book       *link.AddressBook
 	host       *host
+	ft         *ftvm.Manager
 	pools      *clusterpool.Manager
 	cpu        *state.Processor // the model that this node offers
 	cancel     context.CancelFunc
@@ -102,6 +104,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		<-ready
 		return s.proposeNVRAM(ctx, n.VM, n.Content, state.Change{SetNVRAM: n})
 	}
+	s.host.takeOver = func(v *state.VM) {
+		<-ready
+		s.ft.TakeOver(v)
+	}
 	var sessionCtx context.Context
 	sessionCtx, s.cancel = context.WithCancel(context.Background())
 	s.startHeartbeats()
@@ -134,7 +140,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial,
 	})
 	s.startPools(k.Cluster)
+	s.ft = ftvm.New(sessionCtx, ftvm.Env{Node: m.c.Node, Self: m.Self(), Agent: s.agent, Dial: m.dialer, Owned: s.host.owned, Timeout: m.c.CheckpointTimeout})
 	m.c.Node.HA.SetCluster(s)
+	m.c.Node.Migrations.SetSecondaries(s.ft)
+	s.work.Go(s.ft.Run)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
 	s.work.Go(func() { s.finishChanges(sessionCtx) })
@@ -148,6 +157,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 func (s *session) close() {
 	s.cancel()
 	s.m.c.Node.HA.SetCluster(nil)
+	s.m.c.Node.Migrations.SetSecondaries(nil)
 	s.agent.Close()
 	s.links.Close()
 	s.work.Wait()

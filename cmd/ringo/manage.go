@@ -97,7 +97,7 @@ func joinCluster(n *node.Node, k *keys.Node) *member.Member {
 	if k == nil {
 		return nil
 	}
-	cluster, err := member.New(member.Config{Node: n, Keys: k, CPUs: nucleus.GuestCPUs()})
+	cluster, err := member.New(member.Config{Node: n, Keys: k, CPUs: nucleus.GuestCPUs(), CheckpointTimeout: checkpointTimeout()})
 	if err != nil {
 		n.Log.Errorf("this node takes no part in its cluster: %v", err)
 	}

@@ -18,3 +18,12 @@ func driverSilence() time.Duration {
 	}
 	return 0
 }
+
+// checkpointTimeout returns the silence after which the nodes of a fault-tolerant VM suspect each other; 0 is
+// the default. Emulators stall for longer than that. It is shorter than a lease.
+func checkpointTimeout() time.Duration {
+	if h, _ := nucleus.Hypervisor(); h == nested.TCG || nucleus.InBochs() {
+		return 2 * time.Second
+	}
+	return 0
+}

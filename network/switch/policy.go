@@ -77,7 +77,7 @@ func (p *Port) change(next *policy) error {
 		return err
 	}
 	if last.disconnected || last.vlans != next.vlans || last.sw != next.sw {
-		p.announce()
+		p.Announce()
 	}
 	if last.disconnected != next.disconnected {
 		p.linkChanged()

@@ -48,7 +48,8 @@ func (p *Port) lock() *Switch {
 	}
 }
 
-func (p *Port) announce() { p.policy.Load().sw.announce(p) }
+// Announce tells the switches outside of the port's addresses.
+func (p *Port) Announce() { p.policy.Load().sw.announce(p) }
 
 // Features is what the switch takes, whoever receives it in the end.
 func (p *Port) Features() ether.Features { return features(p.policy.Load().mtu) }
@@ -96,7 +97,7 @@ func (p *Port) SetUp(up bool) error {
 		return err
 	}
 	if up {
-		p.announce()
+		p.Announce()
 	}
 	p.linkChanged()
 	return nil

@@ -16,8 +16,9 @@ type destination struct {
 	*Env
 	records *store.Store
 
-	mu     sync.Mutex
-	active map[string]*incoming // by the ID of the migration
+	mu          sync.Mutex
+	active      map[string]*incoming // by the ID of the migration
+	secondaries Secondaries          // nil outside a cluster
 }
 
 // Name implements migrate.Host.
@@ -35,16 +36,21 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 		}
 	}
 	in := &incoming{records: d.records, id: h.ID}
-	if h.Epoch == 0 {
+	what := "live migration"
+	switch {
+	case h.Secondary:
+		in.vm, in.live, err = d.VMs.HA().ReceiveStandby(h.VM, []byte(h.Definition), &t)
+		in.Incoming, what = in.live, "the pre-copy of its secondary"
+	case h.Epoch == 0:
 		err = d.prepareLocal(h, &t, in, next)
-	} else {
+	default:
 		in.vm, in.live, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, &t)
 		in.Incoming = in.live
 	}
 	if err != nil {
 		return nil, err
 	}
-	d.Log.Infof("VM %s: live migration from %s has begun", h.VM, h.From)
+	d.Log.Infof("VM %s: %s from %s has begun", h.VM, what, h.From)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.active[h.ID] = in
@@ -69,6 +75,10 @@ func (d *destination) Ended(h *migrate.Hello, runs bool) {
 	in := d.active[h.ID]
 	delete(d.active, h.ID)
 	d.mu.Unlock()
+	if h.Secondary {
+		d.secondaryEnded(in.vm, runs)
+		return
+	}
 	if runs && h.Epoch == 0 {
 		if err := d.Snapshots.DeleteSuperseded(h.VM); err != nil {
 			d.Log.Warnf("VM %s: what its snapshots have left behind is deleted later: %v", h.VM, err)

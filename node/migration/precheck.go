@@ -29,6 +29,11 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	if err := d.VMs.Open(); err != nil {
 		return []string{err.Error()}
 	}
+	if h.Secondary {
+		if err := d.admitSecondary(h); err != nil {
+			return []string{err.Error()}
+		}
+	}
 	if !d.awaitName(h.VM) {
 		found.add("this node has a VM %s already", h.VM)
 		return found

@@ -1,11 +1,14 @@
 package network
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"ringo/api/bundle"
+	"ringo/internal/wait"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
 )
@@ -45,4 +48,15 @@ func (m *Manager) Expect(v *bundle.VM, b []byte) error {
 		}
 	}
 	return nil
+}
+
+// Reannounce repeats the announcements of a VM that has taken over, for longer than a lease: frames that
+// the old primary had released may still teach the switches its port.
+func (m *Manager) Reannounce(ctx context.Context, vm string) {
+	ports := m.guests.portsOf(vm)
+	for pause := 50 * time.Millisecond; pause < 5*time.Second && len(ports) > 0 && wait.Sleep(ctx, pause); pause *= 2 {
+		for _, p := range ports {
+			p.Announce()
+		}
+	}
 }

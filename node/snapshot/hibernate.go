@@ -59,6 +59,8 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 	switch err := vm.CheckSavable(d); {
 	case err != nil:
 		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, err)
+	case d.FaultTolerant && v.IsHA(): // a takeover would outdate the saved state
+		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it is fault-tolerant", "turn fault-tolerant off first")
 	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):

@@ -37,7 +37,7 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 	free := backing.Amounts{RAM: s.Pool, Swap: s.SwapSize, Unbacked: s.UnbackedLimit}.Minus(backing.Amounts{Swap: s.VMs.Swap, Unbacked: s.VMs.Unbacked})
 	var placed []*bundle.VM
 	var held, stopped backing.Amounts
-	for _, v := range h.manager.List() {
+	for _, v := range h.manager.withStandbys() {
 		v.memory.mu.Lock()
 		reserved := v.memory.reserved
 		v.memory.mu.Unlock()

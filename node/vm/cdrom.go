@@ -87,6 +87,12 @@ func (cd *cdDrives) load(drive int, c bundle.CDROM) error {
 	if err != nil {
 		return err
 	}
+	if err := v.dropSecondaries(); err != nil {
+		if medium != nil {
+			_ = medium.Close() // it was not used
+		}
+		return err
+	}
 	cd.all[drive].lacking.Store(nil)
 	cd.noteISO(drive, c)
 	return v.machine().ChangeMedium(drive, medium)

@@ -44,6 +44,9 @@ func (e *Editor) MoveDisk(v *VM, index int, to bundle.Disk) (*DiskMove, error) {
 	if err == nil {
 		err = m.plan()
 	}
+	if err == nil {
+		err = v.operate(v.dropSecondaries)
+	}
 	if err != nil {
 		m.Close()
 		return nil, err

@@ -4,7 +4,7 @@
 // power-off, and the backends of its disks and NICs. lifecycle.go is its state machine. The Manager
 // lists the VMs, the Editor changes their definitions, and HA manages those that a cluster owns.
 // Live migration, snapshots and clones work through Outgoing, Incoming and Hold; storage live
-// migration works through DiskMove.
+// migration works through DiskMove, and fault tolerance through Primary and HA.ReceiveStandby.
 //
 // Locks, outermost first: the config store's, VM.op, VM.mu or Memory.mu, admission control's, Manager.mu.
 //

@@ -54,6 +54,8 @@ type Cluster interface {
 	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error
+	// DropSecondaries returns when no secondary that a VM on this node has now can take over any more.
+	DropSecondaries(ctx context.Context, vm string) error
 	// AdmitLocal fails if a local VM would use capacity that is reserved for failover. with and without
 	// are the node's Capacity with and without that VM.
 	AdmitLocal(vm string, with, without backing.Amounts) error
@@ -111,6 +113,7 @@ func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Bas
 		return v, nil
 	}
 	h.CancelIncoming(name, math.MaxUint64)
+	h.DiscardStandby(name)
 	var v *VM
 	err := h.ifFree(name, func(tx store.Tx) (err error) {
 		v, err = h.create(tx, name, definition, &haState{cpu: cpu, onStop: onStop})
@@ -168,6 +171,7 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, t *hv.Traits)
 	if h.member() == nil {
 		return nil, nil, errcode.NoCluster.Errorf("this node is in no cluster")
 	}
+	h.DiscardStandby(name)
 	tx := h.manager.env.Config.Lock()
 	v, err := h.create(tx, name, definition, &haState{cpu: t.CPU, from: epoch})
 	if err == nil {
@@ -177,6 +181,11 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, t *hv.Traits)
 	if err != nil {
 		return nil, nil, err
 	}
+	return h.arrive(v, t)
+}
+
+// arrive makes a new VM ready for its content, or destroys it.
+func (h *HA) arrive(v *VM, t *hv.Traits) (*VM, *Incoming, error) {
 	in, err := v.ArriveFromPeer(t.Nested)
 	if err != nil {
 		h.Destroy(v)
@@ -258,7 +267,7 @@ func (h *HA) Destroy(v *VM) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	m.mu.Lock()
-	m.clustered = without(m.clustered, v)
+	m.clustered, m.standbys = without(m.clustered, v), without(m.standbys, v)
 	m.mu.Unlock()
 	m.changed.Notify()
 }

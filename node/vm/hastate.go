@@ -197,13 +197,17 @@ func (h Handover) Freeze(ctx context.Context) error {
 	if err := h.Outgoing.Freeze(ctx); err != nil {
 		return err
 	}
-	if err := h.vm.machine().NVRAM().AwaitCommit(ctx); err != nil {
+	return h.vm.freezeStorage(ctx)
+}
+
+func (v *VM) freezeStorage(ctx context.Context) error {
+	if err := v.machine().NVRAM().AwaitCommit(ctx); err != nil {
 		return fmt.Errorf("a UEFI variable is being stored: %w", err)
 	}
-	if err := h.vm.backends.flushSharedImages(ctx); err != nil {
+	if err := v.backends.flushSharedImages(ctx); err != nil {
 		return err
 	}
-	return h.vm.backends.volumes.freeze(ctx)
+	return v.backends.volumes.freeze(ctx)
 }
 
 // Ran reports whether the VM was running, or was paused only because this node's lease had expired.

@@ -173,6 +173,11 @@ func (h *Hotplug) take(s plannedStep) error {
 		if err := errBusy(v, v.state().job); err != nil {
 			return err
 		}
+		if !s.tunes {
+			if err := v.dropSecondaries(); err != nil {
+				return err
+			}
+		}
 		if more > 0 {
 			if err := env.Memory.Reserve(0, more, v.heap); err != nil {
 				return refusal(s.next.def, err)

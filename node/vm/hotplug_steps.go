@@ -17,6 +17,7 @@ const CPUSlot = 0
 type step struct {
 	slot    int
 	removes bool
+	tunes   bool   // it changes only limits, which a secondary gets after its takeover
 	about   string // for the log; may be empty
 	// text returns the definition after the step, and apply makes the change in the VM.
 	text  func() ([]byte, error)
@@ -84,7 +85,7 @@ func cpuStep(last, next *instance) (step, bool) {
 		keys, about = append(keys, "vcpus"), fmt.Sprintf("has %d vCPUs now", is.VCPUs)
 	}
 	return step{
-		slot: CPUSlot, about: about,
+		slot: CPUSlot, about: about, tunes: about == "",
 		text:  func() ([]byte, error) { return settings.CopyKeys(last.text, next.text, keys...) },
 		apply: func(v *VM, now *bundle.VM) error { return v.machine().SetCPUs(cpusOf(now)) },
 	}, about != "" || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
@@ -153,6 +154,7 @@ func changeStep(last, next *instance, was, is device) (step, bool) {
 	}
 	old, ok := was.value.(bundle.Disk)
 	disk, _ := is.value.(bundle.Disk)
+	s.tunes = true
 	s.apply = func(v *VM, _ *bundle.VM) error {
 		v.backends.setLimits(is.slot, &disk)
 		return nil

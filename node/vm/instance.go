@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/devices/virtio/serial"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/internal/usbdev"
 	hw "ringo/machine"
 	"ringo/memory/budget"
+	"ringo/network/ether"
 	"ringo/node/log"
 	"ringo/node/terminal"
 	"ringo/storage/block"
@@ -32,6 +32,9 @@ type Machine interface {
 	Traits() (*hv.Traits, error)
 	Nested() []string
 	Memory() hv.MemoryStatus
+	// GuestDisk and GuestLink are what the devices use, for a model of a guest.
+	GuestDisk(i int) block.Disk
+	GuestLink(i int) ether.Link
 }
 
 // machine is the part of an hv.VM that a VM uses.
@@ -55,7 +58,7 @@ type machine interface {
 	PlugUSB(usbdev.Assignment) error
 	RequestEjects(slots []int) (ejected []int, err error)
 	Unplug(slot int) error
-	Agent() *serial.Port
+	Agent() *hv.AgentPort
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
 	Screen() (hv.Screen, error)
 	PowerButton() error
@@ -66,6 +69,7 @@ type machine interface {
 	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
 	Depart(disks []int) (*hv.Departure, error)
+	Protect() (*hv.Primary, error)
 	Arrive(nested ...string) (*hv.Arrival, error)
 }
 

@@ -37,6 +37,9 @@ func (v *VM) Hold() (release func(), err error) {
 		if v.machine().State() == hv.StateRunning {
 			return fmt.Errorf("clone VM %s: %w; shut it down or pause it first", v.Name(), ErrRunning)
 		}
+		if err := v.dropSecondariesIfOff(); err != nil {
+			return err
+		}
 		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) {
 			return err
 		} else if errors.Is(err, hv.ErrState) {
@@ -148,8 +151,9 @@ func (o *Outgoing) Leave(address string) error {
 // Incoming is a VM whose memory, disks and state are written before it runs.
 type Incoming struct {
 	*hv.Arrival
-	vm  *VM
-	run bool // see AwaitCluster
+	vm       *VM
+	run      bool // see AwaitCluster
+	promoted bool // it was a standby
 }
 
 // Arrive admits a stopped VM and makes it ready for its content. nested is as for hv.VM.Arrive.
@@ -165,6 +169,9 @@ func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
 			return errDeleted(v)
 		}
 		if err := v.manager.ha.checkName(v); err != nil {
+			return err
+		}
+		if err := v.dropSecondariesIfOff(); err != nil {
 			return err
 		}
 		err := v.beginJob(incoming)
@@ -263,6 +270,10 @@ func (in *Incoming) activate(run bool) error {
 	}
 	v.fire(started)
 	v.agent.start()
+	if in.promoted {
+		v.nvram.StartFlush() // the primary may not have stored that of its last checkpoint
+		go v.manager.env.Networks.Reannounce(v.manager.env.Life, v.Name())
+	}
 	in.End()
 	return nil
 }

@@ -58,7 +58,8 @@ type lifecycle struct {
 	reverting bool
 	deleted   bool // or about to be; a change of the settings that fails takes it back
 
-	resuming *resumption // nil unless it starts from a saved state
+	resuming  *resumption // nil unless it starts from a saved state
+	primaries []*Primary  // one for each secondary; replaced, never changed in place
 
 	starts, ends uint64
 	startedAt    time.Time

@@ -61,6 +61,7 @@ type Manager struct {
 	mu        sync.Mutex     // guards the lists, which are replaced and never changed in place
 	local     []*VM          // in the order of ringo.yaml
 	clustered []*VM          // HA VMs
+	standbys  []*VM          // secondaries of fault-tolerant VMs
 	autostart []*VM          // in their start order
 	named     map[string]*VM // those of local
 }

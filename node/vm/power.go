@@ -89,6 +89,9 @@ func (v *VM) checkStart() error {
 func (v *VM) boot() error { return v.bootBy(machine.Start) }
 
 func (v *VM) bootBy(start func(machine) error) error {
+	if err := v.dropSecondariesIfOff(); err != nil {
+		return err
+	}
 	v.memory.discardCrash()
 	if v.applyNext(); v.Definition().Template {
 		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)

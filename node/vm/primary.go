@@ -1,6 +1,24 @@
 package vm
 
-import "time"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/hv"
+	"ringo/storage/clusterpool"
+)
+
+// dropTimeout is how long an operation waits for the cluster to drop a VM's secondaries.
+const dropTimeout = 5 * time.Second
+
+// ErrRedefined says that the definition in effect is not the one that was described to another node.
+var ErrRedefined = errors.New("its definition has changed meanwhile")
 
 // CheckpointStats describe the stream from a fault-tolerant VM to one secondary.
 type CheckpointStats struct {
@@ -12,9 +30,104 @@ type CheckpointStats struct {
 }
 
 // Checkpoints has an entry for each secondary to which the VM is sending, the oldest first.
-func (v *VM) Checkpoints() []CheckpointStats {
-	if f := v.checkpoints.Load(); f != nil {
-		return (*f)()
+func (v *VM) Checkpoints() (all []CheckpointStats) {
+	for _, p := range v.state().primaries {
+		all = append(all, p.stats())
+	}
+	return all
+}
+
+// Primary is a VM as the source of one secondary. That is no job, so snapshots and backups go on. Its
+// methods do not take VM.op, whose holder may be waiting for End.
+type Primary struct {
+	*hv.Primary
+	vm    *VM
+	stats func() CheckpointStats
+	ended chan struct{}
+}
+
+// Protect begins to track a VM for a secondary that is built from the described definition.
+func (v *VM) Protect(described *bundle.VM, stats func() CheckpointStats) (*Primary, error) {
+	p := &Primary{vm: v, stats: stats, ended: make(chan struct{})}
+	v.op.Lock()
+	defer v.op.Unlock()
+	if j := v.state().job; j == movingDisk || j == switching {
+		return nil, errBusy(v, j)
+	}
+	if v.Definition() != described {
+		return nil, ErrRedefined
+	}
+	for i, d := range described.Disks {
+		if !d.ReadOnly && !v.manager.InClusterPool(d) {
+			return nil, errcode.Conflict.Errorf("VM %s: it still runs with disk %d, which is no volume of a cluster pool; restart it", v.Name(), i)
+		}
+	}
+	var err error
+	if p.Primary, err = v.machine().Protect(); err != nil {
+		return nil, err
+	}
+	v.update(func(l *lifecycle) { l.primaries = append(slices.Clip(l.primaries), p) })
+	return p, nil
+}
+
+// End is called once: after Stay, or when the VM will not go on here.
+func (p *Primary) End() {
+	p.vm.update(func(l *lifecycle) {
+		l.primaries = slices.DeleteFunc(slices.Clone(l.primaries), func(o *Primary) bool { return o == p })
+	})
+	close(p.ended)
+}
+
+// Addresses implements migrate.NetworkSource.
+func (p *Primary) Addresses() []byte { return p.vm.manager.env.Networks.Learned(p.vm.Definition()) }
+
+// Connections implements migrate.NetworkSource.
+func (p *Primary) Connections() iter.Seq[[]byte] {
+	return p.vm.manager.env.Networks.Connections(p.vm.Definition())
+}
+
+// BeginSwitchover reserves the VM as a live migration does. abort is for a VM that is certain to stay.
+func (p *Primary) BeginSwitchover() (abort func(), err error) {
+	v := p.vm
+	if err := v.beginJob(outgoing); err != nil {
+		return nil, err
+	}
+	v.backends.volumes.each((*clusterpool.Disk).Hurry)
+	return func() {
+		v.backends.volumes.thaw()
+		v.endJob(outgoing)
+	}, nil
+}
+
+// FreezeVolumes quiesces the cluster volumes after the last checkpoint of a switchover.
+func (p *Primary) FreezeVolumes(ctx context.Context) error { return p.vm.freezeStorage(ctx) }
+
+// dropSecondaries precedes a new run, and each change that checkpoints do not carry. The leader then
+// chooses a new secondary, which is not seeded before the caller has released op.
+func (v *VM) dropSecondaries() error {
+	c := v.manager.ha.member()
+	if c == nil || !v.haState().adopted() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
+	defer cancel()
+	err := c.DropSecondaries(ctx, v.Name())
+	for _, p := range v.state().primaries {
+		if err == nil {
+			err = await(ctx, p.ended)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("VM %s: it is fault-tolerant, and its secondary cannot be dropped: %w", v.Name(), err)
 	}
 	return nil
+}
+
+// dropSecondariesIfOff ends those of the last run, which must not take over once the disks have changed.
+// The caller holds op.
+func (v *VM) dropSecondariesIfOff() error {
+	if IsOn(v.machine().State()) {
+		return nil
+	}
+	return v.dropSecondaries()
 }

@@ -216,7 +216,7 @@ func askAll(ctx context.Context, vms []*VM) {
 // Close powers all VMs off immediately and frees their resources. No VM starts afterwards.
 func (m *Manager) Close() (err error) {
 	m.beginClosing()
-	for _, v := range m.List() {
+	for _, v := range m.withStandbys() {
 		err = errors.Join(err, v.close())
 		m.env.Storage.FreeRAMDisks(v.Definition())
 	}

@@ -69,6 +69,9 @@ func (v *VM) beginSwitch(previous uint64) error {
 	if v.state().phase != running {
 		return fmt.Errorf("VM %s: %w: it is shutting down or restarting; try again", v.Name(), hv.ErrState)
 	}
+	if err := v.dropSecondaries(); err != nil {
+		return err
+	}
 	if err := v.beginJob(switching); err != nil {
 		return err
 	}

@@ -42,8 +42,6 @@ type VM struct {
 	button    powerButton
 	postCopy  postCopy
 
-	checkpoints atomic.Pointer[func() []CheckpointStats]
-
 	op oplock.Mutex // held by each operation
 
 	mu   sync.Mutex // guards life

@@ -1,0 +1,182 @@
+package ftvm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/hv/ft"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/migration"
+	"ringo/node/vm"
+)
+
+// pollInterval is how often a wait for the node's own VM looks at it.
+const pollInterval = 10 * time.Millisecond
+
+// Env holds the dependencies of a Manager.
+type Env struct {
+	Node  *node.Node
+	Self  string
+	Agent *agent.Agent
+	Dial  func(node string) migration.Dialer
+	// Owned returns the node's instance of an HA VM, or nil, and the epoch in which it has it.
+	Owned func(name string) (*vm.VM, uint64)
+	// Timeout is the silence after which a peer is suspected; 0 is ft.DefaultTimeout.
+	Timeout time.Duration
+}
+
+// Manager runs the primaries and the secondaries of a node. Any goroutine may use it.
+type Manager struct {
+	env  Env
+	life context.Context
+	work sync.WaitGroup
+
+	mu          sync.Mutex
+	streams     map[streamKey]*stream
+	secondaries map[string]*secondary // by helloID
+}
+
+// New returns a manager that works until life ends.
+func New(life context.Context, env Env) *Manager {
+	env.Timeout = cmp.Or(env.Timeout, ft.DefaultTimeout)
+	return &Manager{env: env, life: life, streams: map[streamKey]*stream{}, secondaries: map[string]*secondary{}}
+}
+
+// Run seeds each new secondary of this node's VMs. It returns when the manager has stopped.
+func (m *Manager) Run() {
+	w := m.env.Agent.Watch()
+	defer w.Close()
+	for {
+		_ = m.env.Agent.View(m.seedNew)
+		select {
+		case <-w.C:
+		case <-m.life.Done():
+			m.awaitStreams()
+			return
+		}
+	}
+}
+
+func (m *Manager) seedNew(view agent.View) {
+	if view.State == nil {
+		return
+	}
+	for _, v := range view.VMs {
+		for _, x := range v.Secondaries {
+			if v.Owner == m.env.Self && !x.Protected {
+				m.start(m.newStream(v, x))
+			}
+		}
+	}
+}
+
+// start runs a stream, unless its secondary has one.
+func (m *Manager) start(s *stream) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.streams[s.streamKey] != nil || m.life.Err() != nil {
+		return
+	}
+	for _, o := range m.streams {
+		if o.epoch == s.epoch {
+			s.switching = o.switching
+		}
+	}
+	m.streams[s.streamKey] = s
+	m.work.Go(func() {
+		s.run()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.streams, s.streamKey)
+	})
+}
+
+// awaitStreams is called after the end of life. Its lock waits for a start that is under way.
+func (m *Manager) awaitStreams() {
+	m.mu.Lock()
+	clear(m.streams)
+	m.mu.Unlock()
+	m.work.Wait()
+}
+
+// DropSecondaries drops all those of a VM on this node. It fails if one has taken over.
+func (m *Manager) DropSecondaries(ctx context.Context, name string) error {
+	v := m.record(name)
+	if !v.FaultTolerant {
+		return nil
+	}
+	for _, x := range v.Secondaries {
+		if v.Owner != m.env.Self {
+			break
+		}
+		err := m.propose(ctx, state.SecondaryChange{Op: state.DropSecondary, VM: name, Epoch: v.Epoch, ID: x.ID})
+		if err != nil && !errors.Is(err, state.ErrStale) {
+			return err
+		}
+	}
+	if now := m.record(name); now.Owner != m.env.Self || now.Epoch != v.Epoch {
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+	}
+	return nil
+}
+
+func (m *Manager) propose(ctx context.Context, c state.SecondaryChange) error {
+	return m.env.Agent.Propose(ctx, state.Change{Secondary: &c})
+}
+
+// record returns a copy of a VM's record, which is empty if this node knows none.
+func (m *Manager) record(name string) *state.VM {
+	found := make(chan state.VM, 1) // View may return early when the agent stops
+	_ = m.env.Agent.View(func(v agent.View) {
+		if v.State != nil && v.VMs[name] != nil {
+			found <- *v.VMs[name]
+		}
+	})
+	select {
+	case v := <-found:
+		return &v
+	default:
+		return &state.VM{}
+	}
+}
+
+// while returns a context that ends once a VM's record fails a condition.
+func (m *Manager) while(ctx context.Context, name string, holds func(*state.VM) bool) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		w := m.env.Agent.Watch()
+		defer w.Close()
+		for ctx.Err() == nil && holds(m.record(name)) {
+			select {
+			case <-w.C:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return ctx, cancel
+}
+
+// switchoverTime is how long the secondaries wait for the end of a switchover before they suspect its nodes.
+func (m *Manager) switchoverTime() time.Duration { return 10 * m.env.Timeout }
+
+// helloID names a secondary in the migration protocol.
+func helloID(id uint64) string { return fmt.Sprintf("secondary-%d", id) }
+
+// reason makes an error, which may be nil, short enough for the cluster log.
+func reason(err error) string {
+	const most = 300
+	if err == nil {
+		return ""
+	}
+	text := log.Printable(strings.Join(strings.Fields(err.Error()), " "))
+	return strings.ToValidUTF8(text[:min(len(text), most)], "")
+}

@@ -1,0 +1,215 @@
+package ftvm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/hv/ft"
+	"ringo/hv/migrate"
+	"ringo/node/errdefs"
+	"ringo/node/migration"
+	"ringo/node/vm"
+)
+
+var (
+	_ migration.Secondaries = (*Manager)(nil)
+
+	errUnlisted = errors.New("the cluster has no such secondary on this node")
+)
+
+// secondary is a standby VM after its pre-copy.
+type secondary struct {
+	m        *Manager
+	name     string
+	id       uint64
+	in       *vm.Incoming
+	receiver *ft.Receiver
+
+	rejoins  chan rejoin
+	deaf     chan struct{}  // closed when it takes no more checkpoints
+	promoted chan *state.VM // from TakeOver
+	done     chan struct{}  // closed when it has taken over, or never will
+}
+
+// rejoin is the connection of the new primary after a switchover.
+type rejoin struct {
+	conn  io.ReadWriteCloser
+	ended chan struct{}
+}
+
+// Admit implements migration.Secondaries.
+func (m *Manager) Admit(h *migrate.Hello) error {
+	if m.env.Node.GoingDown() {
+		return errdefs.ErrClosing
+	}
+	ctx, cancel := context.WithTimeout(m.life, answerTimeout)
+	defer cancel()
+	if err := m.env.Agent.CatchUp(ctx); err != nil {
+		return err
+	}
+	_, err := m.listedID(h)
+	return err
+}
+
+func (m *Manager) listedID(h *migrate.Hello) (uint64, error) {
+	v := m.record(h.VM)
+	x := v.SecondaryOn(m.env.Self)
+	if x.ID == 0 || x.Protected || helloID(x.ID) != h.ID || v.Epoch != h.Epoch {
+		return 0, errUnlisted
+	}
+	return x.ID, nil
+}
+
+// Follow implements migration.Secondaries.
+func (m *Manager) Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteCloser) bool {
+	id, err := m.listedID(h)
+	if err != nil {
+		return false
+	}
+	s := &secondary{
+		m: m, name: h.VM, id: id, in: in, receiver: ft.NewReceiver(in, ft.Options{Timeout: m.env.Timeout, Heap: in.VM().HostMemory()}),
+		rejoins: make(chan rejoin), deaf: make(chan struct{}), promoted: make(chan *state.VM), done: make(chan struct{}),
+	}
+	m.mu.Lock()
+	m.secondaries[h.ID] = s
+	m.mu.Unlock()
+	defer func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.secondaries, h.ID)
+		close(s.done)
+	}()
+	listed, cancel := m.while(m.life, s.name, func(v *state.VM) bool { return v.Secondary(id).ID != 0 })
+	defer cancel()
+	s.suspect(listed, s.receive(listed, conn))
+	return s.awaitTakeover()
+}
+
+func (m *Manager) secondary(id string) *secondary {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.secondaries[id]
+}
+
+// Rejoin implements migration.Secondaries.
+func (m *Manager) Rejoin(id string) (func(io.ReadWriteCloser), error) {
+	s := m.secondary(id)
+	if s == nil {
+		return nil, errUnlisted
+	}
+	return func(conn io.ReadWriteCloser) {
+		r := rejoin{conn, make(chan struct{})}
+		select {
+		case s.rejoins <- r:
+			<-r.ended
+		case <-s.deaf:
+		}
+	}, nil
+}
+
+// receive takes checkpoints, from one primary after the other, and returns why they have ended.
+func (s *secondary) receive(ctx context.Context, conn io.ReadWriteCloser) error {
+	defer close(s.deaf)
+	err := s.receiver.Run(ctx, conn)
+	for !errors.Is(err, ft.ErrSilent) {
+		// A primary that closes the connection is alive, and gets the time to commit its decision.
+		patience, rejoins := s.m.env.Timeout, chan rejoin(nil)
+		if errors.Is(err, ft.ErrSwitchover) {
+			patience, rejoins = s.m.switchoverTime(), s.rejoins
+		}
+		select {
+		case r := <-rejoins:
+			err = s.receiver.Run(ctx, r.conn)
+			close(r.ended)
+		case <-time.After(patience):
+			return err
+		case <-ctx.Done():
+			return err
+		}
+	}
+	return err
+}
+
+// suspect proposes the takeover, or the drop if that is impossible, until the secondary is not listed.
+func (s *secondary) suspect(listed context.Context, why error) {
+	n := s.m.env.Node
+	able := s.receiver.Ready() && vm.IsOn(s.in.VM().Machine().State()) && n.VMs.Open() == nil
+	for listed.Err() == nil {
+		v := s.m.record(s.name)
+		c := state.SecondaryChange{Op: state.DropSecondary, VM: s.name, Epoch: v.Epoch, ID: s.id}
+		switch {
+		case v.Secondary(s.id).ID == 0:
+			return
+		case able: // also if it is not protected in this node's copy of the log, which may lag
+			n.Log.Warnf("VM %s: its secondary asks to take over from %s: %s", s.name, v.Owner, reason(why))
+			c.Op = state.Promote
+		case !errors.Is(why, ft.ErrPoweredOff):
+			c.Why = reason(why)
+		}
+		if s.m.propose(listed, c) != nil && !s.m.record(s.name).Secondary(s.id).Protected {
+			able = false
+		}
+	}
+}
+
+// awaitTakeover reports whether the log has promoted the secondary, and it is one of the node's VMs now.
+func (s *secondary) awaitTakeover() bool {
+	ctx, cancel := s.m.while(s.m.life, s.name, func(v *state.VM) bool { return v.On && v.Promoted == s.id })
+	defer cancel()
+	select {
+	case <-ctx.Done():
+		return false
+	case v := <-s.promoted:
+		err := s.takeOver(v)
+		if err != nil {
+			s.m.env.Node.Log.Errorf("VM %s: its secondary cannot take over, so it is restarted: %v", s.name, err)
+		}
+		return err == nil
+	}
+}
+
+// TakeOver precedes vm.HA.Add. If the log has promoted a secondary on this node, Add then adopts it.
+func (m *Manager) TakeOver(v *state.VM) {
+	if s := m.secondary(helloID(v.Promoted)); s != nil {
+		select {
+		case s.promoted <- v:
+			<-s.done
+		case <-s.done:
+		}
+	}
+}
+
+func (s *secondary) takeOver(v *state.VM) error {
+	if !s.receiver.Ready() {
+		return errors.New("it has no checkpoint of a running guest")
+	}
+	running, err := s.receiver.Load()
+	if err != nil {
+		return err
+	}
+	for _, x := range v.Secondaries {
+		if !x.Protected {
+			continue
+		}
+		if err := s.inherit(v, x); err != nil {
+			return fmt.Errorf("its secondary on %s: %w", x.Node, err)
+		}
+	}
+	return s.in.Promote(v.Previous, running)
+}
+
+// inherit holds the VM's output for a secondary that has stayed through the switchover, or else drops that.
+func (s *secondary) inherit(v *state.VM, x state.Secondary) (err error) {
+	next := s.m.newStream(v, x)
+	next.vm = s.in.VM()
+	if next.primary, err = next.vm.Protect(next.vm.Definition(), next.stats); err != nil {
+		return s.m.DropSecondaries(s.m.life, s.name)
+	}
+	next.primary.SkipPreCopy()
+	s.m.start(next)
+	return nil
+}

@@ -1,0 +1,210 @@
+package ftvm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"ringo/cluster/core/state"
+	"ringo/hv/ft"
+	"ringo/hv/migrate"
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
+	"ringo/node/migration"
+	"ringo/node/vm"
+)
+
+// startTimeout is how long a secondary waits for its VM to be on.
+const startTimeout = time.Minute
+
+// streamKey identifies a stream. A secondary keeps its ID through a switchover.
+type streamKey struct{ epoch, id uint64 }
+
+// stream is the primary's side of one secondary.
+type stream struct {
+	streamKey
+	m        *Manager
+	name, to string
+	// switching is shared by the streams of a VM, and held until a switchover is decided.
+	switching *oplock.Mutex
+
+	vm       *vm.VM
+	primary  *vm.Primary // nil until the VM is tracked
+	eligible bool        // the log may have the secondary as protected
+
+	sender        atomic.Pointer[ft.Sender] // nil during the pre-copy
+	copied, total atomic.Uint64
+}
+
+func (m *Manager) newStream(v *state.VM, x state.Secondary) *stream {
+	return &stream{streamKey: streamKey{v.Epoch, x.ID}, m: m, name: v.Name, to: x.Node, eligible: x.Protected, switching: new(oplock.Mutex)}
+}
+
+func (s *stream) listed(v *state.VM) bool { return v.Epoch == s.epoch && v.Secondary(s.id).ID != 0 }
+
+func (s *stream) propose(ctx context.Context, c state.SecondaryChange) error {
+	c.VM, c.Epoch, c.ID = s.name, s.epoch, s.id
+	return s.m.propose(ctx, c)
+}
+
+// run protects the VM until that fails or is not wanted any more, and then has the log decide.
+func (s *stream) run() {
+	ctx, cancel := s.m.while(s.m.life, s.name, s.listed)
+	defer cancel()
+	err := s.protect(ctx)
+	if ctx.Err() != nil || errors.Is(err, ft.ErrPoweredOff) || errors.Is(err, ft.ErrSwitchover) || s.vm != nil && !s.isOn() {
+		err = nil
+	}
+	if !s.eligible { // that needs no quorum
+		s.release()
+	}
+	s.switching.Lock()
+	s.drop(err)
+	s.switching.Unlock()
+	if s.primary != nil && !s.stays() {
+		s.primary.End()
+		return
+	}
+	s.release()
+}
+
+func (s *stream) isOn() bool { return vm.IsOn(s.vm.Machine().State()) }
+
+// drop returns when the log does not list the secondary in this epoch, or the manager stops. why may be nil.
+func (s *stream) drop(why error) {
+	if !s.listed(s.m.record(s.name)) {
+		return
+	}
+	if s.propose(s.m.life, state.SecondaryChange{Op: state.DropSecondary, Why: reason(why)}) == nil && why != nil {
+		s.m.env.Node.Log.Warnf("VM %s: its secondary on %s is dropped: %s", s.name, s.to, reason(why))
+	}
+}
+
+// stays reports, after drop, whether this instance of the VM goes on. In a new epoch the node halts it,
+// unless that epoch is the abort of a live migration.
+func (s *stream) stays() bool {
+	if v := s.m.record(s.name); v.Epoch == s.epoch {
+		return !s.listed(v)
+	}
+	for s.isOn() && wait.Sleep(s.m.life, pollInterval) {
+		if v, epoch := s.m.env.Owned(s.name); v == s.vm && epoch > s.epoch {
+			return true
+		}
+	}
+	return false
+}
+
+// release lets the VM go on without this secondary.
+func (s *stream) release() {
+	if s.primary == nil {
+		return
+	}
+	s.switching.Lock() // Stay would resume a VM that is frozen for the other secondary
+	defer s.switching.Unlock()
+	if err := s.primary.Stay(); err != nil && s.isOn() {
+		s.m.env.Node.Log.Errorf("VM %s: %v", s.name, err)
+	}
+	s.primary.End()
+	s.primary = nil
+}
+
+func (s *stream) protect(ctx context.Context) error {
+	if err := s.awaitVM(ctx); err != nil {
+		return err
+	}
+	connected, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if s.eligible { // output is held already
+		defer time.AfterFunc(s.m.switchoverTime(), func() {
+			if s.sender.Load() == nil {
+				cancel()
+			}
+		}).Stop()
+	}
+	dial := s.m.env.Dial(s.to)
+	conn, err := dial(connected)
+	if err != nil {
+		return fmt.Errorf("connect to %s: %w", s.to, err)
+	}
+	context.AfterFunc(connected, func() { _ = conn.Close() }) // not here: TLS may wait seconds for a dead peer
+	if s.eligible {
+		err = migrate.Rejoin(conn, helloID(s.id), s.to)
+	} else {
+		err = s.seed(ctx, conn, dial)
+	}
+	if err != nil {
+		return err
+	}
+	return s.send(ctx, conn)
+}
+
+// awaitVM waits until the node has started or resumed the VM.
+func (s *stream) awaitVM(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for {
+		if v, epoch := s.m.env.Owned(s.name); v != nil && epoch == s.epoch && vm.IsOn(v.Machine().State()) && !v.IsArriving() {
+			s.vm = v
+			return nil
+		}
+		if !wait.Sleep(ctx, pollInterval) {
+			return errors.New("the VM is not running")
+		}
+	}
+}
+
+func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser, dial migration.Dialer) error {
+	for {
+		hello, described, err := s.m.env.Node.Migrations.Describe(ctx, s.vm)
+		if err == nil {
+			s.primary, err = s.vm.Protect(described, s.stats)
+		}
+		if errors.Is(err, vm.ErrRedefined) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		hello.ID, hello.Epoch = helloID(s.id), s.epoch
+		o := migration.SeedOptions(s.vm, dial)
+		o.Progress = func(sent, total uint64) {
+			s.total.Store(total)
+			s.copied.Store(sent)
+		}
+		return migrate.Seed(ctx, conn, hello, s.primary, o)
+	}
+}
+
+// send runs the checkpoints, and returns why they have ended.
+func (s *stream) send(ctx context.Context, conn io.ReadWriteCloser) error {
+	sender := ft.NewSender(s.primary.Primary, ft.Options{Timeout: s.m.env.Timeout, Network: s.primary, Heap: s.vm.HostMemory()})
+	s.sender.Store(sender)
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan error, 1)
+	go func() {
+		defer cancel()
+		ended <- sender.Run(ctx, conn)
+	}()
+	select {
+	case <-ctx.Done():
+	case <-sender.Protected():
+		s.eligible = true
+		if s.propose(ctx, state.SecondaryChange{Op: state.MarkProtected}) == nil {
+			s.m.env.Node.Log.Infof("VM %s: is protected by its secondary on %s", s.name, s.to)
+			s.awaitSwitchover(ctx)
+		}
+	}
+	cancel()
+	return <-ended
+}
+
+func (s *stream) stats() vm.CheckpointStats {
+	all := vm.CheckpointStats{Node: s.to, Copied: s.copied.Load(), Total: s.total.Load()}
+	if sender := s.sender.Load(); sender != nil {
+		x := sender.Stats()
+		all.Checkpoints, all.Bytes, all.Rate, all.Traffic, all.Latency, all.Pause = x.Checkpoints, x.Bytes, x.Rate, x.Traffic, x.Latency, x.Pause
+	}
+	return all
+}

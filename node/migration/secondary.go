@@ -1,0 +1,93 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"ringo/api/bundle"
+	"ringo/hv/migrate"
+	"ringo/node/vm"
+)
+
+// Secondaries runs the secondaries of fault-tolerant VMs, which begin as incoming live migrations.
+type Secondaries interface {
+	// Admit fails unless the cluster wants this secondary here.
+	Admit(*migrate.Hello) error
+	// Follow and Rejoin are those of migrate.SecondaryHost.
+	Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteCloser) (runs bool)
+	Rejoin(id string) (serve func(io.ReadWriteCloser), err error)
+}
+
+var (
+	_ migrate.SecondaryHost = (*destination)(nil)
+
+	errNoCluster = errors.New("this node is in no cluster")
+)
+
+// SetSecondaries lets the node take secondaries; nil ends that.
+func (m *Manager) SetSecondaries(s Secondaries) {
+	d := m.target.Host.(*destination)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.secondaries = s
+}
+
+// Describe runs the source's precheck for a secondary. It returns the opening message, and the definition in it.
+func (m *Manager) Describe(ctx context.Context, v *vm.VM) (migrate.Hello, *bundle.VM, error) {
+	p, err := m.plan(ctx, v, &Options{})
+	if err != nil {
+		return migrate.Hello{}, nil, err
+	}
+	return p.hello, p.now, nil
+}
+
+// SeedOptions returns those for the pre-copy to a secondary.
+func SeedOptions(v *vm.VM, dial Dialer) migrate.Options {
+	var o Options
+	o.spread(v, dial)
+	return o.Options
+}
+
+func (d *destination) cluster() Secondaries {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.secondaries
+}
+
+// admitSecondary also makes room, since the standby of a primary that was lost in the pre-copy lingers.
+func (d *destination) admitSecondary(h *migrate.Hello) error {
+	s := d.cluster()
+	if s == nil {
+		return errNoCluster
+	}
+	if err := s.Admit(h); err != nil {
+		return err
+	}
+	d.VMs.HA().DiscardStandby(h.VM)
+	return nil
+}
+
+// Follow implements migrate.SecondaryHost.
+func (d *destination) Follow(h *migrate.Hello, _ migrate.Incoming, conn io.ReadWriteCloser) bool {
+	s := d.cluster()
+	return s != nil && s.Follow(h, d.find(h).live, conn)
+}
+
+// Rejoin implements migrate.SecondaryHost.
+func (d *destination) Rejoin(id string) (func(io.ReadWriteCloser), error) {
+	s := d.cluster()
+	if s == nil {
+		return nil, errNoCluster
+	}
+	return s.Rejoin(id)
+}
+
+func (d *destination) secondaryEnded(v *vm.VM, runs bool) {
+	if runs {
+		d.Log.Infof("VM %s: its secondary on this node has taken over", v.Name())
+		return
+	}
+	d.VMs.HA().Destroy(v)
+	d.Log.Infof("VM %s: its secondary on this node has ended", v.Name())
+}

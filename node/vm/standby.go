@@ -1,0 +1,72 @@
+package vm
+
+import (
+	"slices"
+
+	"ringo/hv"
+	"ringo/node/store"
+	"ringo/storage/clusterpool"
+)
+
+// ReceiveStandby creates the secondary of a fault-tolerant VM. It has its memory, but is not among the
+// node's VMs before Promote. Like any incoming VM it has no link, and writes neither disks nor NVRAM.
+func (h *HA) ReceiveStandby(name string, definition []byte, t *hv.Traits) (*VM, *Incoming, error) {
+	m := h.manager
+	var v *VM
+	err := h.ifFree(name, func(tx store.Tx) (err error) {
+		if v, err = h.create(tx, name, definition, &haState{cpu: t.CPU}); err == nil {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			m.standbys = append(slices.Clip(m.standbys), v)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer v.backends.volumes.each((*clusterpool.Disk).StandBy)
+	return h.arrive(v, t)
+}
+
+// DiscardStandby destroys the secondary of a VM, if this node has one.
+func (h *HA) DiscardStandby(name string) {
+	for _, v := range h.Standbys() {
+		if v.Name() == name {
+			h.Destroy(v)
+		}
+	}
+}
+
+// Standbys returns the secondaries on this node. The list must not be changed.
+func (h *HA) Standbys() []*VM {
+	h.manager.mu.Lock()
+	defer h.manager.mu.Unlock()
+	return h.manager.standbys
+}
+
+// withStandbys returns all VMs that may hold resources of the node.
+func (m *Manager) withStandbys() []*VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Concat(m.local, m.clustered, m.standbys)
+}
+
+// VM returns the VM that is being received.
+func (in *Incoming) VM() *VM { return in.vm }
+
+// Promote turns a standby that has loaded its checkpoint into a VM that has migrated here from an epoch, for
+// HA.Add to adopt.
+func (in *Incoming) Promote(from uint64, run bool) error {
+	v, m := in.vm, in.vm.manager
+	return m.ha.ifFree(v.Name(), func(store.Tx) error {
+		v.ha.Load().from, in.promoted = from, true
+		in.AwaitCluster(run)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if !slices.Contains(m.standbys, v) {
+			return errDeleted(v)
+		}
+		m.standbys, m.clustered = without(m.standbys, v), append(slices.Clip(m.clustered), v)
+		return nil
+	})
+}
