@@ -235,3 +235,27 @@ func (a *alone) halts(vm string) (n int) {
 	}
 	return n
 }
+
+func TestFailoverPrefersAProtectedSecondary(t *testing.T) {
+	for _, c := range []struct {
+		secondary state.Secondary
+		owner     string
+		promoted  uint64
+	}{
+		{state.Secondary{ID: 5, Node: "a", Protected: true}, "a", 5},
+		{state.Secondary{ID: 5, Node: "a"}, "b", 0},
+		{state.Secondary{ID: 5, Node: "c", Protected: true}, "b", 0},
+	} {
+		a := newAlone(t)
+		a.pass(5 * time.Second)
+		for i, lost := range []string{"b", "c"} {
+			a.State().Members[lost] = &state.Member{Name: lost, ID: uint64(8 + i), Boot: 7}
+		}
+		// It is too large for any placement.
+		v := &state.VM{Name: "web", On: true, FaultTolerant: true, Memory: 1 << 50, Owner: "b", Secondaries: []state.Secondary{c.secondary}}
+		a.State().VMs["web"] = v
+		a.pass(10 * time.Second)
+		require.Equal(t, c.owner, v.Owner)
+		require.Equal(t, c.promoted, v.Promoted)
+	}
+}

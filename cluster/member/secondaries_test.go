@@ -4,20 +4,26 @@ import (
 	"context"
 	"io"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/bundle"
 	"ringo/cluster/core/state"
+	"ringo/devices/tpm/tpmtest"
 	"ringo/hv"
+	"ringo/node/diskmove"
 	"ringo/node/migration"
-	"ringo/node/snapshot"
+	"ringo/node/nodetest"
 	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/testkit/tier"
 )
 
-// pair is a cluster whose VM web is fault-tolerant, runs on a, and has "abc" in its memory.
+// pair is a cluster whose VM web is fault-tolerant, and runs on a.
 type pair struct {
 	*array
 	all  map[string]*machine
@@ -40,15 +46,16 @@ func (c mutable) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func onPair(t *testing.T, test func(*testing.T, *pair)) {
+func onPair(t *testing.T, test func(*testing.T, *pair)) { onPairWith(t, onVolume, test) }
+
+func onPairWith(t *testing.T, definition string, test func(*testing.T, *pair)) {
 	onPool(t, func(t *testing.T, x *array) {
 		p := &pair{array: x, all: map[string]*machine{"a": x.a, "b": x.b, "c": x.c}}
 		for _, m := range p.all {
 			m.SetDialer(p.dialer)
 		}
-		x.a.protect("web", onVolume+"fault-tolerant: true\n")
+		x.a.protect("web", definition+"fault-tolerant: true\n")
 		p.secondary()
-		x.a.vm("web").Terminal().Type([]byte("abc"))
 		time.Sleep(time.Second)
 		test(t, p)
 	})
@@ -87,7 +94,7 @@ func (p *pair) continues(node string) {
 	if m != p.a {
 		require.Empty(p.t, text(m, "web"), "it has booted")
 	}
-	require.NoError(p.t, block.WriteAt(m.vm("web").Machine().GuestDisk(0), make([]byte, 4096), mib))
+	require.NoError(p.t, block.WriteAt(m.vm("web").Machine().(*hv.VM).GuestDisk(0), make([]byte, 4096), mib))
 }
 
 func TestSecondaryTakesOverAndIsProtectedAgain(t *testing.T) {
@@ -125,7 +132,7 @@ func TestPrimaryHoldsOutputUntilTheLogDropsItsSecondary(t *testing.T) {
 		p.all[beside[standby]].cut()
 		p.all[standby].cut()
 		written := make(chan error, 1)
-		go func() { written <- block.WriteAt(p.a.vm("web").Machine().GuestDisk(0), make([]byte, 4096), 0) }()
+		go func() { written <- block.WriteAt(p.a.vm("web").Machine().(*hv.VM).GuestDisk(0), make([]byte, 4096), 0) }()
 		time.Sleep(20 * time.Second)
 		require.Empty(t, written)
 		p.c.boot()
@@ -152,7 +159,8 @@ func TestMigrationIsASwitchover(t *testing.T) {
 }
 
 func TestSecondaryIsReplacedOnlyIfItWouldMissAChange(t *testing.T) {
-	onPair(t, func(t *testing.T, p *pair) {
+	tier.Long(t)
+	onPairWith(t, onVolumeWithTPM+"cdroms: [{}]\n", func(t *testing.T, p *pair) {
 		v := p.a.vm("web")
 		replaced := func(change func()) bool {
 			last := p.secondary()
@@ -162,8 +170,30 @@ func TestSecondaryIsReplacedOnlyIfItWouldMissAChange(t *testing.T) {
 			return p.secondary().ID != last.ID
 		}
 		require.False(t, replaced(func() {
-			require.NoError(t, p.a.Node.Snapshots.Take(t.Context(), "web", "s", snapshot.Options{Progress: func(uint64) {}}))
+			require.NoError(t, nodetest.Take(t, p.a.Node, "web", "s", false))
 		}))
+		edit := func(old, now string) func() {
+			return func() {
+				x := p.a.Member.VM("web")
+				x.Definition = strings.Replace(x.Definition, old, now, 1)
+				require.NoError(t, p.a.Define(t.Context(), *x))
+				time.Sleep(time.Second)
+				require.Nil(t, v.Next())
+			}
+		}
+		for _, name := range []string{"data", "iso"} {
+			require.NoError(t, p.a.pool().Create(name, mib))
+		}
+		require.True(t, replaced(func() { require.NoError(t, nodetest.Revert(t, p.a.Node, "web", "s")) }))
+		require.False(t, replaced(edit("shared/web", "shared/web, iops: 1000")))
+		require.True(t, replaced(edit("1000}", "1000}, {volume: shared/data}")))
+		require.True(t, replaced(func() { require.NoError(t, p.a.Node.Editor.ChangeMedium("web", 0, bundle.CDROM{Volume: "shared/iso"})) }))
+		require.True(t, replaced(func() {
+			move, err := p.a.Node.DiskMoves.Plan("web", 1, diskmove.Options{Volume: "shared/moved"})
+			require.NoError(t, err)
+			require.NoError(t, move.Run(t.Context(), func(_, _ uint64) {}))
+		}))
+		require.ErrorContains(t, p.a.Node.Snapshots.CheckHibernate(v), "fault-tolerant")
 		require.True(t, replaced(func() { require.NoError(t, p.c.pool().ResizeKeeping("web", 9*mib)) }))
 		require.True(t, replaced(func() {
 			_, unpin, err := p.a.Node.VMs.Pin("web")
@@ -173,6 +203,9 @@ func TestSecondaryIsReplacedOnlyIfItWouldMissAChange(t *testing.T) {
 			require.NoError(t, v.Start())
 			require.False(t, p.a.Member.VM("web").Protected(), "the last run must not come back")
 		}))
+		require.NoError(t, p.a.Unprotect(t.Context(), *p.a.Member.VM("web")))
+		require.True(t, running(p.a, "web"))
+		require.Empty(t, v.Checkpoints())
 	})
 }
 
@@ -189,5 +222,46 @@ func TestPausedVMStaysPausedAndStoppedOneFreesItsSecondary(t *testing.T) {
 		require.NoError(t, next.SetPower(t.Context(), "web", false))
 		time.Sleep(time.Second)
 		require.Empty(t, standby.Standbys())
+	})
+}
+
+func TestTPMFollowsASwitchoverAndATakeover(t *testing.T) {
+	tier.Long(t)
+	onPairWith(t, onVolumeWithTPM, func(t *testing.T, p *pair) {
+		time.Sleep(time.Minute) // its NVRAM moves to a volume
+		kept := p.secondary()
+		third := beside[kept.Node]
+		p.a.flushed("web", 0, 'a')
+		require.NoError(t, nodetest.Take(t, p.a.Node, "web", "disks", true))
+		p.a.flushed("web", 0, 'b')
+		p.askTPM(tpmtest.Write, "first")
+		require.NoError(t, p.a.Migrate(t.Context(), "web", third, p.dialer(third), migration.Options{}))
+		time.Sleep(time.Second)
+		require.Equal(t, "first", p.askTPM(tpmtest.Read, ""))
+		p.askTPM(tpmtest.Write, "second")
+		p.all[third].cut()
+		time.Sleep(time.Second)
+		p.continues(kept.Node)
+		require.Equal(t, "bbbb", p.all[kept.Node].read("web", 0))
+		require.Equal(t, "second", p.askTPM(tpmtest.Read, ""))
+		p.askTPM(tpmtest.Write, "third")
+		p.setPower(false)
+		p.setPower(true)
+		require.Equal(t, "third", p.askTPM(tpmtest.Read, ""))
+	})
+}
+
+func TestFailedSwitchoverResumesTheVM(t *testing.T) {
+	onPair(t, func(t *testing.T, p *pair) {
+		// A volume that the VM holds and has not open keeps the others from being handed over.
+		require.NoError(t, p.a.pool().Create("left", mib))
+		left, err := p.a.pool().OpenForVM("left", catalog.Holder{Kind: catalog.HAVM, Name: "web"}, "")
+		require.NoError(t, err)
+		defer left.Close()
+		third := beside[p.secondary().Node]
+		require.ErrorContains(t, p.a.Migrate(t.Context(), "web", third, p.dialer(third), migration.Options{}), "is not released yet")
+		p.secondary()
+		p.continues("a")
+		require.NoError(t, p.a.vm("web").Busy())
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"ringo/internal/usbdev"
 	hw "ringo/machine"
 	"ringo/memory/budget"
-	"ringo/network/ether"
 	"ringo/node/log"
 	"ringo/node/terminal"
 	"ringo/storage/block"
@@ -32,9 +31,6 @@ type Machine interface {
 	Traits() (*hv.Traits, error)
 	Nested() []string
 	Memory() hv.MemoryStatus
-	// GuestDisk and GuestLink are what the devices use, for a model of a guest.
-	GuestDisk(i int) block.Disk
-	GuestLink(i int) ether.Link
 }
 
 // machine is the part of an hv.VM that a VM uses.
