@@ -23,7 +23,7 @@ func (c *cpu) main() {
 			c.board.panicked(fmt.Sprintf("vCPU %d", c.id), p, debug.Stack(), c)
 		}
 	}()
-	if c.board.gate.pass() {
+	if c.awaitCommit() {
 		c.area.ReportHalts = c.board.machine.WantsHalts()
 		c.loop()
 	}

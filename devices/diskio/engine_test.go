@@ -51,6 +51,26 @@ func TestPauseDoesNotWaitForLimits(t *testing.T) {
 	})
 }
 
+// frozen is a disk during a checkpoint.
+type frozen struct {
+	*diskiotest.Disk
+	block.Freezer
+}
+
+func (frozen) Freeze() bool { return true }
+
+func TestRequestOnAFrozenDiskIsSavedAsUnfinished(t *testing.T) {
+	onBoth(t, func(t *testing.T, r *rig) {
+		r.backend.Disk, r.disk.Stall, r.disk.Deaf = frozen{Disk: r.disk}, true, true
+		r.boot()
+		r.submit(0, true, 0, dataAt)
+		r.disk.Stall = false
+		r.migrate()
+		r.expect(1, 1)
+		require.Equal(t, 1, r.disk.Release())
+	})
+}
+
 func TestResetInFlight(t *testing.T) {
 	onBoth(t, func(t *testing.T, r *rig) {
 		r.boot()

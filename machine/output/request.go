@@ -62,13 +62,7 @@ func (r *request) Complete(*block.Request, bool) {
 }
 
 // Guarded implements block.Guard.
-func (r *request) Guarded(f func()) {
-	if g, ok := r.guest.Done.(block.Guard); ok {
-		g.Guarded(f)
-	} else {
-		f()
-	}
-}
+func (r *request) Guarded(f func()) { block.Guarded(r.guest, f) }
 
 // submit passes requests to their backends.
 func submit(list []*request) {

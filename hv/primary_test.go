@@ -1,0 +1,294 @@
+package hv
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/boot/layout"
+	"ringo/devices/virtio"
+	"ringo/devices/virtio/virtiotest"
+	"ringo/machine"
+	"ringo/memory"
+	"ringo/network/ether"
+	"ringo/snapshot"
+	"ringo/storage/block"
+	"ringo/storage/ram"
+	"ringo/x86/asm"
+)
+
+// countingLink counts the frames that leave a VM.
+type countingLink struct {
+	ether.Link
+	frames atomic.Int32
+}
+
+func (l *countingLink) Send(b []ether.Frame) int { l.frames.Add(int32(len(b))); return len(b) }
+func (*countingLink) Features() ether.Features   { return ether.Features{MTU: 1500} }
+func (*countingLink) Connect(ether.Port)         {}
+func (*countingLink) Up() bool                   { return true }
+func (*countingLink) OnChange(func())            {}
+func (*countingLink) Close() error               { return nil }
+
+// protectedVM is a primary and its secondary, which share a disk. The test is the guest's drivers.
+type protectedVM struct {
+	t *testing.T
+	firmwareVM
+	primary   *Primary
+	secondary *testVM
+	standby   *Arrival
+	disk      []byte
+	link      countingLink
+	stores    atomic.Int32
+}
+
+func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM)) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &protectedVM{t: t, disk: make([]byte, 1<<20)}
+		define := func(c *Config) {
+			if c.Machine, c.Memory = MachineRingo3, 32<<20; uefi {
+				c.Kernel, c.Firmware = nil, machine.Firmware{Kind: machine.UEFI}
+			}
+			c.Vsock, c.Agent = true, true
+			c.SyncNVRAM = func() error { v.stores.Add(1); return nil }
+			c.Backends = func() (*machine.Backends, error) {
+				return &machine.Backends{
+					Disks: []machine.Disk{{Disk: ram.NewBytes(v.disk, false)}},
+					NICs:  []machine.NIC{{Link: &v.link, MAC: ether.MAC{2, 5: 1}}},
+				}, nil
+			}
+		}
+		code := func(a *asm.Asm) { print(a, "F"); idle(a) }
+		v.testVM, v.secondary = newTestVM(t, define, code), newTestVM(t, define, code)
+		defer v.close(t)
+		defer v.secondary.close(t)
+		v.boot(t, v.Start)
+		var err error
+		v.standby, err = v.secondary.Arrive()
+		require.NoError(t, err)
+		v.primary, err = v.Protect()
+		require.NoError(t, err)
+		_, err = v.primary.Copy(v.standby)
+		require.NoError(t, err)
+		require.NoError(t, v.primary.Converge())
+		v.primary.Acknowledge(v.checkpoint())
+		test(t, v)
+	})
+}
+
+func (*protectedVM) IsHot(memory.GPA) bool { return false }
+
+func (v *protectedVM) CopyPage(s *memory.Space, g memory.GPA) error {
+	p := make([]byte, memory.Page4K)
+	require.NoError(v.t, s.ReadAt(p, g))
+	return v.standby.Memory(g, p)
+}
+
+func (v *protectedVM) checkpoint() *Checkpoint {
+	c, err := v.primary.Checkpoint(v.t.Context(), v)
+	require.NoError(v.t, err)
+	return &c
+}
+
+func (v *protectedVM) takeOver(c *Checkpoint, age time.Duration) {
+	var state bytes.Buffer
+	w, _ := snapshot.NewWriter(&state)
+	for i := range c.Sections {
+		require.NoError(v.t, w.Section(&c.Sections[i]))
+	}
+	require.NoError(v.t, w.Close())
+	v.standby.CatchUp(age, true)
+	require.NoError(v.t, v.standby.State(state.Bytes()))
+	require.NoError(v.t, v.standby.Activate(true))
+}
+
+func (v *protectedVM) driver(slot, function int, features uint64) *virtiotest.Driver {
+	d := virtiotest.AttachECAM(v.t, v.board.space, v.board.mmio, uint64(layout.Q35ECAMBase)+uint64(function)<<12, slot, 4<<20)
+	d.Start(features, 8)
+	return d
+}
+
+func offer(d *virtiotest.Driver, queue int, out []byte, in ...virtio.Buffer) (sent virtio.Buffer) {
+	var list []virtio.Buffer
+	if out != nil {
+		sent = d.Put(out)
+		list = append(list, sent)
+	}
+	d.Queues[queue].Add(list, in)
+	d.Queues[queue].Notify()
+	time.Sleep(time.Millisecond)
+	return sent
+}
+
+// write has the guest write 7s to the first sector.
+func (v *protectedVM) write() (data, status memory.GPA) {
+	d := v.driver(1, 0, 0)
+	result := d.Put([]byte{0xFF})
+	return offer(d, 0, append([]byte{1, 15: 0}, bytes.Repeat([]byte{7}, 512)...), result).GPA + 16, result.GPA
+}
+
+// outputs emit something, and return a test of whether it has left the VM.
+var outputs = map[string]func(*protectedVM) func() bool{
+	"frame": func(v *protectedVM) func() bool {
+		offer(v.driver(17, 0, 0), 1, make([]byte, 12+60))
+		return func() bool { return v.link.frames.Load() != 0 }
+	},
+	"write": func(v *protectedVM) func() bool {
+		v.write()
+		return func() bool { return v.disk[0] == 7 }
+	},
+	"zeroes": func(v *protectedVM) func() bool {
+		v.disk[0] = 1
+		go block.Do(v.board.output.Disk(v.board.backends.Disks[0].Disk), &block.Request{Op: block.WriteZeroes, Length: 4096})
+		return func() bool { return v.disk[0] == 0 }
+	},
+	"UEFI variable": func(v *protectedVM) func() bool {
+		v.program(0x3F)
+		return func() bool { return v.record(v.t).Variables[0] == 0x3F }
+	},
+	"store of the TPM": func(v *protectedVM) func() bool {
+		v.board.storeNVRAM(func(error) {})
+		return func() bool { return v.stores.Load() != 0 }
+	},
+	"agent": func(v *protectedVM) func() bool {
+		const multiport, transmit = 1 << 1, 5
+		var left atomic.Bool
+		v.Agent().SetReceiver(func(p []byte) { left.Store(string(p) == "reply") })
+		offer(v.driver(26, 2, multiport), transmit, []byte("reply"))
+		return left.Load
+	},
+	"vsock": func(v *protectedVM) func() bool {
+		const response, data = 2, 5
+		var left atomic.Bool
+		d := v.driver(28, 0, 0)
+		go func() {
+			if c, err := v.Dial(v.t.Context(), 9); err == nil {
+				_, err = io.ReadFull(c, make([]byte, 1))
+				left.Store(err == nil)
+			}
+		}()
+		request := d.Room(128)
+		offer(d, 0, nil, request)
+		h := d.Get(request)
+		reply := bytes.Join([][]byte{h[8:16], h[:8], h[20:24], h[16:20], h[24:44]}, nil)
+		reply[30] = response
+		offer(d, 1, reply)
+		binary.LittleEndian.PutUint32(reply[24:], 1)
+		reply[30] = data
+		offer(d, 1, append(reply, 'x'))
+		return left.Load
+	},
+	"power-off": func(v *protectedVM) func() bool {
+		v.board.end(Reason{Cause: CausePowerOff})
+		return func() bool { return len(v.stopped) != 0 }
+	},
+	"snapshot": func(v *protectedVM) func() bool {
+		var left atomic.Bool
+		d, err := v.Depart(nil)
+		require.NoError(v.t, err)
+		go func() { left.Store(d.Freeze(v.t.Context()) == nil) }()
+		return left.Load
+	},
+}
+
+func TestOutputWaitsForALaterCheckpoint(t *testing.T) {
+	for name, emit := range outputs {
+		for _, end := range []string{"acknowledged", "dropped", "fenced"} {
+			t.Run(name+"/"+end, func(t *testing.T) {
+				withProtectedVM(t, name == "UEFI variable", func(t *testing.T, v *protectedVM) {
+					earlier := v.checkpoint()
+					hasLeft := emit(v)
+					synctest.Wait()
+					v.primary.Acknowledge(earlier)
+					later := v.checkpoint()
+					require.NotEqual(t, later.Running, later.PoweredOff)
+					time.Sleep(time.Minute)
+					require.False(t, hasLeft())
+					switch end {
+					case "acknowledged":
+						v.primary.Acknowledge(later)
+					case "fenced":
+						require.NoError(t, v.Stop())
+						fallthrough
+					default:
+						require.NoError(t, v.primary.Stay())
+					}
+					synctest.Wait()
+					require.Equal(t, end != "fenced", hasLeft())
+				})
+			})
+		}
+	}
+}
+
+func TestHeldWriteHasTheDataOfItsCheckpoint(t *testing.T) {
+	for _, takeover := range []bool{false, true} {
+		withProtectedVM(t, false, func(t *testing.T, v *protectedVM) {
+			data, status := v.write()
+			require.Len(t, v.primary.Wanted(), 1)
+			c := v.checkpoint()
+			require.Zero(t, c.Pause, "it waits for no disk")
+			require.NoError(t, v.board.space.WriteAt([]byte{8}, data))
+			survivor := v.firmwareVM
+			if takeover {
+				v.takeOver(c, 0)
+				survivor.testVM = v.secondary
+			} else {
+				v.primary.Acknowledge(c)
+			}
+			synctest.Wait()
+			require.EqualValues(t, 7, v.disk[0])
+			require.Equal(t, "\x00", survivor.read(t, status, 1))
+		})
+	}
+}
+
+func TestTakeoverCatchesUp(t *testing.T) {
+	withProtectedVM(t, true, func(t *testing.T, v *protectedVM) {
+		time.Sleep(time.Minute)
+		v.program(0x3F)
+		c := v.checkpoint()
+		time.Sleep(3 * time.Second)
+		v.takeOver(c, 3*time.Second)
+		synctest.Wait()
+		tsc := func(b *board) uint64 { return b.cpus[0].area.GuestTSC(b.tsc()) }
+		require.Equal(t, tsc(v.board), tsc(v.secondary.board))
+		require.EqualValues(t, 0x3F, (&firmwareVM{testVM: v.secondary}).record(t).Variables[0])
+	})
+}
+
+// slowSink makes a checkpoint take time.
+type slowSink struct{ PageSink }
+
+func (slowSink) CopyPage(*memory.Space, memory.GPA) error { time.Sleep(time.Second); return nil }
+
+func TestCheckpointLosesNoTime(t *testing.T) {
+	withProtectedVM(t, true, func(t *testing.T, v *protectedVM) {
+		require.NoError(t, v.board.space.WriteAt([]byte{1}, 4<<20))
+		before, offset := v.board.clock.Now(), v.board.cpus[0].area.TSCOffset
+		c, err := v.primary.Checkpoint(t.Context(), slowSink{v})
+		require.NoError(t, err)
+		require.Positive(t, c.Pause)
+		require.Equal(t, c.Pause, v.board.clock.Now()-before)
+		require.Equal(t, offset, v.board.cpus[0].area.TSCOffset)
+	})
+}
+
+func TestGuestWaitsWhenTooMuchIsDirty(t *testing.T) {
+	withProtectedVM(t, true, func(t *testing.T, v *protectedVM) {
+		require.NoError(t, v.board.space.WriteAt(make([]byte, (MaxNewPages+1)*memory.Page4K), 4<<20))
+		require.Len(t, v.primary.Wanted(), 1)
+		require.NoError(t, v.Reset())
+		time.Sleep(time.Minute)
+		require.Equal(t, "F", v.printed())
+		v.checkpoint()
+		time.Sleep(time.Minute)
+		require.Equal(t, "FF", v.printed())
+	})
+}
