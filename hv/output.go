@@ -7,6 +7,8 @@ import (
 
 	"ringo/devices/virtio/serial"
 	"ringo/machine/output"
+	"ringo/network/ether"
+	"ringo/storage/block"
 )
 
 // AgentPort is the guest agent's port behind the output gate.
@@ -61,4 +63,18 @@ func (s *committedStream) Read(p []byte) (int, error) {
 func (s *committedStream) Close() error {
 	s.close(net.ErrClosed)
 	return s.Stream.Close()
+}
+
+// GuestDisk returns a disk of a powered-on VM behind the output gate, for tests that act as its guest.
+func (vm *VM) GuestDisk(i int) block.Disk {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	return vm.board.output.Disk(vm.board.backends.Disks[i].Disk)
+}
+
+// GuestLink is GuestDisk for a NIC.
+func (vm *VM) GuestLink(i int) ether.Link {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	return vm.board.output.Link(vm.board.backends.NICs[i].Link)
 }

@@ -13,19 +13,28 @@ import (
 // machineState fills the snapshot's header from a board, and adapts a board to a restored header.
 type machineState board
 
+// savedCPUID caches the header's table between checkpoints.
+type savedCPUID struct {
+	of    *cpuid.Policy
+	table []vcpu.CPUIDEntry
+}
+
 // Schema implements snapshot.Snapshotter.
 func (m *machineState) Schema() snapshot.Schema { return state.SchemaVM }
 
 // Save implements snapshot.Snapshotter.
 func (m *machineState) Save(e *snapshot.Encoder) error {
-	table, err := m.policy.Table(0)
-	if err != nil {
-		return err
+	if saved := &m.savedCPUID; saved.of != m.policy {
+		table, err := m.policy.Table(0)
+		if err != nil {
+			return err
+		}
+		saved.of, saved.table = m.policy, table
 	}
 	cfg := m.vm.Config()
 	h := state.Header{
 		Machine: cfg.Machine, Memory: cfg.Memory, VCPUs: cfg.VCPUs, DebugExit: cfg.DebugExit,
-		TSCHz: m.tscHz, Clock: m.clock.Now(), TSCBound: m.tscBound(), CPUID: table,
+		TSCHz: m.tscHz, Clock: m.clock.Now(), TSCBound: m.tscBound(), CPUID: m.savedCPUID.table,
 	}
 	return h.Encode(e)
 }

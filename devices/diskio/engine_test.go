@@ -64,10 +64,9 @@ func TestRequestOnAFrozenDiskIsSavedAsUnfinished(t *testing.T) {
 		r.backend.Disk, r.disk.Stall, r.disk.Deaf = frozen{Disk: r.disk}, true, true
 		r.boot()
 		r.submit(0, true, 0, dataAt)
-		r.disk.Stall = false
 		r.migrate()
+		require.Equal(t, 2, r.disk.Release(), "one from each side")
 		r.expect(1, 1)
-		require.Equal(t, 1, r.disk.Release())
 	})
 }
 

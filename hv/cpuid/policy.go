@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"ringo/x86"
 )
@@ -134,9 +135,18 @@ func (p *Policy) Has(name string) bool {
 		v, _ := p.ArchCapabilities()
 		return v&bit != 0
 	}
-	f, ok := x86.FindFeature(name)
-	return ok && p.features(f.Leaf, f.Subleaf, f.Register)&f.Mask != 0
+	f := featuresByName()[name]
+	return f != nil && p.features(f.Leaf, f.Subleaf, f.Register)&f.Mask != 0
 }
+
+// featuresByName is an index for Has, which each checkpoint calls.
+var featuresByName = sync.OnceValue(func() map[string]*x86.Feature {
+	all := make(map[string]*x86.Feature, len(x86.Features))
+	for i := len(x86.Features) - 1; i >= 0; i-- {
+		all[x86.Features[i].Name] = &x86.Features[i]
+	}
+	return all
+})
 
 // Names lists the features that the guest sees.
 func (p *Policy) Names() []string {

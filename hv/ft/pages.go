@@ -95,9 +95,9 @@ func (s *pages) send(w *writer) {
 			w.record(tagPage, uint64(d.gpa/pageSize))
 			w.data(d.content[:], 0, pageSize)
 			unused = s.remember(d)
-		} else if *c.content != *d.content {
+		} else if changed := compareLines(c.content[:], d.content[:]); changed != 0 {
 			w.record(tagPage, uint64(d.gpa/pageSize))
-			w.difference(c.content[:], d.content[:])
+			w.lines(d.content[:], 0, changed)
 			unused, c.content = c.content, d.content
 			c.hot, c.changed = s.checkpoint-c.changed <= hotAge, s.checkpoint
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 
 	"ringo/hv/migrate"
 	"ringo/snapshot"
@@ -19,12 +20,8 @@ const (
 	tagData    = 'd' // offset, string: overwrites part of what is selected
 )
 
-const (
-	// maxRecord is the size of a record with a page of data.
-	maxRecord = pageSize + 32
-	// diffBlock is the unit in which unchanged data is skipped.
-	diffBlock = 256
-)
+// maxRecord is the size of a record with a page of data.
+const maxRecord = pageSize + 32
 
 // writer sends records. The first error sticks.
 type writer struct {
@@ -66,35 +63,23 @@ func (w *writer) data(p []byte, from, to int) {
 	}
 }
 
-// difference sends what turns old into p, which is not shorter: of each block, the words from the first
-// to the last that has changed.
+// lines sends the changed lines of p from at on.
+func (w *writer) lines(p []byte, at int, changed uint64) {
+	for changed != 0 {
+		first := bits.TrailingZeros64(changed)
+		end := first + bits.TrailingZeros64(^(changed >> first))
+		w.data(p, at+first*lineSize, min(at+end*lineSize, len(p)))
+		changed = changed >> end << end
+	}
+}
+
+// difference sends what turns old into p, which is not shorter.
 func (w *writer) difference(old, p []byte) {
-	from, to, at := 0, 0, 0 // a run that is not sent yet
-	add := func(start, end int) {
-		if start > to {
-			w.data(p, from, to)
-			from = start
-		}
-		to = end
+	for at := 0; at < len(old); at += pageSize {
+		end := min(at+pageSize, len(old))
+		w.lines(p, at, compareLines(old[at:end], p[at:end]))
 	}
-	for ; at+diffBlock <= len(old); at += diffBlock {
-		a, b := (*[diffBlock]byte)(old[at:]), (*[diffBlock]byte)(p[at:])
-		if *a == *b {
-			continue
-		}
-		start, end := 0, diffBlock-8
-		for start < diffBlock-8 && [8]byte(a[start:]) == [8]byte(b[start:]) {
-			start += 8
-		}
-		for end > 0 && [8]byte(a[end:]) == [8]byte(b[end:]) {
-			end -= 8
-		}
-		add(at+start, at+end+8)
-	}
-	if !bytes.Equal(old[at:], p[at:]) {
-		add(at, len(p))
-	}
-	w.data(p, from, to)
+	w.data(p, len(old), len(p))
 }
 
 // section sends the changes of a section, and makes old a copy of it.

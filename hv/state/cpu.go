@@ -96,7 +96,8 @@ func (c *CPU) recallNMI() {
 // register bits that only an emulated processor lets a guest set, or that AMD's processors store
 // without effect.
 func (c *CPU) trim(s *x86.State) {
-	if s.XCR0 &= c.board.Model().Policy.XCR0(); !x86.ValidXCR0(s.XCR0, c.board.Model().Policy.XCR0()) {
+	allowed := c.board.Model().Policy.XCR0()
+	if s.XCR0 &= allowed; !x86.ValidXCR0(s.XCR0, allowed) {
 		s.XCR0 = x86.XCR0X87
 	}
 	s.SFMASK &= 0xFFFF_FFFF

@@ -63,7 +63,7 @@ func DecodeHeader(from snapshot.Schema, d *snapshot.Decoder) (*Header, error) {
 const cpuidWords = 7
 
 func saveCPUID(e *snapshot.Encoder, table []vcpu.CPUIDEntry) {
-	var words []uint32
+	words := make([]uint32, 0, cpuidWords*vcpu.CPUIDEntries)
 	for _, t := range table {
 		words = append(words, t.Leaf, t.Subleaf, t.Match, t.EAX, t.EBX, t.ECX, t.EDX)
 	}

@@ -78,6 +78,9 @@ func validDebugCtl(_ Model, v uint64) uint64 { return v & (x86.DebugCtlLBR | x86
 // validSpecCtrl takes the bits that CPUID names, and that of VIRT_SPEC_CTRL.
 func validSpecCtrl(c Model, v uint64) uint64 {
 	p := c.Policy
+	if v == 0 {
+		return 0
+	}
 	if p.HasVirtual() {
 		return v & (p.SpecCtrlBits() | x86.SpecCtrlSSBD)
 	}

@@ -24,7 +24,7 @@ func Words(s *x86.State) []*uint64 {
 }
 
 func saveState(e *snapshot.Encoder, s *x86.State) {
-	var values []uint64
+	values := make([]uint64, 0, 64)
 	for _, w := range Words(s) {
 		values = append(values, *w)
 	}
