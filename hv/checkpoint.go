@@ -20,7 +20,7 @@ var errEnding = errors.New("the guest is resetting")
 
 // PageSink takes the dirty pages of a checkpoint, while the VM is paused.
 type PageSink interface {
-	// IsHot reports whether a dirty page is to stay writable, and so be part of the next checkpoint too.
+	// IsHot decides whether a dirty page is to stay writable, and so be part of the next checkpoint too.
 	IsHot(memory.GPA) bool
 	// CopyPage is called for each page, after IsHot.
 	CopyPage(*memory.Space, memory.GPA) error

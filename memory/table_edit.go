@@ -70,11 +70,30 @@ func (t *Table) editLocked(g GPA, n uint64, f func(uint64) uint64) error {
 	t.walkers.RLock()
 	defer t.walkers.RUnlock()
 	ed := &edit{apply: f}
-	err := t.editNode(t.at(t.root), levels, g, g+GPA(n), ed)
+	var err error
+	if n != uint64(Page4K) || !t.editSmallPage(g, ed) {
+		err = t.editNode(t.at(t.root), levels, g, g+GPA(n), ed)
+	}
 	if ed.stale {
 		t.generation.Add(1)
 	}
 	return err
+}
+
+// editSmallPage is the fast path of a dirty log. It returns false if a table may have to be split or cut off.
+func (t *Table) editSmallPage(g GPA, ed *edit) bool {
+	for l, h := levels, t.root; ; l-- {
+		slot := &t.at(h)[index(g, l)]
+		switch e := slot.Load(); {
+		case e == 0 || l > 1 && t.format.isPage(e, l):
+			return false
+		case l == 1:
+			t.editPage(slot, l, g, ed)
+			return slot.Load() != 0
+		default:
+			h = t.format.tableAt(e)
+		}
+	}
 }
 
 // editNode edits [g, end) in the table n of level l, which covers it; it is

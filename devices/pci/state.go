@@ -2,6 +2,7 @@ package pci
 
 import (
 	"fmt"
+	"strconv"
 
 	"ringo/snapshot"
 )
@@ -43,7 +44,7 @@ func (r *Root) Save(e *snapshot.Encoder) error {
 
 func slotName(devfn int) string {
 	if devfn%perSlot == 0 {
-		return fmt.Sprintf("slot%d", devfn/perSlot)
+		return "slot" + strconv.Itoa(devfn/perSlot)
 	}
 	return fmt.Sprintf("slot%d.%d", devfn/perSlot, devfn%perSlot)
 }

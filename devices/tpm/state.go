@@ -22,8 +22,8 @@ func (d *Device) Save(e *snapshot.Encoder) error {
 	e.Bool("ready", d.crb.ready)
 	e.Bool("cancel", d.crb.cancel)
 	e.Uint8("phase", uint8(d.phase))
-	e.Bytes("buffer", bytes.TrimRight(d.crb.buffer[:], "\x00"))
-	e.Bytes("presence", bytes.TrimRight(d.presence[:], "\x00"))
+	e.Bytes("buffer", trimZeros(d.crb.buffer[:]))
+	e.Bytes("presence", trimZeros(d.presence[:]))
 	e.Bytes("nv", d.state.NV)
 	e.Bytes("ram", d.state.RAM)
 	return e.Err()
@@ -55,4 +55,13 @@ func (d *Device) Restore(from snapshot.Schema, dec *snapshot.Decoder) error {
 	defer d.mu.Unlock()
 	d.crb, d.presence, d.state, d.phase, d.unstored, d.repaid = c, presence, s, phase, true, 0
 	return nil
+}
+
+// trimZeros cuts off the zeros at the end, fast enough for each checkpoint.
+func trimZeros(p []byte) []byte {
+	var zeros [128]byte
+	for bytes.HasSuffix(p, zeros[:]) {
+		p = p[:len(p)-len(zeros)]
+	}
+	return bytes.TrimRight(p, "\x00")
 }

@@ -1,7 +1,7 @@
 package vga
 
 import (
-	"fmt"
+	"strconv"
 
 	"ringo/snapshot"
 )
@@ -46,7 +46,7 @@ func (d *VGA) Save(e *snapshot.Encoder) error {
 	}
 	e.Uint16("vbe-index", d.vbeIndex)
 	for i, v := range d.vbe[:vbeMemory] {
-		e.Uint16(fmt.Sprint("vbe", i), v)
+		e.Uint16("vbe"+strconv.Itoa(i), v)
 	}
 	return e.Err()
 }
@@ -71,7 +71,7 @@ func (d *VGA) Restore(from snapshot.Schema, in *snapshot.Decoder) error {
 	}
 	s.vbeIndex = in.Uint16("vbe-index")
 	for i := range vbeMemory {
-		s.vbe[i] = in.Uint16(fmt.Sprint("vbe", i))
+		s.vbe[i] = in.Uint16("vbe" + strconv.Itoa(i))
 	}
 	if s.dacComponent > 2 {
 		in.Refuse("dac-component", "found %d, expected 0 to 2", s.dacComponent)

@@ -11,9 +11,9 @@ const (
 	pageSize = 4096
 	// cachePages is how many pages are kept as the secondary has them.
 	cachePages = 8192
-	// hotAge is for how many checkpoints a page stays writable after it has changed twice within as many.
-	// So many needless copies cost about as much as one write fault.
-	hotAge = 4
+	// hotAge is for how many checkpoints a page stays writable without a change, once it was dirty twice within
+	// as many. So many needless copies cost about as much as one write fault.
+	hotAge = 3
 	// coldAge is after how many checkpoints without a change a page may be evicted.
 	coldAge = 16
 	// sparePages is how many unused buffers are kept, besides those of the last checkpoint.
@@ -28,8 +28,9 @@ var zeroPage page
 type cachedPage struct {
 	gpa     memory.GPA
 	content *page
-	changed uint64 // the checkpoint in which it last did
-	hot     bool
+	written uint64 // the last checkpoint before which it has faulted or changed
+	copied  uint64 // the last checkpoint in which it was dirty
+	hot     bool   // it was left writable then
 }
 
 // dirtyPage is a page of the present checkpoint.
@@ -58,7 +59,16 @@ func newPages(heap *budget.Account) *pages {
 // IsHot implements hv.PageSink.
 func (s *pages) IsHot(g memory.GPA) bool {
 	c := s.cache[g]
-	return c != nil && c.hot && s.checkpoint-c.changed <= hotAge
+	if c == nil {
+		return false
+	}
+	if c.hot {
+		c.hot = s.checkpoint-c.written <= hotAge
+	} else {
+		c.hot, c.written = s.checkpoint-c.copied <= hotAge, s.checkpoint
+	}
+	c.copied = s.checkpoint
+	return c.hot
 }
 
 // CopyPage implements hv.PageSink.
@@ -99,7 +109,7 @@ func (s *pages) send(w *writer) {
 			w.record(tagPage, uint64(d.gpa/pageSize))
 			w.lines(d.content[:], 0, changed)
 			unused, c.content = c.content, d.content
-			c.hot, c.changed = s.checkpoint-c.changed <= hotAge, s.checkpoint
+			c.written = s.checkpoint
 		}
 		if unused != nil {
 			s.spare = append(s.spare, unused)
@@ -119,12 +129,12 @@ func (s *pages) remember(d dirtyPage) (unused *page) {
 		s.clock = append(s.clock, c)
 	} else {
 		s.hand = (s.hand + 1) % len(s.clock)
-		if c = s.clock[s.hand]; s.checkpoint-c.changed < coldAge {
+		if c = s.clock[s.hand]; s.checkpoint-c.written < coldAge {
 			return d.content
 		}
 		delete(s.cache, c.gpa)
 	}
-	unused, *c = c.content, cachedPage{gpa: d.gpa, content: d.content, changed: s.checkpoint}
+	unused, *c = c.content, cachedPage{gpa: d.gpa, content: d.content, written: s.checkpoint, copied: s.checkpoint}
 	s.cache[d.gpa] = c
 	return unused
 }
