@@ -12,6 +12,9 @@ import (
 const (
 	// secondaryInterval is how often the leader looks at the secondaries.
 	secondaryInterval = 200 * time.Millisecond
+	// formerPrimaryBackoff keeps the next secondary from the node that a VM has just left. After a takeover that
+	// is not yet known to be down.
+	formerPrimaryBackoff = 3 * time.Second
 	// failureMemory is how long after its backoff a failed secondary still lengthens the next one.
 	failureMemory = 10 * time.Minute
 )
@@ -28,7 +31,8 @@ type secondaryScheduler struct {
 // secondaryFailures are the recent ones of a VM.
 type secondaryFailures struct {
 	refusals
-	last uint64 // the ID of the last secondary that was counted
+	last  uint64 // the ID of the last secondary that was counted
+	owner string
 }
 
 func (l *leaderState) assignSecondaries(c *Core) {
@@ -108,6 +112,10 @@ func (q *secondaryScheduler) failuresOf(v *state.VM, now Time) refusals {
 	if now > f.next+failureMemory {
 		f.refusals = refusals{}
 	}
+	if f.owner != v.Owner && f.owner != "" && v.Promoted != 0 {
+		f.refusals = refusals{count: 1, next: now + formerPrimaryBackoff, order: map[string]int{f.owner: 1}}
+	}
+	f.owner = v.Owner
 	if v.Dropped.ID != 0 && v.Dropped.ID != f.last {
 		f.last = v.Dropped.ID
 		f.record(v.Dropped.Node, now)

@@ -123,6 +123,14 @@ func TestFailedSecondariesBackOff(t *testing.T) {
 	p.round("b")
 }
 
+func TestTheNodeOfTheLostPrimaryComesLast(t *testing.T) {
+	p := newPairs(t)
+	p.round("b")
+	p.report(state.MarkProtected, "b", "")
+	p.report(state.Promote, "b", "")
+	p.round("c")
+}
+
 func TestASecondaryStaysUntilTheNextIsProtected(t *testing.T) {
 	p := newPairs(t)
 	p.round("b")

@@ -78,7 +78,7 @@ func TestChangeOfLeader(t *testing.T) {
 
 		b.stop("a")
 		b.set(func() {
-			b.leader, b.failovers = "b", []Failover{{v1.FailedOverVM{Name: "web", From: "a", To: "c"}, 1}, {v1.FailedOverVM{Name: "db", From: "a", To: "b"}, 2}}
+			b.leader, b.failovers = "b", []Failover{{v1.FailedOverVM{Name: "web", From: "a", To: "c"}, 1, false}, {v1.FailedOverVM{Name: "db", From: "a", To: "b"}, 2, false}}
 		})
 		b.expect(tenMinutes, "raised node-lost node a", "occurred vm-failover node a") // the alert of a's path stays
 		b.set(func() { b.leader = "c" })

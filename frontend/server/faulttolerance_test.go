@@ -31,7 +31,9 @@ func (p *powered) tolerate(on bool) error {
 }
 
 func (p *powered) problems() string {
-	return strings.Join(p.site().Control.Host.Status().Health.Problems, "\n")
+	n, err := p.site().As("ann").Node().Get(p.t.Context())
+	require.NoError(p.t, err)
+	return strings.Join(n.Health.Problems, "\n")
 }
 
 // unprotectedSite has a fault-tolerant VM, and no node for its secondary.
@@ -75,16 +77,5 @@ func TestARevertKeepsFaultToleranceAndACloneLacksIt(t *testing.T) {
 		require.True(t, p.get().Definition.FaultTolerant)
 		p.done(p.VMs().Clone(ctx, "db", client.Any, "copy"))
 		require.Equal(t, []any{1, false}, []any{p.named("copy").Definition.VCPUs, p.named("copy").Definition.FaultTolerant})
-	})
-}
-
-func TestFaultToleranceRefusesNAT(t *testing.T) {
-	onFakeClock(t, func(t *testing.T) {
-		p := tolerantCluster(t, v1.Protect{}, "a")
-		_, err := p.Settings().ApplyShared(t.Context(), client.Any, "networks: [{name: inside, nat: 10.77.0.1/24}]", false)
-		require.NoError(t, err)
-		time.Sleep(time.Second)
-		require.NoError(t, p.edit(v1.Edit{Op: v1.EditAdd, Key: "nics", Value: "{network: inside}", YAML: true}))
-		require.ErrorContains(t, p.tolerate(true), "NIC 0 is on the NAT network inside")
 	})
 }

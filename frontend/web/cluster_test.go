@@ -368,3 +368,17 @@ func TestPlacementRules(t *testing.T) {
 	require.Equal(t, v1.Protect{Nodes: "node3", Together: "shop"}, rules)
 	require.Empty(t, p.Errors())
 }
+
+func TestFaultToleranceSwitch(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := logIn(t, office(t)[0])
+	for _, name := range []string{"web", "Edit fault tolerance", "Continue without a restart when its node fails"} {
+		p.Click(name)
+	}
+	submit(p)
+	p.See("Added latency")
+	p.Click("Cluster")
+	p.See("fault-tolerant, secondary on node")
+	require.Empty(t, p.Errors())
+}
