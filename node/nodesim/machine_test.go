@@ -69,6 +69,7 @@ type boot struct {
 	node   *node.Node
 	member *member.Member
 	host   *memnet.Host
+	uplink *nodetest.Patch // nil without a world.lan
 	end    context.CancelFunc
 	off    time.Time // when it lost its power
 }
@@ -113,6 +114,9 @@ func (m *machine) start() {
 	m.hardware.Host.Slot = m.bootLoader()
 	m.hardware.Host.DialSAN, m.hardware.Host.OpenShare = b.host.Dial, w.isos.Open
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
+	if w.lan != nil {
+		b.uplink = m.connectLAN()
+	}
 	b.node, _ = m.hardware.NewNode(w.t, m.config) // it logs what it lacks
 	first := !m.installed
 	m.installed = true
@@ -186,6 +190,9 @@ func (m *machine) cutPower() {
 	m.w.logf("%s loses its power", m.name)
 	b.off = time.Now()
 	b.host.PowerOff()
+	if b.uplink != nil {
+		b.uplink.Lossy.Store(true)
+	}
 	m.hardware.CutPower()
 	for _, d := range m.disks {
 		d.cutPower()

@@ -52,6 +52,7 @@ type layout struct {
 	memory    uint64        // of a node; 0: 64 MiB
 	latency   time.Duration // of a read or write at an array
 	nas       bool          // the first array is an NFS server
+	lan       bool          // the nodes have an uplink to world.lan, and the kernel ledger
 	released  bool          // the last node runs the released version
 
 	unlock catalog.UnlockKind // of an encrypted pool
@@ -131,6 +132,9 @@ func (w *world) build(l layout) {
 	if l.witness {
 		w.witness = &witnessPC{w: w, power: make(chan struct{}, 1)}
 		w.net.place(witnessAddress, l.site(2, 3))
+	}
+	if l.lan {
+		w.addLAN()
 	}
 	w.makeCluster()
 	time.Sleep(3 * time.Second) // until all have announced their features

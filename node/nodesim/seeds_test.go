@@ -35,6 +35,7 @@ const (
 	firewallSeeds = 1_900_000 // VLANs and a firewall
 	shareSeeds    = 1_950_000 // a CD on a NAS
 	suspendSeeds  = 1_980_000 // HA is suspended and resumed between the faults
+	ftSeeds       = 1_990_000 // a fault-tolerant VM
 	changeSeeds   = 2_000_000
 	releaseSeeds  = 3_000_000
 )
@@ -52,6 +53,8 @@ func TestSeeds(t *testing.T) {
 			switch {
 			case seed > changeSeeds:
 				runChanges(newRoom(t, seed, medium), seed)
+			case seed > ftSeeds:
+				runFaultTolerant(newRoom(t, seed, medium), int(seed-ftSeeds-1))
 			case seed > suspendSeeds:
 				runWithSuspensions(newWorld(t, seed, medium), seed)
 			case seed > shareSeeds:
@@ -98,6 +101,7 @@ func TestSeeds(t *testing.T) {
 	s.runSeeds(t, firewallSeeds+1, firewallSeeds+tier.Pick[uint64](1, 30, 1_000))
 	s.runSeeds(t, shareSeeds+1, shareSeeds+tier.Pick[uint64](1, 30, 2_000))
 	s.runSeeds(t, suspendSeeds+1, suspendSeeds+tier.Pick[uint64](0, 30, 3_000))
+	s.runSeeds(t, ftSeeds+1, ftSeeds+tier.Pick[uint64](3, 4*ftPlots, 100*ftPlots))
 	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
 }
 

@@ -19,6 +19,7 @@ import (
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/control/backup/target/targettest"
+	vswitch "ringo/network/switch"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/nfs/memserver"
 	"ringo/storage/qcow2"
@@ -59,6 +60,7 @@ type world struct {
 	rand   *rand.Rand // of the goroutine that runs the seed
 	start  time.Time
 	net    *network
+	lan    *vswitch.Switch // the physical switch of the guests' network; nil in most worlds
 	keys   *keys.Folder
 	admin  client.Config
 	medium []byte // the disk that machines boot from

@@ -14,11 +14,13 @@ import (
 //	       rewrites 4 MiB and prints w, or ! if a page is stale; the power button turns it off
 //	deaf   is talk without an ear for the power button, until L is typed: then it
 //	       forgets that the button was pressed and listens, as ACPICA does
+//	ledger answers frames, and logs them on its disk; see LedgerRecord
 //	crash  is a triple fault at once
 //	broken is no kernel
 var kernels = map[string]func(*asm.Asm){
 	"talk":   func(a *asm.Asm) { talk(a, true) },
 	"deaf":   func(a *asm.Asm) { talk(a, false) },
+	"ledger": ledger,
 	"crash":  tripleFault,
 	"broken": nil,
 }
@@ -62,7 +64,7 @@ func talk(a *asm.Asm, button bool) {
 	handleSerial(a)
 	handleSCI(a)
 	handleNMI(a)
-	interruptTable(a)
+	interruptTable(a, map[int]string{x86.VectorNMI: "nmi", comIRQ: "serial", sciIRQ: "sci"})
 	a.Label("start")
 	a.Mov(asm.ESP, asm.Imm(stack))
 	a.Lidt(asm.At("idtr"))
@@ -171,11 +173,11 @@ func handleNMI(a *asm.Asm) {
 }
 
 // interruptTable has gates for the interrupts; the labels are defined.
-func interruptTable(a *asm.Asm) {
+func interruptTable(a *asm.Asm, handlers map[int]string) {
 	a.Align(8, 0)
 	a.Label("idt")
 	for v := range vectors {
-		label := map[int]string{x86.VectorNMI: "nmi", comIRQ: "serial", sciIRQ: "sci"}[v]
+		label := handlers[v]
 		if label == "" {
 			a.Data64(0)
 			continue
