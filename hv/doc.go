@@ -26,7 +26,7 @@
 // Imports allowed: internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/dma, devices/hyperv, devices/lapic, devices/tpm,
 // devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
 // hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, machine/output, memory, memory/budget,
-// network/ether, snapshot, storage/block, x86, x86/insn.
+// snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

@@ -7,7 +7,6 @@ import (
 
 	"ringo/devices/virtio/serial"
 	"ringo/machine/output"
-	"ringo/network/ether"
 	"ringo/storage/block"
 )
 
@@ -70,11 +69,4 @@ func (vm *VM) GuestDisk(i int) block.Disk {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	return vm.board.output.Disk(vm.board.backends.Disks[i].Disk)
-}
-
-// GuestLink is GuestDisk for a NIC.
-func (vm *VM) GuestLink(i int) ether.Link {
-	vm.mu.Lock()
-	defer vm.mu.Unlock()
-	return vm.board.output.Link(vm.board.backends.NICs[i].Link)
 }

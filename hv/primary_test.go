@@ -145,7 +145,7 @@ var outputs = map[string]func(*protectedVM) func() bool{
 	},
 	"zeroes": func(v *protectedVM) func() bool {
 		v.disk[0] = 1
-		go block.Do(v.board.output.Disk(v.board.backends.Disks[0].Disk), &block.Request{Op: block.WriteZeroes, Length: 4096})
+		go block.Do(v.GuestDisk(0), &block.Request{Op: block.WriteZeroes, Length: 4096})
 		return func() bool { return v.disk[0] == 0 }
 	},
 	"UEFI variable": func(v *protectedVM) func() bool {

@@ -54,7 +54,7 @@ func (p *ftPair) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWrite
 func inFTPair(t *testing.T, size uint64, test func(*testing.T, *ftPair)) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		p := &ftPair{t: t, Conn: near, from: hv.NewIdleVM(t, size, false), heap: budget.Fixed(2 * ft.HostMemory)}
+		p := &ftPair{t: t, Conn: near, from: hv.NewIdleVM(t, size, false), heap: budget.Fixed(128 << 20)}
 		p.vm, p.sent, p.received = hv.NewIdleVM(t, size, false), make(chan error, 1), make(chan error, 1)
 		p.left.Store(1 << 60)
 		require.NoError(t, p.from.Start())
@@ -120,6 +120,19 @@ func TestPartialCheckpointIsNotApplied(t *testing.T) {
 		require.Less(t, time.Since(cut), time.Second/2)
 		require.True(t, p.follower.Ready())
 		require.True(t, bytes.Equal(want, p.memoryOf(p.vm)))
+	})
+}
+
+func TestCacheYieldsToACheckpoint(t *testing.T) {
+	inFTPair(t, 8<<20, func(t *testing.T, p *ftPair) {
+		p.heap.SetLimit(3 << 20)
+		for i := range 12 {
+			p.fill(i%6<<20, 1<<20, byte(i+1))
+			time.Sleep(200 * time.Millisecond)
+		}
+		require.NoError(t, p.sender.Switchover(t.Context()))
+		require.ErrorIs(t, <-p.received, ft.ErrSwitchover)
+		require.True(t, bytes.Equal(p.memoryOf(p.from), p.memoryOf(p.vm)))
 	})
 }
 

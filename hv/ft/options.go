@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"ringo/hv"
 	"ringo/hv/migrate"
 	"ringo/memory/budget"
 )
@@ -15,10 +14,6 @@ const (
 	DefaultTimeout = 200 * time.Millisecond
 	// slowTimeouts is how many times the Timeout a checkpoint may take until it is acknowledged.
 	slowTimeouts = 25
-
-	// HostMemory is the heap of a primary whose guest writes without rest: the cache, one checkpoint, and
-	// the held output. A secondary needs less.
-	HostMemory = (2*cachePages+hv.MaxNewPages)*pageSize + 32<<20
 )
 
 // The reasons for which Run ends, besides errors of the connection and of the VM.

@@ -73,11 +73,8 @@ func (s *pages) IsHot(g memory.GPA) bool {
 
 // CopyPage implements hv.PageSink.
 func (s *pages) CopyPage(space *memory.Space, g memory.GPA) error {
-	if len(s.spare) == 0 {
-		if !s.heap.Take(pageSize) {
-			return fmt.Errorf("%w: the primary has no memory for a checkpoint of over %d MiB", budget.ErrExceeded, len(s.dirty)*pageSize>>20)
-		}
-		s.spare = append(s.spare, new(page))
+	if len(s.spare) == 0 && !s.addSpare() {
+		return fmt.Errorf("%w: the primary has no memory for a checkpoint of over %d MiB", budget.ErrExceeded, len(s.dirty)*pageSize>>20)
 	}
 	last := len(s.spare) - 1
 	p := s.spare[last]
@@ -92,6 +89,18 @@ func (s *pages) CopyPage(space *memory.Space, g memory.GPA) error {
 		s.zeros = append(s.zeros, memory.Range{GPA: g, Size: pageSize})
 	}
 	return nil
+}
+
+// addSpare allocates a buffer, or takes one from the cache if the node is short of memory.
+func (s *pages) addSpare() bool {
+	if s.heap.Take(pageSize) {
+		s.spare = append(s.spare, new(page))
+	} else if last := len(s.clock) - 1; last >= 0 {
+		delete(s.cache, s.clock[last].gpa)
+		s.spare = append(s.spare, s.clock[last].content)
+		s.clock = resize(s.clock, last)
+	}
+	return len(s.spare) > 0
 }
 
 // send writes the changes of the present checkpoint.
