@@ -7,6 +7,7 @@ type leaseState struct {
 	end          Time // the VMs may run until then
 	renewSent    Time // when the last request was sent
 	leaderMark   Mark // of the leader's last answer
+	newLeader    bool // it has become ready since the last request
 	pendingGrant *Grant
 	usedSent     Time   // when the request of the last grant in use was sent
 	reads        []read // the oldest first
@@ -41,7 +42,7 @@ func (l *leaseState) renew(c *Core) {
 }
 
 func (l *leaseState) renewalDue(c *Core) bool {
-	return c.now >= l.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2
+	return l.newLeader || c.now >= l.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2
 }
 
 // askIfReplaced sends a lease request to a member that addresses this node by a later Raft ID. A node
@@ -53,7 +54,7 @@ func (l *leaseState) askIfReplaced(c *Core, from string) {
 }
 
 func (l *leaseState) sendRenew(c *Core, to string) {
-	l.renewSent = c.now
+	l.renewSent, l.newLeader = c.now, false
 	c.send(&Message{To: to, Renew: &Renew{
 		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: l.leaderMark,
 	}})

@@ -274,6 +274,7 @@ func (c *Core) apply(e *raftpb.Entry) {
 	defer func() { c.applying = false }()
 	if e.GetTerm() != c.appliedTerm && e.GetTerm() == c.term {
 		c.requests.expire(c)
+		c.lease.newLeader = true
 	}
 	c.applied, c.appliedTerm, c.changed = e.GetIndex(), e.GetTerm(), true
 	switch {

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv/ft"
+	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/migration"
@@ -130,6 +132,24 @@ func (m *Manager) DropSecondaries(ctx context.Context, name string) error {
 
 func (m *Manager) propose(ctx context.Context, c state.SecondaryChange) error {
 	return m.env.Agent.Propose(ctx, state.Change{Secondary: &c})
+}
+
+// awaitLeader returns true once the leader has answered. It precedes the proposals that end a pair: a node
+// that is heard but hears nothing would win, lose its lease, and have the VM restarted.
+func (m *Manager) awaitLeader(ctx context.Context) bool {
+	for patience := m.env.Timeout; ; patience = min(patience+patience/8, answerTimeout) {
+		short, cancel := context.WithTimeout(ctx, patience)
+		err := m.env.Agent.CatchUp(short)
+		if cancel(); err == nil || !wait.Sleep(ctx, pollInterval) {
+			return err == nil
+		}
+	}
+}
+
+func (m *Manager) mayRun() bool {
+	var may atomic.Bool
+	_ = m.env.Agent.View(func(v agent.View) { may.Store(v.MayRun) })
+	return may.Load()
 }
 
 // record returns a copy of a VM's record, which is empty if this node knows none.

@@ -138,13 +138,13 @@ func (s *secondary) receive(ctx context.Context, conn io.ReadWriteCloser) error 
 func (s *secondary) suspect(listed context.Context, why error) {
 	n := s.m.env.Node
 	able := s.receiver.Ready() && vm.IsOn(s.in.VM().Machine().State()) && n.VMs.Open() == nil
-	for listed.Err() == nil {
+	for listed.Err() == nil && s.m.awaitLeader(listed) {
 		v := s.m.record(s.name)
 		c := state.SecondaryChange{Op: state.DropSecondary, VM: s.name, Epoch: v.Epoch, ID: s.id}
 		switch {
 		case v.Secondary(s.id).ID == 0:
 			return
-		case able: // also if it is not protected in this node's copy of the log, which may lag
+		case able: // the log refuses it unless it is protected by then
 			n.Log.Warnf("VM %s: its secondary asks to take over from %s: %s", s.name, v.Owner, reason(why))
 			c.Op = state.Promote
 		case !errors.Is(why, ft.ErrPoweredOff):

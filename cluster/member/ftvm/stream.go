@@ -75,7 +75,9 @@ func (s *stream) isOn() bool { return vm.IsOn(s.vm.Machine().State()) }
 
 // drop returns when the log does not list the secondary in this epoch, or the manager stops. why may be nil.
 func (s *stream) drop(why error) {
-	if !s.listed(s.m.record(s.name)) {
+	listed, cancel := s.m.while(s.m.life, s.name, s.listed)
+	defer cancel()
+	if !s.listed(s.m.record(s.name)) || !s.m.awaitLeader(listed) {
 		return
 	}
 	if s.propose(s.m.life, state.SecondaryChange{Op: state.DropSecondary, Why: reason(why)}) == nil && why != nil {
@@ -83,18 +85,24 @@ func (s *stream) drop(why error) {
 	}
 }
 
-// stays reports, after drop, whether this instance of the VM goes on. In a new epoch the node halts it,
-// unless that epoch is the abort of a live migration.
+// stays reports, after drop, whether this instance of the VM goes on. Only a node with a lease knows: one that
+// replays the log may be about to learn of a failover, and its old frames would mislead the switches.
 func (s *stream) stays() bool {
-	if v := s.m.record(s.name); v.Epoch == s.epoch {
-		return !s.listed(v)
-	}
-	for s.isOn() && wait.Sleep(s.m.life, pollInterval) {
-		if v, epoch := s.m.env.Owned(s.name); v == s.vm && epoch > s.epoch {
-			return true
+	for {
+		if !s.isOn() {
+			v := s.m.record(s.name)
+			return v.Epoch == s.epoch && !s.listed(v)
+		}
+		if s.m.mayRun() {
+			v := s.m.record(s.name)
+			if here, epoch := s.m.env.Owned(s.name); here == s.vm && epoch == v.Epoch {
+				return !s.listed(v)
+			}
+		}
+		if !wait.Sleep(s.m.life, pollInterval) {
+			return false
 		}
 	}
-	return false
 }
 
 // release lets the VM go on without this secondary.
