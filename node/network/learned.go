@@ -50,11 +50,11 @@ func (m *Manager) Expect(v *bundle.VM, b []byte) error {
 	return nil
 }
 
-// Reannounce repeats the announcements of a VM that has taken over, for longer than a lease: frames that
-// the old primary had released may still teach the switches its port.
-func (m *Manager) Reannounce(ctx context.Context, vm string) {
+// Reannounce repeats the announcements of a VM that has taken over, since frames that the old primary had
+// released may still teach the switches its port. It ends after 1.5 s, or when the VM may be elsewhere.
+func (m *Manager) Reannounce(ctx context.Context, vm string, leased func() bool) {
 	ports := m.guests.portsOf(vm)
-	for pause := 50 * time.Millisecond; pause < 5*time.Second && len(ports) > 0 && wait.Sleep(ctx, pause); pause *= 2 {
+	for pause := 50 * time.Millisecond; pause < time.Second && len(ports) > 0 && wait.Sleep(ctx, pause) && leased(); pause *= 2 {
 		for _, p := range ports {
 			p.Announce()
 		}

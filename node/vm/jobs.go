@@ -272,7 +272,7 @@ func (in *Incoming) activate(run bool) error {
 	v.agent.start()
 	if in.promoted {
 		v.nvram.StartFlush() // the primary may not have stored that of its last checkpoint
-		go v.manager.env.Networks.Reannounce(v.manager.env.Life, v.Name())
+		go v.manager.env.Networks.Reannounce(v.manager.env.Life, v.Name(), func() bool { return time.Now().Before(v.instances.leaseEnd()) })
 	}
 	in.End()
 	return nil
