@@ -30,8 +30,8 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	}
 	if k.Dropped.ID != 0 {
 		lost = fmt.Sprintf("the secondary on %s has failed: %s", k.Dropped.Node, log.Printable(k.Dropped.Why))
-	} else if k.Promoted != 0 {
-		lost = "its secondary has taken over"
+	} else if k.Promoted != 0 && f.State == v1.FTSyncing {
+		lost = "its memory is being copied to a new secondary on " + f.Secondary
 	}
 	if f.State == v1.FTUnprotected {
 		if _, why := s.Cluster.Member.NodeForSecondary(k); lost == "" {
