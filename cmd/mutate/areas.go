@@ -51,6 +51,13 @@ var areas = []area{
 		"node/storage/san/reservation.go",
 	}, []string{"cluster/agent/shared", "node/storage/san", "cluster/member"}},
 
+	{"output-commit", []string{
+		"machine/output/gate.go Commit next",
+		"machine/output/hold.go Cut",
+		"machine/output/disk.go Submit track takeHeld",
+		"machine/output/link.go Send",
+	}, []string{"machine/output", "hv"}},
+
 	{"checksums", []string{
 		"storage/clusterpool/checksum/format.go",
 		"storage/clusterpool/checksum/sum.go Matches",
