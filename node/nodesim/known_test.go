@@ -76,9 +76,15 @@ var knownFaults = []struct {
 	{"local VMs of one name share their snapshots", changeSeeds, []deterministic.Edit{
 		without("node/snapshot/owner.go", `if o.node == "" ||`, `if o.node != "" ||`),
 	}},
-	// These were never in a release. They show that partial extents, fencing and clock drift are tested.
+	// These were never in a release. They show that partial extents, held output, fencing and clock drift are tested.
 	{"a merge copies nothing", poolSeeds, []deterministic.Edit{
 		without("storage/pool/merge.go", "for mask != 0 && err == nil {", "for mask != 0 && err != nil {"),
+	}},
+	{"a primary does not hold its frames", ftSeeds, []deterministic.Edit{
+		without("machine/output/link.go", "return l.hold(batch)", "return l.Link.Send(batch)"),
+	}},
+	{"a primary does not hold its writes", ftSeeds, []deterministic.Edit{
+		without("machine/output/disk.go", "case !g.lockIfHolding():", "case g != nil:"),
 	}},
 	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),

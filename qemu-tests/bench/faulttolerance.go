@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -58,8 +59,8 @@ func (l *lab) faultTolerance(ctx context.Context) (rows []Row) {
 		}
 		printed := l.figures(ctx, load.run(""))
 		for _, f := range all {
-			if v, err := printed.of(f.name); err != nil {
-				rows = append(rows, failed(err, load.row(f))...)
+			if v, err := printed.of(f.name); err != nil || printed.err != nil {
+				rows = append(rows, failed(cmp.Or(err, printed.err), load.row(f))...)
 			} else {
 				rows = append(rows, newRow(load.row(f), f.unit, v/1000))
 			}

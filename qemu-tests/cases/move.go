@@ -38,6 +38,7 @@ type traveller struct {
 	limit       time.Duration // of each of them
 	checks      string        // what Linux does
 	cards       bool          // it has a disk and a NIC
+	checkpoints bool          // it is fault-tolerant, and the second machine is its secondary
 }
 
 func travellers() []traveller {
@@ -47,6 +48,7 @@ func travellers() []traveller {
 		{name: "linux", about: "Linux", guest: "linux", vcpus: 1, cpus: 1, limit: 3 * time.Minute, checks: "move"},
 		{name: "linux-2", about: "Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 3 * time.Minute, checks: "move,clock,registers,interrupts"},
 		{name: "linux-cards", about: "Linux that uses a disk and a NIC", guest: "linux", vcpus: 1, cpus: 1, limit: 10 * time.Minute, checks: "move-cards", cards: true},
+		{name: "linux-ft", about: "fault-tolerant Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 10 * time.Minute, checks: "move,clock,registers,interrupts", checkpoints: true},
 	}
 }
 
@@ -56,6 +58,9 @@ func (w way) move(t traveller) qt.Case {
 		text := fmt.Sprintf("seed={seed} test=%s guest=%s vcpus=%d vendor=%s", group, t.guest, t.vcpus, w.vendor)
 		if t.cards {
 			text += " cards=yes"
+		}
+		if t.checkpoints {
+			text += " checkpoints=yes"
 		}
 		return text
 	}

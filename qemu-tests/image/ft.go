@@ -85,7 +85,7 @@ func testFaultTolerance(*rand.Rand, int) error {
 	if load.compare != nil {
 		load.compare(alone, protected)
 	}
-	return nil
+	return errors.Join(sender.Switchover(context.Background()), p.compareMemory())
 }
 
 // idleRounds maps all of the guest's memory, as a long uptime does, and then waits.

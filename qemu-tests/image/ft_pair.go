@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -116,6 +117,20 @@ func (p *ftPair) protect() (*ft.Sender, error) {
 	}
 	p.cable = near
 	return protect(p.primary, p.secondary, near, far, ft.Options{}, p.fail)
+}
+
+// compareMemory checks the secondary after a switchover, up to 512 MiB.
+func (p *ftPair) compareMemory() error {
+	time.Sleep(time.Second) // it applies the last checkpoint
+	primary, _, _ := p.primary.Buses()
+	secondary, _, _ := p.secondary.Buses()
+	var want, got [memory.Page4K]byte
+	for at := uint64(1 << 20); at < min(p.primary.Config().Memory, 512<<20); at += uint64(len(want)) {
+		if err := errors.Join(primary.ReadAt(want[:], memory.GPA(at)), secondary.ReadAt(got[:], memory.GPA(at))); err != nil || got != want {
+			return errors.Join(fmt.Errorf("the secondary's page %#x differs", at), err)
+		}
+	}
+	return nil
 }
 
 // populate maps the memory that the guest has not touched.

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -79,6 +80,23 @@ type checkpointRecording struct {
 	ended  chan error
 }
 
+// Write records a read with its length, so that a replay cannot read ahead into the protocol's next phase.
+func (r *checkpointRecording) Write(p []byte) (int, error) {
+	r.stream.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(p))))
+	return r.stream.Write(p)
+}
+
+type replay struct{ piece io.LimitedReader }
+
+func (r *replay) Read(p []byte) (int, error) {
+	if r.piece.N == 0 {
+		if err := binary.Read(r.piece.R, binary.LittleEndian, &r.piece.N); err != nil {
+			return 0, err
+		}
+	}
+	return r.piece.Read(p)
+}
+
 // recordCheckpoints protects a running VM. The secondary only acknowledges.
 func recordCheckpoints(primary, secondary *hv.VM) (*checkpointRecording, error) {
 	near, far, err := newCable()
@@ -86,7 +104,7 @@ func recordCheckpoints(primary, secondary *hv.VM) (*checkpointRecording, error) 
 		return nil, err
 	}
 	r := &checkpointRecording{ended: make(chan error, 2)}
-	r.sender, err = protect(primary, secondary, near, duplex{io.TeeReader(far, &r.stream), far, far}, ft.Options{Timeout: travelTime}, func(err error) { r.ended <- err })
+	r.sender, err = protect(primary, secondary, near, duplex{io.TeeReader(far, r), far, far}, ft.Options{Timeout: travelTime}, func(err error) { r.ended <- err })
 	return r, errors.Join(err, primary.Resume())
 }
 
@@ -104,7 +122,7 @@ func (r *checkpointRecording) save(w io.Writer) error {
 
 // replayCheckpoints leaves a VM paused at the last checkpoint of a recording.
 func replayCheckpoints(vm *hv.VM, stream io.Reader) error {
-	arrival, receiver, err := follow(vm, duplex{stream, io.Discard, io.NopCloser(nil)}, ft.Options{Timeout: travelTime})
+	arrival, receiver, err := follow(vm, duplex{&replay{io.LimitedReader{R: stream}}, io.Discard, io.NopCloser(nil)}, ft.Options{Timeout: travelTime})
 	if !errors.Is(err, ft.ErrSwitchover) {
 		return err
 	}
