@@ -18,11 +18,14 @@ type IdleVM struct {
 }
 
 // NewIdleVM makes one that is off.
-func NewIdleVM(t testing.TB, size uint64, dynamic bool) IdleVM {
+func NewIdleVM(t testing.TB, size uint64, dynamic bool, changes ...func(*Config)) IdleVM {
 	p := &testPager{}
 	v := newTestVM(t, func(c *Config) {
 		if c.Memory = size; dynamic {
 			c.Pager = func() (Pager, error) { return p, nil }
+		}
+		for _, change := range changes {
+			change(c)
 		}
 	}, func(a *asm.Asm) {
 		a.Sti()

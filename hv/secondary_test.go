@@ -15,6 +15,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/ft"
 	"ringo/hv/migrate"
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/memory/budget"
 )
@@ -51,11 +52,11 @@ func (p *ftPair) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWrite
 	return true
 }
 
-func inFTPair(t *testing.T, size uint64, test func(*testing.T, *ftPair)) {
+func inFTPair(t *testing.T, size uint64, test func(*testing.T, *ftPair), changes ...func(*hv.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		p := &ftPair{t: t, Conn: near, from: hv.NewIdleVM(t, size, false), heap: budget.Fixed(128 << 20)}
-		p.vm, p.sent, p.received = hv.NewIdleVM(t, size, false), make(chan error, 1), make(chan error, 1)
+		p := &ftPair{t: t, Conn: near, from: hv.NewIdleVM(t, size, false, changes...), heap: budget.Fixed(128 << 20)}
+		p.vm, p.sent, p.received = hv.NewIdleVM(t, size, false, changes...), make(chan error, 1), make(chan error, 1)
 		p.left.Store(1 << 60)
 		require.NoError(t, p.from.Start())
 		go (&migrate.Destination{Host: p}).Serve(far)
@@ -147,4 +148,22 @@ func TestSecondaryThatCannotKeepUp(t *testing.T) {
 		p.fill(0, 2<<20, 1)
 		require.ErrorIs(t, <-p.received, budget.ErrExceeded)
 	})
+}
+
+// A reset sends the ROM again, in which SeaBIOS has pages of zeros.
+func TestSecondaryFollowsAReset(t *testing.T) {
+	for _, firmware := range []machine.Firmware{{Kind: machine.BIOS}, {Kind: machine.UEFI}} {
+		inFTPair(t, 32<<20, func(t *testing.T, p *ftPair) {
+			const romSize, rom = 128 << 10, 1<<32 - 128<<10
+			want, got := make([]byte, romSize), bytes.Repeat([]byte{1}, romSize)
+			require.NoError(t, p.vm.Space().WriteROM(got, rom)) // an older firmware
+			require.NoError(t, p.from.Reset())
+			require.NoError(t, p.from.Space().WriteROM(make([]byte, 2*page), rom))
+			require.NoError(t, p.sender.Switchover(t.Context()))
+			require.ErrorIs(t, <-p.received, ft.ErrSwitchover)
+			require.NoError(t, p.from.Space().ReadAt(want, rom))
+			require.NoError(t, p.vm.Space().ReadAt(got, rom))
+			require.True(t, bytes.Equal(want, got))
+		}, func(c *hv.Config) { c.Machine, c.Kernel, c.Firmware = hv.MachineRingo3, nil, firmware })
+	}
 }

@@ -1,6 +1,7 @@
 package ft
 
 import (
+	"errors"
 	"math"
 
 	"ringo/memory"
@@ -39,7 +40,7 @@ func (v *replica) apply(body []byte) error {
 		case tag == tagPage:
 			v.section, v.page = nil, memory.GPA(r.number(maxPages))*pageSize
 		case tag == tagZero:
-			r.fail(v.vm.ZeroMemory(memory.GPA(r.number(maxPages))*pageSize, uint64(r.number(maxPages))*pageSize))
+			r.fail(v.zero(memory.GPA(r.number(maxPages))*pageSize, uint64(r.number(maxPages))*pageSize))
 		case tag == tagCount:
 			v.section, v.sections = nil, resize(v.sections, r.number(maxSections))
 		case tag == tagSection:
@@ -54,6 +55,19 @@ func (v *replica) apply(body []byte) error {
 		}
 	}
 	return r.err
+}
+
+// zero clears pages. Those of ROM, which is sent after a reset, cannot be freed.
+func (v *replica) zero(at memory.GPA, n uint64) error {
+	if err := v.vm.ZeroMemory(at, n); !errors.Is(err, memory.ErrReadOnly) {
+		return err
+	}
+	for end := at + memory.GPA(n); at < end; at += pageSize {
+		if err := v.vm.Memory(at, zeroPage[:]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (v *replica) selectSection(i, size int) error {
