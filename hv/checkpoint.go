@@ -160,6 +160,7 @@ func (p *Primary) holdNVRAM() {
 func (b *board) resumeUnnoticed() error {
 	b.catchUp()
 	b.clock.CatchUp()
+	b.machine.Clock().UndoPause()
 	if err := b.resumeDevices(); err != nil {
 		return err
 	}

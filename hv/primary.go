@@ -100,6 +100,13 @@ func (b *board) allPrimaries() []*Primary {
 	return nil
 }
 
+// demandCheckpoint has the secondaries learn at once of an operation that causes no output.
+func (b *board) demandCheckpoint() {
+	for _, p := range b.allPrimaries() {
+		p.hold.Demand()
+	}
+}
+
 // checkUnprotected refuses op while the VM has a secondary.
 func (b *board) checkUnprotected(op string) error {
 	if slices.ContainsFunc(b.allPrimaries(), (*Primary).underWay) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
+	"ringo/devices/ahci/ahcitest"
+	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/virtiotest"
 	"ringo/machine"
@@ -20,6 +23,7 @@ import (
 	"ringo/snapshot"
 	"ringo/storage/block"
 	"ringo/storage/ram"
+	"ringo/x86"
 	"ringo/x86/asm"
 )
 
@@ -36,6 +40,16 @@ func (*countingLink) Up() bool                   { return true }
 func (*countingLink) OnChange(func())            {}
 func (*countingLink) Close() error               { return nil }
 
+// slowMedium takes a second for each request.
+type slowMedium struct{ block.Disk }
+
+func (*slowMedium) Close() error { return nil }
+
+func (d *slowMedium) Submit(queue int, batch []*block.Request) {
+	batch = slices.Clone(batch)
+	time.AfterFunc(time.Second, func() { d.Disk.Submit(queue, batch) })
+}
+
 // protectedVM is a primary and its secondary, which share a disk. The test is the guest's drivers.
 type protectedVM struct {
 	t *testing.T
@@ -45,12 +59,14 @@ type protectedVM struct {
 	standby   *Arrival
 	disk      []byte
 	link      countingLink
+	cd        slowMedium
 	stores    atomic.Int32
 }
 
 func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM)) {
 	synctest.Test(t, func(t *testing.T) {
 		v := &protectedVM{t: t, disk: make([]byte, 1<<20)}
+		v.cd.Disk = ram.NewBytes(bytes.Repeat([]byte{9}, 4096), true)
 		define := func(c *Config) {
 			if c.Machine, c.Memory = MachineRingo3, 32<<20; uefi {
 				c.Kernel, c.Firmware = nil, machine.Firmware{Kind: machine.UEFI}
@@ -59,8 +75,9 @@ func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM
 			c.SyncNVRAM = func() error { v.stores.Add(1); return nil }
 			c.Backends = func() (*machine.Backends, error) {
 				return &machine.Backends{
-					Disks: []machine.Disk{{Disk: ram.NewBytes(v.disk, false)}},
-					NICs:  []machine.NIC{{Link: &v.link, MAC: ether.MAC{2, 5: 1}}},
+					Disks:  []machine.Disk{{Disk: ram.NewBytes(v.disk, false)}},
+					CDROMs: []machine.CDROM{{Medium: &v.cd}},
+					NICs:   []machine.NIC{{Link: &v.link, MAC: ether.MAC{2, 5: 1}}},
 				}, nil
 			}
 		}
@@ -290,5 +307,52 @@ func TestGuestWaitsWhenTooMuchIsDirty(t *testing.T) {
 		v.checkpoint()
 		time.Sleep(time.Minute)
 		require.Equal(t, "FF", v.printed())
+	})
+}
+
+func TestCheckpointWaitsForNoCD(t *testing.T) {
+	withProtectedVM(t, false, func(t *testing.T, v *protectedVM) {
+		const buffer = 8 << 20
+		p := ahcitest.Port{Base: 4 << 20, Function: diskiotest.Function{
+			Memory: v.board.space, MMIO: v.board.mmio, Config: uint64(layout.Q35ECAMBase) + layout.LPCSlot<<15 + 2<<12,
+		}}
+		p.SetMaster(true)
+		p.Start()
+		p.Issue(0, ahcitest.Packet([]byte{0x28, 8: 1}, ahcitest.Region{At: buffer, Size: 2048}))
+		time.Sleep(time.Millisecond)
+		c := v.checkpoint()
+		require.Zero(t, c.Pause)
+		v.takeOver(c, 0)
+		time.Sleep(time.Minute)
+		require.Equal(t, "\x09", v.read(t, buffer, 1))
+		require.Equal(t, "\x09", (&firmwareVM{testVM: v.secondary}).read(t, buffer, 1))
+	})
+}
+
+// Linux restarts its lockup and stall detectors whenever the clock says that the VM was paused.
+func TestCheckpointLeavesTheParavirtualClockAlone(t *testing.T) {
+	withProtectedVM(t, false, func(t *testing.T, v *protectedVM) {
+		const at, size = 4 << 20, 32
+		clock := v.board.machine.Clock()
+		require.True(t, clock.WriteMSR(0, x86.MSRKVMSystemTimeNew, at|1))
+		time.Sleep(time.Minute)
+		before, began := v.read(t, at, size), clock.Nanos()
+		c, err := v.primary.Checkpoint(t.Context(), slowSink{v})
+		require.NoError(t, err)
+		require.Equal(t, before, v.read(t, at, size))
+		require.InDelta(t, int64(c.Pause), clock.Nanos()-began, 10)
+		require.NoError(t, v.Quiesce(t.Context(), func() error { return nil }))
+		require.NotEqual(t, before, v.read(t, at, size), "another pause is reported")
+	})
+}
+
+func TestPauseAndResumeAskForACheckpoint(t *testing.T) {
+	withProtectedVM(t, false, func(t *testing.T, v *protectedVM) {
+		require.NoError(t, v.Pause(t.Context()))
+		require.Len(t, v.primary.Wanted(), 1)
+		require.False(t, v.checkpoint().Running)
+		require.NoError(t, v.Resume())
+		require.Len(t, v.primary.Wanted(), 1)
+		require.True(t, v.checkpoint().Running)
 	})
 }

@@ -203,6 +203,7 @@ func (vm *VM) Pause(ctx context.Context) error {
 			return fmt.Errorf("VM %s: pause: %w", vm.cfg.Name, err)
 		}
 		vm.become(StatePaused, vm.reason, vm.board)
+		vm.board.demandCheckpoint()
 		return nil
 	})
 }
@@ -236,6 +237,7 @@ func (vm *VM) Resume() error {
 		if err := vm.resume(); err != nil {
 			return fmt.Errorf("VM %s: resume: %w", vm.cfg.Name, err)
 		}
+		vm.board.demandCheckpoint()
 		return nil
 	})
 }

@@ -72,9 +72,12 @@ type Disk struct {
 }
 
 // forGuest returns the disk that receives the guest's requests.
-func (c *Config) forGuest(d *Disk) block.Disk {
-	disk := cmp.Or(d.Limited, d.Disk)
-	if c.Output != nil {
+func (c *Config) forGuest(d *Disk) block.Disk { return c.gated(cmp.Or(d.Limited, d.Disk)) }
+
+// gated puts a disk, which may be nil, behind the output gate. A CD needs that so that no checkpoint
+// waits for its reads.
+func (c *Config) gated(disk block.Disk) block.Disk {
+	if c.Output != nil && disk != nil {
 		return c.Output.Disk(disk)
 	}
 	return disk

@@ -39,7 +39,7 @@ func (m *Machine) addSATA() error {
 	}
 	m.sata.firstCD, m.sata.cds = len(drives), len(c.Backends.CDROMs)
 	for i, d := range c.Backends.CDROMs {
-		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
+		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: c.gated(d.Medium)}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
 	if len(drives) == 0 {
 		return nil
@@ -89,7 +89,7 @@ func (m *Machine) ChangeMedium(drive int, medium block.Disk) (old block.Disk, er
 	if !m.hasCDROM(drive) {
 		return nil, fmt.Errorf("there is no CD drive %d", drive)
 	}
-	m.sata.controller.Change(m.sata.firstCD+drive, medium)
+	m.sata.controller.Change(m.sata.firstCD+drive, m.cfg.gated(medium))
 	d := &m.cfg.Backends.CDROMs[drive]
 	old, d.Medium = d.Medium, medium
 	return old, nil

@@ -38,6 +38,10 @@ type Clock struct {
 	paused   bool
 	baseTSC  uint64 // the host's, where the line begins
 	baseTime int64  // ns there; of a paused clock, the time
+
+	ranTSC  uint64 // baseTSC before the last Pause
+	ranTime int64  // baseTime, likewise
+	undone  bool   // the next Resume has nothing to do
 }
 
 // system is one vCPU's MSR_KVM_SYSTEM_TIME.
@@ -101,8 +105,17 @@ func (c *Clock) Pause(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	tsc := c.cfg.TSC()
+	c.ranTSC, c.ranTime, c.undone = c.baseTSC, c.baseTime, false
 	c.baseTime, c.baseTSC, c.paused = c.at(tsc), tsc, true
 	return nil
+}
+
+// UndoPause precedes the Resume after a checkpoint, which has paused a running clock and changed no TSC.
+// The guest is not told of that pause, or its lockup detectors would never fire.
+func (c *Clock) UndoPause() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.baseTSC, c.baseTime, c.paused, c.undone = c.ranTSC, c.ranTime, false, true
 }
 
 // CatchUp has a paused clock stand where it would be without the pause. The vCPUs'
@@ -120,6 +133,10 @@ func (c *Clock) CatchUp() {
 func (c *Clock) Resume() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.undone {
+		c.undone = false
+		return nil
+	}
 	if c.paused {
 		c.baseTSC, c.paused = c.cfg.TSC(), false
 	}
