@@ -265,3 +265,23 @@ func TestFailedSwitchoverResumesTheVM(t *testing.T) {
 		require.NoError(t, p.a.vm("web").Busy())
 	})
 }
+
+func TestSecondaryTakesOverWhenQuorumReturns(t *testing.T) {
+	tier.Long(t)
+	for _, returns := range []string{"primary", "third"} {
+		t.Run(returns, func(t *testing.T) {
+			onPair(t, func(t *testing.T, p *pair) {
+				standby := p.secondary().Node
+				down := map[string]*machine{"primary": p.a, "third": p.all[beside[standby]]}
+				p.a.flushed("web", 0, 'a')
+				down["third"].cut()
+				down["primary"].cut()
+				time.Sleep(20 * time.Second)
+				down[returns].boot()
+				time.Sleep(20 * time.Second)
+				p.continues(standby)
+				require.Equal(t, "aaaa", p.all[standby].read("web", 0))
+			})
+		})
+	}
+}
