@@ -161,6 +161,9 @@ func (b *board) resumeUnnoticed() error {
 	b.catchUp()
 	b.clock.CatchUp()
 	b.machine.Clock().UndoPause()
+	for _, c := range b.cpus {
+		c.lapic.UndoPause()
+	}
 	if err := b.resumeDevices(); err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func (vm *VM) build(nested []string) (*board, error) {
 
 // finish completes what board.end began, on a goroutine of its own.
 func (vm *VM) finish(b *board, run uint32, r Reason) {
-	if r.Cause != CauseHost { // after a fault of this node a secondary may take over
+	if r.Cause != CauseHost { // else the board may be unusable, and the owner drops the secondaries
 		b.poweredOff.Store(true)
 		_ = b.output.Commit(context.Background()) // it fails if the VM is off already
 	}

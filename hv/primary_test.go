@@ -252,7 +252,7 @@ func TestHeldWriteHasTheDataOfItsCheckpoint(t *testing.T) {
 			c := v.checkpoint()
 			require.Zero(t, c.Pause, "it waits for no disk")
 			require.NoError(t, v.board.space.WriteAt([]byte{8}, data))
-			survivor := v.firmwareVM
+			survivor := &firmwareVM{testVM: v.testVM}
 			if takeover {
 				v.takeOver(c, 0)
 				survivor.testVM = v.secondary
@@ -354,5 +354,30 @@ func TestPauseAndResumeAskForACheckpoint(t *testing.T) {
 		require.NoError(t, v.Resume())
 		require.Len(t, v.primary.Wanted(), 1)
 		require.True(t, v.checkpoint().Running)
+	})
+}
+
+func TestPeriodicTimerKeepsItsPhase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newTestVM(t, nil, func(a *asm.Asm) {
+			const spurious, timer, initialCount, periodic = 0xF0, 0x320, 0x380, 1 << 17
+			for _, w := range [][2]int64{{spurious, 0x1FF}, {timer, periodic | 0x40}, {initialCount, 170_000_000}} {
+				a.Mov(asm.Abs(int64(layout.LAPICBase)+w[0]).Dword(), asm.Imm(w[1]))
+			}
+		})
+		defer v.close(t)
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		p, err := v.Protect()
+		require.NoError(t, err)
+		phase := func() uint64 {
+			synctest.Wait()
+			return v.board.cpus[0].area.TimerTSC % v.board.cpus[0].area.TimerPeriod
+		}
+		before := phase()
+		require.NoError(t, v.board.space.WriteAt([]byte{1}, 4<<20))
+		_, err = p.Checkpoint(t.Context(), slowSink{new(protectedVM)})
+		require.NoError(t, err)
+		require.Equal(t, before, phase())
 	})
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"bytes"
+	"os"
 	"testing"
 	"time"
 
@@ -73,4 +75,19 @@ func TestSwitchoverKeepsTheOtherSecondary(t *testing.T) {
 	require.NoError(t, applyTo(s, onWeb(SecondaryChange{Op: CommitSwitchover, ID: 3, Keep: 2})))
 	require.Equal(t, "c", s.VMs["web"].Owner)
 	require.Equal(t, []Secondary{{ID: 2, Node: "b", Protected: true}}, s.VMs["web"].Secondaries)
+}
+
+// The file has a state with secondaries, entries, and the state after them.
+func TestGoldenSecondaries(t *testing.T) {
+	file, err := os.ReadFile("testdata/secondaries")
+	require.NoError(t, err)
+	lines := bytes.Split(bytes.TrimSpace(file), []byte("\n"))
+	s, err := Decode(lines[0])
+	require.NoError(t, err)
+	for _, entry := range lines[1 : len(lines)-1] {
+		c, err := DecodeChange(entry)
+		require.NoError(t, err)
+		require.NoError(t, applyTo(s, *c))
+	}
+	require.Equal(t, string(lines[len(lines)-1]), string(s.Encode()))
 }
