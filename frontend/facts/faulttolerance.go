@@ -26,7 +26,7 @@ func (w vmWriter) faultTolerance(v *v1.VM) {
 	}
 	w.row("secondary-site", v.Latest().SecondarySite)
 	if f != nil && f.State == v1.FTProtected {
-		w.value("checkpoints", fmt.Sprintf("%.0f/s, %s/s, each pauses for %.2f ms", f.CheckpointRate, w.Size(uint64(f.Traffic)), 1000*f.Pause))
+		w.value("checkpoints", fmt.Sprintf("%.1f/s, %s/s, each pauses for %.2f ms", f.CheckpointRate, w.Size(uint64(f.Traffic)), 1000*f.Pause))
 		w.value("added latency", fmt.Sprintf("%.2f ms", 1000*f.AddedLatency))
 	}
 }

@@ -48,3 +48,10 @@ func TestVMInBothStyles(t *testing.T) {
 	})
 	require.Equal(t, want, rows(facts.Console))
 }
+
+func TestCheckpointRateBelowOne(t *testing.T) {
+	v := v1.VMDetails{VM: v1.VM{FaultTolerance: &v1.FaultTolerance{State: v1.FTProtected, CheckpointRate: 0.5}}}
+	rows := map[string]string{}
+	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
+	require.Contains(t, rows["checkpoints"], "0.5/s")
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -196,6 +197,9 @@ func reason(err error) string {
 	const most = 300
 	if err == nil {
 		return ""
+	}
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return "the other node has closed the connection"
 	}
 	text := log.Printable(strings.Join(strings.Fields(err.Error()), " "))
 	return strings.ToValidUTF8(text[:min(len(text), most)], "")

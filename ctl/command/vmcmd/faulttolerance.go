@@ -43,6 +43,9 @@ func (f *faultToleranceFlags) apply(cmd *cobra.Command, c *client.Client, v *v1.
 	if !on {
 		return cli.Say(cmd, "%s: is not fault-tolerant", v.Name)
 	}
+	if v.State == v1.StateRunning && (v.FaultTolerance == nil || v.FaultTolerance.State != v1.FTProtected) {
+		cli.Note(cmd, v.Name)("waiting until its memory is copied to a secondary")
+	}
 	secondary, err := c.VMs().AwaitSecondary(cmd.Context(), v.Name)
 	switch {
 	case err != nil:

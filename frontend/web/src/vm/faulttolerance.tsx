@@ -26,10 +26,10 @@ export function FaultTolerance({vm, details}: {vm: Schema["VM"], details?: Schem
 	const on = latest(vm)["fault-tolerant"], f = on ? (details ?? vm)["fault-tolerance"] : undefined, ready = f?.state === "protected"
 	if (!on && !vm.protected) return null
 	return <Section title="Fault tolerance" actions={<Admin label="Edit fault tolerance" run={() => edit(vm)}>Edit</Admin>}><Facts list={[
-		["State", f ? <span class={f.state === "unprotected" ? "wrong" : ""}>{f.state}</span> : on ? "on while the VM runs" : "off"],
+		["State", f ? <span class={f.state === "unprotected" ? "wrong" : ""}>{f.state}{f.state === "syncing" && ", not protected yet"}</span> : on ? "on while the VM runs" : "off"],
 		["Reason", f?.reason && sentence(f.reason)],
 		["Secondary", f?.["moving-to"] ? `${f.secondary}, moving to ${f["moving-to"]}` : f?.secondary],
-		["Checkpoints", ready && `${Math.round(f["checkpoint-rate"])}/s, each pauses for ${ms(f.pause)}`],
+		["Checkpoints", ready && `${f["checkpoint-rate"].toFixed(1)}/s, each pauses for ${ms(f.pause)}`],
 		["Traffic", ready && rate(f.traffic)], ["Added latency", ready && ms(f["added-latency"])],
 	]}/></Section>
 }
