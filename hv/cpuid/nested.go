@@ -25,11 +25,21 @@ func (p *Policy) offerNesting() {
 			p.nestedBits[word{f.Leaf, f.Subleaf, f.Register}] |= f.Mask
 		}
 	}
-	if p.Has("svm") {
-		// AMD-V's nested tables have as many levels as the hypervisor's own, and shadows have four.
-		f, _ := x86.FindFeature("la57")
+	for _, name := range hiddenFromHypervisors(p.nested) {
+		f, _ := x86.FindFeature(name)
 		p.hide(f)
 	}
+}
+
+// hiddenFromHypervisors lists the features that a guest loses with nested virtualization.
+func hiddenFromHypervisors(nested []string) []string {
+	// No processor has these without XSAVES, which guests lack, and Hyper-V is reported not to start on such a model.
+	hidden := []string{"xsavec", "xgetbv1"}
+	if slices.Contains(nested, "svm") {
+		// AMD-V's nested tables have as many levels as the hypervisor's own, and shadows have four.
+		hidden = append(hidden, "la57")
+	}
+	return hidden
 }
 
 // nestedOn adapts the baseline to a guest that may run a hypervisor, on a host with that vendor and offer.
@@ -41,10 +51,7 @@ func (b Baseline) nestedOn(vendor Vendor, offer []string) (Baseline, error) {
 		return b, fmt.Errorf("%w: %s", ErrBaseline, why)
 	}
 	b.Vendor = vendor
-	if slices.Contains(b.Nested, "svm") {
-		b = b.Without("la57")
-	}
-	return b, nil
+	return b.Without(hiddenFromHypervisors(b.Nested)...), nil
 }
 
 // CommonNested is Common for a guest that may run a hypervisor and starts on the host own. Only hosts that

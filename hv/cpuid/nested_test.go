@@ -59,3 +59,13 @@ func TestEnlightenedVMCS(t *testing.T) {
 	require.Equal(t, []uint32{0x4000_0005, 0, 0}, leaves(nil))
 	require.Equal(t, []uint32{0x4000_000A, 1 << 14, 0x101}, leaves(offerVMX))
 }
+
+func TestAHypervisorSeesNoXSAVECWithoutXSAVES(t *testing.T) {
+	const together = x86.CPUIDDS1EAXXSAVEC | x86.CPUIDDS1EAXXGETBV1 | x86.CPUIDDS1EAXXSAVES
+	seen := func(m machine, offer []string) uint32 {
+		return lookup(t, policy(t, m, Config{Nested: offer}), 0, x86.CPUIDXSAVE, 1)[x86.EAX] & together
+	}
+	require.NotZero(t, seen(intelCore(), nil))
+	require.Zero(t, seen(intelCore(), offerVMX))
+	require.Zero(t, seen(amdZen(), offerSVM))
+}
