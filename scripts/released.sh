@@ -19,6 +19,14 @@ commit_of() {
 	esac
 }
 
+# Since 0.3 a released image has a TPM, which "make image" alone leaves out.
+goals_of() {
+	case $1 in
+	140b9c87 | d24fb62) echo image ringoctl ;;
+	*) echo tpm image ringoctl ;;
+	esac
+}
+
 [ $# = 1 ] || { echo "usage: scripts/released.sh FOLDER" >&2; exit 2; }
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)
@@ -34,7 +42,7 @@ share() {
 	for fetched in frontend/web/static/xterm frontend/web/static/novnc; do
 		[ ! -e "$fetched" ] || cp -a "$fetched" "$1/$web/static/"
 	done
-	for fetched in build/toolchain build/typescript build/bin/tsc \
+	for fetched in build/toolchain build/typescript build/bin/tsc devices/tpm/translated/generated.go devices/tpm/translated/LICENSE \
 		build/cache/debs boot/firmware/images/*.gz boot/firmware/images/fetched; do
 		[ ! -e "$fetched" ] || cp -a --parents "$fetched" "$1"
 	done
@@ -44,7 +52,8 @@ for release in $RELEASES; do
 	commit=$(commit_of "$release")
 	image=$folder/ringo-$release
 	ringoctl=$folder/ringoctl-$release
-	[ ! -s "$image" ] || [ ! -s "$ringoctl" ] || [ ! -s "$image.iso.sh" ] || continue
+	goals=$(goals_of "$release")
+	[ "$(cat "$image.goals" 2>/dev/null)" != "$goals" ] || [ ! -s "$image" ] || [ ! -s "$ringoctl" ] || [ ! -s "$image.iso.sh" ] || continue
 	rm -f "$image.absent"
 	command -v git >/dev/null || { echo "released: git is missing" >&2; exit 1; }
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
@@ -57,9 +66,10 @@ for release in $RELEASES; do
 	mkdir "$tree"
 	git archive "$commit" | tar -x -C "$tree"
 	share "$tree"
-	make -C "$tree" image ringoctl
+	for goal in $goals; do make -C "$tree" "$goal"; done
 	for program in ringo ringoctl; do
 		cp "$tree/build/$program" "$folder/$program-$release.new"
 		mv "$folder/$program-$release.new" "$folder/$program-$release"
 	done
+	echo "$goals" >"$image.goals"
 done

@@ -188,13 +188,25 @@ func (r *backupRun) start(block int) error {
 	)
 }
 
-// backUp runs the job that is named like its target, and returns the new backup.
-func (r *backupRun) backUp(job string) (b v1.Backup, err error) {
+// backUp runs a job, and returns the guest's new backup.
+func (r *backupRun) backUp(job string) (v1.Backup, error) {
+	made, err := r.runJob(job, clusterVM)
+	if err != nil {
+		return v1.Backup{}, err
+	}
+	if len(made[0].Disks) != 2 {
+		err = fmt.Errorf("the backup lacks a disk: %+v", made[0])
+	}
+	return made[0], err
+}
+
+// runJob runs the job that is named like its target, and returns the new backups of some VMs.
+func (r *backupRun) runJob(job string, vms ...string) (made []v1.Backup, err error) {
 	api := r.at.Backups()
 	if _, err := api.Run(r.ctx, job, nil); err != nil {
-		return b, err
+		return nil, err
 	}
-	var last string
+	last := map[string]string{}
 	waited := r.until("the job ends", func() bool {
 		var all []v1.BackupStatus
 		all, err = api.Status(r.ctx)
@@ -205,22 +217,23 @@ func (r *backupRun) backUp(job string) (b v1.Backup, err error) {
 				err = fmt.Errorf("%s: %s", s.VM, s.Error)
 			} else if s.Requested {
 				return false
-			} else if s.VM == clusterVM {
-				last = s.Last
 			}
+			last[s.VM] = s.Last
 		}
 		return true
 	})
 	if err = errors.Join(waited, err); err != nil {
-		return b, err
+		return nil, err
 	}
-	all, err := api.List(r.ctx, job, clusterVM)
-	for _, b := range all {
-		if b.ID == last && len(b.Disks) == 2 {
-			return b, nil
+	for _, vm := range vms {
+		all, err := api.List(r.ctx, job, vm)
+		i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == last[vm] })
+		if i < 0 {
+			return nil, errors.Join(err, fmt.Errorf("the target lacks the backup %q of %s: %+v", last[vm], vm, all))
 		}
+		made = append(made, all[i])
 	}
-	return b, errors.Join(err, fmt.Errorf("the target lacks the backup %q with two disks: %+v", last, all))
+	return made, nil
 }
 
 func (r *backupRun) restore(target string, how v1.TargetRestore) error {

@@ -13,6 +13,7 @@ import (
 	"ringo/api/v1"
 	qt "ringo/qemu-tests"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/sshtest"
 	"ringo/testkit/tier"
 )
 
@@ -79,23 +80,38 @@ func TestUpgradePair(t *testing.T) {
 }
 
 // TestUpgradeBack updates a cluster of the last release, works with it, and goes back, before it does so for good.
+// A third node has a replica of its VM, and takes each image first.
 func TestUpgradeBack(t *testing.T) {
 	from := releases[0]
-	s := from.cluster(t, "nodes-upgrade-back", 2)
-	tie := serveQuorumDisk(t, &s)
-	from.run(t, s, func(u *upgrade) []upgradeStep {
-		one, two := u.nodes[0], u.nodes[1]
+	s := from.cluster(t, "nodes-upgrade-back", 3)
+	tie, sftp := serveQuorumDisk(t, &s), sshtest.Start(t, lab.Build)
+	from.runWithOutsiders(t, s, 1, func(u *upgrade) []upgradeStep {
+		one, two, standby := u.nodes[0], u.nodes[1], u.outsiders[0]
+		job, replica := &releasedJob{u: u, server: sftp}, newReleasedReplica(u, standby)
 		armed := upgradeStep{"the quorum disk is armed", func() error { return awaitArmed(u.ctx, tie) }}
+		copies := upgradeStep{"back up and replicate", func() error { return inOrder(job.run, replica.continueSyncs) }}
+		restart := upgradeStep{"the VM with UEFI starts from what the other version has stored", u.restartUEFI}
 		update := func(what string, image []byte) upgradeStep {
 			return upgradeStep{what, func() error {
-				return inOrder(armed.do, func() error { return one.UpdateCluster(u.ctx, image, t.Logf) }, u.locate)
+				return inOrder(
+					func() error { return u.try(standby, image) },
+					replica.continueSyncs,
+					armed.do,
+					func() error { return one.UpdateCluster(u.ctx, image, t.Logf) },
+					func() error { return u.awaitKept(standby) },
+					u.locate,
+				)
 			}}
 		}
 		return slices.Concat([]upgradeStep{
 			{"name the quorum disk", func() error { return one.Cluster().SetQuorumDisk(u.ctx, "tie/1") }},
 			armed,
 		}, u.populate(), []upgradeStep{
+			{"create a backup job and a replica", func() error { return inOrder(job.create, replica.create) }},
+			copies,
 			update("update", u.current),
+			restart,
+			copies,
 			{"take a snapshot with the new version", func() error { return u.snapshot("new") }},
 			{"a key of the new version is refused", func() error {
 				_, err := two.Alerts().SetReceiver(u.ctx, "pager", v1.Receiver{Webhook: "https://pager.invalid/", Template: `{"key": "{{id}}"}`})
@@ -105,13 +121,17 @@ func TestUpgradeBack(t *testing.T) {
 				return nil
 			}},
 			update("go back", u.released),
+			restart,
+			copies,
 			{"the release reverts to that snapshot", func() error { return u.revertTo("new") }},
 			update("update again", u.current),
 		}, u.afterUpdate(
-			armed,
-			upgradeStep{"node2 cannot go back to the release", func() error { return u.refuseRelease(two) }},
-			armed,
-		))
+			upgradeStep{"finalize the standby", func() error { return errorOf(standby.Cluster().Finalize(u.ctx, v1.Finalize{})) }},
+			copies,
+		), []upgradeStep{
+			{"restore the job's backups", job.verify},
+			{"promote the replica", replica.verify},
+		})
 	})
 }
 

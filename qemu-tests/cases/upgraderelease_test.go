@@ -27,10 +27,12 @@ type release struct {
 	users bool
 	// formats says that it has NVRAM volumes and partial extents.
 	formats bool
+	// tpm says that its VMs can have one.
+	tpm bool
 }
 
 var releases = []release{
-	{name: "51955e2c", number: "0.3", pools: true, users: true, formats: true},
+	{name: "51955e2c", number: "0.3", pools: true, users: true, formats: true, tpm: true},
 	{name: "140b9c87", number: "0.2", pools: true, users: true},
 	{name: "d24fb62", number: "0.1"},
 }
@@ -81,7 +83,11 @@ func (r release) cluster(t *testing.T, name string, count int) qt.Case {
 	if r.pools {
 		s = poolCluster(nodeFiles(), nodeDisks())
 		s.Memory, s.Arrays = "1G", []string{qt.Tgt, qt.Tgt}
-		cd, err := lab.Read(guestCD(nodeFiles(), "uefi-variable,input")) // once: a migration needs equal files
+		checks := "uefi-variable,input"
+		if r.tpm {
+			checks = "tpm-counter," + checks
+		}
+		cd, err := lab.Read(guestCD(nodeFiles(), checks)) // once: a migration needs equal files
 		require.NoError(t, err)
 		s.Files["cd"] = qt.Source{Bytes: func() []byte { return cd }}
 	}
@@ -92,10 +98,16 @@ func (r release) cluster(t *testing.T, name string, count int) qt.Case {
 
 // run boots the nodes with the release, makes a cluster of them if they are several, and takes the steps.
 func (r release) run(t *testing.T, s qt.Case, steps func(*upgrade) []upgradeStep) {
+	r.runWithOutsiders(t, s, 0, steps)
+}
+
+// runWithOutsiders leaves the last so many nodes out of the cluster.
+func (r release) runWithOutsiders(t *testing.T, s qt.Case, outsiders int, steps func(*upgrade) []upgradeStep) {
 	users := &releasedUsers{ctx: t.Context(), from: r, exports: t.TempDir()}
 	s.Image, s.MakeKeys = r.image(), users.makeKeys
-	s.Manage = func(ctx context.Context, nodes []*qt.Managed) (err error) {
-		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, from: r, users: users}
+	s.Manage = func(ctx context.Context, all []*qt.Managed) (err error) {
+		nodes := all[:len(all)-outsiders]
+		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, outsiders: all[len(nodes):], from: r, users: users}
 		users.ctx, u.backups = ctx, &releasedBackups{u: u, folder: t.TempDir()}
 		if u.released, err = lab.Read(qt.Source{Build: r.image()}); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 // upgrade is the course of an upgrade, during which a VM writes to its disk and checks what it reads back.
 type upgrade struct {
 	poolRun
+	outsiders         []*qt.Managed // nodes that are not members
 	from              release
 	released, current []byte // the images
 	users             *releasedUsers
@@ -196,7 +197,12 @@ func (u *upgrade) switchSlot(n *qt.Managed) error {
 func (u *upgrade) replace(n *qt.Managed, image []byte) error {
 	return inOrder(
 		func() error { return u.try(n, image) },
-		func() error { return n.AwaitLog(u.ctx, `the new image of Ringo runs well`) },
+		func() error { return u.awaitKept(n) },
 		func() error { return u.users.verify(n) },
 	)
+}
+
+// awaitKept waits for the end of a node's trial boot.
+func (u *upgrade) awaitKept(n *qt.Managed) error {
+	return n.AwaitLog(u.ctx, `the new image of Ringo runs well`)
 }

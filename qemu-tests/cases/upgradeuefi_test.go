@@ -15,7 +15,7 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// uefiVM counts its starts in a UEFI variable, and is idle then.
+// uefiVM counts its starts in a UEFI variable and in its TPM, and is idle then.
 const uefiVM = "desk"
 
 // uefiDisk is the content of its mirrored volume, which it never changes.
@@ -29,7 +29,9 @@ func (u *upgrade) startUEFI() error {
 	const volume = poolName + "/" + uefiVM
 	n, data := u.nodes[len(u.nodes)-1], uefiDisk()
 	vm := guestOn(uefiVM, v1.DefinedDisk{Volume: volume}, "")
-	bootCDByUEFI(&vm)
+	if bootCDByUEFI(&vm); u.from.tpm {
+		vm.TPM = new(true)
+	}
 	return inOrder(
 		func() error { return n.Upload(u.ctx, volume, bytes.NewReader(data), int64(len(data)), nil) },
 		func() error { return errorOf(n.VMs().Create(u.ctx, vm)) },
@@ -39,18 +41,41 @@ func (u *upgrade) startUEFI() error {
 	)
 }
 
-// awaitUEFIStart waits for the guest's next start, which must find the variable that the last has written.
+// awaitUEFIStart waits for the guest's next start, which must find what the last has written.
 func (u *upgrade) awaitUEFIStart() error {
 	u.uefiStarts++
 	at, err := awaitRunning(u.ctx, u.nodes, uefiVM, "")
 	if err != nil {
 		return err
 	}
-	line, err := at.FindOutput(u.ctx, uefiVM, `RINGO-STARTS \d+\.`)
-	if err == nil && line != fmt.Sprintf("RINGO-STARTS %d.", u.uefiStarts) {
-		err = fmt.Errorf("start %d on %s has printed %s", u.uefiStarts, at.Name, line)
+	return u.checkStart(at, uefiVM, u.uefiStarts)
+}
+
+// checkStart waits for the guest's counters.
+func (u *upgrade) checkStart(at *qt.Managed, vm string, start int) error {
+	counters := []string{"RINGO-STARTS"}
+	if u.from.tpm {
+		counters = append(counters, "RINGO-TPM-STARTS")
 	}
-	return err
+	for _, counter := range counters {
+		line, err := at.FindOutput(u.ctx, vm, counter+` \d+\.`)
+		if err != nil {
+			return err
+		}
+		if line != fmt.Sprintf("%s %d.", counter, start) {
+			return fmt.Errorf("start %d on %s has printed %s", start, at.Name, line)
+		}
+	}
+	return nil
+}
+
+// restartUEFI stops and starts the VM. No node may have the console of an earlier start.
+func (u *upgrade) restartUEFI() error {
+	return inOrder(
+		func() error { return errorOf(u.from.ringoctl().at(u.ctx, u.at, "vm", "stop", uefiVM)) },
+		func() error { return errorOf(u.from.ringoctl().at(u.ctx, u.at, "vm", "start", uefiVM)) },
+		u.awaitUEFIStart,
+	)
 }
 
 // bringUEFI migrates the VM to a node unless it is there.

@@ -45,6 +45,7 @@ var checks = []check{
 	{"travel-vendors", "the same without the 32-bit program", checkTravelVendors},
 	{"durable", "the first disk keeps numbered blocks over all starts, until a line is typed", checkDurable},
 	{"uefi-variable", "a UEFI variable counts the guest's starts", checkUEFIVariable},
+	{"tpm-counter", "so does a counter in its TPM", checkTPMCounter},
 	{"balloon", "the balloon takes page cache, and gives way to a burst of demand", checkBalloon},
 	{"stamps", "every page keeps what was last written to it, also by DMA", checkStamps},
 	{"disk", "the first disk holds what is written to it", checkDisk},
