@@ -3,9 +3,11 @@ package nodesim
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 )
 
 // decay damages one copy of the mirrored VM's data twice. A scrub repairs it the first time, and the guest's
@@ -27,29 +29,46 @@ func (a *poolAdmin) decay() {
 	a.scrub(through)
 }
 
-// flipBits changes each of a guest's blocks on one array or node.
+// flipBits changes each of a guest's blocks in one leg of its volume.
 func (w *world) flipBits(g *guest) {
-	flip := func(data []byte) {
-		for block := range slices.Chunk(data, blockSize) {
-			if string(block[8:][:len(g.name)]) == g.name {
-				if n, ok := g.decode(block); ok && n > 0 {
-					block[0] ^= 1
+	first := w.machines[0]
+	state := first.pools().State()
+	size := slab.Size(state.Pools[poolName].Slab)
+	for _, run := range pick(w, first.volume(g.name).Legs).Runs {
+		w.editLUN(state.LUNs[run.LUN], func(data []byte) {
+			for i := range run.Count {
+				for block := range slices.Chunk(data[size.Offset(run.First+i):][:size], blockSize) {
+					if w.isDataOf(g, block) {
+						block[0] ^= 1
+					}
 				}
 			}
-		}
+		})
 	}
-	if w.layout.kind == twoArrays {
-		_ = w.targets[firstPoolArray+w.rand.IntN(2)].Unit.View(func(data []byte) error { flip(data); return nil })
+}
+
+// isDataOf recognizes a guest's block in a leg. Ciphertext has about 220 different bytes. Sectors of
+// checksums may too, but they have four zeros after their own.
+func (w *world) isDataOf(g *guest, block []byte) bool {
+	if w.layout.unlock == "" {
+		n, ok := g.decode(block)
+		return ok && n > 0
+	}
+	return [4]byte(block[4:]) != [4]byte{} && len(slices.Compact(slices.Sorted(slices.Values(block)))) > 190
+}
+
+// editLUN calls edit for each copy of a LUN's content: that on the medium, and that with the cached writes.
+func (w *world) editLUN(lun *catalog.LUN, edit func(data []byte)) {
+	if lun.Node == "" {
+		array := slices.Index(siteNames, strings.TrimSuffix(lun.Name, "/1"))
+		_ = w.targets[firstPoolArray+array].Unit.View(func(data []byte) error { edit(data); return nil })
 		return
 	}
-	first := w.machines[0]
-	leg := pick(w, first.volume(g.name).Legs)
-	lun := first.pools().State().LUNs[leg.LUNs()[0]]
 	d := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name == lun.Node })].disks[2]
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	flip(d.data)
-	flip(d.stable)
+	edit(d.data)
+	edit(d.stable)
 }
 
 // scrub runs one, and returns its findings in the mirrored volume.
