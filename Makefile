@@ -177,7 +177,7 @@ tools: need-go
 build/bin/testreport: $(wildcard cmd/testreport/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
 
-build/bin/testrun: $(wildcard cmd/testrun/*.go testkit/testreport/*.go) | need-go
+build/bin/testrun: $(wildcard cmd/testrun/*.go testkit/testreport/*.go testkit/nodeseeds/*.go) | need-go
 	go build -o $@ ./cmd/testrun
 
 iso: need-iso release build/alone.bundle ## build build/ringo.iso, which starts from a CD or a USB stick, with the demonstration

@@ -120,7 +120,7 @@ func TestSeeds(t *testing.T) {
 	if testing.Short() || tier.Quick() {
 		seeds = 300
 	}
-	first, seeds := deterministic.Number(t, "RINGO_FIRST_SEED", 1), deterministic.Number(t, "RINGO_SEEDS", seeds)
+	first, seeds := deterministic.Range(t, "RINGO_SEEDS", seeds)
 	var next atomic.Uint64
 	next.Store(first - 1)
 	var mu sync.Mutex

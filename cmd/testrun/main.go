@@ -31,9 +31,6 @@ type options struct {
 // because hashTree covers those, so that seeds of different offsets are never added up.
 const seedOffsetVariable = "RINGO_SEED_OFFSET"
 
-// maxSeedOffset keeps the seeds of the node simulation within their kinds, of which the smallest has 200,000.
-const maxSeedOffset = 199_000
-
 var errUsage = errors.New("usage")
 
 func main() {
@@ -75,8 +72,8 @@ func parse(args []string) (o options, s suite, err error) {
 		return o, s, fmt.Errorf("%w: %w", errUsage, err)
 	}
 	if text := os.Getenv(seedOffsetVariable); text != "" {
-		if o.seedOffset, err = strconv.ParseUint(text, 10, 64); err != nil || o.seedOffset > maxSeedOffset {
-			return o, s, fmt.Errorf("%w: %s is %q, want 0 to %d", errUsage, seedOffsetVariable, text, maxSeedOffset)
+		if o.seedOffset, err = strconv.ParseUint(text, 10, 32); err != nil {
+			return o, s, fmt.Errorf("%w: %s is %q, want a number of seeds", errUsage, seedOffsetVariable, text)
 		}
 	}
 	for _, s := range []suite{testAll(o), soak(o)} {

@@ -255,10 +255,10 @@ func TestSeedOffset(t *testing.T) {
 	require.True(t, ok)
 	require.Subset(t, b.test(20, 10).env, []string{"RINGO_FIRST_SEED=5421", "RINGO_NODE_SEEDS=5430"})
 
-	for _, bad := range []string{"-1", "many", "200000"} {
+	for _, bad := range []string{"-1", "many"} {
 		t.Setenv(seedOffsetVariable, bad)
 		_, _, err = parse([]string{"soak"})
-		require.ErrorContains(t, err, "want 0 to 199000")
+		require.ErrorContains(t, err, "want a number of seeds")
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringo/testkit/nodeseeds"
 )
 
 // suite is what a make target runs.
@@ -77,9 +79,8 @@ func soak(o options) suite {
 	soaking := func(pkg, run string, env ...string) goTest {
 		return goTest{packages: []string{pkg}, run: run, env: append([]string{"RINGO_SOAK=" + o.soak.String()}, env...)}
 	}
-	// seeds runs so many above a base, which is the last seed of "make test-all". lastVariable is the test's name for the last one of a batch.
+	// seeds runs so many above a base. lastVariable is the test's name for the last one of a batch.
 	seeds := func(pkg, lastVariable string, base, total, firstBatch uint64) work {
-		base += o.seedOffset
 		return batches{unit: "seeds", total: total, first: firstBatch, test: func(done, n uint64) goTest {
 			return soaking(pkg, "^TestSeeds$", fmt.Sprint("RINGO_FIRST_SEED=", base+done+1), fmt.Sprint(lastVariable, "=", base+done+n))
 		}}
@@ -94,17 +95,14 @@ func soak(o options) suite {
 	}
 	sources, machines := []string{"page", "need-firmware"}, []string{"image", "guests"}
 	emulators := []string{"need-packages", "need-tgt", "need-kernels", "need-qemu", "test-image"}
-	return suite{name: "soak", openEnded: true, parts: []part{
-		{name: "cluster-seeds", about: "SEEDS faulty clusters in simulation", work: seeds("./cluster/sim", "RINGO_SEEDS", 10_000, o.seeds, 500)},
-		{name: "node-seeds", about: "whole nodes with LUNs", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 400, 80_000, 20)},
-		{name: "node-pool-seeds", about: "whole nodes with a cluster pool", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_000_150, 20_000, 10)},
-		{name: "node-nvram-seeds", about: "the same with UEFI variables", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_500_030, 3_000, 10)},
-		{name: "node-nas-seeds", about: "a cluster pool on an NFS server", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_600_050, 5_000, 10)},
-		{name: "node-standby-seeds", about: "replication between two clusters", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_800_004, 300, 4)},
-		{name: "node-firewall-seeds", about: "VLANs and a firewall", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_900_030, 1_000, 10)},
-		{name: "node-change-seeds", about: "faults aimed at changes", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 2_000_100, 10_000, 10)},
-		{name: "node-release-seeds", about: "the same with a member of the last release", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 3_000_030, 3_000, 10)},
-		{name: "pool-seeds", about: "cluster pools in simulation", work: seeds(poolsim, "RINGO_POOL_SEEDS", 1_000, 100_000, 50)},
+	// The seeds of each simulation begin after those of "make test-all".
+	parts := []part{{name: "cluster-seeds", about: "SEEDS faulty clusters in simulation", work: seeds("./cluster/sim", "RINGO_SEEDS", 10_000+o.seedOffset, o.seeds, 500)}}
+	for _, k := range nodeseeds.Kinds {
+		work := seeds(nodesim, "RINGO_NODE_SEEDS", k.SoakBase(o.seedOffset), k.Soak, min(k.All, 10))
+		parts = append(parts, part{name: k.Name + "-seeds", about: k.About, needs: sources, work: work})
+	}
+	return suite{name: "soak", openEnded: true, parts: append(parts, []part{
+		{name: "pool-seeds", about: "cluster pools in simulation", work: seeds(poolsim, "RINGO_POOL_SEEDS", 1_000+o.seedOffset, 100_000, 50)},
 		{name: "node-faults", about: "the simulation finds known faults", needs: sources, work: eachTest{soaking(nodesim, "^TestKnownFaults"), true}},
 		{
 			name: "pools", about: "power cuts and rules of cluster pools", wants: []string{"need-tgt"},
@@ -149,5 +147,5 @@ func soak(o options) suite {
 				packages: []string{"./frontend/web"}, run: "^TestGraphicalInstaller", env: []string{"RINGO_NETBOOT_ISO={root}/build/cache/netboot.iso"},
 			}.within(30 * time.Minute)},
 		},
-	}}
+	}...)}
 }

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/testkit/nodeseeds"
 )
 
 const (
@@ -33,7 +34,7 @@ type changer struct {
 // runChanges is the course of a seed whose faults are aimed at the commits of an administrator's changes.
 func runChanges(w *world, seed uint64) {
 	defer w.end()
-	l := layout{kind: pick(w, []int{oneArray, twoArrays, twoArrays, ownDisks}), nodes: 3, released: seed > releaseSeeds}
+	l := layout{kind: pick(w, []int{oneArray, twoArrays, twoArrays, ownDisks}), nodes: 3, released: seed > nodeseeds.Release}
 	l.memory = 128 * mib // for all VMs on one node
 	if l.released && l.kind == ownDisks {
 		l.kind = twoArrays

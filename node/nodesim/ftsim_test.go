@@ -16,6 +16,7 @@ import (
 	"ringo/control/backup/repository"
 	"ringo/hv/ft"
 	"ringo/storage/catalog"
+	"ringo/testkit/nodeseeds"
 )
 
 const (
@@ -50,17 +51,14 @@ func (f *ftWorld) faults() []fault {
 	return []fault{f.powerLoss, f.cutToPeer, f.cutPair, f.isolation, f.blackout, f.quorumLoss, f.resetPair, f.hungLog}
 }
 
-// ftPlots is the number of seeds that have each fault on each node at each step, in the first layout.
-const ftPlots = 6 * 8 * 2
-
 // runFaultTolerant injects the fault that a plot's number stands for. Then the primary loses its power, which
 // shows that the protection was restored.
 func runFaultTolerant(w *world, plot int) {
 	defer w.end()
-	w.build(ftLayouts[plot/ftPlots%len(ftLayouts)])
+	w.build(ftLayouts[plot/nodeseeds.FaultTolerantPlots%len(ftLayouts)])
 	f := w.newFTWorld(pick(w, w.machines))
 	faults := f.faults()
-	require.Equal(w.t, ftPlots, len(ftSteps)*len(faults)*2)
+	require.Equal(w.t, nodeseeds.FaultTolerantPlots, len(ftSteps)*len(faults)*2)
 	f.setPace(fastPace)
 	f.reboots.Store(!ftSteps[plot%len(ftSteps)](f))
 	plot /= len(ftSteps)

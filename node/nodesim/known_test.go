@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/testkit/deterministic"
+	"ringo/testkit/nodeseeds"
 	"ringo/testkit/tier"
 )
 
@@ -58,32 +59,32 @@ var knownFaults = []struct {
 		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),
 		without("cluster/core/quorumdisk.go", `const recheckInterval = 50 * tickInterval`, `const recheckInterval = 5000000 * tickInterval`),
 	}},
-	{"a VM that a failover resumes from a migration loses its cluster volume", poolSeeds, []deterministic.Edit{
+	{"a VM that a failover resumes from a migration loses its cluster volume", nodeseeds.Pool, []deterministic.Edit{
 		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil ||`, `Err() != nil || v == nil || !v.Handed ||`),
 	}},
-	{"a firewall's connections stay behind in a migration", firewallSeeds, []deterministic.Edit{
+	{"a firewall's connections stay behind in a migration", nodeseeds.Firewall, []deterministic.Edit{
 		without("hv/migrate/network.go", "\tfor p := range s.Connections() {\n", "\tfor _, p := range [][]byte{} {\n"),
 	}},
-	{"an adoption finds an old definition", changeSeeds, []deterministic.Edit{
+	{"an adoption finds an old definition", nodeseeds.Changes, []deterministic.Edit{
 		without("cluster/member/stamps.go", "if vms != nil {", "if vms != nil && index == 0 {"),
 	}},
-	{"an interrupted unprotect loses the VM", changeSeeds, []deterministic.Edit{
+	{"an interrupted unprotect loses the VM", nodeseeds.Changes, []deterministic.Edit{
 		without("cluster/member/transfer.go", "case absent != nil ||", "case v != nil || absent != nil ||"),
 	}},
-	{"a node that dies in a backup keeps the VM off", changeSeeds, []deterministic.Edit{
+	{"a node that dies in a backup keeps the VM off", nodeseeds.Changes, []deterministic.Edit{
 		without("storage/catalog/owner.go", "token%2 == 1", "token%2 == 2"),
 	}},
-	{"local VMs of one name share their snapshots", changeSeeds, []deterministic.Edit{
+	{"local VMs of one name share their snapshots", nodeseeds.Changes, []deterministic.Edit{
 		without("node/snapshot/owner.go", `if o.node == "" ||`, `if o.node != "" ||`),
 	}},
 	// These were never in a release. They show that partial extents, held output, fencing and clock drift are tested.
-	{"a merge copies nothing", poolSeeds, []deterministic.Edit{
+	{"a merge copies nothing", nodeseeds.Pool, []deterministic.Edit{
 		without("storage/pool/merge.go", "for mask != 0 && err == nil {", "for mask != 0 && err != nil {"),
 	}},
-	{"a primary does not hold its frames", ftSeeds, []deterministic.Edit{
+	{"a primary does not hold its frames", nodeseeds.FaultTolerant, []deterministic.Edit{
 		without("machine/output/link.go", "return l.hold(batch)", "return l.Link.Send(batch)"),
 	}},
-	{"a primary does not hold its writes", ftSeeds, []deterministic.Edit{
+	{"a primary does not hold its writes", nodeseeds.FaultTolerant, []deterministic.Edit{
 		without("machine/output/disk.go", "case !g.lockIfHolding():", "case g != nil:"),
 	}},
 	{"LUNs are not fenced", 0, []deterministic.Edit{

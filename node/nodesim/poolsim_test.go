@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/storage/catalog"
+	"ringo/testkit/nodeseeds"
 )
 
 const (
@@ -33,7 +34,7 @@ func runWithPool(w *world, seed uint64) {
 	if l.unlock = encryptionOf(seed); backsUp {
 		l.memory = backupMemory
 	}
-	if l.nas = seed > nasSeeds; l.nas && l.kind == ownDisks {
+	if l.nas = seed > nodeseeds.NAS; l.nas && l.kind == ownDisks {
 		l.kind, l.witness = oneArray, false
 	}
 	w.build(l)

@@ -15,6 +15,7 @@ import (
 
 	"ringo/storage/medium/mediumtest"
 	"ringo/testkit/deterministic"
+	"ringo/testkit/nodeseeds"
 	"ringo/testkit/tier"
 )
 
@@ -23,22 +24,6 @@ const hangTime = 5 * time.Minute
 
 // mediumFile holds the disk that machines boot from, beside the directories of the seeds.
 const mediumFile = "medium"
-
-// Above poolSeeds worlds have a cluster pool, and above nvramSeeds a VM with its NVRAM there. Above changeSeeds
-// faults are aimed at an administrator's changes, and above releaseSeeds one member runs the released version meanwhile.
-const (
-	poolSeeds     = 1_000_000
-	nvramSeeds    = 1_500_000
-	nasSeeds      = 1_600_000 // a cluster pool on an NFS server
-	localSeeds    = 1_700_000 // nodes on two disks, with local pools
-	standbySeeds  = 1_800_000 // two clusters, of which one has a replica of the other's VM
-	firewallSeeds = 1_900_000 // VLANs and a firewall
-	shareSeeds    = 1_950_000 // a CD on a NAS
-	suspendSeeds  = 1_980_000 // HA is suspended and resumed between the faults
-	ftSeeds       = 1_990_000 // a fault-tolerant VM
-	changeSeeds   = 2_000_000
-	releaseSeeds  = 3_000_000
-)
 
 // TestSeeds runs the first seeds of each kind, or those from RINGO_FIRST_SEED to RINGO_NODE_SEEDS.
 // RINGO_SEED runs one, and prints its history. Each seed has a process of its own, in which this test
@@ -51,25 +36,25 @@ func TestSeeds(t *testing.T) {
 		cryptotest.SetGlobalRandom(t, seed)
 		synctest.Test(t, func(t *testing.T) {
 			switch {
-			case seed > changeSeeds:
+			case seed > nodeseeds.Changes:
 				runChanges(newRoom(t, seed, medium), seed)
-			case seed > ftSeeds:
-				runFaultTolerant(newRoom(t, seed, medium), int(seed-ftSeeds-1))
-			case seed > suspendSeeds:
+			case seed > nodeseeds.FaultTolerant:
+				runFaultTolerant(newRoom(t, seed, medium), int(seed-nodeseeds.FaultTolerant-1))
+			case seed > nodeseeds.Suspension:
 				runWithSuspensions(newWorld(t, seed, medium), seed)
-			case seed > shareSeeds:
+			case seed > nodeseeds.Share:
 				runWithShare(newRoom(t, seed, medium))
-			case seed > firewallSeeds:
+			case seed > nodeseeds.Firewall:
 				runWithFirewall(newRoom(t, seed, medium))
-			case seed > standbySeeds:
+			case seed > nodeseeds.Standby:
 				runWithStandby(newRoom(t, seed, medium), seed)
-			case seed > localSeeds:
+			case seed > nodeseeds.LocalPools:
 				runWithLocalPools(newRoom(t, seed, medium))
-			case seed > nasSeeds:
+			case seed > nodeseeds.NAS:
 				runWithPool(newRoom(t, seed, medium), seed)
-			case seed > nvramSeeds:
+			case seed > nodeseeds.NVRAM:
 				runWithNVRAM(newRoom(t, seed, medium), seed)
-			case seed > poolSeeds:
+			case seed > nodeseeds.Pool:
 				runWithPool(newRoom(t, seed, medium), seed)
 			default:
 				run(newWorld(t, seed, medium), seed)
@@ -83,39 +68,38 @@ func TestSeeds(t *testing.T) {
 		require.NoError(t, err)
 		return
 	}
-	if last := deterministic.Number(t, "RINGO_NODE_SEEDS", 0); last != 0 {
-		buildFor(t, last).runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
+	if os.Getenv("RINGO_FIRST_SEED")+os.Getenv("RINGO_NODE_SEEDS") != "" {
+		first, last := deterministic.Range(t, "RINGO_NODE_SEEDS", 0)
+		buildFor(t, last).runSeeds(t, first, last)
 		return
 	}
-	withLUNs, withPool := tier.Pick[uint64](4, 400, 80_000), tier.Pick[uint64](2, 150, 20_000)
-	if testing.Short() {
-		withLUNs, withPool = 6, 3
-	}
 	s := build(t)
-	s.runSeeds(t, 1, withLUNs)
-	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
-	s.runSeeds(t, nvramSeeds+1, nvramSeeds+tier.Pick[uint64](0, 30, 3_000))
-	s.runSeeds(t, nasSeeds+1, nasSeeds+tier.Pick[uint64](1, 50, 5_000))
-	s.runSeeds(t, localSeeds+1, localSeeds+tier.Pick[uint64](2, 100, 10_000))
-	s.runSeeds(t, standbySeeds+1, standbySeeds+tier.Pick[uint64](0, 4, 300))
-	s.runSeeds(t, firewallSeeds+1, firewallSeeds+tier.Pick[uint64](1, 30, 1_000))
-	s.runSeeds(t, shareSeeds+1, shareSeeds+tier.Pick[uint64](1, 30, 2_000))
-	s.runSeeds(t, suspendSeeds+1, suspendSeeds+tier.Pick[uint64](0, 30, 3_000))
-	s.runSeeds(t, ftSeeds+1, ftSeeds+tier.Pick[uint64](3, 4*ftPlots, 100*ftPlots))
-	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
+	for _, k := range nodeseeds.Kinds {
+		if k.Base != nodeseeds.Release {
+			s.runKind(t, k)
+		}
+	}
 }
 
 // TestSeedsWithRelease runs the seeds in which one member is of the released version.
 func TestSeedsWithRelease(t *testing.T) {
 	tier.Long(t)
-	buildWithRelease(t).runSeeds(t, releaseSeeds+1, releaseSeeds+tier.Pick[uint64](0, 30, 3_000))
+	buildWithRelease(t).runKind(t, nodeseeds.Kinds[len(nodeseeds.Kinds)-1])
 }
 
 func buildFor(t *testing.T, seed uint64) simulation {
-	if seed > releaseSeeds {
+	if seed > nodeseeds.Release {
 		return buildWithRelease(t)
 	}
 	return build(t)
+}
+
+func (s simulation) runKind(t *testing.T, k nodeseeds.Kind) {
+	count := tier.Pick(k.Quick, k.All, k.Soak)
+	if testing.Short() {
+		count = k.Quick
+	}
+	s.runSeeds(t, k.Base+1, k.Base+count)
 }
 
 func (s simulation) runSeeds(t *testing.T, first, last uint64) {

@@ -39,3 +39,12 @@ func Number(t interface{ Fatalf(string, ...any) }, variable string, otherwise ui
 	}
 	return n
 }
+
+// Range returns the seeds from RINGO_FIRST_SEED to that in a variable. An empty range fails the test.
+func Range(t interface{ Fatalf(string, ...any) }, lastVariable string, otherwise uint64) (first, last uint64) {
+	first, last = Number(t, "RINGO_FIRST_SEED", 1), Number(t, lastVariable, otherwise)
+	if last < first {
+		t.Fatalf("%s is the last seed, and %d is below the first, %d", lastVariable, last, first)
+	}
+	return first, last
+}

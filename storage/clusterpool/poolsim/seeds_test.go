@@ -45,8 +45,8 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	var failures atomic.Int32
-	last := deterministic.Number(t, "RINGO_POOL_SEEDS", tier.Pick[uint64](40, 1000, 100_000))
-	deterministic.EachSeed(deterministic.Number(t, "RINGO_FIRST_SEED", 1), last, func(seed uint64) bool {
+	first, last := deterministic.Range(t, "RINGO_POOL_SEEDS", tier.Pick[uint64](40, 1000, 100_000))
+	deterministic.EachSeed(first, last, func(seed uint64) bool {
 		history, err := run(seed)
 		if err != nil {
 			t.Errorf("%v; RINGO_SEED=%d repeats it\n%s", err, seed, history)
