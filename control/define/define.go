@@ -258,7 +258,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	if err != nil {
 		return result, err
 	}
-	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits))
+	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits), endHotAdd(last, p.Edits))
 	for _, volume := range volumes {
 		edits = append(edits, withVolume("disks", volume))
 	}
@@ -379,10 +379,10 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	}, keep...)
 }
 
-// checkNewVM refuses a definition with a new damaged key or certificate, or that makes a local VM fault-tolerant.
+// checkNewVM refuses a definition with a new damaged key or certificate, or with fault tolerance that cannot begin.
 func (s *Editor) checkNewVM(d *draft) error {
-	if d.vm.FaultTolerant && s.VMs.HAVM(d.Name) == nil && !cmp.Or(s.Node.VMs.Stored(d.Name), &bundle.VM{}).FaultTolerant {
-		return fault.Field("fault-tolerant", "it needs an HA VM; use ringoctl vm protect %s --fault-tolerant", d.Name)
+	if err := s.checkFaultTolerance(d.vm); err != nil {
+		return err
 	}
 	wrong := configuration.Strictly(s.Node.Config.Bundle(), s.Cluster, func(c *strict.Checker) bundle.Problems { return c.CheckVM(d.vm) })
 	if wrong == nil {

@@ -24,7 +24,7 @@ func (s *Editor) defaultMemoryMax(name string, memory uint64) uint64 {
 func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit {
 	most := s.defaultMemoryMax(d.Name, d.Memory)
 	if !open("memory-max") || !open("memory-min") || !open("memory-hot-add") || s.Node.Level() < release.Level04 ||
-		!d.HasChipset() || d.OS == bundle.OSWindows || len(d.PCI) > 0 || d.Memory < minHotAddMemory || most == d.Memory {
+		!d.HasChipset() || d.OS == bundle.OSWindows || len(d.PCI) > 0 || d.FaultTolerant || d.Memory < minHotAddMemory || most == d.Memory {
 		return nil
 	}
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(most)), setKey("memory-hot-add", string(bundle.HotAddManual))}
@@ -41,4 +41,16 @@ func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) [
 		return nil
 	}
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(s.defaultMemoryMax(name, size)))}
+}
+
+// endHotAdd returns the edits that keep such a limit from refusing a PCI device or fault tolerance. last may be nil.
+func endHotAdd(last *bundle.VM, edits []v1.Edit) []v1.Edit {
+	excludes := func(e v1.Edit) bool {
+		return e.Key == "pci" && e.Op == v1.EditAdd || e.Key == "fault-tolerant" && e.Value == "true"
+	}
+	chosen := func(e v1.Edit) bool { return e.Key == "memory-max" || e.Key == "memory-hot-add" }
+	if last == nil || last.MemoryHotAdd != bundle.HotAddManual || last.MemoryMax == 0 || !slices.ContainsFunc(edits, excludes) || slices.ContainsFunc(edits, chosen) {
+		return nil
+	}
+	return []v1.Edit{{Op: v1.EditRemove, Key: "memory-max"}, {Op: v1.EditRemove, Key: "memory-hot-add"}}
 }

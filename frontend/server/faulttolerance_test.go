@@ -79,3 +79,20 @@ func TestARevertKeepsFaultToleranceAndACloneLacksIt(t *testing.T) {
 		require.Equal(t, []any{1, false}, []any{p.named("copy").Definition.VCPUs, p.named("copy").Definition.FaultTolerant})
 	})
 }
+
+func TestTheDefaultHotAddGivesWayToFaultTolerance(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p, ctx := tolerantCluster(t, v1.Protect{}, "a", "b"), t.Context()
+		p.set("memory-max", "32M")
+		p.set("memory-hot-add", "manual")
+		p.done(p.VMs().Reboot(ctx, "db", client.Any, v1.GuestShutdown{}))
+		require.ErrorContains(t, p.tolerate(true), "db runs with memory hot-add or dynamic memory; shut it down first")
+
+		p.done(p.VMs().ShutDown(ctx, "db", client.Any, v1.GuestShutdown{}))
+		require.NoError(t, p.tolerate(true))
+		p.start()
+		secondary, err := p.VMs().AwaitSecondary(ctx, "db")
+		require.NoError(t, err)
+		require.NotEmpty(t, secondary)
+	})
+}
