@@ -89,14 +89,22 @@ type Pool struct {
 	Name   string   `json:"name"`
 	LUNs   []string `json:"luns"`
 	Copies int      `json:"copies"`
+	// Releases before 0.4 have neither encryption nor checksums.
+	Encrypted bool                 `json:"encrypted,omitempty"`
+	Integrity v1.IntegritySettings `json:"integrity,omitzero"`
 }
 
 // ClusterPools returns those among the pools of a node.
 func ClusterPools(all []v1.Pool) (pools []Pool) {
 	for _, p := range all {
-		if p.Cluster {
-			pools = append(pools, Pool{Name: p.Name, LUNs: strings.Split(p.Device, ","), Copies: p.Copies})
+		if !p.Cluster {
+			continue
 		}
+		pool := Pool{Name: p.Name, LUNs: strings.Split(p.Device, ","), Copies: p.Copies, Encrypted: p.Encrypted}
+		if i := p.Integrity; i != nil {
+			pool.Integrity = v1.IntegritySettings{Checksums: &i.Checksums, ScrubDays: &i.ScrubDays}
+		}
+		pools = append(pools, pool)
 	}
 	return pools
 }

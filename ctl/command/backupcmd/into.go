@@ -185,7 +185,15 @@ func WriteSettings(out io.Writer, s *backup.Settings, dir string) error {
 	}
 	for _, p := range s.Pools {
 		say("# for a pool whose LUNs still have its data, take ringoctl pool adopt instead")
-		command(slices.Concat([]string{"pool", "create", p.Name}, p.LUNs, []string{"--copies", strconv.Itoa(p.Copies)})...)
+		create := slices.Concat([]string{"pool", "create", p.Name}, p.LUNs, []string{"--copies", strconv.Itoa(p.Copies)})
+		if p.Encrypted {
+			say("# add --unlock METHOD, or only the new recovery key unlocks it")
+			create = append(create, "--encrypt")
+		}
+		command(create...)
+		if i := p.Integrity; i.Checksums != nil && i.ScrubDays != nil {
+			command("pool", "set", p.Name, "--checksums", map[bool]string{true: "on", false: "off"}[*i.Checksums], "--scrub-days", strconv.Itoa(*i.ScrubDays))
+		}
 	}
 	for _, v := range c.VMs {
 		say("# for a VM with a backup, take ringoctl backup restore instead")
