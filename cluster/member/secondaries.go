@@ -5,11 +5,14 @@ import (
 	"errors"
 	"io"
 
+	"ringo/api/errcode"
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
 	"ringo/node/migration"
 	"ringo/node/vm"
 )
+
+var errSwitchoverOptions = errcode.Conflict.New("a fault-tolerant VM moves by a switchover, which takes no limit, pools or networks", "leave them out")
 
 // AddSecondary has a node keep a secondary of a VM, if that is still in the epoch of v. The primary then seeds it.
 func (m *Member) AddSecondary(ctx context.Context, v *state.VM, node string) error {
@@ -51,7 +54,7 @@ func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Di
 	case err != nil:
 		return err
 	case o.Limit != 0 || len(o.Pools)+len(o.Networks) > 0:
-		return migrate.PrecheckError{"a fault-tolerant VM moves by a switchover, which takes no limit, pools or networks"}
+		return errSwitchoverOptions
 	case v.SecondaryOn(o.To).ID == 0:
 		if s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) }); err != nil {
 			return migrate.PrecheckError{err.Error()}

@@ -42,13 +42,6 @@ func (m *Manager) Describe(ctx context.Context, v *vm.VM) (migrate.Hello, *bundl
 	return p.hello, p.now, nil
 }
 
-// SeedOptions returns those for the pre-copy to a secondary.
-func SeedOptions(v *vm.VM, dial Dialer) migrate.Options {
-	var o Options
-	o.spread(v, dial)
-	return o.Options
-}
-
 func (d *destination) cluster() Secondaries {
 	d.mu.Lock()
 	defer d.mu.Unlock()

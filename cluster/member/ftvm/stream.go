@@ -13,7 +13,6 @@ import (
 	"ringo/hv/migrate"
 	"ringo/internal/oplock"
 	"ringo/internal/wait"
-	"ringo/node/migration"
 	"ringo/node/vm"
 )
 
@@ -141,7 +140,7 @@ func (s *stream) protect(ctx context.Context) error {
 	if s.eligible {
 		err = migrate.Rejoin(conn, helloID(s.id), s.to)
 	} else {
-		err = s.seed(ctx, conn, dial)
+		err = s.seed(ctx, conn)
 	}
 	if err != nil {
 		return err
@@ -164,7 +163,7 @@ func (s *stream) awaitVM(ctx context.Context) error {
 	}
 }
 
-func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser, dial migration.Dialer) error {
+func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser) error {
 	for {
 		hello, described, err := s.m.env.Node.Migrations.Describe(ctx, s.vm)
 		if err == nil {
@@ -176,7 +175,7 @@ func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser, dial migrati
 			return err
 		}
 		hello.ID, hello.Epoch = helloID(s.id), s.epoch
-		o := migration.SeedOptions(s.vm, dial)
+		var o migrate.Options
 		o.Progress = func(sent, total uint64) {
 			s.total.Store(total)
 			s.copied.Store(sent)
