@@ -22,7 +22,11 @@ const followTime, followPoll = 15 * time.Second, 500 * time.Millisecond
 var begins = map[release.Level][]string{
 	release.Level02: {"cluster pools, sites and the cluster's settings can be used"},
 	release.Level03: {"pools get partial extents", "the UEFI variables and TPMs of HA VMs move to cluster volumes"},
-	release.Level04: {"backups can be kept", "replicas keep earlier recovery points, which take space in their pools"},
+	release.Level04: {
+		"cluster volumes get checksums, for which a scrub reads them now and then every 30 days",
+		"backups can be kept",
+		"replicas keep earlier recovery points, which take space in their pools",
+	},
 }
 
 // Finalizer raises the level.

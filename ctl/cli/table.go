@@ -37,7 +37,7 @@ func TableOf[API, T any](api func(*client.Client) API, list func(API, context.Co
 // Group makes a group with list and show, whose commands complete the names of the objects.
 func (t *Table[T]) Group(use, about, listAbout string, below ...*cobra.Command) *cobra.Command {
 	key := fmt.Sprint(t.Head[0])
-	g := Group(use, about, append(below, t.List("list", listAbout), t.Show("show "+key, "show one "+use))...)
+	g := Group(use, about, append(below, t.List("list", listAbout), t.Show("show "+key, "show one of them"))...)
 	return Complete(g, Names{key: t.Names, "NAME": t.Names, "create " + key: Fixed(), "create NAME": Fixed()})
 }
 

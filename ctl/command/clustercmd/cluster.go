@@ -40,7 +40,7 @@ func New() *cobra.Command {
 	})
 	update := &cobra.Command{
 		Use: "update FILE", Args: cli.Exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
-		Long: "Install an image of Ringo on all nodes, one at a time. Each moves its VMs to others and\n" +
+		Long: "Install an image of Ringo on all nodes, one at a time. Each migrates its HA VMs to others and\n" +
 			"restarts, and must run well for a minute before the next one follows.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			image, err := cli.ReadFile(cmd.Context(), args[0], limits.ImageFile)

@@ -100,7 +100,7 @@ func NewExport() *cobra.Command {
 }
 
 func NewClusterExport() *cobra.Command {
-	return exportCommand("print the networks, SANs and pools that the cluster defines for all nodes", client.Settings.Shared)
+	return exportCommand("print the settings that the cluster defines for all nodes, such as networks and backup jobs", client.Settings.Shared)
 }
 
 func exportCommand(about string, get func(client.Settings, context.Context) (v1.Settings, error)) *cobra.Command {
@@ -116,7 +116,7 @@ func exportCommand(about string, get func(client.Settings, context.Context) (v1.
 func NewClusterApply() *cobra.Command {
 	var file string
 	var dryRun bool
-	c := &cobra.Command{Use: "apply -f FILE", Short: "replace those networks, SANs and pools, and print the changes", Args: cli.Exactly(0)}
+	c := &cobra.Command{Use: "apply -f FILE", Short: "replace all of the cluster's settings, and print the changes", Args: cli.Exactly(0)}
 	c.Flags().StringVarP(&file, "file", "f", "-", "as ringoctl cluster export prints it; - is the standard input")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only check the file on all nodes, and print the changes")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
