@@ -34,6 +34,27 @@ func oneTimeCode(t *testing.T, secret string, at time.Time) string {
 	return fmt.Sprintf("%06d", binary.BigEndian.Uint32(sum[sum[len(sum)-1]&15:])&0x7fffffff%1e6)
 }
 
+// A request that was sent while the node rebooted can be answered long after the next login.
+func TestLateRefusalDoesNotEndTheNextSession(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	p := logIn(t, s)
+	p.Eval(`import("./app/state.js").then(async ({poll}) => {
+		await fetch("/v1/logout", {method: "POST"})
+		const direct = fetch, refusal = await fetch("/v1/node"), delivery = new Promise(done => window.deliver = done)
+		window.fetch = () => delivery.then(() => refusal.clone())
+		window.late = poll()
+		window.fetch = direct
+		await poll()
+	}).then(() => 0)`)
+	p.See("Your session has ended")
+	p.Fill("Password", s.Passwords["ann"])
+	p.Key("Enter")
+	p.Wait(`!document.querySelector(".expired")`)
+	p.Eval(`deliver(), late.then(() => 0)`)
+	require.Equal(t, false, p.Eval(`!!document.querySelector(".expired")`))
+}
+
 // TestUsers adds a user who is limited to a tag, and then works as that user.
 func TestUsers(t *testing.T) {
 	tier.Long(t)

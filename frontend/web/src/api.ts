@@ -89,11 +89,15 @@ export async function api<R extends Route>(route: R, ...[options]: Arguments<R>)
 	}
 }
 
+// logins counts the successful ones. A 401 for a request from before the last says nothing about its session.
+let logins = 0
+
 async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
 	const {body, version} = parts
 	const headers: Record<string, string> = {}
 	if (body) headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
 	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
+	const isLogin = route.endsWith("/login"), loginsBefore = logins
 	let answer: Response, text: string
 	try {
 		answer = await fetch(pathOf(route, parts), {method: route.split(" ")[0], headers, body: body instanceof Blob ? body : JSON.stringify(body)})
@@ -106,8 +110,9 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 	try {
 		data = text ? JSON.parse(text) : null
 	} catch { /* what is no JSON comes from a proxy between here and the node */ }
+	if (answer.ok && isLogin) logins++
 	if (answer.ok) return data
-	if (answer.status === 401 && !route.endsWith("/login")) target.loggedOut()
+	if (answer.status === 401 && !isLogin && logins === loginsBefore) target.loggedOut()
 	if (data?.code === "no-route") throw new Refused(404, {found: "The node runs an earlier version of Ringo, which cannot do that", do: "Update it first."})
 	if (answer.status === 412) throw new Refused(412, conflict)
 	throw new Refused(answer.status, data?.found ? data : {found: `The answer is ${answer.status} ${answer.statusText}`}, answer.headers)
