@@ -70,6 +70,7 @@ func TestSwapThatIsNotBlankIsAProblem(t *testing.T) {
 
 		copy(data, "RINGOSWAP1\nanother")
 		time.Sleep(time.Minute)
+		synctest.Wait() // the node holds the disk while it tries it again
 		require.Contains(t, n.Problems()[0].Text, `the swap of node "another"`)
 		require.NoError(t, n.WipeDisk("sdb"))
 		time.Sleep(time.Minute)
