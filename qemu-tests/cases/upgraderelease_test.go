@@ -101,11 +101,18 @@ func (r release) run(t *testing.T, s qt.Case, steps func(*upgrade) []upgradeStep
 	r.runWithOutsiders(t, s, 0, steps)
 }
 
+// upgradeStepTime ends a step that hangs.
+const upgradeStepTime = 10 * time.Minute
+
 // runWithOutsiders leaves the last so many nodes out of the cluster.
 func (r release) runWithOutsiders(t *testing.T, s qt.Case, outsiders int, steps func(*upgrade) []upgradeStep) {
 	users := &releasedUsers{ctx: t.Context(), from: r, exports: t.TempDir()}
 	s.Image, s.MakeKeys = r.image(), users.makeKeys
 	s.Manage = func(ctx context.Context, all []*qt.Managed) (err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		limit := time.AfterFunc(upgradeStepTime, cancel)
+		defer limit.Stop()
 		nodes := all[:len(all)-outsiders]
 		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, outsiders: all[len(nodes):], from: r, users: users}
 		users.ctx, u.backups = ctx, &releasedBackups{u: u, folder: t.TempDir()}
@@ -123,6 +130,7 @@ func (r release) runWithOutsiders(t *testing.T, s qt.Case, outsiders int, steps 
 		}
 		for _, step := range steps(u) {
 			t.Log(time.Now().Format(time.TimeOnly), step.what)
+			limit.Reset(upgradeStepTime)
 			err := step.do()
 			if err == nil && clustered {
 				err = settled(ctx, nodes)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"syscall"
 )
 
 // From the TPM 2.0 Library, part 2.
@@ -29,10 +30,12 @@ func (e tpmError) Error() string { return fmt.Sprintf("the TPM answers %#x", uin
 // checkTPMCounter counts the guest's starts in an NV index.
 func checkTPMCounter() error {
 	const index, size, empty = uint32(0x1500021), uint16(8), uint16(0)
-	tpm, err := os.OpenFile("/dev/tpm0", os.O_RDWR, 0)
+	// os.OpenFile would make it non-blocking, and a read before the response would then return nothing.
+	fd, err := syscall.Open("/dev/tpm0", syscall.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
+	tpm := os.NewFile(uintptr(fd), "/dev/tpm0")
 	defer tpm.Close()
 	public := bigEndian(index, tpmSHA256, tpmOwnersCounter, empty, size)
 	if _, err := callAsOwner(tpm, tpmNVDefineSpace, nil, empty, uint16(len(public)), public); err != nil && !errors.Is(err, errNVDefined) {
