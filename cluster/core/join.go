@@ -45,7 +45,10 @@ func (c *Core) rejoin(why string) {
 func (l *leaderState) handleJoin(c *Core, m *Message) {
 	j, member := m.Join, c.state.Members[m.From]
 	answer := &Welcome{Boot: j.Boot, Mark: l.mark(c)}
-	start := &state.Register{Name: m.From, ID: c.state.LastID + 1, Former: j.Not, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}
+	start := &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}
+	if c.state.Suspension.Active() {
+		start.Former = j.Not
+	}
 	switch {
 	case member == nil:
 		answer.Refused = fmt.Sprintf("is not taken: %s is not a member of this cluster; let it join first", m.From)

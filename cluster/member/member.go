@@ -209,7 +209,7 @@ func (m *Member) takeSession() *session {
 
 // self is this node as a new member.
 func (m *Member) self() state.Member {
-	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer(), Endpoints: m.c.Endpoints()}
+	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer().At(m.level()), Endpoints: m.c.Endpoints()}
 }
 
 // Create makes a cluster that has only this node.
@@ -259,6 +259,7 @@ func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, err
 	if s == nil {
 		return nil, ErrNoCluster
 	}
+	who.Processor = who.Processor.At(m.level())
 	err := s.agent.Propose(ctx, state.Change{AddMember: &who})
 	if errors.Is(err, state.ErrExists) {
 		err = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: who.Name, Endpoints: who.Endpoints}})

@@ -96,22 +96,23 @@ func bootsOf(s *state.State) bootIDs {
 // start of a member, where an earlier version may have dropped it. It returns the boot IDs at the
 // last successful report.
 func (s *session) reportProcessor(sessionCtx context.Context, reported bootIDs) bootIDs {
-	now, known := bootIDs{}, (*state.Processor)(nil)
+	var now bootIDs
+	var own, known *state.Processor
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil {
 			return
 		}
-		now = bootsOf(v.State)
+		now, own = bootsOf(v.State), s.cpu.At(v.Policy.Level)
 		if m := v.Members[s.m.Self()]; m != nil {
 			known = m.Processor
 		}
 	})
-	if s.cpu == nil || len(now) == 0 || reflect.DeepEqual(s.cpu, known) && maps.Equal(now, reported) {
+	if own == nil || len(now) == 0 || reflect.DeepEqual(own, known) && maps.Equal(now, reported) {
 		return reported
 	}
 	ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 	defer cancel()
-	if s.agent.Propose(ctx, state.Change{SetProcessor: &state.SetProcessor{Name: s.m.Self(), Processor: *s.cpu}}) != nil {
+	if s.agent.Propose(ctx, state.Change{SetProcessor: &state.SetProcessor{Name: s.m.Self(), Processor: *own}}) != nil {
 		return reported // it is tried again
 	}
 	return now

@@ -62,7 +62,7 @@ type Register struct {
 	Boot   uint64 `json:"boot"`
 	Memory uint64 `json:"memory,omitempty"`
 	CPUs   int    `json:"cpus,omitempty"`
-	// Former is the Raft ID whose log this start has given up. It matters only during a Suspension.
+	// Former is the Raft ID whose log this start has given up. It is set only during a Suspension.
 	Former uint64 `json:"former,omitempty"`
 }
 

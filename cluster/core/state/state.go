@@ -94,7 +94,15 @@ type Processor struct {
 	Vendor       string   `json:"vendor"`
 	PhysAddrBits uint8    `json:"physAddrBits"`
 	Features     []string `json:"features,omitempty"`
-	Nested       []string `json:"nested,omitempty"` // releases up to 0.3 drop it
+	Nested       []string `json:"nested,omitempty"` // needs level 0.4
+}
+
+// At returns what the state may have of a CPU model at a level. p may be nil.
+func (p *Processor) At(level release.Level) *Processor {
+	if p == nil || level >= release.Level04 {
+		return p
+	}
+	return &Processor{Vendor: p.Vendor, PhysAddrBits: p.PhysAddrBits, Features: p.Features}
 }
 
 // Nests reports whether the member offers nested virtualization.
