@@ -45,6 +45,7 @@ type array struct {
 	portals [3]int // the target's numbers of the nodes' portals
 	opened  int
 	badRead atomic.Pointer[int] // the portal at which the next READ fails
+	latency atomic.Int64        // of each command to the first target, in nanoseconds
 }
 
 // onArray runs a test on simulated time.
@@ -76,6 +77,7 @@ func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 
 func (x *array) override(portal int, cdb []byte) *memtarget.Status {
 	const read10, read16, checkCondition, mediumError, unrecovered = 0x28, 0x88, 2, 3, 0x1100
+	time.Sleep(time.Duration(x.latency.Load()))
 	if p := x.badRead.Load(); p != nil && *p == portal && (cdb[0] == read10 || cdb[0] == read16) && x.badRead.CompareAndSwap(p, nil) {
 		return &memtarget.Status{Status: checkCondition, Key: mediumError, Code: unrecovered}
 	}

@@ -22,21 +22,23 @@ const (
 	nvramReview = 2 * time.Second
 	// nvramRetry is the time after a move that has failed.
 	nvramRetry = time.Minute
+	// nvramPause is the longest time for which a move delays the guest's writes.
+	nvramPause = 2 * nvramTimeout
 )
 
 // placeNVRAMs keeps the NVRAM of each HA VM on a volume beside its disks, or in the state if it has none
-// in a cluster pool. The leader moves it, always to or from the state. An owner only closes a volume
-// that has to move.
+// in a cluster pool. It always moves to or from the state. The VM's owner moves it, since only that can
+// pause the guest's writes, each of which fails a move. The leader moves that of a VM without an owner.
 func (s *session) placeNVRAMs(ctx context.Context) {
 	feature, failed := settling{feature: state.FeatureNVRAMVolumes}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {
-		vms := map[string]state.NVRAM{}
+		vms, owners := map[string]state.NVRAM{}, map[string]string{}
 		var begun, known, settled bool
 		s.host.view(func(st *state.State) {
 			known, settled = feature.observe(st)
 			for name, v := range st.VMs {
 				if onVolume := v.NVRAM.Volume != 0; v.Replaces.VM == "" && (onVolume || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
-					vms[name], begun = v.NVRAM, begun || onVolume
+					vms[name], owners[name], begun = v.NVRAM, v.Owner, begun || onVolume
 				}
 			}
 		})
@@ -54,19 +56,19 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(vms)) {
 			var err error
+			owns := owners[name] == s.m.Self()
 			switch n, volume := vms[name], volumes[vms[name].Volume]; {
+			case !owns && (owners[name] != "" || !leads):
 			case !failed[name].IsZero() || ctx.Err() != nil:
 			case n.Volume == 0:
-				if leads && len(disks[name]) > 0 && nvram.HasFirmwareState(n.Content) {
-					err = s.moveToVolume(ctx, name, n, disks[name][0])
+				if len(disks[name]) > 0 && nvram.HasFirmwareState(n.Content) {
+					err = s.moveToVolume(ctx, name, disks[name][0])
 				}
-			case volume == nil || isPlaced(name, volume, disks[name]):
-			case volume.User() != "":
-				s.host.releaseNVRAM(ctx, name)
-			case leads:
-				err = s.moveToState(ctx, name, volume)
+			case volume != nil && !isPlaced(name, volume, disks[name]):
+				err = s.moveToState(ctx, name, volume.ID)
 			}
-			if err != nil && !errors.Is(err, state.ErrStale) {
+			// An owner waits after any failure, because each attempt delays the guest and ends a resync of the volume.
+			if err != nil && (owns || !errors.Is(err, state.ErrStale)) {
 				failed[name] = time.Now()
 				s.m.c.Node.Log.Warnf("VM %s: its NVRAM stays where it is for now: %v", name, err)
 			}
@@ -106,21 +108,30 @@ func isPlaced(vm string, v *catalog.Volume, disks []*catalog.Volume) bool {
 	})
 }
 
-func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, disk *catalog.Volume) error {
-	content, err := s.readNVRAM(n)
-	if err != nil {
-		return err
-	}
+func (s *session) moveToVolume(ctx context.Context, name string, disk *catalog.Volume) error {
+	var sum uint64
+	resume := func() {}
+	defer func() { resume() }()
 	return s.pools.CreateNVRAM(name, disk, nvramSize, func(d block.Disk) error {
 		store, err := slots.Create(d)
 		if err != nil {
 			return err
 		}
+		resume = s.host.pauseNVRAM(name)
+		v := s.m.VM(name)
+		if v == nil || v.NVRAM.Volume != 0 {
+			return fmt.Errorf("%w: the NVRAM of VM %q", state.ErrStale, name)
+		}
+		content, err := s.readNVRAM(v.NVRAM)
+		if err != nil {
+			return err
+		}
+		sum = v.NVRAM.Sum()
 		return store.Save(content)
 	}, func(id catalog.ID) error {
 		ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 		defer cancel()
-		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: n.Sum()}})
+		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: sum}})
 		if err == nil {
 			s.m.c.Node.Log.Infof("VM %s: its UEFI variables and TPM are on a cluster volume now; releases before 0.3 cannot be members any more", name)
 		}
@@ -128,7 +139,12 @@ func (s *session) moveToVolume(ctx context.Context, name string, n state.NVRAM, 
 	})
 }
 
-func (s *session) moveToState(ctx context.Context, name string, v *catalog.Volume) error {
+func (s *session) moveToState(ctx context.Context, name string, id catalog.ID) error {
+	defer s.host.pauseNVRAM(name)()
+	v := s.pools.State().Volumes[id]
+	if v == nil || v.User() != "" { // the next review tries again
+		return nil
+	}
 	content, err := s.readNVRAM(state.NVRAM{Volume: v.ID})
 	if err != nil {
 		return err

@@ -1,9 +1,9 @@
 package member
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +20,7 @@ import (
 // nvramSize is that of an NVRAM volume: two slots for a header and nvram.MaxRecord.
 const nvramSize = 256 << 10
 
-// whileMoving repeats f for up to nvramTimeout while it fails because the leader moves the NVRAM.
+// whileMoving repeats f for up to nvramTimeout while it fails because the NVRAM is being moved.
 func whileMoving(f func() error) error {
 	for end := time.Now().Add(nvramTimeout); ; time.Sleep(50 * time.Millisecond) {
 		if err := f(); !errors.Is(err, pool.ErrInUse) && !errors.Is(err, pool.ErrAbsent) || time.Now().After(end) {
@@ -156,7 +156,7 @@ func (n *nvramStore) store(content []byte) error {
 		if !errors.Is(refused, state.ErrStale) {
 			return refused
 		}
-		if _, onVolume, err = n.locate(); !onVolume { // else the leader has just moved it
+		if _, onVolume, err = n.locate(); !onVolume { // else it has just moved
 			return refused
 		}
 	}
@@ -185,15 +185,19 @@ func (g *haVM) closeNVRAM() {
 	}
 }
 
-// releaseNVRAM closes the NVRAM volume of a VM on this node, so that the leader can move it.
-func (h *host) releaseNVRAM(ctx context.Context, name string) {
-	g := h.find(name)
-	if g == nil || ctx.Err() != nil {
-		return
+// pauseNVRAM closes the NVRAM volume of a VM, if this node has the VM, and delays its writes until resume
+// is called or nvramPause has passed. A move needs that only to succeed: the state refuses outdated content.
+func (h *host) pauseNVRAM(name string) (resume func()) {
+	var n *nvramStore
+	if g := h.find(name); g != nil {
+		n = g.nvram.Load()
 	}
-	if n := g.nvram.Load(); n != nil {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.release()
+	if n == nil {
+		return func() {}
 	}
+	n.mu.Lock()
+	n.release()
+	resume = sync.OnceFunc(n.mu.Unlock)
+	time.AfterFunc(nvramPause, resume)
+	return resume
 }
