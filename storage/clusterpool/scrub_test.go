@@ -146,3 +146,21 @@ func TestCheckRepairsWhatItFinds(t *testing.T) {
 		b.check("a")
 	})
 }
+
+func TestARestoredVolumeGetsTheScrubThatItMissed(t *testing.T) {
+	onOwnDisks(t, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 7)
+		require.NoError(b, d.Close())
+		b.scrub("a")
+		b.flip(farDisk, 7)
+		require.NoError(b, b.pool("a").MoveToTrash("v"))
+		require.NoError(b, b.nodes["a"].StartScrub(b.Context(), "p"))
+		time.Sleep(time.Minute)
+		require.Zero(b, b.lun(farDisk).Errors.Checksum, "the trash is not scrubbed")
+		require.NoError(b, b.pool("a").Restore(b.pool("a").Trash()[0].ID, "v"))
+		b.awaitScrub()
+		require.Equal(b, catalog.Scrub{Round: 2, Done: true, Repaired: 1}, withoutTime(b.volume("v").Scrub))
+		b.check("a")
+	})
+}

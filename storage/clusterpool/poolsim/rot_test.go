@@ -3,6 +3,7 @@ package poolsim
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -224,4 +225,17 @@ func (w *world) scrubAll(ctx context.Context) {
 			w.broken("%s is sound, and has %+v", l, l.Errors)
 		}
 	}
+}
+
+// repairsInTrash returns what a check may report after a scrub, which skips the trash: the repair of at most
+// as many blocks as the simulation has damaged there.
+func (w *world) repairsInTrash() map[string]bool {
+	s, damaged, reports := w.cluster.Log.State(), map[catalog.ID]int{}, map[string]bool{}
+	for _, t := range w.rot.truth {
+		if v := s.Volumes[t.volume]; v != nil && v.Trashed != 0 {
+			damaged[v.ID]++
+			reports[fmt.Sprintf("volume %s: %d of its blocks were damaged on one copy, and are repaired now", v.Name, damaged[v.ID])] = true
+		}
+	}
+	return reports
 }
