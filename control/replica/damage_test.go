@@ -30,17 +30,21 @@ func TestDamageOverManySyncsHoldsAnEarlierPoint(t *testing.T) {
 }
 
 func TestChangesOfSeveralDaysHoldNoPoint(t *testing.T) {
-	twoSides(t, false, func(t *testing.T, source, standby *side) {
-		standby.add()
-		standby.set(func(s *v1.ReplicaSettings) { s.Every = 24 * 3600 })
-		for i := range uint64(2) {
-			source.write(0, i*256<<10, 256<<10)
+	for pause, want := range map[time.Duration][]string{23 * time.Hour: {"critical replica db/point-1"}, 25 * time.Hour: nil} {
+		twoSides(t, false, func(t *testing.T, source, standby *side) {
+			standby.add()
+			standby.set(func(s *v1.ReplicaSettings) { s.Every = 24 * 3600 })
+			source.write(0, 0, 256<<10)
 			standby.sync()
-			time.Sleep(time.Duration(1-i) * 25 * time.Hour)
-		}
-		require.Contains(t, standby.pointNumbers(), 1)
-		require.Empty(t, standby.problems())
-	})
+			powerOffFor(pause, source, standby)
+			source.act(v1.ActionStart)
+			time.Sleep(time.Minute) // for a sync that is due
+			source.write(0, 256<<10, 256<<10)
+			standby.sync()
+			require.Contains(t, standby.pointNumbers(), 1)
+			require.Equal(t, want, standby.problems(), "after %v", pause)
+		})
+	}
 }
 
 func TestUnreadableManifestLosesNoDisk(t *testing.T) {

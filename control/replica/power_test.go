@@ -3,6 +3,7 @@ package replica_test
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,6 +90,11 @@ func (s *side) restartAfterCut() bool {
 
 // restart restarts a single node with a content of its pool's disk, and with other tables unless they are nil.
 func (s *side) restart(content, tables []byte) {
+	s.shutDown(tables)
+	s.boot(content)
+}
+
+func (s *side) shutDown(tables []byte) {
 	n := s.nodes[0]
 	n.Close()
 	n.Member().Close()
@@ -98,7 +104,21 @@ func (s *side) restart(content, tables []byte) {
 	}
 	s.disk.restore(s.disk.disk.Content()) // for what the old node writes when it is closed
 	require.NoError(s.t, n.Node.Close())
+}
+
+func (s *side) boot(content []byte) {
 	s.disk.restore(content)
-	n.Boot(nil)
-	s.c = n.As("ann")
+	s.nodes[0].Boot(nil)
+	s.c = s.nodes[0].As("ann")
+}
+
+// powerOffFor lets time pass while single nodes are off. A simulated day of a running node takes seconds.
+func powerOffFor(d time.Duration, sides ...*side) {
+	for _, s := range sides {
+		s.shutDown(nil)
+	}
+	time.Sleep(d)
+	for _, s := range sides {
+		s.boot(s.disk.disk.Content())
+	}
 }
