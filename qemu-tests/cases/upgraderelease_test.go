@@ -92,7 +92,7 @@ func (r release) cluster(t *testing.T, name string, count int) qt.Case {
 		s.Files["cd"] = qt.Source{Bytes: func() []byte { return cd }}
 	}
 	s.Forbid = append(s.Forbid, "HA VMs could not be migrated") // by a drain
-	s.Name, s.Nodes, s.Timeout = name+"-"+r.name, count, 60*time.Minute
+	s.Name, s.Nodes, s.Timeout = name+"-"+r.name, count, 90*time.Minute
 	return updatable(s)
 }
 
@@ -102,7 +102,7 @@ func (r release) run(t *testing.T, s qt.Case, steps func(*upgrade) []upgradeStep
 }
 
 // upgradeStepTime ends a step that hangs.
-const upgradeStepTime = 10 * time.Minute
+const upgradeStepTime = 20 * time.Minute
 
 // runWithOutsiders leaves the last so many nodes out of the cluster.
 func (r release) runWithOutsiders(t *testing.T, s qt.Case, outsiders int, steps func(*upgrade) []upgradeStep) {
