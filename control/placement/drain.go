@@ -58,7 +58,7 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 		name := v.need.Name
 		k, following := m.Cluster.Member.VM(name), companions(v.need, vms[i+1:])
 		migrate := func(to string) error {
-			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check})
+			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check, KeepStored: true})
 			if err == nil && d.Check {
 				lines = append(lines, name+": can migrate to "+to)
 			} else if err == nil {

@@ -22,6 +22,8 @@ type manifest struct {
 	Volumes   []movingVolume   `json:"volumes,omitempty"`
 	// Encrypted are the destination's pools that get data of encrypted ones, and must be encrypted too.
 	Encrypted []string `json:"encrypted,omitempty"`
+	// Stored says that the destination must keep the VM's definition through a restart.
+	Stored bool `json:"stored,omitempty"`
 }
 
 // movingSnapshot is a snapshot as it is on the destination.

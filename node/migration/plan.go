@@ -72,6 +72,7 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 		return nil, err
 	}
 	if !v.IsHA() {
+		p.manifest.Stored = o.KeepStored && p.Config.Store().Device() != ""
 		if why := p.Config.WouldReturn(v.Name()); why != "" {
 			p.found.add("%s", why)
 		}

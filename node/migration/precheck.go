@@ -62,6 +62,9 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	} else if def.Nested {
 		found = problemsOf(d.VMs.CheckNesting(nil, 0))
 	}
+	if m.Stored && d.Config.Store().Device() == "" {
+		found.add("this node has no node.state, and would lose the VM at its next restart; name a disk there, or migrate the VM by hand")
+	}
 	for _, group := range d.Config.Bundle().LostGroups(def, h.Firewall) {
 		found.add("it would lose its firewall: this node has no firewall group %s with a tag of the VM; define that, in a cluster for all nodes", limits.Quote(group))
 	}

@@ -25,6 +25,8 @@ type Options struct {
 	AllowPostCopy bool
 	// Decrypt lets volumes and snapshots of an encrypted pool go to a plain one.
 	Decrypt bool
+	// KeepStored refuses a destination without node.state for a local VM whose definition this node stores.
+	KeepStored bool
 	// SharesStorage says that the destination is a member of the same cluster, and can take shared disks over.
 	SharesStorage bool
 	// Pools and Networks map those of a VM without HA to the destination's.

@@ -141,7 +141,8 @@ func (a *admin) maintain() {
 		must(m, path+"/start", nil)
 	case 1:
 		if m != other && a.layout.kind != ownDisks {
-			must(m, "/v1/cluster/drain", v1.Drain{})
+			// The VMs of its bundle cannot leave a node without node.state, and a drain gives it no local VM.
+			must(m, "/v1/cluster/drain", v1.Drain{HAOnly: m.stateless() || len(a.machines) == 2 && other.stateless()})
 			must(m, "/v1/cluster/leave", v1.LeaveCluster{})
 			a.mustWrite(30*time.Second, a.protected()...)
 			must(m, "/v1/cluster/join", v1.JoinCluster{Member: other.address.String()})
