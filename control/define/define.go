@@ -258,7 +258,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	if err != nil {
 		return result, err
 	}
-	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits), endHotAdd(last, p.Edits))
+	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits), endHotAdd(last, s.memoryForVMs(name), p.Edits))
 	for _, volume := range volumes {
 		edits = append(edits, withVolume("disks", volume))
 	}

@@ -2,8 +2,10 @@ package define
 
 import (
 	"cmp"
+	"errors"
 
 	"ringo/api/bundle"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/vm"
 )
@@ -21,16 +23,19 @@ func (s *Editor) checkFaultTolerance(d *bundle.VM) error {
 	if absent != nil || !vm.IsOn(v.Machine().State()) {
 		return nil
 	}
-	var obstacle string
-	switch running := v.Definition(); {
-	case running.Dynamic():
-		obstacle = "memory hot-add or dynamic memory"
-	case running.Nested:
-		obstacle = "nested virtualization"
-	case running.VCPUs > bundle.MaxFaultTolerantVCPUs:
-		obstacle = "too many vCPUs"
-	default:
-		return nil
+	text, err := s.Node.VMs.TextInEffect(v)
+	if err == nil {
+		text, err = edited(text, []v1.Edit{setKey("fault-tolerant", "true")})
 	}
-	return fault.Field("fault-tolerant", "%s runs with %s; shut it down first", d.Name, obstacle)
+	if err != nil {
+		return err
+	}
+	_, err = s.Node.Config.Bundle().ParseVM(text)
+	problems, _ := errors.AsType[bundle.Problems](err)
+	for _, p := range problems {
+		if p.Key == "fault-tolerant" {
+			return fault.Field(p.Key, "%s still runs with settings that rule it out (%s); shut it down first", d.Name, p.Msg)
+		}
+	}
+	return nil
 }

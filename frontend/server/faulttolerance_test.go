@@ -86,9 +86,12 @@ func TestTheDefaultHotAddGivesWayToFaultTolerance(t *testing.T) {
 		p.set("memory-max", "32M")
 		p.set("memory-hot-add", "manual")
 		p.done(p.VMs().Reboot(ctx, "db", client.Any, v1.GuestShutdown{}))
-		require.ErrorContains(t, p.tolerate(true), "db runs with memory hot-add or dynamic memory; shut it down first")
+		require.ErrorContains(t, p.tolerate(true), "db still runs with settings that rule it out (it cannot be combined with dynamic memory")
 
 		p.done(p.VMs().ShutDown(ctx, "db", client.Any, v1.GuestShutdown{}))
+		p.set("memory-max", "24M")
+		require.ErrorContains(t, p.tolerate(true), "remove memory-min and memory-max", "that is not the default")
+		p.set("memory-max", "32M")
 		require.NoError(t, p.tolerate(true))
 		p.start()
 		secondary, err := p.VMs().AwaitSecondary(ctx, "db")
