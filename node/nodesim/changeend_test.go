@@ -65,6 +65,10 @@ func (c *changer) upgrade() {
 			}
 		}
 	}
+	c.layout.released = false
+	for _, m := range c.machines {
+		m.level = 0 // a node that is installed again has the newest
+	}
 }
 
 // checkCopies requires that each volume has all the copies that are possible.
