@@ -83,7 +83,8 @@ func (j *releasedJob) verify() error {
 		}
 	}
 	return inOrder(
-		func() error { return r.await(r.at)(r.at.Backups().Verify(r.ctx, jobName, "")) },
+		func() error { return r.await(r.at)(r.at.Backups().Verify(r.ctx, jobName, clusterVM)) },
+		func() error { return r.await(r.at)(r.at.Backups().Verify(r.ctx, jobName, uefiVM)) },
 		func() error { return r.at.Power(r.ctx, "job-uefi-0", v1.ActionStart) },
 		func() error { return j.u.checkStart(r.at, "job-uefi-0", j.backups[0].starts+1) },
 	)
