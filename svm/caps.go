@@ -25,6 +25,7 @@ const (
 	featureFalseGP // nested_erratum.go
 	featureVGIF
 	featureVirtualVMLOAD
+	featureUnderHypervisor // other than TCG
 )
 
 // cpuidFunc executes CPUID.
@@ -191,6 +192,7 @@ func (p *processor) features() uint32 {
 		{p.rdtscp, featureRDTSCP},
 		{p.has(x86.CPUID8000000AEDXTscRateMsr), featureTSCRatio},
 		{p.emulated, featureOffer | featureEmulated},
+		{p.hypervisor && !p.emulated, featureUnderHypervisor},
 		{p.ssbdBits().MSR != 0, featureSSBD},
 		{p.has(x86.CPUID8000000AEDXVGIF), featureVGIF},
 		{!p.has(cpuidAddressCheck), featureFalseGP},

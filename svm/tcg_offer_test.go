@@ -99,6 +99,17 @@ func TestInterruptNeedsNoWindow(t *testing.T) {
 	require.Zero(t, r.c.vmcb.Control.VIntr&windowBits)
 }
 
+func TestInterruptWaitsForTheWindowUnderAHypervisor(t *testing.T) {
+	r := newRig(t, 0)
+	r.c.features |= featureUnderHypervisor
+	r.long(0x1000)
+	r.enableAPIC(t)
+	apic.SetIRR(&r.c.area, 0x41, false)
+	r.entered(t)
+	require.NotZero(t, r.c.vmcb.Control.InterceptMisc1&InterceptVINTR)
+	require.False(t, inService(r, 0x41))
+}
+
 // No exit follows an automatic EOI, so the second interrupt needs the window.
 func TestAutoEOIKeepsTheWindow(t *testing.T) {
 	r := newRig(t, 0)
