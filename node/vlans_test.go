@@ -203,6 +203,17 @@ func TestAVLANNetworkNeedsTheLevel(t *testing.T) {
 	})
 }
 
+// Release 0.3 refuses all settings that have a vlan without addresses.
+func TestAVLANKeepsItsAddressesUntilTheUpgradeIsFinal(t *testing.T) {
+	here, _ := nodetest.Patches()
+	n, err := newServer(t, 1, here, `node: {state: sda}
+networks: [{name: lan, uplinks: [eth0]}, {name: dmz, uplinks: [eth0], vlan: 4, addresses: 10.0.4.1/24, roles: [guests]}]`)
+	require.NoError(t, err)
+	require.NoError(t, n.Config.Store().SetLevel(release.Level03))
+	require.ErrorIs(t, nodetest.Replace(t, n.Node, ", addresses: 10.0.4.1/24", ""), release.ErrNotFinal)
+	require.NoError(t, nodetest.Replace(t, n.Node, "10.0.4.1", "10.0.4.2"))
+}
+
 func TestARunningNICFollowsItsNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := nodetest.Patches()

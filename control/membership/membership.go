@@ -21,6 +21,7 @@ import (
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/control/vms"
+	"ringo/internal/release"
 	"ringo/node"
 )
 
@@ -66,7 +67,7 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 	if err != nil {
 		return errCannotJoin(to, err)
 	}
-	if later := levels.Above(level, c.Node.Config.Bundle().Config()); len(later) > 0 {
+	if later := c.settingsAbove(level); len(later) > 0 {
 		return errcode.EarlierVersion.New(
 			fmt.Sprintf("the cluster has the level of release %v, which does not know what this node's ringo.yaml has: %s", level, strings.Join(later, ", ")),
 			"remove that, or first make the cluster's upgrade final: ringoctl cluster finalize")
@@ -84,6 +85,17 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		return err
 	}
 	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
+}
+
+// settingsAbove names what this node's ringo.yaml has beyond a level.
+func (c *Manager) settingsAbove(level release.Level) []string {
+	later := levels.Above(level, c.Node.Config.Bundle().Config())
+	for _, w := range c.Node.Networks.List() {
+		if level < release.Level04 && w.HasGuestOnlyVLAN() {
+			later = append(later, "a vlan without addresses in the network "+w.Name)
+		}
+	}
+	return later
 }
 
 func errCannotJoin(to string, err error) error {

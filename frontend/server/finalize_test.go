@@ -10,6 +10,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/internal/release"
+	"ringo/node/nodetest"
 )
 
 func TestFinalizeANodeWithoutACluster(t *testing.T) {
@@ -73,5 +74,22 @@ func TestANodeWithLaterKeysJoinsOnlyAfterTheFinalization(t *testing.T) {
 		_, err := a.As("ann").Cluster().Finalize(ctx, v1.Finalize{})
 		require.NoError(t, err)
 		require.NoError(t, b.Join(ctx, a.Address))
+	})
+}
+
+// Release 0.3 knows all keys of this network, and still refuses it.
+func TestANodeWithAVLANNetworkJoinsOnlyAfterTheFinalization(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		a, b := i.AddMember("a"), i.AddMember("b")
+		require.NoError(t, a.Node.Config.Store().SetLevel(release.Level03))
+		require.NoError(t, a.As("ann").Cluster().Create(ctx, "office"))
+		require.NoError(t, nodetest.Replace(t, b.Node, "{name: lan}", "{name: lan, uplinks: [eth0], vlan: 4}"))
+		require.ErrorContains(t, b.As("ann").Cluster().Join(ctx, a.Address), "a vlan without addresses in the network lan")
+
+		time.Sleep(5 * time.Second)
+		_, err := a.As("ann").Cluster().Finalize(ctx, v1.Finalize{})
+		require.NoError(t, err)
+		require.NoError(t, b.As("ann").Cluster().Join(ctx, a.Address))
 	})
 }

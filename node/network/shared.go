@@ -79,12 +79,15 @@ func checkGuestVLAN(old, w *Network) error {
 	return nil
 }
 
-// AddsVLANNetwork reports whether a list makes a network a VLAN for its VMs that is none now.
+// HasGuestOnlyVLAN reports whether the network has a vlan without addresses, which releases before 0.4 refuse.
+func (w *Network) HasGuestOnlyVLAN() bool { return w.def.Own.VLAN != 0 && !w.def.Own.Any() }
+
+// AddsVLANNetwork reports whether a list makes a network a VLAN for its VMs that is none now, or only for them.
 func (m *Manager) AddsVLANNetwork(list []bundle.Network) bool {
 	last := m.List()
 	next, _ := newNetworks(list, m.NICs(), last)
 	return slices.ContainsFunc(next, func(w *Network) bool {
 		old := byName(last, w.Name)
-		return w.GuestVLAN() != 0 && (old == nil || old.GuestVLAN() == 0)
+		return w.GuestVLAN() != 0 && (old == nil || old.GuestVLAN() == 0 || w.HasGuestOnlyVLAN() && !old.HasGuestOnlyVLAN())
 	})
 }
