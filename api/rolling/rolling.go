@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// RestartTimeout is how long a node may take to migrate its VMs away and to answer again.
+	// RestartTimeout is how long a node may take to answer again after its VMs have migrated or shut down.
 	RestartTimeout = 20 * time.Minute
 	// rejoinTimeout is how long the cluster may take to be healthy again after that, and how long a
 	// resync may make no progress.
@@ -137,14 +137,21 @@ func awaitAnswer(ctx context.Context, n Node) (v1.Node, error) {
 	}
 }
 
-// awaitBoot waits until a node answers with another version than last.
+// GoingDown is in v1.Health.Cluster during a restart or power-off.
+const GoingDown = "it is about to restart or power off"
+
+// awaitBoot waits until a node answers with another version than last. The node itself limits the shutdown of
+// its guests, which may take hours.
 func awaitBoot(ctx context.Context, n Node, last string) (v1.Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, RestartTimeout)
-	defer cancel()
-	for {
+	for end := time.Now().Add(RestartTimeout); ; {
 		now, err := Poll(ctx, n)
-		if err == nil && now.Version != last {
+		switch {
+		case err == nil && now.Version != last:
 			return now, nil
+		case err == nil && slices.Contains(now.Health.Cluster, GoingDown):
+			end = time.Now().Add(RestartTimeout)
+		case time.Now().After(end):
+			return now, fmt.Errorf("it has not come back within %v", RestartTimeout)
 		}
 		if !wait.Sleep(ctx, PollInterval) {
 			return now, fmt.Errorf("it has not come back: %w", ctx.Err())

@@ -80,3 +80,23 @@ func TestUpdateWaitsForASecondary(t *testing.T) {
 		require.False(t, time.Now().Before(n.until))
 	})
 }
+
+// slowNode answers while its guests shut down.
+type slowNode struct {
+	hanging
+	until time.Time
+}
+
+func (n *slowNode) Status(ctx context.Context) (v1.Node, error) {
+	if n.restarted && time.Now().Before(n.until) {
+		return v1.Node{Version: "1", Slot: "a", Health: v1.Health{Cluster: []string{GoingDown}}}, nil
+	}
+	return n.hanging.Status(ctx)
+}
+
+func TestUpdateWaitsForANodeWhoseGuestsShutDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Plan{report: func(string) {}}
+		require.NoError(t, p.Update(t.Context(), "b", &slowNode{hanging{left: 100}, time.Now().Add(30 * time.Minute)}, nil))
+	})
+}

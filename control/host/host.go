@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/rolling"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
@@ -25,9 +26,6 @@ import (
 	"ringo/node/log"
 	"ringo/node/ups"
 )
-
-// GoingDown is in v1.Health.Cluster during a restart or power-off.
-const GoingDown = "it is about to restart or power off"
 
 // Host describes the node itself: its status, health and hardware.
 type Host struct {
@@ -86,7 +84,7 @@ func (h *Host) health() v1.Health {
 		}
 	}
 	if h.Cluster.Member != nil && h.Node.GoingDown() {
-		cluster = append(cluster, GoingDown)
+		cluster = append(cluster, rolling.GoingDown)
 	}
 	if h.Cluster.Member != nil && h.Node.ImageOnTrial() {
 		cluster = append(cluster, "its image is not the default yet, so its next boot uses another")

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/control/host"
 	"ringo/control/peers"
 	"ringo/control/replicated"
 	"ringo/control/task"
@@ -118,5 +118,5 @@ func (w *Waker) answers(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
 	status, err := w.Cluster.Peers.API(w.Cluster.SystemUser(), name).Status(ctx)
-	return err == nil && !slices.Contains(status.Health.Cluster, host.GoingDown)
+	return err == nil && !slices.Contains(status.Health.Cluster, rolling.GoingDown)
 }
