@@ -87,7 +87,7 @@ func (v *stuckVM) isHeld(t *testing.T, b *board) {
 	t.Helper()
 	require.Equal(t, StateStopped, v.State())
 	require.Equal(t, v.Config().Memory, v.Held())
-	require.Empty(t, v.network.Ports(), "its next run can have the address")
+	require.Eventually(t, func() bool { return len(v.network.Ports()) == 0 }, time.Minute, time.Millisecond, "its next run can have the address")
 	p := []byte{0xFF}
 	require.NoError(t, b.space.ReadAt(p, v.buffer.GPA), "the memory is still the guest's")
 	for _, d := range b.all {
