@@ -20,7 +20,7 @@ resource "ringo_network" "dmz" {
 }
 resource "ringo_address_set" "admins" {
   name      = "admins"
-  addresses = ["10.0.0.1/32", "FD00:0::7/64"]
+  addresses = ["10.0.0.1/32", "FD00:0::/64"]
 }
 resource "ringo_firewall_group" "web" {
   name = "web"
