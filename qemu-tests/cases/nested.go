@@ -26,6 +26,8 @@ func innerHypervisors() []qt.Case {
 	enlightened := kvmWithLinux("enlightened_vmcs=Y", qt.MicroVM, 1)
 	enlightened.keys += ", hyper-v: true, cpuid: {hide: [kvm]}" // Linux would prefer KVM's interface
 	return slices.Concat(amd.boots(), amd.operations(), intel.boots(), intel.operations(), []qt.Case{
+		// On QEMU's AMD-V that guest does not boot even without Ringo.
+		intel.run("kvm-shadow", "KVM in a VM uses its own shadow paging", kvmWithLinux("ept=N", qt.MicroVM, 1)),
 		intel.run("kvm-enlightened", "KVM in a VM uses Hyper-V's enlightened VMCS", enlightened),
 	})
 }
@@ -58,7 +60,6 @@ func (v vendor) boots() []qt.Case {
 	return []qt.Case{
 		v.run("kvm-1", "KVM and QEMU in a VM boot Linux to a shell", kvmWithLinux(v.paging+"=Y", "pc", 1)),
 		v.run("kvm-2", "the same with 2 vCPUs on both levels", kvmWithLinux(v.paging+"=Y", qt.MicroVM, 2)),
-		v.run("kvm-shadow", "the same with KVM's own shadow paging", kvmWithLinux(v.paging+"=N", qt.MicroVM, 1)),
 		v.run("ringo-conformance", "Ringo in a VM passes the conformance suite", hypervisor{
 			keys: "memory: 256M", kernel: "ringo-test", cmdline: "seed={seed} test=conformance except=" + v.except + " " + v.ringo,
 			script: qt.Expect("PASS msr/pat", "verdict: PASS"),
