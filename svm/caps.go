@@ -25,7 +25,7 @@ const (
 	featureFalseGP // nested_erratum.go
 	featureVGIF
 	featureVirtualVMLOAD
-	featureUnderHypervisor // other than TCG
+	featureUnderHypervisor // and not directly in an emulator
 )
 
 // cpuidFunc executes CPUID.

@@ -14,8 +14,8 @@ const windowBits = VIRQ | VIgnTPR | VINTRPrioMask
 // a virtual one when IF is set. The guest cannot see that it is in service too early, since settleOffer undoes
 // that at any exit. No other may be in service, whose paravirtual EOI would end this one.
 //
-// It is not done under a hypervisor, where it cannot be tested: TCG reports an interrupted delivery as an
-// exception, and the next entry under KVM fails.
+// It is not done under a hypervisor: under the KVM of an emulated machine, the only one that tests have,
+// it leads to VMEXIT_INVALID.
 func (c *vcpuMem) offerEarly(vector uint8) bool {
 	a := &c.area
 	if inService, _ := apic.NextEOI(a); inService >= 0 || c.event != 0 || c.shadow() || c.features&featureUnderHypervisor != 0 {
