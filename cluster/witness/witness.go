@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"ringo/api/keys"
@@ -111,9 +112,7 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 		return fmt.Errorf("%s: %w", filepath.Join(c.Folder, logFile), err)
 	}
 	if c.Dial == nil {
-		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
-		}
+		c.Dial = dialFrom(c.Listen.Addr())
 	}
 	book := link.NewAddressBook(strconv.Itoa(c.Port), k.Members)
 	own, err := keyupdate.LinkKeys(c.Keys)
@@ -145,6 +144,23 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 	defer a.Close()
 	go func() { _ = links.Serve(c.Listen) }() // it ends with links
 	return trackMembers(ctx, c, k, a, book)
+}
+
+// dialFrom connects from the address at which the witness listens. Members take a connection's source for
+// an address of the witness, and would report the link to any other address of this PC as lost.
+func dialFrom(listening net.Addr) func(context.Context, string) (net.Conn, error) {
+	var d net.Dialer
+	if at, ok := listening.(*net.TCPAddr); ok && !at.IP.IsUnspecified() {
+		d.LocalAddr = &net.TCPAddr{IP: at.IP, Zone: at.Zone}
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := d.DialContext(ctx, "tcp", address)
+		if err != nil && d.LocalAddr != nil && ctx.Err() == nil && !errors.Is(err, syscall.ECONNREFUSED) {
+			// That address has no route to the member, or is of the other IP version.
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}
+		return conn, err
+	}
 }
 
 // trackMembers saves the members' addresses for the next start.
