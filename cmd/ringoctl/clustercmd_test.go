@@ -67,7 +67,7 @@ func TestClusterCommands(t *testing.T) {
 	go func() {
 		done <- run(ctx, []string{"witness", "--data", data, "--address", at, "--site", "attic"}, io.Discard, os.Stderr)
 	}()
-	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "only votes") }, time.Minute, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "votes, witness") }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return !strings.Contains(ok(t, "cluster", "show"), "Only a votes") }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "cluster", "show"), "attic") }, time.Minute, 100*time.Millisecond)
 	end()

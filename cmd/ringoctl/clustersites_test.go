@@ -19,3 +19,17 @@ func TestClusterShowsSites(t *testing.T) {
 	require.NoError(t, clustercmd.WriteCluster(&b, x))
 	require.Regexp(t, `(?m)^\(none\) +no +1 +w\neast +yes +1 +a, b$`, b.String())
 }
+
+func TestClusterShowsWitnessAndTemplates(t *testing.T) {
+	x := &v1.Cluster{
+		Members: []v1.Member{{Name: "a", Votes: true}, {Name: "b"}},
+		VMs:     []v1.ClusterVM{{Name: "debian", State: "created", Template: true}, {Name: "lost", State: v1.StateUnknown, Template: true}},
+	}
+	var b strings.Builder
+	require.NoError(t, clustercmd.WriteCluster(&b, x))
+	require.Regexp(t, `(?m)^debian +template .*\nlost +unknown `, b.String())
+	require.Contains(t, b.String(), "ringoctl witness", "a quorum disk needs a SAN")
+	x.Members = append(x.Members, v1.Member{Name: "w", Votes: true, Witness: true})
+	require.NoError(t, clustercmd.WriteCluster(&b, x))
+	require.Regexp(t, `(?m)^w .*  votes, witness$`, b.String())
+}

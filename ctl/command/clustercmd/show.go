@@ -72,6 +72,9 @@ func WriteCluster(out io.Writer, x *v1.Cluster) error {
 				if remark == "" && v.FaultTolerance != nil {
 					remark = "fault-tolerant: " + facts.FaultTolerance(v.FaultTolerance)
 				}
+				if v.Template && v.State != v1.StateUnknown {
+					v.State = "template"
+				}
 				row(v.Name, v.State, v.Node, cli.YesNo(v.Protected), v.VCPUs, cli.Size(v.Memory), cli.Span(v.Uptime), remark)
 			}
 		})
@@ -104,7 +107,7 @@ func memberRemark(m *v1.Member) string {
 		is   bool
 		text string
 	}{
-		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "only votes"}, {m.Away, "in maintenance mode"},
+		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "witness"}, {m.Away, "in maintenance mode"},
 		{m.Problem != "", m.Problem}, {!m.Health.OK && m.Problem == "" && !m.Witness, "unhealthy: see ringoctl node show"},
 	} {
 		if x.is {
@@ -113,6 +116,9 @@ func memberRemark(m *v1.Member) string {
 	}
 	return strings.Join(all, ", ")
 }
+
+// ThirdVote is the advice for a cluster of two nodes.
+const ThirdVote = "Add a third node, a witness (ringoctl witness) or a quorum disk (ringoctl cluster quorum-disk)."
 
 // fragile names a single point of failure: a node whose loss costs the cluster its quorum.
 func fragile(members []v1.Member) string {
@@ -125,7 +131,7 @@ func fragile(members []v1.Member) string {
 	if len(members) < 2 || len(votes) != 1 {
 		return ""
 	}
-	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.", cli.OneLine(votes[0]))
+	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. %s", cli.OneLine(votes[0]), ThirdVote)
 }
 
 // maxLinks is how many links are all printed. If there are more, only the unhealthy ones are.

@@ -76,7 +76,7 @@ func memberCommands() []*cobra.Command {
 				fmt.Fprintf(out, "%s: has joined the cluster %s\n", x.Self, x.Name)
 				clustercmd.WriteArrival(out, &x)
 				if len(x.Members) == 2 {
-					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, quorum is lost and the HA VMs on the other one are paused too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
+					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, quorum is lost and the HA VMs on the other one are paused too.", clustercmd.ThirdVote)
 				}
 				return nil
 			}),

@@ -41,7 +41,7 @@ function Nodes({c}: Props) {
 			<span class="wrong">HA is suspended until {moment(suspension.until)}{suspension.awaited && ` for the VMs of ${suspension.awaited.join(", ")}, unless their nodes answer`}.</span>
 			{!suspension.awaited && <Change run={() => api("PUT /v1/cluster/ha", {body: {on: true}})}>Resume HA</Change>}
 		</p>}
-		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node or a quorum disk.</p>}
+		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. Add a third node, a witness or a quorum disk.</p>}
 		<Table head={["Node", "State", "CPU", "Memory", "Role", ""]} rows={c.members.map(m => [
 			m.problem || m.witness ? m.name : <Button look="quiet" label={`Show ${m.name}`} run={() => visit(m.name, to("node"))}>{m.name}</Button>,
 			m.problem || m.health.problems.length ? <span class="wrong">{m.problem ?? m.health.problems.join("; ")}</span> : "up",
