@@ -41,7 +41,7 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 	case r.Failed && hasNamesake(m, s, l):
 		next = "if the new disk of that name takes its place: " + command("replace")
 	case r.Failed && l.State == catalog.Active:
-		next += ", or rebuild its copies in free room now with: ringoctl pool rebuild " + l.Pool
+		next = lostRemedy(l, next)
 	case l.State == catalog.Evacuating:
 		next = "it is being evacuated"
 	}
@@ -59,6 +59,18 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 			what, r.Latency.Mean.Round(time.Millisecond), slowRemedy(s, l, command("fail"), next)), true)
 	}
 	return all
+}
+
+// lostRemedy does not propose to replace a disk only because its node or its array is down.
+func lostRemedy(l *catalog.LUN, replace string) string {
+	next := replace + ", or rebuild its copies in free room now with: ringoctl pool rebuild " + l.Pool
+	switch l.Node {
+	case catalog.LocalNode:
+		return next
+	case "":
+		return "if its array or its paths are down, bring them back; otherwise " + next
+	}
+	return "if node " + l.Node + " is down, bring it back; otherwise " + next
 }
 
 // slowRemedy does not propose to fail a pool's only LUN, which has all its data.

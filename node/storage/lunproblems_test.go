@@ -15,3 +15,14 @@ func TestOnlyLUNIsNotToBeFailed(t *testing.T) {
 	s.LUNs[2].Pool = l.Pool
 	require.Contains(t, slowRemedy(s, l, "pool fail", "replace it"), "pool fail")
 }
+
+func TestAnOutageIsNoReasonToReplaceADisk(t *testing.T) {
+	for node, want := range map[string]string{
+		"node1":           "^if node node1 is down, .*; otherwise replace it",
+		"":                "^if its array .*; otherwise replace it",
+		catalog.LocalNode: "^replace it",
+	} {
+		l := &catalog.LUN{Pool: "shared", Node: node}
+		require.Regexp(t, want+".* pool rebuild shared$", lostRemedy(l, "replace it"))
+	}
+}
