@@ -95,7 +95,7 @@ func (n *Node) keepImage() (why string) {
 	}
 	disks, err := n.bootDisks()
 	if err != nil {
-		if len(n.host.BootBundle) > 0 { // else it runs the stock image, perhaps from a CD
+		if !medium.Blank(n.host.BootBundle) { // else it runs the stock image, perhaps from a CD
 			n.Log.Warnf("the running image cannot be made the default: %v", err)
 		}
 		return err.Error()

@@ -106,7 +106,7 @@ func TestOtherInstallationIsLeftAlone(t *testing.T) {
 
 // TestStockImageOnCD: only a node with a bundle warns that it cannot find its boot disk.
 func TestStockImageOnCD(t *testing.T) {
-	for _, bundle := range [][]byte{nil, []byte("installed")} {
+	for _, bundle := range [][]byte{nil, make([]byte, 2*mib), []byte("installed")} { // the stock image passes zeros
 		synctest.Test(t, func(t *testing.T) {
 			m := nodetest.NewMachine(t, 64*mib)
 			m.Host.Slot, m.Host.BootBundle = "a", bundle
@@ -118,7 +118,7 @@ func TestStockImageOnCD(t *testing.T) {
 			for _, e := range n.Log.Since(0) {
 				warned = warned || strings.Contains(e.Text, "cannot be made the default")
 			}
-			require.Equal(t, bundle != nil, warned)
+			require.Equal(t, string(bundle) == "installed", warned)
 		})
 	}
 }
