@@ -72,13 +72,14 @@ func (l *leaseState) handleGrant(c *Core, g *Grant) {
 		c.rejoin("its place was given to another start of this node")
 		return
 	}
-	again := !c.o.follows(l.leaderMark, g.Mark)
+	last := l.leaderMark
 	if g.Mark.Term > l.leaderMark.Term || g.Mark.At > l.leaderMark.At {
 		l.leaderMark = g.Mark
 	}
 	if g.Lease == 0 {
-		if again {
-			l.sendRenew(c, c.Leader()) // now that the leader has been heard
+		// Only a new mark can change the answer. A deposed leader would otherwise ask itself for ever.
+		if !c.o.follows(last, l.leaderMark) {
+			l.sendRenew(c, c.Leader())
 		}
 		return
 	}

@@ -42,6 +42,21 @@ func TestGrantThatGivesNoLease(t *testing.T) {
 	}
 }
 
+// A deposed leader that has heard its successor refuses its own requests. Repeating them at once would never end.
+func TestRefusedRequestIsRepeatedOnlyWithANewMark(t *testing.T) {
+	c := withoutRaft("b")
+	refuse := func(m Mark) []*Message {
+		c.lease.handleGrant(c, &Grant{Boot: 7, Sent: c.now, Mark: m})
+		return c.Take().Messages
+	}
+	successor := Mark{Term: 3, At: time.Hour}
+	repeated := refuse(successor)
+	require.Len(t, repeated, 1)
+	require.Equal(t, successor, repeated[0].Renew.Heard)
+	require.Empty(t, refuse(successor))
+	require.Empty(t, refuse(Mark{Term: 2, At: time.Minute}))
+}
+
 func TestLeaderGrantsOnlyWhatItHasCounted(t *testing.T) {
 	for why, spoil := range map[string]func(*leaderState, *state.State){
 		"":                        func(*leaderState, *state.State) {},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -90,8 +91,12 @@ func linearizable(history []Operation) error {
 	return nil
 }
 
-// try runs one seed.
+// try runs one seed, which takes milliseconds. Simulated time cannot catch a loop within one event.
 func try(seed uint64, o Options) (Result, error) {
+	defer time.AfterFunc(5*time.Minute, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d does not end", seed))
+	}).Stop()
 	r, err := Run(seed, o)
 	if err == nil {
 		err = linearizable(r.History)
