@@ -27,8 +27,8 @@ func TestScreen(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "picture")
 		look := func() []byte { return monitorFile(q, file, "screendump ") }
 		waitFor(t, append(texts, "ringo> "), look, drawn)
-		press(q, "he\t\r")
-		waitFor(t, []string{"ringo> help", "poweroff"}, look, drawn)
+		press(q, "he\thelp\r") // the list of all commands is longer than the screen
+		waitFor(t, []string{"ringo> help help", "or describes one"}, look, drawn)
 	})
 	t.Run("text", func(t *testing.T) {
 		q, _ := powerOn(t, prepared(t, qt.Case{Append: "console=screen"}), "stdio", "-vga", "std")
