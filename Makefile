@@ -28,8 +28,9 @@ FLAGS = $(shell sed -n '$(if $(DEBUG),s/-dwarf=false//;) s/^-.*/"&"/p' cmd/ringo
 # What "make run" needs beside the image is compiled with the image's flags: they share
 # most packages, which are then compiled once.
 AS_IMAGE = $(PROFILE) $(FLAGS)
-# The compiler takes a tenth less time if it collects less garbage.
-BUILD := GOGC=400 go build
+# The compiler takes a quarter less time without garbage collection, and few packages need that much memory.
+NO_GC := GOGC=off GOMEMLIMIT=1GiB
+BUILD := $(NO_GC) go build
 GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
@@ -143,7 +144,7 @@ endif
 
 compiled: $(FOR_IMAGE)
 	@echo "compiling the image and ringoctl"
-	@$(BUILD) $(AS_IMAGE) ./cmd/ringo ./cmd/ringoctl
+	@$(NO_GC) go list -export $(AS_IMAGE) ./cmd/ringo ./cmd/ringoctl >/dev/null # go build would link them too
 
 image: $(FOR_IMAGE) ## build build/ringo, for development: quick to make and to boot
 	@echo "building ./cmd/ringo"
@@ -170,9 +171,10 @@ ringoctl: need-go ## build build/ringoctl, the command line for this PC
 	@echo "building ./cmd/ringoctl"
 	@$(BUILD) $(AS_IMAGE) -o build/ringoctl ./cmd/ringoctl
 
+# The image and the demo guest are compiled side by side after this, and both would compile net/http.
 tools: need-go
 	@echo "building ./cmd/mkimage ./cmd/mkdemo"
-	@$(BUILD) $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
+	@$(BUILD) $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo net/http
 
 build/bin/testreport: $(wildcard cmd/testreport/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
@@ -235,7 +237,7 @@ clean: ## remove what was built; kernels and tools stay (rm -r build removes all
 	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
-	@GOGC=400 GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
+	@$(NO_GC) GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test kexec bench
