@@ -1,12 +1,14 @@
 package poolsim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
@@ -16,6 +18,7 @@ import (
 type diskChanges struct {
 	delays map[string]time.Duration // of each command, by LUN
 	copies map[catalog.ID]int       // domains with a current leg, after the last entry of the log
+	fewest map[catalog.ID]int       // the fewest copies that a volume was to have at level 0.3
 	added  int
 	marked bool // a LUN may not be active
 }
@@ -126,7 +129,17 @@ func (w *world) replace(m *machine, lun string) {
 func (w *world) checkRedundancy(s *catalog.State, c *catalog.Change) {
 	before := w.disks.copies
 	w.disks.copies = map[catalog.ID]int{}
+	if before == nil {
+		w.disks.fewest = map[catalog.ID]int{}
+	}
 	for id, v := range s.Volumes {
+		needed, fewest := v.Copies, min(cmp.Or(w.disks.fewest[id], v.Copies), v.Copies)
+		if w.level < release.Level04 {
+			w.disks.fewest[id] = fewest
+		}
+		if c != nil && c.Update != nil && !c.Update.KeepCopies { // at level 0.3 a removal can cross a request for more copies
+			needed = fewest
+		}
 		var domains []string
 		for _, g := range v.Legs {
 			if g.State == catalog.Current {
@@ -135,7 +148,7 @@ func (w *world) checkRedundancy(s *catalog.State, c *catalog.Change) {
 		}
 		slices.Sort(domains)
 		now := len(slices.Compact(domains))
-		if w.disks.copies[id] = now; c != nil && (c.Replaced || c.Update != nil && c.Update.RemoveLeg != 0) && now < min(before[id], v.Copies) {
+		if w.disks.copies[id] = now; c != nil && (c.Replaced || c.Update != nil && c.Update.RemoveLeg != 0) && now < min(before[id], needed) {
 			time.AfterFunc(0, func() { w.broken("%s is left with %d copies by %+v", v.Name, now, c.Update) }) // the log is locked
 		}
 	}

@@ -204,8 +204,8 @@ func (w *world) mayHaveLostBlocks() bool {
 	return w.rot.excused || w.rot.damaged && slices.ContainsFunc(w.vms, func(v *vm) bool { return v.wasAlone })
 }
 
-// scrubAll waits for a scrub of all volumes, after which they have checksums if there is room. Without damage it finds none.
-func (w *world) scrubAll(ctx context.Context) {
+// scrub waits for a scrub of all volumes, after which they have checksums if there is room.
+func (w *world) scrub(ctx context.Context) {
 	n := w.anyMachine().node
 	w.await("the start of a scrub", func() bool { return n.StartScrub(ctx, poolName) == nil })
 	w.await("the end of the scrub", func() bool {
@@ -214,7 +214,16 @@ func (w *world) scrubAll(ctx context.Context) {
 			return s.Pools[poolName].AwaitsScrub(v) || v.Listed() && v.Checksums.Salt == 0 && n.WhyNoChecksums(s, v) == nil
 		})
 	})
+}
+
+// scrubAll reads all volumes from their start. Without damage it finds none.
+func (w *world) scrubAll(ctx context.Context) {
 	s := w.cluster.Log.State()
+	if slices.ContainsFunc(s.VolumesOf(poolName), s.Pools[poolName].AwaitsScrub) {
+		w.scrub(ctx) // it continues the unfinished one, which may have passed a block before its damage
+	}
+	w.scrub(ctx)
+	s = w.cluster.Log.State()
 	for _, v := range s.VolumesOf(poolName) {
 		if v.Listed() && !w.mayHaveLostBlocks() && (v.Damaged || v.Scrub.Differing > 0 || v.Checksums.Salt != 0 && !v.Checksums.Complete) {
 			w.broken("the scrub of %s has found %+v", v.Name, v.Scrub)
