@@ -125,7 +125,7 @@ var drivers = []area{
 	{packages: "drivers/ahci", headers: "drivers/ata/ahci.h include/linux/ata.h", registers: "registers.go"},
 	{
 		packages: "drivers/e1000", registers: "registers.go",
-		headers: "drivers/net/ethernet/intel/igb/e1000_*.h drivers/net/ethernet/intel/e1000e/regs.h drivers/net/ethernet/intel/e1000e/defines.h drivers/net/ethernet/intel/e1000e/82571.h",
+		headers: "drivers/net/ethernet/intel/igb/e1000_*.h drivers/net/ethernet/intel/e1000e/regs.h drivers/net/ethernet/intel/e1000e/defines.h drivers/net/ethernet/intel/e1000e/82571.h include/uapi/linux/pci_regs.h",
 		prefixes: Prefixes{
 			"reg": {"E1000_"}, "ctrl": {"E1000_CTRL_"}, "status": {"E1000_STATUS_"}, "icr": {"E1000_ICR_"}, "rctl": {"E1000_RCTL_"},
 			"tctl": {"E1000_TCTL_"}, "rxcsum": {"E1000_RXCSUM_"}, "gpie": {"E1000_GPIE_"},
