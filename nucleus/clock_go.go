@@ -40,8 +40,7 @@ func LeaveTSC() bool {
 	if reg.TimerIsClock() {
 		return true
 	}
-	clockChange.arrived.Store(0)
-	clockChange.over.Store(0)
+	clockChange.cpus.reset()
 	OnEachCPU(changeClock)
 	if !clockChange.done {
 		return false

@@ -1,38 +1,24 @@
 package nucleus
 
-import (
-	"sync/atomic"
-
-	"ringo/nucleus/reg"
-)
+import "ringo/nucleus/reg"
 
 // The change from the TSC to another clock while Ringo runs. All CPUs meet in the nucleus,
 // so that nobody reads the time meanwhile, and the clock goes on where it was.
 
-// clockChange is the rendezvous of the CPUs.
 var clockChange struct {
-	arrived, over atomic.Uint32
-	done          bool // there is another clock
+	cpus rendezvous
+	done bool // there is another clock
 }
 
 // changeClock runs on every CPU at once.
 func changeClock() {
 	c, m := thisCPU(), &clockChange
-	m.arrived.Add(1)
-	for c.number == 0 && m.arrived.Load() != nCPU.Load() {
-		pause()
-		tlbPoll()
-	}
-	if c.number == 0 {
+	if m.cpus.join() {
 		if m.done = leaveTSC(); m.done {
 			detourVDSO()
 			restartReaders()
 		}
-		m.over.Store(1)
-	}
-	for m.over.Load() == 0 {
-		pause()
-		tlbPoll()
+		m.cpus.release()
 	}
 	reg.CPUID(0, 0) // no CPU goes on with the text as it was
 	if m.done {

@@ -115,6 +115,8 @@ func devices() []qt.Case {
 		run("pci", "PCI by ports: registers, interrupts, DMA", "pci", 2, "-device", "edu", "-device", "pci-bridge,id=b,chassis_nr=1", "-device", "edu,bus=b,addr=3"),
 		flood,
 		run("pci-q35", "the same where the configuration space is memory", "pci", 2, "-machine", "q35", "-device", "edu"),
+		run("pci-remap", "no access is lost while another CPU sizes a BAR", "pci-remap", 2, "-device", "edu", "-device", "edu"),
+		run("pci-remap-q35", "the same where the configuration space is memory", "pci-remap", 2, "-machine", "q35", "-device", "edu", "-device", "edu"),
 		run("nics", "two NICs on a wire, each the uplink of a switch; one stops sending, and is pulled out in the end", "nics stop unplug", 2, wire("e1000")...),
 		run("nics-82545", "the same with VMware's E1000", "nics", 2, wire("e1000-82545em")...),
 		run("nics-q35", "the same with 82574L and MSI-X", "nics", 2, append(wire("e1000e"), "-machine", "q35")...),

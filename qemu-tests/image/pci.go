@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,7 @@ const (
 // registers, interrupts and DMA.
 func testPCI(r *rand.Rand, rounds int) error {
 	n := 0
-	err := pci.Start(devices(), []pci.Driver{{Name: "edu", Match: pci.ByID(0x1234, 0x11e8), Start: func(d *pci.Device) error {
+	err := pci.Start(devices(), []pci.Driver{{Name: "edu", Match: isEdu, Start: func(d *pci.Device) error {
 		n++
 		return testEdu(d, r, rounds)
 	}}})
@@ -43,6 +44,38 @@ func testPCI(r *rand.Rand, rounds int) error {
 	}
 	return err
 }
+
+// testRemap reads a register of one device while another CPU sizes the BAR of a second one, which changes
+// QEMU's memory map (nucleus/tcg_remap.go).
+func testRemap(_ *rand.Rand, rounds int) error {
+	edus := slices.DeleteFunc(slices.Clone(devices()), func(d *pci.Device) bool { return !isEdu(d) })
+	if len(edus) != 2 {
+		return fmt.Errorf("the machine has %d edu devices, not 2", len(edus))
+	}
+	// QEMU numbers its regions by address, so the higher one gets another number.
+	slices.SortFunc(edus, func(a, b *pci.Device) int { return slices.Compare(a.MemoryAddresses(), b.MemoryAddresses()) })
+	regs, err := edus[1].Registers(0)
+	if err != nil {
+		return err
+	}
+	regs.Store32(eduLive, 0x1234)
+	sized := make(chan error, 1)
+	go func() {
+		var err error
+		for i := 0; i < 500*rounds && err == nil; i++ {
+			_, err = edus[0].BAR(0)
+		}
+		sized <- err
+	}()
+	for len(sized) == 0 {
+		if v := regs.Load32(eduLive); v != ^uint32(0x1234) {
+			return fmt.Errorf("register 4 is %#x", v)
+		}
+	}
+	return <-sized
+}
+
+var isEdu = pci.ByID(0x1234, 0x11e8)
 
 func testEdu(d *pci.Device, r *rand.Rand, rounds int) error {
 	regs, err := d.Registers(0)
