@@ -56,7 +56,10 @@ func (b *bed) scrub(node string) catalog.Scrub {
 
 func (b *bed) awaitScrub() {
 	b.Helper()
-	b.await("the end of the scrub", 10*time.Minute, func() bool { return !b.state().Pools["p"].AwaitsScrub(b.volume("v")) })
+	b.await("the end of the scrub", 10*time.Minute, func() bool {
+		v := b.volume("v") // an idle one is released after the scrub's last report
+		return !b.state().Pools["p"].AwaitsScrub(v) && (v.Owner == "" || v.Holder.Kind != catalog.Repair)
+	})
 }
 
 func readFails(d block.Disk, offset uint64) error {
