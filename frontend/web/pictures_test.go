@@ -64,7 +64,9 @@ func TestPictures(t *testing.T) {
 	p.See("staging")
 	p.Picture("vms")
 
-	newVM(p, "shop")
+	p.Click("New VM")
+	p.See("Install from")
+	p.Fill("Name", "shop")
 	p.Choose("Install from", "Disk or cloud image from this PC")
 	p.Picture("new")
 	p.Click("Cancel")
