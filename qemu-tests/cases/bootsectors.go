@@ -60,11 +60,12 @@ func setVector(a *asm.Asm, vector int64, label string) {
 
 // trapFlag calls the BIOS as OpenBSD's boot loader does, while the timer interrupts.
 func trapFlag(a *asm.Asm) {
-	const pitControl, pitCounter, picCommand, eoi, trap, hz, seconds = 0x43, 0x40, 0x20, 0x20, 8, 5_000, 20
+	const pitControl, pitCounter, picCommand, eoi, trap, hz, seconds = 0x43, 0x40, 0x20, 0x20, 8, 1_000, 20
+	const divisor = 1_193_182 / hz // at 5 kHz the ticks alone can saturate an emulated CPU
 	setVector(a, 0x60, "return")
 	setVector(a, 8, "tick")
 	setVector(a, 1, "fail")
-	for _, w := range [][2]int64{{pitControl, 0x34}, {pitCounter, 1_193_182 / hz}, {pitCounter, 0}} {
+	for _, w := range [][2]int64{{pitControl, 0x34}, {pitCounter, divisor & 0xFF}, {pitCounter, divisor >> 8}} {
 		a.Mov(asm.AL, asm.Imm(w[1]))
 		a.Out(asm.Imm(w[0]), asm.AL)
 	}
