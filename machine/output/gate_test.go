@@ -3,6 +3,7 @@ package output
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -123,4 +124,95 @@ func TestDiskRequests(t *testing.T) {
 	require.Equal(t, block.ErrAborted, device.got[1].Err)
 	commit(h)
 	require.Len(t, backend.got, 3)
+}
+
+func write(device *recorder) []*block.Request {
+	return []*block.Request{{Op: block.Write, Length: 512, Pieces: [][]byte{make([]byte, 512)}, Done: device}}
+}
+
+func TestAcknowledgementReleasesNoLaterEpoch(t *testing.T) {
+	g, w := New(), new(wire)
+	l, h := g.Link(w), begin(g)
+	l.Send(frame(1))
+	first, _ := h.Cut()
+	l.Send(frame(2))
+	h.Cut()
+	h.Acknowledge(first)
+	require.Equal(t, []byte{1}, w.got)
+}
+
+func TestNothingLeavesAfterShutDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, w, backend, device := New(), new(wire), new(recorder), new(recorder)
+		l, d, h := g.Link(w), g.Disk(backend), begin(g)
+		for _, step := range []func(){g.ShutDown, h.End} {
+			l.Send(frame(1))
+			d.Submit(0, write(device))
+			step()
+			require.ErrorIs(t, g.Commit(t.Context()), ErrDiscarded)
+		}
+		require.Empty(t, w.got)
+		require.Empty(t, backend.got)
+		require.Len(t, device.got, 2)
+		for _, r := range device.got {
+			require.ErrorIs(t, r.Err, block.ErrAborted)
+		}
+	})
+}
+
+func TestCallsKeepTheirOrderWhileTheGateOpens(t *testing.T) {
+	g := New()
+	h, order := begin(g), ""
+	g.Defer(0, func() {
+		order += "a"
+		g.Defer(0, func() { order += "c" })
+	})
+	h.Cut()
+	g.Defer(0, func() { order += "b" })
+	h.Cut()
+	h.End()
+	require.Equal(t, "abc", order)
+}
+
+func TestWritesPassUntilTheFirstCheckpoint(t *testing.T) {
+	g, backend := New(), new(recorder)
+	d, h, untracked := g.Disk(backend), g.NewHold(), write(new(recorder))
+	g.NewHold().End()
+	d.Submit(0, untracked)
+	require.Same(t, untracked[0], backend.got[0])
+	g.Engage()
+	d.Submit(0, write(new(recorder)))
+	require.Len(t, backend.got, 2)
+
+	h.End()
+	h.Cut() // its sender has not noticed yet
+	require.False(t, g.IsEngaged())
+	require.False(t, g.IsHolding())
+}
+
+func TestOnlyHeldOutputAsksForCheckpoints(t *testing.T) {
+	g, device := New(), new(recorder)
+	d, a, b := g.Disk(new(recorder)), begin(g), begin(g)
+	d.Submit(0, []*block.Request{{Op: block.Flush, Done: device}})
+	_, since := a.Cut()
+	require.Zero(t, since)
+	require.Empty(t, b.Wanted())
+
+	d.Submit(0, write(device))
+	<-b.Wanted()
+	_, since = a.Cut()
+	require.NotZero(t, since)
+	require.Len(t, b.Wanted(), 1, "the write waits for b's next checkpoint too")
+}
+
+func TestAbortSparesOtherWrites(t *testing.T) {
+	g, backend, mine, other := New(), new(recorder), new(recorder), new(recorder)
+	d, h := g.Disk(backend), begin(g)
+	d.Submit(0, slices.Concat(write(mine), write(other)))
+	g.Disk(backend).Submit(0, write(mine))
+	d.Abort(func(r *block.Request) bool { return r.Done == mine })
+	require.Len(t, mine.got, 1)
+	require.Empty(t, other.got)
+	commit(h)
+	require.Len(t, backend.got, 2)
 }

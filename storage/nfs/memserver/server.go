@@ -45,6 +45,8 @@ type Options struct {
 	Hang                      bool // it answers nothing
 	Tamper                    func(reply []byte) []byte
 	Withdrawn, VolatileHandle bool // all handles are stale; those from before a restart are
+	// Fail is asked before each operation of version 4. A status other than 0 is the operation's result.
+	Fail func(operation uint32) (status uint32)
 }
 
 // Server is a NAS. Any goroutine may use it.

@@ -51,6 +51,11 @@ func (k *call) compound() {
 }
 
 func (c *compound) operation(code uint32) (st status) {
+	if c.o.Fail != nil {
+		if st = c.o.Fail(code); st != ok {
+			return st
+		}
+	}
 	switch code {
 	case 42:
 		return c.exchangeID()
