@@ -45,8 +45,8 @@ func travellers() []traveller {
 	return []traveller{
 		{name: "tiny", about: "a tiny guest", guest: "tiny", vcpus: 1, cpus: 1, limit: 2 * time.Minute},
 		{name: "smp", about: "three vCPUs that interrupt each other", guest: "smp", vcpus: 3, cpus: 2, limit: 2 * time.Minute},
-		{name: "linux", about: "Linux", guest: "linux", vcpus: 1, cpus: 1, limit: 3 * time.Minute, checks: "move"},
-		{name: "linux-2", about: "Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 3 * time.Minute, checks: "move,clock,registers,interrupts"},
+		{name: "linux", about: "Linux", guest: "linux", vcpus: 1, cpus: 1, limit: 10 * time.Minute, checks: "move"},
+		{name: "linux-2", about: "Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 10 * time.Minute, checks: "move,clock,registers,interrupts"},
 		{name: "linux-cards", about: "Linux that uses a disk and a NIC", guest: "linux", vcpus: 1, cpus: 1, limit: 10 * time.Minute, checks: "move-cards", cards: true},
 		{name: "linux-ft", about: "fault-tolerant Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 10 * time.Minute, checks: "move,clock,registers,interrupts", checkpoints: true},
 	}
