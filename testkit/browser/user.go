@@ -192,12 +192,19 @@ func (p *Page) Type(text string) { p.do(command(input.InsertText, input.InsertTe
 // Key presses Enter, Tab, Escape, ArrowDown, or the key of a character, each also after "Shift-".
 func (p *Page) Key(name string) {
 	p.t.Helper()
-	var held []chromedp.KeyOption
 	name, shift := strings.CutPrefix(name, "Shift-")
-	if shift {
-		held = append(held, chromedp.KeyModifiers(chromedp.ModifierShift))
+	for _, key := range cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name) {
+		events := kb.Encode(key) // down, a character if it has one, up
+		down, up := *events[0], *events[len(events)-1]
+		// As an event of its own, the character would also reach a page that has cancelled the keydown.
+		down.Text, down.UnmodifiedText = events[1].Text, events[1].UnmodifiedText
+		for _, e := range []input.DispatchKeyEventParams{down, up} {
+			if shift {
+				e.Modifiers |= int64(chromedp.ModifierShift)
+			}
+			p.do(command(input.DispatchKeyEvent, e))
+		}
 	}
-	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name), held...))
 }
 
 // Picture takes one of the window, into build/pictures or the folder that RINGO_PICTURES
