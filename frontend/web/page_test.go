@@ -91,7 +91,7 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 // newVM opens the dialog that creates a VM.
 func newVM(p *browser.Page, name string) {
 	p.Click("New VM")
-	p.See("New VM on")
+	p.See("Install from")
 	p.Fill("Name", name)
 }
 

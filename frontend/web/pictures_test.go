@@ -61,12 +61,10 @@ func TestPictures(t *testing.T) {
 	p.Picture("cluster")
 
 	p.Click("VMs")
-	p.See("staging")
+	p.Wait(`[...document.querySelectorAll(".vms td")].some(td => td.textContent === "256 MiB")`) // demo's volume
 	p.Picture("vms")
 
-	p.Click("New VM")
-	p.See("Install from")
-	p.Fill("Name", "shop")
+	newVM(p, "shop")
 	p.Choose("Install from", "Disk or cloud image from this PC")
 	p.Picture("new")
 	p.Click("Cancel")

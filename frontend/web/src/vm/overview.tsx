@@ -39,8 +39,10 @@ export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMD
 				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
 				...backupFacts(details), ["Starts", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
 			]}/></Section>
-			<FaultTolerance vm={vm} details={details}/>
-			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
+			<div class="column">
+				<FaultTolerance vm={vm} details={details}/>
+				<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p></Section>
+			</div>
 		</div>
 		<Charts vm={vm.name} roams={vm.protected} cpus={d.vcpus ?? 1} memory={d.memory}/>
 		<div class="columns">
