@@ -17,9 +17,10 @@ import (
 // make creates a volume, whose private pool fill gives its content. It is listed only afterwards, and
 // is deleted if that fails or the node is lost meanwhile.
 func (p *Pool) make(d catalog.Description, fill func(*owned) error, avoid ...string) error {
-	m := p.manager
-	id, err := p.reserve(d, avoid...)
-	if err != nil {
+	m, id := p.manager, newID()
+	m.creating.Store(id, true)
+	defer m.creating.Delete(id)
+	if err := p.reserve(id, d, avoid...); err != nil {
 		return err
 	}
 	defer func() {
@@ -36,26 +37,26 @@ func (p *Pool) make(d catalog.Description, fill func(*owned) error, avoid ...str
 }
 
 // reserve enters an incomplete volume into the catalog, outside some domains.
-func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, error) {
+func (p *Pool) reserve(id catalog.ID, d catalog.Description, avoid ...string) error {
 	m, record := p.manager, p.record()
 	if d.Size%uint64(p.Sector()) != 0 {
-		return 0, fmt.Errorf("%w: size: want a multiple of %d bytes, not %d", catalog.ErrInvalid, p.Sector(), d.Size)
+		return fmt.Errorf("%w: size: want a multiple of %d bytes, not %d", catalog.ErrInvalid, p.Sector(), d.Size)
 	}
 	if most := pool.MaxSize(maxExtent); d.Size > most {
-		return 0, fmt.Errorf("%w: size: want at most %s, not %s", catalog.ErrInvalid, limits.FormatBytes(most), limits.FormatBytes(d.Size))
+		return fmt.Errorf("%w: size: want at most %s, not %s", catalog.ErrInvalid, limits.FormatBytes(most), limits.FormatBytes(d.Size))
 	}
 	capacity, _ := p.Space()
 	d.Extent = cmp.Or(d.Extent, min(pool.DefaultExtent(cmp.Or(d.Size, capacity)), maxExtent))
 	d.Copies, d.Checksums = cmp.Or(d.Copies, record.Copies), m.newChecksums(&record)
 	if err := p.makeRoomInCatalog(); err != nil {
-		return 0, err
+		return err
 	}
 	p.awaitRoutes()
 	for {
-		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}
+		c := &catalog.Create{ID: id, Pool: p.name, Description: d, Avoid: append(m.unreachableDomains(m.State(), p.name), avoid...)}
 		var err error
 		if c.Key, err = m.newVolumeKey(p.name, c.ID); err != nil {
-			return 0, err
+			return err
 		}
 		err = m.propose(m.life, &catalog.Change{Create: c})
 		switch {
@@ -65,8 +66,15 @@ func (p *Pool) reserve(d catalog.Description, avoid ...string) (catalog.ID, erro
 		case slices.ContainsFunc(m.State().Domains(p.name), func(d catalog.Domain) bool { return d.Free > 0 && slices.Contains(c.Avoid, d.Name) }):
 			err = fmt.Errorf("volume %s/%s: %w: there is no route to a LUN that has room", p.name, d.Name, ErrUnavailable)
 		}
-		return c.ID, translate(err)
+		return translate(err)
 	}
+}
+
+// creationFailed reports whether a volume of this node will never be completed. The cluster may commit its
+// creation after make has given up.
+func (m *Manager) creationFailed(v *catalog.Volume) bool {
+	_, active := m.creating.Load(v.ID)
+	return v.Incomplete && !v.Deleting && !active
 }
 
 // makeRoomInCatalog empties the trash as far as another volume or snapshot needs that.

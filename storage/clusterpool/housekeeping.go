@@ -95,7 +95,7 @@ func (h *housekeeper) tidy(s *catalog.State) {
 			if v.Owner != h.env.Node || owned {
 				return
 			}
-			if orphans[v.ID] = cmp.Or(h.orphans[v.ID], time.Now()); h.isSpent(v) || time.Since(orphans[v.ID]) >= orphanTime {
+			if orphans[v.ID] = cmp.Or(h.orphans[v.ID], time.Now()); h.isSpent(v) || h.creationFailed(v) || time.Since(orphans[v.ID]) >= orphanTime {
 				_ = h.abandon(h.life, v) // the next round tries again
 			}
 		})

@@ -100,6 +100,8 @@ type Manager struct {
 	sets   []*legSet
 	// spent has the epoch in which this node last gave each volume up, while the catalog may not know.
 	spent map[catalog.ID]uint64
+
+	creating sync.Map // the IDs of the volumes for which Pool.make runs
 }
 
 // volumeLock serializes the opening and closing of one volume.
