@@ -106,6 +106,7 @@ var kinds = []struct {
 	{hv.ErrDisk, errcode.Conflict, ""},
 	{cpuid.ErrBaseline, errcode.Conflict, ""},
 	{cpuid.ErrDiffers, errcode.Conflict, ""},
+	{migrate.ErrForgotten, errcode.Conflict, ""},
 	{migrate.ErrNotConverging, errcode.Conflict, ""},
 	{passthrough.ErrRefused, errcode.Conflict, ""},
 	{medium.ErrNone, errcode.Conflict, ""},

@@ -47,6 +47,9 @@ type Host interface {
 	Ended(h *Hello, runs bool)
 	// Forget is called when the source will not ask about a committed migration again.
 	Forget(id string) error
+	// MayHaveForgotten reports whether a migration may have been committed before this node's restart,
+	// without a record.
+	MayHaveForgotten(id string) bool
 }
 
 // refusalExpiry is how long a destination remembers an aborted migration. It would not commit it
@@ -155,6 +158,14 @@ func (t *Destination) resolve(id string) (runs bool, err error) {
 	return known.runs, known.err
 }
 
+// forgotten reports whether this node cannot know the outcome of a migration.
+func (t *Destination) forgotten(id string) bool {
+	possible := t.Host.MayHaveForgotten(id) // first: a migration has its outcome before it ends for the Host
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return possible && t.outcomes[id] == nil
+}
+
 // shortOpening is the length of a first message that needs no charge, so that a full node answers questions.
 const shortOpening = 64 << 10
 
@@ -225,6 +236,9 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 		return t.rejoin(l, q)
 	}
 	if k == kindAsk {
+		if t.forgotten(q.ID) { // the obstacle keeps the source of an earlier release in doubt
+			return l.sendJSON(kindAnswer, answer{Forgotten: true, Obstacles: []string{ErrForgotten.Error()}})
+		}
 		runs, err := t.resolve(q.ID)
 		if err != nil {
 			return l.refuse(err)

@@ -109,6 +109,7 @@ type place struct {
 
 func (p *place) Name() string                               { return "here" }
 func (p *place) Forget(id string) error                     { p.forgot = append(p.forgot, id); return nil }
+func (p *place) MayHaveForgotten(string) bool               { return false }
 func (p *place) Hold(*Hello, bool)                          {}
 func (p *place) Decided(*Hello) bool                        { return false }
 func (p *place) Obstacles(*Hello) []string                  { return p.obstacles }

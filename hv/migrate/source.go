@@ -72,6 +72,7 @@ type answer struct {
 	Node      string   `json:"node,omitempty"` // its name, to hello
 	Obstacles []string `json:"obstacles,omitempty"`
 	Runs      bool     `json:"runs,omitempty"`
+	Forgotten bool     `json:"forgotten,omitempty"` // see ErrForgotten
 	// SharedImages confirms Hello.SharedImages.
 	SharedImages bool `json:"sharedImages,omitempty"`
 	// PostCopy confirms Hello.PostCopy, and Heartbeats says that some may come.
@@ -159,6 +160,8 @@ var (
 	// ErrInDoubt says that the connection broke after "go": only the destination knows whether the
 	// VM runs there. Ask resolves it.
 	ErrInDoubt = errors.New("the line broke when the other node was about to take the VM")
+	// ErrForgotten says that an in-doubt migration can never be resolved.
+	ErrForgotten = errors.New("the destination has restarted without node.state, and does not know whether the VM has run there")
 )
 
 // Check runs the destination's precheck, and sends nothing else.
@@ -342,6 +345,9 @@ func (l *stream) commitByCluster(ctx context.Context, run byte, commit func(cont
 // Ask resolves an in-doubt migration by asking the destination. It fails if another node answers.
 func Ask(c io.ReadWriter, id, target string) (runs bool, err error) {
 	a, err := query(c, kindAsk, id, target)
+	if a.Forgotten {
+		return false, ErrForgotten
+	}
 	return a.Runs, err
 }
 

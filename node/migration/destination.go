@@ -27,6 +27,13 @@ func (d *destination) Name() string { return d.Config.Node().Name }
 // Forget implements migrate.Host.
 func (d *destination) Forget(id string) error { return d.records.DeleteMigration(id) }
 
+// MayHaveForgotten implements migrate.Host.
+func (d *destination) MayHaveForgotten(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.records.Device() == "" && d.active[id] == nil
+}
+
 // Prepare implements migrate.Host.
 func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrate.Incoming, err error) {
 	var t hv.Traits

@@ -35,8 +35,9 @@ func ask(dial Dialer, question func(io.ReadWriter) error) error {
 	return question(conn)
 }
 
-// resolveInDoubt asks the destination whether the VM runs there. It returns with an answer, or when
-// this node powers off and the VM, which may be nil, has stopped. Until then the VM must not run here.
+// resolveInDoubt asks the destination whether the VM runs there. It returns with an answer, with
+// migrate.ErrForgotten, or when this node powers off and the VM, which may be nil, has stopped. Without
+// an answer the VM must not run here.
 func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (runs bool, err error) {
 	for logged := false; ; logged = true {
 		err := ask(dial, func(conn io.ReadWriter) (err error) {
@@ -46,6 +47,11 @@ func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (run
 		if err == nil {
 			return runs, nil
 		}
+		if errors.Is(err, migrate.ErrForgotten) {
+			err = fmt.Errorf("VM %s: stays off: %w; its volumes on %s may be newer. Delete it, and define it again with the volumes of either node", r.VM, err, r.Address)
+			m.env.Log.Errorf("%v", err)
+			return false, err
+		}
 		if !logged {
 			m.env.Log.Warnf("VM %s: %s does not say whether it runs there, and is asked again until it does: %v", r.VM, r.Address, err)
 		}
@@ -54,6 +60,16 @@ func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (run
 		}
 		time.Sleep(askTime)
 	}
+}
+
+// leaveInDoubt powers off a VM whose disks may be newer than its memory, and keeps it from starting,
+// as a restart of this node would.
+func (m *Manager) leaveInDoubt(v *vm.VM, out departure) error {
+	if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
+		return err
+	}
+	defer m.env.VMs.MarkInDoubt(v)
+	return out.Stay()
 }
 
 // cleanupSource deletes a VM that runs at its destination, with its volumes. v and out may be nil.

@@ -51,7 +51,7 @@ func (o *Options) spread(v *vm.VM, dial Dialer) {
 
 // Migrate sends a local VM, running or stopped, to another node, with its definition, its local disks and
 // its snapshots. An error of the type migrate.PrecheckError has all that the precheck has found. After any error but
-// errdefs.ErrClosing and ErrPostCopy the VM is here as before.
+// errdefs.ErrClosing, migrate.ErrForgotten and ErrPostCopy the VM is here as before.
 func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Options) error {
 	v, err := m.env.VMs.Find(name)
 	if err != nil {
@@ -98,7 +98,9 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		if errors.Is(err, migrate.ErrInDoubt) {
 			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stays paused until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
-			if unresolved != nil {
+			if errors.Is(unresolved, migrate.ErrForgotten) {
+				return errors.Join(unresolved, m.leaveInDoubt(v, out))
+			} else if unresolved != nil {
 				return errors.Join(err, unresolved)
 			}
 			if runs {

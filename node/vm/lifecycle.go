@@ -42,7 +42,7 @@ const (
 	copying        // its disks are cloned, snapshotted or reverted; several of these may overlap
 	outgoing       // it is the source of a live migration, or of a snapshot while it runs
 	incoming       // it is the destination of a live migration, or of a revert with memory
-	inDoubt        // the node has restarted during a live migration, whose outcome it does not know yet
+	inDoubt        // its migration has ended with a restart of either node, and the outcome is not known
 	movingDisk     // one of its disks moves to another backend
 	switching      // HA is turned on or off while it is on
 )

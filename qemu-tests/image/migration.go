@@ -121,7 +121,8 @@ func (t *taker) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, err
 	defer func() { t.ready = time.Now() }()
 	return t.vm.Arrive()
 }
-func (t *taker) Ended(*migrate.Hello, bool)  {}
-func (t *taker) Forget(string) error         { return nil }
-func (t *taker) Hold(*migrate.Hello, bool)   {}
-func (t *taker) Decided(*migrate.Hello) bool { return false }
+func (t *taker) Ended(*migrate.Hello, bool)   {}
+func (t *taker) Forget(string) error          { return nil }
+func (t *taker) Hold(*migrate.Hello, bool)    {}
+func (t *taker) Decided(*migrate.Hello) bool  { return false }
+func (t *taker) MayHaveForgotten(string) bool { return false }
