@@ -16,6 +16,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared/sharedtest"
 	"ringo/cluster/core/state"
+	"ringo/hv/migrate"
 	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
@@ -47,7 +48,7 @@ func TestSourceDiesDuringCopy(t *testing.T) {
 		here, there := net.Pipe()
 		go func() { _ = to.Node.Migrations.Receive(there) }()
 		var o migration.Options
-		o.BeforeFreeze = func(string) error {
+		o.BeforeFreeze = func(migrate.Target) error {
 			from.cut()
 			time.Sleep(6 * time.Second)
 			require.Same(t, to, owner(t, "web", all...), "the failover does not wait for the connection")
@@ -241,7 +242,7 @@ func TestMigrateWithoutLease(t *testing.T) {
 		defer cutAll(all...)
 		to := other(all, from)
 		var o migration.Options
-		o.BeforeFreeze = func(string) error {
+		o.BeforeFreeze = func(migrate.Target) error {
 			for range 2 { // the cluster's next renewal can fall into one of these rounds
 				from.Node.HA.Lease(from.vm("web"), time.Now())
 				from.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes

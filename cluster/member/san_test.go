@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/hv/migrate"
 	"ringo/node/health"
 	"ringo/node/migration"
 	"ringo/storage/block"
@@ -27,7 +28,7 @@ func TestMigrateImageOnLUN(t *testing.T) {
 		from := x.a
 		for _, to := range []*machine{x.b, x.c, x.a} {
 			var o migration.Options
-			o.BeforeFreeze = func(string) error { // the VM still runs
+			o.BeforeFreeze = func(migrate.Target) error { // the VM still runs
 				write(from)
 				require.NoError(t, block.Sync(from.vm("web").Backends().Disk(0)))
 				write(from)
@@ -86,7 +87,7 @@ func TestTargetCannotFence(t *testing.T) {
 	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
 		x.a.protect("web", onLUN)
 		var o migration.Options
-		o.BeforeFreeze = func(string) error { x.disconnect(1); return nil }
+		o.BeforeFreeze = func(migrate.Target) error { x.disconnect(1); return nil }
 		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), o))
 		time.Sleep(2 * time.Minute)
 		next := x.owner("web")
@@ -101,7 +102,7 @@ func TestImageFailsToLoad(t *testing.T) {
 		x.a.protect("web", onImage)
 		require.NoError(t, x.a.write("web", 0, 'A'))
 		var o migration.Options
-		o.BeforeFreeze = func(string) error { x.badRead.Store(&x.portals[1]); return nil }
+		o.BeforeFreeze = func(migrate.Target) error { x.badRead.Store(&x.portals[1]); return nil }
 		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), o))
 		time.Sleep(time.Minute)
 		next := x.owner("web")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/hv/migrate"
 	"ringo/node/migration"
 	"ringo/storage/iscsi/memtarget"
 )
@@ -32,7 +33,7 @@ func TestMigrationFailsIfTheImageIsNotFlushed(t *testing.T) {
 		failing := x.failCommands(synchronizeCache10, synchronizeCache16)
 		x.a.protect("web", onImage)
 		var o migration.Options
-		o.BeforeFreeze = func(string) error {
+		o.BeforeFreeze = func(migrate.Target) error {
 			failing.Store(true)
 			return x.a.write("web", 0, 'A')
 		}
@@ -52,7 +53,7 @@ func TestMigratedVMWaitsUntilAllItsLUNsAreFenced(t *testing.T) {
 			failing := x.failCommands(persistentReserveOut)
 			x.a.protect("web", "memory: 8M\nkernel: talk\ndisks: [{san: array/1}, {san: second/1}]\n")
 			var o migration.Options
-			o.BeforeFreeze = func(string) error { failing.Store(true); return nil }
+			o.BeforeFreeze = func(migrate.Target) error { failing.Store(true); return nil }
 			require.NoError(t, x.a.Migrate(t.Context(), "web", x.b.name, lineTo(x.b, -1), o))
 			for range fault / time.Second {
 				time.Sleep(time.Second)

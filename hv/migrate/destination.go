@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"time"
 
 	"ringo/hv"
 	"ringo/internal/jsonscan"
@@ -35,6 +34,8 @@ type Incoming interface {
 type Host interface {
 	// Name is that of the node.
 	Name() string
+	// Stateless reports whether a restart of the node loses its records of migrations.
+	Stateless() bool
 	// Obstacles is the precheck: it returns all reasons why the VM cannot run here.
 	Obstacles(*Hello) []string
 	// Prepare allocates the VM's resources, and takes all its parts.
@@ -47,14 +48,7 @@ type Host interface {
 	Ended(h *Hello, runs bool)
 	// Forget is called when the source will not ask about a committed migration again.
 	Forget(id string) error
-	// MayHaveForgotten reports whether a migration may have been committed before this node's restart,
-	// without a record.
-	MayHaveForgotten(id string) bool
 }
-
-// refusalExpiry is how long a destination remembers an aborted migration. It would not commit it
-// later either: the connection on which "go" could come is long gone.
-const refusalExpiry = 24 * time.Hour
 
 // Destination receives VMs. The zero value with a Host is ready.
 type Destination struct {
@@ -64,106 +58,9 @@ type Destination struct {
 
 	mu       sync.Mutex // protects the maps, which are by the ID of the migration
 	outcomes map[string]*outcome
+	active   map[string]bool
 	fetchers map[string]*fetcher
 	fanIns   map[string]*fanIn
-}
-
-// ErrUnrecorded says that the destination could not record the commit, so only its restart shows
-// whether it owns the VM. The source asks until then.
-var ErrUnrecorded = errors.New("this node cannot note whether the VM is its own, and has to be restarted")
-
-// outcome is the result of a migration.
-type outcome struct {
-	at   time.Time
-	done chan struct{} // closed when runs and err are set
-	runs bool
-	err  error // ErrUnrecorded or nil
-}
-
-// begin lets one caller decide the outcome of a migration; the others wait for it. So once Ask was
-// told that a VM does not run here, it never will.
-func (t *Destination) begin(id string) (decide func(runs bool, err error), known *outcome) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if o := t.outcomes[id]; o != nil {
-		return nil, o
-	}
-	for old, o := range t.outcomes {
-		if time.Since(o.at) > refusalExpiry && o.refused() {
-			delete(t.outcomes, old)
-		}
-	}
-	o := &outcome{at: time.Now(), done: make(chan struct{})}
-	t.record(id, o)
-	return func(runs bool, err error) {
-		o.runs, o.err = runs, err
-		close(o.done)
-	}, nil
-}
-
-// checkID bounds the ID of a migration, which outcomes keeps for a day.
-func checkID(id string) error {
-	if len(id) > limits.MigrationID {
-		return fmt.Errorf("%w: an ID of %d bytes", ErrProtocol, len(id))
-	}
-	return nil
-}
-
-// record stores an outcome. The caller holds mu.
-func (t *Destination) record(id string, o *outcome) {
-	if t.outcomes == nil {
-		t.outcomes = map[string]*outcome{}
-	}
-	t.outcomes[id] = o
-}
-
-// refused reports whether the migration is known to be aborted.
-func (o *outcome) refused() bool {
-	select {
-	case <-o.done:
-		return !o.runs && o.err == nil
-	default:
-		return false
-	}
-}
-
-// MarkActivated records a migration that was committed here before this node restarted.
-func (t *Destination) MarkActivated(id string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	o := &outcome{at: time.Now(), done: make(chan struct{}), runs: true}
-	close(o.done)
-	t.record(id, o)
-}
-
-// forget drops a migration that its source has finished.
-func (t *Destination) forget(id string) error {
-	if err := t.Host.Forget(id); err != nil {
-		return err
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.outcomes, id)
-	return nil
-}
-
-// resolve reports whether a migration was committed. An unknown one is aborted for good.
-func (t *Destination) resolve(id string) (runs bool, err error) {
-	decide, known := t.begin(id)
-	if decide != nil {
-		decide(false, nil)
-		return false, nil
-	}
-	<-known.done
-	return known.runs, known.err
-}
-
-// forgotten reports whether this node cannot know the outcome of a migration.
-func (t *Destination) forgotten(id string) bool {
-	possible := t.Host.MayHaveForgotten(id) // first: a migration has its outcome before it ends for the Host
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return possible && t.outcomes[id] == nil
 }
 
 // shortOpening is the length of a first message that needs no charge, so that a full node answers questions.
@@ -236,7 +133,7 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 		return t.rejoin(l, q)
 	}
 	if k == kindAsk {
-		if t.forgotten(q.ID) { // the obstacle keeps the source of an earlier release in doubt
+		if t.forgotten(q) { // the obstacle keeps the source of an earlier release in doubt
 			return l.sendJSON(kindAnswer, answer{Forgotten: true, Obstacles: []string{ErrForgotten.Error()}})
 		}
 		runs, err := t.resolve(q.ID)
@@ -270,6 +167,7 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	if h.PostCopy {
 		pages = t.newFetcher(h.ID)
 	}
+	defer t.track(h.ID)() // until it has an outcome
 	runs := false
 	defer func() {
 		pages.decided(runs)
@@ -282,7 +180,8 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		}
 		t.Host.Ended(h, runs)
 	}()
-	a.Node, a.Heartbeats = t.Host.Name(), h.Heartbeats && vm.MayWait()
+	a.Node, a.Stateless = t.Host.Name(), t.Host.Stateless()
+	a.Heartbeats = h.Heartbeats && vm.MayWait()
 	a.FanOut = h.FanOut && (!a.Heartbeats || h.FanOutHeartbeats)
 	in := newFanIn(vm, a.Heartbeats)
 	defer in.end()

@@ -53,7 +53,7 @@ func TestShorterRounds(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			from := &timed{guest: guest{runs: true}, took: c.took}
-			err, _ := moveFrom(t.Context(), &Destination{Host: &place{vm: &copied{}}}, from, -1, Options{BeforeFreeze: func(string) error {
+			err, _ := moveFrom(t.Context(), &Destination{Host: &place{vm: &copied{}}}, from, -1, Options{BeforeFreeze: func(Target) error {
 				require.Equal(t, c.want, from.rounds)
 				return nil
 			}})
@@ -122,12 +122,30 @@ func TestTheTargetIsRestarted(t *testing.T) {
 		return f(a)
 	}
 	require.ErrorContains(t, serve(func(c io.ReadWriter) error {
-		_, err := Ask(c, "two", "there")
+		_, err := Ask(c, "two", Target{Name: "there"})
 		return err
 	}), "this is node here, and the question is for there")
 	require.NoError(t, serve(func(c io.ReadWriter) error { return Forget(c, "one", "here") }))
 	require.Equal(t, []string{"one"}, p.forgot)
 	require.False(t, ask(t, target))
+}
+
+func TestAStatelessTargetAnswersOnlyForWhatItHasSeen(t *testing.T) {
+	p := &place{vm: &copied{}, stateless: true}
+	target := &Destination{Host: p}
+	a, b := pair(-1)
+	go func() { _ = target.Serve(b) }()
+	_, err := Ask(a, "one", Target{Name: "here"})
+	require.ErrorIs(t, err, ErrForgotten)
+
+	err, _ = move(t.Context(), target, &guest{runs: true}, -1, Options{Downtime: time.Minute, BeforeFreeze: func(to Target) error {
+		require.True(t, to.Stateless)
+		require.False(t, ask(t, target), "it is still receiving")
+		return nil
+	}})
+	require.ErrorContains(t, err, "keeps it")
+	require.False(t, ask(t, target))
+	require.Empty(t, target.active)
 }
 
 // TestNothingIsForgottenTooEarly: however long a source is off, it is told where its VM runs.
@@ -151,7 +169,7 @@ func TestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, p := &guest{runs: true}, &place{vm: &copied{}}
 		begun, froze := time.Now(), time.Duration(0)
-		err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Nanosecond, Limit: 2, BeforeFreeze: func(string) error {
+		err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Nanosecond, Limit: 2, BeforeFreeze: func(Target) error {
 			froze = time.Since(begun)
 			return nil
 		}})
@@ -180,7 +198,7 @@ func TestNobodyKnows(t *testing.T) {
 	require.ErrorIs(t, there, ErrUnrecorded)
 	a, b := pair(-1)
 	go func() { _ = target.Serve(b) }()
-	_, err = Ask(a, "one", "here")
+	_, err = Ask(a, "one", Target{Name: "here"})
 	require.ErrorContains(t, err, "has to be restarted")
 	require.Empty(t, p.ended)
 	require.True(t, p.vm.canceled)
@@ -190,9 +208,9 @@ func TestNobodyKnows(t *testing.T) {
 // keeps it if it cannot.
 func TestLast(t *testing.T) {
 	from, p := &guest{runs: true}, &place{vm: &copied{}}
-	err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Minute, BeforeFreeze: func(target string) error {
+	err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Minute, BeforeFreeze: func(to Target) error {
 		require.True(t, from.runs)
-		return errors.New("no disk to note " + target)
+		return errors.New("no disk to note " + to.Name)
 	}})
 	require.ErrorContains(t, err, "no disk to note here")
 	require.True(t, from.runs)

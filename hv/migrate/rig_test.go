@@ -105,11 +105,12 @@ type place struct {
 	obstacles []string
 	ended     []bool
 	forgot    []string
+	stateless bool
 }
 
 func (p *place) Name() string                               { return "here" }
 func (p *place) Forget(id string) error                     { p.forgot = append(p.forgot, id); return nil }
-func (p *place) MayHaveForgotten(string) bool               { return false }
+func (p *place) Stateless() bool                            { return p.stateless }
 func (p *place) Hold(*Hello, bool)                          {}
 func (p *place) Decided(*Hello) bool                        { return false }
 func (p *place) Obstacles(*Hello) []string                  { return p.obstacles }
@@ -177,7 +178,7 @@ func moveFrom(ctx context.Context, target *Destination, from Outgoing, after int
 func ask(t *testing.T, target *Destination) bool {
 	a, b := pair(-1)
 	go func() { _ = target.Serve(b) }()
-	runs, err := Ask(a, "one", "here")
+	runs, err := Ask(a, "one", Target{Name: "here"})
 	require.NoError(t, err)
 	return runs
 }

@@ -56,7 +56,7 @@ func Seed(ctx context.Context, c io.ReadWriter, h Hello, vm Primary, o Options) 
 
 // Rejoin takes the place of Seed for a secondary that has kept its checkpoint through a switchover.
 func Rejoin(c io.ReadWriter, id, target string) error {
-	_, err := query(c, kindRejoin, id, target)
+	_, err := query(c, kindRejoin, question{ID: id, Node: target})
 	return err
 }
 

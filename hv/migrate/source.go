@@ -69,7 +69,8 @@ type Hello struct {
 
 // answer is the destination's reply to hello, state, go, ask and forget.
 type answer struct {
-	Node      string   `json:"node,omitempty"` // its name, to hello
+	Node      string   `json:"node,omitempty"`      // its name, to hello
+	Stateless bool     `json:"stateless,omitempty"` // see Host
 	Obstacles []string `json:"obstacles,omitempty"`
 	Runs      bool     `json:"runs,omitempty"`
 	Forgotten bool     `json:"forgotten,omitempty"` // see ErrForgotten
@@ -91,6 +92,8 @@ type answer struct {
 type question struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
+	// Stateless is that of the answer to hello. The node may have got a store since.
+	Stateless bool `json:"stateless,omitempty"`
 	// Urgent marks the channel of post-copy that is for the pages which the VM waits for.
 	Urgent bool `json:"urgent,omitempty"`
 	// Connection numbers those of a fanOut.
@@ -137,10 +140,10 @@ type Options struct {
 	// ReportDowntime is called with the time for which the VM was frozen, once it runs on the
 	// destination.
 	ReportDowntime func(time.Duration)
-	// BeforeFreeze is called with the destination's name right before the VM is frozen. From then
+	// BeforeFreeze is called right before the VM is frozen. From then
 	// on the VM must not be started here until Ask has said that it does not run there, even if
 	// this node restarts. An error aborts the migration.
-	BeforeFreeze func(target string) error
+	BeforeFreeze func(Target) error
 	// Commit commits the migration of an HA VM in the cluster log. If why is set, the destination
 	// may lack the VM's state, and it aborts instead. After an error the cluster resumes the VM
 	// here. If it is nil, the destination commits.
@@ -259,7 +262,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 		}
 	}
 	if o.BeforeFreeze != nil {
-		if err := o.BeforeFreeze(a.Node); err != nil {
+		if err := o.BeforeFreeze(Target{a.Node, a.Stateless}); err != nil {
 			return err
 		}
 	}
@@ -340,30 +343,6 @@ func (l *stream) commitByCluster(ctx context.Context, run byte, commit func(cont
 		_, err = l.expectOK()
 	}
 	return commit(ctx, err)
-}
-
-// Ask resolves an in-doubt migration by asking the destination. It fails if another node answers.
-func Ask(c io.ReadWriter, id, target string) (runs bool, err error) {
-	a, err := query(c, kindAsk, id, target)
-	if a.Forgotten {
-		return false, ErrForgotten
-	}
-	return a.Runs, err
-}
-
-// Forget tells the destination of a committed migration that the source has cleaned up and will not
-// ask again.
-func Forget(c io.ReadWriter, id, target string) error {
-	_, err := query(c, kindForget, id, target)
-	return err
-}
-
-func query(c io.ReadWriter, k kind, id, target string) (answer, error) {
-	l := newStream(c)
-	if err := l.sendJSON(k, question{ID: id, Node: target}); err != nil {
-		return answer{}, err
-	}
-	return l.expectOK()
 }
 
 // Memory implements hv.Content.

@@ -24,15 +24,11 @@ type destination struct {
 // Name implements migrate.Host.
 func (d *destination) Name() string { return d.Config.Node().Name }
 
+// Stateless implements migrate.Host.
+func (d *destination) Stateless() bool { return d.records.Device() == "" }
+
 // Forget implements migrate.Host.
 func (d *destination) Forget(id string) error { return d.records.DeleteMigration(id) }
-
-// MayHaveForgotten implements migrate.Host.
-func (d *destination) MayHaveForgotten(id string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.records.Device() == "" && d.active[id] == nil
-}
 
 // Prepare implements migrate.Host.
 func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrate.Incoming, err error) {

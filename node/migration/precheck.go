@@ -62,7 +62,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	} else if def.Nested {
 		found = problemsOf(d.VMs.CheckNesting(nil, 0))
 	}
-	if m.Stored && d.Config.Store().Device() == "" {
+	if m.Stored && d.Stateless() {
 		found.add("this node has no node.state, and would lose the VM at its next restart; name a disk there, or migrate the VM by hand")
 	}
 	for _, group := range d.Config.Bundle().LostGroups(def, h.Firewall) {

@@ -41,7 +41,7 @@ func ask(dial Dialer, question func(io.ReadWriter) error) error {
 func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (runs bool, err error) {
 	for logged := false; ; logged = true {
 		err := ask(dial, func(conn io.ReadWriter) (err error) {
-			runs, err = migrate.Ask(conn, r.ID, r.Node)
+			runs, err = migrate.Ask(conn, r.ID, migrate.Target{Name: r.Node, Stateless: r.Stateless})
 			return err
 		})
 		if err == nil {
@@ -68,7 +68,7 @@ func (m *Manager) leaveInDoubt(v *vm.VM, out departure) error {
 	if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
 		return err
 	}
-	defer m.env.VMs.MarkInDoubt(v)
+	m.env.VMs.MarkInDoubt(v)
 	return out.Stay()
 }
 

@@ -27,7 +27,7 @@ func (s *site) web(t *testing.T) *vm.VM {
 }
 
 func TestAVMStaysOffIfItsDestinationHasForgottenTheCommit(t *testing.T) {
-	for _, variant := range []string{"running", "stopped", "source restarts"} {
+	for _, variant := range []string{"running", "stopped", "source restarts", "destination gets node.state"} {
 		t.Run(variant, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				source, target := newSite(t, nodetest.Source, "web"), statelessDestination(t)
@@ -42,13 +42,17 @@ func TestAVMStaysOffIfItsDestinationHasForgottenTheCommit(t *testing.T) {
 				n, ended := source.node, make(chan error, 1)
 				go func() { ended <- n.Migrations.Migrate(t.Context(), "web", dial, migration.Options{To: "second"}) }()
 				time.Sleep(time.Minute)
-				if variant == "source restarts" {
+				if variant == "destination gets node.state" {
+					target.config = nodetest.Destination
+				}
+				restarts := variant != "running" && variant != "stopped"
+				if restarts {
 					source.cut()
 					source.powerOn(t, target)
 				}
 				target.powerOn(t, source)
 				time.Sleep(time.Minute)
-				if variant != "source restarts" {
+				if !restarts {
 					require.ErrorIs(t, <-ended, migrate.ErrForgotten)
 				}
 				require.False(t, vm.IsOn(source.web(t).Status().State))

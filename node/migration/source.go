@@ -78,11 +78,11 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		}
 		p.dropSplitBases()
 		o.Parts, o.PartBytes = p.parts()
-		o.BeforeFreeze = func(destination string) error {
+		o.BeforeFreeze = func(to migrate.Target) error {
 			if err := p.checkSizes(); err != nil {
 				return err
 			}
-			r.Node = destination
+			r.Node, r.Stateless = to.Name, to.Stateless
 			return m.records.AddMigration(*r)
 		}
 		o.ReportDowntime = func(t time.Duration) {

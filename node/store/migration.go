@@ -12,6 +12,8 @@ type Migration struct {
 	Node    string   `yaml:"node"`
 	Address string   `yaml:"address,omitempty"`
 	Volumes []string `yaml:"volumes,omitempty"` // that migrate with the VM
+	// Stateless says that the destination stores no record.
+	Stateless bool `yaml:"stateless,omitempty"`
 }
 
 // Stage is how far a migration has come. The values are those of the stored format.

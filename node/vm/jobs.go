@@ -15,7 +15,7 @@ import (
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
 func (v *VM) beginJob(j job) (err error) {
-	if err := v.manager.checkTransfer(v.Name()); err != nil && !v.IsHA() && j != inDoubt {
+	if err := v.manager.checkTransfer(v.Name()); err != nil && !v.IsHA() {
 		return err
 	}
 	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
@@ -55,8 +55,14 @@ func (v *VM) Hold() (release func(), err error) {
 	return func() { v.endJob(copying) }, nil
 }
 
-// MarkInDoubt keeps a VM from starting, since it may run on another node.
-func (m *Manager) MarkInDoubt(v *VM) { _ = v.beginJob(inDoubt) }
+// MarkInDoubt keeps a VM from starting, since it may run on another node. It replaces the job
+// of a migration in one step.
+func (m *Manager) MarkInDoubt(v *VM) {
+	v.update(func(l *lifecycle) {
+		l.end(outgoing)
+		l.begin(inDoubt)
+	})
+}
 
 // ClearInDoubt clears the mark of a VM that is known not to run elsewhere, and performs the
 // autostart that it missed.

@@ -121,7 +121,7 @@ func errCannotStart(v *VM, j job) error {
 	if j == noJob || j == copying || j == movingDisk || j == switching {
 		return errBusy(v, j)
 	}
-	return fmt.Errorf("VM %s: cannot start: %w; it is not certain yet on which node it runs", v.Name(), hv.ErrMoving)
+	return fmt.Errorf("VM %s: cannot start: %w; it is not certain where it runs", v.Name(), hv.ErrMoving)
 }
 
 // errBusy returns the error for an operation that a job blocks; nil for noJob.

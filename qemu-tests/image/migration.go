@@ -92,7 +92,7 @@ func migrateOnce(busy int) (*migration, error) {
 	m := &migration{}
 	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, d, migrate.Options{
 		ReportDowntime: func(t time.Duration) { m.stood = t },
-		BeforeFreeze: func(string) error {
+		BeforeFreeze: func(migrate.Target) error {
 			m.unused = 1000 - int(a.out.busy*1000/time.Since(there.ready))
 			if busy > 0 {
 				time.Sleep(rewriteTime)
@@ -121,8 +121,8 @@ func (t *taker) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, err
 	defer func() { t.ready = time.Now() }()
 	return t.vm.Arrive()
 }
-func (t *taker) Ended(*migrate.Hello, bool)   {}
-func (t *taker) Forget(string) error          { return nil }
-func (t *taker) Hold(*migrate.Hello, bool)    {}
-func (t *taker) Decided(*migrate.Hello) bool  { return false }
-func (t *taker) MayHaveForgotten(string) bool { return false }
+func (t *taker) Ended(*migrate.Hello, bool)  {}
+func (t *taker) Forget(string) error         { return nil }
+func (t *taker) Hold(*migrate.Hello, bool)   {}
+func (t *taker) Decided(*migrate.Hello) bool { return false }
+func (t *taker) Stateless() bool             { return false }
