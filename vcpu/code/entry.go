@@ -74,35 +74,34 @@ func (e *Entry) Holds(p *Place) bool {
 		(e.mask[1] == 0 || load64(e.code+wordBytes)&e.mask[1] == e.bytes[1])
 }
 
-// Cache are the entries of a vCPU, outside of the Go heap.
-type Cache [Entries]Entry
+// Cache holds the entries of a vCPU, outside of the Go heap. It is fully associative, because a miss
+// costs several exits' work, and a conflict would repeat it in each round of a guest's loop.
+type Cache struct {
+	entries [Entries]Entry
+	hints   [256]uint8 // by slot: the entry that was found last
+	oldest  uint8
+}
 
-// slot is where the entry for an address lies, if there is one: there or in the
-// place beside it, so that two instructions in a loop can share a slot.
-func slot(rip uint64) uint64 { return (rip ^ rip>>5 ^ rip>>12) % Entries }
+// slot differs for neighbouring instructions, wherever their page lies.
+func slot(rip uint64) uint8 { return uint8(rip) }
 
 // At is the entry for an address, or another's.
 func (c *Cache) At(rip uint64) *Entry {
-	e := &c[slot(rip)]
-	if e.place.RIP != rip {
-		e = &c[slot(rip)^1]
+	hint := &c.hints[slot(rip)]
+	for left := Entries; ; left-- {
+		if e := &c.entries[*hint%Entries]; e.place.RIP == rip && e.length != 0 || left == 0 {
+			return e
+		}
+		*hint++
 	}
-	return e
 }
 
-// room is where the entry of an address goes: to its own old one, or the older
-// one of the two in question.
+// room is where the entry of an address goes: to its own old one, or to the oldest.
 func (c *Cache) room(rip uint64) *Entry {
-	e, beside := &c[slot(rip)], &c[slot(rip)^1]
-	switch {
-	case e.place.RIP == rip || e.length == 0:
-		return e
-	case beside.place.RIP != rip:
-		// One that was displaced before is not moved back, or neighbours would evict each other for ever.
-		if slot(e.place.RIP) == slot(rip) {
-			*beside = *e
-		}
+	if e := c.At(rip); e.place.RIP == rip && e.length != 0 {
 		return e
 	}
-	return beside
+	i := c.oldest % Entries
+	c.hints[slot(rip)], c.oldest = i, i+1
+	return &c.entries[i]
 }

@@ -1,6 +1,7 @@
 package code
 
 import (
+	"slices"
 	"syscall"
 	"testing"
 
@@ -132,37 +133,26 @@ func TestPageEnd(t *testing.T) {
 	require.False(t, r.cache.At(s.RIP).Holds(&s.Place))
 }
 
-// TestCacheBeside: two instructions of the same slot do not drive each other out.
-func TestCacheBeside(t *testing.T) {
-	r := newRig(t)
-	learn := func(rip uint64) { require.EqualValues(t, 2, r.fetch.Length(&r.cache, r.at(rip, cpuid))) }
-	known := func(rip uint64) bool {
-		s := r.at(rip, cpuid)
-		return r.cache.At(rip).Holds(&s.Place)
-	}
-	var same []uint64
-	for rip := uint64(0x9000); len(same) < 3; rip += 8 { // code of 8 bytes each
-		if slot(rip) == slot(0x9000) {
-			same = append(same, rip)
+// Which addresses collide depends on where a kernel was linked or loaded.
+func TestALoopThatFitsTheCacheStopsMissing(t *testing.T) {
+	var colliding []uint64
+	for rip := uint64(0); len(colliding) < 2*Entries; rip++ {
+		if slot(rip) == slot(0) {
+			colliding = append(colliding, rip)
 		}
 	}
-	learn(same[0])
-	learn(same[1])
-	learn(same[1])
-	require.True(t, known(same[0]) && known(same[1]))
-	learn(same[2])
-	require.True(t, known(same[1]) && known(same[2]))
-	require.False(t, known(same[0]), "the oldest has gone")
-}
-
-func TestNeighboursInALoopBothStay(t *testing.T) {
 	var c Cache
-	misses := 0
-	for _, rip := range []uint64{1<<20 | 2, 2, 3, 2, 3, 2, 3, 2, 3} {
-		if e := c.At(rip); e.place.RIP != rip || e.length == 0 {
-			*c.room(rip) = Entry{place: Place{RIP: rip}, length: 3}
-			misses++
+	run := func(loop []uint64, generation uint64) (misses int) {
+		for _, rip := range slices.Repeat(loop, 5) {
+			p := Place{RIP: rip, Generation: generation}
+			if c.At(rip).place != p {
+				*c.room(rip) = Entry{place: p, length: 3}
+				misses++
+			}
 		}
+		return misses
 	}
-	require.Equal(t, 3, misses)
+	require.Equal(t, 3, run(colliding[:3], 1))
+	require.Equal(t, Entries, run(colliding[Entries:], 1))
+	require.Equal(t, Entries, run(colliding[Entries:], 2), "each replaces its own outdated entry")
 }
