@@ -60,7 +60,7 @@ func (mg *merger) mergeDown(extent uint32) (parent uint32, ok bool) {
 	mg.awaitRequests()
 	m.record(nil, func(*pendingChanges) {
 		m.merged.Store(m.commitNumber)
-		s.dropPartial(extent) // now, so that the parent can be written in place
+		s.markReplaced(extent) // now, so that the parent can be written in place
 		gone.parents = append(gone.parents, extent)
 		m.pendingFree.add(gone)
 	})

@@ -23,6 +23,8 @@ type state struct {
 	hint uint32 // where to look for a free extent; in an elastic pool none is below it
 	// unmapped are the extents of an elastic pool that writes in flight have taken.
 	unmapped []uint32
+	// replaced are the extents that a merge down has left for the next commit to free. They look whole, and are not.
+	replaced map[uint32]bool
 
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
 	stales int
@@ -170,8 +172,20 @@ func (s *state) drop(e uint32) bool {
 	}
 	if last {
 		s.dropPartial(e)
+		if delete(s.replaced, e); len(s.replaced) == 0 {
+			s.replaced = nil // a map does not shrink
+		}
 	}
 	return last
+}
+
+// markReplaced ends a partial extent's reference to its parent before the extent is freed.
+func (s *state) markReplaced(e uint32) {
+	s.dropPartial(e)
+	if s.replaced == nil {
+		s.replaced = map[uint32]bool{}
+	}
+	s.replaced[e] = true
 }
 
 // endAllocation takes a run of extents off those that are unmapped.

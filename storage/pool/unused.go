@@ -35,7 +35,7 @@ func (p *Pool) Holds(offset uint64) bool {
 	if offset < p.at(e) {
 		return p.holdsMetadata(offset)
 	}
-	if int(e/64) >= len(s.all.taken) || !s.all.has(e) || e-p.trimmer.first < p.trimmer.busy || slices.Contains(s.unmapped, e) {
+	if int(e/64) >= len(s.all.taken) || !s.all.has(e) || e-p.trimmer.first < p.trimmer.busy || slices.Contains(s.unmapped, e) || s.replaced[e] {
 		return false
 	}
 	return p.granuleMask(offset-p.at(e), unit)&s.partials.get(e).missing == 0
