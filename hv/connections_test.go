@@ -34,6 +34,7 @@ type receiver struct {
 }
 
 func (receiver) Name() string                      { return "there" }
+func (receiver) Stateless() bool                   { return false }
 func (receiver) Obstacles(*migrate.Hello) []string { return nil }
 func (receiver) Ended(*migrate.Hello, bool)        {}
 
