@@ -5,7 +5,7 @@ import "runtime/debug"
 // Only the commit of a release sets Final. The next one raises Number.
 const (
 	Number = "0.4"
-	Final  = false
+	Final  = true
 )
 
 // CommitLength is how many digits of a commit a version has.
