@@ -22,7 +22,8 @@ func Share(l Line, n int) []Line {
 		inputs[i] = LineFunc(func(level bool) {
 			mu.Lock()
 			defer mu.Unlock()
-			if asserted &^= 1 << i; level {
+			asserted &^= 1 << i
+			if level {
 				asserted |= 1 << i
 			}
 			l.Set(asserted != 0)

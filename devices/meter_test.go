@@ -92,7 +92,8 @@ func TestDevicesFollowTheCap(t *testing.T) {
 		}
 		for _, percent := range []uint32{0, 10, 1, 5, 0, 1} {
 			m.SetCap(percent)
-			if got := m.use(); percent != 0 {
+			got := m.use()
+			if percent != 0 {
 				require.InEpsilon(t, 0.8*float64(percent), got, 0.05, "%s under a cap of %d", name, percent)
 			} else if c.uncapped != 0 {
 				require.InEpsilon(t, c.uncapped, got, 0.05, name)
@@ -160,7 +161,12 @@ func TestWaitingWorkIsStoppedOrPostponed(t *testing.T) {
 			timer.Reset(0)
 			return timer
 		}
-		_, b, c, d, _, f := add("a"), add("b"), add("c"), add("d"), add("e"), add("f")
+		_ = add("a")
+		b := add("b")
+		c := add("c")
+		d := add("d")
+		_ = add("e")
+		f := add("f")
 		m.fake.Advance(0)
 		require.Equal(t, "a", ran)
 		b.Reset(time.Minute)

@@ -98,7 +98,8 @@ func (w *work) dequeue() {
 	m := w.meter
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if w.remove(); w.lane.first == nil {
+	w.remove()
+	if w.lane.first == nil {
 		w.lane.timer.Stop()
 	}
 }
@@ -112,7 +113,8 @@ func (w *work) push() (first bool) {
 	if l.timer == nil {
 		l.timer = w.clock.NewTimer(func() { w.meter.serve(l, nil) })
 	}
-	if w.prev, l.last = l.last, w; w.prev == nil {
+	w.prev, l.last = l.last, w
+	if w.prev == nil {
 		l.first = w
 		return true
 	}
@@ -190,7 +192,8 @@ func (m *Meter) finish(l *lane, w *work, own bool, start uint64) {
 	n := m.count(start, now, 1)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.all.take(start, n, m.ms); own {
+	m.all.take(start, n, m.ms)
+	if own {
 		l.own.take(start, n, m.ms)
 	}
 	if w != nil && w.isTurn() {

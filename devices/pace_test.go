@@ -30,7 +30,8 @@ func TestLanesUnderAStorm(t *testing.T) {
 				wanted[i].Store(false)
 				time.Sleep(time.Duration(1+i) * 20 * time.Microsecond)
 			}
-			if all[i] = m.Clock(c).NewTimer(f); i%2 == 0 {
+			all[i] = m.Clock(c).NewTimer(f)
+			if i%2 == 0 {
 				all[i] = m.NewTask(c, func() {
 					assert.False(t, inTurn.Swap(true), "two turns at once")
 					f()
@@ -52,7 +53,8 @@ func TestLanesUnderAStorm(t *testing.T) {
 				drivers.Go(func() {
 					for range 40 {
 						time.Sleep(rand.N[time.Duration](10) * 100 * time.Microsecond)
-						if wanted[i].Store(rand.N(4) != 0); wanted[i].Load() {
+						wanted[i].Store(rand.N(4) != 0)
+						if wanted[i].Load() {
 							w.Reset(rand.N[time.Duration](3) * 100 * time.Microsecond)
 						} else {
 							w.Stop()

@@ -45,7 +45,8 @@ func (b *board) collapse(ctx context.Context) {
 		case <-retry:
 			interval = min(2*interval, collapseMaxInterval)
 		}
-		if retry = nil; b.collapsePass(ctx) {
+		retry = nil
+		if b.collapsePass(ctx) {
 			retry = time.After(interval)
 		}
 	}

@@ -39,7 +39,8 @@ type splitVM struct {
 func newSplitVM(t *testing.T, dynamic bool) *splitVM {
 	p := &testPager{}
 	v := newTestVM(t, func(c *Config) {
-		if c.Machine = MachineRingo2; dynamic {
+		c.Machine = MachineRingo2
+		if dynamic {
 			c.MemoryMax, c.Pager = 32<<20, func() (Pager, error) { return p, nil }
 		}
 	}, func(a *asm.Asm) { a.Hlt() })
@@ -62,7 +63,8 @@ func (v *splitVM) use() memory.PageSize {
 // settlesAt checks the size of the mapping, and the content, after the guest has worked for a while.
 func (v *splitVM) settlesAt(want memory.PageSize) {
 	v.t.Helper()
-	if v.use(); v.dynamic {
+	v.use()
+	if v.dynamic {
 		v.board.space.Reclaimer().Scan(false)
 	}
 	time.Sleep(time.Minute)
@@ -258,7 +260,10 @@ func TestCollapserSleepsWithoutWork(t *testing.T) {
 		require.NoError(t, err)
 		defer space.Close()
 		var readings atomic.Int64 // two for each step
-		b := &board{space: space, meter: devices.NewMeter(func() uint64 { readings.Add(1); return 0 }, 1e9, 100, nil)}
+		b := &board{space: space, meter: devices.NewMeter(func() uint64 {
+			readings.Add(1)
+			return 0
+		}, 1e9, 100, nil)}
 		defer b.startCollapser()()
 		stepsInAnHour := func() int64 {
 			time.Sleep(time.Hour)

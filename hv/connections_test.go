@@ -164,7 +164,10 @@ func (p *dynamicPair) migrate() error {
 	}
 	c, _ := dial(p.t.Context())
 	defer c.Close()
-	out := &rounds{Departure: d, before: func(frozen bool) { p.change(); p.before(frozen) }}
+	out := &rounds{Departure: d, before: func(frozen bool) {
+		p.change()
+		p.before(frozen)
+	}}
 	err = migrate.Send(p.t.Context(), c, migrate.Hello{ID: "one"}, out, migrate.Options{Downtime: 5 * time.Second, Connections: 4, Dial: dial})
 	if err != nil {
 		require.NoError(p.t, d.Stay())
@@ -261,7 +264,8 @@ func TestFrozenVMDoesNotWaitForFramesOnAnyConnection(t *testing.T) {
 	inDynamicPair(t, func(t *testing.T, p *dynamicPair) {
 		var frozenAt time.Time
 		p.before = func(frozen bool) {
-			if frozenAt = time.Now(); frozen {
+			frozenAt = time.Now()
+			if frozen {
 				require.NoError(t, p.to.Space().Discard(dataStart, pairSize-dataStart))
 				p.starve(0, 10*time.Minute)
 			}
@@ -285,7 +289,8 @@ func TestConnectionsAndStalledSwap(t *testing.T) {
 					time.AfterFunc(time.Minute, func() { swap.Hold(false) })
 				}
 			}
-			if err := p.migrate(); inLastRound {
+			err := p.migrate()
+			if inLastRound {
 				require.ErrorIs(t, err, hv.ErrSwapStalled)
 				p.requireStayed()
 				time.Sleep(time.Minute)

@@ -28,7 +28,8 @@ func (s *searched) NextData(at uint64) (start, length uint64) {
 
 func (s *searched) Submit(queue int, batch []*block.Request) {
 	if r := batch[0]; r.Op == block.Read {
-		if s.read += r.Length; s.read > 1<<20 {
+		s.read += r.Length
+		if s.read > 1<<20 {
 			r.Finish(block.ErrMedium, false)
 			return
 		}

@@ -77,7 +77,8 @@ func (d teardown) bury(unplugged, freed chan<- error) {
 	if err = b.rest(context.Background()); err != nil {
 		return
 	}
-	if err = b.close(); b.kept {
+	err = b.close()
+	if b.kept {
 		return
 	}
 	if d.unhold() {

@@ -21,7 +21,8 @@ type IdleVM struct {
 func NewIdleVM(t testing.TB, size uint64, dynamic bool, changes ...func(*Config)) IdleVM {
 	p := &testPager{}
 	v := newTestVM(t, func(c *Config) {
-		if c.Memory = size; dynamic {
+		c.Memory = size
+		if dynamic {
 			c.Pager = func() (Pager, error) { return p, nil }
 		}
 		for _, change := range changes {

@@ -143,7 +143,10 @@ func TestStuckEnds(t *testing.T) {
 	v.patience = 20 * time.Millisecond
 	require.NoError(t, v.Start())
 	hold, inside := make(chan struct{}), make(chan struct{})
-	v.board.clock.NewTimer(func() { close(inside); <-hold }).Reset(0)
+	v.board.clock.NewTimer(func() {
+		close(inside)
+		<-hold
+	}).Reset(0)
 	<-inside
 	require.ErrorIs(t, v.Pause(shortly(t)), ErrTimeout)
 	require.Equal(t, StateRunning, v.State())
@@ -274,7 +277,10 @@ func TestUnreadableInstruction(t *testing.T) {
 			}
 			cpu := v.board.cpus[0]
 			s := cpu.store(x86.GroupCR | x86.GroupIP)
-			s.CR0, s.CR3, s.CR4, s.RIP = s.CR0|x86.CR0PG, 0x3000, x86.CR4PAE, 0x100020
+			s.CR0 = s.CR0 | x86.CR0PG
+			s.CR3 = 0x3000
+			s.CR4 = x86.CR4PAE
+			s.RIP = 0x100020
 			cpu.load(x86.GroupCR | x86.GroupIP)
 			require.False(t, cpu.unreadable(&vcpu.Exit{Kind: vcpu.KindUnreadable, Raw: [4]uint64{0x72}}))
 			r := v.wait(t)

@@ -114,7 +114,10 @@ func TestForeignSysenterOfAProgram(t *testing.T) {
 	s.Seg[x86.CS] = x86.Segment{Selector: 0x23, Attr: x86.AttrCode | flat, Limit: 0xFFFF_FFFF}
 	s.Seg[x86.SS] = x86.Segment{Selector: 0x2B, Attr: x86.AttrData | flat, Limit: 0xFFFF_FFFF}
 	s.CPL = 3
-	s.RIP, s.SysenterCS, s.SysenterESP, s.SysenterEIP = 0x5000, 0x10, testESP, testEIP
+	s.RIP = 0x5000
+	s.SysenterCS = 0x10
+	s.SysenterESP = testESP
+	s.SysenterEIP = testEIP
 	c.load(x86.GroupAll)
 	require.True(t, c.exception(&vcpu.Exit{Kind: vcpu.KindException, Vector: x86.VectorUD}))
 	s = c.store(x86.GroupAll)
@@ -197,7 +200,10 @@ func TestRestoreRefusesTSC(t *testing.T) {
 	require.ErrorIs(t, err, ErrConfig)
 	require.ErrorContains(t, err, "does not use the paravirtual clock on vCPU 0")
 
-	v := newTestVM(t, func(c *Config) { frozen(c); c.VCPUs = 2 }, forever)
+	v := newTestVM(t, func(c *Config) {
+		frozen(c)
+		c.VCPUs = 2
+	}, forever)
 	require.NoError(t, v.Start())
 	require.NoError(t, v.Pause(context.Background()))
 	b := v.board
@@ -214,7 +220,10 @@ func TestRestoreRefusesTSC(t *testing.T) {
 	var s bytes.Buffer
 	require.NoError(t, v.Save(&s, SaveOptions{}))
 	v.close(t)
-	w := newTestVM(t, func(c *Config) { frozen(c); c.VCPUs = 2 }, forever)
+	w := newTestVM(t, func(c *Config) {
+		frozen(c)
+		c.VCPUs = 2
+	}, forever)
 	slow(w)
 	require.NoError(t, w.Restore(&s), "its clock is drawn anew")
 	w.close(t)

@@ -42,8 +42,14 @@ func newRingo4(t *testing.T) *firmwareVM {
 	lan, err := vswitch.New(vswitch.Config{})
 	require.NoError(t, err)
 	return &firmwareVM{testVM: newTestVM(t, func(c *Config) {
-		c.Machine, c.VCPUs, c.Kernel, c.Firmware = MachineRingo4, 2, nil, machine.Firmware{Kind: machine.UEFI}
-		c.HyperV, c.TPM, c.Agent, c.SyncNVRAM = true, true, true, func() error { return nil }
+		c.Machine = MachineRingo4
+		c.VCPUs = 2
+		c.Kernel = nil
+		c.Firmware = machine.Firmware{Kind: machine.UEFI}
+		c.HyperV = true
+		c.TPM = true
+		c.Agent = true
+		c.SyncNVRAM = func() error { return nil }
 		c.Backends = func() (*machine.Backends, error) {
 			b := &machine.Backends{CDROMs: []machine.CDROM{{}}}
 			for _, bus := range []machine.Bus{machine.BusVirtio, machine.BusSATA, machine.BusNVMe} {

@@ -24,7 +24,8 @@ type script struct {
 
 func (s *script) Run(e *vcpu.Exit) error {
 	s.Area().RIP = s.rip
-	if s.left--; s.left < 0 {
+	s.left--
+	if s.left < 0 {
 		*e = vcpu.Exit{Kind: vcpu.KindKick}
 		return nil
 	}

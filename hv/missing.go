@@ -89,7 +89,8 @@ func (m *Missing) Next(limit uint64) (list []memory.Range) {
 			if len(list) == 0 { // all before it have arrived
 				defer m.skip(i, at)
 			}
-			if list, limit = addPage(list, g), limit-pageSize; limit < pageSize {
+			list, limit = addPage(list, g), limit-pageSize
+			if limit < pageSize {
 				return list
 			}
 		}

@@ -44,7 +44,8 @@ func (c *cpu) excuse(e *vcpu.Exit, r msr.Result) (v uint64, ok bool) {
 		if v, ok := msr.Probed(e.MSR); ok && b.vm.version.ProbedMSRs {
 			return v, true
 		}
-		if counter, outcome, ok = &b.unknown, "no such register, #GP", b.vm.cfg.IgnoreMSRs; ok {
+		counter, outcome, ok = &b.unknown, "no such register, #GP", b.vm.cfg.IgnoreMSRs
+		if ok {
 			outcome = "no such register, ignored"
 		}
 	}

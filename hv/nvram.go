@@ -90,7 +90,8 @@ func (n *NVRAM) record() (nvram.Record, error) {
 
 // attachNVRAM hands the content over to a machine that has booted or was restored.
 func (b *board) attachNVRAM() {
-	if n := &b.vm.nvram; b.vm.version.Has(machine.Q35) {
+	n := &b.vm.nvram
+	if b.vm.version.Has(machine.Q35) {
 		n.mu.Lock()
 		n.machine = b.machine
 		n.mu.Unlock()
@@ -103,7 +104,8 @@ func (n *NVRAM) detach() error {
 	last, err := n.Get()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.machine, n.released.gate = nil, nil; err == nil {
+	n.machine, n.released.gate = nil, nil
+	if err == nil {
 		n.stored = last
 	}
 	return err
@@ -112,7 +114,8 @@ func (n *NVRAM) detach() error {
 // storeNVRAM implements machine.Config.StoreNVRAM.
 func (b *board) storeNVRAM(done func(error)) {
 	vm := b.vm
-	if vm.nvram.dirty.Store(true); vm.cfg.SyncNVRAM == nil {
+	vm.nvram.dirty.Store(true)
+	if vm.cfg.SyncNVRAM == nil {
 		done(nil)
 		return
 	}

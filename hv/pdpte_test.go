@@ -44,7 +44,10 @@ func TestPDPTEsOfAnotherVendor(t *testing.T) {
 			require.NoError(t, v.board.space.WriteAt(p, memory.GPA(table)))
 			cpu := v.board.cpus[0]
 			s := cpu.store(x86.GroupCR)
-			s.CR0, s.CR3, s.CR4, s.EFER = s.CR0|x86.CR0PG, c.cr3, x86.CR4PAE, c.efer
+			s.CR0 = s.CR0 | x86.CR0PG
+			s.CR3 = c.cr3
+			s.CR4 = x86.CR4PAE
+			s.EFER = c.efer
 			s.PDPTE = c.pdpte
 			cpu.load(x86.GroupCR)
 			var stream bytes.Buffer
@@ -71,7 +74,10 @@ func TestResumeLoadsPDPTEs(t *testing.T) {
 	entry := binary.LittleEndian.AppendUint64(nil, 0x4001)
 	require.NoError(t, v.board.space.WriteAt(entry, 0x3000))
 	s := cpu.store(x86.GroupCR | x86.GroupInterrupt)
-	s.CR0, s.CR3, s.CR4, s.Activity = s.CR0|x86.CR0PG, 0x3000, x86.CR4PAE, x86.ActivityWaitSIPI
+	s.CR0 = s.CR0 | x86.CR0PG
+	s.CR3 = 0x3000
+	s.CR4 = x86.CR4PAE
+	s.Activity = x86.ActivityWaitSIPI
 	cpu.load(x86.GroupCR | x86.GroupInterrupt)
 	var stream bytes.Buffer
 	require.NoError(t, v.Save(&stream, SaveOptions{Memory: true}))

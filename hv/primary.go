@@ -75,7 +75,10 @@ func (p *Primary) start(b *board) (err error) {
 	if !b.output.IsEngaged() {
 		ctx, cancel := context.WithTimeout(context.Background(), b.vm.patience)
 		defer cancel()
-		err = b.vm.quiesced(ctx, func() error { b.output.Engage(); return nil })
+		err = b.vm.quiesced(ctx, func() error {
+			b.output.Engage()
+			return nil
+		})
 	}
 	if err == nil {
 		err = p.dirty.Start()
@@ -145,7 +148,8 @@ func (p *Primary) stallGuest() {
 		return
 	}
 	p.hold.Demand()
-	if p.board.kickAll(); !p.limited.Load() { // Stay was called meanwhile
+	p.board.kickAll()
+	if !p.limited.Load() { // Stay was called meanwhile
 		p.endStall()
 	}
 }

@@ -33,12 +33,15 @@ type countingLink struct {
 	frames atomic.Int32
 }
 
-func (l *countingLink) Send(b []ether.Frame) int { l.frames.Add(int32(len(b))); return len(b) }
-func (*countingLink) Features() ether.Features   { return ether.Features{MTU: 1500} }
-func (*countingLink) Connect(ether.Port)         {}
-func (*countingLink) Up() bool                   { return true }
-func (*countingLink) OnChange(func())            {}
-func (*countingLink) Close() error               { return nil }
+func (l *countingLink) Send(b []ether.Frame) int {
+	l.frames.Add(int32(len(b)))
+	return len(b)
+}
+func (*countingLink) Features() ether.Features { return ether.Features{MTU: 1500} }
+func (*countingLink) Connect(ether.Port)       {}
+func (*countingLink) Up() bool                 { return true }
+func (*countingLink) OnChange(func())          {}
+func (*countingLink) Close() error             { return nil }
 
 // slowMedium takes a second for each request.
 type slowMedium struct{ block.Disk }
@@ -68,11 +71,15 @@ func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM
 		v := &protectedVM{t: t, disk: make([]byte, 1<<20)}
 		v.cd.Disk = ram.NewBytes(bytes.Repeat([]byte{9}, 4096), true)
 		define := func(c *Config) {
-			if c.Machine, c.Memory = MachineRingo3, 32<<20; uefi {
+			c.Machine, c.Memory = MachineRingo3, 32<<20
+			if uefi {
 				c.Kernel, c.Firmware = nil, machine.Firmware{Kind: machine.UEFI}
 			}
 			c.Vsock, c.Agent = true, true
-			c.SyncNVRAM = func() error { v.stores.Add(1); return nil }
+			c.SyncNVRAM = func() error {
+				v.stores.Add(1)
+				return nil
+			}
 			c.Backends = func() (*machine.Backends, error) {
 				return &machine.Backends{
 					Disks:  []machine.Disk{{Disk: ram.NewBytes(v.disk, false)}},
@@ -81,7 +88,10 @@ func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM
 				}, nil
 			}
 		}
-		code := func(a *asm.Asm) { print(a, "F"); idle(a) }
+		code := func(a *asm.Asm) {
+			print(a, "F")
+			idle(a)
+		}
 		v.testVM, v.secondary = newTestVM(t, define, code), newTestVM(t, define, code)
 		defer v.close(t)
 		defer v.secondary.close(t)
@@ -283,7 +293,10 @@ func TestTakeoverCatchesUp(t *testing.T) {
 // slowSink makes a checkpoint take time.
 type slowSink struct{ PageSink }
 
-func (slowSink) CopyPage(*memory.Space, memory.GPA) error { time.Sleep(time.Second); return nil }
+func (slowSink) CopyPage(*memory.Space, memory.GPA) error {
+	time.Sleep(time.Second)
+	return nil
+}
 
 func TestCheckpointLosesNoTime(t *testing.T) {
 	withProtectedVM(t, true, func(t *testing.T, v *protectedVM) {

@@ -64,11 +64,16 @@ func TestWaysToReset(t *testing.T) {
 		}
 	}
 	for name, code := range map[string]func(*asm.Asm){
-		"acpi, pci":    out(layout.ResetPort, layout.ResetValue),
-		"pci, warm":    out(layout.ResetPort, 0x0E),
-		"kbd":          out(0x64, 0xFE),
-		"fast reset":   out(0x92, 1),
-		"triple fault": func(a *asm.Asm) { a.Lidt(asm.At("idt")); a.Raw(0xCC); a.Label("idt"); a.Data16(0, 0, 0) },
+		"acpi, pci":  out(layout.ResetPort, layout.ResetValue),
+		"pci, warm":  out(layout.ResetPort, 0x0E),
+		"kbd":        out(0x64, 0xFE),
+		"fast reset": out(0x92, 1),
+		"triple fault": func(a *asm.Asm) {
+			a.Lidt(asm.At("idt"))
+			a.Raw(0xCC)
+			a.Label("idt")
+			a.Data16(0, 0, 0)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newTestVM(t, nil, code)

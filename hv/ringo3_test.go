@@ -25,7 +25,10 @@ type firmwareVM struct {
 func newFirmwareVM(t *testing.T, f machine.Firmware) *firmwareVM {
 	v := &firmwareVM{}
 	v.testVM = newTestVM(t, func(c *Config) {
-		c.Machine, c.Kernel, c.Firmware, c.OnNVRAM = MachineRingo3, nil, f, func() { v.changes.Add(1) }
+		c.Machine = MachineRingo3
+		c.Kernel = nil
+		c.Firmware = f
+		c.OnNVRAM = func() { v.changes.Add(1) }
 		c.LocalClock, c.ClockOffset = true, 2*time.Hour
 	}, idle)
 	return v

@@ -16,7 +16,12 @@ import (
 // startTicking starts a VM with 2 of 4 vCPUs, which halt, and a cap of 4. A run of a timer costs 50 us.
 func startTicking(t *testing.T) *testVM {
 	v := newTestVM(t, func(c *Config) {
-		c.Machine, c.Memory, c.VCPUs, c.VCPUsMax, c.CapPercent, c.HyperV = MachineRingo3, 64<<20, 2, 4, 2, true
+		c.Machine = MachineRingo3
+		c.Memory = 64 << 20
+		c.VCPUs = 2
+		c.VCPUsMax = 4
+		c.CapPercent = 2
+		c.HyperV = true
 	}, func(a *asm.Asm) { a.Hlt() })
 	v.VM.host.TimerCost = 50 * time.Microsecond
 	time.Sleep(time.Second) // no TSC reads 0

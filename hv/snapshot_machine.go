@@ -66,7 +66,8 @@ func (m *machineState) accept(h *state.Header) error {
 	if err != nil {
 		return err
 	}
-	if here := m.vm.host.TSCHz; !follows && h.TSCBound != "" {
+	here := m.vm.host.TSCHz
+	if !follows && h.TSCBound != "" {
 		return fmt.Errorf("the snapshot's TSC runs at %d Hz and this host's at %d Hz, there is no TSC scaling, and %s", h.TSCHz, here, h.TSCBound)
 	}
 	if h.CPUID != nil {

@@ -136,7 +136,8 @@ func TestFiveLevelPaging(t *testing.T) {
 	}
 	five := func(h *testHost) {
 		h.CPUID = func(leaf, sub uint32) (a, b, c, d uint32) {
-			if a, b, c, d = hostCPUID(leaf, sub); leaf == x86.CPUIDFeatures && sub == 0 {
+			a, b, c, d = hostCPUID(leaf, sub)
+			if leaf == x86.CPUIDFeatures && sub == 0 {
 				c |= x86.CPUID7ECXLA57
 			}
 			return a, b, c, d

@@ -30,7 +30,10 @@ func TestGuestTicks(t *testing.T) {
 	require.EqualValues(t, 1100, ask(func() uint64 { return 600 }))
 	require.EqualValues(t, 1000, ask(func() uint64 { return 800 }), "entered after the time was read")
 	calls := uint64(0)
-	require.EqualValues(t, 1000, ask(func() uint64 { calls++; return 100 + calls }), "an exit each time")
+	require.EqualValues(t, 1000, ask(func() uint64 {
+		calls++
+		return 100 + calls
+	}), "an exit each time")
 	require.LessOrEqual(t, calls, uint64(10))
 	require.EqualValues(t, 1000, func() uint64 {
 		var s Stats

@@ -76,7 +76,10 @@ func (p *testPager) keepEvicting() (stop func()) {
 			}
 		}
 	}()
-	return func() { close(quit); <-done }
+	return func() {
+		close(quit)
+		<-done
+	}
 }
 
 // Both sides evict all the time, while the guest writes and gives pages back: before, during and after
@@ -91,7 +94,8 @@ func TestMigrationWhileBothSidesEvict(t *testing.T) {
 		work := func(s *memory.Space, n int) {
 			for range n {
 				at := rand.N(uint64(pages)) * pageSize
-				if page := model[at:][:pageSize]; rand.N(5) == 0 {
+				page := model[at:][:pageSize]
+				if rand.N(5) == 0 {
 					clear(page)
 					require.NoError(t, s.Discard(from+memory.GPA(at), pageSize))
 				} else {
@@ -125,7 +129,8 @@ func TestMigrationWhileBothSidesEvict(t *testing.T) {
 		state, err := d.State()
 		require.NoError(t, err)
 		fetched := make(chan struct{})
-		if close(fetched); postCopy {
+		close(fetched)
+		if postCopy {
 			m, err := a.Postpone(r.Ranges())
 			require.NoError(t, err)
 			fetched = make(chan struct{})

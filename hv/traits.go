@@ -86,7 +86,8 @@ func (vm *VM) Misses(t *Traits) []string {
 	if err != nil {
 		say("%v", err)
 	}
-	if here := vm.host.TSCHz; t.Invariant && !vm.host.keepsTSC(t.TSCHz) {
+	here := vm.host.TSCHz
+	if t.Invariant && !vm.host.keepsTSC(t.TSCHz) {
 		say("the guest was promised a TSC of %d Hz; this machine's has %d Hz and cannot be scaled", t.TSCHz, here)
 	}
 	return all

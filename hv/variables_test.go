@@ -17,8 +17,14 @@ func TestVariableWriteWaitsForItsStore(t *testing.T) {
 	began, stored := make(chan struct{}), make(chan error)
 	v := &firmwareVM{}
 	v.testVM = newTestVM(t, func(c *Config) {
-		c.Machine, c.Kernel, c.Firmware, c.DurableVariables = MachineRingo3, nil, machine.Firmware{Kind: machine.UEFI}, func() bool { return true }
-		c.SyncNVRAM = func() error { close(began); return <-stored }
+		c.Machine = MachineRingo3
+		c.Kernel = nil
+		c.Firmware = machine.Firmware{Kind: machine.UEFI}
+		c.DurableVariables = func() bool { return true }
+		c.SyncNVRAM = func() error {
+			close(began)
+			return <-stored
+		}
 	}, idle)
 	v.boot(t, v.Start)
 	_, _, mmio := v.Buses()
@@ -43,8 +49,14 @@ func TestVariableWritesShareAWaitingStore(t *testing.T) {
 		var stores atomic.Int32
 		v := &firmwareVM{}
 		v.testVM = newTestVM(t, func(c *Config) {
-			c.Machine, c.Kernel, c.Firmware, c.DurableVariables = MachineRingo3, nil, machine.Firmware{Kind: machine.UEFI}, func() bool { return true }
-			c.SyncNVRAM = func() error { stores.Add(1); return nil }
+			c.Machine = MachineRingo3
+			c.Kernel = nil
+			c.Firmware = machine.Firmware{Kind: machine.UEFI}
+			c.DurableVariables = func() bool { return true }
+			c.SyncNVRAM = func() error {
+				stores.Add(1)
+				return nil
+			}
 		}, idle)
 		v.boot(t, v.Start)
 		_, _, mmio := v.Buses()

@@ -84,7 +84,8 @@ func New(h *Host, c Config) (*VM, error) {
 	}
 	version, _ := c.version() // check has found it
 	vm := &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newOperationLock()}
-	if vm.nvram.changed = c.OnNVRAM; c.OnNVRAM == nil {
+	vm.nvram.changed = c.OnNVRAM
+	if c.OnNVRAM == nil {
 		vm.nvram.changed = func() {}
 	}
 	return vm, nil
@@ -96,7 +97,10 @@ func (vm *VM) Name() string { return vm.cfg.Name }
 // Config returns the VM's definition, with its current CPUs.
 func (vm *VM) Config() Config {
 	c, now := vm.cfg, vm.cpus()
-	c.VCPUs, c.Weight, c.CapPercent, c.CapRemainder = now.Count, now.Weight, now.CapPercent, now.CapRemainder
+	c.VCPUs = now.Count
+	c.Weight = now.Weight
+	c.CapPercent = now.CapPercent
+	c.CapRemainder = now.CapRemainder
 	return c
 }
 

@@ -26,7 +26,8 @@ func (v Version) LayoutWith(ram, hotAdd uint64, firmware FirmwareKind, addressBi
 	if firmware == UEFI {
 		room -= uefiWindow
 	}
-	if l.ReserveHotplug(min(hotAdd, room)); uint64(l.Top()) > room {
+	l.ReserveHotplug(min(hotAdd, room))
+	if uint64(l.Top()) > room {
 		most := ram + room - min(room, uint64(l.Hotplug.Start))
 		return nil, fmt.Errorf("%w: memory-max is %d MiB, and the guest's %d address bits allow at most %d MiB",
 			layout.ErrSize, (ram+hotAdd)>>20, addressBits, most>>20)

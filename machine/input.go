@@ -58,7 +58,8 @@ func (in *Input) Release() {
 	for _, code := range slices.Backward(in.held) {
 		in.ps2.Key(code, false)
 	}
-	if in.held = nil; in.buttons != 0 {
+	in.held = nil
+	if in.buttons != 0 {
 		in.point(in.x, in.y, 0, 0)
 	}
 }

@@ -101,7 +101,8 @@ func (rc *Reclaimer) collapsible(sl *slot, c *chunk, base GPA) (ok, pinned bool)
 		case Remote, Lost:
 			return false, false
 		default:
-			if released++; released > maxReleased {
+			released++
+			if released > maxReleased {
 				return false, false
 			}
 		}
@@ -143,7 +144,8 @@ func (cp *CollapsePass) begin(sl *slot, c *chunk, base GPA) (h HPA, loads []*loa
 
 // swapIn returns the loads for a locked chunk's pages in swap.
 func (cp *CollapsePass) swapIn(c *chunk, base GPA) (loads []*load) {
-	if cp.loads++; cp.loads > passLoads {
+	cp.loads++
+	if cp.loads > passLoads {
 		return nil
 	}
 	cells := c.pages.Load()

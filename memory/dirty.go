@@ -60,7 +60,8 @@ func (p *logPart) mark(g, end GPA) {
 	g, end = max(g&^pageMask, p.gpa), min(end, p.end)
 	for ; g < end; g += GPA(Page4K) {
 		fresh := setBit(p.chunkWords(g), pageIndex(g))
-		if setBit(p.summary, p.chunkIndex(g)); fresh && p.limit != nil {
+		setBit(p.summary, p.chunkIndex(g))
+		if fresh && p.limit != nil {
 			p.limit.count()
 		}
 	}

@@ -71,7 +71,8 @@ func (dl *dirtyLogs) mark(g GPA, n uint64) {
 	if dl.views.Load() == nil {
 		return
 	}
-	if dl.markLogs(g, n); dl.shadow != nil {
+	dl.markLogs(g, n)
+	if dl.shadow != nil {
 		dl.shadow.written(g, n)
 	}
 }

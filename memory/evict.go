@@ -36,7 +36,8 @@ func (e *evictor) pick(sl *slot, c *chunk, base GPA) {
 	}
 	pages := p.pagesFor(e.to)
 	oldest := p.ages.oldestOf(pages)
-	if e.oldestSeen = max(e.oldestSeen, oldest); p.busy || oldest < e.age {
+	e.oldestSeen = max(e.oldestSeen, oldest)
+	if p.busy || oldest < e.age {
 		return
 	}
 	v := victim{chunk: c, base: base, pages: e.candidates(c, base, pages)}

@@ -56,7 +56,8 @@ func (s PageSet) all() iter.Seq[uint64] {
 // first returns the lowest n pages.
 func (s PageSet) first(n int) (pages PageSet) {
 	for i := range s.all() {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			break
 		}
 		pages.add(i)

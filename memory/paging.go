@@ -225,7 +225,8 @@ func (pg *pager) tidy(c *chunk, base GPA) {
 func (pg *pager) dropPages(c *chunk) {
 	p := c.paging
 	c.pages.Store(nil)
-	switch c.paging = nil; {
+	c.paging = nil
+	switch {
 	case p == nil:
 		pg.records.bytes.Add(^uint64(pagesBytes - 1))
 	case p.slab == nil:

@@ -118,7 +118,8 @@ func (e *eviction) work() {
 	w := evictors.Get().(*evictor)
 	w.eviction, w.oldestSeen = e, 0
 	for sl, c, base := e.next(); c != nil; sl, c, base = e.next() {
-		if w.pick(sl, c, base); w.picked >= evictBatch {
+		w.pick(sl, c, base)
+		if w.picked >= evictBatch {
 			e.addWorker()
 			w.finish()
 		} else if w.picked > 0 && e.satisfied() {

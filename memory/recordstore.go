@@ -57,7 +57,8 @@ func (rs *recordStore) allocState() (*paging, error) {
 		i++
 	}
 	s.states[i].slab = s
-	if s.used++; s.used == slabStates {
+	s.used++
+	if s.used == slabStates {
 		rs.unlink(s)
 	}
 	return &s.states[i], nil
@@ -74,14 +75,16 @@ func (rs *recordStore) retire(p *paging) {
 	if s.used == slabStates {
 		rs.link(s)
 	}
-	if s.used--; s.used == 0 {
+	s.used--
+	if s.used == 0 {
 		rs.unlink(s)
 		rs.give(s.frame)
 	}
 }
 
 func (rs *recordStore) link(s *slab) {
-	if s.prev, s.next = nil, rs.partial; s.next != nil {
+	s.prev, s.next = nil, rs.partial
+	if s.next != nil {
 		s.next.prev = s
 	}
 	rs.partial = s

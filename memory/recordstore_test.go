@@ -20,7 +20,8 @@ func TestRecordsComeAndGoWithTheirChunks(t *testing.T) {
 	var content [chunks]byte
 	for step := range 400 {
 		i := random.IntN(chunks)
-		if g := memory.GPA(i * 2 * mib); content[i] == 0 {
+		g := memory.GPA(i * 2 * mib)
+		if content[i] == 0 {
 			content[i] = byte(1 + step%200)
 			p.put(t, g, content[i])
 		} else {

@@ -45,7 +45,8 @@ func (rc *Reclaimer) Scan(pressure bool) {
 			rc.WantCollapse()
 		}
 		n := p.ages.below(ColdAge)
-		if active += n; p.large {
+		active += n
+		if p.large {
 			large += n
 		}
 	}

@@ -20,7 +20,8 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 	t.change.Lock()
 	defer t.change.Unlock()
 	var w guestWalk
-	if s.walk(&w, key, g, access); w.Outcome != Translated {
+	s.walk(&w, key, g, access)
+	if w.Outcome != Translated {
 		return w.Translation, root, false
 	}
 	host := t.walker.leaf(w.GPA)
@@ -138,7 +139,8 @@ func (s *Shadow) dropEntry(n *shadowTable, i uint64) {
 
 // dropTable retires a table. A CPU may walk it until the next flush, so it is emptied too.
 func (s *Shadow) dropTable(n *shadowTable) {
-	if n.detach(); n.level == levels {
+	n.detach()
+	if n.level == levels {
 		delete(s.roots, n.key)
 		s.state.Epoch.Add(1)
 	}
@@ -165,7 +167,8 @@ func (s *Shadow) dropOrphans() {
 		s.locked(func() {
 			if more = len(s.orphans) > 0; more {
 				n := s.orphans[0]
-				if s.orphans = s.orphans[1:]; s.pool.has(n) {
+				s.orphans = s.orphans[1:]
+				if s.pool.has(n) {
 					s.dropTable(n)
 				}
 			}

@@ -79,7 +79,8 @@ func (s *Shadow) link(n *shadowTable, i uint64) {
 	}
 	c.entries++
 	entry := n.id<<levelBits | uint32(i)
-	if n.links[i] = (shadowLink{next: *head}); *head != 0 {
+	n.links[i] = (shadowLink{next: *head})
+	if *head != 0 {
 		s.linkOf(*head).previous = entry
 	}
 	*head = entry
@@ -163,19 +164,22 @@ func (s *Shadow) accessed(g GPA, reset bool) (pages PageSet) {
 			s.dropEntry(n, i)
 			changed = true
 		case n.entries[i].Load()&t.format.Accessed != 0:
-			if used = true; reset {
+			used = true
+			if reset {
 				t.resetAccessed(&n.entries[i])
 				changed = true
 			}
 		}
 	}
 	pages = c.tables
-	if s.each(c.large, test); used {
+	s.each(c.large, test)
+	if used {
 		pages = allPages
 	}
 	for i := uint64(0); c.small != nil && i < entryCount; i++ {
 		used = false
-		if s.each(c.small[i], test); used {
+		s.each(c.small[i], test)
+		if used {
 			pages.add(i)
 		}
 	}

@@ -72,7 +72,8 @@ func (s *Shadow) untrack(n *shadowTable) {
 		return
 	}
 	g := n.source
-	if delete(s.sources[g], n); len(s.sources[g]) == 0 {
+	delete(s.sources[g], n)
+	if len(s.sources[g]) == 0 {
 		delete(s.sources, g)
 		c := s.chunks.get(g)
 		c.tables.remove(pageIndex(g))
@@ -149,7 +150,8 @@ func (s *Shadow) compare(n *shadowTable) {
 		if n.entries[i].Load() == 0 {
 			continue
 		}
-		if left--; !n.agrees(i, table[i].Load()) {
+		left--
+		if !n.agrees(i, table[i].Load()) {
 			s.dropEntry(n, i)
 		}
 	}

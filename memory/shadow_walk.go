@@ -66,7 +66,8 @@ func (s *Shadow) Translate(key uint64, g GPA, access Prot) Translation {
 func (s *Shadow) walk(w *guestWalk, key uint64, g GPA, access Prot) {
 	w.accessed, w.dirty = s.format.Flags(key)
 	for range walkTries {
-		if s.descend(w, key, g, access); w.Outcome != Translated || s.setFlags(w, access) {
+		s.descend(w, key, g, access)
+		if w.Outcome != Translated || s.setFlags(w, access) {
 			return
 		}
 	}

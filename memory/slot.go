@@ -66,7 +66,8 @@ func newSlot(s Slot, table slotTable, offHeap bool) (*slot, error) {
 	}
 	first := uint64(s.GPA) >> largeShift
 	var chunks []chunk
-	if n := (end-1)>>largeShift - first + 1; offHeap {
+	n := (end-1)>>largeShift - first + 1
+	if offHeap {
 		chunks = unscannedChunks(n)
 	} else {
 		chunks = make([]chunk, n)

@@ -19,7 +19,8 @@ func (s *Space) Stretch(g GPA, n uint64) (size uint64, held bool) {
 	i := pageIndex(g)
 	held = p[i].load().holds()
 	for size = uint64(Page4K); size < n; size += uint64(Page4K) {
-		if i++; p[i].load().holds() != held {
+		i++
+		if p[i].load().holds() != held {
 			break
 		}
 	}

@@ -12,7 +12,8 @@ func TestOnlyMarkedChunksAreVisited(t *testing.T) {
 	p := newLogPart(nil, start, 160<<30)
 	visit := func(failAt GPA) (visited []GPA) {
 		_ = p.eachMarked(func(g GPA) error {
-			if visited = append(visited, g); g == failAt {
+			visited = append(visited, g)
+			if g == failAt {
 				return ErrNoFrames
 			}
 			return nil

@@ -19,7 +19,8 @@ func (w *sweep) next() (sl *slot, c *chunk, base GPA) {
 	for {
 		for w.i < w.end {
 			c, base = &w.slot.chunks[w.i], GPA(w.slot.first+w.i)<<largeShift
-			if w.i++; c.pages.Load() != nil {
+			w.i++
+			if c.pages.Load() != nil {
 				return w.slot, c, base
 			}
 		}

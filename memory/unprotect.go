@@ -21,7 +21,8 @@ func (u *Unprotector) Turn() bool {
 		r := &u.left[0]
 		size := min(r.Size, uint64(Page2M)-uint64(r.GPA&largeMask))
 		u.space.logs.unprotect(u.space.slots.find(r.GPA), r.GPA, r.GPA+GPA(size))
-		if r.GPA, r.Size = r.GPA+GPA(size), r.Size-size; r.Size == 0 {
+		r.GPA, r.Size = r.GPA+GPA(size), r.Size-size
+		if r.Size == 0 {
 			u.left = u.left[1:]
 		}
 	}

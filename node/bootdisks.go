@@ -177,7 +177,8 @@ func (n *Node) WithoutUpdates(f func() error) error {
 func (n *Node) watchMirror() {
 	for m := n.Config.Store().Mirror(); m != nil && wait.Sleep(n.life, mirrorReview); {
 		before := len(m.Partitions())
-		if m.Review(); len(m.Partitions()) != before {
+		m.Review()
+		if len(m.Partitions()) != before {
 			_ = n.WithoutUpdates(func() error { return nil }) // it only compares
 		}
 	}

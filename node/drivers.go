@@ -211,7 +211,8 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 		left := limit - time.Since(d.began)
 		if show := n.host.Progress; show != nil {
 			for _, e := range n.Log.Since(seen) {
-				if seen = e.Seq + 1; e.Level >= log.LevelWarn && shown != "" {
+				seen = e.Seq + 1
+				if e.Level >= log.LevelWarn && shown != "" {
 					show(e.Text)
 				}
 			}

@@ -97,10 +97,16 @@ func TestPackInAVolume(t *testing.T) {
 
 func TestUpdateCarriesThePack(t *testing.T) {
 	const slotSize = 4096
-	data, image, running, next := mediumtest.DiskWith(t, "boot/pack_b", string(make([]byte, slotSize))), mediumtest.Image(7, 9000), packOf(t, "running"), packOf(t, "next")
+	data := mediumtest.DiskWith(t, "boot/pack_b", string(make([]byte, slotSize)))
+	image := mediumtest.Image(7, 9000)
+	running := packOf(t, "running")
+	next := packOf(t, "next")
 	synctest.Test(t, func(t *testing.T) {
 		m, disk := nodetest.NewMachine(t, 64*mib), ram.NewBytes(data, false)
-		m.Host.Memory, m.Host.PCI, m.Host.DriverPack, m.Host.Slot = 1024*mib, brokenRAID{}, running, "b"
+		m.Host.Memory = 1024 * mib
+		m.Host.PCI = brokenRAID{}
+		m.Host.DriverPack = running
+		m.Host.Slot = "b"
 		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: disk})
 		n, err := m.NewNode(t, "node: {name: first}\n")
 		require.NoError(t, err)

@@ -49,7 +49,10 @@ func newFiltered(t *testing.T, n *node.Node) filtered {
 
 // passes sends a datagram between the guest's port 53 and a port of a peer.
 func (f filtered) passes(inbound bool, peer string, port uint16) bool {
-	from, to, macs, ips := f.guest, f.peers, [2]ether.MAC{guestMAC, {2, 9}}, [2]netip.Addr{guestIP, netip.MustParseAddr(peer)}
+	from := f.guest
+	to := f.peers
+	macs := [2]ether.MAC{guestMAC, {2, 9}}
+	ips := [2]netip.Addr{guestIP, netip.MustParseAddr(peer)}
 	ports := [2]uint16{53, port}
 	if inbound {
 		from, to = to, from

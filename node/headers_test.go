@@ -22,7 +22,10 @@ func breakJournal(t *testing.T, d *nodetest.Disk) {
 func TestDamagedPoolTakesTheNameOfAGuestsDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t)
-		spare, web, main, kept := nodetest.NewDisk(""), nodetest.NewDisk(""), nodetest.NewDisk(""), nodetest.NewDisk("")
+		spare := nodetest.NewDisk("")
+		web := nodetest.NewDisk("")
+		main := nodetest.NewDisk("")
+		kept := nodetest.NewDisk("")
 		r.Install(spare, web, main, kept)
 		breakJournal(t, main)
 		require.ErrorContains(t, r.Boot(nodetest.Enumerated, spare, main, web, kept), "pool main")
@@ -55,7 +58,10 @@ func TestUnreadableDiskMayHoldAPool(t *testing.T) {
 func TestClonesOfAPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t)
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 		first, second := r.CloneDisk(main, "first"), r.CloneDisk(main, "second")
 		require.NoError(t, r.Boot(nodetest.Enumerated, spare, web, first, kept, main))
@@ -69,7 +75,10 @@ func TestVMThatIsLeftOutKeepsItsDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const without = "node: {state: serial-kept}\n" + nodetest.OneVM
 		const with = "node: {state: serial-kept}\nvms: [{name: demo, memory: 8M, kernel: deaf}]"
-		r, web, other, kept := nodetest.NewRack(t), nodetest.NewDisk("web"), nodetest.NewDisk("other"), nodetest.NewDisk("kept")
+		r := nodetest.NewRack(t)
+		web := nodetest.NewDisk("web")
+		other := nodetest.NewDisk("other")
+		kept := nodetest.NewDisk("kept")
 		require.NoError(t, r.Boot(with, web, other, kept))
 		require.NoError(t, r.Editor.Define("web", []byte("{name: web, memory: 8M, kernel: deaf, disks: [{device: sda}]}"), ""))
 		require.ErrorContains(t, r.Boot(without, web, other, kept), "left out")

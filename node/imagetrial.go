@@ -32,7 +32,8 @@ func (n *Node) Prove(member func() bool) {
 		return
 	}
 	for why := n.trialWait(member); why != ""; why = n.trialWait(member) {
-		if n.trialObstacle.Store(&why); !wait.Sleep(n.life, time.Second) {
+		n.trialObstacle.Store(&why)
+		if !wait.Sleep(n.life, time.Second) {
 			return
 		}
 	}
@@ -77,7 +78,8 @@ func (n *Node) detectTrial() {
 	if running, err := disks.withDefault(n.host.Slot); err == nil {
 		n.onTrial.Store(len(running) == 0)
 	}
-	if n.compareBootDisks(disks); len(disks) == 1 || n.updated {
+	n.compareBootDisks(disks)
+	if len(disks) == 1 || n.updated {
 		return
 	}
 	// The boot loader has ended the trial only on the disk that it read.

@@ -20,7 +20,10 @@ import (
 func TestNamesKeepTheirDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t).WithKeys("../api/keys/testdata/ringo-1.keys")
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 		for i, disks := range [][]*nodetest.Disk{{web, main, kept}, {nodetest.NewDisk("new"), spare, web, main, kept}, {kept, main, web, spare}} {
 			require.NoError(t, r.Boot(nodetest.Enumerated+strings.Repeat("# another bundle\n", i), disks...))
@@ -35,7 +38,10 @@ func TestNamesKeepTheirDisks(t *testing.T) {
 func TestReplacedDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t)
-		spare, main, kept, next := nodetest.NewDisk("spare"), nodetest.NewDisk("main"), nodetest.NewDisk("kept"), nodetest.NewDisk("next")
+		spare := nodetest.NewDisk("spare")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
+		next := nodetest.NewDisk("next")
 		r.Install(spare, nodetest.NewDisk("web"), main, kept)
 		require.NoError(t, r.Boot(nodetest.Enumerated, spare, next, main, kept))
 		require.Regexp(t, `sdb was the disk serial-web.*ringo.yaml.*sde \(serial-next\)`, r.Use("web", 2).Error())
@@ -51,7 +57,10 @@ func TestDisksThatAreAlike(t *testing.T) {
 	for _, serial := range []string{"", "twin"} {
 		synctest.Test(t, func(t *testing.T) {
 			r := nodetest.NewRack(t)
-			spare, web, main, kept := nodetest.NewDisk(serial), nodetest.NewDisk(serial), nodetest.NewDisk(serial), nodetest.NewDisk(serial)
+			spare := nodetest.NewDisk(serial)
+			web := nodetest.NewDisk(serial)
+			main := nodetest.NewDisk(serial)
+			kept := nodetest.NewDisk(serial)
 			r.Install(spare, web, main, kept)
 			require.NoError(t, r.Boot(nodetest.Enumerated, spare, web, main, kept))
 			require.NoError(t, r.Use("web", 2))
@@ -91,7 +100,10 @@ func TestNoVMGetsAPoolOrSettings(t *testing.T) {
 func TestHeadersOfAGuest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t).WithKeys("../api/keys/testdata/ringo-1.keys")
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 
 		require.NoError(t, pool.Create(web, 0))

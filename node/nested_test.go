@@ -29,14 +29,16 @@ func nestingNode(t *testing.T, name, vms string, change func(*hv.Host, *hvtest.F
 	m.AddDisk(1 << 20)
 	m.AddDisk(128 << 20)
 	fake := m.Host.HV.Backend.(*hvtest.Fake)
-	if fake.Nested = fewFeatures; change != nil {
+	fake.Nested = fewFeatures
+	if change != nil {
 		change(&m.Host.HV, fake)
 	}
 	n, _ := m.NewNode(t, "node: {name: "+name+", state: sdb}\npools: [{name: main, device: sdc}]\n"+vms)
 	p, err := n.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))
-	if open, _ := p.Use(); vms == nestedVM {
+	open, _ := p.Use()
+	if vms == nestedVM {
 		require.NoError(t, open.Create("lab", 256<<10))
 	}
 	return n, fake

@@ -21,7 +21,10 @@ import (
 // onTrial starts a node from its slot b, and returns what reports the usual slot.
 func onTrial(t *testing.T, data []byte, change func(*node.Host)) (n *node.Node, usual func() string) {
 	m, disk := nodetest.NewMachine(t, 64*mib), ram.NewBytes(bytes.Clone(data), false)
-	m.Host.Memory, m.Host.PCI, m.Host.DriverPack, m.Host.Slot = 1024*mib, brokenRAID{}, packOf(t, "running"), "b"
+	m.Host.Memory = 1024 * mib
+	m.Host.PCI = brokenRAID{}
+	m.Host.DriverPack = packOf(t, "running")
+	m.Host.Slot = "b"
 	m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: disk})
 	change(&m.Host)
 	n, err := m.NewNode(t, "node: {name: first}\n")
@@ -43,7 +46,10 @@ func TestUpdateWithUnreadablePackIsNotKept(t *testing.T) {
 	}{
 		{"damaged", "a", func(h *node.Host) { h.DriverPack[0]++ }},
 		{"of a later version", "a", func(h *node.Host) { h.DriverPack[len(h.DriverPack)-20]++ }},
-		{"damaged, and no card needs it", "b", func(h *node.Host) { h.DriverPack[0]++; h.PCI = nil }},
+		{"damaged, and no card needs it", "b", func(h *node.Host) {
+			h.DriverPack[0]++
+			h.PCI = nil
+		}},
 		{"none", "b", func(h *node.Host) { h.DriverPack = nil }},
 	} {
 		synctest.Test(t, func(t *testing.T) {

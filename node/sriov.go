@@ -37,7 +37,8 @@ func (n *Node) createVFs(b *bundle.Bundle) {
 		if err == nil {
 			err = n.host.SRIOV.CreateVFs(d.Address, e.VFs)
 		}
-		if failed[d.Address] = err; err != nil {
+		failed[d.Address] = err
+		if err != nil {
 			n.Log.Errorf("node.pci: %s at %s gets no virtual functions: %v", e.Name, d.Address, err)
 		} else {
 			n.Log.Infof("node.pci: %s at %s has %d virtual functions", e.Name, d.Address, e.VFs)

@@ -21,7 +21,8 @@ func (n *Node) memorySettings() overcommit.Settings {
 	if c.Swap == nil {
 		return s
 	}
-	if s.Swap, s.SwapSAN = c.Swap.Source(), c.Swap.SAN != ""; c.Swap.Size != 0 {
+	s.Swap, s.SwapSAN = c.Swap.Source(), c.Swap.SAN != ""
+	if c.Swap.Size != 0 {
 		s.Swap += " of " + bundle.FormatSize(c.Swap.Size)
 	}
 	s.OpenSwap = func() (block.Disk, error) { return n.OpenSwap(n.life, *c.Swap) }

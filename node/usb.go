@@ -66,7 +66,8 @@ func (n *Node) usbDiskRefusal(k hostdisk.Disk) string {
 	}
 	// Which medium the firmware has booted is not always known, and it may choose another next time.
 	probed := &probedDisk{Disk: k.Disk}
-	if k.Disk = probed; isBootMedium(probed) {
+	k.Disk = probed
+	if isBootMedium(probed) {
 		return fmt.Sprintf("its disk %s is a boot medium of Ringo", k.Name)
 	}
 	if err := n.Disks.CheckForGuest(k); err != nil {

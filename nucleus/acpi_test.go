@@ -24,7 +24,12 @@ func resetACPI(t testing.TB) {
 }
 
 func clearACPI() {
-	acpi.nCPU, acpi.nIOAPIC, acpi.nOverride, acpi.fadt, acpi.dsdt, acpi.nSegment = 0, 0, 0, 0, 0, 0
+	acpi.nCPU = 0
+	acpi.nIOAPIC = 0
+	acpi.nOverride = 0
+	acpi.fadt = 0
+	acpi.dsdt = 0
+	acpi.nSegment = 0
 	cpus[0].apicID, tables.n = 0, 0
 }
 

@@ -26,7 +26,8 @@ func (c *CPU) barGuests() {
 // them. No guest may run meanwhile.
 func ConfineGuests(to []int) {
 	all := to == nil
-	if firstGuestCPU = sparedCPUs; !all {
+	firstGuestCPU = sparedCPUs
+	if !all {
 		firstGuestCPU = uint32(to[0])
 	}
 	for n := sparedCPUs; n < nCPU.Load(); n++ {

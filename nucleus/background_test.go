@@ -83,7 +83,10 @@ var fakeRuntime struct {
 func TestCollectorIsInBackground(t *testing.T) {
 	was, rt := collector, &fakeRuntime
 	defer func() { collector, rt.stopping, rt.m[1] = was, false, 0 }()
-	collector.curg, collector.startPC, collector.workers, collector.stopping = 8, 8, [3]uintptr{1, 2, 3}, uintptr(unsafe.Pointer(&rt.stopping))
+	collector.curg = 8
+	collector.startPC = 8
+	collector.workers = [3]uintptr{1, 2, 3}
+	collector.stopping = uintptr(unsafe.Pointer(&rt.stopping))
 	th := Thread{fsBase: uint64(uintptr(unsafe.Pointer(&rt.m)))}
 	require.False(t, th.inBackground(), "no goroutine")
 	rt.m[1] = uintptr(unsafe.Pointer(&rt.g))

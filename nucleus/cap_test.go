@@ -50,7 +50,10 @@ func TestWantedEndsRest(t *testing.T) {
 func TestWantedWhileGoingToRest(t *testing.T) {
 	g, _ := resting(t)
 	asked := 0
-	SetGuestWanted(func(*Guest) bool { asked++; return asked > 1 })
+	SetGuestWanted(func(*Guest) bool {
+		asked++
+		return asked > 1
+	})
 	cancelTimer(threadAt(g.thread))
 	require.False(t, cpus[0].throttle(g))
 	require.Zero(t, cpus[0].timers)

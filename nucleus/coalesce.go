@@ -35,10 +35,12 @@ func (c *CPU) noteInterrupts(g *Guest, now uint64) {
 		return
 	}
 	g.interrupts.Store(0)
-	if s.streak++; now-s.last > coalesceMicros/2*ticksPerUs {
+	s.streak++
+	if now-s.last > coalesceMicros/2*ticksPerUs {
 		s.streak = 0
 	}
-	if s.last = now; s.streak >= coalesceAfter {
+	s.last = now
+	if s.streak >= coalesceAfter {
 		s.until = now + coalesceMicros*ticksPerUs
 		c.armBy(s.until)
 		s.guest.Store(g.addr())

@@ -52,7 +52,8 @@ func followSPCR(t, n uintptr) {
 	}
 	old := consolePort
 	consolePort = p
-	if earlySerial(); noSerial {
+	earlySerial()
+	if noSerial {
 		consolePort = old
 		earlySerial()
 	}

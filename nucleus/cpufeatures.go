@@ -56,7 +56,8 @@ func readFeatures(f *features) {
 	for i := range featureWords {
 		w := &featureWords[i]
 		top, _, _, _ := reg.CPUID(w.leaf&0x80000000, 0)
-		if f[i] = 0; w.leaf > top {
+		f[i] = 0
+		if w.leaf > top {
 			continue
 		}
 		eax, ebx, ecx, edx := reg.CPUID(w.leaf, w.sub)

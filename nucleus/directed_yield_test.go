@@ -15,7 +15,10 @@ func TestAnswersFirst(t *testing.T) {
 	resetThreads()
 	resetGuests(1)
 	const prefer = preferMicros * 1000 // in ticks
-	c, a, b, driver := &cpus[0], mustThread(t), mustThread(t), mustThread(t)
+	c := &cpus[0]
+	a := mustThread(t)
+	b := mustThread(t)
+	driver := mustThread(t)
 	g, other := &Guest{vtime: 5 * prefer}, &Guest{vtime: 5*prefer + prefer/2}
 	c.pushGuest(other)
 	for i := range sureAnswers {
@@ -94,7 +97,10 @@ func TestChangePlaces(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			resetThreads()
 			resetGuests(1)
-			c, a, b, now := &cpus[0], mustThread(t), mustThread(t), reg.ReadTSC()
+			c := &cpus[0]
+			a := mustThread(t)
+			b := mustThread(t)
+			now := reg.ReadTSC()
 			sender, receiver, third := &Guest{vtime: 10, thread: a.id}, &Guest{vtime: 20, thread: b.id}, &Guest{vtime: 30}
 			c.chosen = now
 			a.asks(b.id)

@@ -37,7 +37,8 @@ func (c *CPU) haltsEarly(g *Guest, now uint64) bool {
 		e.streak = 0
 	}
 	e.probing, e.soon = e.streak < sureHalts || e.streak%probeEvery == 0, g.RunTicks+haltSoonTicks
-	if e.streak++; !e.probing {
+	e.streak++
+	if !e.probing {
 		e.until = now + maxEarlyHaltMicros*ticksPerUs
 	}
 	return !e.probing

@@ -15,7 +15,8 @@ func earlyHalts(g *Guest, requests int, work uint64, slowDisk bool) (n int) {
 			n++
 			c.beginHalt(g)
 		}
-		if g.RunTicks += work; !early || slowDisk {
+		g.RunTicks += work
+		if !early || slowDisk {
 			c.beginHalt(g)
 		}
 	}

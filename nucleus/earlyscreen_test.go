@@ -42,7 +42,12 @@ func TestFindScreen(t *testing.T) {
 func TestStartOnScreen(t *testing.T) {
 	cells := make([]uint16, 20)
 	old, was := early, options.report
-	t.Cleanup(func() { early, options.report, last.column, last.row = old, was, 0, 0 })
+	t.Cleanup(func() {
+		early = old
+		options.report = was
+		last.column = 0
+		last.row = 0
+	})
 	early, options.report = ReportScreen{Cells: unsafe.Pointer(&cells[0]), Columns: 10, Rows: 2}, true
 	last.column, last.row, last.n = 0, 0, 0
 	for _, ch := range []byte("one\ntwo\nthree\n") {

@@ -14,7 +14,8 @@ func (s *fdSet) add(fd uint64) {
 
 func (s *fdSet) remove(fd uint64) {
 	w := &s.words[fd/64]
-	if *w &^= 1 << (fd % 64); *w == 0 {
+	*w &^= 1 << (fd % 64)
+	if *w == 0 {
 		s.some &^= 1 << (fd / 64)
 	}
 }

@@ -30,7 +30,8 @@ func TestReadyOfMany(t *testing.T) {
 				ready[fd] = true
 			}
 		}
-		if gone := some[0]; rapid.Bool().Draw(t, "one is closed") {
+		gone := some[0]
+		if rapid.Bool().Draw(t, "one is closed") {
 			require.Zero(t, sysClose(gone))
 			delete(ready, gone)
 		}

@@ -54,7 +54,13 @@ func generic(kind, notify uint8, interval uint32) hestSource {
 
 func TestHESTSources(t *testing.T) {
 	machineCheck, corrected, off := make([]byte, 40+2*28), make([]byte, 48+28), generic(9, 0, 0)
-	machineCheck[32], corrected[0], corrected[6], corrected[7], corrected[44], corrected[48], off[7] = 2, 1, 1, 1, 1, 9, 0
+	machineCheck[32] = 2
+	corrected[0] = 1
+	corrected[6] = 1
+	corrected[7] = 1
+	corrected[44] = 1
+	corrected[48] = 9
+	off[7] = 0
 	hest := func(count byte, structures ...[]byte) []byte {
 		return table("HEST", append([]byte{count, 0, 0, 0}, slices.Concat(structures...)...)...)
 	}

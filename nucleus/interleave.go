@@ -35,7 +35,8 @@ func (c *CPU) noteDisplacement(now uint64) {
 		s.displaced = 0
 		return
 	case s.displaced == 0:
-		if s.displaced = now; now-s.ended >= reservedSlice()/2 {
+		s.displaced = now
+		if now-s.ended >= reservedSlice()/2 {
 			s.carried = 0
 		}
 	}

@@ -24,7 +24,10 @@ func TestInterruptLimit(t *testing.T) {
 			resetIRQs()
 			page, c, before := &apicRegisters, &cpus[0], ticksPerUs
 			clear(page[:])
-			apicPage, ticksPerUs, c.armed, c.irqCharged = uintptr(unsafe.Pointer(page)), 1, 1, 0
+			apicPage = uintptr(unsafe.Pointer(page))
+			ticksPerUs = 1
+			c.armed = 1
+			c.irqCharged = 0
 			t.Cleanup(func() { apicPage, ticksPerUs, *c = 0, before, CPU{} })
 			lowFD, highFD := openFD(fdEvent, 0, 0), openFD(fdEvent, 0, 0)
 			low, high := &Interrupt{irq: uintptr(bindMSI(0, lowFD))}, &Interrupt{irq: uintptr(bindMSI(0, highFD))}
@@ -36,7 +39,8 @@ func TestInterruptLimit(t *testing.T) {
 				if c.irqResume != 0 && now >= c.irqResume {
 					c.resumeInterrupts(now)
 				}
-				if b := c.binding(uint32(high.irq)); page[apicTPR/4]>>4 < uint32(high.irq)>>4 {
+				b := c.binding(uint32(high.irq))
+				if page[apicTPR/4]>>4 < uint32(high.irq)>>4 {
 					c.chargeInterrupt(b, now)
 					c.limitInterrupts(now)
 					c.deliverInterrupt(b)

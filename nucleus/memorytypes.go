@@ -102,7 +102,8 @@ func (m *memoryTypes) same(o *memoryTypes) bool {
 // of its core has the same registers; if that one runs already, they are right.
 func alignTypes() {
 	var own memoryTypes
-	if own.read(); own.same(&firstTypes) {
+	own.read()
+	if own.same(&firstTypes) {
 		return
 	}
 	cr0, cr4 := reg.ReadCR0(), reg.ReadCR4()

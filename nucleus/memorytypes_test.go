@@ -26,7 +26,8 @@ func TestMemoryTypes(t *testing.T) {
 			if msr == 0x258 {
 				return false
 			}
-			if registers[msr] = v; v == 0 {
+			registers[msr] = v
+			if v == 0 {
 				delete(registers, msr)
 			}
 			return true

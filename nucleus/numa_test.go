@@ -10,7 +10,11 @@ import (
 // resetNodes forgets what the tables said, also after the test.
 func resetNodes(t testing.TB) {
 	clear := func() {
-		numa.found, numa.count, numa.nRanges, numa.nCPU, numa.slit = 0, 0, 0, 0, 0
+		numa.found = 0
+		numa.count = 0
+		numa.nRanges = 0
+		numa.nCPU = 0
+		numa.slit = 0
 		for i := range numa.free {
 			numa.free[i].Store(0)
 			for w := range numa.cpus[i] {
@@ -22,7 +26,10 @@ func resetNodes(t testing.TB) {
 		}
 	}
 	clear()
-	t.Cleanup(func() { clear(); resetFrames() })
+	t.Cleanup(func() {
+		clear()
+		resetFrames()
+	})
 }
 
 // Entries of an SRAT.

@@ -22,7 +22,8 @@ func cmosForm(d time.Time, mode uint64) (r [6]uint64) {
 		if r[2] >= 12 {
 			pm = 0x80
 		}
-		if r[2] %= 12; r[2] == 0 {
+		r[2] %= 12
+		if r[2] == 0 {
 			r[2] = 12
 		}
 	}

@@ -23,7 +23,8 @@ func TestRetire(t *testing.T) {
 		var held []block
 		bad := map[phys]bool{}
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
-			switch order := uint(rapid.IntRange(0, 5).Draw(t, "order")); rapid.IntRange(0, 3).Draw(t, "step") {
+			order := uint(rapid.IntRange(0, 5).Draw(t, "order"))
+			switch rapid.IntRange(0, 3).Draw(t, "step") {
 			case 0:
 				p := first + phys(rapid.IntRange(0, frames-1).Draw(t, "frame"))*pageSize
 				retire(p)

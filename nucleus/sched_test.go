@@ -59,13 +59,15 @@ func TestRunQueues(t *testing.T) {
 				c.pushThread(th)
 				queues[q] = append(queues[q], th)
 			case 2:
-				if th := c.popThread(); len(queues[q]) == 0 {
+				th := c.popThread()
+				if len(queues[q]) == 0 {
 					require.Nil(t, th)
 				} else {
 					take(t, q, th)
 				}
 			case 3:
-				switch th := c.steal(); {
+				th := c.steal()
+				switch {
 				case len(queues[(q+1)%3]) != 0:
 					take(t, (q+1)%3, th)
 				case len(queues[(q+2)%3]) != 0:

@@ -48,7 +48,10 @@ func TestCallSome(t *testing.T) {
 // TestChoosePage: processors start in memory that is nobody's.
 func TestChoosePage(t *testing.T) {
 	usual := apPage
-	t.Cleanup(func() { apPage = usual; resetBoot() })
+	t.Cleanup(func() {
+		apPage = usual
+		resetBoot()
+	})
 	resetBoot()
 	choosePage()
 	require.Equal(t, usual, apPage, "without a map it is as good as any")

@@ -77,7 +77,8 @@ func parkCPU(id uint32) {
 	parked++
 	n := MaxCPUs - parked
 	c := &cpus[n]
-	if c.begin(n, id); c.online.Load() == 0 {
+	c.begin(n, id)
+	if c.online.Load() == 0 {
 		c.sendBack()
 		parked--
 	}

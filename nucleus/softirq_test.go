@@ -124,7 +124,10 @@ func TestSoftirqRunsOnceAtATime(t *testing.T) {
 // driver.
 func TestSoftirqsEndOnGuestsThread(t *testing.T) {
 	calls := 0
-	s := &softirq{f: func() bool { calls++; return true }}
+	s := &softirq{f: func() bool {
+		calls++
+		return true
+	}}
 	require.True(t, s.serve(true))
 	require.Equal(t, softRounds, calls)
 }

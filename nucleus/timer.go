@@ -23,7 +23,8 @@ func meld(a, b uint32) uint32 {
 	}
 	ta, tb := &threadAt(a).timer, &threadAt(b).timer
 	if tb.when < ta.when {
-		a, b, ta, tb = b, a, tb, ta
+		a, b = b, a
+		ta, tb = tb, ta
 	}
 	tb.prev, tb.sibling = a, ta.child
 	if ta.child != 0 {
@@ -170,7 +171,8 @@ func (c *CPU) armBy(when uint64) {
 func (c *CPU) refreshTimer() {
 	c.armed, c.staleTimer = 0, 0
 	c.reserveTurn()
-	if c.rearm(); c.armed == 0 {
+	c.rearm()
+	if c.armed == 0 {
 		setHardwareTimer(0)
 	}
 }

@@ -49,7 +49,11 @@ func TestAPICFactsOfTables(t *testing.T) {
 
 	ivrs := func(features byte) []byte {
 		old, newer := make([]byte, 24), make([]byte, 40)
-		old[0], old[2], newer[0], newer[2], newer[24] = 0x10, 24, 0x11, 40, features
+		old[0] = 0x10
+		old[2] = 24
+		newer[0] = 0x11
+		newer[2] = 40
+		newer[24] = features
 		return table("IVRS", slices.Concat(make([]byte, 12), old, newer)...)
 	}
 	require.True(t, read(true, ivrs(0xde)).remapped)

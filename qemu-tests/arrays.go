@@ -55,7 +55,8 @@ func (l Lab) serveArrays(s *Case) (all []*array, end func(), err error) {
 			return nil, nil, err
 		}
 	}
-	if unlike := s.Unlike; len(all) > 0 {
+	unlike := s.Unlike
+	if len(all) > 0 {
 		s.Unlike = func(i int, s *Case) {
 			if s.SAS {
 				all[0].attachBySAS(s, i)

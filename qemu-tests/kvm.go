@@ -80,7 +80,10 @@ func (l Lab) prepareNested(s Case) (*Machine, error) {
 		Kernel: "cache/vmlinuz-cloud", Initrd: initrd, Append: "console=ttyS0,115200 quiet mitigations=off cryptomgr.notests panic=-1",
 	}
 	if s.isBochs() {
-		outer.Emulator, outer.CPU, outer.Memory, outer.CD = Bochs, Haswell, "1G", true
+		outer.Emulator = Bochs
+		outer.CPU = Haswell
+		outer.Memory = "1G"
+		outer.CD = true
 	} else {
 		outer.Append += slowClock
 	}

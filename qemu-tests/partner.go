@@ -32,7 +32,8 @@ func (l Lab) bootPartner(target string, cables int, more ...string) (p *partner,
 		p.Cables = append(p.Cables, c)
 	}
 	if p.VM, err = targettest.Boot(l.Build, l.folder(), "vmlinuz-cloud", target, append(more, p.arguments(1, "")...)...); err != nil {
-		if p.close(); errors.Is(err, targettest.ErrNoVM) {
+		p.close()
+		if errors.Is(err, targettest.ErrNoVM) {
 			err = errors.Join(ErrAbsent, err)
 		}
 		return nil, err

@@ -55,7 +55,8 @@ func (r Result) String() string {
 
 // NotStarted is the result of a test case that could not be prepared.
 func (r Result) NotStarted(err error) Result {
-	if r.Reason = err.Error(); errors.Is(err, ErrAbsent) {
+	r.Reason = err.Error()
+	if errors.Is(err, ErrAbsent) {
 		r.Verdict = Skip
 	}
 	return r

@@ -92,7 +92,10 @@ func TestDecoderRefuses(t *testing.T) {
 			func(d *snapshot.Decoder) { d.Uint32s("a", make([]uint32, 1<<20)) }, snapshot.ErrTooLarge, "elements"},
 		{"list cut short", []byte{6, 1, 'a', 4, 0, 0, 0, 1},
 			func(d *snapshot.Decoder) { d.Bytes("a", 4) }, snapshot.ErrField, "cut short"},
-		{"group left open", one(func(e *snapshot.Encoder) { e.Begin("g"); e.End() }),
+		{"group left open", one(func(e *snapshot.Encoder) {
+			e.Begin("g")
+			e.End()
+		}),
 			func(d *snapshot.Decoder) { d.Begin("g") }, snapshot.ErrField, "not ended"},
 		{"end without begin", nil, func(d *snapshot.Decoder) { d.End() }, snapshot.ErrField, "without Begin"},
 	}

@@ -9,13 +9,19 @@ import (
 // enterState moves the registers that the VMCB holds inside Run to it.
 func (c *vcpuMem) enterState() {
 	a, s := &c.area, &c.vmcb.Save
-	s.RAX, s.RSP, s.RIP, s.RFLAGS = a.GPR[x86.RAX], a.GPR[x86.RSP], a.RIP, a.RFLAGS
+	s.RAX = a.GPR[x86.RAX]
+	s.RSP = a.GPR[x86.RSP]
+	s.RIP = a.RIP
+	s.RFLAGS = a.RFLAGS
 }
 
 // leaveState moves them back.
 func (c *vcpuMem) leaveState() {
 	a, s := &c.area, &c.vmcb.Save
-	a.GPR[x86.RAX], a.GPR[x86.RSP], a.RIP, a.RFLAGS = s.RAX, s.RSP, s.RIP, s.RFLAGS
+	a.GPR[x86.RAX] = s.RAX
+	a.GPR[x86.RSP] = s.RSP
+	a.RIP = s.RIP
+	a.RFLAGS = s.RFLAGS
 }
 
 // complete finishes the exit that the last Run returned, as vcpu.Exit says.

@@ -33,7 +33,8 @@ func (c *vcpuMem) exitWriteCR(cr uint8) (nucleus.Verdict, bool) {
 // decodeWriteCR returns the source register of an intercepted MOV to a control register, and the
 // next RIP. Without decode assists it uses the instruction that Go cached at an earlier exit.
 func (c *vcpuMem) decodeWriteCR() (source uint8, next uint64, ok bool) {
-	if ctl := &c.vmcb.Control; c.features&(featureDecode|featureNRIP) == featureDecode|featureNRIP {
+	ctl := &c.vmcb.Control
+	if c.features&(featureDecode|featureNRIP) == featureDecode|featureNRIP {
 		return uint8(ctl.ExitInfo1 & crRegMask), ctl.NRIP, ctl.ExitInfo1&crMOV != 0
 	}
 	p := c.place()

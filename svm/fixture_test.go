@@ -68,7 +68,10 @@ func newRig(t *testing.T, extra uint32) *rig {
 	swap(t, &frames, func() memory.PageAllocator { return arena })
 	swap(t, &hostPAT, func() uint64 { return x86.PATDefault })
 	swap(t, &tscFrequency, func() uint64 { return 1e9 })
-	swap(t, &enterGuest, func(g *nucleus.Guest) error { r.enter(guestMem(g)); return nil })
+	swap(t, &enterGuest, func(g *nucleus.Guest) error {
+		r.enter(guestMem(g))
+		return nil
+	})
 	swap(t, &interruptGuest, func(g *nucleus.Guest) { kickGuest(g) })
 	swap(t, &kickGuest, func(*nucleus.Guest) { r.kicks++ })
 	var err error
@@ -109,7 +112,10 @@ func (r *rig) long(rip uint64) {
 func (r *rig) exit(code ExitCode, f func(*ControlArea)) {
 	r.enter = func(c *vcpuMem) {
 		ctl := &c.vmcb.Control
-		ctl.ExitCode, ctl.ExitInfo1, ctl.ExitInfo2, ctl.ExitIntInfo = uint64(code), 0, 0, 0
+		ctl.ExitCode = uint64(code)
+		ctl.ExitInfo1 = 0
+		ctl.ExitInfo2 = 0
+		ctl.ExitIntInfo = 0
 		c.reason = reasonExit
 		if f != nil {
 			f(ctl)

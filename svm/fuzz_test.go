@@ -31,7 +31,8 @@ func FuzzExit(f *testing.F) {
 		r.c.area.GPR[x86.RCX] = rcx
 		entries := 0
 		r.enter = func(c *vcpuMem) {
-			if entries++; entries > maxTries+1 {
+			entries++
+			if entries > maxTries+1 {
 				t.Fatal("Run does not come back")
 			}
 			if c.again != 0 {
@@ -50,7 +51,10 @@ func FuzzExit(f *testing.F) {
 				return
 			}
 			ctl := &c.vmcb.Control
-			ctl.ExitCode, ctl.ExitInfo1, ctl.ExitInfo2, ctl.ExitIntInfo = code, info1, info2, intinfo
+			ctl.ExitCode = code
+			ctl.ExitInfo1 = info1
+			ctl.ExitInfo2 = info2
+			ctl.ExitIntInfo = intinfo
 			if c.shadow() {
 				c.noteShadow()
 			}

@@ -21,7 +21,10 @@ func (r *rig) entered(t *testing.T) {
 // left runs what comes after an exit.
 func (r *rig) left(code ExitCode, f func(*ControlArea)) (nucleus.Verdict, bool) {
 	ctl := &r.c.vmcb.Control
-	ctl.ExitCode, ctl.ExitInfo1, ctl.ExitInfo2, ctl.ExitIntInfo = uint64(code), 0, 0, 0
+	ctl.ExitCode = uint64(code)
+	ctl.ExitInfo1 = 0
+	ctl.ExitInfo2 = 0
+	ctl.ExitIntInfo = 0
 	if f != nil {
 		f(ctl)
 	}
@@ -71,7 +74,10 @@ func TestInterruptIsPulled(t *testing.T) {
 	r.left(ExitINTR, nil)
 	r.c.area.GPR[x86.RCX] = x86.MSRx2APICBase + vcpu.APICEOI
 	r.c.resumeLen = 2
-	_, stop = r.left(ExitMSR, func(c *ControlArea) { c.ExitInfo1 = 1; r.c.vmcb.Save.RAX, r.c.area.GPR[x86.RDX] = 0, 0 })
+	_, stop = r.left(ExitMSR, func(c *ControlArea) {
+		c.ExitInfo1 = 1
+		r.c.vmcb.Save.RAX, r.c.area.GPR[x86.RDX] = 0, 0
+	})
 	require.False(t, stop)
 	require.EqualValues(t, 0x1002, r.c.vmcb.Save.RIP)
 	r.entered(t)

@@ -69,18 +69,44 @@ type levelState struct {
 }
 
 func (l *levelState) copyFrom(s *SaveArea) {
-	l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr = s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR
-	l.efer, l.cr0, l.cr2, l.cr3, l.cr4 = s.EFER, s.CR0, s.CR2, s.CR3, s.CR4
+	l.es = s.ES
+	l.cs = s.CS
+	l.ss = s.SS
+	l.ds = s.DS
+	l.gdtr = s.GDTR
+	l.idtr = s.IDTR
+	l.efer = s.EFER
+	l.cr0 = s.CR0
+	l.cr2 = s.CR2
+	l.cr3 = s.CR3
+	l.cr4 = s.CR4
 	l.dr6, l.dr7, l.pat = s.DR6, s.DR7, s.GPAT
-	l.rflags, l.rip, l.rsp, l.rax, l.cpl = s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL
+	l.rflags = s.RFLAGS
+	l.rip = s.RIP
+	l.rsp = s.RSP
+	l.rax = s.RAX
+	l.cpl = s.CPL
 }
 
 // copyTo leaves PAT out, which is L2's own only with nested paging.
 func (l *levelState) copyTo(s *SaveArea) {
-	s.ES, s.CS, s.SS, s.DS, s.GDTR, s.IDTR = l.es, l.cs, l.ss, l.ds, l.gdtr, l.idtr
-	s.EFER, s.CR0, s.CR2, s.CR3, s.CR4 = l.efer, l.cr0, l.cr2, l.cr3, l.cr4
+	s.ES = l.es
+	s.CS = l.cs
+	s.SS = l.ss
+	s.DS = l.ds
+	s.GDTR = l.gdtr
+	s.IDTR = l.idtr
+	s.EFER = l.efer
+	s.CR0 = l.cr0
+	s.CR2 = l.cr2
+	s.CR3 = l.cr3
+	s.CR4 = l.cr4
 	s.DR6, s.DR7 = l.dr6, l.dr7
-	s.RFLAGS, s.RIP, s.RSP, s.RAX, s.CPL = l.rflags, l.rip, l.rsp, l.rax, l.cpl&3
+	s.RFLAGS = l.rflags
+	s.RIP = l.rip
+	s.RSP = l.rsp
+	s.RAX = l.rax
+	s.CPL = l.cpl & 3
 }
 
 // offered reports whether the state uses only features of L1's processor. cr4 has those of CR4.
@@ -119,7 +145,14 @@ func (c *vcpuMem) loadLevel(l *levelState) {
 
 // copyUnswitched copies the registers of VMLOAD and VMSAVE (section 15.5.2).
 func copyUnswitched(to, from *SaveArea) {
-	to.FS, to.GS, to.TR, to.LDTR = from.FS, from.GS, from.TR, from.LDTR
-	to.KernelGSBase, to.STAR, to.LSTAR, to.CSTAR, to.SFMASK = from.KernelGSBase, from.STAR, from.LSTAR, from.CSTAR, from.SFMASK
+	to.FS = from.FS
+	to.GS = from.GS
+	to.TR = from.TR
+	to.LDTR = from.LDTR
+	to.KernelGSBase = from.KernelGSBase
+	to.STAR = from.STAR
+	to.LSTAR = from.LSTAR
+	to.CSTAR = from.CSTAR
+	to.SFMASK = from.SFMASK
 	to.SysenterCS, to.SysenterESP, to.SysenterEIP = from.SysenterCS, from.SysenterESP, from.SysenterEIP
 }

@@ -29,7 +29,8 @@ func (c *vcpuMem) exitGP() (nucleus.Verdict, bool) {
 func (v *VCPU) resolveGP(e *vcpu.Exit) bool {
 	c, code := v.c, ExitInvalid
 	n, ok := v.length(e)
-	if v.tries = 0; e.Kind == vcpu.KindStage2 {
+	v.tries = 0
+	if e.Kind == vcpu.KindStage2 {
 		return true
 	}
 	if ok {

@@ -23,7 +23,8 @@ func (c *vcpuMem) prepareNested() (v nucleus.Verdict, stop, ordinary bool) {
 		c.mergeMSRPM()
 	}
 	if c.inL2 && !n.exit.pending && !n.pageDue && !n.syncDue && c.gif() {
-		if v, stop = c.routeEvents(); !n.exit.pending {
+		v, stop = c.routeEvents()
+		if !n.exit.pending {
 			return v, stop, false
 		}
 	}
@@ -36,7 +37,8 @@ func (c *vcpuMem) prepareNested() (v nucleus.Verdict, stop, ordinary bool) {
 	case n.syncDue:
 		n.syncDue, c.reason = false, reasonSync
 	case !c.gif():
-		if c.setVIntr(0); n.initHeld || c.nmi.pending|c.window != 0 || a.PendingIRQ.Load()|a.ExtINT.Load() != 0 {
+		c.setVIntr(0)
+		if n.initHeld || c.nmi.pending|c.window != 0 || a.PendingIRQ.Load()|a.ExtINT.Load() != 0 {
 			c.awaitGIF()
 		}
 		return nucleus.VerdictHalt, a.Activity != uint32(x86.ActivityRunning), false
@@ -118,7 +120,8 @@ func (c *vcpuMem) reflectException(vector uint8, code uint32, cr2 uint64) bool {
 
 // shutDown follows a triple fault that the host has found.
 func (c *vcpuMem) shutDown() {
-	if c.busy, c.event = 1, 0; c.inL2 && c.nested().controls.intercepts.has(ExitShutdown) {
+	c.busy, c.event = 1, 0
+	if c.inL2 && c.nested().controls.intercepts.has(ExitShutdown) {
 		c.leaveL2(ExitShutdown, 0, 0)
 	} else {
 		c.tripleFault = 1

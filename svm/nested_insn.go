@@ -62,13 +62,15 @@ func (c *vcpuMem) gif() bool {
 
 func (c *vcpuMem) setGIF(on bool) {
 	n, ctl := c.nested(), &c.vmcb.Control
-	if n.gifClear = !on; n.initHeld {
+	n.gifClear = !on
+	if n.initHeld {
 		c.busy = 1
 	}
 	if ctl.VIntr&VGIFEnable == 0 {
 		return
 	}
-	if ctl.VIntr &^= VGIF; on {
+	ctl.VIntr &^= VGIF
+	if on {
 		ctl.VIntr |= VGIF
 	}
 	ctl.InterceptMisc2 &^= InterceptSTGI
@@ -108,7 +110,8 @@ func (c *vcpuMem) useAssists(on bool) {
 	ctl.InterceptMisc2 |= interceptMisc2
 	ctl.VIntr &^= VGIFEnable | VGIF
 	ctl.LBRVirtualization, ctl.Clean = 0, 0
-	if ctl.InterceptException &^= 1 << x86.VectorGP; on && c.features&featureFalseGP != 0 {
+	ctl.InterceptException &^= 1 << x86.VectorGP
+	if on && c.features&featureFalseGP != 0 {
 		ctl.InterceptException |= 1 << x86.VectorGP
 	}
 	if on && c.features&featureVGIF != 0 {
@@ -123,7 +126,8 @@ func (c *vcpuMem) useAssists(on bool) {
 
 // flushTLB drops the guest's own translations, of both levels.
 func (c *vcpuMem) flushTLB() {
-	if c.asid.asid = 0; c.nesting {
+	c.asid.asid = 0
+	if c.nesting {
 		c.nested().parked.asid = 0
 	}
 }

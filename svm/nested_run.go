@@ -86,7 +86,8 @@ func (c *vcpuMem) afterL2(host *hostControls) bool {
 	if !host.window {
 		k.vintr &^= ^ctl.VIntr & VIRQ
 	}
-	if k.vintr = k.vintr&^VTPRMask | ctl.VIntr&VTPRMask; !k.masks() {
+	k.vintr = k.vintr&^VTPRMask | ctl.VIntr&VTPRMask
+	if !k.masks() {
 		host.vintr = host.vintr&^VTPRMask | ctl.VIntr&VTPRMask
 	}
 	*ctl.intercepts(), ctl.VIntr, ctl.TSCOffset = host.intercepts, host.vintr, host.tscOffset

@@ -32,7 +32,10 @@ func (c *vcpuMem) vmrun(vmcb *VMCB, gpa, next uint64) {
 	}
 	if !valid || !l2.offered(&n.offer, c.area.VMArea().CR4) || !l2.consistent(&n.offer) || illegalEvent(event) ||
 		l2.pat != n.l1.pat && !x86.ValidPAT(l2.pat) {
-		from.ExitCode, from.ExitInfo1, from.ExitInfo2, from.ExitIntInfo = uint64(ExitInvalid), 0, 0, 0
+		from.ExitCode = uint64(ExitInvalid)
+		from.ExitInfo1 = 0
+		from.ExitInfo2 = 0
+		from.ExitIntInfo = 0
 		c.setGIF(false)
 		c.stepOver(next)
 		return
@@ -51,7 +54,8 @@ func (c *vcpuMem) vmrun(vmcb *VMCB, gpa, next uint64) {
 	}
 	c.event, n.injected = event, true
 	if eventType(event) == EventTypeSoft || softException(event) {
-		if c.eventSoft, c.eventRIP = 1, l2.rip; n.offer.nrip {
+		c.eventSoft, c.eventRIP = 1, l2.rip
+		if n.offer.nrip {
 			c.eventRIP = nrip
 		}
 	}
@@ -67,7 +71,8 @@ func (c *vcpuMem) followFlush(tlbControl uint8) {
 	if tlbControl == TLBDoNothing && n.controls.asid == n.lastASID && key == n.lastKey {
 		return
 	}
-	if c.asid.asid = 0; tlbControl == TLBFlushAll {
+	c.asid.asid = 0
+	if tlbControl == TLBFlushAll {
 		n.parked.asid = 0
 	}
 	n.lastASID, n.lastKey = n.controls.asid, key
@@ -78,18 +83,26 @@ func (c *vcpuMem) followFlush(tlbControl uint8) {
 func (c *vcpuMem) switchLevel(toL2 bool) {
 	n, ctl, ack := c.nested(), &c.vmcb.Control, c.ack.Load()
 	cpu := c.asid.cpu
-	if c.asid, n.parked = n.parked, c.asid; n.parkedAck != ack || c.asid.cpu != cpu {
+	c.asid, n.parked = n.parked, c.asid
+	if n.parkedAck != ack || c.asid.cpu != cpu {
 		c.asid = guestASID{cpu: cpu}
 	}
 	n.parkedAck = ack
-	ctl.GuestASID, ctl.NCR3, ctl.MSRPMBasePA, ctl.Clean = c.asid.asid, n.l1Root, n.l1MSRPM, 0
+	ctl.GuestASID = c.asid.asid
+	ctl.NCR3 = n.l1Root
+	ctl.MSRPMBasePA = n.l1MSRPM
+	ctl.Clean = 0
 	c.inL2, c.codeTag, c.busy = toL2, 0, 1
 	if toL2 {
-		if ctl.MSRPMBasePA = n.l2MSRPM; n.controls.paging {
+		ctl.MSRPMBasePA = n.l2MSRPM
+		if n.controls.paging {
 			c.codeTag = codeTagShadowed
 		}
 	}
-	n.mergeDue, n.injected, n.forceExit, n.exit.pending = toL2, false, false, false
+	n.mergeDue = toL2
+	n.injected = false
+	n.forceExit = false
+	n.exit.pending = false
 	c.event, c.eventSoft, c.eventHasCR2 = 0, 0, 0
 	c.pvEOI.wanted, c.nmi.iret, c.nmi.iretRIP = 0, 0, 0
 }
@@ -107,15 +120,27 @@ func (c *vcpuMem) leaveL2(code ExitCode, info1, info2 uint64) {
 	if c.eventSoft != 0 {
 		x.nrip = c.eventRIP
 	}
-	c.event, c.eventSoft, c.eventHasCR2, c.busy = 0, 0, 0, 1
+	c.event = 0
+	c.eventSoft = 0
+	c.eventHasCR2 = 0
+	c.busy = 1
 }
 
 // reflect begins an exit to L1 that is the processor's last one.
 func (c *vcpuMem) reflect() {
 	ctl, x := &c.vmcb.Control, &c.nested().exit
-	x.pending, x.code, x.info1, x.info2 = true, ctl.ExitCode, ctl.ExitInfo1, ctl.ExitInfo2
-	x.intInfo, x.nrip, x.fetched, x.bytes = ctl.ExitIntInfo, ctl.NRIP, ctl.FetchedBytes, ctl.GuestBytes
-	c.event, c.eventSoft, c.eventHasCR2, c.busy = 0, 0, 0, 1
+	x.pending = true
+	x.code = ctl.ExitCode
+	x.info1 = ctl.ExitInfo1
+	x.info2 = ctl.ExitInfo2
+	x.intInfo = ctl.ExitIntInfo
+	x.nrip = ctl.NRIP
+	x.fetched = ctl.FetchedBytes
+	x.bytes = ctl.GuestBytes
+	c.event = 0
+	c.eventSoft = 0
+	c.eventHasCR2 = 0
+	c.busy = 1
 }
 
 // finishExit completes the pending exit, unless L1's VMCB is missing.
@@ -126,7 +151,11 @@ func (c *vcpuMem) finishExit() {
 		return
 	}
 	to, x := &vmcb.Control, &n.exit
-	to.ExitCode, to.ExitInfo1, to.ExitInfo2, to.ExitIntInfo, to.EventInj = x.code, x.info1, x.info2, x.intInfo, 0
+	to.ExitCode = x.code
+	to.ExitInfo1 = x.info1
+	to.ExitInfo2 = x.info2
+	to.ExitIntInfo = x.intInfo
+	to.EventInj = 0
 	if n.offer.nrip {
 		to.NRIP = x.nrip
 	}

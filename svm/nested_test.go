@@ -48,7 +48,8 @@ func TestPublishedEscapes(t *testing.T) {
 			if c.before != nil {
 				c.before(&r.vmcb.Control)
 			}
-			if r.vmrun(); c.after != nil {
+			r.vmrun()
+			if c.after != nil {
 				c.after(&r.vmcb.Control)
 			}
 			r.requireContained(t, r.entered())
@@ -117,7 +118,10 @@ func TestLevelsNeverShareTranslations(t *testing.T) {
 		{func() { ctl.TLBControl = TLBFlushAll }, [2]bool{true, true}},
 		{func() { r.c.exitSVM(ExitINVLPGA) }, [2]bool{true, true}},
 		{func() { r.vm.Area().Stage2Generation.Add(1) }, [2]bool{true, true}},
-		{func() { r.vm.Area().Stage2Generation.Add(1); r.c.useASID(&cpu, 0) }, [2]bool{true, true}},
+		{func() {
+			r.vm.Area().Stage2Generation.Add(1)
+			r.c.useASID(&cpu, 0)
+		}, [2]bool{true, true}},
 	} {
 		ctl.TLBControl = TLBDoNothing
 		c.change()

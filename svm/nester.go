@@ -66,7 +66,8 @@ func (v *VCPU) initNesting() {
 	fillMSRPM(n.msrpm[:], cpu.has(x86.CPUID8000000AEDXSpecCtrlVirt), cpu.commands())
 	passed := n.passed[:]
 	for offset, bits := range n.msrpm[:] {
-		if n.msrpm[offset] = 0xFF; bits != 0xFF && offset < pageSize {
+		n.msrpm[offset] = 0xFF
+		if bits != 0xFF && offset < pageSize {
 			passed[0].offset, passed[0].bits, passed = uint16(offset), bits, passed[1:]
 		}
 	}

@@ -19,7 +19,8 @@ func (s *savedNesting) fields(f func(name string, field any)) {
 	f("hsave", &s.hsave)
 	f("gif-clear", &s.gifClear)
 	f("init-held", &s.initHeld)
-	if f("in-l2", &s.inL2); !s.inL2 {
+	f("in-l2", &s.inL2)
+	if !s.inL2 {
 		return
 	}
 	k, l, x := &s.controls, &s.l1, &s.exit
@@ -108,7 +109,11 @@ func (v *VCPU) RestoreNesting(d *snapshot.Decoder) error {
 	if s.inL2 {
 		n.controls = s.controls
 		c.switchLevel(true)
-		c.event, c.eventRIP, c.eventCR2, c.eventSoft, c.eventHasCR2 = s.event, s.eventRIP, s.eventCR2, s.eventSoft, s.eventHasCR2
+		c.event = s.event
+		c.eventRIP = s.eventRIP
+		c.eventCR2 = s.eventCR2
+		c.eventSoft = s.eventSoft
+		c.eventHasCR2 = s.eventHasCR2
 	}
 	n.nestedState = s.nestedState
 	c.setGIF(!s.gifClear)

@@ -13,7 +13,11 @@ func (v *VCPU) Paging(p *vcpu.Paging) {
 		return
 	}
 	s := &c.vmcb.Save
-	p.CR0, p.CR3, p.CR4, p.EFER, p.CPL = c.cr0(), s.CR3, c.cr4(), c.efer(), s.CPL
+	p.CR0 = c.cr0()
+	p.CR3 = s.CR3
+	p.CR4 = c.cr4()
+	p.EFER = c.efer()
+	p.CPL = s.CPL
 	p.Plain = c.event == 0 && !c.shadow()
 	p.Mode, p.Flat = 16, false
 	switch {

@@ -101,7 +101,8 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		if c.shadow() {
 			c.noteShadow()
 		}
-		if c.useASID(&p.asid, p.number); c.pvEOI.wanted != 0 {
+		c.useASID(&p.asid, p.number)
+		if c.pvEOI.wanted != 0 {
 			c.offerEOI()
 		}
 		if !c.inL2 {

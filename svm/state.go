@@ -82,20 +82,29 @@ func loadCR(c *vcpuMem, s *x86.State) {
 
 func storeCR(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
-	s.CR0, s.CR2, s.CR3, s.CR4 = c.cr0(), save.CR2, save.CR3, c.cr4()
+	s.CR0 = c.cr0()
+	s.CR2 = save.CR2
+	s.CR3 = save.CR3
+	s.CR4 = c.cr4()
 	s.EFER = c.efer()
 	s.CR8 = uint64(uint8(*c.area.APIC.Reg(vcpu.APICTPR)) >> x86.CR8TPRShift)
 }
 
 func loadDebug(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
-	c.dr, save.DR6, save.DR7, save.DBGCTL = s.DR, s.DR6, s.DR7, s.DebugCtl
+	c.dr = s.DR
+	save.DR6 = s.DR6
+	save.DR7 = s.DR7
+	save.DBGCTL = s.DebugCtl
 	c.vmcb.Control.dirty(CleanDRx | CleanLBR)
 }
 
 func storeDebug(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
-	s.DR, s.DR6, s.DR7, s.DebugCtl = c.dr, save.DR6, save.DR7, save.DBGCTL
+	s.DR = c.dr
+	s.DR6 = save.DR6
+	s.DR7 = save.DR7
+	s.DebugCtl = save.DBGCTL
 }
 
 func loadSeg(c *vcpuMem, s *x86.State) {
@@ -130,13 +139,19 @@ func storeTable(c *vcpuMem, s *x86.State) {
 
 func loadSyscall(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
-	save.STAR, save.LSTAR, save.CSTAR, save.SFMASK = s.STAR, s.LSTAR, s.CSTAR, s.SFMASK
+	save.STAR = s.STAR
+	save.LSTAR = s.LSTAR
+	save.CSTAR = s.CSTAR
+	save.SFMASK = s.SFMASK
 	save.KernelGSBase = s.KernelGSBase
 }
 
 func storeSyscall(c *vcpuMem, s *x86.State) {
 	save := &c.vmcb.Save
-	s.STAR, s.LSTAR, s.CSTAR, s.SFMASK = save.STAR, save.LSTAR, save.CSTAR, save.SFMASK
+	s.STAR = save.STAR
+	s.LSTAR = save.LSTAR
+	s.CSTAR = save.CSTAR
+	s.SFMASK = save.SFMASK
 	s.KernelGSBase = save.KernelGSBase
 }
 
@@ -210,7 +225,10 @@ func loadInterrupt(c *vcpuMem, s *x86.State) {
 	if i.STIShadow || i.MovSSShadow {
 		ctl.InterruptShadow |= ShadowActive
 	}
-	c.event, c.eventSoft, c.eventHasCR2, c.tripleFault = 0, 0, 0, 0
+	c.event = 0
+	c.eventSoft = 0
+	c.eventHasCR2 = 0
+	c.tripleFault = 0
 	c.returnNMI() // no owner knows of it
 	c.nmi = nmiState{}
 	if i.NMIBlocked {

@@ -54,7 +54,11 @@ func enterCode() []byte {
 func TestEntryOrder(t *testing.T) {
 	code := disassemble(t, enterCode())
 	var order []string
-	lastLoad, firstSave, xmmIn, xmmOut, gprOut := -1, -1, 0, 0, 0
+	lastLoad := -1
+	firstSave := -1
+	xmmIn := 0
+	xmmOut := 0
+	gprOut := 0
 	vmrun := -1
 	for i, in := range code {
 		op, _, _ := strings.Cut(in, " ")

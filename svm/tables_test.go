@@ -236,7 +236,8 @@ func TestEmulated(t *testing.T) {
 	const t4, c4, g4 = 0x54474354, 0x43544743, 0x47435447 // TCGTCGTCGTCG
 	for _, on := range []bool{false, true} {
 		b, err := newBackend(func(leaf, sub uint32) (a, b, c, d uint32) {
-			switch a, b, c, d = epyc(0)(leaf, sub); {
+			a, b, c, d = epyc(0)(leaf, sub)
+			switch {
 			case leaf == x86.CPUIDVersion && on:
 				c |= x86.CPUID1ECXHypervisor
 			case leaf == x86.CPUIDHypervisor:

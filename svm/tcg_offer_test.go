@@ -92,7 +92,10 @@ func TestInterruptNeedsNoWindow(t *testing.T) {
 	// A processor clears V_IRQ before a delivery that an exit then interrupts.
 	r.offered(t, 0x41)
 	r.c.vmcb.Save.RFLAGS = flagsIF
-	r.left(ExitNPF, func(c *ControlArea) { took(c); c.ExitIntInfo = 0x41 | EventV })
+	r.left(ExitNPF, func(c *ControlArea) {
+		took(c)
+		c.ExitIntInfo = 0x41 | EventV
+	})
 	require.True(t, inService(r, 0x41))
 	r.entered(t)
 	require.EqualValues(t, 0x41|EventV, injected(r))
@@ -148,7 +151,10 @@ func TestOfferThenException(t *testing.T) {
 	r := offerRig(t)
 	apic.SetIRR(&r.c.area, 0x41, false)
 	r.offered(t, 0x41)
-	r.left(ExitNPF, func(c *ControlArea) { took(c); c.ExitIntInfo = fault })
+	r.left(ExitNPF, func(c *ControlArea) {
+		took(c)
+		c.ExitIntInfo = fault
+	})
 	require.True(t, inService(r, 0x41))
 	r.entered(t)
 	require.Equal(t, fault, injected(r))

@@ -171,7 +171,8 @@ func (v *VCPU) length(e *vcpu.Exit) (n uint8, ok bool) {
 // (KindNone), unless that happens each time.
 func (v *VCPU) unreadable(e *vcpu.Exit) {
 	kind := vcpu.KindNone
-	if v.tries++; v.tries >= maxTries {
+	v.tries++
+	if v.tries >= maxTries {
 		v.tries, kind = 0, vcpu.KindUnreadable
 	}
 	*e = vcpu.Exit{Kind: kind, Raw: e.Raw}

@@ -197,7 +197,10 @@ func TestLengthIsFound(t *testing.T) {
 	entries := 0
 	r.exit(ExitXSETBV, nil)
 	first := r.enter
-	r.enter = func(c *vcpuMem) { entries++; first(c) }
+	r.enter = func(c *vcpuMem) {
+		entries++
+		first(c)
+	}
 	r.run(t, e)
 	require.Equal(t, vcpu.KindUnreadable, e.Kind)
 	require.Equal(t, maxTries, entries)
@@ -324,7 +327,8 @@ func TestWriteCR8(t *testing.T) {
 	r.c.area.GPR[x86.R9] = 5
 	n := 0
 	r.enter = func(c *vcpuMem) {
-		if n++; n == 1 {
+		n++
+		if n == 1 {
 			r.left(0x18, nil)
 			return
 		}

@@ -76,7 +76,8 @@ func TestErrata(t *testing.T) {
 // TestReadsVulnerabilities: what the tables go by comes from these leaves.
 func TestReadsVulnerabilities(t *testing.T) {
 	p := readProcessor(func(leaf, sub uint32) (a, b, c, d uint32) {
-		switch a, b, c, d = epyc(0)(leaf, sub); leaf {
+		a, b, c, d = epyc(0)(leaf, sub)
+		switch leaf {
 		case x86.CPUIDVersion:
 			a = 0xA10F11
 		case x86.CPUIDExtVendor:

@@ -26,7 +26,11 @@ type Pager interface {
 // Set takes over what s says; Plain is left to the caller, because State holds
 // no events.
 func (p *Paging) Set(s *x86.State) {
-	p.CR0, p.CR3, p.CR4, p.EFER, p.CPL = s.CR0, s.CR3, s.CR4, s.EFER, s.CPL
+	p.CR0 = s.CR0
+	p.CR3 = s.CR3
+	p.CR4 = s.CR4
+	p.EFER = s.EFER
+	p.CPL = s.CPL
 	p.Mode, p.Flat = 16, false
 	switch {
 	case s.Mode64():

@@ -129,7 +129,10 @@ func (c *vcpuMem) buildVMCS() {
 		c.buildShadowing()
 	}
 	c.clearVirtualAPIC()
-	c.timed, c.primary, c.threshold, c.busy = neverTimed, ctl.primary, 0, 1
+	c.timed = neverTimed
+	c.primary = ctl.primary
+	c.threshold = 0
+	c.busy = 1
 	if c.features&featureClosed != 0 {
 		c.timed = 0
 	}

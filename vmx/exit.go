@@ -170,7 +170,8 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	case vcpu.KindXSETBV:
 		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.area.EDXEAX()
 	case vcpu.KindStage2:
-		if e.GPA = memory.GPA(x.gpa); c.basic() == vmcs.ExitReasonAPICAccess {
+		e.GPA = memory.GPA(x.gpa)
+		if c.basic() == vmcs.ExitReasonAPICAccess {
 			fillAPICAccess(c, e)
 		} else {
 			fillEPT(c, e)

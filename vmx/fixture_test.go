@@ -83,7 +83,10 @@ func newRig(t testing.TB) *rig {
 	swap(t, &freeContiguous, func(p memory.HPA, _ uint64) { arena.Free(p, memory.Page2M) })
 	swap(t, &frames, func() memory.PageAllocator { return arena })
 	swap(t, &tscFrequency, func() uint64 { return 1e9 })
-	swap(t, &enterGuest, func(g *nucleus.Guest) error { r.enter(guestMem(g)); return nil })
+	swap(t, &enterGuest, func(g *nucleus.Guest) error {
+		r.enter(guestMem(g))
+		return nil
+	})
 	swap(t, &interruptGuest, func(g *nucleus.Guest) { kickGuest(g) })
 	swap(t, &kickGuest, func(*nucleus.Guest) { r.kicks++ })
 	swap(t, &onCPU, func(_ func(), cpu uint32) {
@@ -143,5 +146,8 @@ func (r *rig) exit(reason vmcs.ExitReason, length uint32, f func(*vcpuMem)) {
 func (r *rig) left(why vmcs.ExitReason, length uint32) {
 	c := r.c
 	c.exitReason, c.exitLength, c.exit = uint32(why), length, exitInfo{}
-	c.reason, c.dirty, c.stepped, c.valid = reasonExit, 0, 0, partAll
+	c.reason = reasonExit
+	c.dirty = 0
+	c.stepped = 0
+	c.valid = partAll
 }

@@ -149,7 +149,8 @@ func (c *vcpuMem) readExit(what uint8) {
 // failed notes that the VM-entry instruction failed with VMfailInvalid (1) or
 // VMfailValid (2), upon which the VMCS says why.
 func (c *vcpuMem) failed(status uint64) {
-	if c.now = c.entered; c.features&featureTimer != 0 {
+	c.now = c.entered
+	if c.features&featureTimer != 0 {
 		c.now = c.clock
 	}
 	if c.specPlain != c.hostSpec.value {
@@ -376,7 +377,8 @@ func (c *vcpuMem) settleStep() {
 		return
 	}
 	// With BTF only branches trap.
-	if c.fetch(partDebug); c.regs[regDebugCtl]&x86.DebugCtlBTF == 0 && !c.exceptionExits(x86.VectorDB, 0, x86.DR6BS) {
+	c.fetch(partDebug)
+	if c.regs[regDebugCtl]&x86.DebugCtlBTF == 0 && !c.exceptionExits(x86.VectorDB, 0, x86.DR6BS) {
 		c.noteDebug(x86.DR6BS)
 		c.raise(x86.VectorDB, false, 0)
 	}

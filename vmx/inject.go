@@ -38,7 +38,8 @@ func (c *vcpuMem) raise(vector uint8, hasError bool, code uint32) {
 		switch x86.Combine(first, vector) {
 		case x86.CombineDoubleFault:
 			c.event = 0
-			if vector, hasError, code = x86.VectorDF, true, 0; c.exceptionExits(vector, code, 0) {
+			vector, hasError, code = x86.VectorDF, true, 0
+			if c.exceptionExits(vector, code, 0) {
 				return
 			}
 		case x86.CombineShutdown:

@@ -60,7 +60,8 @@ func (n *nestedMem) writeLevel(l *levelControls) {
 // writeL1Controls restores what buildVMCS wrote, and links the shadow VMCS.
 func (n *nestedMem) writeL1Controls() {
 	link := noLink
-	if n.controls.secondary &^= vmcs.SecondaryVMCSShadowing; n.shadowing() {
+	n.controls.secondary &^= vmcs.SecondaryVMCSShadowing
+	if n.shadowing() {
 		n.controls.secondary |= vmcs.SecondaryVMCSShadowing
 		link = n.shadowPA
 	}

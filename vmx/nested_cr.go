@@ -62,7 +62,8 @@ const movToCR0, movToCR4 = 0, 4
 // crAccess returns those of the last exit, and the value of a MOV to a register.
 func (n *nestedMem) crAccess() (access, value uint64) {
 	q := vmread(uint64(vmcs.FieldExitQualification))
-	if value = n.gpr(q >> crRegShift & crRegMask); !n.code64() {
+	value = n.gpr(q >> crRegShift & crRegMask)
+	if !n.code64() {
 		value = uint64(uint32(value))
 	}
 	return q & (crTypeMask<<crTypeShift | crNumberMask), value
@@ -95,7 +96,8 @@ func (n *nestedMem) exitL2CR() {
 		n.reflect()
 		return
 	}
-	if n.changed(partMode); !valid {
+	n.changed(partMode)
+	if !valid {
 		n.raise(x86.VectorGP, true, 0)
 	}
 }

@@ -55,7 +55,8 @@ func (n *nestedMem) vmEntry(launch bool) {
 	case v.LinkPointer != noLink:
 		n.failEntry(vmcs.ExitReasonInvalidGuestState, invalidLink)
 	default:
-		if n.loadGuestState(pdptes); v.ListCount[vmcs12.EntryLoad] == 0 {
+		n.loadGuestState(pdptes)
+		if v.ListCount[vmcs12.EntryLoad] == 0 {
 			n.phase = phaseEntering
 		}
 		n.followEPTP()
@@ -129,7 +130,10 @@ func (n *nestedMem) loadGuestState(pdptes *[4]uint64) {
 	}
 	r[regGDTRBase], r[regGDTRLimit] = v.GDTRBase, uint64(v.GDTRLimit)
 	r[regIDTRBase], r[regIDTRLimit] = v.IDTRBase, uint64(v.IDTRLimit)
-	r[regPDPTE0], r[regPDPTE1], r[regPDPTE2], r[regPDPTE3] = pdptes[0], pdptes[1], pdptes[2], pdptes[3]
+	r[regPDPTE0] = pdptes[0]
+	r[regPDPTE1] = pdptes[1]
+	r[regPDPTE2] = pdptes[2]
+	r[regPDPTE3] = pdptes[3]
 	r[regSysenterCS], r[regSysenterESP], r[regSysenterEIP] = uint64(v.SysenterCS), v.SysenterESP, v.SysenterEIP
 	if v.EntryControls&vmcs.EntryLoadDebugControls != 0 {
 		r[regDR7], r[regDebugCtl] = v.DR7, v.DebugCtl
@@ -171,7 +175,8 @@ func (n *nestedMem) injectForL1() {
 	vmwrite(uint64(vmcs.FieldEntryExceptionErrorCode), uint64(v.EntryErrorCode&errorCodeMask))
 	vmwrite(uint64(vmcs.FieldEntryInstructionLength), uint64(v.EntryLength))
 	if eventType(v.EntryEvent) == vmcs.EventTypeNMI {
-		if n.inNMI = 1; v.Pin&vmcs.PinVirtualNMIs == 0 {
+		n.inNMI = 1
+		if v.Pin&vmcs.PinVirtualNMIs == 0 {
 			n.regs[regInterruptibility] &^= vmcs.BlockingNMI // only virtual NMIs forbid that
 		}
 	}

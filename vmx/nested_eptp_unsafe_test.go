@@ -34,7 +34,8 @@ func TestFirstUseOfEPTPointerSeesCurrentTables(t *testing.T) {
 	require.Equal(t, memory.Translated, other.Outcome, "another vCPU's access")
 
 	entries[0] = 0 // L1 will flush the other vCPU before its next entry
-	if r.inL2(t); r.n.reason == reasonSync {
+	r.inL2(t)
+	if r.n.reason == reasonSync {
 		r.nv.serve(&vcpu.Exit{})
 	}
 	require.Equal(t, memory.Translated, r.nv.memory.Fault(r.region.EPTP, &vcpu.Exit{GPA: pageSize}).Outcome)

@@ -86,7 +86,8 @@ func (n *nestedMem) saveGuestState() {
 	v.CR0, v.CR3, v.CR4 = r[regCR0Shadow], r[regCR3], r[regCR4Shadow]
 	v.SysenterCS, v.SysenterESP, v.SysenterEIP = uint32(r[regSysenterCS]), r[regSysenterESP], r[regSysenterEIP]
 	v.Interruptibility, v.PendingDebug = uint32(r[regInterruptibility]), r[regPendingDebug]
-	if v.Activity = vmcs.ActivityActive; n.area.Activity == uint32(x86.ActivityHalted) {
+	v.Activity = vmcs.ActivityActive
+	if n.area.Activity == uint32(x86.ActivityHalted) {
 		v.Activity = vmcs.ActivityHLT
 	}
 	if v.UsesEPT() {
@@ -119,20 +120,30 @@ func (n *nestedMem) loadHostState() {
 	v, r := &n.v12, &n.regs
 	r[regRIP], r[regRFLAGS], r[regRSP] = v.HostRIP, x86.FlagReserved1, v.HostRSP
 	for i, selector := range &v.HostSelector {
-		r[regAR+i], r[regSelector+i], r[regBase+i], r[regLimit+i] = data, uint64(selector), 0, 1<<32-1
+		r[regAR+i] = data
+		r[regSelector+i] = uint64(selector)
+		r[regBase+i] = 0
+		r[regLimit+i] = 1<<32 - 1
 		if selector == 0 {
 			r[regAR+i] = data | x86.AttrUnusable
 		}
 	}
 	r[regAR+x86.CS] = x86.AttrCode | x86.AttrL | x86.AttrG
 	r[regBase+x86.FS], r[regBase+x86.GS] = v.HostFSBase, v.HostGSBase
-	r[regAR+x86.LDTR], r[regSelector+x86.LDTR], r[regBase+x86.LDTR], r[regLimit+x86.LDTR] = x86.AttrUnusable, 0, 0, 0
+	r[regAR+x86.LDTR] = x86.AttrUnusable
+	r[regSelector+x86.LDTR] = 0
+	r[regBase+x86.LDTR] = 0
+	r[regLimit+x86.LDTR] = 0
 	r[regAR+x86.TR], r[regSelector+x86.TR] = x86.AttrP|x86.TypeTSSBusy, uint64(v.HostTR)
 	r[regBase+x86.TR], r[regLimit+x86.TR] = v.HostTRBase, tssLimit
-	r[regGDTRBase], r[regGDTRLimit], r[regIDTRBase], r[regIDTRLimit] = v.HostGDTRBase, 0xFFFF, v.HostIDTRBase, 0xFFFF
+	r[regGDTRBase] = v.HostGDTRBase
+	r[regGDTRLimit] = 0xFFFF
+	r[regIDTRBase] = v.HostIDTRBase
+	r[regIDTRLimit] = 0xFFFF
 	r[regSysenterCS], r[regSysenterESP], r[regSysenterEIP] = uint64(v.HostSysenterCS), v.HostSysenterESP, v.HostSysenterEIP
 	r[regDR7], r[regDebugCtl] = x86.DR7Reserved, 0
-	if r[regPAT] = n.l1PAT; v.ExitControls&vmcs.ExitLoadPAT != 0 {
+	r[regPAT] = n.l1PAT
+	if v.ExitControls&vmcs.ExitLoadPAT != 0 {
 		r[regPAT] = v.HostPAT
 	}
 	efer, blocking := n.l1EFER, uint64(0)
@@ -152,7 +163,8 @@ func (n *nestedMem) loadHostState() {
 	if v.Secondary()&vmcs.SecondaryVPID == 0 {
 		n.flushTLB()
 	}
-	if n.switchLevel(phaseExitLoad); v.ListCount[vmcs12.ExitLoad] == 0 {
+	n.switchLevel(phaseExitLoad)
+	if v.ListCount[vmcs12.ExitLoad] == 0 {
 		n.phase = phaseL1
 	}
 }

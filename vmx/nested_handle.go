@@ -34,7 +34,8 @@ func (n *nestedMem) exitL2(p *perCPU, limited bool) (v nucleus.Verdict, stop boo
 	case n.reason == reasonPage: // L2 repeats the instruction
 		return nucleus.VerdictExit, true
 	default:
-		if v, stop = n.serveL2(r); n.dirty&partIP != 0 {
+		v, stop = n.serveL2(r)
+		if n.dirty&partIP != 0 {
 			n.completed()
 		}
 	}
@@ -44,7 +45,8 @@ func (n *nestedMem) exitL2(p *perCPU, limited bool) (v nucleus.Verdict, stop boo
 // refusedL2 follows an entry that the processor has refused for L2's state.
 func (n *nestedMem) refusedL2() (v nucleus.Verdict, stop bool) {
 	vmwrite(uint64(vmcs.FieldEntryInterruptionInfo), 0)
-	if n.afterExit(); n.basic() != vmcs.ExitReasonInvalidGuestState {
+	n.afterExit()
+	if n.basic() != vmcs.ExitReasonInvalidGuestState {
 		return n.handle()
 	}
 	n.failEntry(vmcs.ExitReasonInvalidGuestState, n.exit.qualification)

@@ -55,7 +55,8 @@ func (n *nestedMem) withOperands(r vmcs.ExitReason, o operands) {
 			n.exitVMPTRLD(m[0])
 		}
 	case vmcs.ExitReasonVMPTRST:
-		if m[0] = noLink; n.hasCurrent {
+		m[0] = noLink
+		if n.hasCurrent {
 			m[0] = n.currentAt
 		}
 		if n.access(o, m[:1], true) {
@@ -113,7 +114,10 @@ func (n *nestedMem) releaseCurrent() (done bool) {
 		n.drainShadow()
 		*region = n.v12
 	}
-	n.hasCurrent, n.enlightened, n.checked, n.controlsDue = false, false, false, true
+	n.hasCurrent = false
+	n.enlightened = false
+	n.checked = false
+	n.controlsDue = true
 	return true
 }
 
@@ -187,7 +191,8 @@ func (n *nestedMem) exitVMREAD(o operands) {
 	if v == nil {
 		return
 	}
-	switch value := v.Read(place); {
+	value := v.Read(place)
+	switch {
 	case o&operandRegister == 0:
 		if !n.access(o, []uint64{value}, true) {
 			return
@@ -214,7 +219,8 @@ func (n *nestedMem) exitVMWRITE(o operands) {
 	case vmcs12.ReadOnly(field):
 		n.fail(vmcs.ErrorReadOnlyField)
 	default:
-		if n.checked = false; n.isShadowed(field) {
+		n.checked = false
+		if n.isShadowed(field) {
 			n.drainShadow()
 		}
 		if v := n.current(true); v != nil {
@@ -231,7 +237,8 @@ func (n *nestedMem) exitINVEPT(how, eptp uint64) {
 		return
 	}
 	n.l2TLB, n.lastEPTP = l2TLB{vpid: n.l2TLB.vpid}, 0
-	if n.conclude(succeeded); n.area.VMArea().Shadow.Stale.Load() != 0 {
+	n.conclude(succeeded)
+	if n.area.VMArea().Shadow.Stale.Load() != 0 {
 		n.reason = reasonSync
 	}
 }

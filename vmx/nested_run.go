@@ -15,7 +15,10 @@ import (
 // turn is loop for both levels.
 func (n *nestedMem) turn(p *perCPU) (v nucleus.Verdict) {
 	if n.timerWakes {
-		n.timerWakes, n.guest.WakeTSC, n.rearm, n.busy = false, n.times.Quiet+1, 1, 1
+		n.timerWakes = false
+		n.guest.WakeTSC = n.times.Quiet + 1
+		n.rearm = 1
+		n.busy = 1
 	}
 	for stop := false; !stop; {
 		switch n.phase {
@@ -68,17 +71,22 @@ func (n *nestedMem) setPhase(to phase) {
 // switchLevel begins a phase of the other level.
 func (n *nestedMem) switchLevel(to phase) {
 	n.setPhase(to)
-	if n.id &^= idL2; n.inL2() {
+	n.id &^= idL2
+	if n.inL2() {
 		n.id |= idL2
 	}
-	n.held, n.offered, n.busy, n.controlsDue = 0, 0, 1, true
+	n.held = 0
+	n.offered = 0
+	n.busy = 1
+	n.controlsDue = true
 	n.want(windows, false)
 }
 
 // runL1 is the loop of any guest, up to an exit that concerns VMX operation.
 func (n *nestedMem) runL1(p *perCPU) (v nucleus.Verdict, stop bool) {
 	if p.lastVCPU != n.id {
-		if p.lastVCPU = n.id; n.features&featureIBPB != 0 {
+		p.lastVCPU = n.id
+		if n.features&featureIBPB != 0 {
 			reg.WriteMSR(x86.MSRPredCmd, x86.PredCmdIBPB)
 		}
 	}
@@ -190,7 +198,8 @@ func (n *nestedMem) writeL2State() {
 		n.loadEvent()
 	}
 	if dirty := n.dirty; dirty&^partIP != 0 {
-		if n.writeBack(); dirty&partMode != 0 {
+		n.writeBack()
+		if dirty&partMode != 0 {
 			n.writeReadShadows()
 		}
 	}

@@ -73,13 +73,18 @@ func (v *nestedVCPU) RestoreNesting(d *snapshot.Decoder) error {
 	if ev.info != 0 && (s.phase != phaseL2 || ev.info&vmcs.EventValid == 0 || !n.caps.ValidEvent(ev.info, ev.length)) {
 		d.Refuse("event", "%#x in phase %d", ev.info, s.phase)
 	}
-	if s.check(d, &n.caps, tpr); d.Err() != nil {
+	s.check(d, &n.caps, tpr)
+	if d.Err() != nil {
 		return d.Err()
 	}
 	n.switchLevel(s.phase)
 	n.nestedState, *n.l2TPR() = s, tpr
 	if n.inL2() {
-		n.event, n.eventError, n.eventLen, n.eventCR2, n.eventHasCR2 = ev.info, ev.errorCode, ev.length, ev.cr2, 0
+		n.event = ev.info
+		n.eventError = ev.errorCode
+		n.eventLen = ev.length
+		n.eventCR2 = ev.cr2
+		n.eventHasCR2 = 0
 		if ev.hasCR2 {
 			n.eventHasCR2 = 1
 		}

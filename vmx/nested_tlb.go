@@ -40,7 +40,8 @@ func (n *nestedMem) useL2TLB() {
 			*t = l2TLB{}
 		}
 	}
-	if t.vpid = vpid; !t.use(n.eptpIn) {
+	t.vpid = vpid
+	if !t.use(n.eptpIn) {
 		n.dropEPT(n.eptpIn)
 	}
 }
@@ -62,7 +63,8 @@ func (n *nestedMem) followEPTP() {
 	if !n.v12.UsesEPT() || n.v12.EPTP == n.lastEPTP {
 		return
 	}
-	if n.lastEPTP = n.v12.EPTP; n.area.VMArea().Shadow.Stale.Load() != 0 {
+	n.lastEPTP = n.v12.EPTP
+	if n.area.VMArea().Shadow.Stale.Load() != 0 {
 		n.reason, n.l2TLB = reasonSync, l2TLB{vpid: n.l2TLB.vpid}
 	}
 }

@@ -44,12 +44,14 @@ func (v *nestedVCPU) Run(e *vcpu.Exit) error {
 func (v *nestedVCPU) complete(e *vcpu.Exit) {
 	n := v.n
 	if e.Raw[0] == uint64(vmcs.ExitReasonMSRLoading) {
-		if n.answer, n.listed.value = vcpu.MSRDone, e.Data; e.Emulated {
+		n.answer, n.listed.value = vcpu.MSRDone, e.Data
+		if e.Emulated {
 			n.answer = vcpu.MSRFault
 		}
 		*e = vcpu.Exit{}
 	}
-	if v.begin(e); e.Kind.Steps() || e.Kind == vcpu.KindStage2 && e.Emulated {
+	v.begin(e)
+	if e.Kind.Steps() || e.Kind == vcpu.KindStage2 && e.Emulated {
 		n.completed()
 	}
 	if n.phase == phaseL2 && n.v12.UsesEPT() {
@@ -104,7 +106,8 @@ func eptBits(p memory.Prot) (bits uint64) {
 
 // exitForEPT begins the exit for an access that L1's tables refuse.
 func (n *nestedMem) exitForEPT(gpa memory.GPA, access uint64, t memory.Translation) {
-	if n.v12.PhysicalAddress = uint64(gpa); t.Outcome == memory.Reserved {
+	n.v12.PhysicalAddress = uint64(gpa)
+	if t.Outcome == memory.Reserved {
 		n.beginExit(vmcs.ExitReasonEPTMisconfiguration, 0)
 	} else {
 		n.beginExit(vmcs.ExitReasonEPTViolation, access|eptBits(t.Rights)<<eptRightsShift)

@@ -76,7 +76,8 @@ func (vm *VM) initNested(v *VCPU) *nestedVCPU {
 		n.shadowPA = n.vmcsPA + toShadowVMCS
 		setRevision(memory.HPA(n.shadowPA), cpu.revision()|vmcs.RevisionShadow)
 		for i, f := range shadowedFields {
-			if n.vmreadBitmap[f/8] &^= 1 << (f % 8); i < shadowWritable {
+			n.vmreadBitmap[f/8] &^= 1 << (f % 8)
+			if i < shadowWritable {
 				n.vmwriteBitmap[f/8] &^= 1 << (f % 8)
 			}
 		}

@@ -12,7 +12,11 @@ func (v *VCPU) Paging(p *vcpu.Paging) {
 	if c == nil || v.need(partPaging) != nil {
 		return
 	}
-	p.CR0, p.CR3, p.CR4, p.EFER, p.CPL = c.cr0(), c.regs[regCR3], c.cr4(), c.regs[regEFER], c.cpl()
+	p.CR0 = c.cr0()
+	p.CR3 = c.regs[regCR3]
+	p.CR4 = c.cr4()
+	p.EFER = c.regs[regEFER]
+	p.CPL = c.cpl()
 	p.Plain = c.event == 0 && !c.shadow()
 	cs := c.regs[regAR+x86.CS]
 	p.Mode = 16

@@ -57,7 +57,8 @@ func (p *postedRig) send(vector uint8, level bool) {
 }
 
 func (p *postedRig) tell() {
-	if p.wakes--; p.wakes >= 0 {
+	p.wakes--
+	if p.wakes >= 0 {
 		p.v.Notify()
 		return
 	}
@@ -163,7 +164,8 @@ func (p *postedRig) act(t require.TestingT, what int, vector uint8) {
 			p.exitTo(vmcs.ExitReasonHLT, 1)
 		}
 	case 11: // the guest changes who serves its APIC
-		if p.exit(); !p.halted {
+		p.exit()
+		if !p.halted {
 			apic.Write(&p.c.area, vcpu.APICSVR, uint64(vector&1)<<8|0xFF, 0)
 			apic.Write(&p.c.area, vcpu.APICSVR, 0x1FF, 0)
 			p.c.busy = 1

@@ -150,7 +150,8 @@ func (c *vcpuMem) fetch(parts uint32) {
 
 // fetchWanted reads what Go has asked for.
 func (c *vcpuMem) fetchWanted() {
-	if c.fetch(c.wantParts & partAll); c.wantParts&partShadow != 0 {
+	c.fetch(c.wantParts & partAll)
+	if c.wantParts&partShadow != 0 {
 		c.nested().drainShadow()
 	}
 }

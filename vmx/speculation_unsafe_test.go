@@ -17,7 +17,10 @@ func TestSpecCtrlLists(t *testing.T) {
 	const ibrs, stibp, ssbd = x86.SpecCtrlIBRS, x86.SpecCtrlSTIBP, x86.SpecCtrlSSBD
 	fresh := func() *vcpuMem {
 		c := &vcpuMem{}
-		c.specMask, c.hostSpec.value, c.specPlain, c.bitmapPA = ibrs|stibp|ssbd, ibrs|x86.SpecCtrlBHIDisS, ibrs|x86.SpecCtrlBHIDisS, 0x10000
+		c.specMask = ibrs | stibp | ssbd
+		c.hostSpec.value = ibrs | x86.SpecCtrlBHIDisS
+		c.specPlain = ibrs | x86.SpecCtrlBHIDisS
+		c.bitmapPA = 0x10000
 		return c
 	}
 	c := fresh()

@@ -129,7 +129,10 @@ func (c *vcpuMem) cr4() uint64 {
 }
 
 func storeCR(c *vcpuMem, s *x86.State) {
-	s.CR0, s.CR2, s.CR3, s.CR4 = c.cr0(), c.cr2, c.regs[regCR3], c.cr4()
+	s.CR0 = c.cr0()
+	s.CR2 = c.cr2
+	s.CR3 = c.regs[regCR3]
+	s.CR4 = c.cr4()
 	s.EFER = c.regs[regEFER]
 	s.CR8 = uint64(uint8(*c.area.APIC.Reg(vcpu.APICTPR)) >> x86.CR8TPRShift)
 	copy(s.PDPTE[:], c.regs[regPDPTE0:])
@@ -184,7 +187,10 @@ func loadSyscall(c *vcpuMem, s *x86.State) {
 
 func storeSyscall(c *vcpuMem, s *x86.State) {
 	m := &c.syscall
-	s.STAR, s.LSTAR, s.CSTAR, s.SFMASK = m.star, m.lstar, m.cstar, m.sfmask
+	s.STAR = m.star
+	s.LSTAR = m.lstar
+	s.CSTAR = m.cstar
+	s.SFMASK = m.sfmask
 	s.KernelGSBase = c.kernelGS
 }
 

@@ -141,7 +141,10 @@ func TestHostileState(t *testing.T) {
 	s := new(x86.State)
 	s.Reset()
 	s.LSTAR, s.CSTAR, s.KernelGSBase = 1<<63, 1<<62, 0x8000_0000_0000
-	s.SFMASK, s.TSCAux, s.DR6, s.DR7 = ^uint64(0), ^uint64(0), ^uint64(0), ^uint64(0)
+	s.SFMASK = ^uint64(0)
+	s.TSCAux = ^uint64(0)
+	s.DR6 = ^uint64(0)
+	s.DR7 = ^uint64(0)
 	s.XCR0 = x86.XCR0AVX
 	binary.LittleEndian.PutUint64(s.XSAVE[x86.XSaveHeader:], ^uint64(0))
 	binary.LittleEndian.PutUint64(s.XSAVE[x86.XSaveHeader+8:], ^uint64(0))
@@ -166,7 +169,8 @@ func TestHostileState(t *testing.T) {
 func TestFiveLevelPaging(t *testing.T) {
 	const kernelData, wider = 0xFF11_0000_0000_0000, 0xFE00_0000_0000_0000
 	p, err := readProcessor(func(leaf, sub uint32) (a, b, c, d uint32) {
-		if a, b, c, d = skylakeCPUID(leaf, sub); leaf == x86.CPUIDAddressSizes {
+		a, b, c, d = skylakeCPUID(leaf, sub)
+		if leaf == x86.CPUIDAddressSizes {
 			a = x86.LinearBits5<<8 | 46
 		}
 		return a, b, c, d

@@ -127,7 +127,8 @@ func (c *vcpuMem) chooseDelivery(mode uint8) {
 		if virtual, c.held = c.offer(requested); virtual == 0 {
 			mode = modeSoftware
 		}
-		if c.offered = 0; virtual != 0 && c.held == 0 {
+		c.offered = 0
+		if virtual != 0 && c.held == 0 {
 			c.offered, c.offeredAt = requested, c.regs[regRIP]
 		}
 	}

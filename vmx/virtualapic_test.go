@@ -195,10 +195,22 @@ func TestQuiet(t *testing.T) {
 	r.c.times.Quiet = 10
 	require.True(t, r.c.quiet())
 	for name, change := range map[string]func() func(){
-		"request": func() func() { r.c.area.Request.Store(1); return func() { r.c.area.Request.Store(0) } },
-		"INTR":    func() func() { r.c.area.ExtINT.Store(1); return func() { r.c.area.ExtINT.Store(0) } },
-		"wake-up": func() func() { r.c.times.Quiet = r.c.now - 1; return func() { r.c.times.Quiet = r.c.now } },
-		"TSC":     func() func() { r.c.area.TSCOffset++; return func() { r.c.area.TSCOffset-- } },
+		"request": func() func() {
+			r.c.area.Request.Store(1)
+			return func() { r.c.area.Request.Store(0) }
+		},
+		"INTR": func() func() {
+			r.c.area.ExtINT.Store(1)
+			return func() { r.c.area.ExtINT.Store(0) }
+		},
+		"wake-up": func() func() {
+			r.c.times.Quiet = r.c.now - 1
+			return func() { r.c.times.Quiet = r.c.now }
+		},
+		"TSC": func() func() {
+			r.c.area.TSCOffset++
+			return func() { r.c.area.TSCOffset-- }
+		},
 		"deadline": func() func() {
 			r.vm.Area().RunUntil.Store(7)
 			return func() { r.vm.Area().RunUntil.Store(0) }

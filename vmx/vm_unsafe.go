@@ -95,7 +95,10 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	c.accessPA = uint64(vm.access.frame)
 	c.bitmapPA, c.eptp = uint64(vm.bitmap), b.eptp(vm.Stage2().Root())
 	setRevision(memory.HPA(c.vmcsPA), b.cpu.revision())
-	c.saveMask, c.mxcsr, c.features, c.controls = b.saveMask, b.cpu.mxcsr, b.features, b.cpu.controls.start()
+	c.saveMask = b.saveMask
+	c.mxcsr = b.cpu.mxcsr
+	c.features = b.features
+	c.controls = b.cpu.controls.start()
 	if b.features&featureTimer != 0 {
 		c.controls.primary |= vmcs.PrimaryRDTSCExiting
 	}

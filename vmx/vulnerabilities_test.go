@@ -142,7 +142,8 @@ func TestGuestArch(t *testing.T) {
 // TestAvoton: its accessed and dirty flags count as absent.
 func TestAvoton(t *testing.T) {
 	b, err := newBackend(func(leaf, sub uint32) (a, b, c, d uint32) {
-		if a, b, c, d = skylakeCPUID(leaf, sub); leaf == x86.CPUIDVersion {
+		a, b, c, d = skylakeCPUID(leaf, sub)
+		if leaf == x86.CPUIDVersion {
 			a = 0x406D8
 		}
 		return

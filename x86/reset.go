@@ -58,7 +58,11 @@ func (s *State) resetCommon(cr0 uint64) {
 	s.GPR = [NumGPR]uint64{RDX: EDXReset}
 	s.RIP = RIPReset
 	s.RFLAGS = FlagReserved1
-	s.CR0, s.CR2, s.CR3, s.CR4, s.CR8 = cr0, 0, 0, 0, 0
+	s.CR0 = cr0
+	s.CR2 = 0
+	s.CR3 = 0
+	s.CR4 = 0
+	s.CR8 = 0
 	s.EFER = 0
 	s.PDPTE = [4]uint64{}
 	s.DR = [4]uint64{}

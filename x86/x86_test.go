@@ -33,7 +33,12 @@ func TestInitKeepsWhatItMust(t *testing.T) {
 	var s x86.State
 	s.Reset()
 	s.CR0 = x86.CR0PE | x86.CR0PG | x86.CR0NW
-	s.EFER, s.TSC, s.LSTAR, s.XCR0, s.CR4, s.GPR[x86.RAX] = x86.EFERLMA, 77, 88, 7, 1, 9
+	s.EFER = x86.EFERLMA
+	s.TSC = 77
+	s.LSTAR = 88
+	s.XCR0 = 7
+	s.CR4 = 1
+	s.GPR[x86.RAX] = 9
 	s.XSAVE[200] = 5
 	s.Activity = x86.ActivityHalted
 	s.Init()

@@ -173,14 +173,16 @@ func (f field) backupTargets() (all []BackupTarget) {
 			continue
 		}
 		a, notShare := share.ParseURL(t.URL)
-		if e.require(lines, "every backup target needs it", "name", "url"); notShare != nil && t.URL != "" || a.User != "" {
+		e.require(lines, "every backup target needs it", "name", "url")
+		if notShare != nil && t.URL != "" || a.User != "" {
 			e.require(lines, "the server needs credentials", "secret")
 		}
 		switch {
 		case a.Scheme == share.NFS:
 			e.refuse(lines, "an NFS target does not have it", "secret", "region", "host-key", "ca", "proxy", "lock")
 		case a.Scheme == share.SMB:
-			if e.refuse(lines, "an SMB target does not have it", "region", "host-key", "ca", "lock"); a.User == "" {
+			e.refuse(lines, "an SMB target does not have it", "region", "host-key", "ca", "lock")
+			if a.User == "" {
 				e.refuse(lines, "the URL names no user; write smb://USER@HOST/SHARE", "secret")
 			}
 		case strings.HasPrefix(t.URL, "sftp:"):

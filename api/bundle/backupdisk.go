@@ -37,7 +37,8 @@ func (f field) checkBackupDisk(d *Disk, lines map[string]int) {
 	if d.Format == FormatQcow2 {
 		f.refuse(lines, "a disk of a backup is always raw", "format")
 	}
-	if d.ReadOnly, d.Sector = true, cmp.Or(d.Sector, 512); d.Size%uint64(d.Sector) != 0 {
+	d.ReadOnly, d.Sector = true, cmp.Or(d.Sector, 512)
+	if d.Size%uint64(d.Sector) != 0 {
 		f.refuse(lines, "it is no multiple of the sector", "size")
 	}
 }

@@ -104,7 +104,11 @@ func TestDefaults(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, defaultNode(), b.Node)
 	want := defaultVM()
-	want.Name, want.Machine, want.Memory, want.Kernel, want.at = "a", "ringo-1", 2<<20, "initrd", b.VMs[0].at
+	want.Name = "a"
+	want.Machine = "ringo-1"
+	want.Memory = 2 << 20
+	want.Kernel = "initrd"
+	want.at = b.VMs[0].at
 	require.Equal(t, want, b.VMs[0])
 }
 

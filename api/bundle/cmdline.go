@@ -59,7 +59,10 @@ func oneLine(s string) string {
 
 // untyped puts ASCII in the place of the typography.
 func untyped(s string) string {
-	words := strings.FieldsFunc(unwrap(s), func(r rune) bool { ascii, _ := lookalike(r); return r == ' ' || ascii == " " })
+	words := strings.FieldsFunc(unwrap(s), func(r rune) bool {
+		ascii, _ := lookalike(r)
+		return r == ' ' || ascii == " "
+	})
 	for i, w := range words {
 		if ascii := straight(w); ascii == "-" && ascii != w {
 			words[i] = "--" // editors turn these into a dash

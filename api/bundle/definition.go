@@ -82,7 +82,8 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	}
 	v := field{&d, "", entry}.vm()
 	with := b.around(v)
-	if d.join(with); len(d.problems) > 0 {
+	d.join(with)
+	if len(d.problems) > 0 {
 		return nil, d.failure()
 	}
 	return &with.VMs[len(with.VMs)-1], nil
@@ -104,7 +105,8 @@ func (b *Bundle) around(v VM) *Bundle {
 	with := &Bundle{Node: b.Node, Networks: b.Networks, FirewallGroups: b.FirewallGroups, Pools: b.Pools, SANs: b.SANs, Shares: b.Shares}
 	var macs []string
 	for _, n := range v.NICs {
-		if macs = append(macs, n.ExtraMACs...); n.MAC != "" {
+		macs = append(macs, n.ExtraMACs...)
+		if n.MAC != "" {
 			macs = append(macs, n.MAC)
 		}
 	}

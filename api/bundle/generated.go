@@ -49,7 +49,8 @@ func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) 
 		changed[0].keepPosition(b.vmAt(start))
 	}
 	next := *b
-	if next.config = config; start == len(b.VMs) && changed != nil {
+	next.config = config
+	if start == len(b.VMs) && changed != nil {
 		next.appendVM(changed[0])
 	} else {
 		next.VMs, next.spare = slices.Concat(b.VMs[:start], changed, b.VMs[end:]), nil

@@ -153,7 +153,8 @@ func (f field) checkLogin(l *Login, lines map[string]int) {
 	for _, g := range l.Groups {
 		tags = append(tags, g.Tags...)
 	}
-	if slices.Sort(tags); len(slices.Compact(tags)) > maxLoginTags {
+	slices.Sort(tags)
+	if len(slices.Compact(tags)) > maxLoginTags {
 		f.badKey(lines, "groups", "they have more than %d different tags", maxLoginTags)
 	}
 }

@@ -61,7 +61,8 @@ func (f field) usbPort() string {
 func (f field) assignedUSB() (all []AssignedUSB) {
 	for _, e := range f.entries(MaxAssignedUSB) {
 		var a AssignedUSB
-		switch lines := mapping(e, assignedUSBKeys, &a); {
+		lines := mapping(e, assignedUSBKeys, &a)
+		switch {
 		case a == AssignedUSB{}:
 			if lines != nil && lines["id"]+lines["port"] == 0 { // else its value has been reported
 				e.problem(ErrMissing, "it needs id or port")

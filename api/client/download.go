@@ -113,7 +113,8 @@ func (d *download) rest(ctx context.Context) error {
 		if err := d.write(d.done, zeroes, data); err != nil {
 			return fmt.Errorf("%w: %w", errLocal, err)
 		}
-		if d.done += zeroes + uint64(len(data)); d.progress != nil {
+		d.done += zeroes + uint64(len(data))
+		if d.progress != nil {
 			d.progress(d.done, d.total)
 		}
 		return nil

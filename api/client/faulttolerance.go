@@ -44,7 +44,8 @@ func (v VMs) AwaitSecondary(ctx context.Context, name string) (string, error) {
 		case f.State == v1.FTProtected && f.MovingTo == "":
 			return f.Secondary, nil
 		case f.State == v1.FTUnprotected:
-			if without += interval; without >= patience {
+			without += interval
+			if without >= patience {
 				return "", fmt.Errorf("the VM %s has no secondary, and the cluster keeps trying: %s", name, f.Reason)
 			}
 		}

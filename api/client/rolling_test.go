@@ -125,7 +125,8 @@ func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
 		if c.started {
 			n, c.script = c.script[0], c.script[min(1, len(c.script)-1):]
 		}
-		if answer = n; n == nil {
+		answer = n
+		if n == nil {
 			return nil, errors.New("no route to host")
 		}
 		if n == unauthorized {

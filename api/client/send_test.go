@@ -23,7 +23,8 @@ type busyNode struct {
 }
 
 func (n *busyNode) RoundTrip(r *http.Request) (*http.Response, error) {
-	if n.refused++; n.refused%(n.times+1) == 0 {
+	n.refused++
+	if n.refused%(n.times+1) == 0 {
 		return n.next.RoundTrip(r)
 	}
 	if r.Body != nil {

@@ -119,7 +119,8 @@ func (d Directory) Pruned(now time.Time) Directory {
 		return unnamed[t.User] > MaxUnnamedTokens
 	})
 	slices.SortFunc(tokens, func(a, b Token) int { return cmp.Compare(a.ID, b.ID) })
-	if d.Tokens = nil; len(tokens) > 0 {
+	d.Tokens = nil
+	if len(tokens) > 0 {
 		d.Tokens = tokens
 	}
 	return d

@@ -81,7 +81,8 @@ func (f *Folder) readRotation() (r rotationRecord, err error) {
 
 // useRotation puts a record into effect.
 func (f *Folder) useRotation(r rotationRecord) {
-	if f.rotation = r; r.Generation > 0 {
+	f.rotation = r
+	if r.Generation > 0 {
 		f.signer, f.secret = r.Current.Signer.Pair, r.Current.Secret
 	}
 }

@@ -29,7 +29,8 @@ func (f *Folder) readUsers() error {
 	if err := json.Unmarshal(text, &r); err != nil {
 		return fmt.Errorf("%s: %w", f.file(usersFile), err)
 	}
-	if f.secret, f.users.Users = r.Secret, r.Directory; r.Directory == nil {
+	f.secret, f.users.Users = r.Secret, r.Directory
+	if r.Directory == nil {
 		f.users.Users = r.Users
 	}
 	f.users.Users = append(f.users.Users, r.Addresses...)

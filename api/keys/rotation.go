@@ -50,7 +50,8 @@ func (f *rotationFile) decode() (r Rotation, err error) {
 	if f == nil {
 		return r, nil
 	}
-	if r = f.Rotation; f.Other != "" {
+	r = f.Rotation
+	if f.Other != "" {
 		r.OtherAuthority, _, err = DecodeCertificate([]byte(f.Other))
 	}
 	return r, err
@@ -106,7 +107,8 @@ func (n *Node) Expiring(now time.Time) (all []Expiry) {
 		{"the installation's CA", "rotate-ca", n.Authority.NotAfter},
 		{"the node's certificate", "rotate " + n.Name, n.Pair.Certificate.NotAfter},
 	} {
-		switch date := c.end.UTC().Format(time.DateOnly); {
+		date := c.end.UTC().Format(time.DateOnly)
+		switch {
 		case now.After(c.end):
 			all = append(all, Expiry{i == 0, c.end, fmt.Sprintf("%s has expired on %s, or the node's clock is wrong", c.what, date)})
 		case c.end.Sub(now) < ExpiryWarning:

@@ -88,7 +88,8 @@ func TestEachStepSurvivesACrash(t *testing.T) {
 	}
 	require.Equal(t, Progress{Generation: 5}, f.Progress())
 	require.NoError(t, filepath.WalkDir(f.Path, func(name string, e fs.DirEntry, err error) error {
-		if info, _ := e.Info(); !e.IsDir() && e.Name() != AuthorityFile && e.Name() != revokedFile {
+		info, _ := e.Info()
+		if !e.IsDir() && e.Name() != AuthorityFile && e.Name() != revokedFile {
 			require.Zero(t, info.Mode()&0o077, name)
 		}
 		return err

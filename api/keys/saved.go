@@ -41,7 +41,10 @@ func (d Directory) Restore(s Saved) (change Directory, locked []string, err erro
 				known = d.Users[i]
 			}
 			saved := u.Changed
-			u.Password, u.Changed.Password, u.TOTP, u.Changed.TOTP = known.Password, known.Changed.Password, known.TOTP, known.Changed.TOTP
+			u.Password = known.Password
+			u.Changed.Password = known.Changed.Password
+			u.TOTP = known.TOTP
+			u.Changed.TOTP = known.Changed.TOTP
 			if i < 0 || saved.Password > known.Changed.Password || saved.TOTP > known.Changed.TOTP {
 				u.Changed.Password, u.Changed.TOTP = max(saved.Password, known.Changed.Password), max(saved.TOTP, known.Changed.TOTP)
 				u.SetPassword("")

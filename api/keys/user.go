@@ -150,7 +150,10 @@ func (u User) merge(o User) User {
 		u.Password, u.Changed.Password = o.Password, o.Changed.Password
 	}
 	if newer(o.Changed.Rights, u.Changed.Rights, fmt.Sprint(o.Role, o.Tags, o.Quota), fmt.Sprint(u.Role, u.Tags, u.Quota)) {
-		u.Role, u.Tags, u.Quota, u.Changed.Rights = o.Role, o.Tags, o.Quota, o.Changed.Rights
+		u.Role = o.Role
+		u.Tags = o.Tags
+		u.Quota = o.Quota
+		u.Changed.Rights = o.Changed.Rights
 	}
 	if newer(o.Changed.Login, u.Changed.Login, fmt.Sprint(o.Login), fmt.Sprint(u.Login)) {
 		u.Login, u.Changed.Login = o.Login, o.Changed.Login

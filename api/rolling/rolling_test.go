@@ -18,7 +18,8 @@ type hanging struct {
 }
 
 func (n *hanging) call(ctx context.Context) error {
-	if n.left--; n.left < 0 {
+	n.left--
+	if n.left < 0 {
 		<-ctx.Done()
 	}
 	return ctx.Err()

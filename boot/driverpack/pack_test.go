@@ -63,7 +63,10 @@ func TestSplit(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	parse := func(data []byte) error { _, err := Parse(data); return err }
+	parse := func(data []byte) error {
+		_, err := Parse(data)
+		return err
+	}
 	data := sample(t)
 	require.ErrorContains(t, parse(data[:len(data)-1]), "not all of one")
 	require.ErrorContains(t, parse(data[1:]), "of its")

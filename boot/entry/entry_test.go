@@ -132,19 +132,22 @@ func TestLayoutCoversEverything(t *testing.T) {
 
 func TestBadPayload(t *testing.T) {
 	for name, change := range map[string]func(p *Payload){
-		"not on a page":    func(p *Payload) { p.Virt++ },
-		"empty":            func(p *Payload) { p.Size = 0 },
-		"data too long":    func(p *Payload) { p.Size = uint64(len(p.Data)) - 1 },
-		"no room":          func(p *Payload) { p.Data, p.Packed, p.Size = make([]byte, 0x2000), make([]byte, 100), 0x2000 },
-		"no room for LZMA": func(p *Payload) { p.SetLZMA(make([]byte, 100)); p.Size = 0x4000 },
-		"packed larger":    func(p *Payload) { p.Packed = make([]byte, len(p.Data)) },
-		"too large":        func(p *Payload) { p.Size = MaxImageSize + 1 },
-		"too high":         func(p *Payload) { p.Virt = fourGiB - largePage },
-		"wraps":            func(p *Payload) { p.Virt = 1<<64 - pageSize },
-		"entry below":      func(p *Payload) { p.Entry = p.Virt - 1 },
-		"entry above":      func(p *Payload) { p.Entry = p.Virt + p.Size },
-		"many segments":    func(p *Payload) { p.Segments = make([]Segment, MaxSegments+1) },
-		"entry above end":  func(p *Payload) { p.Entry = 1<<64 - 1 },
+		"not on a page": func(p *Payload) { p.Virt++ },
+		"empty":         func(p *Payload) { p.Size = 0 },
+		"data too long": func(p *Payload) { p.Size = uint64(len(p.Data)) - 1 },
+		"no room":       func(p *Payload) { p.Data, p.Packed, p.Size = make([]byte, 0x2000), make([]byte, 100), 0x2000 },
+		"no room for LZMA": func(p *Payload) {
+			p.SetLZMA(make([]byte, 100))
+			p.Size = 0x4000
+		},
+		"packed larger":   func(p *Payload) { p.Packed = make([]byte, len(p.Data)) },
+		"too large":       func(p *Payload) { p.Size = MaxImageSize + 1 },
+		"too high":        func(p *Payload) { p.Virt = fourGiB - largePage },
+		"wraps":           func(p *Payload) { p.Virt = 1<<64 - pageSize },
+		"entry below":     func(p *Payload) { p.Entry = p.Virt - 1 },
+		"entry above":     func(p *Payload) { p.Entry = p.Virt + p.Size },
+		"many segments":   func(p *Payload) { p.Segments = make([]Segment, MaxSegments+1) },
+		"entry above end": func(p *Payload) { p.Entry = 1<<64 - 1 },
 	} {
 		p := payload()
 		change(&p)

@@ -145,7 +145,10 @@ func TestELFLoad(t *testing.T) {
 
 func TestELFRefuses(t *testing.T) {
 	data := make([]byte, 100)
-	load := func(s boottest.Segment) []byte { s.Type = elf.PT_LOAD; return boottest.ELF64(0, s) }
+	load := func(s boottest.Segment) []byte {
+		s.Type = elf.PT_LOAD
+		return boottest.ELF64(0, s)
+	}
 	good := load(boottest.Segment{Paddr: 0x10_0000, Data: data})
 	edit := func(off int, b ...byte) []byte {
 		c := bytes.Clone(good)

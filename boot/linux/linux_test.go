@@ -172,7 +172,10 @@ func TestRefuses(t *testing.T) {
 		{"no code", good.Bytes()[:5*512], nil, "", image.ErrTruncated, "promise"},
 		{"setup beyond the file", edit(0x1F1, 255), nil, "", image.ErrTruncated, "promise"},
 		{"init_size over RAM", with(func(k *boottest.BzImage) { k.InitSize = 1 << 31 }), nil, "", image.ErrNoRoom, "more memory"},
-		{"pref_address over the BIOS data", with(func(k *boottest.BzImage) { k.PrefAddress = 0x800; k.InitSize = 1 }), nil, "", image.ErrOverlap, "BIOS data area"},
+		{"pref_address over the BIOS data", with(func(k *boottest.BzImage) {
+			k.PrefAddress = 0x800
+			k.InitSize = 1
+		}), nil, "", image.ErrOverlap, "BIOS data area"},
 		{"pref_address wraps", with(func(k *boottest.BzImage) { k.PrefAddress = 1<<64 - 1 }), nil, "", image.ErrNoRoom, "past the end"},
 		{"pref_address in the hole", with(func(k *boottest.BzImage) { k.PrefAddress = 0xFEE0_0000 }), nil, "", image.ErrNoRoom, "usable RAM"},
 		{"long command line", good.Bytes(), nil, string(code(3000)), image.ErrCmdline, "2047"},

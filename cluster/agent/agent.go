@@ -151,7 +151,10 @@ func (a *Agent) Watch() *wait.Watch { return a.changed.Watch() }
 // View calls f with the current view, which f must not keep or change.
 func (a *Agent) View(f func(View)) error {
 	done := make(chan struct{})
-	if err := a.post(func(core.Time) { defer close(done); f(a.view()) }); err != nil {
+	if err := a.post(func(core.Time) {
+		defer close(done)
+		f(a.view())
+	}); err != nil {
 		return err
 	}
 	select {
@@ -216,7 +219,10 @@ func (a *Agent) await(ctx context.Context, f func(core.Time) (uint64, error)) er
 	case <-a.ctx.Done():
 		return ErrStopped
 	case <-ctx.Done():
-		_ = a.post(func(core.Time) { delete(a.waiters, id); a.core.Forget(id) })
+		_ = a.post(func(core.Time) {
+			delete(a.waiters, id)
+			a.core.Forget(id)
+		})
 		return fmt.Errorf("the cluster has not answered; it may still do it: %w", ctx.Err())
 	}
 }

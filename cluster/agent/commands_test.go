@@ -24,7 +24,10 @@ func (h *slowHost) call(name string) {
 	h.calls <- "done"
 }
 
-func (h *slowHost) Fence(*state.VM) error          { h.call("fence"); return nil }
+func (h *slowHost) Fence(*state.VM) error {
+	h.call("fence")
+	return nil
+}
 func (h *slowHost) Run(*state.VM)                  { h.call("run") }
 func (h *slowHost) Halt(string)                    { h.call("halt") }
 func (h *slowHost) RunUntil(_ string, t time.Time) { h.until = t }

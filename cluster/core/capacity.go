@@ -78,7 +78,8 @@ func (c *Capacity) pair(nodes []*place.Node, byName map[string]*place.Node, v st
 	default:
 		v.Owner = place.Choose(nodes, []*place.VM{p})[v.Name]
 	}
-	if p.Last = v.Owner; v.Owner == "" {
+	p.Last = v.Owner
+	if v.Owner == "" {
 		return false
 	}
 	return len(v.Secondaries) > 0 || placeSecondary(secondaryCandidates(nodes, &v, byName[v.Owner].Site), &v, c.hosts, nil) != ""

@@ -100,7 +100,8 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 			moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch, To: to})
 		}
 		if ok == l.unschedulable[v.Name] {
-			if l.unschedulable[v.Name] = !ok; !ok {
+			l.unschedulable[v.Name] = !ok
+			if !ok {
 				why := WhyUnschedulable(c.state, v, func(name string) bool { return byName[name] != nil })
 				c.notice(Notice{Kind: Unschedulable, VM: v.Name, Text: "has no node: " + cmp.Or(why, "others come first")})
 			}

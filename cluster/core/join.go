@@ -37,7 +37,10 @@ func (c *Core) rejoin(why string) {
 	}
 	c.join = joinState{oldID: c.id, next: c.now}
 	c.raftState = raftState{}
-	c.lead, c.lease.pendingGrant, c.lease.leaderMark, c.quorumDisk = nil, nil, Mark{}, quorumDiskState{}
+	c.lead = nil
+	c.lease.pendingGrant = nil
+	c.lease.leaderMark = Mark{}
+	c.quorumDisk = quorumDiskState{}
 	c.out.Writes = append(c.out.Writes, &Write{Forget: true})
 }
 

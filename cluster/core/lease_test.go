@@ -17,7 +17,10 @@ func withoutRaft(name string) *Core {
 	c := New(time.Hour, Options{Name: name, Boot: 7, Rand: rand.New(rand.NewPCG(1, 1))}, nil)
 	c.state = state.New(state.Member{Name: "a"})
 	c.state.Members = map[string]*state.Member{"a": {Name: "a", ID: 1, Boot: 7}, "b": {Name: "b", ID: 2, Boot: 7}}
-	c.term, c.leader, c.applied, c.names[1] = 3, 1, 10, "a"
+	c.term = 3
+	c.leader = 1
+	c.applied = 10
+	c.names[1] = "a"
 	return c
 }
 

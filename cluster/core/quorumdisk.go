@@ -54,7 +54,10 @@ func (c *Core) paired() bool {
 }
 
 func (t *quorumDiskState) swap(c *Core, s *Swap) {
-	t.busy, t.next, t.writing, t.term = true, c.now+5*tickInterval, nil, c.term
+	t.busy = true
+	t.next = c.now + 5*tickInterval
+	t.writing = nil
+	t.term = c.term
 	if !s.Read {
 		t.writing = &s.New
 	}

@@ -204,7 +204,8 @@ func (c *Core) finishReady(r *raft.Ready) {
 		c.sendRaft(m)
 	}
 	for _, e := range r.CommittedEntries {
-		if c.apply(e); c.node == nil {
+		c.apply(e)
+		if c.node == nil {
 			return // an entry of another version
 		}
 	}
@@ -343,7 +344,8 @@ func (c *Core) compact() {
 		return
 	}
 	c.write(&Write{Snapshot: c.snapshot()})
-	if c.compacted = c.applied; !large {
+	c.compacted = c.applied
+	if !large {
 		c.compacted -= c.o.Keep
 	}
 	c.nvramLogged, c.nvramAllowed = 0, c.state.NVRAMBytes()
@@ -353,7 +355,11 @@ func (c *Core) compact() {
 // halt takes this node out of Raft until an operator intervenes: it has read an entry or a snapshot
 // that it does not understand. Its VMs stop when the lease expires.
 func (c *Core) halt(err error) {
-	c.node, c.lead, c.leader, c.pendingReady, c.pendingWrite = nil, nil, 0, nil, nil
+	c.node = nil
+	c.lead = nil
+	c.leader = 0
+	c.pendingReady = nil
+	c.pendingWrite = nil
 	c.notice(Notice{Kind: Halted, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
 }
 

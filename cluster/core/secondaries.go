@@ -104,7 +104,8 @@ func (q *secondaryScheduler) plan(s *state.State, up func(node string) bool, now
 func (q *secondaryScheduler) failuresOf(v *state.VM, now Time) refusals {
 	f := q.failures[v.Name]
 	if f == nil {
-		if f = new(secondaryFailures); q.failures == nil {
+		f = new(secondaryFailures)
+		if q.failures == nil {
 			q.failures = map[string]*secondaryFailures{}
 		}
 		q.failures[v.Name] = f

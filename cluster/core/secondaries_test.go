@@ -62,7 +62,10 @@ func (p *pairs) round(want string) {
 }
 
 func (p *pairs) sites(a, b, c, secondary string) {
-	p.Members["a"].Site, p.Members["b"].Site, p.Members["c"].Site, p.db.SecondarySite = a, b, c, secondary
+	p.Members["a"].Site = a
+	p.Members["b"].Site = b
+	p.Members["c"].Site = c
+	p.db.SecondarySite = secondary
 }
 
 func TestTheChoiceOfASecondary(t *testing.T) {
@@ -80,7 +83,10 @@ func TestTheChoiceOfASecondary(t *testing.T) {
 		{"", "secondary-site allows", func(p *pairs) { p.sites("east", "west", "west", "") }},
 		{"", "strict nodes", func(p *pairs) { p.db.Nodes = []string{"a"} }},
 		{"", "no other node is up", func(p *pairs) { p.down, p.Members["c"].Maintenance = []string{"b"}, true }},
-		{"", "has left is 1024 MiB on c", func(p *pairs) { p.down = []string{"b"}; p.run("fails-over", "b", 3) }},
+		{"", "has left is 1024 MiB on c", func(p *pairs) {
+			p.down = []string{"b"}
+			p.run("fails-over", "b", 3)
+		}},
 		{"", "has left is 1024 MiB", func(p *pairs) { p.run("other", "b", 3).Secondaries = []state.Secondary{{ID: 9, Node: "c"}} }},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -151,7 +157,8 @@ func TestFailoverCapacityCountsASecondaryOnce(t *testing.T) {
 	for _, stage := range []string{"starting", "running", "protected"} {
 		p := newPairs(t)
 		p.down = []string{"c"}
-		switch p.db.Memory = 3 << 30; stage {
+		p.db.Memory = 3 << 30
+		switch stage {
 		case "starting":
 			p.db.Owner = ""
 		case "protected":

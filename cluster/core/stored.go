@@ -97,7 +97,10 @@ func (c *Core) restore(s *raftpb.Snapshot) {
 		c.halt(err)
 		return
 	}
-	c.state, c.conf, c.applied, c.appliedTerm = read, meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
+	c.state = read
+	c.conf = meta.GetConfState()
+	c.applied = meta.GetIndex()
+	c.appliedTerm = meta.GetTerm()
 	c.vms.reconcileAll(c)
 	c.suspension.follow(c) // after the VMs that have other owners are halted
 }

@@ -58,7 +58,8 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 			candidates = append(candidates, nodes[name])
 		}
 	}
-	if p := placementOf(v); len(candidates) > 0 {
+	p := placementOf(v)
+	if len(candidates) > 0 {
 		best := place.Closest(candidates, p)
 		needs, left := best.Grant(p).RAM, best.Free().RAM
 		if needs <= left {

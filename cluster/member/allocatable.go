@@ -42,7 +42,8 @@ func (s *session) reportAllocatable(sessionCtx context.Context, r *allocatableRe
 		}
 	})
 	wanted, was := n.Overcommit.Status().Wanted, known.Overcommit.Wanted
-	if now.Overcommit.Wanted = was; time.Since(r.at) >= demandInterval && max(wanted, was)-min(wanted, was) > c.RAM/demandSteps {
+	now.Overcommit.Wanted = was
+	if time.Since(r.at) >= demandInterval && max(wanted, was)-min(wanted, was) > c.RAM/demandSteps {
 		now.Overcommit.Wanted = wanted
 	}
 	if now == known && (now.Overcommit == state.Overcommit{} || maps.Equal(boots, r.boots)) {

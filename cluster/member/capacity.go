@@ -62,7 +62,8 @@ func (s *session) watchCapacity(leads bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch log := s.m.c.Node.Log; {
+	log := s.m.c.Node.Log
+	switch {
 	case now != "" && s.lostCapacity == "":
 		log.Warnf("cluster %s: lacks failover capacity: %s", s.bootstrap.Name, now)
 	case now == "" && s.lostCapacity != "" && leads:
@@ -135,7 +136,8 @@ func (s *session) admit(name string, after func(state.VM) (state.VM, bool), prop
 func (s *session) proposeStart(ctx context.Context, name, node string, c state.Change) error {
 	return s.admit(name, func(v state.VM) (state.VM, bool) {
 		was := v.On
-		if v.On = true; node != "" {
+		v.On = true
+		if node != "" {
 			v.Owner = node
 		}
 		return v, !was
@@ -154,7 +156,11 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 		}
 		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || next.Nested && !v.Nested ||
 			next.FaultTolerant && !v.FaultTolerant || len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
-		v.Memory, v.MemoryMin, v.DeviceMemory, v.Nodes, v.Nested = next.Memory, next.MemoryMin, next.DeviceMemory, next.Nodes, next.Nested
+		v.Memory = next.Memory
+		v.MemoryMin = next.MemoryMin
+		v.DeviceMemory = next.DeviceMemory
+		v.Nodes = next.Nodes
+		v.Nested = next.Nested
 		v.FaultTolerant, v.SecondarySite = next.FaultTolerant, next.SecondarySite
 		return v, grows
 	}
@@ -168,7 +174,8 @@ func (s *session) AdmitLocal(name string, with, without backing.Amounts) error {
 	}
 	c.Report(s.m.Self(), with)
 	short := c.Shortfalls()
-	if c.Report(s.m.Self(), without); len(short) > 0 && short.Worse(c.Shortfalls()) {
+	c.Report(s.m.Self(), without)
+	if len(short) > 0 && short.Worse(c.Shortfalls()) {
 		return fmt.Errorf("VM %s: %w: %v", name, ErrFailoverCapacity, short)
 	}
 	return nil

@@ -113,7 +113,8 @@ func TestOnlyEarlierOwnersArePreempted(t *testing.T) {
 		h.state.VMs["off"] = &state.VM{Name: "off", Epoch: 4}
 		for holder, why := range map[uint64]string{0: "", 3: "", 4: "", 7: "", 5: "VM running has it", 8: "epoch 8", san.OwnKey | 1: "not protected"} {
 			lun := &obedientLUN{holder: holder}
-			if err := h.Reserve(t.Context(), "web", lun); why == "" {
+			err := h.Reserve(t.Context(), "web", lun)
+			if why == "" {
 				require.NoError(t, err)
 				require.EqualValues(t, 7, lun.holder)
 			} else {

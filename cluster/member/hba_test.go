@@ -27,7 +27,8 @@ func onFabric(t *testing.T, nodes int, test func(*testing.T, []*machine, map[*ma
 			for portal := range 2 {
 				cards[m] = append(cards[m], hbatest.NewCard(t, m.Node.SAN.HBAs.Fabric, uint64(0x2100+2*i+portal), target, portal))
 			}
-			if all = append(all, m); i == 0 {
+			all = append(all, m)
+			if i == 0 {
 				require.NoError(t, m.Create("office"))
 			} else {
 				m.join(t, all[0])

@@ -65,7 +65,8 @@ func (m *Member) CheckFinalize() error {
 		return err
 	}
 	var onTrial []string
-	if s.host.view(func(st *state.State) { onTrial = st.Lacking(state.FeatureDefaultImage) }); len(onTrial) > 0 {
+	s.host.view(func(st *state.State) { onTrial = st.Lacking(state.FeatureDefaultImage) })
+	if len(onTrial) > 0 {
 		return fmt.Errorf("%w may return on %s, whose image is on trial, or was when that was last up", ErrEarlierVersion, strings.Join(onTrial, ", "))
 	}
 	return nil

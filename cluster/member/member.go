@@ -118,7 +118,8 @@ func New(c Config) (*Member, error) {
 	n.OnClose(m.Close)
 	closed := closedPools(n)
 	err := m.resume()
-	if m.failed = err; len(closed) > 0 {
+	m.failed = err
+	if len(closed) > 0 {
 		go m.resumeLater(life, closed)
 	}
 	return m, err

@@ -112,13 +112,15 @@ func (n *nvramStore) locate() (content []byte, onVolume bool, err error) {
 				now, mine = v.NVRAM, v.Epoch == epoch
 			}
 		})
-		switch content, onVolume = now.Content, now.Volume != 0; {
+		content, onVolume = now.Content, now.Volume != 0
+		switch {
 		case !mine || n.closed.Load():
 			return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, n.name)
 		case now.Volume == n.volume && n.handle.Load() != nil:
 			return nil
 		}
-		if n.release(); !onVolume {
+		n.release()
+		if !onVolume {
 			return nil
 		}
 		return n.open(now.Volume)

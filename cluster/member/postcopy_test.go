@@ -128,7 +128,8 @@ func TestPostCopyWithCuts(t *testing.T) {
 			}
 			err := postCopy(t, at, to, l)
 			time.Sleep(5 * time.Second)
-			if outcomes[err == nil]++; err == nil {
+			outcomes[err == nil]++
+			if err == nil {
 				require.Empty(t, text(to, "web"))
 				at = to
 			}

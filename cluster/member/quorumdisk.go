@@ -55,7 +55,10 @@ func (s *session) openQuorumDisk(lun string) {
 		}
 		return
 	}
-	t.lun, t.disk, t.free, t.logged = lun, d, free, ""
+	t.lun = lun
+	t.disk = d
+	t.free = free
+	t.logged = ""
 }
 
 // closeLocked closes the disk. The caller holds mu.

@@ -36,7 +36,8 @@ func (m *Member) Latest(name string) *state.VM {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
 	v := m.VM(name)
-	if s.stampDefinitions(); v != nil && v.Owner == m.Self() {
+	s.stampDefinitions()
+	if v != nil && v.Owner == m.Self() {
 		s.host.redefine(name, v.Definition)
 	}
 	return v

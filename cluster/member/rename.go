@@ -12,7 +12,10 @@ import (
 // first, so that a failure in between loses nothing; the leader deletes one of the two then.
 func (m *Member) Rename(ctx context.Context, old state.VM, to string, definition []byte) error {
 	v := old
-	v.Name, v.Definition, v.Version, v.NVRAM = to, string(definition), 0, state.NVRAM{Content: old.NVRAM.Content, Volume: old.NVRAM.Volume}
+	v.Name = to
+	v.Definition = string(definition)
+	v.Version = 0
+	v.NVRAM = state.NVRAM{Content: old.NVRAM.Content, Volume: old.NVRAM.Volume}
 	v.Replaces = state.Delete{VM: old.Name, Version: old.Version}
 	if err := m.define(ctx, v, state.Change{}, old.Name); err != nil {
 		return err

@@ -87,7 +87,10 @@ func TestTargetCannotFence(t *testing.T) {
 	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
 		x.a.protect("web", onLUN)
 		var o migration.Options
-		o.BeforeFreeze = func(migrate.Target) error { x.disconnect(1); return nil }
+		o.BeforeFreeze = func(migrate.Target) error {
+			x.disconnect(1)
+			return nil
+		}
 		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), o))
 		time.Sleep(2 * time.Minute)
 		next := x.owner("web")
@@ -102,7 +105,10 @@ func TestImageFailsToLoad(t *testing.T) {
 		x.a.protect("web", onImage)
 		require.NoError(t, x.a.write("web", 0, 'A'))
 		var o migration.Options
-		o.BeforeFreeze = func(migrate.Target) error { x.badRead.Store(&x.portals[1]); return nil }
+		o.BeforeFreeze = func(migrate.Target) error {
+			x.badRead.Store(&x.portals[1])
+			return nil
+		}
 		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), o))
 		time.Sleep(time.Minute)
 		next := x.owner("web")

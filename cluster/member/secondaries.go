@@ -56,7 +56,8 @@ func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Di
 	case o.Limit != 0 || len(o.Pools)+len(o.Networks) > 0:
 		return errSwitchoverOptions
 	case v.SecondaryOn(o.To).ID == 0:
-		if s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) }); err != nil {
+		s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) })
+		if err != nil {
 			return migrate.PrecheckError{err.Error()}
 		}
 		err = n.Migrations.MigrateHA(ctx, v.Name, v.Epoch, open, migration.Options{To: o.To, Check: true}, nil)

@@ -207,7 +207,10 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		case <-sessionCtx.Done():
 			return
 		}
-		now, own, member, lun := map[string][]string{}, state.Endpoints{}, false, ""
+		now := map[string][]string{}
+		own := state.Endpoints{}
+		member := false
+		lun := ""
 		leased, disarmed, leads := false, false, false
 		suspension, mayRun := "", false
 		links, sites := s.m.Links(), []string(nil)

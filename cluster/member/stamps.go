@@ -45,7 +45,8 @@ func (w *writerIndex) update(vms map[string]clusterpool.Definition) map[string]c
 	}
 	next := writerIndex{vms, map[string][]string{}, map[string]clusterpool.Definition{}}
 	for _, name := range slices.Sorted(maps.Keys(vms)) {
-		if next.written[name] = w.written[name]; w.vms[name] != vms[name] {
+		next.written[name] = w.written[name]
+		if w.vms[name] != vms[name] {
 			next.written[name] = writtenVolumes(vms[name].Text)
 		}
 		for _, volume := range next.written[name] {

@@ -72,7 +72,8 @@ func describeSuspension(v agent.View) string {
 func (s *session) observeSuspension(text string, mayRun bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch log := s.m.c.Node.Log; text {
+	log := s.m.c.Node.Log
+	switch text {
 	case s.suspension:
 	case "":
 		log.Infof("cluster %s: the suspension of HA has ended", s.bootstrap.Name)

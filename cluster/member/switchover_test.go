@@ -53,7 +53,10 @@ func TestMigratedVMWaitsUntilAllItsLUNsAreFenced(t *testing.T) {
 			failing := x.failCommands(persistentReserveOut)
 			x.a.protect("web", "memory: 8M\nkernel: talk\ndisks: [{san: array/1}, {san: second/1}]\n")
 			var o migration.Options
-			o.BeforeFreeze = func(migrate.Target) error { failing.Store(true); return nil }
+			o.BeforeFreeze = func(migrate.Target) error {
+				failing.Store(true)
+				return nil
+			}
 			require.NoError(t, x.a.Migrate(t.Context(), "web", x.b.name, lineTo(x.b, -1), o))
 			for range fault / time.Second {
 				time.Sleep(time.Second)

@@ -163,7 +163,8 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 func (s *session) wasCommitted(t store.Transfer) (done bool) {
 	text, _, _ := s.m.c.Node.VMs.Text(t.VM)
 	s.host.view(func(st *state.State) {
-		switch x := st.VMs[t.VM]; {
+		x := st.VMs[t.VM]
+		switch {
 		case slices.Contains(st.Receipts, t.Receipt+1):
 			done = true
 		case slices.Contains(st.Receipts, t.Receipt):

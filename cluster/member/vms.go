@@ -230,7 +230,8 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
 	v.Nested, v.FaultTolerant, v.SecondarySite = d.Nested, d.FaultTolerant, d.SecondarySite
-	if v.MemoryMin = 0; d.Dynamic() {
+	v.MemoryMin = 0
+	if d.Dynamic() {
 		v.MemoryMin = d.MinMemory()
 	}
 	for i := range d.Disks {

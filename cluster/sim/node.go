@@ -75,8 +75,14 @@ func (n *node) trueTime(t core.Time) time.Duration {
 func (n *node) start() {
 	s := n.sim
 	n.allocatable = n.memory
-	n.up, n.boot, n.stalled, n.backlog = true, s.rand.Uint64()|1, 0, nil
-	n.guests, n.writes, n.flushes, n.seen = map[string]*guest{}, nil, 0, 0
+	n.up = true
+	n.boot = s.rand.Uint64() | 1
+	n.stalled = 0
+	n.backlog = nil
+	n.guests = map[string]*guest{}
+	n.writes = nil
+	n.flushes = 0
+	n.seen = 0
 	var peers []string
 	for _, p := range s.nodes {
 		peers = append(peers, p.name)
@@ -94,7 +100,8 @@ func (n *node) tick(boot uint64) {
 	n.sim.after(n.sim.between(95*time.Millisecond, 105*time.Millisecond), func() {
 		if n.up && n.boot == boot {
 			n.post(boot, n.core.Tick)
-			if n.ticks++; n.ticks%10 == 0 {
+			n.ticks++
+			if n.ticks%10 == 0 {
 				n.reportAllocatable()
 				n.describe()
 			}

@@ -82,7 +82,10 @@ func Run(seed uint64, o Options) (r Result, err error) {
 	if s.failed == nil && !s.Twin && s.chance(0.3) {
 		s.failOneNode(&r)
 	}
-	s.run(failoverLimit, func() bool { l := s.leader(); return l != nil && l.core.Applied() >= s.check.last })
+	s.run(failoverLimit, func() bool {
+		l := s.leader()
+		return l != nil && l.core.Applied() >= s.check.last
+	})
 	s.check.end()
 	r.History, r.Seen = s.check.History, s.seen
 	return r, s.failed

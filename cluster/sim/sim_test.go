@@ -147,7 +147,8 @@ func TestSeeds(t *testing.T) {
 					seen[what] += n
 				}
 				if err != nil {
-					if failed++; failed <= 5 {
+					failed++
+					if failed <= 5 {
 						t.Errorf("RINGO_SEED=%d: %v", seed, err)
 					}
 				}

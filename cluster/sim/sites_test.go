@@ -24,7 +24,10 @@ var roundTrips = []time.Duration{5 * time.Millisecond, 150 * time.Millisecond}
 // is a witness, and the VMs prefer the sites a and b in turn.
 func sited(layout string, roundTrip time.Duration) Options {
 	o := cluster(0)
-	o.Nodes, o.VMs, o.Keep, o.RoundTrip = len(layout), 4, 20, roundTrip
+	o.Nodes = len(layout)
+	o.VMs = 4
+	o.Keep = 20
+	o.RoundTrip = roundTrip
 	o.Sites, o.Witness = strings.Split(layout, ""), strings.HasSuffix(layout, "w")
 	o.Prepare = func(s *state.State) {
 		for i := range o.VMs {

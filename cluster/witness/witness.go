@@ -189,7 +189,8 @@ func trackMembers(ctx context.Context, c Config, k *Bootstrap, a *agent.Agent, b
 		if member && !in {
 			c.Log("votes in the cluster %s", k.Name)
 		}
-		if in = in || member; member && book.Update(now) {
+		in = in || member
+		if member && book.Update(now) {
 			k.Members = now
 			if err := k.Save(c.Folder); err != nil {
 				c.Log("where the members are cannot be kept: %v", err)

@@ -26,7 +26,10 @@ func TestLoadDrivers(t *testing.T) {
 	m, err := readModules(dir)
 	require.NoError(t, err)
 	var order []string
-	m.insert = func(name string) error { order = append(order, name); return nil }
+	m.insert = func(name string) error {
+		order = append(order, name)
+		return nil
+	}
 	_, _, err = m.loadDrivers(filepath.Join(dir, "pci"))
 	require.ErrorContains(t, err, "no driver has taken a device")
 	require.Equal(t, []string{"mdio", "crc32c_generic", "libcrc32c", "bnx2x", "mlx4_core", "mlx4_en"}, order[slices.Index(order, "mdio"):])

@@ -125,7 +125,8 @@ func (all *ports) scan() error {
 			refused[card.Attrs().Index] = true
 			continue
 		}
-		if p.ID = ids[card]; i == len(*all) {
+		p.ID = ids[card]
+		if i == len(*all) {
 			*all = append(*all, p)
 		} else {
 			(*all)[i].carrier.Close()

@@ -42,7 +42,10 @@ func (r *release) tar(files []file) ([]byte, error) {
 	w := tar.NewWriter(&b)
 	made := map[string]bool{}
 	put := func(h tar.Header, data []byte) error {
-		h.ModTime, h.Uname, h.Gname, h.Format = r.at, "root", "root", tar.FormatUSTAR
+		h.ModTime = r.at
+		h.Uname = "root"
+		h.Gname = "root"
+		h.Format = tar.FormatUSTAR
 		if err := w.WriteHeader(&h); err != nil {
 			return err
 		}

@@ -139,7 +139,8 @@ func TestLZMADamage(t *testing.T) {
 		require.Nil(t, got)
 
 		stream := p.Packed[:len(p.Packed)-crc32.Size]
-		switch at := r.IntN(1 + r.IntN(len(stream))); i % 4 {
+		at := r.IntN(1 + r.IntN(len(stream)))
+		switch i % 4 {
 		case 1:
 			clear(stream[at:])
 		case 2:

@@ -74,7 +74,8 @@ func writeFile(name string, data []byte) (err error) {
 	if err == nil {
 		err = f.Sync()
 	}
-	if e := f.Close(); err == nil {
+	e := f.Close()
+	if err == nil {
 		err = e
 	}
 	if err != nil {

@@ -65,7 +65,8 @@ func (j *judge) split(ctx context.Context, t *test) (parts []*test, err error) {
 		if err := j.trace(ctx, part, t.limit()); err != nil { // its parent may wait for the others without end
 			return nil, err
 		}
-		if took += part.trace.Took; !part.trace.Passed || took > 3*t.trace.Took {
+		took += part.trace.Took
+		if !part.trace.Passed || took > 3*t.trace.Took {
 			return whole, nil
 		}
 		parts = append(parts, part)
@@ -114,7 +115,8 @@ func (j *judge) candidates(m mutant) (left []*test, reaching int) {
 	passed := j.results.records[m.key].Verdict.Passed
 	for _, t := range j.tests {
 		if slices.Contains(t.trace.Reached, m.number) {
-			if reaching++; !slices.Contains(passed, t.key) {
+			reaching++
+			if !slices.Contains(passed, t.key) {
 				left = append(left, t)
 			}
 		}
@@ -136,14 +138,16 @@ func (j *judge) try(ctx context.Context, m mutant) (err error) {
 	left, _ := j.candidates(m)
 	tried := false
 	for _, t := range left {
-		if spent += t.trace.Took; j.effort > 0 && spent > j.effort && tried {
+		spent += t.trace.Took
+		if j.effort > 0 && spent > j.effort && tried {
 			break
 		}
 		var result trace
 		if result, err = j.run(ctx, t, t.limit(), fmt.Sprint(mutantVariable, "=", m.number)); err != nil {
 			break
 		}
-		if tried = true; !result.Passed {
+		tried = true
+		if !result.Passed {
 			v = verdict{Killer: t.name()}
 			break
 		}

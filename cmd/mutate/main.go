@@ -59,7 +59,8 @@ func main() {
 func chooseAreas(names []string) (chosen []area, err error) {
 	var known []string
 	for _, a := range areas {
-		if known = append(known, a.name); len(names) == 0 || slices.Contains(names, a.name) {
+		known = append(known, a.name)
+		if len(names) == 0 || slices.Contains(names, a.name) {
 			chosen = append(chosen, a)
 		}
 	}

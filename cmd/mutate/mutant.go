@@ -154,7 +154,8 @@ const maxLabel = 100
 
 func (in *instrumenter) add(e ast.Expr, label string, value bool) {
 	name := fmt.Sprintf("%s: %s => %v", in.scope, strings.TrimSpace(fmt.Sprintf("%.*s", maxLabel, label)), value)
-	if in.seen[name]++; in.seen[name] > 1 {
+	in.seen[name]++
+	if in.seen[name] > 1 {
 		name += fmt.Sprintf(" (%d)", in.seen[name])
 	}
 	m := mutant{number: in.first + len(in.mutants), name: name, key: hash(name, in.function), file: in.file, line: in.positions.Line(e.Pos()), scope: in.scope}

@@ -94,7 +94,8 @@ func logErrors(log *log.Log, all []nucleus.HardwareError, corrected int) int {
 		case !e.Corrected():
 			log.Errorf("%v", e)
 		default:
-			if corrected++; corrected <= correctedLines {
+			corrected++
+			if corrected <= correctedLines {
 				log.Warnf("%v", e)
 			}
 		}

@@ -155,7 +155,10 @@ func (h *hardware) closeDisks() {
 		closed.Go(func() { _ = d.Close() })
 	}
 	all := make(chan struct{})
-	go func() { closed.Wait(); close(all) }()
+	go func() {
+		closed.Wait()
+		close(all)
+	}()
 	select {
 	case <-all:
 	case <-time.After(closeTime):

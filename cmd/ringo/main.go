@@ -38,7 +38,10 @@ func main() {
 	r.printStep("VT-x or AMD-V", "if there is one")
 	backend, why := openBackend(opt)
 	machine, silent := findHardware(opt, r.printStep)
-	r.backend, r.why, r.machine, r.silent = backend, why, machine, silent
+	r.backend = backend
+	r.why = why
+	r.machine = machine
+	r.silent = silent
 	r.printEnd()
 	var n *node.Node
 	host, err := newHost(r, opt)

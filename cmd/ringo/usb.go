@@ -67,7 +67,8 @@ func (b *usbBus) serve(ctx context.Context, c *xhci.Controller) {
 			err := usb.Serve(c, host)
 			keep()
 			host.Settled = nil
-			if c.Close(); ctx.Err() != nil {
+			c.Close()
+			if ctx.Err() != nil {
 				return nil
 			}
 			b.machine.plugged.note(name, err.Error())

@@ -142,7 +142,10 @@ func TestBackupInACluster(t *testing.T) {
 	refusedWith(t, exitFailed, "choose one with --on", "backup", "create", dir, "demo")
 
 	ok(t, "vm", "create", "-f", write(t, "{name: lun, memory: 8M, kernel: talk, disks: [{san: west/1}]}"))
-	require.NoError(t, r.Targets["west"].Unit.View(func(data []byte) error { copy(data, "on the LUN"); return nil }))
+	require.NoError(t, r.Targets["west"].Unit.View(func(data []byte) error {
+		copy(data, "on the LUN")
+		return nil
+	}))
 	ok(t, "vm", "start", "lun")
 	refusedWith(t, exitConflict, "--skip-disk lun:0", "backup", "create", dir, "lun")
 	ok(t, "backup", "create", dir, "lun", "--skip-disk", "0")

@@ -17,7 +17,10 @@ func TestAJobFindsDamageAndStoresTheDataAgain(t *testing.T) {
 	require.Regexp(t, `last verified +20.*100 % of the data`, ok(t, "vm", "show", "demo"))
 	require.Regexp(t, `demo +nightly +ok .*\(100 %\)`, ok(t, "backup", "status", "demo"))
 	require.Contains(t, ok(t, "backup", "verify", "--target", "offsite", "demo"), "1 backup read back without damage")
-	bucket.Damage(bucket.Names("packs")[0], func(p []byte) []byte { p[len(p)/2] ^= 1; return p })
+	bucket.Damage(bucket.Names("packs")[0], func(p []byte) []byte {
+		p[len(p)/2] ^= 1
+		return p
+	})
 
 	refusedWith(t, exitFailed, "2 backups of the VM demo that cannot be restored, among them the last", "backup", "run", "nightly", "demo")
 	require.Regexp(t, `demo +nightly +damaged`, ok(t, "backup", "status"))

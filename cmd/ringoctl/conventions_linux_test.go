@@ -92,7 +92,8 @@ func TestAllCommands(t *testing.T) {
 	})
 
 	each("suggestions", func(t *testing.T, c *cobra.Command, _ *servertest.Site) {
-		if words := strings.Fields(pathOf(c)); c != root {
+		words := strings.Fields(pathOf(c))
+		if c != root {
 			words[len(words)-1] = "9" + c.Name()[1:]
 			refusedWith(t, exitUsage, "\n  "+c.CommandPath()+"\n", append(words, "x", "--flag")...)
 		}

@@ -35,7 +35,10 @@ func TestOrdinaryDay(t *testing.T) {
 			require.Regexp(c, pattern, out)
 		}, time.Minute, 100*time.Millisecond)
 	}
-	listed := func(name, state, node string) { t.Helper(); shows("vm list", `(?m)^`+name+` +`+state+` .* `+node+`$`) }
+	listed := func(name, state, node string) {
+		t.Helper()
+		shows("vm list", `(?m)^`+name+` +`+state+` .* `+node+`$`)
+	}
 	run("pool create tank east/1")
 	run("volume create main/debian 1M")
 	ok(t, "vm", "create", "-f", write(t, "{name: debian, memory: 8M, kernel: talk, machine: ringo-3, tags: lab, disks: [{volume: main/debian}], nics: [{network: lan}], cdroms: [{}], cloud-init: {}}"))
@@ -81,7 +84,10 @@ func TestOrdinaryDay(t *testing.T) {
 	run("user create dana --role own --tag lab --vcpus 3 --memory 64M --space 8M --network lan")
 	own := t.TempDir()
 	run("user export dana " + own)
-	dana := func(line string) string { t.Helper(); return run("--config " + own + " " + line) }
+	dana := func(line string) string {
+		t.Helper()
+		return run("--config " + own + " " + line)
+	}
 	dana("vm create shop --from debian")
 	require.Contains(t, dana("user quota"), "3 of 3")
 	refused(t, "exceeds the quota", "--config", own, "vm", "create", "more", "--from", "debian")

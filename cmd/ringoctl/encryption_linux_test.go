@@ -67,7 +67,8 @@ func enteringTheKey(t *testing.T, change func(string) string, args ...string) in
 	go func() {
 		key, shown := "", bufio.NewReader(master)
 		for text, err := shown.ReadString(':'); err == nil; text, err = shown.ReadString(':') {
-			if key += regexp.MustCompile(`(\w{7}-){7}\w{7}`).FindString(text); strings.HasSuffix(text, "your copy:") {
+			key += regexp.MustCompile(`(\w{7}-){7}\w{7}`).FindString(text)
+			if strings.HasSuffix(text, "your copy:") {
 				_, _ = io.WriteString(master, change(key)+"\n")
 			}
 		}

@@ -29,7 +29,11 @@ func TestImportFromVSphere(t *testing.T) {
 	web, db := v.VM("DC0_H0_VM0", data), v.VM("DC0_H0_VM1", other)
 	boot := v.AddDisk(web, 3, system)
 	c := web.Config
-	c.Uuid, c.Version, c.Annotation, c.Firmware, c.Hardware.NumCPU = "421f245c-7fa8-60fa-6af6-a46351ced0eb", "vmx-19", "Owner: ann", "efi", 2
+	c.Uuid = "421f245c-7fa8-60fa-6af6-a46351ced0eb"
+	c.Version = "vmx-19"
+	c.Annotation = "Owner: ann"
+	c.Firmware = "efi"
+	c.Hardware.NumCPU = 2
 	c.BootOptions = &types.VirtualMachineBootOptions{EfiSecureBootEnabled: new(true), BootOrder: []types.BaseVirtualMachineBootOptionsBootableDevice{
 		&types.VirtualMachineBootOptionsBootableDiskDevice{DeviceKey: boot.Key},
 	}}
@@ -103,7 +107,10 @@ func TestVSphereObstacles(t *testing.T) {
 	tier.Long(t)
 	s, v := nodeWithFirmware(t), smallVCenter(t, 4)
 	content := noise(1, 8192)
-	bad, deaf, running, fine := v.VM("DC0_H0_VM0", content), v.VM("DC0_H0_VM1", content), v.VM("DC0_H0_VM2", content), v.VM("DC0_H0_VM3", content)
+	bad := v.VM("DC0_H0_VM0", content)
+	deaf := v.VM("DC0_H0_VM1", content)
+	running := v.VM("DC0_H0_VM2", content)
+	fine := v.VM("DC0_H0_VM3", content)
 	bad.Snapshot = &types.VirtualMachineSnapshotInfo{RootSnapshotList: []types.VirtualMachineSnapshotTree{{Name: "before"}}}
 	vspheretest.BackingOf(v.AddDisk(bad, 1, content)).KeyId = &types.CryptoKeyId{KeyId: "k"}
 	vspheretest.BackingOf(v.AddDisk(bad, 2, content)).Parent = &types.VirtualDiskFlatVer2BackingInfo{}

@@ -22,7 +22,8 @@ func TestProcessors(t *testing.T) {
 	i.Customize = func(h *node.Host) {
 		old := h.HV.CPUID
 		h.HV.CPUID = func(leaf, sub uint32) (a, b, c, d uint32) {
-			if a, b, c, d = old(leaf, sub); leaf == 1 {
+			a, b, c, d = old(leaf, sub)
+			if leaf == 1 {
 				c |= x86.CPUID1ECXSSSE3
 			}
 			return a, b, c, d

@@ -56,7 +56,8 @@ func (a *releasedAPI) strip(value any, s *schema) (unknown []string) {
 	}
 	object, _ := value.(map[string]any)
 	for key, v := range object {
-		if unknown = append(unknown, a.strip(v, s.Properties[key])...); s.Properties != nil && s.Properties[key] == nil {
+		unknown = append(unknown, a.strip(v, s.Properties[key])...)
+		if s.Properties != nil && s.Properties[key] == nil {
 			unknown = append(unknown, key)
 			delete(object, key)
 		}

@@ -68,7 +68,8 @@ func TestUploadConverts(t *testing.T) {
 		{"i.qcow2", "qcow2 -c -o compression_type=zstd,extended_l2=on"},
 	} {
 		plain, gzip := strings.CutSuffix(c.file, ".gz")
-		if run("qemu-img convert -O " + c.options + " raw " + plain); gzip {
+		run("qemu-img convert -O " + c.options + " raw " + plain)
+		if gzip {
 			run("gzip -1 " + plain)
 		}
 		name := "main/" + c.file[:1]

@@ -120,7 +120,8 @@ func fromAPI(fields []field, v any) object {
 		case nil:
 			o[f.name] = f.zero()
 		case float64:
-			if o[f.name] = int64(v); f.kind == kindSize {
+			o[f.name] = int64(v)
+			if f.kind == kindSize {
 				o[f.name] = formatSize(uint64(v))
 			}
 		default:

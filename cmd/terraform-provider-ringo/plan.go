@@ -38,7 +38,8 @@ func (f *field) plan(config, prior any) any {
 	case f.kind == kindMap:
 		all := object{}
 		for key, entry := range asObject(config) {
-			if all[key] = entry; asObject(entry) != nil {
+			all[key] = entry
+			if asObject(entry) != nil {
 				all[key] = plan(f.fields, asObject(entry), asObject(prior).child(key))
 			}
 		}

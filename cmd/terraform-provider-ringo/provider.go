@@ -99,7 +99,8 @@ func newConnection(args object) (*connection, error) {
 	}
 	for _, node := range nodes {
 		name, address, _ := strings.Cut(node, "=")
-		if config.Node, config.Address = name, cmp.Or(address, known.Nodes[name]); config.Address == "" {
+		config.Node, config.Address = name, cmp.Or(address, known.Nodes[name])
+		if config.Address == "" {
 			return nil, fmt.Errorf("%s has no address of the node %q; give NAME=ADDRESS in nodes, or run: ringoctl context set NAME ADDRESS", dir, name)
 		}
 		c.candidates = append(c.candidates, config)

@@ -46,7 +46,8 @@ func (users) update(o *operation, config, prior object) (object, error) {
 
 func (users) delete(o *operation, state object) error {
 	done, err := o.on("").Access().RemoveUser(o.ctx, state.text("name"))
-	if o.warnAll(done.Warnings); notFound(err) {
+	o.warnAll(done.Warnings)
+	if notFound(err) {
 		return nil
 	}
 	return err

@@ -30,7 +30,10 @@ func (vms) read(o *operation, state object) (object, error) {
 // vmObject describes a VM by its latest definition, so that a pending change is not planned again.
 func vmObject(o *operation, v *placedVM) (object, error) {
 	actual := definedObject(v.Latest())
-	actual["node"], actual["running"], actual["addresses"], actual["pending"] = v.node, v.on(), listOf(v.Addresses), listOf(pendingKeys(v))
+	actual["node"] = v.node
+	actual["running"] = v.on()
+	actual["addresses"] = listOf(v.Addresses)
+	actual["pending"] = listOf(pendingKeys(v))
 	if v.Protected {
 		p, err := o.on(v.node).VMs().Protection(o.ctx, v.Name)
 		if err != nil {
@@ -182,7 +185,8 @@ func protectVM(o *operation, state, actual, wanted object) error {
 		return nil
 	}
 	return withVM(o, state, func(v *placedVM) error {
-		switch api := o.on(v.node).VMs(); {
+		api := o.on(v.node).VMs()
+		switch {
 		case wanted == nil:
 			return api.Unprotect(o.ctx, v.Name, v.Version)
 		case actual == nil:

@@ -123,7 +123,10 @@ func nicSlots(d *v1.Definition) (keys []string) {
 
 // definedObject returns the attributes that follow from a definition.
 func definedObject(d *v1.Definition) object {
-	o, disks, nics, media := fromAPI(vmFields, d), object{}, object{}, []any{}
+	o := fromAPI(vmFields, d)
+	disks := object{}
+	nics := object{}
+	media := []any{}
 	for i, key := range diskSlots(d) {
 		disks[key] = fromAPI(diskFields, d.Disks[i])
 	}
@@ -133,7 +136,10 @@ func definedObject(d *v1.Definition) object {
 	for _, c := range d.CDROMs {
 		media = append(media, c.Volume)
 	}
-	o["name"], o["disks"], o["nics"], o["cdroms"] = d.Name, disks, nics, media
+	o["name"] = d.Name
+	o["disks"] = disks
+	o["nics"] = nics
+	o["cdroms"] = media
 	if d.CloudInit != nil {
 		c := fromAPI(cloudInitFields, d.CloudInit)
 		o["cloud_init"], c["password_id"] = c, passwordID(d.CloudInit.Password)

@@ -90,7 +90,8 @@ func (volumes) read(o *operation, state object) (object, error) {
 		return nil, err
 	}
 	actual := fromAPI(volumeFields, v.Volume)
-	if actual["node"] = v.node; v.Copies > 0 {
+	actual["node"] = v.node
+	if v.Copies > 0 {
 		actual["node"] = cmp.Or(state.text("node"), v.node)
 	}
 	return actual, nil

@@ -8,7 +8,8 @@ import (
 
 func main() {
 	r := testreport.New(os.Stdout)
-	if r.Read(os.Stdin, r.Add); !r.Finish() {
+	r.Read(os.Stdin, r.Add)
+	if !r.Finish() {
 		os.Exit(1)
 	}
 }

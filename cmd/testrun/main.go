@@ -40,7 +40,8 @@ func main() {
 	if err == nil {
 		passed, err = execute(ctx, ".", s, o, os.Stdout)
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "testrun:", err)
 	}
 	if errors.Is(err, errUsage) {

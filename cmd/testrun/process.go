@@ -43,7 +43,10 @@ func runGroup(ctx context.Context, dir string, env, args []string, read func(io.
 	defer output.Close()
 	defer input.Close()
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
-	c.Dir, c.Env, c.Stdout, c.Stderr = dir, slices.Concat(environment(), env, []string{"TMPDIR=" + temporary}), input, input
+	c.Dir = dir
+	c.Env = slices.Concat(environment(), env, []string{"TMPDIR=" + temporary})
+	c.Stdout = input
+	c.Stderr = input
 	c.SysProcAttr, c.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, graceTime
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGINT) }
 	if err := c.Start(); err != nil {
@@ -63,7 +66,10 @@ func runGroup(ctx context.Context, dir string, env, args []string, read func(io.
 // runMake makes a prerequisite. It stays in the terminal's process group, where sudo can ask for a password.
 func runMake(ctx context.Context, dir, target string, out io.Writer) error {
 	c := exec.CommandContext(ctx, "make", "--no-print-directory", "SYSTEMS=-here", target)
-	c.Dir, c.Stdout, c.Stderr, c.WaitDelay = dir, out, out, graceTime
+	c.Dir = dir
+	c.Stdout = out
+	c.Stderr = out
+	c.WaitDelay = graceTime
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	return c.Run()
 }

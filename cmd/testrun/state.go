@@ -107,7 +107,8 @@ type progress struct {
 
 func sumUp(records []record, missing string) (p progress) {
 	for _, r := range records {
-		if p.spent += r.Spent; r.Starved {
+		p.spent += r.Spent
+		if r.Starved {
 			p.starved = max(p.starved, r.Spent)
 		} else if r.Spent > 0 {
 			p.starved = 0

@@ -74,7 +74,8 @@ func (r *systemReader) addDisk(i *item) error {
 	if err != nil {
 		return err
 	}
-	if d.Bus = r.bus(i); i.IsPlugged.isFalse() && d.Name != "" {
+	d.Bus = r.bus(i)
+	if i.IsPlugged.isFalse() && d.Name != "" {
 		r.Detached = append(r.Detached, d)
 	} else {
 		r.Disks = append(r.Disks, d)
@@ -88,7 +89,8 @@ func (r *systemReader) addDrive(i *item) error {
 		return nil
 	}
 	d, err := r.mediumOf(i)
-	if d.Capacity = 0; d.Name != "" {
+	d.Capacity = 0
+	if d.Name != "" {
 		r.CDROMs = append(r.CDROMs, d)
 	}
 	return err

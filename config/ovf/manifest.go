@@ -133,7 +133,8 @@ func readManifest(f diskimage.File, decode Decoder) (map[string]checksum, error)
 		if line = strings.Trim(line, " \t\r\n\x00"); line == "" {
 			continue
 		}
-		if lines++; lines > limits.OVFChecksums {
+		lines++
+		if lines > limits.OVFChecksums {
 			return nil, fmt.Errorf("it has more than %d checksums", limits.OVFChecksums)
 		}
 		m := manifestLine.FindStringSubmatch(strings.Replace(line, "SHA2-", "SHA", 1)) // as OpenSSL 3 prints it

@@ -27,7 +27,8 @@ func (r *systemReader) indexProperties() {
 	for _, section := range r.vm.Products {
 		for _, p := range section.Properties {
 			p.Value = r.defaultOf(&p)
-			if position++; p.Value == "" {
+			position++
+			if p.Value == "" {
 				continue
 			}
 			names := []string{p.Key}
@@ -74,7 +75,8 @@ func (r *systemReader) readProperties() error {
 			if e.Key == "" || seen[key] {
 				continue
 			}
-			if seen[key] = true; len(seen) > limits.OVFProperties {
+			seen[key] = true
+			if len(seen) > limits.OVFProperties {
 				return fmt.Errorf("it has more than %d properties", limits.OVFProperties)
 			}
 			p := vmimport.Property{

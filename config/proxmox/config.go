@@ -29,7 +29,8 @@ func Parse(text []byte) (*VM, error) {
 	vm, number, present := &VM{settings: map[string]string{}}, 0, true
 	var description strings.Builder
 	for line := range strings.Lines(string(text)) {
-		if number++; number > limits.VMXLines {
+		number++
+		if number > limits.VMXLines {
 			return nil, fmt.Errorf("it has more than %d lines", limits.VMXLines)
 		}
 		line = strings.TrimSpace(line)

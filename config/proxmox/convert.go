@@ -173,7 +173,8 @@ func (vm *VM) nic(key string) vmimport.NIC {
 			o["model"], n.MAC = name, value
 		}
 	}
-	if n.MAC = strings.ToLower(n.MAC); o["model"] == "virtio" {
+	n.MAC = strings.ToLower(n.MAC)
+	if o["model"] == "virtio" {
 		n.Model = bundle.ModelVirtio
 	}
 	if tag, err := strconv.ParseUint(cmp.Or(o["tag"], "0"), 10, 12); err == nil {

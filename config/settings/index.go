@@ -131,7 +131,8 @@ func (x *Index) join(known []byte, rest []*indexed) bool {
 	if back, err := Read(text); err != nil || !sameValues(back.top, outline) {
 		return false
 	}
-	if x.text = text; n <= 2 {
+	x.text = text
+	if n <= 2 {
 		return true
 	}
 	head, tail := x.mark.cut(text)

@@ -47,7 +47,8 @@ func fromJSON(d *json.Decoder) (*yaml.Node, error) {
 			if err != nil {
 				return nil, err
 			}
-			if n.Content = append(n.Content, c); v == '[' && c.Kind == yaml.MappingNode { // one on each line
+			n.Content = append(n.Content, c)
+			if v == '[' && c.Kind == yaml.MappingNode { // one on each line
 				n.Style, c.Style = 0, yaml.FlowStyle
 			}
 		}

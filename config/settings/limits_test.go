@@ -57,7 +57,10 @@ func TestRewriteEndsItsAttempts(t *testing.T) {
 		next += fmt.Sprintf("k%d: 0\n", i)
 	}
 	attempts := 0
-	text, err := Rewrite(nil, []byte(next), func([]byte) bool { attempts++; return false })
+	text, err := Rewrite(nil, []byte(next), func([]byte) bool {
+		attempts++
+		return false
+	})
 	require.NoError(t, err)
 	require.Equal(t, next, string(text))
 	require.Less(t, attempts, 60)

@@ -67,7 +67,8 @@ type patch struct {
 
 // spend counts values before they are made.
 func (p *patch) spend(values int) error {
-	if p.left -= values; p.left < 0 {
+	p.left -= values
+	if p.left < 0 {
 		return fmt.Errorf("the edits have more than %d keys and values", limits.DefinitionValues)
 	}
 	return nil
@@ -103,7 +104,8 @@ func (p *patch) apply(e Edit) error {
 		}
 		replace(parent, i, list)
 	}
-	if key, _, _ := strings.Cut(e.Key, "["); e.Op == OpRemove {
+	key, _, _ := strings.Cut(e.Key, "[")
+	if e.Op == OpRemove {
 		if l := value(p.top, key); l != nil && l.Kind == yaml.SequenceNode && len(l.Content) == 0 {
 			removeAt(p.top, slices.Index(p.top.Content, l))
 		}
@@ -167,7 +169,10 @@ func locate(n *yaml.Node, path string, create bool) (parent *yaml.Node, i int, e
 		}
 	} else {
 		if create && nonEmpty(n) == nil {
-			n.Kind, n.Tag, n.Value, n.Style = yaml.MappingNode, "", "", 0
+			n.Kind = yaml.MappingNode
+			n.Tag = ""
+			n.Value = ""
+			n.Style = 0
 		}
 		if !isMapping(n) {
 			return nil, 0, fmt.Errorf("there is no key %s, since what is before it has no keys", path)

@@ -35,7 +35,8 @@ func Redact(text []byte, section string, secret []string, mark string, more ...s
 		}
 	}
 	mentions := func(word string) bool { return strings.Contains(string(text), word) }
-	if walk(top, ""); !found && !mentions(section) && !slices.ContainsFunc(more, mentions) {
+	walk(top, "")
+	if !found && !mentions(section) && !slices.ContainsFunc(more, mentions) {
 		return text, nil
 	}
 	return write(top)

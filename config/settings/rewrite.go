@@ -48,7 +48,8 @@ func (r *rewriter) try(n *yaml.Node, content []*yaml.Node) bool {
 	before := n.Content
 	n.Content = content
 	text, err := write(r.top)
-	if r.left -= len(text) + valueWork*yamltext.Count(text, limits.DefinitionValues); err == nil && r.same(text) {
+	r.left -= len(text) + valueWork*yamltext.Count(text, limits.DefinitionValues)
+	if err == nil && r.same(text) {
 		return true
 	}
 	n.Content = before

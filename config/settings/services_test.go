@@ -12,7 +12,8 @@ func TestSharedServices(t *testing.T) {
 		require.NoError(t, err)
 		tree, err := Read([]byte(own))
 		require.NoError(t, err)
-		if s.Render(tree, "a"); leave {
+		s.Render(tree, "a")
+		if leave {
 			require.True(t, tree.Unmark())
 		}
 		text, err := tree.Text()

@@ -198,7 +198,8 @@ func (t *Tree) CopyDefinition(from *Tree, list, name string) {
 		return
 	}
 	_, had := findByName(value(t.top, list), name)
-	if t.putAs(list, name, d); had != nil {
+	t.putAs(list, name, d)
+	if had != nil {
 		return
 	}
 	all, later := value(t.top, list), byName(&yaml.Node{Kind: yaml.SequenceNode, Content: value(from.top, list).Content[at+1:]})

@@ -57,7 +57,8 @@ type Opener func(Drive) (Disk, error)
 // AddDrive puts a drive into the system, and reports that; or else into a note or an obstacle. skip has the
 // slots to leave out.
 func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool {
-	if f.Slots = append(f.Slots, d.Slot); slices.Contains(skip, d.Slot) {
+	f.Slots = append(f.Slots, d.Slot)
+	if slices.Contains(skip, d.Slot) {
 		f.Note("%s, %.200q, is left out, as --skip-disk says", d.Slot, d.Name)
 		return false
 	}

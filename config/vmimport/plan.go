@@ -97,7 +97,8 @@ func Make(s *System, o Options) (*Plan, error) {
 		vm.Notes = strings.ToValidUTF8(vm.Notes[:bundle.MaxNotes], "")
 		p.note("the annotation is cut to the %d bytes that notes can have", bundle.MaxNotes)
 	}
-	switch vm.Nested = s.Nested && o.Nests; {
+	vm.Nested = s.Nested && o.Nests
+	switch {
 	case s.Nested && !o.Nests:
 		p.note("the VM had nested virtualization, which this node does not offer: Hyper-V, WSL 2, Credential Guard, KVM and other hypervisors will not run in it")
 	case s.Nested && s.OS == bundle.OSWindows:

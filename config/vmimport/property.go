@@ -76,8 +76,11 @@ func resolve(all []Property, given map[string]string) ([]Property, error) {
 				return nil, choose("the property %.80q must be %s", p.Key, expected)
 			}
 			values[p.Key] = value
-		} else if values[p.Key] = p.Value; strings.HasPrefix(p.Value, "${") && strings.HasSuffix(p.Value, "}") {
-			refers[p.Key] = p.Value[2 : len(p.Value)-1]
+		} else {
+			values[p.Key] = p.Value
+			if strings.HasPrefix(p.Value, "${") && strings.HasSuffix(p.Value, "}") {
+				refers[p.Key] = p.Value[2 : len(p.Value)-1]
+			}
 		}
 	}
 	size := 0
@@ -86,13 +89,15 @@ func resolve(all []Property, given map[string]string) ([]Property, error) {
 		for n := 0; n < limits.OVFDepth && refers[key] != ""; n++ {
 			key = refers[key]
 		}
-		if p.Value = values[key]; refers[key] != "" { // the references form a cycle
+		p.Value = values[key]
+		if refers[key] != "" { // the references form a cycle
 			p.Value = ""
 		}
 		if on, err := strconv.ParseBool(cmp.Or(p.Value, "false")); p.Type == "boolean" && err == nil {
 			p.Value = map[bool]string{true: "True", false: "False"}[on] // as vSphere writes them, and appliances compare them
 		}
-		if size += len(p.Key) + len(p.Value); size > limits.OVFEnvironment {
+		size += len(p.Key) + len(p.Value)
+		if size > limits.OVFEnvironment {
 			return nil, fmt.Errorf("the properties have more than %d bytes", limits.OVFEnvironment)
 		}
 	}

@@ -28,7 +28,8 @@ var (
 func parseSettings(text []byte) (settings, error) {
 	s, number := settings{}, 0
 	for line := range strings.Lines(string(text)) {
-		if number++; number > limits.VMXLines {
+		number++
+		if number > limits.VMXLines {
 			return nil, fmt.Errorf("it has more than %d lines", limits.VMXLines)
 		}
 		if line = strings.Trim(line, " \t\r\n\x00\x1a"); line == "" || line[0] == '#' {
@@ -207,7 +208,8 @@ func (s settings) addNIC(vm *VM, prefix string) {
 	case n.Isolated: // a port group is left over from vSphere
 		n.Alias = cmp.Or(portGroup, n.Alias)
 	case portGroup != "":
-		if n.Network = portGroup; !slices.Contains(vm.Notes, noVLANs) {
+		n.Network = portGroup
+		if !slices.Contains(vm.Notes, noVLANs) {
 			vm.Note(noVLANs)
 		}
 	case connection == "nat":

@@ -132,7 +132,10 @@ func (b *bed) start(name string) {
 	var running sync.WaitGroup
 	b.set(func() {
 		m.engine, m.tables, m.started = e, tables, time.Now()
-		m.stop = func() { cancel(); running.Wait() }
+		m.stop = func() {
+			cancel()
+			running.Wait()
+		}
 	})
 	running.Go(func() { tables.Run(ctx) })
 	running.Go(func() { e.Run(ctx) })

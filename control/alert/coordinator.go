@@ -135,7 +135,8 @@ func (e *Engine) ask(ctx context.Context, c *Cluster, own []health.Problem) []an
 	all := make([]answer, len(c.Members))
 	var asking sync.WaitGroup
 	for i, m := range c.Members {
-		if all[i].Member = m; m.Name == e.cfg.Node {
+		all[i].Member = m
+		if m.Name == e.cfg.Node {
 			all[i].Report = Report{Problems: own, Ready: true, Uptime: time.Since(e.started)}
 		} else {
 			asking.Go(func() { all[i].Report, all[i].err = e.cfg.Ask(ctx, m) })

@@ -124,10 +124,12 @@ func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attemp
 	}
 	began, pause := time.Now(), messageInterval
 	n, err := e.deliver(ctx, a, b.events[:min(most, len(b.events))])
-	if o.limit = 0; accepted(err) && n < len(b.events) {
+	o.limit = 0
+	if accepted(err) && n < len(b.events) {
 		o.limit, pause = n, 0
 	}
-	if e.settle(ctx, o, err, began, pause); accepted(err) {
+	e.settle(ctx, o, err, began, pause)
+	if accepted(err) {
 		e.store.setCursor(ctx, q.name, o.receiver.Name, b.cursorAfter(n))
 	}
 }
@@ -139,7 +141,8 @@ func (e *Engine) settle(ctx context.Context, o *outlet, err error, began time.Ti
 	if err != nil && o.err == nil && ctx.Err() == nil {
 		e.cfg.Warnf("alerts: receiver %s: %v", o.receiver.Name, err)
 	}
-	if o.err = err; accepted(err) {
+	o.err = err
+	if accepted(err) {
 		o.failures, o.next = 0, began.Add(pause)
 		return
 	}

@@ -231,7 +231,8 @@ func TestRandomFaults(t *testing.T) {
 			for _, line := range got {
 				what, alert, _ := strings.Cut(line, " ")
 				require.Equal(b, what == v1.AlertCleared, open[alert], "seed %d: %s in %q", seed, line, got)
-				if open[alert] = true; what == v1.AlertCleared {
+				open[alert] = true
+				if what == v1.AlertCleared {
 					delete(open, alert)
 				}
 			}

@@ -48,7 +48,8 @@ func TestAWorkingReceiverMissesNothingOfABurst(t *testing.T) {
 		all := crashes("", 40)
 		for _, event := range []string{"raised", "cleared"} {
 			for n := 1; n <= len(all); n++ {
-				if time.Sleep(time.Second); event == "raised" {
+				time.Sleep(time.Second)
+				if event == "raised" {
 					b.report("c", all[:n]...)
 				} else {
 					b.report("c", all[n:]...)

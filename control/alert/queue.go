@@ -34,7 +34,8 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
 	add := func(e v1.AlertEvent, after cursor) { b.events, b.after = append(b.events, e), append(b.after, after) }
 	for _, a := range slices.SortedFunc(slices.Values(l.Open), func(a, b openAlert) int { return cmp.Compare(a.Seq, b.Seq) }) {
-		switch raised := (v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since}); {
+		raised := (v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since})
+		switch {
 		case !wants(a.Told):
 		case at.New && a.Seq > at.Open && a.Seq <= at.Seq:
 			add(raised, cursor{Seq: at.Seq, New: true, Open: a.Seq})
@@ -47,7 +48,8 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 		if e.Seq <= at.Seq || len(b.events) >= maxBatch {
 			continue
 		}
-		if b.end.Seq = e.Seq; !e.Silenced && wants(e.Severity) {
+		b.end.Seq = e.Seq
+		if !e.Silenced && wants(e.Severity) {
 			if e.Event == v1.AlertEscalated && r.Severity == critical { // it did not get the warning
 				e.Event = v1.AlertRaised
 			}

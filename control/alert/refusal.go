@@ -69,7 +69,10 @@ func substitutes(e v1.AlertEvent, receiver string) []v1.AlertEvent {
 	anonymous := short
 	anonymous.Object, anonymous.Node, anonymous.Text = "receiver "+receiver, "", "it has refused the text; see ringoctl alert history"
 	notice := anonymous
-	notice.ID, notice.Event, notice.Kind, notice.Severity = e.ID+"-refused", v1.AlertOccurred, string(health.Receiver), string(health.Warning)
+	notice.ID = e.ID + "-refused"
+	notice.Event = v1.AlertOccurred
+	notice.Kind = string(health.Receiver)
+	notice.Severity = string(health.Warning)
 	notice.Text = "it has refused an event; see ringoctl alert history"
 	return []v1.AlertEvent{short, anonymous, notice}
 }

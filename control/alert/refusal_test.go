@@ -143,7 +143,8 @@ func TestEndOfAnOutageReplacesNoEvent(t *testing.T) {
 		inBed(t, []string{"a"}, func(b *bed) {
 			requests := 0
 			take := b.serveWebhook(eventTemplate, func(incident) int {
-				if requests++; requests <= failures {
+				requests++
+				if requests <= failures {
 					return http.StatusBadGateway
 				}
 				return 0

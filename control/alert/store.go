@@ -74,7 +74,8 @@ func (s *store) set(ctx context.Context, name string, value []byte) {
 	_, err := s.table.Set(ctx, name, value)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.unsaved, name); err != nil {
+	delete(s.unsaved, name)
+	if err != nil {
 		s.unsaved[name] = overlay{over, value}
 	}
 }

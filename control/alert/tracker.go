@@ -137,7 +137,8 @@ func (t *tracker) due(l *ledger, r round) (all []v1.Alert) {
 			c = &candidate{first: r.now, due: r.now.Add(f.delay)}
 			t.pending[k] = c
 		}
-		if c.last = r.now; f.delay == 0 || !r.now.Before(c.due) {
+		c.last = r.now
+		if f.delay == 0 || !r.now.Before(c.due) {
 			f.Since = stamp(c.first)
 			all = append(all, f.Alert)
 		}
@@ -158,7 +159,8 @@ func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 		count[a.Kind]++
 	}
 	for _, a := range due {
-		if count[a.Kind]++; count[a.Kind] <= maxPerKind {
+		count[a.Kind]++
+		if count[a.Kind] <= maxPerKind {
 			t.open(l, r, a)
 		} else if !r.silenced(a) {
 			rest[a.Kind] = append(rest[a.Kind], a)
@@ -167,7 +169,8 @@ func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 	for _, kind := range slices.Sorted(maps.Keys(rest)) {
 		a := rest[kind][0]
 		a.Object, a.Node, a.Text = others, r.node, fmt.Sprintf("%d more of this kind, such as: %s", len(rest[kind]), a.Text)
-		if r.found[keyOf(a)] = (&finding{Alert: a}); !l.has(keyOf(a)) {
+		r.found[keyOf(a)] = (&finding{Alert: a})
+		if !l.has(keyOf(a)) {
 			t.open(l, r, a)
 		}
 	}

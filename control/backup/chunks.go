@@ -44,7 +44,8 @@ func (s Sum) MarshalText() ([]byte, error) {
 
 // UnmarshalText is the reverse.
 func (s *Sum) UnmarshalText(text []byte) error {
-	if *s = (Sum{}); len(text) != 0 && len(text) != 2*len(s) {
+	*s = (Sum{})
+	if len(text) != 0 && len(text) != 2*len(s) {
 		return fmt.Errorf("%.80q is not a SHA-256 sum", text)
 	}
 	_, err := hex.Decode(s[:], text)

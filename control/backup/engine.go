@@ -59,9 +59,11 @@ func (e Engine) Run(ctx context.Context) (_ *Backup, err error) {
 		return nil, err
 	}
 	defer a.session.Close()
-	if err := a.resume(ctx); ctx.Err() != nil {
+	err = a.resume(ctx)
+	if ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
-	} else if err != nil {
+	}
+	if err != nil {
 		a.Note("%v", err)
 	}
 	base, err := a.base()
@@ -89,7 +91,8 @@ func (e Engine) Run(ctx context.Context) (_ *Backup, err error) {
 // base is the last backup, if it can be one. The node decides whether it still has its snapshot.
 func (a *attempt) base() (*Backup, error) {
 	b, err := a.session.Newest(a.Origin)
-	if a.last = b; b == nil || a.Full || b.VM.Snapshot.Name == "" {
+	a.last = b
+	if b == nil || a.Full || b.VM.Snapshot.Name == "" {
 		return nil, err
 	}
 	if err = a.session.Check(b); errors.Is(err, ErrDamaged) {
@@ -163,7 +166,10 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 		return nil, errors.Join(err, x.close(ctx))
 	}
 	b := New(&x.Export)
-	b.Origin, b.Job, b.VM.Snapshot, b.VM.Base = a.Origin, a.Job, x.Snapshot, n.Base
+	b.Origin = a.Origin
+	b.Job = a.Job
+	b.VM.Snapshot = x.Snapshot
+	b.VM.Base = n.Base
 	for _, d := range x.Disks {
 		disk, err := NewDisk(d, a.baseDisk(base, d))
 		if err != nil {
@@ -214,8 +220,11 @@ func (a *attempt) copy(ctx context.Context, x *export, b *Backup, reuse bool) er
 	}
 	if closed := x.close(ctx); err == nil && closed == nil {
 		return a.session.Commit(b)
-	} else if err = cmp.Or(err, closed); a.session.Save() == nil && x.Resumable {
-		return &ResumableError{err}
+	} else {
+		err = cmp.Or(err, closed)
+		if a.session.Save() == nil && x.Resumable {
+			return &ResumableError{err}
+		}
 	}
 	return err
 }

@@ -127,7 +127,8 @@ func (f *Folder) readLabel() error {
 		return err
 	}
 	err = json.Unmarshal(text, &f.label)
-	switch name := filepath.Join(f.path, labelFile); {
+	name := filepath.Join(f.path, labelFile)
+	switch {
 	case f.label.Version > Version:
 		return fmt.Errorf("%s: the folder has format %d, and this ringoctl knows %d; take a newer one", name, f.label.Version, Version)
 	case err != nil || f.label.Version < 1 || !ownerText.MatchString(f.label.Owner):

@@ -48,7 +48,8 @@ func newMemory(from map[string][]byte) *memory {
 func (m *memory) do(name string, f func()) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.count++; m.fail != 0 && (m.count == m.fail || m.count > m.fail && !m.once) {
+	m.count++
+	if m.fail != 0 && (m.count == m.fail || m.count > m.fail && !m.once) {
 		return errInjected
 	}
 	if _, ok := m.now[name]; name != "" && !ok {
@@ -77,7 +78,10 @@ func (m *memory) Create(name string, data []byte) error {
 }
 
 func (m *memory) Rename(from, to string) error {
-	return m.do(from, func() { m.now[to] = m.now[from]; delete(m.now, from) })
+	return m.do(from, func() {
+		m.now[to] = m.now[from]
+		delete(m.now, from)
+	})
 }
 func (m *memory) Remove(name string) error { return m.do(name, func() { delete(m.now, name) }) }
 func (m *memory) MakeDir(string) error     { return m.do("", func() {}) }
@@ -177,7 +181,8 @@ func TestRandomChangesReadBack(t *testing.T) {
 			}
 			at += length()
 			c := change{from + at, length(), bytes.Repeat([]byte{byte(day + 1)}, int(length()))}
-			if at += c.zeroes + uint64(len(c.data)); at > uint64(len(model)) {
+			at += c.zeroes + uint64(len(c.data))
+			if at > uint64(len(model)) {
 				break
 			}
 			clear(model[c.at-from : at])

@@ -83,7 +83,8 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 		isolate(top)
 	}
 	set(top, "name", t.Name)
-	if set(top, "uuid", b.VM.UUID); t.NewIdentity {
+	set(top, "uuid", b.VM.UUID)
+	if t.NewIdentity {
 		set(top, "uuid", randomUUID())
 	}
 	if p.IsCopy = t.Name != b.Name || t.NewIdentity || t.Site != b.Origin; p.IsCopy {
@@ -162,7 +163,8 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 			continue
 		}
 		renamed[fmt.Sprint("disk", n)] = fmt.Sprint("disk", len(kept))
-		if kept = append(kept, disk); i < 0 {
+		kept = append(kept, disk)
+		if i < 0 {
 			continue
 		}
 		if err := p.addVolume(b, t, b.VM.Disks[i], word(disk, "volume")); err != nil {
@@ -173,7 +175,8 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	if len(kept) < len(disks.Content) {
 		renameBootEntries(top, renamed)
 	}
-	if disks.Content = kept; len(p.Volumes) != len(b.VM.Disks) {
+	disks.Content = kept
+	if len(p.Volumes) != len(b.VM.Disks) {
 		return fmt.Errorf("backup %s has other disks than its definition", b.ID)
 	}
 	return nil
@@ -281,7 +284,8 @@ func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		network := word(nic, "network")
 		had = append(had, network)
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
-		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
+		set(nic, "network", to)
+		if !slices.Contains(t.Switches, to) {
 			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + shell.Quote(network+"=NETWORK")}
 		}
 		if err := p.fitVLAN(t, nic, i, network); err != nil {

@@ -43,7 +43,10 @@ func (r *Remote) Copy(d *Disk, write func(at uint64, data []byte) error) error {
 			continue
 		}
 		var p page
-		if err := r.read([]Sum{s}, pageSize, func(_ int, data []byte) error { p = slices.Clone(data); return nil }); err != nil {
+		if err := r.read([]Sum{s}, pageSize, func(_ int, data []byte) error {
+			p = slices.Clone(data)
+			return nil
+		}); err != nil {
 			return err
 		}
 		var sums []Sum

@@ -28,7 +28,8 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 	}
 	if p.DisksOnly {
 		for i, n := range counterparts {
-			if d := p.Disks[i]; n < 0 {
+			d := p.Disks[i]
+			if n < 0 {
 				return nil, &TargetError{"replace", fmt.Sprintf("disk %d of the backup, %s, is not a disk of the VM %s now; restore it without --replace, and add the new volume", d.Number, d.Source, p.Name), "ringoctl vm set --add-disk"}
 			}
 			setVolume(disks[n], p.Volumes[i].Name)

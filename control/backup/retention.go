@@ -81,7 +81,8 @@ func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Locatio
 	for known := -1; known < len(p.failed); {
 		known = len(p.failed)
 		p.choose(r, zone)
-		if p.verifySuccessors(ctx); ctx.Err() != nil {
+		p.verifySuccessors(ctx)
+		if ctx.Err() != nil {
 			return nil, nil, ctx.Err()
 		}
 	}

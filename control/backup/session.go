@@ -50,7 +50,8 @@ func (s *folderSession) Partial(origin string) (*Backup, error) {
 }
 
 func (s *folderSession) Start(b *Backup, o StartOptions) error {
-	if s.partial = nil; o.Resumable {
+	s.partial = nil
+	if o.Resumable {
 		s.partial = b
 	}
 	return s.Save()

@@ -53,7 +53,8 @@ func (w *Writer) Write(at, zeroes uint64, data []byte) error {
 			err = w.skip(at)
 		}
 	}
-	if w.zeroes += zeroes; err == nil && len(data) > 0 {
+	w.zeroes += zeroes
+	if err == nil && len(data) > 0 {
 		w.received += uint64(len(data))
 		err = w.addZeroes()
 	}
@@ -68,7 +69,8 @@ func (w *Writer) Write(at, zeroes uint64, data []byte) error {
 func (w *Writer) addZeroes() (err error) {
 	for err == nil && w.zeroes > 0 {
 		n := min(w.zeroes, chunkSize-w.at%chunkSize)
-		if w.zeroes -= n; n < chunkSize {
+		w.zeroes -= n
+		if n < chunkSize {
 			err = w.add(zeroChunk()[:n])
 		} else if err = w.load(); err == nil {
 			*w.entry() = Sum{}
@@ -165,7 +167,10 @@ func (w *Writer) storePage(done uint64) error {
 	}
 	d := w.disk
 	d.Index[w.pageAt], d.Done = sum, min(done, d.Size)
-	d.Received, d.Stored, w.received, w.stored = d.Received+w.received, d.Stored+w.stored+stored, 0, 0
+	d.Received = d.Received + w.received
+	d.Stored = d.Stored + w.stored + stored
+	w.received = 0
+	w.stored = 0
 	return nil
 }
 
@@ -178,7 +183,8 @@ func (w *Writer) Sync() error {
 // Finish completes the disk.
 func (w *Writer) Finish() error {
 	err := w.addZeroes()
-	if end := w.at - w.at%chunkSize + chunkSize; err == nil && w.chunk != nil {
+	end := w.at - w.at%chunkSize + chunkSize
+	if err == nil && w.chunk != nil {
 		if err = w.skip(min(end, w.disk.Size)); err == nil && w.chunk != nil {
 			err = w.add(zeroChunk()[:end-w.at])
 		}

@@ -81,7 +81,8 @@ func (r record) defects(x subject, j *bundle.BackupJob) (all []health.Problem) {
 			all = append(all, health.Warningf(kind, x.object(), format+": %s", x.job, x.what(), why))
 		}
 	}
-	switch count := plural.Of(r.Damaged, "backup"); {
+	count := plural.Of(r.Damaged, "backup")
+	switch {
 	case r.LastDamaged:
 		all = append(all, health.Criticalf(health.BackupDamaged, x.object(),
 			"the job %s has %s of %s that cannot be restored, among them the last; its next run stores the data again: %s", x.job, count, x.what(), r.Damage))

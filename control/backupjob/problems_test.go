@@ -19,7 +19,10 @@ func TestAVMThatAJobNamesIsMissed(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		s.after(3 * time.Hour)
 		require.Empty(t, a.problems())
-		s.with(func() { delete(s.placed, "db"); s.placed["renamed"] = "b" })
+		s.with(func() {
+			delete(s.placed, "db")
+			s.placed["renamed"] = "b"
+		})
 		s.after(time.Hour)
 		require.Equal(t, []string{"vm db job night warning"}, append(a.problems(), b.problems()...))
 		s.with(func() { s.placed["db"] = "b" })
@@ -35,7 +38,10 @@ func TestAFailedPruneStaysAProblem(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		s.after(3 * time.Hour)
 		require.Equal(t, []string{"vm db job night warning"}, a.problems())
-		s.with(func() { s.placed["db"] = "b"; clear(s.failing) })
+		s.with(func() {
+			s.placed["db"] = "b"
+			clear(s.failing)
+		})
 		s.after(time.Hour)
 		require.Equal(t, []string{"vm db job night warning"}, b.problems(), "after a migration")
 		s.after(24 * time.Hour)

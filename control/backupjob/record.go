@@ -170,11 +170,13 @@ func (t *records) update(s subject, change func(*record)) {
 	defer t.mu.Unlock()
 	before, _ := t.read(s)
 	r := before
-	if change(&r); r == before {
+	change(&r)
+	if r == before {
 		return
 	}
 	text, _ := json.Marshal(r) // it cannot fail
-	if delete(t.overflow, s); t.table.SetLater(s.String(), text) != nil {
+	delete(t.overflow, s)
+	if t.table.SetLater(s.String(), text) != nil {
 		t.overflow[s] = r
 	}
 }

@@ -90,7 +90,8 @@ func (r *run) do(ctx context.Context) {
 		defer close(ended)
 		defer background.Enter()()
 		err := r.all(work, session, t)
-		if returned = true; work.Err() != nil && ctx.Err() == nil {
+		returned = true
+		if work.Err() != nil && ctx.Err() == nil {
 			r.canceled()
 		}
 		return err
@@ -100,7 +101,8 @@ func (r *run) do(ctx context.Context) {
 		return
 	}
 	defer context.AfterFunc(ctx, t.Cancel)()
-	if <-ended; !returned { // the task has logged a panic
+	<-ended
+	if !returned { // the task has logged a panic
 		r.unreachable(errdefs.ErrInternal)
 	}
 }
@@ -209,8 +211,12 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	var skip []string
 	var j *bundle.BackupJob // as it is now
 	r.locked(func() {
-		r.vm, r.abandon, request, j = vm, abandon, r.request(x), r.selected[x]
-		if r.abandonIfDeselected(); ctx.Err() == nil {
+		request = r.request(x)
+		j = r.selected[x]
+		r.vm = vm
+		r.abandon = abandon
+		r.abandonIfDeselected()
+		if ctx.Err() == nil {
 			r.records.update(x, func(c *record) {
 				if c.Owner != "" && c.Owner != session.Owner() { // the target has another repository now
 					former = c.Owner
@@ -246,7 +252,8 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 		summary += r.prune(ctx, session, x, series) // also after a failure, which a full target may have caused
 	}
 	r.locked(func() {
-		if r.vm = ""; r.selected[x] != nil {
+		r.vm = ""
+		if r.selected[x] != nil {
 			r.records.update(x, func(c *record) { c.Running = false })
 		}
 		if err == nil || ctx.Err() == nil {
@@ -263,7 +270,12 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 	case err == nil:
 		delete(r.retries, x)
 		r.records.update(x, func(c *record) {
-			c.Last, c.Made, c.Since, c.Canceled, c.Error, c.Failures = id, began.Unix(), min(c.Since, began.Unix()), 0, "", 0
+			c.Last = id
+			c.Made = began.Unix()
+			c.Since = min(c.Since, began.Unix())
+			c.Canceled = 0
+			c.Error = ""
+			c.Failures = 0
 			c.LastDamaged = false
 		})
 	default:
@@ -275,7 +287,8 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 
 // jobOf returns the present definition of a subject's job; nil if the subject is no longer the run's.
 func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
-	if r.locked(func() { j = r.selected[x] }); j == nil || j.Target != r.job.Target {
+	r.locked(func() { j = r.selected[x] })
+	if j == nil || j.Target != r.job.Target {
 		return nil
 	}
 	return j
@@ -304,7 +317,8 @@ func (r *run) prune(ctx context.Context, session Session, x subject, series stri
 	})
 	done, err := session.Prune(ctx, j, x.vm, series)
 	r.note(ctx, x, func(c *record) {
-		if c.PruneError = describe(err); done.Inspected {
+		c.PruneError = describe(err)
+		if done.Inspected {
 			c.noteDamage(x, done.Damaged)
 		}
 		if c.Damaged > 0 {

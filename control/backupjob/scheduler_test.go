@@ -241,7 +241,8 @@ func TestARequestOutlastsAMigration(t *testing.T) {
 			s.after(15500 * time.Millisecond)
 			require.True(t, a.Status()[0].Requested)
 			s.with(func() {
-				if s.placed["db"] = endsOn; endsOn == "a" {
+				s.placed["db"] = endsOn
+				if endsOn == "a" {
 					clear(s.failing)
 				}
 			})
@@ -268,7 +269,10 @@ func TestFailuresBecomeProblemsAndAreRepeated(t *testing.T) {
 		require.Equal(t, health.Backup, a.Problems()[1].Kind)
 		require.Equal(t, "the job far has not made a backup of the VM db yet: target s3: no route", a.Problems()[1].Text)
 
-		s.with(func() { clear(s.down); clear(s.failing) })
+		s.with(func() {
+			clear(s.down)
+			clear(s.failing)
+		})
 		require.Len(t, s.after(65*time.Minute), 3)
 		require.Empty(t, a.problems())
 	})
@@ -298,7 +302,10 @@ func TestRecordsAndBasesGoWithTheirJob(t *testing.T) {
 		s := newSite(t, map[string]string{"db": "a", "old": "a"}, nightly("one", "s3"), nightly("two", "s3"))
 		a := s.start("a")
 		s.after(3 * time.Hour)
-		s.with(func() { s.jobs = s.jobs[:1]; delete(s.placed, "old") })
+		s.with(func() {
+			s.jobs = s.jobs[:1]
+			delete(s.placed, "old")
+		})
 		s.after(time.Hour)
 		require.Len(t, a.records.all(), 1)
 		require.Empty(t, s.dropped, "the other job needs the base")

@@ -145,7 +145,8 @@ func (s *Scheduler) dueIn(j *bundle.BackupJob) (vms []string) {
 		if x.job != j.Name {
 			continue
 		}
-		if r, _ := s.records.get(x); s.request(x) != nil {
+		r, _ := s.records.get(x)
+		if s.request(x) != nil {
 			order[x.vm] = -1
 		} else if r.due(j) && s.retries[x].over(false) {
 			order[x.vm] = r.Made

@@ -43,7 +43,8 @@ func resolveSkipped(j *bundle.BackupJob, vm, before string, disks []string) (nam
 			continue
 		}
 		_, name, bound := strings.Cut("\n"+before, fmt.Sprintf("\n%d=", d.Disk))
-		if name, _, _ = strings.Cut(name, "\n"); !bound && disks == nil {
+		name, _, _ = strings.Cut(name, "\n")
+		if !bound && disks == nil {
 			continue
 		} else if !bound && d.Disk < len(disks) {
 			name = disks[d.Disk]

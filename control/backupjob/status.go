@@ -54,7 +54,10 @@ func (s *Scheduler) lastOf(vm string) (last record) {
 // Describe adds to a VM what is known of its last backup.
 func (s *Scheduler) Describe(x *v1.VM) {
 	r := s.lastOf(x.Name)
-	x.LastBackup, x.BackupDamaged, x.LastVerified, x.VerifiedPercent = timeOf(r.Made), r.LastDamaged, timeOf(r.Verified), r.verifiedPercent()
+	x.LastBackup = timeOf(r.Made)
+	x.BackupDamaged = r.LastDamaged
+	x.LastVerified = timeOf(r.Verified)
+	x.VerifiedPercent = r.verifiedPercent()
 }
 
 // Request has a job back up some VMs now, on whichever nodes have them.
@@ -62,7 +65,8 @@ func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err 
 	defer s.Wake()
 	value := []byte(rand.Text()[:6])
 	for i := 0; i < len(vms) && err == nil; i++ {
-		if name := (subject{job, vms[i]}).String(); i < len(vms)-1 {
+		name := (subject{job, vms[i]}).String()
+		if i < len(vms)-1 {
 			err = s.requests.SetLater(name, value)
 		} else {
 			_, err = s.requests.Set(ctx, name, value) // a node that is off gets it later; the status shows what is pending
@@ -80,7 +84,8 @@ func (s *Scheduler) Forget(vm string) {
 				s.records.delete(x)
 				s.dropRequest(x, s.request(x))
 			}
-			if delete(s.selected, x); s.runs[j.Name] != nil {
+			delete(s.selected, x)
+			if s.runs[j.Name] != nil {
 				s.runs[j.Name].abandonIfDeselected()
 			}
 		})

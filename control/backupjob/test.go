@@ -50,7 +50,8 @@ func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 		if ctx.Err() != nil {
 			return
 		}
-		if s.Tested(j.Target, first.Last, err); err != nil {
+		s.Tested(j.Target, first.Last, err)
+		if err != nil {
 			s.cfg.Log.Logf(log.LevelWarn, "backup job %s: the test of %s has failed: %s", x.job, first.Last, describe(err))
 		}
 	})
@@ -59,7 +60,8 @@ func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 // Tested takes note of the outcome of a backup's test.
 func (s *Scheduler) Tested(target, id string, err error) {
 	s.updateAll(target, path.Dir(id), func(_ subject, r *record) {
-		if r.TestError = describe(err); err == nil {
+		r.TestError = describe(err)
+		if err == nil {
 			r.Tested = time.Now().Unix()
 		}
 	})

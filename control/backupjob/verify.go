@@ -48,7 +48,12 @@ func (r *run) verify(ctx context.Context, session Session, x subject, series str
 // endPass takes note that all data has been read, and begins the next pass.
 func (r *record) endPass() {
 	now := time.Now().Unix()
-	r.Verified, r.AllVerified, r.PassBegan, r.PassOffset, r.PassDone, r.VerifyError = now, now, now, 0, 0, ""
+	r.Verified = now
+	r.AllVerified = now
+	r.PassBegan = now
+	r.PassOffset = 0
+	r.PassDone = 0
+	r.VerifyError = ""
 }
 
 // noteDamage takes what an inspection has found among all backups of the VM. A manifest that cannot be read may
@@ -74,7 +79,8 @@ func (r *record) forgetBackups() {
 // verified says that it has read all their data.
 func (s *Scheduler) Inspected(target, vm string, damage []repository.Damage, verified bool) {
 	s.updateAll(target, vm, func(x subject, r *record) {
-		if r.noteDamage(x, damage); verified && r.Last != "" {
+		r.noteDamage(x, damage)
+		if verified && r.Last != "" {
 			r.endPass()
 		}
 	})

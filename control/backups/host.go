@@ -91,7 +91,8 @@ func (h *Host) Share() backupjob.Share {
 func (h *Host) disksOf(name string) (names []string, known bool) {
 	var d *bundle.VM
 	if v, err := h.Node.VMs.Find(name); err == nil {
-		if d = v.Definition(); !vm.IsOn(v.Status().State) {
+		d = v.Definition()
+		if !vm.IsOn(v.Status().State) {
 			d = v.Latest()
 		}
 	} else if x := h.VMs.HAVM(name); x != nil {

@@ -129,7 +129,8 @@ func (s *exportSource) position(disk int, offset uint64) (done, total uint64) {
 
 func (s *exportSource) Open(ctx context.Context, n v1.NewExport) (v1.Export, error) {
 	x, err := s.host.Exports.Open(ctx, s.vm, n)
-	if s.disks = x.Disks; n.Resume.Name != "" && errors.Is(err, snapshot.ErrNotFound) {
+	s.disks = x.Disks
+	if n.Resume.Name != "" && errors.Is(err, snapshot.ErrNotFound) {
 		err = backup.ErrSnapshotGone
 	}
 	return x, err
@@ -197,7 +198,8 @@ func (s *backupSession) addCluster(ctx context.Context, x *backup.Settings) erro
 	for _, node := range s.Cluster.OtherNodes() {
 		limited, cancel := context.WithTimeout(ctx, 3*peers.Timeout)
 		own, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), node).Settings(limited)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %s", node, fault.Summary(err)))
 		} else {
 			x.Nodes[node] = own.Text

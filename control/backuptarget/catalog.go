@@ -49,7 +49,8 @@ func (s *Manager) Select(ctx context.Context, name, vm string, wanted func(*back
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
 		good, _, err := t.List(ctx, vm)
 		for _, b := range good {
-			if x := describeBackup(b); wanted(b) {
+			x := describeBackup(b)
+			if wanted(b) {
 				x.Target = name
 				all = append(all, x)
 			}
@@ -153,7 +154,8 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 		if err != nil {
 			return Explain(name, err)
 		}
-		if s.Scheduler.Inspected(name, vm, damage, !exact); len(failed) > 0 {
+		s.Scheduler.Inspected(name, vm, damage, !exact)
+		if len(failed) > 0 {
 			return fault.New(fault.Conflict, fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
 				"the VM's next backup stores the affected data again; ringoctl backup list shows the damaged ones")
 		}

@@ -139,7 +139,8 @@ func (r *report) uplinks() string {
 				}
 			}
 		}
-		if slices.Sort(heartbeat); len(slices.Compact(heartbeat)) == 1 && len(r.nodes) > 1 {
+		slices.Sort(heartbeat)
+		if len(slices.Compact(heartbeat)) == 1 && len(r.nodes) > 1 {
 			r.add(v1.CheckWarning, n.name, "add an uplink to the bond, or a second network with the role heartbeat", "its heartbeats depend on the one NIC %s", heartbeat[0])
 		}
 	}

@@ -46,7 +46,8 @@ func (r *report) witnesses() string {
 	links := 0
 	for _, n := range r.checked() {
 		for _, name := range slices.Sorted(maps.Keys(n.facts.Witnesses)) {
-			if links++; n.facts.Witnesses[name] != "" {
+			links++
+			if n.facts.Witnesses[name] != "" {
 				r.add(v1.CheckFailed, n.name, "check that ringoctl witness runs, and that firewalls pass TCP and UDP 7443 in both directions",
 					"it does not reach the witness %s: %s", name, n.facts.Witnesses[name])
 			}

@@ -122,7 +122,8 @@ func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 		if peer == n || peer.beaconError != "" || !needsBeacons(w, other) {
 			continue
 		}
-		switch peers++; {
+		peers++
+		switch {
 		case slices.Contains(heard.Full, peer.name):
 		case !slices.Contains(heard.Small, peer.name):
 			silent = append(silent, peer)

@@ -127,7 +127,8 @@ func (s *survey) plan(n *nodeInfo) (all []probe) {
 	}
 	for _, p := range n.facts.Portals {
 		host, service, _ := net.SplitHostPort(p.Address)
-		if port, _ := strconv.Atoi(service); n.network(p.Network) != nil {
+		port, _ := strconv.Atoi(service)
+		if n.network(p.Network) != nil {
 			add(portalPort, p.SAN, p.Network, v1.Ping{Host: host, Port: port, Count: 1})
 			add(portalMTU, p.SAN, p.Network, v1.Ping{Host: host, Size: n.network(p.Network).MTU})
 		}

@@ -36,7 +36,8 @@ func refuseLost(changes []v1.NodeChange) error {
 			lost = append(lost, c.Key+": "+c.Name)
 		}
 	}
-	if slices.Sort(lost); len(lost) == 0 {
+	slices.Sort(lost)
+	if len(lost) == 0 {
 		return nil
 	}
 	return fault.New(fault.Conflict, fmt.Sprintf("this would delete what the cluster has defined, and this node does not know of: %s", strings.Join(slices.Compact(lost), ", ")),

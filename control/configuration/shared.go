@@ -260,7 +260,10 @@ func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) st
 
 // Run keeps this node's ringo.yaml in line with the cluster's text, until ctx ends.
 func (s *Shared) Run(ctx context.Context) {
-	followed, own, again, tried := "", s.Node.Config.Bundle(), false, time.Time{}
+	followed := ""
+	own := s.Node.Config.Bundle()
+	again := false
+	tried := time.Time{}
 	s.trial.Store(new(s.Node.Rollback.Status().Deadline)) // of a trial that a restart has interrupted
 	for ok := s.Cluster.Member != nil; ok; ok = wait.Sleep(ctx, followInterval) {
 		current := s.Cluster.Leased()
@@ -298,7 +301,8 @@ func (s *Shared) follow() error {
 		case errors.Is(err, store.ErrChanged):
 			continue
 		case err != nil:
-			if why = s.explain(err, shared, r.tree); s.followFirewall(shared) != nil {
+			why = s.explain(err, shared, r.tree)
+			if s.followFirewall(shared) != nil {
 				why += "; the firewall's rules are outdated too"
 			}
 		case r.withheld == "":

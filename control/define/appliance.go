@@ -71,7 +71,8 @@ func (s *Editor) ImportOptions(system *vmimport.System, networks map[string]stri
 		o.Networks.Aliases = append(o.Networks.Aliases, n.Alias)
 	}
 	for _, n := range s.Node.Networks.List() {
-		if o.Networks.Known = append(o.Networks.Known, n.Name); n.Carrier() != n {
+		o.Networks.Known = append(o.Networks.Known, n.Name)
+		if n.Carrier() != n {
 			o.Networks.VLANs = append(o.Networks.VLANs, n.Name)
 		}
 	}
@@ -80,7 +81,10 @@ func (s *Editor) ImportOptions(system *vmimport.System, networks map[string]stri
 
 func (s *Editor) planAppliance(a *ovf.Appliance, choices *v1.ApplianceChoices) (*vmimport.Plan, error) {
 	o := s.ImportOptions(&a.System, choices.Networks)
-	o.Name, o.Pool, o.Properties, o.Autostart = choices.Name, choices.Pool, choices.Properties, choices.Autostart
+	o.Name = choices.Name
+	o.Pool = choices.Pool
+	o.Properties = choices.Properties
+	o.Autostart = choices.Autostart
 	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(a.Properties, o.Properties)); err != nil {
 		return nil, err
 	}

@@ -110,7 +110,8 @@ func (p *provisioning) create(ctx context.Context, t *task.Task) error {
 	if err != nil {
 		return err
 	}
-	if p.made = made; p.clone == nil {
+	p.made = made
+	if p.clone == nil {
 		if err := p.Node.Editor.Define(p.Name, p.text, ""); err != nil {
 			return err
 		}

@@ -105,7 +105,8 @@ func (s *Editor) storeVM(ctx context.Context, name string, text []byte, pre vers
 	if err != nil {
 		return v1.VM{}, err
 	}
-	if text = d.Text; known == nil {
+	text = d.Text
+	if known == nil {
 		err = s.Node.Editor.Define(name, text, store.Any)
 	} else if text, err = s.Node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
 		ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)

@@ -56,7 +56,8 @@ func (w *web) serve(address string, handle func(a http.ResponseWriter, q *http.R
 		w.mu.Unlock()
 		handle(a, q, n)
 	})
-	if w.Cleanup(s.Close); !strings.HasSuffix(address, ":443") {
+	w.Cleanup(s.Close)
+	if !strings.HasSuffix(address, ":443") {
 		s.Start()
 		return
 	}
@@ -98,7 +99,8 @@ type breaking struct {
 
 func (b *breaking) Write(p []byte) (int, error) {
 	n, err := b.ResponseWriter.Write(p[:min(len(p), b.left)])
-	if b.left -= n; n < len(p) {
+	b.left -= n
+	if n < len(p) {
 		b.ResponseWriter.(http.Flusher).Flush()
 		panic(http.ErrAbortHandler)
 	}
@@ -123,7 +125,10 @@ func TestResume(t *testing.T) {
 		}
 	}
 	without := func(name string, h handler) handler {
-		return func(a http.ResponseWriter, q *http.Request, n int) { q.Header.Del(name); h(a, q, n) }
+		return func(a http.ResponseWriter, q *http.Request, n int) {
+			q.Header.Del(name)
+			h(a, q, n)
+		}
 	}
 	for name, c := range map[string]struct {
 		handle   handler
@@ -157,7 +162,8 @@ func TestResume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWeb(t, func(w *web) {
 				w.serve("example.com:80", c.handle)
-				if err := w.get("http://example.com/a", c.verified); c.want == "" {
+				err := w.get("http://example.com/a", c.verified)
+				if c.want == "" {
 					require.NoError(w, err)
 				} else {
 					require.ErrorContains(w, err, c.want)
@@ -274,7 +280,10 @@ func TestProxy(t *testing.T) {
 			to, _ := w.network.Dial(q.Context(), "tcp", q.Host)
 			from, _, _ := a.(http.Hijacker).Hijack()
 			_, _ = io.WriteString(from, "HTTP/1.1 200 OK\r\n\r\n")
-			go func() { _, _ = io.Copy(to, from); to.Close() }()
+			go func() {
+				_, _ = io.Copy(to, from)
+				to.Close()
+			}()
 			_, _ = io.Copy(from, to)
 			from.Close()
 		})

@@ -86,7 +86,8 @@ func (f *File) Read(p []byte) (int, error) {
 	}
 	for retry := 0; len(p) > 0; retry++ {
 		n, err := f.read(p[:min(uint64(len(p)), f.Size-f.at)])
-		if f.at += uint64(n); err != nil {
+		f.at += uint64(n)
+		if err != nil {
 			f.Close()
 		}
 		switch {
@@ -138,7 +139,8 @@ func unexpected(err error) error {
 // resume requests the rest. A server without ranges sends all again.
 func (f *File) resume(u *url.URL) error {
 	h := header()
-	if h.Set("Range", fmt.Sprintf("bytes=%d-", f.at)); f.validator != "" {
+	h.Set("Range", fmt.Sprintf("bytes=%d-", f.at))
+	if f.validator != "" {
 		h.Set("If-Range", f.validator)
 	}
 	a, err := get(f.ctx, f.config, f.first, u, h)
@@ -146,7 +148,8 @@ func (f *File) resume(u *url.URL) error {
 		return err
 	}
 	var from, to, size uint64
-	switch now := validatorOf(a); a.StatusCode {
+	now := validatorOf(a)
+	switch a.StatusCode {
 	case http.StatusOK:
 		if a.ContentLength != int64(f.Size) || now != f.validator && !f.Verified {
 			err = ErrChanged

@@ -66,7 +66,8 @@ func WithoutLines(err error, field func(key string) string) error {
 	}
 	all := slices.Clone(*e.Problems)
 	for i := range all {
-		if all[i].Line = 0; field != nil {
+		all[i].Line = 0
+		if field != nil {
 			all[i].Field = field(all[i].Field)
 		}
 	}

@@ -81,7 +81,8 @@ func describeRule(r bundle.FirewallRule) (x v1.FirewallRule, peers []string) {
 	for _, s := range r.Services {
 		x.Deny = append(x.Deny, s.Name)
 	}
-	if x.Comment = r.Comment; r.Allow {
+	x.Comment = r.Comment
+	if r.Allow {
 		x.Allow, x.Deny = x.Deny, nil
 	}
 	for _, p := range r.Peers {

@@ -98,7 +98,8 @@ func (t *Tags) othersRecords() map[string][]byte {
 	delete(all, t.Cluster.Self)
 	for node := range all {
 		if !slices.Contains(members, node) {
-			if delete(all, node); t.Cluster.Leased() && t.Node.HA.Leads() {
+			delete(all, node)
+			if t.Cluster.Leased() && t.Node.HA.Leads() {
 				t.Records.DeleteLater(node)
 			}
 		}
@@ -140,7 +141,8 @@ func (t *Tags) parseHA() (all []*bundle.VM) {
 		} else if b != nil {
 			x.def = b.SkimVM([]byte(x.text))
 		}
-		if next[name] = x; x.def != nil {
+		next[name] = x
+		if x.def != nil {
 			all = append(all, x.def)
 		}
 	}

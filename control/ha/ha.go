@@ -124,7 +124,12 @@ func withProtection(v state.VM, p v1.Protect) (state.VM, error) {
 	if i := slices.IndexFunc(nodes, func(name string) bool { return !bundle.IsName(name) }); i >= 0 {
 		return v, fault.Field("nodes", "found %q, expected the name of a node", limits.Cut(nodes[i], 63))
 	}
-	v.Priority, v.AntiAffinity, v.Affinity, v.Site, v.Nodes, v.Preferred = p.Priority, p.Apart, p.Together, p.Site, nil, nodes
+	v.Priority = p.Priority
+	v.AntiAffinity = p.Apart
+	v.Affinity = p.Together
+	v.Site = p.Site
+	v.Nodes = nil
+	v.Preferred = nodes
 	if p.Strict {
 		v.Nodes, v.Preferred = nodes, nil
 	}

@@ -42,12 +42,21 @@ func DescribePCI(n *node.Node) (all []v1.PCIDevice) {
 	names := pcinames.Lookup(ids...)
 	for i, d := range devices {
 		x := v1.PCIDevice{Address: d.Address, Missing: d.Missing, Driver: d.Driver, Owner: d.Owner, VMs: d.VMs, Refusal: d.Refusal}
-		x.PF, x.VFs, x.MaxVFs, x.Remark = d.PF, d.VFs, d.MaxVFs, d.Remark
+		x.PF = d.PF
+		x.VFs = d.VFs
+		x.MaxVFs = d.MaxVFs
+		x.Remark = d.Remark
 		if e := d.Entry; e != nil {
-			x.Name, x.Use, x.ID, x.WantedVFs = e.Name, string(e.Use), e.ID, e.VFs
+			x.Name = e.Name
+			x.Use = string(e.Use)
+			x.ID = e.ID
+			x.WantedVFs = e.VFs
 		}
 		if !d.Missing {
-			x.ID, x.Class, x.Group, x.Reset = bundle.FormatPCIID(d.Vendor, d.Product), fmt.Sprintf("%06x", d.Class), new(d.Group), string(d.Reset)
+			x.ID = bundle.FormatPCIID(d.Vendor, d.Product)
+			x.Class = fmt.Sprintf("%06x", d.Class)
+			x.Group = new(d.Group)
+			x.Reset = string(d.Reset)
 			x.Kind = cmp.Or(pciClasses[d.Class>>8], pciBaseClasses[d.Class>>16], "other")
 			x.Product = names[ids[i]]
 		}

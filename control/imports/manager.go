@@ -143,7 +143,10 @@ func (m *Manager) open(ctx context.Context, n v1.NewImport) (*source, error) {
 		return nil, err
 	}
 	s := &vmsource.Server{Session: session, Host: n.VSphere.Host, Entry: found[0], Shutdown: n.Shutdown, Warm: n.Warm}
-	return &source{s, s, func() { s.CloseFiles(); session.Close() }}, nil
+	return &source{s, s, func() {
+		s.CloseFiles()
+		session.Close()
+	}}, nil
 }
 
 func (m *Manager) openShare(ctx context.Context, n v1.NewImport) (*source, error) {
@@ -160,7 +163,10 @@ func (m *Manager) openShare(ctx context.Context, n v1.NewImport) (*source, error
 		files.Close()
 		return nil, err
 	}
-	return &source{s, nil, func() { s.CloseFiles(); files.Close() }}, nil
+	return &source{s, nil, func() {
+		s.CloseFiles()
+		files.Close()
+	}}, nil
 }
 
 // Plan describes a source, and with choices checks its import. It changes nothing.

@@ -53,7 +53,10 @@ func (m *Manager) make(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, 
 	s.VCPUs, s.Memory = cmp.Or(c.VCPUs, s.VCPUs), cmp.Or(c.Memory, s.Memory)
 	s.OS, s.Firmware = cmp.Or(bundle.OS(c.OS), s.OS), cmp.Or(bundle.Firmware(c.Firmware), s.Firmware)
 	o := m.Editor.ImportOptions(&s, c.Networks)
-	o.Name, o.Pool, o.Properties, o.NewIdentity = c.Name, c.Pool, c.Properties, c.NewIdentity
+	o.Name = c.Name
+	o.Pool = c.Pool
+	o.Properties = c.Properties
+	o.NewIdentity = c.NewIdentity
 	o.Networks.Theirs = append(o.Networks.Theirs, c.OtherNetworks...)
 	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(s.Properties, o.Properties)); err != nil {
 		return nil, err
@@ -110,7 +113,8 @@ func (p *plan) describe() v1.ImportPlan {
 		return all
 	}
 	a := v1.ImportPlan{AppliancePlan: p.vm.Describe(), Running: p.vm.Running, Slots: p.vm.Slots, Obstacles: printable(p.vm.Obstacles), Imported: p.imported}
-	if a.Notes = printable(p.vm.Notes); p.Plan == nil {
+	a.Notes = printable(p.vm.Notes)
+	if p.Plan == nil {
 		return a
 	}
 	a.Name, a.Text, a.Notes = p.Name, string(p.Definition), printable(p.vm.Notes, p.Notes, p.cannotStart)

@@ -96,7 +96,10 @@ func TestImportFromHyperV(t *testing.T) {
 	s := newSite(t)
 	const dir = "exports/DC 1/Virtual Hard Disks/"
 	mbr := make([]byte, 512)
-	mbr[446], mbr[450], mbr[510], mbr[511] = 0x80, 7, 0x55, 0xaa
+	mbr[446] = 0x80
+	mbr[450] = 7
+	mbr[510] = 0x55
+	mbr[511] = 0xaa
 	blank, first := make([]byte, 2<<20), imagetest.Write{Data: noise(1, 1<<20)}
 	base := imagetest.Written(blank, first)
 	// The partition table is in the checkpoint.

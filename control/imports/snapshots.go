@@ -115,7 +115,8 @@ func (s *Snapshots) remove(ctx context.Context, r *record) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.active, r.ID); s.failed == nil {
+	delete(s.active, r.ID)
+	if s.failed == nil {
 		s.failed = map[string]failure{}
 	}
 	s.failed[r.ID] = failure{err, r.Server.Password}

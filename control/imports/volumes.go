@@ -117,7 +117,8 @@ func (v *volume) make(then func() error) error {
 func checkDisks(all []*volume) error {
 	for _, v := range all {
 		err := block.Sync(v.disk)
-		if info := v.disk.Info(); err == nil && isDisk(v.Volume) {
+		info := v.disk.Info()
+		if err == nil && isDisk(v.Volume) {
 			err = imagefile.CheckSector(block.Reader(v.disk), info.Size, info.Sector)
 		}
 		if err != nil {

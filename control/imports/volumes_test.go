@@ -40,7 +40,8 @@ func TestPartsOfSectors(t *testing.T) {
 	for i := range 300 {
 		at := 512 * random.Uint64N(size/512)
 		part := want[at:min(size, at+512*(1+random.Uint64N(24)))]
-		if clear(part); i%3 == 0 {
+		clear(part)
+		if i%3 == 0 {
 			require.NoError(t, v.Zero(at, uint64(len(part))))
 		} else {
 			copy(part, bytes.Repeat([]byte{byte(i)}, len(part)))

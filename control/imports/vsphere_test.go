@@ -200,7 +200,8 @@ func TestOthersChangeTheVMDuringAWarmImport(t *testing.T) {
 			s.awaitReady(task)
 			c.change(s)
 			s.vm.PowerOff()
-			if _, err := s.end(task); c.says == "" {
+			_, err := s.end(task)
+			if c.says == "" {
 				require.NoError(t, err)
 				s.requireImported(c.snapshots...)
 			} else {

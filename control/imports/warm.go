@@ -156,7 +156,8 @@ func (w *warm) copyExport(ctx context.Context, frozen map[string]vsphere.FrozenD
 		}
 		before := w.done
 		err = diskimage.ApplyStream(stream, v.Capacity, v)
-		if stream.Close(); err != nil {
+		stream.Close()
+		if err != nil {
 			return v.explain(err)
 		}
 		w.done = before + v.Capacity
@@ -212,7 +213,8 @@ func (w *warm) awaitOff(ctx context.Context) error {
 		case due:
 			failures = 0
 		default:
-			if failures++; failures == maxFailures || errors.Is(err, vsphere.ErrLogin) || !wait.Sleep(ctx, failurePause) {
+			failures++
+			if failures == maxFailures || errors.Is(err, vsphere.ErrLogin) || !wait.Sleep(ctx, failurePause) {
 				return err
 			}
 		}

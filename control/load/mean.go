@@ -44,7 +44,8 @@ func plotted(d *v1.DynamicMemory) []*uint64 {
 // total is sum with dynamic memory. It may change that of a.
 func total(a, b v1.Load) v1.Load {
 	l := sum(a, b)
-	if l.Dynamic = a.Dynamic; b.Dynamic == nil {
+	l.Dynamic = a.Dynamic
+	if b.Dynamic == nil {
 		return l
 	}
 	if l.Dynamic == nil {

@@ -74,7 +74,8 @@ func (m *Meter) Run(ctx context.Context) {
 	for saved := m.weekSamples(); ; {
 		select {
 		case now := <-t.C:
-			if m.sample(&short, &long, now); m.weekSamples() != saved {
+			m.sample(&short, &long, now)
+			if m.weekSamples() != saved {
 				saved = m.weekSamples()
 				saves.Go(func() { m.save(true) }) // the disk may be slow
 			}
@@ -118,7 +119,8 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 // record adds a sample to the histories. The caller holds mu.
 func (m *Meter) record(l v1.Loads) {
 	m.history.add(l)
-	if m.mean.add(l); m.mean.samples == weekSamples {
+	m.mean.add(l)
+	if m.mean.samples == weekSamples {
 		m.week.add(m.mean.take(l.Time))
 	}
 }

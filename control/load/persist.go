@@ -163,7 +163,10 @@ func (h *history) decode(r *bytes.Reader, now time.Time, step time.Duration) {
 	if vms[""] == nil || gap >= historySize {
 		return
 	}
-	h.node, h.vms, h.samples, h.until = vms[""], vms, int(head.Samples), until
+	h.node = vms[""]
+	h.vms = vms
+	h.samples = int(head.Samples)
+	h.until = until
 	delete(vms, "")
 	for i := range gap {
 		h.add(v1.Loads{Time: until.Add(time.Duration(i+1) * step)})

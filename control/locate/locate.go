@@ -116,7 +116,8 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		v := outline(name, p.Owner, p.CPUs, p.Memory, l.VMs.ClusterTags(name))
 		v.Protected = true
 		if _, answered := found[p.Owner]; answered || p.Owner == "" {
-			if v.State, v.Reason = v1.StateStopped, ""; p.On {
+			v.State, v.Reason = v1.StateStopped, ""
+			if p.On {
 				v.Reason = "about to start"
 			} else if v.Hibernated = l.Node.VMs.IsHibernated(name); v.Hibernated {
 				v.Reason = v1.ReasonHibernated

@@ -34,7 +34,8 @@ func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (al
 	}
 	if cluster {
 		for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Snapshot, error) { return api.Snapshots(ctx) }) {
-			if all = append(all, a.Value...); a.Err != nil {
+			all = append(all, a.Value...)
+			if a.Err != nil {
 				missing = append(missing, a.Node)
 			}
 		}

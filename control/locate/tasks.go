@@ -30,7 +30,8 @@ func (l *Locator) Tasks(ctx context.Context, u users.User, own []v1.Task, query 
 	}
 	add(l.Cluster.Self, own)
 	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Task, error) { return api.Tasks(ctx, query) }) {
-		if add(a.Node, a.Value); a.Err != nil {
+		add(a.Node, a.Value)
+		if a.Err != nil {
 			missing = append(missing, a.Node)
 		}
 	}

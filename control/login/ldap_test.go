@@ -71,7 +71,10 @@ func TestSlapd(t *testing.T) {
 	_, err = m.Test(ctx, "corp", "")
 	require.NoError(t, err)
 
-	ann, bob, pat, other := g, enter("bob", v1.RoleOperate), enter("pat", v1.RoleView), enter(odd, v1.RoleOperate)
+	ann := g
+	bob := enter("bob", v1.RoleOperate)
+	pat := enter("pat", v1.RoleView)
+	other := enter(odd, v1.RoleOperate)
 	s.Remove(lt.UserDN("ann"))
 	s.AddUser("ann")
 	require.Equal(t, ErrNoUser.Error(), recheck(t, ann), "a new user of the same name")

@@ -179,7 +179,10 @@ func (s *Shutdown) stopGuests(ctx context.Context, x *stopping) {
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan struct{})
-	go func() { x.run(first); close(done) }()
+	go func() {
+		x.run(first)
+		close(done)
+	}()
 	select {
 	case <-done:
 	case end := <-s.batteryEnd:

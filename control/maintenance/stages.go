@@ -72,7 +72,8 @@ func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context
 	}
 	share := max(time.Until(x.off)-closeTime, 0) / time.Duration(max(x.left, 1))
 	end, limit := time.Now().Add(share), x.off.Add(-closeTime/2)
-	if x.left--; x.left > 0 {
+	x.left--
+	if x.left > 0 {
 		limit = end.Add(min(share/2, closeTime/2))
 	}
 	ctx, cancel := context.WithDeadline(ctx, limit)

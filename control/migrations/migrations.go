@@ -69,7 +69,10 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 }
 
 func optionsOf(move v1.Move) (o migration.Options, err error) {
-	o.To, o.Check, o.AllowPostCopy, o.Decrypt = move.To, move.Check, move.PostCopy, move.Decrypt
+	o.To = move.To
+	o.Check = move.Check
+	o.AllowPostCopy = move.PostCopy
+	o.Decrypt = move.Decrypt
 	o.Downtime, o.Limit = time.Duration(move.Downtime*float64(time.Second)), move.Limit
 	if o.Pools, err = migration.ParseMapping("pools", move.Pools.List()); err == nil {
 		o.Networks, err = migration.ParseMapping("networks", move.Networks.List())

@@ -18,7 +18,10 @@ func TestMigrationOutlastsItsUser(t *testing.T) {
 	asSystem := 0
 	dial := withFallback(
 		func(context.Context) (io.ReadWriteCloser, error) { return nil, answer },
-		func(context.Context) (io.ReadWriteCloser, error) { asSystem++; return nil, nil },
+		func(context.Context) (io.ReadWriteCloser, error) {
+			asSystem++
+			return nil, nil
+		},
 	)
 	removed := fmt.Errorf("node b: %w", &v1.Error{Status: http.StatusUnauthorized})
 	for i, step := range []struct {

@@ -44,7 +44,8 @@ func (l *Library) List(ctx context.Context) v1.Library {
 		default:
 			gaps = append(gaps, "it answers slowly or not at all, and is still being read")
 		}
-		if x.Entries = append(x.Entries, found...); len(gaps) > 0 {
+		x.Entries = append(x.Entries, found...)
+		if len(gaps) > 0 {
 			x.Partial = append(x.Partial, "share "+s.newest.share+": "+strings.Join(gaps, "; "))
 		}
 	}

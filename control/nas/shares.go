@@ -43,8 +43,10 @@ type Manager struct {
 // Put adds or replaces a share that this node can read. It warns of the nodes that cannot.
 func (m *Manager) Put(ctx context.Context, u users.User, name string, s v1.Share) (v1.Applied, error) {
 	old := m.Definitions.Current().Share(name)
-	if a, _ := share.ParseURL(s.URL); old != nil && s.Secret == bundle.HiddenSecret {
-		if s.Secret = old.Secret; a.User == "" {
+	a, _ := share.ParseURL(s.URL)
+	if old != nil && s.Secret == bundle.HiddenSecret {
+		s.Secret = old.Secret
+		if a.User == "" {
 			s.Secret = ""
 		}
 	}

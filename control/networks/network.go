@@ -13,7 +13,8 @@ func Describe(n *network.Network) v1.Network {
 	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Carrier().Uplinks...), Outside: Traffic(n.UplinkStats()), Ports: []v1.Port{}}
 	x.Bond, x.NAT = describeBond(n.Bond()), describeNAT(n)
 	own := &n.Definition().Own
-	if x.VLAN, x.GuestVLAN = own.VLAN, n.GuestVLAN(); n.Carrier() != n {
+	x.VLAN, x.GuestVLAN = own.VLAN, n.GuestVLAN()
+	if n.Carrier() != n {
 		x.On = n.Carrier().Name
 	}
 	for _, r := range n.Roles() {

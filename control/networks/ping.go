@@ -96,7 +96,10 @@ func (x *ping) lookup(ctx context.Context) (netip.Addr, error) {
 		}
 		return netip.Addr{}, fault.Field("host", "%q is no IP address, and is not found as a name: %s", x.Host, why)
 	}
-	to := all[max(0, slices.IndexFunc(all, func(a netip.Addr) bool { _, _, ok := s.Route(a); return ok }))].WithZone("")
+	to := all[max(0, slices.IndexFunc(all, func(a netip.Addr) bool {
+		_, _, ok := s.Route(a)
+		return ok
+	}))].WithZone("")
 	if !to.IsGlobalUnicast() && !to.IsLinkLocalUnicast() || slices.ContainsFunc(s.Addresses(), func(p netip.Prefix) bool { return isBroadcast(to, p) }) {
 		return to, fault.Field("host", "found %s, expected the address of one other machine", to)
 	}
@@ -132,7 +135,8 @@ func (x *ping) run(ctx context.Context) {
 		x.result.MACs = append(x.result.MACs, mac.String())
 	}
 	const unique = "give one of them another address"
-	switch macs := strings.Join(x.result.MACs, " and "); {
+	macs := strings.Join(x.result.MACs, " and ")
+	switch {
 	case own && len(owners) > 0:
 		x.conclude(v1.PingDuplicate, unique, "the node's address %s is also used by %s", to, macs)
 	case own:
@@ -253,7 +257,8 @@ func (x *ping) handshake(ctx context.Context, to netip.AddrPort) (time.Duration,
 func (x *ping) count(trips []time.Duration) {
 	var sum time.Duration
 	for _, trip := range trips {
-		if x.result.Sent++; trip > 0 {
+		x.result.Sent++
+		if trip > 0 {
 			x.result.Received, sum = x.result.Received+1, sum+trip
 		}
 	}

@@ -71,7 +71,8 @@ func (c Config) tunnel(ctx context.Context, network, address string) (net.Conn, 
 	conn, err := c.Dial(ctx, network, addressOf(proxy))
 	if err == nil {
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
-		if err = askProxy(conn, address); !stop() {
+		err = askProxy(conn, address)
+		if !stop() {
 			err = ctx.Err()
 		}
 		if err == nil {

@@ -68,7 +68,10 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 		if v.State == nil {
 			return
 		}
-		c.Name, c.PreferredSite, c.Failover, c.AutoBalance = v.Name, v.Policy.PreferredSite, v.Policy.Failover, v.Policy.Balance
+		c.Name = v.Name
+		c.PreferredSite = v.Policy.PreferredSite
+		c.Failover = v.Policy.Failover
+		c.AutoBalance = v.Policy.Balance
 		if v.SuspensionAge < v.Suspension.Wait {
 			c.Suspension = &v1.HASuspension{Until: member.SuspensionEnd(v), Awaited: v.Suspension.Awaited}
 		}
@@ -95,8 +98,15 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 		}
 		all.Go(func() {
 			n, vms, err := o.status(ctx, u, x.Name)
-			if x.Problem = fault.Summary(err); err == nil {
-				x.Software, x.Memory, x.Load, x.Health, found[i], links[i], moves[i] = n.Software, n.Memory, n.Load, n.Health, vms, n.Links, n.Moves
+			x.Problem = fault.Summary(err)
+			if err == nil {
+				x.Software = n.Software
+				x.Memory = n.Memory
+				x.Load = n.Load
+				x.Health = n.Health
+				found[i] = vms
+				links[i] = n.Links
+				moves[i] = n.Moves
 				updates[i], x.Level = n.Update, n.Level
 			}
 		})

@@ -123,7 +123,10 @@ func isRestricted(n bundle.NIC) bool { return len(n.Firewall)+len(n.Addresses) >
 
 // sameAccess reports whether two NICs reach the same peers.
 func sameAccess(a, b bundle.NIC) bool {
-	a.Slot, a.Model, a.MAC, a.Rate = b.Slot, b.Model, b.MAC, b.Rate
+	a.Slot = b.Slot
+	a.Model = b.Model
+	a.MAC = b.MAC
+	a.Rate = b.Rate
 	return reflect.DeepEqual(a, b)
 }
 

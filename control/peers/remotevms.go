@@ -17,7 +17,8 @@ func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
 			err = errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
 		}
 		for _, v := range a.Value {
-			if v.Node = a.Node; !v.Protected {
+			v.Node = a.Node
+			if !v.Protected {
 				all = append(all, v)
 			}
 		}

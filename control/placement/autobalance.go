@@ -50,7 +50,8 @@ func (s *Balancer) inCharge() (yes bool) {
 func (a *autoBalancer) round(ctx context.Context) {
 	defer a.Node.Log.Recover("automatic balancing")
 	epochs, before := a.epochs, a.proposed
-	if a.epochs, a.proposed = nil, nil; !a.inCharge() {
+	a.epochs, a.proposed = nil, nil
+	if !a.inCharge() {
 		return
 	}
 	u := a.Cluster.SystemUser()

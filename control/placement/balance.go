@@ -80,7 +80,8 @@ func (x *placement) plan(ctx context.Context, check func(place.Move) error) (mov
 			after = append(after, n.Clone())
 		}
 		moves, why = place.Balance(after, x.vms)
-		if ok := p.run(moves); ctx.Err() != nil {
+		ok := p.run(moves)
+		if ctx.Err() != nil {
 			return nil, nil, "", ctx.Err()
 		} else if ok {
 			break
@@ -91,7 +92,8 @@ func (x *placement) plan(ctx context.Context, check func(place.Move) error) (mov
 			}
 		}
 	}
-	if slices.Sort(p.failed); why != "" && len(p.failed) > 0 {
+	slices.Sort(p.failed)
+	if why != "" && len(p.failed) > 0 {
 		why += "; what would help cannot be: " + strings.Join(p.failed[:min(len(p.failed), maxProposals)], "; ")
 	}
 	return moves, after, why, nil
@@ -126,7 +128,8 @@ func (p *prechecks) run(moves []place.Move) bool {
 			for _, m := range moves {
 				err := p.check(m)
 				p.mu.Lock()
-				if v := byName[m.VM]; err != nil {
+				v := byName[m.VM]
+				if err != nil {
 					p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
 					p.failures[m.VM]++
 					v.Nodes = slices.DeleteFunc(v.Nodes, func(name string) bool { return name == m.To })

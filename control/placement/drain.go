@@ -82,7 +82,8 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 		progress(uint64(i+1), uint64(len(vms)))
 	}
 	moved, err := m.moveSecondaries(ctx, d.Check)
-	if lines = append(lines, moved...); err != nil {
+	lines = append(lines, moved...)
+	if err != nil {
 		stay = append(stay, err)
 	}
 	if len(stay) > 0 {

@@ -38,7 +38,8 @@ func TestPlaceOnTriesTheBestNodeFirst(t *testing.T) {
 	v := &place.VM{Name: "db2", Memory: 10, AntiAffinity: "db", Nodes: []string{"full", "sibling", "busy", "idle"}}
 	try := func(accepts string) (tried []string, err error) {
 		err = placeOn(t.Context(), nodes, v, nil, func(to string) error {
-			if tried = append(tried, to); to != accepts {
+			tried = append(tried, to)
+			if to != accepts {
 				return errors.New("refused")
 			}
 			return nil

@@ -88,5 +88,10 @@ func milliCPUs(percent float64) int { return int(10 * percent) }
 
 // setRules copies the priority and the placement rules of an HA VM.
 func setRules(p *place.VM, k *state.VM) {
-	p.Priority, p.AntiAffinity, p.Affinity, p.Site, p.Nodes, p.Preferred = k.Priority, k.AntiAffinity, k.Affinity, k.Site, k.Nodes, k.Preferred
+	p.Priority = k.Priority
+	p.AntiAffinity = k.AntiAffinity
+	p.Affinity = k.Affinity
+	p.Site = k.Site
+	p.Nodes = k.Nodes
+	p.Preferred = k.Preferred
 }

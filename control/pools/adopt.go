@@ -91,7 +91,8 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 				}
 			}
 		}
-		if seen[d.Name] = true; err != nil {
+		seen[d.Name] = true
+		if err != nil {
 			lines = append(lines, fmt.Sprintf("warning: VM %s is not defined: %s", d.Name, fault.Summary(err)))
 			continue
 		}

@@ -162,7 +162,8 @@ func (p *Manager) adoptLabels(ctx context.Context, name string, disks []clusterp
 	if err != nil {
 		return nil, nil, errors.Join(err, draft.Close())
 	}
-	if warnings = found.Warnings; len(found.Definitions) > 0 {
+	warnings = found.Warnings
+	if len(found.Definitions) > 0 {
 		warnings = append(warnings, "the disks have definitions of HA VMs, which only the adoption as a cluster pool restores: name them as NODE:DISK")
 	}
 	return draft, warnings, nil

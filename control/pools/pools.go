@@ -177,7 +177,8 @@ func (p *Manager) Add(ctx context.Context, u users.User, pool string, a v1.AddLU
 
 // add adds or adopts a LUN with the options of a, and returns when this node's catalog has it.
 func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager, pool string, l *catalog.LUN, a v1.AddLUN) error {
-	if a.LUN = l.String(); l.Node != "" && l.Node != p.Cluster.Self {
+	a.LUN = l.String()
+	if l.Node != "" && l.Node != p.Cluster.Self {
 		a.Size = 0
 		if err := p.Cluster.Peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
 			e := fault.Describe("", err)
@@ -191,7 +192,8 @@ func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager,
 		return nil
 	}
 	n, err := p.Cluster.Member.NewLUN(l.Name, a.Erase)
-	switch n.RecoveryKey = a.RecoveryKey; {
+	n.RecoveryKey = a.RecoveryKey
+	switch {
 	case err != nil:
 		return err
 	case a.Adopt:

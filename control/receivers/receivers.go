@@ -70,7 +70,11 @@ func (a *Manager) describeCluster() *alert.Cluster {
 		if v.State == nil {
 			return
 		}
-		c.ID, c.Name, c.Leader, c.Ready, c.Epoch = v.ID, v.Name, v.Leader, v.Leased, v.LastEpoch
+		c.ID = v.ID
+		c.Name = v.Name
+		c.Leader = v.Leader
+		c.Ready = v.Leased
+		c.Epoch = v.LastEpoch
 		vms := map[string]int{}
 		for _, x := range v.VMs {
 			if x.On {

@@ -82,7 +82,8 @@ func newSide(t *testing.T, cluster bool) *side {
 		s.Customize = func(h *node.Host) { h.Disks[0].Disk = s.disk }
 		s.nodes = append(s.nodes, s.AddMember("a", serve))
 	}
-	if s.c = s.nodes[0].As("ann"); cluster {
+	s.c = s.nodes[0].As("ann")
+	if cluster {
 		_, err := s.c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}, Copies: 1})
 		require.NoError(t, err)
 	}

@@ -49,7 +49,8 @@ func (s *syncing) copyDisk(ctx context.Context, e *v1.Export, x *instant, k *dis
 		w, at, others := newWriter(to, replaces), k.Done, x.done()-k.Done
 		var local error // is no reason to try again
 		err := s.source.download(ctx, e, k, func(offset, zeroes uint64, data []byte) error {
-			if records++; records%spaceInterval == 1 {
+			records++
+			if records%spaceInterval == 1 {
 				if all, free := p.Space(); free < pool.ImportReserve(all) {
 					local = pool.ErrReserve
 				}
@@ -78,7 +79,8 @@ func (s *syncing) copyDisk(ctx context.Context, e *v1.Export, x *instant, k *dis
 			tries = 1
 		}
 		_, refused := errors.AsType[*refusal](err)
-		if k.Done = at; err == nil {
+		k.Done = at
+		if err == nil {
 			k.Done = k.Size
 		} else if local != nil || refused || tries >= maxTries || !wait.Sleep(ctx, time.Duration(tries)*time.Second) {
 			return err

@@ -79,7 +79,8 @@ func (h *held) test(ctx context.Context, x *instant, network string, t *task.Tas
 	}
 	p, err := h.plan(x, name, volumes, map[string]string{"": network})
 	check := p.RestoreVM
-	if check.Check = true; err == nil {
+	check.Check = true
+	if err == nil {
 		err = h.env.DefineVM(check)
 	}
 	if err == nil {

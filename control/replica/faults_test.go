@@ -123,7 +123,8 @@ func TestFaultAtEachStepOfAFailover(t *testing.T) {
 			a.act(v1.ActionStop)
 			b.disk.cutAt(step)
 			notes, err := b.promote(v1.PromoteReplica{Unplanned: true})
-			if happened = b.restartAfterCut(); len(b.list()) > 0 {
+			happened = b.restartAfterCut()
+			if len(b.list()) > 0 {
 				_, _ = b.trySync() // it must do no harm, but may take the later instant
 				notes, err = b.promote(v1.PromoteReplica{Unplanned: true})
 			}

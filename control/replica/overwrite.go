@@ -22,7 +22,10 @@ const (
 // a wipe: the last point, or else the first of the past day.
 func (h *held) holdIfOverwritten(all []point, next *instant) {
 	next.CompareFrom = h.complete.CompareFrom
-	limit, p, automatic, first := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove)), &all[len(all)-1], 0, 0
+	limit := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove))
+	p := &all[len(all)-1]
+	automatic := 0
+	first := 0
 	for i, p := range all {
 		if p.Reason != "" {
 			automatic++

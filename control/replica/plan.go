@@ -116,7 +116,8 @@ func (p *plan) connect(top *yaml.Node, macs []string, mapped map[string]string, 
 		from := strings.TrimSpace(get(nic, "network").Value)
 		to := cmp.Or(mapped[from], mapped[""])
 		set(nic, "network", cmp.Or(to, have[0]))
-		if allowed = append(allowed, to); to == "" {
+		allowed = append(allowed, to)
+		if to == "" {
 			set(nic, "disconnected", "true")
 			p.note("NIC %d is disconnected, since its network %s is not mapped", i, limits.Quote(from))
 		}

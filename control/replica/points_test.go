@@ -78,7 +78,8 @@ func TestEachPointCanBeTestedAndPromoted(t *testing.T) {
 		standby.add()
 		states := []state{source.state("db")}
 		require.NoError(t, source.c.Volumes().Resize(ctx, source.pool+"/db-0", client.Any, 2<<20))
-		if time.Sleep(time.Second); len(source.nodes) == 1 {
+		time.Sleep(time.Second)
+		if len(source.nodes) == 1 {
 			source.change("second") // also of the TPM
 		}
 		source.write(0, 0, page)
@@ -283,7 +284,8 @@ func TestFaultAtEachStepOfAnEarlierPromotion(t *testing.T) {
 			source.act(v1.ActionStop)
 			standby.disk.cutAt(step)
 			_, err := standby.promote(v1.PromoteReplica{Point: 1})
-			if happened = standby.restartAfterCut(); len(standby.list()) > 0 {
+			happened = standby.restartAfterCut()
+			if len(standby.list()) > 0 {
 				_, _ = standby.trySync() // it must do no harm
 				_, err = standby.promote(v1.PromoteReplica{Point: 1})
 			}

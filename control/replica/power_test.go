@@ -59,7 +59,8 @@ func (p *powered) Submit(queue int, batch []*block.Request) {
 		p.requests.Add(1)
 		p.mu.Lock()
 		if r.Op == block.Flush && p.left > 0 {
-			if p.left--; p.left == 0 {
+			p.left--
+			if p.left == 0 {
 				p.remain = p.disk.AfterCut()
 			}
 		}
@@ -81,7 +82,8 @@ func (p *powered) Submit(queue int, batch []*block.Request) {
 // restartAfterCut restarts a single node if its disk has lost power, and reports whether it has.
 func (s *side) restartAfterCut() bool {
 	content := s.disk.afterCut()
-	if s.disk.cutAt(0); content == nil {
+	s.disk.cutAt(0)
+	if content == nil {
 		return false
 	}
 	s.restart(content, nil)
@@ -98,7 +100,8 @@ func (s *side) shutDown(tables []byte) {
 	n := s.nodes[0]
 	n.Close()
 	n.Member().Close()
-	if store := n.Node.Config.Store(); tables != nil {
+	store := n.Node.Config.Store()
+	if tables != nil {
 		store.SetTables(tables)
 		require.NoError(s.t, store.Flush())
 	}

@@ -76,7 +76,8 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	}
 	notes = append(append(notes, fmt.Sprintf("the VM %s is the source's as of %s UTC; it is stopped, and has autostart off", h.Name, x.Taken.UTC().Format(time.DateTime))), p.notes...)
 	kept, err := h.keepPoints(x, o.Unplanned || x.Number != x.newestNumber())
-	if notes = append(notes, kept...); err != nil {
+	notes = append(notes, kept...)
+	if err != nil {
 		return notes, fault.New(fault.Conflict, "the VM is complete, but the other recovery points are not kept as snapshots yet: "+fault.Summary(err),
 			"repeat the promotion; or delete them, by: ringoctl replica delete "+h.Name)
 	}
@@ -247,7 +248,8 @@ func (m *Manager) differ(a, b string) bool {
 			return true
 		}
 		_, n := c.Next(0)
-		if _ = c.Close(); n > 0 {
+		_ = c.Close()
+		if n > 0 {
 			return true
 		}
 	}

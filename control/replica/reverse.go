@@ -152,7 +152,8 @@ func (m *Manager) seedOf(b snapshot.Base, equal v1.SnapshotRef, own *bundle.VM) 
 				k.Size = p.Volumes()[i].Size
 			}
 		}
-		if k.Done = k.Size; k.Size == 0 {
+		k.Done = k.Size
+		if k.Size == 0 {
 			x.BaseOnly = true
 		} else {
 			x.Disks = append(x.Disks, k)

@@ -54,7 +54,8 @@ func (m *Manager) begin(ctx context.Context, name string, how turn) (end func(),
 	}
 	s.users++
 	if how == interrupting {
-		if s.urgent++; s.interrupt != nil {
+		s.urgent++
+		if s.interrupt != nil {
 			s.interrupt()
 		}
 	}
@@ -69,7 +70,8 @@ func (m *Manager) begin(ctx context.Context, name string, how turn) (end func(),
 			s.interrupt = nil
 			<-s.busy
 		}
-		if s.users--; s.users == 0 && s.failure == "" {
+		s.users--
+		if s.users == 0 && s.failure == "" {
 			delete(m.slots, name)
 		}
 	}
@@ -87,7 +89,8 @@ func (m *Manager) interruptBy(name string, cancel context.CancelFunc) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.slots[name]
-	if s.interrupt = cancel; s.urgent > 0 {
+	s.interrupt = cancel
+	if s.urgent > 0 {
 		cancel()
 	}
 }

@@ -77,7 +77,8 @@ func (m *Manager) reach(ctx context.Context, d *definition) (found *source, stat
 		s := m.newSource(d, address, strings.TrimSpace(token))
 		asking, cancel := context.WithTimeout(ctx, reachTimeout)
 		x, err := s.bases(asking, v1.ExportBases{Key: d.Key})
-		switch cancel(); {
+		cancel()
+		switch {
 		case err != nil:
 			failures = append(failures, address+": "+s.quote(err.Error()))
 		case len(x.Snapshots) > 0:

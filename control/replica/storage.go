@@ -222,7 +222,8 @@ func (h *held) commit(x instant) error {
 		// It may have been made all the same, so nothing must be tidied by what this holder knows.
 		return &commitError{err}
 	}
-	if h.partial = &x; !x.Partial {
+	h.partial = &x
+	if !x.Partial {
 		h.complete, h.partial = &x, nil
 	}
 	return nil
@@ -276,7 +277,8 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 	var snapshots, volumes, manifests []string
 	for _, p := range h.env.Node.Pools.Stores() {
 		for _, v := range p.Volumes() {
-			if full := p.Name + "/" + v.Name; strings.Contains(v.Name, h.snapshotMark()) {
+			full := p.Name + "/" + v.Name
+			if strings.Contains(v.Name, h.snapshotMark()) {
 				snapshots = append(snapshots, full)
 			} else if disks && p.Name == h.Pool && h.isDisk(v.Name) {
 				volumes = append(volumes, full)

@@ -45,7 +45,8 @@ func (m *Manager) lockAndSync(ctx context.Context, d *definition, confirmed bool
 		return nil, err
 	}
 	h, err := m.hold(d)
-	if m.noteLock(d.Name, err); err != nil {
+	m.noteLock(d.Name, err)
+	if err != nil {
 		return nil, err
 	}
 	defer h.unlock()
@@ -82,15 +83,20 @@ func (h *held) sync(ctx context.Context, confirmed bool, progress func(done, tot
 	if text := fault.Summary(err); text != status.Error && err != nil && ctx.Err() == nil {
 		h.env.Node.Log.Warnf("replica %s: %s", h.Name, text)
 	}
-	if status.Error = fault.Summary(err); ctx.Err() != nil && err != nil {
+	status.Error = fault.Summary(err)
+	if ctx.Err() != nil && err != nil {
 		status.Error = "the sync was interrupted"
 	}
 	status.Received, status.FullCopies, status.Obstacle = s.received, status.FullCopies+s.fullCopies, ""
 	if x := h.complete; x != nil && !x.BaseOnly {
 		p, obstacle := h.plan(x, h.Name, x.volumes(), h.Networks)
-		status.Taken, status.Size, status.Obstacle, s.notes = x.Taken, x.size(), fault.Summary(obstacle), append(s.notes, p.notes...)
+		status.Taken = x.Taken
+		status.Size = x.size()
+		status.Obstacle = fault.Summary(obstacle)
+		s.notes = append(s.notes, p.notes...)
 	}
-	if status.Notes = s.notes[:min(len(s.notes), maxNotes)]; h.confirm() == nil {
+	status.Notes = s.notes[:min(len(s.notes), maxNotes)]
+	if h.confirm() == nil {
 		h.setStatus(h.definition, status)
 	} else {
 		h.noteLock(h.Name, err)
@@ -225,9 +231,12 @@ func (s *syncing) prepare(ctx context.Context, e *v1.Export, x, resume *instant)
 		k, from := &x.Disks[i], &e.Disks[i]
 		if resume == nil {
 			err = s.place(x, k, from)
-		} else if err = s.revert(k); k.Incremental && from.Extent == 0 && k.Done < k.Size {
-			k.Incremental = false
-			s.noteFullCopy(k, from.NoChanges)
+		} else {
+			err = s.revert(k)
+			if k.Incremental && from.Extent == 0 && k.Done < k.Size {
+				k.Incremental = false
+				s.noteFullCopy(k, from.NoChanges)
+			}
 		}
 		var d block.Disk
 		if err == nil {
@@ -246,7 +255,8 @@ func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	free := func(old disk) bool { return x.findDisk(func(o disk) bool { return o.Volume == old.Volume }) == nil }
 	why := cmp.Or(from.NoChanges, "the source has no snapshot to compare with")
 	old := s.complete.findDisk(func(o disk) bool { return from.Extent != 0 && from.Was != nil && o.Number == *from.Was && free(o) })
-	if k.Incremental = old != nil; old == nil {
+	k.Incremental = old != nil
+	if old == nil {
 		old = s.complete.findDisk(func(o disk) bool { return o.Source == k.Source && free(o) })
 	}
 	switch {
@@ -258,7 +268,8 @@ func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	case k.Size < old.Size && s.hasSlabs(old.Volume):
 		s.noteFullCopy(k, "it has shrunk, which a volume of a cluster pool cannot")
 	default:
-		if k.Volume = old.Volume; !k.Incremental {
+		k.Volume = old.Volume
+		if !k.Incremental {
 			s.noteFullCopy(k, why)
 		}
 		if err := s.revert(old); err != nil {
@@ -326,7 +337,8 @@ func (s *syncing) fill(ctx context.Context, e *v1.Export, x *instant, open []blo
 	for i := 0; i < len(x.Disks) && err == nil; {
 		switch err = s.copyDisk(ctx, e, x, &x.Disks[i], open[i]); {
 		case errors.Is(err, errSaveDue):
-			if err, saved = save(), x.done(); err == nil {
+			err, saved = save(), x.done()
+			if err == nil {
 				err = s.tidy(true, s.complete, s.partial)
 			}
 		case err != nil:

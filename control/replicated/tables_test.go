@@ -31,8 +31,11 @@ func (m *machine) locked(f func()) {
 }
 
 func (m *machine) SetTables(text []byte) { m.locked(func() { m.handed = text }) }
-func (m *machine) Flush() error          { m.locked(func() { m.saved = m.handed }); return nil }
-func (m *machine) Capacity() uint64      { return 1 << 20 }
+func (m *machine) Flush() error {
+	m.locked(func() { m.saved = m.handed })
+	return nil
+}
+func (m *machine) Capacity() uint64 { return 1 << 20 }
 
 type cluster map[string]*machine
 

@@ -68,7 +68,8 @@ func (f *fileFeed) fetch(ctx context.Context, names []string, got func(int, io.R
 			}
 			f.turn++
 			n, err := part.pass(names[done:], func(i int, content io.Reader) error { return got(done+i, content) })
-			if done += n; err != nil {
+			done += n
+			if err != nil {
 				return err
 			}
 		case <-time.After(feedIdle):

@@ -111,7 +111,8 @@ func (s *Tester) run(ctx context.Context, t *task.Task, r *restoring, target str
 		return errors.Join(err, s.remove(name, c))
 	}
 	verdict, err := s.boot(ctx, name, time.Duration(q.Seconds)*time.Second)
-	if t.SetResult(verdict); !q.Keep || ctx.Err() != nil {
+	t.SetResult(verdict)
+	if !q.Keep || ctx.Err() != nil {
 		return errors.Join(err, s.remove(name, c))
 	}
 	s.Copies.Delete(ctx, name)

@@ -55,7 +55,8 @@ func (t *Task) Progress(done, total uint64) {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
 	t.v.Done, t.v.Total, t.v.Left = done, total, 0
-	if took := time.Since(cmp.Or(t.stepBegan, t.v.Started)).Seconds(); done > 0 && done < total {
+	took := time.Since(cmp.Or(t.stepBegan, t.v.Started)).Seconds()
+	if done > 0 && done < total {
 		t.v.Left = took * float64(total-done) / float64(done)
 	}
 	if time.Since(t.published) >= publishInterval {
@@ -67,7 +68,11 @@ func (t *Task) Progress(done, total uint64) {
 func (t *Task) SetStep(text string, total uint64) {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
-	t.v.Step, t.v.Done, t.v.Total, t.v.Left, t.stepBegan = log.Printable(limits.Cut(text, limits.ProblemText)), 0, total, 0, time.Now()
+	t.v.Step = log.Printable(limits.Cut(text, limits.ProblemText))
+	t.v.Done = 0
+	t.v.Total = total
+	t.v.Left = 0
+	t.stepBegan = time.Now()
 	t.publish()
 }
 

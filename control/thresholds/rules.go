@@ -46,7 +46,8 @@ func (r *Rules) List() (all []v1.AlertRule) {
 
 // Put adds a rule, or replaces the one of its name.
 func (r *Rules) Put(ctx context.Context, name string, x v1.AlertRule) (v1.Applied, error) {
-	if x.Name = name; x.Severity == "" {
+	x.Name = name
+	if x.Severity == "" {
 		x.Severity = string(health.Warning)
 	}
 	if x.For == 0 && x.Pool == 0 {
@@ -117,7 +118,8 @@ func (r *Rules) Problems() (all []health.Problem) {
 			add("node "+r.Node.Config.Node().Name, r.excess(x, "", r.Machine.GuestCPUs), false)
 		default:
 			for _, v := range r.Node.VMs.List() {
-				if d := v.Definition(); x.Tag == "" || slices.Contains(v.Latest().Tags, x.Tag) {
+				d := v.Definition()
+				if x.Tag == "" || slices.Contains(v.Latest().Tags, x.Tag) {
 					add("vm "+d.Name, r.excess(x, d.Name, d.VCPUs), false)
 				}
 			}

@@ -35,7 +35,8 @@ func (s *Locks) Lock(key string) (unlock func()) {
 		l.Unlock()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if l.users--; l.users == 0 {
+		l.users--
+		if l.users == 0 {
 			delete(s.open, key)
 		}
 	}

@@ -37,7 +37,8 @@ func Definition(d *bundle.VM) v1.Definition {
 	if d.SnapshotEvery != 0 {
 		x.SnapshotEvery, x.SnapshotKeep = d.SnapshotEvery.String(), d.SnapshotKeep
 	}
-	if x.DeleteProtection = d.DeleteProtection; d.ShutdownTimeout != 0 {
+	x.DeleteProtection = d.DeleteProtection
+	if d.ShutdownTimeout != 0 {
 		x.ShutdownTimeout = d.ShutdownTimeout.String()
 	}
 	if d.ClockOffset != 0 {

@@ -34,7 +34,8 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 		lost = "its memory is being copied to a new secondary on " + f.Secondary
 	}
 	if f.State == v1.FTUnprotected {
-		if _, why := s.Cluster.Member.NodeForSecondary(k); lost == "" {
+		_, why := s.Cluster.Member.NodeForSecondary(k)
+		if lost == "" {
 			lost = why
 		} else if why != "" {
 			lost += "; " + why
@@ -59,7 +60,10 @@ func describeSecondaries(all []state.Secondary, streams []vm.CheckpointStats) *v
 	}
 	for _, c := range streams {
 		if c.Node == f.Secondary {
-			f.Checkpoints, f.Bytes, f.CheckpointRate, f.Traffic = c.Checkpoints, c.Bytes, c.Rate, c.Traffic
+			f.Checkpoints = c.Checkpoints
+			f.Bytes = c.Bytes
+			f.CheckpointRate = c.Rate
+			f.Traffic = c.Traffic
 			f.AddedLatency, f.Pause = c.Latency.Seconds(), c.Pause.Seconds()
 		}
 	}

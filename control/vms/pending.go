@@ -135,10 +135,14 @@ func valueText(key string, value any) string {
 	case nil:
 		return ""
 	case json.Number:
-		if n, _ := x.Int64(); slices.Contains(SizeKeys, key) {
+		n, _ := x.Int64()
+		if slices.Contains(SizeKeys, key) {
 			return bundle.FormatSize(uint64(n))
-		} else if seconds, _ := x.Float64(); key == "start-delay" {
-			return time.Duration(seconds * float64(time.Second)).String()
+		} else {
+			seconds, _ := x.Float64()
+			if key == "start-delay" {
+				return time.Duration(seconds * float64(time.Second)).String()
+			}
 		}
 	case []any:
 		for _, e := range x {

@@ -68,7 +68,8 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
 	added, why := v.Memory().Added()
 	if added {
-		if x.Definition.Memory = next.Memory; reflect.DeepEqual(x.Definition, next) {
+		x.Definition.Memory = next.Memory
+		if reflect.DeepEqual(x.Definition, next) {
 			return
 		}
 	}

@@ -33,7 +33,8 @@ func (s *Server) read(l *loader) error {
 	if err != nil {
 		return err
 	}
-	if l.Running = vm.Running; vm.Running {
+	l.Running = vm.Running
+	if vm.Running {
 		s.judgeRunning(vm)
 	}
 	for _, x := range vm.Snapshots {

@@ -43,7 +43,8 @@ func (s *Share) Open(ctx context.Context, name string) (diskimage.File, string, 
 		if err != nil {
 			return diskimage.File{}, "", err
 		}
-		if f = (&shareFile{share: s, ctx: ctx, file: open}); s.files == nil {
+		f = (&shareFile{share: s, ctx: ctx, file: open})
+		if s.files == nil {
 			s.files = map[string]*shareFile{}
 		}
 		s.files[name] = f

@@ -109,7 +109,8 @@ func Load(ctx context.Context, s Source, prepare Prepare, skip []string) (*VM, e
 
 // open is a vmimport.Opener that notes the version of the drive's files.
 func (l *loader) open(d vmimport.Drive) (disk vmimport.Disk, err error) {
-	if l.drives++; l.drives > maxDrives {
+	l.drives++
+	if l.drives > maxDrives {
 		return disk, errors.New("the VM has too many drives")
 	}
 	versions := sha256.New()

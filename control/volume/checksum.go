@@ -42,7 +42,8 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 	}
 	n, err := c.r.Read(p)
 	c.hash.Write(p[:n])
-	if c.left -= uint64(n); c.left == 0 && n > 0 {
+	c.left -= uint64(n)
+	if c.left == 0 && n > 0 {
 		if got := hex.EncodeToString(c.hash.Sum(nil)); !strings.EqualFold(got, c.want) {
 			c.err = fault.New(fault.Invalid, "the file does not have the expected checksum, but "+got, "check that the checksum is of this file and version; if so, download or copy it again")
 			return 0, c.err

@@ -97,7 +97,8 @@ func (m *Manager) startCopy(user, verb, from, to string, run func(progress func(
 		defer background.Enter()()
 		done, total := uint64(0), v.Used
 		return run(func(n uint64) error {
-			if done += n; done > total { // the data of a template is read too
+			done += n
+			if done > total { // the data of a template is read too
 				total = max(v.Size, done)
 			}
 			t.Progress(done, total)

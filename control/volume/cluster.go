@@ -158,7 +158,10 @@ func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 			last, ok := l.Routes[n.Name]
 			if n.Self {
 				now := pools.Route(l.ID)
-				last.Via, ok, r.Redirected, r.Paths = now.Via, now.Ready && !now.Failed, now.Redirected, paths[x.Name]
+				last.Via = now.Via
+				ok = now.Ready && !now.Failed
+				r.Redirected = now.Redirected
+				r.Paths = paths[x.Name]
 				r.IO = DescribeIO(&now.Latency)
 				if now.Why != nil && (!ok || now.Via != "" && l.Node == "") {
 					r.Reason = log.Printable(now.Why.Error())

@@ -86,7 +86,8 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 	origin, _, _ := strings.Cut(full, "@")
 	r := cmp.Or(x.records[full], x.records[origin])
-	if d.Swap = x.manager.node.Pools.IsSwap(full); r == nil {
+	d.Swap = x.manager.node.Pools.IsSwap(full)
+	if r == nil {
 		d.Version = version.Of(x.manager.boot, full, v.Size, x.manager.generation(full), x.starts[full])
 		return d
 	}
@@ -97,7 +98,8 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 		d.CurrentCopies = pools.AvailableCopies(r)
 	}
 	if !v.Snapshot {
-		if d.Template = r.Sealed; r.Owner != catalog.LocalNode {
+		d.Template = r.Sealed
+		if r.Owner != catalog.LocalNode {
 			d.Owner = r.Owner
 		}
 		if base := x.catalogs[r.Pool].Volumes[r.Base]; base != nil {

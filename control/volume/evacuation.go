@@ -32,7 +32,8 @@ func (m *Manager) LUNsWithProgress(pool string, only ...catalog.ID) (all []v1.Po
 			continue
 		}
 		x := described[i]
-		if x.State = lunState(s, l); l.State != catalog.Active {
+		x.State = lunState(s, l)
+		if l.State != catalog.Active {
 			e := pools.Evacuation(s, l)
 			x.Evacuation = &v1.Evacuation{Total: e.Total, Left: e.Left, Obstacle: e.Obstacle}
 			if next := s.LUNs[l.Successor]; next != nil {

@@ -142,7 +142,8 @@ func (s *Fetches) end(f *fetch) {
 	s.uploads.volumes.changed(f.request.Volume)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.all, f.request.Volume); f.expiry != nil {
+	delete(s.all, f.request.Volume)
+	if f.expiry != nil {
 		f.expiry.Stop()
 	}
 	close(f.done)

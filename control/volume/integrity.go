@@ -94,8 +94,11 @@ func describeScrub(pools *clusterpool.Manager, s *catalog.State, p *catalog.Pool
 		size := layout.Data(v.Length)
 		if !p.AwaitsScrub(v) {
 			progress.Offset, ended = size, max(ended, progress.Ended)
-		} else if x.State = v1.ScrubRunning; progress.Done { // that was an earlier one
-			progress = catalog.Scrub{}
+		} else {
+			x.State = v1.ScrubRunning
+			if progress.Done { // that was an earlier one
+				progress = catalog.Scrub{}
+			}
 		}
 		if why := pools.WhyScrubWaits(s, v); why != nil && p.AwaitsScrub(v) {
 			x.Waiting = log.Printable(fmt.Sprintf("%s: %v", v.FullName(), why))

@@ -99,7 +99,8 @@ func parse(r io.Reader, limit int) (*element, error) {
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
-			if room--; room < 0 || len(open) > maxNesting {
+			room--
+			if room < 0 || len(open) > maxNesting {
 				return nil, errTooLong
 			}
 			e, parent := newElement(t), open[len(open)-1]
@@ -108,7 +109,8 @@ func parse(r io.Reader, limit int) (*element, error) {
 			text = append(text, t...)
 		case xml.EndElement:
 			e := open[len(open)-1]
-			if open = open[:len(open)-1]; e.children == nil {
+			open = open[:len(open)-1]
+			if e.children == nil {
 				e.text = string(text)
 			}
 			if len(open) <= 1 {
@@ -147,7 +149,8 @@ func (b *boundedXML) Read(p []byte) (int, error) {
 			b.equals++
 		}
 	}
-	if b.left -= n; b.left < 0 || b.equals > maxAttributes {
+	b.left -= n
+	if b.left < 0 || b.equals > maxAttributes {
 		return 0, errTooLong
 	}
 	return n, err

@@ -83,7 +83,8 @@ func (s *Session) open(ctx context.Context, dcPath, dsName, prefix, path string)
 	err := f.persist(func() (bool, error) {
 		answer, err := f.request(http.MethodHead)
 		if err == nil {
-			if f.Size, f.Modified = answer.ContentLength, answer.Header.Get("Last-Modified"); f.Size < 0 {
+			f.Size, f.Modified = answer.ContentLength, answer.Header.Get("Last-Modified")
+			if f.Size < 0 {
 				err = refusal{errors.New("the server does not say its size")}
 			}
 		}
@@ -199,7 +200,8 @@ func (f *File) ReadAt(p []byte, offset int64) (n int, err error) {
 		before := n
 		for n < want {
 			got, err := f.read(p[n:want])
-			if n += got; err != nil && n < want {
+			n += got
+			if err != nil && n < want {
 				return n > before, err
 			}
 		}
@@ -220,11 +222,13 @@ func (f *File) seek(offset int64) {
 	if f.body != nil && to-f.at <= maxSkip {
 		stop := f.watch()
 		n, err := io.CopyN(io.Discard, f.body, to-f.at)
-		if f.at += n; stop() && err == nil && f.at < f.end {
+		f.at += n
+		if stop() && err == nil && f.at < f.end {
 			return
 		}
 	}
-	if f.disconnect(); offset != f.at {
+	f.disconnect()
+	if offset != f.at {
 		f.at, f.span = offset, firstRange
 	}
 }
@@ -244,7 +248,8 @@ func (f *File) read(p []byte) (int, error) {
 	f.served = true
 	stop := f.watch()
 	n, err := f.body.Read(p[:min(int64(len(p)), f.end-f.at)])
-	if f.at += int64(n); !stop() && err != nil {
+	f.at += int64(n)
+	if !stop() && err != nil {
 		err = errors.New("the server has stopped sending")
 	} else if err != nil {
 		err = fmt.Errorf("the connection has broken off: %v", err)

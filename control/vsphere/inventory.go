@@ -56,7 +56,8 @@ func (s *Session) readInventory(ctx context.Context) error {
 	room := 2 * s.config.AnswerBytes
 	err = s.collect(ctx, filter+group("objectSet", view.as("obj"), value("skip", true), members), func(at ref, p *element) {
 		e := entity{strings.Clone(limits.Cut(p.str("name"), maxName)), cmp.Or(p.ref("parentVApp"), p.ref("parentFolder"), p.ref("parent")), p.str("runtime.powerState") == poweredOn}
-		if room -= len(e.name) + len(e.parent.kind) + len(e.parent.id) + len(at.kind) + len(at.id); at != root && room >= 0 {
+		room -= len(e.name) + len(e.parent.kind) + len(e.parent.id) + len(at.kind) + len(at.id)
+		if at != root && room >= 0 {
 			s.inventory[at] = e
 		}
 	})
@@ -112,12 +113,14 @@ func (s *Session) Find(ctx context.Context, pattern string) ([]Entry, error) {
 		} else {
 			continue
 		}
-		if room -= len(e.Path) + len(e.datacenter); room < 0 {
+		room -= len(e.Path) + len(e.datacenter)
+		if room < 0 {
 			return nil, fmt.Errorf("too many VMs match %.80q", pattern)
 		}
 	}
 	byPath := func(a, b Entry) int { return strings.Compare(a.Path, b.Path) }
-	switch slices.SortFunc(exact, byPath); {
+	slices.SortFunc(exact, byPath)
+	switch {
 	case len(exact) > 1:
 		return nil, fmt.Errorf("%d VMs are named %.80q, such as %.200q and %.200q; give more of the path", len(exact), pattern, exact[0].Path, exact[1].Path)
 	case len(exact) == 1:

@@ -181,7 +181,8 @@ func (s *Session) call(outer context.Context, f func(context.Context) error) err
 		return err
 	}
 	err = fmt.Errorf("%s has not answered within %v", s.config.Host, s.callTime)
-	if s.timeouts++; s.timeouts == maxTimeouts {
+	s.timeouts++
+	if s.timeouts == maxTimeouts {
 		s.ended = err
 	}
 	return err

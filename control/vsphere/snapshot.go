@@ -155,7 +155,8 @@ func (s *Session) Allocated(ctx context.Context, e Entry, x Snapshot, d FrozenDi
 			} else if known >= d.Capacity {
 				return 0, 0, nil
 			}
-			if areas, known = s.queryAreas(ctx, e, x, d, known); ctx.Err() != nil {
+			areas, known = s.queryAreas(ctx, e, x, d, known)
+			if ctx.Err() != nil {
 				return 0, 0, ctx.Err()
 			}
 		}

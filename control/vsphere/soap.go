@@ -148,7 +148,8 @@ func (s *Session) collect(ctx context.Context, filter arg, visit func(ref, *elem
 	page, err := s.send(ctx, collector, "RetrievePropertiesEx", group("specSet", filter), group("options", value("maxObjects", pageObjects)))
 	for count := 0; err == nil; {
 		for _, o := range page.get("returnval").all("objects") {
-			if count++; count > limits.VSphereObjects {
+			count++
+			if count > limits.VSphereObjects {
 				return fmt.Errorf("the server lists more than %d objects; name one of its ESXi hosts", limits.VSphereObjects)
 			}
 			for _, missing := range o.all("missingSet") {

@@ -97,7 +97,8 @@ func (r *reader) addDevice(ctx context.Context, d *element) error {
 	case "Cdrom":
 		if d.classOf("backing") == "VirtualCdromIsoBackingInfo" {
 			drive := r.driveOf(d)
-			if drive.CD = true; !startsConnected(d) {
+			drive.CD = true
+			if !startsConnected(d) {
 				drive.Obstacle = vmware.DisconnectedCD
 			}
 			r.vm.Drives = append(r.vm.Drives, drive)

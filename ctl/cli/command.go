@@ -55,7 +55,8 @@ func (s *SizeFlag) String() string { return bundle.FormatSize(uint64(*s)) }
 
 func (s *SizeFlag) Set(text string) error {
 	n, err := bundle.ParseSize(text)
-	if *s = SizeFlag(n); err == nil && n < 1<<20 {
+	*s = SizeFlag(n)
+	if err == nil && n < 1<<20 {
 		return fmt.Errorf("found %s, which is less than 1M; write the unit, as in 20G", text)
 	}
 	return err

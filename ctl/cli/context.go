@@ -124,7 +124,10 @@ func ClientConfig(cmd *cobra.Command) (none client.Config, err error) {
 	if err != nil {
 		return none, err
 	}
-	c.Address, c.Node, c.Token, c.Via = address, name, os.Getenv("RINGO_TOKEN"), From(cmd).Via
+	c.Address = address
+	c.Node = name
+	c.Token = os.Getenv("RINGO_TOKEN")
+	c.Via = From(cmd).Via
 	if c.Token == "" {
 		c.Token, err = workstation.Session(dir, name)
 	}
@@ -151,7 +154,8 @@ func OnNode(f NodeFunc) func(*cobra.Command, []string) error {
 			return err
 		}
 		defer c.Close()
-		if err = f(cmd, c, args); c.Stale() {
+		err = f(cmd, c, args)
+		if c.Stale() {
 			Warn(cmd, []string{"the node has no quorum, so what it says of the cluster may be outdated"})
 		}
 		if missing := c.Missing(); missing != "" {

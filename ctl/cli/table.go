@@ -97,7 +97,8 @@ func (t *Table[T]) Names(cmd *cobra.Command, args []string) (names []string, err
 func (t *Table[T]) Find(cmd *cobra.Command, args []string, name string) (*T, error) {
 	all, err := t.Fetch(cmd, args)
 	all = slices.DeleteFunc(all, func(x T) bool { return name == "" || !slices.Contains(t.namesOf(&x), name) })
-	switch group := cmd.Parent(); {
+	group := cmd.Parent()
+	switch {
 	case err != nil:
 		return nil, err
 	case len(all) == 0:
@@ -131,8 +132,11 @@ func (t *Table[T]) CreateAndSet(create *cobra.Command, load func(*cobra.Command,
 			if list, ok := f.Value.(pflag.SliceValue); ok && f.Changed {
 				values := list.GetSlice()
 				given = append(given, func() error { return list.Replace(values) })
-			} else if value := f.Value.String(); f.Changed {
-				given = append(given, func() error { return f.Value.Set(value) })
+			} else {
+				value := f.Value.String()
+				if f.Changed {
+					given = append(given, func() error { return f.Value.Set(value) })
+				}
 			}
 		})
 		if len(given) == 0 && len(args) == 1 {

@@ -90,7 +90,8 @@ func variables(g *Guest) map[string]any {
 	}
 	var configured []netip.Addr
 	if c := g.Definition.CloudInit; c != nil {
-		if configured = addresses(c.Address); c.User != "" {
+		configured = addresses(c.Address)
+		if c.User != "" {
 			vars["ansible_user"] = text(c.User)
 		}
 	}

@@ -108,7 +108,8 @@ var (
 func values(path string) string {
 	if isList(path) {
 		limit := listLimit.FindStringSubmatch(refusal(path, "["+strings.Repeat("a,", 2000)+"]"))
-		if each := values(path + "[]"); limit != nil {
+		each := values(path + "[]")
+		if limit != nil {
 			return strings.TrimSuffix("list of up to "+limit[1]+": "+each, ": ")
 		}
 	}

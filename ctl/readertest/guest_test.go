@@ -112,13 +112,19 @@ func guestReaders() []reader {
 	return []reader{
 		{
 			name: "partition table", packages: []string{"storage/part"}, sound: gpt, fixed: 4 * mib,
-			read:   onDisk(func(d block.Disk) error { _, err := part.Read(d); return err }),
+			read: onDisk(func(d block.Disk) error {
+				_, err := part.Read(d)
+				return err
+			}),
 			inputs: around("entries", limits.GPTEntries/128, gptWithEntries, "8193 entries"),
 		},
 		{
 			name: "LVM", packages: []string{"storage/lvm"}, fixed: 24 * mib,
 			sound: func(t *testing.T) []byte { return gunzip(t, "../../storage/lvm/testdata/linear.img.gz")[:mib] },
-			read:  onDisk(func(d block.Disk) error { _, err := lvm.Open(d); return err }),
+			read: onDisk(func(d block.Disk) error {
+				_, err := lvm.Open(d)
+				return err
+			}),
 			inputs: []input{
 				lvmText("deep", repeat("a{", 400_000), "too many"),
 				lvmText("wide", numbered("a%d{}", limits.LVMNodes+1), "too many"),
@@ -148,7 +154,10 @@ func guestReaders() []reader {
 		{
 			name: "ISO 9660", packages: []string{"storage/iso9660"}, fixed: 2 * mib,
 			sound: func(*testing.T) []byte { return iso9660.Make("x", []iso9660.File{{Name: "a", Data: same(1)}}) },
-			read:  onDisk(func(d block.Disk) error { _, _, err := iso9660.Find(d, "A"); return err }),
+			read: onDisk(func(d block.Disk) error {
+				_, _, err := iso9660.Find(d, "A")
+				return err
+			}),
 			inputs: []input{{name: "a directory of 2 GiB", says: "a folder of", make: func(_ *testing.T, b []byte) []byte {
 				le.PutUint32(b[16*2048+156+10:], 2*limits.GiB)
 				return b

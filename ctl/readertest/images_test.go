@@ -36,7 +36,8 @@ func convert(format diskimage.Format) func(*testing.T, []byte, int64) (int64, er
 		r := m.Reader()
 		defer r.Close()
 		err = sparse.Copy(r, make([]byte, 64*kib), func(_ uint64, data []byte) error {
-			if n += int64(len(data)); n > most {
+			n += int64(len(data))
+			if n > most {
 				return fmt.Errorf("stopped after %d bytes", n)
 			}
 			return nil

@@ -50,7 +50,10 @@ const (
 	either   = "either"
 )
 
-func (i input) long() input { i.slow = true; return i }
+func (i input) long() input {
+	i.slow = true
+	return i
+}
 
 func text(name string, make func() string, says string) input {
 	return input{name: name, says: says, make: func(*testing.T, []byte) []byte { return []byte(make()) }}

@@ -197,7 +197,10 @@ func stateReaders() []reader {
 				require.NoError(t, err)
 				return b
 			},
-			read:   func(_ *testing.T, file []byte, _ int64) (int64, error) { _, err := nvram.Decode(file); return 0, err },
+			read: func(_ *testing.T, file []byte, _ int64) (int64, error) {
+				_, err := nvram.Decode(file)
+				return 0, err
+			},
 			inputs: []input{{name: "variables of 32 MiB", make: nvramBomb, says: either}},
 		},
 		{

@@ -90,7 +90,8 @@ func (r *Rotator) prepare(ctx context.Context, named []string) (names []string, 
 	}
 	var stateless []string
 	for _, n := range all {
-		if names = append(names, n.Node); n.Stateless {
+		names = append(names, n.Node)
+		if n.Stateless {
 			stateless = append(stateless, n.Node)
 		}
 	}
@@ -219,7 +220,8 @@ func (r *Rotator) spread(ctx context.Context, outcome func(node string) string) 
 				continue
 			}
 			r.Report(n.Node + ": " + outcome(n.Node))
-			if pause = 0; n.clustered && (p.Step == "" || p.Step == keys.StepRevoke || p.Step == keys.StepDrop) {
+			pause = 0
+			if n.clustered && (p.Step == "" || p.Step == keys.StepRevoke || p.Step == keys.StepDrop) {
 				pause = reconnectPause
 			}
 		}

@@ -99,7 +99,10 @@ func (r *Rotator) ask(ctx context.Context, credentials *keys.Credentials, name s
 
 func (r *Rotator) connect(credentials *keys.Credentials, entry, via string) *client.Client {
 	c := client.ConfigOf(credentials)
-	c.Address, c.Node, c.Via, c.Dial = r.Addresses[entry], entry, via, r.Dial
+	c.Address = r.Addresses[entry]
+	c.Node = entry
+	c.Via = via
+	c.Dial = r.Dial
 	return client.New(c)
 }
 

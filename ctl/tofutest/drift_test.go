@@ -88,7 +88,10 @@ func TestWaitForAddress(t *testing.T) {
 	w.edit("wait_for_address = 1", "wait_for_address = 300\n notes = \"waits\"")
 	w.write("output.tf", `output "address" { value = ringo_vm.db.addresses[0] }`)
 	ended := make(chan string, 1)
-	go func() { out, _ := w.try("apply", "-auto-approve"); ended <- out }()
+	go func() {
+		out, _ := w.try("apply", "-auto-approve")
+		ended <- out
+	}()
 	require.Eventually(t, func() bool {
 		v, err := c.VMs().Get(t.Context(), "db")
 		return len(ended) > 0 || err == nil && v.Latest().Notes != ""

@@ -23,7 +23,10 @@ func TestEachBackupHasTheDiskOfItsInstant(t *testing.T) {
 	for seed := range tier.Pick[uint64](1, 3, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			b, ctx, r := newBed(t, 6<<20), t.Context(), rand.New(rand.NewPCG(seed, 7))
-			want, instants, snapshots, incremental := map[string][32]byte{}, map[[32]byte]bool{}, 0, 0
+			want := map[string][32]byte{}
+			instants := map[[32]byte]bool{}
+			snapshots := 0
+			incremental := 0
 			sum := func() [32]byte {
 				p := make([]byte, b.guest().Info().Size)
 				require.NoError(t, block.ReadAt(b.guest(), p, 0))
@@ -54,7 +57,8 @@ func TestEachBackupHasTheDiskOfItsInstant(t *testing.T) {
 				case 8, 9, 10:
 					made, err := transfer.Run(ctx, b.client, b.job)
 					require.NoError(t, err)
-					if want[made.ID] = sum(); made.VM.Disks[0].Incremental {
+					want[made.ID] = sum()
+					if made.VM.Disks[0].Incremental {
 						incremental++
 					}
 				default:

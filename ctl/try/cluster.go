@@ -193,7 +193,10 @@ func (r *cluster) newNode(demo *single, i int) (*node, error) {
 	if m.Ports, err = m.Ports.WithCounter(i); err != nil {
 		return nil, err
 	}
-	m.Bundle, m.Log, m.Memory, m.More = filepath.Join(dir, bundleFile), filepath.Join(dir, "console.log"), nodeMemory, r.lan.Arguments(i)
+	m.Bundle = filepath.Join(dir, bundleFile)
+	m.Log = filepath.Join(dir, "console.log")
+	m.Memory = nodeMemory
+	m.More = r.lan.Arguments(i)
 	c, err := client.Keys(r.keys)
 	if err != nil {
 		return nil, err

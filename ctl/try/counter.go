@@ -68,7 +68,8 @@ func (c counter) follow(ctx context.Context, node int, show func(uint64)) {
 		if _, err := fmt.Fscanln(io.LimitReader(conn, 32), &n); err != nil {
 			return
 		}
-		if show(n); !wait.Sleep(ctx, countInterval) {
+		show(n)
+		if !wait.Sleep(ctx, countInterval) {
 			return
 		}
 		fmt.Fprintln(conn)

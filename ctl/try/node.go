@@ -77,7 +77,8 @@ func (t *single) prepare() error {
 		if err != nil {
 			return err
 		}
-		if t.Data = dir; m.Hardware == emulator.Server { // the stored settings name the disks
+		t.Data = dir
+		if m.Hardware == emulator.Server { // the stored settings name the disks
 			t.Data += "-server"
 		}
 	}

@@ -26,7 +26,10 @@ func (m *Image) Write(at, zeroes uint64, data []byte) error {
 			}
 		}
 		n := copy(m.buf[at%grainSize:], data)
-		m.number, m.dirty, at, data = at/grainSize, true, at+uint64(n), data[n:]
+		m.number = at / grainSize
+		m.dirty = true
+		at = at + uint64(n)
+		data = data[n:]
 	}
 	return nil
 }

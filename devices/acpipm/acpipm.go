@@ -87,7 +87,10 @@ func (p *PM) Name() string { return "acpipm" }
 func (p *PM) Reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.status, p.enable, p.control, p.resetReg = 0, 0, controlSCI, 0
+	p.status = 0
+	p.enable = 0
+	p.control = controlSCI
+	p.resetReg = 0
 	p.halves = p.ticks() / p.half()
 	p.update()
 }

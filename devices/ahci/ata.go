@@ -233,7 +233,8 @@ func (p *port) setFeatures(c *diskio.Command) diskio.Outcome {
 	case cacheOn:
 		p.writeThrough = false
 	case cacheOff:
-		if p.writeThrough = true; p.cd == nil {
+		p.writeThrough = true
+		if p.cd == nil {
 			c.Op = block.Flush
 			return diskio.Submit
 		}
@@ -267,7 +268,8 @@ func (p *port) readLog(c *diskio.Command) diskio.Outcome {
 		page[0], page[2*queuedError] = 1, 1
 	case address == queuedError:
 		p.c.mu.Lock()
-		if page[0] = p.failedTag; p.failedTaskFile == 0 {
+		page[0] = p.failedTag
+		if p.failedTaskFile == 0 {
 			page[0] = notQueued
 		}
 		le.PutUint16(page[2:], p.failedTaskFile)

@@ -53,7 +53,8 @@ func (d *cdrom) blocks() uint32 {
 func (d *cdrom) isDVD() bool { return d.blocks() > cdBlocks }
 
 func (d *cdrom) load(medium block.Disk) {
-	if d.size, d.sector = 0, 0; medium != nil {
+	d.size, d.sector = 0, 0
+	if medium != nil {
 		info := medium.Info()
 		d.size, d.sector = info.Size, uint64(info.Sector)
 	}
@@ -171,8 +172,12 @@ func (p *port) pad(c *diskio.Command, sector uint64) {
 	if before != 0 {
 		pieces = append(pieces, p.waste[:before])
 	}
-	if pieces = append(pieces, c.Pieces...); after != 0 {
+	pieces = append(pieces, c.Pieces...)
+	if after != 0 {
 		pieces = append(pieces, p.waste[:after])
 	}
-	c.Offset, c.Length, c.Pieces, p.padded = c.Offset-before, c.Length+before+after, pieces, pieces
+	c.Offset = c.Offset - before
+	c.Length = c.Length + before + after
+	c.Pieces = pieces
+	p.padded = pieces
 }

@@ -17,7 +17,8 @@ func (id identity) set(word int, v uint16) { le.PutUint16(id[2*word:], v) }
 // text fills words with a string, whose bytes are swapped in pairs.
 func (id identity) text(word, words int, s string) {
 	for i := range 2 * words {
-		if id[2*word+i^1] = ' '; i < len(s) {
+		id[2*word+i^1] = ' '
+		if i < len(s) {
 			id[2*word+i^1] = s[i]
 		}
 	}
@@ -80,7 +81,8 @@ func (p *port) identifyDisk() []byte {
 	id.set(75, slots-1)
 	id.set(76, 0x010E) // with NCQ
 	enabled := uint16(lookAhead | writeCache | powerManagement)
-	if id.set(82, enabled); s.writeThrough {
+	id.set(82, enabled)
+	if s.writeThrough {
 		enabled &^= writeCache
 	}
 	id.set(85, enabled)

@@ -166,7 +166,10 @@ func (d *cdrom) startStop(flags byte) reply {
 	case d.locked:
 		return reply{sense: senseLocked}
 	case d.blocks() != 0:
-		d.open, d.ejected, d.removed, d.arrived = true, true, true, false
+		d.open = true
+		d.ejected = true
+		d.removed = true
+		d.arrived = false
 	default:
 		d.open = true
 	}

@@ -127,7 +127,11 @@ func (p *port) diagnosis() uint16 {
 
 // stop forgets all commands.
 func (p *port) stop() {
-	p.active, p.issued, p.slot, p.executing, p.halted = 0, 0, 0, false, false
+	p.active = 0
+	p.issued = 0
+	p.slot = 0
+	p.executing = false
+	p.halted = false
 	p.taskFile &^= statusBusy
 }
 
@@ -136,7 +140,8 @@ func (p *port) running() bool { return p.command&commandStart != 0 && !p.halted 
 // raise adds causes of an interrupt.
 func (p *port) raise(causes uint32) {
 	p.causes |= causes
-	if p.c.pending &^= 1 << p.number; p.causes&p.enabled != 0 {
+	p.c.pending &^= 1 << p.number
+	if p.causes&p.enabled != 0 {
 		p.c.pending |= 1 << p.number
 	}
 	p.c.interrupt(causes&p.enabled != 0)
@@ -251,7 +256,8 @@ func (p *port) Post(w *diskio.Writer, done []*diskio.Command) (n int) {
 			causes, p.halted = causes|causeTaskFile, true
 		}
 	}
-	if p.raise(causes); p.issued != 0 && !p.executing && p.running() {
+	p.raise(causes)
+	if p.issued != 0 && !p.executing && p.running() {
 		p.queue.Later()
 	}
 	return n
@@ -296,18 +302,24 @@ func (p *port) postPlain(w *diskio.Writer, c *diskio.Command) (causes uint32, ok
 		fis = registerFIS(uint16(c.Status), p.signature())
 	}
 	if c.Status&statusBusy == 0 { // a device in reset sends nothing
-		if causes = causeRegisterFIS; !p.receive(w, fis[:], registerFISAt) {
+		causes = causeRegisterFIS
+		if !p.receive(w, fis[:], registerFISAt) {
 			return 0, false
 		}
 	}
 	if c.Kind == kindPIOIn && !failed {
-		fis[0], fis[1], fis[2], fis[15] = fisPIOSetup, fisInterrupt|fisToHost, statusReady|statusDRQ, statusReady
+		fis[0] = fisPIOSetup
+		fis[1] = fisInterrupt | fisToHost
+		fis[2] = statusReady | statusDRQ
+		fis[15] = statusReady
 		le.PutUint16(fis[16:], uint16(min(c.Value, 8192)))
-		if causes |= causePIOSetup; !p.receive(w, fis[:], pioSetupAt) {
+		causes |= causePIOSetup
+		if !p.receive(w, fis[:], pioSetupAt) {
 			return 0, false
 		}
 	}
-	if p.executing = false; !failed {
+	p.executing = false
+	if !failed {
 		p.issued &^= 1 << slot
 	}
 	return causes, true

@@ -76,7 +76,8 @@ func (p *port) copyData(c *diskio.Command, data []byte, off uint64, access func(
 // answer ends a command with data for the guest.
 func (p *port) answer(c *diskio.Command, data []byte) diskio.Outcome {
 	n, ok := p.copyData(c, data, 0, p.c.memory.WriteAt)
-	if c.Value = uint32(n); !ok {
+	c.Value = uint32(n)
+	if !ok {
 		return refuse(c, errorAborted)
 	}
 	return diskio.Done

@@ -250,7 +250,8 @@ func (p *port) writeCommand(v uint32) followUp {
 // writeLink serves PxSCTL, by which the driver resets the link and the device (COMRESET).
 func (p *port) writeLink(v uint32) followUp {
 	was := p.link & detectMask
-	switch p.link = v & linkWritable; {
+	p.link = v & linkWritable
+	switch {
 	case v&detectMask == detectReset:
 		p.stop()
 		p.taskFile = statusBusy

@@ -81,7 +81,8 @@ func (r *rig) end() (taskFile uint32) {
 	causes := r.Acknowledge()
 	require.NotZero(r.t, causes, "the command has not ended")
 	require.Equal(r.t, taskFile&1, r.Outstanding(), "a command that fails stays outstanding")
-	if require.Equal(r.t, taskFile&1 != 0, causes&ahcitest.TFES != 0); taskFile&1 != 0 {
+	require.Equal(r.t, taskFile&1 != 0, causes&ahcitest.TFES != 0)
+	if taskFile&1 != 0 {
 		r.Start()
 	}
 	return taskFile

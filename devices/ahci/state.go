@@ -39,7 +39,8 @@ func (s *portState) fields(f diskio.Fields) {
 	f.Visit("failed-tag", &s.failedTag)
 	f.Visit("failed-task-file", &s.failedTaskFile)
 	f.Visit("failed-lba", &s.failedLBA)
-	if f.Visit("cdrom", &s.isCD); !s.isCD {
+	f.Visit("cdrom", &s.isCD)
+	if !s.isCD {
 		return
 	}
 	f.Visit("size", &s.size)
@@ -84,7 +85,8 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	states := make([]portState, len(c.ports))
 	for i, p := range c.ports {
-		if states[i].fields(diskio.Fields{Decoder: d}); states[i].isCD != (p.cd != nil) {
+		states[i].fields(diskio.Fields{Decoder: d})
+		if states[i].isCD != (p.cd != nil) {
 			d.Refuse("cdrom", "port %d has another kind of drive in this VM", i)
 		}
 	}
@@ -100,16 +102,21 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.control, c.intx, c.pending, c.resetting = control, intx, 0, false
+	c.control = control
+	c.intx = intx
+	c.pending = 0
+	c.resetting = false
 	for i, p := range c.ports {
 		s := &states[i]
-		if p.portRegisters, p.settings = s.portRegisters, s.settings; p.causes&p.enabled != 0 {
+		p.portRegisters, p.settings = s.portRegisters, s.settings
+		if p.causes&p.enabled != 0 {
 			c.pending |= 1 << i
 		}
 		if p.cd == nil {
 			continue
 		}
-		if p.cd.tray = s.tray; s.size != p.cd.size {
+		p.cd.tray = s.tray
+		if s.size != p.cd.size {
 			p.cd.changed(s.size != 0 && !s.ejected)
 		}
 	}

@@ -108,7 +108,8 @@ func (b *Queue) Front() *ether.Frame {
 // Pop drops the first frame.
 func (b *Queue) Pop() {
 	b.first = (b.first + 1) % len(b.frames)
-	if b.n--; b.n == 0 {
+	b.n--
+	if b.n == 0 {
 		b.Drop()
 	}
 }

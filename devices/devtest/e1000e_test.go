@@ -63,9 +63,15 @@ func newE1000e() *subject {
 	c.region(bar, 0x6000)
 	c.region(d.Function().BARs[2].Handler, 8)
 	for _, reg := range []uint64{0x00, 0x14, 0x18, 0xC0, 0xC8, 0xD0, 0xD8, 0xE0, 0x100, 0x400} {
-		c.act(func(v uint64) uint64 { set(reg, v); return get(reg) })
+		c.act(func(v uint64) uint64 {
+			set(reg, v)
+			return get(reg)
+		})
 	}
-	c.act(func(v uint64) uint64 { set(0x20, v&^(31<<21)|1<<21); return get(0x20) }) // the PHY
+	c.act(func(v uint64) uint64 {
+		set(0x20, v&^(31<<21)|1<<21)
+		return get(0x20)
+	}) // the PHY
 	c.act(func(v uint64) uint64 { return offer(transmit, v&^0xF_FF00) })
 	c.act(func(v uint64) uint64 {
 		p := append(mac[:], make([]byte, 54+v%400)...)

@@ -16,7 +16,10 @@ import (
 )
 
 func init() {
-	subjects["acpigpe"], subjects["flash"], subjects["fwcfg"], subjects["vmgenid"] = newGPE, newFlash, newFirmwareConfig, newGenerationID
+	subjects["acpigpe"] = newGPE
+	subjects["flash"] = newFlash
+	subjects["fwcfg"] = newFirmwareConfig
+	subjects["vmgenid"] = newGenerationID
 }
 
 func check(err error) {

@@ -87,7 +87,8 @@ func (d usbDriver) count(ring uint64) uint64 {
 func (d usbDriver) push(ring, kind, parameter, length, flags uint64) {
 	n := d.count(ring)
 	d.put(ring+n%ringTRBs*16, parameter, (kind<<10|flags|(n/ringTRBs+1)%2)<<32|length)
-	if d.put(ring+ringTRBs*16, n+1); (n+1)%ringTRBs == ringTRBs-1 {
+	d.put(ring+ringTRBs*16, n+1)
+	if (n+1)%ringTRBs == ringTRBs-1 {
 		d.push(ring, 6, ring, 0, 2) // a link that toggles the cycle
 	}
 }

@@ -85,7 +85,8 @@ func (s *subject) take(x step) (read uint64) {
 		case x.region >= 0:
 			var p [8]byte
 			devices.PutValue(p[:], x.v)
-			if h := s.regions[x.region].Handler; x.write {
+			h := s.regions[x.region].Handler
+			if x.write {
 				h.Write(x.off, p[:x.size])
 			} else {
 				h.Read(x.off, p[:x.size])

@@ -98,7 +98,10 @@ func (s *subject) act(f func(v uint64) uint64) { s.acts = append(s.acts, f) }
 
 // do is an act that gives nothing.
 func (s *subject) do(f func(v uint64)) {
-	s.act(func(v uint64) uint64 { f(v); return 0 })
+	s.act(func(v uint64) uint64 {
+		f(v)
+		return 0
+	})
 }
 
 // indexed is a write and a read through an index and a data register: bits 15:8

@@ -97,7 +97,8 @@ func newHyperV() *subject {
 		d.WriteMSR(cpu, msrs+0x83, 1)
 		d.WriteMSR(cpu, msrs+0x90+source, 0x40)
 		count := field[uint64](v, 2, 10_000, 1, 10_000_000, 1<<40)
-		if now, _ := d.ReadMSR(cpu, msrs+0x20); v&periodic == 0 {
+		now, _ := d.ReadMSR(cpu, msrs+0x20)
+		if v&periodic == 0 {
 			count += now
 		}
 		d.WriteMSR(cpu, timer+1, count)

@@ -89,7 +89,8 @@ func (c *Command) Truncate(n uint64) {
 	for c.Length > n {
 		last := &c.Pieces[len(c.Pieces)-1]
 		cut := min(c.Length-n, uint64(len(*last)))
-		if *last, c.Length = (*last)[:uint64(len(*last))-cut], c.Length-cut; len(*last) == 0 {
+		*last, c.Length = (*last)[:uint64(len(*last))-cut], c.Length-cut
+		if len(*last) == 0 {
 			c.Pieces = c.Pieces[:len(c.Pieces)-1]
 		}
 	}

@@ -123,7 +123,8 @@ func (q *Queue) post() {
 	}
 	n := q.model.Post(&q.writer, q.done)
 	q.freed = append(q.freed, q.done[:n]...)
-	if q.done = slices.Delete(q.done, 0, n); q.writer.missed {
+	q.done = slices.Delete(q.done, 0, n)
+	if q.writer.missed {
 		q.Later()
 	}
 }

@@ -64,7 +64,8 @@ func (e *Engine) Pause(ctx context.Context) error {
 	var draining []*Queue
 	cancelling := slices.ContainsFunc(e.queues, (*Queue).isCancelling) // which cannot be saved
 	for _, q := range e.queues {
-		if q.settle(); q.Busy() && (cancelling || !q.freeze()) {
+		q.settle()
+		if q.Busy() && (cancelling || !q.freeze()) {
 			q.recall()
 			draining = append(draining, q)
 		}

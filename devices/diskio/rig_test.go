@@ -75,7 +75,8 @@ func (d express) submit(tag int, write bool, lba uint64, pages ...memory.GPA) {
 func (d express) reap(outstanding uint32) (done uint32, failed bool) {
 	for _, c := range d.Reap() {
 		require.NotZero(d.t, outstanding&^done&(1<<c.ID), "command %d was not outstanding", c.ID)
-		if failed = failed || c.Status != 0; c.Status == 0 {
+		failed = failed || c.Status != 0
+		if c.Status == 0 {
 			done |= 1 << c.ID
 		}
 	}

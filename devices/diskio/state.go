@@ -42,18 +42,28 @@ func (q *Queue) Restore(d *snapshot.Decoder) (apply func()) {
 		s := &all[i]
 		done[i] = d.Bool("done")
 		copy(s.Raw[:], d.Bytes("raw", len(s.Raw)))
-		s.Kind, s.Status, s.Value, s.Failure = d.Uint8("kind"), d.Uint32("status"), d.Uint32("value"), Failure(d.Uint8("failure"))
+		s.Kind = d.Uint8("kind")
+		s.Status = d.Uint32("status")
+		s.Value = d.Uint32("value")
+		s.Failure = Failure(d.Uint8("failure"))
 	}
 	return func() {
 		q.serving.Lock()
 		defer q.serving.Unlock()
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.made, q.spare, q.ready, q.freed, q.again, q.kept, q.done = 0, nil, nil, nil, nil, nil, nil
+		q.made = 0
+		q.spare = nil
+		q.ready = nil
+		q.freed = nil
+		q.again = nil
+		q.kept = nil
+		q.done = nil
 		q.loan.Clear()
 		for i := range all {
 			c := q.newCommand()
-			if c.Saved = all[i]; done[i] {
+			c.Saved = all[i]
+			if done[i] {
 				q.done = append(q.done, c)
 			} else {
 				q.again = append(q.again, c)

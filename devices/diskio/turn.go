@@ -42,12 +42,14 @@ func (q *Queue) Serve() {
 		if outcome == NoQuota {
 			break
 		}
-		if work += 4; outcome == Submit {
+		work += 4
+		if outcome == Submit {
 			batch = append(batch, &c.Request)
 			work, bytes = work+len(c.Pieces)/4, bytes+c.Length
 		}
 	}
-	if q.batch = batch; len(batch) != 0 {
+	q.batch = batch
+	if len(batch) != 0 {
 		q.flying.Add(int32(len(batch)))
 		q.disk.Submit(q.number, batch)
 	}
@@ -116,7 +118,12 @@ func (q *Queue) newCommand() *Command {
 
 // prepare has the Model prepare a command, and puts it where its outcome says.
 func (q *Queue) prepare(c *Command) Outcome {
-	c.Op, c.Offset, c.Length, c.FUA, c.Unmap, c.Step = block.Read, 0, 0, false, false, 0
+	c.Op = block.Read
+	c.Offset = 0
+	c.Length = 0
+	c.FUA = false
+	c.Unmap = false
+	c.Step = 0
 	outcome := q.model.Prepare(c)
 	q.charge(c)
 	if outcome == Submit {

@@ -241,7 +241,8 @@ func TestRequestLargerThanThePinQuota(t *testing.T) {
 		c.settle()
 		require.Equal(t, 1, c.ended())
 		c.expect(t, data, diskiotest.Pattern(0, 0, 512<<10))
-		if parts := c.disk.Done(); t.Name() != "TestRequestLargerThanThePinQuota/nvme" { // which has at most 1 MiB
+		parts := c.disk.Done()
+		if t.Name() != "TestRequestLargerThanThePinQuota/nvme" { // which has at most 1 MiB
 			require.Equal(t, []string{"read 0+262144", "read 262144+262144"}, parts)
 		}
 	})

@@ -41,7 +41,8 @@ func (p *parser) verify(frame []byte, control uint32) (status uint32) {
 		}
 		end, addresses = t.At+int(be.Uint16(ip[4:])), ip[8:packet.IPv6Size]
 	} else if control&checkIP != 0 {
-		if status = rxIPChecked; offload.Sum(0, frame[p.Network:t.At]) != 0xFFFF {
+		status = rxIPChecked
+		if offload.Sum(0, frame[p.Network:t.At]) != 0xFFFF {
 			status |= rxIPError
 		}
 	}

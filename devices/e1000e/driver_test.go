@@ -132,7 +132,8 @@ func (d *driver) capability(id byte) uint64 {
 	p := []byte{0, 0}
 	for d.root.ECAM().Read(1<<15+0x34, p[1:]); p[1] != 0; {
 		at := uint64(p[1])
-		if d.root.ECAM().Read(1<<15+at, p); p[0] == id {
+		d.root.ECAM().Read(1<<15+at, p)
+		if p[0] == id {
 			return at
 		}
 	}

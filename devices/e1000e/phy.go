@@ -107,7 +107,8 @@ func (n *NIC) accessPHY(v uint32) {
 	default:
 		v |= mdicError
 	}
-	if n.regs[regMDIC] = v | mdicReady; v&mdicInterrupt != 0 {
+	n.regs[regMDIC] = v | mdicReady
+	if v&mdicInterrupt != 0 {
 		n.raise(causeMDAC)
 	}
 }

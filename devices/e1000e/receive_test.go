@@ -176,10 +176,16 @@ func TestSenderDoesNotFault(t *testing.T) {
 
 func TestAddressThatIsNotRAM(t *testing.T) {
 	for name, abuse := range map[string]func(*driver){
-		"receive ring":    func(d *driver) { d.set(RDBAL+4, 1) },
-		"receive buffer":  func(d *driver) { d.put(rxRing, le.AppendUint64(nil, 1<<64-1)) },
-		"transmit ring":   func(d *driver) { d.set(TDBAL+4, 1); d.set(TDT, 1) },
-		"transmit buffer": func(d *driver) { d.queue(ramSize-1, EOP<<24|60, 0); d.set(TDT, 1) },
+		"receive ring":   func(d *driver) { d.set(RDBAL+4, 1) },
+		"receive buffer": func(d *driver) { d.put(rxRing, le.AppendUint64(nil, 1<<64-1)) },
+		"transmit ring": func(d *driver) {
+			d.set(TDBAL+4, 1)
+			d.set(TDT, 1)
+		},
+		"transmit buffer": func(d *driver) {
+			d.queue(ramSize-1, EOP<<24|60, 0)
+			d.set(TDT, 1)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDriver(t)
@@ -200,7 +206,8 @@ func TestAddressThatIsNotRAM(t *testing.T) {
 func TestNoDMAWhileStopped(t *testing.T) {
 	for name, turn := range map[string]func(d *driver, on bool){
 		"paused": func(d *driver, on bool) {
-			if require.NoError(t, d.Pause(t.Context())); on {
+			require.NoError(t, d.Pause(t.Context()))
+			if on {
 				require.NoError(t, d.Resume())
 			}
 		},

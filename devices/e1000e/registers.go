@@ -227,7 +227,8 @@ func (n *NIC) store(reg int, v uint32) {
 	case regIMC:
 		n.setInterrupts(r[regICR], r[regIMS]&^v)
 	case regRCTL:
-		if r[reg] = v; v&rctlEnable == 0 {
+		r[reg] = v
+		if v&rctlEnable == 0 {
 			n.rx.backlog.Drop()
 		}
 	case regPBA:

@@ -179,14 +179,16 @@ func (n *NIC) assemble(list []descriptor) error {
 			n.context.load(d)
 			continue
 		}
-		if last = d; first == nil {
+		last = d
+		if first == nil {
 			first = d
 		}
 		if d.is(txTag) && t.tagging {
 			tagged = d
 		}
 		start := end
-		if end += d.length(); end <= len(room) {
+		end += d.length()
+		if end <= len(room) {
 			t.work += d.length() >> 10
 			if err := n.cfg.Memory.ReadAt(room[start:end], memory.GPA(le.Uint64(d[:]))); err != nil {
 				return err

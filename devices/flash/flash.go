@@ -125,7 +125,8 @@ func (f *Flash) Write(off uint64, p []byte) {
 	case first == commandProgram || first == commandProgramAlias:
 		f.programmed, f.last = f.programmed+len(p), p[0]
 		var old [8]byte
-		if f.Read(off, old[:len(p)]); !bytes.Equal(old[:len(p)], p) {
+		f.Read(off, old[:len(p)])
+		if !bytes.Equal(old[:len(p)], p) {
 			f.put(p, off)
 			f.changed()
 		}

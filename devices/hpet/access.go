@@ -70,7 +70,8 @@ func (h *HPET) store(reg, v, lanes uint64) {
 	switch t, at := h.timerAt(reg); {
 	case reg == regConfig:
 		ran := h.running()
-		if h.config = uint8(merge(uint64(h.config), v, lanes)) & (configEnable | configLegacy); h.running() != ran {
+		h.config = uint8(merge(uint64(h.config), v, lanes)) & (configEnable | configLegacy)
+		if h.running() != ran {
 			h.setCounter(h.seen) // a counter that runs on would lose the time since it was read
 		}
 	case reg == regStatus:
@@ -90,7 +91,8 @@ func (h *HPET) store(reg, v, lanes uint64) {
 
 // setCounter makes v the counter's value now.
 func (h *HPET) setCounter(v uint64) {
-	if h.base, h.seen = v, v; h.running() {
+	h.base, h.seen = v, v
+	if h.running() {
 		h.base -= h.ticks()
 	}
 }

@@ -102,7 +102,8 @@ func (h *HPET) input(i int) devices.Line {
 	return devices.LineFunc(func(level bool) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.legacy[i] = level; !h.replacesLegacy() {
+		h.legacy[i] = level
+		if !h.replacesLegacy() {
 			h.outputs[i].Set(level)
 		}
 	})

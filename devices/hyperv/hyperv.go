@@ -165,12 +165,14 @@ func (h *Interface) WriteMSR(cpu, msr uint32, v uint64) bool {
 	case msrHypercall:
 		return h.setHypercall(v)
 	case msrCrashControl:
-		if c := h.crash; v&crashNotify != 0 && !h.reported {
+		c := h.crash
+		if v&crashNotify != 0 && !h.reported {
 			h.reported = true
 			h.cfg.Log("the guest reports a crash: stop code %#x (%#x, %#x, %#x, %#x)", c[0], c[1], c[2], c[3], c[4])
 		}
 	default:
-		if *field = v; h.guestID == 0 {
+		*field = v
+		if h.guestID == 0 {
 			h.hypercall &^= enabled
 		}
 	}

@@ -48,8 +48,11 @@ func newGuestWith(t testing.TB, mem *devtest.Memory, ghz uint64, e *hyperv.Enlig
 	g.Interface = hyperv.New(hyperv.Config{
 		Clock: g.clock, Memory: mem, Areas: g.areas, TSC: g.tsc, TSCHz: ghz * 1e9, Uptime: func() int64 { return g.uptime },
 		Enlightened: e,
-		Deliver:     func(m apic.Message) bool { g.interrupts = append(g.interrupts, m); return true },
-		Log:         func(format string, args ...any) { g.log = append(g.log, fmt.Sprintf(format, args...)) },
+		Deliver: func(m apic.Message) bool {
+			g.interrupts = append(g.interrupts, m)
+			return true
+		},
+		Log: func(format string, args ...any) { g.log = append(g.log, fmt.Sprintf(format, args...)) },
 	})
 	return g
 }

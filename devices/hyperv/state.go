@@ -65,7 +65,11 @@ func (h *Interface) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		return err
 	}
 	r := &h.reference
-	h.partition, r.baseTime, r.page, r.sequence, r.paused = s.partition, s.time, s.page, uint32(s.sequence), true
+	h.partition = s.partition
+	r.baseTime = s.time
+	r.page = s.page
+	r.sequence = uint32(s.sequence)
+	r.paused = true
 	for i, p := range h.cpus {
 		p.registers = s.cpus[i]
 		p.publish()

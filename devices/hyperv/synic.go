@@ -165,7 +165,8 @@ func (p *processor) post(source uint8, kind uint32, payload []byte) bool {
 	}
 	if taken() {
 		// The guest may have freed the slot before it saw the flag.
-		if _ = mem.WriteAt([]byte{messagePending}, slot+messageFlags); taken() {
+		_ = mem.WriteAt([]byte{messagePending}, slot+messageFlags)
+		if taken() {
 			return false
 		}
 	}

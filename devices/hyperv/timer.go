@@ -45,7 +45,8 @@ func (t *timer) restart(wroteCount bool, now uint64) {
 	if t.config&timerDirect == 0 && t.source() == 0 {
 		t.config &^= timerEnabled
 	}
-	if t.due, t.expired = t.count, 0; t.config&timerPeriodic != 0 {
+	t.due, t.expired = t.count, 0
+	if t.config&timerPeriodic != 0 {
 		t.due = now + min(t.count, ^now)
 	}
 }

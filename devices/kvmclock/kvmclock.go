@@ -115,7 +115,10 @@ func (c *Clock) Pause(context.Context) error {
 func (c *Clock) UndoPause() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.baseTSC, c.baseTime, c.paused, c.undone = c.ranTSC, c.ranTime, false, true
+	c.baseTSC = c.ranTSC
+	c.baseTime = c.ranTime
+	c.paused = false
+	c.undone = true
 }
 
 // CatchUp has a paused clock stand where it would be without the pause. The vCPUs'

@@ -235,7 +235,8 @@ func (c *Controller) feature(cmd *diskio.Command) diskio.Outcome {
 		cmd.Value = c.features[id]
 	case id == featureWriteCache:
 		c.features[id] = v & 1
-		if c.writeThrough.Store(v&1 == 0); v&1 == 0 {
+		c.writeThrough.Store(v&1 == 0)
+		if v&1 == 0 {
 			cmd.Op = block.Flush
 			return diskio.Submit
 		}

@@ -83,7 +83,8 @@ func (s *submissionQueue) deallocate(c *diskio.Command) diskio.Outcome {
 		}
 		part := min(blocks-done, discardMax>>s.c.shift)
 		c.Op, c.Offset, c.Length = block.Discard, s.c.offset(r[8:])+done<<s.c.shift, part<<s.c.shift
-		if done += part; done < blocks || i < last {
+		done += part
+		if done < blocks || i < last {
 			c.Step, c.NextCursor = 1, i<<32|done
 		}
 		return diskio.Submit

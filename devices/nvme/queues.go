@@ -54,7 +54,8 @@ func (s *submissionQueue) Fetch(c *diskio.Command) bool {
 		s.Fail(err)
 		return false
 	}
-	if head++; head >= r.size {
+	head++
+	if head >= r.size {
 		head = 0
 	}
 	s.head.Store(head)
@@ -90,7 +91,8 @@ func (s *submissionQueue) Post(w *diskio.Writer, done []*diskio.Command) (n int)
 		if !w.Write(entry[:], memory.GPA(q.base+uint64(q.tail)*completionSize)) {
 			break
 		}
-		if q.tail++; q.tail >= q.size {
+		q.tail++
+		if q.tail >= q.size {
 			q.tail, q.phase = 0, !q.phase
 		}
 		if s.id != 0 && status == success {
@@ -164,7 +166,8 @@ func (q *completionQueue) drivePin(c *Controller) {
 	}
 	c.pinMu.Lock()
 	defer c.pinMu.Unlock()
-	if q.asserting = want; want {
+	q.asserting = want
+	if want {
 		c.asserting++
 	} else {
 		c.asserting--
@@ -180,7 +183,8 @@ func (q *completionQueue) doorbell(c *Controller, head uint32) {
 		return
 	}
 	q.head = head
-	if q.drivePin(c); !q.full {
+	q.drivePin(c)
+	if !q.full {
 		return
 	}
 	q.full = false

@@ -127,13 +127,15 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	for i, p := range s.pairs {
 		sq, cq := &c.submissions[i], &c.completions[i]
 		commands[i]()
-		if sq.ring.Store(nil); p.submission.size != 0 {
+		sq.ring.Store(nil)
+		if p.submission.size != 0 {
 			sq.create(p.submission)
 		}
 		sq.head.Store(p.head)
 		sq.tail.Store(p.tail)
 		cq.mu.Lock()
-		if cq.completionRing, cq.asserting, cq.counters = p.completion, p.asserting, p.counters; p.asserting {
+		cq.completionRing, cq.asserting, cq.counters = p.completion, p.asserting, p.counters
+		if p.asserting {
 			asserting++
 		}
 		cq.mu.Unlock()

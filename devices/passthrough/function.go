@@ -71,7 +71,10 @@ func (f *function) recover() {
 
 // forget records that the host's function is in its reset state. mu is held.
 func (f *function) forget() {
-	f.master, f.kind, f.connected, f.tuning.applied = false, passthrough.NoInterrupts, 0, f.tuning.initial
+	f.master = false
+	f.kind = passthrough.NoInterrupts
+	f.connected = 0
+	f.tuning.applied = f.tuning.initial
 }
 
 // follow makes the host's function do what the guest's registers say.

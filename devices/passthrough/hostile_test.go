@@ -22,13 +22,19 @@ func (c *failingCard) Reset() error { return errors.Join(c.card.Reset(), c.err) 
 // Unsupported Request, which many servers take for a fatal error.
 func TestFailedResetKeepsTheGuestAway(t *testing.T) {
 	for name, reset := range map[string]func(*guest){
-		"FLR":          func(g *guest) { g.put(0xa8, 2, 0x8000) },
-		"of the guest": func(g *guest) { g.root.Reset(); g.Devices.Reset() },
+		"FLR": func(g *guest) { g.put(0xa8, 2, 0x8000) },
+		"of the guest": func(g *guest) {
+			g.root.Reset()
+			g.Devices.Reset()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGuest(t, true)
 			host, f := &failingCard{card: g.card}, g.functions[0]
-			g.cfg.Assignment, g.cfg.Log, f.host, f.log = host, t.Logf, host, t.Logf
+			g.cfg.Assignment = host
+			g.cfg.Log = t.Logf
+			f.host = host
+			f.log = t.Logf
 			for _, host.err = range []error{errors.New("it did not come back"), nil} {
 				reset(g)
 				g.put(0x10, 4, 0)

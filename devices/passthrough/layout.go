@@ -154,7 +154,8 @@ func (l *layout) capability(r reader, at, room uint32) (*pci.Capability, uint32)
 
 // admit notes a capability that the guest sees.
 func (l *layout) admit(r reader, c *pci.Capability, size uint32) {
-	switch at := uint32(c.At); c.ID {
+	at := uint32(c.At)
+	switch c.ID {
 	case capMSI:
 		l.msi = true
 	case capExpress:
@@ -197,7 +198,8 @@ func expressCapability(flags uint16, canReset bool) (*pci.Capability, uint32) {
 	c := pci.ExpressCapability()
 	size := uint32(len(c.Body) + 2)
 	if flags&versionMask == 1 {
-		if size = 0x14; flags>>4&0xf == integrated {
+		size = 0x14
+		if flags>>4&0xf == integrated {
 			size = 0x0c
 		}
 		c.Body, c.Body[0] = c.Body[:size-2], c.Body[0]&^versionMask|1

@@ -62,10 +62,13 @@ func newCard(t *testing.T, trusted bool) *card {
 
 func (c *card) Functions() []passthrough.Function { return []passthrough.Function{c.as} }
 func (c *card) Reserved() []passthrough.Range     { return nil }
-func (c *card) Close() error                      { c.release(); return nil }
-func (c *card) Info() passthrough.Info            { return c.info }
-func (c *card) SetMaster(on bool)                 { c.master = on }
-func (c *card) ReadConfig(off uint32, p []byte)   { copy(p, c.config[off:]) }
+func (c *card) Close() error {
+	c.release()
+	return nil
+}
+func (c *card) Info() passthrough.Info          { return c.info }
+func (c *card) SetMaster(on bool)               { c.master = on }
+func (c *card) ReadConfig(off uint32, p []byte) { copy(p, c.config[off:]) }
 
 func (c *card) Tune(control, control2 uint16) { c.tuned = [2]uint16{control, control2} }
 
@@ -177,7 +180,10 @@ func TestConfigurationSpace(t *testing.T) {
 
 func TestBARs(t *testing.T) {
 	g := newGuest(t, false)
-	mapping := func(at memory.GPA) memory.Mapping { m, _ := g.stage2.Lookup(at); return m }
+	mapping := func(at memory.GPA) memory.Mapping {
+		m, _ := g.stage2.Lookup(at)
+		return m
+	}
 	require.Equal(t, memory.HPA(hostBAR0+2<<20), mapping(guestBAR0+2<<20).HPA)
 	require.Equal(t, memory.Page2M, mapping(guestBAR0).Size)
 	for page, want := range []memory.HPA{hostBAR4, 0, 0, hostBAR4 + 0x3000} {
@@ -261,7 +267,8 @@ func TestRandomAccesses(t *testing.T) {
 			width := 1 << r.IntN(3)
 			g.put(r.Uint64N(0x200), width, r.Uint32())
 			g.get(r.Uint64N(0x1000))
-			if bar := uint64(g.get(0x20) &^ 0xf); r.IntN(2) == 0 {
+			bar := uint64(g.get(0x20) &^ 0xf)
+			if r.IntN(2) == 0 {
 				g.mmio.Write(bar+r.Uint64N(16<<10-8), make([]byte, 2*width))
 			} else {
 				g.put(0x20, 4, guestBAR4)

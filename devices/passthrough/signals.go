@@ -26,7 +26,8 @@ func (s *signals) raise(n int) {
 }
 
 func (s *signals) deliver(n int) {
-	switch s.pending[n] = s.held; {
+	s.pending[n] = s.held
+	switch {
 	case s.held:
 	case n == msiVector:
 		s.guest.SignalMSI()

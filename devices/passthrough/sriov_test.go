@@ -18,7 +18,8 @@ type physical struct {
 func (*physical) VFs() (int, uint16) { return 4, 0x10ed }
 
 func (p *physical) SetVFs(n int) error {
-	if p.calls = append(p.calls, n); n > 4 {
+	p.calls = append(p.calls, n)
+	if n > 4 {
 		return errors.New("too many")
 	}
 	return nil
@@ -29,12 +30,18 @@ type virtual struct {
 	changed func(bool)
 }
 
-func (v *virtual) Watch(changed func(bool)) bool { v.changed = changed; return true }
+func (v *virtual) Watch(changed func(bool)) bool {
+	v.changed = changed
+	return true
+}
 
 func TestSRIOVCapability(t *testing.T) {
 	const at = 0x160
 	pf := &physical{}
-	g := newGuestWith(t, true, func(c *card) passthrough.Function { pf.card = c; return pf })
+	g := newGuestWith(t, true, func(c *card) passthrough.Function {
+		pf.card = c
+		return pf
+	})
 	g.functions[0].log = t.Logf
 	for reg := uint64(at); reg < at+sriovSize; reg += 4 {
 		if reg != at+8 && reg != at+0x10 {
@@ -67,8 +74,14 @@ func TestSRIOVCapability(t *testing.T) {
 
 func TestVFGoesAndComesBack(t *testing.T) {
 	vf := &virtual{}
-	g := newGuestWith(t, false, func(c *card) passthrough.Function { vf.card = c; return vf })
-	mapped := func() bool { _, is := g.stage2.Lookup(guestBAR0); return is }
+	g := newGuestWith(t, false, func(c *card) passthrough.Function {
+		vf.card = c
+		return vf
+	})
+	mapped := func() bool {
+		_, is := g.stage2.Lookup(guestBAR0)
+		return is
+	}
 	g.put(4, 2, 6)
 	g.put(0x72, 2, 0x8000)
 	g.store(guestBAR4+0x100c, 0)

@@ -18,7 +18,11 @@ func TestCardThatResetsItself(t *testing.T) {
 			g.put(4, 2, 6)
 			g.put(0x52, 2, 1)
 			g.put(0xc8, 2, 6)
-			g.forgot, g.master, g.kind, g.signals, g.tuned = true, false, passthrough.NoInterrupts, nil, [2]uint16{}
+			g.forgot = true
+			g.master = false
+			g.kind = passthrough.NoInterrupts
+			g.signals = nil
+			g.tuned = [2]uint16{}
 			restore(g)
 			require.Equal(t, []any{false, true, passthrough.MSI, 1, uint16(6)}, []any{g.forgot, g.master, g.kind, len(g.signals), g.tuned[1]})
 

@@ -14,8 +14,14 @@ import (
 // aperture notes where a memory BAR is; 0 is nowhere.
 type aperture struct{ at memory.GPA }
 
-func (a *aperture) MoveTo(g memory.GPA) error { a.at = g; return nil }
-func (a *aperture) Hide() error               { a.at = 0; return nil }
+func (a *aperture) MoveTo(g memory.GPA) error {
+	a.at = g
+	return nil
+}
+func (a *aperture) Hide() error {
+	a.at = 0
+	return nil
+}
 
 // q35 has a display in slot 2, and in slot 31 a bridge with a SATA controller as function 2.
 type q35 struct {

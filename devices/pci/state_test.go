@@ -53,8 +53,14 @@ func TestMovesWhileUsed(t *testing.T) {
 		func(i int) { f.set(1, 0x10, 4, uint32(low+0x10_0000+i%8*4096)) },
 		func(i int) { f.set(1, 4, 2, uint32(i%8)|2) },
 		func(i int) { f.mmio.Read(uint64(low+0x10_0000+i%8*4096), make([]byte, 4)) },
-		func(i int) { f.card.Signal(i % 3); f.card.SetINTx(i%2 == 0) },
-		func(i int) { f.plain.SetINTx(i%2 == 0); devtest.State(t, f) },
+		func(i int) {
+			f.card.Signal(i % 3)
+			f.card.SetINTx(i%2 == 0)
+		},
+		func(i int) {
+			f.plain.SetINTx(i%2 == 0)
+			devtest.State(t, f)
+		},
 	} {
 		wg.Go(func() {
 			for i := range 300 {

@@ -123,7 +123,8 @@ func (p *PIT) due() {
 func (p *PIT) ReadReg(off uint64) uint8 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if off &= 3; off != portControl {
+	off &= 3
+	if off != portControl {
 		return p.channels[off].read(p.now())
 	}
 	return 0xFF
@@ -134,7 +135,8 @@ func (p *PIT) WriteReg(off uint64, v uint8) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
-	if off &= 3; off == portControl {
+	off &= 3
+	if off == portControl {
 		p.control(now, v)
 		return
 	}

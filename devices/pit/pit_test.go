@@ -339,7 +339,8 @@ func FuzzAccess(f *testing.F) {
 		regions := []devtest.Region{{Handler: x.ports, Size: 4}, {Handler: x.port61, Size: 1}}
 		steps := 0
 		devtest.Hammer(data, regions, func(n uint8) {
-			if steps++; steps < 50 {
+			steps++
+			if steps < 50 {
 				x.clock.Advance(time.Duration(n) << (n & 15))
 			}
 		})

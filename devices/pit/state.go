@@ -21,7 +21,10 @@ func (p *PIT) Schema() snapshot.Schema { return schema }
 // the clock of the reader may have another start.
 func (p *PIT) Save(e *snapshot.Encoder) error {
 	p.mu.Lock()
-	now, channels, fired, speaker := p.now(), p.channels, p.fired, p.speaker
+	now := p.now()
+	channels := p.channels
+	fired := p.fired
+	speaker := p.speaker
 	p.mu.Unlock()
 	for i := range channels {
 		e.Begin(channelNames[i])

@@ -47,7 +47,8 @@ func (k *Keyboard) Report(translated bool) {
 	if k.events = k.events[1:]; len(k.events) == 0 {
 		k.events = nil
 	}
-	if k.out = set1(uint16(e), e&released == 0); k.set == 2 && !translated {
+	k.out = set1(uint16(e), e&released == 0)
+	if k.set == 2 && !translated {
 		k.out = toSet2(k.out)
 	}
 }

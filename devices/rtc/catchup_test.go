@@ -68,7 +68,8 @@ func TestInterruptDuringAcknowledgeHasAnEdge(t *testing.T) {
 		f := &fixture{clock: clocktest.NewFake(epoch)}
 		slow := &slowClock{Fake: f.clock}
 		f.RTC = rtc.New(slow, &f.irq, rtc.Memory{})
-		if f.h = f.Handler(); catchUp {
+		f.h = f.Handler()
+		if catchUp {
 			f.CatchUp()
 		}
 		f.out(0x0A, 0x2A)

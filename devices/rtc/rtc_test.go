@@ -348,7 +348,8 @@ func FuzzAccess(f *testing.F) {
 		x := newFixture()
 		steps := 0
 		devtest.Hammer(data, []devtest.Region{{Handler: x.h, Size: 2}}, func(n uint8) {
-			if steps++; steps < 50 {
+			steps++
+			if steps < 50 {
 				x.clock.Advance(time.Duration(n) << (n & 31))
 			}
 		})

@@ -47,7 +47,8 @@ func (d *Device) Read(_ uint64, p []byte) { clear(p) }
 
 // Write serves the registers.
 func (d *Device) Write(off uint64, p []byte) {
-	switch v := uint32(devices.Value(p)); off {
+	v := uint32(devices.Value(p))
+	switch off {
 	case scsiring.RegDoorbell:
 		if v&scsiring.DoorbellAcknowledge != 0 {
 			d.Function.SetINTx(false)

@@ -112,7 +112,8 @@ func (d *Device) startStore() {
 		if d.store != id { // the command was abandoned
 			return
 		}
-		if d.store = nil; err == nil {
+		d.store = nil
+		if err == nil {
 			d.phase, d.unstored = finished, false
 		} else {
 			d.task.Reset(storePeriod)

@@ -58,7 +58,8 @@ func bit(set bool, value uint32) uint32 {
 }
 
 func (d *Device) register(off uint64) uint32 {
-	switch c := &d.crb; off {
+	c := &d.crb
+	switch off {
 	case regLocalityState:
 		return stateValid | stateNotEstablished | bit(c.assigned, stateAssigned)
 	case regLocalityStatus:

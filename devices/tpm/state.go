@@ -53,7 +53,12 @@ func (d *Device) Restore(from snapshot.Schema, dec *snapshot.Decoder) error {
 	d.abandon()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.crb, d.presence, d.state, d.phase, d.unstored, d.repaid = c, presence, s, phase, true, 0
+	d.crb = c
+	d.presence = presence
+	d.state = s
+	d.phase = phase
+	d.unstored = true
+	d.repaid = 0
 	return nil
 }
 

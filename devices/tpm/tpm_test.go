@@ -38,7 +38,10 @@ type slowEngine struct{ tpm.Engine }
 
 func (e slowEngine) Execute(s tpm.State, c tpm.Command) (tpm.State, []byte, error) {
 	yield := c.Yield
-	c.Yield = func() { time.Sleep(time.Millisecond); yield() }
+	c.Yield = func() {
+		time.Sleep(time.Millisecond)
+		yield()
+	}
 	return e.Engine.Execute(s, c)
 }
 

@@ -152,7 +152,8 @@ func (f *Frame) readPacked(dst []byte, x, y int) {
 	src := f.fetch(start+x*size, n*size)
 	for i := range n {
 		var rgb uint32
-		switch p := src[i*size:]; f.vbe[vbeDepth] {
+		p := src[i*size:]
+		switch f.vbe[vbeDepth] {
 		case 8:
 			rgb = f.colours[p[0]]
 		case 15:

@@ -241,7 +241,8 @@ func (s *state) writeCRTC(v uint8) {
 // nextComponent is the red, green or blue of a DAC entry, in turn; then the entry advances.
 func (s *state) nextComponent(entry *uint8) *uint8 {
 	c := &s.dac[int(*entry)*3+int(s.dacComponent)]
-	if s.dacComponent++; s.dacComponent == 3 {
+	s.dacComponent++
+	if s.dacComponent == 3 {
 		s.dacComponent = 0
 		*entry++
 	}

@@ -64,7 +64,10 @@ func (f *Frame) cellAt(counter, rowScan int) []byte {
 }
 
 func (f *Frame) readVGA(dst []byte, x, y int) {
-	l, dots, halfRate, text := f.scanLine(y), f.dots(), f.halfRate(), f.text()
+	l := f.scanLine(y)
+	dots := f.dots()
+	halfRate := f.halfRate()
+	text := f.text()
 	x += l.panning << halfRate
 	counter, at := l.counter+x/(dots<<halfRate), x%(dots<<halfRate)
 	var c character

@@ -77,7 +77,8 @@ func (d *VGA) Restore(from snapshot.Schema, in *snapshot.Decoder) error {
 		in.Refuse("dac-component", "found %d, expected 0 to 2", s.dacComponent)
 	}
 	clamped := s.vbe
-	if clamped.clamp(); clamped != s.vbe {
+	clamped.clamp()
+	if clamped != s.vbe {
 		in.Refuse("vbe", "the mode %v does not fit in video memory", s.vbe)
 	}
 	if err := in.Done(); err != nil {

@@ -33,7 +33,8 @@ func (q *Queue) afford() bool {
 	if q.loan.Borrow() {
 		return true
 	}
-	if q.shed(); q.loan.Borrow() {
+	q.shed()
+	if q.loan.Borrow() {
 		return true
 	}
 	// The lists of chains that wait are freed only by serving them.

@@ -21,7 +21,8 @@ func (r *packed) takeCached(q *Queue, c *Chain) (taken, available bool) {
 		return false, false
 	}
 	var table [][2]uint64
-	switch size := uint64(uint32(half)); half & (wordNext | wordIndirect) {
+	size := uint64(uint32(half))
+	switch half & (wordNext | wordIndirect) {
 	case 0:
 		table = [][2]uint64{{addr, half}}
 	case wordIndirect:

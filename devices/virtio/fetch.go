@@ -39,7 +39,8 @@ func (c *Chain) readHead() error {
 	q.closeRing()
 	n := q.device.kind.Head
 	if c.Head == nil {
-		if c.Head = c.head[:]; n > inlineHead {
+		c.Head = c.head[:]
+		if n > inlineHead {
 			c.Head = make([]byte, n)
 		}
 	}

@@ -56,8 +56,10 @@ func (q *Queue) owe(wanted bool) bool {
 	if !l.owed {
 		l.owed, l.since, l.slots = true, from, 0
 	}
-	if l.batches++; l.ringing && l.batches >= lookEvery {
-		if l.batches = 0; !q.wants(l.since, from) {
+	l.batches++
+	if l.ringing && l.batches >= lookEvery {
+		l.batches = 0
+		if !q.wants(l.since, from) {
 			l.since, l.slots, l.ringing = from, 0, false
 		}
 	}

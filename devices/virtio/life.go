@@ -42,7 +42,8 @@ func (d *Device) reset() {
 	}
 	d.model.Reset()
 	d.resetting = true
-	if d.finish(); d.resetting {
+	d.finish()
+	if d.resetting {
 		d.abort()
 	}
 }

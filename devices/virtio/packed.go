@@ -26,7 +26,8 @@ type position struct {
 
 // advance moves by n, which is at most size.
 func (p *position) advance(n, size uint16) {
-	if p.at += n; p.at >= size {
+	p.at += n
+	if p.at >= size {
 		p.at -= size
 		p.wrap = !p.wrap
 	}

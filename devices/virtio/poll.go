@@ -42,7 +42,8 @@ func (q *Queue) notified() {
 	p := &q.polling
 	p.taken = 0
 	q.device.model.Serve(q)
-	if p.skip--; p.skip < 0 && p.hooks != nil {
+	p.skip--
+	if p.skip < 0 && p.hooks != nil {
 		q.device.host.PollOffer.Make(p.hooks)
 	} else if q.busy.Load() != 0 && p.awaited {
 		q.device.host.PollOffer.Make(dma.InFlight)

@@ -39,7 +39,8 @@ func (r *pollRig) submit(chains int) {
 	for range chains {
 		q.Add(r.request, nil)
 	}
-	if r.pending += chains; q.Wanted() {
+	r.pending += chains
+	if q.Wanted() {
 		r.poll(true)
 		r.exits++
 	}
@@ -67,11 +68,13 @@ func TestPollingSavesNotifications(t *testing.T) {
 	each(t, func(t *testing.T, features uint64) {
 		r := newPollRig(t, features)
 		for i := 1; i <= 400; i++ {
-			if r.submit(1); i%4 == 0 {
+			r.submit(1)
+			if i%4 == 0 {
 				r.poll(false)
 			}
 		}
-		if require.Zero(t, r.pending); features&virtio.FeatureEvent != 0 {
+		require.Zero(t, r.pending)
+		if features&virtio.FeatureEvent != 0 {
 			require.Equal(t, 1, r.exits)
 		} else {
 			require.Equal(t, 400, r.exits)
@@ -86,7 +89,8 @@ func TestPollingBacksOff(t *testing.T) {
 	for _, batch := range []int{1, 4} {
 		r, delayed := newPollRig(t, virtio.FeatureEvent), 0
 		for range 2000 {
-			if r.submit(batch); r.pending != 0 {
+			r.submit(batch)
+			if r.pending != 0 {
 				delayed++
 				r.poll(false)
 			}
@@ -122,7 +126,8 @@ func TestPollingLosesNothing(t *testing.T) {
 func TestOnlyUnfinishedRequestsAreReported(t *testing.T) {
 	for _, c := range []struct{ slow, reports bool }{{true, true}, {true, false}, {false, true}} {
 		r := newPollRig(t, virtio.FeatureEvent)
-		if r.echo.slow = c.slow; c.reports {
+		r.echo.slow = c.slow
+		if c.reports {
 			r.echo.Queue(1).ReportInFlight()
 		}
 		r.Queues[1].Add(r.request, nil)

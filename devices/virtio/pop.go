@@ -34,7 +34,8 @@ func (q *Queue) PopBatch(list []*Chain) int {
 		q.refill()
 	}
 	n, err := q.take(list)
-	if q.room -= n; q.room < 0 && !q.findRoom() {
+	q.room -= n
+	if q.room < 0 && !q.findRoom() {
 		for i, c := range list[:n] {
 			c.next, q.spare, list[i] = q.spare, c, nil
 		}

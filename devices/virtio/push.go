@@ -126,7 +126,8 @@ func (q *Queue) finishLate() {
 		if err := rings.Pin(&pins); err != nil {
 			q.fail(err)
 		}
-		if q.mu.Lock(); q.quiet {
+		q.mu.Lock()
+		if q.quiet {
 			q.mu.Unlock()
 		} else {
 			q.flushAny()

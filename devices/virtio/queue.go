@@ -110,7 +110,10 @@ func (q *Queue) attach(r ring, in, out *memory.Windows) {
 	defer q.serving.Unlock()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.ring, q.in, q.out, q.live = r, in, out, true
+	q.ring = r
+	q.in = in
+	q.out = out
+	q.live = true
 	q.room, q.returned = int(q.regs.size), 0
 }
 

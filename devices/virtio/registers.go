@@ -123,7 +123,8 @@ func (d *Device) writeCommon(off uint64, p []byte) {
 func (d *Device) writeRegister(off uint64, p []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.finish(); d.resetting {
+	d.finish()
+	if d.resetting {
 		return
 	}
 	v, r := devices.Value(p), &d.regs

@@ -125,5 +125,8 @@ func (r *split) save(e *snapshot.Encoder) {
 func (r *split) load(d *snapshot.Decoder) {
 	r.next = d.Uint16("next")
 	r.used = d.Uint16("used")
-	r.seen, r.armed, r.shown, r.begun = r.next, r.next-1, r.used, r.used
+	r.seen = r.next
+	r.armed = r.next - 1
+	r.shown = r.used
+	r.begun = r.used
 }

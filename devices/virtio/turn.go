@@ -36,7 +36,10 @@ func (q *Queue) begin(foreign bool) bool {
 		q.serving.Unlock()
 		return false
 	}
-	q.turn, q.foreign, q.drained, q.frames = turnWork, foreign, false, q.device.host.Memory.Used()
+	q.turn = turnWork
+	q.foreign = foreign
+	q.drained = false
+	q.frames = q.device.host.Memory.Used()
 	return true
 }
 
@@ -84,7 +87,8 @@ func (q *Queue) serve() {
 type Follower interface{ Served(q *Queue) }
 
 func (q *Queue) endServe() {
-	if q.End(); q.device.follower != nil {
+	q.End()
+	if q.device.follower != nil {
 		q.device.follower.Served(q)
 	}
 }

@@ -168,7 +168,10 @@ func (w *Watchdog) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.running, w.expired, w.timeout, w.left = running, expired, max(timeout, MinTimeout), left
+	w.running = running
+	w.expired = expired
+	w.timeout = max(timeout, MinTimeout)
+	w.left = left
 	w.schedule(min(max(next, 0), Tick))
 	return nil
 }

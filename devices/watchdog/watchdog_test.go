@@ -23,7 +23,10 @@ type fixture struct {
 // newFixture has a watchdog that restarts the machine.
 func newFixture() *fixture {
 	f := &fixture{clock: clocktest.NewFake(time.Unix(0, 0))}
-	f.Watchdog = watchdog.New(f.clock, func() { f.expiries++; f.Reset() })
+	f.Watchdog = watchdog.New(f.clock, func() {
+		f.expiries++
+		f.Reset()
+	})
 	return f
 }
 

@@ -89,14 +89,16 @@ func (p *passthrough) gather(e *endpoint, control bool, limit uint32, trbs []trb
 		valid, last := t.kind() == typeNormal || t.isIdle(), t.control&trbChain == 0
 		if control {
 			last = t.kind() == typeStatus
-			if valid = valid || t.hasData() || last; len(trbs) == 0 {
+			valid = valid || t.hasData() || last
+			if len(trbs) == 0 {
 				valid = t.kind() == typeSetup
 			}
 		}
 		if !valid || t.hasData() && t.control&trbImmediate != 0 && t.length() > 8 {
 			return nil, 0, codeTRB
 		}
-		if trbs = append(trbs, t); t.hasData() {
+		trbs = append(trbs, t)
+		if t.hasData() {
 			length += t.length() - min(offset, t.length())
 		}
 		if last && length <= limit {
@@ -154,7 +156,8 @@ func (p *passthrough) finish(j *job) {
 			if j.in && n > 0 {
 				p.write(data[:n], t.parameter+uint64(e.offset))
 			}
-			if data, e.offset, e.sum = data[n:], e.offset+n, e.sum+n; e.left(&t) > 0 {
+			data, e.offset, e.sum = data[n:], e.offset+n, e.sum+n
+			if e.left(&t) > 0 {
 				if e.short = endsShort; !e.short {
 					break
 				}
@@ -191,7 +194,8 @@ func (p *passthrough) skip(id, index uint8) {
 			return
 		}
 		e.ring = position
-		if p.retire(id, index, &t); n == maxSkipped {
+		p.retire(id, index, &t)
+		if n == maxSkipped {
 			p.fail()
 		}
 	}

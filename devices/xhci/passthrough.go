@@ -99,7 +99,8 @@ func (p *passthrough) updatePorts() {
 		if d == old {
 			continue
 		}
-		if p.devices[socket] = d; old != nil {
+		p.devices[socket] = d
+		if old != nil {
 			p.setConnection(p.portOf(socket, old), 0)
 		}
 		if d != nil {

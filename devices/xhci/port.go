@@ -63,7 +63,8 @@ func (c *Controller) writePort(port int, v uint32) {
 	switch {
 	case *p&portConnected == 0:
 	case v&portReset != 0 || warm:
-		if c.tablet = (tablet{}); c.host != nil {
+		c.tablet = (tablet{})
+		if c.host != nil {
 			c.host.deviceAt(port).Reset()
 		}
 		if warm {

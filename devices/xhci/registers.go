@@ -207,7 +207,8 @@ func (r registers) writeCommandRing(off uint64, v uint32) {
 	switch {
 	case !r.commandsRun:
 		setHalf(&r.commands.at, off, v)
-		if r.commands.at &^= 0x3F; low {
+		r.commands.at &^= 0x3F
+		if low {
 			r.commands.cycle = v&ringCycle != 0
 		}
 	case low && v&(ringStop|ringAbort) != 0:

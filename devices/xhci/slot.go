@@ -112,7 +112,8 @@ func (c *Controller) setEndpointState(s *slot, index, state uint8) {
 	e.state, e.rung = state, e.rung && state == endpointRunning
 	c.editContext(s, index, func(x *contextEntry) {
 		x[0] = x[0]&^7 | state
-		if le.PutUint64(x[8:], e.ring.at); e.ring.cycle {
+		le.PutUint64(x[8:], e.ring.at)
+		if e.ring.cycle {
 			x[8] |= ringCycle
 		}
 	})

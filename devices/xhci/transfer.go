@@ -17,7 +17,8 @@ func (c *Controller) ring(id, index uint8) {
 		c.setEndpointState(s, index, endpointRunning)
 	}
 	if e != nil && e.state == endpointRunning {
-		if e.rung = true; c.host != nil {
+		e.rung = true
+		if c.host != nil {
 			c.host.start(id, index)
 		} else {
 			c.transfer(id, index)
@@ -57,7 +58,8 @@ func (c *Controller) descriptor(r *ring, td []trb) []trb {
 		if !ok {
 			return nil
 		}
-		if td = append(td, t); t.control&trbChain == 0 {
+		td = append(td, t)
+		if t.control&trbChain == 0 {
 			return td
 		}
 	}
@@ -99,7 +101,10 @@ func (c *Controller) complete(id, index uint8, td []trb, data []byte) {
 		if t.hasData() {
 			n := min(t.length(), uint32(len(data)))
 			c.write(data[:n], t.parameter)
-			data, e.offset, e.sum, e.short = data[n:], n, e.sum+n, e.short || n < t.length()
+			data = data[n:]
+			e.offset = n
+			e.sum = e.sum + n
+			e.short = e.short || n < t.length()
 		}
 		c.retire(id, index, &t)
 	}
@@ -127,7 +132,8 @@ func (c *Controller) retire(id, index uint8, t *trb) {
 		c.transferEvent(id, index, t.at, left, code, 0)
 		e.told = e.short
 	}
-	if e.offset = 0; t.control&trbChain == 0 {
+	e.offset = 0
+	if t.control&trbChain == 0 {
 		e.progress = progress{}
 	}
 }

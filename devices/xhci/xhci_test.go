@@ -102,7 +102,8 @@ func (d *driver) bytes(at uint64, n int) []byte {
 func (d *driver) push(ring uint64, kind uint32, t trb) {
 	n := d.produced[ring]
 	d.put(ring+uint64(n%ringSize)*16, uint32(t.parameter), uint32(t.parameter>>32), t.status, t.control|kind<<10|uint32(1-n/ringSize%2))
-	if d.produced[ring]++; d.produced[ring]%ringSize == ringSize-1 {
+	d.produced[ring]++
+	if d.produced[ring]%ringSize == ringSize-1 {
 		d.push(ring, 6, trb{parameter: ring, control: 2 | t.control&chain})
 	}
 }

@@ -83,7 +83,11 @@ func fadt(extended bool) []byte {
 	if extended {
 		t = make([]byte, 244)
 	}
-	t[48], t[52], t[88], t[89], t[92] = 0xb2, 0xa0, 4, 2, 16
+	t[48] = 0xb2
+	t[52] = 0xa0
+	t[88] = 4
+	t[89] = 2
+	t[92] = 16
 	put(56, 148, 0x400)
 	put(64, 172, 0x404)
 	put(80, 220, 0x420)
@@ -114,7 +118,11 @@ func TestButton(t *testing.T) {
 }
 
 func TestButtonThatStaysWithTheFirmware(t *testing.T) {
-	changed := func(at int, v byte) []byte { t := fadt(true); t[at] = v; return t }
+	changed := func(at int, v byte) []byte {
+		t := fadt(true)
+		t[at] = v
+		return t
+	}
 	for want, table := range map[string][]byte{
 		"by AML": changed(112, 1<<4), "no power management": changed(114, 1<<4), "in I/O space": changed(148, 0), "names no": nil,
 	} {

@@ -198,7 +198,8 @@ func (f *fake) command(slot uint64) byte {
 		addr, left := binary.LittleEndian.Uint64(d), int(binary.LittleEndian.Uint32(d[12:]))+1
 		for left > 0 {
 			k := min(left, int(4096-addr%4096))
-			if mem := f.m.Mem.At(addr, k); write {
+			mem := f.m.Mem.At(addr, k)
+			if write {
 				copy(source, mem)
 			} else {
 				copy(mem, source)

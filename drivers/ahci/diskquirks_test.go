@@ -60,7 +60,10 @@ func TestLimitsOfQuirkyDisks(t *testing.T) {
 		_, ncq := identify(c.adapter, c.model, c.firmware)
 		require.Equal(t, c.ncq, ncq, c)
 	}
-	limits := func(model string) diskio.Limits { l, _ := identify(0x8086, model, "1"); return l }
+	limits := func(model string) diskio.Limits {
+		l, _ := identify(0x8086, model, "1")
+		return l
+	}
 	require.True(t, limits("INTEL SSDSC2BB480G7").FUA)
 	require.False(t, limits("INTEL SSDSC2CT120A3").FUA)
 	require.EqualValues(t, 128<<20, limits("SanDisk SD8SB8U512G1122").Discard)

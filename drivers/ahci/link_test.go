@@ -76,7 +76,10 @@ func TestLinkLoss(t *testing.T) {
 	unplug := func(f *fake, serial string) {
 		f.change(func() { f.cable = 0 })
 		time.AfterFunc(5*time.Second, func() {
-			f.change(func() { f.cable, f.serial = 0x123, serial; f.raise(1 << 6) })
+			f.change(func() {
+				f.cable, f.serial = 0x123, serial
+				f.raise(1 << 6)
+			})
 			f.f.Interrupt(0)
 		})
 	}
@@ -127,11 +130,17 @@ func TestProbe(t *testing.T) {
 		err    string
 		within time.Duration // simulated
 	}{
-		"empty":             {set: func(f *fake) { f.cable = 0 }},
-		"optical drive":     {set: func(f *fake) { f.set(at+regSIG, sigATAPI) }},
-		"staggered":         {set: staggered, disks: 1, within: 50 * time.Millisecond},
-		"staggered, empty":  {set: func(f *fake) { staggered(f); f.cable = 0 }, within: 50 * time.Millisecond},
-		"staggered, ATAPI":  {set: func(f *fake) { staggered(f); f.set(at+regSIG, sigATAPI) }, within: 50 * time.Millisecond},
+		"empty":         {set: func(f *fake) { f.cable = 0 }},
+		"optical drive": {set: func(f *fake) { f.set(at+regSIG, sigATAPI) }},
+		"staggered":     {set: staggered, disks: 1, within: 50 * time.Millisecond},
+		"staggered, empty": {set: func(f *fake) {
+			staggered(f)
+			f.cable = 0
+		}, within: 50 * time.Millisecond},
+		"staggered, ATAPI": {set: func(f *fake) {
+			staggered(f)
+			f.set(at+regSIG, sigATAPI)
+		}, within: 50 * time.Millisecond},
 		"still spinning up": {set: func(f *fake) { f.ready = time.Now().Add(50 * time.Second) }, disks: 1, within: 51 * time.Second},
 		"never ready":       {set: func(f *fake) { f.ready = time.Now().Add(time.Hour) }, err: "port 1: the disk does not answer", within: 61 * time.Second},
 		"no link":           {set: func(f *fake) { f.cable = linkPresent }, err: "port 1: no SATA link", within: 4 * time.Second},

@@ -78,7 +78,10 @@ func (p *port) command(slot int, ata byte, data []diskio.Segment, write bool) (f
 	binary.LittleEndian.PutUint64(head[8:], p.block.Addr+tablesAt+uint64(slot)*tableBytes)
 	fis = table[:20]
 	clear(fis)
-	fis[0], fis[1], fis[2], fis[7] = 0x27, 1<<7, ata, deviceLBA
+	fis[0] = 0x27
+	fis[1] = 1 << 7
+	fis[2] = ata
+	fis[7] = deviceLBA
 	return fis
 }
 
@@ -220,7 +223,13 @@ func (p *port) look() {
 }
 
 // Clear implements diskio.Ring.
-func (p *port) Clear() { p.first, p.count, p.active, p.ended, p.failed = 0, 0, 0, 0, 0 }
+func (p *port) Clear() {
+	p.first = 0
+	p.count = 0
+	p.active = 0
+	p.ended = 0
+	p.failed = 0
+}
 
 // Gone implements diskio.Device: the adapter was unplugged. A disk without a link may come
 // back, which Start waits for.

@@ -30,7 +30,8 @@ func (f *fake) answerSMART(fis []byte) []byte {
 		return nil
 	case fis[3] == 0xda:
 		registers := f.m.Mem.At(binary.LittleEndian.Uint64(f.regs[at+regFB:])+0x40, 20)
-		if registers[5], registers[6] = 0x4f, 0xc2; s.exceeded {
+		registers[5], registers[6] = 0x4f, 0xc2
+		if s.exceeded {
 			registers[5], registers[6] = 0xf4, 0x2c
 		}
 	case fis[3] == 0xd0 && !s.noAttributes:

@@ -99,7 +99,10 @@ func (q *queue) giveBack(d *Disk, mine func(*block.Request) bool) (over []*block
 	for i := range q.slots {
 		s := &q.slots[i]
 		if o := s.op; o != nil && o.disk == d && !s.aborted && mine(o.r) {
-			o.back, s.aborted, s.abortDue, sent = now, true, true, true
+			o.back = now
+			s.aborted = true
+			s.abortDue = true
+			sent = true
 		}
 	}
 	return over, sent

@@ -157,7 +157,10 @@ func (q *queue) finish(id int, err error) *block.Request {
 // release makes a slot free.
 func (q *queue) release(id int) {
 	s := &q.slots[id]
-	s.op, s.tries, s.aborted, s.abortDue = nil, 0, false, false
+	s.op = nil
+	s.tries = 0
+	s.aborted = false
+	s.abortDue = false
 	s.postponed, s.busySince = false, 0
 	if q.windows != nil {
 		q.windows.Close(id)

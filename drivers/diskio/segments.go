@@ -23,7 +23,10 @@ func (q *queue) gather(id int, o *operation) int {
 		reach = 0 // the windows are within it
 	}
 	limit := min(o.r.Length-o.at, l.Bytes)
-	at, n, end, pieces := o.cursor, uint64(0), uint64(0), o.r.Pieces
+	at := o.cursor
+	n := uint64(0)
+	end := uint64(0)
+	pieces := o.r.Pieces
 	q.segments = q.segments[:0]
 	for n < limit && len(q.segments) < l.Segments {
 		p := pieces[at.piece][at.off:]
@@ -49,7 +52,10 @@ func (q *queue) gather(id int, o *operation) int {
 				part = min(run, l.Cut-addr&(l.Cut-1))
 			}
 			q.segments = append(q.segments, Segment{addr, part})
-			addr, run, n, at.off = addr+part, run-part, n+part, at.off+int(part)
+			addr = addr + part
+			run = run - part
+			n = n + part
+			at.off = at.off + int(part)
 		}
 		end = addr
 	}
@@ -79,7 +85,8 @@ func (q *queue) shorten(bytes uint64) {
 		last := &q.segments[len(q.segments)-1]
 		k := min(bytes, last.Bytes)
 		bytes -= k
-		if last.Bytes -= k; last.Bytes == 0 {
+		last.Bytes -= k
+		if last.Bytes == 0 {
 			q.segments = q.segments[:len(q.segments)-1]
 		}
 	}
@@ -118,7 +125,8 @@ func (c *cursor) forward(pieces [][]byte, n int) {
 	for n > 0 {
 		k := min(n, len(pieces[c.piece])-c.off)
 		n -= k
-		if c.off += k; c.off == len(pieces[c.piece]) {
+		c.off += k
+		if c.off == len(pieces[c.piece]) {
 			c.piece, c.off = c.piece+1, 0
 		}
 	}

@@ -32,7 +32,10 @@ type sent struct {
 
 // empty forgets all frames.
 func (s *sender) empty() {
-	s.next, s.told, s.oldest, s.context = 0, 0, 0, context{}
+	s.next = 0
+	s.told = 0
+	s.oldest = 0
+	s.context = context{}
 	s.buffer.Release(s.buffer.Mark())
 }
 

@@ -187,7 +187,8 @@ func (u *amdModel) arrive(requester uint16, addr uint64, data uint32) (cpu, vect
 	}
 	e, known := u.entries[requester][data]
 	if !known {
-		if table := d[2] & (1<<52 - 64); u.get(amdControl)&(1<<17) == 0 {
+		table := d[2] & (1<<52 - 64)
+		if u.get(amdControl)&(1<<17) == 0 {
 			e = dma.View[atomic.Uint32](u.m.Mem.At(table+uint64(data)*4, 4))[0].Load()
 		} else { // GAEn: 128 bits, with a destination of 24 bits in the first word
 			low, high := u.word(table+uint64(data)*16), u.word(table+uint64(data)*16+8)

@@ -172,7 +172,8 @@ type short struct {
 }
 
 func (m *short) Alloc(n int, limit uint64) (dma.Block, error) {
-	if m.left--; m.left < 0 {
+	m.left--
+	if m.left < 0 {
 		m.last()
 		return dma.Block{}, errors.New("no memory")
 	}

@@ -113,7 +113,10 @@ func TestFunctionAlias(t *testing.T) {
 	s := newStandOf(t, modelCap, modelExtended, everything(1<<36, 3, 8, 0, 0, 2, 0xf0, 31, 0))
 	var router nucleus.PinRouter
 	s.config.IOAPICs = map[uint8]uint32{2: 24}
-	s.config.RoutePins = func(r nucleus.PinRouter) error { router = r; return nil }
+	s.config.RoutePins = func(r nucleus.PinRouter) error {
+		router = r
+		return nil
+	}
 	d := s.devices[0]
 	d.Vendor, d.Product = 0x1b4b, 0x9230
 	s.start()

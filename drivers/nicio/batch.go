@@ -65,6 +65,9 @@ func (b *Batch) Drop() {
 // take empties the batch. The frames hold until the next Add.
 func (b *Batch) take() []ether.Frame {
 	frames := b.frames[:b.n]
-	b.buffers, b.n, b.first, b.used = 0, 0, 0, 0
+	b.buffers = 0
+	b.n = 0
+	b.first = 0
+	b.used = 0
 	return frames
 }

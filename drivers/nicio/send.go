@@ -37,7 +37,8 @@ func (c *Card) Send(batch []ether.Frame) (taken int) {
 		if end == len(batch) {
 			untold &^= 1 << queue
 		}
-		if taken += c.put(c.out[queue], batch[taken:end], end == len(batch)); taken < end {
+		taken += c.put(c.out[queue], batch[taken:end], end == len(batch))
+		if taken < end {
 			break
 		}
 	}
@@ -67,7 +68,8 @@ func (c *Card) put(q *sendQueue, frames []ether.Frame, tell bool) (taken int) {
 		fit := c.fitting(frames[taken:])
 		sent := q.ring.Put(frames[taken:][:fit])
 		q.frames.Add(uint64(sent))
-		if taken += sent; sent < fit {
+		taken += sent
+		if sent < fit {
 			break
 		}
 		taken = min(taken+1, len(frames)) // the one that does not fit

@@ -304,7 +304,8 @@ func (f *fake) ioCommand(c *command) status {
 func (f *fake) transfer(c *command, data []byte, write bool) {
 	move := func(addr uint64) {
 		n := min(len(data), int(4096-addr%4096))
-		if mem := f.m.Mem.At(addr, n); write {
+		mem := f.m.Mem.At(addr, n)
+		if write {
 			copy(data, mem)
 		} else {
 			copy(mem, data)

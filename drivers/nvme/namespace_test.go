@@ -15,7 +15,10 @@ func TestSkippedNamespaces(t *testing.T) {
 	f.edit = func(kind, namespace uint32, t []byte) {
 		switch {
 		case kind == identifyActive:
-			t[4], t[8], t[12], t[16] = 2, 3, 4, 5
+			t[4] = 2
+			t[8] = 3
+			t[12] = 4
+			t[16] = 5
 		case kind != identifyNamespace:
 		case namespace == 2:
 			t[128] = 8

@@ -41,7 +41,10 @@ func TestDiscardInEverySlot(t *testing.T) {
 func TestSlowController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, pcitest.New(), 9)
-		f.regs[regCAP+7], f.regs[0x68], f.slow, f.busy = 1<<3, 40, 15*time.Second, 20*time.Second
+		f.regs[regCAP+7] = 1 << 3
+		f.regs[0x68] = 40
+		f.slow = 15 * time.Second
+		f.busy = 20 * time.Second
 		c, began := f.plug(), time.Now()
 		require.NoError(t, c.Disks()[0].Close())
 		require.GreaterOrEqual(t, time.Since(began), f.busy, "the shutdown was cut short")

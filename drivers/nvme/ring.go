@@ -55,7 +55,11 @@ func (c *Controller) newRing(number uint32) (*ring, error) {
 // Clear implements diskio.Ring.
 func (q *ring) Clear() {
 	clear(q.block.Bytes[:listsAt])
-	q.tail, q.rung, q.head, q.seen, q.phase = 0, 0, 0, 0, phaseBit
+	q.tail = 0
+	q.rung = 0
+	q.head = 0
+	q.seen = 0
+	q.phase = phaseBit
 }
 
 // Send implements diskio.Ring.

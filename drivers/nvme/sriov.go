@@ -75,7 +75,10 @@ func (v *virtualization) readResources() (all [2]resources, err error) {
 				continue
 			}
 			word := func(off int) int { return int(binary.LittleEndian.Uint16(at[off:])) }
-			r.total, r.primary, r.most, r.grain = int(binary.LittleEndian.Uint32(at)), word(8), word(12), word(14)
+			r.total = int(binary.LittleEndian.Uint32(at))
+			r.primary = word(8)
+			r.most = word(12)
+			r.grain = word(14)
 		}
 	})
 	if err != nil {
@@ -147,7 +150,8 @@ func (v *virtualization) secondaries(n int) ([]secondary, error) {
 			first := next
 			for e := range slices.Chunk(t[entryBytes:][:entryBytes*min(int(t[0]), perList)], entryBytes) {
 				id, number := binary.LittleEndian.Uint16(e), int(binary.LittleEndian.Uint16(e[8:]))
-				if next = max(next, int(id)+1); number >= 1 && number <= n {
+				next = max(next, int(id)+1)
+				if number >= 1 && number <= n {
 					vfs[number-1].id, found[number-1] = id, true
 				}
 			}

@@ -120,7 +120,10 @@ func (a *assignment) Reset() error {
 
 func (a *assignment) stop() {
 	for _, f := range a.functions {
-		_ = f.ifPresent(func() error { f.stop(); return nil })
+		_ = f.ifPresent(func() error {
+			f.stop()
+			return nil
+		})
 	}
 }
 

@@ -161,7 +161,8 @@ func (f *function) SetInterrupts(kind passthrough.Interrupts) (err error) {
 }
 
 func (f *function) Connect(vector int, signal func()) error {
-	if h := f.a.host; !f.a.driverVM {
+	h := f.a.host
+	if !f.a.driverVM {
 		if h.vectors.Add(1) > int64(h.cfg.Vectors) {
 			h.vectors.Add(-1)
 			return fmt.Errorf("%v: all %d interrupt vectors for VMs' devices are in use", f.Device, h.cfg.Vectors)

@@ -19,12 +19,18 @@ type fakeIOMMU struct {
 	reserved map[pci.Address][]passthrough.Range
 }
 
-func (*fakeIOMMU) AddVF(d *pci.Device) error                    { d.SendBy(identity{}); return nil }
+func (*fakeIOMMU) AddVF(d *pci.Device) error {
+	d.SendBy(identity{})
+	return nil
+}
 func (*fakeIOMMU) Covers(*pci.Device) bool                      { return true }
 func (i *fakeIOMMU) Reserved(d *pci.Device) []passthrough.Range { return i.reserved[d.Address] }
 func (i *fakeIOMMU) Attach([]*pci.Device, []passthrough.Extent, []passthrough.Range) (func() error, error) {
 	i.attached++
-	return func() error { i.attached--; return i.fail }, nil
+	return func() error {
+		i.attached--
+		return i.fail
+	}, nil
 }
 
 type identity struct{}

@@ -164,7 +164,8 @@ func TestDriverVMTakesNoDeviceOfTheNodeAlong(t *testing.T) {
 		b := newBoard(t)
 		b.port(pci.Address{Device: 1}, 0x8086, 0x1901, 1).Config[0x42] = kind<<4 | 2
 		card := b.card(1, 0x1000, 0x005d, 0x010400)
-		if card.Config[0x0e] = 0x80; kind == 4 {
+		card.Config[0x0e] = 0x80
+		if kind == 4 {
 			card.Config[0x47] = 0 // no FLR
 		}
 		b.plug(pci.Address{Bus: 1, Function: 1}, 0x144d, 0xa808, 0x010802)
@@ -187,7 +188,8 @@ func TestLynxPointPortsAreIsolated(t *testing.T) {
 		copy(lpc.Config[0xf0:], lpc.Config[0x10:0x14])
 		lpc.Config[0xf0] |= 1
 		for n := range uint8(2) {
-			if f := b.port(pci.Address{Device: 0x1c, Function: n}, 0x8086, 0x8c10+2*uint16(n), 1+n); !locked {
+			f := b.port(pci.Address{Device: 0x1c, Function: n}, 0x8086, 0x8c10+2*uint16(n), 1+n)
+			if !locked {
 				f.SetWritable(0xdb, 0x04)
 			}
 			b.card(1+n, 0x8086, 0x1533, 0x020000)

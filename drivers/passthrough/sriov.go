@@ -52,7 +52,8 @@ func (h *Host) checkVFs(address string, n int) (d *device, driver pci.VFDriver, 
 	case h.unconfined(d) != "":
 		err = errors.New(h.unconfined(d))
 	default:
-		if err = d.SRIOV.Check(n); d.nativeDriver() != "" {
+		err = d.SRIOV.Check(n)
+		if d.nativeDriver() != "" {
 			driver = d.SRIOV.Driver
 		}
 	}
@@ -196,7 +197,8 @@ type pf struct{ *function }
 func (p pf) VFs() (n int, product uint16) { return len(p.family.vfs), p.family.vfs[0].Product }
 
 func (p pf) SetVFs(n int) error {
-	if p.family.disable(); n == 0 {
+	p.family.disable()
+	if n == 0 {
 		return nil
 	}
 	return p.family.enable(n)
@@ -225,15 +227,24 @@ func (f vf) ReadConfig(off uint32, p []byte) {
 	for i := range p {
 		p[i] = 0xff
 	}
-	_ = f.ifPresent(func() error { f.function.ReadConfig(off, p); return nil })
+	_ = f.ifPresent(func() error {
+		f.function.ReadConfig(off, p)
+		return nil
+	})
 }
 
 func (f vf) WriteConfig(off uint32, p []byte) {
-	_ = f.ifPresent(func() error { f.function.WriteConfig(off, p); return nil })
+	_ = f.ifPresent(func() error {
+		f.function.WriteConfig(off, p)
+		return nil
+	})
 }
 
 func (f vf) SetMaster(on bool) {
-	_ = f.ifPresent(func() error { f.function.SetMaster(on); return nil })
+	_ = f.ifPresent(func() error {
+		f.function.SetMaster(on)
+		return nil
+	})
 }
 
 func (f vf) SetInterrupts(kind passthrough.Interrupts) error {

@@ -33,7 +33,10 @@ func newSlot(t *testing.T, change func(*slot)) *slot {
 	s := &slot{server: server{m: pcitest.New()}, port: pcitest.NewFunction(0x8086, 1, 0x060400)}
 	s.port.AddExpress(4, false)
 	s.acs = s.port.AddExtended(0x0d, 0x1f, 0, 0, 0)
-	s.port.Config[0x0e], s.port.Config[0x19], s.port.Config[0x1a], s.port.Config[0x64] = 1, 1, 1, 1<<5
+	s.port.Config[0x0e] = 1
+	s.port.Config[0x19] = 1
+	s.port.Config[0x1a] = 1
+	s.port.Config[0x64] = 1 << 5
 	s.port.SetWritable(0x68, 0xff)
 	binary.LittleEndian.PutUint32(s.port.Config[0x20:], window0|window0>>16)
 	s.m.Plug(pci.Address{Device: 1}, s.port)

@@ -161,7 +161,8 @@ func (d *Device) NextCapability(id uint8, from uint32) uint32 {
 		at = uint32(d.Config.Load8(from + 1))
 	}
 	for range 48 { // more do not fit
-		if at &^= 3; at < 0x40 {
+		at &^= 3
+		if at < 0x40 {
 			return 0
 		}
 		if d.Config.Load8(at) == id {

@@ -60,7 +60,8 @@ func (w *floodWatch) check() (lines []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for d, f := range w.devices {
-		if f.collect(); f.limited >= floodTime && time.Since(f.logged) >= floodSilence {
+		f.collect()
+		if f.limited >= floodTime && time.Since(f.logged) >= floodSilence {
 			f.logged = time.Now()
 			lines = append(lines, fmt.Sprintf("PCI device %v (driver %s) exceeds the limit of interrupts, which are now delivered in batches", d, f.driver))
 		}

@@ -237,7 +237,10 @@ func TestStart(t *testing.T) {
 			return errors.New("it is broken")
 		}},
 		{Name: "other", Match: pci.ByID(2, 1), Start: func(*pci.Device) error { panic("never") }},
-		{Name: "good", Match: pci.ByClass(0x020000), Start: func(d *pci.Device) error { got = append(got, d.Product); return nil }},
+		{Name: "good", Match: pci.ByClass(0x020000), Start: func(d *pci.Device) error {
+			got = append(got, d.Product)
+			return nil
+		}},
 	})
 	require.Equal(t, []uint16{1, 2}, got)
 	require.ErrorContains(t, err, "driver bad: it is broken")

@@ -204,7 +204,8 @@ func (s *SRIOV) Enable(n int) error {
 	c.Store16(s.at+sriovControl, s.control)
 	c.Store32(s.at+sriovPageSize, s.pageSize)
 	for i, b := range s.bars {
-		if at := s.at + sriovBAR0 + 4*uint32(i); b.Size != 0 {
+		at := s.at + sriovBAR0 + 4*uint32(i)
+		if b.Size != 0 {
 			c.Store32(at, uint32(b.Addr))
 			if b.Wide {
 				c.Store32(at+4, uint32(b.Addr>>32))

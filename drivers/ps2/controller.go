@@ -98,7 +98,8 @@ func (c controller) read(limit time.Duration) (uint8, error) {
 			return 0, err
 		}
 		status := c.in(commandPort)
-		if b := c.in(dataPort); status&statusMouse == 0 {
+		b := c.in(dataPort)
+		if status&statusMouse == 0 {
 			return b, nil
 		}
 	}

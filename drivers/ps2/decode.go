@@ -33,7 +33,8 @@ func (d *decoder) take(b uint8) string {
 		one, up = toSet1[b], d.release
 	}
 	d.extended, d.release = false, false
-	switch k := keyOf(one, extended); {
+	k := keyOf(one, extended)
+	switch {
 	case d.skip > 0:
 		d.skip--
 		return ""

@@ -115,7 +115,8 @@ func (k *Keyboard) poll() error {
 		if status&statusFull == 0 {
 			return nil
 		}
-		if b := k.in(dataPort); status&statusMouse == 0 {
+		b := k.in(dataPort)
+		if status&statusMouse == 0 {
 			k.receive(b, status&(statusLate|statusParity) != 0)
 		}
 	}
@@ -134,7 +135,8 @@ func (k *Keyboard) receive(b uint8, broken bool) {
 		k.orders, k.refused = k.orders[1:], 0
 		k.order()
 	case len(k.orders) > 0 && b == keyAgain:
-		if k.refused++; k.refused == maxAgain {
+		k.refused++
+		if k.refused == maxAgain {
 			k.orders, k.refused = nil, 0
 		}
 		k.order()

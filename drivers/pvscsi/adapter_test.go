@@ -58,7 +58,10 @@ func TestScanAndTransfer(t *testing.T) {
 				pcitest.Confine(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
-				old, native, huge, cd := scsitest.NewDisk(512, 4096), scsitest.NewDisk(4096, 512), scsitest.NewDisk(512, 1<<33), scsitest.NewDisk(2048, 1)
+				old := scsitest.NewDisk(512, 4096)
+				native := scsitest.NewDisk(4096, 512)
+				huge := scsitest.NewDisk(512, 1<<33)
+				cd := scsitest.NewDisk(2048, 1)
 				old.Rejects, old.NoCaching, cd.Type = []byte{0xa0, 0x9e, 0x88, 0x8a}, true, 5
 				native.Serial, native.NAA, native.ReadyAt = "6000c29", []byte{0x60, 0, 0xc2, 0x9f, 15: 1}, time.Now().Add(5*time.Second)
 				m := newModel(map[byte]scsitest.Target{0: {0: old}, 1: {0: cd, 9: native}, 63: {0: huge}}, kind != "line")
@@ -148,7 +151,11 @@ func TestTimeouts(t *testing.T) {
 		require.ErrorIs(t, block.ReadAt(d, make([]byte, 512), 0), block.ErrMedium)
 
 		time.AfterFunc(time.Second/2, func() {
-			m.with(func() { m.deafTarget = -1; m.state[3].Add(1000); m.function.Interrupt(0) })
+			m.with(func() {
+				m.deafTarget = -1
+				m.state[3].Add(1000)
+				m.function.Interrupt(0)
+			})
 		})
 		start := time.Now()
 		roundTrip(t, d, u, 0, 512)

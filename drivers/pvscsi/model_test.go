@@ -113,7 +113,10 @@ func (m *model) execute() {
 	switch m.command {
 	case 1:
 		m.resets++
-		m.state, m.held, m.status, m.mask = nil, nil, 0, 0
+		m.state = nil
+		m.held = nil
+		m.status = 0
+		m.mask = 0
 	case 3:
 		if m.noRings {
 			return

@@ -146,7 +146,8 @@ func (g *graphics) draw(column, row int, ch rune, style Style) {
 	for y := range cellHeight {
 		for x := range g.line {
 			shade := uint8(0)
-			if at := x / g.scale; picture != nil {
+			at := x / g.scale
+			if picture != nil {
 				shade = picture[y*font.Width+at]
 			}
 			g.line[x] = colours[shade]

@@ -106,7 +106,10 @@ func (t *Terminal) escaped(b byte) {
 	p.state = inText
 	switch {
 	case b == '[':
-		p.state, p.private, p.parameters, p.joined = inSequence, 0, p.parameters[:0], false
+		p.state = inSequence
+		p.private = 0
+		p.parameters = p.parameters[:0]
+		p.joined = false
 	case b == ']' || b == 'P' || b == 'X' || b == '^' || b == '_':
 		p.state = inString
 	case b < '0':

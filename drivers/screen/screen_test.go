@@ -91,7 +91,8 @@ func TestShowDrawsChanges(t *testing.T) {
 	clear(pixels)
 	s.Show([]Row{{Text: "one"}, {Text: "twX"}})
 	for i, p := range pixels {
-		if x, y := i%168, i/168; p != 0 {
+		x, y := i%168, i/168
+		if p != 0 {
 			require.True(t, y >= 16 && y < 32 && x >= 16 && x < 24, "%d, %d", x, y)
 		}
 	}

@@ -61,7 +61,10 @@ func (t *Terminal) reset() {
 // softReset leaves what is shown.
 func (t *Terminal) softReset() {
 	t.top, t.bottom = 0, t.rows
-	t.insert, t.wrap, t.hidden, t.keysApart = false, true, false, false
+	t.insert = false
+	t.wrap = true
+	t.hidden = false
+	t.keysApart = false
 	t.cursor = cursor{x: t.cursor.x, y: t.cursor.y}
 }
 
@@ -175,7 +178,8 @@ func (t *Terminal) put(ch rune) {
 		copy(line[c.x+1:], line[c.x:])
 	}
 	line[c.x] = cell{ch, c.pen.style()}
-	if c.x++; c.x == t.columns {
+	c.x++
+	if c.x == t.columns {
 		c.x, c.full = t.columns-1, true
 	}
 }

@@ -92,7 +92,8 @@ func ReadHealth(logSense func(page uint8) ([]byte, error)) (h block.Health, err 
 			for _, x := range p[:min(len(p), c.bytes)] {
 				n = n<<8 | uint64(x)
 			}
-			if h.Report(c.name, n/c.divisor); c.page == logWrites || c.page == logReads {
+			h.Report(c.name, n/c.divisor)
+			if c.page == logWrites || c.page == logReads {
 				h.MediaErrors += n
 			}
 		}

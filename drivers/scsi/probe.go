@@ -255,7 +255,8 @@ func wwn(b []byte) (name string) {
 		if b[1]>>4&3 != ofUnit {
 			continue
 		}
-		switch id := hex.EncodeToString(b[4 : 4+int(b[3])]); b[1] & 0xf {
+		id := hex.EncodeToString(b[4 : 4+int(b[3])])
+		switch b[1] & 0xf {
 		case naa:
 			return id
 		case eui64:

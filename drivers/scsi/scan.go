@@ -68,8 +68,11 @@ func (a *Adapter) scan() (disks []found, skipped, err error) {
 		}
 		if s.silent == nil {
 			silent = 0
-		} else if silent++; silent == maxSilent {
-			return disks, errors.Join(skipped, errors.New("the targets after these are not scanned")), nil
+		} else {
+			silent++
+			if silent == maxSilent {
+				return disks, errors.Join(skipped, errors.New("the targets after these are not scanned")), nil
+			}
 		}
 	}
 	return disks, skipped, nil

@@ -76,7 +76,8 @@ func (s *slowPort) out(r uint16, v uint8) {
 			s.emptied = s.emptied || v&^s.enabled&2 != 0 && len(s.fifo) == 0
 			s.enabled = v
 		case r == 0 && len(s.fifo) < 16:
-			if s.fifo, s.emptied = append(s.fifo, v), false; len(s.fifo) == 1 {
+			s.fifo, s.emptied = append(s.fifo, v), false
+			if len(s.fifo) == 1 {
 				time.AfterFunc(s.character, s.shift)
 			}
 		}

@@ -18,7 +18,8 @@ func (s *startup) hold() (release func()) {
 	return sync.OnceFunc(func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.pending--; s.pending == 0 && s.settled != nil {
+		s.pending--
+		if s.pending == 0 && s.settled != nil {
 			s.settled()
 			s.settled = nil
 		}

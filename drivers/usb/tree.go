@@ -128,7 +128,8 @@ func (h *hub) use(port int, gone <-chan struct{}, ready func()) {
 		if err = Guard(func() error { return h.try(port, where, gone, ready) }); isUnfit(err) {
 			break
 		}
-		switch wait = againTime; {
+		wait = againTime
+		switch {
 		case errors.Is(err, ErrReset):
 			try, wait = -1, settleTime
 		case time.Since(start) > provenTime:

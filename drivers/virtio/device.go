@@ -96,7 +96,10 @@ func Open(d *pci.Device) (*Device, error) {
 			v.multiply = d.Config.Load32(c + 16)
 		}
 	}
-	v.common, v.notify, v.isr, v.config = found[common], found[notify], found[isr], found[config]
+	v.common = found[common]
+	v.notify = found[notify]
+	v.isr = found[isr]
+	v.config = found[config]
 	if v.common.regs == nil || v.notify.regs == nil || v.isr.regs == nil {
 		return nil, fmt.Errorf("%v: it only knows virtio before version 1, which Ringo does not", d)
 	}

@@ -133,7 +133,11 @@ func (q *Queue) Slots() int { return q.slots }
 func (q *Queue) Clear() {
 	available, _, tables, _ := q.layout()
 	clear(q.block.Bytes[available:tables])
-	q.next, q.told, q.taken, q.wakeAt, q.flags = 0, 0, 0, 0, 0
+	q.next = 0
+	q.told = 0
+	q.taken = 0
+	q.wakeAt = 0
+	q.flags = 0
 	if q.polled {
 		q.Quiet()
 	}

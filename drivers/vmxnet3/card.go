@@ -162,7 +162,8 @@ func (c *card) activate() error {
 	c.regs.Store32(regDSAL, uint32(c.config.Addr))
 	c.regs.Store32(regDSAH, uint32(c.config.Addr>>32))
 	status := c.command(cmdActivate)
-	if c.failed.Store(status != 0); status != 0 {
+	c.failed.Store(status != 0)
+	if status != 0 {
 		return fmt.Errorf("it refuses its configuration with status %#x", status)
 	}
 	for _, in := range c.in {

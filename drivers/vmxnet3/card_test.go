@@ -145,7 +145,10 @@ func TestQueuesAndInterrupts(t *testing.T) {
 					}
 					require.Equal(t, want, c.Queues())
 					for _, down := range []bool{true, false} {
-						m.with(func() { m.down = down; m.event(4) })
+						m.with(func() {
+							m.down = down
+							m.event(4)
+						})
 						synctest.Wait()
 						require.Equal(t, !down, c.Up())
 						require.Equal(t, map[bool]int{false: 10000}[down], c.Speed())
@@ -178,7 +181,10 @@ func TestFailuresEndInAReset(t *testing.T) {
 			require.Equal(t, i+1, c.Resets())
 			works(t, m, c, to, 5000)
 		}
-		m.with(func() { m.refusals = 2; m.event(2) })
+		m.with(func() {
+			m.refusals = 2
+			m.event(2)
+		})
 		time.Sleep(4 * time.Second)
 		works(t, m, c, to, 100)
 		m.machine.Unplug(pci.Address{Device: 3})

@@ -118,7 +118,12 @@ func (m *model) command(code uint32) uint32 {
 	case 0xcafe0001:
 		m.shared = nil
 	case 0xcafe0002:
-		m.shared, m.address, m.rxMode, m.stopped, m.tx, m.rx = nil, 0, 0, false, nil, nil
+		m.shared = nil
+		m.address = 0
+		m.rxMode = 0
+		m.stopped = false
+		m.tx = nil
+		m.rx = nil
 	case 0xcafe0003:
 		m.rxMode = le.Uint32(m.shared[120:])
 	case 0xf00d0002:
@@ -159,7 +164,8 @@ func (m *model) activate() {
 			continue
 		}
 		must(q.rings[2].size >= q.rings[0].size+q.rings[1].size, "the size of a completion ring")
-		if m.rx = append(m.rx, q); m.wantsIndex {
+		m.rx = append(m.rx, q)
+		if m.wantsIndex {
 			b[0] = 1
 		}
 	}
@@ -174,10 +180,12 @@ func (dataPath) Load(uint32, int) uint64 { panic("BAR 0 is not read") }
 func (m dataPath) Store(off uint32, _ int, v uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch i := int(off & 0x1ff / 8); {
+	i := int(off & 0x1ff / 8)
+	switch {
 	case m.shared == nil:
 	case off < 0x600:
-		if m.masked[i] = v != 0; m.pending[i] {
+		m.masked[i] = v != 0
+		if m.pending[i] {
 			m.raise(byte(i))
 		}
 	case off < 0x800:
@@ -205,7 +213,8 @@ func (m *model) event(bits uint32) {
 // step returns the next entry of a ring as doublewords, with its index and generation.
 func (m *model) step(r *modelRing) (w []atomic.Uint32, index, gen uint32) {
 	w, index, gen = dma.View[atomic.Uint32](m.machine.Mem.At(r.addr+16*uint64(r.next), 16)), r.next, r.gen
-	if r.next++; r.next == r.size {
+	r.next++
+	if r.next == r.size {
 		r.next, r.gen = 0, r.gen^1
 	}
 	return w, index, gen

@@ -52,7 +52,10 @@ func (c *card) newSender(queue, size uint32) (s *sender, err error) {
 func (s *sender) configure(q *queueConfig) {
 	clear(s.words)
 	clear(s.completions.words)
-	s.next, s.told, s.oldest, s.completed = 0, 0, 0, 0
+	s.next = 0
+	s.told = 0
+	s.oldest = 0
+	s.completed = 0
 	s.buffer.Release(s.buffer.Mark())
 	q.rings, q.ringSizes = [2]uint64{s.addr, s.data.Addr}, [2]uint32{s.size, s.size}
 	q.completions, q.completionSize = s.completions.addr, s.completions.size

@@ -83,7 +83,11 @@ const noDriverData = ^uint64(0)
 // configure writes the configuration for a device that has been reset.
 func (c *card) configure() {
 	s, pairs := c.shared, len(c.in)
-	s.magic, s.size, s.version, s.revision, s.uptRevision = sharedMagic, sharedSize, driverVersion, 1, 1
+	s.magic = sharedMagic
+	s.size = sharedSize
+	s.version = driverVersion
+	s.revision = 1
+	s.uptRevision = 1
 	s.guest = guest64Bit | guestLinux<<2 // the type selects how frames are spread over buffers
 	s.features, s.mtu, s.maxRxBuffers = featureRxChecksum, nicio.MaxMTU, maxRxBuffers
 	s.driverData, s.queuesAddr, s.queuesLength = noDriverData, c.config.Addr+queuesAt, uint32(2*pairs*queueSize)

@@ -52,7 +52,10 @@ func TestGuard(t *testing.T) {
 			defer close(done)
 			(&Watchdog{timer: w}).Guard(ctx, limit, n.proof(), func(s string) { said = append(said, s) })
 		}()
-		defer func() { end(); <-done }()
+		defer func() {
+			end()
+			<-done
+		}()
 		hungry := func() time.Duration { return time.Duration(time.Now().UnixNano() - w.last.Load()) }
 		time.Sleep(time.Hour)
 		require.Less(t, w.longest.Load(), int64(limit/4))

@@ -241,7 +241,8 @@ func (k *Console) aside(text string) {
 	if text == "" {
 		return
 	}
-	if k.recent += strings.Count(text, "\n"); k.recent >= maxBurst {
+	k.recent += strings.Count(text, "\n")
+	if k.recent >= maxBurst {
 		k.recent, k.rest = 0, time.After(burstPause)
 	}
 	k.out.raw("\r" + eraseRight)

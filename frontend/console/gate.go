@@ -45,7 +45,10 @@ func (g *Gate) Run(ctx context.Context) error {
 			return err
 		}
 		c := g.Config
-		c.In, c.Banner, c.leave, c.user = line, "", true, user
+		c.In = line
+		c.Banner = ""
+		c.leave = true
+		c.user = user
 		session, end := context.WithCancel(ctx)
 		line.ctx = session
 		err = New(c).Run(session)
@@ -147,7 +150,8 @@ func (t *typed) next() (byte, error) {
 			return 0, err
 		}
 		feed := t.cr && b[0] == '\n'
-		if t.cr = b[0] == '\r'; !feed {
+		t.cr = b[0] == '\r'
+		if !feed {
 			return b[0], nil
 		}
 	}

@@ -77,7 +77,8 @@ func (k *keyboard) press(b byte) key {
 		k.state = stateGround
 		return final(b)
 	case stateMouse:
-		if k.skip--; k.skip == 0 {
+		k.skip--
+		if k.skip == 0 {
 			k.state = stateGround
 		}
 		return keyNone

@@ -49,7 +49,8 @@ func (k *Console) recovery(full string, earlier []v1.Trashed) string {
 			continue
 		}
 		command := "volume restore " + x.ID
-		switch poolName, _, _ := strings.Cut(full, "/"); {
+		poolName, _, _ := strings.Cut(full, "/")
+		switch {
 		case x.Shrunk:
 			command += " " + poolName + "/NEW"
 		case x.Name != full: // the trash has only the beginning of a long name

@@ -33,7 +33,8 @@ func (w Writer) Network(n *v1.Network) {
 		w.row("uplinks", strings.Join(n.Uplinks, ", "))
 		return
 	}
-	if w.row("bond", b.Mode); b.Fallback {
+	w.row("bond", b.Mode)
+	if b.Fallback {
 		w.row("remark", "no LACP partner answers: it works as active-backup")
 	}
 	w.row("lacp-rate", b.LACPRate)

@@ -32,7 +32,8 @@ func (w Writer) Pool(p *v1.PoolDetails) {
 	}
 	w.row("copies", fmt.Sprint(p.Copies))
 	w.encryption(p)
-	if w.row("slab", w.Size(p.Slab)); p.Integrity != nil {
+	w.row("slab", w.Size(p.Slab))
+	if p.Integrity != nil {
 		w.Integrity(p.Integrity)
 	}
 	for _, l := range p.LUNs {
@@ -65,7 +66,8 @@ func (w Writer) Volume(v *v1.VolumeDetails) {
 	w.row("owner", v.Owner)
 	w.row("copies", Copies(&v.Volume))
 	w.copies("", v.Legs)
-	if w.row("checksums", v.Checksums); v.Damaged {
+	w.row("checksums", v.Checksums)
+	if v.Damaged {
 		w.row("damaged", "it has blocks without a sound copy")
 	}
 	for _, name := range v.Snapshots {

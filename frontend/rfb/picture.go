@@ -34,7 +34,10 @@ func (p *Picture) At(x, y int) uint32 {
 // Set writes one.
 func (p *Picture) Set(x, y int, rgb uint32) {
 	c := p.line(y)[x*PixelSize:]
-	c[0], c[1], c[2], p.changed[y] = byte(rgb), byte(rgb>>8), byte(rgb>>16), true
+	c[0] = byte(rgb)
+	c[1] = byte(rgb >> 8)
+	c[2] = byte(rgb >> 16)
+	p.changed[y] = true
 }
 
 // take moves the changes of another Picture to this one.

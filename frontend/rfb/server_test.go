@@ -138,7 +138,10 @@ const askAll, askChanges = "03 00 0000 0000 FFFF FFFF", "03 01 0000 0000 FFFF FF
 // scribble draws rectangles with few and with many colours, in runs of any length.
 func scribble(r *rand.Rand, p *Picture) {
 	for range 1 + r.IntN(4) {
-		x, y, colours, run := r.IntN(p.width), r.IntN(p.height), 1+r.Uint32N(1<<r.IntN(10)), 1<<r.IntN(9)
+		x := r.IntN(p.width)
+		y := r.IntN(p.height)
+		colours := 1 + r.Uint32N(1<<r.IntN(10))
+		run := 1 << r.IntN(9)
 		width, colour := 1+r.IntN(p.width-x), uint32(0)
 		for i := range width * (1 + r.IntN(p.height-y)) {
 			if r.IntN(run) == 0 {
@@ -252,13 +255,15 @@ func TestPassword(t *testing.T) {
 		w := wire{conn, t, result}
 		w.read(12)
 		w.send(text("RFB " + c.version + "\n"))
-		if w.expect(c.offer); c.choice != "" {
+		w.expect(c.offer)
+		if c.choice != "" {
 			w.send(c.choice)
 		}
 		response := w.read(16)
 		response[0] += flag(!c.right)
 		w.send(hex.EncodeToString(response))
-		if w.expect(c.result); !c.right {
+		w.expect(c.result)
+		if !c.right {
 			require.ErrorIs(t, <-result, ErrPassword)
 			continue
 		}

@@ -34,7 +34,8 @@ func (p *palette) index(colour uint32) uint8 {
 		case i != 0 && p.colours[i-1] == colour:
 			return i - 1
 		case i == 0:
-			if p.n++; p.n <= maxPalette {
+			p.n++
+			if p.n <= maxPalette {
 				p.colours[p.n-1], p.slots[slot] = colour, uint8(p.n)
 			}
 			return uint8(p.n - 1)
@@ -74,7 +75,8 @@ func appendTile(p []byte, pixels []uint32, width, size int) []byte {
 	count, singles := 0, 0
 	for colour, n := range runs(pixels) {
 		pal.index(colour)
-		if count++; n == 1 {
+		count++
+		if n == 1 {
 			singles++
 		}
 	}
@@ -89,7 +91,8 @@ func appendTile(p []byte, pixels []uint32, width, size int) []byte {
 	case pal.n <= maxPalette && indexed <= min(raw, plain):
 		p = appendPixels(append(p, zrleRuns+byte(pal.n)), size, pal.colours[:pal.n]...)
 		for colour, n := range runs(pixels) {
-			if p = append(p, pal.index(colour)); n > 1 {
+			p = append(p, pal.index(colour))
+			if n > 1 {
 				p[len(p)-1] |= zrleRuns
 				p = appendRunLength(p, n)
 			}
@@ -184,7 +187,8 @@ func (d *tileDecoder) decode(pixels []uint32, width int) error {
 			colour, n = d.pixel(), d.runLength(len(pixels)-i)
 		default:
 			index := d.byte()
-			if colour = colours[index%zrleRuns]; index >= zrleRuns {
+			colour = colours[index%zrleRuns]
+			if index >= zrleRuns {
 				n = d.runLength(len(pixels) - i)
 			}
 		}

@@ -49,7 +49,8 @@ func (l *Limiter) Admit(vm string, withInput bool) (leave func(), err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.Heap.Give(ViewerMemory)
-		if l.viewers[vm]--; l.viewers[vm] == 0 {
+		l.viewers[vm]--
+		if l.viewers[vm] == 0 {
 			delete(l.viewers, vm)
 		}
 	}, nil

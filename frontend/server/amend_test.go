@@ -75,7 +75,10 @@ func testAmend(t *testing.T) {
 	require.NoError(t, apply("16M"))
 	now := fetch[v1.Settings](t, a.As("ann"), "/v1/settings")
 	require.Equal(t, whole.Text, now.Text)
-	eventually(t, "it is changed", func() bool { v := b.details("web"); return v.Next != nil && v.Next.Memory == 16*mib })
+	eventually(t, "it is changed", func() bool {
+		v := b.details("web")
+		return v.Next != nil && v.Next.Memory == 16*mib
+	})
 	b.act("web", "stop")
 	b.act("web", "start")
 	eventually(t, "it has what was changed last", func() bool {

@@ -53,7 +53,10 @@ func (a *auditor) record(e v1.AuditEntry, role string) {
 
 // refused adds the entry of a refusal.
 func (a *auditor) refused(e v1.AuditEntry, action, object string, why error) {
-	e.Action, e.Object, e.Result, e.Error = action, object, v1.AuditRefused, why.Error()
+	e.Action = action
+	e.Object = object
+	e.Result = v1.AuditRefused
+	e.Error = why.Error()
 	if a.admit(&e) {
 		a.log.Record(e)
 	}
@@ -89,7 +92,10 @@ func (s *Server) entryOf(q *http.Request, who *auth.Identity) v1.AuditEntry {
 		e.User, e.By, e.Token = who.Name, who.Method, who.Token
 	}
 	if o, ok := s.proxy.OriginOf(q); ok {
-		e.Via, e.By, e.Token, e.From = o.Node, o.By, o.Token, o.From
+		e.Via = o.Node
+		e.By = o.By
+		e.Token = o.Token
+		e.From = o.From
 	}
 	return e
 }
@@ -239,7 +245,8 @@ func (s *Server) recordStream(w http.ResponseWriter, q *http.Request, op *huma.O
 // WriteHeader begins the answer.
 func (r *streamRecorder) WriteHeader(status int) {
 	if r.status == 0 {
-		if r.status = status; r.stream && status < http.StatusBadRequest {
+		r.status = status
+		if r.stream && status < http.StatusBadRequest {
 			r.entry.Result = v1.AuditStarted
 			r.auditor.record(r.entry, r.role)
 		}

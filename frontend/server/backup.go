@@ -59,7 +59,8 @@ func (s *Server) sendBackupFiles(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		wanted, err = s.control.Restores.Send(r.Context(), r.PathValue("id"), turn, files)
 	}
-	if _, _ = io.CopyN(io.Discard, files, maxIgnored); err != nil {
+	_, _ = io.CopyN(io.Discard, files, maxIgnored)
+	if err != nil {
 		fail(w, r, err)
 		return
 	}

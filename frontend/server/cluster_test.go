@@ -129,7 +129,10 @@ func testCluster(t *testing.T) {
 	for _, check := range []bool{true, false} {
 		owner.runTask("/v1/cluster/drain", v1.Drain{Check: check})
 	}
-	eventually(t, "it has gone", func() bool { v := c.vm("other"); return v.Node != owner.Name && v.State == v1.StateRunning })
+	eventually(t, "it has gone", func() bool {
+		v := c.vm("other")
+		return v.Node != owner.Name && v.State == v1.StateRunning
+	})
 	require.NoError(t, owner.do(http.MethodPost, "/v1/cluster/resume", nil, nil))
 	owner = all[slices.IndexFunc(all, func(s *site) bool { return s.Name == c.vm("other").Node })]
 	away = all[slices.IndexFunc(all, func(s *site) bool { return s != owner })]

@@ -86,8 +86,11 @@ func TestNoMistakeOnANodeOrClusterIsAnInternalError(t *testing.T) {
 				renew := func() {
 					if kind == "that cannot be a member" {
 						s = &site{i.Add("a"), t}
-					} else if s = (&site{i.AddMember("a"), t}); kind == "in a cluster" {
-						require.NoError(t, s.As("ann").Cluster().Create(t.Context(), "office"))
+					} else {
+						s = (&site{i.AddMember("a"), t})
+						if kind == "in a cluster" {
+							require.NoError(t, s.As("ann").Cluster().Create(t.Context(), "office"))
+						}
 					}
 					browser, _ = s.login("ann", s.Passwords["ann"])
 				}

@@ -120,7 +120,8 @@ func (c *conns) enter(n *conn) *conn {
 	count := map[netip.Addr]int{}
 	most := list[0].from
 	for _, n := range list {
-		if count[n.from]++; count[n.from] > count[most] {
+		count[n.from]++
+		if count[n.from] > count[most] {
 			most = n.from
 		}
 	}
@@ -139,7 +140,8 @@ func (n *conn) Close() error {
 		n.all.mu.Lock()
 		defer n.all.mu.Unlock()
 		if n.authenticated.Load() {
-			if n.all.authenticated--; n.rescued != "" {
+			n.all.authenticated--
+			if n.rescued != "" {
 				n.all.rescued[n.rescued]--
 			}
 			return

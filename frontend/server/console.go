@@ -194,7 +194,8 @@ func (c *consoleClient) catchUp(ctx context.Context) bool {
 func (c *consoleClient) status(ctx context.Context, lost uint64) bool {
 	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
 	m.Keyboard, m.Typist = c.server.writers.who(c.vm.Name(), c.viewer)
-	if st := c.vm.Status(); m.State == "" || c.at == c.vm.Terminal().End() {
+	st := c.vm.Status()
+	if m.State == "" || c.at == c.vm.Terminal().End() {
 		m.State, m.Reason = st.State.String(), ""
 		if st.State != hv.StateRunning {
 			m.Reason = log.Printable(st.Reason.String())

@@ -92,7 +92,8 @@ func (s stallWriter) Write(p []byte) (n int, err error) {
 	for {
 		s.renew()
 		written, err := s.ResponseWriter.Write(p[n:min(n+pieceSize, len(p))])
-		if n += written; err != nil || n == len(p) {
+		n += written
+		if err != nil || n == len(p) {
 			return n, err
 		}
 	}

@@ -40,7 +40,10 @@ func (all schemas) resolve(schema any) object {
 	return s
 }
 
-func propertiesOf(s object) object { p, _ := s["properties"].(object); return p }
+func propertiesOf(s object) object {
+	p, _ := s["properties"].(object)
+	return p
+}
 
 func limitOf(s object, key string, other int) int {
 	if n, ok := s[key].(float64); ok {
@@ -167,7 +170,8 @@ func excessiveHeads(op object) []excess {
 	all := []excess{{name: "unknown parameters", query: numbered("k%d&", room/6), always: true}}
 	parameters, _ := op["parameters"].([]any)
 	for _, p := range parameters {
-		switch name := p.(object)["name"].(string); p.(object)["in"] {
+		name := p.(object)["name"].(string)
+		switch p.(object)["in"] {
 		case "path":
 			all = append(all, excess{name: "a long path", segment: strings.Repeat("a", room/len(parameters))})
 		case "query":

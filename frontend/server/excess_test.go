@@ -56,7 +56,8 @@ func sendExcess(t *testing.T, stride int) {
 					}
 				}
 				for _, x := range inputs {
-					if sent++; x.always || sent%stride == 0 {
+					sent++
+					if x.always || sent%stride == 0 {
 						s.checkExcess(b, token, strings.ToUpper(method), path, x)
 					}
 				}
@@ -173,7 +174,10 @@ func TestAnUploadLeavesRoomInThePool(t *testing.T) {
 	all, before := p.Space()
 	err = s.As("ann").Upload(t.Context(), "main/big", bytes.NewReader(bytes.Repeat([]byte{1}, int(all))), int64(all), nil)
 	require.Contains(t, refused(t, http.StatusInsufficientStorage, err).Found, "reserved for the writes of running VMs")
-	eventually(t, "the space is back", func() bool { _, free := p.Space(); return free == before })
+	eventually(t, "the space is back", func() bool {
+		_, free := p.Space()
+		return free == before
+	})
 }
 
 // Clients that do not read long answers or events take a bounded share too.

@@ -62,8 +62,12 @@ func (s *Server) concludeLogin(w http.ResponseWriter, r *http.Request, name stri
 		s.audit.refused(e, "login", e.Object, err)
 		return session, err
 	}
-	e.User, e.By, e.Action, e.Result = g.User, auth.BySession, "login", v1.AuditDone
-	if e.Detail += " role=" + session.Role; session.Tags != "" {
+	e.User = g.User
+	e.By = auth.BySession
+	e.Action = "login"
+	e.Result = v1.AuditDone
+	e.Detail += " role=" + session.Role
+	if session.Tags != "" {
 		e.Detail += " tags=" + strings.Join(session.Tags.List(), ",")
 	}
 	s.audit.record(e, session.Role)

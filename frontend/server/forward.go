@@ -42,7 +42,10 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 		err = cmp.Or(s.checkAccess(who, ""), err)
 		if r.Method != http.MethodGet { // else the other node records it
 			e := s.entryOf(r, who)
-			e.Action, e.Object, e.Result, e.Error = r.Method, path, v1.AuditFailed, fault.Summary(err)
+			e.Action = r.Method
+			e.Object = path
+			e.Result = v1.AuditFailed
+			e.Error = fault.Summary(err)
 			s.audit.record(e, who.Role)
 		}
 		fail(w, r, err)

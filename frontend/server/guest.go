@@ -75,7 +75,8 @@ func guestFileRoutes(r *routes, c *control.Control) {
 		in := newStallReader(w, q)
 		defer in.Close()
 		err := c.Guests.WriteFile(q.Context(), vm, path, in, q.ContentLength)
-		if newStallWriter(w).renew(); err != nil {
+		newStallWriter(w).renew()
+		if err != nil {
 			fail(w, q, err)
 			return
 		}

@@ -31,7 +31,8 @@ func (p pluggedVM) slots() (all []int) {
 	_, _, mmio := machineOf(p.t, p.Site, "hot").Buses()
 	for slot := layout.FirstHotplugSlot; slot <= layout.LastHotplugSlot; slot++ {
 		vendor := make([]byte, 2)
-		if mmio.Read(uint64(layout.Q35ECAMBase)+uint64(slot)<<15, vendor); vendor[0] != 0xFF {
+		mmio.Read(uint64(layout.Q35ECAMBase)+uint64(slot)<<15, vendor)
+		if vendor[0] != 0xFF {
 			all = append(all, slot)
 		}
 	}

@@ -29,7 +29,10 @@ func TestNodeWithoutQuorumStopsAVMWithManyDisks(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, r.a.VMs().Protect(ctx, "db", client.Any, v1.Protect{Nodes: "a"}))
 		r.act("start")
-		eventually(t, "it runs", func() bool { v, _ := r.a.VMs().Get(ctx, "db"); return v.State == v1.StateRunning })
+		eventually(t, "it runs", func() bool {
+			v, _ := r.a.VMs().Get(ctx, "db")
+			return v.State == v1.StateRunning
+		})
 		r.Nodes[1].Fail()
 		r.Nodes[2].Fail()
 		require.NoError(t, r.Nodes[0].Node.VMs.Close())

@@ -37,7 +37,8 @@ func newTunedVM(t *testing.T, i *servertest.Installation) *tunedVM {
 	i.More += "firewall-groups: [{name: closed, tags: [closed], out: [{deny: any}]}]\n"
 	i.Settings = "memory-unbacked: 1G, pci: [{name: card, address: '01:00.0'}]"
 	i.Customize = func(h *node.Host) {
-		if h.DialSAN = new(memnet.Network).Dial; customize != nil {
+		h.DialSAN = new(memnet.Network).Dial
+		if customize != nil {
 			customize(h)
 		}
 		h.USB = threeUSBDevices()
@@ -57,7 +58,8 @@ func definitionWith(keys string) []byte {
 	lines := map[string]string{}
 	for line := range strings.Lines(hotHead + "memory: 8M\n" + keys) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if lines[key] = key + ":" + value; value == "" {
+		lines[key] = key + ":" + value
+		if value == "" {
 			delete(lines, key)
 		}
 	}
@@ -169,7 +171,8 @@ func (p *tunedVM) cards() any {
 	for _, slot := range p.slots() {
 		var id [4]byte
 		mmio.Read(uint64(layout.Q35ECAMBase)+uint64(slot)<<15, id[:])
-		if ids[slot] = id; slot == 1 {
+		ids[slot] = id
+		if slot == 1 {
 			p.readTime()
 		}
 	}

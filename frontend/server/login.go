@@ -49,7 +49,10 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	wait, throttled := errors.AsType[auth.Throttled](err)
 	switch {
 	case err == nil:
-		e.User, e.By, e.Action, e.Result = u.Name, auth.BySession, "login", v1.AuditDone
+		e.User = u.Name
+		e.By = auth.BySession
+		e.Action = "login"
+		e.Result = v1.AuditDone
 		s.audit.record(e, u.Role)
 		reply(w, http.StatusOK, s.auth.BeginSession(w, u))
 		return

@@ -230,7 +230,10 @@ func TestHungDirectoryDelaysNoLocalUser(t *testing.T) {
 		dc.Fail(lt.Hang)
 		statuses := make(chan int, 12)
 		for range cap(statuses) {
-			go func() { _, status := s.login("corp/ann", "guess"); statuses <- status }()
+			go func() {
+				_, status := s.login("corp/ann", "guess")
+				statuses <- status
+			}()
 		}
 		time.Sleep(time.Second)
 		began := time.Now()

@@ -63,7 +63,10 @@ func (r *rack) requireHistory() (d *bundle.VM) {
 	for _, mark := range []byte{2, 1} {
 		completes(r.t, r.c)(r.c.Snapshots().Revert(r.t.Context(), "db", all[mark-1].Name))
 		time.Sleep(5 * time.Second)
-		v := r.db(slices.IndexFunc(r.Nodes, func(s *servertest.Site) bool { _, err := s.Node.VMs.Find("db"); return err == nil }))
+		v := r.db(slices.IndexFunc(r.Nodes, func(s *servertest.Site) bool {
+			_, err := s.Node.VMs.Find("db")
+			return err == nil
+		}))
 		for i := range v.Definition().Disks {
 			got := make([]byte, 8192)
 			require.NoError(r.t, block.ReadAt(v.Backends().Disk(i), got, 0))

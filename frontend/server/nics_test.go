@@ -54,7 +54,10 @@ func (p *tunedVM) forwarded() any {
 	trunk, isolated := other(vswitch.PortConfig{Tagged: []uint16{7}}), other(vswitch.PortConfig{Isolated: true})
 	defer trunk.Close()
 	defer isolated.Close()
-	offered := func() uint64 { s := own.Stats().Received; return s.Frames + s.Dropped() }
+	offered := func() uint64 {
+		s := own.Stats().Received
+		return s.Frames + s.Dropped()
+	}
 	before := offered()
 	sendFrame(trunk, ether.MAC{2, 8}, ether.MAC{2, 9}, 0)
 	sendFrame(own, virtualMAC, ether.Broadcast, 0)

@@ -71,7 +71,8 @@ func TestBreakingChangesAreFound(t *testing.T) {
 		for _, key := range keys[:len(keys)-1] {
 			at = at[key].(object)
 		}
-		if at[keys[len(keys)-1]] = c.value; c.value == nil {
+		at[keys[len(keys)-1]] = c.value
+		if c.value == nil {
 			delete(at, keys[len(keys)-1])
 		}
 		found := strings.Join(breakingChanges(parseAPI(t, releasedAPI(t)), api), "\n")

@@ -130,7 +130,10 @@ func TestNewTagClosesAnHAVMOnAllNodes(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		all := clusterWithTags(t)
 		a := all["a"]
-		ends(t, all["c"].As("oli"), "own-on", func() { a.tag("own-on", "office"); time.Sleep(time.Second) })
+		ends(t, all["c"].As("oli"), "own-on", func() {
+			a.tag("own-on", "office")
+			time.Sleep(time.Second)
+		})
 		a.tag("own-off", "office")
 		time.Sleep(time.Second)
 		for _, s := range all {
@@ -169,7 +172,10 @@ func TestLostAccessEndsEachStream(t *testing.T) {
 						socket, _, err := websocket.Dial(ctx, base+path, &websocket.DialOptions{HTTPClient: r.entry.browser(), HTTPHeader: header})
 						require.NoError(t, err)
 						defer socket.CloseNow()
-						watch(path, func() error { _, _, err := socket.Read(ctx); return err })
+						watch(path, func() error {
+							_, _, err := socket.Read(ctx)
+							return err
+						})
 					}
 					defer (<-r.guests).Close()
 					q, _ := http.NewRequestWithContext(ctx, http.MethodGet, base+"events", nil)
@@ -177,7 +183,10 @@ func TestLostAccessEndsEachStream(t *testing.T) {
 					a, err := r.entry.browser().Do(q)
 					require.NoError(t, err)
 					defer a.Body.Close()
-					watch("events", func() error { _, err := a.Body.Read(make([]byte, 4096)); return err })
+					watch("events", func() error {
+						_, err := a.Body.Read(make([]byte, 4096))
+						return err
+					})
 					time.Sleep(time.Second)
 					switch way {
 					case "removal":

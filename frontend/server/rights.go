@@ -63,7 +63,8 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 	var why string
 	switch vm := vmOf(op, q); {
 	case !keys.Allows(who.Role, role):
-		if why = who.Name + " has the role " + who.Role + "; this needs " + role; role == v1.RoleExport {
+		why = who.Name + " has the role " + who.Role + "; this needs " + role
+		if role == v1.RoleExport {
 			why += " or " + v1.RoleAdminister
 		}
 	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && who.Sees(r.server.control.VMs.Tags(vm)):

@@ -58,7 +58,10 @@ func TestOnlyAdministratorsFindTheAuditLogInTheLog(t *testing.T) {
 			_, report, _ := s.ask(s.browser(), http.MethodGet, "/v1/node/report?log=1", "", "Authorization", "Bearer "+token)
 			var events strings.Builder
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			_ = s.As(user).Events(ctx, 100, func(e client.Event) error { events.Write(e.Data); return nil })
+			_ = s.As(user).Events(ctx, 100, func(e client.Event) error {
+				events.Write(e.Data)
+				return nil
+			})
 			cancel()
 			for _, text := range []string{entries, events.String()} {
 				assert.Contains(t, text, "an ordinary line")

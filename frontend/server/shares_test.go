@@ -60,7 +60,10 @@ func testShareDefinitions(t *testing.T) {
 	i, views := withNAS(t)
 	s, nas, ctx := &site{i.Add("a"), t}, views[0], t.Context()
 	shares := s.As("ann").Shares()
-	put := func(name string, x v1.Share) error { _, err := shares.Put(ctx, name, x); return err }
+	put := func(name string, x v1.Share) error {
+		_, err := shares.Put(ctx, name, x)
+		return err
+	}
 	nas.Password = "hush"
 	require.Contains(t, refused(t, http.StatusConflict, put("win", v1.Share{URL: "smb://ann@nas/vol", Secret: "wrong"})).Found, "the password is wrong")
 	refused(t, http.StatusNotFound, put("win", v1.Share{URL: "nfs://nas/absent"}))
@@ -204,7 +207,10 @@ func testCDOnAHungShare(t *testing.T) {
 	time.Sleep(time.Minute)
 	within(time.Second, func() { s.act("desk", "stop") })
 	within(6*time.Second, func() { s.act("desk", "start") })
-	within(time.Second, func() { s.act("desk", "stop"); s.act("desk", "start") })
+	within(time.Second, func() {
+		s.act("desk", "stop")
+		s.act("desk", "start")
+	})
 	drive = s.Drive("desk", 0)
 	require.Empty(t, drive.Label())
 	require.Contains(t, s.problemTexts(), "has no medium in CD drive 0 yet")

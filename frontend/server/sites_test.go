@@ -42,7 +42,10 @@ func testSites(t *testing.T) {
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms/db/protect", v1.Protect{Site: "west"}, nil))
 	a.act("db", "start")
 	on := func(node string) {
-		eventually(t, "db runs on "+node, func() bool { v := a.vm("db"); return v.Node == node && v.State == v1.StateRunning && v.Site == "west" })
+		eventually(t, "db runs on "+node, func() bool {
+			v := a.vm("db")
+			return v.Node == node && v.State == v1.StateRunning && v.Site == "west"
+		})
 	}
 	on("c")
 	require.NoError(t, a.do(http.MethodPost, "/v1/nodes/c/cluster/drain", v1.Drain{}, nil))

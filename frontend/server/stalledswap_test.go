@@ -54,7 +54,8 @@ func TestStalledSwapKeepsNoVMPausedForASnapshot(t *testing.T) {
 				defer cancel()
 				var release func()
 				err := s.Control.Snapshots.Take(ctx, "web", v1.NewSnapshot{Name: "before"}, func(uint64) {
-					if release = s.stall(t); want == context.Canceled {
+					release = s.stall(t)
+					if want == context.Canceled {
 						time.AfterFunc(5*time.Second, cancel)
 					}
 				})

@@ -163,7 +163,10 @@ func TestStreamsEndWithTheSession(t *testing.T) {
 	done := make(chan error, 1)
 	c := s.As("vic")
 	go func() {
-		done <- c.Events(ctx, 0, func(client.Event) error { cancel(); return nil })
+		done <- c.Events(ctx, 0, func(client.Event) error {
+			cancel()
+			return nil
+		})
 	}()
 	require.ErrorIs(t, <-done, context.Canceled)
 }

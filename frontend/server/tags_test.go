@@ -61,7 +61,8 @@ func TestTagLimitsEveryRoute(t *testing.T) {
 							target := strings.NewReplacer("/v1/", prefix, "{name}", vm, "{pool}", "main", "{volume}", "data", "{id}", "x", "{port}", "1",
 								"{snapshot}", "x", "{disk}", "0", "{drive}", "0").Replace(path)
 							status, text, _ := s.ask(browser, strings.ToUpper(method), target, "", "If-Match", "*")
-							if asked++; strings.Contains(vm, "demo") {
+							asked++
+							if strings.Contains(vm, "demo") {
 								assert.Equal(t, http.StatusForbidden, status, "%s %s on %s", method, target, entry)
 							} else {
 								assert.NotContains(t, text, "demo", "%s %s on %s", method, target, entry)

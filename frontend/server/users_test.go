@@ -209,7 +209,10 @@ func TestRoleThatIsLimitedByATag(t *testing.T) {
 		var events strings.Builder
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		_ = oli.Events(ctx, 100, func(e client.Event) error { fmt.Fprintf(&events, "%s %s\n", e.Name, e.Data); return nil })
+		_ = oli.Events(ctx, 100, func(e client.Event) error {
+			fmt.Fprintf(&events, "%s %s\n", e.Name, e.Data)
+			return nil
+		})
 		require.Contains(t, events.String(), `vm {"name":"other"`)
 		require.NotContains(t, events.String(), "demo")
 

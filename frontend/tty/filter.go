@@ -147,7 +147,8 @@ func (f *Filter) continues(b byte, old bool) bool {
 		return false
 	}
 	f.held = append(f.held, b)
-	if f.need--; f.need > 0 {
+	f.need--
+	if f.need > 0 {
 		return true
 	}
 	if f.held[0] == 0xC2 && b <= C1Last {

@@ -183,7 +183,10 @@ func TestCanceledRestore(t *testing.T) {
 	}`)
 	p.Fill("Name", "copy")
 	p.Click("dialog .main")
-	require.Eventually(t, func() bool { _, err := s.Control.Volumes.Find("main/copy-a"); return err == nil }, time.Minute, 20*time.Millisecond)
+	require.Eventually(t, func() bool {
+		_, err := s.Control.Volumes.Find("main/copy-a")
+		return err == nil
+	}, time.Minute, 20*time.Millisecond)
 	p.Click("Cancel")
 	p.See("canceled")
 	require.Len(t, s.Control.Volumes.List(), 2)

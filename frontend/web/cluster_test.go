@@ -277,7 +277,10 @@ func crowd(n, vms int, name func(int) string) v1.Cluster {
 				l := v1.Link{Node: name(i), Peer: name(j), Address: fmt.Sprintf("10.%d.0.%d", w, j+1), Network: network, State: v1.LinkUp, Since: now.Add(-time.Hour), RoundTrip: 0.2 + float64((i+j)%7)/10}
 				switch {
 				case i+j == 2 && w == 0 && n > 2:
-					l.State, l.RoundTrip, l.Loss, l.Since = v1.LinkLost, 0, 100, now.Add(-75*time.Second)
+					l.State = v1.LinkLost
+					l.RoundTrip = 0
+					l.Loss = 100
+					l.Since = now.Add(-75 * time.Second)
 				case i+j == 1 && n > 2:
 					l.Loss = 7
 				case i+j == 2*n-3 && n > 2:

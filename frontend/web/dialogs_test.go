@@ -191,7 +191,10 @@ func TestClusterDialogs(t *testing.T) {
 		return vms[slices.IndexFunc(vms, func(v v1.ClusterVM) bool { return v.Name == vm })].Node
 	}
 	arrives := func(vm, node string) {
-		require.Eventually(t, func() bool { x := all[0].Cluster(t); return nodeOf(vm) == node && len(x.Moves) == 0 }, time.Minute, 100*time.Millisecond)
+		require.Eventually(t, func() bool {
+			x := all[0].Cluster(t)
+			return nodeOf(vm) == node && len(x.Moves) == 0
+		}, time.Minute, 100*time.Millisecond)
 	}
 	p := logIn(t, all[0])
 	p.See("4 of 4 running")

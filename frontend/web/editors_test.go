@@ -257,7 +257,10 @@ func TestOtherEditors(t *testing.T) {
 		fill()
 		submit(p)
 	}
-	edit("Overview", "Edit notes and tags", func() { p.Fill("Tags", "a, 7"); p.Fill("Notes", "one\ntwo: 2") })
+	edit("Overview", "Edit notes and tags", func() {
+		p.Fill("Tags", "a, 7")
+		p.Fill("Notes", "one\ntwo: 2")
+	})
 	edit("Hardware", "Edit NIC 0", func() {
 		p.Fill("VLAN", "4")
 		p.Click("Isolated from other isolated NICs")
@@ -265,16 +268,25 @@ func TestOtherEditors(t *testing.T) {
 		p.Fill("Extra MAC addresses", "00:00:5e:00:01:07")
 		p.Click("Connected")
 	})
-	edit("Hardware", "Add a disk", func() { p.Fill("Size", "0.001"); p.Choose("Bus", "SATA") })
+	edit("Hardware", "Add a disk", func() {
+		p.Fill("Size", "0.001")
+		p.Choose("Bus", "SATA")
+	})
 	edit("Hardware", "Edit disk 0", func() { p.Fill("IOPS limit", "500") })
 	edit("Hardware", "Add a CD drive", func() {})
 	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Password", "open sesame") })
-	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Host name", "inner"); p.Fill("User", "bea") })
+	edit("Cloud-init", "Edit cloud-init", func() {
+		p.Fill("Host name", "inner")
+		p.Fill("User", "bea")
+	})
 	box, err := s.As("ann").VMs().Get(t.Context(), "box")
 	require.NoError(t, err)
 	require.Regexp(t, `^\$6\$`, box.Latest().CloudInit.Password)
 	edit("Cloud-init", "Edit cloud-init", func() { p.Click("Remove the password") })
-	edit("Options", "Edit options", func() { p.Click("Start with the node"); p.Click("dialog [type=checkbox]") })
+	edit("Options", "Edit options", func() {
+		p.Click("Start with the node")
+		p.Click("dialog [type=checkbox]")
+	})
 	edit("Snapshots", "Schedule", func() { p.Fill("Interval", "24h") })
 	text, err := s.As("ann").VMs().Text(t.Context(), "box")
 	require.NoError(t, err)

@@ -37,7 +37,10 @@ func TestImportFromVSphereAndFromAShare(t *testing.T) {
 	s := i.Add(servertest.Name, func(c *server.Config) { c.Page = page })
 	c, disk := s.As("ann"), bytes.Repeat([]byte("disk"), 4096)
 	requireVM := func(name string, want []byte) {
-		require.Eventually(t, func() bool { _, err := c.VMs().Get(t.Context(), name); return err == nil }, time.Minute, 20*time.Millisecond)
+		require.Eventually(t, func() bool {
+			_, err := c.VMs().Get(t.Context(), name)
+			return err == nil
+		}, time.Minute, 20*time.Millisecond)
 		var got bytes.Buffer
 		require.NoError(t, c.Download(t.Context(), "main/"+name+"-disk0", &got, nil))
 		require.Equal(t, want, got.Bytes())

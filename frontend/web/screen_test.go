@@ -148,7 +148,10 @@ func TestInstallForm(t *testing.T) {
 	require.Equal(t, []any{"windows", "uefi", true, 2, "", "main/win-disk0", "nvme", []v1.DefinedCDROM{{Volume: "main/setup.iso"}}},
 		[]any{d.OS, d.Firmware, d.SecureBoot, d.VCPUs, d.Kernel, d.Disks[0].Volume, d.Disks[0].Bus, d.CDROMs})
 
-	d.BootOrder, d.ClockOffset, d.HyperV, d.CDROMs = []string{"cdrom0", "disk"}, "2h0m0s", new(false), append(d.CDROMs, v1.DefinedCDROM{})
+	d.BootOrder = []string{"cdrom0", "disk"}
+	d.ClockOffset = "2h0m0s"
+	d.HyperV = new(false)
+	d.CDROMs = append(d.CDROMs, v1.DefinedCDROM{})
 	d.Disks[0].Bus, d.NICs[0].Model = "sata", "virtio"
 	require.NoError(t, s.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/win", client.Any, d, nil))
 	edit := func(name, part string, change func()) v1.Definition {

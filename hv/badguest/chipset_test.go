@@ -60,7 +60,8 @@ func write(bus *devices.Bus, at uint64, size int, v uint64) {
 // hammer makes accesses of any size up to widest to a range.
 func (g *chipsetGuest) hammer(bus *devices.Bus, at, size uint64, widest int) {
 	for r, i := g.rand, 0; i < 20; i++ {
-		if at, n := at+r.Uint64N(size)&^pick[uint64](r, 0, 3), min(pick(r, 1, 2, 4, 4, 8), widest); r.IntN(3) == 0 {
+		at, n := at+r.Uint64N(size)&^pick[uint64](r, 0, 3), min(pick(r, 1, 2, 4, 4, 8), widest)
+		if r.IntN(3) == 0 {
 			bus.Read(at, make([]byte, n))
 		} else {
 			write(bus, at, n, g.value())
@@ -103,9 +104,15 @@ func (g *chipsetGuest) usb() {
 			write(g.mmio, w[0], 4, w[1])
 		}
 	}
-	ring, first, kinds, bell := uint64(transfers), uint64(1), pick[uint64](r, 1, 8), [2]uint64{doorbell + 4, pick[uint64](r, 1, 3, 3)}
+	ring := uint64(transfers)
+	first := uint64(1)
+	kinds := pick[uint64](r, 1, 8)
+	bell := [2]uint64{doorbell + 4, pick[uint64](r, 1, 3, 3)}
 	if r.IntN(3) == 0 {
-		ring, first, kinds, bell = commands+3*16, 9, 15, [2]uint64{doorbell, 0}
+		ring = commands + 3*16
+		first = 9
+		kinds = 15
+		bell = [2]uint64{doorbell, 0}
 	}
 	n := pick[uint64](r, 1, 4, 200)
 	for i := range n {
@@ -265,7 +272,10 @@ func (w *world) migrate(g *chipsetGuest, to *vm) {
 	w.must(err)
 	for _, between := range []func(){
 		func() {}, func() { w.chipsetSteps(g, 15) },
-		func() { w.chipsetSteps(g, 15); w.withDisk(func() { w.must(d.Freeze(context.Background())) }) },
+		func() {
+			w.chipsetSteps(g, 15)
+			w.withDisk(func() { w.must(d.Freeze(context.Background())) })
+		},
 	} {
 		between()
 		_, err = d.Copy(a)

@@ -78,7 +78,8 @@ func (g *badGuest) abuseAHCI() {
 // abuseNVMe fills a queue with one command, or disturbs the controller.
 func (g *badGuest) abuseNVMe() {
 	r, q := g.rand, g.nvmeQueue()
-	if q.SetMaster(true); q.Reg(nvmetest.CSTS) != nvmetest.RDY || r.IntN(16) == 0 {
+	q.SetMaster(true)
+	if q.Reg(nvmetest.CSTS) != nvmetest.RDY || r.IntN(16) == 0 {
 		q.Enable()
 	}
 	q.Admin().Reap()

@@ -67,7 +67,8 @@ func (c *controller) work(aborts bool) {
 		command := &c.commands[slot]
 		at := command.Offset
 		for _, s := range command.Segments {
-			if p := c.mem.At(s.Addr, int(s.Bytes)); command.Op == block.Read {
+			p := c.mem.At(s.Addr, int(s.Bytes))
+			if command.Op == block.Read {
 				copy(p, c.data[at:])
 			} else {
 				copy(c.data[at:], p)

@@ -62,7 +62,8 @@ func run(seed uint64) {
 	defer close(stop)
 	go w.watch(stop)
 	for i := 1; i <= steps; i++ {
-		if w.step(); i%25 == 0 {
+		w.step()
+		if i%25 == 0 {
 			w.checkHost()
 			w.checkNeighbour()
 		}

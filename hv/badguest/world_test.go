@@ -234,7 +234,10 @@ func (w *world) checkNeighbour() {
 	d, n := w.disk, w.nic
 	back, status, room := d.Room(len(text)), d.Put([]byte{0xFF}), n.Room(2048)
 	request := func(out, in []virtio.Buffer) {
-		w.on(w.good, func() { d.Queues[0].Add(out, append(in, status)); d.Queues[0].Notify() })
+		w.on(w.good, func() {
+			d.Queues[0].Add(out, append(in, status))
+			d.Queues[0].Notify()
+		})
 		w.await(d.Queues[0])
 	}
 	request([]virtio.Buffer{d.Put(le.AppendUint64(le.AppendUint64(nil, 1), 0)), d.Put(text)}, nil)
@@ -245,7 +248,10 @@ func (w *world) checkNeighbour() {
 	// The bad guest may fill the neighbour's backlog, as on any network; so the frame is sent
 	// again for each that comes first.
 	for got := []byte(nil); !bytes.HasSuffix(got, text); {
-		w.on(w.good, func() { n.Queues[0].Add(nil, []virtio.Buffer{room}); n.Queues[0].Notify() })
+		w.on(w.good, func() {
+			n.Queues[0].Add(nil, []virtio.Buffer{room})
+			n.Queues[0].Notify()
+		})
 		w.receive(goodMAC, text)
 		written := w.await(n.Queues[0])
 		got = n.Get(room)[:written]

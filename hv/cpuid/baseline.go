@@ -167,7 +167,8 @@ func Common(all []Baseline) Baseline {
 	c := all[0]
 	c.Nested = nil
 	for _, b := range all[1:] {
-		if c = c.Intersect(b); b.Vendor == Intel {
+		c = c.Intersect(b)
+		if b.Vendor == Intel {
 			c.Vendor = Intel
 		}
 	}

@@ -94,7 +94,8 @@ func newPolicy(host Host, cfg Config) (*Policy, error) {
 		}
 		p.hide(f)
 	}
-	if f, _ := x86.FindFeature("arch_capabilities"); p.AMD() || cfg.ArchCapabilities&immunityBits(immunityNames(^uint64(0))) == 0 {
+	if p.AMD() || cfg.ArchCapabilities&immunityBits(immunityNames(^uint64(0))) == 0 {
+		f, _ := x86.FindFeature("arch_capabilities")
 		p.hide(f) // it says nothing, and Windows does not start on an AMD processor with it
 	}
 	p.offerNesting()

@@ -184,7 +184,10 @@ func (e *codeEntry) remember(view []byte, code *[twoWords]byte) {
 // translate walks to the instruction, and keeps the entries that it meets.
 func (c *codeCache) translate(e *codeEntry, rip uint64, p *vcpu.Paging) (gpa uint64, ok bool) {
 	s := &c.paging
-	s.CR0, s.CR3, s.CR4, s.EFER = p.CR0, p.CR3, p.CR4, p.EFER
+	s.CR0 = p.CR0
+	s.CR3 = p.CR3
+	s.CR4 = p.CR4
+	s.EFER = p.EFER
 	access := insn.AccessFetch
 	if p.CPL == 3 {
 		access |= insn.AccessUser

@@ -92,7 +92,10 @@ func (m *machine) setPaging(s *x86.State, cr0, cr3, cr4, efer uint64) bool {
 		}
 		s.PDPTE = pdpte
 	}
-	s.CR0, s.CR3, s.CR4, s.EFER = cr0, cr3, cr4, efer
+	s.CR0 = cr0
+	s.CR3 = cr3
+	s.CR4 = cr4
+	s.EFER = efer
 	return true
 }
 

@@ -36,7 +36,10 @@ func (s *secondStage) Translate(gpa uint64, access insn.Access, table bool) (uin
 		case t.Outcome == memory.Translated:
 			return uint64(t.GPA), nil
 		case t.Refused():
-			s.refused, s.gpa, s.access, s.table = t, memory.GPA(gpa), e.Access(), table
+			s.refused = t
+			s.gpa = memory.GPA(gpa)
+			s.access = e.Access()
+			s.table = table
 			return 0, errRefused
 		case s.space == nil:
 			return 0, insn.ErrAgain
@@ -71,7 +74,8 @@ func (m *machine) useLevel(e *vcpu.Exit) {
 	if m.insn.Paging.Stage2 == nil {
 		return
 	}
-	switch m.insn.Only = &m.only; e.Kind {
+	m.insn.Only = &m.only
+	switch e.Kind {
 	case vcpu.KindPIO:
 		m.only = insn.Intercept{Kind: insn.InterceptStringPort, Number: e.Size, Write: e.Write}
 	case vcpu.KindCR:

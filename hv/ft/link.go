@@ -81,8 +81,11 @@ func (l *link) watch(timeout time.Duration) {
 	l.every(timeout/beats, func() {
 		if now := l.reads.Load(); now != last || now%2 == 0 {
 			last, silent = now, 0
-		} else if silent++; silent == beats {
-			l.fail(ErrSilent)
+		} else {
+			silent++
+			if silent == beats {
+				l.fail(ErrSilent)
+			}
 		}
 	})
 	if c, ok := l.conn.(interface{ SetDeadline(time.Time) error }); ok {

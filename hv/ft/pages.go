@@ -81,7 +81,8 @@ func (s *pages) CopyPage(space *memory.Space, g memory.GPA) error {
 	if err := space.ReadAt(p[:], g); err != nil {
 		return err
 	}
-	if n := len(s.zeros); s.cache[g] != nil || *p != zeroPage {
+	n := len(s.zeros)
+	if s.cache[g] != nil || *p != zeroPage {
 		s.dirty, s.spare[last], s.spare = append(s.dirty, dirtyPage{g, p}), nil, s.spare[:last]
 	} else if n > 0 && s.zeros[n-1].GPA+memory.GPA(s.zeros[n-1].Size) == g {
 		s.zeros[n-1].Size += pageSize

@@ -44,7 +44,8 @@ func (v *replica) apply(body []byte) error {
 		case tag == tagCount:
 			v.section, v.sections = nil, resize(v.sections, r.number(maxSections))
 		case tag == tagSection:
-			if i, size := r.number(len(v.sections)-1), r.number(snapshot.MaxPayload); r.err == nil {
+			i, size := r.number(len(v.sections)-1), r.number(snapshot.MaxPayload)
+			if r.err == nil {
 				r.fail(v.selectSection(i, size))
 			}
 		case tag == tagName && s != nil:

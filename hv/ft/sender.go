@@ -74,7 +74,8 @@ func (s *Sender) Run(ctx context.Context, conn io.ReadWriteCloser) error {
 	t.network.source = s.options.Network
 	l.tasks.Go(func() { l.fail(t.readAcks()) })
 	err := t.run()
-	if s.result = l.close(err); err == ErrSwitchover || err == ErrPoweredOff { // the peer may have closed first
+	s.result = l.close(err)
+	if err == ErrSwitchover || err == ErrPoweredOff { // the peer may have closed first
 		s.result = err
 	}
 	return s.result
@@ -163,7 +164,8 @@ func (t *transfer) deliver(c *hv.Checkpoint) error {
 		t.pages.send(t.writer)
 		t.sendSections(c.Sections, t.network.sample(c.Last))
 	}
-	if t.writer.flush(end); t.writer.err != nil {
+	t.writer.flush(end)
+	if t.writer.err != nil {
 		return t.writer.err
 	}
 	select {

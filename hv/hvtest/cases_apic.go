@@ -25,7 +25,10 @@ func apicCases() []Case {
 	} {
 		cases = append(cases,
 			Case{Name: "xapic/" + c.Name, run: c.run},
-			Case{Name: "x2apic/" + c.Name, run: func(r *rig) { r.x2apic = true; c.run(r) }})
+			Case{Name: "x2apic/" + c.Name, run: func(r *rig) {
+				r.x2apic = true
+				c.run(r)
+			}})
 	}
 	return cases
 }
@@ -100,7 +103,8 @@ func (r *rig) serveAPIC(cpu int, e *vcpu.Exit) bool {
 		r.act(cpu, r.writeMSR(area, e))
 	case vcpu.KindRDMSR:
 		v, ok := apic.ReadMSR(area, e.MSR, r.env.TSC())
-		if e.Data = v; !ok {
+		e.Data = v
+		if !ok {
 			r.faultMSR(cpu)
 		}
 	default:

@@ -32,7 +32,10 @@ func interruptCases() []Case {
 	)
 	// The same in x2APIC mode, where the processor may serve the APIC.
 	for _, c := range cases {
-		cases = append(cases, Case{Name: "x2apic/" + c.Name, run: func(r *rig) { r.x2apic = true; c.run(r) }})
+		cases = append(cases, Case{Name: "x2apic/" + c.Name, run: func(r *rig) {
+			r.x2apic = true
+			c.run(r)
+		}})
 	}
 	return slices.Concat(cases, apicCases(), xapicCases())
 }

@@ -14,7 +14,8 @@ func pollEnds(code func(*asm.Asm)) func(*rig) {
 		v, ok := r.cpus[0].(vcpu.Poller)
 		want(r, "the vCPU is a Poller", ok, true)
 		v.Poll(func(last bool) bool {
-			if polls++; !last && polls < 3 {
+			polls++
+			if !last && polls < 3 {
 				return true
 			}
 			ends++

@@ -36,7 +36,8 @@ func vmxInvalid(r *vmxRig) {
 		{vmcs.FieldEntryInterruptionInfo, vmcs.EventValid | vector, guest}, // IF is clear
 	} {
 		good := r.fields[bad.field]
-		if r.set(bad.field, good^bad.flip); bad.error == guest {
+		r.set(bad.field, good^bad.flip)
+		if bad.error == guest {
 			r.wantReason(vmcs.EntryFailure | uint64(vmcs.ExitReasonInvalidGuestState))
 		} else {
 			r.reached(vmxFailed)
@@ -74,7 +75,10 @@ func vmxRandom(r *vmxRig) {
 	} {
 		r.set(f, 0)
 	}
-	fields, first, writes, random := slices.Sorted(maps.Keys(r.fields)), r.registers(), r.writes, rand.New(rand.NewPCG(1, 2))
+	fields := slices.Sorted(maps.Keys(r.fields))
+	first := r.registers()
+	writes := r.writes
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
 		for i := range uint64(3) {
 			f := fields[random.IntN(len(fields))]

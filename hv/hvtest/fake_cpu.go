@@ -106,11 +106,18 @@ func copyGroups(to, from *x86.State, g x86.Groups) {
 		to.RIP, to.RFLAGS = from.RIP, from.RFLAGS
 	}
 	if g&x86.GroupCR != 0 {
-		to.CR0, to.CR2, to.CR3, to.CR4, to.CR8 = from.CR0, from.CR2, from.CR3, from.CR4, from.CR8
+		to.CR0 = from.CR0
+		to.CR2 = from.CR2
+		to.CR3 = from.CR3
+		to.CR4 = from.CR4
+		to.CR8 = from.CR8
 		to.EFER, to.PDPTE = from.EFER, from.PDPTE
 	}
 	if g&x86.GroupDR != 0 {
-		to.DR, to.DR6, to.DR7, to.DebugCtl = from.DR, from.DR6, from.DR7, from.DebugCtl
+		to.DR = from.DR
+		to.DR6 = from.DR6
+		to.DR7 = from.DR7
+		to.DebugCtl = from.DebugCtl
 	}
 	if g&x86.GroupSeg != 0 {
 		to.Seg, to.CPL = from.Seg, from.CPL
@@ -119,7 +126,10 @@ func copyGroups(to, from *x86.State, g x86.Groups) {
 		to.GDTR, to.IDTR = from.GDTR, from.IDTR
 	}
 	if g&x86.GroupSyscall != 0 {
-		to.STAR, to.LSTAR, to.CSTAR, to.SFMASK = from.STAR, from.LSTAR, from.CSTAR, from.SFMASK
+		to.STAR = from.STAR
+		to.LSTAR = from.LSTAR
+		to.CSTAR = from.CSTAR
+		to.SFMASK = from.SFMASK
 		to.KernelGSBase = from.KernelGSBase
 	}
 	if g&x86.GroupSysenter != 0 {

@@ -177,7 +177,10 @@ func (m *fakeMemory) Out(port uint16, size uint8, v uint32) error {
 
 func (m *fakeMemory) port(port uint16, size uint8, write bool, v uint32) error {
 	e, in := m.cpu.exit, m.cpu.emul.Inst()
-	e.Kind, e.Port, e.Size, e.Write = vcpu.KindPIO, port, size, write
+	e.Kind = vcpu.KindPIO
+	e.Port = port
+	e.Size = size
+	e.Write = write
 	e.String = in.Op != insn.IN && in.Op != insn.OUT
 	switch {
 	case e.String:
@@ -225,7 +228,10 @@ func (m *fakeMemory) WriteCR(n uint8, v uint64) (bool, error) {
 // control makes the exit of a move to a control register that the owner decides on.
 func (m *fakeMemory) control(n uint8) error {
 	e, in := m.cpu.exit, m.cpu.emul.Inst()
-	e.Kind, e.Write, e.CR, e.Reg = vcpu.KindCR, true, n, in.Args[1].Reg
+	e.Kind = vcpu.KindCR
+	e.Write = true
+	e.CR = n
+	e.Reg = in.Args[1].Reg
 	m.exited = true
 	return errExit
 }

@@ -24,7 +24,10 @@ func ExitCosts(b vcpu.Backend, env Env) (all []ExitCost, err error) {
 		name string
 		code func(*asm.Asm)
 	}{
-		{"CPUID", func(a *asm.Asm) { a.Xor(asm.EAX, asm.EAX); a.Cpuid() }},
+		{"CPUID", func(a *asm.Asm) {
+			a.Xor(asm.EAX, asm.EAX)
+			a.Cpuid()
+		}},
 		{"port", func(a *asm.Asm) { a.Out(asm.Imm(markPort+1), asm.AL) }},
 	} {
 		c := Case{run: func(r *rig) { all = append(all, ExitCost{exit.name, r.cost(exit.code)}) }}

@@ -208,7 +208,8 @@ func (r *vmxRig) wantExit(reason vmcs.ExitReason) { r.wantReason(uint64(reason))
 func (r *vmxRig) wantReason(reason uint64) {
 	r.t.Helper()
 	r.reached(vmxExited)
-	if r.endRound(); r.field(vmcs.FieldExitReason) != reason {
+	r.endRound()
+	if r.field(vmcs.FieldExitReason) != reason {
 		r.t.Fatalf("L1's exit is %#x with qualification %#x at %#x; want %#x",
 			r.field(vmcs.FieldExitReason), r.field(vmcs.FieldExitQualification), r.field(vmcs.FieldGuestRIP), reason)
 	}

@@ -56,7 +56,8 @@ func (k *compressor) choose(n int, now time.Time) {
 		k.speed[index(k.on)] = float64(k.bytes) / max(now.Sub(k.since).Seconds(), 1e-9)
 		k.since, k.bytes = now, 0
 		faster := k.speed[1] > k.speed[0]
-		switch k.count++; {
+		k.count++
+		switch {
 		case k.speed[index(!k.on)] == 0: // not known yet
 			k.on = !k.on
 		case k.count >= trialsPerProbe:

@@ -38,7 +38,8 @@ func applyContent(vm hv.Content, k kind, p, plain []byte) error {
 	if packed && len(p) == 0 {
 		return fmt.Errorf("%w: nothing, compressed", ErrProtocol)
 	} else if packed {
-		if k, p = kind(p[0]), p[1:]; k != kindMemory && k != kindDisk {
+		k, p = kind(p[0]), p[1:]
+		if k != kindMemory && k != kindDisk {
 			return fmt.Errorf("%w: %q, compressed", ErrProtocol, k)
 		}
 	}

@@ -85,7 +85,8 @@ func (f *fanOut) close() {
 
 // abort ends all writes. Heartbeats would keep one alive for as long as the destination waits for frames.
 func (f *fanOut) abort() {
-	if f.close(); f.first != nil {
+	f.close()
+	if f.first != nil {
 		_ = f.first.Close()
 	}
 }
@@ -95,7 +96,10 @@ func (f *fanOut) CopyContext(ctx context.Context, _ hv.Content) (uint64, error) 
 	round, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	defer context.AfterFunc(round, f.abort)()
-	f.round, f.full, f.batch, f.flushed = round, make(chan *batch), <-f.empty, time.Now()
+	f.round = round
+	f.full = make(chan *batch)
+	f.batch = <-f.empty
+	f.flushed = time.Now()
 	var senders sync.WaitGroup
 	for i, l := range f.streams {
 		senders.Go(func() {

@@ -35,13 +35,15 @@ func (g *large) CopyContext(ctx context.Context, to hv.Content) (uint64, error) 
 	buffer, random := make([]byte, largeChunk), rand.NewChaCha8([32]byte{byte(g.rounds)})
 	for at := 0; at < len(g.ram); at += largeChunk {
 		var err error
-		if _, _ = random.Read(buffer); (at/largeChunk+g.rounds)%5 == 0 {
+		_, _ = random.Read(buffer)
+		if (at/largeChunk+g.rounds)%5 == 0 {
 			clear(buffer)
 			err = to.ZeroMemory(memory.GPA(at), largeChunk)
 		} else {
 			err = to.Memory(memory.GPA(at), buffer)
 		}
-		if copy(g.ram[at:], buffer); err != nil {
+		copy(g.ram[at:], buffer)
+		if err != nil {
 			return 0, err
 		}
 		time.Sleep(g.pause)
@@ -139,7 +141,8 @@ func (r *fanRig) migrate(t *testing.T) error {
 	dialed := 0
 	dial := func(context.Context) (io.ReadWriteCloser, error) {
 		i := dialed
-		if dialed++; i == r.dialable {
+		dialed++
+		if i == r.dialable {
 			return nil, errors.New("no more connections")
 		}
 		a, b := pair(r.breaks[i] - 1)

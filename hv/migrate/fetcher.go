@@ -94,7 +94,8 @@ func (f *fetcher) start(vm Incoming) error {
 		return nil
 	}
 	m, err := vm.Postpone(f.ranges)
-	if f.ranges = nil; err != nil {
+	f.ranges = nil
+	if err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -190,7 +191,8 @@ func (f *fetcher) next(urgent bool) (*hv.Missing, []memory.Range) {
 				f.end(nil, (*hv.Missing).Finish)
 			}
 			pages := m.Next
-			if wake = nil; urgent {
+			wake = nil
+			if urgent {
 				pages, wake = m.Wanted, m.Demand()
 			}
 			if list := pages(fetchMax); len(list) != 0 {
@@ -223,7 +225,8 @@ func (f *fetcher) fetch(l *stream, m *hv.Missing, list []memory.Range, buf []byt
 	case k != kindPages || uint64(len(p)) != sizeOf(list):
 		return fmt.Errorf("%w: %q of %d bytes in the place of pages", ErrProtocol, k, len(p))
 	}
-	if f.heard(); m == nil {
+	f.heard()
+	if m == nil {
 		return nil
 	}
 	err = l.withHeartbeats(func() error { return eachRange(list, p, m.Supply) }, func(error) { f.heard() })

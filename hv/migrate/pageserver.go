@@ -191,7 +191,8 @@ func (s *PageServer) answer(l *stream, fetch, buf []byte) error {
 // announce tells the destination which pages it has to fetch, after the last Copy.
 func (s *PageServer) announce(l *stream, progress func(sent, total uint64)) error {
 	ranges := s.rest.Ranges()
-	if before, size := l.sent, sizeOf(ranges); progress != nil {
+	before, size := l.sent, sizeOf(ranges)
+	if progress != nil {
 		s.progress.Store(new(func(sent uint64) { progress(before+min(sent, size), before+size) }))
 	}
 	for part := range slices.Chunk(ranges, maxChunk/rangeBytes) {

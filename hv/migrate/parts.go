@@ -57,7 +57,8 @@ func (s *partSender) confirm(last byte) (answer, error) {
 
 func (s *partSender) Write(at uint64, p []byte) error {
 	err := s.stream.Disk(0, at, p)
-	if s.unconfirmed += len(p); err == nil && s.unconfirmed >= confirmEvery {
+	s.unconfirmed += len(p)
+	if err == nil && s.unconfirmed >= confirmEvery {
 		_, err = s.confirm(0)
 	}
 	return err

@@ -56,7 +56,8 @@ func (g *guest) Freeze(context.Context) error {
 func (g *guest) Slow(percent uint32) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.speed = percent; percent < 20 {
+	g.speed = percent
+	if percent < 20 {
 		g.hectic = false
 	}
 	return nil
@@ -88,7 +89,10 @@ func (c *copied) ZeroDisk(i int, at, n uint64) error {
 	}
 	return nil
 }
-func (c *copied) State(p []byte) error { c.state = bytes.Clone(p); return nil }
+func (c *copied) State(p []byte) error {
+	c.state = bytes.Clone(p)
+	return nil
+}
 func (c *copied) Activate(run bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +101,10 @@ func (c *copied) Activate(run bool) error {
 	}
 	return c.wrong
 }
-func (c *copied) Cancel() error { c.canceled = true; return nil }
+func (c *copied) Cancel() error {
+	c.canceled = true
+	return nil
+}
 
 // place is a node that takes one VM.
 type place struct {
@@ -108,8 +115,11 @@ type place struct {
 	stateless bool
 }
 
-func (p *place) Name() string                               { return "here" }
-func (p *place) Forget(id string) error                     { p.forgot = append(p.forgot, id); return nil }
+func (p *place) Name() string { return "here" }
+func (p *place) Forget(id string) error {
+	p.forgot = append(p.forgot, id)
+	return nil
+}
 func (p *place) Stateless() bool                            { return p.stateless }
 func (p *place) Hold(*Hello, bool)                          {}
 func (p *place) Decided(*Hello) bool                        { return false }

@@ -97,12 +97,14 @@ func (c *CPU) recallNMI() {
 // without effect.
 func (c *CPU) trim(s *x86.State) {
 	allowed := c.board.Model().Policy.XCR0()
-	if s.XCR0 &= allowed; !x86.ValidXCR0(s.XCR0, allowed) {
+	s.XCR0 &= allowed
+	if !x86.ValidXCR0(s.XCR0, allowed) {
 		s.XCR0 = x86.XCR0X87
 	}
 	s.SFMASK &= 0xFFFF_FFFF
 	for _, m := range stateMSRs {
-		if v := m.Field(s); m.limit != nil {
+		v := m.Field(s)
+		if m.limit != nil {
 			*v = m.limit(c.board.Model(), *v)
 		}
 	}

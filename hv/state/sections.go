@@ -35,7 +35,8 @@ func NewSections(parts []Part, constant []snapshot.Section) *Sections {
 func (s *Sections) Save() ([]snapshot.Section, error) {
 	for i := range s.parts {
 		p, section := &s.parts[i], &s.sections[i]
-		if last := p.revision; p.tracker != nil {
+		last := p.revision
+		if p.tracker != nil {
 			if p.revision = p.tracker.Revision(); p.revision == last && section.Payload != nil {
 				continue
 			}

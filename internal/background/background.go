@@ -85,7 +85,8 @@ func (c *class) shrink() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.resize(procsFor(c.peak))
-	if c.peak = c.threads; c.procs != 0 {
+	c.peak = c.threads
+	if c.procs != 0 {
 		time.AfterFunc(shrinkAfter, c.shrink)
 	}
 }

@@ -74,7 +74,10 @@ type spyConn struct {
 	spy func()
 }
 
-func (c spyConn) Read([]byte) (int, error)    { c.spy(); return 0, nil }
+func (c spyConn) Read([]byte) (int, error) {
+	c.spy()
+	return 0, nil
+}
 func (c spyConn) Write(p []byte) (int, error) { return c.Read(p) }
 
 func TestConn(t *testing.T) {

@@ -38,7 +38,8 @@ func Check(text []byte, most int, literal func([]byte)) (values int, err error) 
 					at++
 				}
 			}
-			if last = at - start - 1; literal != nil && at < len(text) {
+			last = at - start - 1
+			if literal != nil && at < len(text) {
 				literal(text[start : at+1])
 			}
 		}

@@ -33,7 +33,8 @@ func ReadFile(name string, most int64) ([]byte, error) {
 
 // ReadAll is io.ReadAll for up to most bytes. size is the expected length, or 0 if it is not known.
 func ReadAll(r io.Reader, size, most int64) (data []byte, err error) {
-	switch r = io.LimitReader(r, most+1); {
+	r = io.LimitReader(r, most+1)
+	switch {
 	case size > most:
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %s", ErrTooLarge, size, FormatBytes(most))
 	case size > 0:

@@ -7,7 +7,10 @@ import (
 )
 
 func TestLookup(t *testing.T) {
-	i350, raid, unknownProduct, unknownVendor := ID{0x8086, 0x1521}, ID{0x1000, 0x005d}, ID{0x8086, 0xfffe}, ID{0xfff0, 0x1521}
+	i350 := ID{0x8086, 0x1521}
+	raid := ID{0x1000, 0x005d}
+	unknownProduct := ID{0x8086, 0xfffe}
+	unknownVendor := ID{0xfff0, 0x1521}
 	require.Equal(t, map[ID]string{
 		i350:           "Intel Corporation I350 Gigabit Network Connection",
 		raid:           "Broadcom / LSI MegaRAID SAS-3 3108 [Invader]",

@@ -50,7 +50,8 @@ func (c *Command) copy(buffer []byte) {
 type list struct{ first, last *Command }
 
 func (l *list) push(c *Command) {
-	if c.next = nil; l.first == nil {
+	c.next = nil
+	if l.first == nil {
 		l.first = c
 	} else {
 		l.last.next = c

@@ -76,7 +76,10 @@ func (q *Queue) Start(version uint32, pages [][]byte, interrupt func()) {
 	case len(pages) < MinPages || len(pages) > MaxPages:
 		err = fmt.Errorf("%w: %d pages", ErrProtocol, len(pages))
 	default:
-		q.shared, q.pages, q.buffers, q.interrupt = headerOf(pages[0]), pages, newBuffers(len(pages)), interrupt
+		q.shared = headerOf(pages[0])
+		q.pages = pages
+		q.buffers = newBuffers(len(pages))
+		q.interrupt = interrupt
 		q.tagged = q.shared.tagged.Load() != 0
 		q.send()
 	}

@@ -101,7 +101,8 @@ func (s *scanner) blank(at int) bool {
 // advance passes over a byte or a line break.
 func (s *scanner) advance() {
 	n := s.lineBreak(s.at)
-	if s.at += max(n, 1); n > 0 {
+	s.at += max(n, 1)
+	if n > 0 {
 		s.line, s.lineStart = s.line+1, s.at
 	}
 }
@@ -156,7 +157,10 @@ func (s *scanner) token() {
 		s.skipToLineEnd()
 		s.indents, s.directives = s.indents[:1], s.directives+s.at-start
 	case s.atDocumentMarker() && !s.inFlow():
-		s.indents, s.keyAllowed, s.values, s.at = s.indents[:1], false, s.values+1, s.at+3
+		s.indents = s.indents[:1]
+		s.keyAllowed = false
+		s.values = s.values + 1
+		s.at = s.at + 3
 	case s.atDocumentMarker() || s.has(byteOrderMark):
 		s.giveUp()
 	case s.is(s.at, "[{,]}"):
@@ -205,7 +209,8 @@ func (s *scanner) flowIndicator(c byte) {
 		s.brackets, s.keyAllowed, s.at = s.brackets[:len(s.brackets)-1], false, s.at+1
 		return
 	}
-	if s.at, s.values = s.at+1, s.values+1; s.inFlowMapping() {
+	s.at, s.values = s.at+1, s.values+1
+	if s.inFlowMapping() {
 		s.values++
 	}
 }
@@ -222,7 +227,8 @@ func (s *scanner) indicator(c byte) {
 		if s.keyAllowed = c != ':' || s.keyStart < s.lineStart; !s.keyAllowed {
 			column = s.keyStart - s.lineStart
 		}
-		if s.keyStart = -1; column > s.indent() {
+		s.keyStart = -1
+		if column > s.indent() {
 			s.indents = append(s.indents, column)
 		}
 	}
@@ -290,7 +296,8 @@ func (s *scanner) plainScalar() {
 			}
 		}
 		s.keyAllowed = false
-		if s.skipBlanks(); !s.more() || s.has("#") || s.atDocumentMarker() || !s.inFlow() && s.column() <= s.indent() {
+		s.skipBlanks()
+		if !s.more() || s.has("#") || s.atDocumentMarker() || !s.inFlow() && s.column() <= s.indent() {
 			return
 		}
 	}
@@ -309,7 +316,8 @@ func (s *scanner) blockScalar() {
 		for s.advance(); s.has(" "); {
 			s.at++
 		}
-		if least = max(least, s.column()); s.lineBreak(s.at) > 0 {
+		least = max(least, s.column())
+		if s.lineBreak(s.at) > 0 {
 			continue
 		}
 		if indent < 0 {

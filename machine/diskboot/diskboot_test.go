@@ -149,7 +149,8 @@ func TestDisksThatFail(t *testing.T) {
 	for good := 0; ; good++ {
 		n := 0
 		d := faulty.New(disk, faulty.Options{Fail: func(*block.Request) error {
-			if n++; n > good {
+			n++
+			if n > good {
 				return block.ErrMedium
 			}
 			return nil

@@ -132,7 +132,8 @@ func (s *surveyor) look(d block.Disk, name, where string) error {
 	for _, v := range g.Volumes {
 		on := fmt.Sprintf("volume %s/%s on %s", g.Name, v.Name, where)
 		if v.Disk == nil {
-			if s.looked++; s.looked <= maxParts {
+			s.looked++
+			if s.looked <= maxParts {
 				s.found = append(s.found, on+": "+v.Why)
 			}
 			continue
@@ -150,7 +151,8 @@ func (s *surveyor) look(d block.Disk, name, where string) error {
 
 // fileSystem notes a file system, and says whether there is one, or nothing more to find.
 func (s *surveyor) fileSystem(d block.Disk, name, where string) (bool, error) {
-	if s.looked++; s.looked > maxParts {
+	s.looked++
+	if s.looked > maxParts {
 		return true, nil
 	}
 	f, err := ext4.Open(d, &s.budget)

@@ -92,7 +92,8 @@ func (d *Disk) complete(r *request) {
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.completing--; d.completing == 0 {
+	d.completing--
+	if d.completing == 0 {
 		d.idle.Broadcast()
 	}
 }

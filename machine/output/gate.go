@@ -134,7 +134,8 @@ func (g *Gate) lockIfHolding() bool {
 	if !g.holding.Load() {
 		return false
 	}
-	if g.mu.Lock(); g.holding.Load() {
+	g.mu.Lock()
+	if g.holding.Load() {
 		return true
 	}
 	g.mu.Unlock()
@@ -156,7 +157,8 @@ func (g *Gate) endEpoch(n int) Epoch {
 	epoch := b.epoch
 	if !b.isEmpty() {
 		g.ended = append(g.ended, b)
-		if g.open, g.spare = g.spare, nil; g.open == nil {
+		g.open, g.spare = g.spare, nil
+		if g.open == nil {
 			g.open = new(batch)
 		}
 	}
@@ -217,7 +219,8 @@ func (g *Gate) recycle(b *batch) {
 	g.used.data -= b.data
 	b.frames.reset()
 	*b = batch{frames: b.frames, links: b.links[:0]}
-	if g.spare = b; !g.holding.Load() {
+	g.spare = b
+	if !g.holding.Load() {
 		g.spare = nil
 	}
 }

@@ -143,7 +143,10 @@ func TestAcknowledgementReleasesNoLaterEpoch(t *testing.T) {
 
 func TestNothingLeavesAfterShutDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, w, backend, device := New(), new(wire), new(recorder), new(recorder)
+		g := New()
+		w := new(wire)
+		backend := new(recorder)
+		device := new(recorder)
 		l, d, h := g.Link(w), g.Disk(backend), begin(g)
 		for _, step := range []func(){g.ShutDown, h.End} {
 			l.Send(frame(1))
@@ -206,7 +209,10 @@ func TestOnlyHeldOutputAsksForCheckpoints(t *testing.T) {
 }
 
 func TestAbortSparesOtherWrites(t *testing.T) {
-	g, backend, mine, other := New(), new(recorder), new(recorder), new(recorder)
+	g := New()
+	backend := new(recorder)
+	mine := new(recorder)
+	other := new(recorder)
 	d, h := g.Disk(backend), begin(g)
 	d.Submit(0, slices.Concat(write(mine), write(other)))
 	g.Disk(backend).Submit(0, write(mine))

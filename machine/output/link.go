@@ -22,7 +22,8 @@ func (s *frames) size() int { return len(s.data) + itemCost*len(s.list) }
 // add copies frames while they fit into room bytes, and returns how many.
 func (s *frames) add(batch []ether.Frame, room int) int {
 	for i, f := range batch {
-		if room -= f.Len + itemCost; room < 0 {
+		room -= f.Len + itemCost
+		if room < 0 {
 			return i
 		}
 		at := len(s.data)

@@ -53,7 +53,8 @@ func (r *request) Complete(*block.Request, bool) {
 		g, size := r.disk.gate, len(*r.data)
 		buffers[bits.TrailingZeros(uint(size))].Put(r.data)
 		g.mu.Lock()
-		if g.used.writes -= size; len(g.writes) > 0 && g.used.writes < maxWrites {
+		g.used.writes -= size
+		if len(g.writes) > 0 && g.used.writes < maxWrites {
 			g.demand()
 		}
 		g.mu.Unlock()

@@ -54,8 +54,14 @@ func (b both) Take(n uint64) bool {
 	return ok
 }
 
-func (b both) Force(n uint64) { b.first.Force(n); b.second.Force(n) }
-func (b both) Give(n uint64)  { b.first.Give(n); b.second.Give(n) }
+func (b both) Force(n uint64) {
+	b.first.Force(n)
+	b.second.Force(n)
+}
+func (b both) Give(n uint64) {
+	b.first.Give(n)
+	b.second.Give(n)
+}
 
 // Take charges n bytes, unless they exceed the budget.
 func (a *Account) Take(n uint64) bool {

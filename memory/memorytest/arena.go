@@ -77,7 +77,8 @@ func (a *Arena) Alloc(s memory.PageSize) (memory.HPA, error) { return a.AllocTim
 // AllocTimed is Alloc that calls unlocked between its locked part and the clearing of the frame.
 func (a *Arena) AllocTimed(s memory.PageSize, unlocked func()) (memory.HPA, error) {
 	off, stale, ok := a.take(s)
-	if unlocked(); !ok {
+	unlocked()
+	if !ok {
 		return 0, memory.ErrNoFrames
 	}
 	if stale {
@@ -186,7 +187,8 @@ func (a *Arena) Free(h memory.HPA, s memory.PageSize) {
 		panic(fmt.Sprintf("arena: HPA %#x is freed twice", uint64(h)))
 	}
 	b.taken[i/64] &^= 1 << (i % 64)
-	if b.used--; b.used == 0 {
+	b.used--
+	if b.used == 0 {
 		b.use = 0
 	}
 }

@@ -84,7 +84,8 @@ func (f *Frames) Alloc(s memory.PageSize) (memory.HPA, error) { return f.alloc(s
 func (f *Frames) Overdraw() (memory.HPA, error) { return f.alloc(memory.Page4K, math.MaxInt64) }
 
 func (f *Frames) alloc(s memory.PageSize, limit int64) (h memory.HPA, err error) {
-	if err = memory.ErrNoFrames; f.used.Add(int64(s)) <= limit {
+	err = memory.ErrNoFrames
+	if f.used.Add(int64(s)) <= limit {
 		h, err = f.Arena.Alloc(s)
 	}
 	if err != nil {
@@ -131,7 +132,8 @@ func (s *Store) Put(page []byte) (memory.Handle, error) {
 func (s *Store) Get(h memory.Handle, page []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if copy(page, s.held(h)); s.Corrupt.Load() {
+	copy(page, s.held(h))
+	if s.Corrupt.Load() {
 		return errors.New("the compressed data is corrupt")
 	}
 	return nil

@@ -46,7 +46,8 @@ func (c *Client) Close() {
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
 	if g := c.group; g != nil {
-		if g.clients--; g.clients == 0 {
+		g.clients--
+		if g.clients == 0 {
 			delete(c.pool.groups, g.name)
 		}
 	}
@@ -77,7 +78,8 @@ func (c *Client) Free(h memory.Handle) {
 }
 
 func (c *Client) count(h memory.Handle, pages int) {
-	if s, _ := c.pool.object(h); h&foundBit != 0 {
+	s, _ := c.pool.object(h)
+	if h&foundBit != 0 {
 		c.shared.Add(int64(pages * pageSize))
 	} else {
 		c.bytes.Add(int64(pages * s.size))

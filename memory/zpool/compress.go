@@ -92,7 +92,8 @@ func appendRun(block, literals []byte, period, length uint) []byte {
 		}
 		block = appendLiterals(block, literals, n-minMatch)
 		block = appendLength(append(block, byte(offset), byte(offset>>8)), n-minMatch)
-		if done += n; done == length {
+		done += n
+		if done == length {
 			return block
 		}
 	}

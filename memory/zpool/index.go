@@ -25,7 +25,8 @@ func (t *index) first(s *shard, hash uint32) id {
 }
 
 func (t *index) insert(s *shard, x id) {
-	if t.count++; t.count > t.buckets.len {
+	t.count++
+	if t.count > t.buckets.len {
 		t.split(s)
 	}
 	t.link(s, x)

@@ -68,7 +68,8 @@ func (s *shard) free(x id) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.header(x)
-	if h.refs--; h.refs > 0 {
+	h.refs--
+	if h.refs > 0 {
 		s.shared--
 		return
 	}
@@ -76,7 +77,8 @@ func (s *shard) free(x id) {
 		s.index.remove(s, x)
 	}
 	s.fillHole(int(*s.slot(x)))
-	if *s.slot(x), s.unused = uint32(s.unused), x; s.count == 0 {
+	*s.slot(x), s.unused = uint32(s.unused), x
+	if s.count == 0 {
 		s.slots.truncate(s.pool, 0)
 		s.index.buckets.truncate(s.pool, 0)
 		s.unused = 0
@@ -143,7 +145,8 @@ func (s *shard) grow() error {
 
 // fillHole removes a slot by moving the last object there.
 func (s *shard) fillHole(slot int) {
-	if s.count--; slot != s.count {
+	s.count--
+	if slot != s.count {
 		for from, to, left := s.count*s.size, slot*s.size, s.size; left > 0; {
 			n := copy(s.span(to, left), s.span(from, left))
 			from, to, left = from+n, to+n, left-n

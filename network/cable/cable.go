@@ -86,7 +86,8 @@ func (c *Cable) Close() {
 func (c *Cable) track(conn net.Conn) (end func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.conns[conn] = struct{}{}; c.closed {
+	c.conns[conn] = struct{}{}
+	if c.closed {
 		_ = conn.Close()
 	}
 	return func() {

@@ -72,7 +72,8 @@ func (h *Headers) Parse(p *packet.Packet, d Direction, vlan uint16) {
 	}
 	h.At = p.Network + header
 	if h.Fragment {
-		if h.End += h.Offset + total - header; h.Offset != 0 {
+		h.End += h.Offset + total - header
+		if h.Offset != 0 {
 			h.Kind = LaterFragment
 			return
 		}

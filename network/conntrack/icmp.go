@@ -47,7 +47,8 @@ func (h *Headers) icmpPorts(b []byte, d Direction) Kind {
 		return Invalid
 	}
 	kind, request := icmpType(h.IPv6, b[0])
-	switch id := be.Uint16(b[4:]); kind {
+	id := be.Uint16(b[4:])
+	switch kind {
 	case Opening:
 		h.setPorts(d, id, uint16(request))
 	case Answer:
@@ -71,7 +72,8 @@ func (h *Headers) quoted(ip []byte) bool {
 	if header == 0 || q.Offset != 0 || len(ip) < header+icmpSize || q.Source(back) != h.Source(back) {
 		return false
 	}
-	switch b := ip[header:]; q.Protocol {
+	b := ip[header:]
+	switch q.Protocol {
 	case packet.ProtocolTCP, packet.ProtocolUDP:
 		q.setPorts(back, be.Uint16(b), be.Uint16(b[2:]))
 	case ProtocolICMP, packet.ProtocolICMPv6:

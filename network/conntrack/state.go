@@ -104,7 +104,8 @@ func (c *Conn) advance(h *Headers, now int32) {
 			c.progress |= replied
 		}
 	case !forward:
-		if c.progress |= replied; h.Flags&SYN != 0 && c.state < firstKept { // it was not picked up after all
+		c.progress |= replied
+		if h.Flags&SYN != 0 && c.state < firstKept { // it was not picked up after all
 			c.progress &^= confirmed
 		}
 		if c.progress&confirmed == 0 {

@@ -186,7 +186,8 @@ const expireAtOnce = 8
 func (t *Table) expire(now int32, n int) {
 	for s := free + 1; s < states; s++ {
 		for id := t.lists[s].oldest; id != None && t.conns[id].expired(now); id = t.lists[s].oldest {
-			if n--; n < 0 {
+			n--
+			if n < 0 {
 				return
 			}
 			t.Remove(id)

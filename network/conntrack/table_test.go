@@ -31,7 +31,8 @@ func (t *Table) check(test *testing.T) {
 		for id := l.oldest; id != None; last, id = id, t.conns[id].newer {
 			c := &t.conns[id]
 			require.True(test, c.state == state(s) && c.older == last && (last == None || t.conns[last].seen <= c.seen))
-			if all++; c.state != free {
+			all++
+			if c.state != free {
 				used++
 				require.True(test, t.keys.find(t.Key(id)) == id && t.aliases.find(t.Alias(id)) == id)
 			}

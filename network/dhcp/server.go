@@ -121,7 +121,10 @@ func (s *Server) Refuse(q *Request) []byte { return s.finish(s.begin(q, nak), ne
 
 func (s *Server) begin(q *Request, k kind) []byte {
 	b := make([]byte, atOptions, 2*minMessage)
-	b[0], b[1], b[2], b[atFlags] = bootReply, ethernet, q.header[2], q.header[atFlags]&flagBroadcast
+	b[0] = bootReply
+	b[1] = ethernet
+	b[2] = q.header[2]
+	b[atFlags] = q.header[atFlags] & flagBroadcast
 	copy(b[atTransaction:atSeconds], q.header[atTransaction:])
 	copy(b[atHardware:], q.header[atHardware:])
 	binary.BigEndian.PutUint32(b[atCookie:], cookie)

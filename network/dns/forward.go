@@ -50,7 +50,8 @@ func (u *Upstream) ask(ctx context.Context, network string, q *query) ([]byte, e
 	}
 	context.AfterFunc(ctx, func() { abort(c) })
 	message, id := slices.Clone(q.message), uint16(rand.Uint32())
-	if be.PutUint16(message, id); network == "tcp" {
+	be.PutUint16(message, id)
+	if network == "tcp" {
 		message = framed(message)
 	}
 	if _, err := c.Write(message); err != nil {

@@ -97,7 +97,8 @@ func (q *query) isAnsweredBy(b []byte, id uint16) bool {
 func (q *query) answer(c code, flags uint16) []byte {
 	b := slices.Clone(q.message[:q.end])
 	be.PutUint16(b[2:], be.Uint16(b[2:])&(opcodeBits|flagRecursionDesired)|flagAnswer|flagRecursionAvailable|flags|uint16(c))
-	if clear(b[4:headerSize]); q.end > headerSize {
+	clear(b[4:headerSize])
+	if q.end > headerSize {
 		be.PutUint16(b[4:], 1)
 	}
 	return b

@@ -67,7 +67,8 @@ func (s *Server) admit(from net.Addr, weight int) (done func()) {
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.load[vm], s.total = s.load[vm]-weight, s.total-weight; s.load[vm] == 0 {
+		s.load[vm], s.total = s.load[vm]-weight, s.total-weight
+		if s.load[vm] == 0 {
 			delete(s.load, vm)
 		}
 	}
@@ -79,7 +80,8 @@ func (s *Server) resolve(message []byte) (answer []byte, forward *query) {
 	if q == nil {
 		return nil, nil
 	}
-	if s.counts.queries.Add(1); c != noError {
+	s.counts.queries.Add(1)
+	if c != noError {
 		return q.answer(c, 0), nil
 	}
 	if answer = s.local(q); answer != nil {

@@ -15,7 +15,10 @@ import (
 
 type hosts map[string]netip.Addr
 
-func (h hosts) Lookup(vm string) (netip.Addr, bool) { a, ok := h[vm]; return a, ok }
+func (h hosts) Lookup(vm string) (netip.Addr, bool) {
+	a, ok := h[vm]
+	return a, ok
+}
 
 func (h hosts) Holder(a netip.Addr) string {
 	for vm := range h {

@@ -36,7 +36,8 @@ type dropLog struct {
 // dropped counts a drop. Broadcasts of neighbours are not listed, since they would crowd out the rest. The lock is held.
 func (f *Filter) dropped(why Reason, h *conntrack.Headers, broadcast bool) {
 	f.drops[why]++
-	if l := &f.log; f.policy.Log && !broadcast {
+	l := &f.log
+	if f.policy.Log && !broadcast {
 		if l.count < len(l.drops) {
 			l.drops[l.count] = Drop{h.Key, h.Direction, h.Kind, why}
 		}

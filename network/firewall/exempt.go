@@ -23,7 +23,8 @@ func isDiscovery(h *conntrack.Headers) bool {
 	if h.Protocol != packet.ProtocolICMPv6 || h.Fragment {
 		return false
 	}
-	switch inbound := h.Direction == conntrack.In; h.Service(h.Direction) {
+	inbound := h.Direction == conntrack.In
+	switch h.Service(h.Direction) {
 	case neighbourSolicitation, neighbourAdvertisement:
 		return h.HopLimit == 255
 	case routerSolicitation:

@@ -89,7 +89,10 @@ func TestAChangeOfRulesCutsConnections(t *testing.T) {
 
 func TestWhatAHostNeedsPasses(t *testing.T) {
 	n, f := newNIC(t, nothing, nothing), flowOf("[fe80::2]:546", "[fe80::1]:547")
-	limited := func(s sent, hops byte) sent { s.ip[7] = hops; return s }
+	limited := func(s sent, hops byte) sent {
+		s.ip[7] = hops
+		return s
+	}
 	discovery := func(d conntrack.Direction, kind, hops byte) sent {
 		return limited(f.icmp(d, 0, kind, 0, make([]byte, 16)), hops)
 	}

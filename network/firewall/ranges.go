@@ -55,7 +55,8 @@ func newRanges(spans []span, rules int, users [][]uint64) ranges {
 		for ; len(edges) > 0 && edges[0].at == at; edges = edges[1:] {
 			o := edges[0].owner
 			was := open[o] > 0
-			switch open[o] += edges[0].step; {
+			open[o] += edges[0].step
+			switch {
 			case was == (open[o] > 0):
 			case o < rules:
 				own[o/64] ^= 1 << (o % 64)

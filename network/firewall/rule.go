@@ -104,7 +104,8 @@ func (c *Chain) match(k *conntrack.Key, d conntrack.Direction) int {
 	}
 	byPeer := peers.rules(k.Remote)
 	for i, word := range c.services.rules(serviceNumber(k.Protocol, k.Service(d))) {
-		if word &= byPeer[i]; word != 0 {
+		word &= byPeer[i]
+		if word != 0 {
 			return i*64 + bits.TrailingZeros64(word)
 		}
 	}

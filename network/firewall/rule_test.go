@@ -55,7 +55,8 @@ func FuzzClassifier(f *testing.F) {
 		rules := randomRules(r, int(count))
 		var sets []*Set
 		for i, x := range randomRules(r, len(rules)) {
-			if sets = append(sets, &Set{x.Peers}); x.Allow {
+			sets = append(sets, &Set{x.Peers})
+			if x.Allow {
 				rules[i].Sets = []*Set{sets[r.IntN(len(sets))], sets[r.IntN(len(sets))]}
 			}
 		}

@@ -26,7 +26,8 @@ const (
 func (f Flags) Has(all Flags) bool { return f&all == all }
 
 func (f *Flags) set(which Flags, on bool) {
-	if *f &^= which; on {
+	*f &^= which
+	if on {
 		*f |= which
 	}
 }

@@ -14,7 +14,11 @@ func frameOf(b []byte) *ether.Frame { return &ether.Frame{Pieces: [][]byte{b}, L
 
 func TestSender(t *testing.T) {
 	good := lacpdu(end(2, 9, 10, working), end(1, 1, 1, 0))
-	with := func(at int, b byte) []byte { c := slices.Clone(good); c[at] = b; return c }
+	with := func(at int, b byte) []byte {
+		c := slices.Clone(good)
+		c[at] = b
+		return c
+	}
 	for name, b := range map[string][]byte{
 		"version 1": good, "version 2": append(with(15, 2), make([]byte, 40)...), "reserved bytes": with(33, 1), "another TLV type": with(16, 7),
 	} {

@@ -70,7 +70,8 @@ func (p *port) runPeriodic(now time.Time) {
 	case fast == p.fast:
 		return
 	}
-	if p.fast = fast; fast {
+	p.fast = fast
+	if fast {
 		p.periodic.start(now, fastPeriod)
 	} else {
 		p.periodic.start(now, slowPeriod)

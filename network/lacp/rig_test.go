@@ -69,11 +69,16 @@ func inRig(t *testing.T, fast bool, links []Link, test func(*rig)) {
 			w := &wire{view: make([]byte, 15)}
 			r.wires = append(r.wires, w)
 			links[i].MAC = ether.MAC{2, 0, 0, 0, 1, byte(i)}
-			links[i].Up = func() bool { w.mu.Lock(); defer w.mu.Unlock(); return !w.down }
+			links[i].Up = func() bool {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				return !w.down
+			}
 			links[i].Send = func(frame []byte) {
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				if w.sent = append(w.sent, frame); frame[14] == 1 {
+				w.sent = append(w.sent, frame)
+				if frame[14] == 1 {
 					w.view = frame[18:33]
 					if Flags(frame[32]) != r.Status()[i].Actor.Flags {
 						t.Error("the partner hears of a state before the data path has it")

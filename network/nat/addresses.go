@@ -64,7 +64,8 @@ func (g *guest) address() addr {
 }
 
 func (g *guest) use(a addr, now time.Duration) {
-	if g.seen = now; a == g.lease {
+	g.seen = now
+	if a == g.lease {
 		g.usesLease = true
 	}
 }
@@ -200,7 +201,8 @@ func (in *Inside) restore(g *guest) {
 		if other := in.holder(was); other != nil && other != g && g.usesLease {
 			in.log("%v is reserved for VM %s now; %v is cut off until it renews its lease", was.ip(), other.VM, g)
 		}
-		if g.lease, g.usesLease = 0, false; len(g.Reserved) > 0 {
+		g.lease, g.usesLease = 0, false
+		if len(g.Reserved) > 0 {
 			g.lease = addrFrom(g.Reserved[0])
 		}
 	}

@@ -38,7 +38,8 @@ func (in *Inside) serveDHCP(w *work) {
 }
 
 func (in *Inside) answerDHCP(s *dhcp.Server, q *dhcp.Request, g *guest) (frame []byte) {
-	switch wanted := addrFrom(q.Address); q.Purpose {
+	wanted := addrFrom(q.Address)
+	switch q.Purpose {
 	case dhcp.Discovering:
 		if g.lease == 0 {
 			in.setLease(g, in.choose(g, 0))

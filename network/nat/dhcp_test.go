@@ -19,7 +19,8 @@ func request(mac ether.MAC, kind byte, wanted netip.Addr) []byte {
 	b := make([]byte, 236)
 	copy(b, []byte{1, 1, 6, 0, 0xA, 0xB, 0xC, 0xD})
 	copy(b[28:], mac[:])
-	if b = append(b, 99, 130, 83, 99, 53, 1, kind, 61, 2, 0, 'x'); wanted.IsValid() {
+	b = append(b, 99, 130, 83, 99, 53, 1, kind, 61, 2, 0, 'x')
+	if wanted.IsValid() {
 		b = append(append(b, 50, 4), wanted.AsSlice()...)
 	}
 	return nettest.Ethernet(ether.Broadcast, mac, 0x0800, datagram(at("0.0.0.0:68"), at("255.255.255.255:67"), append(b, 255)))

@@ -31,13 +31,15 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 		if w.packet.Type == packet.TypeARP {
 			o.readARP(w)
 		} else if o.decide(w) {
-			if w.send(i == len(frames)-1); rest < i {
+			w.send(i == len(frames)-1)
+			if rest < i {
 				taken += host.Send(frames[rest:i])
 			}
 			taken, rest = taken+1, i+1
 		}
 	}
-	if w.flush(); rest < len(frames) {
+	w.flush()
+	if rest < len(frames) {
 		taken += host.Send(frames[rest:])
 	}
 	return taken
@@ -167,7 +169,8 @@ func (o *Outside) enter(w *work, in *Inside, g *guest, id conntrack.ID) Drop {
 	r := o.router
 	k := r.table.Key(id)
 	w.translate(destination, k, min(in.link.mtu, o.link.mtu))
-	if to := addrOf(k.Local); w.headers.Fragment {
+	to := addrOf(k.Local)
+	if w.headers.Fragment {
 		if id = r.table.AddDatagram(&w.headers, guestShares+g.share, r.now); id == conntrack.None {
 			return TableFull
 		}
@@ -191,7 +194,8 @@ func (o *Outside) laterFragment(w *work) bool {
 		return false
 	}
 	why := w.checkHop(o.sender(w), &in.link)
-	if in.drops[why]++; why == passed {
+	in.drops[why]++
+	if why == passed {
 		setAddress(w.packet.Head[atIP:], destination, to)
 		w.countHop()
 		w.forward(&in.link, in.holder(to).MAC)

@@ -98,7 +98,10 @@ func (in *Inside) Configure(s Settings) {
 	if via == in.via && reflect.DeepEqual(s, in.settings) {
 		return
 	}
-	in.settings, in.via, in.link.mtu, in.forbidden = s, via, s.MTU, nil
+	in.settings = s
+	in.via = via
+	in.link.mtu = s.MTU
+	in.forbidden = nil
 	for _, t := range s.Forbidden {
 		if t.Subnet.Addr().Is4() {
 			in.forbidden = append(in.forbidden, target{subnetFrom(t.Subnet), t.Port})
@@ -108,7 +111,8 @@ func (in *Inside) Configure(s Settings) {
 	in.forwards = map[Service]*forward{}
 	for _, f := range s.Forwards {
 		at := Service{uint16(f.Protocol), f.Port}
-		if in.forwards[at] = last[at]; last[at] == nil || last[at].Forward != f {
+		in.forwards[at] = last[at]
+		if last[at] == nil || last[at].Forward != f {
 			in.forwards[at] = &forward{Forward: f}
 		}
 	}

@@ -77,7 +77,8 @@ func (l localLink) decide(w *work) {
 func (l localLink) Connect(to ether.Port) {
 	l.in.router.mu.Lock()
 	defer l.in.router.mu.Unlock()
-	if l.in.local = nil; to != nil {
+	l.in.local = nil
+	if to != nil {
 		l.in.local = &link{port: to, mac: anyGuest}
 	}
 }

@@ -109,13 +109,16 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) 
 			first = false
 		}
 		if h.guest.share == g.share && !h.sending {
-			if own++; oldest == nil || h.since < oldest.since {
+			own++
+			if oldest == nil || h.since < oldest.since {
 				oldest = h
 			}
 		}
 	}
-	if ask = first && g.limiter.allows(w.now); own >= maxHeldShare {
-		if slot = nil; ask {
+	ask = first && g.limiter.allows(w.now)
+	if own >= maxHeldShare {
+		slot = nil
+		if ask {
 			slot = oldest
 			slot.drop()
 		}
@@ -123,7 +126,12 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) 
 	if slot == nil {
 		return false, ask
 	}
-	slot.from, slot.guest, slot.hop, slot.since, slot.asked, slot.frames[0] = in, g, hop, w.now, ask, ether.Frame{}
+	slot.from = in
+	slot.guest = g
+	slot.hop = hop
+	slot.since = w.now
+	slot.asked = ask
+	slot.frames[0] = ether.Frame{}
 	if p := &w.packet; p.Len <= heldSize {
 		slot.pieces[0] = w.copyTo(slot.data[:])
 		slot.frames[0] = ether.Frame{Pieces: slot.pieces[:], Len: p.Len, Offload: p.Offload, Flow: p.Flow}

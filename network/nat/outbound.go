@@ -199,7 +199,8 @@ func (in *Inside) mayUse(alias, k *conntrack.Key) bool {
 // be equal. The entry for its later fragments has that as Mark, and the source address in its alias.
 func (r *Router) renumber(w *work, g *guest, own conntrack.Addr) bool {
 	r.ipID++
-	if w.setID(r.ipID); !w.headers.Fragment {
+	w.setID(r.ipID)
+	if !w.headers.Fragment {
 		return true
 	}
 	id := r.table.AddDatagram(&w.headers, g.share, r.now)

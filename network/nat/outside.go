@@ -69,7 +69,8 @@ func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
 	var table []route
 	for _, p := range addresses {
 		s, a := subnetFrom(p), addrFrom(p.Addr())
-		if own, table = append(own, a), append(table, route{subnet: s, own: a}); p.Bits() < 31 {
+		own, table = append(own, a), append(table, route{subnet: s, own: a})
+		if p.Bits() < 31 {
 			broadcasts = append(broadcasts, s.broadcast())
 		}
 	}
@@ -84,7 +85,11 @@ func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	changed := !slices.Equal(own, o.addresses)
-	if o.addresses, o.broadcasts, o.routes, o.link.mtu = own, broadcasts, table, mtu; changed {
+	o.addresses = own
+	o.broadcasts = broadcasts
+	o.routes = table
+	o.link.mtu = mtu
+	if changed {
 		r.sweep()
 	}
 }

@@ -42,7 +42,8 @@ func (d delta) adjust(field []byte) { be.PutUint16(field, ^(d + delta(^be.Uint16
 
 // adjustTransport is adjust that never gives 0, which UDP takes for no checksum.
 func (d delta) adjustTransport(field []byte) {
-	if d.adjust(field); be.Uint16(field) == 0 {
+	d.adjust(field)
+	if be.Uint16(field) == 0 {
 		be.PutUint16(field, 0xFFFF)
 	}
 }
@@ -75,7 +76,8 @@ func setEndpoint(ip []byte, s side, a addr, port uint16, partial bool) {
 	if len(transport) < at+2 { // an ICMP error quotes no more
 		return
 	}
-	if field := transport[at:]; partial {
+	field := transport[at:]
+	if partial {
 		be.PutUint16(field, (pseudo + delta(be.Uint16(field))).fold())
 	} else if ip[9] == packet.ProtocolTCP || be.Uint16(field) != 0 {
 		all.adjustTransport(field)
@@ -87,7 +89,8 @@ func (w *work) translate(s side, k *conntrack.Key, mtu int) {
 	p, a := &w.packet, addrOf(k.Local)
 	ip := p.Head[atIP:]
 	if w.headers.Kind != conntrack.Error {
-		if setEndpoint(ip, s, a, k.LocalPort, p.Checksum); w.headers.Flags&conntrack.SYN != 0 {
+		setEndpoint(ip, s, a, k.LocalPort, p.Checksum)
+		if w.headers.Flags&conntrack.SYN != 0 {
 			clampMSS(ip[packet.IPv4Size:], uint16(mtu-packet.IPv4Size-packet.TCPSize), p.Checksum)
 		}
 		return

@@ -184,7 +184,8 @@ func fragmentsOf(packet []byte, size int) (all [][]byte) {
 		n := min(size, len(rest))
 		all = append(all, edited(slices.Concat(packet[:20], rest[:n]), func(ip []byte) {
 			be.PutUint16(ip[2:], uint16(20+n))
-			if be.PutUint16(ip[6:], uint16(offset/8)); n < len(rest) {
+			be.PutUint16(ip[6:], uint16(offset/8))
+			if n < len(rest) {
 				ip[6] |= 0x20
 			}
 		}))

@@ -235,7 +235,8 @@ type discard struct{ frames, unmarked int }
 func (*discard) Features() ether.Features { return nettest.All }
 func (d *discard) Send(frames []ether.Frame) int {
 	for i := range frames {
-		if d.frames++; !frames[i].Routed {
+		d.frames++
+		if !frames[i].Routed {
 			d.unmarked++
 		}
 	}

@@ -108,7 +108,8 @@ func (w *work) copyTo(b []byte) []byte {
 func (w *work) forward(to *link, neighbour ether.MAC) {
 	head := w.packet.Head[:12]
 	*(*ether.MAC)(head), *(*ether.MAC)(head[6:]) = neighbour, to.mac
-	if w.to = to; w.packet.Largest() > to.mtu {
+	w.to = to
+	if w.packet.Largest() > to.mtu {
 		w.fragmentAt = to.mtu
 	}
 }
@@ -116,7 +117,8 @@ func (w *work) forward(to *link, neighbour ether.MAC) {
 // send sends what was decided for a frame. With last, no other follows.
 func (w *work) send(last bool) {
 	if to := w.to; to != nil {
-		if w.to = nil; w.batchTo != to || w.fragmentAt != 0 {
+		w.to = nil
+		if w.batchTo != to || w.fragmentAt != 0 {
 			w.flush()
 		}
 		w.sendPacket(to, last)

@@ -19,9 +19,15 @@ type Flow struct {
 // Frame carries a payload from sequence number 1 on. Its checksum is left undone, and so is
 // cutting it into segments of mss bytes.
 func (w Flow) Frame(payload []byte, mss int) ether.Frame {
-	from, to, etherType, kind := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2"), uint16(0x0800), ether.TCP4
+	from := netip.MustParseAddr("192.0.2.1")
+	to := netip.MustParseAddr("192.0.2.2")
+	etherType := uint16(0x0800)
+	kind := ether.TCP4
 	if w.IPv6 {
-		from, to, etherType, kind = netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("2001:db8::2"), 0x86DD, ether.TCP6
+		from = netip.MustParseAddr("2001:db8::1")
+		to = netip.MustParseAddr("2001:db8::2")
+		etherType = 0x86DD
+		kind = ether.TCP6
 	}
 	segment := Segment(from, to, 1, 0x10, payload)
 	be.PutUint16(segment, w.Port)

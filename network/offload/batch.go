@@ -81,7 +81,10 @@ func (b *Batch) EndWith(p *packet.Packet) (Result, error) {
 	}
 	f := &b.frames[0]
 	f.Pieces, f.Len = b.pieces[:end:end], p.Len
-	f.Offload, f.Flow, f.Priority, f.Checked = p.Offload, p.Flow, p.Priority, true
+	f.Offload = p.Offload
+	f.Flow = p.Flow
+	f.Priority = p.Priority
+	f.Checked = true
 	r := b.result
 	if b.to.Send(b.frames[:1]) > 0 {
 		r.Frames, r.Bytes = r.Frames+1, r.Bytes+uint64(p.Len)

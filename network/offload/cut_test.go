@@ -28,12 +28,19 @@ func (l large) frame() (ether.Frame, int) {
 	from, to, etherType := ip4A, ip4B, uint16(packet.TypeIPv4)
 	o := ether.Offload{Checksum: true, Segment: ether.TCP4, SegmentSize: l.size, CsumOffset: 16, CsumStart: 34}
 	if l.v6 {
-		from, to, etherType, o.Segment, o.CsumStart = ip6A, ip6B, packet.TypeIPv6, ether.TCP6, 54
+		from = ip6A
+		to = ip6B
+		etherType = packet.TypeIPv6
+		o.Segment = ether.TCP6
+		o.CsumStart = 54
 	}
 	o.CsumStart += uint16(len(l.options))
 	header, protocol, transport := 32, byte(nettest.TCP), []byte(nil)
 	if l.udp {
-		header, protocol, o.Segment, o.CsumOffset = 8, nettest.UDP, ether.UDP, 6
+		header = 8
+		protocol = nettest.UDP
+		o.Segment = ether.UDP
+		o.CsumOffset = 6
 		transport = nettest.Datagram(from, to, 1000, 2000, l.payload)
 	} else {
 		transport = nettest.Segment(from, to, 0xFFFFF000, l.flags, l.payload)

@@ -69,7 +69,8 @@ func (m *Merger) begin(f *ether.Frame) bool {
 		return false
 	}
 	b := f.Pieces[0]
-	if m.ip = packet.HeaderSize; get16(b[12:]) == packet.TypeVLAN {
+	m.ip = packet.HeaderSize
+	if get16(b[12:]) == packet.TypeVLAN {
 		m.ip += packet.TagSize
 	}
 	switch kind, ip := get16(b[m.ip-2:]), b[m.ip:]; {
@@ -88,7 +89,8 @@ func (m *Merger) begin(f *ether.Frame) bool {
 		binary.BigEndian.PutUint64(m.mask[i:], math.MaxUint64)
 	}
 	binary.BigEndian.PutUint64(m.mask[m.payload:], 0)
-	if put16(m.mask[m.ip+4:], 0); !m.v6 { // the length of IPv6, or the ID
+	put16(m.mask[m.ip+4:], 0)
+	if !m.v6 { // the length of IPv6, or the ID
 		put16(m.mask[m.ip+2:], 0)
 		put16(m.mask[m.ip+10:], 0)
 	}
@@ -141,7 +143,8 @@ func (m *Merger) intact(f *ether.Frame) bool {
 func (m *Merger) finish(n, size, total int) {
 	head, length := m.head[:m.payload], uint16(m.payload-m.tcp+total)
 	kind := ether.TCP6
-	if ip := head[m.ip:]; m.v6 {
+	ip := head[m.ip:]
+	if m.v6 {
 		put16(ip[4:], length)
 	} else {
 		kind = ether.TCP4

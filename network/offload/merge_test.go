@@ -39,7 +39,8 @@ func merged(t require.TestingT, wire [][]byte) (again [][]byte, count int) {
 	}
 	for ; len(frames) > 0; count++ {
 		f, n := m.Next(frames)
-		if frames = frames[n:]; n == 1 {
+		frames = frames[n:]
+		if n == 1 {
 			again = append(again, f.Pieces[0])
 		} else {
 			again = append(again, onWire(t, *f)...)
@@ -69,7 +70,8 @@ func TestMergingLosesNothing(t *testing.T) {
 		wire := onWire(t, f)
 		for range rapid.IntRange(1, 3).Draw(t, "faults") {
 			i := rapid.IntRange(0, len(wire)-1).Draw(t, "frame")
-			switch b := wire[i]; rapid.IntRange(0, 3).Draw(t, "fault") {
+			b := wire[i]
+			switch rapid.IntRange(0, 3).Draw(t, "fault") {
 			case 0:
 				wire[0], wire[i] = b, wire[0]
 			case 1:

@@ -90,7 +90,8 @@ func TestChecksumsGoNowhereElse(t *testing.T) {
 		f := nettest.Frame(c.raw)
 		f.Offload = ether.Offload{Checksum: true, CsumStart: c.start, CsumOffset: c.offset}
 		var p packet.Packet
-		if err := p.Open(&f); c.ok {
+		err := p.Open(&f)
+		if c.ok {
 			require.NoError(t, err, name)
 		} else {
 			require.ErrorIs(t, err, packet.ErrMalformed, name)

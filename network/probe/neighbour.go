@@ -35,7 +35,10 @@ func (h Host) Owners(ctx context.Context, from, target netip.Addr) (all []ether.
 		h.solicit(from, target)
 		collect(ctx, found, h.Patience/solicitations, take)
 	}
-	collect(ctx, found, secondAnswer, func(mac ether.MAC) bool { take(mac); return false })
+	collect(ctx, found, secondAnswer, func(mac ether.MAC) bool {
+		take(mac)
+		return false
+	})
 	return all
 }
 

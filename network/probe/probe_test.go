@@ -20,7 +20,10 @@ type scripted struct {
 	see    func([]byte)
 }
 
-func (s *scripted) Watch(see func([]byte)) func() { s.see = see; return func() {} }
+func (s *scripted) Watch(see func([]byte)) func() {
+	s.see = see
+	return func() {}
+}
 
 func (s *scripted) Emit(frame []byte) {
 	for _, f := range s.answer(frame) {
@@ -104,7 +107,8 @@ func TestOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		second, asked := ether.MAC{2, 0, 0, 0, 0, 3}, 0
 		h := Host{MAC: own, Patience: time.Second, Wire: &scripted{answer: func([]byte) [][]byte {
-			if asked++; asked == 1 {
+			asked++
+			if asked == 1 {
 				return [][]byte{arpReply(ether.MAC{2, 9}, path4.From)}
 			}
 			return [][]byte{arpReply(router, path4.To), arpReply(router, path4.To), arpReply(second, path4.To)}

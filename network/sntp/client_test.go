@@ -82,7 +82,10 @@ func run(t *testing.T, w *world, f func()) {
 		})
 		w.client = c
 		done := make(chan struct{})
-		go func() { c.Run(ctx); close(done) }()
+		go func() {
+			c.Run(ctx)
+			close(done)
+		}()
 		f()
 		end()
 		<-done

@@ -56,7 +56,8 @@ func (d *demux) Send(frames []ether.Frame) int {
 			}
 			c.batch.Begin(d.intake)
 		}
-		if bulk, bytes = bulk-1, bytes-f.Len; c.packet.Open(f) != nil || c.batch.Add(&c.packet) != nil {
+		bulk, bytes = bulk-1, bytes-f.Len
+		if c.packet.Open(f) != nil || c.batch.Add(&c.packet) != nil {
 			d.counts.malformed.Add(1)
 		}
 	})
@@ -82,7 +83,8 @@ func (p countingPort) Send(frames []ether.Frame) int {
 	for i := range frames[:taken] {
 		bytes += frames[i].Len
 	}
-	if p.counts.sent.addAll(taken, bytes); taken < len(frames) {
+	p.counts.sent.addAll(taken, bytes)
+	if taken < len(frames) {
 		p.counts.unsent.Add(uint64(len(frames) - taken))
 	}
 	return taken

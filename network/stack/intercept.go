@@ -36,7 +36,8 @@ func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames,
 func (s *Stack) Intercept(by Interceptor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.interceptor = by; !s.closed {
+	s.interceptor = by
+	if !s.closed {
 		s.connect()
 	}
 }

@@ -44,7 +44,8 @@ func stall(t *testing.T, server net.Conn) (written int) {
 	for {
 		require.NoError(t, server.SetWriteDeadline(time.Now().Add(50*time.Millisecond)))
 		n, err := server.Write(make([]byte, 16<<10))
-		if written += n; os.IsTimeout(err) && written >= sendBuffer {
+		written += n
+		if os.IsTimeout(err) && written >= sendBuffer {
 			return written
 		}
 		require.True(t, err == nil || os.IsTimeout(err), "%v", err)

@@ -64,7 +64,8 @@ func TestHeartbeatsGoFirst(t *testing.T) {
 		require.NoError(t, err)
 		_, err = io.ReadFull(conn, make([]byte, 100))
 		require.NoError(t, err)
-		if require.Zero(t, link.refused.Load()); network == stack.Bulk {
+		require.Zero(t, link.refused.Load())
+		if network == stack.Bulk {
 			_, err = conn.Write(make([]byte, 1400))
 			require.NoError(t, err)
 			require.Eventually(t, func() bool { return link.refused.Load() > 0 }, time.Minute, time.Millisecond)

@@ -62,7 +62,8 @@ func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
 			return
 		}
 		defer r.Release()
-		if local, nextHop, ok = addrOf(r.LocalAddress()), addrOf(r.NextHop()), true; !nextHop.IsValid() {
+		local, nextHop, ok = addrOf(r.LocalAddress()), addrOf(r.NextHop()), true
+		if !nextHop.IsValid() {
 			nextHop = to
 		}
 	})

@@ -29,7 +29,8 @@ func (s *Switch) announce(only *Port) {
 	s.mu.Lock()
 	for p, list := range s.inside(only) {
 		n := min(len(list), announceBurst)
-		if first = append(first, list[:n]...); n == len(list) {
+		first = append(first, list[:n]...)
+		if n == len(list) {
 			continue
 		}
 		if s.unannounced == nil {
@@ -52,7 +53,8 @@ func (s *Switch) announceMore() {
 			e := s.table.find(k)
 			return e == nil || e.port.Load() != p || !p.Up()
 		})
-		if s.unannounced[p] = list[n:]; n == len(list) {
+		s.unannounced[p] = list[n:]
+		if n == len(list) {
 			delete(s.unannounced, p)
 		}
 		break

@@ -82,7 +82,10 @@ type calls struct {
 	n int
 }
 
-func (c *calls) Send(batch []ether.Frame) int { c.n++; return len(batch) }
+func (c *calls) Send(batch []ether.Frame) int {
+	c.n++
+	return len(batch)
+}
 
 func TestOneCallForEachMember(t *testing.T) {
 	l := newLAN(t, Config{})

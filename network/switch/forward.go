@@ -35,7 +35,10 @@ type lane struct {
 // forward takes frames from a port with the policy r to where they belong, and counts them in sent.
 func (s *Switch) forward(from *Port, r *policy, sent *flow, frames []ether.Frame) {
 	w := s.works.Get().(*work)
-	w.sw, w.from, w.policy, w.now = s, from, r, never
+	w.sw = s
+	w.from = from
+	w.policy = r
+	w.now = never
 	count, bytes := 0, 0
 	for len(frames) > 0 {
 		f, n := &frames[0], 1

@@ -137,7 +137,8 @@ func (s *Switch) own(p *Port) {
 	mac := r.guard.mac
 	var fixed []key
 	if mac != (ether.MAC{}) {
-		if fixed = append(fixed, keyOf(r.vlans.untagged, mac)); r.vlans.isTrunk() {
+		fixed = append(fixed, keyOf(r.vlans.untagged, mac))
+		if r.vlans.isTrunk() {
 			fixed = append(fixed, keyOf(taggedVLANs, mac))
 		}
 	}

@@ -22,7 +22,10 @@ type lan struct {
 
 func newLAN(t testing.TB, c Config) *lan {
 	l := &lan{t: t}
-	c.Now = func() time.Duration { l.asked++; return l.now }
+	c.Now = func() time.Duration {
+		l.asked++
+		return l.now
+	}
 	s, err := New(c)
 	require.NoError(t, err)
 	l.Switch = s

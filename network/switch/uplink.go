@@ -103,7 +103,8 @@ type header [packet.HeaderSize + packet.TagSize]byte
 func headerOf(f *ether.Frame) (h header) {
 	at := 0
 	for _, p := range f.Pieces {
-		if at += copy(h[at:], p); at == len(h) {
+		at += copy(h[at:], p)
+		if at == len(h) {
 			break
 		}
 	}

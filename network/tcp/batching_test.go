@@ -57,7 +57,10 @@ func TestCork(t *testing.T) {
 	onPair(t, lan, func(t *testing.T, p *pair) {
 		a, b := p.connect()
 		arrived := make(chan error)
-		receive := func(n int64) { _, err := io.CopyN(io.Discard, b, n); arrived <- err }
+		receive := func(n int64) {
+			_, err := io.CopyN(io.Discard, b, n)
+			arrived <- err
+		}
 		go receive(1 << 20)
 		a.Cork(true)
 		for _, n := range []int{47 << 10, 40 << 10, 937 << 10} {

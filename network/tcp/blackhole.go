@@ -26,7 +26,8 @@ func (c *Conn) detectBlackHole(now time.Duration) {
 		if mtu < leastMTU(c.key.v6) || int64(mss-timestampsSize) >= size || int64(mss) >= s.mss {
 			continue
 		}
-		if c.out.probe = true; l.retries >= blackHoleTimeouts && l.answered {
+		c.out.probe = true
+		if l.retries >= blackHoleTimeouts && l.answered {
 			s.setMSS(mss, c.stamps.on)
 			s.cubic, l.undoable, l.answered = newCubic(s.mss), false, false
 			l.retries, l.timeoutAt = 1, now+s.rtt.timeout(1)

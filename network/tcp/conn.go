@@ -72,7 +72,8 @@ func (c *Conn) leave(err *error) {
 	if reason := recover(); reason != nil {
 		c.host.config.Failed(reason, debug.Stack())
 		c.rcv.read = c.rcv.nxt
-		if c.end(errFailed); err != nil {
+		c.end(errFailed)
+		if err != nil {
 			*err = errFailed
 		}
 	}

@@ -56,7 +56,8 @@ func (c *cubic) grow(acked, mss int64, then time.Duration) {
 // reduce reacts to a loss.
 func (c *cubic) reduce(mss int64) {
 	w := float64(c.window)
-	if c.avoiding = false; w < c.peak {
+	c.avoiding = false
+	if w < c.peak {
 		c.peak = w * (1 + cubicBeta) / 2 // leaves room for a flow that is new
 	} else {
 		c.peak = w

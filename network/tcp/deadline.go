@@ -38,7 +38,8 @@ func (w *waiters) setDeadline(h *Host, at, now time.Duration) {
 }
 
 func (w *waiters) stop() {
-	if w.deadline = never; w.timer != nil {
+	w.deadline = never
+	if w.timer != nil {
 		w.timer.Stop()
 	}
 	w.Broadcast()

@@ -47,7 +47,8 @@ func (h *Host) connect(ctx context.Context, local netip.Addr, remote netip.AddrP
 		if h.find(&c.key) != nil {
 			continue
 		}
-		if c.out.template = h.newTemplate(&c.key, nextHop); h.add(c) {
+		c.out.template = h.newTemplate(&c.key, nextHop)
+		if h.add(c) {
 			c.do(func(now time.Duration) {
 				c.pay(0)
 				c.timer.heard, c.timer.expires = now, now+connectTime
@@ -84,7 +85,8 @@ func (c *Conn) sendSYN(now time.Duration) {
 func (c *Conn) gatherHandshake(now time.Duration) {
 	o := &c.out
 	var head []byte
-	switch m := &o.memory[0]; {
+	m := &o.memory[0]
+	switch {
 	case o.reset:
 		o.reset, head = false, o.begin(m, flagRST, o.resetSeq, 0, 0)
 	case o.syn:
@@ -118,7 +120,10 @@ func (c *Conn) answered(s *segment, now time.Duration) {
 
 // establish ends the handshake with its last segment and the options of the peer's SYN.
 func (c *Conn) establish(s *segment, peer offer, base uint32, now time.Duration) {
-	c.state, c.timer.heard, c.timer.expires, c.out.reset = established, now, never, false
+	c.state = established
+	c.timer.heard = now
+	c.timer.expires = never
+	c.out.reset = false
 	c.stamps.on, c.stamps.recent = s.stamped, s.tsVal
 	c.rcv.base, c.rcv.sack, c.snd.sack = base, peer.sack, peer.sack
 	if peer.scales {

@@ -62,7 +62,8 @@ func (t *template) begin(o *outgoing, flags uint8, seq, ack uint32, window uint1
 func (t *template) finish(f *ether.Frame, o *outgoing, head, a, b []byte, mss int64) {
 	payload := len(a) + len(b)
 	length := uint32(len(head) - t.tcp + payload)
-	if ip := head[packet.HeaderSize:]; t.kind == ether.TCP6 {
+	ip := head[packet.HeaderSize:]
+	if t.kind == ether.TCP6 {
 		be.PutUint16(ip[4:], uint16(length))
 	} else {
 		be.PutUint32(ip[2:], (length+ipv4Size)<<16|uint32(t.id))

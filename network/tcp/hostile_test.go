@@ -90,7 +90,10 @@ func TestSequenceNumbersWrap(t *testing.T) {
 func TestCookies(t *testing.T) {
 	onPair(t, lan, func(t *testing.T, p *pair) {
 		var answer []byte
-		p.wires[1].set(faults{drop: func(frame []byte) bool { answer = frame; return true }})
+		p.wires[1].set(faults{drop: func(frame []byte) bool {
+			answer = frame
+			return true
+		}})
 		syn := forged{seq: 77, flags: flagSYN, options: append(appendTimestamps(nil, 5, 0), 2, 4, 4, 0)}
 		for syn.port = FirstPort; syn.port <= LastPort; syn.port++ {
 			require.True(t, p.give(1, syn.frame()))
@@ -135,7 +138,10 @@ func TestPathMTU(t *testing.T) {
 				m := append([]byte{3, 4, 0, 0, 0, 0, 1300 >> 8, 1300 & 0xFF}, frame[14:200]...)
 				kind, protocol, pseudo := uint16(packet.TypeIPv4), byte(1), []byte(nil)
 				if ip[0].Is6() {
-					m[0], m[1], kind, protocol = 2, 0, packet.TypeIPv6, 58
+					m[0] = 2
+					m[1] = 0
+					kind = packet.TypeIPv6
+					protocol = 58
 					pseudo = slices.Concat(ip[1].AsSlice(), ip[0].AsSlice(), []byte{0, byte(len(m)), 0, 58})
 				}
 				be.PutUint16(m[2:], ^nettest.Sum(append(pseudo, m...)))
@@ -176,7 +182,8 @@ func (c *Conn) check(t *testing.T) {
 	at, sacked, lost := s.una, int64(0), int64(0)
 	for _, b := range s.flight.bursts() {
 		require.True(t, b.from == at && b.to > at && !(b.sacked && b.lost), "%+v at %d", b, at)
-		if at = b.to; b.sacked {
+		at = b.to
+		if b.sacked {
 			sacked += b.size()
 		} else if b.lost {
 			lost += b.size()
@@ -209,7 +216,10 @@ func FuzzConn(f *testing.F) {
 			p.wires[0].set(faults{lose: 1})
 			p.wires[1].set(faults{lose: 1})
 			b.do(func(time.Duration) { b.snd.sack = len(steps) > 0 && steps[0]&3 != 0 })
-			go func() { _, _ = io.Copy(b, bytes.NewReader(make([]byte, 300_000))); _ = b.CloseWrite() }()
+			go func() {
+				_, _ = io.Copy(b, bytes.NewReader(make([]byte, 300_000)))
+				_ = b.CloseWrite()
+			}()
 			go func() { _, _ = io.CopyN(io.Discard, b, 20_000) }()
 			for v := range slices.Chunk(steps[:len(steps)&^7], 8) {
 				s, near := next(b), func(i int) uint32 { return uint32(int8(v[i])) << (v[7] % 11) }

@@ -34,14 +34,16 @@ func (h *Host) icmp(s *segment, f *ether.Frame) {
 		if inner[0] != 0x45 || inner[9] != packet.ProtocolTCP || !offload.Verify(0, m, s.rest) {
 			return
 		}
-		if addresses, header = inner[12:ipv4Size], inner[ipv4Size:]; m[1] == fragmentationNeeded {
+		addresses, header = inner[12:ipv4Size], inner[ipv4Size:]
+		if m[1] == fragmentationNeeded {
 			mtu = max(int(be.Uint16(m[6:])), leastMTU(false))
 		}
 	case s.v6 && s.protocol == packet.ProtocolICMPv6 && (m[0] == icmp6Unreachable || m[0] == icmp6TooBig) && len(inner) >= ipv6Size+8:
 		if inner[6] != packet.ProtocolTCP || !s.intact(f) {
 			return
 		}
-		if addresses, header = inner[8:ipv6Size], inner[ipv6Size:]; m[0] == icmp6TooBig {
+		addresses, header = inner[8:ipv6Size], inner[ipv6Size:]
+		if m[0] == icmp6TooBig {
 			mtu = max(int(be.Uint32(m[4:])), leastMTU(true))
 		}
 	default:
@@ -64,12 +66,16 @@ func (c *Conn) reported(seq uint32, mtu int) {
 		c.end(ErrUnreachable)
 	case c.state == established && at >= s.una && at < s.nxt && mtu != 0:
 		before := s.mss
-		if s.setMSS(mssOf(mtu, c.key.v6), c.stamps.on); s.mss >= before {
+		s.setMSS(mssOf(mtu, c.key.v6), c.stamps.on)
+		if s.mss >= before {
 			s.mss = before
 			return
 		}
 		s.flight.markAllLost()
 		s.loss.undoable, s.loss.partials = false, 0
-		s.loss.active, s.loss.until, s.loss.timedOut, s.loss.probeAt = true, s.nxt, true, never
+		s.loss.active = true
+		s.loss.until = s.nxt
+		s.loss.timedOut = true
+		s.loss.probeAt = never
 	}
 }

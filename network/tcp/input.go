@@ -29,7 +29,8 @@ func (c *Conn) input(s *segment, frames []ether.Frame) (n int) {
 	h := c.host
 	now, nxt := h.now(), c.rcv.nxt
 	for {
-		if n++; s.intact(&frames[n-1]) && s.parse() {
+		n++
+		if s.intact(&frames[n-1]) && s.parse() {
 			c.segment(s, now)
 		} else {
 			h.counts.malformed.Add(1)
@@ -92,7 +93,8 @@ func (c *Conn) segment(s *segment, now time.Duration) {
 
 // control handles segments outside the data transfer, and reports whether to go on with them.
 func (c *Conn) control(s *segment, at int64, now time.Duration) bool {
-	switch r := &c.rcv; {
+	r := &c.rcv
+	switch {
 	case c.state == ended:
 	case c.state == connecting:
 		c.answered(s, now)

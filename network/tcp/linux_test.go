@@ -149,7 +149,10 @@ func TestZeroWindowWithLinux(t *testing.T) {
 	errs := make(chan error)
 	each := func(f func(c net.Conn) (int, error)) {
 		for _, c := range []net.Conn{own, theirs} {
-			go func() { _, err := f(c); errs <- err }()
+			go func() {
+				_, err := f(c)
+				errs <- err
+			}()
 		}
 	}
 	each(func(c net.Conn) (int, error) { return c.Write(make([]byte, size)) })

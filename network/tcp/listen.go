@@ -150,7 +150,8 @@ func (l *Listener) admit(s *segment, peer offer, nextHop ether.MAC, now time.Dur
 	c.snd.base, c.stamps.offset = s.ack, s.tsEcr-c.stamps.at(now)
 	c.establish(s, peer, s.seq, now)
 	c.snd.edgeFrom = -1
-	if c.pay(0); !h.add(c) {
+	c.pay(0)
+	if !h.add(c) {
 		c.charge.set(0)
 		return nil
 	}

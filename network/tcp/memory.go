@@ -135,7 +135,10 @@ func (c *Conn) shrinkBuffers(now time.Duration) {
 		s.buffer = ring{size: sendBuffer}
 	}
 	if r.read == r.highest() && r.read-h.read < r.buffer.size {
-		r.buffer, h.mark, h.fastest, h.trend = ring{size: receiveBuffer}, 0, time.Second, trend{}
+		r.buffer = ring{size: receiveBuffer}
+		h.mark = 0
+		h.fastest = time.Second
+		h.trend = trend{}
 		if r.advertised > r.edge() {
 			r.acks = max(r.acks, 1) // or the peer's next burst is lost
 		}

@@ -56,7 +56,8 @@ func (c *Conn) transmit() {
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
-		if o.busy = false; c.closed {
+		o.busy = false
+		if c.closed {
 			c.writable.Broadcast()
 		}
 	}()
@@ -66,7 +67,8 @@ func (c *Conn) transmit() {
 // gather fills the batch.
 func (c *Conn) gather(now time.Duration) {
 	o, s, r := &c.out, &c.snd, &c.rcv
-	if o.n = 0; c.state == connecting {
+	o.n = 0
+	if c.state == connecting {
 		c.gatherHandshake(now)
 		return
 	}
@@ -141,11 +143,13 @@ func (c *Conn) refreshNextHop(now time.Duration) {
 		local, remote := c.key.ends()
 		mac, err := c.host.config.Router.NextHop(context.Background(), local.Addr(), remote.Addr())
 		c.do(func(now time.Duration) {
-			if o.refreshing = false; err != nil || mac == ether.MAC(o.bytes[:]) {
+			o.refreshing = false
+			if err != nil || mac == ether.MAC(o.bytes[:]) {
 				return
 			}
 			copy(o.bytes[:], mac[:])
-			if c.rcv.acks = 1; c.snd.loss.retries > 0 && c.snd.loss.timeoutAt != never {
+			c.rcv.acks = 1
+			if c.snd.loss.retries > 0 && c.snd.loss.timeoutAt != never {
 				c.snd.loss.timeoutAt = now
 			}
 		})

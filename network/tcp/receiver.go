@@ -71,7 +71,8 @@ func (r *receiver) receive(s *segment, at int64) bool {
 		r.acks = max(r.acks, 1)
 	case from == r.nxt:
 		s.copyTo(&r.buffer, from, int(from-at), int(to-from))
-		if r.nxt = to; len(r.ahead) > 0 {
+		r.nxt = to
+		if len(r.ahead) > 0 {
 			r.closeHole()
 		}
 	default:
@@ -153,7 +154,8 @@ func (r *receiver) advertise() uint16 {
 func (r *receiver) appendSACK(o []byte) []byte {
 	const maxBlocks = 3
 	duplicate := r.duplicate
-	if r.duplicate = (extent{}); !r.sack || len(r.ahead) == 0 && duplicate == (extent{}) {
+	r.duplicate = (extent{})
+	if !r.sack || len(r.ahead) == 0 && duplicate == (extent{}) {
 		return o
 	}
 	start := len(o)

@@ -44,7 +44,8 @@ type recovery struct {
 func (s *sender) recover(seg *segment, acked int64, duplicate bool, now time.Duration) {
 	l := &s.loss
 	if l.undoable && l.timedOut && acked > 0 {
-		if l.undoable = false; seg.stamped && int32(seg.tsEcr-l.undoAt) < 0 { // the original has arrived
+		l.undoable = false
+		if seg.stamped && int32(seg.tsEcr-l.undoAt) < 0 { // the original has arrived
 			s.undoRecovery()
 		}
 	}
@@ -72,7 +73,8 @@ func (s *sender) recover(seg *segment, acked int64, duplicate bool, now time.Dur
 		s.detectLosses(now)
 	case duplicate && l.timedOut && !l.active && s.una == l.until: // for what was sent twice (RFC 6582, section 4)
 	case duplicate:
-		if l.duplicates++; l.duplicates == duplicateThreshold && !l.active {
+		l.duplicates++
+		if l.duplicates == duplicateThreshold && !l.active {
 			s.flight.markFirstLost(s.mss)
 			s.enterRecovery(now)
 		}
@@ -94,7 +96,8 @@ func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless, valid bo
 		if e.from >= e.to || e.from < s.una-s.maxWindow || e.to > s.nxt {
 			continue
 		}
-		if valid = true; i == 0 {
+		valid = true
+		if i == 0 {
 			first, needless = e, e.to <= s.una
 		} else if i == 8 && e.from <= first.from && first.to <= e.to && first != (extent{}) {
 			needless = true
@@ -108,7 +111,8 @@ func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless, valid bo
 		s.flight.reordered()
 	}
 	if needless && l.undoable && !l.timedOut && first.from >= l.undoFrom && l.unconfirmed > 0 {
-		if l.unconfirmed -= first.to - first.from; l.unconfirmed <= 0 {
+		l.unconfirmed -= first.to - first.from
+		if l.unconfirmed <= 0 {
 			s.undoRecovery()
 		}
 	}
@@ -118,7 +122,10 @@ func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless, valid bo
 // reduce reacts to a loss, in a way that can be undone.
 func (s *sender) reduce(now time.Duration) {
 	l := &s.loss
-	l.undo, l.undoable, l.undoFrom, l.unconfirmed = s.cubic, true, s.una, 0
+	l.undo = s.cubic
+	l.undoable = true
+	l.undoFrom = s.una
+	l.unconfirmed = 0
 	s.pace.before, s.pace.until = s.pace.until, now+congestionMemory
 	s.cubic.reduce(s.mss)
 }
@@ -126,21 +133,26 @@ func (s *sender) reduce(now time.Duration) {
 // undoRecovery takes back the reaction to what was no loss.
 func (s *sender) undoRecovery() {
 	l := &s.loss
-	s.cubic, s.pace.until, l.undoable, l.active = l.undo, s.pace.before, false, false
+	s.cubic = l.undo
+	s.pace.until = s.pace.before
+	l.undoable = false
+	l.active = false
 	s.flight.forgetLosses()
 }
 
 // detectLosses is RACK: what was sent before something that has arrived is lost, after a time for reordering.
 func (s *sender) detectLosses(now time.Duration) {
 	l := &s.loss
-	if l.reorderAt = never; s.flight.sacked == 0 && !l.active {
+	l.reorderAt = never
+	if s.flight.sacked == 0 && !l.active {
 		return
 	}
 	var patience time.Duration
 	if n := s.flight.reordering; n > 0 || !l.active && s.flight.sacked < duplicateThreshold*s.mss {
 		patience = min(s.rtt.min/4*time.Duration(max(n, 1)), s.rtt.smoothed)
 	}
-	if l.reorderAt = s.flight.markLost(now, patience); s.flight.lost > 0 && !l.active {
+	l.reorderAt = s.flight.markLost(now, patience)
+	if s.flight.lost > 0 && !l.active {
 		s.enterRecovery(now)
 	}
 }
@@ -148,7 +160,12 @@ func (s *sender) detectLosses(now time.Duration) {
 func (s *sender) enterRecovery(now time.Duration) {
 	l := &s.loss
 	s.reduce(now)
-	l.active, l.until, l.timedOut, l.force, l.probeAt, l.probeEnd = true, s.nxt, false, true, never, 0
+	l.active = true
+	l.until = s.nxt
+	l.timedOut = false
+	l.force = true
+	l.probeAt = never
+	l.probeEnd = 0
 	l.partials, l.probes = 0, 0
 }
 
@@ -176,10 +193,12 @@ func (s *sender) scheduleProbe(now time.Duration) {
 // probe sends the last missing segment again, whose acknowledgement shows what else is missing.
 func (s *sender) probe(now time.Duration) {
 	l := &s.loss
-	if l.probeAt = never; !s.flight.markLastLost(s.mss) {
+	l.probeAt = never
+	if !s.flight.markLastLost(s.mss) {
 		return
 	}
-	if l.probes, l.force = l.probes+1, true; !l.active && l.probeEnd == 0 {
+	l.probes, l.force = l.probes+1, true
+	if !l.active && l.probeEnd == 0 {
 		l.probeEnd, l.timeoutAt = s.nxt, now+s.rtt.timeout(0)
 	}
 }
@@ -196,11 +215,20 @@ func (s *sender) timeout(now time.Duration, stamp uint32) {
 	}
 	s.cubic.window = s.mss
 	s.flight.markAllLost()
-	if l.retries++; l.retries == 1 {
+	l.retries++
+	if l.retries == 1 {
 		l.stalledAt, l.answered = now, false
 	}
-	l.active, l.until, l.timedOut, l.duplicates, l.partials, l.probeEnd = true, s.nxt, true, 0, 0, 0
-	l.timeoutAt, l.probeAt, l.reorderAt, s.pace.next = now+s.rtt.timeout(l.retries), never, never, now
+	l.active = true
+	l.until = s.nxt
+	l.timedOut = true
+	l.duplicates = 0
+	l.partials = 0
+	l.probeEnd = 0
+	l.timeoutAt = now + s.rtt.timeout(l.retries)
+	l.probeAt = never
+	l.reorderAt = never
+	s.pace.next = now
 }
 
 // Limits of the retransmission timeout. The least is Linux's, not the second of RFC 6298.
@@ -210,7 +238,8 @@ const firstTimeout, minTimeout, maxTimeout = time.Second, 200 * time.Millisecond
 type roundTrip struct{ smoothed, variance, min time.Duration }
 
 func (r *roundTrip) sample(d time.Duration) {
-	if d = max(d, 1); r.smoothed == 0 {
+	d = max(d, 1)
+	if r.smoothed == 0 {
 		*r = roundTrip{d, d / 2, d}
 		return
 	}

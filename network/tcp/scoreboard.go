@@ -52,8 +52,11 @@ func (f *scoreboard) acknowledge(to int64, now time.Duration, rtt *roundTrip) {
 		end := min(b.to, to)
 		if b.sacked {
 			f.sacked -= end - b.from
-		} else if f.arrived(b, end, now, rtt); !b.resent {
-			sample = now - b.at
+		} else {
+			f.arrived(b, end, now, rtt)
+			if !b.resent {
+				sample = now - b.at
+			}
 		}
 		if b.from = end; b.from == b.to {
 			f.first++
@@ -104,7 +107,8 @@ func (f *scoreboard) sack(e extent, now time.Duration, rtt *roundTrip) {
 	from := f.split(e.from)
 	for i, to := from, f.split(e.to); i < to; i++ {
 		if b := &f.all[i]; !b.sacked {
-			if f.arrived(b, b.to, now, rtt); !b.resent && i == to-1 {
+			f.arrived(b, b.to, now, rtt)
+			if !b.resent && i == to-1 {
 				rtt.sample(now - b.at)
 			}
 			b.sacked, b.lost, f.sacked = true, false, f.sacked+b.size()
@@ -185,6 +189,10 @@ func (f *scoreboard) resend(n int64, now time.Duration) extent {
 	}
 	b := &f.all[i]
 	f.sends++
-	b.at, b.order, b.lost, b.resent, f.lost = now, f.sends, false, true, f.lost-b.size()
+	f.lost -= b.size()
+	b.at = now
+	b.order = f.sends
+	b.lost = false
+	b.resent = true
 	return b.extent
 }

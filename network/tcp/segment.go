@@ -118,13 +118,19 @@ func (s *segment) open(f *ether.Frame) bool {
 		if whole {
 			total = int(be.Uint16(ip[2:]))
 		}
-		s.protocol, s.summed, s.first, s.length = ip[9], ip[12:], ip[ipv4Size:], total-ipv4Size
+		s.protocol = ip[9]
+		s.summed = ip[12:]
+		s.first = ip[ipv4Size:]
+		s.length = total - ipv4Size
 		s.setAddresses(ip[12:ipv4Size])
 	case kind == packet.TypeIPv6 && ip[0]>>4 == 6 && len(ip) >= ipv6Size+packet.TCPSize:
 		if whole {
 			total = ipv6Size + int(be.Uint16(ip[4:]))
 		}
-		s.protocol, s.summed, s.first, s.length = ip[6], ip[8:], ip[ipv6Size:], total-ipv6Size
+		s.protocol = ip[6]
+		s.summed = ip[8:]
+		s.first = ip[ipv6Size:]
+		s.length = total - ipv6Size
 		s.setAddresses(ip[8:ipv6Size])
 	default:
 		return false
@@ -162,11 +168,20 @@ func (s *segment) parse() bool {
 	if size < packet.TCPSize || size > len(h) {
 		return false
 	}
-	s.seq, s.ack, s.flags, s.window = be.Uint32(h[4:]), be.Uint32(h[8:]), h[13], be.Uint16(h[14:])
-	s.first, s.length, s.stamped, s.sacks = h[size:], s.length-size, false, nil
+	s.seq = be.Uint32(h[4:])
+	s.ack = be.Uint32(h[8:])
+	s.flags = h[13]
+	s.window = be.Uint16(h[14:])
+	s.first = h[size:]
+	s.length = s.length - size
+	s.stamped = false
+	s.sacks = nil
 	o := h[packet.TCPSize:size]
 	if len(o) >= timestampsSize && be.Uint32(o) == timestampsFirst {
-		s.stamped, s.tsVal, s.tsEcr, o = true, be.Uint32(o[4:]), be.Uint32(o[8:]), o[timestampsSize:]
+		s.stamped = true
+		s.tsVal = be.Uint32(o[4:])
+		s.tsEcr = be.Uint32(o[8:])
+		o = o[timestampsSize:]
 	}
 	s.offer = offer{}
 	return len(o) == 0 || s.parseOptions(o)
@@ -214,7 +229,8 @@ func (s *segment) copyTo(r *ring, at int64, skip, n int) {
 		if skip < len(p) {
 			part := p[skip:min(len(p), skip+n)]
 			r.put(at, part)
-			if at, n = at+int64(len(part)), n-len(part); n == 0 {
+			at, n = at+int64(len(part)), n-len(part)
+			if n == 0 {
 				return
 			}
 		}

@@ -52,7 +52,8 @@ func (s *sender) pipe() int64 {
 
 // next chooses what to send now: first what was lost, then new data. It is empty if nothing may be sent.
 func (s *sender) next(now time.Duration) (e extent, again bool) {
-	if s.pace.at = never; s.flight.lost == 0 && s.nxt == s.limit() {
+	s.pace.at = never
+	if s.flight.lost == 0 && s.nxt == s.limit() {
 		s.loss.force = false
 		return extent{}, false
 	}
@@ -69,7 +70,8 @@ func (s *sender) next(now time.Duration) (e extent, again bool) {
 	}
 	if s.flight.lost > 0 {
 		e = s.flight.resend(quota/s.mss*s.mss, now)
-		if s.loss.unconfirmed += e.to - e.from; paced {
+		s.loss.unconfirmed += e.to - e.from
+		if paced {
 			s.paced(e.to-e.from, now)
 		}
 		s.scheduleProbe(now)
@@ -86,7 +88,8 @@ func (s *sender) next(now time.Duration) (e extent, again bool) {
 	if s.una == s.nxt {
 		s.loss.timeoutAt, s.loss.persistAt, s.loss.retries = now+s.rtt.timeout(0), never, 0
 	}
-	if s.nxt = e.to; paced {
+	s.nxt = e.to
+	if paced {
 		s.paced(n, now)
 	}
 	s.flight.sent(e, now)
@@ -148,7 +151,8 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 		s.cubic.grow(acked, s.mss, now+s.rtt.min)
 	}
 	l := &s.loss
-	if l.retries, l.probes = 0, 0; !l.active {
+	l.retries, l.probes = 0, 0
+	if !l.active {
 		l.duplicates, l.partials = 0, 0
 	}
 	switch {
@@ -165,7 +169,8 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 
 // setMSS takes the largest segment that the path and the peer allow.
 func (s *sender) setMSS(mss int, stamped bool) {
-	if s.mss = int64(max(mss, minMSS)); stamped {
+	s.mss = int64(max(mss, minMSS))
+	if stamped {
 		s.mss -= timestampsSize
 	}
 }

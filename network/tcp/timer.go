@@ -43,7 +43,8 @@ func (c *Conn) arm(now time.Duration) {
 	if next >= t.armed {
 		return
 	}
-	if t.armed = next; t.runtime == nil {
+	t.armed = next
+	if t.runtime == nil {
 		t.runtime = time.AfterFunc(next-now, func() { c.do(c.tick) })
 	} else {
 		t.runtime.Reset(next - now)

@@ -237,9 +237,15 @@ func TestEnds(t *testing.T) {
 		onPair(t, lan, func(t *testing.T, p *pair) {
 			a, _ := p.connect()
 			errs := make(chan error)
-			go func() { _, err := a.Read(one); errs <- err }()
+			go func() {
+				_, err := a.Read(one)
+				errs <- err
+			}()
 			for range 2 {
-				go func() { _, err := a.Write(make([]byte, 1<<20)); errs <- err }()
+				go func() {
+					_, err := a.Write(make([]byte, 1<<20))
+					errs <- err
+				}()
 			}
 			rest(time.Second)
 			require.NoError(t, a.Close())

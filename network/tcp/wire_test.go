@@ -100,7 +100,8 @@ func (w *wire) carry(frame []byte) {
 	defer w.mu.Unlock()
 	happens := func(share float64) bool { return w.random.Float64() < share }
 	now := time.Now()
-	if w.frames++; w.free.Before(now) {
+	w.frames++
+	if w.free.Before(now) {
 		w.free = now
 	}
 	if w.drop != nil && w.drop(frame) || happens(w.lose) || w.bytesPerSecond != 0 && w.free.Sub(now) > w.queue {
@@ -264,7 +265,8 @@ func stream(t *testing.T, from, to halfCloser, seed uint64, size int) {
 	for {
 		p, err := read(to, buffer[:sizeOf(r)], seed%4 < 2)
 		got.Write(p)
-		if total += len(p); err != nil {
+		total += len(p)
+		if err != nil {
 			if err != io.EOF {
 				t.Errorf("after %d bytes: %v", total, err)
 			}

@@ -114,7 +114,8 @@ func TestNeverMoreThanTheMachine(t *testing.T) {
 			all.Go(func() {
 				r, a := rand.New(rand.NewPCG(seed, uint64(o))), c.Account(o)
 				for range 100 {
-					switch n := r.Uint64N(32 * mb); r.IntN(4) {
+					n := r.Uint64N(32 * mb)
+					switch r.IntN(4) {
 					case 0:
 						_ = c.Reserve(n, r.Uint64N(4*mb), a)
 					case 1:

@@ -10,7 +10,10 @@ import (
 // looks at every VM of the node.
 func TestFramesAskNoVM(t *testing.T) {
 	calls := 0
-	c := New(gb, func() uint64 { calls++; return 0 }, nil)
+	c := New(gb, func() uint64 {
+		calls++
+		return 0
+	}, nil)
 	for range 1000 {
 		require.True(t, c.ReserveFrames(4096))
 		c.ReleaseFrames(4096)

@@ -27,7 +27,8 @@ func (s *source) Take(n uint64) bool {
 		return false
 	}
 	// The charge comes first, so that those who take at the same time count each other.
-	if c.heap.charged.Add(n); c.borrowed(c.heap.used()) == 0 {
+	c.heap.charged.Add(n)
+	if c.borrowed(c.heap.used()) == 0 {
 		return true
 	}
 	c.mu.Lock()

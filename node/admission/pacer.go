@@ -82,7 +82,10 @@ func (p *pacer) percentFor(live uint64) int {
 func limitForGoal() uint64 {
 	m := readMetrics("/memory/classes/total:bytes", "/memory/classes/heap/released:bytes", "/memory/classes/heap/free:bytes",
 		"/memory/classes/heap/objects:bytes", "/gc/heap/goal:bytes")
-	mapped, free, objects, goal := m[0]-m[1], m[2], m[3], m[4]
+	mapped := m[0] - m[1]
+	free := m[2]
+	objects := m[3]
+	goal := m[4]
 	limit := max(mapped, mapped-free-objects+goal)
 	return limit + limit/16 + 1<<20
 }

@@ -16,7 +16,10 @@ var garbage []byte
 func pace(t *testing.T, memory uint64, quiet time.Duration) *pacer {
 	percent, limit := debug.SetGCPercent(100), debug.SetMemoryLimit(math.MaxInt64)
 	p, stop, stopped := newPacer(memory), make(chan struct{}), make(chan struct{})
-	go func() { p.run(quiet, stop); close(stopped) }()
+	go func() {
+		p.run(quiet, stop)
+		close(stopped)
+	}()
 	t.Cleanup(func() {
 		close(stop)
 		<-stopped
@@ -32,7 +35,8 @@ func gogc() int64 { return int64(readMetrics("/gc/gogc:percent")[0]) }
 func collectsWithin(bytes int) bool {
 	cycles := func() uint64 { return readMetrics("/gc/cycles/total:gc-cycles")[0] }
 	for before := cycles(); bytes > 0; bytes -= 1 << 16 {
-		if garbage = make([]byte, 1<<16); cycles() > before {
+		garbage = make([]byte, 1<<16)
+		if cycles() > before {
 			return true
 		}
 	}

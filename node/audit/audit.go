@@ -161,7 +161,8 @@ func (l *Log) load() {
 	l.mu.Unlock()
 	blocks, err := read(d)
 	l.mu.Lock()
-	if l.setErr(err); err != nil {
+	l.setErr(err)
+	if err != nil {
 		blocks, l.disk = make([]block, memoryBlocks), nil
 	}
 	l.ring = newRing(blocks)
@@ -208,7 +209,8 @@ func (l *Log) Search(limit int, wanted func(*v1.AuditEntry) bool) (found []v1.Au
 			if seq >= next || json.Unmarshal(line, &e) != nil { // the older copy of a block
 				continue
 			}
-			if e.Seq, next = seq, seq; !wanted(&e) {
+			e.Seq, next = seq, seq
+			if !wanted(&e) {
 				continue
 			}
 			if found = append(found, e); len(found) == limit {

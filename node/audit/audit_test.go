@@ -64,11 +64,15 @@ func TestPowerCuts(t *testing.T) {
 		for range rapid.IntRange(1, 150).Draw(t, "entries") {
 			what := rapid.IntRange(0, 9).Draw(t, "what")
 			if what == 0 {
-				d.write = func(p []byte) error { p[headerSize+1] ^= 1; return nil }
+				d.write = func(p []byte) error {
+					p[headerSize+1] ^= 1
+					return nil
+				}
 			}
 			l.Record(numbered(stored, rapid.IntRange(0, 400).Draw(t, "padding")))
 			l.Flush()
-			if d.write = nil; what != 0 {
+			d.write = nil
+			if what != 0 {
 				stored++
 			}
 			if what <= 1 {
@@ -87,7 +91,10 @@ func TestPowerCuts(t *testing.T) {
 func TestDiskThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, answer := newDisk(256), make(chan struct{})
-		d.write = func([]byte) error { <-answer; return nil }
+		d.write = func([]byte) error {
+			<-answer
+			return nil
+		}
 		l := open(d)
 		l.Record(numbered(0, 0))
 		l.Flush()

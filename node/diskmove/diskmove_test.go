@@ -189,7 +189,10 @@ func TestMoveDiskRefusals(t *testing.T) {
 
 		move, err = n.DiskMoves.Plan("web", 0, to)
 		require.NoError(t, err)
-		require.ErrorContains(t, move.Run(t.Context(), func(_, _ uint64) { go v.Stop(); synctest.Wait() }), "turned off")
+		require.ErrorContains(t, move.Run(t.Context(), func(_, _ uint64) {
+			go v.Stop()
+			synctest.Wait()
+		}), "turned off")
 		synctest.Wait()
 		require.Equal(t, []string{"web"}, mainVolumes(t, n))
 		require.Equal(t, "main/web", v.Latest().Disks[0].Volume)

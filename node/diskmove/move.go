@@ -84,7 +84,11 @@ func (m *Manager) Plan(name string, disk int, o Options) (*Move, error) {
 		return nil, err
 	}
 	end := m.Snapshots.BeginMove(name)
-	move := &Move{DiskMove: job, manager: m, name: name, options: o, vm: v, release: sync.OnceFunc(func() { end(); job.Close(); unpin() })}
+	move := &Move{DiskMove: job, manager: m, name: name, options: o, vm: v, release: sync.OnceFunc(func() {
+		end()
+		job.Close()
+		unpin()
+	})}
 	if err = move.checkSource(); err == nil {
 		err = move.checkDestination()
 	}

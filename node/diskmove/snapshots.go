@@ -44,7 +44,8 @@ func (m *Move) planSnapshots() error {
 	if len(all) > 0 && (from.Volume == "" || m.To.Volume == "" || from.Format == bundle.FormatQcow2) {
 		return fmt.Errorf("%w: it has snapshots, which move only from a raw volume to another volume, and a revert would take the VM back to %s; delete them first", vm.ErrCannotMove, from.Source())
 	}
-	if m.checkpoints = all; len(all) == 0 {
+	m.checkpoints = all
+	if len(all) == 0 {
 		return nil
 	}
 	if pools.Cluster() != nil { // a member of an earlier release would list each snapshot twice
@@ -88,7 +89,10 @@ func (m *Move) snapshotBytes() (n uint64) {
 func (m *Move) copySnapshots(ctx context.Context, progress func(done uint64)) error {
 	snapshots, done := m.manager.Snapshots, uint64(0)
 	counted := func(to relocate.Sink) relocate.Sink {
-		return countingSink{to, func(n int) { done += uint64(n); progress(done) }}
+		return countingSink{to, func(n int) {
+			done += uint64(n)
+			progress(done)
+		}}
 	}
 	why := snapshot.DiskOfLocalVM
 	if m.vm.IsHA() {

@@ -51,7 +51,8 @@ func (s *Disks) add(d *ringdisk.Disk) {
 
 // Prepare implements Service.
 func (s *Disks) Prepare(r *Run, b *machine.Backends) error {
-	if s.run = nil; s.unsafe {
+	s.run = nil
+	if s.unsafe {
 		s.endScan()
 		return nil
 	}

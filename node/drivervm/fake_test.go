@@ -89,7 +89,10 @@ func (r *rig) Claim(c passthrough.Claim) (passthrough.Assignment, error) {
 	return fakeCards{rig: r}, nil
 }
 
-func (r *rig) Prepare(*Run, *machine.Backends) error { r.note("prepare"); return nil }
+func (r *rig) Prepare(*Run, *machine.Backends) error {
+	r.note("prepare")
+	return nil
+}
 
 func (r *rig) Ended(_ *Run, reset bool) {
 	r.note(map[bool]string{true: "ended-reset", false: "ended-not-reset"}[reset])
@@ -104,7 +107,10 @@ func (fakeCards) Reserved() []passthrough.Range {
 	return []passthrough.Range{{Start: 0xe8000, Size: 0x1000}, {Start: 0xe8000, Size: 0x1000}}
 }
 
-func (c fakeCards) Close() error { c.rig.note("close-cards"); return c.rig.closeErr }
+func (c fakeCards) Close() error {
+	c.rig.note("close-cards")
+	return c.rig.closeErr
+}
 
 type fakeGuest struct {
 	rig      *rig
@@ -175,5 +181,8 @@ func port(n byte, up bool) driverproto.Port {
 // counter is an ether.Port that counts frames.
 type counter int
 
-func (c *counter) Send(batch []ether.Frame) int { *c += counter(len(batch)); return len(batch) }
-func (c *counter) Features() ether.Features     { return ether.Features{} }
+func (c *counter) Send(batch []ether.Frame) int {
+	*c += counter(len(batch))
+	return len(batch)
+}
+func (c *counter) Features() ether.Features { return ether.Features{} }

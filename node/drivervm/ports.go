@@ -78,7 +78,8 @@ func (s *ports) update(reported []driverproto.Port) error {
 	}
 	for i, w := range s.current {
 		p := joined[i]
-		if w.port.Store(p); p != nil && reported[i].Up {
+		w.port.Store(p)
+		if p != nil && reported[i].Up {
 			p.setWire(w)
 		} else if p != nil {
 			p.setWire(nil)

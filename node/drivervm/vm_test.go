@@ -199,7 +199,10 @@ func TestShutdownWaitsForTheFlush(t *testing.T) {
 		r.Start(r.plan)
 		g := r.boot()
 		r.happened()
-		go func() { r.Close(t.Context()); r.note("closed") }()
+		go func() {
+			r.Close(t.Context())
+			r.note("closed")
+		}()
 		command := make([]byte, 1)
 		_, err := g.conn.Read(command)
 		require.NoError(t, err)

@@ -57,7 +57,8 @@ func (r *Run) watch(life context.Context) error {
 				return fmt.Errorf("it has sent no heartbeat for %v", r.VM.cfg.Silence)
 			}
 		case s := <-messages:
-			if silence = 0; s == nil {
+			silence = 0
+			if s == nil {
 				continue
 			}
 			if err := r.VM.ports.update(s.Ports); err != nil {

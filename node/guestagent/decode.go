@@ -25,7 +25,10 @@ func decode(line []byte, result any) error {
 // span is a json.RawMessage that refers to the line instead of copying it.
 type span []byte
 
-func (s *span) UnmarshalJSON(value []byte) error { *s = value; return nil }
+func (s *span) UnmarshalJSON(value []byte) error {
+	*s = value
+	return nil
+}
 
 // text returns the string that s is. A very long one is cut, and keeps its escapes.
 func (s span) text() string {

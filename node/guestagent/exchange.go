@@ -74,14 +74,16 @@ func (x *exchange) takeSync(b byte) {
 		return
 	}
 	var answer struct{ Return json.RawMessage }
-	if x.phase = seeking; b == '\n' && bytes.Contains(x.line, x.id) && json.Unmarshal(x.line, &answer) == nil && bytes.Equal(answer.Return, x.id) {
+	x.phase = seeking
+	if b == '\n' && bytes.Contains(x.line, x.id) && json.Unmarshal(x.line, &answer) == nil && bytes.Equal(answer.Return, x.id) {
 		x.phase, x.line = replying, nil
 		close(x.synced)
 	}
 }
 
 func (x *exchange) takeReply(b byte) {
-	if x.text++; b == '"' {
+	x.text++
+	if b == '"' {
 		x.text = 0
 	}
 	switch {

@@ -30,7 +30,8 @@ func (c *Client) withFile(ctx context.Context, path, mode string, f func(ctx con
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
 	err := f(ctx, handle)
-	if closed := c.callSlowly(context.WithoutCancel(ctx), "guest-file-close", map[string]int64{"handle": handle}, nil); err == nil {
+	closed := c.callSlowly(context.WithoutCancel(ctx), "guest-file-close", map[string]int64{"handle": handle}, nil)
+	if err == nil {
 		return closed // it writes the guest's buffer
 	}
 	return err
@@ -53,7 +54,8 @@ func (c *Client) ReadFile(ctx context.Context, path string, w io.Writer) error {
 				EOF   bool
 			}
 			err := c.callSlowly(ctx, "guest-file-read", map[string]int64{"handle": handle, "count": filePiece}, &piece)
-			switch size += len(piece.Data); {
+			size += len(piece.Data)
+			switch {
 			case err != nil:
 				return err
 			case piece.Count != len(piece.Data) || piece.Count == 0 && !piece.EOF:
@@ -93,7 +95,8 @@ type fileWriter struct {
 var errShortWrite = errors.New("it has written only a part")
 
 func (w *fileWriter) Write(p []byte) (int, error) {
-	if w.size += len(p); w.size > v1.MaxGuestFile {
+	w.size += len(p)
+	if w.size > v1.MaxGuestFile {
 		return 0, ErrFileTooLarge
 	}
 	var written struct{ Count int }

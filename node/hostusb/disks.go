@@ -28,7 +28,8 @@ func (m *Manager) UpdateDisks() {
 			lost = append(lost, k.Info())
 			continue
 		}
-		if delete(m.disks, k); len(was) > 0 {
+		delete(m.disks, k)
+		if len(was) > 0 {
 			m.env.Log.Infof("disk %s: unplugged", was[0].Name)
 			m.env.Changed()
 		}
@@ -45,7 +46,8 @@ func (m *Manager) addDisk(d registry.Device, k block.Disk, lost []block.Info) {
 	switch added, known := m.disks[k]; {
 	case added || len(m.listed([]block.Disk{k})) > 0:
 	case slices.ContainsFunc(lost, func(o block.Info) bool { return o.Model == i.Model && o.Serial == i.Serial && o.Size == i.Size }):
-		if m.disks[k] = false; !known {
+		m.disks[k] = false
+		if !known {
 			m.env.Log.Warnf("%s was unplugged while its disk was in use; stop its VM, or restart the node, to use it again", describe(d))
 		}
 		return

@@ -115,7 +115,8 @@ func (m *Manager) emptySockets(present []registry.Device) []*socket {
 		if slices.ContainsFunc(present, s.has) {
 			continue
 		}
-		if s.disconnect(); s.selector.Port != "" {
+		s.disconnect()
+		if s.selector.Port != "" {
 			byPort = append(byPort, s)
 		} else {
 			others = append(others, s)

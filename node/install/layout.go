@@ -64,7 +64,8 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 func copyLayout(source block.Disk, t *part.Table, d block.Disk) *layout {
 	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: source, bootSize: MaxImage}
 	for _, p := range t.Partitions {
-		if p.ID = part.NewGUID(); p.Start+p.Size <= MaxImage {
+		p.ID = part.NewGUID()
+		if p.Start+p.Size <= MaxImage {
 			l.table.Partitions = append(l.table.Partitions, p)
 		}
 	}

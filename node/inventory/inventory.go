@@ -63,7 +63,8 @@ func (c *Current) Update(change func(*Inventory)) {
 	defer c.writing.Unlock()
 	last := c.Get()
 	next := Inventory{slices.Clone(last.Disks), slices.Clone(last.Pools), slices.Clone(last.Guests), slices.Clone(last.NICs)}
-	if change(&next); reflect.DeepEqual(last, next) {
+	change(&next)
+	if reflect.DeepEqual(last, next) {
 		return
 	}
 	c.now.Store(&next)

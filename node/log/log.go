@@ -208,7 +208,8 @@ func (l *Log) trim() {
 			return
 		}
 		largest := slices.MaxFunc(l.shares, func(a, b *share) int { return cmp.Compare(most(a), most(b)) })
-		if largest.drop(); len(largest.entries) == 0 {
+		largest.drop()
+		if len(largest.entries) == 0 {
 			largest.entries = nil
 			l.shares = slices.DeleteFunc(l.shares, func(s *share) bool { return s == largest })
 		}

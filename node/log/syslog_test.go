@@ -28,8 +28,14 @@ func sendLog(t *testing.T, l *Log, network, address string) {
 	s := &Syslog{Log: l, Name: "web", Server: func() bundle.Syslog { return to }, Dial: (&net.Dialer{}).DialContext}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	go func() { defer close(done); s.Run(ctx) }()
-	t.Cleanup(func() { cancel(); <-done })
+	go func() {
+		defer close(done)
+		s.Run(ctx)
+	}()
+	t.Cleanup(func() {
+		cancel()
+		<-done
+	})
 }
 
 const stamp = `\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z`

@@ -56,7 +56,8 @@ func (b *logBlock) fill(entries []log.Entry) int {
 	}
 	for i, e := range entries {
 		e.Text = limits.Cut(e.Text, maxText)
-		if free -= recordSize + len(e.Text); free < 0 {
+		free -= recordSize + len(e.Text)
+		if free < 0 {
 			return i
 		}
 		b.entries = append(b.entries, e)

@@ -155,7 +155,8 @@ func (s *Store) load() error {
 func (s *Store) finish() {
 	pending, size := s.log.Since(s.next), 0
 	for i, e := range slices.Backward(pending) {
-		if size += recordSize + len(e.Text); size > closeBytes {
+		size += recordSize + len(e.Text)
+		if size > closeBytes {
 			pending = pending[i+1:]
 			break
 		}

@@ -88,7 +88,8 @@ func TestWear(t *testing.T) {
 			s = boot(t, d)
 			before, guest := d.Count(block.Write), s.log.Source()
 			for i := range period / every {
-				if guest.Logf(log.LevelWarn, "%80d", i); i*every == period-10*time.Minute {
+				guest.Logf(log.LevelWarn, "%80d", i)
+				if i*every == period-10*time.Minute {
 					s.log.Errorf("the node's own")
 				}
 				time.Sleep(every)
@@ -114,7 +115,8 @@ func TestOldestBootsAreOverwritten(t *testing.T) {
 			d := ram.NewBytes(formatted(t, blocks), false)
 			for i := range 20 {
 				s := boot(t, d)
-				if boots := s.Boots(); i > 0 {
+				boots := s.Boots()
+				if i > 0 {
 					require.Equal(t, fmt.Sprint(i-1), strings.TrimLeft(texts(t, boots[len(boots)-2])[0], " ."))
 				}
 				s.log.Infof("%6000d", i) // longer than a block

@@ -169,7 +169,8 @@ func cutAt(t *testing.T, victims string, stopped bool, step int, here, there *in
 		open := target.line(func([]byte) {
 			mu.Lock()
 			defer mu.Unlock()
-			if steps++; steps != step {
+			steps++
+			if steps != step {
 				return
 			}
 			came = true

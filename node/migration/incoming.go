@@ -165,7 +165,8 @@ func (d *destination) receiveParts(m *manifest, checkpoints []string, in *incomi
 			return err
 		}
 		made, err := v.Build(d.Pools, func(_ int, to relocate.Sink) error { return next(to) })
-		if in.volumes = append(append(in.volumes, made...), v.To); err == nil && !v.Live {
+		in.volumes = append(append(in.volumes, made...), v.To)
+		if err == nil && !v.Live {
 			err = v.Update(d.Pools, fill)
 		}
 		if err != nil {

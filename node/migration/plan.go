@@ -80,7 +80,8 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 			return nil, err
 		}
 	}
-	if p.describeDisks(); !o.Decrypt {
+	p.describeDisks()
+	if !o.Decrypt {
 		p.describeEncryption()
 	}
 	if p.found = slices.Concat(p.found, m.describeMedia(&p.hello, p.now), p.mapper.unused()); len(p.found) > 0 {
@@ -144,7 +145,10 @@ func (p *plan) describeSnapshots() error {
 		_, invalid = p.VMs.Validate(name, []byte(a.Definition))
 		if s.Usable = invalid == nil; s.Usable && a.Memory > 0 {
 			s.Files = maps.Clone(a.Files)
-			maps.DeleteFunc(s.Files, func(file, sum string) bool { own, _ := p.Config.FileChecksum(file); return own != sum })
+			maps.DeleteFunc(s.Files, func(file, sum string) bool {
+				own, _ := p.Config.FileChecksum(file)
+				return own != sum
+			})
 		}
 		recognized, shared := identity != "", !p.isLocal(c.Volume)
 		for volume, part := range a.Volumes {
@@ -179,7 +183,8 @@ func (p *plan) describeDisks() {
 			case k.Volume != "" && k.Format == bundle.FormatQcow2 && d == p.now && !p.hello.Stopped:
 				p.found.add("its disk %d is a qcow2 image on a volume; shut the VM down, or convert the disk with: ringoctl vm move-disk", i)
 			case k.Volume != "":
-				if p.addVolume(k.Volume, live); live {
+				p.addVolume(k.Volume, live)
+				if live {
 					p.hello.Disks[i] = p.vm.Backends().DiskSize(i)
 				}
 			case d == p.now && !k.ReadOnly:
@@ -274,7 +279,8 @@ func (p *plan) lock() error {
 		return err
 	}
 	for _, v := range p.manifest.Volumes {
-		if i := slices.IndexFunc(p.now.Disks, func(k bundle.Disk) bool { return k.Volume == v.From }); v.Live {
+		i := slices.IndexFunc(p.now.Disks, func(k bundle.Disk) bool { return k.Volume == v.From })
+		if v.Live {
 			continue
 		} else if i >= 0 && !p.hello.Stopped {
 			p.open[v.From] = block.NewHandle(p.vm.Backends().Disk(i), true, nil)

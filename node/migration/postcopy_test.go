@@ -214,7 +214,8 @@ func TestPostCopyWithACutAtEachStep(t *testing.T) {
 			err := <-h.migrate(t.Context())
 			time.Sleep(2 * migrate.ReconnectTime)
 			cut = writes.Load() >= step
-			if outcomes[err == nil]++; err == nil {
+			outcomes[err == nil]++
+			if err == nil {
 				h.hasMoved()
 				return
 			}

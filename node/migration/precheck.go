@@ -57,7 +57,8 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	if d.addDisks(m, h, def); !h.Stopped {
+	d.addDisks(m, h, def)
+	if !h.Stopped {
 		found = d.checkMachine(h, def, dry)
 	} else if def.Nested {
 		found = problemsOf(d.VMs.CheckNesting(nil, 0))

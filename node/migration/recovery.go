@@ -168,8 +168,11 @@ func (m *Manager) recoverInDoubt(dial Dialer, r *store.Migration) {
 	v, _ := m.env.VMs.Find(r.VM)
 	if runs {
 		err = m.cleanupSource(v, nil, dial, r)
-	} else if err = m.records.DeleteMigration(r.ID); v != nil {
-		err = errors.Join(err, m.env.VMs.ClearInDoubt(v))
+	} else {
+		err = m.records.DeleteMigration(r.ID)
+		if v != nil {
+			err = errors.Join(err, m.env.VMs.ClearInDoubt(v))
+		}
 	}
 	if err != nil {
 		m.env.Log.Errorf("VM %s: %v", r.VM, err)

@@ -137,7 +137,8 @@ func TestSnapshotsMigrate(t *testing.T) {
 			require.Empty(t, main.Volumes())
 			require.LessOrEqual(t, usedSpace(second), used+mib/2)
 			w := findVM(t, second)
-			if require.Equal(t, running, vm.IsOn(w.Status().State)); running {
+			require.Equal(t, running, vm.IsOn(w.Status().State))
+			if running {
 				require.NoError(t, w.Stop())
 			}
 			require.True(t, bytes.Equal(now, contentOf(t, second, "fast/web")))

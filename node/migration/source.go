@@ -107,7 +107,8 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 				err = nil
 			}
 		}
-		if p.unlock(); err != nil {
+		p.unlock()
+		if err != nil {
 			return errors.Join(err, m.abort(v, out, r, err))
 		}
 		if o.PostCopy.Remainder() != nil {

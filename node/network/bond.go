@@ -169,7 +169,8 @@ func (w *Network) Bond() Bond {
 		x, active := Member{NIC: u.nic.Name, State: Standby, Stats: u.Stats()}, u.Active()
 		if w.lacp != nil {
 			s := w.lacp.Status()[i]
-			if x.State = lacpStates[s.State]; s.State != lacp.Down && s.State != lacp.NoPartner {
+			x.State = lacpStates[s.State]
+			if s.State != lacp.Down && s.State != lacp.NoPartner {
 				x.Partner = &s.Partner
 			}
 			b.Fallback = b.Fallback || active && s.Individual()

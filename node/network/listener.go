@@ -101,7 +101,8 @@ func (d *listener) open(w *Network) error {
 	if err != nil {
 		return fmt.Errorf("port %d on network %s: %w", d.port, w.Name, err)
 	}
-	if d.parts[w.own] = l; d.addr == nil {
+	d.parts[w.own] = l
+	if d.addr == nil {
 		d.addr = l.Addr()
 	}
 	go d.pass(l)

@@ -101,7 +101,8 @@ func (m *Manager) serveNames(g *gateway, w *Network) error {
 
 func (g *gateway) closeStack() error {
 	s := g.stack
-	if g.stack = nil; s == nil {
+	g.stack = nil
+	if s == nil {
 		return nil
 	}
 	g.stopNames()

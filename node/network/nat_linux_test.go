@@ -119,7 +119,10 @@ func (p *tapPort) Send(batch []ether.Frame) int {
 // do runs a function in the namespace, where sockets and programs must be started.
 func (h *linuxHost) do(f func()) {
 	done := make(chan struct{})
-	h.calls <- func() { defer close(done); f() }
+	h.calls <- func() {
+		defer close(done)
+		f()
+	}
 	<-done
 }
 
@@ -169,7 +172,8 @@ func (h *linuxHost) serveNames(address string) {
 	answer := func(b []byte, last byte) []byte {
 		var m dnsmessage.Message
 		_ = m.Unpack(b)
-		if m.Response = true; m.Questions[0].Type == dnsmessage.TypeA {
+		m.Response = true
+		if m.Questions[0].Type == dnsmessage.TypeA {
 			header := dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET}
 			m.Answers = []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: [4]byte{198, 51, 100, last}}}}
 		}

@@ -27,7 +27,8 @@ func (m *Manager) natSettings(w, via *Network, all []*Network) nat.Settings {
 		internal := o != via && slices.ContainsFunc([]bundle.Role{bundle.RoleStorage, bundle.RoleMigration, bundle.RoleHeartbeat}, o.def.Has)
 		addresses, routes := o.own.Routing()
 		for _, a := range addresses {
-			if forbid(single(a.Addr()), 0); internal {
+			forbid(single(a.Addr()), 0)
+			if internal {
 				forbid(a, 0)
 			} else if o.def.Has(bundle.RoleHeartbeat) {
 				forbid(a, bundle.ClusterPort)

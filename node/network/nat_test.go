@@ -194,7 +194,8 @@ type prioritySpy struct {
 func (s *prioritySpy) Send(batch []ether.Frame) int {
 	for _, f := range batch {
 		if f.Pieces[0][13] == 0 {
-			if s.all.Add(1); f.Priority {
+			s.all.Add(1)
+			if f.Priority {
 				s.first.Add(1)
 			}
 		}

@@ -51,7 +51,8 @@ func (m *Manager) CheckBonds() {
 		found := w.findProblems()
 		for _, text := range found {
 			if slices.Contains(w.suspected, text) {
-				if now = append(now, text); !slices.Contains(before, text) {
+				now = append(now, text)
+				if !slices.Contains(before, text) {
 					m.env.Log.Warnf("network %s %s", w.Name, text)
 					w.warned = true
 				}
@@ -126,7 +127,8 @@ func (w *Network) getsStrays(u *uplink) bool {
 	s := &u.strays
 	if n := u.Strays(); n != s.count {
 		s.count, s.last = n, time.Now()
-		if s.checks++; s.checks < strayChecks {
+		s.checks++
+		if s.checks < strayChecks {
 			w.Announce()
 		}
 	} else if time.Since(s.last) >= strayMemory {

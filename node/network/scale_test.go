@@ -34,7 +34,10 @@ func TestRulesShareTheirAddressSets(t *testing.T) {
 		group.In = append(group.In, bundle.FirewallRule{Allow: true, Services: []bundle.Service{s}, Peers: []bundle.Peer{{Set: "offices"}, {Tag: "db"}}})
 	}
 	m := NewManager(Env{})
-	require.Less(t, allocated(func() { m.SetFirewall(b); m.SetClusterTags(tagged) }), 16<<20)
+	require.Less(t, allocated(func() {
+		m.SetFirewall(b)
+		m.SetClusterTags(tagged)
+	}), 16<<20)
 	require.Less(t, allocated(func() { m.SetFirewall(b) }), 1<<20, "each change of ringo.yaml costs this")
 
 	v := &bundle.VM{NICs: []bundle.NIC{{Firewall: []string{"web"}}}}

@@ -53,9 +53,17 @@ func (a *admin) act() []*machine {
 	case 4, 5: // so slowly that the guest writes during the copy
 		action = func() { do(at, path+"/move", v1.Move{To: other.name, Limit: slowCopy}) }
 	case 6:
-		action = func() { do(other, path+"/stop", nil); time.Sleep(pause); do(other, path+"/start", nil) }
+		action = func() {
+			do(other, path+"/stop", nil)
+			time.Sleep(pause)
+			do(other, path+"/start", nil)
+		}
 	case 7:
-		action = func() { do(at, "/v1/cluster/drain", v1.Drain{}); time.Sleep(pause); do(at, "/v1/cluster/resume", nil) }
+		action = func() {
+			do(at, "/v1/cluster/drain", v1.Drain{})
+			time.Sleep(pause)
+			do(at, "/v1/cluster/resume", nil)
+		}
 	case 8:
 		action = func() { do(at, "/v1/node/restart?force=true", nil) }
 		if a.rand.IntN(8) == 0 {
@@ -77,7 +85,8 @@ func (a *admin) act() []*machine {
 
 func (a *admin) edit(m *machine, g *guest, cmdline string) {
 	d := definition(g.name, g.disk, guestMemory)
-	switch d.Cmdline = cmdline; g.name {
+	d.Cmdline = cmdline
+	switch g.name {
 	case movingVM: // nobody knows for sure where its disk is
 		return
 	case disklessVM:
@@ -112,7 +121,8 @@ func (a *admin) actOnOwn(at, other *machine) func() {
 		case kind != 0:
 			a.ownSnapshots.act(kind, at, name)
 		case at != other:
-			if a.ownHome = other; a.ask(at, http.MethodPost, "/v1/vms/"+ownVM+"/move", v1.Move{To: other.address.String()}) != nil || other.stateless() {
+			a.ownHome = other
+			if a.ask(at, http.MethodPost, "/v1/vms/"+ownVM+"/move", v1.Move{To: other.address.String()}) != nil || other.stateless() {
 				a.ownHome = nil
 			}
 		}

@@ -102,7 +102,8 @@ func mixOperations(t *testing.T, w *world, seed int) {
 			}
 		}
 		require.NoError(t, block.Sync(d))
-		switch m, name := at(), fmt.Sprint("s", w.rand.IntN(2)); w.rand.IntN(12) {
+		m, name := at(), fmt.Sprint("s", w.rand.IntN(2))
+		switch w.rand.IntN(12) {
 		case 0:
 			w.must(m, http.MethodPost, path+"/move", v1.Move{To: w.another(m).name})
 		case 1:
@@ -185,7 +186,10 @@ func TestHotPlug(t *testing.T) {
 			m := v.await(latency).on
 			d.Disks = append(d.Disks, onPool(fmt.Sprint("d", i)))
 			if i == 2 { // during a migration
-				w.background(func() { time.Sleep(5 * latency); _ = w.ask(m, http.MethodPut, "/v1/vms/web", d) })
+				w.background(func() {
+					time.Sleep(5 * latency)
+					_ = w.ask(m, http.MethodPut, "/v1/vms/web", d)
+				})
 				w.must(m, http.MethodPost, "/v1/vms/web/move", v1.Move{To: w.another(m).name, Limit: slowCopy})
 			} else {
 				w.must(m, http.MethodPut, "/v1/vms/web", d)
@@ -193,7 +197,8 @@ func TestHotPlug(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			require.NotNil(t, v.disk(i), "disk %d", i)
 			fillDisk(t, v.disk(i), 0, mib, byte('0'+i))
-			if m = v.await(latency).on; i == 3 {
+			m = v.await(latency).on
+			if i == 3 {
 				m.cutPower()
 				time.Sleep(10 * time.Second)
 			} else {

@@ -102,7 +102,8 @@ func (a *backupAuditor) audit() {
 	}
 	newest := map[string]*backup.Backup{}
 	for _, b := range all {
-		if newest[b.Name] = b; len(b.Disks()) == 0 {
+		newest[b.Name] = b
+		if len(b.Disks()) == 0 {
 			continue
 		}
 		d := &b.VM.Disks[0]
@@ -210,13 +211,19 @@ func (a *poolAdmin) catchUp(auditor *backupAuditor, guests []*guest) {
 // rot damages data that the last backup of a stopped VM needs, and the label. Unaided, the job must report that,
 // and then make a backup that equals the volume.
 func (a *poolAdmin) rot(auditor *backupAuditor, guests []*guest) {
-	ctx, m, g, bucket := a.t.Context(), pick(a.world, a.machines), pick(a.world, guests), a.target.bucket
+	ctx := a.t.Context()
+	m := pick(a.world, a.machines)
+	g := pick(a.world, guests)
+	bucket := a.target.bucket
 	newest := auditor.newest[g.name]
 	if newest == nil {
 		return
 	}
 	bucket.Damage("ringo-backup.json", nil)
-	flip := func(p []byte) []byte { p[len(p)/2] ^= 1; return p }
+	flip := func(p []byte) []byte {
+		p[len(p)/2] ^= 1
+		return p
+	}
 	packs := bucket.Names("packs")
 	i := slices.IndexFunc(packs, func(pack string) bool {
 		trial := bucket.Clone()
@@ -244,7 +251,8 @@ func (a *poolAdmin) rot(auditor *backupAuditor, guests []*guest) {
 		}
 	}
 	content := auditor.content[newest.ID]
-	if auditor.audit(); !bytes.Equal(content, auditor.content[auditor.newest[g.name].ID]) {
+	auditor.audit()
+	if !bytes.Equal(content, auditor.content[auditor.newest[g.name].ID]) {
 		a.failf("the backup of %s after its repair differs from the volume", g.name)
 	}
 }

@@ -135,7 +135,8 @@ func (c *changer) strayParts() (left []string) {
 	}
 	for _, v := range c.current()[0].pools().State().VolumesOf(poolName) {
 		if i := strings.LastIndex(v.Name, "+v"); i >= 0 && v.Listed() {
-			if checkpoints[v.Name[:i]]--; checkpoints[v.Name[:i]] < 0 && !c.staysAfterUnprotect(v.Name[:i]) {
+			checkpoints[v.Name[:i]]--
+			if checkpoints[v.Name[:i]] < 0 && !c.staysAfterUnprotect(v.Name[:i]) {
 				left = append(left, v.Name)
 			}
 		}

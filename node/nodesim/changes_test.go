@@ -236,7 +236,8 @@ func (c *changer) backUp(v *modelVM) change {
 		opening, opened := context.WithTimeout(ctx, askTime)
 		defer opened()
 		x, err := exports.Open(opening, v.name, v1.NewExport{Owner: owner})
-		if c.logf("%s opens a backup of %s: %v", m.name, v.name, err); err != nil {
+		c.logf("%s opens a backup of %s: %v", m.name, v.name, err)
+		if err != nil {
 			return err
 		}
 		pause()
@@ -251,7 +252,8 @@ func (c *changer) backUp(v *modelVM) change {
 			}))
 		}
 		err = errors.Join(err, exports.Close(reading, v.name, x.ID))
-		if c.logf("the backup ends: %v", err); err != nil {
+		c.logf("the backup ends: %v", err)
+		if err != nil {
 			return err
 		}
 		for i, fill := range then.data {
@@ -271,7 +273,11 @@ func (c *changer) backUp(v *modelVM) change {
 // restore makes a local VM of a backup.
 func (c *changer) restore(v *modelVM, x v1.Export, images [][]byte) {
 	m, text := pick(c.world, c.current()), x.Text
-	v.name, v.node, v.id, v.snapshots, v.taken = c.unique("n"), m.name, c.unique("vm"), nil, map[string]*modelVM{}
+	v.name = c.unique("n")
+	v.node = m.name
+	v.id = c.unique("vm")
+	v.snapshots = nil
+	v.taken = map[string]*modelVM{}
 	edits := []definitions.Edit{{Op: definitions.OpSet, Key: "name", Value: v.name}, {Op: definitions.OpSet, Key: "notes", Value: v.id}}
 	if strings.Contains(text, "uuid:") {
 		edits = append(edits, definitions.Edit{Op: definitions.OpRemove, Key: "uuid"})

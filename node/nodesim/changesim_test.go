@@ -57,7 +57,8 @@ func runChanges(w *world, seed uint64) {
 func (c *changer) install() {
 	a, b := c.machines[0], c.machines[1]
 	c.define(a, "web", false, func(d *v1.Definition) {
-		if d.Machine, d.Memory = "ringo-3", 8*mib; !c.layout.released {
+		d.Machine, d.Memory = "ringo-3", 8*mib
+		if !c.layout.released {
 			d.Machine, d.Nested = "ringo-4", true
 		}
 	})
@@ -117,7 +118,8 @@ func (w *world) committed() (index uint64) {
 // that, and says how the fault ends: nil if the request was over before.
 func (c *changer) strike(m *machine, a aim, over, paused *atomic.Bool) (result func() (end func())) {
 	ends := make(chan func(), 1)
-	switch goal := c.committed() + a.commits; {
+	goal := c.committed() + a.commits
+	switch {
 	case a.fault == nil:
 		ends <- nil
 	case a.commits == 0:
@@ -128,7 +130,8 @@ func (c *changer) strike(m *machine, a aim, over, paused *atomic.Bool) (result f
 			for c.committed() < goal && !over.Load() && !paused.Load() {
 				time.Sleep(latency / 2)
 			}
-			if time.Sleep(a.delay); over.Load() {
+			time.Sleep(a.delay)
+			if over.Load() {
 				ends <- nil
 			} else {
 				ends <- a.fault(m)
@@ -154,7 +157,8 @@ func (c *changer) step(v *modelVM, x change, a aim) (hit bool) {
 	var over, paused atomic.Bool
 	struck := c.strike(m, a, &over, &paused)
 	err := x.send(m, func() {
-		if paused.Store(true); struck() != nil {
+		paused.Store(true)
+		if struck() != nil {
 			c.useElsewhere(v, m)
 		}
 	})
@@ -219,7 +223,8 @@ func (c *changer) outlast(v *modelVM, x change, faulty *machine, results []*mode
 	if x = x.again(v); x.refused {
 		return results
 	}
-	if x.apply(again, other); x.send(other, nil) == nil {
+	x.apply(again, other)
+	if x.send(other, nil) == nil {
 		return []*modelVM{again}
 	}
 	return append(results, again)
@@ -232,7 +237,10 @@ func (c *changer) settle() {
 		for _, m := range c.current() {
 			leased := false
 			_ = m.up.Load().member.View(func(v agent.View) { leased = v.Leased })
-			busy := slices.ContainsFunc(c.tasks(m), func(t v1.Task) bool { over, _ := t.End(); return !over })
+			busy := slices.ContainsFunc(c.tasks(m), func(t v1.Task) bool {
+				over, _ := t.End()
+				return !over
+			})
 			if !leased || busy || len(m.up.Load().node.Config.Store().Transfers()) > 0 {
 				calm = 0
 			}

@@ -20,7 +20,8 @@ func (a *poolAdmin) decay() {
 	path := "/v1/vms/" + g.name
 	a.must(through, http.MethodPost, path+"/stop", nil)
 	time.Sleep(5 * time.Second) // until its volume is closed
-	if a.flipBits(g); a.scrub(through).Repaired == 0 {
+	a.flipBits(g)
+	if a.scrub(through).Repaired == 0 {
 		a.failf("the scrub has repaired nothing")
 	}
 	a.flipBits(g)
@@ -61,7 +62,10 @@ func (w *world) isDataOf(g *guest, block []byte) bool {
 func (w *world) editLUN(lun *catalog.LUN, edit func(data []byte)) {
 	if lun.Node == "" {
 		array := slices.Index(siteNames, strings.TrimSuffix(lun.Name, "/1"))
-		_ = w.targets[firstPoolArray+array].Unit.View(func(data []byte) error { edit(data); return nil })
+		_ = w.targets[firstPoolArray+array].Unit.View(func(data []byte) error {
+			edit(data)
+			return nil
+		})
 		return
 	}
 	d := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name == lun.Node })].disks[2]

@@ -42,7 +42,8 @@ func (w *world) createPool(l layout) error {
 		return pools.CreatePool(w.t.Context(), poolName, l.copies())
 	}
 	method := unlock.Method{Kind: l.unlock}
-	if w.recoveryKey = poolkey.NewRecoveryKey(); l.unlock == catalog.Passphrase {
+	w.recoveryKey = poolkey.NewRecoveryKey()
+	if l.unlock == catalog.Passphrase {
 		method.Passphrase = passphrase
 	}
 	return pools.CreateEncryptedPool(w.t.Context(), poolName, l.copies(), clusterpool.Encryption{RecoveryKey: w.recoveryKey, Methods: []unlock.Method{method}})

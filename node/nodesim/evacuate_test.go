@@ -98,7 +98,8 @@ func TestDeadDiskIsReplacedUnderItsName(t *testing.T) {
 		t.Run(fmt.Sprint("added before: ", added), func(t *testing.T) {
 			onTwoNodes(t, func(t *testing.T, w *world, a, b *machine, g *guest) {
 				require.ErrorContains(t, a.api.Do(t.Context(), http.MethodPost, poolRequests+"/replace", "", v1.ReplaceLUN{LUN: "b:sdd"}, nil), "name the successor")
-				if b.swapDisk(); added {
+				b.swapDisk()
+				if added {
 					w.must(a, http.MethodPost, poolRequests+"/add", v1.AddLUN{LUN: "b:sdd"})
 					time.Sleep(5 * time.Second)
 				}

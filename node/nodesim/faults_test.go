@@ -46,7 +46,10 @@ func (w *world) bothPaths(m *machine) func() { return w.pathLoss([]*machine{m}, 
 // blackout cuts a machine off from everything, so that its writes arrive late.
 func (w *world) blackout(m *machine) func() {
 	partition, paths := w.isolation(m), w.bothPaths(m)
-	return func() { partition(); paths() }
+	return func() {
+		partition()
+		paths()
+	}
 }
 
 // all ends several faults.
@@ -77,7 +80,8 @@ func (w *world) partition(m *machine, from []*machine) func() {
 	var ends []func()
 	what, oneWay := m.name+" is cut from", w.rand.IntN(4) == 0
 	for _, other := range from {
-		if what += " " + other.name; oneWay {
+		what += " " + other.name
+		if oneWay {
 			ends = append(ends, w.net.Cut(m.address.String(), other.address.String()))
 		} else {
 			ends = append(ends, w.cutBothWays(m.address, other.address)...)
@@ -141,12 +145,16 @@ func (w *world) bootWithFailingDisk(m *machine) func() {
 		if r.Op != block.Read || m.up.Load() != nil {
 			return 0
 		}
-		if good--; good < 0 || r.Length > 4096 {
+		good--
+		if good < 0 || r.Length > 4096 {
 			return 1
 		}
 		return 0
 	})
-	w.background(func() { m.cutPower(); m.start() })
+	w.background(func() {
+		m.cutPower()
+		m.start()
+	})
 	return end
 }
 

@@ -76,7 +76,8 @@ func timeToWrite(guests ...*guest) time.Duration {
 				for waiting := true; waiting && i.runs(); {
 					select {
 					case err := <-done:
-						if waiting = false; err == nil {
+						waiting = false
+						if err == nil {
 							return
 						}
 					case <-time.After(20 * time.Millisecond):

@@ -142,7 +142,8 @@ func (f *filteredWorld) check() {
 	for _, c := range []connection{
 		{netip.AddrPortFrom(f.allowed, f.sources), f.port}, {netip.AddrPortFrom(f.allowed.Prev(), f.sources), f.port}, {netip.AddrPortFrom(f.allowed, f.sources), f.port - 1},
 	} {
-		if arrives(c, syn); answers(c, syn|ack) != wanted(c) {
+		arrives(c, syn)
+		if answers(c, syn|ack) != wanted(c) {
 			f.failf("on %s in VLAN %d, the new connection %v passes: %v", host.name, vlan, c, !wanted(c))
 		} else if wanted(c) {
 			arrives(c, ack)
@@ -153,6 +154,9 @@ func (f *filteredWorld) check() {
 
 func segment(source, destination ether.MAC, from, to netip.AddrPort, flags byte) []ether.Frame {
 	b := nettest.Segment(from.Addr(), to.Addr(), 0, flags, nil)
-	b[0], b[1], b[2], b[3] = byte(from.Port()>>8), byte(from.Port()), byte(to.Port()>>8), byte(to.Port())
+	b[0] = byte(from.Port() >> 8)
+	b[1] = byte(from.Port())
+	b[2] = byte(to.Port() >> 8)
+	b[3] = byte(to.Port())
 	return []ether.Frame{nettest.Frame(nettest.Ethernet(destination, source, packet.TypeIPv4, nettest.IP(from.Addr(), to.Addr(), 0, nettest.TCP, nil, b)))}
 }

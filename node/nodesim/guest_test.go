@@ -188,7 +188,8 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.content[slot], g.flushed = []uint64{n}, n; stored {
+	g.content[slot], g.flushed = []uint64{n}, n
+	if stored {
 		g.stored = n
 	}
 	g.stall, g.flushedAt = max(g.stall, time.Since(g.flushedAt)), time.Now()

@@ -48,7 +48,10 @@ func (v *modelVM) path() string { return "/v1/vms/" + v.name }
 
 func (v *modelVM) clone() *modelVM {
 	c := *v
-	c.disks, c.snapshots, c.data, c.taken = slices.Clone(v.disks), slices.Clone(v.snapshots), slices.Clone(v.data), maps.Clone(v.taken)
+	c.disks = slices.Clone(v.disks)
+	c.snapshots = slices.Clone(v.snapshots)
+	c.data = slices.Clone(v.data)
+	c.taken = maps.Clone(v.taken)
 	return &c
 }
 
@@ -164,7 +167,8 @@ func (c *changer) define(m *machine, name string, local bool, change func(*v1.De
 	for _, k := range d.Disks {
 		v.disks, v.data = append(v.disks, k.Volume+k.SAN), append(v.data, 0)
 	}
-	if c.must(m, http.MethodPost, "/v1/vms", d); !local {
+	c.must(m, http.MethodPost, "/v1/vms", d)
+	if !local {
 		c.must(m, http.MethodPost, v.path()+"/protect", v1.Protect{})
 		v.node = ""
 	}

@@ -66,7 +66,10 @@ func (g *nvramGuest) start() (stop func()) {
 			}
 		}
 	})
-	return func() { cancel(); running.Wait() }
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // nvramAdmin acts on a VM whose guest is an nvramGuest.

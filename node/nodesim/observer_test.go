@@ -85,7 +85,8 @@ func (w *world) newObserver() *observer {
 			}
 			request++
 			payload := binary.LittleEndian.AppendUint32(nil, request)
-			if payload = append(payload, make([]byte, 42)...); request < ledgerSectors && random.IntN(4) == 0 {
+			payload = append(payload, make([]byte, 42)...)
+			if request < ledgerSectors && random.IntN(4) == 0 {
 				payload[4] = 1
 			}
 			port.Send([]ether.Frame{nettest.Frame(nettest.Ethernet(ledgerMAC, observerMAC, nodetest.LedgerType, payload))})
@@ -112,7 +113,8 @@ func (o *observer) Send(batch []ether.Frame) int {
 // receive allows duplicates and late answers, as any network has them.
 func (o *observer) receive(r nodetest.LedgerRecord) {
 	if r.Boot > o.boot {
-		if o.w.logf("the guest has booted"); o.boot != 0 && !o.reboots.Load() {
+		o.w.logf("the guest has booted")
+		if o.boot != 0 && !o.reboots.Load() {
 			o.w.failf("the guest has lost its memory")
 		}
 		o.boot = r.Boot

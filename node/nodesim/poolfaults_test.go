@@ -54,7 +54,8 @@ func (w *world) turnOff(array int) func() {
 			ends = append(ends, w.cutBothWays(m.address, portal(fabric, firstPoolArray+array))...)
 		}
 	}
-	if w.targets[firstPoolArray+array].Restart(); w.nas != nil && array == 0 {
+	w.targets[firstPoolArray+array].Restart()
+	if w.nas != nil && array == 0 {
 		w.nas.Stop()
 		ends = append(ends, w.nas.Start)
 	}

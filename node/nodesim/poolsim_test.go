@@ -31,7 +31,8 @@ type poolAdmin struct {
 func runWithPool(w *world, seed uint64) {
 	defer w.end()
 	l, backsUp := w.randomLayout(), seed%6 == 1
-	if l.unlock = encryptionOf(seed); backsUp {
+	l.unlock = encryptionOf(seed)
+	if backsUp {
 		l.memory = backupMemory
 	}
 	if l.nas = seed > nodeseeds.NAS; l.nas && l.kind == ownDisks {
@@ -92,7 +93,8 @@ func (a *poolAdmin) snapshotAction(through *machine) func() {
 		for name = range s.taken { // there is one at most
 			kind = next
 		}
-		if _ = s.act(kind, through, name); kind == revertSnapshot && deletes {
+		_ = s.act(kind, through, name)
+		if kind == revertSnapshot && deletes {
 			_ = s.act(deleteSnapshot, through, name)
 		}
 		_ = a.ask(through, http.MethodPost, path+"/start", nil) // it may run already

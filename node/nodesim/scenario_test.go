@@ -237,9 +237,20 @@ func TestLastCurrentCopyLost(t *testing.T) {
 // TestEndsWithoutStorageOrQuorum: nothing that turns a VM or a node off waits for what is gone.
 func TestEndsWithoutStorageOrQuorum(t *testing.T) {
 	losses := map[string]func(*world){
-		"storage": func(w *world) { w.turnOff(0); w.turnOff(1) },
-		"quorum":  func(w *world) { w.machines[1].cutPower(); w.machines[2].cutPower() },
-		"both":    func(w *world) { w.turnOff(0); w.turnOff(1); w.machines[1].cutPower(); w.machines[2].cutPower() },
+		"storage": func(w *world) {
+			w.turnOff(0)
+			w.turnOff(1)
+		},
+		"quorum": func(w *world) {
+			w.machines[1].cutPower()
+			w.machines[2].cutPower()
+		},
+		"both": func(w *world) {
+			w.turnOff(0)
+			w.turnOff(1)
+			w.machines[1].cutPower()
+			w.machines[2].cutPower()
+		},
 	}
 	ends := map[string]func(*world, *boot){
 		"stop":  func(w *world, _ *boot) { w.must(w.machines[0], http.MethodPost, "/v1/vms/local/stop", nil) },

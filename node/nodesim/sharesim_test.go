@@ -93,7 +93,10 @@ func (g *cdGuest) start() (stop func()) {
 			}
 		}
 	})
-	return func() { cancel(); running.Wait() }
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // shareAdmin acts on an HA VM with a CD on a NAS.
@@ -130,11 +133,15 @@ func runWithShare(w *world) {
 // outage has the NAS hang, be off, or refuse its clients as it does while it starts.
 func (a *shareAdmin) outage(*machine) func() {
 	err := pick(a.world, []error{nil, nil, share.ErrUnreachable, share.ErrRefused})
-	if a.logf("the NAS fails: %v", err); err == nil {
+	a.logf("the NAS fails: %v", err)
+	if err == nil {
 		a.isos.Hang()
 	}
 	a.isos.Fail(err)
-	return func() { a.logf("the NAS is back"); a.isos.Resume() }
+	return func() {
+		a.logf("the NAS is back")
+		a.isos.Resume()
+	}
 }
 
 func (a *shareAdmin) act() []*machine {
@@ -181,7 +188,8 @@ func (a *shareAdmin) outlastHang() {
 	}
 	to.cutPower()
 	defer to.start()
-	if time.Sleep(failoverTime + 5*time.Second); len(a.guest.running()) == 0 {
+	time.Sleep(failoverTime + 5*time.Second)
+	if len(a.guest.running()) == 0 {
 		a.failf("a hung NAS blocks a failover")
 	}
 }

@@ -69,7 +69,8 @@ func (a *admin) disturb(seed uint64, act func() []*machine, fault func(*machine)
 func (a *admin) recover() {
 	a.work.Wait()
 	for end := time.Now().Add(recoveryTime); !a.settled(); time.Sleep(time.Second) {
-		if a.work.Wait(); time.Now().After(end) {
+		a.work.Wait()
+		if time.Now().After(end) {
 			a.failf("the cluster is not whole %v after the last fault", recoveryTime)
 			return
 		}
@@ -114,7 +115,8 @@ func (a *admin) loseOne() {
 	time.Sleep(5 * time.Second)
 	a.mustWrite(recoveryTime, a.protected()...)
 	all := a.protected()
-	if m := pick(a.world, a.machines); a.rand.IntN(3) > 0 {
+	m := pick(a.world, a.machines)
+	if a.rand.IntN(3) > 0 {
 		m.cutPower()
 		a.mustWrite(failoverTime, all...)
 	} else {

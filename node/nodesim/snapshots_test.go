@@ -50,7 +50,8 @@ func (s *snapshots) act(kind int, at *machine, name string) (err error) {
 		})
 	case kind == revertSnapshot && ok:
 		g.rest(func(c *content) {
-			if *c, err = then, w.ask(at, http.MethodPost, path+"/"+name+"/revert", nil); err != nil {
+			*c, err = then, w.ask(at, http.MethodPost, path+"/"+name+"/revert", nil)
+			if err != nil {
 				*c = content{}
 				time.Sleep(2 * askTime) // the task may go on
 			}

@@ -57,8 +57,14 @@ func (s *installation) relay(near net.Conn, dial func(context.Context) (net.Conn
 		return
 	}
 	defer far.Close()
-	go func() { _, _ = io.Copy(far, near); cancel() }()
-	go func() { _, _ = io.Copy(near, far); cancel() }()
+	go func() {
+		_, _ = io.Copy(far, near)
+		cancel()
+	}()
+	go func() {
+		_, _ = io.Copy(near, far)
+		cancel()
+	}()
 	<-ctx.Done()
 }
 
@@ -132,7 +138,10 @@ func (g *journalGuest) start() (stop func()) {
 			}
 		}
 	})
-	return func() { cancel(); running.Wait() }
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 func (g *journalGuest) writeOn(ctx context.Context, i instance) {

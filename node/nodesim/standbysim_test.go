@@ -81,7 +81,8 @@ func (s *installation) amidFaults(path string, body any) {
 	s.background(func() { _ = s.ask(through, http.MethodPost, path, body) })
 	time.Sleep(s.between(0, pick(s.world, []time.Duration{300 * time.Millisecond, 3 * time.Second})))
 	for s.rand.IntN(5) < 3 {
-		if side := pick(s.world, []*installation{s, s.far}); s.rand.IntN(5) == 0 {
+		side := pick(s.world, []*installation{s, s.far})
+		if s.rand.IntN(5) == 0 {
 			side.inject(side.linkCut, nil, side.faultTime())
 		} else {
 			side.randomPoolFault(pick(side.world, side.machines))
@@ -121,7 +122,8 @@ func (r *replication) disturb() {
 		time.Sleep(s.between(0, 20*time.Second))
 	}
 	defer r.standby.linkCut(nil)()
-	if r.recover(); !s.t.Failed() {
+	r.recover()
+	if !s.t.Failed() {
 		r.inspect()
 	}
 }
@@ -133,7 +135,8 @@ func (r *replication) inspect() {
 	if status.Age == nil && (r.seen == 0 || r.force) {
 		return
 	}
-	if last := r.read(0); !s.t.Failed() {
+	last := r.read(0)
+	if !s.t.Failed() {
 		r.checkRecent(last, status.Taken)
 	}
 	for _, p := range s.replicas()[0].Points {
@@ -153,7 +156,8 @@ func (r *replication) inspect() {
 // read returns the last write of a recovery point; 0 is the newest.
 func (r *replication) read(point int) int {
 	s := r.standby
-	if s.insist(http.MethodPost, replicaPath+"/test", v1.TestReplica{Point: point}, succeeded); s.t.Failed() {
+	s.insist(http.MethodPost, replicaPath+"/test", v1.TestReplica{Point: point}, succeeded)
+	if s.t.Failed() {
 		return 0
 	}
 	defer s.insist(http.MethodDelete, replicaPath+"/test", nil, succeeded)
@@ -213,7 +217,8 @@ func (r *replication) checkRecent(last int, taken time.Time) {
 func (r *replication) catchUp() {
 	s, began := r.standby, time.Now()
 	for !s.replicas()[0].Taken.After(began) {
-		if time.Sleep(5 * time.Second); time.Since(began) > resyncTime {
+		time.Sleep(5 * time.Second)
+		if time.Since(began) > resyncTime {
 			s.failf("the replica has not caught up: %+v", s.replicas()[0].ReplicaStatus)
 			return
 		}
@@ -259,14 +264,16 @@ func (r *replication) promote() {
 	}
 	s.amidFaults(replicaPath+"/promote", how)
 	r.recover()
-	if s.insist(http.MethodPost, replicaPath+"/promote", how, func(error) bool { return len(s.replicas()) == 0 }); s.t.Failed() {
+	s.insist(http.MethodPost, replicaPath+"/promote", how, func(error) bool { return len(s.replicas()) == 0 })
+	if s.t.Failed() {
 		return
 	}
 	at := s.holder()
 	require.NotNil(s.t, at, "no node has the promoted VM")
 	s.must(at, http.MethodPost, "/v1/vms/"+replicatedVM+"/protect", v1.Protect{})
 	s.must(at, http.MethodPost, "/v1/vms/"+replicatedVM+"/start", nil)
-	if last := s.readJournal(replicatedVM); r.force {
+	last := s.readJournal(replicatedVM)
+	if r.force {
 		r.checkPoint(first, last)
 		r.seen = last
 	} else {
@@ -276,7 +283,9 @@ func (r *replication) promote() {
 
 // reverse makes the old VM a replica of the promoted one.
 func (r *replication) reverse() {
-	r.source, r.standby, r.points, r.fullCopies = r.standby, r.source, map[int]int{}, false
+	r.source, r.standby = r.standby, r.source
+	r.points = map[int]int{}
+	r.fullCopies = false
 	r.startGuest(slices.Repeat([]time.Time{{}}, r.seen))
 	s, how := r.standby, v1.ReverseReplica{Settings: r.standby.replicaSettings(), Force: r.force}
 	s.amidFaults(replicaPath+"/reverse", how)

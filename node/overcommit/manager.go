@@ -95,7 +95,8 @@ func (m *Manager) attached() []*Guest {
 func (m *Manager) add(g *Guest) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.guests = append(slices.Clone(m.guests), g); m.stop != nil {
+	m.guests = append(slices.Clone(m.guests), g)
+	if m.stop != nil {
 		return
 	}
 	m.env.Memory.SetLending(true)

@@ -131,7 +131,10 @@ func (v *testVM) copyUnderLoad(t testing.TB, seed uint64, workers, steps int) {
 		})
 	}
 	done := make(chan struct{})
-	go func() { working.Wait(); close(done) }()
+	go func() {
+		working.Wait()
+		close(done)
+	}()
 	time.Sleep(5 * time.Second)
 
 	log, err := v.space.NewDirtyLog("move")

@@ -22,7 +22,8 @@ type OffHeap struct {
 
 // Wrap returns r with the frames counted in; nil if r is.
 func (o *OffHeap) Wrap(r admission.Runtime) admission.Runtime {
-	if o.Runtime = r; r == nil {
+	o.Runtime = r
+	if r == nil {
 		return nil
 	}
 	return o

@@ -82,7 +82,8 @@ func (p *pool) cede(n int64) bool {
 	defer p.mu.Unlock()
 	old := p.ceiling.Load()
 	ceiling := max(p.capacity.Load(), old-n)
-	if p.ceiling.Store(ceiling); p.lent.Load() > ceiling { // in this order, for a take at the same time
+	p.ceiling.Store(ceiling)
+	if p.lent.Load() > ceiling { // in this order, for a take at the same time
 		p.ceiling.Store(old)
 		return false
 	}

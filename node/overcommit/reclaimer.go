@@ -96,7 +96,8 @@ func (m *Manager) reclaim(ctx context.Context) {
 				break
 			}
 			m.reclaiming.Store(true)
-			if r.run(); r.taken > 0 {
+			r.run()
+			if r.taken > 0 {
 				continue
 			}
 			rest := idleRest
@@ -244,7 +245,8 @@ func (r *round) takeFrom(allowed excess, steps ...step) bool {
 			}
 			c.steps = c.steps[1:]
 		}
-		if rate(c); len(c.steps) == 0 {
+		rate(c)
+		if len(c.steps) == 0 {
 			all = all[1:]
 			continue
 		}
@@ -263,7 +265,8 @@ func (r *round) evict(g *Guest, s step, most int64) int {
 	}
 	before := r.pool.lent.Load()
 	n := g.space().Reclaimer().Evict(s.to, s.age, min(pages, r.batch()))
-	if r.taken += n; n > 0 {
+	r.taken += n
+	if n > 0 {
 		r.pool.repay(max(before-r.pool.lent.Load(), int64(n)<<10))
 		g.evictedIdle = s.age > 0
 		if s.age == 0 && s.to != memory.DropZeros {

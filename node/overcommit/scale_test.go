@@ -97,7 +97,11 @@ func BenchmarkScaleReclaim(b *testing.B) {
 	n := newNode(b, scaleNode, 0, scaleNode, 0)
 	var locks stopwatch
 	for b.Loop() {
-		one, two, cpuOne, cpuTwo, serial := 1e9, 1e9, 1e9, 1e9, 1e9
+		one := 1e9
+		two := 1e9
+		cpuOne := 1e9
+		cpuTwo := 1e9
+		serial := 1e9
 		for range 3 {
 			wall, cpu, _ := n.reclaimOnce(program, 1, nil, &locks)
 			one, cpuOne = min(one, wall), min(cpuOne, cpu)

@@ -38,7 +38,10 @@ func TestAllAtOnce(t *testing.T) {
 		v := n.start(s)
 		repeat(func() { assert.NoError(t, v.Update(uint64(1+rand.N(5))*mibs, 20, 100)) })
 		repeat(func() { v.space.Reclaimer().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 64) })
-		repeat(func() { v.space.Reclaimer().Scan(rand.N(2) == 0); pagingtest.Collapse(v.space, 1) })
+		repeat(func() {
+			v.space.Reclaimer().Scan(rand.N(2) == 0)
+			pagingtest.Collapse(v.space, 1)
+		})
 		guests.Go(func() {
 			for range 4 {
 				v.use(8 * mibs)

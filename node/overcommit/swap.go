@@ -58,7 +58,10 @@ func (s *swapDevice) open() {
 	s.tried = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.name, s.disk, s.device, s.err = want.Swap, disk, device, err
+	s.name = want.Swap
+	s.disk = disk
+	s.device = device
+	s.err = err
 }
 
 // settled reports whether the settings were tried, or cannot be applied yet.

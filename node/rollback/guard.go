@@ -155,7 +155,8 @@ func (g *Guard) Apply(last, next *store.Draft) {
 func (g *Guard) begin(t *trial) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if t.Times = g.times; t.resumed {
+	t.Times = g.times
+	if t.resumed {
 		t.Delay = 0
 	}
 	g.status, g.failed = Status{State: OnTrial, Deadline: time.Now().Add(t.Delay + t.Limit), Unreached: t.resumed && t.management}, nil

@@ -46,7 +46,8 @@ func (t *trial) run(deadline time.Time) {
 			missing = slices.DeleteFunc(slices.Clone(t.had), func(c string) bool { return slices.Contains(has, c) })
 		}
 		s := g.update(func(s *Status) {
-			if s.Missing = missing; s.Unreached {
+			s.Missing = missing
+			if s.Unreached {
 				s.Missing = append(missing, "a request of an administrator")
 			}
 		})
@@ -88,7 +89,11 @@ func (t *trial) rollBack(reason string) {
 		restored, stay = true, t.added(g.used)
 		g.apply(slices.Concat(t.last.Bundle.Networks, stay))
 		g.update(func(s *Status) {
-			s.State, s.Unreached, g.failed, t.restoring, t.reason = RolledBack, false, t, true, reason
+			s.State = RolledBack
+			s.Unreached = false
+			g.failed = t
+			t.restoring = true
+			t.reason = reason
 			g.running = t.last // until Apply
 		})
 		return stay

@@ -128,7 +128,8 @@ func (g *linuxGuest) run(ctx context.Context) (about string, err error) {
 		return "", errors.Join(err, context.Cause(ctx))
 	}
 	conn.Close()
-	if <-ctx.Done(); !errors.Is(context.Cause(ctx), errPoweredOff) {
+	<-ctx.Done()
+	if !errors.Is(context.Cause(ctx), errPoweredOff) {
 		return "", fmt.Errorf("it does not power off: %w", context.Cause(ctx))
 	}
 	return fmt.Sprintf("boots in %.1f s, computes, keeps time by %s, and powers off; vCPUs: %d", booted.Seconds(), hello.Clocksource, hello.CPUs), nil

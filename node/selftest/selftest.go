@@ -62,7 +62,10 @@ func (m *Machine) checks() []check {
 	}
 	return []check{
 		simple("start", m.Start),
-		simple("clocks", func(f *Findings) { m.Clocks(f); m.checkRate(f) }),
+		simple("clocks", func(f *Findings) {
+			m.Clocks(f)
+			m.checkRate(f)
+		}),
 		withVMs("conformance", 10*time.Minute, m.checkConformance),
 		withVMs("timers", 2*time.Minute, m.checkTimers),
 		withVMs("exits", 2*time.Minute, m.measureExits),
@@ -72,7 +75,10 @@ func (m *Machine) checks() []check {
 		{"links", time.Minute, m.checkLinks},
 		// These come last, since they judge what the others have caused.
 		simple("IOMMU", m.IOMMU),
-		simple("errors", func(f *Findings) { m.HardwareErrors(f); m.checkErrors(f) }),
+		simple("errors", func(f *Findings) {
+			m.HardwareErrors(f)
+			m.checkErrors(f)
+		}),
 	}
 }
 

@@ -31,12 +31,16 @@ func (m *Machine) checkTimers(ctx context.Context, f *Findings) {
 			median, err := m.timerLatency(cpu)
 			if err != nil {
 				f.Addf(Failed, "CPU %d: %v", cpu, err)
-			} else if latest = max(latest, median); median > lateTimer {
-				late = append(late, cpu)
+			} else {
+				latest = max(latest, median)
+				if median > lateTimer {
+					late = append(late, cpu)
+				}
 			}
 		}
 	}
-	if slices.Sort(late); late != nil {
+	slices.Sort(late)
+	if late != nil {
 		f.Addf(Warning, "guests wake up to %d us late on %s; try power=performance", latest.Microseconds(), cpuList(late))
 	}
 	f.OtherwisePassf("a halted guest wakes within %d us on each CPU", latest.Microseconds())

@@ -30,7 +30,8 @@ func (m *Manager) Support(vmName string) (maxName int, obstacle, err error) {
 	if !vm.IsOn(v.Machine().State()) {
 		d = v.Latest()
 	}
-	if maxName, obstacle = maxNameOf(d), checkDisks(d); obstacle != nil {
+	maxName, obstacle = maxNameOf(d), checkDisks(d)
+	if obstacle != nil {
 		return maxName, obstacle, nil
 	}
 	if len(m.env.Pools.Stores()) == 0 {
@@ -84,7 +85,8 @@ func errNoPool(vmName string) error {
 func maxNameOf(d *bundle.VM) int {
 	longest := len(d.Name) + len(suffix) + 1
 	for i := range d.Disks {
-		if _, volume, _ := strings.Cut(d.Disks[i].Volume, "/"); !d.Disks[i].ReadOnly {
+		_, volume, _ := strings.Cut(d.Disks[i].Volume, "/")
+		if !d.Disks[i].ReadOnly {
 			longest = max(longest, len(volume))
 		}
 	}

@@ -64,7 +64,8 @@ func (c *Clone) readSource() (text []byte, err error) {
 
 func (c *Clone) planDisk(i int) error {
 	d, k := c.source, &c.source.Disks[i]
-	switch key := fmt.Sprintf("disks[%d]", i); {
+	key := fmt.Sprintf("disks[%d]", i)
+	switch {
 	case c.about != nil && k.NoSnapshot && !k.ReadOnly:
 		c.leftOut = append(c.leftOut, i)
 		c.notes = append(c.notes, fmt.Sprintf("it lacks disk %d, %s, which the snapshot leaves out", i, k.Source()))

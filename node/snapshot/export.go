@@ -88,7 +88,8 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	}()
 	v.ApplyPending()
 	held, err := m.hold(e, v, o)
-	if e.Holds = held; held {
+	e.Holds = held
+	if held {
 		e.closers = append(e.closers, end)
 	} else {
 		defer end() // a snapshot stays whole if the VM is started
@@ -103,7 +104,10 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	if e.VM, err = m.definitionIn(about, v); err != nil {
 		return nil, err
 	}
-	e.Made, e.Text, e.NVRAM, e.Resumable = about.Made, about.Definition, about.NVRAM, e.Snapshot.Name != ""
+	e.Made = about.Made
+	e.Text = about.Definition
+	e.NVRAM = about.NVRAM
+	e.Resumable = e.Snapshot.Name != ""
 	for i := range e.VM.Disks {
 		switch d := &e.VM.Disks[i]; {
 		case skips(o, i, d):
@@ -156,7 +160,10 @@ func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err erro
 	d, direct := v.Definition(), false
 	if o.Snapshot != "" {
 		end := m.jobs.begin(d.Name) // it does not expire meanwhile
-		e.closers = append(e.closers, func() error { end(); return nil })
+		e.closers = append(e.closers, func() error {
+			end()
+			return nil
+		})
 		if d, _, err = m.definitionOf(v, o.Snapshot); err != nil {
 			return false, err
 		}
@@ -191,7 +198,10 @@ func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err erro
 	if err != nil {
 		return false, err
 	}
-	e.closers = append(e.closers, func() error { release(); return nil })
+	e.closers = append(e.closers, func() error {
+		release()
+		return nil
+	})
 	return true, nil
 }
 
@@ -292,7 +302,10 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 		if c, was, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
 			x.NoChanges = err.Error()
 		} else {
-			disk.changes, x.Extent, x.Was, e.closers = c.Next, c.Granule(), was, append(e.closers, c.Close)
+			disk.changes = c.Next
+			x.Extent = c.Granule()
+			x.Was = was
+			e.closers = append(e.closers, c.Close)
 		}
 	}
 	e.disks[i], e.Disks = disk, append(e.Disks, x)

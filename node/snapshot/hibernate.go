@@ -42,7 +42,11 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 			return err
 		}
 	}
-	o.own, o.hibernate, o.whole, o.DisksOnly, o.Notes = true, true, true, false, "its next start resumes from this"
+	o.own = true
+	o.hibernate = true
+	o.whole = true
+	o.DisksOnly = false
+	o.Notes = "its next start resumes from this"
 	err := m.take(ctx, v, v1.SavedState, o)
 	if err == nil || !vm.IsOn(v.Machine().State()) {
 		return err

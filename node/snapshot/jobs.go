@@ -35,7 +35,8 @@ func (j *jobs) begin(vms ...string) (end func()) {
 		j.lockUnlessCleaning(vms...)
 		defer j.mu.Unlock()
 		for _, vm := range vms {
-			if j.open[vm] += n; j.open[vm] == 0 {
+			j.open[vm] += n
+			if j.open[vm] == 0 {
 				delete(j.open, vm)
 			}
 		}

@@ -158,8 +158,14 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 			case m.env.Pools.ClusterPool(p.Name) != nil && o.leavesToNamesake(a):
 				continue
 			default:
-				s.about, s.Made, s.Memory, s.foreign = a, a.Made, a.Memory > 0, o.identity != "" && a.Identity != o.identity
-				s.Notes, s.WasOn, s.LeftOut, s.Expires = a.Notes, a.On || a.Ran || a.Memory > 0, a.LeftOut, a.Expires
+				s.about = a
+				s.Made = a.Made
+				s.Memory = a.Memory > 0
+				s.foreign = o.identity != "" && a.Identity != o.identity
+				s.Notes = a.Notes
+				s.WasOn = a.On || a.Ran || a.Memory > 0
+				s.LeftOut = a.LeftOut
+				s.Expires = a.Expires
 			}
 			all = append(all, s)
 		}
@@ -184,7 +190,8 @@ func (s *Snapshot) findParts(used map[string]uint64) {
 			part = s.about.Volumes[volume]
 		}
 		n, hasPart := used[part]
-		if s.DiskData += n; !hasPart {
+		s.DiskData += n
+		if !hasPart {
 			s.Problem, s.partial = fmt.Sprintf("the volume %s is not there any more", part), s.partial || hasVolume
 		}
 	}
@@ -286,7 +293,8 @@ func (m *Manager) Delete(vm, name string) error {
 		return err
 	}
 	if !isBackup(name) {
-		if err = ErrMoving; !m.isMoving(vm) {
+		err = ErrMoving
+		if !m.isMoving(vm) {
 			err = m.deleteSupersededIfDecided(vm)
 		}
 		if err != nil {

@@ -149,10 +149,15 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 		if err != nil {
 			return err
 		}
-		f.Definition, f.Volumes, f.Node, f.Renamed = c.Definition, c.Volumes, "", checkpoint.Rename{}
+		f.Definition = c.Definition
+		f.Volumes = c.Volumes
+		f.Node = ""
+		f.Renamed = checkpoint.Rename{}
 		f.Moved = checkpoint.Move{Count: f.Moved.Count + 1}
-		if self := m.env.VMs.HA().Self(); why != DiskOfHAVM && m.env.Pools.ClusterPool(c.Pool) != nil {
-			if f.Node = self; why == ThisNode {
+		self := m.env.VMs.HA().Self()
+		if why != DiskOfHAVM && m.env.Pools.ClusterPool(c.Pool) != nil {
+			f.Node = self
+			if why == ThisNode {
 				f.Moved.To = self
 			}
 		}

@@ -96,7 +96,8 @@ func checkpointsOf(pools []storage.NamedStore, in string, own func(vm string) bo
 		for _, v := range p.Volumes() {
 			vmName, _, _ := strings.Cut(v.Name, "@")
 			if name, ok := nameIn(vmName, v); ok && !strings.Contains(name, "+") && (counts[vmName] > 0 || own(vmName)) {
-				if counts[vmName]++; p.Name == in {
+				counts[vmName]++
+				if p.Name == in {
 					taken += v.Used
 				}
 			}

@@ -287,7 +287,8 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 	}
 	if err != nil {
 		stopped := ctx.Err() == nil && !vm.IsOn(v.Machine().State())
-		if err = errors.Join(err, in.Cancel()); stopped {
+		err = errors.Join(err, in.Cancel())
+		if stopped {
 			err = ErrStopped
 		}
 		in.End()

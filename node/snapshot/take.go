@@ -199,7 +199,8 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 	}
 	v, disksOnly := t.vm, t.options.DisksOnly
 	var ramDisks []int
-	if t.about.On = true; disksOnly {
+	t.about.On = true
+	if disksOnly {
 		t.about.Disks = nil
 	} else {
 		t.about.Memory, ramDisks = v.Definition().Memory, t.ramDisks
@@ -239,7 +240,8 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		last := hv.NewBuffered(f, size)
 		if !t.options.hibernate {
 			unfreeze, frozen := out.FreezeFileSystems(ctx)
-			if thaw = sync.OnceFunc(unfreeze); t.options.frozen != nil {
+			thaw = sync.OnceFunc(unfreeze)
+			if t.options.frozen != nil {
 				*t.options.frozen = frozen
 			}
 		}
@@ -270,13 +272,15 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		}
 		err = errors.Join(err, resume())
 		v.Log().Logf(log.LevelInfo, "VM %s: was paused for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
-		if thaw(); err == nil {
+		thaw()
+		if err == nil {
 			err = last.Flush()
 		}
 		return state, err
 	})
 	if t.options.hibernate && err == nil {
-		if err = v.Stop(); !vm.IsOn(v.Machine().State()) {
+		err = v.Stop()
+		if !vm.IsOn(v.Machine().State()) {
 			return nil // its state is saved, whoever has stopped it
 		}
 	}

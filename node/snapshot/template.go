@@ -29,7 +29,8 @@ func (m *Manager) seal(template string, volumes []copied) error {
 				err = m.Delete(template, all[i].Name)
 			}
 		}
-		if _, name, _ := strings.Cut(x.from, "/"); err == nil {
+		_, name, _ := strings.Cut(x.from, "/")
+		if err == nil {
 			err = p.Seal(name)
 		}
 		if err != nil {

@@ -30,7 +30,8 @@ func (m *Manager) Tidy() {
 					m.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", c.vm, c.name)
 				}
 			case m.isUnclaimed(c): // the second time, when no commit of the rename is on its way any more
-				if suspects[c.full()] = true; seen != nil && (*seen)[c.full()] {
+				suspects[c.full()] = true
+				if seen != nil && (*seen)[c.full()] {
 					m.deleteLeftover(c)
 				}
 			default:

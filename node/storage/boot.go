@@ -61,7 +61,8 @@ func (s *Backends) volumeFile(full string) (*volumeFile, error) {
 	f.close = func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if f.users--; f.users > 0 {
+		f.users--
+		if f.users > 0 {
 			return nil
 		}
 		delete(l.files, full)

@@ -66,7 +66,8 @@ type copyReader struct {
 // Read implements io.Reader.
 func (c *copyReader) Read(p []byte) (int, error) {
 	n, err := c.source.Read(p)
-	if c.left -= uint64(n); c.left == 0 {
+	c.left -= uint64(n)
+	if c.left == 0 {
 		if err := c.confirm(); err != nil {
 			return 0, err
 		}

@@ -40,7 +40,8 @@ func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
 		}
 	}
 	for _, v := range s.VolumesOf(pool) {
-		switch object := "volume " + v.FullName(); {
+		object := "volume " + v.FullName()
+		switch {
 		case !v.Listed():
 		case v.Damaged:
 			all = append(all, health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, so reads of them, backups, clones and moves fail; "+

@@ -136,7 +136,8 @@ func (s *Pools) openLocal(d bundle.Pool) *LocalPool {
 		open, _ := p.Use()
 		return open != nil
 	}
-	if p.set(nil, localpool.ErrNoDisk); !try() {
+	p.set(nil, localpool.ErrNoDisk)
+	if !try() {
 		go func() {
 			for open := false; !open && wait.Sleep(ctx, reopenInterval); {
 				s.opening.Lock()

@@ -47,7 +47,8 @@ func (l *media) share(c bundle.CDROM, open func() (*block.Handle, error)) (*bloc
 		defer l.leave(c)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.refs--; m.refs > 0 {
+		m.refs--
+		if m.refs > 0 {
 			return nil
 		}
 		return m.disk.Close()
@@ -70,7 +71,8 @@ func (l *media) join(c bundle.CDROM) *medium {
 func (l *media) leave(c bundle.CDROM) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[c].users--; l.open[c].users == 0 {
+	l.open[c].users--
+	if l.open[c].users == 0 {
 		delete(l.open, c)
 	}
 }

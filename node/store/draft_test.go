@@ -88,7 +88,8 @@ func TestDraftVMAgreesWithDraft(t *testing.T) {
 		if droppedGot != nil {
 			requireSameBundle(t, droppedWant, droppedGot)
 		}
-		if made++; r.IntN(3) == 0 {
+		made++
+		if r.IntN(3) == 0 {
 			droppedWant, droppedGot = want.Bundle, got.Bundle
 		} else {
 			require.NoError(t, tx.Commit(got, nil, tx.Identities()))

@@ -10,7 +10,8 @@ type Identities map[string]string
 // Renew is for VMs that are created or deleted.
 func (ids Identities) Renew(vms []string, hasSnapshots func(vm string) bool) {
 	for _, vm := range vms {
-		if delete(ids, vm); hasSnapshots(vm) {
+		delete(ids, vm)
+		if hasSnapshots(vm) {
 			ids[vm] = rand.Text()
 		}
 	}

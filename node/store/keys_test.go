@@ -17,7 +17,10 @@ import (
 func TestSettingsAreFoundWithRotatedKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t).WithKeys("../../api/keys/testdata/ringo-1.keys")
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 		text, err := os.ReadFile("../../api/keys/testdata/ringo-2.keys")
 		require.NoError(t, err)
@@ -34,7 +37,10 @@ func TestSettingsAreFoundWithRotatedKeys(t *testing.T) {
 func TestTablesFollowTheKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t).WithKeys("../../api/keys/testdata/ringo-1.keys")
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 		k, err := keys.Parse(r.Config.Bundle().Keys())
 		require.NoError(t, err)

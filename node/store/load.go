@@ -53,7 +53,10 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	if valid == nil {
 		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
-	s.text, c.tree, c.invalid, merged = text, tree, invalid, valid
+	s.text = text
+	c.tree = tree
+	c.invalid = invalid
+	merged = valid
 	if old.Seal != s.seal {
 		s.saveInventory(inv.Get())
 	}
@@ -145,7 +148,8 @@ func (s *Store) merge(old *record, b *bundle.Bundle) (*settings.Tree, error) {
 	merged, differs := settings.Merge(base, node, now)
 	var own, both []string
 	for _, d := range differs {
-		if own = append(own, d.Where); d.Both {
+		own = append(own, d.Where)
+		if d.Both {
 			both = append(both, d.Where)
 		}
 	}

@@ -127,7 +127,8 @@ func (m *Mirror) openAll() (*half, error) {
 	failures := errors.New("no disk has this node's settings")
 	for _, at := range m.sealed() {
 		h, err := m.open(at)
-		if failures = errors.Join(failures, err); err == nil {
+		failures = errors.Join(failures, err)
+		if err == nil {
 			m.halves, copies = append(m.halves, h), append(copies, h.copy)
 		}
 	}

@@ -117,7 +117,10 @@ func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 	if s.disk != nil {
 		limit = min(limit, s.disk.Capacity()/2)
 	}
-	last, next, size, fits := s.nvram, nvrams{}, s.nvram.size(), false
+	last := s.nvram
+	next := nvrams{}
+	size := s.nvram.size()
+	fits := false
 	maps.Copy(next, last)
 	for _, c := range changes {
 		grown := size - uint64(len(next[c.vm])) + uint64(len(c.text))
@@ -125,7 +128,8 @@ func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 			c.err = fmt.Errorf("%w: those of all VMs may take %d KiB of node.state", state.ErrTooMuch, limit>>10)
 			continue
 		}
-		if next[c.vm], size, fits = c.text, grown, true; c.text == "" {
+		next[c.vm], size, fits = c.text, grown, true
+		if c.text == "" {
 			delete(next, c.vm)
 		}
 	}

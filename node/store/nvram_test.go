@@ -159,7 +159,8 @@ func withSlowStore(t *testing.T) (*nodetest.Machine, *node.Node, *slowDisk) {
 	d := &slowDisk{}
 	d.Disk, d.Before = m.Host.Disks[0].Disk, func(r *block.Request) error {
 		if r.Op == block.Flush {
-			if time.Sleep(10 * time.Millisecond); d.flushes.Add(1) == d.failAt.Load() {
+			time.Sleep(10 * time.Millisecond)
+			if d.flushes.Add(1) == d.failAt.Load() {
 				return block.ErrGone
 			}
 		}

@@ -15,7 +15,8 @@ func (s *Store) SetRunning(vms []string) error {
 	if len(vms)+len(s.running) == 0 {
 		return nil
 	}
-	if s.running = vms; s.err != nil {
+	s.running = vms
+	if s.err != nil {
 		return s.err
 	}
 	return s.write(s.text, s.migrations)

@@ -67,7 +67,10 @@ func TestOldCopyOfTheSettings(t *testing.T) {
 	for _, serial := range []string{"copy", "kept", ""} {
 		synctest.Test(t, func(t *testing.T) {
 			r := nodetest.NewRack(t)
-			spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+			spare := nodetest.NewDisk("spare")
+			web := nodetest.NewDisk("web")
+			main := nodetest.NewDisk("main")
+			kept := nodetest.NewDisk("kept")
 			r.Install(spare, web, main, kept)
 			old := r.CloneDisk(kept, serial)
 			require.NoError(t, r.Editor.Delete("added", store.Any))
@@ -87,7 +90,10 @@ func TestLostSettings(t *testing.T) {
 			config := "node: {state: " + state + "}\nvms:\n" +
 				"- {name: web, memory: 8M, kernel: talk, disks: [{device: sdb}]}\n" +
 				"- {name: db, memory: 8M, kernel: talk, disks: [{device: serial-db}]}\n"
-			r, kept, web, db := nodetest.NewRack(t), nodetest.NewDisk("kept"), nodetest.NewDisk("web"), nodetest.NewDisk("db")
+			r := nodetest.NewRack(t)
+			kept := nodetest.NewDisk("kept")
+			web := nodetest.NewDisk("web")
+			db := nodetest.NewDisk("db")
 			require.NoError(t, block.WriteAt(web, []byte(strings.Repeat("x", 512)), 0))
 			require.NoError(t, r.Boot(config, kept, web, db))
 			require.NoError(t, r.Use("db", 1))
@@ -107,7 +113,10 @@ func TestLostSettings(t *testing.T) {
 func TestSealFollowsTheBundle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := nodetest.NewRack(t)
-		spare, web, main, kept := nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")
+		spare := nodetest.NewDisk("spare")
+		web := nodetest.NewDisk("web")
+		main := nodetest.NewDisk("main")
+		kept := nodetest.NewDisk("kept")
 		r.Install(spare, web, main, kept)
 		const next = nodetest.Enumerated + "# another bundle\n"
 		require.NoError(t, r.Boot(next, spare, web, main, kept))

@@ -190,7 +190,10 @@ func (s *Store) read() (*record, error) {
 	if r.Format != formatVersion {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
-	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
+	s.migrations = r.Migrations
+	s.identities = r.Identities
+	s.nvram = r.NVRAM
+	s.trial = r.Trial
 	s.running, s.tables.sealed = r.Running, []byte(r.Tables)
 	s.access.Store(&r.Access)
 	s.poolSecrets.Store(&r.PoolSecrets)

@@ -22,7 +22,8 @@ func (s *Store) SetTrial(t *Trial) error {
 	if t == nil && s.trial == nil {
 		return nil
 	}
-	if s.trial = t; s.err != nil {
+	s.trial = t
+	if s.err != nil {
 		return s.err
 	}
 	return s.write(s.text, s.migrations)

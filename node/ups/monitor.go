@@ -89,7 +89,8 @@ func (m *Monitor) note(u bundle.UPS, r Reading, err error) (Reading, bool) {
 	if err == nil && m.last.OnBattery() && !r.namesPowerSource() { // such as WAIT, while NUT's driver restarts
 		err = fmt.Errorf("its status %s is neither mains nor battery", limits.Quote(strings.Join(r.Flags, " ")))
 	}
-	if m.ups, m.err = u, err; u.Name == "" {
+	m.ups, m.err = u, err
+	if u.Name == "" {
 		return r, false
 	}
 	now := time.Now()
@@ -143,7 +144,8 @@ func (m *Monitor) condition() (text string) {
 }
 
 func (m *Monitor) logChange(fine bool) {
-	if status := m.Status(); !fine {
+	status := m.Status()
+	if !fine {
 		m.Log.Warnf("UPS %s", status)
 	} else if status != "" {
 		m.Log.Infof("UPS %s", status)

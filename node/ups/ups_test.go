@@ -110,7 +110,8 @@ func TestWhenTheBatteryIsLow(t *testing.T) {
 			defer cancel()
 			got := ""
 			for i, r := range strings.Fields(c.readings) {
-				if reading.Store(r); i == 0 {
+				reading.Store(r)
+				if i == 0 {
 					go m.Run(ctx, func(bundle.UPS, Reading) { lows.Add(1) })
 				} else {
 					time.Sleep(pollInterval)
@@ -122,7 +123,8 @@ func TestWhenTheBatteryIsLow(t *testing.T) {
 				got += string(".x"[lows.Swap(0)])
 			}
 			require.Equal(t, c.low, got, c.readings)
-			if problems := m.Problems(); c.problem == "" {
+			problems := m.Problems()
+			if c.problem == "" {
 				require.Empty(t, problems, c.readings)
 			} else {
 				require.Contains(t, problems[0].Text, c.problem)

@@ -82,7 +82,8 @@ func (a *agentRun) watch() error {
 			if time.Since(asked) >= addressInterval && a.reachable() {
 				found, err := a.client.Addresses(ctx)
 				a.answered.Store(err == nil || errors.Is(err, guestagent.ErrRefused))
-				if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
+				asked = time.Now()
+				if !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
 					a.setAddresses(found)
 				}
 			}
@@ -111,7 +112,8 @@ func (a *agentRun) setClock(ctx context.Context) {
 	if frozen || errors.Is(err, guestagent.ErrSilent) || errors.Is(err, guestagent.ErrAbsent) {
 		return
 	}
-	if a.clockDue.Store(false); err != nil {
+	a.clockDue.Store(false)
+	if err != nil {
 		a.vm.log.Logf(log.LevelWarn, "VM %s: its clock may be wrong: %v", a.vm.Name(), err)
 	}
 }
@@ -201,7 +203,8 @@ func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func(), frozen b
 	}
 	v.log.Logf(log.LevelInfo, "VM %s: its file systems are frozen", v.Name())
 	return func() {
-		if a.client.Release(); !a.reachable() {
+		a.client.Release()
+		if !a.reachable() {
 			return
 		}
 		if err := a.client.Thaw(context.Background()); err != nil {
@@ -221,7 +224,8 @@ func (g *Agent) shutDown(repeated bool) bool {
 	}
 	go func() {
 		err := a.client.Shutdown(context.Background())
-		if a.obeyed.Store(err == nil); err == nil {
+		a.obeyed.Store(err == nil)
+		if err == nil {
 			return
 		}
 		_ = v.operate(func() error {

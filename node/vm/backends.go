@@ -110,7 +110,10 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.opened, s.disks, s.limiters, s.pending = c, disks, limiters, pending
+	s.opened = c
+	s.disks = disks
+	s.limiters = limiters
+	s.pending = pending
 	return c, nil
 }
 

@@ -25,7 +25,8 @@ func CheckBootOnce(d *bundle.VM, target string) (hw.BootOnce, error) {
 	case target == v1.BootCDROM && len(d.DisksAndMedia()) == len(d.Disks):
 		lacks = "medium in a CD drive"
 	case target == v1.BootNetwork:
-		if first = "nic"; !slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return cmp.Or(n.Model, bundle.ModelVirtio) == bundle.ModelVirtio }) {
+		first = "nic"
+		if !slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return cmp.Or(n.Model, bundle.ModelVirtio) == bundle.ModelVirtio }) {
 			lacks = "virtio NIC"
 		}
 	}

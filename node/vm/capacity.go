@@ -41,7 +41,8 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 		v.memory.mu.Lock()
 		reserved := v.memory.reserved
 		v.memory.mu.Unlock()
-		switch d := v.Definition(); {
+		d := v.Definition()
+		switch {
 		case v.IsHA() && reserved:
 			m, _ := v.memory.Dynamic()
 			held = held.Plus(backing.Amounts{Swap: min(m.Swap, d.Memory), Unbacked: min(m.Unbacked, d.Memory-d.MinMemory())}) // not what is hot-added

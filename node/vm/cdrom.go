@@ -60,14 +60,16 @@ func (s *Backends) openCDROMs(c *hw.Backends) error {
 		} else {
 			medium, err = v.manager.OpenMedium(d.Name, source)
 		}
-		switch v.drives.all[i].lacking.Store(nil); {
+		v.drives.all[i].lacking.Store(nil)
+		switch {
 		case err == nil:
 			v.drives.noteISO(i, source)
 		case !v.IsHA() && (source.Share == "" || shares.IsUnusable(err)):
 			return backendProblem(d, "cdroms", i, err)
 		default:
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d stays empty: %v", d.Name, i, err)
-			if v.drives.all[i].lacking.Store(&err); source.Share != "" {
+			v.drives.all[i].lacking.Store(&err)
+			if source.Share != "" {
 				go v.drives.awaitShare(i, source.Share, &err)
 			}
 		}
@@ -127,7 +129,8 @@ func (cd *cdDrives) applyMedia() (failed [bundle.MaxCDROMs]error) {
 		if err = cmp.Or(err, errBusy(v, v.state().job)); err == nil {
 			err = cd.load(i, c)
 		}
-		if failed[i] = err; err != nil {
+		failed[i] = err
+		if err != nil {
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d gets its new medium at the next start: %v", v.Name(), i, err)
 			continue
 		}

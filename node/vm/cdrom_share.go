@@ -50,7 +50,8 @@ func (cd *cdDrives) awaitShare(drive int, full string, why *error) {
 	for wait.Sleep(v.manager.env.Life, shareRetry) {
 		v.op.Lock() // the start may still be in progress
 		due := wanted()
-		if v.op.Unlock(); !due {
+		v.op.Unlock()
+		if !due {
 			return
 		}
 		if _, err := v.manager.env.Shares.Probe(full); err != nil {

@@ -177,7 +177,8 @@ func (s *Backends) openLocalVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bun
 		}
 		h = s.volumes.add(clusterVolume{name: d.Volume, Disk: disk, local: true})
 	}
-	if s.env.Storage.Share(h, d.Volume, hostdisk.VMUser(s.owner.VM)); d.Format == bundle.FormatQcow2 {
+	s.env.Storage.Share(h, d.Volume, hostdisk.VMUser(s.owner.VM))
+	if d.Format == bundle.FormatQcow2 {
 		return storage.OpenQcow2(b, d, h, s.vm.heap)
 	}
 	return h, nil

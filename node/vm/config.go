@@ -44,7 +44,8 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 	for _, m := range d.Modules {
 		c.Modules = append(c.Modules, hv.Module{Name: fileName(m.File), Cmdline: m.Cmdline})
 	}
-	if c.Installed = d.Kernel == "" && d.Firmware == ""; d.Kernel != "" {
+	c.Installed = d.Kernel == "" && d.Firmware == ""
+	if d.Kernel != "" {
 		c.Files = func() (*hv.Files, error) { return s.BootFiles(b, d) }
 	}
 	return c

@@ -123,7 +123,10 @@ func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Bas
 		return nil, err
 	}
 	if err = attach(v); err == nil { // without the lock, since it may wait for a volume
-		err = h.ifFree(name, func(store.Tx) error { h.publish(v); return nil })
+		err = h.ifFree(name, func(store.Tx) error {
+			h.publish(v)
+			return nil
+		})
 	}
 	if err != nil {
 		_ = v.machine().Close() // it has never run

@@ -65,7 +65,8 @@ func (m *Manager) SetIdentity(name, id string) error {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
 	ids := tx.Identities()
-	if ids[name] = id; id == "" {
+	ids[name] = id
+	if id == "" {
 		delete(ids, name)
 	}
 	return tx.SetIdentities(ids)
@@ -209,7 +210,8 @@ func (h *HA) setPinned(name string, pinned bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	was := slices.Contains(h.pinned, name)
-	if h.pinned = slices.DeleteFunc(h.pinned, func(o string) bool { return o == name }); pinned {
+	h.pinned = slices.DeleteFunc(h.pinned, func(o string) bool { return o == name })
+	if pinned {
 		h.pinned = append(h.pinned, name)
 	}
 	return was != pinned

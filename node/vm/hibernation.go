@@ -77,7 +77,8 @@ func (v *VM) endResuming(resumed bool, err error) error {
 			err = v.boot()
 		}
 	}
-	switch v.noteStart(err); {
+	v.noteStart(err)
+	switch {
 	case err == nil || v.state().deleted:
 	case v.IsHA() && !v.manager.ha.isPinned(v.Name()):
 		v.policy.retry("the cluster wants it to run here", err)
@@ -161,7 +162,8 @@ func (v *VM) goBackTo(definition []byte) error {
 		}
 		v.memory.discardCrash()
 		v.instances.next.Store(pair[0])
-		if v.switchToNext(); !pair[0].def.Same(pair[1].def) {
+		v.switchToNext()
+		if !pair[0].def.Same(pair[1].def) {
 			v.instances.next.Store(pair[1])
 		} else {
 			pair[0].text = stored

@@ -31,7 +31,8 @@ type Hotplug struct {
 func (h *Hotplug) start() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.again = true; !h.running {
+	h.again = true
+	if !h.running {
 		h.running = true
 		go h.run()
 	}
@@ -107,7 +108,8 @@ func (h *Hotplug) unplugAll(waits map[int]error) {
 		return err
 	})
 	for _, slot := range wanted {
-		if waits[slot] = err; err == nil {
+		waits[slot] = err
+		if err == nil {
 			waits[slot] = errConsent
 		}
 	}
@@ -191,7 +193,8 @@ func (h *Hotplug) take(s plannedStep) error {
 		env.Memory.Release(0, last.overhead+more-now.overhead, v.heap)
 		env.Storage.MoveRAMDisks(last.def, now.def)
 		now.budget.SetLimit(now.overhead)
-		if v.instances.amend(now); s.about != "" {
+		v.instances.amend(now)
+		if s.about != "" {
 			v.log.Logf(log.LevelInfo, "VM %s: %s", v.Name(), s.about)
 		}
 		return nil

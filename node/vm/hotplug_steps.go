@@ -159,7 +159,10 @@ func changeStep(last, next *instance, was, is device) (step, bool) {
 		v.backends.setLimits(is.slot, &disk)
 		return nil
 	}
-	old.IOPS, old.Rate, old.Burst, old.NoSnapshot = disk.IOPS, disk.Rate, disk.Burst, disk.NoSnapshot
+	old.IOPS = disk.IOPS
+	old.Rate = disk.Rate
+	old.Burst = disk.Burst
+	old.NoSnapshot = disk.NoSnapshot
 	return s, ok && old == disk && !was.equal(is)
 }
 

@@ -150,7 +150,8 @@ func (s *instances) amend(now *instance) {
 	if same {
 		now.text = next.text
 	}
-	if s.current.Store(now); same {
+	s.current.Store(now)
+	if same {
 		s.next.Store(nil)
 		_ = next.machine.Close() // it has never run
 	}

@@ -67,7 +67,8 @@ func (m *Manager) MarkInDoubt(v *VM) {
 // ClearInDoubt clears the mark of a VM that is known not to run elsewhere, and performs the
 // autostart that it missed.
 func (m *Manager) ClearInDoubt(v *VM) error {
-	if v.endJob(inDoubt); m.autostarts(v) {
+	v.endJob(inDoubt)
+	if m.autostarts(v) {
 		return v.policy.autostart(false)
 	}
 	return nil

@@ -82,7 +82,8 @@ func (l *lifecycle) fire(e event) bool {
 		l.restart.timer.Stop()
 		l.restart = nil
 	}
-	if l.phase = next; e == started {
+	l.phase = next
+	if e == started {
 		l.starts++
 		l.startedAt = time.Now()
 	}
@@ -94,7 +95,8 @@ func (l *lifecycle) begin(j job) (busy job) {
 	if l.job != noJob && (l.job != copying || j != copying) {
 		return l.job
 	}
-	if l.job = j; j == copying {
+	l.job = j
+	if j == copying {
 		l.copies++
 	}
 	return noJob
@@ -106,7 +108,8 @@ func (l *lifecycle) end(j job) {
 		return
 	}
 	if j == copying {
-		if l.copies--; l.copies > 0 {
+		l.copies--
+		if l.copies > 0 {
 			return
 		}
 	}

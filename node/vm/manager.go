@@ -83,7 +83,8 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 	var all []*VM
 	for i := range b.VMs {
 		v, failed := newVM(m, b, &b.VMs[i], nil)
-		if err = errors.Join(err, failed); failed == nil {
+		err = errors.Join(err, failed)
+		if failed == nil {
 			v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
 			all = append(all, v)
 		}

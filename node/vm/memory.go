@@ -80,7 +80,8 @@ func (mem *Memory) releaseIfOff() {
 	}
 	mem.mu.Lock()
 	defer mem.mu.Unlock()
-	if i := v.instances.current.Load(); mem.reserved {
+	i := v.instances.current.Load()
+	if mem.reserved {
 		mem.reserved = false
 		v.manager.env.Memory.Release(fixedMemory(i.def), i.overhead, v.heap)
 	}

@@ -128,7 +128,10 @@ func (n *NVRAM) changed() {
 	}
 	time.AfterFunc(n.nextDelay(), func() {
 		n.dirty.Store(false)
-		_ = n.vm.guard(func() error { n.Flush(); return nil }) // it logs a panic
+		_ = n.vm.guard(func() error {
+			n.Flush()
+			return nil
+		}) // it logs a panic
 	})
 }
 

@@ -84,7 +84,8 @@ func (n *NVRAM) chooseKey(content []byte) (err error) {
 	if wanted == idOf(key) || wanted != "" && !nvram.NeedsSeal(content) {
 		return nil
 	}
-	if key = nil; wanted != "" {
+	key = nil
+	if wanted != "" {
 		if key, err = n.pools().Key(wanted); err != nil {
 			return err
 		}

@@ -93,7 +93,8 @@ func (v *VM) bootBy(start func(machine) error) error {
 		return err
 	}
 	v.memory.discardCrash()
-	if v.applyNext(); v.Definition().Template {
+	v.applyNext()
+	if v.Definition().Template {
 		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)
 	}
 	if err := v.memory.reserve(); err != nil {

@@ -73,7 +73,8 @@ func (v *VM) BeginShutdown(o ShutdownOptions) (*GuestShutdown, error) {
 		if err := v.button.press(o.Timeout); err != nil {
 			return err
 		}
-		if s.run = l.starts; o.Reboot {
+		s.run = l.starts
+		if o.Reboot {
 			v.button.reboot = s
 		}
 		v.button.awaited = append(v.button.awaited, s)
@@ -183,7 +184,8 @@ func (b *powerButton) pressLater(run uint64, end time.Time) {
 		if l.starts != run || l.phase != shuttingDown || !IsOn(s) {
 			return nil
 		}
-		if b.pressLater(run, end); s == hv.StatePaused || v.agent.shutDown(true) { // it may have started only now
+		b.pressLater(run, end)
+		if s == hv.StatePaused || v.agent.shutDown(true) { // it may have started only now
 			return nil
 		}
 		return v.machine().PowerButton()

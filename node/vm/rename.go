@@ -23,7 +23,8 @@ func (m *Manager) Renamed(name string, text []byte, to string) ([]byte, error) {
 		keys = append(keys, [2]string{"uuid", fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])})
 	}
 	for i := range d.NICs {
-		if mac, _ := network.MACOf(d, i); d.NICs[i].MAC == "" { // a derived one cannot fail
+		mac, _ := network.MACOf(d, i)
+		if d.NICs[i].MAC == "" { // a derived one cannot fail
 			keys = append(keys, [2]string{fmt.Sprintf("nics[%d].mac", i), mac.String()})
 		}
 	}

@@ -56,7 +56,8 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 	m.beginClosing()
 	stages := slices.Concat([]Stage{(*VM).IsHA}, m.LocalStages(), []Stage{AllVMs}) // a live migration may have brought more
 	for _, which := range stages {
-		if m.StopGuests(ctx, time.Time{}, which); ctx.Err() != nil {
+		m.StopGuests(ctx, time.Time{}, which)
+		if ctx.Err() != nil {
 			m.closing.Store(false)
 			return ctx.Err()
 		}
@@ -164,8 +165,10 @@ func (m *Manager) StopGuests(ctx context.Context, end time.Time, which Stage) {
 		}
 		var late []string
 		for _, v := range awaited() {
-			if on := IsOn(v.machine().State()); timeOf(v) <= limit || ctx.Err() != nil {
-				if stops[v] = stopInBackground(v); on {
+			on := IsOn(v.machine().State())
+			if timeOf(v) <= limit || ctx.Err() != nil {
+				stops[v] = stopInBackground(v)
+				if on {
 					late = append(late, v.Name())
 				}
 			}

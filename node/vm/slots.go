@@ -102,7 +102,8 @@ func pinSlots(text settings.Entry, last, next []device, first, n int) (changed b
 		return false
 	}
 	for i, c := range next {
-		if e, key := c.slotKey(text); named[i] == 0 && slots[i] != first+i {
+		e, key := c.slotKey(text)
+		if named[i] == 0 && slots[i] != first+i {
 			e.SetNumber(key, slots[i])
 		}
 	}

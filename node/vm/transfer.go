@@ -152,7 +152,8 @@ func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
 	if err == nil {
 		err = e.commitVM(tx, name, keepMACs|keepIdentity|transferring, putVM(name, definition))
 	}
-	if tx.Unlock(); err != nil {
+	tx.Unlock()
+	if err != nil {
 		return err
 	}
 	v, err := e.VMs.Find(name)
@@ -185,7 +186,8 @@ func (m *Manager) switchSide(v *VM, local []*VM) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v.ha.Store(ha)
-	if m.local, m.clustered = local, without(m.clustered, v); ha != nil {
+	m.local, m.clustered = local, without(m.clustered, v)
+	if ha != nil {
 		m.clustered = append(m.clustered, v)
 		delete(m.named, v.Name())
 	} else {

@@ -51,7 +51,8 @@ type VM struct {
 // newVM makes a stopped VM. ha is nil for one of ringo.yaml.
 func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
 	v := &VM{manager: m, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
-	if v.ha.Store(ha); ha != nil {
+	v.ha.Store(ha)
+	if ha != nil {
 		ha.vm, v.cpu = v, ha.cpu
 	}
 	v.backends.init(v, d.Name)
@@ -66,7 +67,13 @@ func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error)
 }
 
 func (v *VM) linkParts() {
-	v.memory.vm, v.nvram.vm, v.drives.vm, v.hotplug.vm, v.agent.vm, v.policy.vm, v.button.vm = v, v, v, v, v, v, v
+	v.memory.vm = v
+	v.nvram.vm = v
+	v.drives.vm = v
+	v.hotplug.vm = v
+	v.agent.vm = v
+	v.policy.vm = v
+	v.button.vm = v
 }
 
 // Status is a VM's state.

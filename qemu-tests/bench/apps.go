@@ -161,7 +161,8 @@ func (s appSetup) machine(system, drive string) qemutests.Case {
 		Args: []string{"-machine", "q35"}, Emulator: s.emulator,
 		Script: qemutests.Expect(apps.Done), Forbid: []string{apps.Failed + `.*"\s`}, Exit: qemutests.Killed,
 	}
-	if run.RealIdle = s.hasDisk(); s.hasDisk() {
+	run.RealIdle = s.hasDisk()
+	if s.hasDisk() {
 		run.Args = append(run.Args, timedDisk(drive)...)
 	}
 	return run
@@ -182,7 +183,10 @@ var emptyDrive = fmt.Sprint("driver=null-co,read-zeroes=on,size=", 2*appDiskByte
 
 func (s appSetup) bareRun() qemutests.Case {
 	run := s.machine("-bare", emptyDrive)
-	run.Kernel, run.Initrd, run.Memory, run.Append = kernelFile, s.initrd(), appMemory, s.cmdline(apps.Both, "nvme0n1")+" bare=1"
+	run.Kernel = kernelFile
+	run.Initrd = s.initrd()
+	run.Memory = appMemory
+	run.Append = s.cmdline(apps.Both, "nvme0n1") + " bare=1"
 	return run
 }
 

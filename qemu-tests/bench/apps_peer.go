@@ -42,7 +42,8 @@ func (l *lab) peerApps(ctx context.Context, s appSetup) (map[apps.Load]appCost, 
 		run.Kernel, run.Initrd, run.Script = kernelFile, peerInitrd, qemutests.Expect(peer.Done)
 		run.Append = guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests"
 		console, failure := l.run(ctx, run)
-		if maps.Copy(all, s.costs(apps.Samples(console))); len(all) == len(s.loads) {
+		maps.Copy(all, s.costs(apps.Samples(console)))
+		if len(all) == len(s.loads) {
 			return all, i + 1, err
 		}
 		err = errors.Join(err, cmp.Or(failure, fmt.Errorf("%w: see %s", ErrSilent, l.console(run.Name))))

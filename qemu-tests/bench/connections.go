@@ -20,7 +20,11 @@ const (
 // nftables adds to Linux's bridge.
 func (l *lab) connections(ctx context.Context) (rows []Row) {
 	run := func(s qemutests.Case) figures {
-		s.About, s.Timeout, s.Memory, s.Icount, s.RealIdle = "ticks of new connections", 5*time.Minute, "512M", true, true
+		s.About = "ticks of new connections"
+		s.Timeout = 5 * time.Minute
+		s.Memory = "512M"
+		s.Icount = true
+		s.RealIdle = true
 		s.Script, s.Forbid, s.Exit = qemutests.Expect(pathspeed.Done), []string{pathspeed.Failed + ".*"}, qemutests.Killed
 		return beyondBridged(l.figures(ctx, s))
 	}

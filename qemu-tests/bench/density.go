@@ -103,7 +103,10 @@ vms:
 // grow tells how far it has come on standard error.
 func (c *crowd) grow(ctx context.Context, nodes []*qemutests.Managed) error {
 	n := nodes[0]
-	if err := peer.Retry(ctx, func() error { _, err := n.Node().Get(ctx); return err }); err != nil {
+	if err := peer.Retry(ctx, func() error {
+		_, err := n.Node().Get(ctx)
+		return err
+	}); err != nil {
 		return err
 	}
 	start := func(i int) error {

@@ -65,7 +65,10 @@ func (n nicLink) serve() (stop func(), err error) {
 			go pathspeed.ServeTCP(c)
 		}
 	}()
-	return func() { l.Close(); remove() }, nil
+	return func() {
+		l.Close()
+		remove()
+	}, nil
 }
 
 // driverPorts returns the cost of a MiB by TCP through a driver VM, beside Ringo's own driver and Linux.

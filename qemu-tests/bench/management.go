@@ -50,7 +50,8 @@ func (m *management) run(ctx context.Context, ticks <-chan struct{}) error {
 		if _, err := client.Get[[]v1.VM](ctx, m.node.Client, "/v1/vms"); err != nil {
 			return err
 		}
-		if m.lists++; m.lists%3 != 1 {
+		m.lists++
+		if m.lists%3 != 1 {
 			continue
 		}
 		done, err := m.backedUp(ctx)

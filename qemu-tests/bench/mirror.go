@@ -38,7 +38,11 @@ func (l *lab) mirror(ctx context.Context) (rows []Row) {
 			if err != nil {
 				return failed(err, mirrorRows)
 			}
-			s.Name, s.Image, s.Config, s.Kernel, s.Initrd = s.Name+"-linux", "", "", kernel, thinInitrd
+			s.Name = s.Name + "-linux"
+			s.Image = ""
+			s.Config = ""
+			s.Kernel = kernel
+			s.Initrd = thinInitrd
 			s.Append += " " + guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests " + cardCmdline
 			linux = new(l.figures(ctx, s))
 		}

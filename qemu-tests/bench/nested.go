@@ -101,7 +101,11 @@ type nestedLab struct {
 }
 
 func (l nestedLab) machine(s qemutests.Case) qemutests.Case {
-	s.Emulator, s.CPU, s.Memory, s.Timeout, s.Exit = l.emulator, l.cpu, "1536M", 10*time.Minute, qemutests.Killed
+	s.Emulator = l.emulator
+	s.CPU = l.cpu
+	s.Memory = "1536M"
+	s.Timeout = 10 * time.Minute
+	s.Exit = qemutests.Killed
 	s.Forbid = append(s.Forbid, "KVM internal error", "KVM: entry failed")
 	return s
 }

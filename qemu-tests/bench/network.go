@@ -40,7 +40,8 @@ const (
 
 // overhead holds the round trip of an established connection against the plain one.
 func overhead(plain, r Row, way networkWay) Row {
-	if r.Name += string(way); plain.Problem == "" && r.Problem == "" {
+	r.Name += string(way)
+	if plain.Problem == "" && r.Problem == "" {
 		r.hold(budget{must: 1.10 * plain.Value, aim: 1.03 * plain.Value})
 	}
 	return r

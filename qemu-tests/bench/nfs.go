@@ -44,7 +44,10 @@ func serveNFS(build string) (target string, stop func(), err error) {
 		return "", nil, err
 	}
 	go relayAll(listener, vm.Portals[0], rpcFragment)
-	return export, func() { _ = listener.Close(); end() }, nil
+	return export, func() {
+		_ = listener.Close()
+		end()
+	}, nil
 }
 
 func rpcFragment(header []byte) int { return 4 + int(binary.BigEndian.Uint32(header)&^(1<<31)) }

@@ -80,7 +80,8 @@ func withArgs(s qemutests.Case, node int, args ...string) qemutests.Case {
 	}
 	unlike := s.Unlike
 	s.Unlike = func(i int, s *qemutests.Case) {
-		if unlike(i, s); i == node {
+		unlike(i, s)
+		if i == node {
 			s.Args = slices.Concat(s.Args, args)
 		}
 	}

@@ -36,7 +36,10 @@ func serveNVMet(build string) (target string, stop func(), err error) {
 		return "", nil, err
 	}
 	go relayAll(listener, vm.Portals[0], nvmePDU)
-	return name, func() { _ = listener.Close(); end() }, nil
+	return name, func() {
+		_ = listener.Close()
+		end()
+	}, nil
 }
 
 func nvmePDU(header []byte) int { return int(binary.LittleEndian.Uint32(header[4:])) }

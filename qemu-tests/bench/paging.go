@@ -179,7 +179,8 @@ func workOf(samples []metrics, counter func(metrics) uint64) (w peer.Paged) {
 	var seconds uint64
 	for i := 1; i < len(samples); i++ {
 		a, b := samples[i-1], samples[i]
-		if busy := b.Ticks - b.Idle - (a.Ticks - a.Idle); counter(b) > counter(a) {
+		busy := b.Ticks - b.Idle - (a.Ticks - a.Idle)
+		if counter(b) > counter(a) {
 			w.Pages, w.Ticks, seconds = w.Pages+(counter(b)-counter(a))/pageBytes, w.Ticks+busy, seconds+1
 		} else {
 			quiet = append(quiet, busy)

@@ -130,7 +130,10 @@ func poolProfiles(all map[string]profiled) {
 							return nodes[i], nil, err
 						}
 						end := l.accompany(ctx, nodes[1-i])
-						return nodes[i], func() { end(); stop() }, nil
+						return nodes[i], func() {
+							end()
+							stop()
+						}, nil
 					})
 					if i > 0 {
 						p.watch = "bench-" + poolsOn(k) + "-1"

@@ -52,7 +52,10 @@ func (t transport) start(build string, k link, machines int) (target string, sto
 		remove()
 		return "", nil, err
 	}
-	return target, func() { end(); remove() }, nil
+	return target, func() {
+		end()
+		remove()
+	}, nil
 }
 
 // measure returns the host's cost of a request, on each link.

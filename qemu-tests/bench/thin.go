@@ -94,7 +94,10 @@ func ownThin(options string) qemutests.Case {
 
 // withThinDisk gives a machine an NVMe disk that is large enough for extents of 1 MiB.
 func withThinDisk(s qemutests.Case) qemutests.Case {
-	s.About, s.Timeout, s.Icount, s.RealIdle = "ticks and bytes of writes to thin volumes", 8*time.Minute, true, true
+	s.About = "ticks and bytes of writes to thin volumes"
+	s.Timeout = 8 * time.Minute
+	s.Icount = true
+	s.RealIdle = true
 	s.Script, s.Forbid, s.Exit = qemutests.Expect(pathspeed.Done), []string{pathspeed.Failed + ".*"}, qemutests.Killed
 	s.Args = []string{"-drive", "if=none,driver=null-co,size=512G,read-zeroes=on,snapshot=on,discard=unmap,id=own", "-device", "nvme,drive=own,serial=own"}
 	return s
@@ -132,7 +135,8 @@ func thinCostsOf(rows []Row, trace string) (thinCosts, error) {
 	sections := []thinCost{{}}
 	for _, m := range nvmeCommand.FindAllStringSubmatch(trace, -1) {
 		bytes, _ := strconv.ParseFloat(m[3], 64) // digits
-		switch last := &sections[len(sections)-1]; {
+		last := &sections[len(sections)-1]
+		switch {
 		case m[1] == "read" && bytes == pathspeed.MarkBytes && m[4] == strconv.FormatInt(pathspeed.MarkOffset/512, 16):
 			sections = append(sections, thinCost{})
 		case strings.HasSuffix(m[2], "ZEROES"):
@@ -147,7 +151,8 @@ func thinCostsOf(rows []Row, trace string) (thinCosts, error) {
 	costs := thinCosts{}
 	for i, r := range rows {
 		for _, l := range pathspeed.ThinLoads {
-			if s, n := sections[2*i+1], float64(l.Count); slices.Contains(thinPhases(l), r.Name) {
+			s, n := sections[2*i+1], float64(l.Count)
+			if slices.Contains(thinPhases(l), r.Name) {
 				costs[r.Name] = thinCost{r.Value, s.moved / n, s.zeroed / n}
 			}
 		}

@@ -91,7 +91,10 @@ pools:
 			Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
 			Files:  files, Nodes: 2, Unlike: func(i int, s *qt.Case) {
 				if i == 1 {
-					s.Emulator, s.CPU, s.CD, s.SMP = qt.Bochs, qt.SkylakeX, true, 1
+					s.Emulator = qt.Bochs
+					s.CPU = qt.SkylakeX
+					s.CD = true
+					s.SMP = 1
 				}
 			},
 			Manage: func(ctx context.Context, nodes []*qt.Managed) error {
@@ -225,7 +228,8 @@ func travel(ctx context.Context, nodes []*qt.Managed, vm v1.Definition, moves in
 			err = here.AwaitOutput(ctx, vm.Name, `RINGO-STEP`)
 		}
 		var t v1.Task
-		if how.To = there.Address; address != nil {
+		how.To = there.Address
+		if address != nil {
 			how.To = address((i + 1) % 2)
 		}
 		if err == nil {

@@ -33,7 +33,12 @@ func useBonds(ctx context.Context, nodes []*qt.Managed) error {
 	type step = func() error
 	run := func(command string) step { return func() error { return linux.Run(command) } }
 	tell := func(command string) step { return func() error { return n.Tell(command) } }
-	silence := func(on bool) step { return func() error { linux.Cables[1].Silent.Store(on); return nil } }
+	silence := func(on bool) step {
+		return func() error {
+			linux.Cables[1].Silent.Store(on)
+			return nil
+		}
+	}
 	await := func(states string) step { return func() error { return awaitBond(ctx, n, states) } }
 	warns := func(text string) step { return func() error { return awaitProblem(ctx, n, text, nil) } }
 	carry := func(members ...bool) step { return func() error { return carriesOn(ctx, n, members) } }

@@ -54,7 +54,11 @@ func bootLoaders() []qt.Case {
 	memtest := bootsCD("boot-memtest", "ISOLINUX starts memtest86+, which passes its first tests", "firmware: bios", isolinux,
 		qt.Expect(`ISOLINUX 6\.04`, `Memtest86\+ v6`, `#[2-9] +\[`)...) // it shows its test every 2 s, so short ones may never appear
 	onIntel := memtest
-	onIntel.Name, onIntel.Emulator, onIntel.CPU, onIntel.SMP, onIntel.Timeout = "bochs-memtest", qt.Bochs, qt.SkylakeX, 1, 15*time.Minute
+	onIntel.Name = "bochs-memtest"
+	onIntel.Emulator = qt.Bochs
+	onIntel.CPU = qt.SkylakeX
+	onIntel.SMP = 1
+	onIntel.Timeout = 15 * time.Minute
 	onIntel.Script = onIntel.Script[:2]
 	return []qt.Case{
 		memtest, onIntel,

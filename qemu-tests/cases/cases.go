@@ -180,7 +180,10 @@ func onOneCPU(s qt.Case) qt.Case {
 
 // onNodes is a test case on a machine with two sockets, each with memory of its own.
 func onNodes(s qt.Case) qt.Case {
-	s.Name, s.About, s.SMP, s.Soak = "numa", "a VM on a machine with two NUMA nodes", 4, false
+	s.Name = "numa"
+	s.About = "a VM on a machine with two NUMA nodes"
+	s.SMP = 4
+	s.Soak = false
 	s.Args = []string{
 		"-smp", "4,sockets=2", "-object", "memory-backend-ram,id=a,size=1G", "-object", "memory-backend-ram,id=b,size=1G",
 		"-numa", "node,nodeid=0,cpus=0-1,memdev=a", "-numa", "node,nodeid=1,cpus=2-3,memdev=b", "-numa", "dist,src=0,dst=1,val=21",

@@ -39,9 +39,15 @@ func clocks() []qt.Case {
 		Image: "ringo-test", Append: "seed={seed} test=counters,timer,clock", Script: qt.Expect("verdict: PASS"), Forbid: []string{"^FAIL "},
 	}
 	amd := counters
-	amd.Name, amd.About, amd.CPU, amd.SMP = "bochs-counters-amd", "the same without TSC_ADJUST", qt.Ryzen, 3
+	amd.Name = "bochs-counters-amd"
+	amd.About = "the same without TSC_ADJUST"
+	amd.CPU = qt.Ryzen
+	amd.SMP = 3
 	busy := counters
-	busy.Name, busy.About, busy.Emulator, busy.Disturbed = "counters", "nothing is wrong with the time of a machine that is stopped again and again from outside", qt.QEMU, true
+	busy.Name = "counters"
+	busy.About = "nothing is wrong with the time of a machine that is stopped again and again from outside"
+	busy.Emulator = qt.QEMU
+	busy.Disturbed = true
 	busy.Append = "ringo seed={seed} test=counters rounds=100"
 	leave := image("leave-tsc", "another timer becomes the clock while guests run", "TSC", "leave-tsc,timer,clock")
 	leave.Append = "ringo seed={seed} test=leave-tsc,timer,clock"

@@ -102,7 +102,8 @@ func ownerOf(ctx context.Context, vm string, nodes []*qt.Managed) (*qt.Managed, 
 				continue
 			}
 			for _, v := range all {
-				if has = append(has, n); v.State == v1.StateRunning {
+				has = append(has, n)
+				if v.State == v1.StateRunning {
 					runs = append(runs, n)
 				}
 			}

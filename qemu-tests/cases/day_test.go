@@ -96,7 +96,10 @@ func adoptFirst(ctx context.Context, t *testing.T, folder *keys.Folder, address,
 	config.Address, config.Node = address, k.Name
 	c := client.New(config)
 	defer c.Close()
-	require.Eventually(t, func() bool { _, err := c.Node().Get(ctx); return err == nil }, 3*time.Minute, time.Second)
+	require.Eventually(t, func() bool {
+		_, err := c.Node().Get(ctx)
+		return err == nil
+	}, 3*time.Minute, time.Second)
 }
 
 func (a *administrator) logIn() {

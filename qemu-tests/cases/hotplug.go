@@ -84,7 +84,8 @@ func hotPlug(all context.Context, n *qt.Managed, vm v1.Definition) error {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(all, 2*time.Minute)
 		err := step()
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return fmt.Errorf("step %d: %w", i+1, err)
 		}
 	}

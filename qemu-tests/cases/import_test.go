@@ -152,7 +152,8 @@ func awaitDebiansPage(ctx context.Context, n *qt.Managed) error {
 	for client := (&http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{}}); err == nil && wait.Sleep(ctx, time.Second); {
 		if answer, err := client.Get("http://" + address); err == nil {
 			page, _ := io.ReadAll(answer.Body)
-			if answer.Body.Close(); bytes.Contains(page, []byte("Debian, in a VM of Ringo")) {
+			answer.Body.Close()
+			if bytes.Contains(page, []byte("Debian, in a VM of Ringo")) {
 				return nil
 			}
 		}

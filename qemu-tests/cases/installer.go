@@ -65,7 +65,10 @@ func installedMigrates() qt.Case {
 		Files:  map[string]qt.Source{"installer.iso": {Build: installerISO}},
 		Unlike: func(i int, s *qt.Case) {
 			if i == 1 {
-				s.Emulator, s.CPU, s.CD, s.SMP = qt.Bochs, qt.SkylakeX, true, 1
+				s.Emulator = qt.Bochs
+				s.CPU = qt.SkylakeX
+				s.CD = true
+				s.SMP = 1
 				delete(s.Files, "installer.iso")
 			}
 		},

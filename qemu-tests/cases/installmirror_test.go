@@ -66,7 +66,10 @@ func TestInstallOnTwoDisks(t *testing.T) {
 		require.Equal(t, "boots="+boots+".", got)
 		ringoctl(t, "vm", "stop", "counter")
 	}
-	m, a, b, c := blankMachine{stock: stock, uefi: true, cd: true, memory: "768M", cpus: 1}, emptyDisk(t), emptyDisk(t), emptyDisk(t)
+	m := blankMachine{stock: stock, uefi: true, cd: true, memory: "768M", cpus: 1}
+	a := emptyDisk(t)
+	b := emptyDisk(t)
+	c := emptyDisk(t)
 	// The end of each step cuts the power.
 	step := func(name string, f func(*testing.T, blankLAN)) {
 		require.True(t, t.Run(name, func(t *testing.T) {

@@ -18,7 +18,10 @@ func TestKeyboard(t *testing.T) {
 	s.Append, s.Args = "console=screen", []string{"-vga", "std"}
 	s.Config = strings.NewReplacer("networks: [{name: lan, uplinks: [eth0]}]\n", "", "  nics: [{network: lan}]\n", "").Replace(s.Config)
 	q, _ := powerOn(t, prepared(t, s), "stdio")
-	await := func(texts ...string) { t.Helper(); awaitText(t, q, texts...) }
+	await := func(texts ...string) {
+		t.Helper()
+		awaitText(t, q, texts...)
+	}
 	await("[attached to demo; Ctrl-] returns to Ringo]", "$ ", " ringo   1 of 1 VMs running")
 	press(q, "echo I \"type\" hi\b\bhere\r") // the quotation marks are not printed
 	await("I type here")

@@ -14,7 +14,10 @@ import (
 
 // nested has a case run under the KVM of a Linux in the emulator.
 func nested(n qt.Nested, s qt.Case) qt.Case {
-	s.Name, s.Nested, s.Exit, s.Timeout = "kvm-"+s.Name, &n, qt.Killed, 20*time.Minute
+	s.Name = "kvm-" + s.Name
+	s.Nested = &n
+	s.Exit = qt.Killed
+	s.Timeout = 20 * time.Minute
 	s.Forbid = append(slices.Clip(s.Forbid), peer.Done) // QEMU has ended
 	return s
 }

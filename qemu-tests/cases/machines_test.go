@@ -117,7 +117,10 @@ func TestMachinesStress(t *testing.T) {
 	tier.SoakOnly(t)
 	schedule(t)
 	s := nucleus()[0]
-	s.Name, s.SMP, s.Memory, s.Timeout = "nucleus-16", 16, "2G", 15*time.Minute
+	s.Name = "nucleus-16"
+	s.SMP = 16
+	s.Memory = "2G"
+	s.Timeout = 15 * time.Minute
 	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
 }
 

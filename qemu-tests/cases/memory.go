@@ -77,7 +77,11 @@ const calmMiB, burstMiB = 4, 40
 func nodesMemory() qt.Case {
 	s := nodesCluster(nodeFiles(), nodeDisks())
 	s.Name, s.About = "nodes-memory", "three guests in too little RAM burst, lose the swap's paths, are snapshotted and migrate"
-	s.Nodes, s.SAN, s.Arrays, s.Append, s.Timeout = 2, false, []string{qt.Tgt, qt.Tgt}, "evict=random", time.Duration(tier.Pick(40, 40, 180))*time.Minute
+	s.Nodes = 2
+	s.SAN = false
+	s.Arrays = []string{qt.Tgt, qt.Tgt}
+	s.Append = "evict=random"
+	s.Timeout = time.Duration(tier.Pick(40, 40, 180)) * time.Minute
 	s.Memory, s.Config = "320M", s.Config[:strings.Index(s.Config, "san:")]
 	address := s.Unlike
 	s.Unlike = func(i int, s *qt.Case) {
@@ -112,7 +116,10 @@ func (r *memoryRun) begin() error {
 	}
 	for i, name := range stampers {
 		d := guestOn(name, v1.DefinedDisk{Volume: "main/" + name}, fmt.Sprintf("stamps ringo.stamps=%d,%d,0", calmMiB, burstMiB))
-		d.Memory, d.MemoryMin, d.MemoryGroup, d.NICs[0].Network = 160<<20, 32<<20, "stampers", "wire"
+		d.Memory = 160 << 20
+		d.MemoryMin = 32 << 20
+		d.MemoryGroup = "stampers"
+		d.NICs[0].Network = "wire"
 		var err error
 		if name != "b" { // a reverted guest would find its connection gone
 			d.Cmdline += fmt.Sprintf(" ringo.net=10.9.0.%d/24,%s", i+2, qt.LANServer)
@@ -137,7 +144,8 @@ func (r *memoryRun) begin() error {
 		if err == nil && r.at[name] != n {
 			err = migrateTo(r.ctx, r.at[name], n, name)
 		}
-		if r.at[name] = n; err != nil {
+		r.at[name] = n
+		if err != nil {
 			return fmt.Errorf("VM %s: %w", name, err)
 		}
 	}
@@ -165,7 +173,8 @@ func (r *memoryRun) rounds(want int) error {
 		if first[name] == 0 {
 			first[name] = round
 		}
-		if left = left[1:]; round == first[name] || size != want {
+		left = left[1:]
+		if round == first[name] || size != want {
 			left = append(left, name)
 		}
 	}

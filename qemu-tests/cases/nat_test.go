@@ -68,7 +68,8 @@ func serveNATGuests(t *testing.T) {
 			if err != nil || m.Unpack(b[:n]) != nil {
 				return
 			}
-			if m.Response, m.RecursionAvailable = true, true; m.Questions[0].Type == dnsmessage.TypeA {
+			m.Response, m.RecursionAvailable = true, true
+			if m.Questions[0].Type == dnsmessage.TypeA {
 				header := dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET}
 				m.Answers = []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: [4]byte(net.ParseIP(natServer).To4())}}}
 			}

@@ -81,7 +81,10 @@ func (v vendor) operations() []qt.Case {
 	}
 	steps := func(name, about, options string, h hypervisor) qt.Case {
 		s := v.run(name, about, h)
-		s.Image, s.Append, s.Script, s.Soak = "ringo-test", "seed={seed} test=nested "+options, qt.Expect("^verdict: PASS"), true
+		s.Image = "ringo-test"
+		s.Append = "seed={seed} test=nested " + options
+		s.Script = qt.Expect("^verdict: PASS")
+		s.Soak = true
 		return s
 	}
 	paged := ringo(tiny.Stamps)

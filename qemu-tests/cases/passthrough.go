@@ -92,7 +92,10 @@ func passThrough(ctx context.Context, n *qt.Managed, firmware string) error {
 		func() error { return n.Restart(ctx) }, // now the drivers start before the entries are known
 		power("rival", v1.ActionStart), await("rival", done),
 		func() error { return n.AwaitOff(ctx, "rival") },
-		func() error { _, err := idleMemory(ctx, n); return err },
+		func() error {
+			_, err := idleMemory(ctx, n)
+			return err
+		},
 	)
 }
 

@@ -20,7 +20,10 @@ func platforms() []qt.Case {
 	shared.Args = []string{"-machine", "q35", "-device", amdVi[1], "-device", "pci-testdev,addr=0x14"}
 
 	off := report("x2apic-off", "x2apic=off and power-button=off take effect", `^  local APICs +xAPIC`, `^  power button +left to the firmware \(power-button=off\)`)
-	off.Emulator, off.CPU, off.SMP, off.Append = qt.NewerQEMU, qt.EPYC+",+x2apic", 2, "x2apic=off power-button=off"
+	off.Emulator = qt.NewerQEMU
+	off.CPU = qt.EPYC + ",+x2apic"
+	off.SMP = 2
+	off.Append = "x2apic=off power-button=off"
 
 	idle := report("bochs-power", "on an Intel processor that is no hypervisor's, idle CPUs enter C6 and wake up",
 		`^  frequency +\S`, `^  idle +HLT, then C6 \(MWAIT 0x20\) after 600 microseconds; entered \d+ times`)

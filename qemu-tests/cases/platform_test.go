@@ -21,7 +21,8 @@ func TestCrashStopsEveryCPU(t *testing.T) {
 	}, func(said []byte, _ string) bool {
 		places := map[string]int{}
 		for _, m := range state.FindAllSubmatch(said, -1) {
-			if places[string(m[1])]++; places[string(m[1])] == cpus {
+			places[string(m[1])]++
+			if places[string(m[1])] == cpus {
 				return true
 			}
 		}

@@ -181,7 +181,8 @@ func (r *poolRun) works() error {
 	for fresh := 0; err == nil && (fresh < 2 || r.flushed < goal); time.Sleep(300 * time.Millisecond) {
 		var last int
 		if last, err = r.lastStep(); last > r.flushed { // the first may be from before the caller's step
-			if r.flushed, fresh = last, fresh+1; fresh == 1 {
+			r.flushed, fresh = last, fresh+1
+			if fresh == 1 {
 				goal = last + slots
 			}
 		}

@@ -67,7 +67,8 @@ func (o *output) until(texts ...string) string {
 			}
 		}
 		n, err := o.from.Read(b)
-		if o.all = append(o.all, b[:n]...); err != nil {
+		o.all = append(o.all, b[:n]...)
+		if err != nil {
 			return ""
 		}
 	}

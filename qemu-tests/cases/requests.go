@@ -93,7 +93,8 @@ func takeCostlyRequests(ctx context.Context, n *qt.Managed) error {
 		for over := false; !over; {
 			select {
 			case err := <-ended:
-				if over = true; err != nil {
+				over = true
+				if err != nil {
 					return fmt.Errorf("%s %s: %w", r.method, r.path, err)
 				}
 			case <-time.After(500 * time.Millisecond):

@@ -14,7 +14,11 @@ import (
 func nodesSAS(files map[string]qt.Source, disks []string) qt.Case {
 	s := poolCluster(files, disks)
 	s.Name, s.About = "nodes-pool-sas", "a VM on shared SAS migrates, loses each adapter's driver VM, and fails over from a node whose writes come late"
-	s.Arrays, s.SAS, s.Drivers, s.Memory, s.Timeout = []string{qt.Tgt}, true, true, "2G", s.Timeout+20*time.Minute
+	s.Arrays = []string{qt.Tgt}
+	s.SAS = true
+	s.Drivers = true
+	s.Memory = "2G"
+	s.Timeout = s.Timeout + 20*time.Minute
 	s.Args = slices.Concat([]string{"-machine", "q35", "-device", vtd[1]}, s.Args)
 	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
 		type r = poolRun

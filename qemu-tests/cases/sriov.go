@@ -71,7 +71,10 @@ func useNVMeVFs(ctx context.Context, nodes []*qt.Managed) error {
 		await("b", `RINGO-GUEST-DONE failed=0`), await("a", passed),
 		func() error { return n.Power(ctx, "a", v1.ActionReset) }, await("a", passed+".*"+passed),
 		func() error { return n.Power(ctx, "a", v1.ActionStop) }, func() error { return n.AwaitOff(ctx, "b") },
-		func() error { _, err := idleMemory(ctx, n); return err },
+		func() error {
+			_, err := idleMemory(ctx, n)
+			return err
+		},
 	)
 }
 
@@ -116,7 +119,12 @@ func ofPack(part func(*driverpack.Pack) *driverpack.File) qt.Source {
 func useNICVF(ctx context.Context, nodes []*qt.Managed) error {
 	n := nodes[0]
 	vm := guestOn("web", v1.DefinedDisk{}, "igbvf,network,input,network ringo.net=10.0.0.2/24,10.0.0.1")
-	vm.Memory, vm.Kernel, vm.Initrd, vm.Disks, vm.NICs, vm.PCI = 320<<20, "vf-kernel", "vf-initrd", nil, nil, []v1.DefinedPCI{{Device: "vf"}}
+	vm.Memory = 320 << 20
+	vm.Kernel = "vf-kernel"
+	vm.Initrd = "vf-initrd"
+	vm.Disks = nil
+	vm.NICs = nil
+	vm.PCI = []v1.DefinedPCI{{Device: "vf"}}
 	peer := guestOn("peer", v1.DefinedDisk{RAM: 1 << 20}, "network,network ringo.net=10.0.0.1/24,10.0.0.2")
 	peer.NICs[0].Network = "far"
 	return inSteps(

@@ -15,7 +15,10 @@ func nodesTPM(disks []string) qt.Case {
 	s := poolCluster(tpmGuest, disks)
 	s.Name = "nodes-tpm"
 	s.About = "a LUKS key that is sealed to PCR 7 follows a migration, a failover and a restore in another cluster"
-	s.Nodes, s.Memory, s.Timeout, s.Arrays = 4, "1G", 2*s.Timeout, []string{qt.Tgt, qt.Tgt}
+	s.Nodes = 4
+	s.Memory = "1G"
+	s.Timeout = 2 * s.Timeout
+	s.Arrays = []string{qt.Tgt, qt.Tgt}
 	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
 		folder, err := os.MkdirTemp("", "ringo-backup")
 		if err != nil {

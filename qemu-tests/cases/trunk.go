@@ -80,7 +80,10 @@ func useTrunk(ctx context.Context, nodes []*qt.Managed) error {
 		{"starting the VM", func() error { return beginOnTrunk(ctx, nodes[0]) }},
 		{"running the VM", func() error { return running("") }},
 		{"the firewall", func() error { return allowedOn(ctx, at, true) }},
-		{"migration", func() (err error) { at, err = migrate(ctx, nodes, at, clusterVM); return err }},
+		{"migration", func() (err error) {
+			at, err = migrate(ctx, nodes, at, clusterVM)
+			return err
+		}},
 		{"the guest's connection after the migration", func() error { return awaitSteps(ctx, at) }},
 		{"the firewall after the migration", func() error { return allowedOn(ctx, at, false) }},
 		{"power loss", func() error { return at.SetPower(false) }},

@@ -101,7 +101,8 @@ func (t *trunkFrames) checkService(vlan, priority, size int, ip []byte) {
 	default:
 		return
 	}
-	if t.bytes[kind] += size; size > 9000 {
+	t.bytes[kind] += size
+	if size > 9000 {
 		t.bytes["jumbo frames of "+kind] += size
 	}
 	if vlan != wantVLAN || priority != wantPriority {

@@ -20,7 +20,8 @@ func nodesUEFI(files map[string]qt.Source, disks []string) qt.Case {
 		starts := 0
 		r.started = func() error {
 			found, err := r.number("RINGO-STARTS")
-			if starts++; err == nil && found != starts {
+			starts++
+			if err == nil && found != starts {
 				err = fmt.Errorf("start %d on %s is number %d by the UEFI variable", starts, r.at.Name, found)
 			}
 			return err
@@ -37,6 +38,10 @@ func guestCD(files map[string]qt.Source, checks string) qt.Source {
 
 // bootCDByUEFI has a VM of guestOn boot from the bundle's file cd.
 func bootCDByUEFI(vm *v1.Definition) {
-	vm.Firmware, vm.Memory, vm.Kernel, vm.Initrd, vm.Cmdline = "uefi", 256<<20, "", "", ""
+	vm.Firmware = "uefi"
+	vm.Memory = 256 << 20
+	vm.Kernel = ""
+	vm.Initrd = ""
+	vm.Cmdline = ""
 	vm.Disks = append(vm.Disks, v1.DefinedDisk{Image: "cd", ReadOnly: true})
 }

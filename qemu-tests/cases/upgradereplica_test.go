@@ -16,7 +16,10 @@ type releasedReplica struct {
 
 func newReleasedReplica(u *upgrade, standby *qt.Managed) *releasedReplica {
 	r := &releasedReplica{u: u}
-	r.ctx, r.at, r.source, r.standby = u.ctx, standby, u.nodes[0], standby
+	r.ctx = u.ctx
+	r.at = standby
+	r.source = u.nodes[0]
+	r.standby = standby
 	return r
 }
 

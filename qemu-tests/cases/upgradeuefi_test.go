@@ -29,7 +29,8 @@ func (u *upgrade) startUEFI() error {
 	const volume = poolName + "/" + uefiVM
 	n, data := u.nodes[len(u.nodes)-1], uefiDisk()
 	vm := guestOn(uefiVM, v1.DefinedDisk{Volume: volume}, "")
-	if bootCDByUEFI(&vm); u.from.tpm {
+	bootCDByUEFI(&vm)
+	if u.from.tpm {
 		vm.TPM = new(true)
 	}
 	return inOrder(

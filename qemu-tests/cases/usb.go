@@ -72,7 +72,10 @@ func useUSB(ctx context.Context, nodes []*qt.Managed) error {
 	go serveSmartCard(card)
 
 	vm := guestOn("web", v1.DefinedDisk{}, "usb,usb-disk,usb-serial,usb-card,usb-no-disk,usb-disk,usb-log,input")
-	vm.Memory, vm.Machine, vm.Disks, vm.NICs = 256<<20, "ringo-4", nil, nil
+	vm.Memory = 256 << 20
+	vm.Machine = "ringo-4"
+	vm.Disks = nil
+	vm.NICs = nil
 	assign := func(list string) func() error {
 		return func() error {
 			_, err := n.VMs().Patch(ctx, "web", client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditSet, Key: "usb", Value: list, YAML: true}}})

@@ -73,7 +73,8 @@ func failOverByVRRP(all context.Context, nodes []*qt.Managed) error {
 		for i, act := range step.actions {
 			ctx, cancel := context.WithTimeout(all, 4*time.Minute)
 			err := act(ctx)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return fmt.Errorf("%s: action %d: %w", step.about, i+1, err)
 			}
 		}

@@ -57,7 +57,8 @@ func testAssign(r *rand.Rand, _ int) error {
 		if err := errors.Join(err, vm.Stop()); err != nil {
 			return err
 		}
-		if m := nucleus.Memory(); start == 1 {
+		m := nucleus.Memory()
+		if start == 1 {
 			free = m.Free + m.Heap
 		}
 	}

@@ -20,7 +20,10 @@ func testBystander(_ *rand.Rand, rounds int) error {
 	}
 	defer endBusy()
 	time.Sleep(100 * time.Millisecond)
-	exits := func() uint64 { s := busy[0].Stats(); return s.Exits[vcpu.KindExtInt] }
+	exits := func() uint64 {
+		s := busy[0].Stats()
+		return s.Exits[vcpu.KindExtInt]
+	}
 	before := exits()
 	wakes := 2000 * rounds
 	sleeper, endSleeper, err := startVMs(1, 1, share{weight: 100, memory: 16}, tiny.TickCheck(wakes/2))

@@ -81,7 +81,8 @@ func fastPIT(halt bool) []byte {
 			a.Mov(AL, Imm(w[1]))
 			a.Out(Imm(w[0]), AL)
 		}
-		if a.Label("again"); halt {
+		a.Label("again")
+		if halt {
 			a.Hlt()
 		}
 		a.Jmp("again")

@@ -295,7 +295,8 @@ func readDisk(d disks.Disk, r *rand.Rand, depth, n int) (uint64, error) {
 				return 0, q.Err
 			}
 			k.again = append(k.again, q)
-			if k.open--; len(k.done) == 0 {
+			k.open--
+			if len(k.done) == 0 {
 				break
 			}
 		}

@@ -55,7 +55,10 @@ func newFTPair(size uint64) (*ftPair, error) {
 	}
 	h.Frames, h.NewClock = p.frames, func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) }
 	c := linux.config
-	c.Name, c.Machine, c.Memory, c.VCPUs = "guest", hv.MachineRingo4, size, 1
+	c.Name = "guest"
+	c.Machine = hv.MachineRingo4
+	c.Memory = size
+	c.VCPUs = 1
 	c.Backends = func() (*machine.Backends, error) { return p.backends(&arrayDisk{volume, after}) }
 	p.primary, err = hv.New(h, c)
 	p.secondary, failure = hv.New(h, c)
@@ -89,7 +92,8 @@ func (p *ftPair) backends(disk block.Disk) (*machine.Backends, error) {
 func (p *ftPair) watchConsole() {
 	out, seen, last := newConsole(""), 0, time.Now()
 	p.primary.Console().SetOutput(func(text []byte) {
-		if out.write(text); strings.Count(out.String(), apps.Mark) == seen {
+		out.write(text)
+		if strings.Count(out.String(), apps.Mark) == seen {
 			return
 		}
 		select {

@@ -46,16 +46,25 @@ func newTraveller(opt map[string]string, boot bool) (*traveller, error) {
 	t.config.VCPUs = 1
 	switch opt["guest"] {
 	case "tiny":
-		t.step, t.leave, t.last, t.done = "seq", 20, 60, "moved well"
+		t.step = "seq"
+		t.leave = 20
+		t.last = 60
+		t.done = "moved well"
 		t.foreign = 2 * uint64(t.last-t.leave) // a hypercall in each of a round's calls
 		t.config.Memory, t.config.Kernel = 8<<20, tiny.Move(tiny.MoveOptions{Rounds: t.last})
 	case "smp":
-		t.step, t.leave, t.last, t.done = "seq", 20, 60, "moved well"
+		t.step = "seq"
+		t.leave = 20
+		t.last = 60
+		t.done = "moved well"
 		t.foreign = uint64(t.last - t.leave) // a hypercall in each step
 		t.config.Memory, t.config.Kernel = 8<<20, tiny.MoveSMP(tiny.MoveOptions{Rounds: t.last})
 		t.config.VCPUs = 3
 	case "linux":
-		t.step, t.leave, t.last, t.done = "RINGO-STEP", 4, 12, "RINGO-GUEST-DONE failed=0"
+		t.step = "RINGO-STEP"
+		t.leave = 4
+		t.last = 12
+		t.done = "RINGO-GUEST-DONE failed=0"
 		t.config.Memory, t.config.Kernel = 96<<20, tiny.Hello()
 		if n, err := strconv.ParseUint(opt["vcpus"], 10, 32); err == nil {
 			t.config.VCPUs = uint32(n)

@@ -56,14 +56,18 @@ type roundLog struct {
 
 func (l *roundLog) write(p []byte) {
 	for piece := range bytes.Lines(p) {
-		if l.line += string(piece); !strings.HasSuffix(l.line, "\n") {
+		l.line += string(piece)
+		if !strings.HasSuffix(l.line, "\n") {
 			return
 		}
 		var round int
 		if _, err := fmt.Sscanf(l.line, "round %d.", &round); err != nil {
 			fmt.Print("  | ", l.line)
-		} else if l.round++; round != l.round && l.err == nil {
-			l.err = fmt.Errorf("round %d follows round %d", round, l.round-1)
+		} else {
+			l.round++
+			if round != l.round && l.err == nil {
+				l.err = fmt.Errorf("round %d follows round %d", round, l.round-1)
+			}
 		}
 		l.line = ""
 	}

@@ -30,7 +30,10 @@ func testPathCosts(_ *rand.Rand, _ int) error {
 	futex := func(op, value uint32) {
 		syscall.RawSyscall6(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(turn)), uintptr(op), uintptr(value), 0, 0, 0)
 	}
-	give := func(to uint32) { turn.Store(to); futex(linux.FUTEX_WAKE, 1) }
+	give := func(to uint32) {
+		turn.Store(to)
+		futex(linux.FUTEX_WAKE, 1)
+	}
 	await := func(me uint32) {
 		for turn.Load() != me {
 			futex(linux.FUTEX_WAIT, 1-me)
@@ -46,7 +49,10 @@ func testPathCosts(_ *rand.Rand, _ int) error {
 	}()
 	for !started.Load() { // on another thread, since this one does not yield
 	}
-	fmt.Printf("bench thread-wake-up %d\n", medianTicks(rounds, func() { give(1); await(0) }))
+	fmt.Printf("bench thread-wake-up %d\n", medianTicks(rounds, func() {
+		give(1)
+		await(0)
+	}))
 	return failure
 }
 

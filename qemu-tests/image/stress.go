@@ -228,7 +228,10 @@ func testClone(_ *rand.Rand, rounds int) error {
 // testFaults turns processor exceptions into Go panics and recovers.
 func testFaults(_ *rand.Rand, rounds int) error {
 	for i := 0; i < 100*rounds; i++ {
-		if err := recovered("nil pointer", func() { var p *node; p.sum = 1 }); err != nil {
+		if err := recovered("nil pointer", func() {
+			var p *node
+			p.sum = 1
+		}); err != nil {
 			return err
 		}
 		zero := 0

@@ -116,7 +116,8 @@ func (w *way) read(p []byte) (int, error) {
 	}
 	at := w.out % wireRoom
 	n := copy(p, w.ring[at:min(wireRoom, at+first.upTo-w.out)])
-	if w.out += n; w.out == first.upTo {
+	w.out += n
+	if w.out == first.upTo {
 		w.arrivals = w.arrivals[1:]
 	}
 	w.change.Broadcast()

@@ -12,7 +12,10 @@ func StartNIC(name string, address netip.Addr, mtu int) error {
 	if err := configure(name, unix.SIOCSIFADDR, func(r *unix.Ifreq) error { return r.SetInet4Addr(address.AsSlice()) }); err != nil {
 		return fmt.Errorf("address of %s: %w", name, err)
 	}
-	if err := configure(name, unix.SIOCSIFMTU, func(r *unix.Ifreq) error { r.SetUint32(uint32(mtu)); return nil }); err != nil {
+	if err := configure(name, unix.SIOCSIFMTU, func(r *unix.Ifreq) error {
+		r.SetUint32(uint32(mtu))
+		return nil
+	}); err != nil {
 		return fmt.Errorf("MTU of %s: %w", name, err)
 	}
 	return SetNICFlags(name, unix.IFF_UP)
@@ -20,7 +23,10 @@ func StartNIC(name string, address netip.Addr, mtu int) error {
 
 // SetNICFlags replaces the flags of a NIC, such as IFF_UP.
 func SetNICFlags(name string, flags uint16) error {
-	return configure(name, unix.SIOCSIFFLAGS, func(r *unix.Ifreq) error { r.SetUint16(flags); return nil })
+	return configure(name, unix.SIOCSIFFLAGS, func(r *unix.Ifreq) error {
+		r.SetUint16(flags)
+		return nil
+	})
 }
 
 // configure makes an ioctl on a NIC.

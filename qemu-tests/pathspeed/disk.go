@@ -93,7 +93,10 @@ func (b DiskBench) fill() error {
 	}
 	defer q.Close()
 	at := int64(-MiB)
-	return q.Run(Region/MiB, 1, func() int64 { at += MiB; return at })
+	return q.Run(Region/MiB, 1, func() int64 {
+		at += MiB
+		return at
+	})
 }
 
 func (b DiskBench) prepare(l Load) (Queue, error) {

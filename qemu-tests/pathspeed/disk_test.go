@@ -29,7 +29,8 @@ func (f *fake) Prepare(l Load, buf []byte) (Queue, error) {
 func (f *fake) Run(n, depth int, offset func() int64) error {
 	for i := range n {
 		part, there := f.buf[i%depth*f.load.Size:][:f.load.Size], f.data[offset():][:f.load.Size]
-		if f.ticks += 100; f.load.Write {
+		f.ticks += 100
+		if f.load.Write {
 			copy(there, part)
 		} else if !f.readsStale {
 			copy(part, there)

@@ -92,8 +92,11 @@ func ServeTCP(c net.Conn) {
 		for mib := request[1]; mib > 0 && err == nil; mib-- {
 			if request[0] == requestReceive {
 				_, err = c.Write(want)
-			} else if _, err = io.ReadFull(c, got); !bytes.Equal(got, want) {
-				err = errDiffers
+			} else {
+				_, err = io.ReadFull(c, got)
+				if !bytes.Equal(got, want) {
+					err = errDiffers
+				}
 			}
 		}
 		if err == nil {

@@ -22,7 +22,10 @@ func TestGrowEndsWhenAnEarlierGuestFails(t *testing.T) {
 		defer s.Close()
 		servers = append(servers, s.Listener.Addr().String())
 	}
-	c := Grow(t.Context(), servers, func(int) error { started.Add(1); return nil }, func(Crowd) {})
+	c := Grow(t.Context(), servers, func(int) error {
+		started.Add(1)
+		return nil
+	}, func(Crowd) {})
 	require.Equal(t, 2, c.Answered)
 	require.Contains(t, c.Limit, "guest 0 does not answer")
 

@@ -75,7 +75,8 @@ func connect(address string, count int, limit time.Duration) error {
 	for i := range count {
 		all.Go(func() {
 			c, err := (&net.Dialer{Deadline: end}).Dial("tcp4", address)
-			if errs[i] = err; err == nil {
+			errs[i] = err
+			if err == nil {
 				defer c.Close()
 				_ = c.SetDeadline(end)
 				_, _ = io.WriteString(c, "GET / HTTP/1.0\r\n\r\n")

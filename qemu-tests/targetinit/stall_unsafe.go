@@ -50,7 +50,8 @@ func (s *stalls) begin(path string) error {
 
 func (s *stalls) end(path string) error {
 	release := (*s)[path]
-	if delete(*s, path); release == nil {
+	delete(*s, path)
+	if release == nil {
 		return nil
 	}
 	return release()

@@ -313,7 +313,8 @@ func onEachCPU(f func(cpu int) error) error {
 	}
 	var first error
 	for range n {
-		if err := <-errs; first == nil {
+		err := <-errs
+		if first == nil {
 			first = err
 		}
 	}

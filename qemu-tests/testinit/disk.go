@@ -125,7 +125,8 @@ func (b *blocks) check(i uint64) error {
 	if _, err := b.f.ReadAt(b.got, int64((b.first+i)*blockSize)); err != nil {
 		return err
 	}
-	if fill(b.want, b.first+i, b.generation[i]); !bytes.Equal(b.got, b.want) {
+	fill(b.want, b.first+i, b.generation[i])
+	if !bytes.Equal(b.got, b.want) {
 		return fmt.Errorf("block %d begins with %x; what was written begins with %x", b.first+i, b.got[:16], b.want[:16])
 	}
 	return nil

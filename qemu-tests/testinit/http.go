@@ -26,7 +26,8 @@ func serveHTTP() error {
 		if err == nil {
 			_, err = fmt.Fprintf(c, "HTTP/1.0 200 OK\r\n\r\n%d", n)
 		}
-		if c.Close(); err != nil {
+		c.Close()
+		if err != nil {
 			return fmt.Errorf("request %d: %w", n, err)
 		}
 	}

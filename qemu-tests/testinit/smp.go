@@ -63,7 +63,8 @@ func checkShootdown() error {
 	}, func(done *atomic.Bool) error {
 		for !done.Load() {
 			round := mapped.Load()
-			if page := atomic.LoadUint32((*uint32)(at)); round != seen.Load() {
+			page := atomic.LoadUint32((*uint32)(at))
+			if round != seen.Load() {
 				if page != round%2 {
 					seen.Store(rounds)
 					return fmt.Errorf("in round %d the other CPU still reads the old page", round)

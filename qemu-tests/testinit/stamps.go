@@ -58,7 +58,8 @@ func checkStamps() (err error) {
 			if line == "" {
 				return s.verify(0, len(s.generation))
 			}
-			if size = first; line == "burst" {
+			size = first
+			if line == "burst" {
 				size = burst
 			}
 		case <-time.After(time.Second): // so that pages cease to be fresh

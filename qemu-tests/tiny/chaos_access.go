@@ -36,8 +36,14 @@ func (g *Guest) choosePort() {
 		func() { g.Out(DX, AL) },
 		func() { g.Out(DX, AX) },
 		func() { g.Out(DX, EAX) },
-		func() { g.Rep(); g.Ins(8) },
-		func() { g.Rep(); g.Outs(32) },
+		func() {
+			g.Rep()
+			g.Ins(8)
+		},
+		func() {
+			g.Rep()
+			g.Outs(32)
+		},
 	}
 	g.oneOf("port", accesses, "port.done", func() {
 		g.Mov(EDX, R8D)
@@ -100,10 +106,19 @@ func (g *Guest) chooseMMIO() {
 		func() { g.Mov(Ptr(RBX, 0), AX) },
 		func() { g.Mov(EAX, Ptr(RBX, 0)) },
 		func() { g.Mov(Ptr(RBX, 0), RAX) },
-		func() { g.Lock(); g.Add(Ptr(RBX, 0).Dword(), Imm(1)) },
+		func() {
+			g.Lock()
+			g.Add(Ptr(RBX, 0).Dword(), Imm(1))
+		},
 		func() { g.Movups(XMM0, Ptr(RBX, 0)) },
-		func() { g.Rep(); g.Movs(8) },
-		func() { g.Rep(); g.Stos(32) },
+		func() {
+			g.Rep()
+			g.Movs(8)
+		},
+		func() {
+			g.Rep()
+			g.Stos(32)
+		},
 	}
 	g.oneOf("mmio", accesses, "next", func() {
 		g.Mov(ECX, Imm(5))

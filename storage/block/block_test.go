@@ -88,7 +88,10 @@ func TestCheck(t *testing.T) {
 
 func TestHandle(t *testing.T) {
 	d, back := newRAM(4096), 0
-	h := NewHandle(d, true, func() error { back++; return nil })
+	h := NewHandle(d, true, func() error {
+		back++
+		return nil
+	})
 	require.True(t, h.Info().ReadOnly)
 	require.ErrorIs(t, WriteAt(h, make([]byte, 512), 0), ErrReadOnly)
 	require.NoError(t, ReadAt(h, make([]byte, 512), 0))

@@ -41,7 +41,8 @@ type Meter struct {
 
 // Begin is called before a request is sent.
 func (m *Meter) Begin(r *Request) {
-	if m.skip--; m.skip < 0 && m.timed == nil {
+	m.skip--
+	if m.skip < 0 && m.timed == nil {
 		m.startSample(r)
 	}
 }
@@ -54,7 +55,8 @@ func (m *Meter) startSample(r *Request) {
 
 // End is called once for each Begin.
 func (m *Meter) End(r *Request, err error) {
-	if m.counters.Requests++; r.Op <= Write {
+	m.counters.Requests++
+	if r.Op <= Write {
 		m.counters.Bytes += r.Length
 	}
 	if r == m.timed || err != nil {
@@ -69,12 +71,14 @@ func (m *Meter) record(r *Request, err error) {
 	if r != m.timed {
 		return
 	}
-	if m.timed = nil; err != nil {
+	m.timed = nil
+	if err != nil {
 		return
 	}
 	took := time.Since(m.began)
 	m.counters.Samples++
-	if m.counters.Sampled += took; took < fastRequest {
+	m.counters.Sampled += took
+	if took < fastRequest {
 		m.skip = skippedRequests
 	}
 }

@@ -30,8 +30,10 @@ type LatencyMonitor struct {
 // Update takes the counters at the end of an interval.
 func (l *LatencyMonitor) Update(now Counters) {
 	last := l.Counters
-	if l.Counters = now; now.Samples == last.Samples {
-		if l.Idle++; l.Idle >= pauseIntervals && !l.Slow {
+	l.Counters = now
+	if now.Samples == last.Samples {
+		l.Idle++
+		if l.Idle >= pauseIntervals && !l.Slow {
 			l.row = 0
 		}
 		return
@@ -40,7 +42,8 @@ func (l *LatencyMonitor) Update(now Counters) {
 	busy := min(sampled, time.Duration(l.Idle+1)*LatencyInterval) // the samples of several queues overlap
 	work := now.Requests - last.Requests + (now.Bytes-last.Bytes)/serviceBytes
 	l.Mean, l.Idle = sampled/time.Duration(now.Samples-last.Samples), 0
-	if l.row++; (busy >= time.Duration(work)*slowService) == l.Slow {
+	l.row++
+	if (busy >= time.Duration(work)*slowService) == l.Slow {
 		l.row = 0
 	}
 	if l.Slow && l.row == soundIntervals || !l.Slow && l.row == slowIntervals {

@@ -79,7 +79,8 @@ func (r *AbortRecord) Waive() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was := r.doubt || r.last != nil && time.Since(r.noted) <= reportFor
-	if r.doubt, r.last = false, nil; was {
+	r.doubt, r.last = false, nil
+	if was {
 		r.waived = time.Now()
 	}
 	return was

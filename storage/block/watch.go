@@ -78,7 +78,8 @@ var trackedPool = sync.Pool{New: func() any { return new(trackedRequest) }}
 func (c *Changes) track(batch []*Request) []*Request {
 	out := make([]*Request, len(batch))
 	for i, r := range batch {
-		if out[i] = r; !r.changes() {
+		out[i] = r
+		if !r.changes() {
 			continue
 		}
 		f := trackedPool.Get().(*trackedRequest)

@@ -27,7 +27,8 @@ func Begin() *Burst { return bursts.Get().(*Burst) }
 
 // Finish completes a request with a result. b may be nil.
 func (b *Burst) Finish(r *block.Request, err error) {
-	if r.Err = err; b != nil {
+	r.Err = err
+	if b != nil {
 		if c, ok := r.Done.(Completer); ok {
 			c.CompleteIn(r, b)
 			return

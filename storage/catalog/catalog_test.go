@@ -146,7 +146,8 @@ func TestFreeList(t *testing.T) {
 			var ok bool
 			rest, refused := subtract(list, []claim{{Span: p}})
 			list, ok = rest, len(refused) == 0
-			if require.Equal(t, n == p.Count, ok); n == 0 {
+			require.Equal(t, n == p.Count, ok)
+			if n == 0 {
 				list = addSpan(list, p)
 			}
 			for i := p.First; i < p.end() && (ok || n == 0); i++ {

@@ -48,7 +48,8 @@ func (s *State) mark(m *Mark) error {
 		if l.State == Active {
 			l.ToMove = s.SlabsToMove(id)
 		}
-		if l.State, l.Successor = m.State, m.Successor; l.State == Active {
+		l.State, l.Successor = m.State, m.Successor
+		if l.State == Active {
 			l.ToMove = 0
 		}
 	}

@@ -237,7 +237,10 @@ func TestDroppedAndRemovedLegs(t *testing.T) {
 
 // A route stays open for as long as a write by it may land.
 func TestWhatClosesARoute(t *testing.T) {
-	a1, a2, b1, c1 := Route{Node: "a", Number: 1}, Route{Node: "a", Number: 2}, Route{Node: "b", Number: 1}, Route{Node: "c", Number: 1}
+	a1 := Route{Node: "a", Number: 1}
+	a2 := Route{Node: "a", Number: 2}
+	b1 := Route{Node: "b", Number: 1}
+	c1 := Route{Node: "c", Number: 1}
 	route := func(r Route, via string, drained uint32) func(world) {
 		return func(w world) { w.must(r.Node, Change{Route: &NewRoute{1, r.Number, via, drained}}) }
 	}

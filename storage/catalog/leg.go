@@ -152,7 +152,8 @@ func (s *State) drop(from string, legs []LegRef) {
 			continue
 		}
 		g := s.editVolume(r.Volume).Leg(r.Leg)
-		if s.fenceLeg(g, from); g.State == Current {
+		s.fenceLeg(g, from)
+		if g.State == Current {
 			g.State, g.Dropped = Stale, s.Clock
 		}
 	}

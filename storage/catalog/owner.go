@@ -62,7 +62,11 @@ func (s *State) handOver(v *Volume, to string, h Holder, migrated bool) {
 	if v.Owner != "" {
 		v.Stamped = Stamp{}
 	}
-	v.Owner, v.Holder, v.Epoch, v.Serial, v.Handed = to, h, s.Clock, 0, true
+	v.Owner = to
+	v.Holder = h
+	v.Epoch = s.Clock
+	v.Serial = 0
+	v.Handed = true
 	if to == "" {
 		v.Holder = Holder{}
 	}
@@ -145,7 +149,8 @@ func (s *State) update(from string, u *Update) error {
 	if err := s.updateLegs(v, u); err != nil {
 		return err
 	}
-	if v.Serial = u.Serial; u.Unreadable != nil {
+	v.Serial = u.Serial
+	if u.Unreadable != nil {
 		v.Unreadable = append([]BadRange(nil), *u.Unreadable...)
 	}
 	v.updateIntegrity(u)
@@ -166,7 +171,8 @@ func (s *State) update(from string, u *Update) error {
 	case Undrained:
 		s.takeOver(v, "", Holder{})
 	}
-	if s.Volumes[v.ID] = v; v.Deleting && len(v.Legs) == 0 {
+	s.Volumes[v.ID] = v
+	if v.Deleting && len(v.Legs) == 0 {
 		delete(s.Volumes, v.ID)
 	}
 	return nil
@@ -297,12 +303,14 @@ func (s *State) Reset(node string) {
 	}
 	s.Clock++
 	for _, id := range slices.Sorted(maps.Keys(s.LUNs)) {
-		if s.retire(id, node); s.LUNs[id].Adder == node {
+		s.retire(id, node)
+		if s.LUNs[id].Adder == node {
 			delete(s.LUNs, id)
 		}
 	}
 	s.each(func(v *Volume) bool { return v.Owner == node || v.Readers[node] != 0 }, func(v *Volume) {
-		switch v.Readers = without(v.Readers, node); {
+		v.Readers = without(v.Readers, node)
+		switch {
 		case v.Owner != node:
 		case v.Holder.Kind == HAVM:
 			s.takeOver(v, node, v.Holder)

@@ -49,7 +49,8 @@ func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) 
 			c = &choice{site: l.Site, rank: elsewhere}
 			domains[l.Domain()], all = c, append(all, c)
 		}
-		if c.LUNs, c.free = append(c.LUNs, l.ID), c.free+l.FreeSlabs(); vacated[l.Domain()] {
+		c.LUNs, c.free = append(c.LUNs, l.ID), c.free+l.FreeSlabs()
+		if vacated[l.Domain()] {
 			c.rank = min(c.rank, sameDomain)
 		}
 		if slices.Contains(successors, l.ID) {
@@ -72,7 +73,8 @@ func (s *State) placeLeg(v *Volume, p *Placement) error {
 	luns := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return l.State != Active || !slices.Contains(p.LUNs, l.ID) })
 	free := uint32(0)
 	for _, l := range luns {
-		if free += l.FreeSlabs(); l.Domain() != luns[0].Domain() && !s.IsLocal() {
+		free += l.FreeSlabs()
+		if l.Domain() != luns[0].Domain() && !s.IsLocal() {
 			return fmt.Errorf("%w: a leg lies in one domain", ErrInvalid)
 		}
 	}
@@ -123,7 +125,8 @@ func (s *State) rehearse(v *Volume, usable func(*LUN) bool) bool {
 			continue
 		}
 		// Its slabs are freed only when its label is erased.
-		if g.State = Removed; len(v.Readers) == 0 && reached(g) && !s.OnLUN(g, Failed) {
+		g.State = Removed
+		if len(v.Readers) == 0 && reached(g) && !s.OnLUN(g, Failed) {
 			s.cut(g, 0)
 		}
 	}

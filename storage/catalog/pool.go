@@ -126,7 +126,8 @@ func (s *State) sizeLUN(z *SizeLUN) error {
 		return fmt.Errorf("the LUN: %w", ErrNotFound)
 	}
 	l := s.editLUN(z.LUN)
-	if l.Adder = ""; z.Slabs > l.Slabs {
+	l.Adder = ""
+	if z.Slabs > l.Slabs {
 		l.Free, l.Slabs = addSpan(l.Free, Span{l.Slabs, z.Slabs - l.Slabs}), z.Slabs
 	}
 	return nil

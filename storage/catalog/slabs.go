@@ -199,7 +199,8 @@ func (s *State) cut(g *Leg, length uint32) {
 	kept := g.FirstRuns(length)
 	for _, r := range g.Runs {
 		keep := min(r.Count, length)
-		if length -= keep; keep < r.Count {
+		length -= keep
+		if keep < r.Count {
 			l := s.editLUN(r.LUN)
 			l.Free = addSpan(l.Free, Span{r.First + keep, r.Count - keep})
 		}

@@ -95,7 +95,8 @@ func (s *State) placeAcross(v *Volume, may func(*LUN) bool) *Placement {
 	slices.SortStableFunc(disks, func(a, b *LUN) int { return cmp.Compare(b.FreeSlabs(), a.FreeSlabs()) })
 	p, free := &Placement{}, uint32(0)
 	for _, l := range disks {
-		if p.LUNs, free = append(p.LUNs, l.ID), free+l.FreeSlabs(); free >= v.Length {
+		p.LUNs, free = append(p.LUNs, l.ID), free+l.FreeSlabs()
+		if free >= v.Length {
 			return p
 		}
 	}

@@ -65,13 +65,16 @@ func (w world) legOn(lun ID) *Leg {
 }
 
 // Steps that prepare a case.
-func held(kind HolderKind) func(world)  { return func(w world) { w.must("a", w.acquire(kind)) } }
-func read(w world)                      { w.must("b", Change{Share: &Share{Volume: theVolume, Token: 4}}) }
-func sealed(w world)                    { w.v().Sealed = true }
-func trashed(w world)                   { w.v().Trashed = 1 }
-func deleting(w world)                  { w.v().Deleting = true }
-func incomplete(w world)                { w.v().Incomplete = true }
-func cloned(w world)                    { sealed(w); w.must("a", create(theClone, "c", theVolume)) }
+func held(kind HolderKind) func(world) { return func(w world) { w.must("a", w.acquire(kind)) } }
+func read(w world)                     { w.must("b", Change{Share: &Share{Volume: theVolume, Token: 4}}) }
+func sealed(w world)                   { w.v().Sealed = true }
+func trashed(w world)                  { w.v().Trashed = 1 }
+func deleting(w world)                 { w.v().Deleting = true }
+func incomplete(w world)               { w.v().Incomplete = true }
+func cloned(w world) {
+	sealed(w)
+	w.must("a", create(theClone, "c", theVolume))
+}
 func cloneTrashed(w world)              { w.Volumes[theClone].Trashed = 1 }
 func cloneDeleting(w world)             { w.Volumes[theClone].Deleting = true }
 func adopting(w world)                  { w.Pools["p"].Adopting = true }

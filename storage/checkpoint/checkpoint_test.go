@@ -79,7 +79,10 @@ func TestRoundTrip(t *testing.T) {
 	require.Equal(t, want, f.About)
 	got := &taken{map[memory.GPA][]byte{}, make([]byte, 3<<20)}
 	last := uint64(0)
-	state, err := f.Restore(got, func(n uint64) error { last = n; return nil })
+	state, err := f.Restore(got, func(n uint64) error {
+		last = n
+		return nil
+	})
 	require.NoError(t, err)
 	require.Equal(t, "state", string(state))
 	require.Equal(t, map[memory.GPA][]byte{0x3000: page1(3), 4 << 30: page1(4)}, got.memory)

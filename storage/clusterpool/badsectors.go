@@ -31,7 +31,8 @@ func (o *owned) storeBadRanges() error {
 	if len(all) <= slab.MaxBadRanges {
 		err = o.update(catalog.Update{Unreadable: &all})
 	}
-	if o.updating.Unlock(); err != nil {
+	o.updating.Unlock()
+	if err != nil {
 		return err
 	}
 	return o.legs.stamper.stamp()

@@ -55,7 +55,8 @@ func inBedWithSectors(t *testing.T, sector uint32, kind pooltest.Kind, copies in
 		t.Cleanup(func() { time.Sleep(2 * never) }) // what was held back ends
 		luns := pooltest.Storage{}
 		for _, name := range names {
-			if luns[name] = pooltest.NewLUN(kind, name, lunSize); strings.Contains(name, ":") {
+			luns[name] = pooltest.NewLUN(kind, name, lunSize)
+			if strings.Contains(name, ":") {
 				luns[name] = pooltest.NewLUN(pooltest.Disk, "", lunSize)
 			}
 			luns[name].SetSector(sector)

@@ -73,7 +73,10 @@ func (c *candidate) checkEmpty() error {
 // add claims the LUN in the catalog, has prepare write its header, and lets the nodes use it.
 func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() error) error {
 	m, info := c.manager, c.registry.Info()
-	c.ID, h.Cluster, h.WWN, h.PoolName = h.LUN, m.env.Cluster, c.WWN, c.Pool
+	c.ID = h.LUN
+	h.Cluster = m.env.Cluster
+	h.WWN = c.WWN
+	h.PoolName = c.Pool
 	slabs := h.Slab.Count(info.Size)
 	if slabs < minSlabs {
 		return errors.Join(fmt.Errorf("%w: %s has %d MiB, and needs at least %d in this pool", catalog.ErrInvalid, c, info.Size>>20, h.Slab.Offset(minSlabs)>>20), c.free())
@@ -83,7 +86,8 @@ func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() erro
 	}
 	stop := context.AfterFunc(ctx, c.registry.Disconnect)
 	err := prepare()
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		err = fmt.Errorf("%s: %w", c, err)
 	}
 	if err = errors.Join(err, c.free()); err == nil {

@@ -40,7 +40,8 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 	byID := map[catalog.ID]*slab.Found{}
 	for i, f := range found {
 		leftOut := f.Damage != nil && f.Era < p.Era // by an adoption, which has said so; its slabs are free
-		if byID[f.ID] = &found[i]; before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil && !leftOut {
+		byID[f.ID] = &found[i]
+		if before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil && !leftOut {
 			r.Problems = append(r.Problems, fmt.Sprintf("the LUNs have a volume %s that the cluster does not know", f.Name))
 		}
 	}
@@ -49,7 +50,8 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 			continue
 		}
 		var problems []string
-		if r.Volumes++; v == after.Volumes[v.ID] { // else the LUNs may be older or newer than it
+		r.Volumes++
+		if v == after.Volumes[v.ID] { // else the LUNs may be older or newer than it
 			problems = compareLabels(v, byID[v.ID])
 		}
 		err := m.repair(v.ID, func(o *owned) error {

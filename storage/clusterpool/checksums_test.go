@@ -141,7 +141,8 @@ func TestDamagedChecksumsOfTheOnlyCopy(t *testing.T) {
 				b.put(d, 0, 7)
 				require.NoError(b, d.Close())
 				c.damage(b.luns[x], b.legStart(x)+slab.DataOffset)
-				if d = b.open("a", "v"); !c.fails {
+				d = b.open("a", "v")
+				if !c.fails {
 					b.expect(d, 0, 7)
 					require.Zero(b, b.scrub("a").Lost)
 				}

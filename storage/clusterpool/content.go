@@ -90,7 +90,8 @@ func (c *content) open(snapshot string, how access, release func()) (*block.Hand
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		d.writer = d.writer && how != writing
-		if d.users--; d.users > 0 {
+		d.users--
+		if d.users > 0 {
 			return nil
 		}
 		delete(c.disks, name)
@@ -126,7 +127,8 @@ func (c *content) close() {
 	if c == nil {
 		return
 	}
-	if _ = c.closePool(); c.base != nil { // whoever cares for the result has called it before
+	_ = c.closePool()
+	if c.base != nil { // whoever cares for the result has called it before
 		_ = c.base.Close()
 	}
 }

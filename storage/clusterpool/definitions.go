@@ -105,7 +105,8 @@ func (t *stamper) written() (s catalog.Stamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if h := t.last; h != nil {
-		if s.Volume = descriptionSum(h.Description, h.Trashed); !t.inherited() {
+		s.Volume = descriptionSum(h.Description, h.Trashed)
+		if !t.inherited() {
 			s.VM = Definition{t.plain(h.Definition), h.Identity}.sum()
 		}
 	}

@@ -119,7 +119,8 @@ func (m *Manager) Unlock(name, secret string) error {
 		return err
 	}
 	locked := m.Locked(name)
-	if m.keys.Add(k); locked {
+	m.keys.Add(k)
+	if locked {
 		m.env.Infof("pool %s: unlocked by an administrator", name)
 	}
 	return nil

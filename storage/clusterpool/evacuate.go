@@ -251,7 +251,8 @@ func (m *Manager) Evacuation(s *catalog.State, l *catalog.LUN) (e Evacuation) {
 	for _, v := range s.VolumesOf(l.Pool) {
 		left, copied := uint64(0), 0.0
 		for _, g := range v.Legs {
-			if r := g.Resync; g.State != catalog.Removed && g.On(l.ID) {
+			r := g.Resync
+			if g.State != catalog.Removed && g.On(l.ID) {
 				left += uint64(g.Length()) * size
 			} else if g.State == catalog.Empty && r != nil && r.Total > 0 {
 				copied = max(copied, 1-float64(r.Left)/float64(r.Total))
@@ -260,11 +261,13 @@ func (m *Manager) Evacuation(s *catalog.State, l *catalog.LUN) (e Evacuation) {
 		if left == 0 {
 			continue
 		}
-		if e.Left += max(uint64(float64(left)*(1-copied)), 1); m.AvailableCopies(v) == 0 && e.Obstacle == "" {
+		e.Left += max(uint64(float64(left)*(1-copied)), 1)
+		if m.AvailableCopies(v) == 0 && e.Obstacle == "" {
 			e.Obstacle = fmt.Sprintf("no current copy of volume %s%s can be read; bring its disk back, or salvage or delete it", v.Name, v.TrashNote())
 		}
 	}
-	if e.Total = max(uint64(l.ToMove)*size, e.Left); e.Left > 0 && e.Obstacle == "" {
+	e.Total = max(uint64(l.ToMove)*size, e.Left)
+	if e.Left > 0 && e.Obstacle == "" {
 		if stuck := s.Stuck(l.Pool, []catalog.ID{l.ID}, m.usable); len(stuck) > 0 {
 			e.Obstacle = m.whyStuck(s, stuck)
 		}

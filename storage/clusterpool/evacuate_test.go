@@ -22,7 +22,10 @@ func (b *bed) evacuation(lun string) clusterpool.Evacuation {
 
 func (b *bed) awaitHalfMoved(lun string) {
 	b.Helper()
-	b.await("progress", time.Minute, func() bool { e := b.evacuation(lun); return e.Left > 0 && e.Left < e.Total*3/4 })
+	b.await("progress", time.Minute, func() bool {
+		e := b.evacuation(lun)
+		return e.Left > 0 && e.Left < e.Total*3/4
+	})
 }
 
 func TestEvacuation(t *testing.T) {
@@ -130,7 +133,10 @@ func TestEvacuationUnderReaders(t *testing.T) {
 		defer reader.Close()
 		b.addSpare("y/1")
 		require.NoError(b, b.nodes["a"].Replace(b.Context(), b.lun("x/1"), b.lun("y/1").ID))
-		b.await("one LUN", 2*time.Minute, func() bool { b.expectFilled(reader); return len(b.state().LUNs) == 1 })
+		b.await("one LUN", 2*time.Minute, func() bool {
+			b.expectFilled(reader)
+			return len(b.state().LUNs) == 1
+		})
 		b.expectFilled(reader)
 	})
 }

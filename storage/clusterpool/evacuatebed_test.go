@@ -25,7 +25,8 @@ func inLifeBed(t *testing.T, copies int, first, spares []string, f func(*bed)) {
 		b := newBed(t, pooltest.Config{Open: luns.Open, ResyncRate: 256 << 10}, "a", "b", "c")
 		b.luns = luns
 		for _, name := range slices.Concat(first, spares) {
-			if luns[name] = pooltest.NewLUN(pooltest.Standard, name, lunSize); strings.Contains(name, ":") {
+			luns[name] = pooltest.NewLUN(pooltest.Standard, name, lunSize)
+			if strings.Contains(name, ":") {
 				luns[name] = pooltest.NewLUN(pooltest.Disk, "", lunSize)
 			}
 			b.setRules(name)

@@ -107,7 +107,8 @@ func (o *owned) thaw() {
 	f := &o.freezer
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.attempt++; f.frozen {
+	f.attempt++
+	if f.frozen {
 		f.frozen = false
 		o.legs.setFrozen(false)
 		o.content.pool.Thaw()

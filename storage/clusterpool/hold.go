@@ -113,7 +113,8 @@ func (m *Manager) isSpent(v *catalog.Volume) bool {
 func (o *owned) release() {
 	m := o.manager
 	defer m.lock(o.legs.id)()
-	if o.users--; o.users > 0 {
+	o.users--
+	if o.users > 0 {
 		return
 	}
 	m.mu.Lock()

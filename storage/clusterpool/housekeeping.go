@@ -207,7 +207,8 @@ func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
 	}
 	o := m.newOwned(m.newLegSet(s, v), holder)
 	o.legs.epoch.Store(v.Epoch)
-	if unlock(); v.Deleting {
+	unlock()
+	if v.Deleting {
 		return o, nil
 	}
 	if err = o.ownLegs(ctx, v, ""); err == nil {

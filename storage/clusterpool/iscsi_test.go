@@ -66,7 +66,8 @@ func withTargets(t *testing.T, roundTrip time.Duration, luns []string, quirks fu
 		}
 		for _, node := range hosts[:3] {
 			for _, host := range hosts {
-				if b.Network.SetRoundTrip(node, host, lan); west(node) != west(host) {
+				b.Network.SetRoundTrip(node, host, lan)
+				if west(node) != west(host) {
 					b.Network.SetRoundTrip(node, host, roundTrip)
 				}
 			}
@@ -176,7 +177,8 @@ func TestTimeOfLostCopy(t *testing.T) {
 					b.put(d, 0, 1)
 					require.Equal(b, 2, b.volume("v").Count(catalog.Current))
 					b.within(10*time.Second, "lost, until I/O goes on", func() {
-						if c.lose(b); c.owner == "b" {
+						c.lose(b)
+						if c.owner == "b" {
 							time.Sleep(lease + roundTrip)
 							d = b.failOver("a")
 						}

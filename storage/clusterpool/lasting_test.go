@@ -62,7 +62,8 @@ func TestResyncPassesBadSectorInFreeSpace(t *testing.T) {
 				require.NoError(b, block.Do(d, &block.Request{Op: block.Discard, Offset: megabyte, Length: 2 * megabyte}))
 				require.NoError(b, block.Sync(d))
 				time.Sleep(time.Minute)
-				if b.spoilThirdSlab(); idle {
+				b.spoilThirdSlab()
+				if idle {
 					require.NoError(b, d.Close())
 				}
 				require.NoError(b, b.pool("a").SetCopies("v", 2))
@@ -165,9 +166,15 @@ func TestDeadArrayIsReplaced(t *testing.T) {
 
 func TestLUNWithOnlyReadableCopyStays(t *testing.T) {
 	for name, fail := range map[string]func(*bed){
-		"the other array is dead":       func(b *bed) { b.luns["x/1"].SetPower(false); time.Sleep(time.Minute) },
-		"it has died a moment ago":      func(b *bed) { b.luns["x/1"].SetPower(false) },
-		"it answers, and fails to read": func(b *bed) { b.luns["x/1"].SetBroken(true); b.spoilHeaders("x/1") },
+		"the other array is dead": func(b *bed) {
+			b.luns["x/1"].SetPower(false)
+			time.Sleep(time.Minute)
+		},
+		"it has died a moment ago": func(b *bed) { b.luns["x/1"].SetPower(false) },
+		"it answers, and fails to read": func(b *bed) {
+			b.luns["x/1"].SetBroken(true)
+			b.spoilHeaders("x/1")
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBed(t, pooltest.Standard, 2, bothArrays, func(b *bed) {

@@ -106,7 +106,8 @@ func (s *legSet) add(state *catalog.State, g *catalog.Leg) *leg {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.slabs.SetLayout(*s.layout.Load())
-	if s.legs = append(slices.Clip(s.legs), l); s.frozen {
+	s.legs = append(slices.Clip(s.legs), l)
+	if s.frozen {
 		l.setFrozen(true)
 	}
 	if s.life.Err() != nil {
@@ -172,7 +173,8 @@ func (s *legSet) followAsReader() bool {
 	}
 	s.followState(state)
 	loadBadRanges(s.mirror, v)
-	if s.setLayout(v); v.Checksums != s.verifying {
+	s.setLayout(v)
+	if v.Checksums != s.verifying {
 		s.verifying = v.Checksums
 		s.useChecksums(v)
 	}
@@ -228,7 +230,8 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 	s.setLayout(v)
 	s.mirror.SetSize(s.layout.Load().Data(v.Length))
 	s.useChecksums(v)
-	if loadBadRanges(s.mirror, v); len(v.Unreadable) > 0 {
+	loadBadRanges(s.mirror, v)
+	if len(v.Unreadable) > 0 {
 		if err := s.mirror.Track(); err != nil {
 			return err
 		}

@@ -43,7 +43,8 @@ func (o *owned) followCatalog(ctx context.Context) {
 			if o.legs.find((*leg).spansLUNs) != nil {
 				o.legs.follow()
 			}
-			if last = v; o.legs.stamper.stamp() != nil || o.growIfAsked() != nil {
+			last = v
+			if o.legs.stamper.stamp() != nil || o.growIfAsked() != nil {
 				last, retry = nil, time.After(time.Second)
 			}
 		}

@@ -203,7 +203,8 @@ func (m *Manager) lock(id catalog.ID) (unlock func()) {
 		l.Unlock()
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if l.users--; l.users == 0 {
+		l.users--
+		if l.users == 0 {
 			delete(m.locks, id)
 		}
 	}

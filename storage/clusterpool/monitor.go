@@ -63,7 +63,8 @@ func (m *Manager) review() (busy bool) {
 			}
 			busy = busy || urgent || !l.ready() || l.failure() != nil
 			if why := set.review(l); why != nil {
-				if drop = append(drop, set.ref(l)); !isUnreadable(why) { // else the leg is sound, and its resync says why
+				drop = append(drop, set.ref(l))
+				if !isUnreadable(why) { // else the leg is sound, and its resync says why
 					reasons[l.domain] = why
 					counts[l.domain]++
 				}

@@ -144,7 +144,8 @@ func renameOlderNVRAM(found []slab.Found) (older map[catalog.ID]bool, warnings [
 	for i := range found {
 		if f := &found[i]; f.Generation.Compare(newest[f.Name]) < 0 {
 			vm, _ := NVRAMOwner(f.Name)
-			if older[f.ID], f.Name = true, uniqueName(&f.Volume); f.Damage == nil {
+			older[f.ID], f.Name = true, uniqueName(&f.Volume)
+			if f.Damage == nil {
 				warnings = append(warnings, fmt.Sprintf("VM %s gets the newest of several NVRAM volumes; an older one is %s now", vm, f.Name))
 			}
 		}

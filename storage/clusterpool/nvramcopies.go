@@ -35,7 +35,8 @@ func (s *legSet) compareNVRAM() []byte {
 	for ; len(legs) > 0; legs = slices.DeleteFunc(legs, s.absent) {
 		select {
 		case c := <-done:
-			if legs = slices.DeleteFunc(legs, func(l *leg) bool { return l == c.leg }); c.content != nil {
+			legs = slices.DeleteFunc(legs, func(l *leg) bool { return l == c.leg })
+			if c.content != nil {
 				copies = append(copies, c)
 			}
 			if c.generation > best.generation {
@@ -49,7 +50,8 @@ func (s *legSet) compareNVRAM() []byte {
 		if c.generation >= best.generation {
 			continue
 		}
-		if content = best.content; !v.Unequal {
+		content = best.content
+		if !v.Unequal {
 			s.manager.env.Warnf("volume %s: its copy on %s has a damaged record, and another was read", s.name, c.leg.domain)
 		}
 	}

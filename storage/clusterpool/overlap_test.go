@@ -259,6 +259,9 @@ func TestSalvageFailsIfItsCopyWasResyncedMeanwhile(t *testing.T) {
 			b.put(d, 0, 3)
 			b.luns["y/1"].SetBroken(false)
 		})
-		require.ErrorContains(b, b.pool("a").Salvage("v", "saved", func(uint64) error { again(); return nil }), "resync")
+		require.ErrorContains(b, b.pool("a").Salvage("v", "saved", func(uint64) error {
+			again()
+			return nil
+		}), "resync")
 	})
 }

@@ -115,7 +115,10 @@ func (o *owned) followSize(v *catalog.Volume) error {
 // update commits a change as the owner. The caller holds updating.
 func (o *owned) update(u catalog.Update) error {
 	m := o.manager
-	u.Volume, u.Epoch, u.Serial, u.Labelled = o.legs.id, o.legs.epoch.Load(), m.serial.Add(1), o.space.labels()
+	u.Volume = o.legs.id
+	u.Epoch = o.legs.epoch.Load()
+	u.Serial = m.serial.Add(1)
+	u.Labelled = o.space.labels()
 	return m.propose(m.life, &catalog.Change{Update: &u})
 }
 
@@ -192,7 +195,8 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 		now := c.describe()
 		now.Was = o.reported.Size
 		o.reporting.Unlock()
-		if err = c.closePool(); v != nil && !v.Incomplete {
+		err = c.closePool()
+		if v != nil && !v.Incomplete {
 			u.Content, u.Shorten = &now, o.legs.layout.Load().Slabs(c.pool.Needs())
 		}
 	}
@@ -203,7 +207,8 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
 		return catalog.Update{Release: catalog.Undrained}
 	}
-	if u.Stamped = o.legs.stamper.written(); u.Shorten != 0 {
+	u.Stamped = o.legs.stamper.written()
+	if u.Shorten != 0 {
 		u.Shorten = o.space.least(u.Shorten)
 	}
 	return u

@@ -167,7 +167,8 @@ func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.L
 		}
 		site := s.LUNs[g.Runs[0].LUN].Site
 		score := sites[site]
-		switch sites[site]++; {
+		sites[site]++
+		switch {
 		case s.Leaving(g) && m.reachable(g):
 			score = leaving
 		case !m.reachable(g) && s.Moving(v) && !s.Leaving(g):

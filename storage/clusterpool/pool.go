@@ -96,7 +96,8 @@ func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error)
 	s := p.manager.State()
 	if v = s.Find(p.name, name); v == nil {
 		volume, rest, _ := strings.Cut(name, "@")
-		if v, snapshot = s.Find(p.name, volume), rest; v != nil && !slices.ContainsFunc(v.Snapshots, func(x catalog.Snapshot) bool { return x.Name == rest }) {
+		v, snapshot = s.Find(p.name, volume), rest
+		if v != nil && !slices.ContainsFunc(v.Snapshots, func(x catalog.Snapshot) bool { return x.Name == rest }) {
 			v = nil
 		}
 	}

@@ -97,7 +97,8 @@ func (b *bed) cutAndRecover(at int, lands, adopt bool) (kind string) {
 			if c.Node != "a" || metadata(c) == "" {
 				return t, false
 			}
-			if at--; at != -1 {
+			at--
+			if at != -1 {
 				return t, false
 			}
 			kind = metadata(c)

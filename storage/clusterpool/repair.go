@@ -230,7 +230,8 @@ var errNeedless = errors.New("the copy is no longer needed")
 func (r *repairer) pace(ctx context.Context, l *leg, total *uint64) mirror.Pace {
 	var reported time.Time
 	return func(bytes, left uint64) error {
-		if *total = max(*total, left); time.Since(reported) >= progressInterval {
+		*total = max(*total, left)
+		if time.Since(reported) >= progressInterval {
 			if s, v, err := r.legs.owner(); err == nil && l.in(v) != nil && r.manager.needless(s, v, l.in(v)) {
 				return errNeedless
 			}

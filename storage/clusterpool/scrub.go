@@ -120,7 +120,8 @@ func (o *owned) keepScrubbed(ctx context.Context) {
 		_, newer := m.env.Log.State()
 		if s, v, err := o.legs.owner(); err == nil && m.needsScrub(s, v) && m.scrubbing.take(ctx) {
 			err := o.scrub(ctx)
-			if m.scrubbing.give(); err != nil {
+			m.scrubbing.give()
+			if err != nil {
 				wait.Sleep(ctx, scrubRetry)
 			}
 		}
@@ -233,7 +234,10 @@ func (r *scrubber) step(ctx context.Context, all bool) (err error) {
 		return err
 	})
 	if err == nil {
-		p.Offset, p.Repaired, p.Lost, p.Differing = p.Offset+n, p.Repaired+found.Repaired, p.Lost+found.Lost, p.Differing+found.Differing
+		p.Offset = p.Offset + n
+		p.Repaired = p.Repaired + found.Repaired
+		p.Lost = p.Lost + found.Lost
+		p.Differing = p.Differing + found.Differing
 	}
 	return err
 }
@@ -249,7 +253,8 @@ func (r *scrubber) report(done bool) error {
 		return err
 	}
 	u := catalog.Update{Scrub: &p}
-	if p.Round = s.Pools[v.Pool].Integrity.Round; done {
+	p.Round = s.Pools[v.Pool].Integrity.Round
+	if done {
 		p.Done, p.Ended = true, time.Now().Unix()
 		r.legs.reportDamage() // first, so that it is there for whoever waits for the end
 	}
@@ -259,7 +264,8 @@ func (r *scrubber) report(done bool) error {
 	if err := r.commit(u); err != nil {
 		return err
 	}
-	if r.progress = p; done && p.Repaired+p.Lost+p.Differing > 0 {
+	r.progress = p
+	if done && p.Repaired+p.Lost+p.Differing > 0 {
 		m.env.Warnf("volume %s: its scrub has repaired %d blocks; %d have no sound copy, and %d differ without a checksum", r.legs.name, p.Repaired, p.Lost, p.Differing)
 	}
 	if u.Checksums == nil {

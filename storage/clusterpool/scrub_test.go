@@ -25,7 +25,8 @@ func TestAScrubRepairsWhatNobodyReads(t *testing.T) {
 				require.NoError(b, c.Commit())
 				b.put(d, 0, 7)
 				b.put(d, megabyte, 8)
-				if time.Sleep(2 * time.Minute); !running {
+				time.Sleep(2 * time.Minute)
+				if !running {
 					require.NoError(b, d.Close())
 				}
 				b.flip(farDisk, 6) // only the snapshot has it

@@ -57,12 +57,16 @@ func TestWritesFailWhileAVolumeGetsChecksums(t *testing.T) {
 					}
 					return pooltest.Timing{}, false
 				})
-				complete := func() bool { v := b.volume("v"); return v.Checksums.Complete && v.Count(catalog.Current) == 2 }
+				complete := func() bool {
+					v := b.volume("v")
+					return v.Checksums.Complete && v.Count(catalog.Current) == 2
+				}
 				finalize()
 				b.await("a failure", 5*time.Minute, func() bool { return writes.Load() >= n || complete() })
 				time.Sleep(time.Second)
 				failed = writes.Swap(n) >= n
-				if setBroken(false); crashes {
+				setBroken(false)
+				if crashes {
 					b.powerCut("a")
 					d = b.failOver("b")
 					b.nodes["a"] = b.Start("a", "")

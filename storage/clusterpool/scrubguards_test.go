@@ -31,7 +31,10 @@ func ownedWithoutLegs(t *testing.T, answer func(*catalog.Volume) error) (*owned,
 }
 
 func TestAScrubEndsWhenItsVolumeIsTaken(t *testing.T) {
-	o, _ := ownedWithoutLegs(t, func(v *catalog.Volume) error { v.Owner = "b"; return nil })
+	o, _ := ownedWithoutLegs(t, func(v *catalog.Volume) error {
+		v.Owner = "b"
+		return nil
+	})
 	require.NoError(t, o.addChecksums())
 	require.False(t, o.legs.mirror.HasChecksums())
 	require.ErrorIs(t, o.addChecksums(), route.ErrRevoked)

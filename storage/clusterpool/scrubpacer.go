@@ -82,7 +82,8 @@ func (p *scrubPacer) pace(ctx context.Context, bytes uint64, read func() error) 
 	}
 	// A 256th of what it reads may be checksums, which it reads and writes.
 	p.others += int64(now - p.seen - p.legs*(bytes+bytes/256))
-	if p.seen = now; p.others > otherTraffic {
+	p.seen = now
+	if p.others > otherTraffic {
 		p.busyAt = time.Now()
 	}
 	if p.foreign || time.Since(p.busyAt) < busyTime {

@@ -165,7 +165,8 @@ func (r *shared) follow() {
 func (r *shared) release() {
 	m, id := r.manager, r.legs.id
 	defer m.lock(id)()
-	if r.users--; r.users > 0 {
+	r.users--
+	if r.users > 0 {
 		return
 	}
 	m.mu.Lock()
@@ -174,7 +175,8 @@ func (r *shared) release() {
 		delete(m.shared, id)
 	}
 	m.mu.Unlock()
-	if r.close(); latest {
+	r.close()
+	if latest {
 		r.legs.reportDamage()
 		m.unshare(id)
 	}

@@ -97,7 +97,8 @@ func (p *space) grow(size uint64) error {
 		}
 		limit := grantTimeout
 		if errors.Is(err, catalog.ErrNoSpace) {
-			if limit = fullWait; p.evictTrash(slabs) {
+			limit = fullWait
+			if p.evictTrash(slabs) {
 				began = time.Now()
 			}
 		} else if !errors.Is(err, ErrUnavailable) {
@@ -134,7 +135,8 @@ func (p *space) freeIn(s *catalog.State, v *catalog.Volume, domain string) uint3
 		return free
 	}
 	for _, d := range s.Domains(v.Pool) {
-		if slab := p.legs.pool.Slab; d.Name == domain {
+		slab := p.legs.pool.Slab
+		if d.Name == domain {
 			free -= min(free, uint32(pool.ImportReserve(uint64(d.Slabs)*slab)/slab))
 		}
 	}
@@ -149,7 +151,8 @@ func (p *space) limitImport(least, most uint32) (uint32, error) {
 		return 0, err
 	}
 	for _, g := range v.Legs {
-		if free := p.freeIn(s, v, g.Domain); g.State == catalog.Current {
+		free := p.freeIn(s, v, g.Domain)
+		if g.State == catalog.Current {
 			if g.Length()+free < least {
 				return 0, catalog.ErrNoSpace
 			}

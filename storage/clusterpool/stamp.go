@@ -65,7 +65,8 @@ func (t *stamper) begin(definition string) error {
 		t.vm = t.stored(Definition{definition, t.vm.Identity})
 	}
 	same := !slices.ContainsFunc(headers, func(h *slab.LegHeader) bool { return !reflect.DeepEqual(h, first) })
-	if t.last = nil; same && first != nil && first.Generation.Era == t.set.pool.Era && len(legs) == len(v.Legs) {
+	t.last = nil
+	if same && first != nil && first.Generation.Era == t.set.pool.Era && len(legs) == len(v.Legs) {
 		t.last = first
 	}
 	t.mu.Unlock()
@@ -154,7 +155,8 @@ func (t *stamper) stamp() error {
 // to begin again. The caller holds mu.
 func (t *stamper) write(h *slab.LegHeader, legs []*leg) (again bool, err error) {
 	if t.last != nil {
-		if h.Generation = t.last.Generation; reflect.DeepEqual(h, t.last) {
+		h.Generation = t.last.Generation
+		if reflect.DeepEqual(h, t.last) {
 			return false, nil
 		}
 	}

@@ -210,7 +210,8 @@ func (d *Disk) claim() {
 func (d *Disk) activate(h *block.Handle, err error) {
 	d.mu.Lock()
 	held, resized := d.held, d.resized
-	if d.held, d.err = nil, err; err == nil {
+	d.held, d.err = nil, err
+	if err == nil {
 		h.OnResize(resized)
 		d.handle.Store(h)
 	}
@@ -341,7 +342,8 @@ func (d *Disk) Waiting() error {
 func (d *Disk) Sever() {
 	legs := d.owned.legs
 	if _, _, err := legs.owner(); err != nil || legs.isFrozen() || legs.find(func(l *leg) bool { return !l.ready() }) != nil {
-		if legs.close(); d.handle.Load() != nil {
+		legs.close()
+		if d.handle.Load() != nil {
 			d.owned.sever() // other users of the volume may wait in its frozen private pool
 		}
 	}

@@ -37,7 +37,8 @@ func (m *Manager) volumeKey(v *catalog.Volume) (*volumeKey, error) {
 		return nil, err
 	}
 	var key []byte
-	if sealed, _ := base64.StdEncoding.DecodeString(v.Key); k != nil {
+	sealed, _ := base64.StdEncoding.DecodeString(v.Key)
+	if k != nil {
 		key, _ = k.Open(volumeKeyPurpose(v.ID), sealed)
 	}
 	if len(key) != xts.KeySize {

@@ -191,7 +191,11 @@ func (j *job) CompleteIn(r *block.Request, b *burst.Burst) {
 
 func (j *job) end(err error, b *burst.Burst) {
 	r := j.request
-	j.disk, j.request, j.below.Pieces, j.buffer, j.piece[0] = nil, nil, nil, nil, nil
+	j.disk = nil
+	j.request = nil
+	j.below.Pieces = nil
+	j.buffer = nil
+	j.piece[0] = nil
 	jobs.Put(j)
 	b.Finish(r, err)
 }

@@ -53,7 +53,8 @@ func (q *quota) take(j *job, n uint64) bool {
 		j.slow.wake.Wait()
 	}
 	q.waiting = without(q.waiting, j)
-	if q.wakeFirst(); j.slow.aborted {
+	q.wakeFirst()
+	if j.slow.aborted {
 		return false
 	}
 	q.taken, j.slow.inFlight = q.taken+n, true
@@ -96,7 +97,10 @@ func (j *job) writeLater(queue int) {
 		s.run, s.self[0] = func() { block.Guarded(j.request, write) }, &j.below
 	}
 	q.mu.Lock()
-	s.active, s.aborted, s.queue, s.wake.L = true, false, queue, &q.mu
+	s.active = true
+	s.aborted = false
+	s.queue = queue
+	s.wake.L = &q.mu
 	q.slow = append(q.slow, j)
 	q.mu.Unlock()
 	go s.run()
@@ -107,7 +111,8 @@ func (j *job) writeChunks() {
 	var err error
 	for done := uint64(0); done < j.request.Length && err == nil; done += maxChunk {
 		n := min(j.request.Length-done, maxChunk)
-		if err = block.ErrAborted; q.take(j, n) {
+		err = block.ErrAborted
+		if q.take(j, n) {
 			j.write(done, n)
 			j.disk.below.Submit(j.slow.queue, j.slow.self[:])
 			err = j.await()

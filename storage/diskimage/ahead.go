@@ -67,7 +67,8 @@ func (a *readAhead) next() (extent, error, bool) {
 			if free == nil {
 				free = &batch{}
 			}
-			if a.fill(free); len(free.extents) > 0 {
+			a.fill(free)
+			if len(free.extents) > 0 {
 				a.queue, free = append(a.queue, free), nil
 			}
 		}
@@ -135,7 +136,10 @@ func (b *batch) add(e extent) bool {
 func (b *batch) decompress() {
 	for _, j := range b.jobs {
 		e := &b.extents[j.extent]
-		d, n, used, ok := e.deflated, 0, len(j.packed), false
+		d := e.deflated
+		n := 0
+		used := len(j.packed)
+		ok := false
 		if d.zlib {
 			n, ok = b.decoder.Zlib(j.plain, j.packed)
 			ok = ok && uint64(n) >= e.length

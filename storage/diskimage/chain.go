@@ -92,7 +92,8 @@ func (t Tree) Follow(name string, format Format, above string) (c Chain, err err
 				return nil, l.explain(name, err)
 			}
 		}
-		if c = append(c, l); l.parent == nil && above != "" {
+		c = append(c, l)
+		if l.parent == nil && above != "" {
 			return nil, incomplete("%.200q is not among its parents", above)
 		} else if l.parent == nil {
 			break
@@ -220,7 +221,8 @@ func (t Tree) openDescribed(dir string, f File) (*Image, error) {
 		return nil, err
 	}
 	if t.Extents != nil {
-		if *t.Extents -= len(d.extents); *t.Extents < 0 {
+		*t.Extents -= len(d.extents)
+		if *t.Extents < 0 {
 			return nil, unsupported("the VM's disks have too many extents")
 		}
 	}

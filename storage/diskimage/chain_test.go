@@ -18,8 +18,14 @@ import (
 
 type memoryDisk []byte
 
-func (d memoryDisk) Write(p []byte, at uint64) error { copy(d[at:][:len(p)], p); return nil }
-func (d memoryDisk) Zero(at, n uint64) error         { clear(d[at:][:n]); return nil }
+func (d memoryDisk) Write(p []byte, at uint64) error {
+	copy(d[at:][:len(p)], p)
+	return nil
+}
+func (d memoryDisk) Zero(at, n uint64) error {
+	clear(d[at:][:n])
+	return nil
+}
 
 type memoryTree map[string][]byte
 

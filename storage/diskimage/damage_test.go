@@ -101,7 +101,8 @@ func openVHDXLog(b []byte, empty bool) {
 		copy(h[48:], "a log identifier")
 		clear(h[4:8])
 		le.PutUint32(h[4:], crc32.Checksum(h, crc32.MakeTable(crc32.Castagnoli)))
-		if entry := b[le.Uint64(h[72:])+8192:]; !empty {
+		entry := b[le.Uint64(h[72:])+8192:]
+		if !empty {
 			copy(entry, "loge")
 			copy(entry[32:], h[48:64])
 		}
@@ -122,13 +123,22 @@ func TestRefusalsByName(t *testing.T) {
 		change  func(b []byte)
 		says    string // "": the disk is unharmed
 	}{
-		{VHD, vhd, func(b []byte) { footer(b)[63] = 4; sealVHD(footer(b), 64) }, "differencing VHD .*Convert-VHD"},
+		{VHD, vhd, func(b []byte) {
+			footer(b)[63] = 4
+			sealVHD(footer(b), 64)
+		}, "differencing VHD .*Convert-VHD"},
 		{VHD, vhd, func(b []byte) { footer(b)[50]++ }, "checksum of the VHD footer"},
 		{VHD, vhd, func(b []byte) { b[sector+20]++ }, "checksum of the VHD's dynamic header"},
 		{VHDX, vhdx, func(b []byte) { openVHDXLog(b, false) }, "log to replay.*qemu-img check -r all"},
 		{VHDX, vhdx, func(b []byte) { openVHDXLog(b, true) }, ""},
-		{VHDX, vhdx, func(b []byte) { b[64<<10+66]++; b[192<<10+20]++ }, ""},
-		{VHDX, vhdx, func(b []byte) { b[64<<10+66]++; b[128<<10+66]++ }, "no VHDX header has a valid checksum"},
+		{VHDX, vhdx, func(b []byte) {
+			b[64<<10+66]++
+			b[192<<10+20]++
+		}, ""},
+		{VHDX, vhdx, func(b []byte) {
+			b[64<<10+66]++
+			b[128<<10+66]++
+		}, "no VHDX header has a valid checksum"},
 		{VHDX, vhdx, func(b []byte) { b[bytes.Index(b, []byte("metadata"))+64<<10+4] |= 2 }, "differencing VHDX"},
 		{VDI, "vdi", func(b []byte) { b[76] = 4 }, "differencing VDI .*clonemedium"},
 		{VDI, "vdi", func(b []byte) { b[le.Uint32(b[340:])] = 2 }, "names block 2 of 2"},
@@ -146,7 +156,8 @@ func TestRefusalsByName(t *testing.T) {
 			made[c.options] = w.bytes("image")
 		}
 		file := bytes.Clone(made[c.options])
-		if c.change(file); c.says == "" {
+		c.change(file)
+		if c.says == "" {
 			d.requireIn(t, FileOf(file), c.format)
 			continue
 		}
@@ -242,13 +253,19 @@ func TestHolesOfAFlatExtent(t *testing.T) {
 	require.NoError(t, err)
 	r, read := m.Reader(), 0
 	defer r.Close()
-	require.NoError(t, sparse.Copy(r, make([]byte, 4096), func(_ uint64, data []byte) error { read += len(data); return nil }))
+	require.NoError(t, sparse.Copy(r, make([]byte, 4096), func(_ uint64, data []byte) error {
+		read += len(data)
+		return nil
+	}))
 	require.LessOrEqual(t, read, 1<<20)
 }
 
 type zeroes struct{}
 
-func (zeroes) ReadAt(p []byte, _ int64) (int, error) { clear(p); return len(p), nil }
+func (zeroes) ReadAt(p []byte, _ int64) (int, error) {
+	clear(p)
+	return len(p), nil
+}
 
 type holeBehind struct {
 	File

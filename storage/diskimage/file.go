@@ -38,7 +38,8 @@ func (f File) NextData(at uint64) (start, length uint64) {
 		return at, f.size - at
 	}
 	start, length = m.NextData(f.base + at)
-	if start -= f.base; length == 0 || start >= f.size {
+	start -= f.base
+	if length == 0 || start >= f.size {
 		return f.size, 0
 	}
 	return start, min(length, f.size-start)
@@ -90,7 +91,8 @@ func (j joined) ReadAt(p []byte, off int64) (n int, err error) {
 		}
 		part := p[n:][:min(uint64(len(p)-n), j.ends[i]-at)]
 		got, err := j.files[i].ReadAt(part, int64(at+j.files[i].size-j.ends[i]))
-		if n += got; got < len(part) {
+		n += got
+		if got < len(part) {
 			return n, err
 		}
 	}

@@ -65,7 +65,8 @@ func (r *Reader) advance() {
 
 // Read implements io.Reader.
 func (r *Reader) Read(p []byte) (n int, err error) {
-	if r.advance(); r.err != nil {
+	r.advance()
+	if r.err != nil {
 		return 0, r.err
 	}
 	if r.at < r.current.at {
@@ -83,7 +84,8 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 
 // SkipZeroes implements sparse.Skipper.
 func (r *Reader) SkipZeroes(unit uint64) (n uint64) {
-	switch r.advance(); {
+	r.advance()
+	switch {
 	case r.err != nil:
 	case r.at < r.current.at:
 		n = (r.current.at - r.at) / unit * unit

@@ -16,8 +16,15 @@ func openVDI(f File) (*Image, error) {
 		return nil, err
 	}
 	field := func(at int) uint64 { return uint64(le.Uint32(h[at:])) }
-	version, kind, table, data := field(68), field(76), field(340), field(344)
-	size, block, extra, blocks, allocated := le.Uint64(h[368:]), field(376), field(380), field(384), field(388)
+	version := field(68)
+	kind := field(76)
+	table := field(340)
+	data := field(344)
+	size := le.Uint64(h[368:])
+	block := field(376)
+	extra := field(380)
+	blocks := field(384)
+	allocated := field(388)
 	switch {
 	case version != version11:
 		return nil, unsupported("it is a VDI image of version %d.%d; make one of version 1.1 with: VBoxManage clonemedium FILE disk.vdi", version>>16, version&0xffff)

@@ -47,7 +47,8 @@ func joinExtents(d []vmdkExtent, files map[string]File) (*Image, error) {
 	m := &Image{flat: true}
 	for _, e := range d {
 		m.flat = m.flat && !e.kind.sparse()
-		if m.Size += e.size; m.Size > maxSize {
+		m.Size += e.size
+		if m.Size > maxSize {
 			return nil, corrupt("the VMDK extents have more than %d bytes", uint64(maxSize))
 		}
 	}

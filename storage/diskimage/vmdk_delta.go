@@ -15,7 +15,10 @@ func walkVMFSSparse(w *walker, f File) error {
 		return err
 	}
 	sectors := func(b []byte) uint64 { return uint64(le.Uint32(b)) * sector }
-	capacity, grain, directory, tables := sectors(h[12:]), sectors(h[16:]), sectors(h[20:]), uint64(le.Uint32(h[24:]))
+	capacity := sectors(h[12:])
+	grain := sectors(h[16:])
+	directory := sectors(h[20:])
+	tables := uint64(le.Uint32(h[24:]))
 	switch {
 	case string(h[:4]) != "COWD" || le.Uint32(h[4:]) != 1:
 		return corrupt("it does not begin as a vmfsSparse extent")

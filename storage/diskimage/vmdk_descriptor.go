@@ -51,7 +51,8 @@ func (d *descriptor) whole() ([]vmdkExtent, error) {
 
 // describe gives an image its ID and its parent.
 func (d *descriptor) describe(m *Image) *Image {
-	if m.id = d.cid; d.isDelta() {
+	m.id = d.cid
+	if d.isDelta() {
 		l := link{paths: []string{d.parentName}, ids: []string{d.parentCID}, format: VMDK}
 		m.parent = &parent{refusal: errVMDKDelta(), link: func() (link, error) { return l, nil }}
 	}

@@ -75,7 +75,8 @@ func (s *vmdkStream) next(to Target) (end bool, err error) {
 	if _, err := io.ReadFull(s.r, packed); err != nil {
 		return false, err
 	}
-	if r := bytes.NewReader(packed[grainMarkerSize:]); s.zlib == nil {
+	r := bytes.NewReader(packed[grainMarkerSize:])
+	if s.zlib == nil {
 		s.zlib, err = zlib.NewReader(r)
 	} else {
 		err = s.zlib.(zlib.Resetter).Reset(r, nil)

@@ -105,7 +105,8 @@ func (f *FS) mapped(i *inode, n uint64) (run, error) {
 			if err != nil {
 				return run{}, err
 			}
-			if span /= perBlock; span == 1 {
+			span /= perBlock
+			if span == 1 {
 				return runIn(b, n), nil
 			}
 			at = uint64(binary.LittleEndian.Uint32(b[n/span*4:]))

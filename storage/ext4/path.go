@@ -63,7 +63,8 @@ func (f *FS) find(path string) (*inode, error) {
 		if name, rest = next(rest); name == "" {
 			return i, nil
 		}
-		if steps++; steps > maxSteps {
+		steps++
+		if steps > maxSteps {
 			return nil, fmt.Errorf("%w: a path of more than %d parts", ErrLimit, maxSteps)
 		}
 		if name == ".." {
@@ -80,7 +81,8 @@ func (f *FS) find(path string) (*inode, error) {
 			above, i = append(above, i), to
 			continue
 		}
-		if links++; links > maxLinks {
+		links++
+		if links > maxLinks {
 			return nil, fmt.Errorf("%w: more than %d symbolic links; do they lead in a circle?", ErrAbsent, maxLinks)
 		}
 		var target string

@@ -28,21 +28,24 @@ type Budget struct {
 }
 
 func (b *Budget) readMetadata(n uint64) error {
-	if b.metadata += n; b.metadata > maxMetadata {
+	b.metadata += n
+	if b.metadata > maxMetadata {
 		return fmt.Errorf("%w: %d MiB of metadata", ErrLimit, maxMetadata>>20)
 	}
 	return nil
 }
 
 func (b *Budget) readLog(n uint64) error {
-	if b.log += n; b.log > maxLog {
+	b.log += n
+	if b.log > maxLog {
 		return fmt.Errorf("%w: %d MiB of journals", ErrLimit, maxLog>>20)
 	}
 	return nil
 }
 
 func (b *Budget) keep(n int) error {
-	if b.kept += n; b.kept > maxKept {
+	b.kept += n
+	if b.kept > maxKept {
 		return fmt.Errorf("%w: more than %d blocks in journals", ErrLimit, maxKept)
 	}
 	return nil

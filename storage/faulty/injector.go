@@ -97,7 +97,8 @@ func (d *Injector) Submit(queue int, batch []*block.Request) {
 		if d.Before != nil {
 			err = d.Before(r)
 		}
-		switch q := (queued{r, queue}); {
+		q := (queued{r, queue})
+		switch {
 		case errors.Is(err, ErrSkip):
 			r.Finish(nil, false)
 		case err != nil && !errors.Is(err, ErrHold):

@@ -14,7 +14,10 @@ import (
 // withMBR is a disk of 1 MiB with one partition.
 func withMBR(status, kind byte, first, count uint32) []byte {
 	b := make([]byte, 1<<20)
-	b[446], b[446+4], b[510], b[511] = status, kind, 0x55, 0xaa
+	b[446] = status
+	b[446+4] = kind
+	b[510] = 0x55
+	b[511] = 0xaa
 	binary.LittleEndian.PutUint32(b[446+8:], first)
 	binary.LittleEndian.PutUint32(b[446+12:], count)
 	return b

@@ -134,7 +134,8 @@ func (s *Stream) keep(p []byte) {
 // End judges the content once all of it was read. It gives its length, without the footer of a
 // fixed VHD.
 func (s *Stream) End() (size uint64, err error) {
-	if size = s.length; s.Format != "" || s.bootFile {
+	size = s.length
+	if s.Format != "" || s.bootFile {
 		return size, nil
 	}
 	if isVHDFooter(s.tail) {

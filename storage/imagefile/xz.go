@@ -115,7 +115,8 @@ func (s *xzSplitter) chunk() error {
 		return xz.ErrData
 	default:
 		size += int(control&0x1f) << 16
-		if s.pass = 5 + int(binary.BigEndian.Uint16(b[3:])) + 1; control >= 0xc0 {
+		s.pass = 5 + int(binary.BigEndian.Uint16(b[3:])) + 1
+		if control >= 0xc0 {
 			s.pass++ // new properties
 		}
 	}

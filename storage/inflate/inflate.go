@@ -33,7 +33,12 @@ func (d *Decoder) Zlib(dst, src []byte) (n int, ok bool) {
 
 // Deflate is Zlib for a bare stream. It also returns how many bytes of src that takes.
 func (d *Decoder) Deflate(dst, src []byte) (n, used int, ok bool) {
-	d.src, d.dst, d.in, d.out, d.bits, d.count = src, dst, 0, 0, 0, 0
+	d.src = src
+	d.dst = dst
+	d.in = 0
+	d.out = 0
+	d.bits = 0
+	d.count = 0
 	for last := false; !last; {
 		last = d.take(1) == 1
 		switch d.take(2) {
@@ -137,7 +142,10 @@ func (d *Decoder) dynamicCodes() bool {
 
 // symbols decodes a block up to its end. The state is in local variables, which stay in registers.
 func (d *Decoder) symbols() bool {
-	dst, out, bits, count := d.dst, d.out, d.bits, d.count
+	dst := d.dst
+	out := d.out
+	bits := d.bits
+	count := d.count
 	for {
 		// A length and its distance take at most 48 bits.
 		if in := d.in; in+8 <= len(d.src) {

@@ -99,9 +99,12 @@ func loseRace(t *testing.T, register func(*owner)) *owner {
 // TestPreemptedWhileRegistering leaves no registration behind by which the loser could write.
 func TestPreemptedWhileRegistering(t *testing.T) {
 	for name, register := range map[string]func(*owner){
-		"new key":   func(o *owner) { _ = o.Fence(context.Background(), 6, 5) },
-		"same key":  func(o *owner) { _ = o.Fence(context.Background(), 5) },
-		"reconnect": func(o *owner) { logout(o.Session(0)); time.Sleep(time.Second) },
+		"new key":  func(o *owner) { _ = o.Fence(context.Background(), 6, 5) },
+		"same key": func(o *owner) { _ = o.Fence(context.Background(), 5) },
+		"reconnect": func(o *owner) {
+			logout(o.Session(0))
+			time.Sleep(time.Second)
+		},
 	} {
 		simulate(t, name, func(t *testing.T) {
 			o := loseRace(t, register)

@@ -60,7 +60,8 @@ func TestPassingSenseErrors(t *testing.T) {
 			until := time.Now().Add(c.lasts)
 			_, config := newTarget(t, 1, func(f *memtarget.Target) {
 				f.Override = func(_ int, cdb []byte) *memtarget.Status {
-					if c.status.Status = statusCheck; cdb[0] == write16 && time.Now().Before(until) {
+					c.status.Status = statusCheck
+					if cdb[0] == write16 && time.Now().Before(until) {
 						return &c.status
 					}
 					return nil

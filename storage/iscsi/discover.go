@@ -70,7 +70,8 @@ func (l *link) sendTargets() (pdu.Keys, error) {
 		} else if answer.Op() != pdu.TextResp {
 			return nil, fmt.Errorf("the portal answers by a PDU of kind %#x", uint8(answer.Op()))
 		}
-		if text, question, l.statSN = append(text, part...), nil, answer.Word(pdu.AtStatSN)+1; len(text) > maxTargetText {
+		text, question, l.statSN = append(text, part...), nil, answer.Word(pdu.AtStatSN)+1
+		if len(text) > maxTargetText {
 			break
 		} else if answer[1]&pdu.Final != 0 {
 			return pdu.ParseKeys(text)

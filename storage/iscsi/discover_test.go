@@ -54,7 +54,8 @@ func TestTgtDiscovery(t *testing.T) {
 	require.NoError(t, g.Run("--op new --mode account --user finder --password discoverysecret"))
 	require.NoError(t, g.Run("--op bind --mode account --user finder"))
 	for secret, want := range map[string]error{"": ErrAuth, "another secret": ErrAuth, "discoverysecret": nil} {
-		if c.Auth = (Auth{}); secret != "" {
+		c.Auth = (Auth{})
+		if secret != "" {
 			c.Auth = Auth{User: "finder", Secret: secret}
 		}
 		_, err = Discover(t.Context(), c)

@@ -110,7 +110,10 @@ func TestOpenWhileAPathReturns(t *testing.T) {
 			}
 			return san.Dial(ctx, network, address)
 		}
-		defer time.AfterFunc(time.Minute, func() { t.Error("Open hangs"); target.Close() }).Stop()
+		defer time.AfterFunc(time.Minute, func() {
+			t.Error("Open hangs")
+			target.Close()
+		}).Stop()
 		_, err := Open(t.Context(), c)
 		require.True(t, Transient(err))
 		synctest.Wait()
@@ -211,7 +214,10 @@ func sectorOf(b byte) []byte { return bytes.Repeat([]byte{b}, 512) }
 
 // firstByte is what the LUN holds at its start.
 func firstByte(target *memtarget.Target) (b byte) {
-	_ = target.Unit.View(func(data []byte) error { b = data[0]; return nil })
+	_ = target.Unit.View(func(data []byte) error {
+		b = data[0]
+		return nil
+	})
 	return b
 }
 

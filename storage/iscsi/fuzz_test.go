@@ -70,7 +70,12 @@ func takeOverConnection(t *testing.T) (*Disk, net.Conn) {
 	s := d.Session(0).Link().(*session)
 	s.scsi.Lock()
 	defer s.scsi.Unlock()
-	s.tagCounter, s.cmdSN, s.maxCmdSN, s.maxSend, s.immediate, s.burst = 0, 0, 5, 512, 0, 2048
+	s.tagCounter = 0
+	s.cmdSN = 0
+	s.maxCmdSN = 5
+	s.maxSend = 512
+	s.immediate = 0
+	s.burst = 2048
 	return d, theirs
 }
 

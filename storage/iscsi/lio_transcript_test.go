@@ -66,7 +66,8 @@ func (p player) event(name string, args []string) {
 	switch name {
 	case "connect", "login": // which also takes the unit attentions
 		for _, who := range args {
-			if p.connect(who); name == "login" {
+			p.connect(who)
+			if name == "login" {
 				p.command(p.sessions[who], "ready", nil)
 			}
 		}
@@ -104,7 +105,8 @@ func (p player) command(s *scsi.Session, name string, args []string) string {
 		default:
 			require.NoError(p.t, err)
 		}
-		if answers = append(answers, text); !failed || key != keyAttention {
+		answers = append(answers, text)
+		if !failed || key != keyAttention {
 			break
 		}
 	}

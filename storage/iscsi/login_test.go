@@ -30,7 +30,10 @@ func TestAuth(t *testing.T) {
 		simulate(t, c.name, func(t *testing.T) {
 			auth := all
 			_, config := newTarget(t, 1, func(target *memtarget.Target) {
-				target.User, target.Secret, target.TargetUser, target.TargetSecret = all.User, all.Secret, all.TargetUser, all.TargetSecret
+				target.User = all.User
+				target.Secret = all.Secret
+				target.TargetUser = all.TargetUser
+				target.TargetSecret = all.TargetSecret
 				c.change(&auth, target)
 			})
 			config.Auth = auth

@@ -50,7 +50,8 @@ func TestFaultsOfPaths(t *testing.T) {
 					}
 					return fault
 				}))
-				if c.Log = nil; shape == " sessions" {
+				c.Log = nil
+				if shape == " sessions" {
 					c.Portals, c.Sessions = c.Portals[:2], 3
 				}
 				d := open(t, c)

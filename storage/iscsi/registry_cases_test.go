@@ -63,7 +63,8 @@ func evictUntilProven(t *testing.T, r *Registry, key uint64) (err error) {
 	for limit := 2 * time.Second; limit < time.Minute; limit *= 2 {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		err = r.Evict(ctx, key)
-		if cancel(); !errors.Is(err, context.DeadlineExceeded) {
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
 			break
 		}
 		t.Log("again:", err)

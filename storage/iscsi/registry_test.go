@@ -204,7 +204,8 @@ func TestRegistryRepeatsNothing(t *testing.T) {
 			synctest.Wait()
 			fault.Store(int32(c.fault))
 			began, done := time.Now(), startOn(r, block.Write, 0, 1)
-			if synctest.Wait(); c.disconnect {
+			synctest.Wait()
+			if c.disconnect {
 				r.Disconnect()
 			}
 			require.ErrorIs(t, <-done, block.ErrUnanswered)
@@ -247,7 +248,8 @@ func TestRegistryNoticesLoss(t *testing.T) {
 			changed := make(chan struct{}, 8)
 			r.OnChange(func() { changed <- struct{}{} })
 			began := time.Now()
-			if target.Unit.ForgetFences(); attention {
+			target.Unit.ForgetFences()
+			if attention {
 				target.Attention(0x2903)
 				require.ErrorIs(t, putSector(r, 0, 1), block.ErrNotSent, "the LUN would take it")
 			}

@@ -100,7 +100,8 @@ func TestLateWriteBehindMovedAddress(t *testing.T) {
 func prefer(t *testing.T, target *memtarget.Target, d *Disk, portal int) {
 	want := make([]string, len(d.Paths()))
 	for i := range want {
-		if want[i] = "slower"; i == portal {
+		want[i] = "slower"
+		if i == portal {
 			want[i] = "active"
 			target.SetState(i, stateOptimized)
 		} else {

@@ -42,7 +42,8 @@ func (s *session) handlePDU(h *pdu.Header, data []byte) error {
 	case pdu.R2T:
 		return s.handleR2T(t, h)
 	case pdu.DataIn:
-		if t.got += uint32(h.Length()); h[1]&withStatus == 0 {
+		t.got += uint32(h.Length())
+		if h[1]&withStatus == 0 {
 			return nil
 		}
 		s.complete(t, h[3], nil)

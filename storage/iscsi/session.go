@@ -234,7 +234,8 @@ func (s *session) put(t *command, n int) {
 	h.Set(pdu.AtTask, t.tag)
 	h.Set(pdu.AtExpStatSN, s.statSN)
 	var data pdu.Segment
-	if s.out, data = s.dig.Begin(s.out, h, n); n > 0 {
+	s.out, data = s.dig.Begin(s.out, h, n)
+	if n > 0 {
 		s.unfilled = append(s.unfilled, segment{data, t.cursor})
 		t.cursor.advance(n)
 		t.batch = s.batch + 1

@@ -110,7 +110,8 @@ func (j *Job) walk(n uint64, p *block.Request) {
 // step goes n bytes on in a piece that has rest of them left.
 func (j *Job) step(n, rest int) {
 	j.done += uint64(n)
-	if j.off += n; n == rest {
+	j.off += n
+	if n == rest {
 		j.piece, j.off = j.piece+1, 0
 	}
 }
@@ -152,7 +153,12 @@ func (j *Job) free() {
 	if len(j.parts) > maxKeptParts {
 		return
 	}
-	j.request, j.gate, j.done, j.piece, j.off, j.used = nil, nil, 0, 0, 0, 0
+	j.request = nil
+	j.gate = nil
+	j.done = 0
+	j.piece = 0
+	j.off = 0
+	j.used = 0
 	j.failed.Store(nil)
 	jobs.Put(j)
 }

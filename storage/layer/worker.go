@@ -86,7 +86,10 @@ func (w *Worker) run() {
 			}
 			if w.current != nil {
 				w.current = nil
-				_ = w.guard(func() error { r.Finish(err, false); return nil }) // later requests get it
+				_ = w.guard(func() error {
+					r.Finish(err, false)
+					return nil
+				}) // later requests get it
 			}
 		}
 	}

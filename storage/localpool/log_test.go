@@ -17,11 +17,17 @@ import (
 func TestAChangeCountsOnlyOnceItIsStored(t *testing.T) {
 	onServer(t, 1, 1, 1, func(s *server) {
 		t, l := s.t, &s.pool.log
-		edit := func(r *record) error { r.Adoptions++; return nil }
+		edit := func(r *record) error {
+			r.Adoptions++
+			return nil
+		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		require.ErrorIs(t, l.commit(ended, edit), context.Canceled)
-		require.ErrorIs(t, l.change(t.Context(), func(r *record) error { r.Adoptions++; return catalog.ErrInvalid }), catalog.ErrInvalid)
+		require.ErrorIs(t, l.change(t.Context(), func(r *record) error {
+			r.Adoptions++
+			return catalog.ErrInvalid
+		}), catalog.ErrInvalid)
 
 		s.disks[0].Fail(block.ErrMedium)
 		done := make(chan error)
@@ -98,7 +104,10 @@ func TestACatalogThatDoesNotFitIsRefusedAtOnce(t *testing.T) {
 		for noise.Len() < catalogSize {
 			noise.WriteString(rand.Text())
 		}
-		err := s.pool.log.commit(s.t.Context(), func(r *record) error { r.Stable = map[catalog.ID]string{1: noise.String()}; return nil })
+		err := s.pool.log.commit(s.t.Context(), func(r *record) error {
+			r.Stable = map[catalog.ID]string{1: noise.String()}
+			return nil
+		})
 		require.ErrorIs(s.t, err, catalog.ErrInvalid)
 	})
 }

@@ -82,7 +82,8 @@ func (m *member) abort() {
 
 func (m *member) close() error {
 	m.lost.Store(true)
-	if m.copy.Leave(); m.closed.Swap(true) {
+	m.copy.Leave()
+	if m.closed.Swap(true) {
 		return nil
 	}
 	m.abort()

@@ -26,7 +26,10 @@ type countedCloses struct {
 	closes int
 }
 
-func (d *countedCloses) Close() error { d.closes++; return nil }
+func (d *countedCloses) Close() error {
+	d.closes++
+	return nil
+}
 
 func TestAMemberClosesItsDiskOnce(t *testing.T) {
 	d := &countedCloses{Disk: ram.NewBytes(make([]byte, mib), false)}
@@ -98,7 +101,10 @@ func TestAttachReplacesOnlyALostMember(t *testing.T) {
 			"its stable name":   func(r *record) { r.Stable = nil },
 			"that it is heeded": func(r *record) { r.ignore(id) },
 		} {
-			require.NoError(s.t, p.log.change(s.t.Context(), func(r *record) error { edit(r); return nil }))
+			require.NoError(s.t, p.log.change(s.t.Context(), func(r *record) error {
+				edit(r)
+				return nil
+			}))
 			attach().lose()
 			attach()
 			r := p.log.latest()
@@ -116,7 +122,10 @@ func TestAClosedPoolAttachesNoDisk(t *testing.T) {
 
 		s.plug(0, 1)
 		open := p.env.Open
-		p.env.Open = func(name string, id catalog.ID) (Disk, error) { p.end(); return open(name, id) }
+		p.env.Open = func(name string, id catalog.ID) (Disk, error) {
+			p.end()
+			return open(name, id)
+		}
 		m, err := p.attach(s.t.Context(), id)
 		require.True(s.t, m == nil && errors.Is(err, errClosed), err)
 		s.requireUntouched(0, func() { _, err = p.attach(s.t.Context(), id) })

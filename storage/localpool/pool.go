@@ -72,7 +72,10 @@ func newPool(env Env, name string, secret uint64, r record, mirror *state.Mirror
 
 func (p *Pool) start() {
 	env := p.env.Manager
-	env.Node, env.Cluster, env.Log, env.Open = catalog.LocalNode, p.secret, &p.log, p.open
+	env.Node = catalog.LocalNode
+	env.Cluster = p.secret
+	env.Log = &p.log
+	env.Open = p.open
 	env.CheckRoom = p.log.checkRoom
 	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
 	p.Manager = clusterpool.NewManager(env)

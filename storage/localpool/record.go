@@ -151,7 +151,8 @@ func (r *record) nameDisks(present map[catalog.ID]Disk, all bool) {
 			continue
 		}
 		name := r.Catalog.LUNs[id].Name
-		if stable[id] = r.Stable[id]; all || taken[name] {
+		stable[id] = r.Stable[id]
+		if all || taken[name] {
 			missing = append(missing, id)
 		} else {
 			taken[name] = true

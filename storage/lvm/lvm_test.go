@@ -139,7 +139,10 @@ func TestRefuses(t *testing.T) {
 // FuzzOpen has any description, with right checksums, and headers that were changed.
 func FuzzOpen(f *testing.F) {
 	disk := linear(f)
-	_ = described(f, disk, 4608, func(s string) string { f.Add([]byte{}, s); return s })
+	_ = described(f, disk, 4608, func(s string) string {
+		f.Add([]byte{}, s)
+		return s
+	})
 	f.Add(disktest.Word(512+52, 1), "a { b = [1, \"2\"] # c\n}")
 	f.Fuzz(func(t *testing.T, patch []byte, text string) {
 		defer alloctest.Watch(t, 32<<20+4*len(disk))()

@@ -54,7 +54,8 @@ func (p *parser) section(depth int) (section, error) {
 	s := section{}
 	for !p.next("}") && p.text != "" {
 		end := strings.IndexFunc(p.text, func(r rune) bool { return !strings.ContainsRune(letters, r) })
-		if p.nodes++; end <= 0 || end > maxName || p.nodes > maxNodes || depth > maxDepth {
+		p.nodes++
+		if end <= 0 || end > maxName || p.nodes > maxNodes || depth > maxDepth {
 			return nil, p.problem("no name, a long one or too many")
 		}
 		name := p.text[:end]
@@ -92,7 +93,8 @@ func (p *parser) value() (any, error) {
 }
 
 func (p *parser) one() (any, error) {
-	if p.nodes++; p.nodes > maxNodes {
+	p.nodes++
+	if p.nodes > maxNodes {
 		return nil, p.problem("too many values")
 	}
 	if p.next(`"`) {
@@ -103,7 +105,8 @@ func (p *parser) one() (any, error) {
 				p.text = p.text[i+1:]
 				return b.String(), nil
 			case '\\':
-				if i++; i == len(p.text) {
+				i++
+				if i == len(p.text) {
 					return nil, p.problem("a text without an end")
 				}
 			}

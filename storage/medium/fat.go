@@ -43,7 +43,8 @@ func IsFATBoot(r io.ReaderAt) bool {
 	if rootSize == 0 {
 		return v.searchChain(int64(le.Uint32(b[44:])), 0)
 	}
-	if v.bits = 16; v.clusters < 4085 {
+	v.bits = 16
+	if v.clusters < 4085 {
 		v.bits = 12
 	}
 	return v.search(v.read(root, rootSize), 0)
@@ -59,7 +60,8 @@ func (v *fatVolume) read(at, size int64) []byte {
 // searchChain searches the directory that begins at a cluster.
 func (v *fatVolume) searchChain(cluster int64, depth int) bool {
 	for v.reads < maxFATReads {
-		if cluster &= 1<<min(v.bits, 28) - 1; cluster < 2 || cluster >= v.clusters+2 {
+		cluster &= 1<<min(v.bits, 28) - 1
+		if cluster < 2 || cluster >= v.clusters+2 {
 			break
 		}
 		if v.search(v.read(v.data+(cluster-2)*v.clusterSize, v.clusterSize), depth) {

@@ -82,7 +82,8 @@ func (k *connection) connected(ctx context.Context) (*Mount, error) {
 	default:
 		return nil, err
 	}
-	if k.versions = Version3; m.Session != nil {
+	k.versions = Version3
+	if m.Session != nil {
 		k.versions = Version4
 	}
 	k.mount.Store(m)

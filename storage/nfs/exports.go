@@ -82,7 +82,8 @@ func (s Server) browse(ctx context.Context) (all []share.Export, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if queue = append(queue, below...); below == nil {
+		queue = append(queue, below...)
+		if below == nil {
 			all = append(all, share.Export{Path: queue[next]})
 		}
 	}
@@ -133,7 +134,8 @@ func (s Server) explain(ctx context.Context, conn *rpc.Conn, refusal error) erro
 	}
 	client, port := "this client", ""
 	if a, ok := conn.LocalAddr().(*net.TCPAddr); ok {
-		if client = a.IP.String(); a.Port > reservedport.Last {
+		client = a.IP.String()
+		if a.Port > reservedport.Last {
 			port = ", and allow non-privileged ports (insecure)"
 		}
 	}

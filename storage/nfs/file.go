@@ -79,9 +79,11 @@ func (f *file) read(ctx context.Context, m *Mount, p []byte, offset uint64) (n i
 	for end, renewed := false, false; n < len(p) && !end; {
 		var got int
 		got, end, err = m.Read(ctx, *f.handle.Load(), p[n:min(len(p), n+m.chunk)], offset+uint64(n))
-		switch n += got; {
+		n += got
+		switch {
 		case proto.StatusOf(err).HandleLost() && !renewed:
-			if renewed, err = true, f.renew(ctx, m); err != nil {
+			renewed, err = true, f.renew(ctx, m)
+			if err != nil {
 				return 0, err
 			}
 		case err != nil:
@@ -134,7 +136,8 @@ func (f folder) store(ctx context.Context, h proto.Handle, data []byte) (stored 
 					return cmp.Or(err, errNoProgress)
 				}
 				mu.Lock()
-				if from += w.Count; !w.Stable && len(verifiers) < 2 {
+				from += w.Count
+				if !w.Stable && len(verifiers) < 2 {
 					verifiers[w.Verifier] = true
 				}
 				mu.Unlock()

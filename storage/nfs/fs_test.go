@@ -177,7 +177,10 @@ func TestRestartDuringAWrite(t *testing.T) {
 	data := bytes.Repeat([]byte("unstable"), 1<<20)
 	inVersions(t, options{WriteTime: time.Second}, func(t *testing.T, s *memserver.Server) {
 		f := open(t, configOf(s, "/volume1/data"))
-		time.AfterFunc(2500*time.Millisecond, func() { s.Stop(); s.Start() })
+		time.AfterFunc(2500*time.Millisecond, func() {
+			s.Stop()
+			s.Start()
+		})
 		require.NoError(t, f.WriteFile(t.Context(), "a", data))
 		s.Stop()
 		s.Start()

@@ -67,7 +67,8 @@ func FuzzReplies(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			replies := 0
 			s := serve(t, options{No41: no41, Tamper: func(reply []byte) []byte {
-				if replies++; replies <= int(from) {
+				replies++
+				if replies <= int(from) {
 					return reply
 				}
 				return disktest.Patch(reply, patch)[:len(reply)-min(len(reply), 4*int(cut))]

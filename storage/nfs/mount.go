@@ -144,7 +144,8 @@ func (s Server) mount3(ctx context.Context, m *Mount) error {
 	names := split(s.Path)
 	for n := len(names); ; n-- {
 		m.base, err = nfs3.Mount(ctx, service, join(names[:n]))
-		if m.rest = names[n:]; n == 0 || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		m.rest = names[n:]
+		if n == 0 || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 			return err
 		}
 	}

@@ -23,7 +23,8 @@ func startNAS(t *testing.T, commands ...string) (vm *targettest.VM, at func(path
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		if vm.Close(); t.Failed() {
+		vm.Close()
+		if t.Failed() {
 			t.Log(vm.Console())
 		}
 	})

@@ -240,13 +240,15 @@ func (a *abort) note(victim uint64, sent time.Time, err error) {
 	if errors.Is(err, block.ErrNotSent) || errors.Is(err, statusConflict) {
 		return
 	}
-	if a.sent = true; err == nil {
+	a.sent = true
+	if err == nil {
 		return
 	}
 	if a.open[victim] == nil {
 		a.open[victim] = &attempt{since: sent}
 	}
-	if a.unreviewed = true; errors.As(err, new(status)) {
+	a.unreviewed = true
+	if errors.As(err, new(status)) {
 		a.open[victim].failure = err
 	}
 }

@@ -52,7 +52,8 @@ func newFake(t testing.TB, options ...func(*memtarget.Target)) *array {
 		setState: target.SetState, setPort: target.SetPort, resize: target.Resize, restart: target.Restart, fake: target,
 	}
 	t.Cleanup(func() {
-		if target.Close(); !a.tolerant {
+		target.Close()
+		if !a.tolerant {
 			require.Empty(t, target.Violations())
 		}
 	})
@@ -96,7 +97,10 @@ func linuxArray(t *testing.T, vm *targettest.VM) *array {
 	run := func(format string, args ...any) { require.NoError(t, vm.Run(fmt.Sprintf(format, args...))) }
 	run("create %s %d", subsystem, arrayBytes)
 	limits := defaultTimeouts // for an emulator on a busy machine; a missed event outlasts await
-	limits.connect, limits.silence, limits.kato, limits.poll = 20*time.Second, 5*time.Second, 6*time.Second, time.Hour
+	limits.connect = 20 * time.Second
+	limits.silence = 5 * time.Second
+	limits.kato = 6 * time.Second
+	limits.poll = time.Hour
 	limits.stagger, limits.teardown = limits.connect, 3*time.Second
 	return &array{
 		config: Config{Dial: new(net.Dialer).DialContext, Subsystem: subsystem, Portals: vm.Portals, Namespace: 1, Log: t.Logf, timeouts: limits},

@@ -22,7 +22,10 @@ var arrayCases = []struct {
 	run  func(*testing.T, *array)
 }{
 	{"data", testData},
-	{"data without digests", func(t *testing.T, a *array) { a.config.WithoutDigests = true; testData(t, a) }},
+	{"data without digests", func(t *testing.T, a *array) {
+		a.config.WithoutDigests = true
+		testData(t, a)
+	}},
 	{"several queues", testSeveralQueues},
 	{"refusals", testRefusals},
 	{"ANA", testANA},

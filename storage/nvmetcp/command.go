@@ -104,7 +104,8 @@ func (c *cursor) take(n int) []byte {
 type list struct{ first, last *command }
 
 func (l *list) push(c *command) {
-	if c.next = nil; l.first == nil {
+	c.next = nil
+	if l.first == nil {
 		l.first = c
 	} else {
 		l.last.next = c
@@ -113,7 +114,8 @@ func (l *list) push(c *command) {
 }
 
 func (l *list) pushFront(c *command) {
-	if c.next = l.first; l.first == nil {
+	c.next = l.first
+	if l.first == nil {
 		l.last = c
 	}
 	l.first = c

@@ -13,7 +13,10 @@ func TestFencingConformance(t *testing.T) {
 	for name, linux := range map[string]bool{"by the specification": false, "like Linux": true} {
 		target := func(t *testing.T, limit time.Duration) *array {
 			return newFake(t, func(f *memtarget.Target) {
-				f.Size, f.AbortLimit, f.HolderCannotPreempt, f.ShortReports = 64<<10, limit, linux, !linux
+				f.Size = 64 << 10
+				f.AbortLimit = limit
+				f.HolderCannotPreempt = linux
+				f.ShortReports = !linux
 			})
 		}
 		t.Run("Disk "+name, func(t *testing.T) {

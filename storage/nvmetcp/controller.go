@@ -188,7 +188,8 @@ func (c *controller) join(q *queue, number, id uint16) (uint16, error) {
 	e := newEntry(opFabrics, fabricsConnect, uint32(number)<<16, uint32(len(q.slots))|noFlowControl<<16, kato)
 	result, err := q.exec(c.life, e, data)
 	var s status
-	switch errors.As(err, &s); {
+	errors.As(err, &s)
+	switch {
 	case s == statusConnectHost:
 		return 0, fmt.Errorf("%w: it does not admit the host %s", ErrRefused, c.config.Host)
 	case s == statusConnectInvalid && number == 0:

@@ -104,7 +104,10 @@ func (d *Disk) newRelay(r *block.Request) (y *relay) {
 	y.Request = block.Request{
 		Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, FUA: r.FUA, Unmap: r.Unmap, Priority: r.Priority, Done: y,
 	}
-	y.user, y.since, y.notBefore, y.stale = r, time.Time{}, time.Time{}, false
+	y.user = r
+	y.since = time.Time{}
+	y.notBefore = time.Time{}
+	y.stale = false
 	y.failure, y.failures, y.repeatAt = nil, 0, time.Time{}
 	y.aborted.Store(false)
 	d.pending++
@@ -174,8 +177,10 @@ func (y *relay) CompleteIn(_ *block.Request, b *burst.Burst) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if y.failure = nil; again {
-		if y.failure = fmt.Errorf("%w (NVMe status %03XH)", block.ErrMedium, uint16(s.status)); y.failures > 0 {
+	y.failure = nil
+	if again {
+		y.failure = fmt.Errorf("%w (NVMe status %03XH)", block.ErrMedium, uint16(s.status))
+		if y.failures > 0 {
 			y.repeatAt = time.Now().Add(repeatPause)
 		}
 		y.failures++
@@ -199,7 +204,8 @@ func (y *relay) finish(err error, b *burst.Burst) {
 	b.Finish(r, err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.pending--; d.pending == 0 {
+	d.pending--
+	if d.pending == 0 {
 		d.idle.Broadcast()
 	}
 }

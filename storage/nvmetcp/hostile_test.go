@@ -32,16 +32,25 @@ func TestBadPDUs(t *testing.T) {
 	}{
 		"data for another command": {block.Read, pduC2HData, add(8, 0x100)},
 		"data at another offset":   {block.Read, pduC2HData, add(12, 4)},
-		"too much data":            {block.Read, pduC2HData, func(h []byte) { add(16, 1<<20)(h); add(4, 1<<20)(h) }},
-		"lengths that differ":      {block.Read, pduC2HData, add(4, 4)},
-		"success before the end":   {block.Read, pduC2HData, func(h []byte) { h[1] |= flagLast | flagSuccess }},
-		"no data digest":           {block.Read, pduC2HData, func(h []byte) { h[1] &^= flagDataDigest }},
-		"R2T for a read":           {block.Read, pduC2HData, func(h []byte) { h[0] = pduR2T; le.PutUint32(h[4:], 28) }},
-		"R2T beyond the end":       {block.Write, pduR2T, add(16, 1<<20)},
-		"R2T at another offset":    {block.Write, pduR2T, add(12, 512)},
-		"success without the data": {block.Write, pduR2T, func(h []byte) { h[0] = pduResponse; copy(h[20:], h[8:10]) }},
-		"answer to no command":     {block.Write, pduResponse, add(20, 0xff)},
-		"unknown type":             {block.Write, pduResponse, add(0, 5)},
+		"too much data": {block.Read, pduC2HData, func(h []byte) {
+			add(16, 1<<20)(h)
+			add(4, 1<<20)(h)
+		}},
+		"lengths that differ":    {block.Read, pduC2HData, add(4, 4)},
+		"success before the end": {block.Read, pduC2HData, func(h []byte) { h[1] |= flagLast | flagSuccess }},
+		"no data digest":         {block.Read, pduC2HData, func(h []byte) { h[1] &^= flagDataDigest }},
+		"R2T for a read": {block.Read, pduC2HData, func(h []byte) {
+			h[0] = pduR2T
+			le.PutUint32(h[4:], 28)
+		}},
+		"R2T beyond the end":    {block.Write, pduR2T, add(16, 1<<20)},
+		"R2T at another offset": {block.Write, pduR2T, add(12, 512)},
+		"success without the data": {block.Write, pduR2T, func(h []byte) {
+			h[0] = pduResponse
+			copy(h[20:], h[8:10])
+		}},
+		"answer to no command": {block.Write, pduResponse, add(20, 0xff)},
+		"unknown type":         {block.Write, pduResponse, add(0, 5)},
 	} {
 		simulate(t, name, func(t *testing.T) {
 			var armed atomic.Bool
@@ -125,7 +134,10 @@ func FuzzTarget(f *testing.F) {
 			})
 			a.tolerant = true
 			c := a.config
-			c.Host, c.Portals, c.Log, c.WithoutDigests = "nqn.a", c.Portals[:1], nil, len(input) > 1 && input[1]&1 != 0
+			c.Host = "nqn.a"
+			c.Portals = c.Portals[:1]
+			c.Log = nil
+			c.WithoutDigests = len(input) > 1 && input[1]&1 != 0
 			d, err := Open(t.Context(), c)
 			if err != nil {
 				return
@@ -153,8 +165,12 @@ func echo(c net.Conn) {
 		_, _ = io.ReadFull(c, in[8:le.Uint32(in[4:])])
 		clear(out)
 		n := uint32(28)
-		if out[0], out[1], out[2] = pduResponse, flagHeaderDigest, 24; in[8] == opRead {
-			out[0], out[1], out[3], n = pduC2HData, 15, 28, 28+4096+4
+		out[0], out[1], out[2] = pduResponse, flagHeaderDigest, 24
+		if in[8] == opRead {
+			out[0] = pduC2HData
+			out[1] = 15
+			out[3] = 28
+			n = 28 + 4096 + 4
 			copy(out[8:], in[10:12])
 			le.PutUint32(out[16:], 4096)
 			le.PutUint32(out[n-4:], crc32.Checksum(out[28:n-4], castagnoli))
@@ -177,7 +193,10 @@ func TestNoAllocations(t *testing.T) {
 	defer ours.Close()
 	d := new(Disk)
 	c := &controller{config: &d.config, life: t.Context(), io: newQueue(ours, framing{digests: true, align: 4}, 4, 4096)}
-	c.transfer, d.mode, d.paths, d.ns.info = 4096, d, []*path{{controller: c}}, block.Info{Size: 4096, Sector: 512}
+	c.transfer = 4096
+	d.mode = d
+	d.paths = []*path{{controller: c}}
+	d.ns.info = block.Info{Size: 4096, Sector: 512}
 	work.Go(func() { echo(theirs) })
 	work.Go(func() { c.io.run(func(error) {}) })
 	done := make(result, 1)
@@ -185,7 +204,8 @@ func TestNoAllocations(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(200, func() {
 		for op := range block.Flush + 1 {
 			batch[0].Op = op
-			if d.Submit(0, batch); <-done != nil {
+			d.Submit(0, batch)
+			if <-done != nil {
 				t.Fail()
 			}
 		}

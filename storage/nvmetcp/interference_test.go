@@ -20,7 +20,10 @@ func wiredNamespace[D block.Disk](connect func(*array, *testing.T, int) D) fence
 		}
 		var failures atomic.Int64
 		a := newFake(t, func(f *memtarget.Target) {
-			f.Size, f.AbortLimit, f.HolderCannotPreempt, f.ShortReports = 64<<10, 10*time.Second, true, true
+			f.Size = 64 << 10
+			f.AbortLimit = 10 * time.Second
+			f.HolderCannotPreempt = true
+			f.ShortReports = true
 			f.Inject = func(opcode byte) uint16 {
 				if reserves(opcode) && failures.Add(-1) >= 0 {
 					return internalError | doNotRetry

@@ -66,7 +66,10 @@ func (m *multipath) open(ctx context.Context, c Config, mode mode) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	m.config, m.mode, m.host, m.idle.L = c, mode, c.hostID(0), &m.mu
+	m.config = c
+	m.mode = mode
+	m.host = c.hostID(0)
+	m.idle.L = &m.mu
 	m.life, m.stop = context.WithCancel(context.Background())
 	for _, portal := range c.Portals {
 		m.paths = append(m.paths, &path{portal: portal})
@@ -162,7 +165,8 @@ func (m *multipath) reconnect(ctx context.Context, p *path) error {
 	case old != nil && old.host == host && old.life.Err() == nil: // another attempt was faster
 	default:
 		if err = m.adopt(c, ns); err == nil {
-			if p.controller, spare = c, old; old != nil {
+			p.controller, spare = c, old
+			if old != nil {
 				m.dropped = time.Now()
 			}
 		}

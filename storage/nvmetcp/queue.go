@@ -114,7 +114,8 @@ func (q *queue) settle(c *command) bool {
 	if s, _ := c.err.(status); !c.again || c.retries >= min(c.maxRetries, s.retries()) {
 		return true
 	}
-	if c.retries++; q.paused.first == nil {
+	c.retries++
+	if q.paused.first == nil {
 		time.AfterFunc(retryPause, q.resume)
 	}
 	q.paused.push(c)
@@ -186,7 +187,8 @@ func (q *queue) do(ctx context.Context, c *command) error {
 		return context.Cause(ctx)
 	}
 	done := make(waiter)
-	if c.owner = done; !q.submit(c) {
+	c.owner = done
+	if !q.submit(c) {
 		return block.ErrNotSent
 	}
 	select {

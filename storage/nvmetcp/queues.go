@@ -106,7 +106,8 @@ func (c *controller) openQueue(id, number uint16) (*queue, error) {
 	life, end := context.WithCancelCause(c.life)
 	var joined atomic.Bool
 	fail := func(err error) {
-		if end(err); joined.Load() {
+		end(err)
+		if joined.Load() {
 			c.fail(err)
 		}
 	}
@@ -115,11 +116,13 @@ func (c *controller) openQueue(id, number uint16) (*queue, error) {
 	if err == nil {
 		_, err = c.join(q, number, id)
 	}
-	if overdue.Stop(); err != nil {
+	overdue.Stop()
+	if err != nil {
 		end(err)
 		return nil, context.Cause(life)
 	}
-	if joined.Store(true); life.Err() != nil { // it has ended since Connect
+	joined.Store(true)
+	if life.Err() != nil { // it has ended since Connect
 		c.fail(context.Cause(life))
 	}
 	return q, nil

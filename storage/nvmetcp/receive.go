@@ -102,7 +102,10 @@ func (r *receiver) answer(id uint16, s status, retry bool, result uint64) error 
 		q.mu.Unlock()
 		return err
 	}
-	c.answered, c.again, c.result, c.err = true, retry && s.retries() > 0, result, nil
+	c.answered = true
+	c.again = retry && s.retries() > 0
+	c.result = result
+	c.err = nil
 	if s != 0 {
 		c.err = s
 	}
@@ -139,7 +142,11 @@ func (q *queue) ready(id, tag uint16, offset, n uint32) error {
 // data takes a C2HData PDU of total bytes, of which it has read some.
 func (r *receiver) data(read, total uint32) error {
 	h := r.header[:]
-	flags, start, id, offset, n := h[1], uint32(h[3]), le.Uint16(h[8:]), le.Uint32(h[12:]), le.Uint32(h[16:])
+	flags := h[1]
+	start := uint32(h[3])
+	id := le.Uint16(h[8:])
+	offset := le.Uint32(h[12:])
+	n := le.Uint32(h[16:])
 	want := uint64(start) + uint64(n)
 	if r.digests {
 		want += digestBytes
@@ -181,7 +188,8 @@ func (r *receiver) fill(to *cursor, n int) error {
 		if err != nil {
 			return err
 		}
-		if n -= len(p); r.digests {
+		n -= len(p)
+		if r.digests {
 			sum = crc32.Update(sum, castagnoli, p)
 		}
 		for len(p) > 0 {

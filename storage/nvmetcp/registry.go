@@ -223,7 +223,8 @@ func (g *Registry) State() (s block.RegistryState) {
 	defer g.mu.Unlock()
 	for _, p := range g.paths {
 		if c := p.controller; c.usable() {
-			if s.Up++; c.keyed {
+			s.Up++
+			if c.keyed {
 				s.Registered++
 			}
 		}

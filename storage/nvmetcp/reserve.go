@@ -120,7 +120,8 @@ func (r reserver) report() (p report, err error) {
 		if key != markerKey && key != waiverKey {
 			p.Keys = append(p.Keys, key)
 		}
-		if p.marked = p.marked || key == markerKey; holds {
+		p.marked = p.marked || key == markerKey
+		if holds {
 			p.Owner = key
 		}
 		if hostID(e[16:32]) == c.host {

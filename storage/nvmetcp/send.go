@@ -36,7 +36,8 @@ func (q *queue) send() error {
 				s.put(header, &c.rest, int(n))
 			}
 			q.mu.Lock()
-			if c.uses--; q.settle(c) {
+			c.uses--
+			if q.settle(c) {
 				q.mu.Unlock()
 				c.owner.ended(nil)
 				q.mu.Lock()
@@ -68,7 +69,8 @@ func (q *queue) nextPDU(h *[commandHeader]byte) (c *command, header []byte, n ui
 		le.PutUint32(h[12:], c.moved)
 		le.PutUint32(h[16:], n)
 		c.moved += n
-		if c.asked -= n; c.asked == 0 {
+		c.asked -= n
+		if c.asked == 0 {
 			h[1] = flagLast
 		} else {
 			c.uses++
@@ -106,7 +108,8 @@ func (s *sender) put(header []byte, data *cursor, n int) {
 	}
 	if n > 0 {
 		offset = (offset + s.align - 1) / s.align * s.align
-		if header[3] = byte(offset); s.digests {
+		header[3] = byte(offset)
+		if s.digests {
 			header[1] |= flagDataDigest
 			trailer = digestBytes
 		}
@@ -116,14 +119,16 @@ func (s *sender) put(header []byte, data *cursor, n int) {
 
 	s.reserve(maxHeader)
 	padding := offset - len(header)
-	if s.buffer = append(s.buffer, header...); s.digests {
+	s.buffer = append(s.buffer, header...)
+	if s.digests {
 		s.buffer = le.AppendUint32(s.buffer, crc32.Checksum(header, castagnoli))
 		padding -= digestBytes
 	}
 	for range padding {
 		s.buffer = append(s.buffer, 0)
 	}
-	if sum := s.putData(data, n); trailer > 0 {
+	sum := s.putData(data, n)
+	if trailer > 0 {
 		s.reserve(digestBytes)
 		s.buffer = le.AppendUint32(s.buffer, sum)
 	}
@@ -143,7 +148,8 @@ func (s *sender) putData(data *cursor, n int) (sum uint32) {
 			s.reserve(1)
 			at := len(s.buffer)
 			copied := copy(s.buffer[at:cap(s.buffer)], p)
-			if s.buffer, p = s.buffer[:at+copied], p[copied:]; s.digests {
+			s.buffer, p = s.buffer[:at+copied], p[copied:]
+			if s.digests {
 				sum = crc32.Update(sum, castagnoli, s.buffer[at:])
 			}
 		}

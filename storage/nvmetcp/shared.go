@@ -195,7 +195,8 @@ func (d *Disk) tell() {
 
 // lose stops writes: it holds them if the reservation is merely forgotten. d is locked.
 func (d *Disk) lose(why error) {
-	if d.lost = why; !errors.Is(why, errForgotten) {
+	d.lost = why
+	if !errors.Is(why, errForgotten) {
 		d.fenced = why
 	}
 	d.setKeyed(false)

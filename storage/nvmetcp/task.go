@@ -60,7 +60,10 @@ func (m *multipath) begin(r *block.Request) (t *task, err error) {
 	} else {
 		t = new(task)
 	}
-	t.paths, t.controller, t.request, t.sector = m, c, r, uint64(info.Sector)
+	t.paths = m
+	t.controller = c
+	t.request = r
+	t.sector = uint64(info.Sector)
 	m.active++
 	return t, nil
 }
@@ -84,7 +87,8 @@ func (t *task) issue(data cursor) {
 	case block.Read, block.Write:
 		t.step = min(left, uint64(c.transfer))
 		t.data, t.length, t.out = data, uint32(t.step), r.Op == block.Write
-		if t.entry = ranged(opRead, 0); t.out {
+		t.entry = ranged(opRead, 0)
+		if t.out {
 			t.entry[0] = opWrite
 		}
 	case block.WriteZeroes:
@@ -120,9 +124,12 @@ func (t *task) ended(b *burst.Burst) {
 	}
 	if err != nil {
 		err = t.failed()
-	} else if t.done += t.step; t.done < r.Length {
-		t.issue(t.rest)
-		return
+	} else {
+		t.done += t.step
+		if t.done < r.Length {
+			t.issue(t.rest)
+			return
+		}
 	}
 	t.queue.tasks.Add(-1)
 	*t = task{}
@@ -130,7 +137,8 @@ func (t *task) ended(b *burst.Burst) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.unused = append(m.unused, t)
-	if m.active--; m.active == 0 {
+	m.active--
+	if m.active == 0 {
 		m.idle.Broadcast()
 	}
 }

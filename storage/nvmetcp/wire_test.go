@@ -41,7 +41,8 @@ func (w *wires) Dial(ctx context.Context, network, address string) (net.Conn, er
 	go func() {
 		for b := make([]byte, 64<<10); ; {
 			n, err := far.Read(b)
-			if _, _ = theirs.Write(b[:n]); err != nil {
+			_, _ = theirs.Write(b[:n])
+			if err != nil {
 				_ = theirs.Close()
 				return
 			}
@@ -59,7 +60,8 @@ func (e *nearEnd) Write(p []byte) (int, error) {
 	x := e.wire
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.writes++; x.writes == 2 { // Connect
+	x.writes++
+	if x.writes == 2 { // Connect
 		x.io = p[commonHeader+42] != 0
 	}
 	if x.held {
@@ -74,7 +76,8 @@ func (e *nearEnd) Close() error {
 	x := e.wire
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.closed = true; x.held {
+	x.closed = true
+	if x.held {
 		return nil
 	}
 	return x.Close()

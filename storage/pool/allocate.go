@@ -54,7 +54,8 @@ func (al *allocator) run(f func() error) error {
 func (al *allocator) add(n int) {
 	al.mu.Lock()
 	defer al.mu.Unlock()
-	if al.running += n; al.running == 0 {
+	al.running += n
+	if al.running == 0 {
 		al.none.Signal()
 	}
 }
@@ -79,7 +80,8 @@ func (al *allocator) allocExtent() (uint32, error) {
 				return 0, err
 			}
 		}
-		if al.meta.locked(func() { ok = al.free() > 0 }); ok {
+		al.meta.locked(func() { ok = al.free() > 0 })
+		if ok {
 			continue
 		}
 		merged, err := al.merger.mergeForSpace()

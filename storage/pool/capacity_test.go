@@ -72,7 +72,8 @@ func TestVolumesThatShareASnapshot(t *testing.T) {
 	var clones []string
 	for i := 0; ; i++ {
 		name := fmt.Sprint("clone", i)
-		if g.create(name, 1); !g.revert(name, s) {
+		g.create(name, 1)
+		if !g.revert(name, s) {
 			break
 		}
 		require.Less(t, i, 100)

@@ -25,8 +25,11 @@ func (cm *committer) checkLayout() (found []string) {
 	for side, at := range places {
 		if err := block.ReadAt(cm.below, b, at); err != nil {
 			found = append(found, fmt.Sprintf("copy %d of the layout is unreadable: %v", side+1, err))
-		} else if l.partial = hasPartialFlag(b); !bytes.Equal(b, l.format()) { // a power cut may have come between the copies
-			found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
+		} else {
+			l.partial = hasPartialFlag(b)
+			if !bytes.Equal(b, l.format()) { // a power cut may have come between the copies
+				found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
+			}
 		}
 	}
 	return found
@@ -80,7 +83,8 @@ func (m *metadata) checkMaps() (found []string) {
 		if !hasExtent(x.parent) {
 			return
 		}
-		if named.add(x.parent - 1); !s.all.has(x.parent-1) || x.parent > capacity {
+		named.add(x.parent - 1)
+		if !s.all.has(x.parent-1) || x.parent > capacity {
 			found = append(found, fmt.Sprintf("the parent of extent %d of the pool is free", e))
 		}
 	})

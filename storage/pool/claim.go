@@ -136,7 +136,10 @@ func (st *staging) addRecords(b []byte) []byte {
 		}
 		end, used, joins = at+count, used+count, joins+count-1
 	}
-	st.end, st.used, v.used, v.joins = end, st.used+int32(used), v.used+int(used), v.joins+int(joins)
+	st.end = end
+	st.used = st.used + int32(used)
+	v.used = v.used + int(used)
+	v.joins = v.joins + int(joins)
 	return b
 }
 

@@ -31,7 +31,8 @@ func TestReplayFastPath(t *testing.T) {
 		for b := r.blocks[0]; len(b) > 0 && want == nil; b = b[recordSize(b):] {
 			want = general.apply(b[0], b[1:recordSize(b)])
 		}
-		if require.Equal(t, want, fast.replay(r.blocks[0])); want == nil {
+		require.Equal(t, want, fast.replay(r.blocks[0]))
+		if want == nil {
 			accepted++
 			require.NoError(t, fast.endReplay())
 			require.NoError(t, general.endReplay())

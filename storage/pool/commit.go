@@ -69,7 +69,8 @@ func (cm *committer) writeChanges() error {
 	}
 	cm.rewriteJournal, cm.rewriteFailed = false, cm.rewriteFailed && !whole
 	cm.stable.Store(number)
-	if cm.followRewrite(c); due != nil {
+	cm.followRewrite(c)
+	if due != nil {
 		cm.startRewrite(due)
 	}
 	for more := freed.size() > 0; more; {
@@ -118,7 +119,8 @@ func (cm *committer) takeChange(freed *pendingFree) (c change, due *view, number
 		cm.needsNewest, cm.needsPartial = cm.meta.largest, w == nil && n.partials || w != nil && w.partials != nil
 		cm.needsFlush, cm.meta.barrier = cm.needsFlush || cm.meta.barrier, false
 	}
-	if cm.meta.locked(take); err == nil && w == nil {
+	cm.meta.locked(take)
+	if err == nil && w == nil {
 		appends := !cm.rewriteJournal
 		cm.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
 		if c = n.change(); !appends || !cm.journal.fits(c) {

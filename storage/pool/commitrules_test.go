@@ -19,7 +19,8 @@ type nthChange struct{ left int }
 
 func (n *nthChange) fail(r *block.Request) error {
 	if r.Op != block.Read {
-		if n.left--; n.left == 0 {
+		n.left--
+		if n.left == 0 {
 			return block.ErrMedium
 		}
 	}

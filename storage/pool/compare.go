@@ -56,7 +56,8 @@ func (p *Pool) Compare(base, name string) (*Changes, error) {
 		var masks [leafSize]uint64
 		p.meta.locked(func() { // so that no merge changes a chain meanwhile
 			for n := first; n < min(first+leafSize, all); n++ {
-				if a, b := from.slot(n), to.slot(n); n >= common {
+				a, b := from.slot(n), to.slot(n)
+				if n >= common {
 					masks[n-first] = c.all
 				} else if a != b {
 					masks[n-first] = c.all &^ p.meta.state.partials.common(a, b) & writtenSince(epochs, n, a)
@@ -83,7 +84,8 @@ func (t *partials) common(a, b uint32) (same uint64) {
 // eachAncestor visits a slot and its parents, each with the granules whose reads get to it.
 func (t *partials) eachAncestor(slot uint32, f func(slot uint32, granules uint64)) {
 	for granules := ^uint64(0); granules != 0; {
-		if f(slot, granules); !hasExtent(slot) {
+		f(slot, granules)
+		if !hasExtent(slot) {
 			return
 		}
 		x := t.get(slot - 1)
@@ -95,7 +97,8 @@ func (t *partials) eachAncestor(slot uint32, f func(slot uint32, granules uint64
 func (c *Changes) addLeaf(first uint32, masks *[leafSize]uint64) {
 	inPart := false
 	for i, mask := range masks {
-		if n := first + uint32(i); mask != 0 {
+		n := first + uint32(i)
+		if mask != 0 {
 			c.changed[n/64] |= 1 << (n % 64)
 			inPart = inPart || mask != c.all
 		}

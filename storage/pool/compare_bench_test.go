@@ -39,8 +39,11 @@ func (d *zeroless) Submit(_ int, batch []*block.Request) {
 				if r.Op == block.Read {
 					clear(p[copy(p, d.blocks[at]):unit])
 					d.read.Add(unit)
-				} else if delete(d.blocks, at); !bytes.Equal(p[:unit], blank[:]) {
-					d.blocks[at] = bytes.Clone(p[:unit])
+				} else {
+					delete(d.blocks, at)
+					if !bytes.Equal(p[:unit], blank[:]) {
+						d.blocks[at] = bytes.Clone(p[:unit])
+					}
 				}
 			}
 		}

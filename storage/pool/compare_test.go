@@ -161,7 +161,8 @@ func TestCompareFindsGranules(t *testing.T) {
 					p.AllowPartialExtents(func() bool { return has("partial") })
 				}
 				restart()
-				if c.apply(t, p, fresh("a", extents*wide)); !has("holes") {
+				c.apply(t, p, fresh("a", extents*wide))
+				if !has("holes") {
 					c.apply(t, p, write("a", 1, 0, extents*wide))
 				}
 				c.apply(t, p, lateSnapshot("a", "a@backup+0"))
@@ -185,7 +186,8 @@ func TestCompareFindsGranules(t *testing.T) {
 					for i := 0; has("chain") && i < maxDepth+2; i++ {
 						c.apply(t, p, lateSnapshot("a", fmt.Sprint("a@", night, "-", i)), write("a", byte(i), (night+1)*minGranule, 512))
 					}
-					if p.trimmed(); has("restart-between") {
+					p.trimmed()
+					if has("restart-between") {
 						restart()
 					}
 					c.apply(t, p, lateSnapshot("a", name))

@@ -74,7 +74,10 @@ func (p *Pool) OpenResting(name string) (block.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return block.NewHandle(d, true, func() error { done(); return nil }), nil
+	return block.NewHandle(d, true, func() error {
+		done()
+		return nil
+	}), nil
 }
 
 // Link makes a linked clone: a writable volume that shares all extents of another one until either is written

@@ -33,7 +33,8 @@ func (s *state) openView(lock sync.Locker) *view {
 		w.bytes += volumeBytes + tableBytes(len(v.leaves()))
 		w.records += v.runs()
 	}
-	if pages := s.partials.pages(); s.partials.count > 0 {
+	pages := s.partials.pages()
+	if s.partials.count > 0 {
 		w.partials, w.savedPartials = make([]*partialPage, len(pages)), map[*partialPage]*partialPage{}
 		for i := range pages {
 			w.partials[i] = pages[i].Load()

@@ -267,7 +267,10 @@ func TestWaitingForSpace(t *testing.T) {
 		s := oldSlabs(t, 4*mib, 64<<10)
 		granted := make(chan struct{})
 		defer close(granted)
-		p := s.open(t, Elastic{Grow: func(size uint64) error { <-granted; return s.grow(size) }})
+		p := s.open(t, Elastic{Grow: func(size uint64) error {
+			<-granted
+			return s.grow(size)
+		}})
 		d := withVolume(t, p, 4*mib)
 		require.NoError(t, block.Do(d, writeOf(1, 0, 512<<10)))
 		waiting := func() <-chan error {

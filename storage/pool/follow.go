@@ -168,7 +168,8 @@ func (f *Follower) finish(cache *blockCache, margin uint32) (*areaReader, error)
 	j := &f.journal
 	f.state.seal()
 	// A writer leaves the last block of an area free.
-	if size := j.below.Info().Size; j.next >= j.layout.area {
+	size := j.below.Info().Size
+	if j.next >= j.layout.area {
 		f.forget()
 		return nil, errBeyond(size)
 	}

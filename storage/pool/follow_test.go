@@ -145,7 +145,8 @@ func TestElasticDamage(t *testing.T) {
 			require.Equal(t, want, read(t, p))
 			require.Len(t, p.Check(), 1)
 		}
-		if _, err := open(pair[:]...); i < len(pairs)-1 { // the last change counts as cut
+		_, err = open(pair[:]...)
+		if i < len(pairs)-1 { // the last change counts as cut
 			require.ErrorIs(t, err, ErrDamaged)
 		}
 	}

@@ -113,7 +113,8 @@ func (f *flow) tryEnter() bool {
 func (f *flow) leave() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.active--; f.active == 0 {
+	f.active--
+	if f.active == 0 {
 		f.idle.Broadcast()
 	}
 }

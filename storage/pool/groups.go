@@ -42,7 +42,8 @@ func parseElastic(b []byte) (layout, error) {
 		return layout{}, fmt.Errorf("%w that can grow: this one has version %d", ErrNoPool, v)
 	}
 	l, err := planElastic(binary.LittleEndian.Uint64(b[40:]), [16]byte(b[16:32]))
-	if l.partial = hasPartialFlag(b); err != nil || string(l.format()) != string(b) {
+	l.partial = hasPartialFlag(b)
+	if err != nil || string(l.format()) != string(b) {
 		return layout{}, fmt.Errorf("%w: its layout is impossible", ErrDamaged)
 	}
 	return l, nil

@@ -134,7 +134,8 @@ func (t *task) allocLowest() (uint32, error) {
 			return e, nil
 		}
 		var freeing bool
-		if p.meta.locked(func() { freeing = p.meta.pendingFree.size() > 0 }); freeing {
+		p.meta.locked(func() { freeing = p.meta.pendingFree.size() > 0 })
+		if freeing {
 			if err := p.commits.commit(); err != nil {
 				return 0, err
 			}

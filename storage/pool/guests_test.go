@@ -40,11 +40,13 @@ func (g *guests) percent(n int) int { return int(g.pool.extents) * n / 100 }
 
 func (g *guests) set(name string, n int, stamp uint32) {
 	if old := g.model[name][n]; old != 0 {
-		if g.users[old]--; g.users[old] == 0 {
+		g.users[old]--
+		if g.users[old] == 0 {
 			delete(g.users, old)
 		}
 	}
-	if g.model[name][n] = stamp; stamp != 0 {
+	g.model[name][n] = stamp
+	if stamp != 0 {
 		g.users[stamp]++
 	}
 }

@@ -88,7 +88,8 @@ func (j *journal) append(c change) (err error) {
 	defer j.account.Give(uint64(cap(buffer.Bytes)))
 	next, end := j.next, j.next+uint32(c.length())
 	c.each(func(records []byte) {
-		if next++; err != nil || next > end {
+		next++
+		if err != nil || next > end {
 			return
 		}
 		if data = j.format(data, records, next-1, c.length()); len(data) < cap(data) && next < end {

@@ -34,7 +34,8 @@ func (j *Judge) Rank(offset uint64, b []byte) uint64 {
 		return j.rankSuperblock(b)
 	}
 	l, known := j.layout, j.id.Load()
-	if l.id = [16]byte(b[36:52]); known != nil {
+	l.id = [16]byte(b[36:52])
+	if known != nil {
 		l.id = *known
 	}
 	_, n, ok := l.blockAt(offset)

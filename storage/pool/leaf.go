@@ -90,7 +90,8 @@ func (s *state) dropLeaf(l *leaf, trashed bool) {
 	if !trashed {
 		s.keepLeaf(l, -1)
 	}
-	if l.users--; l.users == 0 {
+	l.users--
+	if l.users == 0 {
 		l.each(s.unrefer)
 		s.heap -= leafBytes
 	}
@@ -98,7 +99,8 @@ func (s *state) dropLeaf(l *leaf, trashed bool) {
 
 // keepLeaf gives a leaf one keeper more or less.
 func (s *state) keepLeaf(l *leaf, delta int32) {
-	switch l.keepers += delta; {
+	l.keepers += delta
+	switch {
 	case l.keepers == 0:
 		l.each(s.unkeep)
 	case l.keepers == 1 && delta > 0:
@@ -128,7 +130,11 @@ func (s *state) share(v, from *volume) {
 		}
 	}
 	s.reserve(from)
-	v.size, v.used, v.zeroes, v.joins, v.private = from.size, from.used, from.zeroes, from.joins, 0
+	v.size = from.size
+	v.used = from.used
+	v.zeroes = from.zeroes
+	v.joins = from.joins
+	v.private = 0
 	s.heap += tableBytes(len(t))
 	v.table.Store(&t)
 }
@@ -173,7 +179,8 @@ func (s *state) unassign(v *volume, first, count uint32, gone *pendingFree) {
 func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendingFree) {
 	mapped := int32(0)
 	v.each(first, count, func(_, extent uint32) {
-		if mapped++; isMark(extent) {
+		mapped++
+		if isMark(extent) {
 			v.zeroes--
 		}
 	})
@@ -192,7 +199,8 @@ func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendin
 			}
 			l.slots[n%leafSize].Store(0)
 		})
-		if l.used -= mapped; l.used > 0 {
+		l.used -= mapped
+		if l.used > 0 {
 			return
 		}
 		s.heap -= leafBytes

@@ -157,7 +157,8 @@ func (mg *merger) mergeNext() (bool, error) {
 	for more := true; more; {
 		var extent uint32
 		var found bool
-		if mg.meta.locked(func() { extent, found, more = mg.scan(needed) }); found {
+		mg.meta.locked(func() { extent, found, more = mg.scan(needed) })
+		if found {
 			extent = mg.mergeAllDown(extent, needed)
 			err := mg.merge(extent, needed)
 			if err != nil {
@@ -173,7 +174,8 @@ func (mg *merger) mergeNext() (bool, error) {
 func (mg *merger) mergeAllDown(extent uint32, needed func(uint32, partial) bool) uint32 {
 	for {
 		var wanted bool
-		if mg.meta.locked(func() { wanted = needed(extent, mg.meta.state.partials.get(extent)) }); !wanted {
+		mg.meta.locked(func() { wanted = needed(extent, mg.meta.state.partials.get(extent)) })
+		if !wanted {
 			return extent
 		}
 		parent, ok := mg.mergeDown(extent)
@@ -188,10 +190,14 @@ func (mg *merger) mergeAllDown(extent uint32, needed func(uint32, partial) bool)
 func (mg *merger) scan(needed func(uint32, partial) bool) (extent uint32, found, more bool) {
 	t := &mg.meta.state.partials
 	if !mg.passing && t.unmerged {
-		mg.passing, mg.cursor, mg.skipped, t.unmerged = true, 0, false, false
+		mg.passing = true
+		mg.cursor = 0
+		mg.skipped = false
+		t.unmerged = false
 	}
 	if !mg.passing || int(mg.cursor/partialsPerPage) >= len(t.pages()) {
-		if mg.passing = false; !mg.skipped {
+		mg.passing = false
+		if !mg.skipped {
 			mg.failure = nil
 		}
 		return 0, false, t.unmerged
@@ -223,7 +229,8 @@ func (mg *merger) meetLimit() (err error) {
 	for i := 0; i < len(t.pages()) && err == nil; i++ {
 		t.pages()[i].Load().each(i, func(e uint32, _ partial) {
 			var over bool
-			if mg.meta.locked(func() { over = t.count+t.reserved > t.limit }); over && err == nil {
+			mg.meta.locked(func() { over = t.count+t.reserved > t.limit })
+			if over && err == nil {
 				err = mg.complete(e)
 			}
 		})

@@ -189,7 +189,8 @@ type slowReads struct{ block.Disk }
 
 func (d slowReads) Submit(queue int, batch []*block.Request) {
 	for _, r := range batch {
-		if submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }; r.Op == block.Read {
+		submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }
+		if r.Op == block.Read {
 			time.AfterFunc(time.Second, submit)
 		} else {
 			submit()

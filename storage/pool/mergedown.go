@@ -29,7 +29,11 @@ func (mg *merger) prefersDown(x partial) bool {
 func (mg *merger) mergeDown(extent uint32) (parent uint32, ok bool) {
 	m, s := mg.meta, mg.meta.state
 	var x partial
-	if m.locked(func() { x = s.partials.get(extent); ok = hasExtent(x.parent) && mg.prefersDown(x) }); !ok {
+	m.locked(func() {
+		x = s.partials.get(extent)
+		ok = hasExtent(x.parent) && mg.prefersDown(x)
+	})
+	if !ok {
 		return 0, false
 	}
 	mg.indexPartials()
@@ -204,12 +208,14 @@ func (m *metadata) replace(r referrers, n, extent, by uint32) {
 		m.pending.mapped(recordShare, v.id, n, by, 1)
 	}
 	for _, v := range r.volumes {
-		if old := v.leaf(n); v.slot(n) == extent+1 { // else it shares the leaf with an earlier one
+		old := v.leaf(n)
+		if v.slot(n) == extent+1 { // else it shares the leaf with an earlier one
 			l := s.withSlot(old, n%leafSize, (by+1)|shared)
 			for _, user := range r.volumes {
 				user.leaves()[n/leafSize].CompareAndSwap(old, l)
 			}
-			if s.all.add(by); l.keepers > 0 {
+			s.all.add(by)
+			if l.keepers > 0 {
 				s.kept.add(by)
 				s.kept.drop(extent)
 			}

@@ -93,11 +93,13 @@ func TestAWriteDuringAMergeDownIsKept(t *testing.T) {
 				}})
 				content{}.apply(t, p, fresh("a", wide), write("a", 1, 0, wide), snapshot("a"), write("a", 2, 512, 512))
 				var d *Disk
-				if slow.Store(true); open {
+				slow.Store(true)
+				if open {
 					d = use(t, p, "a")
 				}
 				require.NoError(t, p.Delete("a@1"))
-				if synctest.Wait(); !open {
+				synctest.Wait()
+				if !open {
 					d = use(t, p, "a")
 				}
 				require.False(t, slow.Load(), "the copy is in flight")
@@ -122,7 +124,8 @@ type lateWrites struct {
 
 func (d *lateWrites) Submit(queue int, batch []*block.Request) {
 	for _, r := range batch {
-		if submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }; d.late(r) {
+		submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }
+		if d.late(r) {
 			time.AfterFunc(time.Second, submit)
 		} else {
 			submit()

@@ -144,7 +144,8 @@ func TestMergeDownLeavesACapturedExtent(t *testing.T) {
 					var err error
 					c, err = b.Capture(Pair{"a", "a@late"})
 					require.NoError(b.t, err)
-					if b.want["a@late"] = b.want["a"]; !sharesLeaf {
+					b.want["a@late"] = b.want["a"]
+					if !sharesLeaf {
 						b.apply(write("a", 5, 0, wide))
 					}
 				}
@@ -232,13 +233,18 @@ func TestMergeDownReplacesEachReferenceOnce(t *testing.T) {
 func TestMergeDownNeedsRoomInTheJournal(t *testing.T) {
 	onMergeBed(t, func(b *mergeBed) {
 		leaveRoom := func(enough bool) {
-			if s := b.meta.state; b.elastic != nil {
-				if b.disk.size = b.grower.worstCase(0, 4); !enough {
+			s := b.meta.state
+			if b.elastic != nil {
+				b.disk.size = b.grower.worstCase(0, 4)
+				if !enough {
 					b.disk.size--
 				}
 				s.partials.limit = map[bool]int{false: 100}[enough] // it does not count
-			} else if s.partials.limit = 2; !enough {
-				s.partials.limit = 0
+			} else {
+				s.partials.limit = 2
+				if !enough {
+					s.partials.limit = 0
+				}
 			}
 		}
 		b.apply(remove("a@1"))

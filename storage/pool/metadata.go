@@ -63,7 +63,8 @@ func (m *metadata) recordVolume(v *volume) {
 func (m *metadata) mapRun(v *volume, first, extent, count uint32, gone *pendingFree) {
 	before := v.used
 	m.state.endAllocation(extent, count)
-	if m.state.assign(v, first, extent, count, gone); v.used-before < int(count) {
+	m.state.assign(v, first, extent, count, gone)
+	if v.used-before < int(count) {
 		m.pending.unmapped(v.id, first, count)
 	}
 	m.pending.mapped(recordMap, v.id, first, extent, count)

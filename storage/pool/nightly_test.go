@@ -109,8 +109,10 @@ func (n *nightly) use(d *Disk, user int, live *bounds, pause *oplock.Mutex) {
 		live.most[cell]++
 		n.locked(func() { n.durable[name].most[cell] = live.most[cell] })
 		w := transfer(block.Write, stamped(name, cell, live.most[cell]), uint64(cell*cellBytes))
-		if w.FUA = rand.N(6) == 0; !n.tolerates(block.Do(d, w)) {
-			if live.least[cell] = live.most[cell]; w.FUA {
+		w.FUA = rand.N(6) == 0
+		if !n.tolerates(block.Do(d, w)) {
+			live.least[cell] = live.most[cell]
+			if w.FUA {
 				n.locked(func() { n.durable[name].least[cell] = live.least[cell] })
 			}
 		}
@@ -135,7 +137,8 @@ func (n *nightly) run(d *Disk) {
 	for ; !n.over.Load(); time.Sleep(rand.N(15 * time.Millisecond)) {
 		snapshot, exists := fmt.Sprint(name, "@", rand.N(3)), false
 		n.locked(func() { delete(n.durable, snapshot) })
-		if n.pool.meta.locked(func() { exists = n.pool.meta.state.byName(snapshot) != nil }); exists {
+		n.pool.meta.locked(func() { exists = n.pool.meta.state.byName(snapshot) != nil })
+		if exists {
 			n.tolerates(n.pool.Delete(snapshot))
 			continue
 		}
@@ -147,7 +150,8 @@ func (n *nightly) run(d *Disk) {
 		for i := range pauses {
 			pauses[i].Unlock()
 		}
-		if time.Sleep(rand.N(3 * time.Millisecond)); !n.tolerates(err) && !n.tolerates(c.Commit()) {
+		time.Sleep(rand.N(3 * time.Millisecond))
+		if !n.tolerates(err) && !n.tolerates(c.Commit()) {
 			n.locked(func() { n.durable[snapshot] = &captured })
 		}
 	}

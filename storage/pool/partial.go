@@ -181,7 +181,8 @@ func (s *state) dropPartial(extent uint32) {
 		return
 	}
 	x := s.partials.get(extent)
-	if s.setPartial(extent, partial{}); hasExtent(x.parent) {
+	s.setPartial(extent, partial{})
+	if hasExtent(x.parent) {
 		s.unrefer(x.parent - 1)
 	}
 }
@@ -245,7 +246,8 @@ func (s *state) referParents() (err error) {
 		if !s.all.has(e) {
 			return
 		}
-		if mapped = append(mapped, e); t.depth(e+1) > maxDepth {
+		mapped = append(mapped, e)
+		if t.depth(e+1) > maxDepth {
 			err = fmt.Errorf("%w: extent %d has more than %d parents", ErrDamaged, e, maxDepth)
 		}
 	})

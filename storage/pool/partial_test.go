@@ -77,7 +77,8 @@ func settled(want int) step {
 		if err := p.commits.commit(); err != nil { // the merger keeps its errors to itself
 			return err
 		}
-		if p.trimmed(); p.PartialExtents() != want {
+		p.trimmed()
+		if p.PartialExtents() != want {
 			return orDiskError(p, fmt.Errorf("%d partial extents, not %d", p.PartialExtents(), want))
 		}
 		return nil

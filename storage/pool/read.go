@@ -147,7 +147,8 @@ func (j *journal) beginAreas(cache *blockCache) (areas []*areaReader, err error)
 		if err != nil {
 			return nil, err
 		}
-		if failed = cmp.Or(failed, a.failed); there {
+		failed = cmp.Or(failed, a.failed)
+		if there {
 			areas = append(areas, a)
 		}
 	}
@@ -182,7 +183,8 @@ func (j *journal) load(account *budget.Account, cache *blockCache, check func(*a
 			j.area, j.generation, j.next = a.area, areas[0].generation, end
 			return s, a, nil
 		}
-		if s.refund(); err != nil {
+		s.refund()
+		if err != nil {
 			return nil, nil, err
 		}
 		failed = cmp.Or(failed, a.failed)

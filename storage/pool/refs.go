@@ -119,8 +119,10 @@ func (r *refs) drop(e uint32) bool {
 	if *n == math.MaxUint16 {
 		return false
 	}
-	if *n--; *n == 0 {
-		if page.used--; page.used == 0 {
+	*n--
+	if *n == 0 {
+		page.used--
+		if page.used == 0 {
 			r.others[e/pageCounts] = nil
 			r.pages--
 		}

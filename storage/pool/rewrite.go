@@ -51,7 +51,10 @@ func (cm *committer) startRewrite(w *view) {
 		cm.mu.Lock()
 		defer cm.mu.Unlock()
 		if cm.rewrite == rw {
-			_ = contain(func() error { cm.endRewrite(!cm.rewriteJournal); return nil })
+			_ = contain(func() error {
+				cm.endRewrite(!cm.rewriteJournal)
+				return nil
+			})
 		}
 	}()
 }

@@ -186,7 +186,8 @@ func (d *headsOnly) Close() error { return nil }
 func (d *headsOnly) Submit(_ int, batch []*block.Request) {
 	for _, r := range batch {
 		for at := uint64(0); r.Op <= block.Write && r.Offset%d.groupBytes() < groupHead && at < r.Length; at += unit {
-			if data := r.Pieces[0][at:][:unit]; r.Op == block.Write {
+			data := r.Pieces[0][at:][:unit]
+			if r.Op == block.Write {
 				d.blocks[r.Offset+at] = bytes.Clone(data)
 			} else {
 				copy(data, d.blocks[r.Offset+at])
@@ -264,7 +265,8 @@ func BenchmarkScaleLargest(b *testing.B) {
 			began := time.Now()
 			require.NoError(b, block.Sync(v))
 			now := area()
-			if stall = max(stall, time.Since(began)); now != first {
+			stall = max(stall, time.Since(began))
+			if now != first {
 				break
 			}
 			time.Sleep(pause)

@@ -172,7 +172,8 @@ func (s *state) drop(e uint32) bool {
 	}
 	if last {
 		s.dropPartial(e)
-		if delete(s.replaced, e); len(s.replaced) == 0 {
+		delete(s.replaced, e)
+		if len(s.replaced) == 0 {
 			s.replaced = nil // a map does not shrink
 		}
 	}

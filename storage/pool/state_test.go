@@ -30,7 +30,8 @@ func (s *state) sharedExtents() (n int) {
 	users := map[uint32]int{}
 	for _, v := range s.volumes {
 		v.each(0, v.extents(s.extent), func(_, e uint32) {
-			if users[e]++; users[e] == 2 {
+			users[e]++
+			if users[e] == 2 {
 				n++
 			}
 		})
@@ -84,7 +85,8 @@ func (s *state) check(t require.TestingT) (heap int64) {
 			if l == nil {
 				continue
 			}
-			if users[l]++; !v.trashed {
+			users[l]++
+			if !v.trashed {
 				keepers[l]++
 			}
 			if !l.frozen.Load() {
@@ -114,13 +116,15 @@ func (s *state) check(t require.TestingT) (heap int64) {
 		}
 		require.Equal(t, []int32{n, keepers[l], used}, []int32{l.users, l.keepers, l.used})
 		require.True(t, used > 0 && (n == 1 || l.frozen.Load()))
-		if l.each(all.add); keepers[l] > 0 {
+		l.each(all.add)
+		if keepers[l] > 0 {
 			l.each(kept.add)
 		}
 	}
 	count := 0
 	s.partials.each(func(e uint32, x partial) {
-		if count++; hasExtent(x.parent) {
+		count++
+		if hasExtent(x.parent) {
 			all.add(x.parent - 1)
 		}
 	})

@@ -85,12 +85,16 @@ func (ts *tasks) run(t *task, r *block.Request) {
 	ts.mu.Lock()
 	t.request = nil
 	ts.mu.Unlock()
-	if contain(func() error { r.Finish(err, false); return nil }) != nil {
+	if contain(func() error {
+		r.Finish(err, false)
+		return nil
+	}) != nil {
 		ts.disk.closed.Store(true)
 	}
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	if delete(ts.running, t); len(ts.running) == 0 {
+	delete(ts.running, t)
+	if len(ts.running) == 0 {
 		ts.idle.Broadcast()
 	}
 }
@@ -130,7 +134,8 @@ func (ts *tasks) close() bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	open := !ts.closed
-	if ts.closed = true; open {
+	ts.closed = true
+	if open {
 		close(ts.closing)
 	}
 	for len(ts.running) > 0 {

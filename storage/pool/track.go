@@ -92,7 +92,8 @@ func (m *metadata) epochPage(v *volume, e *epoch, i uint32) (page *epochPage) {
 		if page = e.pages[i].Load(); page != nil {
 			return
 		}
-		if page = untracked; v.epoch.Load() == e && m.state.chargeFor(epochPageBytes) == nil {
+		page = untracked
+		if v.epoch.Load() == e && m.state.chargeFor(epochPageBytes) == nil {
 			page = new(epochPage)
 			m.state.tracking += epochPageBytes
 		}
@@ -221,7 +222,8 @@ func (s *state) epochsBetween(from, to *volume) []*epoch {
 		var list []*epoch
 		for e != nil && e.previous != nil {
 			e = e.previous
-			if list = append(list, e); slices.Contains(e.snapshots, from) {
+			list = append(list, e)
+			if slices.Contains(e.snapshots, from) {
 				return list
 			}
 		}
@@ -237,7 +239,8 @@ func writtenSince(epochs []*epoch, n, slot uint32) (written uint64) {
 			break
 		}
 		if page := e.pages[n/leafSize].Load(); page != nil {
-			if written |= page.written[n%leafSize].Load(); page.origin[n%leafSize].Load() == slot|hasOrigin {
+			written |= page.written[n%leafSize].Load()
+			if page.origin[n%leafSize].Load() == slot|hasOrigin {
 				return written
 			}
 		}

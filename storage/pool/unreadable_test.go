@@ -70,11 +70,17 @@ func badBlocks(list ...uint64) func(*block.Request) bool {
 func TestPassingReadErrors(t *testing.T) {
 	data, _, extents := journaled(t)
 	reads := 0
-	require.True(t, openFailing(t, data, extents, func(*block.Request) bool { reads++; return false }))
+	require.True(t, openFailing(t, data, extents, func(*block.Request) bool {
+		reads++
+		return false
+	}))
 	for first := range reads {
 		for _, count := range []int{1, 2, 3, 4, 5, 8, 1 << 30} {
 			n := -1
-			openFailing(t, data, extents, func(*block.Request) bool { n++; return n >= first && n < first+count })
+			openFailing(t, data, extents, func(*block.Request) bool {
+				n++
+				return n >= first && n < first+count
+			})
 		}
 	}
 }
@@ -119,10 +125,16 @@ func TestStateIsReadTwice(t *testing.T) {
 	j := journal{layout: l, below: ram.NewBytes(data, false)}
 	require.NoError(t, j.restart(s.dump()))
 	reads := 0
-	require.True(t, openFailing(t, data, extents, func(*block.Request) bool { reads++; return false }))
+	require.True(t, openFailing(t, data, extents, func(*block.Request) bool {
+		reads++
+		return false
+	}))
 	for first := range reads {
 		n := -1
-		openFailing(t, data, extents, func(*block.Request) bool { n++; return n >= first && n < first+4 })
+		openFailing(t, data, extents, func(*block.Request) bool {
+			n++
+			return n >= first && n < first+4
+		})
 	}
 }
 

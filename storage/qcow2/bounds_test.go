@@ -71,7 +71,8 @@ func TestRecountReadsNoMoreThanTheFile(t *testing.T) {
 			binary.BigEndian.PutUint64(data[h.L1Offset+8*i:], length-cluster+i*step)
 		}
 		d := &counted{Injector: faulty.Injector{Disk: ram.NewBytes(data, false)}, length: length}
-		if _, err = Open(d, Options{}); step == 0 {
+		_, err = Open(d, Options{})
+		if step == 0 {
 			require.ErrorIs(t, err, ErrCorrupt)
 			require.ErrorContains(t, err, "twice")
 		} else {

@@ -115,7 +115,8 @@ func (c *fileCheck) backing() error {
 	file, err := c.Backing(c.backingName)
 	if err == nil && c.backingFormat == "qcow2" {
 		below := c.CheckOptions
-		if below.depth++; len(file) > 0 {
+		below.depth++
+		if len(file) > 0 {
 			below.start = &file[0]
 		}
 		err = Check(bytes.NewReader(file), uint64(len(file)), below)
@@ -185,7 +186,8 @@ func (c *fileCheck) clusters(l2 []byte, from uint64) error {
 			if at >= c.lastAt {
 				c.lastAt, c.lastSize = at, size
 			}
-			if c.claimed += c.leastCompressed(); c.Inflate {
+			c.claimed += c.leastCompressed()
+			if c.Inflate {
 				if err := c.inflate(at, size); err != nil {
 					return err
 				}
@@ -239,7 +241,8 @@ func (c *fileCheck) inflate(at, size uint64) error {
 		return err // of the file
 	}
 	read, _ := packed.Seek(0, io.SeekCurrent)
-	if c.consumed += uint64(read) - uint64(c.input.Buffered()); c.consumed > c.length {
+	c.consumed += uint64(read) - uint64(c.input.Buffered())
+	if c.consumed > c.length {
 		return fmt.Errorf("%w: its compressed clusters overlap, and take more than the %d bytes of the file", ErrCorrupt, c.length)
 	}
 	return nil

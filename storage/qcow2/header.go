@@ -113,7 +113,11 @@ func parseHeader(info block.Info, known uint64, read func([]byte) error) (*heade
 		return nil, fmt.Errorf("%w: clusters of 2^%d bytes", ErrCorrupt, h.ClusterBits)
 	}
 	if h.Version == 2 {
-		h.Incompatible, h.Compatible, h.Autoclear, h.RefcountOrder, h.Length = 0, 0, 0, 4, lengthV2
+		h.Incompatible = 0
+		h.Compatible = 0
+		h.Autoclear = 0
+		h.RefcountOrder = 4
+		h.Length = lengthV2
 	}
 	all := make([]byte, min(info.Size, max(h.cluster(), uint64(info.Sector))))
 	if err := read(all); err != nil {
@@ -152,7 +156,8 @@ func (h *header) readExtensions(b []byte) error {
 		if uint64(size) > uint64(len(rest)) {
 			return fmt.Errorf("%w: a header extension of %d bytes", ErrCorrupt, size)
 		}
-		switch data := rest[:size]; kind {
+		data := rest[:size]
+		switch kind {
 		case extBacking:
 			h.backingFormat = string(data)
 		case extNames:

@@ -76,16 +76,22 @@ func TestRefusals(t *testing.T) {
 	data := make([]byte, 64<<10)
 	require.NoError(t, Create(ram.NewBytes(data, false), New{Size: 64 << 10, ClusterBits: 12}))
 	for want, change := range map[string]func(b []byte){
-		"no qcow2 image":                 func(b []byte) { b[0] = 0 },
-		"version 4":                      func(b []byte) { b[7] = 4 },
-		"it is encrypted":                func(b []byte) { b[35] = 2 },
-		"3 internal snapshots":           func(b []byte) { b[63] = 3 },
-		"in an external file":            func(b []byte) { b[79] = 4 },
-		"compressed by zstd":             func(b []byte) { b[79] = 8 },
-		"extended L2 entries":            func(b []byte) { b[79] = 16 },
-		`feature 6, "time travel"`:       func(b []byte) { b[79] = 64; copy(b[104:], name(6, "time travel")) },
-		"marked so":                      func(b []byte) { b[79] = 2 },
-		`needs the backing file "zzz"`:   func(b []byte) { b[14], b[19] = 2, 3; copy(b[512:], "zzz") },
+		"no qcow2 image":       func(b []byte) { b[0] = 0 },
+		"version 4":            func(b []byte) { b[7] = 4 },
+		"it is encrypted":      func(b []byte) { b[35] = 2 },
+		"3 internal snapshots": func(b []byte) { b[63] = 3 },
+		"in an external file":  func(b []byte) { b[79] = 4 },
+		"compressed by zstd":   func(b []byte) { b[79] = 8 },
+		"extended L2 entries":  func(b []byte) { b[79] = 16 },
+		`feature 6, "time travel"`: func(b []byte) {
+			b[79] = 64
+			copy(b[104:], name(6, "time travel"))
+		},
+		"marked so": func(b []byte) { b[79] = 2 },
+		`needs the backing file "zzz"`: func(b []byte) {
+			b[14], b[19] = 2, 3
+			copy(b[512:], "zzz")
+		},
 		"clusters of 2^60":               func(b []byte) { b[23] = 60 },
 		"a size of":                      func(b []byte) { b[31] = 1 },
 		"an L1 table of 0 entries":       func(b []byte) { clear(b[36:40]) },

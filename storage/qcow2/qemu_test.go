@@ -62,7 +62,8 @@ func content(size int) []byte {
 	data := make([]byte, size)
 	random := rand.New(rand.NewPCG(1, 1))
 	for at := 0; at < size; at += 16 << 10 {
-		switch part := data[at:min(at+16<<10, size)]; random.IntN(3) {
+		part := data[at:min(at+16<<10, size)]
+		switch random.IntN(3) {
 		case 0:
 			copy(part, bytes.Repeat(fmt.Appendf(nil, "This is block %d. ", at), 1000))
 		case 1:
@@ -180,7 +181,8 @@ func TestCutImages(t *testing.T) {
 		}
 		q.write("image", d.AfterCut())
 		out, err := q.try("check", "-f", "qcow2", "image")
-		if code := (*exec.ExitError)(nil); err != nil {
+		code := (*exec.ExitError)(nil)
+		if err != nil {
 			require.ErrorAs(t, err, &code)
 			require.Equal(t, 3, code.ExitCode(), "cut at %d: %s", cut, out) // only leaks
 		}

@@ -88,7 +88,8 @@ func (d *Device) leave(s *Share) {
 	defer d.mu.Unlock()
 	p := s.party
 	d.taken[s.first] = false
-	if p.disks--; p.disks == 0 {
+	p.disks--
+	if p.disks == 0 {
 		delete(d.parties, p.name)
 	}
 	d.shared.Store(len(d.parties) > 1)

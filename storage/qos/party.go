@@ -51,7 +51,8 @@ var (
 )
 
 func (p *party) push(j *job) {
-	if j.next = nil; p.first == nil {
+	j.next = nil
+	if p.first == nil {
 		p.first = j
 	} else {
 		p.last.next = j
@@ -87,7 +88,8 @@ func (p *party) fill(batch []*block.Request, s *Share, queue int) []*block.Reque
 		t := j.cut(length)
 		t.cost, t.start = cost, now
 		p.inFlight += cost
-		if batch = append(batch, &t.Request); j.covered {
+		batch = append(batch, &t.Request)
+		if j.covered {
 			p.first = j.next
 		}
 	}
@@ -113,7 +115,8 @@ func (j *job) cut(length uint64) *part {
 		n := int(min(uint64(len(rest)), length))
 		t.pieces = append(t.pieces, rest[:n])
 		length -= uint64(n)
-		if j.off += n; n == len(rest) {
+		j.off += n
+		if n == len(rest) {
 			j.piece, j.off = j.piece+1, 0
 		}
 	}
@@ -171,7 +174,8 @@ func (t *part) CompleteIn(_ *block.Request, b *burst.Burst) {
 	now := p.device.now()
 	p.mu.Lock()
 	p.inFlight -= t.cost
-	if j.parts--; j.err == nil {
+	j.parts--
+	if j.err == nil {
 		j.err = t.Err
 	}
 	if measured {

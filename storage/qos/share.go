@@ -18,7 +18,8 @@ type Share struct {
 
 // Submit implements block.Disk. The requests of a device's only party go straight through.
 func (s *Share) Submit(queue int, requests []*block.Request) {
-	if queue += s.first; !s.party.device.shared.Load() && !s.closed.Load() {
+	queue += s.first
+	if !s.party.device.shared.Load() && !s.closed.Load() {
 		s.disk.Submit(queue, requests)
 		return
 	}
@@ -74,11 +75,13 @@ func (s *Share) Abort(mine func(*block.Request) bool) {
 	rest := p.first
 	for p.first = nil; rest != nil; {
 		j := rest
-		if rest = j.next; j.share != s || !mine(j.request) {
+		rest = j.next
+		if j.share != s || !mine(j.request) {
 			p.push(j)
 			continue
 		}
-		if j.covered, j.err = true, block.ErrAborted; j.parts == 0 {
+		j.covered, j.err = true, block.ErrAborted
+		if j.parts == 0 {
 			over = append(over, j)
 		}
 	}

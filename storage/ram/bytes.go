@@ -46,7 +46,8 @@ func (d *Bytes) Close() error {
 // Submit carries out all requests.
 func (d *Bytes) Submit(_ int, batch []*block.Request) {
 	for _, r := range batch {
-		if r.Err = d.info.Check(r); d.closed.Load() {
+		r.Err = d.info.Check(r)
+		if d.closed.Load() {
 			r.Err = block.ErrGone
 		}
 		if r.Err == nil {
@@ -57,7 +58,8 @@ func (d *Bytes) Submit(_ int, batch []*block.Request) {
 }
 
 func (d *Bytes) do(r *block.Request) {
-	switch at := r.Offset; r.Op {
+	at := r.Offset
+	switch r.Op {
 	case block.Read:
 		for _, p := range r.Pieces {
 			n := copy(p, d.data[min(at, uint64(len(d.data))):])

@@ -30,7 +30,8 @@ func TestRecordsAreCharged(t *testing.T) {
 	d, err := NewCharged(size, nil, arena, account)
 	require.NoError(t, err)
 	for at := uint64(0); at < size; at += chunkSize {
-		if err = block.WriteAt(d, make([]byte, 512), at); at == 0 {
+		err = block.WriteAt(d, make([]byte, 512), at)
+		if at == 0 {
 			require.NoError(t, err, "no write fails for heap")
 		}
 	}

@@ -66,7 +66,8 @@ func (e *emulator) writeZeroes(r *block.Request) error {
 		w := transfer(block.Write, blank()[:min(r.Length-done, maxCopy)], r.Offset+done)
 		w.FUA, w.Done = r.FUA, z
 		e.Handle.Submit(0, []*block.Request{&w})
-		if <-z.done; w.Err != nil {
+		<-z.done
+		if w.Err != nil {
 			return w.Err
 		}
 	}

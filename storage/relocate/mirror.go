@@ -78,7 +78,8 @@ func (m *Move) begin(op *operation) (only block.Disk) {
 func (m *Move) finish(op *operation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if delete(m.running, op); len(m.running) == 0 {
+	delete(m.running, op)
+	if len(m.running) == 0 {
 		m.idle.Broadcast()
 	}
 }
@@ -186,7 +187,8 @@ func (m *Move) serve(op *operation, r *block.Request) error {
 func gather(buf []byte, pieces [][]byte) [][]byte {
 	for len(buf) > 0 {
 		n := copy(buf, pieces[0])
-		if buf, pieces[0] = buf[n:], pieces[0][n:]; len(pieces[0]) == 0 {
+		buf, pieces[0] = buf[n:], pieces[0][n:]
+		if len(pieces[0]) == 0 {
 			pieces = pieces[1:]
 		}
 	}

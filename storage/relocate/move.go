@@ -57,7 +57,10 @@ func Start(h, to *block.Handle) (*Move, error) {
 	}
 	m.idle.L = &m.mu
 	m.failed, m.fail = context.WithCancelCause(context.Background())
-	if !h.Replace(func(old *block.Handle) block.Disk { m.from = old; return (*mirror)(m) }) {
+	if !h.Replace(func(old *block.Handle) block.Disk {
+		m.from = old
+		return (*mirror)(m)
+	}) {
 		return nil, ErrClosed
 	}
 	return m, nil

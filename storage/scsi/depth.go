@@ -34,7 +34,8 @@ func (s *Session) succeeded() {
 	if s.depth == MaxSlots {
 		return
 	}
-	if s.streak++; s.streak == rampUp {
+	s.streak++
+	if s.streak == rampUp {
 		s.depth, s.streak = s.depth+1, 0
 	}
 }

@@ -205,7 +205,8 @@ func (d *Disk) begin(r *block.Request) (*task, error) {
 // requeue puts the task of a request back at the head of the queue. If the request is to
 // end instead, it sets the error and returns the task. The disk is locked.
 func (d *Disk) requeue(t *task) (ended *task) {
-	if t.err = cmp.Or(d.refusal(t.request), t.refused); t.aborted {
+	t.err = cmp.Or(d.refusal(t.request), t.refused)
+	if t.aborted {
 		t.err = block.ErrAborted
 	}
 	if t.err != nil {
@@ -230,7 +231,8 @@ func (d *Disk) recycle(t *task) {
 	d.mu.Lock()
 	*t = task{}
 	d.unused.push(t)
-	if d.active--; d.active == 0 {
+	d.active--
+	if d.active == 0 {
 		d.idle.Broadcast()
 	}
 	d.mu.Unlock()
@@ -258,7 +260,8 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 		}
 		for _, t := range p.session.tasks {
 			if t != nil && t.request != nil && !t.aborted && mine(t.request) {
-				if t.aborted = true; !t.abortSent {
+				t.aborted = true
+				if !t.abortSent {
 					p.session.abort(t)
 				}
 			}

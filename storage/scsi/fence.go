@@ -78,7 +78,8 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 		_ = d.onBestPath(ctx, f.undo) // else the audit finds out
 	}
 	d.mu.Lock()
-	if d.changing = false; err == nil {
+	d.changing = false
+	if err == nil {
 		d.setOwned(key)
 	}
 	d.revalidate()

@@ -54,7 +54,8 @@ func (s *Session) repeat(c CDB, writes bool, attempt func() (int, error)) (n int
 		case time.Now().After(end):
 			return n, err
 		case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
-			if atOnce++; atOnce > maxTries {
+			atOnce++
+			if atOnce > maxTries {
 				return n, err
 			}
 		case why.key == keyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && !writes:

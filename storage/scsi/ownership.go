@@ -31,7 +31,8 @@ var errReservationLost = fmt.Errorf("%w: the target has forgotten who has it", b
 func (d *Disk) OnFenced(f func(error)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.onFenced = f; f != nil && d.fenced != nil {
+	d.onFenced = f
+	if f != nil && d.fenced != nil {
 		go f(d.fenced)
 	}
 }

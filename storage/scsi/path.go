@@ -36,7 +36,8 @@ func (p *path) open(ctx context.Context) (*Session, error) {
 	}
 	s := newSession(p.d, l)
 	p.d.mu.Lock()
-	if p.session = s; p.retired { // during the login
+	p.session = s
+	if p.retired { // during the login
 		s.Fail(errRetired)
 	}
 	p.d.updatePaths()
@@ -63,7 +64,8 @@ func (s *Session) admit() error {
 	if s.err != nil {
 		return s.err
 	}
-	if s.ready, s.open = true, true; s.rescanDue {
+	s.ready, s.open = true, true
+	if s.rescanDue {
 		s.rescan()
 	}
 	s.d.updatePaths()
@@ -112,7 +114,8 @@ func (s *Session) unitAttention(code uint16, sequence uint32) {
 
 // rescan starts a new scan of the LUN and of the path's ALUA state. The disk is locked.
 func (s *Session) rescan() {
-	if s.rescanDue = true; s.scanning || !s.open {
+	s.rescanDue = true
+	if s.scanning || !s.open {
 		return
 	}
 	s.scanning = true
@@ -164,7 +167,8 @@ func (p *path) judge(s *Session, lasted time.Duration) {
 	if !stalled {
 		return
 	}
-	if p.stalls++; p.stalls > 1 {
+	p.stalls++
+	if p.stalls > 1 {
 		p.penalty.Impose(fmt.Errorf("it is avoided, since it takes logins and stalls under load: %w", s.err), stallPenalty)
 	}
 }
@@ -216,7 +220,8 @@ func (p *path) maintain(ctx context.Context, s *Session) {
 				return
 			}
 			p.log("lost the path by %s: %v", p, s.err)
-			if logged = ""; time.Since(began) > limits.Retry {
+			logged = ""
+			if time.Since(began) > limits.Retry {
 				wait = 0 // otherwise the path is flapping, and the backoff stays
 			}
 			lost = time.Now()

@@ -70,7 +70,8 @@ func (p *path) retire() {
 		if done = !p.unwanted; !done && slices.ContainsFunc(d.paths, func(o *path) bool { return o.replaces(s) }) {
 			tries++
 			done = s == nil || !s.hasRequests() || tries >= retireTries
-			if p.retired = done; done && s != nil {
+			p.retired = done
+			if done && s != nil {
 				s.Fail(errRetired)
 				d.updatePaths()
 			}

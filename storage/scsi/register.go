@@ -81,10 +81,12 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 		s.enrolled = key
 		s.rescan() // some targets tell a registrant more
 	}
-	if r.key, r.checked, r.refused = key, doubts, 0; doubts != r.doubts {
+	r.key, r.checked, r.refused = key, doubts, 0
+	if doubts != r.doubts {
 		d.auditSoon()
 	}
-	if d.updatePaths(); r.state.Registered == 0 {
+	d.updatePaths()
+	if r.state.Registered == 0 {
 		return block.ErrUnanswered
 	}
 	return nil

@@ -141,11 +141,20 @@ func (s *Session) Next(c *Command) bool {
 	} else {
 		s.tasks = append(s.tasks, nil)
 	}
-	t.slot, t.sequence, t.sent, t.abortSent, t.got = slot, s.sequence, time.Now(), false, 0
+	t.slot = slot
+	t.sequence = s.sequence
+	t.sent = time.Now()
+	t.abortSent = false
+	t.got = 0
 	s.tasks[slot], s.used, s.sequence = t, s.used+1, s.sequence+1
 	s.load += int(t.n)
 	t.effects++
-	c.Slot, c.CDB, c.Write, c.Pieces, c.Skip, c.Length = slot, t.cdb, t.write, t.pieces, t.from, t.n
+	c.Slot = slot
+	c.CDB = t.cdb
+	c.Write = t.write
+	c.Pieces = t.pieces
+	c.Skip = t.from
+	c.Length = t.n
 	return true
 }
 
@@ -162,7 +171,8 @@ func (s *Session) Complete(slot int, status byte, senseData []byte, transferred 
 // executed later. The session is locked.
 func (s *Session) Aborted(slot int) {
 	t := s.tasks[slot]
-	if s.release(t); t.request == nil {
+	s.release(t)
+	if t.request == nil {
 		t.err = errTaskAborted
 	} else if s.d.policy.resend(s, t) == nil {
 		return

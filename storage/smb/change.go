@@ -59,7 +59,8 @@ func (f folder) alter(ctx context.Context, access wire.Access, mode wire.Mode, o
 			return err
 		}
 		err = operation(ctx, h)
-		if closed := h.Close(ctx); err == nil {
+		closed := h.Close(ctx)
+		if err == nil {
 			return closed
 		}
 		return err

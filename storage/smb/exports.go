@@ -109,7 +109,8 @@ func call(ctx context.Context, pipe *wire.File, kind, answer byte, body []byte) 
 		case have[2] != answer || size < responseHeader:
 			return nil, wire.ErrMalformed
 		}
-		if results = append(results, have[responseHeader:size]...); have[3]&lastFragment != 0 {
+		results = append(results, have[responseHeader:size]...)
+		if have[3]&lastFragment != 0 {
 			return results, nil
 		}
 		have = have[size:]

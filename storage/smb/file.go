@@ -96,7 +96,8 @@ func (f *file) on(ctx context.Context, m *mount) (*wire.File, error) {
 		_ = h.Close(ctx)
 		return nil, fmt.Errorf("%q was replaced on the server while it was open", f.name)
 	}
-	if f.handle.Store(h); f.closed.Load() {
+	f.handle.Store(h)
+	if f.closed.Load() {
 		_ = f.close(ctx)
 		return nil, fs.ErrClosed
 	}

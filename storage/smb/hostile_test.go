@@ -42,8 +42,11 @@ func answer(conn net.Conn, request []byte, status uint32, body ...any) {
 func TestForgedRepliesAreRefused(t *testing.T) {
 	for name := range dialects {
 		for how, forge := range map[string]func([]byte){
-			"changed":  func(m []byte) { m[len(m)-1] ^= 1 },
-			"unsigned": func(m []byte) { m[16] &^= 8; clear(m[48:64]) },
+			"changed": func(m []byte) { m[len(m)-1] ^= 1 },
+			"unsigned": func(m []byte) {
+				m[16] &^= 8
+				clear(m[48:64])
+			},
 		} {
 			synctest.Test(t, func(t *testing.T) {
 				f := replay(t, name, from(firstFileReply, func(conn net.Conn, n int, request, reply []byte) {
@@ -52,7 +55,8 @@ func TestForgedRepliesAreRefused(t *testing.T) {
 				}))
 				m, err := f.connected(t.Context())
 				require.NoError(t, err)
-				if _, err = m.Open(t.Context(), "", 0, wire.Existing); name != "guest" {
+				_, err = m.Open(t.Context(), "", 0, wire.Existing)
+				if name != "guest" {
 					require.ErrorIs(t, err, wire.ErrSignature, "%s, %s", name, how)
 				}
 			})

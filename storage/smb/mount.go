@@ -141,7 +141,8 @@ func (s server) explainLogon(err error) error {
 }
 
 func (s server) explainShare(name string, err error) error {
-	switch name = limits.Quote(name); {
+	name = limits.Quote(name)
+	switch {
 	case !isRefusal(err):
 		return err
 	case errors.Is(err, wire.ErrBadNetworkName):

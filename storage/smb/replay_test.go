@@ -46,7 +46,8 @@ var dialects = map[string]dialect{
 }
 
 func (d dialect) config(c share.Config) share.Config {
-	if c.Path, c.User, c.Password = "/"+d.share, "daemon", "Password"; d.share == "public" {
+	c.Path, c.User, c.Password = "/"+d.share, "daemon", "Password"
+	if d.share == "public" {
 		c.User, c.Password = "", ""
 	}
 	return c
@@ -82,7 +83,8 @@ func script(ctx context.Context, f folder) error {
 	entries, err := f.ReadDir(ctx, ".", 10)
 	check(err, len(entries) == 1 && entries[0].Name == "b" && entries[0].Size == int64(len(text)), entries)
 	file, err := f.Open(ctx, "b")
-	if got := make([]byte, len(text)); err == nil {
+	if err == nil {
+		got := make([]byte, len(text))
 		_, err = file.ReadAt(ctx, got, 0)
 		check(err, string(got) == text, got)
 		file.Close()
@@ -173,7 +175,8 @@ func replay(t *testing.T, name string, send replier) folder {
 	var replies [][]byte // the last for each request, since an interim reply is optional
 	for r := bytes.NewReader(data); r.Len() > 0; {
 		m, err := readFrame(r)
-		if require.NoError(t, err); len(m) == 0 {
+		require.NoError(t, err)
+		if len(m) == 0 {
 			replies = append(replies, nil)
 		} else {
 			replies[len(replies)-1] = m

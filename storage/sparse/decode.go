@@ -24,7 +24,8 @@ func NewDecoder(r io.Reader, limit uint64) *Decoder { return &Decoder{r: r, room
 
 // Read implements io.Reader.
 func (d *Decoder) Read(p []byte) (int, error) {
-	if d.advance(); d.err != nil {
+	d.advance()
+	if d.err != nil {
 		return 0, d.err
 	}
 	if d.zeroes > 0 {
@@ -35,7 +36,8 @@ func (d *Decoder) Read(p []byte) (int, error) {
 	}
 	n, err := d.r.Read(p[:min(uint64(len(p)), d.data)])
 	d.data -= uint64(n)
-	if d.err = err; err == io.EOF && d.data > 0 {
+	d.err = err
+	if err == io.EOF && d.data > 0 {
 		d.err = io.ErrUnexpectedEOF
 	}
 	return n, d.err

@@ -31,7 +31,8 @@ func (f *island) ReadAt(p []byte, off int64) (int, error) {
 		return 0, io.EOF
 	}
 	for i := range p {
-		if p[i] = 0; uint64(off)+uint64(i)-f.at < uint64(len(f.data)) {
+		p[i] = 0
+		if uint64(off)+uint64(i)-f.at < uint64(len(f.data)) {
 			p[i] = f.data[uint64(off)+uint64(i)-f.at]
 		}
 	}

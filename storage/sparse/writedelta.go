@@ -98,7 +98,8 @@ func (p *planner) advance() bool {
 	p.dataStart, p.dataEnd = p.at, ^uint64(0)
 	if m, ok := p.disk.(Mapped); ok {
 		start, length := m.NextData(p.at)
-		if p.dataStart = start; length > 0 { // otherwise start is the end of the disk, and a read behind it fails
+		p.dataStart = start
+		if length > 0 { // otherwise start is the end of the disk, and a read behind it fails
 			p.dataEnd = start + length
 		}
 	}

@@ -58,7 +58,8 @@ func (m *Mirror) WriteLog(p []byte, offset uint64) error {
 	p = slices.Clone(p) // a disk that is given up may still read it
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.prune(); len(m.copies) == 0 {
+	m.prune()
+	if len(m.copies) == 0 {
 		return ErrNoCopy
 	}
 	return m.each(func(c *Copy) error { return c.store.WriteLog(p, offset) })

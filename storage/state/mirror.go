@@ -60,7 +60,8 @@ type Mirror struct {
 // many disks it has, with the missing ones. Without copies it keeps its text in memory until one joins.
 func NewMirror(copies []*Copy, want int) *Mirror {
 	m := &Mirror{forks: true}
-	if m.SetCount(want); len(copies) == 0 {
+	m.SetCount(want)
+	if len(copies) == 0 {
 		return m
 	}
 	newest, rivals := Newest(copies)
@@ -151,7 +152,8 @@ func (m *Mirror) Join(c *Copy) error {
 
 func (m *Mirror) save(text []byte) error {
 	for {
-		if m.prune(); len(m.copies) == 0 {
+		m.prune()
+		if len(m.copies) == 0 {
 			return ErrNoCopy
 		}
 		if m.forks {
@@ -214,7 +216,8 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 	for waiting := len(m.copies); waiting > 0; waiting-- {
 		select {
 		case r := <-results:
-			if failed[r.copy], err = r.err, errors.Join(err, r.err); r.err == nil && late == nil {
+			failed[r.copy], err = r.err, errors.Join(err, r.err)
+			if r.err == nil && late == nil {
 				late = time.After(stragglerTime)
 			}
 		case <-late:
@@ -228,7 +231,8 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 		if failed[c] == nil {
 			continue
 		}
-		if c.Leave(); c.Lost != nil {
+		c.Leave()
+		if c.Lost != nil {
 			c.Lost(failed[c])
 		}
 	}
@@ -240,7 +244,8 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 func (m *Mirror) writeAside(write func(*Store) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.prune(); len(m.copies) == 0 {
+	m.prune()
+	if len(m.copies) == 0 {
 		return ErrNoCopy
 	}
 	if err := m.each(func(c *Copy) error { return write(c.store) }); err != nil || !m.forks {

@@ -107,7 +107,8 @@ func TestMirrorRecordsALossAtRunTime(t *testing.T) {
 		copies := copiesOn(t, a, broken)
 		m := NewMirror(copies, 2)
 		require.NoError(t, m.Save([]byte("both")))
-		if broken.Fail(block.ErrGone); leaves {
+		broken.Fail(block.ErrGone)
+		if leaves {
 			copies[1].Leave()
 		}
 		require.NoError(t, m.Save([]byte("a")))
@@ -141,7 +142,10 @@ func TestMirrorUnderPowerCuts(t *testing.T) {
 		b := faulty.New(images[1], faulty.Options{Seed: uint64(cut), CutAt: 1 + cut/9})
 		copies := copiesOn(t, a, b)
 		for _, c := range copies { // the machine is off before the mirror can go on
-			c.Lost = func(error) { copies[0].Leave(); copies[1].Leave() }
+			c.Lost = func(error) {
+				copies[0].Leave()
+				copies[1].Leave()
+			}
 		}
 		allowed := []string{"new"}
 		if NewMirror(copies, 2).Save([]byte("new")) != nil {

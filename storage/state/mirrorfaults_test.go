@@ -22,14 +22,21 @@ func TestACopyIsEmptyOnlyIfItsTextIsLost(t *testing.T) {
 		read   error
 		want   error
 	}{
-		"both texts are damaged":        {change: func(b []byte) { b[unit]++; b[second+unit]++ }},
-		"all sectors are bad":           {read: block.ErrMedium},
-		"the disk is gone":              {read: block.ErrGone, want: block.ErrGone},
-		"damage beside a later version": {change: func(b []byte) { b[unit]++; copy(b[second:], later) }, want: ErrVersion},
+		"both texts are damaged": {change: func(b []byte) {
+			b[unit]++
+			b[second+unit]++
+		}},
+		"all sectors are bad": {read: block.ErrMedium},
+		"the disk is gone":    {read: block.ErrGone, want: block.ErrGone},
+		"damage beside a later version": {change: func(b []byte) {
+			b[unit]++
+			copy(b[second:], later)
+		}, want: ErrVersion},
 	} {
 		image := make([]byte, MinSize)
 		saveOn(t, "old", ram.NewBytes(image, false))
-		if saveOn(t, "new", ram.NewBytes(image, false)); c.change != nil {
+		saveOn(t, "new", ram.NewBytes(image, false))
+		if c.change != nil {
 			c.change(image)
 		}
 		d := &faulty.Injector{Disk: ram.NewBytes(image, false)}
@@ -76,7 +83,8 @@ func TestAnyFailedRequestFailsASave(t *testing.T) {
 		}}), 1)
 		left = n
 		err := m.Save([]byte("text"))
-		if require.Equal(t, left <= 0, err != nil, "request %d", n); err == nil {
+		require.Equal(t, left <= 0, err != nil, "request %d", n)
+		if err == nil {
 			return
 		}
 	}
@@ -190,7 +198,8 @@ func TestAnOutdatedDiskAndTheSpareArea(t *testing.T) {
 		saveOn(t, "alone", a)
 		m, failing = NewMirror(copiesOn(t, a), 2), true
 		require.Equal(t, c.wantJoined, m.Join(copiesOn(t, b)[0]) == nil, name)
-		if failing = false; c.text == 1 {
+		failing = false
+		if c.text == 1 {
 			require.EqualValues(t, 1, spareOf(t, NewMirror(copiesOn(t, b), 2)), name)
 		}
 	}

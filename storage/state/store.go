@@ -87,7 +87,8 @@ func open(d block.Disk, skipBad bool) (*Store, error) {
 		if err == nil {
 			return s, errors.Join(errs...)
 		}
-		if errs = append(errs, err); !errors.Is(err, ErrDamaged) && !skip(err) {
+		errs = append(errs, err)
+		if !errors.Is(err, ErrDamaged) && !skip(err) {
 			break
 		}
 	}

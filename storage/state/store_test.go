@@ -92,7 +92,8 @@ func TestFailure(t *testing.T) {
 			if !on || r.Op == block.Read {
 				return nil
 			}
-			if n++; n-1 == fails {
+			n++
+			if n-1 == fails {
 				return block.ErrMedium
 			}
 			return nil
@@ -187,7 +188,8 @@ func TestReadError(t *testing.T) {
 	for fails := range 3 { // both headers and the text
 		n := -1
 		s, err := Open(faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
-			if n++; n == fails {
+			n++
+			if n == fails {
 				return block.ErrMedium
 			}
 			return nil

@@ -121,7 +121,8 @@ func (d *Device) ended(p *progress, e *extent) {
 
 // drop ends one use of an extent. After the last, no request can reach it and another VM may have it.
 func (d *Device) drop(e *extent) {
-	if e.users--; e.users == 0 {
+	e.users--
+	if e.users == 0 {
 		d.free = append(d.free, e.number)
 		e.seals.free()
 	}

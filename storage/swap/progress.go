@@ -21,7 +21,8 @@ type progress struct {
 }
 
 func (p *progress) began(e *extent) {
-	if e.users++; p.pending == 0 {
+	e.users++
+	if p.pending == 0 {
 		p.moved = time.Now()
 	}
 	p.pending++
@@ -30,10 +31,12 @@ func (p *progress) began(e *extent) {
 // noted records the result of one attempt. A success also clears a failure of the other kind, unless that
 // has requests left to tell.
 func (p *progress) noted(err error, other *progress) {
-	if p.failure = err; err != nil {
+	p.failure = err
+	if err != nil {
 		return
 	}
-	if p.moved = time.Now(); other.pending == 0 {
+	p.moved = time.Now()
+	if other.pending == 0 {
 		other.failure = nil
 	}
 }

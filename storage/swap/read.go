@@ -134,7 +134,8 @@ func (r *reader) next() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ended(&d.reading, r.extent)
-	if r.read, r.tries = (read{}), 0; len(pool.waiting) == 0 {
+	r.read, r.tries = (read{}), 0
+	if len(pool.waiting) == 0 {
 		pool.idle = append(pool.idle, r)
 		return
 	}

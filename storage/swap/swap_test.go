@@ -31,7 +31,8 @@ func newDisk(size int) *disk {
 }
 
 func (d *disk) set(fail error, hold bool) {
-	if d.Fail(fail); hold {
+	d.Fail(fail)
+	if hold {
 		d.Hold(faulty.All)
 	} else {
 		d.Release()

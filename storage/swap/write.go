@@ -41,7 +41,12 @@ func (a *Area) Begin(chunk memory.GPA, pages int) (memory.SwapWrite, error) {
 	}
 	w := d.writes[last]
 	d.writes = d.writes[:last]
-	w.area, w.extent, w.nonce, w.room, w.pages, w.batch = a, e, a.nonce, min(pages, writePages), 0, w.batch[:0]
+	w.area = a
+	w.extent = e
+	w.nonce = a.nonce
+	w.room = min(pages, writePages)
+	w.pages = 0
+	w.batch = w.batch[:0]
 	a.nonce += uint64(w.room)
 	d.writing.began(e)
 	return w, nil
@@ -100,7 +105,8 @@ func (w *write) completed(err error) {
 	if w.err == nil || transient(err) {
 		w.err = err
 	}
-	if w.left--; w.left > 0 {
+	w.left--
+	if w.left > 0 {
 		d.mu.Unlock()
 		return
 	}

@@ -62,7 +62,10 @@ func New(t testing.TB, build string, o Options) *Server {
 		return name
 	}
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: donor.Certificate().Raw})
-	dns, api, management, port := FreeAddress(t), FreeAddress(t), FreeAddress(t), netip.MustParseAddrPort(o.Target).Port()
+	dns := FreeAddress(t)
+	api := FreeAddress(t)
+	management := FreeAddress(t)
+	port := netip.MustParseAddrPort(o.Target).Port()
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": api, "managementListenAddress": management, "httpPort": port, "tlsPort": port,
 		"certificate": file(ca), "privateKey": file(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})),

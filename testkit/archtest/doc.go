@@ -1,6 +1,6 @@
 // Package archtest holds the tree to docs/internals/architecture.md: who may import
 // whom, where unsafe may be, that every package says what it is, that go.mod
-// lists what is imported, that names in docs and comments exist, that the public
+// lists what is imported, that each statement has its own line, that names in docs and comments exist, that the public
 // packages stay compatible with the releases, that git tracks no file above 1 MiB, and that no file
 // tells of the machine that it was written on.
 //

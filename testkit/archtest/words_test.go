@@ -9,18 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPagesKeepTheirBudgets(t *testing.T) {
-	total, wrong := CountWords(os.DirFS(root(t)))
-	t.Logf("the manual has %d words", total)
-	require.Empty(t, wrong)
+func TestLongPagesAreSplit(t *testing.T) {
+	require.Empty(t, LongPages(os.DirFS(root(t))))
 }
 
-func TestCountWords(t *testing.T) {
-	full := strings.Repeat("| word ", 1200)
-	total, wrong := CountWords(fstest.MapFS{"docs/operate/a.md": {Data: []byte(full + "<!-- generated: x -->\na b\n<!-- end -->")}, "docs/operate/b.md": {Data: []byte(full + "1")}})
-	require.Equal(t, 2401, total)
-	require.Equal(t, []string{"docs/operate/b.md has 1201 words; its budget is 1200"}, wrong)
-
-	_, wrong = CountWords(fstest.MapFS{"README.md": {Data: []byte(strings.Repeat("word ", 80_001))}})
-	require.Equal(t, []string{"the manual has 80001 hand-written words; its budget is 80000"}, wrong)
+func TestLongPages(t *testing.T) {
+	full := strings.Repeat("| word ", 1500)
+	wrong := LongPages(fstest.MapFS{
+		"docs/operate/generated.md": {Data: []byte(full + "<!-- generated: x -->\na b\n<!-- end -->")},
+		"docs/operate/output.md":    {Data: []byte(full + "\n```\na b\n```\n")},
+		"docs/operate/long.md":      {Data: []byte(full + "1")},
+		"docs/reference/api.md":     {Data: []byte(strings.Repeat("word ", 100_000))},
+	})
+	require.Equal(t, []string{"docs/operate/long.md has 1501 words, more than 1500; split it by topic"}, wrong)
 }

@@ -23,7 +23,11 @@ import (
 func choices(*testing.T) {
 	var order []int
 	var mu sync.Mutex
-	note := func(n int) { mu.Lock(); order = append(order, n); mu.Unlock() }
+	note := func(n int) {
+		mu.Lock()
+		order = append(order, n)
+		mu.Unlock()
+	}
 	ready := make(chan int)
 	close(ready)
 	byNumber, byAddress := map[int]int{}, map[*[4]int]int{}

@@ -80,7 +80,10 @@ func (m macro) apply(args [][]string) []string {
 var operators = []map[string]func(a, b uint64) uint64{
 	{"|": func(a, b uint64) uint64 { return a | b }},
 	{"&": func(a, b uint64) uint64 { return a & b }},
-	{"<": func(a, b uint64) uint64 { _, less := bits.Sub64(a, b, 0); return less }},
+	{"<": func(a, b uint64) uint64 {
+		_, less := bits.Sub64(a, b, 0)
+		return less
+	}},
 	{"<<": func(a, b uint64) uint64 { return a << b }, ">>": func(a, b uint64) uint64 { return a >> b }},
 	{"+": func(a, b uint64) uint64 { return a + b }, "-": func(a, b uint64) uint64 { return a - b }},
 	{"*": func(a, b uint64) uint64 { return a * b }},

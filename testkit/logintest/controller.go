@@ -48,7 +48,8 @@ func ServeController(t testing.TB, l net.Listener) *Controller {
 func (c *Controller) Set(name string, a Account) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.accounts[name] = a; a.GUID == "" {
+	c.accounts[name] = a
+	if a.GUID == "" {
 		delete(c.accounts, name)
 	}
 }

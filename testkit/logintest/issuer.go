@@ -73,7 +73,8 @@ func (i *Issuer) Authorize(request string) *url.URL {
 	q, code := u.Query(), rand.Text()
 	i.codes[code] = q
 	back, _ := url.Parse(q.Get("redirect_uri"))
-	if back.RawQuery = (url.Values{"code": {code}, "state": {q.Get("state")}}).Encode(); q.Get("scope") != "openid profile email offline_access" {
+	back.RawQuery = (url.Values{"code": {code}, "state": {q.Get("state")}}).Encode()
+	if q.Get("scope") != "openid profile email offline_access" {
 		back.RawQuery = url.Values{"error": {"invalid_scope"}, "state": {q.Get("state")}}.Encode()
 	}
 	return back
@@ -130,7 +131,8 @@ func (i *Issuer) tokens(r *http.Request, b Behavior) []byte {
 		return nil
 	}
 	key, next := i.key, rand.Text()
-	if i.refresh[next] = true; b.WrongKey {
+	i.refresh[next] = true
+	if b.WrongKey {
 		key = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	}
 	claims := Object{"iss": i.URL, "aud": Client, "sub": "1", "exp": time.Now().Add(time.Hour).Unix(), "nonce": request.Get("nonce")}

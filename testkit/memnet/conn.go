@@ -150,13 +150,15 @@ func (c *Conn) take(p []byte) int {
 	}
 	n := copy(p, s.data)
 	if s.data = s.data[n:]; len(s.data) == 0 {
-		if s.data = nil; len(c.queue) == 1 {
+		s.data = nil
+		if len(c.queue) == 1 {
 			c.queue = c.queue[:0] // keeps the capacity
 		} else {
 			c.queue = c.queue[1:]
 		}
 	}
-	if c.unread -= n; !c.full() {
+	c.unread -= n
+	if !c.full() {
 		c.peer.writer.signal()
 	}
 	return n

@@ -111,14 +111,18 @@ func (s *Server) run(port string, args []string, env ...string) {
 	require.NoError(s.t, err)
 	defer log.Close()
 	cmd := exec.Command(s.program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = s.dir, append(env, "HOME="+s.dir, "TMPDIR="+s.dir), log, log
+	cmd.Dir = s.dir
+	cmd.Env = append(env, "HOME="+s.dir, "TMPDIR="+s.dir)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	require.NoError(s.t, cmd.Start())
 	s.Port, s.process = port, cmd.Process
 	s.t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
-		if text, _ := os.ReadFile(log.Name()); s.t.Failed() {
+		text, _ := os.ReadFile(log.Name())
+		if s.t.Failed() {
 			s.t.Logf("the end of the server's log:\n%s", text[max(0, len(text)-2000):])
 		}
 	})

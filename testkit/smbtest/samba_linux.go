@@ -92,7 +92,8 @@ func Start(t testing.TB, build string, settings ...string) *Server {
 	require.NoError(t, err)
 	s := &Server{Dir: base + "/files", t: t, root: root, base: base}
 	t.Cleanup(func() {
-		if s.Stop(); t.Failed() {
+		s.Stop()
+		if t.Failed() {
 			text, _ := os.ReadFile(base + "/log")
 			t.Logf("the end of Samba's log:\n%s", text[max(0, len(text)-2000):])
 		}

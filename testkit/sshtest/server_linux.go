@@ -80,7 +80,8 @@ func Start(t testing.TB, build string) *Server {
 		_ = l.Close()
 		accepting.Wait()
 		s.Disconnect()
-		if text, _ := os.ReadFile(filepath.Join(dir, "log")); t.Failed() {
+		text, _ := os.ReadFile(filepath.Join(dir, "log"))
+		if t.Failed() {
 			t.Logf("the end of sshd's log:\n%s", text[max(0, len(text)-2000):])
 		}
 	})
@@ -95,7 +96,10 @@ func (s *Server) serve(conn *net.TCPConn, args []string, credential *syscall.Cre
 	}
 	defer socket.Close()
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout = "/", []string{}, socket, socket
+	cmd.Dir = "/"
+	cmd.Env = []string{}
+	cmd.Stdin = socket
+	cmd.Stdout = socket
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential, Setsid: true}
 	s.mu.Lock()
 	defer s.mu.Unlock()

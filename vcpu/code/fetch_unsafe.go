@@ -129,7 +129,8 @@ func (f *Fetcher) Length(c *Cache, s *Source) uint8 {
 	defer f.stage2.Leave(f.stage2.Enter())
 	f.paging.CR0, f.paging.CR3, f.paging.CR4 = s.CR0, s.CR3, s.CR4
 	f.paging.EFER, f.paging.RFLAGS = s.EFER, s.RFLAGS
-	if f.nested, f.paging.Stage2 = s.Nested, nil; s.Nested != nil {
+	f.nested, f.paging.Stage2 = s.Nested, nil
+	if s.Nested != nil {
 		f.paging.Stage2 = f
 	}
 	f.access = insn.AccessFetch

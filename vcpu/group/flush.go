@@ -49,7 +49,8 @@ func (g *Group[V]) FlushTLBs(set uint64) {
 	const inside, busySpins = math.MaxUint64, 500
 	g.Each(func(v V) {
 		if a := v.Area(); set>>a.ID&1 != 0 {
-			if a.Request.Or(vcpu.RequestFlush); v.Behind(inside) {
+			a.Request.Or(vcpu.RequestFlush)
+			if v.Behind(inside) {
 				v.Kick()
 			}
 		}

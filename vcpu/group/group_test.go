@@ -86,7 +86,10 @@ func TestMembers(t *testing.T) {
 // TestFlush: who is inside with older translations is kicked and waited for,
 // however long it takes; nobody else is disturbed.
 func TestFlush(t *testing.T) {
-	outside, current, quick, slow := new(cpu), &cpu{inside: true}, &cpu{inside: true}, &cpu{inside: true, slow: 2 * flushSpins}
+	outside := new(cpu)
+	current := &cpu{inside: true}
+	quick := &cpu{inside: true}
+	slow := &cpu{inside: true, slow: 2 * flushSpins}
 	current.ack.Store(9)
 	_, s2 := open(t, outside, current, quick, slow)
 	s2.generation.Store(7)

@@ -17,7 +17,8 @@ func flushTLBs(a *vcpu.Area, set uint64, wake func(*vcpu.Area), running func(*vc
 	var awaited uint64
 	for set &= 1<<vm.NumVCPUs - 1; set != 0; set &= set - 1 {
 		if t := vm.Vcpu(uint32(bits.TrailingZeros64(set))); t != nil {
-			if t.Request.Or(vcpu.RequestFlush); t != a && running(t) {
+			t.Request.Or(vcpu.RequestFlush)
+			if t != a && running(t) {
 				awaited |= set & -set
 				wake(t)
 			}

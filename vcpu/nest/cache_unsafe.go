@@ -37,7 +37,8 @@ func (c *Cache) Page(vm *vcpu.VMArea, g memory.GPA, write bool) unsafe.Pointer {
 	if p.gpa != g || p.generation != generation || p.address == 0 || write && !p.writable {
 		*p = page{g, generation, vm.Memory.Page(g, write), write}
 		if p.address == 0 {
-			if c.missing, c.missingAccess = g, memory.Read; write {
+			c.missing, c.missingAccess = g, memory.Read
+			if write {
 				c.missingAccess |= memory.Write
 			}
 		}

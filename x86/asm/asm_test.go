@@ -17,34 +17,55 @@ func TestErrors(t *testing.T) {
 		make func(a *Asm)
 		want error
 	}{
-		"label not defined":    {Bits64, func(a *Asm) { a.Jmp("x") }, ErrLabel},
-		"label defined twice":  {Bits64, func(a *Asm) { a.Label("x"); a.Label("x") }, ErrLabel},
-		"short jump too far":   {Bits64, func(a *Asm) { a.JmpShort("x"); a.Space(128); a.Label("x") }, ErrRange},
-		"short jump too far -": {Bits64, func(a *Asm) { a.Label("x"); a.Space(127); a.JccShort(E, "x") }, ErrRange},
-		"address of 16 bits":   {Bits16, func(a *Asm) { a.Space(0x10000); a.Label("x"); a.Mov(AX, Addr{Label: "x"}) }, ErrRange},
+		"label not defined": {Bits64, func(a *Asm) { a.Jmp("x") }, ErrLabel},
+		"label defined twice": {Bits64, func(a *Asm) {
+			a.Label("x")
+			a.Label("x")
+		}, ErrLabel},
+		"short jump too far": {Bits64, func(a *Asm) {
+			a.JmpShort("x")
+			a.Space(128)
+			a.Label("x")
+		}, ErrRange},
+		"short jump too far -": {Bits64, func(a *Asm) {
+			a.Label("x")
+			a.Space(127)
+			a.JccShort(E, "x")
+		}, ErrRange},
+		"address of 16 bits": {Bits16, func(a *Asm) {
+			a.Space(0x10000)
+			a.Label("x")
+			a.Mov(AX, Addr{Label: "x"})
+		}, ErrRange},
 		"immediate":            {Bits64, func(a *Asm) { a.Mov(AL, Imm(0x100)) }, ErrRange},
 		"immediate of 64 bits": {Bits64, func(a *Asm) { a.Add(RAX, Imm(0x80000000)) }, ErrRange},
-		"pad":                  {Bits64, func(a *Asm) { a.Space(9); a.Pad(8, 0) }, ErrRange},
-		"two widths":           {Bits64, func(a *Asm) { a.Mov(EAX, RBX) }, ErrOperand},
-		"no width":             {Bits64, func(a *Asm) { a.Mov(Ptr(RAX, 0), Imm(1)) }, ErrOperand},
-		"two memory operands":  {Bits64, func(a *Asm) { a.Mov(Ptr(RAX, 0).Byte(), Ptr(RBX, 0).Byte()) }, ErrOperand},
-		"store to immediate":   {Bits64, func(a *Asm) { a.Add(Imm(1), EAX) }, ErrOperand},
-		"REX in 32-bit mode":   {Bits32, func(a *Asm) { a.Mov(RAX, RBX) }, ErrMode},
-		"new byte register":    {Bits32, func(a *Asm) { a.Mov(SIL, AL) }, ErrMode},
-		"AH with REX":          {Bits64, func(a *Asm) { a.Mov(AH, R8B) }, ErrOperand},
-		"16-bit form":          {Bits16, func(a *Asm) { a.Mov(AL, Ptr(AX, 0)) }, ErrOperand},
-		"16-bit addressing":    {Bits64, func(a *Asm) { a.Mov(AL, Ptr(BX, 0)) }, ErrMode},
-		"SP as index":          {Bits64, func(a *Asm) { a.Mov(AL, Ptr(RAX, 0).Plus(RSP, 1)) }, ErrOperand},
-		"scale":                {Bits64, func(a *Asm) { a.Mov(AL, Ptr(RAX, 0).Plus(RBX, 3)) }, ErrOperand},
-		"CR and 32 bits":       {Bits64, func(a *Asm) { a.Mov(CR0, EAX) }, ErrOperand},
-		"load of CS":           {Bits64, func(a *Asm) { a.Mov(CS, AX) }, ErrOperand},
-		"push of 32 bits":      {Bits64, func(a *Asm) { a.Push(EAX) }, ErrOperand},
-		"far jump":             {Bits64, func(a *Asm) { a.Label("x"); a.JmpFar(8, "x", 32) }, ErrMode},
-		"port":                 {Bits64, func(a *Asm) { a.In(AL, Imm(0x3f8)) }, ErrOperand},
-		"port data":            {Bits64, func(a *Asm) { a.In(BL, DX) }, ErrOperand},
-		"shift count":          {Bits64, func(a *Asm) { a.Shl(EAX, DL) }, ErrOperand},
-		"widening":             {Bits64, func(a *Asm) { a.Movzx(AX, EBX) }, ErrOperand},
-		"vector":               {Bits64, func(a *Asm) { a.Movups(XMM0, RAX) }, ErrOperand},
+		"pad": {Bits64, func(a *Asm) {
+			a.Space(9)
+			a.Pad(8, 0)
+		}, ErrRange},
+		"two widths":          {Bits64, func(a *Asm) { a.Mov(EAX, RBX) }, ErrOperand},
+		"no width":            {Bits64, func(a *Asm) { a.Mov(Ptr(RAX, 0), Imm(1)) }, ErrOperand},
+		"two memory operands": {Bits64, func(a *Asm) { a.Mov(Ptr(RAX, 0).Byte(), Ptr(RBX, 0).Byte()) }, ErrOperand},
+		"store to immediate":  {Bits64, func(a *Asm) { a.Add(Imm(1), EAX) }, ErrOperand},
+		"REX in 32-bit mode":  {Bits32, func(a *Asm) { a.Mov(RAX, RBX) }, ErrMode},
+		"new byte register":   {Bits32, func(a *Asm) { a.Mov(SIL, AL) }, ErrMode},
+		"AH with REX":         {Bits64, func(a *Asm) { a.Mov(AH, R8B) }, ErrOperand},
+		"16-bit form":         {Bits16, func(a *Asm) { a.Mov(AL, Ptr(AX, 0)) }, ErrOperand},
+		"16-bit addressing":   {Bits64, func(a *Asm) { a.Mov(AL, Ptr(BX, 0)) }, ErrMode},
+		"SP as index":         {Bits64, func(a *Asm) { a.Mov(AL, Ptr(RAX, 0).Plus(RSP, 1)) }, ErrOperand},
+		"scale":               {Bits64, func(a *Asm) { a.Mov(AL, Ptr(RAX, 0).Plus(RBX, 3)) }, ErrOperand},
+		"CR and 32 bits":      {Bits64, func(a *Asm) { a.Mov(CR0, EAX) }, ErrOperand},
+		"load of CS":          {Bits64, func(a *Asm) { a.Mov(CS, AX) }, ErrOperand},
+		"push of 32 bits":     {Bits64, func(a *Asm) { a.Push(EAX) }, ErrOperand},
+		"far jump": {Bits64, func(a *Asm) {
+			a.Label("x")
+			a.JmpFar(8, "x", 32)
+		}, ErrMode},
+		"port":        {Bits64, func(a *Asm) { a.In(AL, Imm(0x3f8)) }, ErrOperand},
+		"port data":   {Bits64, func(a *Asm) { a.In(BL, DX) }, ErrOperand},
+		"shift count": {Bits64, func(a *Asm) { a.Shl(EAX, DL) }, ErrOperand},
+		"widening":    {Bits64, func(a *Asm) { a.Movzx(AX, EBX) }, ErrOperand},
+		"vector":      {Bits64, func(a *Asm) { a.Movups(XMM0, RAX) }, ErrOperand},
 	} {
 		a := New(c.mode, 0)
 		c.make(a)

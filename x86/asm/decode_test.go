@@ -85,7 +85,10 @@ func TestMov(t *testing.T) {
 		{Bits16, func(a *Asm) { a.Movzx(EBX, AX) }, "movzx ebx, ax"},
 		{Bits64, func(a *Asm) { a.Lea(RSI, Ptr(RBX, -8)) }, "lea rsi, ptr [rbx-0x8]"},
 		{Bits64, func(a *Asm) { a.Xchg(Ptr(RDI, 0), EAX) }, "xchg dword ptr [rdi], eax"},
-		{Bits64, func(a *Asm) { a.Lock(); a.Xadd(Ptr(RDI, 0), RAX) }, "lock xadd qword ptr [rdi], rax"},
+		{Bits64, func(a *Asm) {
+			a.Lock()
+			a.Xadd(Ptr(RDI, 0), RAX)
+		}, "lock xadd qword ptr [rdi], rax"},
 	})
 }
 
@@ -145,14 +148,35 @@ func TestStack(t *testing.T) {
 
 func TestJump(t *testing.T) {
 	run(t, []form{
-		{Bits64, func(a *Asm) { a.Label("x"); a.Jmp("x") }, "jmp .-0x5"},
-		{Bits16, func(a *Asm) { a.Label("x"); a.Jmp("x") }, "jmp .-0x3"},
-		{Bits64, func(a *Asm) { a.Label("x"); a.JmpShort("x") }, "jmp .-0x2"},
-		{Bits64, func(a *Asm) { a.Label("x"); a.Jcc(NE, "x") }, "jnz .-0x6"},
-		{Bits64, func(a *Asm) { a.Label("x"); a.JccShort(B, "x") }, "jb .-0x2"},
-		{Bits32, func(a *Asm) { a.Label("x"); a.Loop("x") }, "loop .-0x2"},
+		{Bits64, func(a *Asm) {
+			a.Label("x")
+			a.Jmp("x")
+		}, "jmp .-0x5"},
+		{Bits16, func(a *Asm) {
+			a.Label("x")
+			a.Jmp("x")
+		}, "jmp .-0x3"},
+		{Bits64, func(a *Asm) {
+			a.Label("x")
+			a.JmpShort("x")
+		}, "jmp .-0x2"},
+		{Bits64, func(a *Asm) {
+			a.Label("x")
+			a.Jcc(NE, "x")
+		}, "jnz .-0x6"},
+		{Bits64, func(a *Asm) {
+			a.Label("x")
+			a.JccShort(B, "x")
+		}, "jb .-0x2"},
+		{Bits32, func(a *Asm) {
+			a.Label("x")
+			a.Loop("x")
+		}, "loop .-0x2"},
 		{Bits64, func(a *Asm) { a.Setcc(G, Ptr(RAX, 0)) }, "setnle byte ptr [rax]"},
-		{Bits32, func(a *Asm) { a.Label("x"); a.Call("x") }, "call .-0x5"},
+		{Bits32, func(a *Asm) {
+			a.Label("x")
+			a.Call("x")
+		}, "call .-0x5"},
 		{Bits64, func(a *Asm) { a.Ret() }, "ret"},
 		{Bits64, func(a *Asm) { a.JmpTo(RAX) }, "jmp rax"},
 		{Bits64, func(a *Asm) { a.JmpTo(R9) }, "jmp r9"},
@@ -165,8 +189,14 @@ func TestJump(t *testing.T) {
 		{Bits64, func(a *Asm) { a.Iret(64) }, "iretq"},
 		{Bits32, func(a *Asm) { a.Iret(32) }, "iretd"},
 		{Bits16, func(a *Asm) { a.Iret(16) }, "iret"},
-		{Bits16, func(a *Asm) { a.Label("x"); a.JmpFar(0xf000, "x", 16) }, "jmp far 0x0, 0xf000"},
-		{Bits16, func(a *Asm) { a.Label("x"); a.JmpFar(8, "x", 32) }, "=66ea000000000800"},
+		{Bits16, func(a *Asm) {
+			a.Label("x")
+			a.JmpFar(0xf000, "x", 16)
+		}, "jmp far 0x0, 0xf000"},
+		{Bits16, func(a *Asm) {
+			a.Label("x")
+			a.JmpFar(8, "x", 32)
+		}, "=66ea000000000800"},
 		{Bits64, func(a *Asm) { a.RetFar(64) }, "=48cb"},
 	})
 }
@@ -210,13 +240,31 @@ func TestSystem(t *testing.T) {
 
 func TestString(t *testing.T) {
 	run(t, []form{
-		{Bits64, func(a *Asm) { a.Rep(); a.Movs(64) }, "rep movsq qword ptr [rdi], qword ptr [rsi]"},
-		{Bits32, func(a *Asm) { a.Rep(); a.Stos(32) }, "rep stosd dword ptr [edi]"},
-		{Bits16, func(a *Asm) { a.Rep(); a.Movs(32) }, "rep movsd dword ptr [di], dword ptr [si]"},
+		{Bits64, func(a *Asm) {
+			a.Rep()
+			a.Movs(64)
+		}, "rep movsq qword ptr [rdi], qword ptr [rsi]"},
+		{Bits32, func(a *Asm) {
+			a.Rep()
+			a.Stos(32)
+		}, "rep stosd dword ptr [edi]"},
+		{Bits16, func(a *Asm) {
+			a.Rep()
+			a.Movs(32)
+		}, "rep movsd dword ptr [di], dword ptr [si]"},
 		{Bits64, func(a *Asm) { a.Lods(8) }, "lodsb byte ptr [rsi]"},
-		{Bits64, func(a *Asm) { a.Rep(); a.Cmps(16) }, "rep cmpsw word ptr [rsi], word ptr [rdi]"},
-		{Bits64, func(a *Asm) { a.Rep(); a.Ins(8) }, "rep insb"},
-		{Bits64, func(a *Asm) { a.Rep(); a.Outs(8) }, "rep outsb"},
+		{Bits64, func(a *Asm) {
+			a.Rep()
+			a.Cmps(16)
+		}, "rep cmpsw word ptr [rsi], word ptr [rdi]"},
+		{Bits64, func(a *Asm) {
+			a.Rep()
+			a.Ins(8)
+		}, "rep insb"},
+		{Bits64, func(a *Asm) {
+			a.Rep()
+			a.Outs(8)
+		}, "rep outsb"},
 	})
 }
 

@@ -45,25 +45,49 @@ func At(label string) Mem { return Mem{Label: label} }
 func Abs(addr int64) Mem { return Mem{Disp: addr} }
 
 // Byte, Word, Dword and Qword say how wide the access is.
-func (m Mem) Byte() Mem { m.Size = 8; return m }
+func (m Mem) Byte() Mem {
+	m.Size = 8
+	return m
+}
 
 // Word makes it an access of 16 bits.
-func (m Mem) Word() Mem { m.Size = 16; return m }
+func (m Mem) Word() Mem {
+	m.Size = 16
+	return m
+}
 
 // Dword makes it an access of 32 bits.
-func (m Mem) Dword() Mem { m.Size = 32; return m }
+func (m Mem) Dword() Mem {
+	m.Size = 32
+	return m
+}
 
 // Qword makes it an access of 64 bits.
-func (m Mem) Qword() Mem { m.Size = 64; return m }
+func (m Mem) Qword() Mem {
+	m.Size = 64
+	return m
+}
 
 // In adds a segment override.
-func (m Mem) In(seg Reg) Mem { m.Seg = seg; return m }
+func (m Mem) In(seg Reg) Mem {
+	m.Seg = seg
+	return m
+}
 
 // Plus adds index*scale.
-func (m Mem) Plus(index Reg, scale int) Mem { m.Index, m.Scale = index, scale; return m }
+func (m Mem) Plus(index Reg, scale int) Mem {
+	m.Index, m.Scale = index, scale
+	return m
+}
 
 // From adds a base register.
-func (m Mem) From(base Reg) Mem { m.Base = base; return m }
+func (m Mem) From(base Reg) Mem {
+	m.Base = base
+	return m
+}
 
 // Off adds to the displacement.
-func (m Mem) Off(n int64) Mem { m.Disp += n; return m }
+func (m Mem) Off(n int64) Mem {
+	m.Disp += n
+	return m
+}

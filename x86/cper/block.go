@@ -57,7 +57,10 @@ func Open(region []byte) (b Block, size int) {
 // Done gives the block at the beginning of region back to the firmware.
 func Done(region []byte) {
 	if len(region) >= blockHead {
-		region[0], region[1], region[2], region[3] = 0, 0, 0, 0
+		region[0] = 0
+		region[1] = 0
+		region[2] = 0
+		region[3] = 0
 	}
 }
 

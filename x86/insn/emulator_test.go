@@ -139,7 +139,11 @@ func TestAddressing(t *testing.T) {
 			s := flatState(m, c.mode)
 			s.Seg[x86.FS].Base, s.Seg[x86.GS].Base, s.Seg[x86.DS].Base = 0x1000, 0x2000, 0
 			g := &s.GPR
-			g[x86.RBX], g[x86.RCX], g[x86.RSI], g[x86.RDI], g[x86.RBP] = 0x200000, 0x30, 0x1234, 0x1000, 0xE000
+			g[x86.RBX] = 0x200000
+			g[x86.RCX] = 0x30
+			g[x86.RSI] = 0x1234
+			g[x86.RDI] = 0x1000
+			g[x86.RBP] = 0xE000
 			g[x86.R12], g[x86.R13] = 0x500000, 0x600000
 			if c.mode == Mode16 {
 				g[x86.RBX] = 0x8000
@@ -181,7 +185,11 @@ func TestCmpxchgPair(t *testing.T) {
 		binary.LittleEndian.PutUint64(m.ram[dataAt+8:], hi)
 	}
 	put(1, 2)
-	g[x86.RAX], g[x86.RDX], g[x86.RBX], g[x86.RCX], g[x86.RSI] = 1, 2, 3, 4, dataAt
+	g[x86.RAX] = 1
+	g[x86.RDX] = 2
+	g[x86.RBX] = 3
+	g[x86.RCX] = 4
+	g[x86.RSI] = dataAt
 	run(t, m, s, "f0 48 0f c7 0e")
 	require.NotZero(t, s.RFLAGS&x86.FlagZF)
 	require.EqualValues(t, 3, m.ram[dataAt])
@@ -199,7 +207,11 @@ func TestCmpxchgPair(t *testing.T) {
 
 	put(0x0000000200000001, 0)
 	s.RIP = codeAt
-	g[x86.RSI], g[x86.RAX], g[x86.RDX], g[x86.RBX], g[x86.RCX] = dataAt, 1, 2, 5, 6
+	g[x86.RSI] = dataAt
+	g[x86.RAX] = 1
+	g[x86.RDX] = 2
+	g[x86.RBX] = 5
+	g[x86.RCX] = 6
 	run(t, m, s, "0f c7 0e")
 	require.EqualValues(t, 0x0000000600000005, binary.LittleEndian.Uint64(m.ram[dataAt:]))
 }

@@ -94,7 +94,10 @@ func TestFarBranches(t *testing.T) {
 			s := tables(m, c.from)
 			if c.to == Mode64 && c.from == Mode32 { // compatibility mode
 				long := flatState(m, Mode64)
-				s.CR0, s.CR3, s.CR4, s.EFER = long.CR0, long.CR3, long.CR4, long.EFER
+				s.CR0 = long.CR0
+				s.CR3 = long.CR3
+				s.CR4 = long.CR4
+				s.EFER = long.EFER
 			}
 			sel := uint64(selCode32)
 			if c.to == Mode64 {

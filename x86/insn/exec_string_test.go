@@ -49,7 +49,10 @@ func TestStringForms(t *testing.T) {
 			copy(m.ram[dataAt:], []byte{1, 2, 3, 4})
 			copy(m.ram[dataAt+0x100:], []byte{1, 2, 3, 9})
 			g := &s.GPR
-			g[x86.RSI], g[x86.RDI], g[x86.RCX], g[x86.RAX] = dataAt, dataAt+0x100, c.rcx, 9
+			g[x86.RSI] = dataAt
+			g[x86.RDI] = dataAt + 0x100
+			g[x86.RCX] = c.rcx
+			g[x86.RAX] = 9
 			s.RFLAGS |= c.flags
 			require.Equal(t, StatusDone, run(t, m, s, c.code).Status)
 			require.Equal(t, [3]uint64{c.rsi, c.rdi, c.cnt}, [3]uint64{g[x86.RSI], g[x86.RDI], g[x86.RCX]})

@@ -31,7 +31,10 @@ func TestSegmentChecks(t *testing.T) {
 		s.Seg[x86.DS].Limit, s.Seg[x86.DS].Attr = limit, attr
 		return s
 	}
-	at := func(s *x86.State, a uint64) *x86.State { s.GPR[x86.RBX] = a; return s }
+	at := func(s *x86.State, a uint64) *x86.State {
+		s.GPR[x86.RBX] = a
+		return s
+	}
 	const data = x86.AttrData | x86.AttrDB
 	require.Equal(t, gp0, faultOf(t, m, at(small(0xFFF, data), 0xFFD), "8b 03"), "limit")
 	require.Equal(t, StatusDone, run(t, m, at(small(0xFFF, data), 0xFFC), "8b 03").Status)

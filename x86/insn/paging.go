@@ -39,7 +39,11 @@ type PagingState struct {
 
 // Set takes over the registers of s and keeps the rest.
 func (p *PagingState) Set(s *x86.State) {
-	p.CR0, p.CR3, p.CR4, p.EFER, p.RFLAGS = s.CR0, s.CR3, s.CR4, s.EFER, s.RFLAGS
+	p.CR0 = s.CR0
+	p.CR3 = s.CR3
+	p.CR4 = s.CR4
+	p.EFER = s.EFER
+	p.RFLAGS = s.RFLAGS
 }
 
 // Translation is where a linear address leads.

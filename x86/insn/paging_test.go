@@ -63,17 +63,35 @@ func TestWalkRights(t *testing.T) {
 		{"read NX", pw, pw | nx, 0, nil, -1},
 		{"NX without NXE", pw, pw | nx, 0, func(p *PagingState) { p.EFER &^= x86.EFERNXE }, x86.PFPresent | x86.PFReserved},
 		{"fetch without NXE has no I/D", pw, 0, AccessFetch, func(p *PagingState) { p.EFER &^= x86.EFERNXE }, 0},
-		{"fetch with SMEP has I/D", pw, 0, AccessFetch, func(p *PagingState) { p.EFER &^= x86.EFERNXE; p.CR4 |= x86.CR4SMEP }, x86.PFFetch},
+		{"fetch with SMEP has I/D", pw, 0, AccessFetch, func(p *PagingState) {
+			p.EFER &^= x86.EFERNXE
+			p.CR4 |= x86.CR4SMEP
+		}, x86.PFFetch},
 		{"SMEP", pwu, pwu, AccessFetch, func(p *PagingState) { p.CR4 |= x86.CR4SMEP }, x86.PFPresent | x86.PFFetch},
 		{"SMEP on supervisor page", pwu, pw, AccessFetch, func(p *PagingState) { p.CR4 |= x86.CR4SMEP }, -1},
 		{"SMAP", pwu, pwu, 0, func(p *PagingState) { p.CR4 |= x86.CR4SMAP }, x86.PFPresent},
-		{"SMAP with AC", pwu, pwu, 0, func(p *PagingState) { p.CR4 |= x86.CR4SMAP; p.RFLAGS = x86.FlagAC }, -1},
-		{"SMAP implicit with AC", pwu, pwu, AccessImplicit, func(p *PagingState) { p.CR4 |= x86.CR4SMAP; p.RFLAGS = x86.FlagAC }, x86.PFPresent},
+		{"SMAP with AC", pwu, pwu, 0, func(p *PagingState) {
+			p.CR4 |= x86.CR4SMAP
+			p.RFLAGS = x86.FlagAC
+		}, -1},
+		{"SMAP implicit with AC", pwu, pwu, AccessImplicit, func(p *PagingState) {
+			p.CR4 |= x86.CR4SMAP
+			p.RFLAGS = x86.FlagAC
+		}, x86.PFPresent},
 		{"address beyond MAXPHYADDR", pw, pw | 1<<40, 0, nil, x86.PFPresent | x86.PFReserved},
 		{"page size in PML4E", pw | x86.PTEPageSize, pw, 0, nil, x86.PFPresent | x86.PFReserved},
-		{"protection key", pwu, pwu | 3<<59, AccessUser, func(p *PagingState) { p.CR4 |= x86.CR4PKE; p.PKRU = 1 << 6 }, x86.PFPresent | x86.PFUser | x86.PFPK},
-		{"protection key, write", pwu, pwu | 3<<59, AccessUser | AccessWrite, func(p *PagingState) { p.CR4 |= x86.CR4PKE; p.PKRU = 2 << 6 }, x86.PFPresent | x86.PFUser | x86.PFWrite | x86.PFPK},
-		{"another protection key", pwu, pwu | 3<<59, AccessUser, func(p *PagingState) { p.CR4 |= x86.CR4PKE; p.PKRU = 1 << 8 }, -1},
+		{"protection key", pwu, pwu | 3<<59, AccessUser, func(p *PagingState) {
+			p.CR4 |= x86.CR4PKE
+			p.PKRU = 1 << 6
+		}, x86.PFPresent | x86.PFUser | x86.PFPK},
+		{"protection key, write", pwu, pwu | 3<<59, AccessUser | AccessWrite, func(p *PagingState) {
+			p.CR4 |= x86.CR4PKE
+			p.PKRU = 2 << 6
+		}, x86.PFPresent | x86.PFUser | x86.PFWrite | x86.PFPK},
+		{"another protection key", pwu, pwu | 3<<59, AccessUser, func(p *PagingState) {
+			p.CR4 |= x86.CR4PKE
+			p.PKRU = 1 << 8
+		}, -1},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

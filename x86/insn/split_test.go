@@ -117,7 +117,10 @@ func TestRegisterForms(t *testing.T) {
 	} {
 		m := &testMachine{}
 		s := flatState(m, Mode64)
-		s.GPR[x86.RAX], s.GPR[x86.RBX], s.DR[2], s.CR2 = 5, 3, 0x22, 0x77
+		s.GPR[x86.RAX] = 5
+		s.GPR[x86.RBX] = 3
+		s.DR[2] = 0x22
+		s.CR2 = 0x77
 		require.Equal(t, StatusDone, run(t, m, s, c.code).Status, c.code)
 		require.Equal(t, []uint64{c.rax, c.rbx}, []uint64{s.GPR[x86.RAX], s.GPR[x86.RBX]}, c.code)
 	}

@@ -210,7 +210,10 @@ func (e *Emulator) enterTask(t *TaskSwitch, n *task) error {
 // state after any fault: CS and SS stay those of the old task unless both are valid.
 func (e *Emulator) loadTaskSegments(n *task) (err error) {
 	s := e.s
-	cs, ss, cpl, flags := s.Seg[x86.CS], s.Seg[x86.SS], s.CPL, s.RFLAGS
+	cs := s.Seg[x86.CS]
+	ss := s.Seg[x86.SS]
+	cpl := s.CPL
+	flags := s.RFLAGS
 	wasVirtual := cs.Attr == virtual8086Attr
 	selectors := n.fields[taskSelectors:][:n.format.segments]
 	if n.format == tss32 && s.CR0&x86.CR0PG != 0 {
@@ -228,20 +231,23 @@ func (e *Emulator) loadTaskSegments(n *task) (err error) {
 		s.RFLAGS, s.CPL = flags, 3
 		return nil
 	}
-	if s.CPL = uint8(selectors[x86.CS] & x86.SelectorRPL); err == nil {
+	s.CPL = uint8(selectors[x86.CS] & x86.SelectorRPL)
+	if err == nil {
 		s.Seg[x86.CS], err = e.codeSegment(uint16(selectors[x86.CS]), s.CPL)
 	}
 	if err == nil {
 		err = e.loadSegment(x86.SS, uint16(selectors[x86.SS]))
 	}
 	if err != nil {
-		if s.Seg[x86.CS], s.Seg[x86.SS], s.CPL = cs, ss, cpl; wasVirtual {
+		s.Seg[x86.CS], s.Seg[x86.SS], s.CPL = cs, ss, cpl
+		if wasVirtual {
 			s.RFLAGS |= x86.FlagVM
 		}
 		return e.invalidTSS(err)
 	}
 	for _, i := range [...]uint8{x86.ES, x86.DS, x86.FS, x86.GS} {
-		if s.Seg[i] = (x86.Segment{Attr: x86.AttrUnusable}); err == nil && int(i) < len(selectors) {
+		s.Seg[i] = (x86.Segment{Attr: x86.AttrUnusable})
+		if err == nil && int(i) < len(selectors) {
 			err = e.loadSegment(i, uint16(selectors[i]))
 		}
 	}

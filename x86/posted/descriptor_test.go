@@ -21,7 +21,10 @@ func TestTarget(t *testing.T) {
 // the descriptor is closed.
 func TestNotify(t *testing.T) {
 	var d Descriptor
-	notice := func() Notice { _, n := d.Notify(); return n }
+	notice := func() Notice {
+		_, n := d.Notify()
+		return n
+	}
 	require.False(t, d.Open(), "no target yet")
 	require.Equal(t, NoticeWake, notice())
 	require.False(t, d.Clear())

@@ -119,7 +119,8 @@ func (m *model) leave(to place) {
 	if m.d.Suppress() {
 		m.look, m.woken = true, true
 	}
-	if m.at = to; m.woken {
+	m.at = to
+	if m.woken {
 		m.at = waiting
 	}
 }

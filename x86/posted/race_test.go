@@ -87,7 +87,10 @@ func TestSenders(t *testing.T) {
 		})
 	}
 	done := make(chan struct{})
-	go func() { ends.Wait(); close(done) }()
+	go func() {
+		ends.Wait()
+		close(done)
+	}()
 	end := time.Now().Add(2 * time.Minute)
 	for turns := 0; ; turns++ {
 		m.turn(turns % 7)

@@ -78,7 +78,8 @@ func readStore(flash []byte) (s store, err error) {
 		h, size := flash[at:], uint64(variableHeader)
 		name, data := le.Uint32(h[nameSizeAt:]), le.Uint32(h[dataSizeAt:])
 		if h[stateAt] != erased && max(name, data, le.Uint32(h[attributesAt:])) != math.MaxUint32 { // the header is complete
-			if size += uint64(name) + uint64(data); at+size > storeEnd {
+			size += uint64(name) + uint64(data)
+			if at+size > storeEnd {
 				return nil, fmt.Errorf("%w: the one at offset %#x passes the end of the store", ErrStore, at)
 			}
 			if h[stateAt] == stateAdded || h[stateAt] == stateReplacing {
@@ -117,7 +118,8 @@ func journalIsIdle(journal []byte) bool {
 func (s store) find(id string) (found variable) {
 	for _, v := range s {
 		if v.is(id) {
-			if found = v; v[stateAt] == stateAdded {
+			found = v
+			if v[stateAt] == stateAdded {
 				break
 			}
 		}

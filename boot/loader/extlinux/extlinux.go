@@ -77,7 +77,8 @@ func read(text string) (entries []entry, wanted string) {
 		case "INITRD":
 			e.initrd = strings.Split(value, ",")
 		case "APPEND":
-			if e.options = value; len(entries) == 0 {
+			e.options = value
+			if len(entries) == 0 {
 				options = value
 			}
 			if value == "-" {

@@ -52,7 +52,8 @@ func (m *machine) add(submenu bool, args []string, block []command) error {
 	for i := 0; i < len(args); i++ {
 		switch a := args[i]; {
 		case a == "--id" || a == "--class" || a == "--users" || a == "--hotkey" || a == "--source":
-			if i++; a == "--id" && i < len(args) {
+			i++
+			if a == "--id" && i < len(args) {
 				e.id = args[i]
 			}
 		case strings.HasPrefix(a, "--id="):
@@ -88,7 +89,8 @@ func (m *machine) start() error {
 		first, rest := divide(m.variables["default"])
 		e := m.menu.find(first)
 		m.set("default", rest)
-		if chosen += e.name(); e.submenu {
+		chosen += e.name()
+		if e.submenu {
 			chosen += ">"
 		}
 		m.set("chosen", chosen)

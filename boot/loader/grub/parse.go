@@ -52,7 +52,8 @@ func (p *parser) problem(format string, args ...any) error {
 
 // list reads commands up to one of the words that end a list, which it gives.
 func (p *parser) list() (list []command, end string, err error) {
-	if p.depth++; p.depth > maxNesting {
+	p.depth++
+	if p.depth > maxNesting {
 		return nil, "", p.problem("more than %d blocks lie in each other", maxNesting)
 	}
 	defer func() { p.depth-- }()
@@ -150,7 +151,8 @@ func (p *parser) condition(c command) (_ command, err error) {
 	case "else":
 		c.other, err = p.until("fi")
 	case "elif":
-		if p.depth++; p.depth > maxNesting {
+		p.depth++
+		if p.depth > maxNesting {
 			return c, p.problem("more than %d blocks lie in each other", maxNesting)
 		}
 		next := command{line: c.line}

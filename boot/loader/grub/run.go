@@ -160,7 +160,8 @@ func (m *machine) loop(c *command, more func() (bool, error)) error {
 
 // call runs a block with arguments of its own.
 func (m *machine) call(block []command, args []string) (int, error) {
-	if m.calls++; m.calls > maxCalls {
+	m.calls++
+	if m.calls > maxCalls {
 		return 1, fmt.Errorf("%w: more than %d functions and files call each other", loader.ErrLimit, maxCalls)
 	}
 	last := m.args

@@ -88,7 +88,8 @@ func (m *machine) fill(line string) (string, error) {
 			n = len(l.text) - l.at
 		}
 		part := l.text[l.at:][:n]
-		if l.at += n; n == 0 {
+		l.at += n
+		if n == 0 {
 			if p := l.variable(true); p.variable {
 				part = m.value(p.text)
 			} else {

@@ -34,7 +34,8 @@ func (m *machine) glob(w word) ([]string, error) {
 	}
 	paths, literal := []string{text[:start]}, strings.Count(text[:start], "/")+1
 	for element := range strings.SplitSeq(pattern.String(), "/") {
-		if literal--; literal >= 0 || element == "" {
+		literal--
+		if literal >= 0 || element == "" {
 			continue
 		}
 		var err error

@@ -127,7 +127,8 @@ func (l *lexer) word() error {
 				return err
 			}
 		case '\\':
-			if l.at++; l.at < len(l.text) {
+			l.at++
+			if l.at < len(l.text) {
 				if next := l.text[l.at]; next == '\n' { // the line goes on
 					l.line++
 				} else {
@@ -171,7 +172,8 @@ func (l *lexer) double(w *word, text func(string, bool), begin int) error {
 		case '$':
 			*w = append(*w, l.variable(true))
 		case '\\':
-			if l.at++; l.at < len(l.text) {
+			l.at++
+			if l.at < len(l.text) {
 				switch next := l.text[l.at]; next {
 				case '\n':
 					l.line++

@@ -101,7 +101,8 @@ func (l *link) measured() Link {
 	var trips []time.Duration
 	all := 0
 	l.each(func(b *beat) {
-		if all++; b.rtt != 0 {
+		all++
+		if b.rtt != 0 {
 			trips = append(trips, b.rtt)
 		}
 	})

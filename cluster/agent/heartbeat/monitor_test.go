@@ -325,7 +325,8 @@ func TestReplays(t *testing.T) {
 	l := w.link("a", "b1")
 	require.Equal(t, heartbeat.Lost, l.State)
 	for _, p := range w.seen {
-		if reply := w.nodes["a"].Receive(w.now, p.data); p.from[:1] == "a" {
+		reply := w.nodes["a"].Receive(w.now, p.data)
+		if p.from[:1] == "a" {
 			require.Nil(t, reply, "its own question, which nobody has answered")
 		}
 	}

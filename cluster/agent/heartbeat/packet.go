@@ -79,7 +79,8 @@ func authenticate(keys map[keyID]*key, b []byte) (k *key, kind int, number uint6
 // checkReplay records a number and reports whether it is new. One behind the window counts as a
 // replay.
 func (k *key) checkReplay(number uint64) bool {
-	switch ahead := number - k.last; {
+	ahead := number - k.last
+	switch {
 	case number > k.last:
 		k.seen = k.seen<<ahead | 1 // a shift by 64 or more gives 0
 		k.last = number

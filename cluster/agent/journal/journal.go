@@ -169,7 +169,8 @@ func (j *Journal) read(b []byte) error {
 		}
 		d := &decoder{rest: f.content}
 		for len(d.rest) > 0 && d.err == nil {
-			if w := d.write(); d.err == nil {
+			w := d.write()
+			if d.err == nil {
 				j.stored.Apply(w)
 			}
 		}

@@ -121,7 +121,8 @@ func TestCuts(t *testing.T) {
 			place := now[write.at : write.at+uint64(len(write.data))]
 			old := bytes.Clone(place)
 			for n := range write.data {
-				if place[n] = write.data[n]; write.data[n] == old[n] {
+				place[n] = write.data[n]
+				if write.data[n] == old[n] {
 					continue // the same disk as before
 				}
 				cuts++
@@ -241,7 +242,8 @@ func TestReadError(t *testing.T) {
 	for fails := range 3 { // the marks and both halves
 		n := -1
 		d := faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
-			if n++; n == fails {
+			n++
+			if n == fails {
 				return block.ErrMedium
 			}
 			return nil

@@ -308,7 +308,8 @@ func (l *Links) endHandshake(host string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.handshakes--
-	if l.handshakesByHost[host]--; l.handshakesByHost[host] == 0 {
+	l.handshakesByHost[host]--
+	if l.handshakesByHost[host] == 0 {
 		delete(l.handshakesByHost, host)
 	}
 }

@@ -333,7 +333,10 @@ func TestSecrets(t *testing.T) {
 			go func() { _ = l.Serve(listener) }()
 			return l
 		}
-		a, b, old, other := node("a", 1, true), node("b", 1, true), node("old", 1, false), node("other", 2, true)
+		a := node("a", 1, true)
+		b := node("b", 1, true)
+		old := node("old", 1, false)
+		other := node("other", 2, true)
 		for _, m := range []struct {
 			from *link.Links
 			to   string

@@ -102,7 +102,12 @@ func decode(b []byte) (*core.Message, error) {
 	case kindOther:
 		var o jsonMessage
 		err = json.Unmarshal(b, &o)
-		m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe = o.Renew, o.Grant, o.Join, o.Welcome, o.Ask, o.Probe
+		m.Renew = o.Renew
+		m.Grant = o.Grant
+		m.Join = o.Join
+		m.Welcome = o.Welcome
+		m.Ask = o.Ask
+		m.Probe = o.Probe
 	default:
 		return nil, fmt.Errorf("%w: kind %q", ErrMessage, kind)
 	}

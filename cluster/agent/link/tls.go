@@ -99,7 +99,8 @@ func (k *Keys) verifyPeer(shown []*x509.Certificate) (string, error) {
 		}
 	}
 	roots, between := x509.NewCertPool(), x509.NewCertPool()
-	if roots.AddCert(k.Authority); k.OtherAuthority != nil {
+	roots.AddCert(k.Authority)
+	if k.OtherAuthority != nil {
 		roots.AddCert(k.OtherAuthority)
 	}
 	for _, c := range shown[1:] {

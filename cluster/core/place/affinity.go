@@ -125,7 +125,8 @@ func (b *balance) unite() {
 		for _, to := range targets {
 			var steps []step
 			for _, s := range at[name] {
-				if s.to = to; s.from != to {
+				s.to = to
+				if s.from != to {
 					steps = append(steps, s)
 				}
 			}

@@ -20,7 +20,8 @@ func dynamic(name string, size, least, demand uint64) *VM {
 // start puts a VM on a node, as its Last one.
 func start(n *Node, v *VM) *VM {
 	held := n.Add(v)
-	if v.Last = n.Name; v.Dynamic != nil {
+	v.Last = n.Name
+	if v.Dynamic != nil {
 		v.Dynamic.Held = held
 	}
 	return v

@@ -52,7 +52,8 @@ func TestBalanceEndsWithAnyRules(t *testing.T) {
 			case "preferred":
 				v.Preferred = rapid.SliceOfN(node, 1, 2).Draw(t, "preferred")
 			}
-			if vms, byName[v.Name] = append(vms, v), v; rapid.IntRange(0, 7).Draw(t, "paused") < 7 {
+			vms, byName[v.Name] = append(vms, v), v
+			if rapid.IntRange(0, 7).Draw(t, "paused") < 7 {
 				movable = append(movable, v)
 			}
 		}

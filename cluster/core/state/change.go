@@ -380,6 +380,9 @@ func (s *State) register(e *Register) ([]string, error) {
 		s.Storage.Reset(e.Name)
 		m.Features = nil // it may run another version now
 	}
-	m.ID, m.Boot, m.Memory, m.CPUs = e.ID, e.Boot, e.Memory, e.CPUs
+	m.ID = e.ID
+	m.Boot = e.Boot
+	m.Memory = e.Memory
+	m.CPUs = e.CPUs
 	return owned, nil
 }

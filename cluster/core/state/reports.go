@@ -47,7 +47,8 @@ func (v *VM) setRefusal(node, why string) {
 	if next == nil {
 		next = map[string]string{}
 	}
-	if next[node] = why; why == "" {
+	next[node] = why
+	if why == "" {
 		delete(next, node)
 	}
 	v.Refused = next

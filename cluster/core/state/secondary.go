@@ -152,7 +152,8 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 // failOver is setOwner that promotes the new owner's secondary, if it has a protected one.
 func (s *State) failOver(v *VM, to string) {
 	x := v.SecondaryOn(to)
-	if s.setOwner(v, to); x.Protected {
+	s.setOwner(v, to)
+	if x.Protected {
 		v.Promoted = x.ID
 	}
 }

@@ -30,7 +30,8 @@ func (s *State) Sites() []string {
 		case m.Site == "":
 			return nil
 		default:
-			if nodes[m.Site]++; nodes[m.Site] == 1 {
+			nodes[m.Site]++
+			if nodes[m.Site] == 1 {
 				used++
 			}
 		}

@@ -30,7 +30,10 @@ func (s *State) define(v VM, epoch uint64) error {
 	if old.Version > 0 {
 		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces
 	}
-	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
+	v.Owner = old.Owner
+	v.Epoch = old.Epoch
+	v.Previous = old.Previous
+	v.Refused = nil
 	v.Secondaries, v.Dropped, v.Promoted = old.Secondaries, old.Dropped, old.Promoted
 	v.dropSecondaries("", func(x Secondary) bool { return !v.FaultTolerant || !v.MayRunOn(x.Node) })
 	s.VMs[v.Name] = &v

@@ -141,7 +141,8 @@ func (m *Manager) awaitLeader(ctx context.Context) bool {
 	for patience := m.env.Timeout; ; patience = min(patience+patience/8, answerTimeout) {
 		short, cancel := context.WithTimeout(ctx, patience)
 		err := m.env.Agent.CatchUp(short)
-		if cancel(); err == nil || !wait.Sleep(ctx, pollInterval) {
+		cancel()
+		if err == nil || !wait.Sleep(ctx, pollInterval) {
 			return err == nil
 		}
 	}

@@ -211,7 +211,12 @@ func (s *stream) stats() vm.CheckpointStats {
 	all := vm.CheckpointStats{Node: s.to, Copied: s.copied.Load(), Total: s.total.Load()}
 	if sender := s.sender.Load(); sender != nil {
 		x := sender.Stats()
-		all.Checkpoints, all.Bytes, all.Rate, all.Traffic, all.Latency, all.Pause = x.Checkpoints, x.Bytes, x.Rate, x.Traffic, x.Latency, x.Pause
+		all.Checkpoints = x.Checkpoints
+		all.Bytes = x.Bytes
+		all.Rate = x.Rate
+		all.Traffic = x.Traffic
+		all.Latency = x.Latency
+		all.Pause = x.Pause
 	}
 	return all
 }

@@ -75,7 +75,8 @@ func (s *stream) awaitSwitchover(ctx context.Context) {
 	for {
 		unasked, cancel := s.m.while(ctx, s.name, func(v *state.VM) bool { return !v.Secondary(s.id).Successor })
 		<-unasked.Done()
-		if cancel(); ctx.Err() != nil || s.switchOver() {
+		cancel()
+		if ctx.Err() != nil || s.switchOver() {
 			return
 		}
 		wait.Sleep(ctx, busyRetry)
@@ -96,7 +97,8 @@ func (s *stream) switchOver() bool {
 		return true
 	}
 	// The commit may still be applied. Only the drop voids it.
-	if s.drop(fmt.Errorf("switchover: %w", err)); s.stays() {
+	s.drop(fmt.Errorf("switchover: %w", err))
+	if s.stays() {
 		abort()
 	}
 	return true

@@ -63,7 +63,8 @@ func (d *discovery) follow(events int) error {
 			due = true
 		case errors.Is(err, unix.EAGAIN):
 			time.Sleep(100 * time.Millisecond) // more may follow
-			if d.scan(); luns {
+			d.scan()
+			if luns {
 				d.rescan()
 			}
 			due, luns = false, false

@@ -52,7 +52,8 @@ func (d Disk) Compare(r interface {
 				return err
 			}
 			for n := at / Block; len(got) > 0; n, got = n+1, got[Block:] {
-				if Fill(want, d.Blocks[n]); !bytes.Equal(want, got[:Block]) {
+				Fill(want, d.Blocks[n])
+				if !bytes.Equal(want, got[:Block]) {
 					return fmt.Errorf("block %d differs", n)
 				} else if d.Blocks[n] != 0 {
 					found++
@@ -106,7 +107,8 @@ func (v *VM) Write(first, count, seed uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for n := first; n < min(first+count, v.disk.Size/Block); n++ {
-		if v.disk.Blocks[n] = seed + n<<32; seed == 0 {
+		v.disk.Blocks[n] = seed + n<<32
+		if seed == 0 {
 			delete(v.disk.Blocks, n)
 		}
 	}
@@ -200,7 +202,8 @@ func (v *VM) Read(_ context.Context, id string, _ v1.ExportDisk, from uint64, ch
 	data := make([]byte, Block)
 	for _, n := range blocks {
 		var err error
-		if Fill(data, e.disk.Blocks[n]); e.disk.Blocks[n] == 0 {
+		Fill(data, e.disk.Blocks[n])
+		if e.disk.Blocks[n] == 0 {
 			err = write(n*Block, Block, nil)
 		} else if changes {
 			err = write(n*Block, 0, data)
@@ -210,7 +213,8 @@ func (v *VM) Read(_ context.Context, id string, _ v1.ExportDisk, from uint64, ch
 		v.mu.Lock()
 		v.read += Block
 		v.mu.Unlock()
-		if from = (n + 1) * Block; err != nil {
+		from = (n + 1) * Block
+		if err != nil {
 			return err
 		}
 	}

@@ -239,7 +239,8 @@ func (r *Repository) Catalog(ctx context.Context) (all []Summary, err error) {
 		if dirs[hidden] == nil {
 			dirs[strings.Clone(hidden)] = documents{}
 		}
-		if count++; count > maxCatalog {
+		count++
+		if count > maxCatalog {
 			return fmt.Errorf("more than %d objects describe backups", maxCatalog)
 		}
 		dirs[hidden][strings.Clone(name)] = o.Size

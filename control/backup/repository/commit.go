@@ -39,7 +39,8 @@ func (s *session) Commit(b *backup.Backup) error {
 		err = s.confirm(s.ctx, name, b)
 	}
 	if err != nil {
-		if b.LockedUntil = (time.Time{}); s.packer != nil {
+		b.LockedUntil = (time.Time{})
+		if s.packer != nil {
 			_ = s.Save() // else the next backup goes on from the last checkpoint
 		}
 		return err

@@ -12,7 +12,10 @@ import (
 	"ringo/control/backup/target/targettest"
 )
 
-func flip(p []byte) []byte { p[len(p)/2] ^= 1; return p }
+func flip(p []byte) []byte {
+	p[len(p)/2] ^= 1
+	return p
+}
 
 func idsOf(damage []Damage) (ids []string) {
 	for _, d := range damage {
@@ -51,7 +54,10 @@ func TestDamageMarksTheBackupsThatItAffects(t *testing.T) {
 		"deleted":  {func(b *bed, pack string) { b.store.Damage(pack, nil) }, "is missing"},
 		"cut":      {func(b *bed, pack string) { b.store.Damage(pack, func(p []byte) []byte { return p[:len(p)-1] }) }, "the end of"},
 		"archived": {func(b *bed, pack string) { b.store.Archive(pack, true) }, "lifecycle"},
-		"flipped":  {func(b *bed, pack string) { b.store.Damage(pack, flip); b.verifyShare(0, 1) }, "has failed a verification"},
+		"flipped": {func(b *bed, pack string) {
+			b.store.Damage(pack, flip)
+			b.verifyShare(0, 1)
+		}, "has failed a verification"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t, 3*regionSize)
@@ -141,7 +147,10 @@ func TestADamagedPageStopsNoPrune(t *testing.T) {
 func TestADamagedMarkerLosesNothing(t *testing.T) {
 	start, earlier := history(t)
 	n, _ := start.repo.namespace("web")
-	for _, change := range []func([]byte) []byte{flip, func(p []byte) []byte { p[len(p)-1] ^= 1; return p }, func([]byte) []byte { return []byte{'\n'} }} {
+	for _, change := range []func([]byte) []byte{flip, func(p []byte) []byte {
+		p[len(p)-1] ^= 1
+		return p
+	}, func([]byte) []byte { return []byte{'\n'} }} {
 		b := start.clone()
 		b.store.Damage(n.backups+"/"+markerOf(manifestOf(earlier[2])), change)
 		require.Empty(t, b.prune(keepLast(1)).Damaged)
@@ -173,7 +182,8 @@ func TestAnUnreadableObjectIsDamage(t *testing.T) {
 			return nil
 		}})
 		require.EqualValues(t, 1, b.verifyShare(0, 1).Done, object)
-		if damaged := idsOf(b.prune(PruneOptions{}).Damaged); object == labelObject || path.Ext(object) == committedSuffix {
+		damaged := idsOf(b.prune(PruneOptions{}).Damaged)
+		if object == labelObject || path.Ext(object) == committedSuffix {
 			require.Empty(t, damaged, object)
 			require.NoError(t, b.compare(first), object)
 		} else {

@@ -47,7 +47,8 @@ func (b *bed) atEachOperation(run func(b *bed, client *targettest.Memory, n int)
 		c := b.clone()
 		client := c.store.Client()
 		b.Logf("operation %d", n)
-		if run(c, client, n); client.Counts().Operations < n {
+		run(c, client, n)
+		if client.Counts().Operations < n {
 			require.Greater(b, n, 10)
 			return
 		}
@@ -293,7 +294,10 @@ func TestBackupsAndPrunesAtOnce(t *testing.T) {
 				repeat(func(repo *Repository) { _, _ = repo.Prune(t.Context(), "web", keepLast(1+random(2))) })
 			}
 			done := make(chan struct{})
-			go func() { clients.Wait(); close(done) }()
+			go func() {
+				clients.Wait()
+				close(done)
+			}()
 			for running := true; running; {
 				select {
 				case <-done:

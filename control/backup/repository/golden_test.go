@@ -51,7 +51,8 @@ func TestGoldenRepository(t *testing.T) {
 	for i, b := range all[1:] {
 		for _, w := range goldenWrites[i] {
 			for n := w[0]; n < w[0]+w[1]; n++ {
-				if disk.Blocks[n] = w[2] + n<<32; w[2] == 0 {
+				disk.Blocks[n] = w[2] + n<<32
+				if w[2] == 0 {
 					delete(disk.Blocks, n)
 				}
 			}

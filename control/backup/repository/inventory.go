@@ -113,7 +113,8 @@ func (v *inventory) remove(p packID) {
 func (v *inventory) add(p packID, s packState) error {
 	first, i := shardOf(p)
 	if shard := v.shards[first]; i >= len(shard) {
-		if v.length += i + 1 - len(shard); v.length > maxPacks || len(v.shards) >= maxShards && shard == nil {
+		v.length += i + 1 - len(shard)
+		if v.length > maxPacks || len(v.shards) >= maxShards && shard == nil {
 			return fmt.Errorf("the VM has more than %d packs or %d directories of them", maxPacks, maxShards)
 		}
 		v.shards[first] = append(shard, make([]packState, i+1-len(shard))...)
@@ -143,7 +144,8 @@ func (n *namespace) inventory(ctx context.Context) (*inventory, error) {
 			return nil
 		}
 		number, _ := strconv.ParseUint(m[2]+m[3], 16, 32) // the pattern has matched it
-		switch p := (packID{parseRun(m[1]), uint32(number)}); {
+		p := (packID{parseRun(m[1]), uint32(number)})
+		switch {
 		case m[4] == "":
 			state := packExists | packState(min(max(o.Size, 0), int64(packSizeMask)))
 			if o.Archived {
@@ -209,7 +211,8 @@ func (n *namespace) condemned(ctx context.Context, d documents, name string) (r 
 	}
 	for total := 0; len(text) >= packRangeSize; text = text[packRangeSize:] {
 		x := packRange{decodePackID(text), binary.BigEndian.Uint32(text[packIDSize:])}
-		if total += int(x.count); total > maxPacks {
+		total += int(x.count)
+		if total > maxPacks {
 			return nil, fmt.Errorf("%s/%s names too many packs", n.backups, name)
 		}
 		r = append(r, x)

@@ -22,7 +22,12 @@ func TestBackupsOutliveTheLabel(t *testing.T) {
 		func(b *bed) { b.store.Archive(labelObject, true) },
 	}
 	for i := 0; i < len(label); i += 11 { // the version is at 11
-		losses = append(losses, func(b *bed) { b.store.Damage(labelObject, func(p []byte) []byte { p[i] ^= 1; return p }) })
+		losses = append(losses, func(b *bed) {
+			b.store.Damage(labelObject, func(p []byte) []byte {
+				p[i] ^= 1
+				return p
+			})
+		})
 	}
 	other, _ := NewKey()
 	for i, lose := range losses {

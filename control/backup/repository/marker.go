@@ -41,7 +41,8 @@ func (l *packList) add(u packUse) {
 		position = len(l.runs)
 		l.runs[u.pack.run] = position
 	}
-	if l.text = binary.AppendUvarint(l.text, uint64(position)); !known {
+	l.text = binary.AppendUvarint(l.text, uint64(position))
+	if !known {
 		l.text = append(l.text, u.pack.run[:]...)
 	}
 	l.text = binary.AppendUvarint(binary.AppendUvarint(l.text, uint64(u.pack.number)), uint64(u.end))
@@ -57,7 +58,8 @@ func decodePackList(text []byte, f func(packUse) error) (valid bool, err error) 
 			runs = append(runs, runID{})
 			copy(runs[position][:], p.bytes(len(runID{})))
 		}
-		if u := (packUse{packID{runs[position], p.number(0, math.MaxInt32)}, p.number(0, math.MaxInt32)}); !p.failed {
+		u := (packUse{packID{runs[position], p.number(0, math.MaxInt32)}, p.number(0, math.MaxInt32)})
+		if !p.failed {
 			err = f(u)
 		}
 	}

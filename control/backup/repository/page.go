@@ -125,7 +125,8 @@ func decodeUses(head []byte) (uses []packUse) {
 func decodePage(head, body []byte) *page {
 	p, text := &page{uses: decodeUses(head)}, parser{text: body}
 	for i := range p.regions {
-		if p.regions[i] = text.bytes(int(text.number(0, 2*maxRegionText))); text.failed || p.region(i) == nil {
+		p.regions[i] = text.bytes(int(text.number(0, 2*maxRegionText)))
+		if text.failed || p.region(i) == nil {
 			return nil
 		}
 	}

@@ -74,7 +74,8 @@ func (r *Reader) pageAt(at uint64) (*page, error) {
 	}
 	total := 0
 	for i, p := range slices.Backward(r.pages) {
-		if total += p.size; total > cachedPages {
+		total += p.size
+		if total > cachedPages {
 			r.pages = slices.Delete(r.pages, 0, i+1)
 			break
 		}
@@ -182,7 +183,8 @@ func (r *Reader) window(at uint64) *window {
 	default:
 		return nil
 	}
-	if <-r.current.done; r.current.err != nil {
+	<-r.current.done
+	if r.current.err != nil {
 		return nil
 	}
 	if at >= r.position {

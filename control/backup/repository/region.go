@@ -172,7 +172,8 @@ func decodeRegion(text []byte, uses []packUse) *region {
 	for i := range r.chunks {
 		use := p.number(0, len(uses)-1)
 		c := chunk{offset: p.number(0, maxPackSize), stored: p.number(tagSize+1, chunkSize+tagSize), length: sector * p.number(1, chunkSize/sector)}
-		if copy(c.sum[:], p.bytes(tagSize)); p.failed || c.end() > uses[use].end || c.stored > c.length+tagSize {
+		copy(c.sum[:], p.bytes(tagSize))
+		if p.failed || c.end() > uses[use].end || c.stored > c.length+tagSize {
 			return nil
 		}
 		c.pack = uses[use].pack

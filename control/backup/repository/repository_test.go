@@ -104,7 +104,10 @@ func TestAPlantedDataKeyIsRefused(t *testing.T) {
 	require.NoError(t, json.Unmarshal(b.repo.label, &own))
 	require.NoError(t, json.Unmarshal(other.repo.label, &planted))
 	own.Key = planted.Key
-	b.store.Damage(labelObject, func([]byte) []byte { text, _ := json.Marshal(own); return text })
+	b.store.Damage(labelObject, func([]byte) []byte {
+		text, _ := json.Marshal(own)
+		return text
+	})
 	_, err := Open(t.Context(), b.store, testKey)
 	require.ErrorIs(t, err, ErrWrongKey)
 	_, err = b.engine().Run(t.Context())

@@ -48,11 +48,13 @@ func planPage(p *page, first int, size func(packUse) uint32) (plan [pageRegions]
 			packs[c.pack].live, live = packs[c.pack].live+stored, live+stored
 		}
 		for _, pack := range r.packs() {
-			if packs[pack].regions++; packs[pack].size == 0 && i >= first {
+			packs[pack].regions++
+			if packs[pack].size == 0 && i >= first {
 				plan[i] = reread
 			}
 		}
-		if total += live; i >= first && live > 0 {
+		total += live
+		if i >= first && live > 0 {
 			all = append(all, candidate{region: i, live: live})
 		}
 	}
@@ -70,7 +72,8 @@ func planPage(p *page, first int, size func(packUse) uint32) (plan [pageRegions]
 		if c.score >= urgentScore {
 			share = urgentShare
 		}
-		if spent += c.live; c.score < dueScore || i > 0 && spent > share*total {
+		spent += c.live
+		if c.score < dueScore || i > 0 && spent > share*total {
 			break
 		}
 		plan[c.region] = rewrite

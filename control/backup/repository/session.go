@@ -57,7 +57,10 @@ func (r *Repository) Begin(ctx context.Context, name string, note func(string, .
 		wait.Sleep(writing, graceTime)
 		cancel()
 	})
-	return &session{namespace: n, ctx: ctx, writing: writing, stop: func() { unwatch(); cancel() }, note: note, sums: r.key.gcm(nil, "sum "+name)}, nil
+	return &session{namespace: n, ctx: ctx, writing: writing, stop: func() {
+		unwatch()
+		cancel()
+	}, note: note, sums: r.key.gcm(nil, "sum "+name)}, nil
 }
 
 func (n *namespace) checkRoom(ctx context.Context) error {
@@ -69,7 +72,8 @@ func (n *namespace) checkRoom(ctx context.Context) error {
 }
 
 func (s *session) Close() {
-	if s.stop(); s.packer != nil {
+	s.stop()
+	if s.packer != nil {
 		_ = s.packer.wait()
 	}
 }
@@ -189,7 +193,8 @@ func (s *session) inherit(b *backup.Backup, reuse bool) {
 
 func (s *session) Save() error {
 	b, vm := *s.partial, *s.partial.VM
-	if b.VM = &vm; !s.resumable {
+	b.VM = &vm
+	if !s.resumable {
 		vm.Snapshot.Name = ""
 	}
 	text, err := b.Encode()

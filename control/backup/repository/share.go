@@ -56,13 +56,15 @@ func (v *verifier) share(ctx context.Context, until float64, result *Verified) e
 	for _, s := range used {
 		pages := v.pageBytes(s)
 		for at = max(at, s.first); at < s.end; least *= 4 {
-			if result.Done = float64(done) / float64(total); done >= wanted && v.read >= enough {
+			result.Done = float64(done) / float64(total)
+			if done >= wanted && v.read >= enough {
 				return nil
 			}
 			least, enough = min(max(least, pages/regionSize), pageRegions), max(enough, pages)
 			end := min(at+max(least, wanted-min(done, wanted)), s.end)
 			err := v.span(ctx, span{at, end})
-			if result.Read = v.read; err != nil {
+			result.Read = v.read
+			if err != nil {
 				return err
 			} else if v.markError != nil { // no backup would know of the damage
 				return fmt.Errorf("data is %w, and cannot be marked: %w", backup.ErrDamaged, v.markError)

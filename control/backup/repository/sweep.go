@@ -59,7 +59,8 @@ func (n *namespace) sweep(ctx context.Context) (freed uint64, err error) {
 			batch = unlistedBatch
 		}
 		freed, err = s.deletePacks(ctx, condemned, batch)
-		if delete(s.listed, name); err == nil {
+		delete(s.listed, name)
+		if err == nil {
 			err = n.dropDocument(ctx, name)
 		}
 	}
@@ -140,7 +141,8 @@ func (s *sweeper) deletePacks(ctx context.Context, condemned packRanges, batch i
 			}
 		}
 		state := s.packs.state(p)
-		if count++; !s.unused(p) {
+		count++
+		if !s.unused(p) {
 			continue
 		}
 		err = requests.start(func(ctx context.Context) error {

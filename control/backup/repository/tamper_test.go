@@ -14,7 +14,10 @@ import (
 )
 
 func (b *bed) content(name string) (content []byte) {
-	b.store.Damage(name, func(data []byte) []byte { content = data; return data })
+	b.store.Damage(name, func(data []byte) []byte {
+		content = data
+		return data
+	})
 	return bytes.Clone(content)
 }
 
@@ -45,12 +48,21 @@ func TestTamperingIsRefused(t *testing.T) {
 	require.NoError(t, err)
 	for _, name := range start.needs(last) {
 		changes := map[string]func([]byte) []byte{
-			"removed":      nil,
-			"emptied":      func([]byte) []byte { return nil },
-			"cut":          func(p []byte) []byte { return p[:len(p)-1] },
-			"first byte":   func(p []byte) []byte { p[0] ^= 1; return p },
-			"central byte": func(p []byte) []byte { p[len(p)/2] ^= 1; return p },
-			"last byte":    func(p []byte) []byte { p[len(p)-1] ^= 1; return p },
+			"removed": nil,
+			"emptied": func([]byte) []byte { return nil },
+			"cut":     func(p []byte) []byte { return p[:len(p)-1] },
+			"first byte": func(p []byte) []byte {
+				p[0] ^= 1
+				return p
+			},
+			"central byte": func(p []byte) []byte {
+				p[len(p)/2] ^= 1
+				return p
+			},
+			"last byte": func(p []byte) []byte {
+				p[len(p)-1] ^= 1
+				return p
+			},
 		}
 		for _, other := range start.store.Names("") {
 			if other != name {
@@ -92,7 +104,10 @@ func TestTheBackupAfterAVerificationIsWhole(t *testing.T) {
 		b := newBed(t, regionSize)
 		b.vm.Write(0, 4, 1)
 		first := b.run()
-		b.store.Damage(b.needs(first)[1+i], func(p []byte) []byte { p[len(p)-1] ^= 1; return p })
+		b.store.Damage(b.needs(first)[1+i], func(p []byte) []byte {
+			p[len(p)-1] ^= 1
+			return p
+		})
 		damage, err := b.repo.Verify(t.Context(), []*backup.Backup{first})
 		require.NoError(t, err)
 		require.Error(t, damage[0])

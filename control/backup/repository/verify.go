@@ -68,7 +68,8 @@ func usedRegions(all []*backup.Backup) (used spans) {
 	for _, b := range all {
 		for _, d := range b.Disks() {
 			for number, entry := range d.Index {
-				if first := uint64(number) * pageRegions; entry != (backup.Sum{}) {
+				first := uint64(number) * pageRegions
+				if entry != (backup.Sum{}) {
 					ends[first] = max(ends[first], min(first+pageRegions, (d.Size+regionSize-1)/regionSize))
 				}
 			}
@@ -187,14 +188,16 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 // note takes the outcome of a read, and marks a pack in the target when it first fails. One that a listing
 // shows as missing or archived needs no mark.
 func (v *verifier) note(ctx context.Context, p packID, err error) {
-	switch state := v.packs.state(p); {
+	state := v.packs.state(p)
+	switch {
 	case v.failed[p]:
 	case !errors.Is(err, backup.ErrDamaged):
 		if state&packDamaged != 0 {
 			v.failed[p] = false
 		}
 	default:
-		if v.failed[p] = true; state&(packExists|packArchived|packDamaged) == packExists && v.markError == nil {
+		v.failed[p] = true
+		if state&(packExists|packArchived|packDamaged) == packExists && v.markError == nil {
 			v.markError = v.store.Put(ctx, v.object(p)+damagedSuffix, []byte{'\n'}, target.PutOptions{})
 		}
 	}

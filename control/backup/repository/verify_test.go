@@ -65,7 +65,10 @@ func TestAVerificationKeepsTheMarkOfADamagedPack(t *testing.T) {
 	b.vm.Write(0, 1, 0)
 	second := b.run()
 	_, packs := b.packsOf(first)
-	b.store.Damage(packs[0], func(p []byte) []byte { p[0] ^= 1; return p })
+	b.store.Damage(packs[0], func(p []byte) []byte {
+		p[0] ^= 1
+		return p
+	})
 	for _, some := range [][]*backup.Backup{{first}, {second}, {first, second}} {
 		_, err := b.repo.Verify(t.Context(), some)
 		require.NoError(t, err)

@@ -152,12 +152,14 @@ func (w *diskWriter) addData(data []byte) (err error) {
 	for err == nil && len(data) > 0 {
 		n := min(uint64(len(data)), w.end()-w.at, chunkSize-w.at%chunkSize, uint64(chunkSize-len(w.pending)))
 		w.updates.add(extent{uint32(w.at - w.start), uint32(n), int32(len(w.updates.chunks)), uint32(len(w.pending))})
-		if w.received += n; n == chunkSize {
+		w.received += n
+		if n == chunkSize {
 			err = w.addChunk(data[:n])
 		} else if w.pending = append(w.pending, data[:n]...); len(w.pending) == chunkSize {
 			err = w.flushChunk()
 		}
-		if data = data[n:]; err == nil {
+		data = data[n:]
+		if err == nil {
 			err = w.advance(n)
 		}
 	}
@@ -166,7 +168,8 @@ func (w *diskWriter) addData(data []byte) (err error) {
 
 func (w *diskWriter) flushChunk() error {
 	data := w.pending
-	if w.pending = w.pending[:0]; len(data) == 0 {
+	w.pending = w.pending[:0]
+	if len(data) == 0 {
 		return nil
 	}
 	return w.addChunk(data)
@@ -190,7 +193,8 @@ func (w *diskWriter) addChunk(data []byte) error {
 // advance moves on within the current region, and at its end into the next one.
 func (w *diskWriter) advance(n uint64) error {
 	before := w.at
-	if w.at += n; w.at == w.end() || !w.changes && w.at/chunkSize != before/chunkSize {
+	w.at += n
+	if w.at == w.end() || !w.changes && w.at/chunkSize != before/chunkSize {
 		if err := w.flushChunk(); err != nil {
 			return err
 		}

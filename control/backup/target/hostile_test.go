@@ -217,7 +217,8 @@ func serveSFTP(conn net.Conn, key ssh.Signer, answer func(w io.Writer, id int)) 
 		if _, err := io.ReadFull(channel, q); err != nil {
 			return
 		}
-		switch id := int(binary.BigEndian.Uint32(q[1:])); q[0] {
+		id := int(binary.BigEndian.Uint32(q[1:]))
+		switch q[0] {
 		case fxpInit:
 			_, _ = channel.Write(packet(fxpVersion, 3))
 		case fxpOpen, fxpOpendir:
@@ -236,7 +237,10 @@ func TestAHostileSFTPServer(t *testing.T) {
 	answering := func(answer func(w io.Writer, id int)) func(net.Conn) {
 		return func(conn net.Conn) {
 			asked := false
-			serveSFTP(conn, key, func(w io.Writer, id int) { asked = true; answer(w, id) })
+			serveSFTP(conn, key, func(w io.Writer, id int) {
+				asked = true
+				answer(w, id)
+			})
 			assert.True(t, asked, "the client has not got as far as a request")
 		}
 	}

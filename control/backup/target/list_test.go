@@ -48,7 +48,10 @@ func TestManyDirectoriesAreListedAtOnce(t *testing.T) {
 				return operation(f)
 			}}
 			began, count := time.Now(), 0
-			require.NoError(t, s.List(t.Context(), "top", func(Object) error { count++; return nil }))
+			require.NoError(t, s.List(t.Context(), "top", func(Object) error {
+				count++
+				return nil
+			}))
 			require.Equal(t, c.dirs*c.files, count)
 			require.Less(t, time.Since(began), 50*time.Second)
 		})

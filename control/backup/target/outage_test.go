@@ -93,7 +93,10 @@ func TestArchivedObjects(t *testing.T) {
 			}
 		})
 		archived := map[string]bool{}
-		require.NoError(t, s.List(t.Context(), "", func(o target.Object) error { archived[o.Name] = o.Archived; return nil }))
+		require.NoError(t, s.List(t.Context(), "", func(o target.Object) error {
+			archived[o.Name] = o.Archived
+			return nil
+		}))
 		require.Equal(t, map[string]bool{"DEEP_ARCHIVE": true, "GLACIER": true, "GLACIER_IR": false, "STANDARD": false}, archived)
 		require.ErrorIs(t, read(t.Context(), s, "GLACIER"), target.ErrArchived)
 	})
@@ -117,7 +120,8 @@ func TestALostObjectIsToldFromAnOutage(t *testing.T) {
 			})
 			require.NoError(t, read(t.Context(), s, "good"))
 			require.Equal(t, lost, errors.Is(read(t.Context(), s, "bad"), target.ErrUnreadable), code)
-			if began := time.Now(); lost {
+			began := time.Now()
+			if lost {
 				require.ErrorIs(t, read(t.Context(), s, "bad too"), target.ErrUnreadable)
 				require.Less(t, time.Since(began), time.Second, "only the first is waited for")
 			}

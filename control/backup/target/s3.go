@@ -217,7 +217,10 @@ func (s *s3Store) List(ctx context.Context, dir string, f func(Object) error) er
 		after = s.prefix + held.Name
 		return f(held)
 	}
-	err = s.scan(ctx, prefix, versions, func() string { held = Object{}; return after }, func(e minio.ObjectInfo) (err error) {
+	err = s.scan(ctx, prefix, versions, func() string {
+		held = Object{}
+		return after
+	}, func(e minio.ObjectInfo) (err error) {
 		if e.IsDeleteMarker || !strings.HasPrefix(e.Key, prefix) || strings.HasSuffix(e.Key, "/") {
 			return nil
 		}
@@ -237,7 +240,10 @@ func (s *s3Store) List(ctx context.Context, dir string, f func(Object) error) er
 // history returns the oldest versions of an object and its oldest delete markers, the oldest first.
 func (s *s3Store) history(ctx context.Context, name string, most int) (versions, markers []string, err error) {
 	key := s.prefix + name
-	err = s.scan(ctx, key, true, func() string { versions, markers = nil, nil; return "" }, func(e minio.ObjectInfo) error {
+	err = s.scan(ctx, key, true, func() string {
+		versions, markers = nil, nil
+		return ""
+	}, func(e minio.ObjectInfo) error {
 		to := &versions
 		if e.IsDeleteMarker {
 			to = &markers

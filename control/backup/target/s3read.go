@@ -22,7 +22,8 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 	once := func() error {
 		limited, cancel := context.WithTimeout(ctx, timeFor(len(p)))
 		defer cancel()
-		if err := s.translate(request(limited)); limited.Err() == nil {
+		err := s.translate(request(limited))
+		if limited.Err() == nil {
 			return err
 		}
 		return context.DeadlineExceeded

@@ -95,7 +95,8 @@ func (p *sessionPool) use(ctx context.Context, bytes int, operation func(fileSys
 			}
 			return err
 		}
-		if s.close(); err == nil {
+		s.close()
+		if err == nil {
 			return nil
 		} else if s.conn.exceeded() {
 			return errTooLong

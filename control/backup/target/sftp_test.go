@@ -53,7 +53,10 @@ func TestAFileThatTheServerCannotRead(t *testing.T) {
 	go func() {
 		status := 4 // for the read, and then 0 for the close
 		if conn, err := l.Accept(); err == nil {
-			serveSFTP(conn, key, func(w io.Writer, id int) { _, _ = w.Write(packet(fxpStatus, id, status, "", "")); status = 0 })
+			serveSFTP(conn, key, func(w io.Writer, id int) {
+				_, _ = w.Write(packet(fxpStatus, id, status, "", ""))
+				status = 0
+			})
 		}
 	}()
 	s := open(t, target.Config{

@@ -46,7 +46,10 @@ func TestNFSInMemory(t *testing.T) {
 		for i := range 1200 {
 			server.Put(fmt.Sprintf("/data/large/%d/%d", i%2, i), nil)
 		}
-		require.NoError(t, at("/large").List(t.Context(), "", func(target.Object) error { listed++; return nil }))
+		require.NoError(t, at("/large").List(t.Context(), "", func(target.Object) error {
+			listed++
+			return nil
+		}))
 		require.Equal(t, 1200, listed)
 	})
 }

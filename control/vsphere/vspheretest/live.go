@@ -157,7 +157,8 @@ func (l *Live) writeFiles(d *liveDisk, i int) {
 // backingOf describes a layer with its parents.
 func (l *Live) backingOf(d *liveDisk, i int) *types.VirtualDiskFlatVer2BackingInfo {
 	b := d.backing
-	if b.FileName, _ = l.names(d, i); i > 0 {
+	b.FileName, _ = l.names(d, i)
+	if i > 0 {
 		b.Parent = l.backingOf(d, i-1)
 	}
 	if l.Tracking {

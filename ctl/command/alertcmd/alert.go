@@ -169,7 +169,8 @@ func putReceiverCommands(table *cli.Table[v1.ReceiverStatus]) []*cobra.Command {
 	f.StringVar(&ca, "ca", "", "the `FILE` with the server's CA, if that is no public one")
 	f.StringVar(&x.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
 	return table.CreateAndSet(add, func(cmd *cobra.Command, c *client.Client, old *v1.ReceiverStatus) (err error) {
-		if x, err = c.Alerts().Receiver(cmd.Context(), old.Name); f.Changed("ca") {
+		x, err = c.Alerts().Receiver(cmd.Context(), old.Name)
+		if f.Changed("ca") {
 			x.CA = ""
 		}
 		return err

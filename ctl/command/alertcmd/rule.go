@@ -70,7 +70,10 @@ func putRuleCommand(cmd *cobra.Command, exists bool) *cobra.Command {
 		}
 		given.Latency = float64(latency) / float64(time.Millisecond)
 		if cmp.Or(given.CPU, given.Memory, given.Latency, given.Pool) != 0 {
-			r.CPU, r.Memory, r.Latency, r.Pool = given.CPU, given.Memory, given.Latency, given.Pool
+			r.CPU = given.CPU
+			r.Memory = given.Memory
+			r.Latency = given.Latency
+			r.Pool = given.Pool
 		}
 		f.Visit(func(flag *pflag.Flag) {
 			switch flag.Name {

@@ -145,7 +145,8 @@ func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j backup.En
 		p.Show(done, total)
 	}
 	b, err := transfer.Run(cmd.Context(), c, j)
-	if p.End(); err != nil {
+	p.End()
+	if err != nil {
 		return err
 	}
 	s := summarize(b)

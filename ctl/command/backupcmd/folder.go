@@ -44,7 +44,8 @@ func summarize(b *backup.Backup) backupSummary {
 	}
 	s.Omitted = b.VM.Omitted
 	for _, d := range b.VM.Disks {
-		if s.Size, s.Received, s.Stored = s.Size+d.Size, s.Received+d.Received, s.Stored+d.Stored; d.Incremental {
+		s.Size, s.Received, s.Stored = s.Size+d.Size, s.Received+d.Received, s.Stored+d.Stored
+		if d.Incremental {
 			s.Kind = "incremental"
 		}
 	}

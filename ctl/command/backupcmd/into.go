@@ -117,7 +117,8 @@ func copyImage(cmd *cobra.Command, to imageWriter, from transfer.DiskReader, d *
 				}
 			}
 			at += uint64(len(data))
-			if p.Show(at, d.Size); cmd.Context().Err() != nil {
+			p.Show(at, d.Size)
+			if cmd.Context().Err() != nil {
 				return cmd.Context().Err()
 			}
 		}

@@ -41,7 +41,8 @@ func putJobCommands() []*cobra.Command {
 			if j.Target == "" || (len(j.At) == 0) == (j.Every == "") {
 				return fmt.Errorf("%w: a job needs --target, and either --at or --every", cli.ErrUsage)
 			}
-			if j.Name = args[0]; noSettings {
+			j.Name = args[0]
+			if noSettings {
 				j.Settings = new(false)
 			}
 			return cli.Applied(cmd)(c.Backups().PutJob(cmd.Context(), j.Name, j))
@@ -70,7 +71,8 @@ func putJobCommands() []*cobra.Command {
 	f.StringVar(&j.TestPool, "test-pool", "", "the pool for those copies")
 	return jobs.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupJob) error {
 		j, noSettings = *old, old.Settings != nil && !*old.Settings
-		if j.Settings = nil; f.Changed("every") {
+		j.Settings = nil
+		if f.Changed("every") {
 			j.At, j.Days = nil, nil
 		} else if f.Changed("at") {
 			j.Every = ""
@@ -195,7 +197,8 @@ func awaitBackups(cmd *cobra.Command, c *client.Client, job string, vms []string
 			case all[i].LastDamaged:
 				failed = errors.Join(failed, errors.New(cli.OneLine(all[i].Problem)))
 			default:
-				if fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(all[i].Last)); all[i].Problem != "" {
+				fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(all[i].Last))
+				if all[i].Problem != "" {
 					cli.Note(cmd, "warning")("%s", all[i].Problem)
 				}
 			}

@@ -235,7 +235,8 @@ func checkBackupID(id string) error {
 func verifyOnTarget(cmd *cobra.Command, c *client.Client, target string, chosen []string) (failed error) {
 	for _, id := range chosen {
 		err := cli.FollowStarted(cmd, c)(c.Backups().Verify(cmd.Context(), target, id))
-		if failed = errors.Join(failed, err); cmd.Context().Err() != nil {
+		failed = errors.Join(failed, err)
+		if cmd.Context().Err() != nil {
 			break
 		}
 	}

@@ -166,7 +166,8 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	}
 	t.VLANs, t.Groups = map[string]int{}, map[string][]string{}
 	for _, n := range networks {
-		if t.Switches = append(t.Switches, n.Name); n.On != "" {
+		t.Switches = append(t.Switches, n.Name)
+		if n.On != "" {
 			t.VLANs[n.Name] = n.GuestVLAN
 		}
 	}

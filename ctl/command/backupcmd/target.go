@@ -64,7 +64,8 @@ func putTargetCommands() (create, set *cobra.Command) {
 	f.StringVar(&o.HostKey, "host-key", "", "the public key or the fingerprint of the SFTP server")
 	f.StringVar(&o.Proxy, "proxy", "", "connect through the proxy http://HOST:PORT")
 	both := targets.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupTarget) error {
-		if o.BackupTarget = *old; f.Changed("lock-days") {
+		o.BackupTarget = *old
+		if f.Changed("lock-days") {
 			o.Lock = ""
 		}
 		if f.Changed("ca-file") {
@@ -79,7 +80,8 @@ func putTargetCommands() (create, set *cobra.Command) {
 // run stores new secrets under new names, so that a refused change leaves a working target as it is.
 func (o *targetOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	ctx, t := cmd.Context(), o.BackupTarget
-	if t.Name, t.URL = args[0], cmp.Or(append(args, "")[1], t.URL); o.lockDays > 0 {
+	t.Name, t.URL = args[0], cmp.Or(append(args, "")[1], t.URL)
+	if o.lockDays > 0 {
 		t.Lock = fmt.Sprint(o.lockDays, "d")
 	}
 	if err := (target.Config{URL: t.URL}).Check(); err != nil {
@@ -100,7 +102,8 @@ func (o *targetOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	var credentials, key string
 	present := old.Secret
 	if !target.NeedsSecret(t.URL) {
-		if present = ""; o.credentialsFile != "" {
+		present = ""
+		if o.credentialsFile != "" {
 			return errNoSecret
 		}
 	} else if o.credentialsFile != "" || old.Secret == "" {

@@ -88,7 +88,8 @@ func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error
 	var add func(name, from string, depth int) error
 	visited := 0
 	add = func(name, from string, depth int) error {
-		if visited++; visited > limits.MicrocodeFiles {
+		visited++
+		if visited > limits.MicrocodeFiles {
 			return fmt.Errorf("%s: the microcode has more than %d files and folders", from, limits.MicrocodeFiles)
 		}
 		if !workstation.IsFolder(from) {

@@ -25,7 +25,8 @@ func checkCommand() *cobra.Command {
 			err = cli.Show(cmd, x, func(row func(...any)) {
 				row("STATE", "CHECK", "NODE", "FINDING")
 				for _, f := range x.Findings {
-					if row(f.State, f.Check, f.Node, f.Text); f.Fix != "" {
+					row(f.State, f.Check, f.Node, f.Text)
+					if f.Fix != "" {
 						row("  fix", f.Check, f.Node, f.Fix)
 					}
 				}

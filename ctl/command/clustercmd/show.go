@@ -175,7 +175,8 @@ func WriteLinks(out io.Writer, all []v1.Link, now time.Time) error {
 func writeSites(out io.Writer, x *v1.Cluster) error {
 	members, votes := map[string][]string{}, map[string]int{}
 	for _, m := range x.Members {
-		if members[m.Site] = append(members[m.Site], m.Name); m.Votes {
+		members[m.Site] = append(members[m.Site], m.Name)
+		if m.Votes {
 			votes[m.Site]++
 		}
 	}

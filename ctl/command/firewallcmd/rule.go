@@ -58,13 +58,15 @@ func addRuleCommand(action string) *cobra.Command {
 				return fmt.Errorf("%w: --%s is empty; for no restriction write any", cli.ErrUsage, name)
 			}
 		}
-		if r.Deny, _ = f.GetStringSlice(direction); action == "allow" {
+		r.Deny, _ = f.GetStringSlice(direction)
+		if action == "allow" {
 			r.Allow, r.Deny = r.Deny, nil
 		}
 		first := false
 		err = change(cmd, args, func(g *v1.FirewallGroup) error {
 			rules := rulesOf(g, direction)
-			if first = len(*rules) == 0; !f.Changed("position") {
+			first = len(*rules) == 0
+			if !f.Changed("position") {
 				position = len(*rules) + 1
 			}
 			if position < 1 || position > len(*rules)+1 {

@@ -68,7 +68,8 @@ func (m *importer) fromShares(addresses []string) error {
 func (m *importer) fromVSphereByNode(c vsphere.Config, patterns []string) error {
 	server := v1.VSphere{Host: c.Host, User: c.User, Password: c.Password, CA: string(c.CA), Thumbprint: c.Thumbprint}
 	request := v1.NewImport{VSphere: &server, Warm: m.byNode.warm, Shutdown: m.server.shutdown}
-	if seconds := func(d time.Duration) int { return max(1, int(d/time.Second)) }; request.Shutdown {
+	seconds := func(d time.Duration) int { return max(1, int(d/time.Second)) }
+	if request.Shutdown {
 		request.ShutdownTimeout = seconds(m.server.shutdownTime)
 	} else if request.Warm {
 		request.SyncInterval = seconds(m.byNode.syncInterval)
@@ -82,7 +83,8 @@ func (m *importer) fromVSphereByNode(c vsphere.Config, patterns []string) error 
 			return fmt.Errorf("%s: %w", c.Host, &vsphere.UntrustedError{Reason: errors.New(u.Reason), Thumbprint: u.Thumbprint})
 		}
 		for _, vm := range found.VMs {
-			if request.Path = vm.Path; !slices.ContainsFunc(all, func(n v1.NewImport) bool { return n.Path == vm.Path }) {
+			request.Path = vm.Path
+			if !slices.ContainsFunc(all, func(n v1.NewImport) bool { return n.Path == vm.Path }) {
 				all = append(all, request)
 			}
 		}
@@ -115,7 +117,8 @@ func (m *importer) importByNode(all []v1.NewImport) error {
 	labels, failures, about := make([]string, len(all)), make([]error, len(all)), make([]v1.ImportPlan, len(all))
 	var properties []vmimport.Property
 	for i := range all {
-		if labels[i], all[i].Skip = labelOf(all[i]), m.skip; len(all) > 1 {
+		labels[i], all[i].Skip = labelOf(all[i]), m.skip
+		if len(all) > 1 {
 			about[i], failures[i] = m.c.Imports().Plan(m.cmd.Context(), all[i])
 			choices.OtherNetworks = append(choices.OtherNetworks, about[i].Networks...)
 			for _, p := range about[i].Properties {
@@ -151,12 +154,14 @@ func (m *importer) importOneByNode(n v1.NewImport, taken map[string]string) erro
 	if other, ok := taken[p.Name]; ok {
 		return sameName(other, p.Name)
 	}
-	if taken[p.Name] = label; p.Imported {
+	taken[p.Name] = label
+	if p.Imported {
 		cli.Note(m.cmd, label)("was imported before, as %s", p.Name)
 		return nil
 	}
 	m.tell(label, p.Notes)
-	if m.tell(label+": obstacle", p.Obstacles); len(p.Obstacles) > 0 {
+	m.tell(label+": obstacle", p.Obstacles)
+	if len(p.Obstacles) > 0 {
 		return errObstacles
 	}
 	if m.dryRun {
@@ -181,14 +186,16 @@ func (m *importer) follow(task v1.Task, label string) error {
 	ctx, step := m.cmd.Context(), ""
 	bar := cli.NewProgress(m.cmd.ErrOrStderr(), label)
 	err := m.c.Watch(ctx, task.ID, func(t v1.Task) {
-		if task = t; t.Step != "" && t.Step != step {
+		task = t
+		if t.Step != "" && t.Step != step {
 			bar.End()
 			bar, step = cli.NewProgress(m.cmd.ErrOrStderr(), label), t.Step
 			cli.Note(m.cmd, label)("%s", step)
 		}
 		bar.Show(t.Done, t.Total)
 	})
-	if bar.End(); ctx.Err() != nil {
+	bar.End()
+	if ctx.Err() != nil {
 		return errors.Join(err, m.c.Tasks().Cancel(context.WithoutCancel(ctx), task.ID))
 	}
 	for line := range strings.Lines(task.Result) {

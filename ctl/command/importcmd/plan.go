@@ -159,7 +159,8 @@ func (p *CheckedPlan) Check(cmd *cobra.Command, c *client.Client, isOurs func(v1
 		}
 	}
 	d, err := c.VMs().Define(ctx, v1.NewDefinition{Text: string(p.Definition), DryRun: true, Force: true})
-	if byKey := func(p v1.Problem) string { return p.Field }; err == nil {
+	byKey := func(p v1.Problem) string { return p.Field }
+	if err == nil {
 		d.Warnings = slices.DeleteFunc(d.Warnings, func(p v1.Problem) bool { // the volumes are yet to be made
 			return strings.HasPrefix(p.Field, "disks") || strings.HasPrefix(p.Field, "cdroms")
 		})
@@ -217,7 +218,8 @@ func (m *importer) create(v vmimport.Volume) error {
 	}
 	p := cli.NewProgress(cmd.ErrOrStderr(), v.Volume)
 	err := c.Upload(ctx, v.Volume, v.File, int64(v.File.Size()), p.Show)
-	if p.End(); err != nil || v.Capacity == 0 {
+	p.End()
+	if err != nil || v.Capacity == 0 {
 		return err
 	}
 	made, err := c.Volumes().Get(ctx, v.Volume)

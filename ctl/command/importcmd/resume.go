@@ -130,7 +130,8 @@ func (m *importer) resume(v vmimport.Volume, source string) error {
 		return err
 	}
 	made, err := m.c.Volumes().Get(ctx, v.Volume)
-	if record.Version = made.Version; err == nil {
+	record.Version = made.Version
+	if err == nil {
 		m.writeRecord(v.Volume, record)
 	}
 	return err

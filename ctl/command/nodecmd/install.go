@@ -147,7 +147,8 @@ func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.Install
 			fmt.Fprintln(out, "  "+cli.OneLine(line))
 		}
 	}
-	if show(plan.Disk, plan.Erases); plan.Mirror != "" {
+	show(plan.Disk, plan.Erases)
+	if plan.Mirror != "" {
 		show(plan.Mirror, plan.MirrorErases)
 	}
 	hasData := len(plan.Erases)+len(plan.MirrorErases) > 0

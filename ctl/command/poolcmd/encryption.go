@@ -34,7 +34,8 @@ func (f *methodFlags) methods(cmd *cobra.Command, names []string) (all []v1.Unlo
 		m := v1.UnlockMethod{Kind: name}
 		switch {
 		case strings.Contains(name, "://"):
-			if m.Kind, m.URL = v1.UnlockTang, name; len(thumbprints) > 0 {
+			m.Kind, m.URL = v1.UnlockTang, name
+			if len(thumbprints) > 0 {
 				m.Thumbprint, thumbprints = thumbprints[0], thumbprints[1:]
 			}
 		case name == v1.UnlockPassphrase:
@@ -108,7 +109,8 @@ func (f *encryptionFlags) request(cmd *cobra.Command, c *client.Client, disks in
 	if err != nil {
 		return nil, err
 	}
-	if e.RecoveryKey = k.RecoveryKey; f.keyFile != "" {
+	e.RecoveryKey = k.RecoveryKey
+	if f.keyFile != "" {
 		return e, writeRecoveryKey(cmd, f.keyFile, k.RecoveryKey)
 	}
 	return e, confirmRecoveryKey(cmd, k.RecoveryKey)

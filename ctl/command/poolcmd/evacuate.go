@@ -63,7 +63,8 @@ func replaceCommand() *cobra.Command {
 		Long: "Add NEW unless the pool has it, give it the copies of LUN, and then remove LUN. Without NEW, the\n" +
 			"successor is the disk that has the name of LUN now.",
 	}, func(ctx context.Context, p client.Pools, pool string, luns []string) ([]v1.PoolLUN, error) {
-		if r.LUN = luns[0]; len(luns) == 2 {
+		r.LUN = luns[0]
+		if len(luns) == 2 {
 			r.New = luns[1]
 		}
 		return p.Replace(ctx, pool, r)
@@ -139,7 +140,8 @@ func awaitMoves(cmd *cobra.Command, c *client.Client, pool string, luns []v1.Poo
 				total, left, busy = total+e.Total, left+e.Left, busy || e.Left > 0 || e.Successor != ""
 			}
 		}
-		if progress.Show(total-left, total); !busy {
+		progress.Show(total-left, total)
+		if !busy {
 			return now, nil
 		}
 		select {

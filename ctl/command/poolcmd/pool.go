@@ -36,7 +36,8 @@ func New() *cobra.Command {
 			return err
 		}
 		for i := 1; i < len(args); i++ {
-			if lun.LUN = args[i]; i == len(args)-1 {
+			lun.LUN = args[i]
+			if i == len(args)-1 {
 				lun.Copies = copies
 			}
 			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
@@ -129,7 +130,8 @@ func createPoolCommand() *cobra.Command {
 		if n.Encryption, err = encryption.request(cmd, c, len(args)-1); err != nil {
 			return err
 		}
-		if n.Name, n.LUNs = args[0], args[1:]; len(n.LUNs) == 0 {
+		n.Name, n.LUNs = args[0], args[1:]
+		if len(n.LUNs) == 0 {
 			if n.Copies != 0 {
 				return fmt.Errorf("%w: --copies is for a local pool or a cluster pool; name its disks or LUNs", cli.ErrUsage)
 			}

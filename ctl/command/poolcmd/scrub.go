@@ -52,7 +52,8 @@ func awaitScrub(cmd *cobra.Command, c *client.Client, pool string, i v1.Integrit
 	progress, waiting := cli.NewProgress(cmd.ErrOrStderr(), pool), ""
 	defer progress.End()
 	for i.Scrub.State == v1.ScrubRunning {
-		if progress.Show(i.Scrub.Done, i.Scrub.Total); i.Scrub.Waiting != "" && i.Scrub.Waiting != waiting {
+		progress.Show(i.Scrub.Done, i.Scrub.Total)
+		if i.Scrub.Waiting != "" && i.Scrub.Waiting != waiting {
 			waiting = i.Scrub.Waiting
 			cli.Warn(cmd, []string{"the scrub waits for " + waiting})
 		}

@@ -134,7 +134,8 @@ func (w *TrialWatch) ask(ctx context.Context, via string) (x v1.NetworkChange, e
 			continue
 		}
 		if via == "" && x.State == v1.NetworksKept {
-			if w.addresses = nil; address != w.Config.Address {
+			w.addresses = nil
+			if address != w.Config.Address {
 				fmt.Fprintf(w.Out, "The node answers at %[2]s now; note that with: ringoctl context set %[1]s %[2]s\n", config.Node, shell.Quote(address))
 				w.Config.Address = address
 			}

@@ -61,7 +61,8 @@ func putCommands() []*cobra.Command {
 
 func (o *options) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	s := o.Share
-	if s.Name, s.Library = args[0], &o.library; len(args) > 1 {
+	s.Name, s.Library = args[0], &o.library
+	if len(args) > 1 {
 		s.URL = args[1]
 	}
 	a, err := share.ParseURL(s.URL)

@@ -54,7 +54,8 @@ func New() *cobra.Command {
 	create := &cobra.Command{Use: "create VM NAME", Args: cli.Exactly(2),
 		Short: "take a snapshot of a VM's definition and disks, and of its memory if it runs",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if n.Name = args[1]; cmd.Flags().Changed("keep") {
+			n.Name = args[1]
+			if cmd.Flags().Changed("keep") {
 				d, err := cli.ParseLength("--keep", keep)
 				if err != nil {
 					return err

@@ -40,7 +40,10 @@ func New() *cobra.Command {
 	nodes := 1
 	f.IntVar(&nodes, "nodes", 1, "boot a cluster of this many nodes, with two arrays; only with the demonstration")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		o.Keys, o.In, o.Out, o.Err = cli.From(cmd).Folder, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
+		o.Keys = cli.From(cmd).Folder
+		o.In = cmd.InOrStdin()
+		o.Out = cmd.OutOrStdout()
+		o.Err = cmd.ErrOrStderr()
 		if nodes != 1 {
 			if nodes < 2 || nodes > try.MaxNodes || len(args) > 0 || m.Hardware == emulator.Server {
 				return fmt.Errorf("%w: --nodes takes 2 to %d, and no bundle and no --hardware server", cli.ErrUsage, try.MaxNodes)

@@ -49,7 +49,8 @@ func testDirectory(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	return cli.Show(cmd, found, func(row func(...any)) {
-		if row("directory", args[0]+" answers"); found.User == "" {
+		row("directory", args[0]+" answers")
+		if found.User == "" {
 			return
 		}
 		row("user", keys.ExternalName(args[0], found.User))
@@ -115,7 +116,8 @@ func putDirectoryCommands(table *cli.Table[v1.DirectoryStatus]) []*cobra.Command
 	f.StringVar(&ca, "ca", "", "the `FILE` with the servers' CA, if that is no public one")
 	f.StringVar(&d.Proxy, "proxy", "", "http://HOST:PORT of a proxy that takes CONNECT")
 	return table.CreateAndSet(add, func(_ *cobra.Command, _ *client.Client, old *v1.DirectoryStatus) error {
-		if d = old.Definition; f.Changed("group") {
+		d = old.Definition
+		if f.Changed("group") {
 			d.Groups = nil
 		}
 		if f.Changed("ca") {

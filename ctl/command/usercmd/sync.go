@@ -83,7 +83,8 @@ func (s *UserSync) push(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, spreadTime)
 		answer, err := s.nodes[name].Access().Exchange(ctx, s.folder.Changes())
 		cancel()
-		if s.warnings = append(s.warnings, answer.Warnings...); err != nil {
+		s.warnings = append(s.warnings, answer.Warnings...)
+		if err != nil {
 			s.lose(name, err)
 		}
 	}

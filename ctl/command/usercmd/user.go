@@ -216,7 +216,8 @@ func setUserCommand() *cobra.Command {
 		if err = cmp.Or(checkTags(cmd, tags), err); err != nil {
 			return err
 		}
-		if change.Quota = quota.over(cmd, present); *noQuota {
+		change.Quota = quota.over(cmd, present)
+		if *noQuota {
 			change.Quota = new(v1.Quota)
 		}
 		if *disable || *enable {

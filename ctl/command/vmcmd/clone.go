@@ -30,7 +30,8 @@ func cloneCommand() *cobra.Command {
 				return err
 			}
 			to, found := to, true // by this node, afterwards
-			if to.Name, to.Networks = args[1], v1.NamesOf(networks...); to.To != "" {
+			to.Name, to.Networks = args[1], v1.NamesOf(networks...)
+			if to.To != "" {
 				to.To, found = destinationOf(cmd, c, to.To)
 			}
 			task, err := c.VMs().CloneWith(cmd.Context(), args[0], v.Version, to)

@@ -129,7 +129,8 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.Start {
 		done = "created and started"
 	}
-	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", o.Name, done); o.From != "" && !o.Protect {
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", o.Name, done)
+	if o.From != "" && !o.Protect {
 		NoteAutostart(cmd, c, o.Name)
 	}
 	return err
@@ -185,7 +186,9 @@ func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	case o.image != "":
 		o.Upload, path = v1.UploadImage, o.image
 	case o.ISO != "" && !strings.HasPrefix(o.ISO, bundle.SharePrefix) && (absent == nil || strings.Count(o.ISO, "/") != 1):
-		o.Upload, path, o.ISO, o.FileName = v1.UploadISO, o.ISO, "", filepath.Base(o.ISO)
+		o.Upload, path = v1.UploadISO, o.ISO
+		o.FileName = filepath.Base(path)
+		o.ISO = ""
 	default:
 		return "", nil
 	}
@@ -252,7 +255,8 @@ func (o *createOptions) provision(cmd *cobra.Command, c *client.Client, volume s
 	if volume != "" {
 		p := cli.NewProgress(cmd.ErrOrStderr(), volume)
 		err = c.Upload(cmd.Context(), volume, file, int64(file.Size()), p.Show)
-		if p.End(); cli.ExitCode(err) == cli.ExitConflict { // the volume is another user's
+		p.End()
+		if cli.ExitCode(err) == cli.ExitConflict { // the volume is another user's
 			return err
 		}
 	}

@@ -150,7 +150,8 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nyour text is in %s", err, name)
 	}
-	if changed = x.Text; shared == "" {
+	changed = x.Text
+	if shared == "" {
 		err = ChangeSettings(cmd, c, func(t *settings.Tree) error { return t.Put("vms", args[0], changed) }, args[0]+": changed")
 	} else if err = c.VMs().SetText(cmd.Context(), args[0], shared, string(changed)); err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), args[0]+": changed")
@@ -169,7 +170,8 @@ func checkEdit(cmd *cobra.Command, c *client.Client, vm string, x *bundle.Defini
 		return nil
 	}
 	d, err := c.VMs().Patch(cmd.Context(), vm, client.Any, v1.VMPatch{Text: string(x.Source), DryRun: true, Force: true})
-	if cli.WarnObstacles(cmd, d, cli.InFile(file)); cli.ExitCode(err) == cli.ExitAbsent {
+	cli.WarnObstacles(cmd, d, cli.InFile(file))
+	if cli.ExitCode(err) == cli.ExitAbsent {
 		return nil
 	}
 	return cli.Explain(err, cli.InFile(file))

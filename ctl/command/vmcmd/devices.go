@@ -34,7 +34,8 @@ func enrollCertificates(cmd *cobra.Command, c *client.Client, args []string) err
 	}
 	if len(e.Certificates) > 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), bitLockerWarning)
-		if yes, _ := cmd.Flags().GetBool("yes"); cli.Asks(cmd) {
+		yes, _ := cmd.Flags().GetBool("yes")
+		if cli.Asks(cmd) {
 			err = cli.Confirm(cmd)
 		} else if !yes {
 			err = fmt.Errorf("%w; without a terminal this needs --yes", cli.ErrDeclined)

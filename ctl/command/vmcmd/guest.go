@@ -87,7 +87,8 @@ func printExit(cmd *cobra.Command, p *v1.GuestProcess) error {
 	if p.Truncated {
 		err = fmt.Errorf("the output is cut at %d KiB; write it to a file, and fetch that with vm copy", v1.MaxGuestOutput>>10)
 	}
-	switch err = errors.Join(out, errOut, err); {
+	err = errors.Join(out, errOut, err)
+	switch {
 	case p.Signal != 0:
 		return errors.Join(err, cli.ProgramError{Code: 128 + p.Signal, Text: fmt.Sprintf("the program was ended by signal %d", p.Signal)})
 	case p.ExitCode != 0:

@@ -71,7 +71,8 @@ func guests(cmd *cobra.Command, c *client.Client) (all []inventory.Guest, err er
 		if m.Problem != "" || m.Witness {
 			continue
 		}
-		if config.Via = m.Name; m.Name == cluster.Self {
+		config.Via = m.Name
+		if m.Name == cluster.Self {
 			config.Via = cli.From(cmd).Via
 		}
 		member := client.New(config)

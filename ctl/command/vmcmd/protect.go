@@ -37,7 +37,8 @@ func (p *protectFlags) over(x v1.Protect) (_ v1.Protect, given bool) {
 		if !f.Changed {
 			return
 		}
-		switch given = true; f.Name {
+		given = true
+		switch f.Name {
 		case "priority":
 			x.Priority = p.Priority
 		case "nodes":

@@ -67,10 +67,12 @@ func (o *setOptions) run(cmd *cobra.Command, c *client.Client, args []string) er
 	if err != nil {
 		return cli.Explain(cli.NeedsUpdate(err), field)
 	}
-	if cli.WarnObstacles(cmd, d, field); o.dryRun {
+	cli.WarnObstacles(cmd, d, field)
+	if o.dryRun {
 		return cli.WriteSaved(cmd.OutOrStdout(), d.Text)
 	}
-	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", d.Name); d.Pending {
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", d.Name)
+	if d.Pending {
 		printPending(cmd, c, d.Name)
 	}
 	if len(*o.add["usb"]) > 0 {

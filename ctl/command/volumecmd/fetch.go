@@ -18,7 +18,8 @@ func fetchCommand() *cobra.Command {
 		Long: "URL is http://, https://, or a file as share:SHARE/PATH, in any format that volume upload takes.\n" +
 			"After an interruption the same command continues, within an hour.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			if q.URL, q.Volume, q.Format = args[0], args[1], format.asked(); caFile != "" {
+			q.URL, q.Volume, q.Format = args[0], args[1], format.asked()
+			if caFile != "" {
 				if q.CA, err = cli.ReadCertificates(cmd, "ca-file", caFile); err != nil {
 					return err
 				}

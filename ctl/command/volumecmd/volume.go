@@ -91,7 +91,8 @@ func download(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		return err
 	}
 	defer func() {
-		if closed := f.Close(); err == nil {
+		closed := f.Close()
+		if err == nil {
 			err = closed
 		}
 		if err != nil {

@@ -157,7 +157,8 @@ func (p Port) Build(slot int, c Command) {
 
 // Issue gives the port a command.
 func (p Port) Issue(slot int, c Command) {
-	if p.Build(slot, c); c.Opcode&^1 == 0x60 {
+	p.Build(slot, c)
+	if c.Opcode&^1 == 0x60 {
 		p.SetReg(PxSACT, 1<<slot)
 	}
 	p.SetReg(PxCI, 1<<slot)

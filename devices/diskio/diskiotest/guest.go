@@ -50,7 +50,8 @@ func NewGuest(t T) *Guest {
 	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: Size}}, 0)
 	must(err)
 	t.Cleanup(func() {
-		if _ = space.Close(); arena.InUse() == 0 { // a test may leave a request with its disk
+		_ = space.Close()
+		if arena.InUse() == 0 { // a test may leave a request with its disk
 			must(arena.Close())
 		}
 	})

@@ -85,7 +85,8 @@ func IO(opcode byte, id uint16, lba uint64, blocks int, prp [2]memory.GPA) Comma
 // PRPs describes pages, of which the first may have an offset. A list that is needed begins at
 // list, and goes on in the second page after that.
 func (d Driver) PRPs(list memory.GPA, pages ...memory.GPA) (prp [2]memory.GPA) {
-	if copy(prp[:], pages); len(pages) <= 2 {
+	copy(prp[:], pages)
+	if len(pages) <= 2 {
 		return prp
 	}
 	prp[1] = list

@@ -72,7 +72,8 @@ func (e *engine) Execute(s tpm.State, c tpm.Command) (tpm.State, []byte, error) 
 
 func (e *engine) run(s tpm.State, c tpm.Command, fail bool) (next tpm.State, response []byte, err error) {
 	m := e.idle
-	if e.idle = nil; m == nil {
+	e.idle = nil
+	if m == nil {
 		m = newInstance()
 	}
 	defer func() {

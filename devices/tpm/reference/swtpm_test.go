@@ -26,7 +26,8 @@ func script() (all [][]byte) {
 	flush := plain(ccFlushContext, transient)
 	add(startup, plain(0x1FF), plain(ccReadPublic, transient), plain(ccSelfTest, uint8(0)))
 	for alg, size := range []int{algSHA1: 20, algSHA256: 32, algSHA384: 48} {
-		if alg := uint16(alg); size != 0 {
+		alg := uint16(alg)
+		if size != 0 {
 			add(plain(ccHash, sized("abc"), alg, null),
 				plain(ccHashSequenceStart, sized(), alg),
 				authorized(ccSequenceUpdate, transient, sized(bytes.Repeat([]byte("x"), 130))),

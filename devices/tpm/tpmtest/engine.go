@@ -44,7 +44,8 @@ func (engine) Execute(s tpm.State, c tpm.Command) (tpm.State, []byte, error) {
 	op, data := c.Data[headerSize-1], c.Data[headerSize:]
 	if op == Slow && len(data) > 0 {
 		for range data[0] {
-			if c.Yield(); c.Canceled() {
+			c.Yield()
+			if c.Canceled() {
 				return s, Message(0, "canceled"), nil
 			}
 		}

@@ -174,7 +174,10 @@ func TestOneSubmitForANotification(t *testing.T) {
 }
 
 func TestConfiguration(t *testing.T) {
-	r := newRig(t, ^uint64(0), func(c *blk.Config, d *disk) { d.info.Sector = 4096; c.Serial = "own" })
+	r := newRig(t, ^uint64(0), func(c *blk.Config, d *disk) {
+		d.info.Sector = 4096
+		c.Serial = "own"
+	})
 	require.EqualValues(t, 2048, r.Config(0, 8))
 	require.EqualValues(t, 126, r.Config(0x0C, 4))
 	require.EqualValues(t, 4096, r.Config(0x14, 4))

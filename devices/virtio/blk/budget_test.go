@@ -133,7 +133,10 @@ func TestCompletionDoesNotFault(t *testing.T) {
 func TestCompletionsAreCharged(t *testing.T) {
 	const requests = 20_000
 	now := uint64(0)
-	meter := devices.NewMeter(func() uint64 { now++; return now }, 1e9, 50, func() {})
+	meter := devices.NewMeter(func() uint64 {
+		now++
+		return now
+	}, 1e9, 50, func() {})
 	r := slowRig(t, all, func(h *virtio.Host) { h.Meter = meter })
 	header := make([]byte, 16)
 	header[0] = flush
@@ -148,7 +151,10 @@ func TestCompletionsAreCharged(t *testing.T) {
 
 func TestBatchesOfCompletionsAreCharged(t *testing.T) {
 	now := uint64(0)
-	meter := devices.NewMeter(func() uint64 { now++; return now }, 1e9, 50, func() {})
+	meter := devices.NewMeter(func() uint64 {
+		now++
+		return now
+	}, 1e9, 50, func() {})
 	r := slowRig(t, all, func(h *virtio.Host) { h.Meter = meter })
 	for range 64 {
 		r.send(0, flush, 0)

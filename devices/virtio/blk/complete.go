@@ -17,7 +17,8 @@ func (q *queue) timed(r *request, more bool) {
 	r.skip = 1 + rand.Uint32N(2*sampleEvery-1) // so that a guest cannot tell which one is next
 	meter, own := q.model.meter, q.submitting.Load()
 	start := meter.Now()
-	if q.Complete(&r.Request, more); !own {
+	q.Complete(&r.Request, more)
+	if !own {
 		meter.Charge(start, sampleEvery)
 	}
 }

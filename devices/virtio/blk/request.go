@@ -113,7 +113,8 @@ func (q *queue) prepareAll(from *virtio.Queue, chains []*virtio.Chain) bool {
 		if p := r.pins.Pieces(); len(p) != 1 && cap(p) > 1 { // HostMemory counts one for each request
 			c.Charge(r.pins.Size())
 		}
-		if q.bytes += r.Length; q.bytes > batchMax {
+		q.bytes += r.Length
+		if q.bytes > batchMax {
 			from.Leave()
 		}
 		if down {
@@ -139,7 +140,10 @@ func (r *request) prepare() (status uint8, down bool) {
 		return statusIOError, false
 	}
 	r.Offset = offset(header[8:])
-	r.Length, r.rest, r.FUA, r.Unmap = 0, 0, !r.model.writeback.Load(), false
+	r.Length = 0
+	r.rest = 0
+	r.FUA = !r.model.writeback.Load()
+	r.Unmap = false
 	switch binary.LittleEndian.Uint32(header) {
 	case typeIn:
 		r.Op = block.Read
@@ -176,7 +180,10 @@ func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 		}
 		done := r.chain.Progress
 		part := min(n-done, r.model.part)
-		r.Offset, r.rest, off, n = r.Offset+done, n-done-part, off+done, part
+		r.Offset = r.Offset + done
+		r.rest = n - done - part
+		off = off + done
+		n = part
 	}
 	if c := r.chain; !r.pins.Reserve(r.model.space, n, len(c.Out)+len(c.In), c.Queue()) {
 		return statusNoQuota, false

@@ -36,7 +36,10 @@ func newCrowd(workers int) (c *crowd, end func()) {
 			}
 		})
 	}
-	return c, func() { close(c.work); wg.Wait() }
+	return c, func() {
+		close(c.work)
+		wg.Wait()
+	}
 }
 
 func (c *crowd) Submit(_ int, batch []*block.Request) {

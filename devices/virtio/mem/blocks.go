@@ -78,7 +78,10 @@ func (b *blocks) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		return err
 	}
 	var total uint64
-	_ = b.runs(bitmap, true, func(_ memory.GPA, n uint64) error { total += n; return nil })
+	_ = b.runs(bitmap, true, func(_ memory.GPA, n uint64) error {
+		total += n
+		return nil
+	})
 	if total > b.limit {
 		return fmt.Errorf("%w: %d MiB are plugged, and the limit is %d MiB", snapshot.ErrField, total>>20, b.limit>>20)
 	}

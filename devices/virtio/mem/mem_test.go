@@ -110,7 +110,8 @@ func TestModel(t *testing.T) {
 			n := rapid.IntRange(0, 4).Draw(t, "blocks")
 			have, valid := 0, n > 0 && at%block == 0
 			for i := range memory.GPA(n) {
-				if valid = valid && at+i*block >= base && at+i*block < base+size; plugged[at+i*block] {
+				valid = valid && at+i*block >= base && at+i*block < base+size
+				if plugged[at+i*block] {
 					have++
 				}
 			}
@@ -128,7 +129,8 @@ func TestModel(t *testing.T) {
 				want = vt.MemBusy
 			case kind != vt.MemState:
 				for i := range memory.GPA(n) {
-					if plugged[at+i*block] = true; kind == vt.MemUnplug {
+					plugged[at+i*block] = true
+					if kind == vt.MemUnplug {
 						delete(plugged, at+i*block)
 					}
 				}

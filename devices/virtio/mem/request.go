@@ -118,7 +118,8 @@ func (m *model) unplug(q *virtio.Queue, r request) (response int) {
 			m.retry.Reset(retryDelay)
 			return responseLater
 		}
-		if m.unplugged += n; !more && m.unplugged < r.Size {
+		m.unplugged += n
+		if !more && m.unplugged < r.Size {
 			q.Leave()
 			return responseLater
 		}

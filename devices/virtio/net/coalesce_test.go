@@ -38,7 +38,8 @@ func (f *forwarder) forward(count int) {
 		}
 		next := frame(addresses[1], addresses[0], strings.Repeat("x", len(f.frames)%50))
 		f.frames = append(f.frames, next)
-		if f.send(1, nil, next); f.Queues[1].Kick() {
+		f.send(1, nil, next)
+		if f.Queues[1].Kick() {
 			f.kicks++
 		}
 	}
@@ -47,7 +48,8 @@ func (f *forwarder) forward(count int) {
 func TestBusyDriverNotifiesForBatches(t *testing.T) {
 	each(t, func(t *testing.T, features uint64) {
 		f := newForwarder(t, features)
-		if f.forward(200); features&virtio.FeatureEvent != 0 {
+		f.forward(200)
+		if features&virtio.FeatureEvent != 0 {
 			require.Less(t, f.kicks, 30)
 		}
 		require.Greater(t, len(f.link.sent), 200-16)

@@ -70,10 +70,16 @@ func TestPairs(t *testing.T) {
 	packet := func(from, to byte) []byte {
 		p := append(frame(addresses[1], addresses[0], ""), make([]byte, 40)...)
 		copy(p[12:], []byte{8, 0, 0x45})
-		p[26], p[30], p[34], p[36] = from, to, from*3, to*3
+		p[26] = from
+		p[30] = to
+		p[34] = from * 3
+		p[36] = to * 3
 		return p
 	}
-	in := func(q int) { c.Queues[q].Add(nil, []virtio.Buffer{c.Room(128)}); c.Queues[q].Kick() }
+	in := func(q int) {
+		c.Queues[q].Add(nil, []virtio.Buffer{c.Room(128)})
+		c.Queues[q].Kick()
+	}
 	for i := range 4 {
 		in(2 * i)
 	}

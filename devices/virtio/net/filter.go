@@ -37,7 +37,8 @@ func (m *model) changeFilter(change func(*filter)) {
 	for {
 		old := m.filter.Load()
 		next := *old
-		if change(&next); m.filter.CompareAndSwap(old, &next) {
+		change(&next)
+		if m.filter.CompareAndSwap(old, &next) {
 			return
 		}
 	}

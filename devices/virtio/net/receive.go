@@ -69,7 +69,8 @@ func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
 		r.mu.Unlock()
 		return false
 	}
-	if d.to, d.queue, d.turn = r, q, turn; turn && d.gather {
+	d.to, d.queue, d.turn = r, q, turn
+	if turn && d.gather {
 		q.Gather()
 	}
 	return true
@@ -165,7 +166,8 @@ func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame, maxBuffers int) bool
 			q.Leave()
 			return false
 		}
-		if room += virtio.Len(c.In); room < need && r.device.Features()&featureMerge == 0 {
+		room += virtio.Len(c.In)
+		if room < need && r.device.Features()&featureMerge == 0 {
 			// The driver's buffers are smaller than the network's frames: this one
 			// is lost.
 			q.Unpop(r.chains)
@@ -221,7 +223,8 @@ func (r *receiver) write(to *place, p []byte) bool {
 			c.Fail(err)
 			return true // the chains go back to a device that has failed
 		}
-		if p, to.at = p[n:], to.at+n; len(p) > 0 {
+		p, to.at = p[n:], to.at+n
+		if len(p) > 0 {
 			*to = place{chain: to.chain + 1}
 		}
 	}

@@ -13,7 +13,8 @@ func flow(pieces [][]byte) uint8 {
 	var head [58 + tagSize]byte
 	n := 0
 	for _, p := range pieces {
-		if n += copy(head[n:], p); n == len(head) {
+		n += copy(head[n:], p)
+		if n == len(head) {
 			break
 		}
 	}

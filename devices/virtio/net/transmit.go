@@ -163,7 +163,8 @@ func (p *packet) inPieces(first int) [][]byte {
 	p.pieces = append(p.pieces[:0], p.head[:first])
 	for _, b := range pieces {
 		k := copy(p.head[n:first], b)
-		if n += k; k < len(b) {
+		n += k
+		if k < len(b) {
 			p.pieces = append(p.pieces, b[k:])
 		}
 	}

@@ -164,7 +164,8 @@ func (m *model) control(c *virtio.Chain) {
 func (m *model) announce(q *virtio.Queue) {
 	for _, event := range []uint16{deviceAdd, portName, portOpen} {
 		var owed bool
-		if m.locked(func() { owed = m.owed&(1<<event) != 0 }); !owed {
+		m.locked(func() { owed = m.owed&(1<<event) != 0 })
+		if !owed {
 			continue
 		}
 		le := binary.LittleEndian
@@ -190,7 +191,8 @@ func (m *model) deliver(q *virtio.Queue) {
 		})
 	}
 	for {
-		if m.locked(func() { rest, sent = m.request, m.sent }); len(rest) == 0 || !fill(q, rest, consume) {
+		m.locked(func() { rest, sent = m.request, m.sent })
+		if len(rest) == 0 || !fill(q, rest, consume) {
 			return
 		}
 	}
@@ -215,7 +217,8 @@ func fill(q *virtio.Queue, p []byte, taken func(n int)) bool {
 // transmit passes a chain to the receiver, in pieces.
 func (m *model) transmit(c *virtio.Chain) {
 	var receiver func([]byte)
-	if m.locked(func() { receiver = m.receiver }); receiver == nil {
+	m.locked(func() { receiver = m.receiver })
+	if receiver == nil {
 		return
 	}
 	for off, left := uint64(0), min(virtio.Len(c.Out), outputChain); left > 0; {

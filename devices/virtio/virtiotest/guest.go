@@ -106,7 +106,8 @@ func (g *Guest) Logged() []string {
 // Alloc takes n bytes of RAM for good, at a multiple of 64.
 func (g *Guest) Alloc(n int) memory.GPA {
 	a := g.free
-	if g.free += memory.GPA(n+63) &^ 63; g.free > g.base+Size {
+	g.free += memory.GPA(n+63) &^ 63
+	if g.free > g.base+Size {
 		g.t.Fatalf("the guest has no %d bytes left", n)
 	}
 	return a

@@ -125,7 +125,8 @@ func (r *Ring) Offer(n int, b virtio.Buffer, flags uint64) {
 		flags |= 1 << 15
 	}
 	r.descriptor(r.desc+memory.GPA(16*r.next), b, r.last(flags, uint64(n)))
-	if r.next++; r.next == r.size {
+	r.next++
+	if r.next == r.size {
 		r.next, r.wrap = 0, !r.wrap
 	}
 }
@@ -205,7 +206,8 @@ func (r *Ring) Used() (n int, written uint32, ok bool) {
 			return 0, 0, false
 		}
 		n, written = int(half>>32&0xFFFF), uint32(half)
-		if r.used += r.slots[n]; r.used >= r.size {
+		r.used += r.slots[n]
+		if r.used >= r.size {
 			r.used, r.uwrap = r.used-r.size, !r.uwrap
 		}
 	} else {

@@ -199,7 +199,8 @@ func (c *Conn) transmit(p []byte) int {
 		return 0
 	}
 	defer q.End()
-	if m.answer(q, deliverAnswer); len(m.answers) != 0 {
+	m.answer(q, deliverAnswer)
+	if len(m.answers) != 0 {
 		return 0
 	}
 	chain := q.Pop()

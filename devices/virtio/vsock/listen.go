@@ -123,7 +123,8 @@ func (m *model) dial(port uint32) (*Conn, error) {
 		return nil, ErrNoRoom
 	}
 	for {
-		if m.port++; m.port < firstPort {
+		m.port++
+		if m.port < firstPort {
 			m.port = firstPort
 		}
 		if k := (key{port, m.port}); m.conns[k] == nil {

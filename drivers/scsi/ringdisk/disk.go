@@ -140,7 +140,8 @@ func (d *Disk) dispatch() {
 		d.sent++
 		last, q := len(d.ready) == 0 && len(d.waiting) == 0, p.run.Queues[t.queue%len(p.run.Queues)]
 		d.mu.Unlock()
-		if q.Submit(&t.command); last {
+		q.Submit(&t.command)
+		if last {
 			return
 		}
 		d.mu.Lock()
@@ -163,7 +164,8 @@ func (d *Disk) next() *task {
 	t.progress = progress{entry: d.waiting[d.head], losses: d.losses}
 	d.bytes += t.bytes()
 	d.meter.Begin(t.request)
-	if d.head++; 2*d.head >= len(d.waiting) {
+	d.head++
+	if 2*d.head >= len(d.waiting) {
 		d.waiting, d.head = slices.Delete(d.waiting, 0, d.head), 0
 	}
 	return t

@@ -65,7 +65,8 @@ func (c reply) Complete(r *block.Request, _ bool) { c <- r.Err }
 
 func start(d *Disk, queue int, r block.Request) reply {
 	c := make(reply, 1)
-	if r.Done = c; r.Op <= block.Write {
+	r.Done = c
+	if r.Op <= block.Write {
 		r.Length = block.Bytes(r.Pieces)
 	}
 	d.Submit(queue, []*block.Request{&r})
@@ -204,7 +205,8 @@ func TestLostWriteIsEndedBeforeFailover(t *testing.T) {
 		resets.Store(true)
 		r.must(<-lost)
 		r.must(<-write(d, 2))
-		if late(); u.Contents(0, 1)[0] != 2 || len(r.found) != 0 {
+		late()
+		if u.Contents(0, 1)[0] != 2 || len(r.found) != 0 {
 			t.Errorf("the sector holds %d; %d more disks", u.Contents(0, 1)[0], len(r.found))
 		}
 	})
@@ -298,7 +300,8 @@ func TestHardwareErrorOfTestUnitReady(t *testing.T) {
 			}
 			return u.Execute(cdb, out)
 		}
-		if r.boot(p); len(r.found) != 1 {
+		r.boot(p)
+		if len(r.found) != 1 {
 			t.Error("the disk is not found")
 		}
 	})

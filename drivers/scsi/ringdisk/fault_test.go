@@ -89,7 +89,8 @@ func TestAdapterThatRefusesAnOptionalPage(t *testing.T) {
 			}
 			return scsiring.Answered
 		}
-		if r.boot(p); len(r.found) != 1 {
+		r.boot(p)
+		if len(r.found) != 1 {
 			t.Error("the disk is not found")
 		}
 	})
@@ -104,12 +105,14 @@ func TestPlaceOfDisksWithoutWWN(t *testing.T) {
 			p.Host, p.Target, p.TargetSAS = host, target, sas
 			return p
 		}
-		if r.boot(at(1, 0, 0, 0), at(2, 1, 0, 0), at(3, 2, 5, 0x50)); len(r.found) != 3 {
+		r.boot(at(1, 0, 0, 0), at(2, 1, 0, 0), at(3, 2, 5, 0x50))
+		if len(r.found) != 3 {
 			t.Errorf("%d disks for three on different functions of the card", len(r.found))
 		}
 		before := len(r.found)
 		r.kill()
-		if r.boot(at(1, 2, 6, 0x50)); len(r.found) != before { // Linux numbers SAS targets as it finds them
+		r.boot(at(1, 2, 6, 0x50))
+		if len(r.found) != before { // Linux numbers SAS targets as it finds them
 			t.Error("a SAS disk with another target number is taken for a new one")
 		}
 	})
@@ -195,7 +198,8 @@ func TestWriteCacheThatIsEnabledLater(t *testing.T) {
 			}
 			r.boot(p)
 			d := <-r.found
-			if enabled.Store(true); restart {
+			enabled.Store(true)
+			if restart {
 				r.kill()
 				r.boot(p)
 			} else {
@@ -270,7 +274,8 @@ func TestSilentDiskDoesNotHoldTheScanUp(t *testing.T) {
 			time.AfterFunc(time.Duration(q.Timeout)*time.Second, func() { done(scsiring.Failed, scsitest.Reply{}) })
 		}
 		began := time.Now()
-		if r.boot(pathTo(1, newUnit(1)), silent); time.Since(began) > time.Minute {
+		r.boot(pathTo(1, newUnit(1)), silent)
+		if time.Since(began) > time.Minute {
 			t.Errorf("the scan took %v", time.Since(began))
 		}
 	})

@@ -139,7 +139,8 @@ func (r *Run) followPaths() {
 			if info.ID == 0 || listed[info.ID] != nil {
 				continue
 			}
-			if listed[info.ID] = known[info.ID]; known[info.ID] != nil {
+			listed[info.ID] = known[info.ID]
+			if known[info.ID] != nil {
 				delete(known, info.ID)
 				continue
 			}
@@ -160,7 +161,8 @@ func (r *Run) followPaths() {
 		for _, remove := range known {
 			remove()
 		}
-		if known = listed; first {
+		known = listed
+		if first {
 			r.work.Go(func() {
 				scanned := sync.OnceFunc(func() { close(r.scanned) })
 				defer time.AfterFunc(scanLimit, scanned).Stop()

@@ -117,7 +117,8 @@ func (t *task) done() {
 	if err == nil && c.Reply.Residual != 0 && t.request.Op <= block.Write && !t.readsLog() {
 		err = fmt.Errorf("%w: %d of %d bytes were not transferred; %w", block.ErrMedium, c.Reply.Residual, c.Length, diskio.ErrAgain)
 	}
-	if d.sent--; d.sent == 0 {
+	d.sent--
+	if d.sent == 0 {
 		d.idle.Broadcast()
 	}
 	var more bool
@@ -219,7 +220,8 @@ func (t *task) retry(err error) bool {
 		return within(&t.busySince, busyLimit)
 	case errors.Is(err, errAdapter):
 		// An adapter may refuse every UNMAP or WRITE SAME.
-		if t.failures++; t.failures == suspectPath && (t.flushing || t.request.Op <= block.Write) {
+		t.failures++
+		if t.failures == suspectPath && (t.flushing || t.request.Op <= block.Write) {
 			t.path.fail(err)
 		}
 		return t.failures < maxFailures

@@ -169,7 +169,8 @@ func (u *Unit) access(cdb, out []byte) Reply {
 	case 0x93:
 		n := be.Uint32(cdb[10:])
 		if cdb[1]&8 != 0 && u.Thin {
-			if u.SameUnmaps++; !u.ReadsZero {
+			u.SameUnmaps++
+			if !u.ReadsZero {
 				out = bytes.Repeat([]byte{Unmapped}, len(out))
 			}
 		}

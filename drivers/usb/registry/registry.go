@@ -184,7 +184,8 @@ func (r *Registry) drop(e *entry) {
 		return
 	}
 	r.entries = slices.DeleteFunc(r.entries, func(o *entry) bool { return o == e })
-	if close(e.removed); e.lease != nil {
+	close(e.removed)
+	if e.lease != nil {
 		e.lease.Close()
 	}
 	r.changed.Notify()

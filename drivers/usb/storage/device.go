@@ -160,7 +160,8 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 			return block.ErrAborted
 		}
 		t, rest := d.transport, *data
-		if t.timeout = commandTimeout; c.Op == block.Flush {
+		t.timeout = commandTimeout
+		if c.Op == block.Flush {
 			t.timeout = flushTimeout
 		}
 		if c.Op == block.Write {
@@ -176,7 +177,8 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 			return nil
 		case errors.Is(err, errTransport):
 			resets++
-			if d.recover(err); resets == maxResets && d.dead == nil {
+			d.recover(err)
+			if resets == maxResets && d.dead == nil {
 				return fmt.Errorf("%w: %w", block.ErrMedium, err)
 			}
 		case k.removable && (errors.Is(err, scsi.ErrNoMedium) || errors.Is(err, scsi.ErrMediumChanged) && k.used): // else left from its start

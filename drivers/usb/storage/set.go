@@ -98,7 +98,8 @@ func (s *Set) Drive(u *usb.Device, report func(disks int, unused error)) error {
 	if err != nil {
 		return err
 	}
-	if report(len(disks), unused); len(disks) == 0 {
+	report(len(disks), unused)
+	if len(disks) == 0 {
 		return nil
 	}
 	s.mu.Lock()

@@ -221,7 +221,8 @@ func (t *transport) probe(lun uint8, how func(scsi.Executor) (scsi.Unit, error),
 		n, err := t.execute(lun, &cdb, true, len(data))
 		copy(data, t.data(n))
 		if errors.Is(err, errTransport) {
-			if broken = err; fatal != nil && (lun > 0 || cdb.IsOptional()) {
+			broken = err
+			if fatal != nil && (lun > 0 || cdb.IsOptional()) {
 				fatal[command], broken = true, fmt.Errorf("%w; %w", err, usb.ErrReset)
 			}
 		}

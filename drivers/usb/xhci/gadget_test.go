@@ -28,7 +28,8 @@ func newGadget() *toy {
 
 // control resets data toggles as USB 2.0 demands in sections 9.1.1.5 and 9.4.5.
 func (g *gadget) control(setup [8]byte) ([]byte, uint32) {
-	switch g.requests = append(g.requests, setup); [2]byte(setup[:]) {
+	g.requests = append(g.requests, setup)
+	switch [2]byte(setup[:]) {
 	case [2]byte{0, 9}, [2]byte{1, 11}:
 		g.packets = [32]int{}
 	case [2]byte{2, 1}:
@@ -74,7 +75,8 @@ func (m *model) loopEndpoint(g *gadget, e *modelEndpoint, id, i int) {
 		}
 		e.packets++
 		g.packets[i]++
-		if e.partial += n; e.partial == length {
+		e.partial += n
+		if e.partial == length {
 			code = codeSuccess
 		} else if n < packet {
 			code = codeShort

@@ -138,10 +138,16 @@ func TestGuestResets(t *testing.T) {
 
 func TestLeaseEnds(t *testing.T) {
 	for name, end := range map[string]func(b *booted, g *toy, d leased){
-		"closed":          func(_ *booted, _ *toy, d leased) { d.Close() },
-		"unplugged":       func(b *booted, _ *toy, _ leased) { b.plug(1, nil) },
-		"another product": func(b *booted, g *toy, d leased) { b.stir(func() { g.about[10]++ }); d.Reset() },
-		"dead":            func(b *booted, g *toy, d leased) { b.stir(func() { g.silent = true }); d.Reset() },
+		"closed":    func(_ *booted, _ *toy, d leased) { d.Close() },
+		"unplugged": func(b *booted, _ *toy, _ leased) { b.plug(1, nil) },
+		"another product": func(b *booted, g *toy, d leased) {
+			b.stir(func() { g.about[10]++ })
+			d.Reset()
+		},
+		"dead": func(b *booted, g *toy, d leased) {
+			b.stir(func() { g.silent = true })
+			d.Reset()
+		},
 	} {
 		withGadget(t, func(b *booted, g *toy, d leased) {
 			read, handle := d.pendingRead(), b.registry.Devices()[0].Handle

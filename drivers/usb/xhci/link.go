@@ -70,7 +70,8 @@ func (c *Controller) Attach(at usb.Place, gone <-chan struct{}) (usb.Link, error
 	l := &link{Controller: c, using: usb.NewTurn(), gone: gone, speed: at.Speed, root: at.Port}
 	if hub, ok := at.Hub.(*link); ok {
 		l.root, l.route, l.depth = hub.root, hub.route|uint32(at.Port)<<(4*hub.depth), hub.depth+1
-		if l.translator = hub.translator; hub.speed == usb.High && at.Speed < usb.High {
+		l.translator = hub.translator
+		if hub.speed == usb.High && at.Speed < usb.High {
 			l.translator = uint32(hub.slot) | uint32(at.Port)<<8
 		}
 	}
@@ -99,7 +100,10 @@ func (l *link) enable() error {
 	l.slot = slot
 	l.block, err = l.device.DMA().Alloc(linkSize, reach)
 	if n := len(l.spare) - 1; err != nil && n >= 0 {
-		l.block, l.spare, l.spared, err = l.spare[n], l.spare[:n], true, nil
+		l.block = l.spare[n]
+		l.spare = l.spare[:n]
+		l.spared = true
+		err = nil
 		clear(l.block.Bytes)
 	}
 	if err != nil {

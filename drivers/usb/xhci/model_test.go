@@ -287,7 +287,8 @@ func (m *model) send(t trb) {
 	w[1].Store(uint32(t.parameter >> 32))
 	w[2].Store(t.status)
 	w[3].Store(t.control | m.cycle)
-	if m.event++; m.event == pageSize/trbSize {
+	m.event++
+	if m.event == pageSize/trbSize {
 		m.event, m.cycle = 0, m.cycle^trbCycle
 	}
 	if m.regs[atRuntime+regIMAN]&imanIE == 0 || m.regs[atOperational+regUSBCMD]&cmdINTE == 0 {

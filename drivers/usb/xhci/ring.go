@@ -58,7 +58,8 @@ func (r *ring) putChain(trbs []trb, addrs []uint64) {
 // advance moves past a TRB. A link within a transfer is part of its chain.
 func (r *ring) advance(t trb) {
 	last := len(r.words)/4 - 1
-	if r.next++; r.next == last {
+	r.next++
+	if r.next == last {
 		r.write(last, trb{parameter: r.addr, control: trbLink | trbToggle | t.control&trbChain})
 		r.next, r.cycle = 0, r.cycle^trbCycle
 	}
@@ -87,7 +88,8 @@ func (r *eventRing) take() (t trb, ok bool) {
 	}
 	t.parameter = uint64(w[0].Load()) | uint64(w[1].Load())<<32
 	t.status = w[2].Load()
-	if r.next++; r.next == len(r.words)/4 {
+	r.next++
+	if r.next == len(r.words)/4 {
 		r.next, r.cycle = 0, r.cycle^trbCycle
 	}
 	return t, true

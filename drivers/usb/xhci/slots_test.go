@@ -24,7 +24,8 @@ func (m *model) serve() {
 		code := uint32(codeSuccess)
 		if t.control&trbType == trbEnableSlot {
 			free := slices.Index(m.slots[1:], nil)
-			if id = uint32(free + 1); free < 0 {
+			id = uint32(free + 1)
+			if free < 0 {
 				code = codeNoSlots
 			} else {
 				m.slots[id] = &slot{}
@@ -80,7 +81,8 @@ func (m *model) change(s *slot, id int, t trb) uint32 {
 		if !e.halted {
 			return 19 // the context's state is another
 		}
-		if e.halted, e.armed = false, false; t.control&(1<<9) == 0 { // Transfer State Preserve
+		e.halted, e.armed = false, false
+		if t.control&(1<<9) == 0 { // Transfer State Preserve
 			e.packets = 0
 		}
 	case trbStopEndpoint:

@@ -72,14 +72,18 @@ func (s *stick) control(setup [8]byte) (answer []byte, code uint32) {
 	case setup[0] == 0xa1 && setup[1] == 0xfe && len(s.luns) > 1:
 		return []byte{byte(len(s.luns) - 1)}, codeSuccess
 	case setup[0] == 0x21 && setup[1] == 0xff: // it keeps halts and toggles
-		if s.resets++; s.fault != hangsHard {
+		s.resets++
+		if s.fault != hangsHard {
 			s.cbw, s.fault = nil, healthy
 		}
 	case setup[0] == 2 && setup[1] == 1:
 		s.halted[setup[4]>>7], s.packets[setup[4]>>7] = false, 0
 	case setup[0] == 0 && setup[1] == 9: // SET_CONFIGURATION follows each port reset
 		s.portResets++
-		s.cbw, s.fault, s.halted, s.packets = nil, healthy, [2]bool{}, [2]int{}
+		s.cbw = nil
+		s.fault = healthy
+		s.halted = [2]bool{}
+		s.packets = [2]int{}
 		for _, u := range s.luns {
 			u.With(func() { u.Faults = append(u.Faults, scsitest.Check(6, 0x28, 0)) })
 		}
@@ -99,7 +103,8 @@ func (s *stick) receive(b []byte) (code uint32) {
 			panic("data that the command has not announced")
 		}
 		s.execute(b)
-		if s.pending = 0; s.reply.Status != 0 {
+		s.pending = 0
+		if s.reply.Status != 0 {
 			s.halted[0] = true
 			return codeStall
 		}
@@ -133,7 +138,8 @@ func (s *stick) execute(out []byte) {
 	default:
 		s.reply = s.luns.Execute(uint16(s.cbw[13]), cdb, out)
 	}
-	if s.sense = s.reply.Sense; s.fault == shortData {
+	s.sense = s.reply.Sense
+	if s.fault == shortData {
 		s.reply.Data = s.reply.Data[:len(s.reply.Data)/2]
 	}
 }
@@ -194,11 +200,15 @@ func (m *model) takeDescriptor(c *cursor, packet int) (d descriptor, ok bool) {
 		for addr, end := t.parameter, t.parameter+uint64(n); addr < end; addr = addr&^4095 + 4096 {
 			d.pieces = append(d.pieces, m.machine.Mem.At(addr, int(min(end, addr&^4095+4096)-addr)))
 		}
-		d.trbs, d.at, d.length, more = append(d.trbs, t), append(d.at, at), d.length+n, t.control&(1<<4) != 0
+		d.trbs = append(d.trbs, t)
+		d.at = append(d.at, at)
+		d.length = d.length + n
+		more = t.control&(1<<4) != 0
 	}
 	left := d.length
 	for _, t := range d.trbs {
-		if left -= int(t.status & 0x1ffff); int(t.status>>17&31) != min(31, (left+packet-1)/packet) {
+		left -= int(t.status & 0x1ffff)
+		if int(t.status>>17&31) != min(31, (left+packet-1)/packet) {
 			panic("TD Size")
 		}
 	}
@@ -267,7 +277,8 @@ func (m *model) report(d *descriptor, n int, code uint32, id, endpoint int) {
 			continue
 		}
 		if code == codeSuccess {
-			if code = codeShort; i < last {
+			code = codeShort
+			if i < last {
 				m.trailing = func() { m.transferred(d.at[last], codeShort, 0, id, endpoint) }
 			}
 		}

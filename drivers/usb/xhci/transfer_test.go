@@ -9,7 +9,8 @@ func (m *model) ring(id, endpoint int) {
 		panic("the bell of what is not there")
 	}
 	e := s.endpoints[endpoint]
-	switch e.armed = true; {
+	e.armed = true
+	switch {
 	case e.halted || s.toy.silent:
 	case s.toy.out:
 		m.vain(e, id, endpoint)

@@ -296,7 +296,11 @@ func TestControllersThatFail(t *testing.T) {
 		require.ErrorContains(t, <-u.end, "the controller was unplugged")
 		u.end <- nil
 	})
-	on(t, func(m *model) { m.endless = true; m.toys[0] = newKeyboard(usb.Full); m.toys[0].lazy = true }, func(m *model, u *user) {
+	on(t, func(m *model) {
+		m.endless = true
+		m.toys[0] = newKeyboard(usb.Full)
+		m.toys[0].lazy = true
+	}, func(m *model, u *user) {
 		require.ErrorContains(t, <-u.end, "does not end a command")
 		u.end <- nil
 	})
@@ -320,7 +324,10 @@ func TestSharedPorts(t *testing.T) {
 // it has done to memory that it was not given is no fault of the controller.
 func TestFirmware(t *testing.T) {
 	for _, stubborn := range []bool{false, true} {
-		on(t, func(m *model) { m.stubborn = stubborn; m.machine.Mem.Stray() }, func(m *model, u *user) {
+		on(t, func(m *model) {
+			m.stubborn = stubborn
+			m.machine.Mem.Stray()
+		}, func(m *model, u *user) {
 			require.Empty(t, u.end)
 			require.Equal(t, uint32(capLegacy|legacyOS), m.regs[atLegacy])
 			require.Zero(t, m.regs[atLegacy+4])

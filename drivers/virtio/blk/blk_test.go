@@ -57,7 +57,8 @@ func (f *fake) serve(_ int, in, out [][]byte) int {
 	kind, at := binary.LittleEndian.Uint32(in[0]), binary.LittleEndian.Uint64(in[0][8:])*512
 	f.count[kind]++
 	status := &out[len(out)-1][0]
-	if *status = f.broken; f.broken != 0 {
+	*status = f.broken
+	if f.broken != 0 {
 		return 1
 	}
 	switch kind {

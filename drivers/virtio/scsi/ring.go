@@ -60,7 +60,10 @@ func (r *ring) head(slot int) (b []byte, addr uint64) {
 func (r *ring) Prepare(slot int, c *scsi.Request) {
 	b, addr := r.head(slot)
 	clear(b[:respAt+respBytes])
-	b[0], b[1], b[2], b[3] = 1, c.Target, 0x40|byte(c.LUN>>8), byte(c.LUN)
+	b[0] = 1
+	b[1] = c.Target
+	b[2] = 0x40 | byte(c.LUN>>8)
+	b[3] = byte(c.LUN)
 	binary.LittleEndian.PutUint64(b[8:], uint64(slot))
 	copy(b[headCDB:], c.CDB[:])
 	b[responseAt] = responseNone

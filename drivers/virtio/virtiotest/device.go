@@ -248,7 +248,8 @@ func (d *Device) chain(table uint64, i uint16, in, out [][]byte) (_, _ [][]byte)
 		}
 		for n > 0 {
 			k := min(n, uint32(4096-addr%4096))
-			if piece := d.m.Mem.At(addr, int(k)); flags&2 != 0 {
+			piece := d.m.Mem.At(addr, int(k))
+			if flags&2 != 0 {
 				out = append(out, piece)
 			} else {
 				in = append(in, piece)

@@ -81,7 +81,8 @@ func (b *binding) serve(ctx context.Context, r *Request) (*response, error) {
 
 // serveWithBody decodes a body that has passed its schema.
 func (b *binding) serveWithBody(ctx context.Context, r *requestWithBody) (*response, error) {
-	if input := r.input.Elem(); len(r.Body) > 0 {
+	input := r.input.Elem()
+	if len(r.Body) > 0 {
 		if err := json.Unmarshal(r.Body, input.FieldByName("Body").Addr().Interface()); err != nil {
 			detail := &huma.ErrorDetail{Location: "body", Message: err.Error(), Value: string(r.Body)}
 			return nil, huma.NewErrorWithContext(r.http, http.StatusUnprocessableEntity, "validation failed", detail)

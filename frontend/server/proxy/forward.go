@@ -56,7 +56,11 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 		Transport: p.transport, FlushInterval: -1, ErrorLog: p.cfg.ErrorLog,
 		Rewrite: func(q *httputil.ProxyRequest) {
 			u := q.Out.URL
-			u.Scheme, u.Host, u.Path, u.RawPath, q.Out.Host = "https", name, path, LocalPath(u.RawPath), ""
+			u.Scheme = "https"
+			u.Host = name
+			u.Path = path
+			u.RawPath = LocalPath(u.RawPath)
+			q.Out.Host = ""
 			// This node has authenticated the user; the browser's credentials stay here.
 			for _, h := range []string{"Cookie", "Origin", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Sec-Fetch-Dest"} {
 				q.Out.Header.Del(h)

@@ -140,7 +140,8 @@ func (g *Gate) admit(l *lane) bool {
 		default:
 			err = fault.NoMemory("this request")
 		}
-		if l.waiting = slices.Delete(l.waiting, i, i+1); err == nil {
+		l.waiting = slices.Delete(l.waiting, i, i+1)
+		if err == nil {
 			l.held[s] = true
 			l.charge(s.user, s.bytes)
 		}
@@ -162,7 +163,8 @@ func (l *lane) next() (best int) {
 // charge adds bytes, which may be negative in two's complement.
 func (l *lane) charge(user string, bytes uint64) {
 	l.used += bytes
-	if l.byUser[user] += bytes; l.byUser[user] == 0 {
+	l.byUser[user] += bytes
+	if l.byUser[user] == 0 {
 		delete(l.byUser, user)
 	}
 }

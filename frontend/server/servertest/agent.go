@@ -72,7 +72,10 @@ func (s *Site) RunAgent(vm string, a *agenttest.Agent) (stop func()) {
 			}
 		}
 	}()
-	stop = sync.OnceFunc(func() { close(end); <-ended })
+	stop = sync.OnceFunc(func() {
+		close(end)
+		<-ended
+	})
 	t.Cleanup(stop)
 	return stop
 }

@@ -71,7 +71,8 @@ func (i *Installation) AddBlank(change ...func(*server.Config)) *Blank {
 			return // the test has ended
 		}
 		b.Adopted <- k
-		if serve(first, k, change...); t.Context().Err() != nil {
+		serve(first, k, change...)
+		if t.Context().Err() != nil {
 			return
 		}
 		require.NoError(t, n.Close())

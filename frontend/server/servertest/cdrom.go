@@ -86,7 +86,8 @@ func (d Drive) Label() string {
 
 // Sector reads one of the medium; nil if there is no such sector.
 func (d Drive) Sector(n byte) []byte {
-	if d.Command(0x00); !d.Command(0x28, 0, 0, 0, 0, n, 0, 0, 1) { // the first takes a unit attention
+	d.Command(0x00)
+	if !d.Command(0x28, 0, 0, 0, 0, n, 0, 0, 1) { // the first takes a unit attention
 		return nil
 	}
 	return d.port.Get(driveBuffer, 2048)

@@ -51,10 +51,12 @@ func (d Desktop) ScanCodes() (codes []byte) {
 	for {
 		var status, data [1]byte
 		time.Sleep(10 * time.Millisecond) // the keyboard sends at the pace of a cable
-		if ports.Read(0x64, status[:]); status[0]&outputFull == 0 {
+		ports.Read(0x64, status[:])
+		if status[0]&outputFull == 0 {
 			return codes
 		}
-		if ports.Read(0x60, data[:]); status[0]&fromMouse == 0 {
+		ports.Read(0x60, data[:])
+		if status[0]&fromMouse == 0 {
 			codes = append(codes, data[0])
 		}
 	}

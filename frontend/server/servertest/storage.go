@@ -69,7 +69,8 @@ func (r *Rack) AddCluster(i *Installation, names ...string) []*Site {
 			r.Connect(name, san)
 		}
 		s := i.AddMember(name, r.Serve)
-		if r.Nodes = append(r.Nodes, s); name == names[0] {
+		r.Nodes = append(r.Nodes, s)
+		if name == names[0] {
 			require.NoError(t, s.As("ann").Cluster().Create(t.Context(), name+"-cluster"))
 		} else {
 			require.NoError(t, s.As("ann").Cluster().Join(t.Context(), r.Nodes[first].Address))

@@ -59,7 +59,10 @@ func (p *Plan) watch(now time.Duration, v *VM) {
 	p.ClaimsShare, h.stalled = now < h.claimedUntil, v.Stalled
 	deflated := less(min(h.given, p.Balloon), v.Balloon) >= distressBytes
 	distress := h.seen && (deflated || refaults >= distressBytes && refaults > h.refaults || v.Fresh && less(v.SwapIn, h.swapIn) >= distressBytes)
-	h.seen, h.refaulted, h.refaults, h.given = true, v.Refaulted, refaults, v.Balloon
+	h.seen = true
+	h.refaulted = v.Refaulted
+	h.refaults = refaults
+	h.given = v.Balloon
 	if v.Fresh {
 		h.swapIn = v.SwapIn
 	}

@@ -87,7 +87,10 @@ func (c *Chain) chooseBase(p storage.Store, i int) error {
 	l, least := &c.History[i], ^uint64(0)
 	for _, b := range c.candidates(i) {
 		changed := uint64(0)
-		if err := c.eachChange(p, b, i, func(_, n uint64) error { changed += n; return nil }); err != nil {
+		if err := c.eachChange(p, b, i, func(_, n uint64) error {
+			changed += n
+			return nil
+		}); err != nil {
 			return err
 		}
 		if changed < least {

@@ -131,7 +131,8 @@ func (a *Adapters) OpenSecond(ctx context.Context, c Config) (*Registry, error) 
 	portal, err := first.lend(ctx)
 	giveBack := func() { first.transport.setLent("") }
 	var inner *scsi.Registry
-	if lun.Portals = []string{portal}; err == nil {
+	lun.Portals = []string{portal}
+	if err == nil {
 		inner, err = scsi.OpenRegistry(ctx, lun)
 	}
 	if err != nil {

@@ -106,7 +106,10 @@ func inBackground(f func() error) chan error {
 
 func firstByte(array *memtarget.Target) (b byte) {
 	synctest.Wait()
-	_ = array.Unit.View(func(data []byte) error { b = data[0]; return nil })
+	_ = array.Unit.View(func(data []byte) error {
+		b = data[0]
+		return nil
+	})
 	return b
 }
 
@@ -154,9 +157,16 @@ func TestFencingConformance(t *testing.T) {
 
 func TestFaultsUnderLoad(t *testing.T) {
 	for name, fault := range map[string]func(*hbatest.Card, *memtarget.Target){
-		"kill":                 func(c *hbatest.Card, _ *memtarget.Target) { c.Restart() },
-		"link down":            func(c *hbatest.Card, _ *memtarget.Target) { c.Unplug(); time.Sleep(time.Second); c.Plug() },
-		"another node's reset": func(_ *hbatest.Card, a *memtarget.Target) { a.Reset(); time.Sleep(12 * time.Second) },
+		"kill": func(c *hbatest.Card, _ *memtarget.Target) { c.Restart() },
+		"link down": func(c *hbatest.Card, _ *memtarget.Target) {
+			c.Unplug()
+			time.Sleep(time.Second)
+			c.Plug()
+		},
+		"another node's reset": func(_ *hbatest.Card, a *memtarget.Target) {
+			a.Reset()
+			time.Sleep(12 * time.Second)
+		},
 	} {
 		simulate(t, name, func(t *testing.T) {
 			array := oneOptimized(func(a *memtarget.Target) { a.Latency = 100 * time.Millisecond })

@@ -167,7 +167,8 @@ func (l *link) prepare(from *scsi.Command) bool {
 
 func (l *link) add(batch []int, slot int) []int {
 	l.sentAt[slot] = l.failures
-	if l.sent++; l.commands[slot].Op == scsiring.OpDataOut {
+	l.sent++
+	if l.commands[slot].Op == scsiring.OpDataOut {
 		l.writes++
 	}
 	return append(batch, slot)
@@ -177,7 +178,8 @@ func (l *link) add(batch []int, slot int) []int {
 // command gets BUSY meanwhile.
 func (l *link) release(batch []int) []int {
 	slot := l.held
-	if l.held = -1; l.transport.lossOn(l.portal) == nil {
+	l.held = -1
+	if l.transport.lossOn(l.portal) == nil {
 		return l.add(batch, slot)
 	}
 	if !l.resetting {
@@ -199,7 +201,8 @@ func (l *link) done(slot int) {
 	s.Lock()
 	defer s.Unlock()
 	c.Pieces = nil
-	if l.sent--; write {
+	l.sent--
+	if write {
 		l.writes--
 	}
 	switch r.Outcome {
@@ -219,7 +222,8 @@ func (l *link) done(slot int) {
 		}
 		s.Complete(slot, statusTaskAborted, nil, 0)
 	default:
-		if s.Fail(errPathFailed); r.Outcome == scsiring.Lost && write {
+		s.Fail(errPathFailed)
+		if r.Outcome == scsiring.Lost && write {
 			l.transport.recordLoss(l.portal, l.nexus) // and it stays in its slot
 		} else {
 			s.Aborted(slot)

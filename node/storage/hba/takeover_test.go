@@ -191,7 +191,8 @@ func TestDisconnectEscalates(t *testing.T) {
 			r := n.registry("active", "slower")
 			require.NoError(t, r.Register(t.Context(), 1))
 			x, result := trapWrite(n, r)
-			if r.Disconnect(); returns {
+			r.Disconnect()
+			if returns {
 				time.AfterFunc(disconnectGrace/2, x.Send)
 				require.NoError(t, <-result)
 			} else {

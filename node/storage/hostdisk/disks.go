@@ -132,7 +132,10 @@ func (s *Disks) Devices() []Device {
 		for _, p := range t.Partitions {
 			name := partitionName(d.Name, p.Number)
 			info := d.Info()
-			info.Size, info.Model, info.Serial, info.WWN = p.Size, "", "", ""
+			info.Size = p.Size
+			info.Model = ""
+			info.Serial = ""
+			info.WWN = ""
 			stable := stableNames(disks, Location{d, p.Number})
 			if id := partUUID(&p); id != "" && !s.guestOwns(Location{d, 0}) {
 				stable = slices.Insert(stable, 0, id)

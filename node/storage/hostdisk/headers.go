@@ -68,12 +68,14 @@ func headersIn(l Location) (all []Header, err error) {
 			return
 		}
 		h, readErr := readHeader(l, d)
-		if err = errors.Join(err, readErr, d.Close()); h.pool || h.Settings {
+		err = errors.Join(err, readErr, d.Close())
+		if h.pool || h.Settings {
 			all = append(all, h)
 		}
 	}
 	d, openErr := l.Peek()
-	if add(l, d, openErr); l.partition != 0 {
+	add(l, d, openErr)
+	if l.partition != 0 {
 		return all, err
 	}
 	if t, tableErr := part.Read(l.disk.Disk); tableErr == nil {

@@ -111,7 +111,8 @@ func (s *Disks) pathsTo(l Location) []Location {
 			if other.partition != 0 {
 				continue
 			}
-			if other.partition = l.partition; slices.ContainsFunc(all, other.overlaps) {
+			other.partition = l.partition
+			if slices.ContainsFunc(all, other.overlaps) {
 				continue
 			}
 			if there, _ := headersIn(other); slices.EqualFunc(here, there, same) {

@@ -75,7 +75,8 @@ func (m *Manager) Discover(ctx context.Context, q Query) (Discovery, error) {
 		logins.Go(func() {
 			for i := first; i < len(d.Targets); i += discoveryLogins {
 				t := &d.Targets[i]
-				if *t = m.inspect(ctx, s, d.Initiator, targets[i], instance); len(t.Units) > MaxDiscovered {
+				*t = m.inspect(ctx, s, d.Initiator, targets[i], instance)
+				if len(t.Units) > MaxDiscovered {
 					t.Units = slices.Clone(t.Units[:MaxDiscovered])
 					partial.Do(func() { d.Partial = true })
 				}
@@ -114,7 +115,8 @@ func (m *Manager) inspect(ctx context.Context, s bundle.SAN, initiator string, t
 	if len(t.Portals) == 0 {
 		t.Portals = s.Portals
 	}
-	if s.Target = t.Name; s.NVMe() && !slices.Contains(t.Portals, asked) { // the discovery controller may have its own port
+	s.Target = t.Name
+	if s.NVMe() && !slices.Contains(t.Portals, asked) { // the discovery controller may have its own port
 		_, port, _ := net.SplitHostPort(t.Portals[0])
 		s.Portals = []string{net.JoinHostPort(host, port)}
 	}

@@ -31,7 +31,8 @@ func (m *Manager) Unreserve(ctx context.Context, v *Owner) error {
 		if err == nil {
 			err = r.lun.disk.Unfence(ctx)
 		}
-		if r.op.Unlock(); err != nil {
+		r.op.Unlock()
+		if err != nil {
 			return fmt.Errorf("the reservation of its LUN %s: %w", r.lun.name, err)
 		}
 	}
@@ -48,10 +49,12 @@ func (m *Manager) SetHA(ctx context.Context, v *Owner, ha bool) {
 		guard := m.guardOf(v, r.lun)
 		r.op.Lock()
 		var err error
-		if r.guard.Store(&guard); !ha {
+		r.guard.Store(&guard)
+		if !ha {
 			err = guard.Reserve(ctx, r.vm, r.lun.disk)
 		}
-		if r.op.Unlock(); err != nil {
+		r.op.Unlock()
+		if err != nil {
 			r.lost(err)
 		}
 	}

@@ -128,7 +128,8 @@ func (m *Manager) run(s *scan, initiator string, serial uint8) {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			p := &s.portals[i]
-			if p.units, p.State, p.Why = units, "active", ""; err != nil {
+			p.units, p.State, p.Why = units, "active", ""
+			if err != nil {
 				p.State, p.Why = "down", err.Error()
 			}
 		})
@@ -182,7 +183,8 @@ func (s *scan) result() Scanned {
 		r.Portals = append(r.Portals, p.Path)
 		for _, u := range p.units {
 			d := cmp.Or(luns[u.Number], &hostdisk.Device{Name: fmt.Sprint(s.san.Name, "/", u.Number), Driver: (&lun{san: &s.san}).driver()})
-			if luns[u.Number], d.Paths = d, append(d.Paths, u.Path); d.Info.Size == 0 {
+			luns[u.Number], d.Paths = d, append(d.Paths, u.Path)
+			if d.Info.Size == 0 {
 				d.Info = u.Info
 			}
 		}

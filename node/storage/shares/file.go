@@ -118,7 +118,8 @@ func (f *File) ReadAt(ctx context.Context, p []byte, at uint64) error {
 		if err = readFull(ctx, o, p, at); err != nil && ctx.Err() == nil {
 			o.stale.Store(true)
 		}
-		if o.release(); err == nil || retried || ctx.Err() != nil || IsOutage(err) {
+		o.release()
+		if err == nil || retried || ctx.Err() != nil || IsOutage(err) {
 			return err
 		}
 	}

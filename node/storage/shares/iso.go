@@ -97,7 +97,8 @@ func (m *Manager) probe(full string, limit time.Duration) (iso ISO, err error) {
 	name := NameOf(full)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if delete(m.silent, name); errors.Is(err, share.ErrUnreachable) {
+	delete(m.silent, name)
+	if errors.Is(err, share.ErrUnreachable) {
 		m.silent[name] = time.Now()
 	}
 	if err == nil {

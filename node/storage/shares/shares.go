@@ -182,7 +182,8 @@ func (m *Manager) Apply() {
 			maps.DeleteFunc(m.known, func(full string, _ knownISO) bool { return NameOf(full) == name })
 			delete(m.silent, name)
 			delete(m.failing, name)
-			if delete(m.current, name); c.release() {
+			delete(m.current, name)
+			if c.release() {
 				go c.FS.Close() // the caller may hold the configuration's lock
 			}
 		}

@@ -46,7 +46,8 @@ func (m *Manager) check(name string) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if delete(m.failing, name); err != nil {
+	delete(m.failing, name)
+	if err != nil {
 		m.failing[name] = err
 	}
 }

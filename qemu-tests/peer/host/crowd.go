@@ -32,7 +32,10 @@ func crowd(j peer.Job) (peer.Crowd, error) {
 	}
 	return peer.Grow(context.Background(), servers, start, func(now peer.Crowd) {
 		shared, _ := sum(ksm+"pages_sharing", `(\d+)`) // only for people
-		kib := func(name string) uint64 { n, _ := sum("/proc/meminfo", `(?m)^`+name+`: *(\d+)`); return n }
+		kib := func(name string) uint64 {
+			n, _ := sum("/proc/meminfo", `(?m)^`+name+`: *(\d+)`)
+			return n
+		}
 		fmt.Printf("%v; MiB anonymous %d, compressed %d, shared %d, stored %d, swapped %d\n", now,
 			kib("AnonPages")>>10, kib("Zswapped")>>10, shared>>8, kib("Zswap")>>10, (kib("SwapTotal")-kib("SwapFree")-kib("Zswapped"))>>10)
 	}), nil

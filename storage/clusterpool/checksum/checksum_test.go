@@ -92,10 +92,12 @@ func TestTableAgainstAModel(t *testing.T) {
 			"look up": func(t *rapid.T) {
 				first, sums := span()
 				miss, ok := table.Lookup(first, sums)
-				if n := first / perSegment; !ok && miss.Single {
+				n := first / perSegment
+				if !ok && miss.Single {
 					ok = table.LookupWith(first, sums, miss, new(*stored[n].page(int(miss.Offset % SegmentSize / PageSize))))
 				}
-				if n, merged := first/perSegment, new(Segment); !ok {
+				if !ok {
+					merged := new(Segment)
 					table.Load(n, merged, []Copy{{Segment: stored[n]}})
 					table.LookupIn(first, sums, merged)
 				}

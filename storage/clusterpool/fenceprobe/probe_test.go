@@ -30,7 +30,8 @@ func TestRun(t *testing.T) {
 	writes := 0
 	refuseAndWrite := func(_ int, cdb []byte) *memtarget.Status {
 		if cdb[0] == write16 {
-			if writes++; writes == 2 || writes == 3 { // the first meets a unit attention
+			writes++
+			if writes == 2 || writes == 3 { // the first meets a unit attention
 				return &memtarget.Status{Status: conflict, Done: true}
 			}
 		}

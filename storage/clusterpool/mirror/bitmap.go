@@ -87,7 +87,8 @@ func (b *bitmap) set(first, end uint64) bool {
 		p, at, mask := b.find(region)
 		p.marked[at] |= mask
 		p.written[at] |= mask
-		if p.touched[at] |= mask; p.stable[at]&mask == 0 {
+		p.touched[at] |= mask
+		if p.stable[at]&mask == 0 {
 			p.dirty, stable = true, false
 		}
 	}
@@ -209,7 +210,8 @@ func (b *bitmap) merge(marked, stable []byte, chunk int, copies [][]byte, errs [
 		if len(valid) == 0 {
 			some = 0xff
 		}
-		if marked[at], stable[at] = some, all; len(valid) < len(copies) {
+		marked[at], stable[at] = some, all
+		if len(valid) < len(copies) {
 			stable[at] = 0
 		}
 	}

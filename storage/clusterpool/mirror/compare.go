@@ -94,7 +94,8 @@ func (j *job) readMetadata() error {
 	}
 	m.buffers.take(j.length)
 	c := m.compare(j.offset, j.length)
-	if m.buffers.give(j.length); c == nil {
+	m.buffers.give(j.length)
+	if c == nil {
 		return j.readSlowly(nil, nil) // it waits, or finds the error
 	}
 	for _, piece := range j.read.Pieces {

@@ -49,7 +49,8 @@ func onBench(t *testing.T, both bool, test func(*bench)) {
 			l.ID, l.Data, l.Bitmap = uint32(i+1), x.inject(l.Data, l, false), x.inject(l.Bitmap, l, true)
 			l.Distance = func() int { return map[bool]int{false: 1}[l == x.near] }
 		}
-		if x.near = x.a; both {
+		x.near = x.a
+		if both {
 			x.reopen(x.a, x.b)
 			require.NoError(t, errors.Join(x.Track(), x.Prepare(size)))
 		} else {
@@ -80,12 +81,16 @@ func (x *bench) setFault(f func(l *copyOf, bitmap bool, r *block.Request) error)
 // failNth fails one request. The result reports whether that has come.
 func (x *bench) failNth(n int) (failed func() bool) {
 	x.setFault(func(*copyOf, bool, *block.Request) error {
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			return block.ErrGone
 		}
 		return nil
 	})
-	return func() bool { x.setFault(nil); return n <= 0 }
+	return func() bool {
+		x.setFault(nil)
+		return n <= 0
+	}
 }
 
 // onData gives an error to the requests of one kind for a leg's data.
@@ -137,7 +142,8 @@ func TestWriteIsOnAllLegsOrFails(t *testing.T) {
 	for _, c := range []struct{ keepLegs, again bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		for n, failed := 1, true; failed; n++ {
 			onBench(t, true, func(x *bench) {
-				if x.keepLegs = c.keepLegs; c.again {
+				x.keepLegs = c.keepLegs
+				if c.again {
 					require.NoError(x.t, x.write(region, 1))
 				}
 				came := x.failNth(n)
@@ -189,7 +195,8 @@ func TestResyncIsWholeOrFails(t *testing.T) {
 			require.ErrorIs(x.t, x.Resync(&x.b.Leg, size, false, func(_, _ uint64) error { return assert.AnError }), assert.AnError)
 			came := x.failNth(n)
 			err := x.Resync(&x.b.Leg, size, false, atOnce)
-			if failed = came(); err == nil {
+			failed = came()
+			if err == nil {
 				require.True(x.t, x.attached(x.b) && bytes.Equal(x.a.data, x.b.data), "request %d", n)
 				require.Equal(x.t, []uint64{0, 5}, marked(x.t, x.b))
 			}

@@ -52,7 +52,11 @@ var freeJobs = sync.Pool{New: func() any {
 
 func (m *Mirror) begin(queue int, r *block.Request) {
 	j := freeJobs.Get().(*job)
-	j.mirror, j.request, j.op, j.offset, j.length = m, r, r.Op, r.Offset, r.Length
+	j.mirror = m
+	j.request = r
+	j.op = r.Op
+	j.offset = r.Offset
+	j.length = r.Length
 	j.queue, j.priority = queue, r.Priority
 	m.mu.Lock()
 	j.index, m.active = len(m.active), append(m.active, j)
@@ -113,12 +117,16 @@ func (j *job) end(err error, b *burst.Burst) {
 	n := len(m.active) - 1
 	last := m.active[n]
 	m.active[j.index], last.index = last, j.index
-	if m.active = slices.Delete(m.active, n, n+1); n == 0 {
+	m.active = slices.Delete(m.active, n, n+1)
+	if n == 0 {
 		m.drained.Broadcast()
 	}
 	m.mu.Unlock()
 	if !j.aborted { // or Abort may still refer to it
-		j.mirror, j.leg, j.read, j.lock = nil, nil, block.Request{}, rangeLock{}
+		j.mirror = nil
+		j.leg = nil
+		j.read = block.Request{}
+		j.lock = rangeLock{}
 		j.piece[0], j.sums, j.private = nil, nil, false
 		freeJobs.Put(j)
 	}

@@ -42,10 +42,12 @@ func (q *rangeLocks) add(l *rangeLock, offset, length uint64) {
 	for range q.overlapping(l) {
 		l.ahead++
 	}
-	if l.link = &q.chains[l.start/lockSpan%lockChains]; l.long() {
+	l.link = &q.chains[l.start/lockSpan%lockChains]
+	if l.long() {
 		l.link = &q.chains[lockChains]
 	}
-	if l.next, *l.link = *l.link, l; l.next != nil {
+	l.next, *l.link = *l.link, l
+	if l.next != nil {
 		l.next.link = &l.next
 	}
 	if l.ahead > 0 {
@@ -83,14 +85,16 @@ func (l *rangeLock) wait() {
 func (q *rangeLocks) unlock(l *rangeLock) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if *l.link = l.next; l.next != nil {
+	*l.link = l.next
+	if l.next != nil {
 		l.next.link = l.link
 	}
 	if q.waiting == 0 {
 		return
 	}
 	for o := range q.overlapping(l) {
-		if o.ahead--; o.ahead == 0 {
+		o.ahead--
+		if o.ahead == 0 {
 			close(o.granted)
 			q.waiting--
 		}

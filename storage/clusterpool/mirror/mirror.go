@@ -117,7 +117,8 @@ func (m *Mirror) without(l *Leg) *legs {
 	now := m.legs.Load()
 	next := &legs{slices.Clone(now.all), now.current}
 	if i := slices.Index(next.all, l); i >= 0 {
-		if next.all = slices.Delete(next.all, i, i+1); i < next.current {
+		next.all = slices.Delete(next.all, i, i+1)
+		if i < next.current {
 			next.current--
 		}
 	}

@@ -118,7 +118,8 @@ func TestRequestsAllocateNothing(t *testing.T) {
 		}
 		require.Zero(t, testing.AllocsPerRun(200, func() {
 			for i := range batch {
-				if m.Submit(0, batch[i:i+1]); <-done != nil {
+				m.Submit(0, batch[i:i+1])
+				if <-done != nil {
 					t.Fail()
 				}
 			}

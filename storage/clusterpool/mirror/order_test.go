@@ -131,7 +131,10 @@ func TestAbortedReadEndsOnlyWhenItsLegHasAnswered(t *testing.T) {
 		synctest.Wait()
 		require.Empty(x.t, done)
 		drained := make(chan struct{})
-		go func() { x.Drain(); close(drained) }()
+		go func() {
+			x.Drain()
+			close(drained)
+		}()
 		synctest.Wait()
 		x.release()
 		<-drained

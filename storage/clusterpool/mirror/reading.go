@@ -36,7 +36,8 @@ func readBlocks(l *Leg, d block.Disk, offset, length uint64) *reading {
 	b := layer.NewBuffer(length)
 	r, n := &reading{leg: l, buffer: b, data: b.Bytes}, int(length/judgedBlock)
 	err := block.ReadAt(d, r.data, offset)
-	if r.errs = slices.Repeat([]error{err}, n); n > 1 && errors.Is(err, block.ErrMedium) {
+	r.errs = slices.Repeat([]error{err}, n)
+	if n > 1 && errors.Is(err, block.ErrMedium) {
 		r.errs = layer.Parallel(n, func(i int) error { return block.ReadAt(d, r.block(i), offset+uint64(i)*judgedBlock) })
 	}
 	return r

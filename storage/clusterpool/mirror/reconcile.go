@@ -144,7 +144,8 @@ func (r *reconciliation) vote(i int) (best *reading, votes, voters int) {
 				same++
 			}
 		}
-		if voters++; own > rank || own == rank && same > votes {
+		voters++
+		if own > rank || own == rank && same > votes {
 			best, votes, rank = c, same, own
 		}
 	}
@@ -161,7 +162,8 @@ func (r *reconciliation) settleBlock(i int) {
 	}
 	best, votes, voters := r.vote(i)
 	if best == nil {
-		if r.unreadable = true; r.sums != nil && r.isUnequal(at, 1) { // its checksum may be behind
+		r.unreadable = true
+		if r.sums != nil && r.isUnequal(at, 1) { // its checksum may be behind
 			r.sums.Record(at/checksum.Block, []checksum.Sum{checksum.Unverified})
 		}
 		r.lose(i, block.ErrMedium)

@@ -109,7 +109,8 @@ func newScenario(t *testing.T, legs, options string) *scenario {
 	if !has("none") {
 		s.UseChecksums(1, has("complete"))
 		c := s.checksums.Load()
-		if c.record(probed, filledBlock('a')); has("unknown") {
+		c.record(probed, filledBlock('a'))
+		if has("unknown") {
 			c.Record(1, []checksum.Sum{checksum.Unknown})
 		} else if has("unverified") {
 			c.Record(1, []checksum.Sum{checksum.Unverified})
@@ -269,7 +270,8 @@ func TestReadReturnsASoundCopyOrFails(t *testing.T) {
 			for _, cached := range []bool{false, true} {
 				t.Run(fmt.Sprint(c.legs, " ", c.options, " ", length, " ", cached), func(t *testing.T) {
 					s, got := newScenario(t, c.legs, c.options), make([]byte, length)
-					if s.c.Lost = nil; cached {
+					s.c.Lost = nil
+					if cached {
 						s.sum(t)
 					}
 					require.ErrorIs(t, block.ReadAt(s, got, probed), c.err)

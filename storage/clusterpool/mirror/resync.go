@@ -44,7 +44,8 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 	}
 	var segments uint64 // of checksums, that the leg has got or does not need
 	for i, region := range due {
-		if l.Copied = region * m.c.Region; m.bad.count.Load() > 0 { // the next owner may not know of them
+		l.Copied = region * m.c.Region
+		if m.bad.count.Load() > 0 { // the next owner may not know of them
 			l.Copied = 0
 		}
 		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {

@@ -29,7 +29,8 @@ func (m *Mirror) UseChecksums(salt uint64, complete bool) {
 	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
 	c.complete.Store(complete)
 	last := m.checksums.Swap(c)
-	if c.Grow(m.Size()); last != nil {
+	c.Grow(m.Size())
+	if last != nil {
 		last.Close()
 	}
 	if m.refunded.Load() {

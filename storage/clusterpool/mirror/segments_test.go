@@ -47,7 +47,10 @@ func (x *sumsBed) reopen(legs ...*summed) {
 		x.Attach(&l.Leg, true)
 	}
 	x.c.Drop = func(_ *Leg, cause error) error { return cause }
-	x.c.Repair = func(l *Leg, _ error) bool { x.damaged = append(x.damaged, l); return true }
+	x.c.Repair = func(l *Leg, _ error) bool {
+		x.damaged = append(x.damaged, l)
+		return true
+	}
 	x.UseChecksums(1, true)
 	require.NoError(x.t, x.Load(size, false))
 }

@@ -41,7 +41,8 @@ func (j *job) beginVerified(queue int, plain bool) {
 		j.readPrivately(false)
 		return
 	}
-	if j.left.Store(1); !cached {
+	j.left.Store(1)
+	if !cached {
 		j.miss, j.page = miss, checksum.NewPage()
 		j.piece[0], j.pageSelf[0] = j.page[:], &j.pageRead
 		j.pageRead = block.Request{Op: block.Read, Offset: miss.Offset, Length: checksum.PageSize, Pieces: j.piece[:], Done: j}

@@ -67,7 +67,8 @@ func TestVerifiedRequestsAllocateNothing(t *testing.T) {
 	}
 	require.Zero(t, testing.AllocsPerRun(200, func() {
 		for i := range batch {
-			if m.Submit(0, batch[i:i+1]); <-done != nil {
+			m.Submit(0, batch[i:i+1])
+			if <-done != nil {
 				t.Fail()
 			}
 		}
@@ -77,7 +78,10 @@ func TestVerifiedRequestsAllocateNothing(t *testing.T) {
 // Windows reads several blocks that it does not need into one page.
 func TestAReadIntoOnePageTwiceIsNoDamage(t *testing.T) {
 	m := verifying(t, newCopy())
-	m.c.Repair = func(*Leg, error) bool { t.Error("damage is reported"); return false }
+	m.c.Repair = func(*Leg, error) bool {
+		t.Error("damage is reported")
+		return false
+	}
 	require.NoError(t, block.WriteAt(m, bytes.Repeat([]byte{1}, checksum.Block), 0))
 	page := make([]byte, checksum.Block)
 	require.NoError(t, block.Do(m, &block.Request{Op: block.Read, Length: 2 * checksum.Block, Pieces: [][]byte{page, page}}))

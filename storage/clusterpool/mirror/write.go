@@ -194,7 +194,8 @@ func (w *legWrites) send(legs []*Leg, r block.Request, disk func(*Leg) block.Dis
 	r.FUA, r.Done = r.Op == block.Write, w
 	w.left.Store(1)
 	for i, l := range legs {
-		if own := &w.requests[i]; l != except {
+		own := &w.requests[i]
+		if l != except {
 			own.Request, own.self[0] = r, &own.Request
 			w.left.Add(1)
 			disk(l).Submit(w.queue, own.self[:])

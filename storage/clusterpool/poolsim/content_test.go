@@ -31,7 +31,8 @@ type settled struct{ stamp, before uint64 }
 
 // settle notes that the last write is durable.
 func (x *cell) settle(c *content, stamp uint64) {
-	if x.durable = []uint64{stamp}; len(x.settled) == 0 || x.settled[len(x.settled)-1].stamp != stamp {
+	x.durable = []uint64{stamp}
+	if len(x.settled) == 0 || x.settled[len(x.settled)-1].stamp != stamp {
 		x.settled = append(x.settled, settled{stamp, c.newest})
 	}
 }
@@ -68,7 +69,10 @@ func (c *content) write(first, count, stamp uint64) (done func(fua bool)) {
 			c.cells[sector] = &cell{now: []uint64{0}, durable: []uint64{0}}
 		}
 		if x := c.cells[sector]; x != nil {
-			x.now, x.durable, x.written, cells = append(x.now, stamp), append(x.durable, stamp), false, append(cells, x)
+			cells = append(cells, x)
+			x.now = append(x.now, stamp)
+			x.durable = append(x.durable, stamp)
+			x.written = false
 			x.writes++
 			x.zeroed = x.zeroed || stamp == 0
 		}

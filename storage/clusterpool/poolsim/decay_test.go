@@ -68,7 +68,8 @@ func (w *world) damageMetadata() {
 		w.logf("the metadata of leg %d of %s is damaged", g.Number, v.Name)
 		for at := uint64(0); at < poolHead; at += pageSize {
 			p := pageOf(s, g, inLeg(v, at))
-			switch l, offset, bit := w.luns[p.lun], p.page*pageSize, w.IntN(8*pageSize); w.IntN(3 * share) {
+			l, offset, bit := w.luns[p.lun], p.page*pageSize, w.IntN(8*pageSize)
+			switch w.IntN(3 * share) {
 			case 0:
 				l.Spoil(offset)
 			case 1:

@@ -58,7 +58,8 @@ func (w *world) administer(m *machine, what string, f func(context.Context, *poo
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		err := f(ctx, n)
-		if w.logf("%s: %s: %v", m.name, what, err); err == nil && w.oneIn(3) {
+		w.logf("%s: %s: %v", m.name, what, err)
+		if err == nil && w.oneIn(3) {
 			time.Sleep(w.upTo(8 * time.Second))
 			w.restart(pick(w, w.cluster.machines...))
 		}
@@ -96,7 +97,8 @@ func (w *world) rebuild(m *machine, _ string) {
 
 // replace replaces a LUN by a new one of its array or node. The old one may die first.
 func (w *world) replace(m *machine, lun string) {
-	if w.disks.added++; w.disks.added > 2 {
+	w.disks.added++
+	if w.disks.added > 2 {
 		return
 	}
 	name := fmt.Sprint(lun, w.disks.added)
@@ -148,7 +150,8 @@ func (w *world) checkRedundancy(s *catalog.State, c *catalog.Change) {
 		}
 		slices.Sort(domains)
 		now := len(slices.Compact(domains))
-		if w.disks.copies[id] = now; c != nil && (c.Replaced || c.Update != nil && c.Update.RemoveLeg != 0) && now < min(before[id], needed) {
+		w.disks.copies[id] = now
+		if c != nil && (c.Replaced || c.Update != nil && c.Update.RemoveLeg != 0) && now < min(before[id], needed) {
 			time.AfterFunc(0, func() { w.broken("%s is left with %d copies by %+v", v.Name, now, c.Update) }) // the log is locked
 		}
 	}
@@ -171,8 +174,11 @@ func (w *world) endDiskChanges(ctx context.Context) {
 	for _, l := range n.State().LUNsOf(poolName) {
 		if l.Adder != "" { // its node could not tell the log that it had failed
 			w.must(n.RemoveLUN(ctx, poolName, l.String()))
-		} else if err := n.Activate(ctx, poolName, l.String()); lunNamed(n.State(), l.String()) != nil {
-			w.must(err)
+		} else {
+			err := n.Activate(ctx, poolName, l.String())
+			if lunNamed(n.State(), l.String()) != nil {
+				w.must(err)
+			}
 		}
 	}
 }

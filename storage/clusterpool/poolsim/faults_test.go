@@ -30,7 +30,8 @@ func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 		*pick(w, &t.Send, &t.Run, &t.Answer) += pick(w, w.upTo(time.Second), w.upTo(10*time.Second))
 	}
 	if f.on && f.aim != "" && w.kindOf(lun, c) == f.aim && w.oneIn(2) {
-		if f.aim = ""; w.oneIn(2) {
+		f.aim = ""
+		if w.oneIn(2) {
 			t.Run += w.upTo(8 * time.Second)
 		}
 		m := w.cluster.machines[c.Node[0]-'a']
@@ -103,7 +104,8 @@ func (w *world) injectFaults(d time.Duration) {
 		all = append(all, w.diskFaults()...)
 	}
 	some := slices.DeleteFunc(slices.Clone(all), func(func(*machine, string)) bool { return w.oneIn(2) })
-	if some = append(some, w.startScrub); w.rot.on {
+	some = append(some, w.startScrub)
+	if w.rot.on {
 		some = append(some, w.decay, w.decay, w.decay)
 	}
 	pause := pick(w, 2*time.Second, 6*time.Second, 15*time.Second)
@@ -149,7 +151,8 @@ func (w *world) restart(m *machine) {
 }
 
 func (w *world) cutPath(m *machine, lun string) {
-	if path := w.IntN(2); !isDisk(lun) {
+	path := w.IntN(2)
+	if !isDisk(lun) {
 		w.during(func(cut bool) { w.luns[lun].SetCut(m.name, cut, path) }, "%s lacks path %d to %s", m.name, path, lun)
 	}
 }
@@ -217,7 +220,8 @@ func (w *world) loseQuorum(*machine, string) {
 func (w *world) lag(m *machine, _ string) {
 	lag := w.upTo(6 * time.Second)
 	w.during(func(on bool) {
-		if w.cluster.Log.SetLag(m.name, w.between(m.name, "a")/2); on {
+		w.cluster.Log.SetLag(m.name, w.between(m.name, "a")/2)
+		if on {
 			w.cluster.Log.SetLag(m.name, lag)
 		}
 	}, "%s lags by %v", m.name, lag)
@@ -228,7 +232,8 @@ func (w *world) turnOff(_ *machine, lun string) {
 	w.during(func(off bool) {
 		for _, name := range w.names {
 			if name[0] == lun[0] {
-				if w.luns[name].SetPower(!off); off {
+				w.luns[name].SetPower(!off)
+				if off {
 					w.losesCache(name)
 				}
 			}
@@ -247,7 +252,8 @@ func (w *world) spoil(_ *machine, lun string) {
 	l, writes := w.luns[f.bad], w.oneIn(2)
 	w.during(func(on bool) {
 		l.SetBroken(on && writes)
-		if f.spoiled = on && !writes; !on {
+		f.spoiled = on && !writes
+		if !on {
 			l.Repair()
 		}
 	}, "%s has medium errors (of writes: %v)", f.bad, writes)

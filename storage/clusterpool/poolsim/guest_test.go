@@ -100,7 +100,8 @@ func (g *guest) read(r *block.Request, first uint64) {
 
 func (g *guest) write(r *block.Request, first, count uint64) {
 	stamp, late := uint64(0), g.superseded
-	if r.FUA, r.Unmap = g.oneIn(3), g.oneIn(2); r.Op == block.Write {
+	r.FUA, r.Unmap = g.oneIn(3), g.oneIn(2)
+	if r.Op == block.Write {
 		g.stamps++
 		stamp = g.stamps
 		for i := range count {

@@ -218,11 +218,13 @@ func (w *world) checkData(ctx context.Context) {
 	time.Sleep(time.Second) // until the readers have left
 	unscrubbed := w.repairsInTrash()
 	r, err := n.Check(ctx, poolName, true)
-	if w.must(err); len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(p string) bool { return !unscrubbed[p] }) {
+	w.must(err)
+	if len(r.Problems) > 0 && !slices.ContainsFunc(r.Problems, func(p string) bool { return !unscrubbed[p] }) {
 		w.logf("the check has repaired the trash: %v", r.Problems)
 		r, err = n.Check(ctx, poolName, true)
 	}
-	if w.must(err); len(r.Problems) > 0 && !w.mayHaveLostBlocks() {
+	w.must(err)
+	if len(r.Problems) > 0 && !w.mayHaveLostBlocks() {
 		w.broken("the check finds: %v", r.Problems)
 	}
 }

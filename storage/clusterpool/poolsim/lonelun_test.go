@@ -64,7 +64,8 @@ func (c *content) wasOnce(d block.Disk) error {
 		}
 		for ; len(data) > 0; at, data = at+sectorSize, data[sectorSize:] {
 			stamp := binary.LittleEndian.Uint64(data)
-			if fillSector(want[:], at/sectorSize, stamp); !bytes.Equal(want[:], data[:sectorSize]) {
+			fillSector(want[:], at/sectorSize, stamp)
+			if !bytes.Equal(want[:], data[:sectorSize]) {
 				return fmt.Errorf("sector %d has foreign data: %x", at/sectorSize, data[:24])
 			}
 			if stamp != 0 {

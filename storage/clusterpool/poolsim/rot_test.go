@@ -167,7 +167,8 @@ func (w *world) repairUnprovable(s *catalog.State, c *catalog.Change) {
 			continue
 		}
 		resyncs := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.Resync != nil })
-		if r.spread[v.ID] = r.spread[v.ID] || resyncs && v.Count(catalog.Current) == 1; !v.Unequal {
+		r.spread[v.ID] = r.spread[v.ID] || resyncs && v.Count(catalog.Current) == 1
+		if !v.Unequal {
 			continue
 		}
 		r.excused = r.excused || c != nil && c.Drop != nil && v.Count(catalog.Current) == 1

@@ -179,7 +179,8 @@ func (v *vm) migrate(m *machine) {
 		g.end()
 	})
 	arrived := v.catchUp(n)
-	if next := v.newGuest(m, n, d); arrived {
+	next := v.newGuest(m, n, d)
+	if arrived {
 		_ = d.Arrived() // its requests fail then
 	} else {
 		next.doomed = true
@@ -193,7 +194,8 @@ func (v *vm) takeSnapshot(*machine) {
 	c, err := p.Capture(pool.Pair{Volume: v.volume, Snapshot: name})
 	saved, older, losses := v.content.clone(), newContent(), v.content.losses
 	older.allow(v.content)
-	if g.paused = false; err == nil {
+	g.paused = false
+	if err == nil {
 		err = c.Commit()
 	}
 	if !v.note(err, "takes %s", name) || g.doomed {
@@ -202,7 +204,8 @@ func (v *vm) takeSnapshot(*machine) {
 	if losses != v.content.losses {
 		saved.allow(older)
 	}
-	if v.snapshot, v.saved = name, saved; last != "" {
+	v.snapshot, v.saved = name, saved
+	if last != "" {
 		v.note(p.Delete(last), "deletes %s", last)
 	}
 }
@@ -296,7 +299,8 @@ func (v *vm) setCopies(m *machine) {
 }
 
 func (v *vm) grow(m *machine) {
-	if size := v.find(v.volume).Size + 1<<20; v.snapshot == "" {
+	size := v.find(v.volume).Size + 1<<20
+	if v.snapshot == "" {
 		v.note(m.node.Pool(poolName).ResizeKeeping(v.volume, size), "%s lets it grow", m.name)
 	}
 }

@@ -123,7 +123,8 @@ func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), luns: pooltest.Storage{}, sites: map[string]string{}, written: map[place]bool{}}
 	w.encryption = newEncryption(seed)
 	w.rot = rot{on: w.oneIn(3), truth: map[uint64]truth{}, spread: map[catalog.ID]bool{}, sent: map[uint64]time.Time{}}
-	if w.level = release.Newest; w.oneIn(3) && w.encryption.recoveryKey == "" {
+	w.level = release.Newest
+	if w.oneIn(3) && w.encryption.recoveryKey == "" {
 		w.finalizeLater()
 	}
 	nodes := []string{"a", "b", "c", "d", "e"}[:2+w.IntN(4)]
@@ -142,12 +143,14 @@ func newWorld(seed uint64) *world {
 		if _, ok := kinds[name[0]]; !ok {
 			kinds[name[0]] = pick(w, pooltest.Standard, pooltest.Tgt, pooltest.Tgt, pooltest.LIO)
 		}
-		if w.sites[name] = map[byte]string{'x': "east", 'y': "west", 'z': "east"}[name[0]]; isDisk(name) {
+		w.sites[name] = map[byte]string{'x': "east", 'y': "west", 'z': "east"}[name[0]]
+		if isDisk(name) {
 			w.sites[name], kinds[name[0]] = w.sites[name[:1]], pooltest.Disk
 		}
 		w.connect(name, pooltest.NewLUN(kinds[name[0]], name, size))
 	}
-	if w.domains = len(kinds); w.rot.on {
+	w.domains = len(kinds)
+	if w.rot.on {
 		w.faults.bad = pick(w, w.names...)
 	}
 	w.copies = max(w.domains-w.IntN(2), 1)

@@ -66,7 +66,8 @@ func (l *LUN) answerAfterBackend(c *Command, err error, answer func(error)) {
 		return
 	}
 	a := &abort{c.session, answer}
-	if l.aborts = append(l.aborts, a); l.abortLimit == 0 {
+	l.aborts = append(l.aborts, a)
+	if l.abortLimit == 0 {
 		return
 	}
 	l.after(l.abortLimit, func() {

@@ -43,7 +43,8 @@ type session struct {
 func (l *LUN) connect(node string, instance int) (i *initiator, err error) {
 	l.locked(func() {
 		i = &initiator{lun: l, node: node, instance: instance, sessions: make([]*session, l.paths)}
-		if i.login(); i.state().Up == 0 {
+		i.login()
+		if i.state().Up == 0 {
 			err = errors.New("no path to the LUN")
 		} else {
 			l.initiators = append(l.initiators, i)
@@ -59,7 +60,8 @@ func (i *initiator) login() {
 		if s != nil || i.closed || l.off || l.cut[n.port] {
 			continue
 		}
-		if l.logins++; l.kind == Tgt {
+		l.logins++
+		if l.kind == Tgt {
 			n.login = l.logins
 		}
 		l.forget(func(old *session) bool { return old.nexus == n })
@@ -124,7 +126,8 @@ func (s *session) drop() {
 	for len(s.commands) > 0 {
 		s.complete(s.commands[0], i.lost(block.ErrUnanswered))
 	}
-	if i.notify(); i.lun.kind != Disk {
+	i.notify()
+	if i.lun.kind != Disk {
 		i.lun.after(loginPause, i.login)
 	}
 }
@@ -138,7 +141,10 @@ func (i *initiator) lost(err error) error {
 }
 
 func (s *session) start(c *Command) {
-	c.Node, c.Key, c.session, s.commands = s.nexus.node, s.key, s, append(s.commands, c)
+	c.Node = s.nexus.node
+	c.Key = s.key
+	c.session = s
+	s.commands = append(s.commands, c)
 	s.initiator.lun.send(c)
 }
 
@@ -147,7 +153,8 @@ func (s *session) complete(c *Command, err error) {
 	if at < 0 {
 		return
 	}
-	if s.commands = slices.Delete(s.commands, at, at+1); errors.Is(err, block.ErrFenced) && c.Key == i.key {
+	s.commands = slices.Delete(s.commands, at, at+1)
+	if errors.Is(err, block.ErrFenced) && c.Key == i.key {
 		i.key = 0
 		i.notify()
 	}
@@ -197,7 +204,8 @@ func (i *initiator) Submit(_ int, batch []*block.Request) {
 		c := newCommand(r)
 		i.lun.locked(func() {
 			all := i.usable(r.Op != block.Read)
-			switch i.turn++; {
+			i.turn++
+			switch {
 			case len(all) > 0:
 				all[i.turn%len(all)].start(c)
 			case i.closed:
@@ -347,7 +355,8 @@ func (i *initiator) Evict(ctx context.Context, keys ...uint64) error {
 
 func (i *initiator) preempt(ctx context.Context, keys []uint64, abort bool) error {
 	var own uint64
-	if i.lun.locked(func() { own = i.key }); own != 0 && (slices.Contains(keys, own) || slices.Contains(keys, 0)) {
+	i.lun.locked(func() { own = i.key })
+	if own != 0 && (slices.Contains(keys, own) || slices.Contains(keys, 0)) {
 		return fmt.Errorf("keys %#x: want neither 0 nor this node's own", keys)
 	}
 	var aborted bool

@@ -150,7 +150,8 @@ func (l *Log) apply(p *proposal) {
 }
 
 func (l *Log) publish(c *catalog.Change, err error) {
-	if l.latest.index++; err == nil {
+	l.latest.index++
+	if err == nil {
 		l.latest.state = l.state.Snapshot()
 	}
 	if l.observe != nil && err == nil {

@@ -158,7 +158,8 @@ func (l *LUN) losePower() {
 	}
 	l.sessions = nil
 	l.abort(func(*Command) bool { return true })
-	if l.medium.loseCache(); l.kind == Tgt {
+	l.medium.loseCache()
+	if l.kind == Tgt {
 		l.keys, l.holder = map[nexus]uint64{}, nil
 	}
 }
@@ -305,7 +306,8 @@ func (l *LUN) apply(c *Command) error {
 }
 
 func (l *LUN) land(c *Command, patches []patch) {
-	if c.landing, c.medium = patches, &l.medium; l.landed != nil && len(patches) > 0 {
+	c.landing, c.medium = patches, &l.medium
+	if l.landed != nil && len(patches) > 0 {
 		l.landed(c)
 	}
 	for _, p := range c.landing {
@@ -321,7 +323,8 @@ func (l *LUN) abort(which func(*Command) bool) {
 			continue
 		}
 		l.tasks = slices.DeleteFunc(l.tasks, func(o *Command) bool { return o == c })
-		if c.aborts++; c.Changes() && !l.broken && rand.N(2) == 0 {
+		c.aborts++
+		if c.Changes() && !l.broken && rand.N(2) == 0 {
 			l.land(c, slices.DeleteFunc(slices.Clone(c.patches), func(patch) bool { return rand.N(2) == 0 }))
 		}
 		if slices.Contains(c.session.commands, c) {

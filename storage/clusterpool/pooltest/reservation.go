@@ -25,7 +25,8 @@ func (l *LUN) fences() (f block.Fences) {
 // register is REGISTER AND IGNORE EXISTING KEY, and then RESERVE if nobody has.
 func (l *LUN) register(n nexus, key uint64) {
 	delete(l.barred, n.node)
-	if l.keys[n] = key; l.holder == nil {
+	l.keys[n] = key
+	if l.holder == nil {
 		l.holder = &n
 	}
 }

@@ -93,7 +93,8 @@ func (c *Client) run() {
 	c.mu.Unlock()
 	for _, k := range calls {
 		if r, why := k.request, block.ErrNotSent; r != nil {
-			if k.request = nil; k.begun {
+			k.request = nil
+			if k.begun {
 				why = block.ErrUnanswered
 			}
 			r.Finish(fmt.Errorf("%w: %w", why, c.Err()), false)
@@ -200,7 +201,8 @@ func (c *Client) next() (f frame, p part, ok bool) {
 	f.tag, c.free = c.free[len(c.free)-1], c.free[:len(c.free)-1]
 	p = part{k, k.sent, f.dataBytes()}
 	c.parts[f.tag], c.flying = p, c.flying+p.length
-	if k.sent, k.begun = k.sent+f.length, true; k.sent == r.Length {
+	k.sent, k.begun = k.sent+f.length, true
+	if k.sent == r.Length {
 		c.waiting.pop()
 	} else {
 		k.left++
@@ -218,7 +220,8 @@ func (c *Client) send() error {
 			c.work.Wait()
 		}
 		err := c.err
-		if pieces = pieces[:0]; ok && f.op == block.Write {
+		pieces = pieces[:0]
+		if ok && f.op == block.Write {
 			pieces = layer.Slice(pieces, p.call.request.Pieces, p.from, p.length)
 		}
 		c.mu.Unlock()
@@ -271,7 +274,8 @@ func (c *Client) complete(tag uint32, err error) {
 	p := c.parts[tag]
 	c.parts[tag], c.free, c.flying = part{}, append(c.free, tag), c.flying-p.length
 	k := p.call
-	if k.left--; k.err == nil {
+	k.left--
+	if k.err == nil {
 		k.err = err
 	}
 	r, err, done := k.request, k.err, k.left == 0
@@ -301,7 +305,8 @@ func (c *Client) pong(size uint64) {
 	grown := size > c.info.Size
 	c.info.Size = size
 	c.mu.Unlock()
-	if c.work.Signal(); grown {
+	c.work.Signal()
+	if grown {
 		c.changed()
 	}
 }

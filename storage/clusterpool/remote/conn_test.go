@@ -39,7 +39,8 @@ func (h *holding) Write(p []byte) (int, error) {
 }
 
 func (h *holding) Cork(on bool) {
-	if h.corked = on; !on {
+	h.corked = on
+	if !on {
 		h.mu.Lock()
 		h.largest = max(h.largest, len(h.held))
 		h.mu.Unlock()

@@ -36,7 +36,8 @@ func (r *reader) fill(pieces ...[]byte) error {
 				unchecked = 0
 			}
 			n, err := r.conn.Read(p)
-			if p, unchecked = p[n:], unchecked+n; err != nil && (len(p) > 0 || err != io.EOF) {
+			p, unchecked = p[n:], unchecked+n
+			if err != nil && (len(p) > 0 || err != io.EOF) {
 				return err
 			}
 		}

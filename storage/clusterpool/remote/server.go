@@ -148,7 +148,8 @@ func (s *server) answer() {
 		if f.frame.op == block.Read && f.Err == nil {
 			_, err = w.Write(f.piece[0])
 		}
-		if f.free(); err == nil && len(s.answers) == 0 {
+		f.free()
+		if err == nil && len(s.answers) == 0 {
 			err = w.Flush()
 		}
 		if err != nil {

@@ -149,7 +149,8 @@ func (c *changer) giveUp() {
 }
 
 func (c *changer) strand(stranded bool) {
-	if c.update(func() { c.stranded = stranded }); stranded {
+	c.update(func() { c.stranded = stranded })
+	if stranded {
 		c.stopExport()
 	}
 }
@@ -168,7 +169,8 @@ func (c *changer) change() error {
 	c.number = max(c.number, l.Last[c.env.Node]) + 1
 	c.drained = max(cmp.Or(c.drained, c.number), q.doubt+1)
 	t, via, err := c.connect(s, l)
-	if c.strand(err != nil); err != nil {
+	c.strand(err != nil)
+	if err != nil {
 		return err
 	}
 	c.current, c.began = t, time.Now()
@@ -195,7 +197,8 @@ func (c *changer) change() error {
 // connect is step 2.
 func (c *changer) connect(s *catalog.State, l *catalog.LUN) (t transport, via string, err error) {
 	registry, _ := c.paths.up()
-	if _, err = c.paths.get(); registry != nil && !time.Now().Before(c.directAt) {
+	_, err = c.paths.get()
+	if registry != nil && !time.Now().Before(c.directAt) {
 		if err = c.register(registry, l, Key(c.env.Cluster, s.Nodes[c.env.Node], c.number)); err == nil {
 			c.update(func() { c.why = nil })
 			c.startExport()
@@ -282,14 +285,16 @@ func directNodes(l *catalog.LUN) []string {
 func (c *changer) announce(via string) {
 	c.manager.changed.Notify()
 	last := c.logged
-	switch c.logged = via; {
+	c.logged = via
+	switch {
 	case via == last:
 	case via == "":
 		c.returnedAt = time.Now()
 		c.env.Infof("%s: I/O is direct again", c.name)
 	case c.local:
 	default:
-		if c.holdoff = min(2*c.holdoff, lastHoldoff); c.returnedAt.IsZero() || time.Since(c.returnedAt) > lastHoldoff {
+		c.holdoff = min(2*c.holdoff, lastHoldoff)
+		if c.returnedAt.IsZero() || time.Since(c.returnedAt) > lastHoldoff {
 			c.holdoff = firstHoldoff
 		}
 		c.env.Warnf("%s: I/O is redirected through node %s: %v", c.name, via, c.Status().Why)

@@ -41,7 +41,8 @@ func (c *closer) run() {
 		c.note(l)
 		if registry := c.direct(l); registry != nil {
 			err := c.close(registry, s, l)
-			if c.report(err); err != nil {
+			c.report(err)
+			if err != nil {
 				wait.Sleep(c.life, closeStagger) // the failure itself is an event
 			}
 			if len(l.Retired) > 0 {

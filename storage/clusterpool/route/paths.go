@@ -78,7 +78,8 @@ func (p *paths) close() {
 	p.mu.Lock()
 	free := p.free
 	p.mu.Unlock()
-	if p.set(nil, nil, errNoPath); free != nil {
+	p.set(nil, nil, errNoPath)
+	if free != nil {
 		_ = free() // no request is left that could report an error
 	}
 }

@@ -97,7 +97,8 @@ func (q *queue) send(queue int, w *request) {
 	case q.refusal != nil:
 		err = q.refusal
 	default:
-		if q.held = append(q.held, w); q.isBeyond(w) {
+		q.held = append(q.held, w)
+		if q.isBeyond(w) {
 			w.beyond = cmp.Or(w.beyond, time.Now())
 			time.AfterFunc(growthLimit-time.Since(w.beyond), q.failBeyond)
 		}
@@ -231,7 +232,11 @@ func (q *queue) resume(t transport, number uint32) {
 	info := t.Info()
 	q.mu.Lock()
 	q.revokeLocked()
-	q.through, q.number, q.doubt, q.refusal, q.info = t, number, 0, nil, info
+	q.through = t
+	q.number = number
+	q.doubt = 0
+	q.refusal = nil
+	q.info = info
 	q.mu.Unlock()
 	q.retry()
 	q.events.Notify()

@@ -86,7 +86,8 @@ func (r *Router) run() {
 func (r *Router) follow() {
 	for {
 		s, newer := r.env.Log.State()
-		if r.queue.revoke(); s.LUNs[r.id] == nil {
+		r.queue.revoke()
+		if s.LUNs[r.id] == nil {
 			r.end()
 		}
 		r.events.Notify()

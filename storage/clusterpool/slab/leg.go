@@ -53,7 +53,8 @@ func (l *Leg) SetRuns(runs []catalog.Run, lun func(catalog.ID) block.Disk) {
 	t := &table{}
 	for _, r := range runs {
 		d := lun(r.LUN)
-		if t.runs, t.length = append(t.runs, run{r, t.length, d}), t.length+r.Count; !slices.Contains(t.luns, d) {
+		t.runs, t.length = append(t.runs, run{r, t.length, d}), t.length+r.Count
+		if !slices.Contains(t.luns, d) {
 			t.luns = append(t.luns, d)
 		}
 	}

@@ -173,7 +173,8 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 			}
 			continue
 		}
-		if g.State = catalog.Current; f.Length == 0 || g.Length() < f.Length {
+		g.State = catalog.Current
+		if f.Length == 0 || g.Length() < f.Length {
 			f.Length = g.Length()
 		}
 	}

@@ -141,7 +141,10 @@ func (r *Keyring) Run(ctx context.Context) {
 	for due := true; ctx.Err() == nil; {
 		s, newer := r.env.Log.State()
 		if now := encryptions(s); due || !maps.Equal(now, seen) || number != s.Nodes[r.env.Node] {
-			seen, number, due, retry = now, s.Nodes[r.env.Node], false, nil
+			seen = now
+			number = s.Nodes[r.env.Node]
+			due = false
+			retry = nil
 			if unlocked := r.unlockAll(ctx); r.Sync() != nil || !unlocked {
 				retry = time.After(retryInterval)
 			}

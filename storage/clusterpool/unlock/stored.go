@@ -56,7 +56,8 @@ func (r *Keyring) Sync() error {
 				continue
 			}
 			for _, m := range p.Encryption.Methods {
-				if present[m.ID] = true; all[m.ID].Value != nil {
+				present[m.ID] = true
+				if all[m.ID].Value != nil {
 					continue
 				}
 				if value := r.valueFor(s, p, m); value != nil {

@@ -57,7 +57,8 @@ func (v *Vault) change(edit func(map[string]secret)) error {
 	}
 	before, err := v.load()
 	after := maps.Clone(before)
-	switch edit(after); {
+	edit(after)
+	switch {
 	case reflect.DeepEqual(before, after):
 		return nil
 	case errors.Is(err, ErrNoStore):

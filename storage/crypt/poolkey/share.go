@@ -31,7 +31,10 @@ func Combine(a, b []byte, id string) (*Key, error) {
 		return nil, ErrWrong
 	}
 	number := func(b []byte) *big.Int { return new(big.Int).SetBytes(b) }
-	xa, ya, xb, yb := number(a[:2]), number(a[2:]), number(b[:2]), number(b[2:])
+	xa := number(a[:2])
+	ya := number(a[2:])
+	xb := number(b[:2])
+	yb := number(b[2:])
 	inverse := new(big.Int).ModInverse(new(big.Int).Sub(xb, xa), prime)
 	if inverse == nil {
 		return nil, ErrWrong

@@ -120,7 +120,8 @@ func (s Server) call(ctx context.Context, path string, key *jwk, answer any) err
 	if err != nil {
 		return err
 	}
-	if q.Close = true; key != nil {
+	q.Close = true
+	if key != nil {
 		q.Header.Set("Content-Type", "application/jwk+json")
 	}
 	r, err := s.Client.Do(q)

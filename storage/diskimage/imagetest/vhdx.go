@@ -61,7 +61,8 @@ func (v VHDX) Make(before []byte, writes ...Write) []byte {
 		}
 		if v.Parent != "" && len(sectors[i]) < mib/512 {
 			entry := table + 8*(i/chunk*(chunk+1)+chunk)
-			if state = partial; file[entry] == 0 {
+			state = partial
+			if file[entry] == 0 {
 				le.PutUint64(file[entry:], uint64(len(file)|present))
 				file = append(file, make([]byte, mib)...)
 			}

@@ -102,7 +102,8 @@ func seSparse(disk []byte, writes []Write) []byte {
 			used++
 		}
 		at, content := tables+int(le.Uint32(entry))*tableSize+i%perTable*8, make([]byte, grain)
-		if copy(content, disk[i*grain:]); slices.Max(content) == 0 {
+		copy(content, disk[i*grain:])
+		if slices.Max(content) == 0 {
 			le.PutUint64(file[at:], 2<<60)
 			continue
 		}

@@ -110,7 +110,8 @@ func (s scenario[D]) run(x *interference[D], n int64) (happened bool) {
 		return f(ctx, d)
 	}
 	x.old, x.node, x.next = x.Open(1, direct), x.Open(2, x.wrap), x.Open(3, direct)
-	if s.prepare(x); s.stalled {
+	s.prepare(x)
+	if s.stalled {
 		x.StallWrite()
 		start(x.old, block.Write, sector(9))
 	}

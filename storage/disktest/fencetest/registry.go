@@ -80,7 +80,10 @@ func testManyWriters(t *testing.T, a registryArray) {
 
 // testRemoval removes the holder's key, and then another one by the new holder.
 func testRemoval(t *testing.T, a registryArray, remove func(block.Registry, context.Context, ...uint64) error) {
-	ctx, one, two, three := t.Context(), joined(t, a, 1), joined(t, a, 2), joined(t, a, 3)
+	ctx := t.Context()
+	one := joined(t, a, 1)
+	two := joined(t, a, 2)
+	three := joined(t, a, 3)
 	require.Error(t, remove(two, ctx, 10, 20), "its own key")
 	require.Error(t, remove(two, ctx, 10, 0))
 	require.NoError(t, remove(two, ctx, 15), "a missing key")

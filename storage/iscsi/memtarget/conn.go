@@ -75,7 +75,8 @@ func (c *conn) serve() {
 			c.stall()
 			return
 		}
-		if c.inTurn(func() { err = c.handlePDU(&h, data) }); err != nil {
+		c.inTurn(func() { err = c.handlePDU(&h, data) })
+		if err != nil {
 			return
 		}
 	}

@@ -14,7 +14,8 @@ func (c *conn) sendTargets(h *pdu.Header) error {
 		from = min(int(tag), len(text))
 	}
 	a, to := answer(pdu.TextResp, h), min(from+part, len(text))
-	if a.Set(pdu.AtTransfer, pdu.NoTag); to < len(text) {
+	a.Set(pdu.AtTransfer, pdu.NoTag)
+	if to < len(text) {
 		a[1] = continues
 		a.Set(pdu.AtTransfer, uint32(to))
 	}

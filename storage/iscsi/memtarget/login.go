@@ -114,7 +114,8 @@ func (c *conn) negotiate(keys pdu.Keys) (keysOut pdu.Keys) {
 		case "MaxBurstLength":
 			k.Value = strconv.Itoa(maxBurst)
 		case "FirstBurstLength":
-			if k.Value = "8192"; c.t.WithoutImmediateData {
+			k.Value = "8192"
+			if c.t.WithoutImmediateData {
 				k.Value = "Irrelevant"
 			}
 		case "ImmediateData":

@@ -101,7 +101,8 @@ func (n *Nexus) receive(h *pdu.Header, data []byte) {
 	case h.Op() == pdu.TaskResp:
 		a.Status = h[2]
 	case h.Op() == pdu.DataIn:
-		if x.data = append(x.data, data...); h[1]&1 == 0 {
+		x.data = append(x.data, data...)
+		if h[1]&1 == 0 {
 			return
 		}
 	case len(data) > 2:

@@ -51,10 +51,12 @@ func (r *reservations) setKey(nexus string, key uint64) {
 	if r.keys == nil {
 		r.keys, r.barred = map[string]uint64{}, map[string]bool{}
 	}
-	if acl, _ := splitNexus(nexus); (key == 0) != (r.keys[nexus] == 0) {
+	acl, _ := splitNexus(nexus)
+	if (key == 0) != (r.keys[nexus] == 0) {
 		r.barred[acl] = key == 0
 	}
-	if r.keys[nexus] = key; key == 0 {
+	r.keys[nexus] = key
+	if key == 0 {
 		delete(r.keys, nexus)
 	}
 }
@@ -188,12 +190,18 @@ func (r *reservations) warnOthers(nexus string, code uint16) {
 // powerCycle keeps the reservations only with APTPL.
 func (r *reservations) powerCycle() {
 	r.attentions.clear()
-	if r.count = 0; !r.aptpl {
+	r.count = 0
+	if !r.aptpl {
 		r.forget()
 	}
 }
 
-func (r *reservations) forget() { r.keys, r.holder, r.count, r.aptpl = nil, "", 0, false }
+func (r *reservations) forget() {
+	r.keys = nil
+	r.holder = ""
+	r.count = 0
+	r.aptpl = false
+}
 
 // ForgetFences drops all registrations and the reservation, even with APTPL, and raises no unit
 // attention.

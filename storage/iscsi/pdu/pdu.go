@@ -85,7 +85,10 @@ type Digests struct{ Header, Data bool }
 
 // Begin appends a PDU to out, with room for n bytes of data. End must follow when that is filled.
 func (d Digests) Begin(out []byte, h *Header, n int) (all []byte, data Segment) {
-	h[4], h[5], h[6], h[7] = 0, byte(n>>16), byte(n>>8), byte(n)
+	h[4] = 0
+	h[5] = byte(n >> 16)
+	h[6] = byte(n >> 8)
+	h[7] = byte(n)
 	out = append(out, h[:]...)
 	if d.Header {
 		out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(h[:], castagnoli))
@@ -111,7 +114,8 @@ func (s Segment) In(out []byte) []byte { return out[s.At:][:s.Length] }
 
 // End writes the digest of a PDU's data.
 func (d Digests) End(out []byte, data Segment) {
-	if end := data.At + padded(data.Length); d.Data && data.Length > 0 {
+	end := data.At + padded(data.Length)
+	if d.Data && data.Length > 0 {
 		binary.LittleEndian.PutUint32(out[end:], crc32.Checksum(out[data.At:end], castagnoli))
 	}
 }

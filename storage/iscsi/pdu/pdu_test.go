@@ -24,7 +24,8 @@ func TestRoundTrip(t *testing.T) {
 				bad := bytes.Clone(out)
 				bad[i] ^= 1
 				r := Reader{From: bytes.NewReader(bad), Digests: d, Max: 5000}
-				if _, err := r.Read(new(Header)); d.Header && (d.Data || i < HeaderSize) {
+				_, err := r.Read(new(Header))
+				if d.Header && (d.Data || i < HeaderSize) {
 					require.Error(t, err, "bit 0 of byte %d", i)
 				}
 			}

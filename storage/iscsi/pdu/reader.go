@@ -91,7 +91,8 @@ func (r *Reader) pass(n int, digest bool, sum uint32, to func([]byte)) (uint32, 
 		if err != nil {
 			return 0, noEnd(err)
 		}
-		if sum, n = update(digest, sum, p), n-len(p); to != nil {
+		sum, n = update(digest, sum, p), n-len(p)
+		if to != nil {
 			to(p)
 		}
 	}

@@ -104,7 +104,8 @@ func TestProbeRepeatsUntilTheServerHasWaited(t *testing.T) {
 			n.Set(func(o *options) {
 				o.Fail = func(code uint32) uint32 {
 					// No write has an effect, so none is late.
-					if counts[code]++; code == opWrite || waits && code == opCreateSession && counts[code] == 2 {
+					counts[code]++
+					if code == opWrite || waits && code == opCreateSession && counts[code] == 2 {
 						return uint32(proto.ErrDelay)
 					}
 					return 0

@@ -40,7 +40,8 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 		return err
 	}
 	r.key.Store(key)
-	if l.writer.Store(w); last != 0 && last != key {
+	l.writer.Store(w)
+	if last != 0 && last != key {
 		l.tryExpel(ctx, last)
 	}
 	return nil

@@ -92,7 +92,8 @@ func (r *Registry) run() {
 	for l := r.link.Load(); l != nil; l = r.reconnect() {
 		r.link.Store(l)
 		r.notify()
-		if r.watch(l); r.life.Err() != nil {
+		r.watch(l)
+		if r.life.Err() != nil {
 			return
 		}
 		r.why.Store(new(l.Conn.Err()))
@@ -184,7 +185,8 @@ func (r *Registry) Space() Space { return *r.space.Load() }
 // State implements block.Registry.
 func (r *Registry) State() (s block.RegistryState) {
 	if l := r.up(); l != nil {
-		if s.Up = 1; l.registered() != nil {
+		s.Up = 1
+		if l.registered() != nil {
 			s.Registered = 1
 		}
 	}

@@ -295,7 +295,8 @@ func FuzzReplies(f *testing.F) {
 			r, replies := n.open(1), 0
 			n.Set(func(o *options) {
 				o.Tamper = func(reply []byte) []byte {
-					if replies++; replies <= int(from%16) {
+					replies++
+					if replies <= int(from%16) {
 						return reply
 					}
 					return disktest.Patch(reply, patch)[:len(reply)-min(len(reply), 4*int(cut))]

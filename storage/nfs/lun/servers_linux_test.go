@@ -50,7 +50,8 @@ func (n *emulatedNAS) boot() {
 	}
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() {
-		if vm.Close(); n.t.Failed() {
+		vm.Close()
+		if n.t.Failed() {
 			n.t.Log(vm.Console())
 		}
 	})

@@ -59,7 +59,8 @@ func (r *Registry) Submit(_ int, batch []*block.Request) {
 
 func (r *Registry) start(l *link, w *writer, q *block.Request) {
 	t := tasks.Get().(*task)
-	if t.registry, t.link, t.request = r, l, q; q.Op != block.Read {
+	t.registry, t.link, t.request = r, l, q
+	if q.Op != block.Read {
 		t.writer = w
 	}
 	l.flying.Add(1)
@@ -186,7 +187,12 @@ func (t *task) notSent(why error) error {
 func (t *task) finish(err error, b *burst.Burst) {
 	q, l := t.request, t.link
 	clear(t.pieces)
-	t.registry, t.link, t.writer, t.request, t.done, t.delays = nil, nil, nil, nil, 0, 0
+	t.registry = nil
+	t.link = nil
+	t.writer = nil
+	t.request = nil
+	t.done = 0
+	t.delays = 0
 	tasks.Put(t)
 	l.flying.Add(-1)
 	b.Finish(q, err)

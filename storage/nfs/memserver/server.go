@@ -149,7 +149,8 @@ func (s *Server) StallWrite() {
 func (s *Server) FinishWrite() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stallNext = false; s.stalled != nil {
+	s.stallNext = false
+	if s.stalled != nil {
 		close(s.stalled)
 		s.stalled = nil
 	}
@@ -168,7 +169,10 @@ func (s *Server) CutAbort() {
 
 // awaitWrite lets time pass within a write, without the lock. It reports whether the server has run all that time.
 func (s *Server) awaitWrite() bool {
-	stall, stalled, pause, boot := s.stallNext, s.stalled, s.o.WriteTime, s.boot
+	stall := s.stallNext
+	stalled := s.stalled
+	pause := s.o.WriteTime
+	boot := s.boot
 	s.stallNext = false
 	s.mu.Unlock()
 	if stall {
@@ -242,7 +246,8 @@ func (s *Server) answer(conn net.Conn, boot uint32, record []byte) (marked []byt
 	c.in.Opaque(400)
 	status := c.dispatch(program, version, procedure)
 	var out xdr.Encoder
-	if out.Uint32(xid, reply, accepted, 0, 0, status); status == 0 {
+	out.Uint32(xid, reply, accepted, 0, 0, status)
+	if status == 0 {
 		out = append(out, c.out...)
 	}
 	if s.o.Tamper != nil {
@@ -255,7 +260,8 @@ func (s *Server) answer(conn net.Conn, boot uint32, record []byte) (marked []byt
 	left := len(out)
 	for fragment := range slices.Chunk(out, size) {
 		mark := uint32(len(fragment))
-		if left -= len(fragment); left == 0 {
+		left -= len(fragment)
+		if left == 0 {
 			mark |= 1 << 31
 		}
 		marked = append(binary.BigEndian.AppendUint32(marked, mark), fragment...)

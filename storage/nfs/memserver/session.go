@@ -184,7 +184,8 @@ func (c *compound) destroyClient() status {
 }
 
 func (c *compound) reclaimComplete() status {
-	if c.in.Bool(); c.client.reclaimed {
+	c.in.Bool()
+	if c.client.reclaimed {
 		return errComplete
 	}
 	c.client.reclaimed = true

@@ -83,7 +83,8 @@ func names(path string) []string {
 func (t *tree) newInode(e *Export, dir bool) *inode {
 	t.lastID++
 	n := &inode{id: t.lastID, export: e, links: 1, modified: time.Now(), pages: map[uint64][]byte{}}
-	if t.inodes[n.id] = n; dir {
+	t.inodes[n.id] = n
+	if dir {
 		n.entries = map[string]*inode{}
 	}
 	return n
@@ -272,7 +273,8 @@ func (s *Server) remove(dir *inode, name string) status {
 func (s *Server) unlink(dir *inode, name string) {
 	n := dir.entries[name]
 	delete(dir.entries, name)
-	if n.links--; n.links == 0 {
+	n.links--
+	if n.links == 0 {
 		s.used -= uint64(len(n.pages)) * pageSize
 		delete(s.inodes, n.id)
 	}
@@ -306,7 +308,8 @@ func (s *Server) page(dir *inode, cookie uint64, bytes uint32) (page []entry, en
 		if at < uint64(len(all)) {
 			e.name, e.inode = all[at], dir.entries[all[at]]
 		}
-		if size += 160 + len(e.name); size > int(bytes) {
+		size += 160 + len(e.name)
+		if size > int(bytes) {
 			return page, false
 		}
 		page = append(page, e)
@@ -361,7 +364,8 @@ func (s *Server) write(n *inode, offset uint64, data []byte, stable bool) (count
 		return 0, errNoSpc
 	}
 	s.store(n, offset, data[:count])
-	if n.modified = time.Now(); !stable {
+	n.modified = time.Now()
+	if !stable {
 		n.unstable = append(n.unstable, [2]uint64{offset, uint64(count)})
 	}
 	return count, ok

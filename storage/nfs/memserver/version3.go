@@ -13,7 +13,8 @@ func (c *call) mountService(procedure uint32) {
 			return
 		}
 		c.out.Uint32(ok)
-		if c.out.Opaque(c.handle(n)); n.export.Kerberos {
+		c.out.Opaque(c.handle(n))
+		if n.export.Kerberos {
 			c.out.Uint32(1, kerberos)
 		} else {
 			c.out.Uint32(1, authSys)
@@ -21,7 +22,8 @@ func (c *call) mountService(procedure uint32) {
 	case export:
 		for _, e := range c.o.Exports {
 			c.out.Bool(true)
-			if c.out.String(e.Path); e.Others {
+			c.out.String(e.Path)
+			if e.Others {
 				c.out.Bool(true)
 				c.out.String("192.0.2.0/24")
 			}
@@ -186,7 +188,8 @@ func (c *call) readDir3(dir *inode, plus bool) status {
 		c.out.Bool(true)
 		c.out.Uint64(e.id)
 		c.out.String(e.name)
-		if c.out.Uint64(e.cookie); plus {
+		c.out.Uint64(e.cookie)
+		if plus {
 			c.postOp(e.inode)
 			c.out.Bool(true)
 			c.out.Opaque(c.handle(e.inode))

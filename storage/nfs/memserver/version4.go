@@ -77,7 +77,8 @@ func (c *compound) operation(code uint32) (st status) {
 		c.current, st = c.resolve(c.in.Opaque(128))
 		return st
 	case code == 24: // PUTROOTFH
-		if c.current = c.root; !c.visible(c.root) {
+		c.current = c.root
+		if !c.visible(c.root) {
 			return errNoEnt
 		}
 		return ok
@@ -93,7 +94,8 @@ func (c *compound) onFile(code uint32, n *inode) (st status) {
 	switch code {
 	case 3: // ACCESS
 		asked := c.in.Uint32()
-		if c.out.Uint32(asked); mayChange(n) != ok {
+		c.out.Uint32(asked)
+		if mayChange(n) != ok {
 			asked &^= 4 | 8 | 16
 		}
 		c.out.Uint32(asked)
@@ -176,7 +178,8 @@ func (c *compound) withState(code uint32, n *inode) status {
 		return errOpIllegal
 	}
 	st := mayChange(n)
-	if offset, length := c.in.Uint64(), c.in.Uint64(); st == ok {
+	offset, length := c.in.Uint64(), c.in.Uint64()
+	if st == ok {
 		c.deallocate(n, offset, length)
 	}
 	return st
@@ -206,7 +209,11 @@ func (c *compound) open(dir *inode) (st status) {
 }
 
 func (c *compound) readDir(dir *inode) status {
-	cookie, _, _, size, attrs := c.in.Uint64(), c.in.Uint64(), c.in.Uint32(), c.in.Uint32(), c.bitmap()
+	cookie := c.in.Uint64()
+	_ = c.in.Uint64()
+	_ = c.in.Uint32()
+	size := c.in.Uint32()
+	attrs := c.bitmap()
 	if dir.entries == nil {
 		return errNotDir
 	}

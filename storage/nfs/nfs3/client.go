@@ -135,8 +135,10 @@ func (c Client) ReadDir(ctx context.Context, dir proto.Handle, at *proto.Cursor)
 	for at.Verifier = d.Uint64(); d.Bool(); {
 		d.Uint64() // the file's ID
 		e := proto.Entry{Name: d.String(proto.MaxName)}
-		if at.Cookie = d.Uint64(); plus {
-			if e.Attr = optionalAttr(d); d.Bool() {
+		at.Cookie = d.Uint64()
+		if plus {
+			e.Attr = optionalAttr(d)
+			if d.Bool() {
 				handle(d)
 			}
 		}

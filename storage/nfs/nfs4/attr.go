@@ -61,14 +61,16 @@ func decodeAttrs(d *xdr.Decoder, asked uint64) (a attrs) {
 	if mask&attrType != 0 {
 		a.Type = proto.Type(v.Uint32())
 	}
-	if hyper(attrSize, &a.Size); mask&attrReadError != 0 {
+	hyper(attrSize, &a.Size)
+	if mask&attrReadError != 0 {
 		v.Uint32() // with an error the entry has no type
 	}
 	hyper(attrFileID, &a.FileID)
 	hyper(attrMaxRead, &a.maxRead)
 	hyper(attrMaxWrite, &a.maxWrite)
 	hyper(attrSpaceAvail, &a.spaceAvail)
-	if hyper(attrSpaceTotal, &a.spaceTotal); mask&attrTimeModified != 0 {
+	hyper(attrSpaceTotal, &a.spaceTotal)
+	if mask&attrTimeModified != 0 {
 		a.Modified = time.Unix(int64(v.Uint64()), int64(v.Uint32()))
 	}
 	d.Require(v.Err() == nil && mask&^asked == 0 && int64(a.Size) >= 0)

@@ -170,7 +170,8 @@ func (s *Session) Create(ctx context.Context, dir proto.Handle, name string) (pr
 func skipNoDelegation(d *xdr.Decoder) {
 	const none, noneExtended, contention, resource = 0, 3, 1, 2
 	kind := d.Uint32()
-	if d.Require(kind == none || kind == noneExtended); kind == noneExtended {
+	d.Require(kind == none || kind == noneExtended)
+	if kind == noneExtended {
 		if why := d.Uint32(); why == contention || why == resource {
 			d.Bool()
 		}

@@ -58,7 +58,8 @@ func OpenMinor(ctx context.Context, conn *rpc.Conn, owner string, minor uint32) 
 	if d, err = s.alone(ctx, func(c *Compound) { c.createSession(claim, maxSlots) }); err != nil {
 		return nil, err
 	}
-	if s.channel = decodeChannel(d); d.Err() != nil {
+	s.channel = decodeChannel(d)
+	if d.Err() != nil {
 		return nil, d.Err()
 	}
 	if s.slots == 0 || s.maxOps < leastOps || s.maxMessage < 4096+overhead {
@@ -141,7 +142,8 @@ func (s *Session) Claim(ctx context.Context, owner string) (Claim, error) {
 // Unless p is empty, the same request then fills it from a file.
 func (s *Session) Confirm(ctx context.Context, claim Claim, file proto.Handle, p []byte, offset uint64) error {
 	c := s.begin("")
-	if c.createSession(claim, 1); len(p) > 0 {
+	c.createSession(claim, 1)
+	if len(p) > 0 {
 		c.PutFH(file)
 		c.Read(offset, len(p))
 	}

@@ -87,7 +87,8 @@ func (s *Session) take(c *Compound) bool {
 // release frees a slot, and sends what has waited. If the server has taken the request, it has told a target.
 func (s *Session) release(slot int, taken bool, target int) {
 	s.mu.Lock()
-	if s.busy &^= 1 << slot; taken {
+	s.busy &^= 1 << slot
+	if taken {
 		s.sequences[slot]++
 		s.target = min(target, s.slots)
 	}
@@ -133,14 +134,16 @@ func (c *sequenced) Answered(r *rpc.Record) error {
 		d.Require(string(d.Fixed(24)) == string(c.call.Args[atSequence-16:][:24]))
 		target = int(min(d.Uint32(), d.Uint32(), maxSlots-1)) + 1
 	}
-	if d.Require(taken || status != 0); d.Err() != nil {
+	d.Require(taken || status != 0)
+	if d.Err() != nil {
 		return d.Err()
 	}
 	if !taken && !status.Later() && !status.SessionLost() {
 		return fmt.Errorf("the session is out of step: %w", status)
 	}
 	s.release(c.slot, taken, target)
-	if c.slot = released; status != 0 {
+	c.slot = released
+	if status != 0 {
 		c.Handler.Failed(status)
 		return nil
 	}
@@ -161,7 +164,8 @@ func (c *sequenced) Failed(err error) {
 // begin returns a new request, which begins with a file unless that is empty.
 func (s *Session) begin(file proto.Handle) *Compound {
 	c := &Compound{Urgent: true}
-	if s.Begin(c); file != "" {
+	s.Begin(c)
+	if file != "" {
 		c.PutFH(file)
 	}
 	return c

@@ -148,7 +148,8 @@ func (c *Conn) watch(limits Limits) {
 func (c *Conn) age() (silent, oldest int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.tick++; len(c.pending) == 0 {
+	c.tick++
+	if len(c.pending) == 0 {
 		c.heard = c.tick
 	}
 	for _, call := range c.pending {

@@ -60,7 +60,8 @@ func (c *Conn) send() error {
 func (c *Conn) dequeue() (*Call, uint32) {
 	call := c.queue[c.next]
 	c.queue[c.next] = nil
-	if c.next++; 2*c.next >= len(c.queue) {
+	c.next++
+	if 2*c.next >= len(c.queue) {
 		c.queue, c.next = c.queue[:copy(c.queue, c.queue[c.next:])], 0
 	}
 	c.xid++

@@ -26,7 +26,8 @@ func (e *Encoder) Uint64(v uint64) { *e = binary.BigEndian.AppendUint64(*e, v) }
 
 // Bool appends a boolean.
 func (e *Encoder) Bool(v bool) {
-	if *e = append(*e, 0, 0, 0, 0); v {
+	*e = append(*e, 0, 0, 0, 0)
+	if v {
 		(*e)[len(*e)-1] = 1
 	}
 }
@@ -72,7 +73,8 @@ func (d *Decoder) Require(ok bool) {
 
 // Fixed returns opaque data of a known length.
 func (d *Decoder) Fixed(n int) []byte {
-	if d.Require(n+Padding(n) <= len(d.rest)); d.failed {
+	d.Require(n+Padding(n) <= len(d.rest))
+	if d.failed {
 		return nil
 	}
 	p := d.rest[:n:n]
@@ -82,7 +84,8 @@ func (d *Decoder) Fixed(n int) []byte {
 
 // Uint32 returns an integer or an enumeration.
 func (d *Decoder) Uint32() uint32 {
-	if d.Require(len(d.rest) >= 4); d.failed {
+	d.Require(len(d.rest) >= 4)
+	if d.failed {
 		return 0
 	}
 	v := binary.BigEndian.Uint32(d.rest)
@@ -99,7 +102,8 @@ func (d *Decoder) Bool() bool { return d.Uint32() != 0 }
 // Count returns a length, which may not exceed a limit.
 func (d *Decoder) Count(limit int) int {
 	n := d.Uint32()
-	if d.Require(uint64(n) <= uint64(limit)); d.failed {
+	d.Require(uint64(n) <= uint64(limit))
+	if d.failed {
 		return 0
 	}
 	return int(n)

@@ -194,10 +194,14 @@ func (m *command) identify() {
 	switch structure := m.entry[40]; {
 	case structure == 1:
 		copy(b[4:], "1                   memtarget")
-		b[76], b[77], b[348], b[525] = 1<<3|1<<1, t.MDTS, 2, 1
+		b[76] = 1<<3 | 1<<1
+		b[77] = t.MDTS
+		b[348] = 2
+		b[525] = 1
 		le.PutUint32(b[92:], 1<<11|1<<8)
 		le.PutUint16(b[320:], uint16(t.Granularity/(100*time.Millisecond)))
-		if b[520] = 1<<3 | 1<<2; !t.NoReservations {
+		b[520] = 1<<3 | 1<<2
+		if !t.NoReservations {
 			b[520] |= 1 << 5
 		}
 		le.PutUint32(b[1792:], uint32(64+t.Capsule)/16)
@@ -214,7 +218,10 @@ func (m *command) identify() {
 	case m.dword(1) != 1: // an inactive namespace
 	case structure == 0:
 		le.PutUint64(b, uint64(len(t.data)/t.Sector))
-		b[25], b[26], b[31], b[92] = 1, 1, 0x7e, anaGroup
+		b[25] = 1
+		b[26] = 1
+		b[31] = 0x7e
+		b[92] = anaGroup
 		b[128+4+2] = byte(bits.TrailingZeros(uint(t.Sector)))
 		copy(b[104:], t.NGUID[:])
 	}

@@ -53,7 +53,8 @@ func (t *Target) runQueued() {
 			m.complete(status, 0)
 			continue
 		}
-		if t.aborting = m; t.AbortLimit != 0 {
+		t.aborting = m
+		if t.AbortLimit != 0 {
 			time.AfterFunc(t.AbortLimit, func() {
 				t.mu.Lock()
 				defer t.mu.Unlock()

@@ -115,7 +115,8 @@ func (c *conn) handshake() error {
 	defer t.mu.Unlock()
 	c.digests, c.align = b[11] == 3 && !t.NoDigests, 4*(int(b[10])+1)
 	answer := [128]byte{0: 1, 2: 128, 4: 128, 10: byte(t.Align/4 - 1)}
-	if le.PutUint32(answer[12:], maxH2CData); c.digests {
+	le.PutUint32(answer[12:], maxH2CData)
+	if c.digests {
 		answer[11] = 3
 	}
 	c.out = append(c.out, answer[:])
@@ -129,7 +130,11 @@ func (c *conn) receive() error {
 	if _, err := io.ReadFull(c, common); err != nil {
 		return err
 	}
-	kind, flags, end, start, total := common[0], common[1], int(common[2]), int(common[3]), int(le.Uint32(common[4:]))
+	kind := common[0]
+	flags := common[1]
+	end := int(common[2])
+	start := int(common[3])
+	total := int(le.Uint32(common[4:]))
 	digest := 0
 	if c.digests {
 		digest = 4
@@ -230,7 +235,8 @@ func (c *conn) send(h, data []byte) {
 	total := start
 	if len(data) > 0 {
 		start = (start + c.align - 1) / c.align * c.align
-		if h[3], total = byte(start), start+len(data)+digest; c.digests {
+		h[3], total = byte(start), start+len(data)+digest
+		if c.digests {
 			h[1] |= 2
 		}
 	}
@@ -244,7 +250,8 @@ func (c *conn) send(h, data []byte) {
 		b = le.AppendUint32(b, crc32.Checksum(h, castagnoli))
 	}
 	if len(data) > 0 {
-		if b = append(append(b, make([]byte, max(start-len(b), 0))...), data...); c.digests {
+		b = append(append(b, make([]byte, max(start-len(b), 0))...), data...)
+		if c.digests {
 			b = le.AppendUint32(b, crc32.Checksum(data, castagnoli))
 		}
 	}
@@ -276,7 +283,8 @@ func (m *command) reply(data []byte) {
 		end := min(at+maxC2HData, m.length)
 		h := m.transfer(7, 0, at, end-at)
 		if end == m.length {
-			if h[1] = last; short {
+			h[1] = last
+			if short {
 				h[1] |= success
 				delete(c.open, m.id())
 			}

@@ -64,7 +64,8 @@ func (m *command) reserve() (status uint16, data []byte) {
 	case opcode == opRegister && action == 0 && own == nil && t.MaxRegistrants != 0 && len(t.registrants) == t.MaxRegistrants:
 		return internalError, nil
 	case opcode == opRegister && action == 0:
-		if key := le.Uint64(m.data[8:]); own == nil {
+		key := le.Uint64(m.data[8:])
+		if own == nil {
 			t.registrants = append(t.registrants, &registrant{host, key})
 		} else if own.key != key {
 			return conflict, nil
@@ -113,7 +114,8 @@ func (t *Target) report() []byte {
 	le.PutUint16(b[5:], uint16(len(t.registrants)))
 	for i, g := range t.registrants {
 		e := b[64*(1+i):]
-		if le.PutUint16(e, 0xffff); g == t.holder {
+		le.PutUint16(e, 0xffff)
+		if g == t.holder {
 			e[2] = 1
 		}
 		le.PutUint64(e[8:], g.key)

@@ -106,7 +106,8 @@ func (t *Target) Close() {
 func (t *Target) SetPort(port int, up bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ports[port].down = !up; !up {
+	t.ports[port].down = !up
+	if !up {
 		t.drop(func(c *conn) bool { return c.port == t.ports[port] })
 	}
 }

@@ -119,7 +119,8 @@ func (r *Reader) trim(n int) {
 func (r *Reader) setBusy(busy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch r.busy = busy; {
+	r.busy = busy
+	switch {
 	case busy:
 	case r.idle != nil:
 		r.idle.Reset(idleTime)
@@ -139,7 +140,8 @@ func (r *Reader) dropIfIdle() {
 // Close ends the fetches, and waits for them.
 func (r *Reader) Close() {
 	r.mu.Lock()
-	if r.trim(0); r.idle != nil {
+	r.trim(0)
+	if r.idle != nil {
 		r.idle.Stop()
 	}
 	r.mu.Unlock()

@@ -25,7 +25,8 @@ func newSlowFile(t *testing.T, size int) (*slowFile, *Reader) {
 	f := &slowFile{data: make([]byte, size)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(f.data)
 	r := New(uint64(size), func(ctx context.Context, p []byte, at uint64) error {
-		if f.fetches.Add(1); f.broken.Load() {
+		f.fetches.Add(1)
+		if f.broken.Load() {
 			return io.ErrClosedPipe
 		}
 		select {

@@ -128,17 +128,26 @@ func (c *client) then(ctx context.Context, f func() error) error {
 }
 
 func (c *client) Stat(ctx context.Context, name string) (i share.Info, err error) {
-	err = c.then(ctx, func() error { i, err = c.FS.Stat(ctx, name); return err })
+	err = c.then(ctx, func() error {
+		i, err = c.FS.Stat(ctx, name)
+		return err
+	})
 	return i, err
 }
 
 func (c *client) ReadDir(ctx context.Context, dir string, limit int) (all []share.Info, err error) {
-	err = c.then(ctx, func() error { all, err = c.FS.ReadDir(ctx, dir, limit); return err })
+	err = c.then(ctx, func() error {
+		all, err = c.FS.ReadDir(ctx, dir, limit)
+		return err
+	})
 	return all, err
 }
 
 func (c *client) Space(ctx context.Context) (total, free uint64, err error) {
-	err = c.then(ctx, func() error { total, free, err = c.FS.Space(ctx); return err })
+	err = c.then(ctx, func() error {
+		total, free, err = c.FS.Space(ctx)
+		return err
+	})
 	return total, free, err
 }
 
@@ -163,7 +172,10 @@ func (c *client) MakeDir(ctx context.Context, dir string) error {
 }
 
 func (c *client) Open(ctx context.Context, name string) (f share.File, err error) {
-	if err := c.then(ctx, func() error { f, err = c.FS.Open(ctx, name); return err }); err != nil {
+	if err := c.then(ctx, func() error {
+		f, err = c.FS.Open(ctx, name)
+		return err
+	}); err != nil {
 		return nil, err
 	}
 	return remoteFile{f, c}, nil

@@ -117,7 +117,8 @@ func testListing(t *testing.T, f share.FS) {
 	for _, i := range all {
 		require.Equal(t, !i.Dir, i.Regular)
 		require.False(t, i.Modified.IsZero())
-		if got[i.Name] = i.Size; i.Dir {
+		got[i.Name] = i.Size
+		if i.Dir {
 			got[i.Name] = -1
 		}
 	}

@@ -56,7 +56,8 @@ func (n *Node) Submit(_ int, batch []*block.Request) {
 		} else if err == nil {
 			err = l.execute(r)
 		}
-		if l.mu.Unlock(); !stalls {
+		l.mu.Unlock()
+		if !stalls {
 			r.Finish(err, false)
 		}
 	}
@@ -76,7 +77,8 @@ func (n *Node) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	l.Holds = block.Fences{Owner: key, Keys: []uint64{key}}
 	for _, o := range l.nodes {
 		if o != n && o.key != 0 && o.key != key {
-			if o.key, o.fenced = 0, true; o.onFenced != nil {
+			o.key, o.fenced = 0, true
+			if o.onFenced != nil {
 				go o.onFenced(block.ErrFenced)
 			}
 		}
@@ -135,7 +137,8 @@ func (n *Node) Fences(context.Context) (block.Fences, error) {
 func (n *Node) OnFenced(f func(error)) {
 	n.lun.mu.Lock()
 	defer n.lun.mu.Unlock()
-	if n.onFenced = f; f != nil && n.fenced {
+	n.onFenced = f
+	if f != nil && n.fenced {
 		go f(block.ErrFenced)
 	}
 }

@@ -268,7 +268,8 @@ func (m *Memory) Get(ctx context.Context, name, id string, offset int64, p []byt
 		if id != "" {
 			i = slices.IndexFunc(all, func(v *version) bool { return v.id == id })
 		}
-		if m.counts.Gets++; i < 0 || all[i].marker {
+		m.counts.Gets++
+		if i < 0 || all[i].marker {
 			return target.ErrNotFound
 		} else if all[i].cold {
 			return target.ErrArchived
@@ -326,7 +327,8 @@ func (m *Memory) Delete(ctx context.Context, name string) error {
 func (m *Memory) Extend(ctx context.Context, name string, until time.Time) error {
 	return m.do(ctx, Extend, name, func() error {
 		all := m.objects[name]
-		if m.counts.Extends++; all == nil {
+		m.counts.Extends++
+		if all == nil {
 			return target.ErrNotFound
 		}
 		if until.After(all[0].until) {

@@ -117,7 +117,8 @@ func (c *Card) stop(run *ringdisk.Run, reset bool) bool {
 	c.vm = nil
 	clear(c.flying)
 	c.mu.Unlock()
-	if vm.Kill(); reset {
+	vm.Kill()
+	if reset {
 		run.Close()
 	} else {
 		run.Abandon()
@@ -176,7 +177,8 @@ func (c *Card) connect(add func(*ringtest.VM, ringtest.Path)) {
 	c.mu.Lock()
 	vm, down := c.vm, c.down
 	var p ringtest.Path
-	if c.down = false; down && vm != nil {
+	c.down = false
+	if down && vm != nil {
 		p = c.newPath()
 	}
 	c.mu.Unlock()

@@ -80,7 +80,10 @@ func TestCountTakesTheMostCommonPath(t *testing.T) {
 	p, err := CountQEMU(strings.NewReader(logOf(log, program)))
 	require.NoError(t, err)
 	want := Path{Instructions: 4, Seen: 12, Exits: 13}
-	want.Counts[ClassVMSAVE], want.Counts[ClassPlain], want.Counts[ClassLock], want.Counts[ClassVMRUN] = 1, 1, 1, 1
+	want.Counts[ClassVMSAVE] = 1
+	want.Counts[ClassPlain] = 1
+	want.Counts[ClassLock] = 1
+	want.Counts[ClassVMRUN] = 1
 	require.Equal(t, want, p)
 }
 

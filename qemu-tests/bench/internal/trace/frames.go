@@ -84,7 +84,10 @@ func ReadSource(program string) (*Source, error) {
 
 // add takes in an entry. Those of a function follow it.
 func (s *Source) add(d *dwarf.Data, e *dwarf.Entry, names map[dwarf.Offset]Frame) error {
-	number := func(a dwarf.Attr) int { n, _ := e.Val(a).(int64); return int(n) }
+	number := func(a dwarf.Attr) int {
+		n, _ := e.Val(a).(int64)
+		return int(n)
+	}
 	switch e.Tag {
 	case dwarf.TagCompileUnit:
 		s.units = append(s.units, unit{entry: e, data: d})

@@ -37,7 +37,10 @@ func startFake(t *testing.T, f *fakeQEMU) {
 	l, err := net.Listen("unix", f.socket)
 	require.NoError(t, err)
 	done := make(chan struct{})
-	t.Cleanup(func() { l.Close(); <-done })
+	t.Cleanup(func() {
+		l.Close()
+		<-done
+	})
 	go func() {
 		defer close(done)
 		for {
