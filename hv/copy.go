@@ -3,10 +3,10 @@ package hv
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv/state"
 	"ringo/memory"
 )
@@ -15,7 +15,7 @@ import (
 const maxFrozenWait = 10 * time.Second
 
 // ErrSwapStalled means that the last round of a copy has waited too long for swap.
-var ErrSwapStalled = errors.New("swap stalls, and the VM cannot stay paused for it")
+var ErrSwapStalled = errcode.Timeout.New("swap stalls, and the VM cannot stay paused for it", "see the node's health")
 
 // copier reads a VM's memory and disks for a Departure.
 type copier struct {

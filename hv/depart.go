@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/api/errcode"
 	"ringo/hv/state"
 	"ringo/memory"
 	"ringo/storage/block"
@@ -16,7 +17,7 @@ import (
 
 // ErrMoving means that the VM is the source or the destination of a live migration, or is being
 // copied the same way.
-var ErrMoving = errors.New("the VM is being migrated or snapshotted")
+var ErrMoving = errcode.Conflict.New("the VM is being migrated or snapshotted", "wait for the end of that task, or cancel it")
 
 // Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
 // be sent again by a later Copy; the last one counts. Memory that is never sent is zero.

@@ -1,15 +1,15 @@
 package hv
 
 import (
-	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/devices/vga"
 	"ringo/machine"
 )
 
 // ErrNoScreen means that the VM's machine version has no display.
-var ErrNoScreen = errors.New("the VM has no screen")
+var ErrNoScreen = errcode.Conflict.New("the VM has no screen", "use its serial console, or set machine: ringo-3 in its definition and restart it")
 
 // Screen is the display and the input devices of one run of a VM. A reset keeps them.
 type Screen struct {

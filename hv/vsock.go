@@ -2,16 +2,16 @@ package hv
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 
+	"ringo/api/errcode"
 	"ringo/devices/virtio/vsock"
 )
 
 var (
 	// ErrNoVsock means that the VM has no vsock device.
-	ErrNoVsock = errors.New("the VM has no vsock")
+	ErrNoVsock = errcode.Conflict.New("the VM has no vsock", "set vsock: true in its definition, and restart it")
 	// ErrRefused means that no program in the guest listens on a port.
 	ErrRefused = vsock.ErrRefused
 	// ErrReset means that the guest rebooted or stopped during the connection.

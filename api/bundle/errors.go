@@ -1,11 +1,13 @@
 package bundle
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/internal/limits"
 )
 
@@ -13,14 +15,14 @@ import (
 var (
 	ErrArchive    = errors.New("broken archive")
 	ErrNoConfig   = errors.New("no " + ConfigName)
-	ErrSyntax     = errors.New("not valid YAML")
-	ErrUnknownKey = errors.New("unknown key")
-	ErrDuplicate  = errors.New("given twice")
-	ErrType       = errors.New("wrong type")
-	ErrValue      = errors.New("bad value")
-	ErrMissing    = errors.New("missing key")
-	ErrNoFile     = errors.New("no such file in the bundle")
-	ErrTooMuch    = errors.New("too much")
+	ErrSyntax     = errcode.Fallback(errcode.Invalid.New("not valid YAML", ""))
+	ErrUnknownKey = errcode.Fallback(errcode.Invalid.New("unknown key", ""))
+	ErrDuplicate  = errcode.Fallback(errcode.Invalid.New("given twice", ""))
+	ErrType       = errcode.Fallback(errcode.Invalid.New("wrong type", ""))
+	ErrValue      = errcode.Fallback(errcode.Conflict.New("bad value", "fix that, or change the VM's definition"))
+	ErrMissing    = errcode.Fallback(errcode.Invalid.New("missing key", ""))
+	ErrNoFile     = errcode.Fallback(errcode.NotFound.New("no such file in the bundle", "look at the list of files"))
+	ErrTooMuch    = errcode.Fallback(errcode.Invalid.New("too much", ""))
 )
 
 // ErrNote marks what Bundle.Notes tells, which is no error.
@@ -41,18 +43,20 @@ type Problem struct {
 	Generated bool
 	// VM names the VM in the Error of a generated problem. It is empty if the context does.
 	VM string
+	// File is the name of the text in Error. It is empty for ringo.yaml.
+	File string
 }
 
 // Error returns "ringo.yaml:12: vms[0].memory: ...", or "VM web: memory: ..." for a generated text.
 func (p *Problem) Error() string {
-	where, key := ConfigName, p.Key
+	where, key := cmp.Or(p.File, ConfigName), p.Key
 	switch {
 	case p.Generated && p.VM != "":
 		where, key = "VM "+p.VM, p.KeyInVM()
 	case p.Generated:
 		where = ""
 	case p.Line > 0:
-		where = fmt.Sprintf("%s:%d", ConfigName, p.Line)
+		where = fmt.Sprintf("%s:%d", where, p.Line)
 	}
 	parts := slices.DeleteFunc([]string{where, key}, func(s string) bool { return s == "" })
 	return strings.Join(append(parts, fmt.Sprint(p.Err), p.Msg), ": ")
@@ -106,6 +110,18 @@ func (ps Problems) VMs() []int {
 		}
 	}
 	return list
+}
+
+// InFile makes the problems in err name the file from which their text was read, and returns err.
+func InFile(name string, err error) error {
+	if all, ok := errors.AsType[Problems](err); ok {
+		for _, p := range all {
+			p.File = name
+		}
+	} else if p, ok := errors.AsType[*Problem](err); ok {
+		p.File = name
+	}
+	return err
 }
 
 // first puts problems in the order of their lines and cuts a long report. omitted were only counted.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/wait"
 )
 
@@ -88,7 +88,7 @@ func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) er
 		_, err = Within(ctx, CallTimeout, func(ctx context.Context) (any, error) { return nil, n.Restart(ctx, before.Version) })
 	}
 	if err != nil {
-		return fmt.Errorf("node %s: %w", name, err)
+		return errcode.About("node "+name, err)
 	}
 	return p.Verify(ctx, name, n, &before)
 }
@@ -97,11 +97,11 @@ func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) er
 // before is its status with the old image.
 func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node) error {
 	if err := p.awaitTrial(ctx, name, n, before); err != nil {
-		return fmt.Errorf("node %s: %w", name, err)
+		return errcode.About("node "+name, err)
 	}
 	// The updated node is asked, since an older one drops fields of the others' health.
 	if err := p.awaitRejoin(ctx, n); err != nil {
-		return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", name, err)
+		return errcode.About("node "+name+" runs the new image, and the cluster is not whole again", err)
 	}
 	return nil
 }

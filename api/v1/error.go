@@ -21,7 +21,11 @@ type Error struct {
 	Code   errcode.Code `json:"code,omitempty" doc:"the kind of the error, for programs; later versions may add codes"`
 	Asked  string       `json:"asked" doc:"the operation that failed"`
 	Found  string       `json:"found" doc:"the reason for the failure"`
-	Do     string       `json:"do,omitempty" doc:"the suggested remedy"`
+	Do     string       `json:"do,omitempty" doc:"the suggested remedy, in the terms of ringoctl"`
+	// Remedy is zero if Do suits every front end.
+	Remedy errcode.Remedy `json:"remedy,omitzero" required:"false" doc:"the same remedy by name, for a client that has its own words for it"`
+	// Subject lets a node that passes the error on avoid naming the same object twice.
+	Subject string `json:"subject,omitempty" doc:"the object that the error concerns, which found names too"`
 	// Problems is a pointer so that Error stays comparable.
 	Problems *[]Problem `json:"problems,omitempty" doc:"the faults of a definition, by line and field"`
 }
@@ -33,6 +37,12 @@ func (e *Error) Error() string {
 		text += "\n" + e.Do
 	}
 	return text
+}
+
+// Advise replaces the suggested remedy by words that suit every front end.
+func (e *Error) Advise(do string) {
+	e.Do = do
+	e.Remedy = errcode.Remedy{}
 }
 
 // GetStatus is the HTTP status.

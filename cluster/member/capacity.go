@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core"
@@ -17,7 +18,7 @@ import (
 )
 
 // ErrFailoverCapacity says that a VM would take the room that is kept for the loss of a node.
-var ErrFailoverCapacity = errcode.Conflict.New("the cluster would lack failover capacity", "make room, or give that capacity up with ringoctl cluster set --failover 0")
+var ErrFailoverCapacity = errcode.Conflict.Suggest("the cluster would lack failover capacity", remedy.ReduceFailoverCapacity)
 
 // capacityInterval is how often the leader checks that the room is still there.
 const capacityInterval = 5 * time.Second

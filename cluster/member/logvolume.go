@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node"
 	"ringo/node/storage"
 	"ringo/storage/block"
@@ -29,7 +30,7 @@ const (
 
 var (
 	// ErrNoLogVolume says that the node has no disk for the log of a cluster.
-	ErrNoLogVolume = errcode.Conflict.New("the cluster's log has no place on this node", "define a pool in ringo.yaml, and make it with ringoctl pool create")
+	ErrNoLogVolume = errcode.Conflict.Suggest("the cluster's log has no place on this node", remedy.CreateLogPool)
 	// ErrVolumeTaken says that a volume with other content has the name of the log volume.
 	ErrVolumeTaken = errcode.Conflict.New("it holds something else", "rename or delete that volume")
 )

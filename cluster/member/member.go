@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
@@ -56,9 +57,9 @@ type Config struct {
 
 var (
 	// ErrNoCluster says that the node is in no cluster.
-	ErrNoCluster = errcode.NoCluster.New("this node is in no cluster", "make a cluster with ringoctl cluster create, or join one with ringoctl node join")
+	ErrNoCluster = errcode.NoCluster.Suggest("this node is in no cluster", remedy.CreateOrJoinCluster)
 	// ErrAlreadyMember says that the node is in a cluster already.
-	ErrAlreadyMember = errcode.Conflict.New("this node is in a cluster already", "leave it first, with ringoctl node leave")
+	ErrAlreadyMember = errcode.Conflict.Suggest("this node is in a cluster already", remedy.LeaveCluster)
 	// ErrNoAnswer says that the cluster has not answered in time.
 	ErrNoAnswer = errcode.Timeout.New("the cluster does not answer", "look at the networks with the role heartbeat, and at the log of the other node")
 )

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/internal/shell"
@@ -103,7 +105,7 @@ func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
 			}
 			n.Trunk = nil
 		} else if n.VLAN == UnknownVLAN {
-			return nil, choose("the VLAN of a network is not known; give it with --network %s, where 0 is none", flag(to+":VLAN"))
+			return nil, ChoiceError{errcode.Conflict.Suggest("the VLAN of a network is not known", remedy.GiveVLAN.For(flag(to+":VLAN")))}
 		}
 		all = append(all, definedNIC{to, n.Model, n.MAC, n.VLAN, n.Trunk, n.Disconnected})
 	}

@@ -66,6 +66,9 @@ type Plan struct {
 // ChoiceError says that an option is missing or wrong.
 type ChoiceError struct{ error }
 
+// Unwrap returns the error, which may name a remedy.
+func (e ChoiceError) Unwrap() error { return e.error }
+
 func choose(format string, args ...any) error { return ChoiceError{fmt.Errorf(format, args...)} }
 
 const (

@@ -17,7 +17,9 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/control/replicated"
@@ -47,7 +49,7 @@ type account struct {
 func (m *Manager) account() (account, error) {
 	a, ok := replicated.Decode[account](m.Table, accountKey)
 	if !ok {
-		return a, fault.New(fault.NotFound, "there is no ACME account", "create one with ringoctl acme register")
+		return a, errcode.NotFound.Suggest("there is no ACME account", remedy.RegisterACME)
 	}
 	return a, nil
 }
@@ -68,14 +70,14 @@ func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 		Key: key, KID: acme.KeyID(a.URL), DirectoryURL: a.Directory, UserAgent: "Ringo",
 		HTTPClient: &http.Client{Transport: boundedTransport{transport}}, RetryBackoff: backoff,
 	})
-	if _, own := errors.AsType[*v1.Error](err); own || err == nil || errors.Is(err, context.Canceled) {
+	if err == nil || fault.HasCode(err) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	var hint string
+	text := "ACME server " + directory.Host + ": " + fault.Text(strings.TrimSpace(certfile.Explain(err).Error()))
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		hint = "for a private CA, register the account with its root certificate (--ca)"
+		return errcode.PeerFailed.Suggest(text, remedy.GiveRootCertificate)
 	}
-	return fault.New(http.StatusBadGateway, "ACME server "+directory.Host+": "+fault.Text(strings.TrimSpace(certfile.Explain(err).Error())), hint)
+	return errcode.PeerFailed.New(text, "")
 }
 
 // backoff gives up at a rate limit, which lasts for hours.

@@ -12,8 +12,9 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/control/replicated"
@@ -173,7 +174,7 @@ func (m *Manager) obtain(ctx context.Context, o v1.ACMEOrder) (warnings []string
 		return nil, err
 	}
 	if _, has := m.ownOrder(); had && !has {
-		return nil, fault.New(fault.Conflict, "the certificate was deleted or replaced during the order", "")
+		return nil, errcode.Conflict.New("the certificate was deleted or replaced during the order", "")
 	}
 	ctx = context.WithoutCancel(ctx)
 	name, done, err := m.Certificates.SetCertificate(ctx, text)

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/alert/notify"
-	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/internal/limits"
 	"ringo/node/health"
@@ -51,7 +52,7 @@ func (s Silences) List() (all []v1.Silence) {
 // Add begins one.
 func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v1.Silenced, err error) {
 	invalid := func(format string, args ...any) error {
-		return fault.New(fault.Invalid, fmt.Sprintf(format, args...), "")
+		return errcode.Invalid.New(fmt.Sprintf(format, args...), "")
 	}
 	switch {
 	case n.Kind != "" && !slices.Contains(Kinds(), n.Kind):
@@ -63,7 +64,7 @@ func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v
 	case n.Object != "" && !strings.ContainsAny(n.Object, " *") && !slices.Contains([]string{"cluster", "ca", others}, n.Object):
 		return done, invalid(`object: found %s, expected a type and a name as ringoctl alert list shows them, such as "vm web"`, limits.Quote(n.Object))
 	case len(s.List()) >= maxSilences:
-		return done, fault.New(fault.Conflict, fmt.Sprintf("there are %d silences already", maxSilences), "end some")
+		return done, errcode.Conflict.New(fmt.Sprintf("there are %d silences already", maxSilences), "end some")
 	}
 	done.Silence = v1.Silence{
 		ID: strings.ToLower(rand.Text()[:8]), Kind: n.Kind, Object: n.Object, Node: n.Node,
@@ -77,7 +78,7 @@ func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v
 // End ends one early.
 func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
 	if _, ok := s.table.Get(id); !ok {
-		return v1.Applied{}, fault.New(fault.NotFound, "there is no silence "+limits.Quote(id), "ringoctl alert silence list lists them")
+		return v1.Applied{}, errcode.NotFound.Suggest("there is no silence "+limits.Quote(id), remedy.ListSilences)
 	}
 	return v1.Applied{Warnings: s.table.Delete(context.WithoutCancel(ctx), id)}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/task"
@@ -126,7 +126,7 @@ func taskOf(e v1.AuditEntry) v1.Task {
 		Started: e.Time.Add(-time.Duration(e.Seconds * float64(time.Second))), Ended: &e.Time,
 	}
 	if e.Result == v1.TaskFailed {
-		t.Error = &v1.Error{Status: fault.Conflict, Code: errcode.TaskFailed, Asked: e.Object, Found: e.Error}
+		t.Error = &v1.Error{Status: errcode.TaskFailed.Status(), Code: errcode.TaskFailed, Asked: e.Object, Found: e.Error}
 	}
 	return t
 }

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 )
 
 // Engine makes the backup of one VM.
@@ -188,7 +190,9 @@ func (a *attempt) checkSkipped(definition string) error {
 	before, now, lacking := diskNames(a.last.VM.Definition), diskNames(definition), a.last.lacks()
 	for _, n := range a.Skip {
 		if n < min(len(before), len(now)) && slices.Contains(lacking, before[n]) && now[n] != "" && !slices.Contains(lacking, now[n]) {
-			return fmt.Errorf("the last backup has left out disk %d, %s, and that number is %s now; to leave that out, name it: --skip-disk %s:%[3]s", n, before[n], now[n], a.VM)
+			return errcode.Conflict.Suggest(
+				fmt.Sprintf("the last backup has left out disk %d, %s, and that number is %s now; to leave that out, name it as %s:%[3]s", n, before[n], now[n], a.VM),
+				remedy.SkipDisk.ForItem(a.VM, now[n]))
 		}
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/background"
@@ -177,8 +179,8 @@ func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 		}
 	}
 	if len(failed) > 0 {
-		return fault.New(fault.Conflict, fmt.Sprintf("%d of %d backups have failed: %s", len(failed), len(vms), strings.Join(failed[:min(len(failed), 3)], "; ")),
-			"they are repeated; ringoctl backup status shows them")
+		return errcode.Conflict.Suggest(fmt.Sprintf("%d of %d backups have failed: %s", len(failed), len(vms), strings.Join(failed[:min(len(failed), 3)], "; ")),
+			remedy.ShowFailedBackups)
 	}
 	return nil
 }

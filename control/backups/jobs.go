@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backupjob"
 	"ringo/control/backuptarget"
 	"ringo/control/configuration"
-	"ringo/control/fault"
 	"ringo/control/overview"
 	"ringo/control/peers"
 	"ringo/control/restore"
@@ -97,7 +98,7 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	jobs := s.Node.Config.Bundle().BackupJobs
 	i := slices.IndexFunc(jobs, func(j bundle.BackupJob) bool { return j.Name == name })
 	if i < 0 {
-		return v1.BackupsRequested{}, fault.New(fault.NotFound, "there is no backup job "+limits.Quote(name), "ringoctl backup job list shows them")
+		return v1.BackupsRequested{}, errcode.NotFound.Suggest("there is no backup job "+limits.Quote(name), remedy.ListBackupJobs)
 	}
 	var selected []string
 	for _, v := range append(s.allVMs(ctx), backupjob.VM{Name: backup.SettingsName}) {
@@ -107,14 +108,14 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	}
 	for _, vm := range q.VMs {
 		if !slices.Contains(selected, vm) {
-			return v1.BackupsRequested{}, fault.New(fault.NotFound, fmt.Sprintf("the job %s has no VM %s", name, limits.Quote(vm)), "ringoctl backup status shows its VMs")
+			return v1.BackupsRequested{}, errcode.NotFound.Suggest(fmt.Sprintf("the job %s has no VM %s", name, limits.Quote(vm)), remedy.ListVMsOfJob)
 		}
 	}
 	if len(q.VMs) > 0 {
 		selected = q.VMs
 	}
 	if len(selected) == 0 {
-		return v1.BackupsRequested{}, fault.New(fault.Conflict, "the job "+name+" selects no VM", "")
+		return v1.BackupsRequested{}, errcode.Conflict.New("the job "+name+" selects no VM", "")
 	}
 	return v1.BackupsRequested{VMs: selected}, s.Request(context.WithoutCancel(ctx), name, selected)
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/fault"
@@ -80,7 +82,7 @@ func (s *Manager) FindVM(ctx context.Context, name, id string) (b *backup.Backup
 		return err
 	})
 	if err == nil && b.VM == nil {
-		return nil, fault.New(fault.Invalid, b.ID+" has settings, and no VM", "ringoctl backup restore URL _settings --into DIR writes them as files")
+		return nil, errcode.Invalid.Suggest(b.ID+" has settings, and no VM", remedy.RestoreSettings)
 	}
 	return b, err
 }
@@ -102,7 +104,7 @@ func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, 
 			s.Scheduler.Inspected(name, vm, done.Damaged, false)
 		}
 		if err == nil && slices.Contains(done.Locked, id) {
-			return fault.New(fault.Conflict, "the backup "+id+" is locked", "wait for the end of its lock")
+			return errcode.Conflict.New("the backup "+id+" is locked", "wait for the end of its lock")
 		}
 		if len(done.Removed) > 0 {
 			work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
@@ -156,8 +158,8 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 		}
 		s.Scheduler.Inspected(name, vm, damage, !exact)
 		if len(failed) > 0 {
-			return fault.New(fault.Conflict, fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
-				"the VM's next backup stores the affected data again; ringoctl backup list shows the damaged ones")
+			return errcode.Conflict.Suggest(fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
+				remedy.ListDamagedBackups)
 		}
 		work.SetResult(fmt.Sprintf("%s: %s read back without damage", id, plural.Of(count, "backup")))
 		return nil

@@ -7,7 +7,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/define"
@@ -67,7 +67,7 @@ func (s *Disks) Detach(ctx context.Context, vm string) (v1.Defined, error) {
 		}
 	}
 	if len(edits) == 0 {
-		return v1.Defined{}, fault.New(fault.NotFound, "the VM "+vm+" has no disk of a backup", "")
+		return v1.Defined{}, errcode.NotFound.New("the VM "+vm+" has no disk of a backup", "")
 	}
 	return s.Editor.Patch(ctx, vm, v1.VMPatch{Edits: edits}, define.VersionIs(x.Version))
 }

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
@@ -106,7 +108,7 @@ type opener func(context.Context, target.Store, string) (*repository.Repository,
 func (s *Manager) Open(ctx context.Context, name string, how opener) (*Connection, error) {
 	t := s.Node.Config.Bundle().BackupTarget(name)
 	if t == nil {
-		return nil, fault.New(fault.NotFound, "there is no backup target "+limits.Quote(name), "ringoctl backup target list shows them")
+		return nil, errcode.NotFound.Suggest("there is no backup target "+limits.Quote(name), remedy.ListBackupTargets)
 	}
 	return s.connect(ctx, t, how)
 }
@@ -129,7 +131,7 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 		return nil, err
 	}
 	if err := repository.CheckKey(key); err != nil {
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("secret %s: %v", t.Key, err), "ringoctl backup key makes one")
+		return nil, errcode.Conflict.Suggest(fmt.Sprintf("secret %s: %v", t.Key, err), remedy.MakeBackupKey)
 	}
 	store, err := s.OpenStore(target.Config{
 		URL: t.URL, Secret: secret, Region: t.Region, HostKey: t.HostKey, Lock: t.Lock, Outbound: outbound.Config{Dial: dial, CA: t.CA, Proxy: t.Proxy},
@@ -145,27 +147,33 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 	return &Connection{r, t.Name, store}, nil
 }
 
-// Explain gives a target's error its status.
+// Explain names the target in one of its errors, and gives the error a code.
 func Explain(name string, err error) error {
-	status, do := fault.PeerFailed, ""
-	switch _, known := errors.AsType[*v1.Error](err); {
-	case err == nil || known:
+	if err == nil {
+		return nil
+	}
+	prefix := "backup target " + name + ": "
+	text := prefix + err.Error()
+	switch {
+	case errors.Is(err, target.ErrNoHostKey):
+		return errcode.About("backup target "+name, err)
+	case fault.HasCode(err):
 		return err
 	case errors.Is(err, backup.ErrNotFound):
-		status, do = fault.NotFound, "see ringoctl backup list --target "+name
 		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // its own advice is for a PC that has the credentials
-			err = fmt.Errorf("%w: %q", backup.ErrNotFound, e.ID)
+			text = prefix + fmt.Sprintf("%v: %q", backup.ErrNotFound, e.ID)
 		}
+		return errcode.NotFound.Suggest(text, remedy.ListBackupsOfTarget.For(name))
 	case errors.Is(err, repository.ErrWrongKey):
-		status, do = fault.Conflict, "give the recovery key with which the target was first added"
+		return errcode.Conflict.New(text, "give the recovery key with which the target was first added")
 	case errors.Is(err, backup.ErrKept):
-		status = fault.Conflict
+		return errcode.Conflict.New(text, "")
 	case errors.Is(err, backup.ErrDamaged):
-		status, do = fault.Conflict, "choose another backup"
+		return errcode.Conflict.New(text, "choose another backup")
 	case errors.Is(err, context.DeadlineExceeded):
-		status = fault.Timeout
+		return errcode.Timeout.New(text, "")
 	}
-	return fault.New(status, "backup target "+name+": "+err.Error(), do)
+	return errcode.PeerFailed.New(text, "")
 }
 
 // query calls f with an open target, within the time and the memory of a request.

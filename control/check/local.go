@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/control/fault"
 	"ringo/control/peers"
@@ -29,7 +30,7 @@ const (
 func (c *Checker) begin() (end func(), err error) {
 	if c.requests.Add(1) > maxRequests {
 		c.requests.Add(-1)
-		return nil, fault.New(fault.TooMany, "too many pings and checks are running on node "+c.Cluster.Self, "try again when they have ended")
+		return nil, errcode.TooMany.New("too many pings and checks are running on node "+c.Cluster.Self, "try again when they have ended")
 	}
 	return func() { c.requests.Add(-1) }, nil
 }

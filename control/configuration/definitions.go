@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/event"
 	"ringo/control/fault"
@@ -95,7 +96,7 @@ func (d *Definitions) Delete(ctx context.Context, u users.User, list, name strin
 	defer d.Locks.Lock("definitions")()
 	return d.edit(ctx, u, list, d.IsShared(list, name), func(t *settings.Tree) error {
 		if !t.Delete(list, name) {
-			return fault.New(fault.NotFound, list+" has no entry "+limits.Quote(name), "")
+			return errcode.NotFound.New(list+" has no entry "+limits.Quote(name), "")
 		}
 		return nil
 	})
@@ -107,7 +108,7 @@ func (d *Definitions) CheckUnused(list, name string) error {
 	for _, v := range d.Current().VMs {
 		vms = append(vms, &v)
 	}
-	return refuseDeletions(fault.Conflict, []settings.Change{{Action: settings.Deleted, Key: list, Name: name}}, vms)
+	return refuseDeletions(errcode.Conflict, []settings.Change{{Action: settings.Deleted, Key: list, Name: name}}, vms)
 }
 
 // IsShared reports whether the cluster defines an entry.
@@ -142,7 +143,7 @@ func (d *Definitions) edit(ctx context.Context, u users.User, list string, share
 	}
 	done, err := d.Shared.Apply(ctx, u, text, func(current string) error {
 		if current != d.Users.Keyed(last) {
-			return fault.New(fault.Conflict, "the cluster's settings were changed meanwhile", "try again")
+			return errcode.Conflict.New("the cluster's settings were changed meanwhile", "try again")
 		}
 		return nil
 	}, false)

@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
-	"ringo/control/fault"
 )
 
 // OwnDefinitions makes the networks, SANs and pools that a former cluster has defined the node's own.
@@ -40,6 +41,6 @@ func refuseLost(changes []v1.NodeChange) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return fault.New(fault.Conflict, fmt.Sprintf("this would delete what the cluster has defined, and this node does not know of: %s", strings.Join(slices.Compact(lost), ", ")),
-		"ask another node, or define these too with ringoctl cluster apply")
+	return errcode.Conflict.Suggest(fmt.Sprintf("this would delete what the cluster has defined, and this node does not know of: %s", strings.Join(slices.Compact(lost), ", ")),
+		remedy.DefineForCluster)
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/cluster/agent"
 	"ringo/config/settings"
-	"ringo/control/fault"
 )
 
 // checkHAVMs refuses the deletion of what an HA VM uses, wherever that is.
@@ -26,7 +26,7 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 			vms = append(vms, d)
 		}
 	}
-	return refuseDeletions(fault.Conflict, changes, vms)
+	return refuseDeletions(errcode.Conflict, changes, vms)
 }
 
 // checkHANICs refuses a change of networks after which the definition of an HA VM would be invalid. text is this
@@ -46,7 +46,7 @@ func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 		_, err := next.ParseVM(definition)
 		if wrong, ok := errors.AsType[bundle.Problems](err); ok {
 			if _, err := now.ParseVM(definition); err == nil {
-				return fault.New(fault.Conflict, "the HA VM "+name+" could not start any more: "+wrong[0].Msg, "change its NIC first")
+				return errcode.Conflict.New("the HA VM "+name+" could not start any more: "+wrong[0].Msg, "change its NIC first")
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 	for _, c := range changes {
 		for _, lun := range slices.Sorted(maps.Keys(users)) {
 			if c.Action == settings.Deleted && (c.Key == "san" || c.Key == "shares") && strings.HasPrefix(lun, c.Name+"/") {
-				return fault.New(fault.Conflict, fmt.Sprintf("%s: %s cannot be deleted, because %s %s", c.Key, c.Name, lun, users[lun]), "")
+				return errcode.Conflict.New(fmt.Sprintf("%s: %s cannot be deleted, because %s %s", c.Key, c.Name, lun, users[lun]), "")
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 			vms = append(vms, &v)
 		}
 	}
-	return cmp.Or(refuseDeletions(fault.Invalid, changes, vms), refusal)
+	return cmp.Or(refuseDeletions(errcode.Invalid, changes, vms), refusal)
 }
 
 // refuseNetworkDeletions names the unchanged networks of b that are on a deleted one, or have it as their way out.
@@ -125,14 +125,14 @@ func refuseNetworkDeletions(changes []settings.Change, b *bundle.Bundle) error {
 			}
 		}
 		if len(users) > 0 {
-			return inUse(fault.Invalid, c, "network", users)
+			return inUse(errcode.Invalid, c, "network", users)
 		}
 	}
 	return nil
 }
 
 // refuseDeletions names the VMs that use what a change deletes.
-func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) error {
+func refuseDeletions(code errcode.Code, changes []settings.Change, vms []*bundle.VM) error {
 	for _, c := range changes {
 		if c.Action != settings.Deleted {
 			continue
@@ -144,19 +144,19 @@ func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) er
 			}
 		}
 		if len(users) > 0 {
-			return inUse(status, c, "VM", users)
+			return inUse(code, c, "VM", users)
 		}
 	}
 	return nil
 }
 
-func inUse(status int, c settings.Change, kind string, users []string) error {
+func inUse(code errcode.Code, c settings.Change, kind string, users []string) error {
 	slices.Sort(users)
 	who := "the " + kind + " " + users[0] + " uses"
 	if len(users) > 1 {
 		who = "the " + kind + "s " + strings.Join(users, ", ") + " use"
 	}
-	return fault.New(status, fmt.Sprintf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who), "")
+	return code.Errorf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who)
 }
 
 func uses(d *bundle.VM, c settings.Change) bool {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/config/settings"
-	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/node"
 	"ringo/node/install"
@@ -35,14 +35,14 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 	switch had, _ := t.Get(list, r.Name); {
 	case err != nil:
 	case r.Create && had != nil:
-		err = fault.New(fault.Conflict, fmt.Sprintf("there is a network %s already; net set changes it", r.Name), "")
+		err = errcode.Conflict.New(fmt.Sprintf("there is a network %s already; net set changes it", r.Name), "")
 	case r.Create:
 		if b := n.Config.Bundle(); b != nil && r.Values["uplinks"] != nil && r.Values["addresses"] != nil {
 			install.DropPlaceholders(t, b) // on a blank machine they have all NICs
 		}
 		err = t.Put(list, r.Name, fmt.Appendf(nil, "name: %q\n", r.Name))
 	case had == nil:
-		err = fault.New(fault.NotFound, fmt.Sprintf("there is no network %q; net list shows them", r.Name), "")
+		err = errcode.NotFound.New(fmt.Sprintf("there is no network %q; net list shows them", r.Name), "")
 	}
 	if err == nil {
 		err = t.Update(list, r.Name, keys)

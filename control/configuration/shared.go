@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/config/settings"
 	"ringo/control/fault"
@@ -93,12 +95,12 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 		return v1.SharedChanges{}, err
 	}
 	if err := checkSharedSize(text); err != nil {
-		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "shorten comments, or merge firewall rules by lists of services and by address sets")
+		return v1.SharedChanges{}, errcode.Invalid.New(err.Error(), "shorten comments, or merge firewall rules by lists of services and by address sets")
 	}
 	text = store.Secrets.Restore(text, was.Tree)
 	next, err := s.read(text, was)
 	if err != nil {
-		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "")
+		return v1.SharedChanges{}, errcode.Invalid.New(err.Error(), "")
 	}
 	changes := settings.Diff(was.Tree, next.Tree)
 	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
@@ -106,7 +108,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 	}
 	if r, err := s.render(next); err == nil { // checkAll reports what is wrong
 		if err := s.checkNewValues(r.text); err != nil {
-			return v1.SharedChanges{}, fault.New(fault.Invalid, s.explain(err, next, r.tree), "")
+			return v1.SharedChanges{}, errcode.Invalid.New(s.explain(err, next, r.tree), "")
 		}
 		if err := s.checkHANICs(changes, r.text); err != nil {
 			return v1.SharedChanges{}, err
@@ -170,7 +172,7 @@ func (s *Shared) checkAll(ctx context.Context, u users.User, text []byte) (v1.Sh
 	}
 	asking.Wait()
 	for i, name := range others {
-		if e, ok := errors.AsType[*v1.Error](errs[i]); ok && e.Status == fault.Invalid {
+		if e, ok := errors.AsType[*v1.Error](errs[i]); ok && e.Status == errcode.Invalid.Status() {
 			return v1.SharedChanges{}, e
 		} else if errs[i] != nil {
 			all.Warnings = append(all.Warnings, fmt.Sprintf("node %s has not checked it, and takes it when it can: %s", name, fault.Summary(errs[i])))
@@ -185,7 +187,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	all := v1.SharedChanges{Changes: []v1.NodeChange{}}
 	shared, err := readShared(text)
 	if err != nil {
-		return all, fault.New(fault.Invalid, err.Error(), "")
+		return all, errcode.Invalid.New(err.Error(), "")
 	}
 	if err := s.Node.Level().Require(release.Level04, "NTP, syslog or a UPS for the whole cluster"); err != nil && shared.HasServices() {
 		return all, err
@@ -201,7 +203,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	if errors.Is(err, release.ErrNotFinal) {
 		return all, err // it has its own code and advice
 	} else if err != nil {
-		return all, fault.New(fault.Invalid, s.explain(s.explainRefusal(r.text, err), shared, r.tree), "")
+		return all, errcode.Invalid.New(s.explain(s.explainRefusal(r.text, err), shared, r.tree), "")
 	}
 	if r.withheld != "" {
 		all.Warnings = []string{"node " + s.Cluster.Self + ": " + r.withheld + tryAgain}
@@ -360,10 +362,10 @@ func (s *Shared) checkOwn(text []byte) error {
 		switch {
 		case !slices.ContainsFunc(changed, func(o settings.Change) bool { return o.Key == c.Key && o.Name == c.Name }):
 		case c.Key == "node":
-			return fault.New(fault.Conflict, "node: the cluster defines "+strings.Join(c.Keys, ", "), "change or remove that with ringoctl cluster set")
+			return errcode.Conflict.Suggest("node: the cluster defines "+strings.Join(c.Keys, ", "), remedy.SetClusterServices)
 		default:
-			return fault.New(fault.Conflict, strings.TrimSuffix(fmt.Sprintf("%s: %s is defined by the cluster: %s", c.Key, c.Name, strings.Join(c.Keys, ", ")), ": "),
-				"change it with ringoctl cluster export and ringoctl cluster apply")
+			return errcode.Conflict.Suggest(strings.TrimSuffix(fmt.Sprintf("%s: %s is defined by the cluster: %s", c.Key, c.Name, strings.Join(c.Keys, ", ")), ": "),
+				remedy.ApplyClusterSettings)
 		}
 	}
 	return nil

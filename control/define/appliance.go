@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/config/ovf"
 	"ringo/config/vmimport"
-	"ringo/control/fault"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -25,7 +25,7 @@ const maxApplianceFile = 1 << 50
 func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) {
 	a, err := readAppliance(n.Files)
 	if err != nil {
-		return v1.AppliancePlan{}, fault.New(fault.Invalid, limits.Cut(err.Error(), limits.ErrorText), "")
+		return v1.AppliancePlan{}, errcode.Invalid.New(limits.Cut(err.Error(), limits.ErrorText), "")
 	}
 	answer := a.Describe()
 	answer.Notes = a.Notes
@@ -37,7 +37,7 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 	}
 	plan, err := s.planAppliance(a, n.Choices)
 	if err != nil {
-		return v1.AppliancePlan{}, fault.New(fault.Invalid, limits.Cut(err.Error(), limits.ErrorText), "")
+		return v1.AppliancePlan{}, errcode.Invalid.New(limits.Cut(err.Error(), limits.ErrorText), "")
 	}
 	answer.Text, answer.Notes = string(plan.Definition), append(answer.Notes, plan.Notes...)
 	members := map[string]string{} // as the client names them

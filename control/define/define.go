@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/config/settings"
@@ -291,7 +292,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 func VersionIs(seen string) version.Precondition {
 	return func(current string) error {
 		if current != seen {
-			return fault.New(fault.Stale, "the VM was changed at the same time", "try again")
+			return errcode.Stale.New("the VM was changed at the same time", "try again")
 		}
 		return nil
 	}

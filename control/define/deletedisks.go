@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
@@ -30,8 +32,8 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 		return nil, err
 	}
 	if n := s.Node.Snapshots.Count(name); n > 0 && !o.Snapshots {
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", name, plural.Of(n, "snapshot")),
-			"delete its snapshots first, or with the VM: ringoctl vm delete --with-disks --with-snapshots")
+		return nil, errcode.Conflict.Suggest(fmt.Sprintf("the VM %s has %s, which the trash does not keep", name, plural.Of(n, "snapshot")),
+			remedy.DeleteSnapshotsFirst)
 	}
 	for _, volume := range slices.Compact(slices.Sorted(slices.Values(d.Volumes()))) {
 		all = append(all, v1.DeletedVolume{Name: volume, Kept: s.whyKept(ctx, d, volume)})

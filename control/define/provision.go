@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/snapshots"
@@ -76,7 +77,7 @@ func (s *Editor) StartProvision(u users.User, n v1.Provision) (*task.Task, error
 		if _, err := s.Power.Act(ctx, u, n.Name, v1.ActionStart, nil); err != nil && p.fromTemplate() {
 			return p.undo(ctx, u, err)
 		} else if err != nil {
-			return fault.New(fault.Conflict, "the VM "+n.Name+" is created, but does not start: "+fault.Summary(err), "")
+			return errcode.Conflict.New("the VM "+n.Name+" is created, but does not start: "+fault.Summary(err), "")
 		}
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
@@ -305,7 +306,7 @@ func (p *provisioning) checkVolumes(uploaded bool) error {
 		case name == p.upload && uploaded && (absent != nil || v.UsedBy != ""):
 			return fault.Field("upload", "expected the file in the new volume %s", name)
 		case absent == nil && (name != p.upload || !uploaded):
-			return fault.New(fault.Conflict, "there is a volume "+name+" already", "give the VM another name, or delete the volume")
+			return errcode.Conflict.New("there is a volume "+name+" already", "give the VM another name, or delete the volume")
 		}
 	}
 	if p.clone != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control/fault"
@@ -29,7 +31,7 @@ func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version
 	case !s.isOn(name):
 		_, err = s.stoppedText(name, nil)
 	case !r.Hibernate:
-		err = fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first, or let it hibernate meanwhile: --hibernate")
+		err = errcode.Conflict.Suggest("the VM "+name+" is on", remedy.ShutDownToRename)
 	default:
 		work, err = s.Power.WhileHibernated(u, name, func(ctx context.Context) (string, error) {
 			if err := s.rename(ctx, name, to); err != nil {
@@ -110,7 +112,7 @@ func (s *Editor) stoppedText(name string, pre version.Precondition) ([]byte, err
 		return nil, err
 	}
 	if s.isOn(name) {
-		return nil, fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+		return nil, errcode.Conflict.New("the VM "+name+" is on", "shut it down first")
 	}
 	if v, absent := s.Node.VMs.Find(name); absent == nil {
 		err = v.Busy()

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
@@ -30,7 +32,7 @@ func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.
 	}
 	remote, err := s.Node.VMs.RemoteUsers(ctx, []string{full})
 	if len(remote[full]) > 0 {
-		return r, fault.New(fault.Conflict, "the VM "+strings.Join(remote[full], ", ")+" names the volume "+full, "rename it through that node: ringoctl --on NODE")
+		return r, errcode.Conflict.Suggest("the VM "+strings.Join(remote[full], ", ")+" names the volume "+full, remedy.RenameOnOtherNode)
 	} else if err != nil {
 		return r, err
 	}
@@ -123,7 +125,7 @@ func (s *Editor) follow(ctx context.Context, followers []follower, from, to stri
 	sameDisks := func(_, _ *bundle.VM) error { return nil } // so delete protection allows it
 	for _, f := range followers {
 		if _, err := s.storeVM(context.WithoutCancel(ctx), f.name, f.text, nil, sameDisks); err != nil {
-			return fault.New(fault.Unavailable, fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")
+			return errcode.Unavailable.New(fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")
 		}
 	}
 	return nil

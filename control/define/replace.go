@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/internal/plural"
@@ -27,7 +28,7 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 		return nil, err
 	}
 	if n := s.Node.Snapshots.Count(r.Name); n > 0 {
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
+		return nil, errcode.Conflict.New(fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
 	}
 	if err := s.checkTPMStays(r, content); err != nil && !r.DisksOnly {
 		return nil, err

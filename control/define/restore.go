@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/machine/nvram"
 	"ringo/node/store"
@@ -31,7 +32,7 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	content, err := nvram.NewGeneration(r.NVRAM)
 	switch {
 	case err != nil:
-		return nil, fault.New(fault.Invalid, "nvram: "+err.Error(), "")
+		return nil, errcode.Invalid.New("nvram: "+err.Error(), "")
 	case r.Replace:
 		return s.replaceVM(ctx, r, content)
 	case r.DiscardTPM:
@@ -60,10 +61,10 @@ func (s *Editor) checkVolumes(all []v1.RestoreVolume) error {
 			return err
 		}
 		if err := pool.CheckName(name); err != nil {
-			return fault.New(fault.Invalid, err.Error(), "give the VM a shorter name")
+			return errcode.Invalid.New(err.Error(), "give the VM a shorter name")
 		}
 		if p.Sector() != v.Sector {
-			return fault.New(fault.Invalid, fmt.Sprintf("volume %s would have sectors of %d bytes, and the guest has used %d", v.Name, p.Sector(), v.Sector), "choose another pool")
+			return errcode.Invalid.New(fmt.Sprintf("volume %s would have sectors of %d bytes, and the guest has used %d", v.Name, p.Sector(), v.Sector), "choose another pool")
 		}
 	}
 	return nil
@@ -79,7 +80,7 @@ func (s *Editor) checkRestore(r v1.RestoreVM) error {
 		for _, p := range wrong {
 			found = append(found, p.Msg)
 		}
-		return fault.New(fault.Conflict, "this node cannot have the VM: "+strings.Join(found, "; "), "give the node what it lacks; a new identity avoids addresses that are taken")
+		return errcode.Conflict.New("this node cannot have the VM: "+strings.Join(found, "; "), "give the node what it lacks; a new identity avoids addresses that are taken")
 	}
 	return err
 }

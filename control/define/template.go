@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/users"
@@ -66,7 +67,7 @@ func (p *provisioning) undo(ctx context.Context, u users.User, why error) error 
 	ctx = context.WithoutCancel(ctx)
 	_, _ = p.Power.Act(ctx, u, p.Name, v1.ActionStop, nil) // else it is off
 	if err := p.Remove(ctx, p.Name); err != nil {
-		return fault.New(fault.Conflict, "the VM "+p.Name+" does not start: "+fault.Summary(why)+"; it stays, since it cannot be deleted: "+fault.Summary(err), "")
+		return errcode.Conflict.New("the VM "+p.Name+" does not start: "+fault.Summary(why)+"; it stays, since it cannot be deleted: "+fault.Summary(err), "")
 	}
-	return errors.Join(fault.New(fault.Conflict, "the VM "+p.Name+" is not created, since it does not start: "+fault.Summary(why), ""), p.Discard(p.made))
+	return errors.Join(errcode.Conflict.New("the VM "+p.Name+" is not created, since it does not start: "+fault.Summary(why), ""), p.Discard(p.made))
 }

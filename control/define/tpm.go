@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
-	"ringo/control/fault"
 	"ringo/machine/nvram"
 	"ringo/node/vm"
 )
@@ -59,7 +60,7 @@ func (s *Editor) checkTPMStays(r v1.RestoreVM, next []byte) error {
 	default:
 		found = "the VM " + r.Name + " has a TPM, whose keys would be lost, and the backup has none"
 	}
-	return fault.New(fault.Conflict, found, "restore under another name, or back the VM up and then give --discard-tpm")
+	return errcode.Conflict.Suggest(found, remedy.RestoreDiscardingTPM)
 }
 
 // storedNVRAM returns the NVRAM of a stopped VM.

@@ -6,9 +6,10 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/configuration"
-	"ringo/control/fault"
 	"ringo/control/login"
 	"ringo/control/outbound"
 	"ringo/control/peers"
@@ -89,9 +90,9 @@ func (l *Directories) Try(ctx context.Context, name, user string) (v1.DirectoryU
 	found, err := l.Test(ctx, name, user)
 	switch {
 	case errors.Is(err, login.ErrNoLogin):
-		err = fault.New(fault.NotFound, "there is no directory "+limits.Quote(name), "ringoctl directory list shows them")
+		err = errcode.NotFound.Suggest("there is no directory "+limits.Quote(name), remedy.ListDirectories)
 	case err != nil:
-		err = fault.New(fault.Conflict, fmt.Sprintf("node %s: %v", l.Cluster.Self, err), "")
+		err = errcode.Conflict.New(fmt.Sprintf("node %s: %v", l.Cluster.Self, err), "")
 	}
 	return found, err
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/storage/share"
 	"ringo/storage/share/mount"
@@ -40,11 +41,11 @@ func (f *Finder) Shares(ctx context.Context, q v1.ShareQuery) (v1.FoundShares, e
 	all, err := mount.Exports(ctx, c)
 	switch {
 	case errors.Is(err, share.ErrRefused):
-		return found, fault.New(fault.Conflict, err.Error(), "")
+		return found, errcode.Conflict.New(err.Error(), "")
 	case errors.Is(err, context.DeadlineExceeded):
-		return found, fault.New(fault.Timeout, share.ErrUnreachable.Error(), "")
+		return found, errcode.Timeout.New(share.ErrUnreachable.Error(), "")
 	case err != nil:
-		return found, fault.New(fault.PeerFailed, err.Error(), "")
+		return found, errcode.PeerFailed.New(err.Error(), "")
 	}
 	slices.SortFunc(all, func(a, b share.Export) int { return strings.Compare(a.Path, b.Path) })
 	for _, e := range all {

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"unicode"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/storage/san"
 	"ringo/storage/iscsi"
@@ -28,10 +30,10 @@ func (f *Finder) Targets(ctx context.Context, q v1.SANQuery) (v1.FoundTargets, e
 	d, err := f.Node.SAN.Discover(ctx, query)
 	switch {
 	case errors.Is(err, iscsi.ErrAuth):
-		return v1.FoundTargets{}, fault.New(fault.Conflict, fmt.Sprintf("%s refuses to list its targets for %s", query.Portal, d.Initiator),
-			"give the user and the secret of its discovery CHAP, or allow that initiator on the array")
+		return v1.FoundTargets{}, errcode.Conflict.Suggest(fmt.Sprintf("%s refuses to list its targets for %s", query.Portal, d.Initiator),
+			remedy.GiveDiscoveryCHAP)
 	case err != nil:
-		return v1.FoundTargets{}, fault.New(fault.PeerFailed, query.Portal+": "+err.Error(), "")
+		return v1.FoundTargets{}, errcode.PeerFailed.New(query.Portal+": "+err.Error(), "")
 	}
 	found := v1.FoundTargets{Initiator: d.Initiator, Targets: []v1.FoundTarget{}, Partial: d.Partial}
 	for _, t := range d.Targets {

@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/control/event"
 	"ringo/control/fault"
@@ -34,7 +35,7 @@ const (
 	abortInterval = 100 * time.Millisecond
 )
 
-var errExportEnded = fault.New(fault.NotFound, "there is no such export, or not any more", "begin another")
+var errExportEnded = errcode.NotFound.New("there is no such export, or not any more", "begin another")
 
 // Manager has the VMs that are open for a backup or an export.
 type Manager struct {
@@ -78,7 +79,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 	full := len(s.all) >= maxExports
 	s.mu.Unlock()
 	if full {
-		return v1.Export{}, fault.New(fault.TooMany, fmt.Sprintf("%d exports are open already", maxExports), "wait for the end of one")
+		return v1.Export{}, errcode.TooMany.New(fmt.Sprintf("%d exports are open already", maxExports), "wait for the end of one")
 	}
 	if err := fault.Reserve(s.Heap, exportHeap, "an export"); err != nil {
 		return v1.Export{}, err

@@ -2,10 +2,11 @@ package exports
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/users"
 	"ringo/node/snapshot"
@@ -23,7 +24,7 @@ func Check(u users.User, n v1.NewExport) error {
 		return r.Name != "" && (n.Key == "" || !snapshot.BelongsTo(r.Name, n.Key))
 	}
 	if u.Role != v1.RoleAdminister && (n.Owner != "" || foreign(n.Base) || foreign(n.Resume)) {
-		return fault.New(http.StatusForbidden, "the role export reaches only the snapshots of the key that it sends", "")
+		return errcode.Forbidden.New("the role export reaches only the snapshots of the key that it sends", "")
 	}
 	return nil
 }
@@ -39,8 +40,8 @@ func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
 	if failed != nil {
 		return failed
 	}
-	return fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %d snapshots of replicas already", vmName, len(all)),
-		"delete those of replicas that are gone, with ringoctl snapshot delete")
+	return errcode.Conflict.Suggest(fmt.Sprintf("the VM %s has %d snapshots of replicas already", vmName, len(all)),
+		remedy.DeleteReplicaSnapshots)
 }
 
 // Bases lists the snapshots of a key, after it has deleted those that are not to be kept.

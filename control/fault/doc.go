@@ -1,2 +1,3 @@
-// Package fault turns errors into v1.Error: a status and a code, what was found, and what helps.
+// Package fault turns errors into the API's answers, and makes the errors about the fields of a request.
+// Package errcode says how an error gets its code.
 package fault

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/hv/migrate"
 	"ringo/internal/limits"
@@ -18,95 +21,102 @@ import (
 	"ringo/node/log"
 )
 
-// Statuses of a v1.Error. They have the numbers of HTTP.
-const (
-	BadRequest     = 400
-	NotFound       = 404
-	Conflict       = 409
-	Stale          = 412
-	Invalid        = 422
-	TooMany        = 429
-	Internal       = 500
-	NotImplemented = 501
-	PeerFailed     = 502
-	Unavailable    = 503
-	Timeout        = 504
-	NoSpace        = 507
-)
-
 // Text returns the text of an error as it may be shown and kept: printable, and cut to limits.ErrorText.
 func Text(s string) string { return log.Printable(limits.Cut(s, limits.ErrorText)) }
 
-// New makes a *v1.Error with the general code of its status.
-func New(status int, found, do string) error {
-	return &v1.Error{Status: status, Code: errcode.OfStatus(status), Found: Text(found), Do: limits.Cut(do, limits.ProblemText)}
-}
+// Describe makes the answer to the request asked, which has failed with err. The answer names no other VMs.
+func Describe(asked string, err error) *v1.Error { return describe(asked, err, withoutOtherVMs(err)) }
 
-// Describe classifies the error of the request asked. It lists no VMs.
-func Describe(asked string, err error) *v1.Error { return describe(asked, err, message(err)) }
-
-// DescribeFully is Describe for a user who sees all VMs.
+// DescribeFully is like Describe, but names other VMs. It is only for a user who sees all of them.
 func DescribeFully(asked string, err error) *v1.Error { return describe(asked, err, err.Error()) }
 
 func describe(asked string, err error, text string) *v1.Error {
-	var known *v1.Error
-	if errors.As(err, &known) {
-		e := *known
-		e.Asked, e.Found, e.Do = asked, limits.Cut(e.Found, limits.ErrorText), limits.Cut(e.Do, limits.ProblemText)
-		e.Code = cmp.Or(e.Code, errcode.OfStatus(e.Status))
-		return &e
+	if answer, ok := errors.AsType[*v1.Error](err); ok {
+		return passOn(asked, *answer, errcode.SubjectOf(err))
 	}
-	e := &v1.Error{Asked: asked, Found: Text(text)}
-	e.Code, e.Do = classify(err)
-	e.Status = e.Code.Status()
-	if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 && e.Code == errcode.Invalid {
+	coded := classify(err)
+	e := &v1.Error{
+		Status:  coded.Code.Status(),
+		Code:    coded.Code,
+		Asked:   asked,
+		Found:   Text(text),
+		Do:      limits.Cut(advice.Of(coded), limits.ProblemText),
+		Remedy:  shortened(coded.Remedy),
+		Subject: Text(errcode.SubjectOf(err)),
+	}
+	if fields, ok := errors.AsType[*fieldErrors](err); ok {
+		e.Found = fields.Error() // with its line breaks
+		e.Problems = new(slices.Clone(fields.problems))
+	} else if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 && e.Code == errcode.Invalid {
 		e.Problems = new(shown(problemsOf(wrong)))
 	}
 	return e
 }
 
-// classify returns the code and the remedy of an error.
-func classify(err error) (code errcode.Code, do string) {
+// passOn returns an error that is an answer already, such as another node's. It keeps its code and its advice.
+// A subject that this node has added goes in front of its text.
+func passOn(asked string, e v1.Error, subject string) *v1.Error {
+	if subject != "" && subject != e.Subject {
+		e.Subject = log.Printable(subject)
+		e.Found = e.Subject + ": " + e.Found
+	}
+	e.Asked = asked
+	e.Code = cmp.Or(e.Code, errcode.OfStatus(e.Status))
+	e.Found = limits.Cut(e.Found, limits.ErrorText)
+	e.Subject = limits.Cut(e.Subject, limits.ErrorText)
+	e.Do = limits.Cut(e.Do, limits.ProblemText)
+	e.Remedy = shortened(e.Remedy)
+	return &e
+}
+
+// shortened bounds the fields of a remedy, which may repeat what a user or another node has sent.
+func shortened(r errcode.Remedy) errcode.Remedy {
+	short := func(s string) string { return log.Printable(limits.Cut(s, limits.ProblemText)) }
+	return errcode.Remedy{Name: short(r.Name), Subject: short(r.Subject), Item: short(r.Item)}
+}
+
+// classify returns the code and the advice for an error. The two kinds that list several findings come first,
+// since the code of one finding does not speak for the list.
+func classify(err error) *errcode.Error {
 	if precheck, ok := errors.AsType[migrate.PrecheckError](err); ok {
 		if errcode.LacksKey(precheck.Error(), "") {
-			return errcode.Conflict, "the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key with ringoctl vm set --unset"
+			return &errcode.Error{Code: errcode.Conflict, Remedy: remedy.RemoveUnknownKey}
 		}
-		return errcode.Conflict, "fix that, or choose another node"
+		return &errcode.Error{Code: errcode.Conflict, Do: "fix that, or choose another node"}
 	}
 	if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 {
 		if wrong[0].Generated {
-			return errcode.Invalid, "fix the keys that it names; docs/reference/bundle.md has all keys"
+			return &errcode.Error{Code: errcode.Invalid, Do: "fix the keys that it names; docs/reference/bundle.md has all keys"}
 		}
-		return errcode.Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
+		return &errcode.Error{Code: errcode.Invalid, Do: "fix the lines that it names; docs/reference/bundle.md has all keys"}
 	}
-	if e, ok := errors.AsType[*errcode.Error](err); ok {
-		return e.Code, e.Do
-	}
-	for _, k := range kinds {
-		if errors.Is(err, k.err) {
-			return k.code, k.do
-		}
-	}
-	return errcode.Internal, "the node's log may say more"
+	return cmp.Or(errcode.Find(err), &errcode.Error{Code: errcode.Internal, Do: "the node's log may say more"})
 }
 
-// Summary is an error without request and advice; empty for nil.
+// HasCode reports whether an error has a code that its caller should keep: its own, or that in another node's answer.
+func HasCode(err error) bool {
+	if e := errcode.Find(err); e != nil && !e.IsFallback() {
+		return true
+	}
+	return v1.CodeOf(err) != ""
+}
+
+// Summary returns the text of an error for a log or a list, without request and advice. It is empty for nil.
 func Summary(err error) string {
 	if err == nil {
 		return ""
 	}
-	var e *v1.Error
-	if errors.As(err, &e) {
-		return Text(e.Found)
+	if answer, ok := errors.AsType[*v1.Error](err); ok {
+		return Text(answer.Found)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "it does not answer"
 	}
-	return Text(cmp.Or(message(err), "it does not answer"))
+	return Text(cmp.Or(withoutOtherVMs(err), "it does not answer"))
 }
 
-// message is an error's text without the names of other VMs, which its reader may not be allowed to see.
-func message(err error) string {
+// withoutOtherVMs returns an error's text without the names of other VMs, which its reader may not be allowed to see.
+func withoutOtherVMs(err error) string {
 	text := err.Error()
 	if others, ok := errors.AsType[errdefs.OtherVMs](err); ok {
 		text, _, _ = strings.Cut(text, others.Error())
@@ -116,8 +126,8 @@ func message(err error) string {
 
 // NoMemory refuses new work for lack of host memory.
 func NoMemory(what string) error {
-	return New(Unavailable,
-		fmt.Sprintf("%v: the node has none left for %s; running VMs go on", admission.ErrNoMemory, what), "stop a VM or migrate one away, and look at ringoctl node show")
+	text := fmt.Sprintf("%v: the node has none left for %s; running VMs go on", admission.ErrNoMemory, what)
+	return errcode.Unavailable.Suggest(text, remedy.FreeHostMemory)
 }
 
 // Reserve charges n bytes to an account, or fails with NoMemory.

@@ -8,23 +8,30 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/node/log"
 )
 
 // Fields makes the error for a request with wrong fields.
 func Fields(all ...v1.Problem) error {
-	all = shown(all)
-	var lines []string
-	for _, p := range all {
-		lines = append(lines, p.String())
-	}
-	return &v1.Error{Status: Invalid, Code: errcode.Invalid, Found: limits.Cut(strings.Join(lines, "\n"), limits.ErrorText), Problems: &all}
+	return errcode.Invalid.Wrap(&fieldErrors{shown(all)}, "")
 }
 
-// shown returns problems as an answer has them: printable, short, and no more than a text can have,
-// with the one that counts the rest.
+// fieldErrors is the cause in an error of Fields.
+type fieldErrors struct{ problems []v1.Problem }
+
+// Error returns one line for each problem.
+func (f *fieldErrors) Error() string {
+	var lines []string
+	for _, p := range f.problems {
+		lines = append(lines, p.String())
+	}
+	return limits.Cut(strings.Join(lines, "\n"), limits.ErrorText)
+}
+
+// shown makes problems fit for an answer: each is printable and short. Beyond limits.Problems, a last one
+// counts the rest.
 func shown(all []v1.Problem) []v1.Problem {
 	if len(all) > limits.Problems+1 {
 		all = append(all[:limits.Problems:limits.Problems], v1.Problem{Message: fmt.Sprintf("%d further problems are not shown", len(all)-limits.Problems)})
@@ -36,12 +43,13 @@ func shown(all []v1.Problem) []v1.Problem {
 	return all
 }
 
-// Field is Fields for one field.
+// Field makes the error for a request with one wrong field.
 func Field(name, format string, args ...any) error {
 	return Fields(v1.Problem{Field: name, Message: fmt.Sprintf(format, args...)})
 }
 
-// InText is Fields for bundle.Problems whose lines are those of a user's text. Other errors stay.
+// InText turns bundle.Problems in a text that the user has sent into wrong fields, with their lines.
+// It returns any other error unchanged.
 func InText(err error) error {
 	wrong, ok := errors.AsType[bundle.Problems](err)
 	if !ok {
@@ -57,14 +65,18 @@ func problemsOf(wrong bundle.Problems) (all []v1.Problem) {
 	return all
 }
 
-// WithoutLines is for an error of Fields about a text that the user has not written. field, unless
-// it is nil, translates keys into the fields of the request. Other errors stay.
+// WithoutLines removes the line numbers from an error of Fields, because they refer to a text that the user has
+// not written. If field is not nil, it translates each key into a field of the request. Any other error is
+// returned unchanged.
 func WithoutLines(err error, field func(key string) string) error {
-	e, ok := errors.AsType[*v1.Error](err)
-	if !ok || e.Problems == nil {
+	var all []v1.Problem
+	if answer, ok := errors.AsType[*v1.Error](err); ok && answer.Problems != nil {
+		all = slices.Clone(*answer.Problems)
+	} else if fields, ok := errors.AsType[*fieldErrors](err); ok {
+		all = slices.Clone(fields.problems)
+	} else {
 		return err
 	}
-	all := slices.Clone(*e.Problems)
 	for i := range all {
 		all[i].Line = 0
 		if field != nil {

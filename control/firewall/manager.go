@@ -9,7 +9,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/configuration"
 	"ringo/control/fault"
@@ -54,7 +55,7 @@ func (m *Manager) ChangeGroup(ctx context.Context, u users.User, g v1.FirewallGr
 		if now := findGroup(b, g.Name); now != nil {
 			return pre.Check(version.Of(describeGroup(now)))
 		}
-		return fault.New(fault.NotFound, "there is no firewall group "+limits.Quote(g.Name), "ringoctl firewall list shows them")
+		return errcode.NotFound.Suggest("there is no firewall group "+limits.Quote(g.Name), remedy.ListFirewallGroups)
 	})
 }
 
@@ -113,7 +114,7 @@ func (m *Manager) ChangeSet(ctx context.Context, u users.User, s v1.AddressSet, 
 	return m.putSet(ctx, u, s, func(b *bundle.Bundle) error {
 		now := findSet(b, s.Name)
 		if now == nil {
-			return fault.New(fault.NotFound, "there is no address set "+limits.Quote(s.Name), "ringoctl firewall address-set list shows them")
+			return errcode.NotFound.Suggest("there is no address set "+limits.Quote(s.Name), remedy.ListAddressSets)
 		}
 		return pre.Check(version.Of(describeSet(now)))
 	})

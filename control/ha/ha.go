@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
@@ -42,16 +44,16 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 		return v1.VM{}, err
 	}
 	if v.IsHA() {
-		return v1.VM{}, fault.New(fault.Conflict, "the cluster has the VM "+name+" already", "")
+		return v1.VM{}, errcode.Conflict.New("the cluster has the VM "+name+" already", "")
 	}
 	if why := h.Node.Config.WouldReturn(name); why != "" {
-		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" cannot be protected: "+why, "")
+		return v1.VM{}, errcode.Conflict.New("the VM "+name+" cannot be protected: "+why, "")
 	}
 	if err := h.Node.Snapshots.CheckProtect(name); err != nil {
 		return v1.VM{}, err
 	}
 	if node := h.runsElsewhere(ctx, name); node != "" {
-		return v1.VM{}, fault.New(fault.Conflict, "the node "+node+" runs a VM of its own with the name "+name, "rename one of the two")
+		return v1.VM{}, errcode.Conflict.New("the node "+node+" runs a VM of its own with the name "+name, "rename one of the two")
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
 	defer cancel()
@@ -92,13 +94,13 @@ func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precon
 		return v1.VM{}, err
 	}
 	if !x.Protected {
-		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is no HA VM", "")
+		return v1.VM{}, errcode.Conflict.New("the VM "+name+" is no HA VM", "")
 	}
 	if v == nil {
 		return v1.VM{}, fmt.Errorf("%w: VM %q has only now come to the cluster", state.ErrStale, name)
 	}
 	if v.FaultTolerant {
-		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" is fault-tolerant, which needs HA", "turn that off first: ringoctl vm protect "+name+" --fault-tolerant=false")
+		return v1.VM{}, errcode.Conflict.Suggest("the VM "+name+" is fault-tolerant, which needs HA", remedy.EndFaultTolerance.For(name))
 	}
 	if err := h.Cluster.CheckBound(v); err != nil {
 		return v1.VM{}, err
@@ -148,7 +150,7 @@ func (h *Manager) find(name string) (*state.VM, error) {
 	if _, err := h.VMs.Find(name); err != nil {
 		return nil, err
 	}
-	return nil, fault.New(fault.Conflict, "the VM "+name+" is no HA VM", "protect it first")
+	return nil, errcode.Conflict.New("the VM "+name+" is no HA VM", "protect it first")
 }
 
 // Protection returns the priority and the placement rules of an HA VM.

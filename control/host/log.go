@@ -8,7 +8,9 @@ import (
 	"strconv"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/limits"
 	"ringo/node/log"
@@ -60,9 +62,9 @@ func (h *Host) LogHistory(ctx context.Context, q v1.LogQuery, audit bool) (v1.Lo
 	case q.Boot != "" && (err != nil || wanted > 0):
 		return p.LogPage, fault.Field("boot", "found %s, expected 0 for the current boot, -1 for the one before, and so on", limits.Quote(q.Boot))
 	case wanted <= -len(boots) && p.Warnings != nil:
-		return p.LogPage, fault.New(fault.NotFound, fmt.Sprintf("there is no log of boot %d: %s", wanted, p.Warnings[0]), "a syslog server keeps it elsewhere: ringoctl node set --syslog HOST")
+		return p.LogPage, errcode.NotFound.Suggest(fmt.Sprintf("there is no log of boot %d: %s", wanted, p.Warnings[0]), remedy.SendToSyslog)
 	case wanted <= -len(boots):
-		return p.LogPage, fault.New(fault.NotFound, fmt.Sprintf("there is no log of boot %d", wanted), "ringoctl node log --list-boots shows them")
+		return p.LogPage, errcode.NotFound.Suggest(fmt.Sprintf("there is no log of boot %d", wanted), remedy.ListBoots)
 	case !q.Until.IsZero() && q.Until.Before(q.Since):
 		return p.LogPage, fault.Field("until", "it is earlier than since")
 	}

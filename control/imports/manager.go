@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/define"
 	"ringo/control/fault"
 	"ringo/control/outbound"
@@ -63,14 +64,15 @@ func connect(ctx context.Context, dial outbound.Dialer, s v1.VSphere) (*vsphere.
 	return vsphere.Connect(ctx, c)
 }
 
-// refusal gives an error of a source a status, unless it has one.
+// refusal gives an error of a source a code, unless it has one.
 func refusal(err error) error {
-	if _, known := errors.AsType[*v1.Error](err); known || err == nil {
+	if err == nil || fault.HasCode(err) {
 		return err
-	} else if errors.Is(err, context.DeadlineExceeded) {
-		return fault.New(fault.Timeout, "the source has not answered in time", "check the node's way to it")
 	}
-	return fault.New(fault.Conflict, err.Error(), "")
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errcode.Timeout.New("the source has not answered in time", "check the node's way to it")
+	}
+	return errcode.Conflict.New(err.Error(), "")
 }
 
 // briefly bounds the time and the memory of a request that reads a source.
@@ -187,7 +189,7 @@ func (m *Manager) Plan(ctx context.Context, n v1.NewImport) (answer v1.ImportPla
 }
 
 func errRunning(name string) error {
-	return fault.New(fault.Conflict, "a VM named "+name+" is being imported already", "wait for that task, or choose another name")
+	return errcode.Conflict.New("a VM named "+name+" is being imported already", "wait for that task, or choose another name")
 }
 
 // Start checks an import as Plan does, and begins it.

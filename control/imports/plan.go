@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/config/vmimport"
 	"ringo/control/fault"
 	"ringo/control/vmsource"
@@ -36,7 +37,7 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 		return p, nil
 	}
 	if p.Plan, err = m.make(*vm.System, n.Choices); err != nil {
-		return nil, fault.New(fault.Invalid, err.Error(), "")
+		return nil, errcode.Invalid.New(err.Error(), "")
 	}
 	if have, err := m.Node.VMs.Find(p.Name); err == nil && vm.UUID != "" && m.Editor.VMs.Describe(have).Definition.UUID == vm.UUID {
 		p.imported = true
@@ -96,11 +97,11 @@ func (m *Manager) vacant(p *plan) error {
 func (p *plan) refuse(start bool) error {
 	switch {
 	case p.imported:
-		return fault.New(fault.Conflict, "the VM was imported before, as "+p.Name, "")
+		return errcode.Conflict.New("the VM was imported before, as "+p.Name, "")
 	case len(p.vm.Obstacles) > 0:
-		return fault.New(fault.Conflict, strings.Join(p.vm.Obstacles, "; "), "")
+		return errcode.Conflict.New(strings.Join(p.vm.Obstacles, "; "), "")
 	case start && len(p.cannotStart) > 0:
-		return fault.New(fault.Conflict, p.cannotStart[0], "change that, or import it without start")
+		return errcode.Conflict.New(p.cannotStart[0], "change that, or import it without start")
 	}
 	return nil
 }

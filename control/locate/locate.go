@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/replicated"
 	"ringo/control/users"
@@ -62,7 +63,7 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 	lost := slices.Sorted(maps.Keys(awaited))
 	switch all := slices.Sorted(slices.Values(slices.Concat(nodes, lost))); {
 	case len(all) > 1:
-		return "", nil, errcode.Conflict.New("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, "name one: ringoctl --on "+all[0]+", or the path /v1/nodes/"+all[0])
+		return "", nil, errcode.Conflict.Suggest("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, remedy.NameNode.For(all[0]))
 	case len(lost) == 1:
 		return "", nil, errcode.PeerFailed.New("the VM "+name+" is on node "+lost[0]+", which does not answer", "look at that node; without HA the VM does not fail over")
 	case len(nodes) == 1:

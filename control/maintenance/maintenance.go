@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/peers"
@@ -66,7 +68,7 @@ func (m *Manager) StartDrain(ctx context.Context, u users.User, d v1.Drain) (*ta
 		case err == nil:
 			err = sole
 		default:
-			err = fault.New(fault.Conflict, fault.Summary(err)+"\n"+fault.Summary(sole), "")
+			err = errcode.Conflict.New(fault.Summary(err)+"\n"+fault.Summary(sole), "")
 		}
 		t.SetResult(report)
 		return err
@@ -83,9 +85,9 @@ func (m *Manager) checkCopies() error {
 	if more := len(names) - shown; more > 0 {
 		names = append(names[:shown], fmt.Sprintf("and %d more", more))
 	}
-	return fault.New(fault.Conflict,
+	return errcode.Conflict.Suggest(
 		fmt.Sprintf("a disk of node %s has the only current copy of %s; VMs cannot use that while the node is down", m.Cluster.Self, strings.Join(names, ", ")),
-		"wait for the resync, add a copy with ringoctl volume copies, or force it")
+		remedy.AwaitSecondCopy)
 }
 
 // Resume ends maintenance mode.

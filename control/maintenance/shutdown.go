@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/control/fault"
@@ -53,7 +55,7 @@ func (s *Shutdown) Begin(ctx context.Context, u users.User, b v1.Shutdown) (v1.S
 		within = defaultWithin
 	}
 	if within < minWithin || within > maxWithin {
-		return v1.ShutdownPlan{}, fault.New(fault.Invalid, fmt.Sprintf("within: found %d seconds, expected %v to %v", b.Within, minWithin, maxWithin), "")
+		return v1.ShutdownPlan{}, errcode.Invalid.New(fmt.Sprintf("within: found %d seconds, expected %v to %v", b.Within, minWithin, maxWithin), "")
 	}
 	return s.begin(ctx, state.Shutdown{Reason: "asked for by " + u.Name, Within: within})
 }
@@ -66,7 +68,7 @@ func (s *Shutdown) begin(ctx context.Context, plan state.Shutdown) (done v1.Shut
 		return done, nil
 	}
 	if !s.Cluster.Leased() {
-		return done, fault.New(fault.Conflict, "this node is cut off, or the cluster has no quorum", "power each node off with ringoctl node poweroff")
+		return done, errcode.Conflict.Suggest("this node is cut off, or the cluster has no quorum", remedy.PowerOffEachNode)
 	}
 	s.Overview.Invalidate()
 	c, err := s.Overview.Get(ctx, s.Cluster.SystemUser())

@@ -3,15 +3,13 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/rolling"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/control/overview"
 	"ringo/control/peers"
 	"ringo/control/task"
@@ -59,7 +57,7 @@ func (r *Updater) Start(ctx context.Context, u users.User, image []byte) (*task.
 	}
 	plan, err := rolling.NewPlan(&c, r.report)
 	if err != nil {
-		return nil, fault.New(fault.Conflict, err.Error(), "fix that first")
+		return nil, errcode.Conflict.New(err.Error(), "fix that first")
 	}
 	// A node that cannot take an image should say so before others have restarted.
 	if r.Node.Slot() == "" {
@@ -70,7 +68,7 @@ func (r *Updater) Start(ctx context.Context, u users.User, image []byte) (*task.
 		r.Status() // waits until Start has charged the image and announced the update
 		defer r.Heap.Give(charge)
 		defer r.end()
-		return updateError(r.run(ctx, u, t, plan, image))
+		return r.run(ctx, u, t, plan, image)
 	})
 	if err != nil {
 		return nil, err
@@ -104,7 +102,7 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 		defer cancel()
 		defer func() {
 			if !time.Now().Before(u.Expires) {
-				err = fault.New(fault.Conflict, "the session or token that started the update has expired", "log in, and start the update again")
+				err = errcode.Conflict.New("the session or token that started the update has expired", "log in, and start the update again")
 			}
 		}()
 	}
@@ -126,15 +124,6 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 		t.Progress(uint64((i+1)*len(image)), total)
 	}
 	return ctx.Err()
-}
-
-// updateError keeps the name of the node in front of that node's own refusal.
-func updateError(err error) error {
-	var refusal *v1.Error
-	if !errors.As(err, &refusal) {
-		return err
-	}
-	return &v1.Error{Status: refusal.Status, Code: refusal.Code, Found: fault.Text(strings.Replace(err.Error(), refusal.Error(), refusal.Found, 1)), Do: refusal.Do}
 }
 
 // report records and logs a step.

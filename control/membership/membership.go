@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,8 +9,9 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
@@ -68,12 +68,12 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		return errCannotJoin(to, err)
 	}
 	if later := c.settingsAbove(level); len(later) > 0 {
-		return errcode.EarlierVersion.New(
+		return errcode.EarlierVersion.Suggest(
 			fmt.Sprintf("the cluster has the level of release %v, which does not know what this node's ringo.yaml has: %s", level, strings.Join(later, ", ")),
-			"remove that, or first make the cluster's upgrade final: ringoctl cluster finalize")
+			remedy.FinalizeBeforeJoin)
 	}
 	i, err := peer.Invite(ctx, self)
-	if e := (*v1.Error)(nil); errors.As(err, &e) && e.Status == fault.Invalid {
+	if v1.CodeOf(err).Status() == errcode.Invalid.Status() {
 		self.Processor = nil // an earlier version does not know of it
 		i, err = peer.Invite(ctx, self)
 	}
@@ -99,8 +99,8 @@ func (c *Manager) settingsAbove(level release.Level) []string {
 }
 
 func errCannotJoin(to string, err error) error {
-	return fault.New(fault.PeerFailed, fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
-		"give an address at which the joining node reaches a member; ringoctl cluster create makes the first member")
+	return errcode.PeerFailed.Suggest(fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
+		remedy.GiveMemberAddress)
 }
 
 // Invite admits another node.
@@ -110,7 +110,7 @@ func (c *Manager) Invite(ctx context.Context, b v1.NewMember) (v1.Invitation, er
 		return v1.Invitation{}, err
 	}
 	if b.Name == m.Self() {
-		return v1.Invitation{}, fault.New(fault.Conflict, "the node that asks has the name "+b.Name+", which is that of this node", "give each node its own name in ringo.yaml, and make its bundle anew")
+		return v1.Invitation{}, errcode.Conflict.New("the node that asks has the name "+b.Name+", which is that of this node", "give each node its own name in ringo.yaml, and make its bundle anew")
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
 	defer cancel()
@@ -179,7 +179,7 @@ func (c *Manager) SetQuorumDisk(ctx context.Context, u users.User, t v1.TieBreak
 	defer cancel()
 	for _, name := range others {
 		if err := c.Cluster.Peers.API(u, name).CheckQuorumDisk(ctx, t.Unit); err != nil {
-			return fault.New(fault.Conflict, "node "+name+" cannot use it: "+fault.Summary(err), "both nodes must reach the LUN, by the same name in ringo.yaml")
+			return errcode.Conflict.New("node "+name+" cannot use it: "+fault.Summary(err), "both nodes must reach the LUN, by the same name in ringo.yaml")
 		}
 	}
 	return m.SetQuorumDisk(ctx, t.Unit)
@@ -209,7 +209,7 @@ func (c *Manager) Configuration() (x v1.ClusterConfiguration, err error) {
 		}
 	})
 	if err == nil && x.VMs == nil {
-		err = fault.New(fault.Unavailable, "this node does not know the state of its cluster yet", "try again, or ask another node")
+		err = errcode.Unavailable.New("this node does not know the state of its cluster yet", "try again, or ask another node")
 	}
 	return x, err
 }

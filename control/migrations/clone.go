@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/task"
 	"ringo/control/users"
@@ -25,7 +26,7 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 	}
 	if member, _ := peers.FindMember(m.Cluster.Member, to.To); to.To == "" || member != "" && member == m.Cluster.Self {
 		if len(o.Networks) > 0 {
-			return nil, fault.New(fault.Invalid, "networks are those of another node, and none is named", "to change the network of a clone on this node, use ringoctl vm create --from")
+			return nil, errcode.Invalid.Suggest("networks are those of another node, and none is named", remedy.CreateFromTemplate)
 		}
 		return m.VMs.StartClone(u, name, to, pre, nil)
 	}
@@ -58,7 +59,7 @@ func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
 		return "", fmt.Errorf("the clone is made on this node first, which has no encrypted local pool: %w", storage.ErrDecrypts)
 	}
 	if best == "" {
-		return "", fault.New(fault.Conflict, "the clone is made on this node first, which has no local pool for it", "clone it without a pool, and then use ringoctl vm move-disk --all")
+		return "", errcode.Conflict.Suggest("the clone is made on this node first, which has no local pool for it", remedy.CloneThenMove)
 	}
 	return best, nil
 }

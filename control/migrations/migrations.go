@@ -11,8 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/task"
 	"ringo/control/users"
@@ -124,7 +125,7 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 		return m.Node.Migrations.Migrate(ctx, v.Name(), dial, o)
 	}
 	if to == "" {
-		return fault.New(fault.NotFound, "there is no node "+o.To+" in the cluster", "name one of ringoctl cluster show")
+		return errcode.NotFound.Suggest("there is no node "+o.To+" in the cluster", remedy.ListNodes)
 	}
 	return m.Cluster.Member.Migrate(ctx, v.Name(), to, dial, o)
 }
@@ -163,7 +164,7 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 		switch no := (*v1.Error)(nil); {
 		case err == nil:
 			t, heard = now, time.Now()
-		case errors.As(err, &no) && no.Status == fault.NotFound, time.Since(heard) > pollTimeout:
+		case errors.As(err, &no) && no.Status == http.StatusNotFound, time.Since(heard) > pollTimeout:
 			return err // the node was restarted, or is lost
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/configuration"
 	"ringo/control/fault"
@@ -132,16 +133,16 @@ func (m *Manager) CheckISO(full string) error {
 	return Explain("", err)
 }
 
-// Explain gives the error of a share or one of its files a status. The client's message stays.
+// Explain gives the error of a share or one of its files a code. The client's message stays.
 func Explain(what string, err error) error {
-	status := fault.PeerFailed
+	code := errcode.PeerFailed
 	switch err = shares.Silence(err); {
 	case err == nil || errors.Is(err, shares.ErrNoShare) || errors.Is(err, shares.ErrNoISO):
 		return err
 	case errors.Is(err, share.ErrRefused) || errors.Is(err, fs.ErrPermission):
-		status = fault.Conflict
+		code = errcode.Conflict
 	case errors.Is(err, fs.ErrNotExist):
-		status = fault.NotFound
+		code = errcode.NotFound
 	}
-	return fault.New(status, strings.TrimPrefix(what+": ", ": ")+err.Error(), "")
+	return code.New(errcode.About(what, err).Error(), "")
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/wait"
@@ -50,10 +52,10 @@ type ping struct {
 func (p Pinger) Ping(ctx context.Context, name string, request v1.Ping) (v1.PingResult, error) {
 	w := p.Networks.Find(name)
 	if w == nil {
-		return v1.PingResult{}, fault.New(fault.NotFound, fmt.Sprintf("there is no network %q", name), "net list shows them")
+		return v1.PingResult{}, errcode.NotFound.New(fmt.Sprintf("there is no network %q", name), "net list shows them")
 	}
 	if w.Stack() == nil {
-		return v1.PingResult{}, fault.New(fault.Conflict, "the node has no address on the network "+name, "ringoctl cluster check tests such networks between nodes")
+		return v1.PingResult{}, errcode.Conflict.Suggest("the node has no address on the network "+name, remedy.CheckCluster)
 	}
 	limited, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()

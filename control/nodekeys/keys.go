@@ -8,8 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/link"
 	"ringo/control/fault"
@@ -81,7 +83,7 @@ func (k *Manager) ask(ctx context.Context, u users.User, m v1.NodeKeys) v1.NodeK
 	case err == nil:
 		x.Node, x.Witness = m.Node, m.Witness
 		return x
-	case refused && refusal.Status == fault.NotFound || errors.Is(err, link.ErrNoKeyUpdate):
+	case refused && refusal.Status == errcode.NotFound.Status() || errors.Is(err, link.ErrNoKeyUpdate):
 		m.Outdated, m.Problem = true, link.ErrNoKeyUpdate.Error()
 	default:
 		m.Problem = log.Printable(fault.Summary(err))
@@ -95,13 +97,13 @@ func (k *Manager) Update(ctx context.Context, name string, u v1.KeyUpdate) (v1.N
 		return k.apply(u)
 	}
 	if !slices.Contains(k.otherMembers(), v1.NodeKeys{Node: name, Witness: true}) {
-		return v1.NodeKeys{}, fault.New(fault.NotFound, name+" is neither this node nor a witness of its cluster", "send the keys to that node")
+		return v1.NodeKeys{}, errcode.NotFound.New(name+" is neither this node nor a witness of its cluster", "send the keys to that node")
 	}
 	ctx, cancel := context.WithTimeout(ctx, keysTimeout)
 	defer cancel()
 	x, err := k.Cluster.Member.WitnessKeys(ctx, name, &u)
 	if err != nil {
-		return x, fault.New(fault.PeerFailed, "witness "+name+": "+err.Error(), "")
+		return x, errcode.PeerFailed.New("witness "+name+": "+err.Error(), "")
 	}
 	return x, nil
 }
@@ -113,13 +115,13 @@ func (k *Manager) apply(u v1.KeyUpdate) (v1.NodeKeys, error) {
 	defer k.updating.Unlock()
 	next, err := k.Users.Keys().Accept(u)
 	if errors.Is(err, keys.ErrUpdateSignature) {
-		return v1.NodeKeys{}, fault.New(fault.Invalid, err.Error(), "rotate keys with ringoctl key, on the PC with the key folder")
+		return v1.NodeKeys{}, errcode.Invalid.Suggest(err.Error(), remedy.RotateKeys)
 	}
 	if err != nil {
-		return v1.NodeKeys{}, fault.New(fault.Conflict, err.Error(), "use the newest copy of the key folder")
+		return v1.NodeKeys{}, errcode.Conflict.New(err.Error(), "use the newest copy of the key folder")
 	}
 	if err := k.Node.Config.Store().SaveKeys(next); err != nil {
-		return v1.NodeKeys{}, fault.New(fault.Internal, "the keys cannot be stored on node.state: "+err.Error(), "repair node.state")
+		return v1.NodeKeys{}, errcode.Internal.New("the keys cannot be stored on node.state: "+err.Error(), "repair node.state")
 	}
 	if k.Cluster.Member != nil {
 		if err := k.Cluster.Member.SetKeys(next); err != nil {

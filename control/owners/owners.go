@@ -8,11 +8,11 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backuptarget"
 	"ringo/control/define"
-	"ringo/control/fault"
 	"ringo/control/locate"
 	"ringo/control/nas"
 	"ringo/control/peers"
@@ -124,7 +124,7 @@ func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q
 	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the newest may be there
 		return nil, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
 	case i < 0:
-		return nil, fault.New(fault.NotFound, "the VM "+name+" has no such backup", "ringoctl vm backups "+name+" lists them")
+		return nil, errcode.NotFound.Suggest("the VM "+name+" has no such backup", remedy.ListBackupsOfVM.For(name))
 	}
 	r := v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true}
 	if err := m.checkRestore(ctx, u, all[i].Target, r); err != nil {

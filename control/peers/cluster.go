@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/agent/link"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
-	"ringo/control/fault"
 	"ringo/control/users"
 )
 
@@ -41,7 +41,7 @@ const CommitTimeout = 15 * time.Second
 // Membership returns Member, or the error for an operation that needs it.
 func (c *Cluster) Membership() (*member.Member, error) {
 	if c.Member == nil {
-		return nil, fault.New(fault.NotImplemented, "this node cannot be in a cluster", "")
+		return nil, errcode.NotImplemented.New("this node cannot be in a cluster", "")
 	}
 	return c.Member, nil
 }

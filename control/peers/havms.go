@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
-	"ringo/control/fault"
 	"ringo/node/log"
 )
 
@@ -54,5 +54,5 @@ func (c *Cluster) CheckBound(v *state.VM) error {
 	if v == nil || v.MayRunOn(c.Self) {
 		return nil
 	}
-	return fault.New(fault.Conflict, "the VM "+v.Name+" may run only on "+strings.Join(v.Nodes, ", "), "ask such a node, or remove that rule first")
+	return errcode.Conflict.New("the VM "+v.Name+" may run only on "+strings.Join(v.Nodes, ", "), "ask such a node, or remove that rule first")
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/core/place"
 	"ringo/control/fault"
 	"ringo/control/migrations"
@@ -151,7 +152,7 @@ func (s *Balancer) Start(ctx context.Context, u users.User, pre version.Precondi
 		err = pre.Check(b.Version)
 	}
 	if err == nil && len(b.Moves) == 0 {
-		err = fault.New(fault.Conflict, "no migration helps: "+b.Why, "")
+		err = errcode.Conflict.New("no migration helps: "+b.Why, "")
 	}
 	if err != nil {
 		return nil, err
@@ -212,7 +213,7 @@ func migrateAll(ctx context.Context, moves []v1.BalanceMove, groupOf func(vm str
 		}
 	}
 	if stopped == nil && len(stay) > 0 {
-		return fault.New(fault.Conflict, "not all VMs were migrated: "+errors.Join(stay...).Error(), "ask for a new proposal")
+		return errcode.Conflict.New("not all VMs were migrated: "+errors.Join(stay...).Error(), "ask for a new proposal")
 	}
 	return errors.Join(append(stay, stopped)...)
 }

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
-	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/locate"
 	"ringo/control/migrations"
@@ -87,7 +87,7 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 		stay = append(stay, err)
 	}
 	if len(stay) > 0 {
-		err = fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")
+		err = errcode.Conflict.New(errors.Join(stay...).Error(), "fix that, or stop these VMs")
 	}
 	return strings.Join(lines, "\n"), err
 }

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
-	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/control/users"
 )
@@ -105,7 +105,7 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 		lines = []string{"no VM has left this node by a drain"}
 	}
 	if len(failed) > 0 {
-		err = fault.New(fault.Conflict, errors.Join(failed...).Error(), "fix that, and repeat the failback")
+		err = errcode.Conflict.New(errors.Join(failed...).Error(), "fix that, and repeat the failback")
 	}
 	return strings.Join(lines, "\n"), err
 }

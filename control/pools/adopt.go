@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/config/settings"
@@ -33,7 +34,7 @@ func (p *Manager) StartAdopt(ctx context.Context, u users.User, name string, a v
 		return nil, err
 	}
 	if known := m.State().Pools[name]; known != nil && !known.Adopting {
-		return nil, fault.New(fault.Conflict, "name: the cluster has a pool "+name+" already", "choose another name")
+		return nil, errcode.Conflict.New("name: the cluster has a pool "+name+" already", "choose another name")
 	}
 	if err := p.checkName(ctx, u, name); err != nil {
 		return nil, err
@@ -79,7 +80,7 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 		switch _, absent := p.Node.VMs.Identity(d.Name); {
 		case seen[d.Name]:
 		case err == nil && absent == nil:
-			err = fault.New(fault.Conflict, "its name is taken", "")
+			err = errcode.Conflict.New("its name is taken", "")
 		case err == nil:
 			err = p.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error {
 				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})

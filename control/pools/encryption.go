@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/control/volume"
@@ -161,7 +161,7 @@ func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpo
 	if len(vms) == 0 {
 		return nil
 	}
-	return fault.New(fault.Conflict, fmt.Sprintf("the UEFI variables and TPM of VM %s are still encrypted with the key of pool %s", vms[0], name),
+	return errcode.Conflict.New(fmt.Sprintf("the UEFI variables and TPM of VM %s are still encrypted with the key of pool %s", vms[0], name),
 		"start that VM once while the pool is unlocked, or delete the VM")
 }
 
@@ -190,7 +190,7 @@ func (p *Manager) sealedOn(ctx context.Context, u users.User, node, pool string)
 			return vms, nil
 		}
 		if err != nil || !wait.Sleep(ctx, spreadPoll) {
-			return nil, fault.New(fault.Conflict, fmt.Sprintf("node %s does not tell whether the TPM of one of its VMs needs the key of pool %s", node, pool),
+			return nil, errcode.Conflict.New(fmt.Sprintf("node %s does not tell whether the TPM of one of its VMs needs the key of pool %s", node, pool),
 				"repeat this when the node is back, or remove it from the cluster")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/users"
@@ -110,9 +111,9 @@ func (p *Manager) addSuccessor(ctx context.Context, u users.User, m *clusterpool
 			return l, nil
 		}
 		if answers(old) {
-			e.Do = "name the successor; or, to use the same slot, evacuate or fail " + a.LUN + ", swap it, and repeat this"
+			e.Advise("name the successor; or, to use the same slot, evacuate or fail " + a.LUN + ", swap it, and repeat this")
 		} else if old.Node == "" && a.LUN == old.Name {
-			e.Do = "name the successor, or take the old LUN out first: ringoctl pool remove " + old.Pool + " " + old.Name
+			return nil, e.Code.Suggest(e.Found, remedy.NameSuccessorOrRemoveLUN.ForItem(old.Pool, old.Name))
 		}
 		return nil, e
 	}
@@ -121,7 +122,7 @@ func (p *Manager) addSuccessor(ctx context.Context, u users.User, m *clusterpool
 			return l, nil
 		}
 		if time.Now().After(end) || !wait.Sleep(ctx, catalogWait/100) {
-			return nil, fault.New(fault.PeerFailed, a.LUN+" was added, but this node has not learned of it yet", "repeat the command")
+			return nil, errcode.PeerFailed.New(a.LUN+" was added, but this node has not learned of it yet", "repeat the command")
 		}
 	}
 }

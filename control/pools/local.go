@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
@@ -32,7 +33,7 @@ func (p *Manager) checkLocalName(name string) error {
 		return nil
 	}
 	if slices.ContainsFunc(p.Volumes.Pools(), func(x v1.Pool) bool { return x.Name == name }) {
-		return fault.New(fault.Conflict, "name: the node has a pool "+name+" already", "choose another name")
+		return errcode.Conflict.New("name: the node has a pool "+name+" already", "choose another name")
 	}
 	return nil
 }
@@ -80,7 +81,7 @@ func (p *Manager) addLocal(ctx context.Context, pool *storage.LocalPool, a v1.Ad
 	s := open.Manager.State()
 	switch now := s.Pools[pool.Name]; {
 	case now == nil:
-		return fault.New(fault.NotFound, "pool "+pool.Name+" is being deleted", "")
+		return errcode.NotFound.New("pool "+pool.Name+" is being deleted", "")
 	case !areDisks(a.LUN) || a.Adopt:
 		return fault.Field("lun", "%s is a local pool; name a disk of this node as ringoctl disk list does, not %q", pool.Name, a.LUN)
 	case a.Copies != 0 && (a.Copies < now.Copies || a.Copies > len(s.LUNs)+1):

@@ -3,13 +3,13 @@ package pools
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
@@ -51,7 +51,7 @@ func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
 	if _, unknown := p.Node.Pools.Find(name); unknown != nil {
 		return nil, unknown
 	}
-	return nil, fault.New(fault.Invalid, name+" is a plain pool on one device, and this needs a local pool or a cluster pool", "make one with ringoctl pool create NAME DISK, and move the volumes with ringoctl vm move-disk")
+	return nil, errcode.Invalid.Suggest(name+" is a plain pool on one device, and this needs a local pool or a cluster pool", remedy.CreateLocalPool)
 }
 
 // Create makes a cluster pool of LUNs, or a local pool of disks. If one of them fails, the pool is deleted again.
@@ -76,7 +76,7 @@ func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool)
 	}
 	copies := cmp.Or(n.Copies, min(len(domains), 2))
 	if copies > len(domains) {
-		return fault.New(fault.Invalid, fmt.Sprintf("copies: each of %d needs a SAN or a node of its own, and the LUNs are in %d", copies, len(domains)), "")
+		return errcode.Invalid.New(fmt.Sprintf("copies: each of %d needs a SAN or a node of its own, and the LUNs are in %d", copies, len(domains)), "")
 	}
 	if err := p.checkName(ctx, u, n.Name); err != nil {
 		return err
@@ -119,7 +119,7 @@ func (p *Manager) checkName(ctx context.Context, u users.User, name string) erro
 				pools, _ = p.Cluster.Peers.API(u, n.Name).Pools(ctx) // one that is down reports the clash later, as a problem
 			}
 			if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == name && !x.Cluster }) {
-				taken[i] = fault.New(fault.Conflict, "name: the ringo.yaml of node "+n.Name+" has a pool "+name, "choose another name")
+				taken[i] = errcode.Conflict.New("name: the ringo.yaml of node "+n.Name+" has a pool "+name, "choose another name")
 			}
 		})
 	}
@@ -134,14 +134,14 @@ func (p *Manager) parseLUNs(names []string) (all []*catalog.LUN, err error) {
 		node, disk, own := strings.Cut(name, ":")
 		switch {
 		case slices.Contains(names[:i], name):
-			return nil, fault.New(fault.Invalid, "lun: "+name+" is named twice", "")
+			return nil, errcode.Invalid.New("lun: "+name+" is named twice", "")
 		case own && (disk == "" || strings.Contains(disk, "/")), !own && !strings.Contains(name, "/"):
-			return nil, fault.New(fault.Invalid, fmt.Sprintf("lun: %q is neither SAN/NUMBER nor NODE:DISK", name), "")
+			return nil, errcode.Invalid.New(fmt.Sprintf("lun: %q is neither SAN/NUMBER nor NODE:DISK", name), "")
 		case own:
 			nodes := p.Nodes()
 			n := slices.IndexFunc(nodes, func(n volume.Node) bool { return strings.EqualFold(n.Name, node) })
 			if n < 0 {
-				return nil, fault.New(fault.NotFound, fmt.Sprintf("lun: %s: the cluster has no node %q", name, node), "ringoctl cluster show lists them")
+				return nil, errcode.NotFound.Suggest(fmt.Sprintf("lun: %s: the cluster has no node %q", name, node), remedy.ListNodes)
 			}
 			l.Node, l.Name = nodes[n].Name, disk
 		}
@@ -181,12 +181,10 @@ func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager,
 	if l.Node != "" && l.Node != p.Cluster.Self {
 		a.Size = 0
 		if err := p.Cluster.Peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
-			e := fault.Describe("", err)
-			if !errors.As(err, new(*v1.Error)) {
-				e.Status, e.Code, e.Do = fault.PeerFailed, errcode.PeerFailed, "look at that node, or at the network between the nodes"
+			if v1.CodeOf(err) == "" { // that node has not answered
+				err = errcode.PeerFailed.Wrap(err, "look at that node, or at the network between the nodes")
 			}
-			e.Found = a.LUN + ": " + strings.TrimPrefix(e.Found, a.LUN+": ")
-			return e
+			return errcode.About(a.LUN, err)
 		}
 		_ = p.Cluster.Member.CatchUp(ctx) // the LUN is added in any case
 		return nil

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/fault"
 	"ringo/internal/wait"
 	"ringo/storage/block"
@@ -68,7 +70,7 @@ func awaitGrowth(ctx context.Context, m *clusterpool.Manager, pool, name string,
 			return err
 		}
 		if !wait.Sleep(ctx, 100*time.Millisecond) {
-			return fault.New(fault.Timeout, "the file of "+name+" has grown, and the pool has not noticed that yet", "ringoctl pool show "+pool+" shows its routes")
+			return errcode.Timeout.Suggest("the file of "+name+" has grown, and the pool has not noticed that yet", remedy.ShowRoutes.For(pool))
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/users"
 	"ringo/control/version"
@@ -56,7 +55,7 @@ func (s *Manager) WhileHibernated(u users.User, name string, change func(context
 		return nil, err
 	}
 	if v.Status().State == hv.StatePaused {
-		return nil, fault.New(fault.Conflict, "the VM "+name+" is paused, and would run afterwards", "resume it first")
+		return nil, errcode.Conflict.New("the VM "+name+" is paused, and would run afterwards", "resume it first")
 	}
 	return func(ctx context.Context, t *task.Task) error {
 		if err := s.hibernate(ctx, t, u, v); err != nil {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/exports"
-	"ringo/control/fault"
 	"ringo/control/overview"
 	"ringo/control/peers"
 	"ringo/control/task"
@@ -109,7 +109,7 @@ func (s *Manager) setRunning(ctx context.Context, u users.User, name string, on 
 		}
 		if time.Now().After(end) {
 			c, _ := s.Overview.Get(ctx, u)
-			return fault.New(fault.Conflict, strings.TrimSuffix("no node that is up has room for the VM "+name+"; it "+s.Cluster.WhyUnplaced(name, c.Members), "; it "), "it starts as soon as one has; to give that up, stop it")
+			return errcode.Conflict.New(strings.TrimSuffix("no node that is up has room for the VM "+name+"; it "+s.Cluster.WhyUnplaced(name, c.Members), "; it "), "it starts as soon as one has; to give that up, stop it")
 		}
 	}
 }

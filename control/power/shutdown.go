@@ -8,7 +8,6 @@ import (
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/task"
 	"ringo/control/users"
@@ -30,7 +29,7 @@ func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, p
 		v, err := s.Node.VMs.Find(name)
 		if err != nil && x.Protected {
 			if ha := s.VMs.HAVM(name); ha != nil && ha.On {
-				return cmp.Or[error](s.VMs.CheckNotElsewhere(name), fault.New(fault.Conflict, "the cluster is starting the VM "+name, "try again when it runs, or stop it"))
+				return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the cluster is starting the VM "+name, "try again when it runs, or stop it"))
 			}
 			t.SetResult(wasOff)
 			return nil
@@ -70,7 +69,7 @@ func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, erro
 
 // errNotOn is the error for a VM that is not on at this node.
 func (s *Manager) errNotOn(name string) error {
-	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), fault.New(fault.Conflict, "the VM "+name+" is off", "start it first"))
+	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the VM "+name+" is off", "start it first"))
 }
 
 func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions) error {

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
@@ -147,7 +149,7 @@ func (a *Manager) find(name string) (bundle.Receiver, error) {
 			return r, nil
 		}
 	}
-	return bundle.Receiver{}, fault.New(fault.NotFound, "there is no receiver "+limits.Quote(name), "ringoctl alert receiver list shows them")
+	return bundle.Receiver{}, errcode.NotFound.Suggest("there is no receiver "+limits.Quote(name), remedy.ListReceivers)
 }
 
 // Receiver returns a definition, as PutReceiver takes it.
@@ -170,7 +172,7 @@ func (a *Manager) TestReceiver(ctx context.Context, u users.User, name string) e
 		return err
 	}
 	if err := a.Test(ctx, r, u.Name); err != nil {
-		return fault.New(fault.Conflict, fmt.Sprintf("node %s cannot deliver to %s: %v", a.Cluster.Self, name, err), "")
+		return errcode.Conflict.New(fmt.Sprintf("node %s cannot deliver to %s: %v", a.Cluster.Self, name, err), "")
 	}
 	return nil
 }

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/limits"
@@ -34,7 +36,7 @@ func (m *Manager) TestNode(name string) string {
 
 func (m *Manager) checkNoTest(name string) error {
 	if m.TestNode(name) != "" {
-		return fault.New(fault.Conflict, "the replica "+name+" has a failover test", "end it with: ringoctl replica test --end "+name)
+		return errcode.Conflict.Suggest("the replica "+name+" has a failover test", remedy.EndFailoverTest.For(name))
 	}
 	return nil
 }
@@ -135,7 +137,7 @@ func (m *Manager) EndTest(ctx context.Context, name string) error {
 		return err
 	}
 	if m.TestNode(name) == "" {
-		return fault.New(fault.NotFound, "the replica "+name+" has no failover test", "")
+		return errcode.NotFound.New("the replica "+name+" has no failover test", "")
 	}
 	return m.endTest(ctx, d)
 }

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/fault"
 	"ringo/control/outbound"
@@ -101,7 +103,7 @@ func New(env Env) *Manager {
 func (m *Manager) find(name string) (*definition, error) {
 	d, ok := replicated.Decode[definition](m.definitions, name)
 	if !ok {
-		return nil, fault.New(fault.NotFound, "there is no replica "+limits.Quote(name), "ringoctl replica list shows them")
+		return nil, errcode.NotFound.Suggest("there is no replica "+limits.Quote(name), remedy.ListReplicas)
 	}
 	return &d, nil
 }
@@ -182,11 +184,11 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	case err != nil:
 		return v1.Applied{}, err
 	case old != nil && (d.Pool != old.Pool || d.VM != old.VM):
-		return v1.Applied{}, fault.New(fault.Conflict, fmt.Sprintf("the replica %s is of the VM %s, and lies in the pool %s", name, old.VM, old.Pool), "remove it to change these")
+		return v1.Applied{}, errcode.Conflict.New(fmt.Sprintf("the replica %s is of the VM %s, and lies in the pool %s", name, old.VM, old.Pool), "remove it to change these")
 	case old != nil:
 		old.ReplicaSettings, d = d.ReplicaSettings, old
 	case m.hasVM(name):
-		return v1.Applied{}, fault.New(fault.Conflict, "there is a VM "+name+", and a promotion would need that name", "give the replica another name; for the way back from a promotion, use ringoctl replica reverse")
+		return v1.Applied{}, errcode.Conflict.Suggest("there is a VM "+name+", and a promotion would need that name", remedy.RenameOrReverseReplica)
 	}
 	if _, _, err := m.reach(ctx, d); err != nil && old == nil { // the source of an old one may be gone for good
 		return v1.Applied{}, err

@@ -11,8 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 	"ringo/machine/nvram"
@@ -161,7 +160,7 @@ func (h *held) verify(p *plan, x *instant, volumes, networks []string) error {
 			want[k.Number] = volumes[i]
 		}
 	}
-	refuse := func(what string) error { return fault.New(fault.Conflict, "the source's definition "+what, "") }
+	refuse := func(what string) error { return errcode.Conflict.New("the source's definition "+what, "") }
 	for i, k := range d.Disks {
 		if k.Volume != want[i] || k.Volume == "" && k.RAM == 0 && k.Image == "" || k.Volume != "" && k.Format == bundle.FormatQcow2 {
 			return refuse(fmt.Sprintf("has a disk %d that the source has not sent", i))

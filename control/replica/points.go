@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/release"
 	"ringo/storage/pool"
@@ -53,14 +55,14 @@ func (x *instant) newestNumber() int {
 }
 
 func errNoPoint(name string, number int) error {
-	return fault.New(fault.NotFound, fmt.Sprintf("the replica %s has no recovery point %d", name, number), "ringoctl replica points "+name+" lists them")
+	return errcode.NotFound.Suggest(fmt.Sprintf("the replica %s has no recovery point %d", name, number), remedy.ListRecoveryPoints.For(name))
 }
 
 // at returns the instant of a recovery point, with all other points as its Others. 0 is the newest manifest's.
 func (h *held) at(number int) (*instant, error) {
 	all := h.complete.points()
 	if len(all) == 0 {
-		return nil, fault.New(fault.Conflict, "the replica "+h.Name+" has no complete copy yet", "")
+		return nil, errcode.Conflict.New("the replica "+h.Name+" has no complete copy yet", "")
 	}
 	number = cmp.Or(number, h.complete.Number)
 	i := slices.IndexFunc(all, func(p point) bool { return p.Number == number })
@@ -86,7 +88,7 @@ func (h *held) at(number int) (*instant, error) {
 func (h *held) intactAt(number int) (*instant, error) {
 	x, err := h.at(number)
 	if k := x.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
-		return nil, fault.New(fault.Conflict, "the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica, or choose another recovery point")
+		return nil, errcode.Conflict.New("the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica, or choose another recovery point")
 	}
 	return x, err
 }
@@ -138,7 +140,7 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 		return errNoPoint(name, number)
 	}
 	if !hold && !was.Held {
-		return fault.New(fault.Conflict, fmt.Sprintf("the point %d of the replica %s is not held", number, name), "ringoctl replica points "+name+" shows which are")
+		return errcode.Conflict.Suggest(fmt.Sprintf("the point %d of the replica %s is not held", number, name), remedy.ListHeldPoints.For(name))
 	}
 	*was = pointHold{Held: hold}
 	x.Others = d.retention().apply(x.points())
@@ -217,7 +219,7 @@ func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 			h.listOrphans()
 			return h, nil
 		}
-		err = fault.New(fault.Conflict, fault.Summary(err), fmt.Sprintf("choose an earlier recovery point, such as --point %d", h.complete.newestNumber()))
+		err = errcode.Conflict.Suggest(fault.Summary(err), remedy.ChooseEarlierPoint.For(fmt.Sprint(h.complete.newestNumber())))
 	}
 	if err != nil {
 		h.unlock()

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/node/snapshot"
@@ -47,12 +48,12 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	begun := h.complete != nil && h.complete.Promoting != ""
 	switch {
 	case begun && h.complete.Promoting != h.env.Self && !o.Force:
-		return nil, fault.New(fault.Conflict, "its promotion has begun on node "+h.complete.Promoting+", which may have the VM", "repeat it when that node is back, or here with --unplanned --force")
+		return nil, errcode.Conflict.Suggest("its promotion has begun on node "+h.complete.Promoting+", which may have the VM", remedy.ForcePromotion)
 	case begun && o.Point != 0 && o.Point != h.complete.Number:
-		return nil, fault.New(fault.Conflict, fmt.Sprintf("its promotion from recovery point %d has begun", h.complete.Number), "repeat that")
+		return nil, errcode.Conflict.New(fmt.Sprintf("its promotion from recovery point %d has begun", h.complete.Number), "repeat that")
 	case begun:
 	case h.hasVM(h.Name):
-		return nil, fault.New(fault.Conflict, "there is a VM "+h.Name+" already", "rename or delete it")
+		return nil, errcode.Conflict.New("there is a VM "+h.Name+" already", "rename or delete it")
 	case o.Unplanned:
 		notes, err = h.checkSourceGone(ctx, o.Force)
 	default:
@@ -78,14 +79,14 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	kept, err := h.keepPoints(x, o.Unplanned || x.Number != x.newestNumber())
 	notes = append(notes, kept...)
 	if err != nil {
-		return notes, fault.New(fault.Conflict, "the VM is complete, but the other recovery points are not kept as snapshots yet: "+fault.Summary(err),
-			"repeat the promotion; or delete them, by: ringoctl replica delete "+h.Name)
+		return notes, errcode.Conflict.Suggest("the VM is complete, but the other recovery points are not kept as snapshots yet: "+fault.Summary(err),
+			remedy.PromoteOrDeletePoints.For(h.Name))
 	}
 	if err := h.keepBase(ctx, x); errors.Is(err, errChanged) || errors.Is(err, errEarlierPoint) {
 		notes = append(notes, "the way back will copy all: "+fault.Summary(err))
 	} else if err != nil {
-		return notes, fault.New(fault.Conflict, "the VM is complete, but has no snapshot for the way back yet: "+fault.Summary(err),
-			"repeat the promotion before you start it; or do without, by: ringoctl replica delete "+h.Name)
+		return notes, errcode.Conflict.Suggest("the VM is complete, but has no snapshot for the way back yet: "+fault.Summary(err),
+			remedy.PromoteOrDeleteReplica.For(h.Name))
 	}
 	if err := h.dissolve(); err != nil {
 		return notes, fmt.Errorf("the VM is complete, but the replica is not removed yet: %w", err)
@@ -96,14 +97,12 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 
 func (h *held) checkNotPromoting() error {
 	if h.complete != nil && h.complete.Promoting != "" {
-		return fault.New(fault.Conflict, "its promotion on node "+h.complete.Promoting+" was interrupted", "repeat that")
+		return errcode.Conflict.New("its promotion on node "+h.complete.Promoting+" was interrupted", "repeat that")
 	}
 	return nil
 }
 
-func errRunning(do string) error {
-	return fault.New(fault.Conflict, "the VM is running at the source", do)
-}
+var errRunning = errors.New("the VM is running at the source")
 
 // askRunning reports whether any node of the source has the VM on.
 func (m *Manager) askRunning(ctx context.Context, d *definition) (bool, error) {
@@ -116,7 +115,7 @@ func (h *held) checkSourceGone(ctx context.Context, force bool) (notes []string,
 	case err != nil:
 		return []string{"the source cannot be asked whether the VM is running; make sure that it is not before you start this one"}, ctx.Err()
 	case running && !force:
-		return nil, errRunning("shut it down and promote without --unplanned; or add --force, and have two of it")
+		return nil, errcode.Conflict.WrapSuggest(errRunning, remedy.StopSourceOrForce)
 	case running:
 		return []string{"the VM is running at the source, with the same MAC addresses"}, nil
 	}
@@ -128,9 +127,9 @@ func (h *held) lastSync(ctx context.Context, progress func(done, total uint64)) 
 	checkOff := func() error {
 		running, err := h.askRunning(ctx, h.definition)
 		if err != nil {
-			return fault.New(fault.Conflict, fault.Summary(err), "if the source is lost, promote with --unplanned")
+			return errcode.Conflict.Suggest(fault.Summary(err), remedy.PromoteUnplanned)
 		} else if running {
-			return errRunning("shut it down first")
+			return errcode.Conflict.Wrap(errRunning, "shut it down first")
 		}
 		return nil
 	}
@@ -189,7 +188,7 @@ func (h *held) completeVM(p *plan, x *instant) error {
 		return nil // it was protected since
 	}
 	if slices.ContainsFunc(x.volumes(), func(volume string) bool { return !slices.Contains(v.Latest().Volumes(), volume) }) {
-		return fault.New(fault.Conflict, "there is a VM "+h.Name+" that lacks the replica's volumes", "rename it; or, if it is the promoted one, remove the replica")
+		return errcode.Conflict.New("there is a VM "+h.Name+" that lacks the replica's volumes", "rename it; or, if it is the promoted one, remove the replica")
 	}
 	if content, err := v.NVRAM().Get(); err != nil || len(content) > 0 || len(p.NVRAM) == 0 {
 		return err

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/task"
 	"ringo/node/snapshot"
 )
@@ -35,8 +36,8 @@ func isNoBase(err error) bool {
 }
 
 func (s *syncing) errNoBase(why string) error {
-	return &noBaseError{fault.New(fault.Conflict, why+", so its data may be lost; the replica stays as it is",
-		fmt.Sprintf("if the source's disks are right: ringoctl replica resync %[1]s; if they are lost: ringoctl replica promote %[1]s --unplanned", s.Name))}
+	return &noBaseError{errcode.Conflict.Suggest(why+", so its data may be lost; the replica stays as it is",
+		remedy.ResyncOrPromote.For(s.Name))}
 }
 
 // needsBase reports whether a sync must be incremental.

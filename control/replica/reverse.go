@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/snapshot"
 	"ringo/storage/pool"
@@ -41,15 +43,15 @@ func (m *Manager) Reverse(ctx context.Context, name string, r v1.ReverseReplica)
 	}
 	seed, err := m.findCommon(ctx, d, own)
 	if err == nil && seed == nil && !r.Force {
-		err = fault.New(fault.Conflict, "the source's VM "+d.VM+" was not promoted from this one, or their common snapshot is gone",
-			"if it is the right VM, add --force: this one is deleted with its TPM, its volumes stay, and all is copied")
+		err = errcode.Conflict.Suggest("the source's VM "+d.VM+" was not promoted from this one, or their common snapshot is gone",
+			remedy.ForceReversal)
 	}
 	if err != nil {
 		return done, err
 	}
 	if old, _ := m.find(name); old != nil {
 		if !old.Reversed {
-			return done, fault.New(fault.Conflict, "there is a replica "+name+" already", "remove it first")
+			return done, errcode.Conflict.New("there is a replica "+name+" already", "remove it first")
 		}
 		if err := m.checkNoTest(name); err != nil {
 			return done, err
@@ -66,7 +68,7 @@ func (m *Manager) Reverse(ctx context.Context, name string, r v1.ReverseReplica)
 	}
 	notes, err := m.demote(ctx, d, seed)
 	if err != nil {
-		return done, fault.New(fault.Conflict, "the reversal is not complete: "+fault.Summary(err), "repeat it, or keep the VM by: ringoctl replica delete "+name)
+		return done, errcode.Conflict.Suggest("the reversal is not complete: "+fault.Summary(err), remedy.ReverseOrDeleteReplica.For(name))
 	}
 	for _, volume := range own.Volumes() {
 		if seed.findDisk(func(k disk) bool { return k.Volume == volume }) == nil {
@@ -95,7 +97,7 @@ func (m *Manager) resumeReversal(ctx context.Context, name string, own *bundle.V
 	case x == nil:
 		return nil, false, nil
 	case !isFirstBase(x.Snapshot) || x.Promoting != "" || x.findDisk(func(k disk) bool { return !slices.Contains(own.Volumes(), k.Volume) }) != nil:
-		return nil, false, fault.New(fault.Conflict, "there is a replica "+name+" already", "remove it first")
+		return nil, false, errcode.Conflict.New("there is a replica "+name+" already", "remove it first")
 	}
 	defer m.env.Events.Changed("volumes")
 	notes, err = h.replaceVM(ctx, h.complete)
@@ -105,7 +107,7 @@ func (m *Manager) resumeReversal(ctx context.Context, name string, own *bundle.V
 // stoppedVM returns the definition of a VM of this node, or of an HA VM, that is off.
 func (m *Manager) stoppedVM(name string) (*bundle.VM, error) {
 	if m.env.IsRunning(name) {
-		return nil, fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+		return nil, errcode.Conflict.New("the VM "+name+" is on", "shut it down first")
 	}
 	v, end, err := m.env.Node.VMs.Visit(name)
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/control/outbound"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
@@ -88,7 +87,7 @@ func (m *Manager) reach(ctx context.Context, d *definition) (found *source, stat
 		}
 	}
 	if found == nil {
-		err = cmp.Or(ctx.Err(), fault.New(http.StatusBadGateway, fmt.Sprintf("no node of the source answers for the VM %s: %s", d.VM, strings.Join(failures, "; ")), ""))
+		err = cmp.Or(ctx.Err(), errcode.PeerFailed.New(fmt.Sprintf("no node of the source answers for the VM %s: %s", d.VM, strings.Join(failures, "; ")), ""))
 	}
 	return found, state, err
 }

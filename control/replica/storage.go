@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringo/control/fault"
+	"ringo/api/errcode"
 	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/pool"
@@ -238,7 +238,7 @@ func (m *Manager) checkUnused(ctx context.Context, volumes ...string) error {
 	users, _ := m.env.Node.VMs.OtherUsers(ctx, "", volumes)
 	for _, volume := range volumes {
 		if len(users[volume]) > 0 {
-			return fault.New(fault.Conflict, fmt.Sprintf("the VM %s has the replica's volume %s", users[volume][0], volume), "")
+			return errcode.Conflict.New(fmt.Sprintf("the VM %s has the replica's volume %s", users[volume][0], volume), "")
 		}
 	}
 	return nil

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/machine/nvram"
@@ -75,7 +77,7 @@ func (h *held) sync(ctx context.Context, confirmed bool, progress func(done, tot
 	}
 	status.Tried = time.Now()
 	if err = s.run(ctx); errors.Is(err, pool.ErrReserve) && len(h.complete.points()) > 1 {
-		err = fault.New(fault.Conflict, fault.Summary(err), "free space in the pool, or keep fewer recovery points: ringoctl replica set "+h.Name+" --keep-daily N")
+		err = errcode.Conflict.Suggest(fault.Summary(err), remedy.KeepFewerPoints.For(h.Name))
 	}
 	status.NeedsResync = isNoBase(err) || status.NeedsResync && err != nil
 	status.PoolCrowded = h.isCrowded()
@@ -109,7 +111,7 @@ func (s *syncing) run(ctx context.Context) error {
 		return err
 	}
 	if s.Reversed && s.complete == nil && s.hasVM(s.Name) { // a sync would end the source's base
-		return fault.New(fault.Conflict, "its reversal was interrupted", "repeat that")
+		return errcode.Conflict.New("its reversal was interrupted", "repeat that")
 	}
 	if s.complete != nil {
 		if err := s.checkUnused(ctx, s.complete.volumes()...); err != nil {
@@ -211,7 +213,7 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 		return nil, fmt.Errorf("the source's NVRAM: %w", err)
 	}
 	if old := s.complete; old != nil && old.UUID != "" && old.UUID != x.UUID && !slices.ContainsFunc(e.Disks, func(k v1.ExportDisk) bool { return k.Extent != 0 }) {
-		return nil, fault.New(fault.Conflict, "the source's VM has another UUID and no snapshot of this replica, so it is another VM", "remove the replica, and add it again")
+		return nil, errcode.Conflict.New("the source's VM has another UUID and no snapshot of this replica, so it is another VM", "remove the replica, and add it again")
 	}
 	return x, s.checkDiskBases(e)
 }

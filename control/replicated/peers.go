@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/wait"
 )
@@ -95,7 +96,7 @@ func (s *Peers) exchange(ctx context.Context, node string, p *peer) (warnings []
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	version, warnings, err := s.Exchange(ctx, node, known)
-	if e, ok := errors.AsType[*v1.Error](err); ok && e.Status < fault.Internal {
+	if e, ok := errors.AsType[*v1.Error](err); ok && e.Status < errcode.Internal.Status() {
 		s.update(func() { p.refused = time.Now() })
 		return []string{s.Refusal(node)}
 	} else if err != nil {

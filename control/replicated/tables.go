@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/control/fault"
 	"ringo/internal/wait"
 )
 
@@ -135,7 +134,7 @@ func (t *Tables) change(k key, value []byte, routine bool) error {
 		needed += limit / 4
 	}
 	if value != nil && growth > 0 && needed > limit {
-		return fault.New(fault.Conflict, fmt.Sprintf("secrets, silences and the records of backups and replicas may take %d KiB on this node", limit>>10),
+		return errcode.Conflict.New(fmt.Sprintf("secrets, silences and the records of backups and replicas may take %d KiB on this node", limit>>10),
 			"delete some, or give node.state a larger disk")
 	}
 	t.put(e)

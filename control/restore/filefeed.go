@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
-	"ringo/control/fault"
 )
 
 // feedIdle bounds a restore's wait for its client.
@@ -73,7 +73,7 @@ func (f *fileFeed) fetch(ctx context.Context, names []string, got func(int, io.R
 				return err
 			}
 		case <-time.After(feedIdle):
-			return fault.New(fault.Timeout, fmt.Sprintf("the client has sent nothing for %.0f minutes", feedIdle.Minutes()), "keep the page open until the restore has ended")
+			return errcode.Timeout.New(fmt.Sprintf("the client has sent nothing for %.0f minutes", feedIdle.Minutes()), "keep the page open until the restore has ended")
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -92,7 +92,7 @@ func (p feedPart) pass(names []string, got func(int, io.Reader) error) (int, err
 		case err == io.EOF || err == nil && h.Name != name:
 			err = backup.Missing(name)
 		case err != nil:
-			err = fault.New(fault.Invalid, "the files have not come as a tar stream: "+err.Error(), "")
+			err = errcode.Invalid.New("the files have not come as a tar stream: "+err.Error(), "")
 		default:
 			err = got(i, files)
 		}

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
@@ -218,7 +219,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		d := &r.plan.Disks[i]
 		err := r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
 		if errors.Is(err, backup.ErrDamaged) {
-			err = fault.New(fault.Invalid, fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "restore an earlier backup")
+			err = errcode.Invalid.New(fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "restore an earlier backup")
 		}
 		if err != nil {
 			return errors.Join(err, r.Editor.Discard(made))
@@ -247,7 +248,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		return nil
 	}
 	if _, err := r.HA.Protect(ctx, r.plan.Name, *r.protect, nil); err != nil {
-		return fault.New(fault.Conflict, "the VM "+r.plan.Name+" is restored, but is a local VM: "+fault.Summary(err), "")
+		return errcode.Conflict.New("the VM "+r.plan.Name+" is restored, but is a local VM: "+fault.Summary(err), "")
 	}
 	return nil
 }
@@ -274,7 +275,7 @@ func (r *restoring) restoreDisk(from diskCopier, d *backup.Disk, volume string, 
 	}, func(stream io.Reader) error {
 		return p.Import(name, d.Size, pool.Foreign{Reader: sparse.NewDecoder(stream, d.Size)})
 	})
-	if _, explained := errors.AsType[*v1.Error](failed); explained || errors.Is(failed, backup.ErrDamaged) {
+	if fault.HasCode(failed) || errors.Is(failed, backup.ErrDamaged) {
 		return failed
 	}
 	return err

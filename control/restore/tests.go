@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backupjob"
-	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/replicated"
 	"ringo/control/task"
@@ -137,21 +138,19 @@ func (s *Tester) boot(ctx context.Context, name string, limit time.Duration) (ve
 	for wait.Sleep(ctx, time.Second) {
 		switch st := v.Status(); {
 		case st.State != hv.StateRunning:
-			return "", fault.New(fault.Conflict, fmt.Sprintf("the backup can be restored, but its copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), keepAdvice)
+			return "", errcode.Conflict.Suggest(fmt.Sprintf("the backup can be restored, but its copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), remedy.KeepTestCopy)
 		case agent && v.Agent().Answers(ctx):
 			return fmt.Sprintf("the backup was restored, and its guest agent has answered after %.0f s", time.Since(began).Seconds()), nil
 		case time.Since(began) < limit:
 		case agent:
-			return "", fault.New(fault.Timeout, fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit),
-				"install qemu-guest-agent in the guest, or set agent: false for the VM, and back it up again; "+keepAdvice)
+			return "", errcode.Timeout.Suggest(fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit),
+				remedy.InstallAgentOrKeepTestCopy)
 		default:
 			return fmt.Sprintf("the backup was restored, and its copy has run for %v; without a guest agent it is unknown whether its system has booted", limit), nil
 		}
 	}
 	return "", ctx.Err()
 }
-
-const keepAdvice = "ringoctl backup test --keep keeps the copy, so that you can check its console"
 
 // remove deletes a copy with its volumes.
 func (s *Tester) remove(name string, c testCopy) error {

@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
-	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/control/users"
 	"ringo/internal/limits"
@@ -41,7 +42,7 @@ func (s *Manager) AddUsers(needs ...func(secret string) []string) {
 func (s *Manager) Value(name string) (string, error) {
 	x, ok := replicated.Decode[storedSecret](s.Table, name)
 	if !ok {
-		return "", fault.New(fault.Conflict, "there is no secret "+limits.Quote(name), "set it with ringoctl secret set")
+		return "", errcode.Conflict.Suggest("there is no secret "+limits.Quote(name), remedy.SetSecret)
 	}
 	return x.Value, nil
 }
@@ -60,9 +61,9 @@ func (s *Manager) List() (all []v1.Secret) {
 func (s *Manager) Set(ctx context.Context, u users.User, name, value string) (v1.Applied, error) {
 	switch {
 	case !bundle.IsName(name): // it is not quoted: the user may have mixed up the two
-		return v1.Applied{}, fault.New(fault.Invalid, "the name of a secret has 1 to 63 letters, digits, '.', '_' and '-'", "")
+		return v1.Applied{}, errcode.Invalid.New("the name of a secret has 1 to 63 letters, digits, '.', '_' and '-'", "")
 	case value == "" || len(value) > v1.MaxSecret:
-		return v1.Applied{}, fault.New(fault.Invalid, fmt.Sprintf("value: it has %d bytes, expected 1 to %d", len(value), v1.MaxSecret), "")
+		return v1.Applied{}, errcode.Invalid.New(fmt.Sprintf("value: it has %d bytes, expected 1 to %d", len(value), v1.MaxSecret), "")
 	}
 	text, _ := json.Marshal(storedSecret{v1.Secret{Name: name, Changed: time.Now().UTC().Truncate(time.Second), User: u.Name}, value}) // it cannot fail
 	warnings, err := s.Table.Set(context.WithoutCancel(ctx), name, text)
@@ -73,14 +74,14 @@ func (s *Manager) Set(ctx context.Context, u users.User, name, value string) (v1
 // Delete removes a secret that is not in use.
 func (s *Manager) Delete(ctx context.Context, name string) (v1.Applied, error) {
 	if _, ok := s.Table.Get(name); !ok {
-		return v1.Applied{}, fault.New(fault.NotFound, "there is no secret "+limits.Quote(name), "ringoctl secret list shows them")
+		return v1.Applied{}, errcode.NotFound.Suggest("there is no secret "+limits.Quote(name), remedy.ListSecrets)
 	}
 	var users []string
 	for _, needs := range s.needs {
 		users = append(users, needs(name)...)
 	}
 	if len(users) > 0 {
-		return v1.Applied{}, fault.New(fault.Conflict, fmt.Sprintf("the secret %s is in use: %s", name, strings.Join(users, ", ")), "remove that first, or set a new value")
+		return v1.Applied{}, errcode.Conflict.New(fmt.Sprintf("the secret %s is in use: %s", name, strings.Join(users, ", ")), "remove that first, or set a new value")
 	}
 	defer s.Events.Changed("secrets")
 	return v1.Applied{Warnings: s.Table.Delete(context.WithoutCancel(ctx), name)}, nil

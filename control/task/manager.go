@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/fault"
 	"ringo/control/version"
@@ -115,7 +116,7 @@ func (m *Manager) start(user, vm, what string, total uint64, do Func) (*Task, er
 	if running >= maxRunning {
 		cancel()
 		m.heap.Give(taskBytes)
-		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d tasks are running already", running), "wait for the end of one, or cancel it")
+		return nil, errcode.TooMany.New(fmt.Sprintf("%d tasks are running already", running), "wait for the end of one, or cancel it")
 	}
 	m.all = append(m.all, t)
 	m.prune()
@@ -151,7 +152,7 @@ func (m *Manager) Find(id string) (*Task, error) {
 			return x, nil
 		}
 	}
-	return nil, fault.New(fault.NotFound, "there is no such task, or it ended long ago", "look at the list of tasks")
+	return nil, errcode.NotFound.New("there is no such task, or it ended long ago", "look at the list of tasks")
 }
 
 // List returns the tasks, the newest first.

@@ -10,7 +10,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/replicated"
@@ -91,7 +92,7 @@ func (r *Rules) check(x v1.AlertRule) error {
 // Delete removes a rule. Its alerts are cleared.
 func (r *Rules) Delete(ctx context.Context, name string) (v1.Applied, error) {
 	if _, ok := r.Table.Get(name); !ok {
-		return v1.Applied{}, errcode.NotFound.New("there is no rule "+limits.Quote(name), "ringoctl alert rule list shows them")
+		return v1.Applied{}, errcode.NotFound.Suggest("there is no rule "+limits.Quote(name), remedy.ListAlertRules)
 	}
 	return v1.Applied{Warnings: r.Table.Delete(context.WithoutCancel(ctx), name)}, nil
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/cluster/member"
-	"ringo/control/fault"
 	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/node"
@@ -50,7 +50,7 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 	}
 	x.Effects = append(x.Effects, fmt.Sprintf("all settings of release %v can be used", release.Newest))
 	if f.Node.ImageOnTrial() {
-		return x, fault.New(fault.Conflict, "this node's image is on trial, so its next boot uses another", "wait until the node has kept it, a minute after its start")
+		return x, errcode.Conflict.New("this node's image is on trial, so its next boot uses another", "wait until the node has kept it, a minute after its start")
 	}
 	err := member.ErrNoCluster
 	if f.Member != nil {
@@ -81,7 +81,7 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
 	c, err := f.Cluster(ctx)
 	if err == nil && c.Update != nil {
-		return fault.New(fault.Conflict, "node "+c.Update.Node+" is updating the cluster", "wait for the end of that")
+		return errcode.Conflict.New("node "+c.Update.Node+" is updating the cluster", "wait for the end of that")
 	}
 	return err
 }

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/oplock"
 	"ringo/internal/release"
@@ -23,7 +25,7 @@ type Manager struct {
 	mu    oplock.Mutex // one change at a time, with its checks
 }
 
-var errFull = fault.New(fault.NoSpace, "the node has no room for more users, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
+var errFull = errcode.NoSpace.New("the node has no room for more users, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
 
 // edit applies the change that a function makes of the present directory.
 func (m *Manager) edit(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (v1.AccessChange, error) {
@@ -119,9 +121,9 @@ func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error
 		change := keys.Directory{Users: []keys.User{u}}
 		switch {
 		case err != nil:
-			return change, fault.New(fault.Invalid, err.Error(), "")
+			return change, errcode.Invalid.New(err.Error(), "")
 		case k.User(n.Name) != nil:
-			return change, fault.New(fault.Conflict, "there is a user "+n.Name+" already", "choose another name")
+			return change, errcode.Conflict.New("there is a user "+n.Name+" already", "choose another name")
 		case !m.fits(change):
 			return change, errFull
 		}
@@ -149,7 +151,7 @@ func (m *Manager) Update(ctx context.Context, name string, f func(*keys.User)) (
 		u := *old
 		f(&u)
 		if err := u.Check(); err != nil {
-			return keys.Directory{}, fault.New(fault.Invalid, err.Error(), "")
+			return keys.Directory{}, errcode.Invalid.New(err.Error(), "")
 		}
 		change := keys.Directory{Users: []keys.User{u}}
 		if u.IsNew() && (u.Role != old.Role || u.Login != old.Login) {
@@ -173,12 +175,12 @@ func (m *Manager) Remove(ctx context.Context, name string) (v1.AccessChange, err
 }
 
 func noUser(name string) error {
-	return fault.New(fault.NotFound, "there is no user "+name, "ringoctl user list shows them")
+	return errcode.NotFound.Suggest("there is no user "+name, remedy.ListUsers)
 }
 
 func keepsAdministrator(k *keys.Node, change keys.Directory) error {
 	if before := k.Administrators(); len(before) > 0 && len(k.Merge(change).Administrators()) == 0 {
-		return fault.New(fault.Conflict, before[0]+" is the only administrator who is neither disabled nor expires", "give another user the role administer first")
+		return errcode.Conflict.New(before[0]+" is the only administrator who is neither disabled nor expires", "give another user the role administer first")
 	}
 	return nil
 }
@@ -199,7 +201,7 @@ func (m *Manager) SetCertificate(ctx context.Context, pem string) (name string, 
 		change, err := k.WithCertificate(pem, time.Now())
 		switch {
 		case err != nil:
-			return change, fault.New(fault.Invalid, err.Error(), "")
+			return change, errcode.Invalid.New(err.Error(), "")
 		case !m.fits(change):
 			return change, errFull
 		}
@@ -213,7 +215,7 @@ func (m *Manager) SetCertificate(ctx context.Context, pem string) (name string, 
 func (m *Manager) RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error) {
 	return m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
 		if !slices.ContainsFunc(k.Certificates, func(c keys.Certificate) bool { return c.Name == name && c.PEM != "" }) {
-			return keys.Directory{}, fault.New(fault.NotFound, "there is no certificate "+name, "ringoctl certificate list shows them")
+			return keys.Directory{}, errcode.NotFound.Suggest("there is no certificate "+name, remedy.ListCertificates)
 		}
 		return k.WithoutCertificate(name), nil
 	})

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 )
 
@@ -57,10 +59,10 @@ func (m *Manager) admit(k *keys.Node, change keys.Directory) error {
 	t := &change.Tokens[0]
 	if t.Name != "" {
 		if err := keys.CheckName(t.Name); err != nil {
-			return fault.New(fault.Invalid, "name: "+err.Error(), "")
+			return errcode.Invalid.New("name: "+err.Error(), "")
 		}
 		if slices.ContainsFunc(valid(k, t.User), func(o keys.Token) bool { return o.Name == t.Name }) {
-			return fault.New(fault.Conflict, fmt.Sprintf("%s has a token %s already", t.User, t.Name), "revoke that one, or choose another name")
+			return errcode.Conflict.New(fmt.Sprintf("%s has a token %s already", t.User, t.Name), "revoke that one, or choose another name")
 		}
 		if err := withinQuota(k, t.User); err != nil {
 			return err
@@ -93,7 +95,7 @@ func withinQuota(k *keys.Node, user string) error {
 		}
 	}
 	if n >= maxTokens {
-		return fault.New(fault.TooMany, fmt.Sprintf("%s has %d named or revoked tokens that have not expired", user, n), "a new password ends them all")
+		return errcode.TooMany.New(fmt.Sprintf("%s has %d named or revoked tokens that have not expired", user, n), "a new password ends them all")
 	}
 	return nil
 }
@@ -124,7 +126,7 @@ func (m *Manager) Revoke(ctx context.Context, user, id string) (t keys.Token, do
 		all := valid(k, user)
 		i := slices.IndexFunc(all, func(t keys.Token) bool { return t.ID == id })
 		if i < 0 {
-			return keys.Directory{}, fault.New(fault.NotFound, "there is no valid token "+id, "ringoctl token list shows them")
+			return keys.Directory{}, errcode.NotFound.Suggest("there is no valid token "+id, remedy.ListTokens)
 		}
 		t = all[i]
 		t.Revoked = true

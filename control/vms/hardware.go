@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/task"
 	"ringo/control/users"
 	"ringo/control/version"
@@ -72,7 +72,7 @@ func (l *Local) MoveDisk(ctx context.Context, name string, disk int, to v1.DiskM
 
 func (l *Local) planDiskMove(name string, disk int, to v1.DiskMove) (*diskmove.Move, error) {
 	if min(len(to.Volume), 1)+min(len(to.SAN), 1)+min(len(to.Device), 1) != 1 {
-		return nil, fault.New(fault.Invalid, "the request does not name one destination", "give one of volume, san and device")
+		return nil, errcode.Invalid.New("the request does not name one destination", "give one of volume, san and device")
 	}
 	return l.Node.DiskMoves.Plan(name, disk, diskmove.Options(to))
 }

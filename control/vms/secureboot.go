@@ -3,8 +3,8 @@ package vms
 import (
 	"fmt"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/control/version"
 )
 
@@ -24,9 +24,9 @@ func (s *Manager) EnrollCertificates(name string, o v1.EnrollCertificates, pre v
 		return r, err
 	}
 	if !x.Latest().SecureBoot {
-		return r, fault.New(fault.Conflict, "the VM "+name+" has no Secure Boot", "set secure-boot: true in its definition")
+		return r, errcode.Conflict.New("the VM "+name+" has no Secure Boot", "set secure-boot: true in its definition")
 	}
-	isOn := fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+	isOn := errcode.Conflict.New("the VM "+name+" is on", "shut it down first")
 	if known, ok := s.Node.VMs.HA().Lookup(name); ok && x.Protected && known.On && known.Owner != s.Node.VMs.HA().Self() {
 		return r, isOn
 	}

@@ -5,10 +5,10 @@ import (
 	"context"
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/control/backupjob"
-	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/peers"
 	"ringo/control/snapshots"
@@ -118,7 +118,7 @@ func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error)
 func (s *Manager) CheckPlaced(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
-			return fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first; the cluster then chooses its node")
+			return errcode.NotFound.New("HA VM "+name+" is off, and so on no node", "start it first; the cluster then chooses its node")
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func (s *Manager) CheckPlaced(name string) error {
 func (s *Manager) CheckNotElsewhere(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && s.isOtherNode(ha.Owner) {
-			return fault.New(fault.Conflict, "the VM "+name+" is on node "+ha.Owner, "send the request to that node, or name no node")
+			return errcode.Conflict.New("the VM "+name+" is on node "+ha.Owner, "send the request to that node, or name no node")
 		}
 	}
 	return nil
@@ -140,7 +140,7 @@ func (s *Manager) isOtherNode(owner string) bool { return owner != "" && owner !
 func (s *Manager) Unassigned(name string) (v1.VM, error) {
 	_, none := s.Node.VMs.Find(name)
 	if none == nil {
-		return v1.VM{}, fault.New(fault.Conflict, "this node has the VM "+name+" as its own", "")
+		return v1.VM{}, errcode.Conflict.New("this node has the VM "+name+" as its own", "")
 	}
 	return s.fromClusterState(name, none)
 }

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/task"
 	"ringo/internal/background"
 	"ringo/storage/clusterpool"
@@ -30,7 +31,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (report []s
 		report = append(report, "in use, so only their labels and headers were checked: "+strings.Join(r.Busy, ", ")+"; a scrub verifies their data")
 	}
 	if len(r.Problems) > 0 {
-		err = fault.New(fault.Internal, fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")
+		err = errcode.Internal.New(fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")
 	}
 	return append(report, r.Problems...), err
 }
@@ -55,5 +56,5 @@ func (m *Manager) checkable(name string) (*clusterpool.Manager, error) {
 	if _, err := m.node.Pools.Find(name); err != nil {
 		return nil, err
 	}
-	return nil, fault.New(fault.Invalid, name+" is a plain pool on one device, and this needs a local pool or a cluster pool", "make one with ringoctl pool create NAME DISK, and move the volumes with ringoctl vm move-disk")
+	return nil, errcode.Invalid.Suggest(name+" is a plain pool on one device, and this needs a local pool or a cluster pool", remedy.CreateLocalPool)
 }

@@ -9,8 +9,8 @@ import (
 	"io"
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 )
 
 var checksumAlgorithms = map[string]func() hash.Hash{"sha1": sha1.New, "sha256": sha256.New, "sha512": sha512.New}
@@ -31,7 +31,7 @@ func withChecksum(r io.Reader, file v1.NewUpload) (io.Reader, error) {
 	}
 	name, want, _ := strings.Cut(file.Checksum, ":")
 	if checksumAlgorithms[name] == nil {
-		return nil, fault.New(fault.Invalid, "the checksum begins with none of sha1:, sha256: and sha512:", "")
+		return nil, errcode.Invalid.New("the checksum begins with none of sha1:, sha256: and sha512:", "")
 	}
 	return &checkedReader{r: r, hash: checksumAlgorithms[name](), want: want, left: file.Size}, nil
 }
@@ -45,7 +45,7 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 	c.left -= uint64(n)
 	if c.left == 0 && n > 0 {
 		if got := hex.EncodeToString(c.hash.Sum(nil)); !strings.EqualFold(got, c.want) {
-			c.err = fault.New(fault.Invalid, "the file does not have the expected checksum, but "+got, "check that the checksum is of this file and version; if so, download or copy it again")
+			c.err = errcode.Invalid.New("the file does not have the expected checksum, but "+got, "check that the checksum is of this file and version; if so, download or copy it again")
 			return 0, c.err
 		}
 	}

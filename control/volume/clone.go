@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/task"
 	"ringo/internal/background"
 	"ringo/node/storage"
@@ -61,7 +61,7 @@ func (m *Manager) StartSalvage(user, from string, s v1.Salvage) (*task.Task, err
 	}
 	saved, ok := strings.CutPrefix(to, poolName+"/")
 	if !ok {
-		return nil, fault.New(fault.Invalid, "name: a volume is salvaged in its own pool", "give a name that begins with "+poolName+"/")
+		return nil, errcode.Invalid.New("name: a volume is salvaged in its own pool", "give a name that begins with "+poolName+"/")
 	}
 	salvage := p.Salvage
 	if s.Unverified {
@@ -73,7 +73,7 @@ func (m *Manager) StartSalvage(user, from string, s v1.Salvage) (*task.Task, err
 // salvageNVRAM replaces an NVRAM volume by its stale copy, since no other volume may get its content.
 func (m *Manager) salvageNVRAM(user, vm, from, to string) (*task.Task, error) {
 	if to != from {
-		return nil, fault.New(fault.Invalid, "name: an NVRAM volume is salvaged in place", "give "+from+" twice")
+		return nil, errcode.Invalid.New("name: an NVRAM volume is salvaged in place", "give "+from+" twice")
 	}
 	return m.tasks.Start(user, "salvage "+from, 0, func(ctx context.Context, _ *task.Task) error { return m.membership().SalvageNVRAM(ctx, vm) })
 }

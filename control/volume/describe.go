@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
@@ -38,7 +39,7 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	all := p.Volumes()
 	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
 	if i < 0 {
-		return v1.VolumeDetails{}, fault.New(fault.NotFound, pool.ErrAbsent.Error()+": "+full, "ringoctl volume list shows them")
+		return v1.VolumeDetails{}, errcode.NotFound.Suggest(pool.ErrAbsent.Error()+": "+full, remedy.ListVolumes)
 	}
 	return m.newIndex().details(full, all[i], all), nil
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/storage/catalog"
 )
 
@@ -16,7 +16,7 @@ func (m *Manager) Unlock(pool, secret string) error {
 		if _, _, err := m.node.Pools.Volume(pool + "/"); err != nil {
 			return err
 		}
-		return fault.New(fault.Invalid, "pool "+pool+" is not encrypted", "")
+		return errcode.Invalid.New("pool "+pool+" is not encrypted", "")
 	}
 	return pools.Unlock(pool, secret)
 }

@@ -13,7 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/control/task"
@@ -76,7 +76,7 @@ func (s *Fetches) Start(user string, q v1.Fetch) (*task.Task, error) {
 }
 
 func errFetching(full string) error {
-	return fault.New(fault.Conflict, "there is a fetch to "+full+" already", "wait for its task, or cancel it")
+	return errcode.Conflict.New("there is a fetch to "+full+" already", "wait for its task, or cancel it")
 }
 
 // Run is Start within the caller's task.
@@ -115,7 +115,7 @@ func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 		return f, nil
 	}
 	if len(s.all) >= maxUploads {
-		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d fetches are running or interrupted already", maxUploads), "wait for the end of one")
+		return nil, errcode.TooMany.New(fmt.Sprintf("%d fetches are running or interrupted already", maxUploads), "wait for the end of one")
 	}
 	if err := fault.Reserve(s.uploads.heap, fetchBytes, "a fetch"); err != nil {
 		return nil, err

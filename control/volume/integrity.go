@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/internal/release"
 	"ringo/node/log"
 	"ringo/storage/catalog"
@@ -20,7 +20,7 @@ func (m *Manager) Scrub(ctx context.Context, pool string, r v1.ScrubRequest) (v1
 	return m.changeIntegrity(pool, func(pools *clusterpool.Manager, now *v1.Integrity) error {
 		switch running := now.Scrub.State == v1.ScrubRunning; {
 		case r.Stop && !running:
-			return fault.New(fault.Conflict, "no scrub of pool "+pool+" is running", "")
+			return errcode.Conflict.New("no scrub of pool "+pool+" is running", "")
 		case r.Stop:
 			return pools.StopScrub(ctx, pool)
 		case running:

@@ -7,9 +7,10 @@ import (
 	"sync/atomic"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/event"
-	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/node"
@@ -104,7 +105,7 @@ func (m *Manager) ReplicaOf(full string) string {
 // checkNoReplica refuses a change that would keep a replica from being synced or promoted.
 func (m *Manager) checkNoReplica(full string) error {
 	if replica := m.ReplicaOf(full); replica != "" {
-		return fault.New(fault.Conflict, "the volume "+full+" belongs to the replica "+replica, "ringoctl replica delete deletes all of that")
+		return errcode.Conflict.Suggest("the volume "+full+" belongs to the replica "+replica, remedy.DeleteReplica)
 	}
 	return nil
 }
@@ -112,7 +113,7 @@ func (m *Manager) checkNoReplica(full string) error {
 // checkNoTemplate refuses a change of a disk of a template, as far as the nodes answer.
 func (m *Manager) checkNoTemplate(full string) error {
 	refuse := func(name string) error {
-		return fault.New(fault.Conflict, "the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
+		return errcode.Conflict.New("the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
 	}
 	for _, name := range m.node.VMs.VolumeUsers()[full] {
 		v, end, err := m.node.VMs.Inspect(name)
@@ -175,7 +176,7 @@ func (m *Manager) clusterPool(full, feature string) (*clusterpool.Pool, error) {
 	}
 	p := m.node.Pools.SlabPool(full)
 	if p == nil {
-		return nil, fault.New(fault.Invalid, feature+": only local pools and cluster pools have them, and "+full+" is in a plain pool", "")
+		return nil, errcode.Invalid.New(feature+": only local pools and cluster pools have them, and "+full+" is in a plain pool", "")
 	}
 	return p, nil
 }
@@ -224,7 +225,7 @@ func (m *Manager) Vacant(full string) error {
 		return err
 	}
 	if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name }) {
-		return fault.New(fault.Conflict, pool.ErrExists.Error()+": "+log.Printable(full), "choose another name, or delete the volume first")
+		return errcode.Conflict.New(pool.ErrExists.Error()+": "+log.Printable(full), "choose another name, or delete the volume first")
 	}
 	return nil
 }

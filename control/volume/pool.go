@@ -1,8 +1,9 @@
 package volume
 
 import (
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/node/log"
 	"ringo/node/storage"
 )
@@ -28,7 +29,7 @@ func (m *Manager) Pools() (all []v1.Pool) {
 // CreatePool formats the device of a pool of ringo.yaml. erase allows it over existing data.
 func (m *Manager) CreatePool(name string, erase bool) (v1.Pool, error) {
 	if m.node.Pools.ClusterPool(name) != nil {
-		return v1.Pool{}, fault.New(fault.Conflict, name+" is a cluster pool already", "give it more LUNs with ringoctl pool add")
+		return v1.Pool{}, errcode.Conflict.Suggest(name+" is a cluster pool already", remedy.AddLUN)
 	}
 	p, err := m.node.Pools.Find(name)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/internal/release"
@@ -28,9 +29,9 @@ func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string
 	case strings.Contains(name, "@") || pool.CheckName(name) != nil:
 		return "", fault.Field("name", "found %q, expected at most 63 letters, digits, '.', '_' and '-', beginning with a letter or digit", name)
 	case v.Snapshot:
-		return "", fault.New(fault.Conflict, full+" is a snapshot", "rename its volume, or clone it")
+		return "", errcode.Conflict.New(full+" is a snapshot", "rename its volume, or clone it")
 	case v.InUse:
-		return "", fault.New(fault.Conflict, "the volume "+full+" is in use by "+cmp.Or(strings.Join(v.UsedBy.List(), ", "), "the node, a task or its linked clones"), "shut down the VMs that use it, or eject it")
+		return "", errcode.Conflict.New("the volume "+full+" is in use by "+cmp.Or(strings.Join(v.UsedBy.List(), ", "), "the node, a task or its linked clones"), "shut down the VMs that use it, or eject it")
 	}
 	if m.node.Pools.ClusterPool(full) != nil {
 		err = m.node.Pools.Level().Require(release.Level04, "renaming a volume of a cluster pool")
@@ -53,7 +54,7 @@ func (m *Manager) checkNotInSettings(full string) error {
 		}
 	}
 	if user != "" {
-		return fault.New(fault.Conflict, user+" names the volume "+full, "change that first")
+		return errcode.Conflict.New(user+" names the volume "+full, "change that first")
 	}
 	return nil
 }

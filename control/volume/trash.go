@@ -3,8 +3,8 @@ package volume
 import (
 	"strings"
 
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/fault"
 	"ringo/node/storage"
 	"ringo/storage/pool"
 )
@@ -33,7 +33,7 @@ func (m *Manager) Restore(entry, full string) error {
 			return err
 		}
 		if to != from {
-			return fault.New(fault.Invalid, "name: a volume is restored in its own pool", "give a name that begins with "+strings.TrimSuffix(entry, id))
+			return errcode.Invalid.New("name: a volume is restored in its own pool", "give a name that begins with "+strings.TrimSuffix(entry, id))
 		}
 		return from.Restore(id, name)
 	})

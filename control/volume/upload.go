@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/internal/limits"
@@ -59,10 +59,10 @@ func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.all) >= maxUploads {
-		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d uploads are open already", maxUploads), "end one, or give it up")
+		return nil, errcode.TooMany.New(fmt.Sprintf("%d uploads are open already", maxUploads), "end one, or give it up")
 	}
 	if slices.ContainsFunc(s.all, func(u *Upload) bool { return u.v.Volume == full }) {
-		return nil, fault.New(fault.Conflict, "there is an upload to "+full+" already", "resume it, or cancel it")
+		return nil, errcode.Conflict.New("there is an upload to "+full+" already", "resume it, or cancel it")
 	}
 	out, pipe := io.Pipe()
 	u := &Upload{in: pipe, v: v1.Upload{ID: version.NewID(), Volume: full, Size: file.Size, Sparse: true, Expires: time.Now().Add(uploadIdle)}}
@@ -100,7 +100,7 @@ func (s *Uploads) Find(id string) (*Upload, error) {
 			return x, nil
 		}
 	}
-	return nil, fault.New(fault.NotFound, "there is no such upload, or not any more", "begin another")
+	return nil, errcode.NotFound.New("there is no such upload, or not any more", "begin another")
 }
 
 func (s *Uploads) remove(gone *Upload) {
@@ -137,16 +137,16 @@ type Part struct {
 // Receive appends a part to the file.
 func (u *Upload) Receive(p Part) error {
 	if !u.sender.TryLock() {
-		return fault.New(fault.Conflict, "another request brings a part at this moment", "send one part after the other")
+		return errcode.Conflict.New("another request brings a part at this moment", "send one part after the other")
 	}
 	defer u.sender.Unlock()
 	v := u.Status()
 	left := v.Size - v.Received
 	switch {
 	case p.Offset != v.Received:
-		return fault.New(fault.Conflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", p.Offset, v.Received), "resume at the offset that the upload has received")
+		return errcode.Conflict.New(fmt.Sprintf("the part begins at %d, and %d bytes have arrived", p.Offset, v.Received), "resume at the offset that the upload has received")
 	case !p.Sparse && p.Length > 0 && uint64(p.Length) > left:
-		return fault.New(fault.Invalid, fmt.Sprintf("the part has %d bytes, and %d are missing", p.Length, left), "")
+		return errcode.Invalid.New(fmt.Sprintf("the part has %d bytes, and %d are missing", p.Length, left), "")
 	case left == 0:
 		return nil
 	}
@@ -180,11 +180,11 @@ func (u *Upload) write(from io.Reader) error {
 		return ended
 	case errors.Is(err, sparse.ErrRecord):
 		u.Cancel() // what came before it cannot be trusted either
-		return fault.New(fault.Invalid, err.Error(), "begin another upload")
+		return errcode.Invalid.New(err.Error(), "begin another upload")
 	case v.Received == v.Size:
 		return u.in.Close()
 	case err != nil:
-		return fault.New(fault.BadRequest, "the part has broken off: "+log.Printable(err.Error()), "resume at the offset that the upload has received")
+		return errcode.BadRequest.New("the part has broken off: "+log.Printable(err.Error()), "resume at the offset that the upload has received")
 	}
 	return nil
 }

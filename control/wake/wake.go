@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/rolling"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/replicated"
@@ -77,7 +79,7 @@ func (w *Waker) Start(u users.User, name string, o v1.PowerOn) (*task.Task, erro
 	case within < minWithin || within > maxWithin:
 		return nil, fault.Field("within", "found %d seconds, expected 10 seconds to 1 hour", within)
 	case name != w.Cluster.Self && !slices.Contains(w.Cluster.OtherNodes(), name):
-		return nil, fault.New(fault.NotFound, "there is no cluster member "+limits.Quote(name)+" to power on", "ringoctl node list shows them; a witness cannot be powered on")
+		return nil, errcode.NotFound.Suggest("there is no cluster member "+limits.Quote(name)+" to power on", remedy.ListNodesToPowerOn)
 	}
 	return w.Tasks.OfVM("").Start(u.Name, "power on "+name, 0, func(ctx context.Context, t *task.Task) error {
 		if name == w.Cluster.Self || w.answers(ctx, name) {
@@ -94,19 +96,19 @@ func (w *Waker) wake(ctx context.Context, t *task.Task, name string, within time
 		targets = append(targets, ether.MAC(record))
 	}
 	if len(targets) == 0 {
-		return fault.New(fault.Conflict, "no MAC address of "+name+" is known", "power it on by hand; a member records its addresses from release 0.4 on")
+		return errcode.Conflict.New("no MAC address of "+name+" is known", "power it on by hand; a member records its addresses from release 0.4 on")
 	}
 	t.SetStep("waiting for "+name+" to boot", 0)
 	for start := time.Now(); ctx.Err() == nil; {
 		networks := w.Node.Networks.Wake(targets)
 		switch {
 		case len(networks) == 0:
-			return fault.New(fault.Conflict, "this node has no network with a link", "ask another node")
+			return errcode.Conflict.New("this node has no network with a link", "ask another node")
 		case wait.Sleep(ctx, interval) && w.answers(ctx, name):
 			t.SetResult(fmt.Sprintf("%s is up after %v", name, time.Since(start).Round(time.Second)))
 			return nil
 		case time.Since(start) >= within:
-			return fault.New(fault.Conflict, fmt.Sprintf("%s does not answer after %v of magic packets for %v on %s", name, within, targets, strings.Join(networks, ", ")),
+			return errcode.Conflict.New(fmt.Sprintf("%s does not answer after %v of magic packets for %v on %s", name, within, targets, strings.Join(networks, ", ")),
 				"enable Wake-on-LAN in its firmware, and ask a node in the same VLAN")
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringo/api/v1"
+	"ringo/api/advice"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 )
 
 // Exit codes.
@@ -93,6 +95,9 @@ func Execute(root *cobra.Command, args []string) int {
 	err = ExplainVersion(err)
 	errOut := root.ErrOrStderr()
 	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), ShortError(err))
+	if own := errcode.Find(err); own != nil && own.Remedy.Name != "" { // a node's error has its advice in its text
+		fmt.Fprintln(errOut, advice.For(own.Remedy))
+	}
 	switch {
 	case !errors.Is(err, ErrUsage):
 		return ExitCode(err)

@@ -2,9 +2,9 @@ package passthrough
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/devices"
 	"ringo/devices/pci"
 	"ringo/internal/passthrough"
@@ -13,7 +13,7 @@ import (
 )
 
 // ErrUnsupported is part of the error for what a VM with a PCI device of the host cannot do.
-var ErrUnsupported = errors.New("a VM with an assigned PCI device cannot do that")
+var ErrUnsupported = errcode.Conflict.New("a VM with an assigned PCI device cannot do that", "")
 
 // Config is what the devices need of their VM.
 type Config struct {

@@ -2,17 +2,17 @@ package xhci
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/devices"
 	"ringo/internal/usbdev"
 	"ringo/memory"
 )
 
 // ErrAssigned is part of the error for what a VM with USB devices of the host cannot do.
-var ErrAssigned = errors.New("a VM with an assigned USB device cannot do that")
+var ErrAssigned = errcode.Conflict.New("a VM with an assigned USB device cannot do that", "")
 
 const (
 	// bufferBytes is what the transfers in flight may take before further ones get only smallBuffer.

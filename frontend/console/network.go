@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/configuration"
 	"ringo/control/fault"
@@ -118,8 +118,8 @@ func repairNetwork(create bool) func(context.Context, *Console, []string) (resul
 
 // byText is an error without what only the API needs.
 func byText(err error) string {
-	if e, ok := errors.AsType[*v1.Error](err); ok {
-		return fault.Summary(e)
+	if fault.HasCode(err) {
+		return fault.Summary(err)
 	}
 	return err.Error()
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/proxy"
@@ -57,7 +59,7 @@ func (s *Server) admit(op *huma.Operation, q *http.Request) (body []byte, share 
 	}
 	class, cost, err := s.cost(op, q, body)
 	if err != nil {
-		return nil, nil, fault.New(http.StatusUnprocessableEntity, "the body is refused: "+err.Error(), "/v1/openapi.json describes what is expected")
+		return nil, nil, errcode.Invalid.New("the body is refused: "+err.Error(), "/v1/openapi.json describes what is expected")
 	}
 	if share, err = s.gate.Acquire(q.Context(), s.laneRole(q), who.Name, class, cost); err != nil {
 		return nil, nil, err
@@ -88,7 +90,7 @@ func bodyLimit(q *http.Request) int64 {
 // readBody reads a body of at most so many bytes. A long one comes with a share.
 func (s *Server) readBody(q *http.Request, role, user string, most int64) ([]byte, *quota.Share, error) {
 	tooLarge := func() error {
-		return fault.New(http.StatusRequestEntityTooLarge, fmt.Sprintf("the request body is too large: at most %d KiB are allowed", most>>10), "")
+		return errcode.TooLarge.New(fmt.Sprintf("the request body is too large: at most %d KiB are allowed", most>>10), "")
 	}
 	size := q.ContentLength
 	if size > most {
@@ -115,9 +117,9 @@ func (s *Server) readBody(q *http.Request, role, user string, most int64) ([]byt
 	case cut || int64(body.Len()) > most:
 		err = tooLarge()
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		err = fault.New(http.StatusRequestTimeout, "the request body has not arrived in time", "send it again")
+		err = &v1.Error{Status: http.StatusRequestTimeout, Found: "the request body has not arrived in time", Do: "send it again"}
 	case err != nil:
-		err = fault.New(http.StatusBadRequest, "the request body has broken off: "+err.Error(), "send it again")
+		err = errcode.BadRequest.New("the request body has broken off: "+err.Error(), "send it again")
 	default:
 		return body.Bytes(), share, nil
 	}

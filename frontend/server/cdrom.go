@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control"
-	"ringo/control/fault"
 )
 
 // Drive is the input of a request that changes a VM's CD drive.
@@ -30,10 +30,10 @@ func cdromRoutes(r *routes, c *control.Control) {
 				named += min(len(source), 1)
 			}
 			if named != 1 {
-				return nil, fault.New(fault.Invalid, "the body does not name one medium", "give one of volume, image, device, san and share")
+				return nil, errcode.Invalid.New("the body does not name one medium", "give one of volume, image, device, san and share")
 			}
 			if full := in.Body.Volume + in.Body.SAN; full != "" && !strings.Contains(full, "/") {
-				return nil, fault.New(fault.Invalid, fmt.Sprintf("%q is no volume or LUN", full), "give volume as POOL/NAME, or san as SAN/NUMBER")
+				return nil, errcode.Invalid.New(fmt.Sprintf("%q is no volume or LUN", full), "give volume as POOL/NAME, or san as SAN/NUMBER")
 			}
 			if err := c.Owners.CheckMedium(ctx, userOf(ctx), in.Body); err != nil {
 				return nil, err

@@ -5,14 +5,14 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/auth"
 	"ringo/internal/background"
@@ -172,9 +172,9 @@ func (n *conn) admit(role string) error {
 	defer n.all.mu.Unlock()
 	switch {
 	case n.all.authenticated >= maxAuthenticated:
-		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxAuthenticated), "close some")
+		return errcode.Unavailable.New(fmt.Sprintf("%d connections are open already", maxAuthenticated), "close some")
 	case n.all.authenticated >= maxAuthenticated-limits.AdministratorConnections && role != v1.RoleAdminister:
-		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already, and the rest is for administrators", n.all.authenticated), "close some")
+		return errcode.Unavailable.New(fmt.Sprintf("%d connections are open already, and the rest is for administrators", n.all.authenticated), "close some")
 	case short && n.all.rescued[role] >= rescueConns:
 		return fault.NoMemory("another connection")
 	case n.all.forget(n): // unless it was just closed

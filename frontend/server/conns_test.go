@@ -9,7 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/quota"
 	"ringo/internal/limits"
@@ -63,6 +64,6 @@ func TestRetryAfterMeansThatNothingWasBegun(t *testing.T) {
 		return w.Header().Get("Retry-After")
 	}
 	require.Equal(t, retryAfter, header(failAdmission, quota.ErrBusy))
-	require.Empty(t, header(failAdmission, fault.New(http.StatusRequestEntityTooLarge, "too large", "")))
+	require.Empty(t, header(failAdmission, errcode.TooLarge.New("too large", "")))
 	require.Empty(t, header(fail, fault.NoMemory("another task")))
 }

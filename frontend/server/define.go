@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
@@ -27,7 +28,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			newDefinition
 		}) (*body[v1.VM], error) {
 			if in.Body.Name != in.Name {
-				return nil, fault.New(http.StatusUnprocessableEntity, "the definition has the name "+in.Body.Name, "POST /v1/vms/NAME/rename gives a VM another name")
+				return nil, errcode.Invalid.New("the definition has the name "+in.Body.Name, "POST /v1/vms/NAME/rename gives a VM another name")
 			}
 			text, err := c.Editor.TextOf(&in.Body, in.RawBody)
 			if err != nil {

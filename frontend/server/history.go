@@ -10,8 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/node/log"
 )
 
@@ -50,7 +49,7 @@ func historyFilter(q url.Values) (wanted func(vm string) bool, week bool, err er
 		case key == "vm":
 		case flag != nil:
 			if *flag, err = strconv.ParseBool(q.Get(key)); err != nil {
-				return nil, false, fault.New(http.StatusUnprocessableEntity, fmt.Sprintf("found %s=%q, expected true or false", key, q.Get(key)), "")
+				return nil, false, errcode.Invalid.New(fmt.Sprintf("found %s=%q, expected true or false", key, q.Get(key)), "")
 			}
 		default:
 			return nil, false, errcode.UnknownField.New("unknown query parameter "+log.Printable(key), "/v1/openapi.json describes what is expected")

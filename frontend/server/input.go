@@ -1,9 +1,7 @@
 package server
 
 import (
-	"net/http"
-
-	"ringo/control/fault"
+	"ringo/api/errcode"
 )
 
 // Change is the input of a conditional change. Embedded inputs are exported because huma sees only
@@ -18,10 +16,10 @@ func (c *Change) check(current string) error {
 	case "*", `"` + current + `"`:
 		return nil
 	case "":
-		return fault.New(http.StatusPreconditionRequired, "the header If-Match is missing, which says what version is to be changed",
+		return errcode.NoVersion.New("the header If-Match is missing, which says what version is to be changed",
 			`send If-Match: "`+current+`", or * for whatever it is now`)
 	}
-	return fault.New(http.StatusPreconditionFailed, "it has changed since it was read: by another user or window, or by itself", "look at it again")
+	return errcode.Stale.New("it has changed since it was read: by another user or window, or by itself", "look at it again")
 }
 
 // Named is the input of operations on one thing.

@@ -7,8 +7,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server/auth"
 )
 
@@ -36,7 +37,7 @@ func (s *Server) loginRoutes(r *routes) {
 		func(ctx context.Context, _ *nothing) (*body[v1.SessionToken], error) {
 			who := auth.From(ctx)
 			if !who.External() || who.SessionToken() == "" {
-				return nil, fault.New(http.StatusConflict, "only a directory user's session has a token", "ringoctl token create makes one for a local user")
+				return nil, errcode.Conflict.Suggest("only a directory user's session has a token", remedy.CreateToken)
 			}
 			return bodyOf(v1.SessionToken{Token: who.SessionToken()}, nil)
 		})
@@ -59,7 +60,7 @@ func (s *Server) loginRoutes(r *routes) {
 // onlyLocal refuses a directory user what would outlast the directory's say, or belongs to the directory.
 func onlyLocal(who *auth.Identity) error {
 	if who.External() {
-		return fault.New(http.StatusForbidden, "a directory user has no tokens, password or one-time codes on the nodes", "ringoctl login begins a session; programs need a local user")
+		return errcode.Forbidden.Suggest("a directory user has no tokens, password or one-time codes on the nodes", remedy.LogInByDirectory)
 	}
 	return nil
 }

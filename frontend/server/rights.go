@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/users"
 	"ringo/frontend/server/auth"
@@ -84,7 +84,7 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 	return false
 }
 
-var errAccessEnded = fault.New(http.StatusForbidden, "the user's credentials or rights have changed since the request began", "send it again")
+var errAccessEnded = errcode.Forbidden.New("the user's credentials or rights have changed since the request began", "send it again")
 
 // checkAccess fails if a request that was allowed has lost its access since. vm is the one that it is
 // about, or empty.
@@ -142,9 +142,9 @@ func errorFor(who *auth.Identity, err error) *v1.Error {
 	}
 	e := describe(who.Request, err)
 	if who.Stale && e.Status == http.StatusNotFound {
-		e.Do = "this node is cut off, or the cluster has no quorum, so it may not know of it; ask another node"
+		e.Advise("this node is cut off, or the cluster has no quorum, so it may not know of it; ask another node")
 	} else if len(who.Unheard) > 0 && e.Code == errcode.NoVM {
-		e.Do = "it may be on a node that does not answer: " + strings.Join(who.Unheard, ", ")
+		e.Advise("it may be on a node that does not answer: " + strings.Join(who.Unheard, ", "))
 	}
 	return e
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/coder/websocket"
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/frontend/rfb"
 	"ringo/frontend/screen"
 	"ringo/frontend/server/auth"
@@ -65,7 +65,7 @@ func (s *Server) admitViewer(r *http.Request) (v *vm.VM, leave func(), err error
 	}
 	leave, err = s.viewers.Admit(v.Name(), keys.Allows(auth.From(r.Context()).Role, v1.RoleOperate))
 	if errors.Is(err, screen.ErrViewers) {
-		err = fault.New(http.StatusTooManyRequests, err.Error(), "close one of them")
+		err = errcode.TooMany.New(err.Error(), "close one of them")
 	}
 	return v, leave, err
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
-	"ringo/control/fault"
+	v1 "ringo/api/v1"
 	"ringo/control/users"
 	"ringo/frontend/server/auth"
 )
@@ -55,10 +55,10 @@ func (s *Server) changePassword(ctx context.Context, in *body[v1.PasswordChange]
 func (s *Server) setTOTP(ctx context.Context, in *body[v1.TOTPChange]) (*body[v1.AccessChange], error) {
 	who, c := auth.From(ctx), in.Body
 	if who.TOTP && c.Secret != "" { // or the password alone would replace the second factor
-		return nil, fault.New(http.StatusConflict, who.Name+" has one-time codes already", "turn them off first")
+		return nil, errcode.Conflict.New(who.Name+" has one-time codes already", "turn them off first")
 	}
 	if who.RequiresTOTP() && c.Secret == "" {
-		return nil, fault.New(http.StatusForbidden, who.Name+" must have one-time codes", "for a new phone, ask an administrator to reset them")
+		return nil, errcode.Forbidden.New(who.Name+" must have one-time codes", "for a new phone, ask an administrator to reset them")
 	}
 	if err := s.confirm(who, c.Password, cmp.Or(c.Secret, who.Secret()), c.Code); err != nil {
 		return nil, err
@@ -84,13 +84,13 @@ func (s *Server) confirm(who *auth.Identity, password, secret, code string) erro
 	}
 	err := s.auth.Confirm(who, password, secret, code)
 	if wait, ok := errors.AsType[auth.Throttled](err); ok {
-		return fault.New(http.StatusTooManyRequests, err.Error(), waitAdvice(wait))
+		return errcode.TooMany.New(err.Error(), waitAdvice(wait))
 	}
 	switch {
 	case errors.Is(err, auth.ErrPassword):
-		return fault.New(http.StatusForbidden, "password: it is not the present one", "")
+		return errcode.Forbidden.New("password: it is not the present one", "")
 	case err != nil:
-		return fault.New(http.StatusForbidden, "code: "+err.Error(), "look at the clocks of the app and of the node")
+		return errcode.Forbidden.New("code: "+err.Error(), "look at the clocks of the app and of the node")
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (s *Server) confirm(who *auth.Identity, password, secret, code string) erro
 // notByToken keeps a token from getting credentials that outlast its revocation.
 func notByToken(who *auth.Identity) error {
 	if who.Method == auth.ByToken {
-		return fault.New(http.StatusForbidden, "a token makes no tokens, users or passwords", "log in with a password or a certificate")
+		return errcode.Forbidden.New("a token makes no tokens, users or passwords", "log in with a password or a certificate")
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/storage/block"
 	"ringo/storage/sparse"
 )
@@ -47,10 +47,10 @@ func sendSparse(w http.ResponseWriter, r *http.Request, d block.Disk, version st
 		return err
 	}
 	if match := r.Header.Get("If-Match"); match != "" && match != "*" && !strings.Contains(match, `"`+version+`"`) {
-		return fault.New(http.StatusPreconditionFailed, "the volume has changed since the download began", "download it again")
+		return errcode.Stale.New("the volume has changed since the download began", "download it again")
 	}
 	if offset > size {
-		return fault.New(http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("offset is %d, and the volume has %d bytes", offset, size), "")
+		return &v1.Error{Status: http.StatusRequestedRangeNotSatisfiable, Found: fmt.Sprintf("offset is %d, and the volume has %d bytes", offset, size)}
 	}
 	w.Header().Set("Content-Type", v1.SparseType)
 	w.Header().Set(v1.VolumeSizeHeader, strconv.FormatUint(size, 10))

@@ -9,7 +9,8 @@ import (
 	"github.com/coder/websocket"
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/limits"
 )
@@ -105,7 +106,7 @@ func number(r *http.Request, name string, other uint64) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 62)
 	if err != nil {
-		return 0, fault.New(http.StatusBadRequest, fmt.Sprintf("found %s=%s, expected a number", name, limits.Quote(text)), "")
+		return 0, errcode.BadRequest.New(fmt.Sprintf("found %s=%s, expected a number", name, limits.Quote(text)), "")
 	}
 	return n, nil
 }

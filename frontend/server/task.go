@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"slices"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control"
-	"ringo/control/fault"
 )
 
 func taskRoutes(r *routes, c *control.Control) {
@@ -41,7 +41,7 @@ func taskRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *identified) (*body[v1.Task], error) {
 			t, err := c.Tasks.Find(in.ID)
 			if err == nil && !seesTask(userOf(ctx), t.Status(), c.VMs.Tags) {
-				err = fault.New(http.StatusForbidden, "the task is another user's", "")
+				err = errcode.Forbidden.New("the task is another user's", "")
 			}
 			return taskBody(t, err)
 		})

@@ -7,7 +7,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/limits"
@@ -57,7 +58,7 @@ func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
 
 // withImage reads the body into memory, since an image is checked whole before it is written.
 func (s *Server) withImage(w http.ResponseWriter, r *http.Request, maxImage int64, use func(image []byte) error) error {
-	tooLarge := fault.New(http.StatusRequestEntityTooLarge, "this is larger than any image of Ringo", "")
+	tooLarge := errcode.TooLarge.New("this is larger than any image of Ringo", "")
 	size := r.ContentLength
 	switch {
 	case size > maxImage:
@@ -71,7 +72,7 @@ func (s *Server) withImage(w http.ResponseWriter, r *http.Request, maxImage int6
 	defer s.control.Heap.Give(uint64(size))
 	image := bytes.NewBuffer(make([]byte, 0, size+1+bytes.MinRead))
 	if _, err := image.ReadFrom(io.LimitReader(newStallReader(w, r), size+1)); err != nil {
-		return fault.New(http.StatusBadRequest, "the image has broken off: "+log.Printable(err.Error()), "send it again")
+		return errcode.BadRequest.New("the image has broken off: "+log.Printable(err.Error()), "send it again")
 	}
 	if int64(image.Len()) > maxImage {
 		return tooLarge

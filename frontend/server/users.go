@@ -10,8 +10,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/quota"
@@ -63,7 +64,7 @@ func (s *Server) tokenRoutes(r *routes) {
 				return nil, err
 			}
 			if in.Body.Role = cmp.Or(in.Body.Role, who.Role); !keys.Allows(who.Role, in.Body.Role) {
-				return nil, fault.New(http.StatusForbidden, who.Name+" has the role "+who.Role+", and asked for "+in.Body.Role, "")
+				return nil, errcode.Forbidden.New(who.Name+" has the role "+who.Role+", and asked for "+in.Body.Role, "")
 			}
 			if in.Body.Role == v1.RoleOwn && who.Role != v1.RoleOwn {
 				return nil, fault.Field("role", "only a user with the role own has such tokens")
@@ -79,7 +80,7 @@ func (s *Server) tokenRoutes(r *routes) {
 	add(r, v1.RoleMonitor, personal(operation(http.MethodDelete, "/v1/tokens/{id}", "revoke-token", "Revoke a token on all nodes of the cluster")),
 		func(ctx context.Context, in *identified) (*body[v1.AccessChange], error) {
 			if who := auth.From(ctx); who.Method == auth.ByToken && tokenOwner(ctx) != "" { // it could end its user's mightier ones
-				return nil, fault.New(http.StatusForbidden, "only a token with the role administer revokes tokens", "log in with a password or a certificate")
+				return nil, errcode.Forbidden.New("only a token with the role administer revokes tokens", "log in with a password or a certificate")
 			}
 			t, done, err := users.Revoke(ctx, tokenOwner(ctx), in.ID)
 			if err == nil {
@@ -118,7 +119,7 @@ func (s *Server) readExchange(r *http.Request, sender string, in any) (share *qu
 		err = json.Unmarshal(body, in)
 	}
 	if err != nil {
-		err = fault.New(http.StatusBadRequest, "this is no directory: "+err.Error(), "")
+		err = errcode.BadRequest.New("this is no directory: "+err.Error(), "")
 	}
 	return share, err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"ringo/control/fault"
+	"ringo/api/errcode"
 	"ringo/frontend/server/auth"
 	"ringo/hv"
 )
@@ -28,7 +28,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	port, err := strconv.ParseUint(r.PathValue("port"), 10, 32)
 	if err != nil || port == 0 {
-		fail(w, r, fault.New(http.StatusBadRequest, fmt.Sprintf("found port %q, expected a number from 1 to 4294967295", r.PathValue("port")), ""))
+		fail(w, r, errcode.BadRequest.New(fmt.Sprintf("found port %q, expected a number from 1 to 4294967295", r.PathValue("port")), ""))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), connectTime)

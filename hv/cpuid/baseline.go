@@ -1,17 +1,17 @@
 package cpuid
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/x86"
 )
 
 // ErrBaseline says that a baseline describes no processor that this build can
 // present, or that a host cannot present it.
-var ErrBaseline = errors.New("baseline not possible")
+var ErrBaseline = errcode.Fallback(errcode.Conflict.New("baseline not possible", ""))
 
 // Vendor is the name that CPUID leaf 0 gives.
 type Vendor string

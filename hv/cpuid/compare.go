@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/vcpu"
 	"ringo/x86"
 )
 
 // ErrDiffers says that a guest would see another processor than before.
-var ErrDiffers = errors.New("CPUID differs")
+var ErrDiffers = errcode.Conflict.New("CPUID differs", "")
 
 // Compare refuses a table that is not what the guest of a snapshot has seen.
 // What is most likely and tells most is named first: features, MAXPHYADDR,

@@ -1,16 +1,16 @@
 package cpuid
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
+	"ringo/api/errcode"
 	"ringo/x86"
 )
 
 // ErrFeature says that a feature's name is not known.
-var ErrFeature = errors.New("unknown CPUID feature")
+var ErrFeature = errcode.Invalid.New("unknown CPUID feature", "")
 
 // Host executes CPUID on the host.
 type Host func(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/memory"
 )
@@ -159,12 +160,12 @@ const (
 
 var (
 	// ErrNotConverging says that the guest dirties memory faster than the connection carries it.
-	ErrNotConverging = errors.New("the guest writes memory faster than the link to the destination carries it; allow a longer downtime, or migrate it when it has less to do")
+	ErrNotConverging = errcode.Conflict.New("the guest writes memory faster than the link to the destination carries it; allow a longer downtime, or migrate it when it has less to do", "")
 	// ErrInDoubt says that the connection broke after "go": only the destination knows whether the
 	// VM runs there. Ask resolves it.
 	ErrInDoubt = errors.New("the line broke when the other node was about to take the VM")
 	// ErrForgotten says that an in-doubt migration can never be resolved.
-	ErrForgotten = errors.New("the destination has restarted without node.state, and does not know whether the VM has run there")
+	ErrForgotten = errcode.Conflict.New("the destination has restarted without node.state, and does not know whether the VM has run there", "")
 )
 
 // Check runs the destination's precheck, and sends nothing else.

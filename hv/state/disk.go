@@ -2,9 +2,9 @@ package state
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/snapshot"
@@ -15,7 +15,7 @@ import (
 var schemaDisk = snapshot.Schema{Name: "disk", Version: 1}
 
 // ErrConfig says that a snapshot does not fit the VM's definition. It is hv.ErrConfig.
-var ErrConfig = errors.New("bad VM definition")
+var ErrConfig = errcode.Fallback(errcode.Conflict.New("bad VM definition", ""))
 
 // localDisk is a RAM disk, whose content is part of a snapshot.
 type localDisk struct {

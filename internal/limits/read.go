@@ -7,10 +7,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"ringo/api/errcode"
 )
 
 // ErrTooLarge is wrapped by the error for a file that is longer than its limit.
-var ErrTooLarge = errors.New("the file is too large")
+var ErrTooLarge = errcode.Fallback(errcode.Invalid.New("the file is too large", ""))
 
 // ReadFile is os.ReadFile for a file of up to most bytes. It refuses a longer regular file without
 // reading it, and reads a pipe or a device no further than the limit.

@@ -1,9 +1,11 @@
 package passthrough
 
-import "errors"
+import (
+	"ringo/api/errcode"
+)
 
 // ErrRefused is part of the error for a device that cannot be assigned, or not now.
-var ErrRefused = errors.New("it cannot be assigned")
+var ErrRefused = errcode.Conflict.New("it cannot be assigned", "")
 
 // Limits.
 const (

@@ -1,8 +1,10 @@
 package release
 
 import (
-	"errors"
 	"fmt"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // Level is the release whose formats and features a node or a cluster uses. An update keeps it, so that the way
@@ -24,7 +26,7 @@ const (
 func (l Level) String() string { return fmt.Sprintf("0.%d", int(l)) }
 
 // ErrNotFinal says that something needs a higher level.
-var ErrNotFinal = errors.New("the upgrade is not final")
+var ErrNotFinal = errcode.EarlierVersion.Suggest("the upgrade is not final", remedy.Finalize)
 
 // Require fails if a level is below the one that something needs.
 func (l Level) Require(needed Level, what string) error {

@@ -1,13 +1,15 @@
 package budget
 
 import (
-	"errors"
 	"runtime"
 	"sync/atomic"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // ErrExceeded reports that the host has no memory left for an owner.
-var ErrExceeded = errors.New("out of host memory")
+var ErrExceeded = errcode.Unavailable.Suggest("out of host memory", remedy.FreeHostMemory)
 
 // Source supplies the bytes of an account without a fixed budget. An Account is one too.
 type Source interface {

@@ -21,14 +21,20 @@ type HeapUsage struct {
 	Borrowed uint64            // from guest memory
 }
 
-// Shortage is an ErrNoMemory if the heap is beyond its limit.
+// Shortage returns a Lack if the heap is beyond its limit.
 func (u Usage) Shortage() error {
 	if !u.short {
 		return nil
 	}
-	return fmt.Errorf("%w: Ringo itself uses %s of the %s that the VMs leave it, and takes no new work; running VMs go on",
-		ErrNoMemory, mib(u.Heap.Used), mib(u.Heap.Limit))
+	return Lack(fmt.Sprintf("Ringo itself uses %s of the %s that the VMs leave it, and takes no new work; running VMs go on",
+		mib(u.Heap.Used), mib(u.Heap.Limit)))
 }
+
+// Lack is an ErrNoMemory with its reason, which lies in the node and not in the VM that is refused.
+type Lack string
+
+func (l Lack) Error() string { return fmt.Sprintf("%v: %s", ErrNoMemory, string(l)) }
+func (l Lack) Unwrap() error { return ErrNoMemory }
 
 // Usage measures the heap and adds up.
 func (c *Controller) Usage() Usage {

@@ -27,7 +27,7 @@ type Replacement struct {
 func (i Installer) PlanReplacement(q v1.NewBootDisk) (*Replacement, error) {
 	mirror := i.Node.Config.Store().Mirror()
 	if mirror == nil {
-		return nil, errcode.Conflict.New("the node was not installed on two disks", "install it anew with --mirror, and adopt its pools")
+		return nil, errcode.Conflict.New("the node was not installed on two disks", "install it anew on two mirrored disks, and adopt its pools")
 	}
 	have := mirror.Partitions()
 	if len(have) != store.MirrorCopies-1 {

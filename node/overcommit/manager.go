@@ -151,7 +151,7 @@ func (m *Manager) AwaitReservations() error {
 			if err := m.swap.problem(); err != nil {
 				why = err.Error()
 			}
-			return fmt.Errorf("%w: dynamic VMs still hold %s of its reservation: %s", admission.ErrNoMemory, mib(uint64(owed)), why)
+			return admission.Lack(fmt.Sprintf("dynamic VMs still hold %s of its reservation: %s", mib(uint64(owed)), why))
 		}
 		if !wait.Sleep(m.env.Life, 20*time.Millisecond) {
 			return context.Cause(m.env.Life)

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/internal/limits"
@@ -146,8 +148,13 @@ func (m *Manager) definitionIn(about *checkpoint.About, v *vm.VM) (*bundle.VM, e
 }
 
 func errNeedsPowerOff(d *bundle.VM, i int) error {
-	return fmt.Errorf("VM %s: disk %d, %s, has no snapshots and is %w; shut the VM down, or leave the disk out of a backup or an export with --skip-disk %[1]s:%[2]d",
-		d.Name, i, d.Disks[i].Source(), errdefs.ErrInUse)
+	return errUnexportable(d, i, "has no snapshots and is %w; shut the VM down, or exclude the disk")
+}
+
+// errUnexportable refuses an export because of one disk. why is a format with a %w for errdefs.ErrInUse.
+func errUnexportable(d *bundle.VM, i int, why string) error {
+	err := fmt.Errorf("VM %s: disk %d, %s, "+why+" %[1]s:%[2]d", d.Name, i, d.Disks[i].Source(), errdefs.ErrInUse)
+	return errcode.InUse.WrapSuggest(err, remedy.SkipDisk.ForItem(d.Name, strconv.Itoa(i)))
 }
 
 // skips reports whether an export leaves out the disk with a number.
@@ -183,8 +190,7 @@ func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err erro
 		switch x := &d.Disks[i]; {
 		case skips(o, i, x) || x.Image != "" || x.RAM != 0 || x.Backup != "" || o.Snapshot != "" && x.NoSnapshot && !x.ReadOnly:
 		case x.MultiWriter:
-			return false, fmt.Errorf("VM %s: disk %d, %s, is multi-writer and may be %w elsewhere; back it up on its array, and leave it out with --skip-disk %[1]s:%[2]d",
-				d.Name, i, x.Source(), errdefs.ErrInUse)
+			return false, errUnexportable(d, i, "is multi-writer and may be %w elsewhere; back it up on its array, and exclude the disk")
 		case x.NeedsPowerOff() && on:
 			return false, errNeedsPowerOff(d, i)
 		case x.NeedsPowerOff() || x.ReadOnly || m.env.Pools.IsSealed(x.Volume):

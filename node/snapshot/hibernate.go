@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/log"
@@ -66,7 +67,7 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 	case d.FaultTolerant && v.IsHA(): // a takeover would outdate the saved state
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it is fault-tolerant", "turn fault-tolerant off first")
 	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
-		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", "convert that with ringoctl vm move-disk")
+		return errcode.Conflict.Suggest("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", remedy.ConvertDisk)
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a LUN or a disk of the machine, whose changes would go unnoticed", "move that disk to a volume")
 	case len(m.savedStatesIn(d.Name)) > 0:
@@ -85,7 +86,7 @@ func (t *taking) checkHibernation() error {
 	case !vm.IsOn(t.vm.Machine().State()):
 		return fmt.Errorf("VM %s: %w: it is off", t.about.VM, hv.ErrState)
 	case t.vm.IsHA() && t.manager.env.Pools.ClusterPool(t.home.Name) == nil:
-		return errcode.Conflict.New("the HA VM "+t.about.VM+" needs a cluster pool for its memory", "make one with ringoctl pool create")
+		return errcode.Conflict.Suggest("the HA VM "+t.about.VM+" needs a cluster pool for its memory", remedy.CreateClusterPool)
 	}
 	return nil
 }
@@ -153,7 +154,7 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 		v.Log().Logf(log.LevelWarn, "VM %s: boots anew: its saved state is of an earlier VM, or a failure has left only a part of it", v.Name())
 		return false, m.Delete(v.Name(), v1.SavedState)
 	case s.Problem != "":
-		err = errcode.Conflict.New(s.Problem, discardAdvice(v.Name()))
+		err = errcode.Conflict.Suggest(s.Problem, remedy.DiscardSavedState.For(v.Name()))
 	default:
 		err = m.resume(v, s)
 	}
@@ -165,10 +166,6 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 		v.Log().Logf(log.LevelInfo, "VM %s: has no guest agent that would set its clock", v.Name())
 	}
 	return true, nil
-}
-
-func discardAdvice(vm string) string {
-	return "boot it anew after: ringoctl vm hibernate --discard " + vm
 }
 
 func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
@@ -235,8 +232,8 @@ func (m *Manager) checkUnchanged(a *checkpoint.About) error {
 		case err != nil:
 			return err
 		case changed:
-			return errcode.Conflict.New("its volume "+volume+" was changed meanwhile",
-				fmt.Sprintf("undo that with: ringoctl snapshot revert %s %s; or %s", a.VM, v1.SavedState, discardAdvice(a.VM)))
+			return errcode.Conflict.Suggest("its volume "+volume+" was changed meanwhile",
+				remedy.RevertOrDiscardSavedState.ForItem(a.VM, v1.SavedState))
 		}
 	}
 	return nil

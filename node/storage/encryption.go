@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/machine/nvram"
 	"ringo/node/health"
 	"ringo/storage/catalog"
@@ -19,7 +20,7 @@ import (
 )
 
 // ErrDecrypts says that data would leave its encryption without the user's consent.
-var ErrDecrypts = errcode.Decrypts.New("the data would be stored in plaintext", "choose an encrypted pool, or allow it with --decrypt")
+var ErrDecrypts = errcode.Decrypts.Suggest("the data would be stored in plaintext", remedy.AllowDecryption)
 
 // SetTangClient gives the pools their way to Tang servers, once the node has a network.
 func (s *Pools) SetTangClient(f func(origin *url.URL) *http.Client) { s.tangClient.Store(&f) }

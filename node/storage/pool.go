@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
 	"ringo/memory/budget"
@@ -16,7 +17,7 @@ import (
 )
 
 // ErrNoPool says that ringo.yaml defines no pool of that name.
-var ErrNoPool = errcode.NotFound.New("no such pool", "make it with ringoctl pool create, or take its disks over with ringoctl pool adopt")
+var ErrNoPool = errcode.NotFound.Suggest("no such pool", remedy.CreateOrAdoptPool)
 
 // Pool is a plain pool of ringo.yaml: one disk of the host that holds volumes.
 type Pool struct {

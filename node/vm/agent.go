@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/internal/wait"
 	"ringo/node/guestagent"
@@ -141,7 +142,7 @@ func (g *Agent) Guest() *v1.Guest {
 func (g *Agent) Client() (*guestagent.Client, error) {
 	switch a, name := g.run.Load(), g.vm.Name(); {
 	case !g.vm.Definition().Agent:
-		return nil, errcode.Conflict.New("the VM "+name+" has no guest agent", "ringoctl vm set "+name+" agent=true, and restart it")
+		return nil, errcode.Conflict.Suggest("the VM "+name+" has no guest agent", remedy.EnableAgent.For(name))
 	case !a.current() || g.vm.machine().State() != hv.StateRunning:
 		return nil, errcode.Conflict.New("the VM "+name+" is not running", "")
 	case !a.client.Listens():

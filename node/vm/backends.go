@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -172,16 +171,14 @@ func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle,
 	return s.env.Storage.CloudInit(b, v, macs)
 }
 
+// backendProblem names the entry of the definition whose storage or network cannot be opened. Storage that may
+// come back keeps its kind, by which a start is repeated later. Anything else is a bad value.
 func backendProblem(v *bundle.VM, list string, i int, err error) error {
 	key := fmt.Sprintf("%s[%d]", list, i)
-	if errors.Is(err, san.ErrUnavailable) {
-		return v.Problem(key, san.ErrUnavailable, "%s", strings.TrimPrefix(err.Error(), san.ErrUnavailable.Error()+": "))
-	}
-	if errors.Is(err, clusterpool.ErrLocked) {
-		return v.Problem(key, clusterpool.ErrLocked, "%s", strings.Replace(err.Error(), clusterpool.ErrLocked.Error()+": ", "", 1))
-	}
-	if errors.Is(err, clusterpool.ErrUnavailable) {
-		return v.Problem(key, clusterpool.ErrUnavailable, "%s", strings.Replace(err.Error(), clusterpool.ErrUnavailable.Error()+": ", "", 1))
+	for _, kind := range []error{san.ErrUnavailable, clusterpool.ErrLocked, clusterpool.ErrUnavailable} {
+		if errors.Is(err, kind) {
+			return v.Problem(key, errcode.Restate(kind, "cannot be opened"), "%v", err)
+		}
 	}
 	return v.Problem(key, bundle.ErrValue, "%v", err)
 }

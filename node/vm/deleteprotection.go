@@ -6,12 +6,13 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // ErrDeleteProtected returns the error for an operation that the delete-protection of a VM forbids.
 func ErrDeleteProtected(vm, operation string) error {
-	return errcode.Conflict.New(fmt.Sprintf("cannot %s: the VM %s has delete protection", operation, vm),
-		fmt.Sprintf("turn that off first: ringoctl vm set %s delete-protection=false", vm))
+	return errcode.Conflict.Suggest(fmt.Sprintf("cannot %s: the VM %s has delete protection", operation, vm),
+		remedy.EndDeleteProtection.For(vm))
 }
 
 // CheckKeepsDisks refuses a change that takes a persistent disk from a VM that has delete-protection before and after it.

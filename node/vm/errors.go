@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 var (
@@ -12,7 +13,7 @@ var (
 	// ErrRunning means that the operation needs a stopped VM.
 	ErrRunning = errcode.Conflict.New("it is on", "")
 	// ErrHA means that the operation is not possible on an HA VM, which the cluster owns.
-	ErrHA = errcode.Conflict.New("it belongs to the cluster", "stop it, and make it a local VM with ringoctl vm unprotect")
+	ErrHA = errcode.Conflict.Suggest("it belongs to the cluster", remedy.Unprotect)
 	// ErrTemplate means that the operation is not possible on a template.
 	ErrTemplate = errcode.Conflict.New("it is a template", "create a VM from it, or convert it to a VM first")
 	// ErrCopying means that a VM must not run while its disks are copied.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/storage/clusterpool"
@@ -32,8 +33,8 @@ func (v *VM) IsHibernated() bool {
 
 // ErrHibernated returns the error for an operation that the saved state of a VM does not allow.
 func ErrHibernated(vm, operation string) error {
-	return errcode.Conflict.New(fmt.Sprintf("cannot %s: the VM %s is hibernated", operation, vm),
-		"start it first, or give up its memory with: ringoctl vm hibernate --discard "+vm)
+	return errcode.Conflict.Suggest(fmt.Sprintf("cannot %s: the VM %s is hibernated", operation, vm),
+		remedy.StartOrDiscardSavedState.For(vm))
 }
 
 // resumption is a start from a saved state. It reads the guest's memory, so it runs without VM.op.

@@ -3,7 +3,6 @@ package vm
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -68,7 +67,10 @@ func whyRefused(err error) string {
 	if errors.As(err, new(*admission.Refusal)) || errors.As(err, new(*overcommit.Refusal)) {
 		return err.Error()
 	}
-	return "cannot start: " + strings.TrimPrefix(err.Error(), admission.ErrNoMemory.Error()+": ")
+	if reason, ok := errors.AsType[admission.Lack](err); ok {
+		return "cannot start: " + string(reason)
+	}
+	return "cannot start: " + err.Error()
 }
 
 // releaseIfOff ends the reservation after an operation that has stopped the VM or failed to start

@@ -5,6 +5,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/machine/nvram"
 	"ringo/node/log"
 	"ringo/node/store"
@@ -14,7 +15,7 @@ import (
 // stays in the NVRAM, unused.
 
 // ErrTPM means that a change would discard a TPM.
-var ErrTPM = errcode.Conflict.New("its TPM would be discarded, with the keys of disks that BitLocker or LUKS has bound to it", "back the VM up, or have its recovery keys; then: ringoctl vm delete --discard-tpm")
+var ErrTPM = errcode.Conflict.Suggest("its TPM would be discarded, with the keys of disks that BitLocker or LUKS has bound to it", remedy.DeleteDiscardingTPM)
 
 // CheckNoTPM refuses the deletion of a VM whose NVRAM has a TPM.
 func CheckNoTPM(name string, content []byte) error {

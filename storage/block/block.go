@@ -1,13 +1,17 @@
 package block
 
-import "errors"
+import (
+	"errors"
+
+	"ringo/api/errcode"
+)
 
 // Errors of a request; ErrGone also holds for all later requests. Disks wrap these with details.
 var (
-	ErrRange       = errors.New("beyond the end of the disk, or not a multiple of its sectors")
-	ErrReadOnly    = errors.New("the disk is read-only")
+	ErrRange       = errcode.Invalid.New("beyond the end of the disk, or not a multiple of its sectors", "")
+	ErrReadOnly    = errcode.Conflict.New("the disk is read-only", "")
 	ErrUnsupported = errors.New("the disk cannot do this")
-	ErrNoSpace     = errors.New("no space is left under the disk")
+	ErrNoSpace     = errcode.NoSpace.New("no space is left under the disk", "delete volumes, or add space: to the pool, or to the NAS or array under it if that is full")
 	ErrMedium      = errors.New("the medium failed")
 	ErrGone        = errors.New("the disk is gone")
 )

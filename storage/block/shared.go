@@ -3,6 +3,8 @@ package block
 import (
 	"context"
 	"errors"
+
+	"ringo/api/errcode"
 )
 
 // Errors of a shared disk.
@@ -10,7 +12,7 @@ var (
 	// ErrFenced says that this node has lost its reservation, to another node or to none, and that
 	// its writes do not reach the disk. That lasts until a node that is still entitled to the disk
 	// calls Fence again.
-	ErrFenced = errors.New("the disk is reserved, and not for this node")
+	ErrFenced = errcode.Conflict.New("the disk is reserved, and not for this node", "")
 	// ErrMiscompare says that CompareAndWrite has found other data, and has not written.
 	ErrMiscompare = errors.New("the disk does not hold there what was expected")
 )

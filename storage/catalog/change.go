@@ -1,9 +1,10 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"math"
+
+	"ringo/api/errcode"
 )
 
 // Change is one log entry: exactly one of its operations is set.
@@ -41,12 +42,12 @@ type Change struct {
 
 // Errors of Apply, which wraps them with details.
 var (
-	ErrStale    = errors.New("changed meanwhile")
-	ErrNotFound = errors.New("not found")
-	ErrExists   = errors.New("exists already")
-	ErrInUse    = errors.New("in use")
-	ErrNoSpace  = errors.New("the pool is full")
-	ErrInvalid  = errors.New("not possible")
+	ErrStale    = errcode.Conflict.New("changed meanwhile", "look at it again")
+	ErrNotFound = errcode.NotFound.New("not found", "")
+	ErrExists   = errcode.Exists.New("exists already", "")
+	ErrInUse    = errcode.InUse.New("in use", "")
+	ErrNoSpace  = errcode.NoSpace.New("the pool is full", "")
+	ErrInvalid  = errcode.Invalid.New("not possible", "")
 )
 
 // Apply applies a change. After an error the state is unchanged.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/internal/lazyregexp"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -18,7 +19,7 @@ import (
 const minSlabs = 8
 
 // ErrForeign says that a LUN holds something that adding it to a pool would destroy.
-var ErrForeign = errors.New("it is not empty")
+var ErrForeign = errcode.Conflict.New("it is not empty", "")
 
 var poolNames = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
@@ -120,7 +121,7 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 	}
 	if !n.Erase || c.header != nil {
 		if err := c.checkEmpty(); err != nil && !(n.Erase && errors.Is(err, ErrForeign)) {
-			return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
+			return errors.Join(errcode.About(c.String(), err), c.free())
 		}
 	}
 	h := &slab.Header{LUN: newID(), Pool: p.ID, Copies: p.Copies, Era: p.Era, KeyID: p.KeyID(), Slab: cmp.Or(slab.Size(p.Slab), slab.SizeFor(c.registry.Info().Size))}

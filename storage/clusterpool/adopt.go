@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -18,7 +20,7 @@ import (
 )
 
 // ErrIncomplete says that an adoption would lose or outdate volumes, so a person has to decide.
-var ErrIncomplete = errors.New("not all of the pool was found")
+var ErrIncomplete = errcode.Conflict.New("not all of the pool was found", "")
 
 // AdoptLUN takes a LUN of a pool from the cluster that has it, which is fenced if it still lives. The
 // pool gets the name here. When all its LUNs are taken, Adopt finds its volumes.
@@ -32,10 +34,10 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 		return err
 	}
 	if err := c.unlock(n.RecoveryKey); err != nil {
-		return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
+		return errors.Join(errcode.About(c.String(), err), c.free())
 	}
 	if err := c.enterPool(ctx); err != nil {
-		return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
+		return errors.Join(errcode.About(c.String(), err), c.free())
 	}
 	h := c.header
 	h.Era++
@@ -56,7 +58,7 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 }
 
 // ErrNeedsRecoveryKey says that a LUN of an encrypted pool cannot be adopted.
-var ErrNeedsRecoveryKey = errors.New("its pool is encrypted, and the recovery key is missing")
+var ErrNeedsRecoveryKey = errcode.Locked.Suggest("its pool is encrypted, and the recovery key is missing", remedy.GiveRecoveryKey)
 
 // unlock gets the key of the LUN's pool, before the old cluster is fenced. A later LUN needs no recovery key.
 func (c *candidate) unlock(recoveryKey string) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/fenceprobe"
@@ -29,7 +30,7 @@ func (m *Manager) openCandidate(ctx context.Context, pool string, n NewLUN) (*ca
 	}
 	for _, l := range m.State().LUNs {
 		if !n.Local && l.String() == c.String() {
-			return nil, fmt.Errorf("%s: %w, in pool %s", l, catalog.ErrExists, l.Pool)
+			return nil, errcode.About(l.String(), fmt.Errorf("%w, in pool %s", catalog.ErrExists, l.Pool))
 		}
 	}
 	m.routes.AwaitRemoved(ctx)
@@ -48,7 +49,7 @@ func (m *Manager) openCandidate(ctx context.Context, pool string, n NewLUN) (*ca
 		err = nil
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
+		return nil, errors.Join(errcode.About(c.String(), err), c.free())
 	}
 	return c, nil
 }
@@ -88,7 +89,7 @@ func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() erro
 	err := prepare()
 	stop()
 	if err != nil {
-		err = fmt.Errorf("%s: %w", c, err)
+		err = errcode.About(c.String(), err)
 	}
 	if err = errors.Join(err, c.free()); err == nil {
 		err = m.propose(ctx, &catalog.Change{SizeLUN: &catalog.SizeLUN{LUN: c.ID, Slabs: slabs}})

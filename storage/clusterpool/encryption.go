@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/unlock"
@@ -15,12 +17,7 @@ import (
 )
 
 // ErrLocked says that this node does not have the key of an encrypted pool. It counts as ErrUnavailable.
-var ErrLocked error = lockedError{}
-
-type lockedError struct{}
-
-func (lockedError) Error() string { return "the pool is locked" }
-func (lockedError) Unwrap() error { return ErrUnavailable }
+var ErrLocked = errcode.Locked.WrapSuggest(errcode.Restate(ErrUnavailable, "the pool is locked"), remedy.Unlock)
 
 // Keys returns the keyring of the manager's pools.
 func (m *Manager) Keys() *unlock.Keyring { return m.keys }

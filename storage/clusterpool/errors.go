@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
@@ -12,7 +14,7 @@ import (
 
 // ErrUnavailable says that a volume cannot be opened now, and may be later: the cluster has no
 // quorum, or no current leg is reachable.
-var ErrUnavailable = errors.New("not available now")
+var ErrUnavailable = errcode.Fallback(errcode.Unavailable.Suggest("not available now", remedy.ShowPool))
 
 func inUse(v *catalog.Volume) error {
 	if v == nil {

@@ -1,16 +1,17 @@
 package diskimage
 
 import (
-	"errors"
 	"fmt"
 	"io"
+
+	"ringo/api/errcode"
 )
 
 // Errors of an image, which are wrapped with details.
 var (
-	ErrIncomplete  = errors.New("the disk image is incomplete")
-	ErrCorrupt     = errors.New("the disk image is corrupt")
-	ErrUnsupported = errors.New("cannot read this disk image")
+	ErrIncomplete  = errcode.Fallback(errcode.Invalid.New("the disk image is incomplete", "download or copy the image again"))
+	ErrCorrupt     = errcode.Fallback(errcode.Invalid.New("the disk image is corrupt", "download or copy the image again, or check it with qemu-img check"))
+	ErrUnsupported = errcode.Fallback(errcode.Invalid.New("cannot read this disk image", "do that, and upload the result"))
 )
 
 func incomplete(format string, args ...any) error  { return wrap(ErrIncomplete, format, args) }

@@ -2,15 +2,16 @@ package imagefile
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/storage/diskimage"
 )
 
 // ErrFormat says that a file is no raw disk, and has no format that is read here.
-var ErrFormat = errors.New("the file cannot be used as a disk")
+var ErrFormat = errcode.Fallback(errcode.Invalid.Suggest("the file cannot be used as a disk", remedy.ConvertOrUploadRaw))
 
 // format is a kind of file that cannot be used as a disk as it is.
 type format struct {
@@ -25,7 +26,7 @@ type format struct {
 }
 
 // ErrAppliance is the ErrFormat of an OVA, which is of no use as a raw disk either.
-var ErrAppliance = fmt.Errorf("%w", ErrFormat)
+var ErrAppliance = errcode.Invalid.Wrap(ErrFormat, "")
 
 const ova = "an OVA archive"
 

@@ -3,13 +3,15 @@ package imagefile
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // ErrTruncated says that a raw image is shorter than its own content tells.
-var ErrTruncated = errors.New("the disk image is incomplete")
+var ErrTruncated = errcode.Fallback(errcode.Invalid.Suggest("the disk image is incomplete", remedy.CopyAgainOrUploadRaw))
 
 // checkLength refuses a raw image that ends before its GPT, its MBR or its ISO 9660 volume does.
 func checkLength(head []byte, length uint64) error {

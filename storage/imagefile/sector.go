@@ -2,13 +2,15 @@ package imagefile
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // ErrSector says that a guest would not find the partitions of an image.
-var ErrSector = errors.New("the image was made for another sector size")
+var ErrSector = errcode.Fallback(errcode.Invalid.Suggest("the image was made for another sector size", remedy.FixSectorsOrUploadRaw))
 
 // CheckSector refuses the content of a disk whose partition table counts in other sectors than
 // those that the guest is going to see.

@@ -10,15 +10,16 @@ import (
 	"strconv"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/storage/iscsi/pdu"
 	"ringo/storage/scsi"
 )
 
 // Permanent errors of a login.
 var (
-	ErrAuth       = errors.New("the target does not accept who we are; look at the user, the secret, and the initiators that it knows")
-	ErrTargetAuth = errors.New("the target has not proved that it knows its secret")
-	ErrTarget     = errors.New("the portal has no target of this name")
+	ErrAuth       = errcode.Conflict.New("the target does not accept who we are; look at the user, the secret, and the initiators that it knows", "")
+	ErrTargetAuth = errcode.Conflict.New("the target has not proved that it knows its secret", "")
+	ErrTarget     = errcode.Conflict.New("the portal has no target of this name", "")
 	ErrNoLUN      = scsi.ErrNoLUN
 )
 

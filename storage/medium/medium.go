@@ -6,18 +6,19 @@ import (
 	"fmt"
 	"strings"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 	"ringo/storage/iso9660"
 )
 
 // Errors of a disk or an image.
 var (
-	ErrNone     = errors.New("this is no disk with two images of Ringo")
-	ErrTooLarge = errors.New("the image is larger than its place on the disk")
-	ErrNotRingo = errors.New("this is no image of Ringo")
-	ErrDamaged  = errors.New("the image is damaged")
+	ErrNone     = errcode.Fallback(errcode.Conflict.New("this is no disk with two images of Ringo", ""))
+	ErrTooLarge = errcode.Invalid.New("the image is larger than its place on the disk", "send the smaller build/ringo-release (make release), or the file ringo of a package")
+	ErrNotRingo = errcode.Invalid.New("this is no image of Ringo", "send build/ringo-release, or the file ringo of a package")
+	ErrDamaged  = errcode.Invalid.New("the image is damaged", "copy or build it again")
 
-	ErrNoPackSlot = errors.New("the disk has no slot for a driver pack")
+	ErrNoPackSlot = errcode.Conflict.New("the disk has no slot for a driver pack", "")
 )
 
 // Slots are the names of the two images.

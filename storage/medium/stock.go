@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 	"ringo/storage/iso9660"
 )
 
 // ErrNotStock says that an image is not the stock one, whose bundle is a file of zeros.
-var ErrNotStock = errors.New("this is not the stock image of Ringo, ringo-stock.iso")
+var ErrNotStock = errcode.Invalid.New("this is not the stock image of Ringo, ringo-stock.iso", "")
 
 // maxESP bounds what an uploaded image makes ESP4Kn allocate.
 const maxESP = 8 << 20

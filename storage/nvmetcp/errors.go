@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 )
 
 // Errors of Open and OpenRegistry that another attempt does not cure.
 var (
-	ErrRefused     = errors.New("the target refuses the connection")
-	ErrNoNamespace = errors.New("the subsystem has no such namespace for this host")
+	ErrRefused     = errcode.Conflict.New("the target refuses the connection", "")
+	ErrNoNamespace = errcode.NotFound.New("the subsystem has no such namespace for this host", "")
 	ErrUnusable    = errors.New("the target cannot be used")
 )
 

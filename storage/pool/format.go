@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 )
 
@@ -35,8 +36,8 @@ const (
 
 // Errors of Open, which wraps them with details.
 var (
-	ErrNoPool  = errors.New("there is no storage pool")
-	ErrNewer   = errors.New("the storage pool is of a newer version of Ringo")
+	ErrNoPool  = errcode.Conflict.New("there is no storage pool", "make the pool first")
+	ErrNewer   = errcode.Conflict.New("the storage pool is of a newer version of Ringo", "")
 	ErrDamaged = errors.New("the storage pool is damaged")
 )
 

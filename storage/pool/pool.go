@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
 	"ringo/storage/block"
@@ -15,9 +17,9 @@ import (
 
 // Errors of operations on a volume.
 var (
-	ErrExists = errors.New("there is already a volume of this name")
-	ErrAbsent = errors.New("there is no volume of this name")
-	ErrInUse  = errors.New("the volume is in use")
+	ErrExists = errcode.Exists.New("there is already a volume of this name", "choose another name, or delete the volume first")
+	ErrAbsent = errcode.NotFound.Suggest("there is no volume of this name", remedy.ListVolumes)
+	ErrInUse  = errcode.InUse.New("the volume is in use", "stop the VM that has it, or wait for the end of what uses it")
 	// ErrMayExist marks a failed Capture.Commit whose write may have landed, or is repeated by the next commit.
 	ErrMayExist = errors.New("the snapshot may exist nevertheless")
 )

@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"io"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 	"ringo/storage/sparse"
 )
 
 // ErrReserve says that an import has stopped at the space that is kept for running VMs. It is a
 // block.ErrNoSpace.
-var ErrReserve = fmt.Errorf("%w: the rest of the pool is reserved for the writes of running VMs", block.ErrNoSpace)
+var ErrReserve = errcode.NoSpace.Wrap(
+	fmt.Errorf("%w: the rest of the pool is reserved for the writes of running VMs", block.ErrNoSpace),
+	"delete volumes, or take a larger pool; the space of this copy is free again")
 
 // ImportReserve returns how many bytes of a capacity the import of a Foreign stream leaves free.
 func ImportReserve(capacity uint64) uint64 { return min(capacity/20, 16<<30) }

@@ -11,12 +11,13 @@ import (
 	"io"
 	"math"
 
+	"ringo/api/errcode"
 	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
 // ErrIncomplete says that the file of an image lacks its end.
-var ErrIncomplete = errors.New("the qcow2 image is incomplete")
+var ErrIncomplete = errcode.Fallback(errcode.Invalid.New("the qcow2 image is incomplete", "download or copy the image again"))
 
 // CheckOptions say how far Check goes.
 type CheckOptions struct {

@@ -3,18 +3,18 @@ package qcow2
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 
+	"ringo/api/errcode"
 	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
 // Errors of an image, which are wrapped with details.
 var (
-	ErrNoImage     = errors.New("this is no qcow2 image")
-	ErrCorrupt     = errors.New("the qcow2 image is corrupt")
-	ErrUnsupported = errors.New("cannot use this qcow2 image")
+	ErrNoImage     = errcode.Fallback(errcode.Invalid.New("this is no qcow2 image", ""))
+	ErrCorrupt     = errcode.Fallback(errcode.Invalid.New("the qcow2 image is corrupt", "check the image with qemu-img check"))
+	ErrUnsupported = errcode.Fallback(errcode.Invalid.New("cannot use this qcow2 image", "convert the image with qemu-img convert -O raw"))
 )
 
 const (

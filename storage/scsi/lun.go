@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"ringo/api/errcode"
 )
 
 // ErrNoLUN says that the target has no disk with the LUN.
-var ErrNoLUN = errors.New("there is no such disk")
+var ErrNoLUN = errcode.NotFound.New("there is no such disk", "")
 
 // maxLUN is the highest LUN that fits in 14 bits.
 const maxLUN = 1<<14 - 1

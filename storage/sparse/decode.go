@@ -2,13 +2,14 @@ package sparse
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
+
+	"ringo/api/errcode"
 )
 
 // ErrRecord says that a sparse stream has a record that is empty or too long.
-var ErrRecord = errors.New("invalid record in the sparse stream")
+var ErrRecord = errcode.Fallback(errcode.Invalid.New("invalid record in the sparse stream", ""))
 
 // Decoder yields the bytes that a sparse stream stands for.
 type Decoder struct {

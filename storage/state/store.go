@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringo/api/errcode"
 	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
@@ -19,7 +20,7 @@ var (
 	// ErrDamaged says that neither text can be read.
 	ErrDamaged = errors.New("the settings on this disk are damaged")
 	// ErrTooMuch says that a text has no room.
-	ErrTooMuch = errors.New("no room for the settings")
+	ErrTooMuch = errcode.NoSpace.New("no room for the settings", "")
 )
 
 // MinSize is the size of the smallest disk that takes a store.

@@ -17,8 +17,8 @@ import (
 var importList = regexp.MustCompile(`^Imports allowed: ([a-z0-9/-]+(?:, [a-z0-9/-]+)*)\.$`)
 
 // UnlistedImports gives the imports of the project's packages that the importer's doc.go does not
-// allow, and each doc.go of hv or below without a readable list. Above hv a list is optional. It reads the files of every system and build
-// tag, but no tests.
+// allow, and each doc.go of hv or below without a readable list. Above hv a list is optional, and no list needs to name
+// the error codes. It reads the files of every system and build tag, but no tests.
 func (t Tree) UnlistedImports() []string {
 	var wrong []string
 	for _, doc := range t.names() {
@@ -34,7 +34,7 @@ func (t Tree) UnlistedImports() []string {
 			continue
 		}
 		for _, imported := range t.localImports(path.Dir(doc)) {
-			if !slices.Contains(allowed, imported) {
+			if !slices.Contains(allowed, imported) && !within(imported, errorCodes) {
 				wrong = append(wrong, fmt.Sprintf("%s imports %s, which %s does not allow", path.Dir(doc), imported, doc))
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,15 +17,20 @@ import (
 )
 
 // publicPackages are those whose exported names every later version keeps.
-var publicPackages = []string{"./api/bundle", "./api/client", "./api/v1"}
+var publicPackages = []string{"./api/bundle", "./api/client", "./api/errcode", "./api/v1"}
 
 // releases are the released commits.
-var releases = []string{"51955e2c", "140b9c87", "d24fb62"}
+var releases = []string{"6a4c0055", "51955e2c", "140b9c87", "d24fb62"}
 
 func loadPublic(t *testing.T, dir string) *apidiff.Module {
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, publicPackages...)
+	present := slices.DeleteFunc(slices.Clone(publicPackages), func(folder string) bool {
+		_, err := os.Stat(filepath.Join(dir, folder))
+		return err != nil // the package came after this release
+	})
+	require.NotEmpty(t, present)
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, present...)
 	require.NoError(t, err)
-	require.Len(t, loaded, len(publicPackages))
+	require.Len(t, loaded, len(present))
 	var all []*types.Package
 	for _, p := range loaded {
 		require.Empty(t, p.Errors)

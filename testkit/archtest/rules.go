@@ -14,8 +14,15 @@ var layers = [][]string{
 	{"vcpu"}, {"nucleus"}, {"memory", "snapshot"}, {"testkit"}, {"x86", "internal"},
 }
 
+// errorCodes lies below all rows, although it is in api, so that any error can be declared with its code.
+// Moving it would change the public types that contain a code.
+const errorCodes = "api/errcode"
+
 // layerOf returns a package's top-level folder and its row in layers, or -1.
 func layerOf(pkg string) (folder string, row int) {
+	if within(pkg, errorCodes) {
+		return errorCodes, len(layers)
+	}
 	folder, _, _ = strings.Cut(pkg, "/")
 	return folder, slices.IndexFunc(layers, func(row []string) bool { return slices.Contains(row, folder) })
 }

@@ -3,14 +3,15 @@ package secureboot
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
+
+	"ringo/api/errcode"
 )
 
 // ErrStore means that the variables cannot be changed as they are.
-var ErrStore = errors.New("its UEFI variables cannot be changed")
+var ErrStore = errcode.Conflict.New("its UEFI variables cannot be changed", "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables")
 
 // The layout of OVMF's flash of 4 MiB.
 const (

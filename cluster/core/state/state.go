@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
@@ -183,7 +184,7 @@ func (v *VM) CheckNode(node string) error {
 }
 
 // ErrBound says that a VM is kept from a node.
-var ErrBound = errcode.Conflict.New("a placement rule forbids it", "ask one of its nodes, or change them with ringoctl vm protect --nodes")
+var ErrBound = errcode.Conflict.Suggest("a placement rule forbids it", remedy.ChangeAllowedNodes)
 
 // TotalMemory is the most that the VM takes of a member's Memory when it starts.
 func (v *VM) TotalMemory() uint64 { return v.Memory + v.DeviceMemory }

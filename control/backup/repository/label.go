@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"ringo/api/errcode"
 	"ringo/control/backup"
 	"ringo/control/backup/target"
 	"ringo/internal/lazyregexp"
@@ -146,7 +147,7 @@ func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, er
 func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
 	u, isCopy, err := r.findLabel(ctx)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, ErrWrongKey) || err == nil && !bytes.Equal(u.key, r.key) {
-		return false, fmt.Errorf("%s: %w with this data key any more: %s is missing or was replaced", r.store, ErrNoRepository, labelObject)
+		return false, errcode.About(r.store.String(), fmt.Errorf("%w with this data key any more: %s is missing or was replaced", ErrNoRepository, labelObject))
 	}
 	return isCopy, err
 }

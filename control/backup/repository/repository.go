@@ -8,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"ringo/api/errcode"
 	"ringo/control/backup"
 	"ringo/control/backup/target"
 	"ringo/internal/limits"
@@ -53,10 +54,8 @@ func Open(ctx context.Context, store target.Store, recoveryKey string) (*Reposit
 	switch {
 	case errors.Is(err, errMissing):
 		return nil, fmt.Errorf("%s: %w: it has no %s", store, ErrNoRepository, labelObject)
-	case err != nil && !strings.HasPrefix(err.Error(), store.String()):
-		return nil, fmt.Errorf("%s: %w", store, err)
 	case err != nil:
-		return nil, err
+		return nil, errcode.About(store.String(), err)
 	}
 	return r, nil
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/outbound"
 	"ringo/internal/limits"
 )
@@ -224,7 +226,10 @@ func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) erro
 	case found:
 		return nil
 	case "":
-		return fmt.Errorf("no host key is configured; the server's is %s: compare it with ssh-keygen -l on the server, and give it as --host-key", found)
+		return errcode.PeerFailed.WrapSuggest(fmt.Errorf("%w; the server's is %s", ErrNoHostKey, found), remedy.GiveHostKey.For(found))
 	}
 	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
 }
+
+// ErrNoHostKey says that an SFTP target lacks the key by which its server is recognized.
+var ErrNoHostKey = errors.New("no host key is configured")

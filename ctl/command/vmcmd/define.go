@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/ctl/cli"
 	"ringo/internal/limits"
@@ -32,7 +32,7 @@ func defineByFile(cmd *cobra.Command, c *client.Client, file string, dryRun bool
 	}
 	x, err := bundle.ReadDefinition(text)
 	if err != nil {
-		return fmt.Errorf("%w: %s", cli.ErrUsage, strings.Replace(err.Error(), bundle.ConfigName, file, 1))
+		return fmt.Errorf("%w: %w", cli.ErrUsage, bundle.InFile(file, err))
 	}
 	if x.Name == "" {
 		return fmt.Errorf("%w: %s: the definition has no key name; write it as name: web", cli.ErrUsage, file)
@@ -143,7 +143,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	x, err := bundle.ReadDefinition(changed)
 	if err != nil {
-		err = errors.New(strings.Replace(err.Error(), bundle.ConfigName, name, 1))
+		err = bundle.InFile(name, err)
 	} else {
 		err = checkEdit(cmd, c, args[0], x, name)
 	}

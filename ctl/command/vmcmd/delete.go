@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 )
 
@@ -55,7 +55,7 @@ func deleteCommand() *cobra.Command {
 		var refusal *v1.Error
 		if !disks && errors.As(err, &refusal) && refusal.Status == http.StatusForbidden {
 			if me, unknown := c.Logins().Session(cmd.Context()); unknown == nil && me.Role == v1.RoleOwn {
-				refusal.Do = "an owner deletes a VM with its disks: add --with-disks"
+				refusal.Advise("an owner deletes a VM with its disks: add --with-disks")
 			}
 		}
 		if err != nil {

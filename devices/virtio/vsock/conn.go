@@ -1,7 +1,6 @@
 package vsock
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,16 +8,17 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/devices"
 	"ringo/devices/virtio"
 )
 
 // How a connection can end, beside io.EOF.
 var (
-	ErrRefused = errors.New("nobody listens on that port in the guest")
-	ErrReset   = errors.New("the connection was reset")
+	ErrRefused = errcode.Conflict.New("nobody listens on that port in the guest", "start the program in the guest; it must listen on AF_VSOCK")
+	ErrReset   = errcode.Conflict.New("the connection was reset", "the guest's system has just started or ended; try again when it is up")
 	ErrStalled = fmt.Errorf("%w: the guest has taken no data for %v", ErrReset, stallTime)
-	ErrNoRoom  = errors.New("the guest has as many connections as it may")
+	ErrNoRoom  = errcode.TooMany.New("the guest has as many connections as it may", "end some")
 )
 
 // stallTime bounds a Write's wait for a running guest that does not read. Whoever writes cannot see

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"net/http"
 
+	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/frontend/adopt"
 )
@@ -22,7 +23,7 @@ func (p *Proxy) Adopt(ctx context.Context, address, code string, k *keys.Node) e
 	case err == nil:
 		return nil
 	case errors.Is(err, adopt.ErrAdopted):
-		return fault.New(fault.Conflict, address+": "+err.Error(), "")
+		return errcode.Conflict.New(address+": "+err.Error(), "")
 	case refusal != nil && refusal.Status == http.StatusForbidden:
 		return fault.Field("code", "%s", refusal.Found)
 	}

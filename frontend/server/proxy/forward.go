@@ -11,8 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"ringo/api/v1"
-	"ringo/control/fault"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/frontend/server/auth"
 )
@@ -49,7 +50,7 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 	}
 	token, err := p.token(who.User)
 	if err != nil {
-		fail(w, r, fault.New(http.StatusForbidden, err.Error(), ""))
+		fail(w, r, errcode.Forbidden.New(err.Error(), ""))
 		return
 	}
 	reverse := httputil.ReverseProxy{
@@ -78,7 +79,7 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 			return cmp.Or(addCode(a), p.noteTask(to, a))
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
-			fail(w, r, fault.New(http.StatusBadGateway, "node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
+			fail(w, r, errcode.PeerFailed.New("node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
 		},
 	}
 	reverse.ServeHTTP(w, r)
@@ -89,13 +90,13 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
 	if address, ok := strings.CutPrefix(to, "@"); ok {
 		if who.Role != v1.RoleAdminister || len(who.Tags) > 0 {
-			return "", fault.New(http.StatusForbidden, "only an administrator of all VMs reaches a node by its address", "")
+			return "", errcode.Forbidden.New("only an administrator of all VMs reaches a node by its address", "")
 		}
 		return withPort(address), nil
 	}
 	name, _ := peers.FindMember(p.cfg.Member, to)
 	if name == "" {
-		return "", fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them")
+		return "", errcode.NotFound.Suggest("there is no node "+to+" in the cluster of this one", remedy.ListNodes)
 	}
 	return name, nil
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/control/fault"
 	"ringo/memory/budget"
 )
@@ -31,7 +32,7 @@ const (
 )
 
 // ErrBusy says that there was no room within MaxWait.
-var ErrBusy = fault.New(fault.Unavailable, "the node is busy with other requests, and has not begun this one; running VMs go on", "try again in a few seconds")
+var ErrBusy = errcode.Unavailable.New("the node is busy with other requests, and has not begun this one; running VMs go on", "try again in a few seconds")
 
 // Gate gives out shares. Any goroutine may use it.
 type Gate struct {

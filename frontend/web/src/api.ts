@@ -1,7 +1,8 @@
 // Requests to the node. An operation is named as in /v1/openapi.json, such as "GET /v1/vms/{name}",
 // and the compiler checks its parameters, its body and its answer against that file.
-import {inPageTerms, sentence} from "./format"
+import {sentence} from "./format"
 import type {components, paths} from "./openapi"
+import {adviceOf} from "./remedies"
 
 export type Schema = components["schemas"]
 
@@ -28,16 +29,21 @@ export class Refused extends Error {
 	readonly problems: Schema["Problem"][]
 	readonly found: string // as the node has written it
 	readonly code?: string
+	readonly remedy?: Schema["Remedy"]
 
 	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
-		super([body.found, body.do].flatMap(text => text ? [sentence(inPageTerms(text)).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
+		super([body.found, adviceOf(body)].flatMap(text => text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
 		this.problems = body.problems ?? []
 		this.found = body.found ?? ""
 		this.code = body.code
+		this.remedy = body.remedy
 	}
 }
 
 export const hasStatus = (e: unknown, status: number): e is Refused => e instanceof Refused && e.status === status
+
+// suggests reports whether the node has refused a request and named this remedy.
+export const suggests = (e: unknown, remedy: string): e is Refused => e instanceof Refused && e.remedy?.name === remedy
 
 // any is the version of a change that applies to whatever is there now.
 export const any = "*"
@@ -122,7 +128,7 @@ export const pause = (ms: number): Promise<void> => new Promise(done => setTimeo
 
 // failureOf says why a task has failed. Many errors name their task themselves.
 export function failureOf({what, error, state}: Schema["Task"]): string {
-	const found = inPageTerms(error?.found ?? state)
+	const found = error?.found ?? state
 	return sentence(found.startsWith(what) || /^VM \S+: /.test(found) ? found : `${what}: ${found}`)
 }
 

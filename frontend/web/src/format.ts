@@ -65,14 +65,6 @@ export function dropped(t: {dropped: number, drops?: Record<string, number | und
 // sentence begins a message of the node with a capital letter, unless it begins with a name or a key.
 export const sentence = (text: string): string => text.replace(/^[a-z](?=[a-z]*( |$))/, c => c.toUpperCase())
 
-// inPageTerms replaces the flags of ringoctl that a message of the node advises.
-export const inPageTerms = (text: string): string => text
-	.replace(/( of a backup or an export)? with --skip-disk (\S*[^\s;.])/g, " (in a backup job: $2 under Excluded disks)")
-	.replace(/--skip-disk (\S*[^\s;.])/g, "$1 under Excluded disks")
-	.replace(/give (it|them) with --network [^,;]*/g, "enter $1 as VLAN")
-	.replace(/give it as --host-key/g, "enter it as Host key")
-	.replace(/give it with --thumbprint/g, "enter it as Thumbprint")
-
 const roleNames: Record<string, string> = {administer: "Administrator", own: "Owner", operate: "Operator", view: "Viewer", monitor: "Monitor"}
 export const roleName = (role = ""): string => roleNames[role] ?? role
 

@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/limits"
 	"ringo/node/errdefs"
 	"ringo/storage/share"
@@ -18,7 +19,7 @@ import (
 )
 
 // ErrNoShare says that ringo.yaml has no share of a name.
-var ErrNoShare = errcode.NotFound.New("no such share", "ringoctl share list shows them")
+var ErrNoShare = errcode.NotFound.Suggest("no such share", remedy.ListShares)
 
 // Env is what a Manager needs.
 type Env struct {

@@ -7,15 +7,16 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/errcode"
 	"ringo/storage/block"
 )
 
 // What a target does wrong. Other errors of Run, such as a lost connection, say nothing about it.
 var (
-	ErrNoReservations = errors.New("the target has no persistent reservations; turn them on for this LUN, or use another target")
-	ErrInUse          = errors.New("another initiator has reserved the LUN")
-	ErrNotEnforced    = errors.New("the target accepts persistent reservations and ignores them")
-	ErrRefused        = errors.New("the target refuses the holder of the reservation")
+	ErrNoReservations = errcode.Conflict.New("the target has no persistent reservations; turn them on for this LUN, or use another target", "")
+	ErrInUse          = errcode.InUse.New("another initiator has reserved the LUN", "")
+	ErrNotEnforced    = errcode.Conflict.New("the target accepts persistent reservations and ignores them", "")
+	ErrRefused        = errcode.Fallback(errcode.Conflict.New("the target refuses the holder of the reservation", ""))
 )
 
 // Run proves on an unused LUN that a preempted key cannot write. a and b are independent connections

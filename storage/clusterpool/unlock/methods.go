@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"ringo/api/errcode"
 	"ringo/storage/catalog"
 	"ringo/storage/crypt/poolkey"
 	"ringo/storage/crypt/tang"
@@ -21,7 +22,7 @@ const (
 )
 
 // ErrTang says that a Tang server cannot be used.
-var ErrTang = errors.New("cannot be used")
+var ErrTang = errcode.Conflict.New("cannot be used", "check its URL, and that the node's management network reaches it")
 
 // Method is an unlock method that an administrator asks for.
 type Method struct {

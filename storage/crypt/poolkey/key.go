@@ -8,12 +8,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+
+	"ringo/api/errcode"
 )
 
 const size = 32
 
 // ErrWrong says that a recovery key, a passphrase or another key does not open something.
-var ErrWrong = errors.New("the key is wrong")
+var ErrWrong = errcode.Invalid.New("the key is wrong", "")
 
 // Key is that of a pool. Printing or marshalling it shows no secret.
 type Key struct {

@@ -5,11 +5,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base32"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
+
+	"ringo/api/errcode"
 )
 
 // A recovery key is 32 random bytes and 3 of their SHA-256, in Crockford's base 32.
@@ -25,7 +26,7 @@ var (
 )
 
 // ErrMalformed says that a text is no recovery key. No error quotes the text.
-var ErrMalformed = errors.New("it is not the recovery key of a pool")
+var ErrMalformed = errcode.Invalid.New("it is not the recovery key of a pool", "")
 
 // NewRecoveryKey returns a random one.
 func NewRecoveryKey() string {

@@ -10,6 +10,9 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 const (
@@ -22,7 +25,7 @@ const (
 )
 
 // ErrUntrusted says that the server has not signed with the key of the thumbprint.
-var ErrUntrusted = errors.New("it is not trusted")
+var ErrUntrusted = errcode.Invalid.Suggest("it is not trusted", remedy.GiveThumbprint)
 
 // Server is a Tang server.
 type Server struct {

@@ -1,6 +1,6 @@
 // The alerts of the cluster, with their silences and receivers.
 import {api, type Schema} from "../api"
-import {inPageTerms, moment, to} from "../format"
+import {moment, to} from "../format"
 import {may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Await, Button, Head, Section, Table} from "../ui/parts"
@@ -32,7 +32,7 @@ export function AlertsView() {
 		<Head title="Alerts"/>
 		<Section title="Open">
 			<Await from={alerts}>{({open}) => <Table head={["Severity", "Kind", "Object", "Node", "Since", "Problem", ""]} none="There are no open alerts." rows={open.map(a => [
-				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, inPageTerms(a.text),
+				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, a.text,
 				may("operate") && !a.silenced && <Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>Silence</Button>,
 			])}/>}</Await>
 		</Section>
@@ -44,7 +44,7 @@ export function AlertsView() {
 		</>}
 		<Section title="History">
 			{alerts.data && <Table head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]} none="No alert was raised so far." rows={alerts.data.history.map(e => [
-				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, inPageTerms(e.text),
+				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, e.text,
 			])}/>}
 		</Section>
 	</>

@@ -1,7 +1,7 @@
 // The schedules by which the nodes back up, and how far they are.
 import {api, type Schema} from "../api"
 import {reportChange} from "../access/change"
-import {inPageTerms, join, moment, sentence, span, to, words} from "../format"
+import {join, moment, sentence, span, to, words} from "../format"
 import {state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -98,6 +98,6 @@ export const StatusTable = ({all, none, changed}: {all: Status[], none: string, 
 			{s.tested && <div class="hint">tested <time>{moment(s.tested)}</time></div>}
 		</>,
 		s.job && (Date.parse(s.next) > Date.parse(state.node?.time ?? "") ? <time>{moment(s.next)}</time> : s.state === "running" ? "now" : s.error ? "retry pending" : "due"),
-		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{inPageTerms(s.error ?? s.problem ?? "")}</span></>,
+		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{s.error ?? s.problem ?? ""}</span></>,
 		s.job && <Admin label={`Back up ${s.vm} by ${s.job} now`} disabled={s.requested || s.state === "running"} run={() => run(s.job, [s.vm]).then(changed)}>Back up now</Admin>,
 	])}/>

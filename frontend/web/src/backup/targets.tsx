@@ -1,5 +1,5 @@
 // The S3 buckets, SFTP directories and shares to which the nodes back up.
-import {api, Refused, type Schema} from "../api"
+import {api, type Schema, suggests} from "../api"
 import {reportChange} from "../access/change"
 import {storeSecret} from "../access/secrets"
 import {to} from "../format"
@@ -34,7 +34,7 @@ async function put(t: Target): Promise<void> {
 	try {
 		reportChange(await api("PUT /v1/backup-targets/{name}", {name: t.name!, body: t}))
 	} catch (e) {
-		const found = e instanceof Refused && !t["host-key"] && /no host key is configured; the server's is (SHA256:[\w+/]+)/.exec(e.found)?.[1]
+		const found = suggests(e, "give-host-key") && e.remedy?.subject
 		if (!found) throw e
 		const question = <><p>The server's host key has this fingerprint:</p><p class="long"><code>{found}</code></p><Hint>Compare it with ssh-keygen -l on the server.</Hint></>
 		if (!await ask("Trust this server?", question, "Trust", () => {})) throw new Error("The host key was not confirmed.")

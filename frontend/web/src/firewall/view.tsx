@@ -1,13 +1,13 @@
 // The firewall groups and address sets, and one group with its rules.
 import {api, type Schema} from "../api"
-import {count, inPageTerms, sentence, to} from "../format"
+import {count, sentence, to} from "../format"
 import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Facts, Head, Hint, Section, Table, Tags, Wrong} from "../ui/parts"
 import {deleteGroup, deleteSet, editGroup, editRule, editSet, moveRule, removeRule, testPacket, type Direction, type Group} from "./dialogs"
 
 const rules = (list: unknown[] = []): string => list.length ? `${count(list.length)} ${list.length === 1 ? "rule" : "rules"}` : "no rules"
-const Warnings = ({of: g}: {of: Group}) => <Wrong>{g.warnings?.map(w => `${sentence(inPageTerms(w))}.`).join("\n")}</Wrong>
+const Warnings = ({of: g}: {of: Group}) => <Wrong>{g.warnings?.map(w => `${sentence(w)}.`).join("\n")}</Wrong>
 
 // test offers some VMs first, and then all others.
 const test = (first: string[]) => testPacket([...new Set([...first, ...[...state.vms.keys(), ...state.cluster?.vms.map(vm => vm.name) ?? []].sort()])])

@@ -1,7 +1,7 @@
 // Tasks: the running and the failed ones below every view, and their history.
 import {useLayoutEffect, useState} from "preact/hooks"
 import {api, awaited, failureOf, hasStatus, type Schema} from "../api"
-import {byTime, inPageTerms, moment, percent, sentence, size, span} from "../format"
+import {byTime, moment, percent, sentence, size, span} from "../format"
 import {changed, listen, state} from "../state"
 import {uploads} from "../storage/upload"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -59,7 +59,7 @@ export function Tray() {
 }
 
 const outcome = (t: Placed) => t.state === "running" ? <>{t.step && <span class="long">{t.step} </span>}<Progress {...t}/><Cancel id={t.id} node={t.node}/></>
-	: <><span class={t.state === "failed" ? "wrong" : t.state === "done" ? "good" : ""}>{t.state}</span> <span class="long">{inPageTerms(t.error?.found ?? t.result ?? "")}</span></>
+	: <><span class={t.state === "failed" ? "wrong" : t.state === "done" ? "good" : ""}>{t.state}</span> <span class="long">{t.error?.found ?? t.result ?? ""}</span></>
 
 type Placed = Task & {node?: string} // absent: the one that is shown
 

@@ -1,6 +1,6 @@
 // Lists what a NAS or a portal offers, inside a dialog, and lets the user pick.
 import {useState} from "preact/hooks"
-import {api, type Schema} from "../api"
+import {api, type Schema, suggests} from "../api"
 import {size} from "../format"
 import {Button, Hint, Table, Wrong, type Content} from "../ui/parts"
 
@@ -52,7 +52,7 @@ export function FindTargets({query, pick}: {query: Schema["SANQuery"], pick(t: S
 		{chap && <div class="pair">{field("user", "Discovery user", "text")}{field("secret", "Discovery secret", "password")}</div>}
 		<Finder key={query.portal} label="Find targets" head={["Target", "LUNs"]} find={async () => {
 			const found = await api("POST /v1/discovery/targets", {body: {...query, "discovery-user": chap?.user, "discovery-secret": chap?.secret}}).catch((e: Error) => {
-				if (!chap && e.message.includes("refuses to list")) setChap({user: "", secret: ""})
+				if (!chap && suggests(e, "give-discovery-chap")) setChap({user: "", secret: ""})
 				throw e
 			})
 			return {

@@ -1,5 +1,5 @@
 // The dialogs that back a VM up into a file on this PC, and restore one.
-import {any, api, finished, pause, Refused, target, url, type Schema} from "../api"
+import {any, api, finished, pause, Refused, target, url, type Schema, suggests} from "../api"
 import {join, moment, size, to} from "../format"
 import {poll, state} from "../state"
 import {tarOf} from "../storage/images"
@@ -29,7 +29,7 @@ export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
 		</>,
 		async submit(v) {
 			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {name, body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)}})
-				.catch(e => Promise.reject(e instanceof Refused ? new Refused(e.status, {found: e.found.replace(/ with --skip-disk [^\s.]+/, "")}) : e))
+				.catch(e => Promise.reject(suggests(e, "skip-disk") ? new Refused(e.status, {found: e.found, do: "clear its box above"}) : e))
 			lacks = omitted ?? []
 			Object.assign(document.createElement("a"), {href: url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}), download: ""}).click()
 		},

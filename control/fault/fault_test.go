@@ -1,0 +1,59 @@
+package fault
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
+	"ringo/hv"
+	"ringo/storage/block"
+	"ringo/storage/clusterpool"
+	"ringo/storage/qcow2"
+)
+
+// Release 0.4 answered each of these chains with this code.
+func TestTheCauseDecidesTheCode(t *testing.T) {
+	for cause, want := range map[error]errcode.Code{
+		block.ErrNoSpace:           errcode.NoSpace,
+		block.ErrMedium:            errcode.Conflict,
+		qcow2.ErrCorrupt:           errcode.Invalid,
+		clusterpool.ErrLocked:      errcode.Locked,
+		clusterpool.ErrUnavailable: errcode.Unavailable,
+	} {
+		e := Describe("start VM web", fmt.Errorf("%w: disk 0: %w", hv.ErrDisk, cause))
+		require.Equal(t, want, e.Code, cause)
+		require.Equal(t, want.Status(), e.Status, cause)
+	}
+	require.Equal(t, errcode.Internal, Describe("", block.ErrMedium).Code)
+}
+
+func TestAnAnswerHasARemedyByNameAndInWords(t *testing.T) {
+	e := Describe("delete VM web", errcode.Conflict.Suggest("it is protected", remedy.EndDeleteProtection.For("web")))
+	require.Equal(t, errcode.Remedy{Name: "end-delete-protection", Subject: "web"}, e.Remedy)
+	require.Equal(t, "turn that off first: ringoctl vm set web delete-protection=false", e.Do)
+}
+
+func TestAnotherNodesAnswerIsPassedOn(t *testing.T) {
+	theirs := Describe("add a LUN", errcode.About("b/nvme0n1", errcode.InUse.Suggest("it is in use", remedy.ShowPool)))
+
+	same := Describe("create a pool", errcode.About("b/nvme0n1", theirs))
+	require.Equal(t, "b/nvme0n1: it is in use", same.Found)
+
+	other := Describe("update", errcode.About("node b", theirs))
+	require.Equal(t, "node b: b/nvme0n1: it is in use", other.Found)
+	require.Equal(t, "update", other.Asked)
+	require.Equal(t, errcode.InUse, other.Code)
+	require.Equal(t, remedy.ShowPool, other.Remedy)
+}
+
+func TestWrongFieldsAreListed(t *testing.T) {
+	err := Fields(v1.Problem{Line: 3, Field: "memory", Message: "too little"}, v1.Problem{Line: 4, Field: "vcpus", Message: "too many"})
+	e := Describe("", WithoutLines(fmt.Errorf("VM web: %w", err), nil))
+	require.Equal(t, errcode.Invalid, e.Code)
+	require.Equal(t, "memory: too little\nvcpus: too many", e.Found)
+	require.Equal(t, []v1.Problem{{Field: "memory", Message: "too little"}, {Field: "vcpus", Message: "too many"}}, *e.Problems)
+}
