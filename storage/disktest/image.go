@@ -1,8 +1,11 @@
 package disktest
 
 import (
+	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -33,4 +36,16 @@ func GoldenPages(t *testing.T, name string) map[uint64][]byte {
 		pages[binary.LittleEndian.Uint64(record)] = record[8:]
 	}
 	return pages
+}
+
+// Unpack returns the content of an embedded gzip file. It first requires that the file has the given SHA-256, so
+// that nobody regenerates a golden file by mistake.
+func Unpack(t *testing.T, packed []byte, sum string) []byte {
+	t.Helper()
+	require.Equal(t, sum, fmt.Sprintf("%x", sha256.Sum256(packed)), "a golden file never changes")
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	require.NoError(t, err)
+	data, err := io.ReadAll(r)
+	require.NoError(t, err)
+	return data
 }

@@ -17,6 +17,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/clusterpool/unlock"
 	"ringo/storage/faulty"
 	"ringo/storage/part"
 	"ringo/storage/ram"
@@ -29,9 +30,10 @@ const (
 
 // server is a machine with disks, which it names in the order of those that are plugged in.
 type server struct {
-	t    *testing.T
-	id   string
-	pool *Pool
+	t     *testing.T
+	id    string
+	pool  *Pool
+	vault *unlock.Vault // nil: the server stores no keys
 
 	mu    sync.Mutex
 	disks []*drive
@@ -90,7 +92,7 @@ func (d *drive) header() *slab.Header {
 
 func (s *server) env() Env {
 	return Env{
-		Manager: clusterpool.Env{ResyncRate: func() uint64 { return 1 << 30 }, Infof: s.t.Logf, Warnf: s.t.Logf},
+		Manager: clusterpool.Env{ResyncRate: func() uint64 { return 1 << 30 }, Infof: s.t.Logf, Warnf: s.t.Logf, Unlock: unlock.Sources{Vault: s.vault}},
 		Headers: func() (all []slab.Header) {
 			for _, d := range s.present() {
 				if h := d.header(); h != nil {
