@@ -19,7 +19,7 @@ type Change struct {
 	AddLUN     *AddLUN    `json:"addLUN,omitempty"`
 	SizeLUN    *SizeLUN   `json:"sizeLUN,omitempty"`
 	RemoveLUN  ID         `json:"removeLUN,omitempty"`
-	Replaced   bool       `json:"replaced,omitempty"` // RemoveLUN needs the LUN to be empty, and to have a successor
+	Replaced   bool       `json:"replaced,omitempty"` // with RemoveLUN: only if the LUN is empty and has a successor
 	Mark       *Mark      `json:"mark,omitempty"`     // needs level 0.4
 	Adopt      *Adopt     `json:"adopt,omitempty"`
 	Route      *NewRoute  `json:"route,omitempty"`

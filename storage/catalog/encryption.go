@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// Encryption describes how a pool is encrypted. It has no key in plaintext, and is replaced, never modified.
+// Encryption describes how a pool is encrypted. It contains no key in plaintext. A change replaces the whole value,
+// since older states share it.
 type Encryption struct {
 	KeyID   string         `json:"keyID"`
-	Methods []UnlockMethod `json:"methods,omitempty"` // beside the recovery key
+	Methods []UnlockMethod `json:"methods,omitempty"` // the recovery key always works too
 }
 
 // UnlockKind says from where a node gets the key of a pool.
@@ -27,15 +28,15 @@ const MaxUnlockMethods = 16
 
 // UnlockMethod is one way to the key of a pool.
 type UnlockMethod struct {
-	ID         string     `json:"id"` // random; it names what the nodes store
+	ID         string     `json:"id"` // random; the nodes store their keys and shares under it
 	Kind       UnlockKind `json:"kind"`
 	URL        string     `json:"url,omitempty"` // of a Tang server
 	Thumbprint string     `json:"thumbprint,omitempty"`
 	Binding    []byte     `json:"binding,omitempty"`
-	Wrapped    []byte     `json:"wrapped,omitempty"` // the key, under the passphrase or the secret of the binding
+	Wrapped    []byte     `json:"wrapped,omitempty"` // the pool's key, encrypted with the passphrase or the binding's secret
 }
 
-// Name is unique in a pool: the URL of a Tang server, or else the kind.
+// Name returns a name that is unique in the pool: the URL of a Tang server, or else the kind.
 func (m UnlockMethod) Name() string {
 	if m.Kind == Tang {
 		return m.URL
@@ -43,7 +44,7 @@ func (m UnlockMethod) Name() string {
 	return string(m.Kind)
 }
 
-// EditUnlock adds an unlock method, which replaces that of its name, or removes one by its name.
+// EditUnlock adds or removes an unlock method. An added method replaces any method with the same name.
 type EditUnlock struct {
 	Pool   string        `json:"pool"`
 	KeyID  string        `json:"keyID"`
@@ -51,7 +52,7 @@ type EditUnlock struct {
 	Remove string        `json:"remove,omitempty"`
 }
 
-// KeyID is empty unless the pool is encrypted. The pool may be nil.
+// KeyID returns the ID of the pool's key, or "" if the pool is not encrypted. p may be nil.
 func (p *Pool) KeyID() string {
 	if p == nil || p.Encryption == nil {
 		return ""

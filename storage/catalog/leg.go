@@ -236,8 +236,8 @@ func (v *Volume) countCurrentIn(domain string) (n uint32) {
 	return n
 }
 
-// CanCatchUp reports whether a leg that is not current can have the volume's length. The current legs of its
-// domain are served first.
+// CanCatchUp reports whether a leg that is not current has room to grow to the volume's length. The current legs in its
+// domain get their slabs first.
 func (s *State) CanCatchUp(v *Volume, g *Leg) bool {
 	if g.Length() >= v.Length {
 		return true

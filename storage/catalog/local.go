@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// LocalNode is the only node in the catalog of a local pool, which no cluster shares. No real node has that
-// name, so the disks can move to any.
+// LocalNode is the name of the only node in a local pool's catalog. No real node can have this name, so the catalog
+// stays valid when the disks move to another server.
 const LocalNode = "."
 
 func (v *Volume) localUser() string {
@@ -21,8 +21,8 @@ func (v *Volume) localUser() string {
 	return ""
 }
 
-// RenameDisks gives disks of a local pool other names, and with them their domains. Afterwards no two may have
-// the same.
+// RenameDisks renames disks of a local pool, and with them the domains of their legs. The caller ensures that the names
+// stay unique.
 func (s *State) RenameDisks(names map[ID]string) {
 	s.Clock++
 	domains := map[string]string{}
@@ -42,7 +42,7 @@ func (s *State) RenameDisks(names map[ID]string) {
 	})
 }
 
-// RenamePool gives a local pool another name, while none of its volumes is open.
+// RenamePool renames a local pool. None of its volumes may be open.
 func (s *State) RenamePool(from, to string) {
 	s.Clock++
 	for _, l := range s.LUNsOf(from) {
@@ -55,7 +55,7 @@ func (s *State) RenamePool(from, to string) {
 	s.Pools[to] = &p
 }
 
-// RaiseCopies raises the number of copies of a local pool, and of the volumes that have the pool's number.
+// RaiseCopies raises a local pool's number of copies. Volumes that had the pool's old number get the new one.
 func (s *State) RaiseCopies(pool string, copies int) error {
 	p := *s.Pools[pool]
 	if err := s.checkCopies(pool, copies); err != nil {

@@ -12,8 +12,8 @@ type Acquire struct {
 	Volume ID     `json:"volume"`
 	Epoch  uint64 `json:"epoch"`
 	Holder Holder `json:"holder"`
-	// Frozen says that the owner has it for the same local VM, which has migrated to the proposer: no write is
-	// in flight. It needs level 0.4.
+	// Frozen says that the volume's local VM has migrated to the proposer. The owner still holds the volume for that
+	// VM, but has no write in flight, so it need not be fenced. It needs level 0.4.
 	Frozen bool `json:"frozen,omitempty"`
 }
 
@@ -53,7 +53,8 @@ func (s *State) takeOver(v *Volume, to string, h Holder) {
 	v.Handed = false
 }
 
-// DiffersAfterCrash reports whether a volume has several current legs or checksums, which may then disagree.
+// DiffersAfterCrash reports whether a crash can leave the volume inconsistent: its current legs may then differ from
+// each other, or from the checksums.
 func (v *Volume) DiffersAfterCrash() bool { return v.Count(Current) > 1 || v.Checksums.Salt != 0 }
 
 // handOver gives a volume a new owner, or none. The last one has no write in flight.
@@ -94,16 +95,17 @@ type Update struct {
 	FreeLeg   uint32    `json:"freeLeg,omitempty"` // a removed one, whose label is erased
 	Resync    *Resync   `json:"resync,omitempty"`
 
-	// PlaceLeg is AddLeg from level 0.4 on.
+	// PlaceLeg adds a leg on the given LUNs. From level 0.4 on it replaces AddLeg.
 	PlaceLeg *Placement `json:"placeLeg,omitempty"`
 	// KeepCopies refuses a RemoveLeg that would leave the volume short of copies. It needs level 0.4.
 	KeepCopies bool `json:"keepCopies,omitempty"`
 
-	// Holder is a VM that has opened the volume beside a task. Only a local pool allows that.
+	// Holder passes the volume from a task to a VM that has opened it too. Only a local pool allows that.
 	Holder *Holder `json:"holder,omitempty"`
 
 	Unreadable *[]BadRange `json:"unreadable,omitempty"` // replaces the volume's
-	// Checksums gives a volume its checksums, and begins a scrub; or says that they are complete.
+	// Checksums gives checksums to a volume that has none, and starts the scrub that computes them. For a volume that
+	// has them, it only sets Complete.
 	Checksums *Checksums `json:"checksums,omitempty"`
 	Scrub     *Scrub     `json:"scrub,omitempty"`
 
@@ -117,7 +119,7 @@ type Update struct {
 // Grant is a request for slabs.
 type Grant struct {
 	Least, Most uint32
-	// Avoid are the disks of a local pool that are unreachable. Its log sets them.
+	// Avoid lists the unreachable disks of a local pool. The pool's log fills it in.
 	Avoid []ID `json:",omitempty"`
 }
 
@@ -259,7 +261,8 @@ func (s *State) MoveVMs(to map[string]string, drained bool) {
 	})
 }
 
-// SetHolderKind follows a VM on a node whose HA is turned on or off. Its volumes stay open, in their epochs.
+// SetHolderKind changes the kind of a holder when HA is turned on or off for a VM. The VM's volumes stay open and keep
+// their epochs.
 func (s *State) SetHolderKind(node string, was Holder, kind HolderKind) {
 	if s == nil {
 		return

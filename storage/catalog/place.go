@@ -6,14 +6,16 @@ import (
 	"slices"
 )
 
-// Placement is the LUNs on which a new leg begins. In a cluster pool they are of one domain.
+// Placement lists the LUNs on which a new leg gets its first slabs. In a cluster pool they lie in one domain.
 type Placement struct {
 	LUNs []ID `json:"luns"`
 }
 
-// Place chooses where a volume gets another leg; nil if there is no room. stays selects the legs that occupy their
-// domains, and usable the LUNs that may be taken. It prefers the successor of a replaced leg's LUN, then that
-// leg's domain, then a site without a leg that stays, then the emptiest domain.
+// Place chooses the LUNs for another leg of a volume. It returns nil if there is no room. stays selects the legs that
+// are not being replaced, whose domains are ruled out. usable selects the LUNs that may be taken.
+//
+// The order of preference is: the successor of a replaced leg's LUN; the replaced leg's domain; the site with the
+// fewest legs that stay; the domain with the most free slabs.
 func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) *Placement {
 	type choice struct {
 		Placement
@@ -68,7 +70,8 @@ func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) 
 	}).Placement
 }
 
-// placeLeg gives the caller's copy of a volume an empty leg. Its domain may have the leg that it replaces.
+// placeLeg adds an empty leg to v, which is the caller's copy. The new leg may share its domain with the leg that it
+// replaces.
 func (s *State) placeLeg(v *Volume, p *Placement) error {
 	luns := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return l.State != Active || !slices.Contains(p.LUNs, l.ID) })
 	free := uint32(0)
@@ -91,8 +94,8 @@ func (s *State) placeLeg(v *Volume, p *Placement) error {
 	return nil
 }
 
-// Stuck returns the volumes whose legs on some LUNs cannot be replaced, after all legs of the pool that are
-// leaving have moved as far as there is room. It works on a copy.
+// Stuck returns the volumes whose legs on the given LUNs cannot be replaced for lack of room. It rehearses the moves of
+// all leaving legs of the pool on a copy of the state, since they compete for the same slabs.
 func (s *State) Stuck(pool string, luns []ID, usable func(*LUN) bool) (stuck []*Volume) {
 	s = s.Snapshot()
 	pending := slices.DeleteFunc(s.VolumesOf(pool), func(v *Volume) bool { return !s.Moving(v) })
@@ -105,7 +108,8 @@ func (s *State) Stuck(pool string, luns []ID, usable func(*LUN) bool) (stuck []*
 	})
 }
 
-// rehearse replaces the leaving legs of a volume, and reports whether none is left.
+// rehearse replaces the leaving legs of a volume in a copy of the state. It reports whether all of them have found a
+// new place.
 func (s *State) rehearse(v *Volume, usable func(*LUN) bool) bool {
 	reached := func(g *Leg) bool {
 		return !slices.ContainsFunc(g.LUNs(), func(id ID) bool { return !usable(s.LUNs[id]) })
@@ -124,7 +128,7 @@ func (s *State) rehearse(v *Volume, usable func(*LUN) bool) bool {
 		if !s.Leaving(g) || !replaced {
 			continue
 		}
-		// Its slabs are freed only when its label is erased.
+		// A removed leg's slabs are free only once its label is erased, which needs its LUNs and no reader.
 		g.State = Removed
 		if len(v.Readers) == 0 && reached(g) && !s.OnLUN(g, Failed) {
 			s.cut(g, 0)

@@ -20,7 +20,7 @@ type LUN struct {
 
 	State     LUNState `json:"state,omitempty"`
 	Successor ID       `json:"successor,omitempty"` // see Mark
-	ToMove    uint32   `json:"toMove,omitempty"`    // SlabsToMove when it was last active
+	ToMove    uint32   `json:"toMove,omitempty"`    // SlabsToMove at the moment when it stopped being active
 
 	Slabs uint32 `json:"slabs,omitempty"`
 	Free  []Span `json:"free,omitempty"` // in ascending order
@@ -32,7 +32,7 @@ type LUN struct {
 	Last    map[string]uint32 `json:"last,omitempty"`    // the number of each node's last route
 }
 
-// String is SAN/NUMBER or NODE:DISK; in a local pool it is DISK.
+// String returns SAN/NUMBER or NODE:DISK; in a local pool it returns DISK.
 func (l *LUN) String() string {
 	if l.Node != "" && l.Node != LocalNode {
 		return l.Node + ":" + l.Name

@@ -5,47 +5,48 @@ import (
 	"fmt"
 )
 
-// All in this file needs level 0.4.
+// Everything in this file needs level 0.4.
 
-// Checksums describes those of a volume. The zero value has none.
+// Checksums describes a volume's data checksums. The zero value means that the volume has none.
 type Checksums struct {
 	Salt uint64 `json:"salt"` // random, and never 0
-	// Base is how many bytes its private pool could use when it got them. Their checksums follow them, so its legs
-	// keep at least Slabs.
+	// Base and Slabs are 0 unless the volume got its checksums later. Base is how many bytes its private pool could use
+	// at that time. The checksums of those bytes are stored behind them, so the legs must never become shorter than
+	// Slabs.
 	Base  uint64 `json:"base,omitempty"`
 	Slabs uint32 `json:"slabs,omitempty"`
-	// Complete says that each block in use has one. A scrub completes those of an older volume.
+	// Complete says that each block in use has a checksum. For a volume that got its checksums later, a scrub sets it.
 	Complete bool `json:"complete,omitempty"`
 }
 
-// Integrity is what a pool does against damage of its data.
+// Integrity holds a pool's settings for checksums and scrubs, and the state of its last scrub.
 type Integrity struct {
-	// NoChecksums leaves the volumes without them that have none, and new ones.
+	// NoChecksums stops giving checksums to volumes. Volumes that have them keep them.
 	NoChecksums bool `json:"noChecksums,omitempty"`
-	// ScrubDays is the interval between two scrubs; 0 stands for DefaultScrubDays, and a negative one for never.
+	// ScrubDays is the interval between two scrubs. 0 means DefaultScrubDays, and a negative value means never.
 	ScrubDays int `json:"scrubDays,omitempty"`
 
 	Round   uint64 `json:"round,omitempty"` // counts the scrubs
-	Began   int64  `json:"began,omitempty"` // of the last one, or when the pool was made, in Unix time
+	Began   int64  `json:"began,omitempty"` // Unix time of the last scrub's start, or of the pool's creation
 	Stopped bool   `json:"stopped,omitempty"`
 }
 
-// DefaultScrubDays is the interval between two scrubs of a pool that has no other.
+// DefaultScrubDays is the interval between two scrubs unless the pool sets another.
 const DefaultScrubDays = 30
 
-// Interval returns the days between two scrubs; 0 if none begins by itself.
+// Interval returns the days between two scrubs, or 0 if scrubs do not start automatically.
 func (i Integrity) Interval() int { return max(cmp.Or(i.ScrubDays, DefaultScrubDays), 0) }
 
-// Scrub is how far the last scrub of a volume has come, and the blocks of 4096 bytes that it has found damaged.
+// Scrub holds the progress of a volume's last scrub, and counts the damaged blocks of 4096 bytes that it has found.
 type Scrub struct {
-	Round  uint64 `json:"round,omitempty"`  // of the pool, at the last report
-	Offset uint64 `json:"offset,omitempty"` // in its private pool
+	Round  uint64 `json:"round,omitempty"`  // the pool's Integrity.Round at the last report
+	Offset uint64 `json:"offset,omitempty"` // where the scrub resumes, in the volume's private pool
 	Done   bool   `json:"done,omitempty"`
 	Ended  int64  `json:"ended,omitempty"` // in Unix time; 0 for a volume that is newer than the round
 
 	Repaired  uint64 `json:"repaired,omitempty"`
-	Lost      uint64 `json:"lost,omitempty"`      // without a sound copy
-	Differing uint64 `json:"differing,omitempty"` // between the copies, and without a checksum
+	Lost      uint64 `json:"lost,omitempty"`      // no leg has a sound copy
+	Differing uint64 `json:"differing,omitempty"` // the legs differ, and there is no checksum to choose by
 }
 
 // AwaitsScrub reports whether the pool's last scrub has yet to finish a volume.
@@ -53,13 +54,14 @@ func (p *Pool) AwaitsScrub(v *Volume) bool {
 	return v.Listed() && !v.Incomplete && (!v.Scrub.Done || v.Scrub.Round < p.Integrity.Round)
 }
 
-// SetIntegrity changes that of a pool.
+// SetIntegrity changes a pool's Integrity. A field that is nil stays as it is.
 type SetIntegrity struct {
 	Pool string `json:"pool"`
 
 	NoChecksums *bool `json:"noChecksums,omitempty"`
 	ScrubDays   *int  `json:"scrubDays,omitempty"`
-	// Start begins the scrub after Round at this time, and Stop pauses that of Round. Resume goes on with it.
+	// Start, a Unix time, begins the next scrub. Stop pauses the current scrub, and Resume continues it. All three are
+	// refused unless Round is the pool's current round, so two nodes cannot both start a scrub.
 	Round  uint64 `json:"round,omitempty"`
 	Start  int64  `json:"start,omitempty"`
 	Stop   bool   `json:"stop,omitempty"`
@@ -91,7 +93,7 @@ func (s *State) setIntegrity(c *SetIntegrity) error {
 	return nil
 }
 
-// updateIntegrity takes the steps of an Update that concern checksums and scrubs. v is the caller's copy.
+// updateIntegrity applies the parts of an Update that concern checksums and scrubs. v is the caller's copy.
 func (v *Volume) updateIntegrity(u *Update) {
 	switch c := u.Checksums; {
 	case c == nil:
@@ -106,25 +108,26 @@ func (v *Volume) updateIntegrity(u *Update) {
 	}
 }
 
-// Errors counts the blocks of 4096 bytes that a LUN has failed to return, since it joined its pool.
+// Errors counts the blocks of 4096 bytes that a LUN has failed to return correctly since it joined its pool.
 type Errors struct {
 	Checksum uint64 `json:"checksum,omitempty"` // it has returned wrong data
 	Read     uint64 `json:"read,omitempty"`     // it has reported a medium error
 	Last     int64  `json:"last,omitempty"`     // in Unix time
 }
 
-// Damage is what a node has found in a volume since its last report. It counts only in the volume's epoch: a node
-// that has lost the volume, and does not know that yet, compares new data with old checksums.
+// Damage is what a node has found in a volume since its last report. The catalog refuses a report of an earlier epoch:
+// a node that has lost the volume without knowing it compares new data with old checksums, and sees damage where there
+// is none.
 type Damage struct {
 	Volume ID            `json:"volume"`
 	Epoch  uint64        `json:"epoch"`
 	LUNs   map[ID]Errors `json:"luns,omitempty"`
 	Lost   bool          `json:"lost,omitempty"` // a block has no sound copy
-	// Unrepaired says that a reader has found it, which does not write. So the volume is scrubbed.
+	// Unrepaired says that a reader found the damage. Readers do not write, so the report schedules a scrub.
 	Unrepaired bool `json:"unrepaired,omitempty"`
 }
 
-// Add adds other errors.
+// Add returns the sum of two counts, with the later of their times.
 func (e Errors) Add(o Errors) Errors {
 	return Errors{e.Checksum + o.Checksum, e.Read + o.Read, max(e.Last, o.Last)}
 }

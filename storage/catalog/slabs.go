@@ -85,7 +85,7 @@ type Domain struct {
 	Slabs, Free      uint32
 }
 
-// Domains lists the domains of a pool that have slabs, with their active LUNs alone.
+// Domains lists the domains of a pool that have slabs. Only active LUNs count.
 func (s *State) Domains(pool string) (all []Domain) {
 	for _, l := range s.LUNsOf(pool) {
 		if l.Slabs == 0 || l.State != Active {
@@ -138,8 +138,9 @@ func (s *State) addLeg(v *Volume, state LegState, near string, avoid []string) b
 	return ok
 }
 
-// extend gives a leg more slabs, which its domain has. It takes those of an evacuating LUN first if it has to
-// leave that anyway, and otherwise last: a guest's write comes before the evacuation.
+// extend gives a leg n more slabs; the caller has checked that its domain has them. If the leg already lies on an
+// evacuating LUN, it grows there first, since it has to move anyway. Other evacuating LUNs are the last resort: a
+// guest's write matters more than the evacuation.
 func (s *State) extend(pool string, g *Leg, n uint32) {
 	in := func(l *LUN, state LUNState) bool { return l.State == state && l.Pool == pool && l.Domain() == g.Domain }
 	n = s.extendOn(g, n, func(l *LUN) bool { return in(l, Evacuating) && g.On(l.ID) })
@@ -147,8 +148,8 @@ func (s *State) extend(pool string, g *Leg, n uint32) {
 	s.extendOn(g, n, func(l *LUN) bool { return in(l, Evacuating) })
 }
 
-// extendOn gives a leg up to n slabs of some LUNs, and returns how many are missing. A leg stays on its last LUN
-// while that has any.
+// extendOn gives a leg up to n slabs on the LUNs that on selects, and returns how many are still missing. The leg stays
+// on its last LUN while that LUN has free slabs.
 func (s *State) extendOn(g *Leg, n uint32, on func(*LUN) bool) uint32 {
 	g.Runs = slices.Clone(g.Runs)
 	for n > 0 {

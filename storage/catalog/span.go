@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// In a local pool each disk is a domain, so a volume could never outgrow its disks. There a leg goes on, when its
-// disks are full, on a disk that has no other leg of the volume. Its Domain stays that of its first slab.
+// In a local pool each disk is a domain, so without the rules in this file no volume could be larger than one disk.
+// When a leg's disks are full, it grows onto a disk that holds no other leg of the volume. The leg's Domain remains the
+// disk of its first slab.
 
-// allotment is free slabs of a disk that one leg may take.
+// allotment is the number of free slabs on one disk that one leg may take.
 type allotment struct {
 	lun   ID
 	slabs uint32
 }
 
-// allotments has those of each leg of a volume, by its number, in the order in which they are used.
+// allotments maps the number of each leg of a volume to its allotments, in the order in which it uses them.
 type allotments map[uint32][]allotment
 
 func (a allotments) room(g *Leg) (n uint32) {
@@ -25,11 +26,12 @@ func (a allotments) room(g *Leg) (n uint32) {
 	return n
 }
 
-// IsLocal reports whether the state is that of a local pool.
+// IsLocal reports whether this is the catalog of a local pool.
 func (s *State) IsLocal() bool { return s.Nodes[LocalNode] != 0 }
 
-// allot divides the free slabs of a local pool among the legs of a volume. Each has those of its own disks. Of the
-// other disks, except some, the emptiest goes to the leg that could grow least, and so on.
+// allot divides the free slabs of a local pool among the legs of a volume. Each leg gets the free slabs of the disks on
+// which it already lies. The remaining disks, except the ones in avoid, are dealt out whole: the emptiest goes to the
+// leg that has the least room so far.
 func (s *State) allot(v *Volume, avoid []ID) allotments {
 	all := allotments{}
 	var unclaimed []*LUN
@@ -38,7 +40,7 @@ func (s *State) allot(v *Volume, avoid []ID) allotments {
 		if len(there) == 0 && l.State == Active && !slices.Contains(avoid, l.ID) {
 			unclaimed = append(unclaimed, l)
 		}
-		for _, g := range there { // two while one replaces the other
+		for _, g := range there { // there are two while one replaces the other
 			if l.State == Active || l.State == Evacuating {
 				all[g.Number] = append(all[g.Number], allotment{l.ID, l.FreeSlabs() / uint32(len(there))})
 			}
@@ -64,7 +66,8 @@ func (s *State) Room(v *Volume, domain string) uint32 {
 	return s.allot(v, nil).room(&v.Legs[i])
 }
 
-// grantLocal is grant in a local pool.
+// grantLocal lengthens the legs of a local pool's volume, each within its allotments. The current leg with the least
+// room limits the grant.
 func (s *State) grantLocal(v *Volume, want *Grant) error {
 	all, length := s.allot(v, want.Avoid), max(want.Most, want.Least, v.Length)
 	for _, g := range v.Legs {
@@ -88,8 +91,8 @@ func (s *State) grantLocal(v *Volume, want *Grant) error {
 	return nil
 }
 
-// placeAcross chooses the fewest of some disks of a local pool that have room for a leg together; nil if they
-// have not.
+// placeAcross places a leg that fits on no single disk of a local pool. It chooses as few disks as possible among the
+// ones that may selects, and returns nil if all of them together are too small.
 func (s *State) placeAcross(v *Volume, may func(*LUN) bool) *Placement {
 	disks := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return !may(l) })
 	slices.SortStableFunc(disks, func(a, b *LUN) int { return cmp.Compare(b.FreeSlabs(), a.FreeSlabs()) })

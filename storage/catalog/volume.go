@@ -30,7 +30,7 @@ type Volume struct {
 	// Unreadable are the sectors that a resync had to leave out.
 	Unreadable []BadRange `json:"unreadable,omitempty"`
 	Scrub      Scrub      `json:"scrub,omitzero"`
-	// Damaged says that a block without a sound copy was found by the last scrub or since.
+	// Damaged says that the last scrub, or a read since then, has found a block without a sound copy.
 	Damaged bool `json:"damaged,omitempty"`
 	// Stamped is what the last owner has left in the headers of the legs; zero if that is not known.
 	// Earlier versions drop it, so Apply never depends on it.
@@ -51,7 +51,7 @@ type Volume struct {
 // Description is what the header of each leg repeats.
 type Description struct {
 	Name   string `json:"name"`
-	Key    string `json:"key,omitempty"` // of an encrypted volume: sealed with the pool's, in base64
+	Key    string `json:"key,omitempty"` // an encrypted volume's key, sealed with the pool's key, in base64
 	Size   uint64 `json:"size"`
 	Copies int    `json:"copies"`
 	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
@@ -167,7 +167,7 @@ func (s *State) create(from string, c *Create) error {
 		return err
 	}
 	v := &Volume{ID: c.ID, Pool: c.Pool, Description: c.Description, Incomplete: true, Length: 1, Owner: from, Holder: Holder{Kind: Task}, Epoch: s.Clock}
-	if c.Checksums.Salt != 0 || p.Integrity.NoChecksums { // else it may be made at level 0.3
+	if c.Checksums.Salt != 0 || p.Integrity.NoChecksums { // otherwise it is made at level 0.3, and needs a scrub later
 		v.Scrub = Scrub{Round: p.Integrity.Round, Done: true}
 	}
 	for range c.Copies {
@@ -275,8 +275,8 @@ func (s *State) edit(e *Edit) error {
 	return nil
 }
 
-// checkNoClones refuses to take a template from its clones. Those in the trash count only if its
-// content is to go for good.
+// checkNoClones refuses a change that would take a template away from its linked clones. Clones in the trash count only
+// if forGood says that the template's content cannot be restored afterwards.
 func (s *State) checkNoClones(v *Volume, forGood bool) error {
 	var names []string
 	for _, c := range s.VolumesOf(v.Pool) {

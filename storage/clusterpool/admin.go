@@ -23,7 +23,7 @@ var ErrForeign = errcode.Conflict.New("it is not empty", "")
 
 var poolNames = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-// CheckPoolName refuses what cannot name a pool.
+// CheckPoolName returns an error unless name is valid for a pool.
 func CheckPoolName(name string) error {
 	if !poolNames.MatchString(name) {
 		return fmt.Errorf("%w: name: %q cannot name a pool: take at most 63 letters, digits, dots, dashes and underscores", catalog.ErrInvalid, name)
@@ -105,7 +105,7 @@ type NewLUN struct {
 	Local bool   // it is a disk
 	Site  string
 	Erase bool // it may hold data, which is lost
-	// RecoveryKey is for the adoption of an encrypted pool.
+	// RecoveryKey is needed to adopt the first LUN of an encrypted pool.
 	RecoveryKey string
 }
 

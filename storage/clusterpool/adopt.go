@@ -57,10 +57,11 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 	})
 }
 
-// ErrNeedsRecoveryKey says that a LUN of an encrypted pool cannot be adopted.
+// ErrNeedsRecoveryKey says that a LUN cannot be adopted, because this node lacks the key of its encrypted pool.
 var ErrNeedsRecoveryKey = errcode.Locked.Suggest("its pool is encrypted, and the recovery key is missing", remedy.GiveRecoveryKey)
 
-// unlock gets the key of the LUN's pool, before the old cluster is fenced. A later LUN needs no recovery key.
+// unlock gets the key of the LUN's pool. It runs before the old cluster is fenced, so that a wrong recovery key does no
+// harm. Further LUNs of the pool need no recovery key.
 func (c *candidate) unlock(recoveryKey string) error {
 	h, m := c.header, c.manager
 	switch {

@@ -23,9 +23,9 @@ type Report struct {
 	Problems []string
 }
 
-// Check proves a pool while it is in use: that no slab has two owners, that the LUNs alone give the
-// volumes of the catalog, and that the map of each unused volume is sound. With data it also reads all
-// current legs of these, repairs what it can, and compares them.
+// Check verifies a pool while it is in use. It checks that no slab has two owners, that the LUNs alone yield the
+// volumes of the catalog, and that the extent map of each unused volume is sound. With data it also reads all current
+// legs of the unused volumes, repairs what it can, and compares them.
 func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, error) {
 	before := m.State()
 	p := before.Pools[name]
@@ -39,7 +39,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 	after, r := m.State(), &Report{Problems: before.Check(name)}
 	byID := map[catalog.ID]*slab.Found{}
 	for i, f := range found {
-		leftOut := f.Damage != nil && f.Era < p.Era // by an adoption, which has said so; its slabs are free
+		leftOut := f.Damage != nil && f.Era < p.Era // an adoption left it out, with a warning; its slabs are free
 		byID[f.ID] = &found[i]
 		if before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil && !leftOut {
 			r.Problems = append(r.Problems, fmt.Sprintf("the LUNs have a volume %s that the cluster does not know", f.Name))
@@ -51,7 +51,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 		}
 		var problems []string
 		r.Volumes++
-		if v == after.Volumes[v.ID] { // else the LUNs may be older or newer than it
+		if v == after.Volumes[v.ID] { // a volume that has changed meanwhile cannot be compared with its LUNs
 			problems = compareLabels(v, byID[v.ID])
 		}
 		err := m.repair(v.ID, func(o *owned) error {
@@ -117,7 +117,7 @@ func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
 	return m.openOn(v, l, mirrorOf(v, l))
 }
 
-// openOn is openLegAlone with the leg's mirror.
+// openOn opens a volume's private pool read-only on alone, a mirror that reads only the leg l.
 func (m *Manager) openOn(v *catalog.Volume, l *leg, alone *mirror.Mirror) (*content, error) {
 	c, err := m.newContent(v, alone, false)
 	if err != nil {
@@ -137,7 +137,7 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 		return nil, err
 	}
 	// Reading the metadata through the mirror repairs it.
-	_ = o.withPool(func(inner *pool.Pool) error { // each leg alone says why it does not open
+	_ = o.withPool(func(inner *pool.Pool) error { // if the pool does not open, the check of each leg says why
 		if data {
 			problems, err = o.repairData(ctx, inner)
 		}
@@ -147,7 +147,7 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 		return problems, err
 	}
 	own := *v
-	own.Base, own.Key = 0, "" // its template is checked by itself, and ciphertext compares as well
+	own.Base, own.Key = 0, "" // its template has a check of its own, and ciphertext can be compared without the key
 	var copies []*content
 	legs := o.legs.list()
 	for _, l := range legs {
@@ -174,7 +174,7 @@ func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problem
 	return problems, nil
 }
 
-// repairData scrubs a volume at once, and returns what that has found.
+// repairData scrubs a volume at full speed, and describes the damage that it has found.
 func (o *owned) repairData(ctx context.Context, inner *pool.Pool) (problems []string, err error) {
 	var found mirror.Findings
 	for at, size := uint64(0), o.legs.mirror.Size(); at < size && err == nil; at += scrubChunk {

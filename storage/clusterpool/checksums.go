@@ -11,11 +11,12 @@ import (
 	"ringo/storage/clusterpool/slab"
 )
 
-// storesPerSecond is how many segments of checksums an open volume writes each second, ahead of need. A crash
-// loses the checksums that are not stored, so the fewer the better; a busy volume collects them for longer.
+// storesPerSecond is how many dirty segments of checksums an open volume writes each second in the background. After a
+// crash the unstored checksums have to be computed again, so few should be pending. The limit lets a busy volume
+// collect more updates for each write of a segment.
 const storesPerSecond = 4
 
-// newIntegrity returns that of a new pool, whose first scrub is due after an interval.
+// newIntegrity returns the Integrity of a new pool, whose first scrub is due after one interval.
 func (m *Manager) newIntegrity() (i catalog.Integrity) {
 	if m.Level() >= release.Level04 {
 		i.Began = time.Now().Unix()
@@ -23,7 +24,7 @@ func (m *Manager) newIntegrity() (i catalog.Integrity) {
 	return i
 }
 
-// newChecksums returns those of a new volume in a pool.
+// newChecksums returns the Checksums of a new volume in a pool.
 func (m *Manager) newChecksums(p *catalog.Pool) catalog.Checksums {
 	if p.Integrity.NoChecksums || m.Level() < release.Level04 {
 		return catalog.Checksums{}
@@ -31,7 +32,8 @@ func (m *Manager) newChecksums(p *catalog.Pool) catalog.Checksums {
 	return catalog.Checksums{Salt: uint64(newID()), Complete: true}
 }
 
-// setLayout gives all legs that of a volume. Adding checksums moves no byte that the private pool can use then.
+// setLayout gives all legs the volume's current layout. Adding checksums moves no byte that the private pool can use at
+// that time.
 func (s *legSet) setLayout(v *catalog.Volume) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,7 +43,8 @@ func (s *legSet) setLayout(v *catalog.Volume) {
 	}
 }
 
-// useChecksums has the mirror verify with those of a volume, if it has any, and forget what it has cached.
+// useChecksums makes the mirror verify the volume's checksums, if it has any. The mirror drops the checksums that it
+// has cached.
 func (s *legSet) useChecksums(v *catalog.Volume) {
 	if c := v.Checksums; c.Salt != 0 {
 		s.mirror.UseChecksums(c.Salt, c.Complete)
@@ -53,7 +56,7 @@ func checksumLayout(p *catalog.Pool, v *catalog.Volume) slab.Layout {
 	return slab.Layout{Slab: slab.Size(p.Slab), Checksums: true, Base: slab.Size(p.Slab).Data(v.Length)}
 }
 
-// WhyNoChecksums says why a volume without checksums does not get them now; nil if it does.
+// WhyNoChecksums says why a volume without checksums cannot get them now. It returns nil if it can.
 func (m *Manager) WhyNoChecksums(s *catalog.State, v *catalog.Volume) error {
 	p := s.Pools[v.Pool]
 	layout := checksumLayout(p, v)
@@ -65,7 +68,7 @@ func (m *Manager) WhyNoChecksums(s *catalog.State, v *catalog.Volume) error {
 	case v.Unequal || v.Count(catalog.Current) != len(v.Legs):
 		return errRepairing
 	}
-	// Its VM needs the last slabs of a domain more.
+	// Checksums may take at most half of the remaining room. The VM needs the last slabs more.
 	if i := slices.IndexFunc(v.Legs, func(g catalog.Leg) bool { return v.Length+s.Room(v, g.Domain)/2 < layout.Slabs(0) }); i >= 0 {
 		return fmt.Errorf("%s has no room for them", v.Legs[i].Domain)
 	}
@@ -76,7 +79,8 @@ func (m *Manager) getsChecksums(s *catalog.State, v *catalog.Volume) bool {
 	return v.Checksums.Salt == 0 && v.Listed() && !v.Incomplete && m.WhyNoChecksums(s, v) == nil
 }
 
-// addChecksums gives an older volume room for checksums, and has its writes record them. A scrub computes the others.
+// addChecksums gives an older volume room for checksums, and makes its writes record them. A scrub computes the
+// checksums of the existing data.
 func (o *owned) addChecksums() error {
 	o.updating.Lock()
 	defer o.updating.Unlock()
@@ -108,8 +112,8 @@ func (o *owned) addChecksums() error {
 	return nil
 }
 
-// followLayout takes up the checksums that an update has added, whose answer may have been lost. The headers name the
-// layout before anything is written by it. The caller holds updating.
+// followLayout switches to the layout with checksums once the catalog has it, even if the answer to that update was
+// lost. The headers name the new layout before anything is written in it. The caller holds updating.
 func (o *owned) followLayout(v *catalog.Volume) error {
 	if v.Checksums.Salt == 0 || o.legs.layout.Load().Checksums {
 		return nil
@@ -121,7 +125,7 @@ func (o *owned) followLayout(v *catalog.Volume) error {
 	return nil
 }
 
-// Hurry has the volume store its checksums without delay from now until Thaw, so that a Freeze finds few.
+// Hurry makes the volume store its checksums without delay until Thaw, so that Freeze has few left to store.
 func (d *Disk) Hurry() {
 	d.owned.hurried.Store(true)
 	d.owned.hurry.Notify()

@@ -14,7 +14,7 @@ import (
 // content is the private pool of a volume, with the disks that are open in it.
 type content struct {
 	pool *pool.Pool
-	disk block.Disk    // on which the pool lies: a mirror, or its decrypted view
+	disk block.Disk    // holds the private pool: the mirror, or its decrypted view
 	base *block.Handle // the template of a linked clone; nil for any other volume
 
 	mu     oplock.Mutex // protects the fields below
@@ -38,7 +38,8 @@ const (
 	writing
 )
 
-// newContent opens the template of a volume, if it has one. The caller opens the pool on the result's disk.
+// newContent prepares a volume's content, and opens its template if it has one. The caller then opens the private pool
+// on content.disk.
 func (m *Manager) newContent(v *catalog.Volume, mirror block.Disk, revocable bool) (*content, error) {
 	disk, err := m.decrypted(v, mirror)
 	if err != nil {
@@ -128,7 +129,7 @@ func (c *content) close() {
 		return
 	}
 	_ = c.closePool()
-	if c.base != nil { // whoever cares for the result has called it before
+	if c.base != nil { // a caller that needs the error of closePool has called it already
 		_ = c.base.Close()
 	}
 }

@@ -70,14 +70,14 @@ func (p *Pool) reserve(id catalog.ID, d catalog.Description, avoid ...string) er
 	}
 }
 
-// creationFailed reports whether a volume of this node will never be completed. The cluster may commit its
-// creation after make has given up.
+// creationFailed reports whether a volume that this node owns will never be completed. That happens when the cluster
+// commits its creation after make has given up.
 func (m *Manager) creationFailed(v *catalog.Volume) bool {
 	_, active := m.creating.Load(v.ID)
 	return v.Incomplete && !v.Deleting && !active
 }
 
-// makeRoomInCatalog empties the trash as far as another volume or snapshot needs that.
+// makeRoomInCatalog evicts volumes from the trash until the catalog has room for another volume or snapshot.
 func (p *Pool) makeRoomInCatalog() error {
 	for m := p.manager; m.env.CheckRoom != nil; {
 		if err := m.env.CheckRoom(); err == nil || !m.evictTrash(p.name, func(string) bool { return true }) {
@@ -136,7 +136,8 @@ func (p *Pool) Import(name string, size uint64, r io.Reader) error {
 	})))
 }
 
-// ImportAmended is pool.Pool.ImportAmended.
+// ImportAmended creates a volume from a stream, and lets amend change it before it is complete. See
+// pool.Pool.ImportAmended.
 func (p *Pool) ImportAmended(name string, size uint64, r io.Reader, amend pool.Amend) error {
 	if err := checkPlainName(name); err != nil {
 		return err

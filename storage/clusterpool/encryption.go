@@ -34,7 +34,8 @@ func (m *Manager) Locked(pool string) bool {
 	return id != "" && m.keys.Key(id) == nil
 }
 
-// Key returns that of a pool, for which it may ask the peers and the Tang servers; nil if it is not encrypted.
+// Key returns the key of a pool, or nil if the pool is not encrypted. If the key is missing, it asks the peers and the
+// Tang servers first.
 func (m *Manager) Key(pool string) (*poolkey.Key, error) {
 	id := m.State().Pools[pool].KeyID()
 	if id == "" {
@@ -48,11 +49,11 @@ func (m *Manager) Key(pool string) (*poolkey.Key, error) {
 
 // Encryption is what a new encrypted pool needs.
 type Encryption struct {
-	RecoveryKey string // of poolkey.NewRecoveryKey
+	RecoveryKey string // from poolkey.NewRecoveryKey
 	Methods     []unlock.Method
 }
 
-// CreateEncryptedPool is CreatePool for a pool whose volumes are all encrypted. It is unlocked afterwards.
+// CreateEncryptedPool creates a pool whose volumes are all encrypted. The pool is unlocked afterwards.
 func (m *Manager) CreateEncryptedPool(ctx context.Context, name string, copies int, e Encryption) error {
 	if err := cmp.Or(CheckPoolName(name), m.Level().Require(release.Level04, "an encrypted pool")); err != nil {
 		return err
@@ -137,14 +138,16 @@ func (m *Manager) AddUnlockMethod(ctx context.Context, name string, method unloc
 	if err != nil {
 		return err
 	}
-	// A new ID would make what the other nodes have stored useless.
+	// Adding boot-disk or peers again keeps the method's ID, under which the other nodes have stored their keys or
+	// shares.
 	if record.Wrapped == nil && slices.ContainsFunc(p.Encryption.Methods, func(x catalog.UnlockMethod) bool { return x.Kind == method.Kind }) {
 		return m.keys.Sync()
 	}
 	return m.editUnlock(ctx, &catalog.EditUnlock{Pool: name, KeyID: k.ID(), Add: &record})
 }
 
-// RemoveUnlockMethod removes a method by its name. Each node deletes what it has stored for it when it learns that.
+// RemoveUnlockMethod removes a method by its name. Each node deletes its key or share for the method when it sees the
+// change.
 func (m *Manager) RemoveUnlockMethod(ctx context.Context, name, method string) error {
 	p, err := m.encrypted(name)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"ringo/storage/clusterpool/slab"
 )
 
-// FindLUN finds a LUN of a pool by its name. A disk may have got the name of one that it replaces: then the plain
-// name means the one that is not in use, and the other needs its catalog.LUN.TaggedName.
+// FindLUN finds a LUN of a pool by its name. A new disk may have the same name as the disk that it replaces. The plain
+// name then means the disk that is out of use, and the other disk needs its catalog.LUN.TaggedName.
 func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name && l.TaggedName() != name })
 	if len(named) == 0 {
@@ -35,7 +35,8 @@ func (m *Manager) FindLUN(pool, name string) (*catalog.LUN, error) {
 	return nil, fmt.Errorf("%w: pool %s has %d disks named %s; name one of %s", catalog.ErrInvalid, pool, len(named), name, strings.Join(names, ", "))
 }
 
-// noSuchLUN lists the names that a pool has: a missing disk no longer has the one that the user knows.
+// noSuchLUN returns the error for an unknown name. It lists the pool's LUNs, since a missing disk has lost the name
+// that the user knows.
 func noSuchLUN(s *catalog.State, pool, name string) error {
 	var names []string
 	for _, l := range s.LUNsOf(pool) {
@@ -44,7 +45,7 @@ func noSuchLUN(s *catalog.State, pool, name string) error {
 	return fmt.Errorf("%s: %w in pool %s, which has: %s", name, catalog.ErrNotFound, pool, strings.Join(names, ", "))
 }
 
-// FindLUNs is FindLUN for several names. That of a SAN or of a node stands for all of its LUNs in the pool.
+// FindLUNs returns the IDs of the named LUNs. The name of a SAN or of a node stands for all of its LUNs in the pool.
 func (m *Manager) FindLUNs(pool string, names []string) (ids []catalog.ID, err error) {
 	for _, name := range names {
 		before := len(ids)
@@ -64,7 +65,7 @@ func (m *Manager) FindLUNs(pool string, names []string) (ids []catalog.ID, err e
 	return ids, nil
 }
 
-// CanMoveCopies fails while the cluster's level has no states of LUNs.
+// CanMoveCopies fails below level 0.4, where the catalog has no catalog.LUNState.
 func (m *Manager) CanMoveCopies() error {
 	return m.Level().Require(release.Level04, "evacuating, failing or replacing a disk")
 }
@@ -90,9 +91,11 @@ func (m *Manager) Evacuate(ctx context.Context, pool string, names ...string) er
 	return m.evacuate(ctx, pool, catalog.Mark{LUNs: ids, State: catalog.Evacuating})
 }
 
-// Replace evacuates a LUN, to its successor as far as possible, and then removes it. One that was failed by hand
-// stays out of use. One that is out of use is removed at once if the new copies need the slabs that its legs have on
-// other LUNs.
+// Replace evacuates a LUN, as far as possible to its successor, and then removes it from the pool. A LUN that an
+// administrator has failed stays out of use meanwhile.
+//
+// In a local pool, the legs on the old disk may also hold slabs on other disks, which the new legs need. If the old
+// disk is out of use anyway, Replace then removes it at once.
 func (m *Manager) Replace(ctx context.Context, old *catalog.LUN, successor catalog.ID) error {
 	s := m.State()
 	if next := s.LUNs[successor]; next == nil || next.ID == old.ID || next.Pool != old.Pool || next.State != catalog.Active {
@@ -109,7 +112,7 @@ func (m *Manager) Replace(ctx context.Context, old *catalog.LUN, successor catal
 	return m.RemoveLUN(ctx, now.Pool, now.TaggedName())
 }
 
-// spansFrom reports whether a mirrored volume has a leg on a LUN and on another.
+// spansFrom reports whether a mirrored volume has a leg that lies partly on l and partly on another LUN.
 func spansFrom(s *catalog.State, l *catalog.LUN) bool {
 	return slices.ContainsFunc(s.VolumesOf(l.Pool), func(v *catalog.Volume) bool {
 		return v.Copies > 1 && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool {
@@ -148,13 +151,14 @@ func (m *Manager) evacuate(ctx context.Context, pool string, mark catalog.Mark) 
 	return m.mark(ctx, mark)
 }
 
-// IsBlank reports whether a LUN answers without its header, as one does that was made anew under its name.
+// IsBlank reports whether a LUN answers but has no header. That happens when it was deleted and created again under the
+// same name.
 func (m *Manager) IsBlank(l *catalog.LUN) bool {
 	r := m.Route(l.ID)
 	return r.Failed && errors.Is(r.Why, slab.ErrNone)
 }
 
-// whyStuck says what the volumes of catalog.State.Stuck lack.
+// whyStuck explains why the volumes that catalog.State.Stuck has returned cannot move.
 func (m *Manager) whyStuck(s *catalog.State, stuck []*catalog.Volume) string {
 	v, domains, slabs := stuck[0], map[string]bool{}, uint64(0)
 	for _, l := range s.LUNsOf(v.Pool) {
@@ -172,12 +176,12 @@ func (m *Manager) whyStuck(s *catalog.State, stuck []*catalog.Volume) string {
 	for _, v := range stuck {
 		slabs += uint64(v.Length)
 	}
-	return fmt.Sprintf("the other disks or LUNs have no room for copies of %s, such as that of volume %s%s; add space, or delete volumes for good",
+	return fmt.Sprintf("the other disks or LUNs have no room for copies of %s, such as volume %s%s; add space, or delete volumes for good",
 		limits.FormatBytes(slabs*s.Pools[v.Pool].Slab), v.Name, v.TrashNote())
 }
 
-// Fail takes LUNs out of use at once, and has their copies rebuilt where there is room. Each volume must have
-// another copy that can be read.
+// Fail takes LUNs out of use at once, and has their copies rebuilt where there is room. It refuses unless each affected
+// volume has another copy that can be read.
 func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error {
 	ids, err := m.FindLUNs(pool, names)
 	if err != nil {
@@ -185,7 +189,7 @@ func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error 
 	}
 	mark := catalog.Mark{LUNs: ids, State: catalog.Failed}
 	s := m.State().Snapshot()
-	if len(ids) == 1 && s.LUNs[ids[0]] != nil { // its replacement goes on
+	if len(ids) == 1 && s.LUNs[ids[0]] != nil { // a replacement that has begun continues
 		mark.Successor = s.LUNs[ids[0]].Successor
 	}
 	if err := s.Apply(&catalog.Change{Mark: &mark}); err != nil {
@@ -199,7 +203,8 @@ func (m *Manager) Fail(ctx context.Context, pool string, names ...string) error 
 	return m.mark(ctx, mark)
 }
 
-// Activate ends the evacuation, the replacement or the failure of LUNs. The copies that have moved stay there.
+// Activate puts LUNs back into use that are evacuating, being replaced, or failed. Copies that have already moved stay
+// in their new places.
 func (m *Manager) Activate(ctx context.Context, pool string, names ...string) error {
 	ids, err := m.FindLUNs(pool, names)
 	if err != nil {
@@ -208,8 +213,8 @@ func (m *Manager) Activate(ctx context.Context, pool string, names ...string) er
 	return m.mark(ctx, catalog.Mark{LUNs: ids})
 }
 
-// Rebuild has the copies on all unreachable LUNs of a pool replaced now, and not after replaceAfter.
-// It returns those LUNs.
+// Rebuild marks all unreachable LUNs of a pool as lost, so that their copies are replaced without waiting for
+// replaceAfter. It returns the IDs of these LUNs.
 func (m *Manager) Rebuild(ctx context.Context, pool string) (ids []catalog.ID, err error) {
 	for _, l := range m.State().LUNsOf(pool) {
 		if m.Route(l.ID).Failed {
@@ -239,7 +244,7 @@ func (h *housekeeper) followLUNs(s *catalog.State) {
 // Evacuation is the progress of a LUN that is not active.
 type Evacuation struct {
 	Total, Left uint64 // bytes; Left is 0 only when the LUN has no copy
-	Obstacle    string // why it cannot end as things are
+	Obstacle    string // why it cannot finish; empty if it can
 }
 
 // Evacuation describes how far the copies of a LUN have moved.

@@ -18,7 +18,7 @@ const logInterval = 10 * time.Second
 type findings struct {
 	mu     sync.Mutex
 	damage *catalog.Damage      // nil if there is none
-	logged map[uint32]time.Time // by leg; 0 for blocks that no leg has
+	logged map[uint32]time.Time // the last warning, by leg number; key 0 is for blocks that no leg has
 }
 
 // mayLog limits the rate of warnings, since a guest can read a bad block without end.
@@ -35,7 +35,8 @@ func (f *findings) mayLog(leg uint32) bool {
 	return true
 }
 
-// noteDamage lets add change the next report. Below level 0.4 damage is only logged.
+// noteDamage calls add to extend the next report to the catalog. Below level 0.4 the catalog takes no reports, and
+// damage is only logged.
 func (s *legSet) noteDamage(add func(*catalog.Volume, *catalog.Damage)) {
 	f, v := &s.findings, s.manager.State().Volumes[s.id]
 	if v == nil || s.manager.Level() < release.Level04 {
@@ -50,10 +51,11 @@ func (s *legSet) noteDamage(add func(*catalog.Volume, *catalog.Damage)) {
 }
 
 // damaged implements mirror.Config.Repair.
+// damaged implements mirror.Config.Repair. It logs the damage, and counts it against the LUN. Only an owner repairs.
 func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 	l, owner := s.find(func(x *leg) bool { return &x.mirror == of }), s.epoch.Load() != 0
 	metadata := errors.Is(cause, mirror.ErrDamaged)
-	// A reader sees the writes of an owner reach the legs one after the other.
+	// An owner's write reaches the legs one after the other, so a reader may see metadata differ without any damage.
 	if l == nil || !owner && s.hasOwner() && metadata {
 		return false
 	}
@@ -72,6 +74,7 @@ func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 }
 
 // lost implements mirror.Config.Lost.
+// lost implements mirror.Config.Lost.
 func (s *legSet) lost(cause error) {
 	if s.findings.mayLog(0) {
 		s.manager.env.Warnf("volume %s: a block has no sound copy, so reads of it fail: %v", s.name, cause)
@@ -79,7 +82,8 @@ func (s *legSet) lost(cause error) {
 	s.noteDamage(func(_ *catalog.Volume, report *catalog.Damage) { report.Lost = true })
 }
 
-// reportDamage gives the findings to the catalog. If that fails, the log has them, and a scrub finds what is not repaired.
+// reportDamage sends the findings to the catalog. A failure is not retried: the node's log has the warnings, and the
+// next scrub finds whatever is still damaged.
 func (s *legSet) reportDamage() {
 	f := &s.findings
 	f.mu.Lock()
@@ -91,7 +95,7 @@ func (s *legSet) reportDamage() {
 	}
 }
 
-// reportDamage does that for all open volumes.
+// reportDamage sends the findings of all open volumes to the catalog.
 func (m *Manager) reportDamage() {
 	m.mu.Lock()
 	sets := m.sets

@@ -9,8 +9,8 @@ import (
 	"ringo/storage/pool"
 )
 
-// hold returns a volume with this node as its owner. A task shares one that is open already, and so does
-// a VM in a local pool. The caller calls release.
+// hold makes this node the owner of a volume, and opens it. If the volume is open already, a task shares it. In a local
+// pool, a VM may also share a volume that a task holds. The caller calls release.
 func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) (*owned, error) {
 	if err := m.checkUnlocked(id); err != nil {
 		return nil, err

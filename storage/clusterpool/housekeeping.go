@@ -25,9 +25,9 @@ const (
 // catalog settles their races.
 type housekeeper struct {
 	*Manager
-	orphans map[catalog.ID]time.Time // since when
+	orphans map[catalog.ID]time.Time // when each orphan was first seen
 	failed  map[catalog.ID]time.Time // when a repair last failed
-	// scrubFailed is the same for scrubs.
+	// scrubFailed says when a scrub of each volume last failed.
 	scrubFailed map[catalog.ID]time.Time
 }
 
@@ -55,7 +55,7 @@ func (h *housekeeper) run() {
 	}
 }
 
-// goUnlessRunning starts a chore that may take hours, unless it still has its turn.
+// goUnlessRunning starts a chore in the background, unless its previous run still holds t. A chore may take hours.
 func (h *housekeeper) goUnlessRunning(t turn, chore func()) {
 	select {
 	case t <- struct{}{}:

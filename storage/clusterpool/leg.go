@@ -59,7 +59,7 @@ func (l *leg) follow(s *catalog.State, g *catalog.Leg) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.slabs.SetRuns(g.Runs, func(id catalog.ID) block.Disk { return l.port(s, id) })
-	left := func(x legLUN) bool { return !g.On(x.id) } // it has returned its slabs there
+	left := func(x legLUN) bool { return !g.On(x.id) } // the leg has returned its slabs on this LUN
 	if luns := *l.luns.Load(); slices.ContainsFunc(luns, left) {
 		l.luns.Store(new(slices.DeleteFunc(slices.Clone(luns), left)))
 	}
@@ -129,7 +129,7 @@ func (l *leg) slow() bool {
 	return slices.ContainsFunc(*l.luns.Load(), func(x legLUN) bool { return x.router.Slow() })
 }
 
-// spansLUNs reports whether it may leave a LUN by returning slabs.
+// spansLUNs reports whether the leg lies on several LUNs. Only then can it leave a LUN by returning slabs.
 func (l *leg) spansLUNs() bool { return len(*l.luns.Load()) > 1 }
 
 // failedByHand reports whether a LUN of the leg is catalog.Failed.

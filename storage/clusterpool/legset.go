@@ -25,7 +25,7 @@ type legSet struct {
 	layout  atomic.Pointer[slab.Layout]
 	mirror  *mirror.Mirror
 	epoch   atomic.Uint64 // in which this node owns the volume; 0 while it only reads
-	// takenOver is when a running VM got the volume without the consent of its last owner; nil otherwise.
+	// takenOver is the time at which a running VM got the volume without its last owner's consent. It is nil otherwise.
 	takenOver atomic.Pointer[time.Time]
 	life      context.Context
 	end       context.CancelFunc
@@ -35,7 +35,7 @@ type legSet struct {
 	storeBadRanges func() error
 
 	following sync.Mutex // serializes follow, so that slabs never go back to an older state
-	// verifying is what a reader's mirror was last told. following protects it.
+	// verifying describes the checksums that a reader's mirror uses now. following protects it.
 	verifying catalog.Checksums
 
 	mu     sync.Mutex // protects the fields below
@@ -135,8 +135,8 @@ func (s *legSet) owner() (*catalog.State, *catalog.Volume, error) {
 	return state, v, nil
 }
 
-// absent reports whether a comparison of the legs goes on without one, which is nil if it was removed. An owner
-// waits until the leg is dropped; a reader cannot drop it.
+// absent reports whether a comparison of the legs may go on without l; l is nil if the leg was removed. An owner waits
+// until the leg answers or is dropped. A reader cannot drop a leg, so it does not wait.
 func (s *legSet) absent(l *leg) bool {
 	return l == nil || s.epoch.Load() == 0 && (!l.ready() || s.lostWithOwner(s.manager.State(), l))
 }

@@ -46,14 +46,15 @@ type Env struct {
 	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
 	ResyncRate func() uint64
 	Account    *budget.Account
-	// Unlock has the node's means to get the keys of encrypted pools.
+	// Unlock tells the node where it can get the keys of encrypted pools.
 	Unlock unlock.Sources
 	// KnowsBadRanges reports whether all members heed catalog.Volume.Unreadable. nil says that they do.
 	KnowsBadRanges func() bool
 	// KnowsPartialExtents reports whether every member will be able to open a volume with partial extents.
 	// It must not block. nil says that they will.
 	KnowsPartialExtents func() bool
-	// Level returns that of the cluster, or of a node without one. It must not block. nil stands for the newest.
+	// Level returns the release level of the cluster, or of a node that is in none. It must not block. A nil function
+	// means the newest level.
 	Level        func() release.Level
 	Infof, Warnf func(format string, args ...any)
 }
@@ -222,8 +223,8 @@ func (m *Manager) reachable(g *catalog.Leg) bool {
 	return true
 }
 
-// AvailableCopies counts the domains with a current leg of a volume, except those on a LUN that this node has found
-// unreachable. Only an owner drops such a leg, so an idle volume keeps it.
+// AvailableCopies counts the domains that have a current leg of a volume, except for legs on a LUN that this node has
+// found unreachable. Only an owner drops such a leg, so the catalog of an idle volume still calls it current.
 func (m *Manager) AvailableCopies(v *catalog.Volume) int { return v.CountDomains(m.Available) }
 
 // Available reports whether AvailableCopies counts a leg.

@@ -15,7 +15,8 @@ const (
 	busyReview = 100 * time.Millisecond
 	// fenceLimit is how long a new owner waits for the fence of a leg before it goes on without it.
 	fenceLimit = 8 * time.Second
-	// takeoverFenceLimit is the same for a VM that is running, and a leg on the disk of the node that it has lost.
+	// takeoverFenceLimit replaces fenceLimit when a running VM has taken the volume over, for a leg on the lost node's
+	// own disk.
 	takeoverFenceLimit = busyReview
 )
 
@@ -64,7 +65,7 @@ func (m *Manager) review() (busy bool) {
 			busy = busy || urgent || !l.ready() || l.failure() != nil
 			if why := set.review(l); why != nil {
 				drop = append(drop, set.ref(l))
-				if !isUnreadable(why) { // else the leg is sound, and its resync says why
+				if !isUnreadable(why) { // otherwise the leg is sound, and its resync reports the error
 					reasons[l.domain] = why
 					counts[l.domain]++
 				}
@@ -116,8 +117,8 @@ func (s *legSet) review(l *leg) (why error) {
 	return why
 }
 
-// lostWithOwner reports whether a takeover should go on without a leg: it is on the disk of a node that has
-// not answered its fence. The connection to that node would take seconds to time out.
+// lostWithOwner reports whether a takeover should go on without a leg, because the leg is on the disk of a node that
+// has not answered its fence. Waiting for the connection to that node to time out would take seconds.
 func (s *legSet) lostWithOwner(state *catalog.State, l *leg) bool {
 	at := s.takenOver.Load()
 	return at != nil && time.Since(*at) >= takeoverFenceLimit && slices.ContainsFunc(*l.luns.Load(), func(x legLUN) bool {

@@ -76,7 +76,7 @@ func (m *Manager) OpenNVRAM(id catalog.ID, vm string) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer time.AfterFunc(openTimeout, d.Sever).Stop() // its VM cannot do that yet
+	defer time.AfterFunc(openTimeout, d.Sever).Stop() // no VM has the disk yet that could sever it if it hangs
 	if content := d.owned.legs.compareNVRAM(); content != nil {
 		if err := errors.Join(block.WriteAt(d, content, 0), block.Sync(d)); err != nil {
 			return nil, errors.Join(fmt.Errorf("volume %s: %w", v.FullName(), err), d.Close())
@@ -97,7 +97,7 @@ func (m *Manager) ReadNVRAM(id catalog.ID) (block.Disk, error) {
 	m.mu.Lock()
 	r := m.shared[id]
 	m.mu.Unlock()
-	if r == nil { // it was revoked, which closing h reports
+	if r == nil { // it was revoked; closing h reports that
 		return h, nil
 	}
 	if content := r.legs.compareNVRAM(); content != nil {
@@ -119,8 +119,8 @@ func (m *Manager) SalvageNVRAM(v *catalog.Volume, read func(block.Disk) error) e
 	})
 }
 
-// RenameNVRAM frees the name of an NVRAM volume that no VM has. It returns the name of the VM that can claim the
-// volume afterwards.
+// RenameNVRAM renames an NVRAM volume that belongs to no VM, so that its name is free. It returns the name under which
+// a VM can claim the volume afterwards.
 func (m *Manager) RenameNVRAM(id catalog.ID) (vm string, err error) {
 	_, v, err := m.findNVRAM(id)
 	if err != nil {
@@ -131,8 +131,9 @@ func (m *Manager) RenameNVRAM(id catalog.ID) (vm string, err error) {
 	return vm, m.edit(v, catalog.Edit{Restore: name})
 }
 
-// renameOlderNVRAM leaves the name of several NVRAM volumes to the newest that can be used, and returns the others.
-// A name is free only after its volume was deleted or renamed, so their headers are on a LUN that has missed that.
+// renameOlderNVRAM handles several NVRAM volumes with the same name. The newest usable one keeps the name. The others
+// are renamed, and returned in older. A name is reused only after its volume was deleted or renamed, so the older
+// headers are on a LUN that has missed this change.
 func renameOlderNVRAM(found []slab.Found) (older map[catalog.ID]bool, warnings []string) {
 	newest := map[string]slab.Generation{}
 	for _, f := range found {

@@ -11,16 +11,18 @@ import (
 	slots "ringo/storage/state"
 )
 
-// nvramCopy is what one leg has of an NVRAM volume.
+// nvramCopy is the content of an NVRAM volume on one leg.
 type nvramCopy struct {
 	leg        *leg
 	content    []byte
-	generation uint64 // of its newest record that is whole; 0 if it has none
+	generation uint64 // of its newest intact record; 0 if it has none
 }
 
-// compareNVRAM reads an NVRAM volume, which nobody writes meanwhile, from each current leg alone. If one lacks the
-// newest record, it returns the content of a leg that has it, and otherwise nil. A damaged record looks like a
-// write that was cut short, so one leg alone would give the record before it.
+// compareNVRAM reads an NVRAM volume from each current leg separately. Nobody may write the volume meanwhile. If some
+// leg lacks the newest record, it returns the content of a leg that has it. Otherwise it returns nil.
+//
+// Reading one leg is not enough: a damaged record looks like an interrupted write, so that leg would silently yield the
+// previous record.
 func (s *legSet) compareNVRAM() []byte {
 	v := s.manager.State().Volumes[s.id]
 	legs := slices.DeleteFunc(slices.Clone(s.list()), func(l *leg) bool { return l.spare.Load() || s.absent(l) })
@@ -58,7 +60,7 @@ func (s *legSet) compareNVRAM() []byte {
 	return content
 }
 
-// readNVRAMCopy gives no content for a leg that does not answer.
+// readNVRAMCopy reads an NVRAM volume from one leg. The result has no content if the leg does not answer.
 func (m *Manager) readNVRAMCopy(v *catalog.Volume, l *leg) *nvramCopy {
 	result := &nvramCopy{leg: l}
 	c, err := m.openLegAlone(v, l)
@@ -77,7 +79,7 @@ func (m *Manager) readNVRAMCopy(v *catalog.Volume, l *leg) *nvramCopy {
 		result.content = content
 	case err == nil:
 		result.content = content
-		if store, _ := slots.Open(ram.NewBytes(content, true)); store != nil { // the generation tells of damage
+		if store, _ := slots.Open(ram.NewBytes(content, true)); store != nil { // damage shows as an older generation
 			result.generation = store.Generation()
 		}
 	}

@@ -25,7 +25,7 @@ const closeTimeout = 10 * time.Second
 type owned struct {
 	manager *Manager
 	legs    *legSet
-	holder  catalog.Holder // when it was opened; the kind of a VM may have changed since
+	holder  catalog.Holder // as of the time of opening; a VM's kind may have changed since
 	content *content       // nil for a repair
 	space   space
 	freezer freezer
@@ -40,7 +40,8 @@ type owned struct {
 	reported  catalog.Content
 	// equal says that the catalog may count the legs as equal.
 	equal atomic.Bool
-	// hurried says that a live migration has begun, which hurry signals.
+	// hurried says that a live migration has begun, so checksums are stored without delay. hurry wakes the goroutine
+	// that stores them.
 	hurried atomic.Bool
 	hurry   wait.Signal
 

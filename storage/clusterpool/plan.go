@@ -8,15 +8,15 @@ import (
 	"ringo/storage/catalog"
 )
 
-// replaceAfter is how long a leg is unreachable, or fails its resyncs, before another is made elsewhere.
+// replaceAfter is how long a leg may be unreachable, or fail its resyncs, before a new leg is made elsewhere.
 const replaceAfter = 10 * time.Minute
 
-// whole reports whether a volume has the legs that it should, and nothing else.
+// whole reports whether a volume has exactly the number of legs that it should, all current and equal.
 func whole(v *catalog.Volume) bool {
 	return !v.Unequal && !v.Deleting && len(v.Legs) == v.Copies && v.Count(catalog.Current) == v.Copies
 }
 
-// settled reports whether a volume is whole, and its legs stay where they are.
+// settled reports whether a volume needs no repair: it is whole, and none of its legs has to move.
 func settled(s *catalog.State, v *catalog.Volume) bool {
 	return whole(v) && !s.Moving(v) && v.CountDomains(isCurrent) == v.Copies
 }
@@ -29,7 +29,7 @@ type repairStep struct {
 	add                        bool
 }
 
-// key names the step for its backoff.
+// key identifies the step in the record of failed attempts.
 func (s repairStep) key(volume catalog.ID) stepKey {
 	switch {
 	case s.free != nil:
@@ -49,7 +49,7 @@ func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 	served := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool {
 		return g.State == catalog.Current && m.reachable(&g) && !s.OnLUN(&g, catalog.Failed)
 	})
-	var lastResort *catalog.Leg // for a resync
+	var lastResort *catalog.Leg // a leaving leg, which is resynced only if there is no other step
 	for i := range v.Legs {
 		g := &v.Legs[i]
 		failed, resyncs := s.OnLUN(g, catalog.Failed), history(repairStep{resync: g})
@@ -87,7 +87,7 @@ func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 	return step
 }
 
-// stays selects the legs of a volume that need no replacement.
+// stays returns a function that selects the legs of a volume that need no replacement.
 func (m *Manager) stays(s *catalog.State, v *catalog.Volume) func(*catalog.Leg) bool {
 	return func(g *catalog.Leg) bool {
 		if g.State == catalog.Removed || s.Leaving(g) || m.lost(g) {
@@ -97,13 +97,14 @@ func (m *Manager) stays(s *catalog.State, v *catalog.Volume) func(*catalog.Leg) 
 	}
 }
 
-// rejects reports whether the resyncs of a leg keep failing at that leg.
+// rejects reports whether the resyncs of a leg keep failing through that leg's own fault, and not because the source is
+// unreadable.
 func (m *Manager) rejects(v *catalog.Volume, g *catalog.Leg) bool {
 	resyncs := m.retries.of(repairStep{resync: g}.key(v.ID))
 	return g.State != catalog.Current && !resyncs.unreadable && resyncs.keepsFailing()
 }
 
-// needless reports whether a leg that is not current is of no use any more.
+// needless reports whether a leg that is not current can be removed instead of resynced.
 func (m *Manager) needless(s *catalog.State, v *catalog.Volume, g *catalog.Leg) bool {
 	kept := func(o *catalog.Leg) bool { return o.State == catalog.Current && !s.Leaving(o) }
 	switch {
@@ -115,7 +116,7 @@ func (m *Manager) needless(s *catalog.State, v *catalog.Volume, g *catalog.Leg) 
 	return v.CountDomains(isCurrent) >= v.Copies && !m.stays(s, v)(g)
 }
 
-// lost reports whether a leg has been unreachable for long.
+// lost reports whether a leg has been unreachable for replaceAfter.
 func (m *Manager) lost(g *catalog.Leg) bool {
 	return slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool {
 		r := m.Route(id)
@@ -132,7 +133,7 @@ func (m *Manager) newLeg(s *catalog.State, v *catalog.Volume) *catalog.Update {
 			faulty, domains = append(faulty, g.LUNs()...), append(domains, g.Domain)
 		}
 	}
-	if m.Level() < release.Level04 { // no domain has two legs
+	if m.Level() < release.Level04 { // below level 0.4, a domain never has two legs of a volume
 		if _, ok := s.NextDomain(v, "", domains); ok {
 			return &catalog.Update{AddLeg: &domains}
 		}
@@ -142,16 +143,17 @@ func (m *Manager) newLeg(s *catalog.State, v *catalog.Volume) *catalog.Update {
 	return nil
 }
 
-// usable reports whether a LUN answers. A route that is just being changed counts, or each fence would divert the
-// next leg to another LUN.
+// usable reports whether a LUN can take a new leg. A LUN whose route is just being changed counts as usable. Otherwise
+// each fence would divert the next leg to another LUN.
 func (m *Manager) usable(l *catalog.LUN) bool {
 	r := m.Route(l.ID)
 	return r.Size > 0 && !r.Failed
 }
 
-// surplus chooses a current leg that a volume does not need; nil if there is none. That is one of two in a
-// domain, or any if there are too many: one that is unreachable, or leaving, or shares its site with another, or
-// else the newest.
+// surplus chooses a current leg that a volume does not need, or returns nil. If two current legs share a domain, it
+// chooses one of them. Otherwise it chooses a leg only if the volume has too many.
+//
+// It prefers an unreachable leg, then a leaving one, then one that shares its site with another, and then the newest.
 func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.Leg) {
 	const leaving, unreachable = catalog.MaxCopies + 1, catalog.MaxCopies + 2
 	domains := v.CountDomains(isCurrent)
@@ -172,7 +174,7 @@ func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.L
 		case s.Leaving(g) && m.reachable(g):
 			score = leaving
 		case !m.reachable(g) && s.Moving(v) && !s.Leaving(g):
-			return nil // it comes back, or it is dropped
+			return nil // wait until this leg comes back or is dropped
 		case !m.reachable(g):
 			score = unreachable
 		}

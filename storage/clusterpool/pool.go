@@ -175,7 +175,8 @@ func (p *Pool) OpenReadOnly(name string) (block.Disk, error) {
 	return disk(p.open(v, snapshot, reading, false))
 }
 
-// OpenResting is pool.Pool.OpenResting, for a user on this node. What was read may be wrong if closing it fails.
+// OpenResting opens a volume for reading while its user on this node does not write; see pool.Pool.OpenResting. If
+// closing the disk fails, the data that was read may be wrong.
 func (p *Pool) OpenResting(name string) (block.Disk, error) {
 	v, snapshot, err := p.Find(name)
 	if err != nil {
@@ -198,7 +199,7 @@ func (p *Pool) open(v *catalog.Volume, snapshot string, how access, forTask bool
 	switch {
 	case how == writing:
 		o, err = m.holdToWrite(v.ID)
-	case snapshot != "" && m.State().IsLocal() && !v.Sealed && len(v.Readers) == 0: // its VM can start meanwhile
+	case snapshot != "" && m.State().IsLocal() && !v.Sealed && len(v.Readers) == 0: // as its owner, so that its VM can start meanwhile
 		o, err = m.hold(v.ID, task, "")
 	case m.lookup(v.ID) == nil:
 		return m.openShared(v.ID, snapshot, forTask)
@@ -336,12 +337,12 @@ func (p *Pool) RenameWithSnapshots(name, next string) error {
 	return p.editAndStamp(v, catalog.Edit{Rename: next})
 }
 
-// editAndStamp is edit for a change that the headers of the legs repeat. After an adoption it also gives the
-// catalog the volume's snapshots.
+// editAndStamp applies an edit, and then opens the volume, which copies the change to the headers of its legs. After an
+// adoption, opening it also enters its snapshots in the catalog.
 func (p *Pool) editAndStamp(v *catalog.Volume, e catalog.Edit) error {
 	err := p.manager.edit(v, e)
 	if err == nil {
-		_ = p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil }) // else its next owner does that
+		_ = p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil }) // if this fails, the next owner writes the headers
 	}
 	return err
 }

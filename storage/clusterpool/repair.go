@@ -60,7 +60,7 @@ func (r *repairer) step(ctx context.Context) error {
 		err = r.remove(step.remove.Number)
 	case step.drop != nil:
 		l := r.legs.byNumber(step.drop.Number)
-		if l == nil { // the monitor was first
+		if l == nil { // the monitor has dropped it already
 			return errNoStep
 		}
 		err = r.legs.drop(l, errFailedByHand)
@@ -123,7 +123,7 @@ func (r *repairer) free(s *catalog.State, v *catalog.Volume, g *catalog.Leg) err
 		switch {
 		case err == nil:
 			_ = l.slabs.Deallocate() // the slabs are free in any case
-		case errors.Is(err, block.ErrNoSpace) && l.slabs.Deallocate() == nil: // a file system that overwrites nothing
+		case errors.Is(err, block.ErrNoSpace) && l.slabs.Deallocate() == nil: // a copy-on-write file system needs space even to overwrite
 			err = l.slabs.Unlabel(r.legs.pool.Era, s.Clock)
 		}
 		r.legs.remove(l)

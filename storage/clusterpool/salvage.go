@@ -21,7 +21,8 @@ func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
 	})
 }
 
-// SalvageUnverified copies a current leg of an unused volume as it is, also where that does not match its checksums.
+// SalvageUnverified copies one current leg of an unused volume to a new volume. Blocks that do not match their
+// checksums are copied as they are.
 func (p *Pool) SalvageUnverified(from, to string, progress func(uint64) error) error {
 	v, snapshot, err := p.Find(from)
 	if err != nil {

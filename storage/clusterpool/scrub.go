@@ -20,23 +20,23 @@ const (
 	scrubChunk = 1 << 20
 	// scrubReport is the time between two reports of a scrub to the catalog, from which it resumes.
 	scrubReport = 10 * time.Second
-	// scrubRetry is the pause after one has failed.
+	// scrubRetry is the pause after a scrub has failed.
 	scrubRetry = time.Minute
 )
 
-// SetIntegrity changes the checksums and the scrubs of a pool.
+// SetIntegrity changes a pool's settings for checksums and scrubs, or starts or stops a scrub.
 func (m *Manager) SetIntegrity(ctx context.Context, c catalog.SetIntegrity) error {
 	if err := m.Level().Require(release.Level04, "checksumming and scrubbing a pool"); err != nil {
 		return err
 	}
 	err := m.propose(ctx, &catalog.Change{Integrity: &c})
-	if err == nil { // the housekeeper calls this too, and would repeat a failure without a pause
+	if err == nil { // not after a failure: the housekeeper calls this too, and would retry without a pause
 		m.chores.Notify()
 	}
 	return err
 }
 
-// StartScrub begins a scrub of a pool, or goes on with one that is not finished.
+// StartScrub begins a scrub of a pool. If an unfinished scrub was stopped, it resumes that one instead.
 func (m *Manager) StartScrub(ctx context.Context, name string) error {
 	s := m.State()
 	p := s.Pools[name]
@@ -59,7 +59,7 @@ func (m *Manager) StopScrub(ctx context.Context, name string) error {
 	return m.SetIntegrity(ctx, catalog.SetIntegrity{Pool: name, Round: p.Integrity.Round, Stop: true})
 }
 
-// startScrubs begins those that are due. The catalog takes the first node that asks.
+// startScrubs begins the scrubs that are due. Every node proposes them, and the catalog accepts the first proposal.
 func (m *Manager) startScrubs(s *catalog.State) {
 	for _, name := range slices.Sorted(maps.Keys(s.Pools)) {
 		i := s.Pools[name].Integrity
@@ -70,7 +70,7 @@ func (m *Manager) startScrubs(s *catalog.State) {
 	}
 }
 
-// needsScrub reports whether an owner on this node could scrub a volume now. Its repair comes first.
+// needsScrub reports whether a volume awaits a scrub, and an owner on this node could run it now. A repair comes first.
 func (m *Manager) needsScrub(s *catalog.State, v *catalog.Volume) bool {
 	p := s.Pools[v.Pool]
 	if p.Integrity.Stopped || m.Level() < release.Level04 || !p.AwaitsScrub(v) && !m.getsChecksums(s, v) {
@@ -127,14 +127,14 @@ func (o *owned) keepScrubbed(ctx context.Context) {
 		}
 		select {
 		case <-newer:
-		case <-time.After(scrubRetry): // the level and the routes are not in the catalog
+		case <-time.After(scrubRetry): // poll, since changes of the level and the routes do not show in the catalog
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// turn is a lock with room for one, whose wait can be cancelled.
+// A turn is a mutex whose wait can be cancelled. It is a channel with room for one token.
 type turn chan struct{}
 
 func (t turn) take(ctx context.Context) bool {
@@ -148,7 +148,7 @@ func (t turn) take(ctx context.Context) bool {
 
 func (t turn) give() { <-t }
 
-// scrub goes on with the scrub of a volume, until that is done or something else is more urgent.
+// scrub continues the scrub of a volume until it is done, stopped, or has to give way to a repair.
 func (o *owned) scrub(ctx context.Context) error {
 	err := o.addChecksums()
 	if err == nil {
@@ -157,12 +157,13 @@ func (o *owned) scrub(ctx context.Context) error {
 		})
 	}
 	if _, _, lost := o.legs.owner(); err != nil && lost == nil && ctx.Err() == nil {
-		o.manager.env.Warnf("volume %s: its scrub is tried again in %v: %v", o.legs.name, scrubRetry, err)
+		o.manager.env.Warnf("volume %s: its scrub has failed, and is tried again in %v: %v", o.legs.name, scrubRetry, err)
 	}
 	return err
 }
 
-// withPool lets f ask the private pool which blocks are in use. A repair has to open it for that.
+// withPool calls f with the volume's private pool, which knows the blocks in use. A volume that is held only for a
+// repair has no open private pool, so withPool opens it read-only.
 func (o *owned) withPool(f func(*pool.Pool) error) error {
 	if o.content != nil {
 		return f(o.content.pool)
@@ -182,7 +183,7 @@ type scrubber struct {
 	pacer *scrubPacer
 
 	progress catalog.Scrub
-	compared uint64 // the offset up to which the legs' checksums were
+	compared uint64 // the legs' checksums were compared up to this offset
 }
 
 func (r *scrubber) run(ctx context.Context) error {
@@ -196,7 +197,8 @@ func (r *scrubber) run(ctx context.Context) error {
 			r.progress = v.Scrub
 		}
 		r.pacer.review(s, v)
-		// Without checksums a block that is free now may be in use again after a crash.
+		// While checksums are incomplete, free blocks get one too: after a crash, a block that is free now may be in
+		// use again.
 		all := v.Checksums.Salt != 0 && !v.Checksums.Complete
 		for began := time.Now(); err == nil && r.progress.Offset < r.legs.mirror.Size() && time.Since(began) < scrubReport && !r.stopped(); {
 			err = r.step(ctx, all)
@@ -215,7 +217,7 @@ func (r *scrubber) stopped() bool {
 	return p == nil || p.Integrity.Stopped
 }
 
-// step scrubs the next chunk, unless that holds nothing and not all are wanted.
+// step scrubs the next chunk. It skips an unused chunk, unless all is set.
 func (r *scrubber) step(ctx context.Context, all bool) (err error) {
 	m, p := r.legs.mirror, &r.progress
 	n := min(scrubChunk, m.Size()-p.Offset)
@@ -242,7 +244,8 @@ func (r *scrubber) step(ctx context.Context, all bool) (err error) {
 	return err
 }
 
-// report commits the progress. A scrub that has left no block in doubt completes the checksums.
+// report commits the scrub's progress to the catalog. If the scrub is done and has found no lost or differing block,
+// the volume's checksums are complete.
 func (r *scrubber) report(done bool) error {
 	m, p := r.manager, r.progress
 	if err := r.legs.mirror.StoreChecksums(); err != nil {
@@ -256,7 +259,7 @@ func (r *scrubber) report(done bool) error {
 	p.Round = s.Pools[v.Pool].Integrity.Round
 	if done {
 		p.Done, p.Ended = true, time.Now().Unix()
-		r.legs.reportDamage() // first, so that it is there for whoever waits for the end
+		r.legs.reportDamage() // first, so that whoever waits for the scrub's end finds the damage recorded
 	}
 	if c := v.Checksums; done && r.legs.mirror.HasChecksums() && !c.Complete && p.Lost+p.Differing == 0 {
 		c.Complete, u.Checksums = true, &c

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// On disks that others use, a scrub reads for one of so many parts of the time.
+	// On LUNs that others use, a scrub reads for only 1/scrubShare of the time.
 	scrubShare = 20
-	// LUNs are busy for busyTime after so many bytes of others have passed within that time.
+	// LUNs count as busy once others have transferred otherTraffic bytes within busyTime, and stay so for busyTime.
 	otherTraffic = 512 << 10
 	busyTime     = 2 * time.Second
 )
 
-// scrubPacer makes a scrub give way to guests. It also keeps the node's rate for resyncs.
+// scrubPacer makes a scrub give way to guests. It also keeps the scrub within the node's rate limit for resyncs.
 type scrubPacer struct {
 	manager *Manager
 	luns    []catalog.ID
@@ -27,13 +27,13 @@ type scrubPacer struct {
 	// foreign says that VMs of other nodes use the LUNs, whose traffic this node does not see.
 	foreign bool
 
-	seen   uint64 // bytes of the LUNs, after the last chunk
-	others int64  // bytes that were not the scrub's, since a time
+	seen   uint64 // the LUNs' total traffic after the last chunk, in bytes
+	others int64  // bytes of traffic other than the scrub's, counted from since
 	since  time.Time
 	busyAt time.Time
 }
 
-// review takes from the catalog who else uses the LUNs of a volume.
+// review looks up in the catalog who else uses the LUNs of a volume.
 func (p *scrubPacer) review(s *catalog.State, v *catalog.Volume) {
 	p.luns, p.legs, p.foreign = nil, 0, false
 	for _, g := range v.Legs {
@@ -67,7 +67,7 @@ func (p *scrubPacer) traffic() (bytes uint64) {
 	return bytes
 }
 
-// pace runs read for a chunk, and then waits.
+// pace calls read for one chunk, and then pauses if others use the LUNs.
 func (p *scrubPacer) pace(ctx context.Context, bytes uint64, read func() error) error {
 	if err := p.manager.pacer.pace(ctx, bytes); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (p *scrubPacer) pace(ctx context.Context, bytes uint64, read func() error) 
 	if time.Since(p.since) >= busyTime {
 		p.since, p.others = began, 0
 	}
-	// A 256th of what it reads may be checksums, which it reads and writes.
+	// The scrub's own traffic includes the checksums that it reads and writes, which a 256th of the data allows for.
 	p.others += int64(now - p.seen - p.legs*(bytes+bytes/256))
 	p.seen = now
 	if p.others > otherTraffic {

@@ -10,11 +10,11 @@ import (
 	"ringo/storage/crypt/poolkey"
 )
 
-// In the headers of an encrypted volume, a VM's definition is compressed, sealed with the pool's key, and in
-// base64. The compression makes up for base64, so that the same definitions fit.
+// In the headers of an encrypted volume, a VM's definition is compressed, sealed with the pool's key, and encoded in
+// base64. The compression makes up for base64, so that the same definitions fit as in a plain pool.
 const definitionPurpose = "definition"
 
-// sealDefinition returns "" for a text that does not fit.
+// sealDefinition encrypts a definition for a header. It returns "" if the result does not fit.
 func sealDefinition(k *poolkey.Key, text string) string {
 	if text == "" {
 		return ""
@@ -29,7 +29,7 @@ func sealDefinition(k *poolkey.Key, text string) string {
 	return ""
 }
 
-// openDefinition returns "" for a text that cannot be opened. k may be nil.
+// openDefinition decrypts a definition from a header. It returns "" if that fails, or if k is nil.
 func openDefinition(k *poolkey.Key, text string) string {
 	if k == nil || text == "" {
 		return ""
@@ -43,8 +43,8 @@ func openDefinition(k *poolkey.Key, text string) string {
 	return string(plain)
 }
 
-// stored returns a definition as the volume's headers have it. On a node without the key that is what they have
-// now. The caller holds mu.
+// stored converts a definition to the form in which the volume's headers hold it. A node without the key cannot do
+// that, and returns what the headers hold now. The caller holds mu.
 func (t *stamper) stored(d Definition) Definition {
 	id := t.set.pool.KeyID()
 	if id == "" {
@@ -61,7 +61,7 @@ func (t *stamper) stored(d Definition) Definition {
 	return d
 }
 
-// plain returns the text of a definition in the volume's headers. The caller holds mu.
+// plain converts a definition from the volume's headers to plaintext. The caller holds mu.
 func (t *stamper) plain(text string) string {
 	id := t.set.pool.KeyID()
 	if id == "" {

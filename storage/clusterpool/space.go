@@ -67,7 +67,8 @@ func (p *space) used(uint64) {
 	}
 }
 
-// reveal lets the private pool see so many bytes, if the volume has the slabs. It returns how many those are.
+// reveal grows the mirror to at least size bytes, if the volume has enough labelled slabs. It returns how many slabs
+// that takes.
 func (p *space) reveal(size uint64) (slabs uint32, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

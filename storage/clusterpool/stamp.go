@@ -27,7 +27,7 @@ type stamper struct {
 	last      *slab.LegHeader
 	vm        Definition
 	defined   slab.LogPosition // of vm
-	opened    [2]string        // a sealed definition, and its text
+	opened    [2]string        // the last sealed definition that was decrypted, and its plaintext
 	joining   *leg             // resynced, and named in the headers before the catalog has it
 	completed bool             // a new volume has its content, which the headers say before the catalog does
 	count     uint64
@@ -73,8 +73,8 @@ func (t *stamper) begin(definition string) error {
 	return t.stamp()
 }
 
-// readHeader prepares a leg for writes of its header. That is nil if it has no valid one, or a bad sector
-// there: the next write replaces both slots with what the catalog says.
+// readHeader reads a leg's header, which must precede any write of it. The result is nil if the leg has no valid
+// header, or a bad sector there. The next write then fills both slots from the catalog.
 func readHeader(l *leg) (*slab.LegHeader, error) {
 	h, err := l.slabs.ReadHeader()
 	if errors.Is(err, slab.ErrNone) || errors.Is(err, slab.ErrDamaged) || errors.Is(err, block.ErrMedium) {
@@ -83,7 +83,7 @@ func readHeader(l *leg) (*slab.LegHeader, error) {
 	return h, err
 }
 
-// disown gives a leg the header of the current ones, which does not name it. Its resync is about to make it a mix
+// disown writes the header of the current legs to l; that header does not list l. The resync is about to make l a mix
 // of old and new content, which no adoption may take for a copy.
 func (t *stamper) disown(l *leg) error {
 	if _, err := readHeader(l); err != nil {

@@ -9,7 +9,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// Seal makes a template of an unused volume: it does not change, and can have linked clones.
+// Seal turns an unused volume into a template, which never changes and can have linked clones.
 func (p *Pool) Seal(name string) error {
 	v, err := p.findVolume(name)
 	switch {
@@ -34,8 +34,8 @@ func (p *Pool) Seal(name string) error {
 	return o.change(catalog.Update{Seal: true}, func(*pool.Pool) error { return block.Sync(h) })
 }
 
-// Unseal makes a template writable again. It refuses one with linked clones, and evicts those in the trash.
-// It needs level 0.4.
+// Unseal makes a template writable again. It refuses while the template has linked clones, except for clones in the
+// trash, which it deletes. It needs level 0.4.
 func (p *Pool) Unseal(name string) error {
 	v, err := p.findVolume(name)
 	if err != nil || !v.Sealed {
@@ -54,7 +54,7 @@ func (p *Pool) Unseal(name string) error {
 	return p.editAndStamp(v, catalog.Edit{Unseal: true})
 }
 
-// LinkedClones returns the POOL/NAME of those of a volume, without the trash.
+// LinkedClones returns the linked clones of a volume as POOL/NAME. Clones in the trash are left out.
 func (p *Pool) LinkedClones(name string) (all []string) {
 	if v, err := p.findVolume(name); err == nil {
 		for _, c := range p.manager.State().VolumesOf(p.name) {

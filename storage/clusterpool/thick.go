@@ -10,8 +10,8 @@ import (
 	"ringo/storage/pool"
 )
 
-// Thick is pool.Pool.Thick: the volume has all its slabs and extents, so no write waits for the catalog or
-// fails in a full pool.
+// Thick opens a fully allocated volume, and creates or grows it first if necessary. The volume has all its slabs and
+// extents, so no write waits for the catalog or fails in a full pool.
 func (p *Pool) Thick(ctx context.Context, name string, size uint64) (block.Disk, error) {
 	err := p.Create(name, size)
 	created := err == nil
@@ -64,7 +64,7 @@ func fillHoles(ctx context.Context, d block.Disk) error {
 	return block.Sync(d)
 }
 
-// thickDisk offers no request that frees space.
+// thickDisk hides the disk's support for discards and WriteZeroes, which would free its space.
 type thickDisk struct{ block.Disk }
 
 // Info implements block.Disk.

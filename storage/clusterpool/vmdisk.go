@@ -19,11 +19,12 @@ import (
 // catchUpInterval is how often the destination of a live migration reads the journal's tail.
 const catchUpInterval = 250 * time.Millisecond
 
-// standbyInterval is catchUpInterval for a secondary, which may follow for months.
+// standbyInterval replaces catchUpInterval for the secondary of a fault-tolerant VM, which may follow the volume for
+// months.
 const standbyInterval = 5 * time.Second
 
-// claimWait is how long Arrived waits for a claim. Afterwards the source closes the volume, which the destination
-// then has to fence and check as after a crash.
+// claimWait is how long Arrived waits for claim. After that the source closes the volume, and the destination has to
+// fence and check it as after a crash.
 const claimWait = 5 * time.Second
 
 // Disk is a volume that a VM writes to. At the destination of a live migration it holds its requests
@@ -47,7 +48,7 @@ type arrival struct {
 	arrived  context.CancelFunc
 	epoch    atomic.Uint64 // in which the volume came with the VM; 0 if it has not
 	standby  atomic.Bool
-	starts   uint64        // the volume's, while the source has it
+	starts   uint64        // the volume's Starts while the source has it
 	claimed  chan struct{} // closed when claim has returned
 	done     chan struct{} // closed when the volume is active, or never will be
 }
@@ -88,8 +89,8 @@ func diskInfo(sector uint32, v *catalog.Volume) block.Info {
 	}
 }
 
-// OpenArriving opens a volume of a VM that migrates to this node. It reads the volume's map now
-// and its changes from then on, so that Arrived has little to do.
+// OpenArriving opens a volume of a VM that is migrating to this node. It reads the volume's extent map now, and follows
+// its changes from then on, so that Arrived has little to do.
 func (p *Pool) OpenArriving(name string, holder catalog.Holder, definition string) (*Disk, error) {
 	m := p.manager
 	v, err := p.findWritable(name)
@@ -125,7 +126,7 @@ func (a *arrival) interval() time.Duration {
 	return catchUpInterval
 }
 
-// StandBy says that a volume of OpenArriving is not expected to arrive soon.
+// StandBy says that a disk from OpenArriving is not expected to arrive soon, so it follows its volume less often.
 func (d *Disk) StandBy() { d.arrival.standby.Store(true) }
 
 // follow reads the private pool of a volume that another node owns.
@@ -186,8 +187,8 @@ func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 	}
 }
 
-// claim has the catalog give this node the volume of a VM without HA, whose migration is committed. The source
-// has it frozen, or has let it go. It gives up if any VM has opened the volume since.
+// claim asks the catalog to give this node the volume of a VM without HA, after the VM's migration was committed. The
+// source has frozen or released the volume by then. claim gives up if any VM has opened the volume since.
 func (d *Disk) claim() {
 	m, o := d.manager, d.owned
 	defer close(d.arrival.claimed)
@@ -232,8 +233,8 @@ func (d *Disk) assigned() *catalog.Volume {
 	return v
 }
 
-// Arrived begins the takeover. The VM is this node's now. It fails if the volume has not come with an HA VM,
-// whose memory may not match it then.
+// Arrived begins the takeover, once the VM belongs to this node. For an HA VM it fails if the catalog has not given
+// this node the volume together with the VM, since the VM's memory may not match the volume then.
 func (d *Disk) Arrived() error {
 	if d.arrival == nil {
 		return nil

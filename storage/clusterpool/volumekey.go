@@ -17,7 +17,8 @@ type volumeKey [xts.KeySize]byte
 
 func volumeKeyPurpose(id catalog.ID) string { return fmt.Sprintf("volume %016x", uint64(id)) }
 
-// newVolumeKey returns the Description.Key of a new volume.
+// newVolumeKey returns a random key for a new volume, sealed and encoded as catalog.Description.Key. For a plain pool
+// it returns "".
 func (m *Manager) newVolumeKey(pool string, id catalog.ID) (string, error) {
 	k, err := m.Key(pool)
 	if k == nil {
@@ -47,7 +48,8 @@ func (m *Manager) volumeKey(v *catalog.Volume) (*volumeKey, error) {
 	return (*volumeKey)(key), nil
 }
 
-// checkUnlocked fails for a volume of a locked pool, before anybody takes it from its owner.
+// checkUnlocked fails if a volume's pool is locked. It runs first, so that a node never takes a volume that it cannot
+// read.
 func (m *Manager) checkUnlocked(id catalog.ID) (err error) {
 	if v := m.State().Volumes[id]; v != nil {
 		_, err = m.Key(v.Pool)
@@ -55,8 +57,8 @@ func (m *Manager) checkUnlocked(id catalog.ID) (err error) {
 	return err
 }
 
-// decrypted returns the disk of a volume's private pool on its mirror. The metadata stays in plaintext, for the
-// mirror's Judge and for repairs on a node without the key.
+// decrypted returns the disk on which a volume's private pool lies: the mirror, or its decrypted view. The private
+// pool's metadata stays in plaintext, so that the mirror's Judge can rank it and a node without the key can repair it.
 func (m *Manager) decrypted(v *catalog.Volume, mirror block.Disk) (block.Disk, error) {
 	key, err := m.volumeKey(v)
 	if key == nil {

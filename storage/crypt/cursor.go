@@ -28,7 +28,8 @@ func (c *cursor) take(n uint64) (b []byte) {
 	return b
 }
 
-// sectors is take for whole sectors, whose size is a power of two. The result is empty if the next one spans pieces.
+// sectors takes whole sectors from the current piece, at most n bytes. sector is a power of two. The result is empty if
+// the next sector spans pieces.
 func (c *cursor) sectors(sector, n uint64) []byte {
 	c.skipEmpty()
 	return c.take(min(n, uint64(len(c.rest))) &^ (sector - 1))

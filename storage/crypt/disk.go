@@ -22,7 +22,7 @@ type Disk struct {
 	quota     quota
 }
 
-// New returns the view with a key. Closing it leaves the disk below open.
+// New returns the decrypted view of a disk. Closing the view leaves the disk below open.
 func New(below block.Disk, key *[xts.KeySize]byte, plaintext Plaintext) *Disk {
 	sector := below.Info().Sector
 	return &Disk{below: below, cipher: xts.New(key, int(sector)), sector: uint64(sector), plaintext: plaintext}
@@ -134,12 +134,12 @@ func (d *Disk) decrypt(r *block.Request) {
 	}
 }
 
-// job is a read or a write, and its request to the disk below.
+// A job is one read or write, together with the request that it sends to the disk below.
 type job struct {
 	disk    *Disk
 	request *block.Request
 	below   block.Request
-	buffer  *layer.Buffer // of a write
+	buffer  *layer.Buffer // holds the ciphertext of a write
 	piece   [1][]byte
 	slow    slowWrite
 }

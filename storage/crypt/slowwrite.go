@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// maxAtOnce is the most that the submitter of a write encrypts, and maxChunk the most of one write in flight.
+	// A write of up to maxAtOnce bytes is encrypted by its submitter. A longer write gets a goroutine, and goes down in
+	// chunks of maxChunk bytes.
 	maxAtOnce, maxChunk = 64 << 10, 1 << 20
 	maxInFlight         = 4 << 20
 )
@@ -18,7 +19,7 @@ type slowWrite struct {
 	active bool
 	queue  int
 	self   [1]*block.Request
-	run    func() // writeChunks, kept since a go statement would allocate it each time
+	run    func() // writeChunks, cached because a go statement would allocate the closure each time
 
 	// quota.mu protects the fields below.
 	wake     sync.Cond
@@ -26,7 +27,7 @@ type slowWrite struct {
 	inFlight bool
 }
 
-// quota bounds the buffers of a disk's writes. Those that wait take their turns in order.
+// quota limits the memory of a disk's write buffers. Waiting writes are served in order.
 type quota struct {
 	mu      sync.Mutex
 	taken   uint64

@@ -17,7 +17,7 @@ import (
 	"ringo/storage/state"
 )
 
-// retryPause is the time between two attempts to store a change while no disk takes it.
+// retryPause is the pause between two attempts to store a change while no disk accepts it.
 const retryPause = 250 * time.Millisecond
 
 // log is the catalog.Log of a local pool.
@@ -27,7 +27,7 @@ type log struct {
 
 	writing oplock.Mutex // one change at a time; protects the fields below
 	encoder encoder
-	branch  uint64 // the last that was reported
+	branch  uint64 // the branch that Env.Branched last reported
 
 	mu     sync.Mutex // protects the fields below
 	record record
@@ -89,8 +89,8 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 	return nil
 }
 
-// change stores and publishes the result of edit. Like a cluster without quorum, it waits until ctx ends if no
-// disk takes that.
+// change applies edit to a copy of the record, stores the result, and publishes it. If no disk accepts it, change
+// retries until ctx ends, as a cluster without quorum does.
 func (l *log) change(ctx context.Context, edit func(*record) error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -162,7 +162,7 @@ func (l *log) errFull() error {
 	return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
 }
 
-// localError is one of the catalog, in the terms of a local pool.
+// localError rewords an error of the catalog for a local pool, which has disks instead of LUNs.
 type localError struct{ error }
 
 var localTerms = strings.NewReplacer(
@@ -172,10 +172,10 @@ var localTerms = strings.NewReplacer(
 func (e localError) Error() string { return localTerms.Replace(e.error.Error()) }
 func (e localError) Unwrap() error { return e.error }
 
-// settleTime is how long a pool that is being closed waits for a change.
+// settleTime is how long Close waits for a change that is being stored.
 const settleTime = 5 * time.Second
 
-// settle waits for the change that is being stored. If that takes long, it calls abort and returns.
+// settle waits until no change is being stored. After settleTime it calls abort instead, and returns.
 func (l *log) settle(abort func()) {
 	idle := make(chan struct{})
 	go func() {

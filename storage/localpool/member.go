@@ -24,19 +24,20 @@ const (
 	probeInterval = 10 * time.Second
 )
 
-// member is an open disk of a pool. The log and the disk's route share it.
+// A member is an open disk of a pool. The log writes its catalog, and its route carries the volumes' data.
 type member struct {
 	id   catalog.ID
 	disk Disk
 	data block.Disk // disk, with sectors of 512 bytes
 	copy *state.Copy
-	// route is what the Manager gets. Its requests fail once the member is lost.
+	// route is the Manager's access to the disk. Its requests fail once the member is lost.
 	route  *route.Local
 	lost   atomic.Bool
 	closed atomic.Bool
 }
 
-// with512 emulates small sectors, so that a pool takes any disk and any guest's image.
+// with512 emulates sectors of 512 bytes on a disk with larger ones, so that a pool can mix disks and hold any guest's
+// image.
 func with512(d block.Disk) block.Disk {
 	if d.Info().Sector == sector512.Sector {
 		return d
@@ -68,7 +69,7 @@ func openMember(env *Env, name string, id catalog.ID) (*member, error) {
 	return m, nil
 }
 
-// lose fails all further requests, and lets the route notice that.
+// lose makes all further requests fail. It sends one itself, so that the route notices at once.
 func (m *member) lose() {
 	m.lost.Store(true)
 	_ = block.ReadAt(m.route, make([]byte, block4K), 0)
@@ -99,7 +100,8 @@ func (m *member) probe(ctx context.Context) {
 	}
 }
 
-// gate is a member as its route uses it.
+// A gate passes the route's requests to a member's disk until the member is lost. That keeps data from a disk whose
+// catalog is outdated.
 type gate struct{ member *member }
 
 func (g gate) Info() block.Info { return g.member.data.Info() }
@@ -123,7 +125,7 @@ func (g gate) Abort(mine func(*block.Request) bool) {
 
 // open implements clusterpool.Env.Open.
 func (p *Pool) open(ctx context.Context, l *catalog.LUN, _ int) (block.Registry, func() error, error) {
-	if l.ID == 0 { // it is about to be added
+	if l.ID == 0 { // the disk is about to be added, and has no header yet
 		d, err := p.env.Open(l.Name, 0)
 		if err != nil {
 			return nil, nil, err
@@ -138,8 +140,8 @@ func (p *Pool) open(ctx context.Context, l *catalog.LUN, _ int) (block.Registry,
 	return m.route, m.close, nil
 }
 
-// admit completes the addition of a disk that has its header: it loses the catalog of any earlier pool, is
-// committed, and gets this pool's.
+// admit completes the addition of a disk that already has its header. It erases the catalog of any earlier pool,
+// commits the addition, and then writes this pool's catalog to the disk.
 func (p *Pool) admit(ctx context.Context, l *catalog.LUN, commit func() error) error {
 	d, err := p.env.Open(l.Name, l.ID)
 	if err != nil {
@@ -155,7 +157,8 @@ func (p *Pool) admit(ctx context.Context, l *catalog.LUN, commit func() error) e
 	return err
 }
 
-// attach returns a disk that has the latest catalog.
+// attach returns the member for a disk. If the disk is not a working member, attach opens it and brings its catalog up
+// to date first.
 func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
 	m, unlock := p.lockMember(id)
 	defer unlock()
@@ -190,7 +193,8 @@ func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
 	return m, err
 }
 
-// join gives a disk the catalog. One that fails all writes is kept from the mirror, which would record each attempt.
+// join writes the current catalog to a disk. A test write comes first: a disk that fails all writes must not reach the
+// mirror, where each failed attempt would begin a new branch.
 func (p *Pool) join(m *member) error {
 	if !p.log.mirror.Accepts(m.copy) {
 		return fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is; to reuse it, take it out with ringoctl pool remove, and add it with --erase", m.disk.Name, state.ErrDiverged)

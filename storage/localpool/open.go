@@ -30,14 +30,14 @@ var (
 // candidate is a disk with the header of a pool.
 type candidate struct {
 	*member
-	record *record // nil unless it has one that lists it
+	record *record // nil unless the disk has a record that lists this disk
 }
 
 // survey is what the disks of a pool hold.
 type survey struct {
 	secret   uint64
 	disks    []candidate
-	failures error // of those that cannot be opened
+	failures error // why some disks cannot be opened
 }
 
 func takeSurvey(env *Env, id string) (s survey) {
@@ -73,7 +73,8 @@ func (s *survey) close() {
 	}
 }
 
-// overruled reports whether another disk's record says that a disk's own does not count.
+// overruled reports whether another disk's record says to ignore the record of c. If two records ignore each other, the
+// one with more adoptions wins; with equal counts neither does.
 func (s *survey) overruled(c candidate) bool {
 	return slices.ContainsFunc(s.disks, func(o candidate) bool {
 		if o.record == nil || !slices.Contains(o.record.Ignored, c.id) {
@@ -83,7 +84,8 @@ func (s *survey) overruled(c candidate) bool {
 	})
 }
 
-// newest returns the disk with the latest catalog among some. It fails if two have gone on alone.
+// newest returns the disk with the latest catalog among the disks that counts selects. It fails if two of them have
+// diverged.
 func (s *survey) newest(pool string, counts func(candidate) bool) (candidate, error) {
 	var copies []*state.Copy
 	of := map[*state.Copy]candidate{}
@@ -111,15 +113,15 @@ func (c candidate) String() string {
 	return fmt.Sprintf("%s (last used %s UTC)", c.disk.Name, c.record.Saved.UTC().Format("2006-01-02 15:04"))
 }
 
-// lacking lists the disks of a record for which has is false or that were not found.
+// lacking lists the disks of a record that the survey has not found, or for which has returns false.
 func (s *survey) lacking(r *record, has func(candidate) bool) []*catalog.LUN {
 	return slices.DeleteFunc(r.disks(), func(l *catalog.LUN) bool {
 		return slices.ContainsFunc(s.disks, func(c candidate) bool { return c.id == l.ID && has(c) })
 	})
 }
 
-// Open opens the pool with an ID from those of its disks that are there; the others join when they appear.
-// branch is the last Pool.Branch that the node has stored, or 0.
+// Open opens the pool with the given ID from the disks that are present. Missing disks join when they appear. branch is
+// the last Pool.Branch that the node has stored, or 0.
 func Open(env Env, name, id string, branch uint64) (*Pool, error) {
 	s := takeSurvey(&env, id)
 	newest, err := s.newest(name, func(c candidate) bool { return !s.overruled(c) })
@@ -133,8 +135,9 @@ func Open(env Env, name, id string, branch uint64) (*Pool, error) {
 	return s.open(env, name, newest, func(*record) {})
 }
 
-// Adopt opens the pool on the disks with some headers, whatever other disks say. Without force they must be
-// all of its disks. After ErrNoCatalog, the Manager of a New pool can adopt them from their labels.
+// Adopt opens the pool from the disks with the given headers, whatever its other disks say. Without force, these must
+// be all of its disks. If it fails with ErrNoCatalog, the Manager of a pool from New can still adopt the disks from
+// their labels.
 func Adopt(env Env, name string, headers []slab.Header, force bool) (*Pool, error) {
 	if slices.ContainsFunc(headers, func(h slab.Header) bool { return h.Pool != headers[0].Pool }) {
 		return nil, fmt.Errorf("%w: the disks belong to different pools", catalog.ErrInvalid)
@@ -186,8 +189,8 @@ func WasLocal(open func() (block.Disk, error)) bool {
 	return found
 }
 
-// adoptedApart is the error for disks of one pool that have different IDs. If none has a catalog, an adoption from
-// their labels was interrupted.
+// adoptedApart returns the error for disks that were once one pool, and have different IDs now. If none of them has a
+// catalog, an adoption from their labels was interrupted, and can be repeated.
 func adoptedApart(env *Env, headers []slab.Header) error {
 	for _, h := range headers {
 		s := takeSurvey(env, IDOf(&h))
@@ -199,7 +202,7 @@ func adoptedApart(env *Env, headers []slab.Header) error {
 	return ErrNoCatalog
 }
 
-// describe names disks of a record, which may be missing.
+// describe names some disks of a record for an error message. They may be missing.
 func (s *survey) describe(r *record, disks []*catalog.LUN) string {
 	var names []string
 	for _, l := range disks {
@@ -212,7 +215,8 @@ func (s *survey) describe(r *record, disks []*catalog.LUN) string {
 	return strings.Join(names, " and ")
 }
 
-// open starts the pool with the catalog of one disk, and with the disks that this supersedes.
+// open starts the pool with the catalog of newest. The disks whose catalogs it supersedes become members. edit changes
+// the record before it is first stored.
 func (s *survey) open(env Env, name string, newest candidate, edit func(*record)) (*Pool, error) {
 	var members []*member
 	var copies []*state.Copy

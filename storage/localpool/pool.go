@@ -20,11 +20,12 @@ import (
 
 // Env is what a local pool needs of its node.
 type Env struct {
-	// Manager lacks Node, Cluster, Log, Open, Dial and CheckRoom.
+	// Manager is the environment of the pool's Manager. The pool itself sets Node, Cluster, Log, Open, Dial and
+	// CheckRoom.
 	Manager clusterpool.Env
-	// Headers returns those of all disks and partitions of the machine that have one.
+	// Headers returns the pool headers of all disks and partitions of the machine.
 	Headers func() []slab.Header
-	// Open opens the disk whose header has an ID, or with ID 0 the one of a name.
+	// Open opens the disk whose header has the given ID. If id is 0, it opens the disk with the given name.
 	Open func(name string, id catalog.ID) (Disk, error)
 	// Branched is called when Pool.Branch has changed. It must not block, and may be nil.
 	Branched func(*Pool)
@@ -39,12 +40,12 @@ type Disk struct {
 
 // Pool is an open local pool. Any goroutine may use it.
 type Pool struct {
-	// Manager has this pool, and no other.
+	// Manager manages this pool and no other.
 	Manager *clusterpool.Manager
 
 	env    Env
 	name   string
-	secret uint64 // the cluster's ID in the headers
+	secret uint64 // random; the headers have it in the place of a cluster's ID
 	log    log
 	life   context.Context
 	end    context.CancelFunc
@@ -81,16 +82,17 @@ func (p *Pool) start() {
 	p.Manager = clusterpool.NewManager(env)
 }
 
-// Name is the pool's.
+// Name returns the pool's name.
 func (p *Pool) Name() string { return p.name }
 
-// ID is IDOf for its disks.
+// ID returns the ID by which ringo.yaml names the pool. IDOf gives the same for each of its disks.
 func (p *Pool) ID() string { return idOf(p.secret) }
 
-// Branch is the value for Open by which a node recognizes a disk that is outdated by now.
+// Branch identifies the set of disks that have the latest catalog. The node stores it and passes it to the next Open,
+// which then recognizes an outdated disk.
 func (p *Pool) Branch() uint64 { return p.log.mirror.Branch() }
 
-// RaiseCopies raises the pool's number of copies, and that of the volumes which have the pool's.
+// RaiseCopies raises the pool's number of copies. Volumes that had the pool's old number get the new one.
 func (p *Pool) RaiseCopies(ctx context.Context, copies int) error {
 	return p.log.change(ctx, func(r *record) error {
 		if r.pool() == nil {
@@ -109,7 +111,7 @@ func (p *Pool) Close() (err error) {
 	p.end()
 	members := slices.Collect(maps.Values(p.members))
 	p.mu.Unlock()
-	// No disk leaves during a change, which would make it outdated.
+	// Wait for a change that is being stored: a disk that was closed in the middle would count as outdated.
 	p.log.settle(func() {
 		for _, m := range members {
 			m.abort()
@@ -124,7 +126,7 @@ func (p *Pool) Close() (err error) {
 	return err
 }
 
-// lockMember returns the member with an ID, which may be nil, and keeps others from attaching that disk.
+// lockMember keeps others from attaching a disk until unlock is called. It returns the disk's member, which may be nil.
 func (p *Pool) lockMember(id catalog.ID) (_ *member, unlock func()) {
 	p.mu.Lock()
 	if p.locks[id] == nil {
@@ -138,7 +140,7 @@ func (p *Pool) lockMember(id catalog.ID) (_ *member, unlock func()) {
 	return p.members[id], l.Unlock
 }
 
-// addMember reports false if the pool is closed.
+// addMember enters a member and starts probing it. It reports false if the pool is closed.
 func (p *Pool) addMember(m *member) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

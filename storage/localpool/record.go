@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// The catalog has the end of the disk's head.
+	// The catalog lies between 128 KiB and 1 MiB, behind the disk's header.
 	catalogOffset = 128 << 10
 	catalogSize   = 1<<20 - catalogOffset
-	// createLimit is the size of a record beyond which no volume or snapshot is created. The rest is for opening,
-	// growing, repairing and deleting them.
+	// createLimit is the size of a record above which no volume or snapshot is created. The remaining room is kept for
+	// opening, growing, repairing and deleting volumes.
 	createLimit = catalogSize / 2 * 2 / 3
-	// maxInflated bounds a record, which may come from any disk that is adopted.
+	// maxInflated limits the size of a decompressed record, since an adopted disk may hold anything.
 	maxInflated = 16 << 20
 
 	recordFormat = 1
@@ -33,8 +33,8 @@ const (
 
 var errNewer = errors.New("its catalog is of a newer version of Ringo")
 
-// IDOf returns the ID by which ringo.yaml names the pool of a disk. It is a digest, since whoever knows the
-// number in the header can forge one.
+// IDOf returns the ID by which ringo.yaml names the pool of a disk. The ID is a digest of the header's secret number,
+// because whoever knows that number can forge a header.
 func IDOf(h *slab.Header) string { return idOf(h.Cluster) }
 
 func idOf(secret uint64) string {
@@ -47,15 +47,16 @@ type record struct {
 	Format  int            `json:"format"`
 	Saved   time.Time      `json:"saved"`
 	Catalog *catalog.State `json:"catalog"`
-	// Stable has the disks' names by serial number, under which they are listed while they are missing.
+	// Stable has a name for each disk that derives from its serial number. A missing disk is listed under this name.
 	Stable map[catalog.ID]string `json:"stable,omitempty"`
-	// Ignored are the disks whose own records do not count: they were removed, or an adoption has left them out.
+	// Ignored lists the disks whose own records do not count, because they were removed or an adoption has left them
+	// out.
 	Ignored []catalog.ID `json:"ignored,omitempty"`
-	// Adoptions orders the decisions about Ignored: a record does not overrule one with more.
+	// Adoptions counts the decisions about Ignored. A record never overrules a record with a higher count.
 	Adoptions uint32 `json:"adoptions,omitempty"`
 }
 
-// encoder keeps its compressor, which is large.
+// encoder encodes records. It reuses its compressor, which is expensive to allocate.
 type encoder struct{ w *flate.Writer }
 
 func (e *encoder) encode(r *record) ([]byte, error) {
@@ -82,7 +83,7 @@ func decode(text []byte) (*record, error) {
 	return r, nil
 }
 
-// wellFormed reports whether a catalog has at most one pool, and all that its entries refer to.
+// wellFormed reports whether a catalog has at most one pool, and no reference to a missing entry.
 func wellFormed(s *catalog.State) bool {
 	if s == nil || s.Nodes == nil || s.Pools == nil || s.LUNs == nil || s.Volumes == nil || len(s.Pools) > 1 {
 		return false
@@ -116,7 +117,7 @@ func (r *record) pool() *catalog.Pool {
 	return nil
 }
 
-// disks lists those that have their headers, by name.
+// disks lists the pool's disks by name, except for disks that are still being added.
 func (r *record) disks() []*catalog.LUN {
 	p := r.pool()
 	if p == nil {
@@ -131,15 +132,16 @@ func (r *record) ignore(id catalog.ID) {
 	}
 }
 
-// heed lets the records of a disk count again.
+// heed takes a disk off the Ignored list, so that its own record counts again.
 func (r *record) heed(id catalog.ID) {
 	if i := slices.Index(r.Ignored, id); i >= 0 {
 		r.Ignored, r.Adoptions = slices.Delete(slices.Clone(r.Ignored), i, i+1), r.Adoptions+1
 	}
 }
 
-// nameDisks gives disks the names that they have in the machine now. With all, the others are missing; else
-// only those whose names are taken. A missing one gets its stable name, or one that says so.
+// nameDisks gives the present disks the names that they have in the machine now. With all, every other disk counts as
+// missing. Otherwise only a disk whose name is taken does. A missing disk gets its stable name, or else missing1,
+// missing2 and so on.
 func (r *record) nameDisks(present map[catalog.ID]Disk, all bool) {
 	names, taken, stable := map[catalog.ID]string{}, map[string]bool{}, map[catalog.ID]string{}
 	for id, d := range present {

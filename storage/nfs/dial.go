@@ -18,11 +18,11 @@ import (
 
 const (
 	dialTimeout = 10 * time.Second
-	// askTimeout bounds a question to the MOUNT service, which a firewall may hide.
+	// askTimeout limits a request to the MOUNT service, which a firewall may block silently.
 	askTimeout = 5 * time.Second
 )
 
-// Server is an NFS server with the limits of its connections.
+// Server describes how to connect to an NFS server.
 type Server struct {
 	share.Config
 	Limits rpc.Limits
@@ -54,7 +54,7 @@ func (s Server) dial(ctx context.Context, address string) (*rpc.Conn, error) {
 	return nil, fmt.Errorf("%w: %v", share.ErrUnreachable, err)
 }
 
-// dialSystem takes a reserved port if the operating system grants one.
+// dialSystem dials through the operating system, from a reserved port if the process may use one.
 func dialSystem(ctx context.Context, network, address string) (net.Conn, error) {
 	for range 20 {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{Port: reservedport.First + rand.N(reservedport.Last-reservedport.First+1)}}
@@ -69,7 +69,8 @@ func dialSystem(ctx context.Context, network, address string) (net.Conn, error) 
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// dialMount connects to the MOUNT service. A server on a port of its own may have it there too.
+// dialMount connects to the MOUNT service. If the URL names a port, the service may listen there too. Otherwise the
+// port mapper is asked.
 func (s Server) dialMount(ctx context.Context) (*rpc.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

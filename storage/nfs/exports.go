@@ -22,11 +22,11 @@ import (
 
 const (
 	maxExports = 4096
-	// maxBrowsed is how many directories of a server's name space are read in search of its exports.
+	// maxBrowsed is how many directories browse reads at most.
 	maxBrowsed = 64
 )
 
-// Exports lists what a server exports. One without a MOUNT service shows only what this client may use.
+// Exports lists a server's exports. A server without a MOUNT service shows only the exports that this client may use.
 func Exports(ctx context.Context, c share.Config) ([]share.Export, error) {
 	s := newServer(c)
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -44,7 +44,7 @@ func Exports(ctx context.Context, c share.Config) ([]share.Export, error) {
 	return all, err
 }
 
-// listMounts asks the MOUNT service.
+// listMounts gets the list of exports from the MOUNT service.
 func (s Server) listMounts(ctx context.Context) (all []share.Export, err error) {
 	c, err := s.dialMount(ctx)
 	if err != nil {
@@ -60,8 +60,8 @@ func (s Server) listMounts(ctx context.Context) (all []share.Export, err error) 
 	return all, err
 }
 
-// browse searches the name space of version 4. The directories that lead to the exports are read-only, and have
-// only directories in them.
+// browse finds the exports by walking the pseudo file system of NFS 4. Its directories can be told from exports: they
+// are read-only, and contain only directories.
 func (s Server) browse(ctx context.Context) (all []share.Export, err error) {
 	m := new(Mount)
 	if m.Conn, err = s.Dial(ctx); err != nil {
@@ -90,7 +90,8 @@ func (s Server) browse(ctx context.Context) (all []share.Export, err error) {
 	return all, nil
 }
 
-// towardExports returns the directories in one that only leads to exports, unless they are more than limit.
+// towardExports returns the subdirectories of dir if dir belongs to the pseudo file system. It returns nil if dir is an
+// export, or has more than limit entries.
 func (m *Mount) towardExports(ctx context.Context, dir string, limit int) (below []string, err error) {
 	h, _, err := m.walk(ctx, split(dir))
 	var entries []proto.Entry
@@ -106,7 +107,7 @@ func (m *Mount) towardExports(ctx context.Context, dir string, limit int) (below
 		return nil, err
 	}
 	if dir == "/" {
-		below = []string{} // an empty root has no exports, and is none
+		below = []string{} // not nil: an empty root has no exports, and is not an export itself
 	}
 	for _, e := range entries {
 		if e.Type == proto.Regular {
@@ -117,7 +118,7 @@ func (m *Mount) towardExports(ctx context.Context, dir string, limit int) (below
 	return below, nil
 }
 
-// covering returns the deepest export that has a path in it.
+// covering returns the deepest export that contains a path, or nil.
 func covering(exports []share.Export, name string) (found *share.Export) {
 	for i, e := range exports {
 		if strings.HasPrefix(name+"/", strings.TrimSuffix(e.Path, "/")+"/") && (found == nil || len(e.Path) > len(found.Path)) {
@@ -127,7 +128,7 @@ func covering(exports []share.Export, name string) (found *share.Export) {
 	return found
 }
 
-// explain names the setting by which a server refuses the path.
+// explain turns a server's refusal of the path into an error that names the setting to change on the server.
 func (s Server) explain(ctx context.Context, conn *rpc.Conn, refusal error) error {
 	if errors.Is(refusal, proto.ErrWrongSecurity) {
 		return refusal

@@ -15,7 +15,7 @@ import (
 	"ringo/storage/share"
 )
 
-// writeAttempts is how often a file is sent to a server that keeps losing its cache.
+// writeAttempts is how many times a file is sent to a server that keeps losing its cache.
 const writeAttempts = 4
 
 var errNoProgress = errors.New("the server takes or gives no data")
@@ -38,7 +38,7 @@ func (f folder) Open(ctx context.Context, name string) (share.File, error) {
 	}
 	open := &file{folder: f, name: name, info: infoOf(path.Base(name), a)}
 	open.handle.Store(&h)
-	_, err = open.ReadAt(ctx, make([]byte, 1), 0) // only a read shows a lack of permission
+	_, err = open.ReadAt(ctx, make([]byte, 1), 0) // only a read reveals that permission is missing
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (f *file) ReadAt(ctx context.Context, p []byte, offset int64) (int, error) 
 	return n, nil
 }
 
-// read fills p, or reaches the file's end.
+// read fills p, unless the file ends first.
 func (f *file) read(ctx context.Context, m *Mount, p []byte, offset uint64) (n int, err error) {
 	for end, renewed := false, false; n < len(p) && !end; {
 		var got int
@@ -95,7 +95,7 @@ func (f *file) read(ctx context.Context, m *Mount, p []byte, offset uint64) (n i
 	return n, nil
 }
 
-// renew looks the file up again. Some servers have other handles after a restart.
+// renew looks the file up again, since some servers change their handles when they restart.
 func (f *file) renew(ctx context.Context, m *Mount) error {
 	h, a, err := m.Walk(ctx, f.name)
 	if err != nil {
@@ -124,7 +124,8 @@ func (f folder) WriteFile(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
-// store writes and commits. It reports false if the server may have lost a part meanwhile.
+// store writes data and commits it. It reports false if the write verifier has changed meanwhile, since the server may
+// then have lost a part.
 func (f folder) store(ctx context.Context, h proto.Handle, data []byte) (stored bool, err error) {
 	var mu sync.Mutex
 	verifiers, chunk := map[uint64]bool{}, f.mount.Load().chunk

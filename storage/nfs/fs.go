@@ -21,7 +21,7 @@ func infoOf(name string, a proto.Attr) share.Info {
 	return share.Info{Name: name, Size: int64(a.Size), Modified: a.Modified, Dir: a.Type == proto.Directory, Regular: a.Type == proto.Regular}
 }
 
-// named adds the name to an error about one file.
+// named prefixes an error with the name of the file, if the error is about that file.
 func named(name string, err error) error {
 	if proto.StatusOf(err) == 0 || name == "." || errors.Is(err, share.ErrRefused) {
 		return err
@@ -29,7 +29,7 @@ func named(name string, err error) error {
 	return fmt.Errorf("%q: %w", name, err)
 }
 
-// at looks a name up, and runs an operation that may be repeated.
+// at looks a name up, and runs an operation on its handle. The operation must be safe to repeat.
 func (f folder) at(ctx context.Context, name string, operation func(context.Context, *Mount, proto.Handle, proto.Attr) error) error {
 	if !fs.ValidPath(name) {
 		return fmt.Errorf("%q: %w", name, fs.ErrInvalid)
@@ -55,8 +55,8 @@ func (f folder) find(ctx context.Context, name string) (found proto.Handle, attr
 	return found, attr, err
 }
 
-// parent returns the directory that has a name. That also finds out whether an idle connection still works,
-// before a request is sent that must not be repeated.
+// parent returns the handle of the directory that contains a name. The lookup also tests an idle connection, before the
+// caller sends a request that must not be repeated.
 func (f folder) parent(ctx context.Context, name string) (proto.Handle, error) {
 	if !fs.ValidPath(name) || name == "." {
 		return "", fmt.Errorf("%q: %w", name, fs.ErrInvalid)
@@ -65,7 +65,7 @@ func (f folder) parent(ctx context.Context, name string) (proto.Handle, error) {
 	return dir, err
 }
 
-// change runs an operation on an entry of a directory, once.
+// change runs an operation on an entry of a directory. It does not repeat a request that may have taken effect.
 func (f folder) change(ctx context.Context, name string, operation func(ctx context.Context, m *Mount, dir proto.Handle, base string) error) error {
 	dir, err := f.parent(ctx, name)
 	if err != nil {
@@ -137,7 +137,7 @@ func (f folder) Rename(ctx context.Context, from, to string, exclusive bool) err
 		if err := f.renameByLink(ctx, from, to); !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, proto.ErrPerm) {
 			return err
 		}
-		// The file system has no links.
+		// The file system has no hard links, so the check and the rename are separate steps.
 		if _, _, err := f.find(ctx, to); err == nil {
 			return named(to, proto.ErrExist)
 		} else if !errors.Is(err, fs.ErrNotExist) {

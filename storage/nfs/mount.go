@@ -26,7 +26,7 @@ type Mount struct {
 	Session *nfs4.Session // nil with version 3
 	chunk   int
 
-	// base is the deepest directory of the share's path that has existed at the start, and rest the path below it.
+	// base is the deepest directory of the share's path that existed when it was mounted. rest is the path below it.
 	base proto.Handle
 	rest []string
 }
@@ -49,7 +49,8 @@ func split(path string) []string {
 
 func join(names []string) string { return "/" + strings.Join(names, "/") }
 
-// Mount connects in the newest of some versions in which the server exports the path to this client.
+// Mount connects to the share. Among the given versions, it uses the newest in which the server exports the path to
+// this client.
 func (s Server) Mount(ctx context.Context, versions Versions) (*Mount, error) {
 	conn, err := s.Dial(ctx)
 	if err != nil {
@@ -119,8 +120,8 @@ func (s Server) mount4(ctx context.Context, m *Mount) (err error) {
 	return nil
 }
 
-// inExport tells a folder that is missing from an export that the server hides from this client. The directories
-// that lead to the exports are read-only.
+// inExport reports whether m.base lies inside an export. If so, a missing name is a folder that can be created. If not,
+// it is an export that the server hides from this client. The directories above the exports are read-only.
 func (s Server) inExport(ctx context.Context, m *Mount) bool {
 	if writable, _ := m.Session.Writable(ctx, m.base); writable {
 		return true
@@ -162,7 +163,7 @@ func (m *Mount) Walk(ctx context.Context, name string) (proto.Handle, proto.Attr
 	return m.walk(ctx, append(m.rest[:len(m.rest):len(m.rest)], split(name)...))
 }
 
-// walk returns no attributes for base itself.
+// walk looks up a path below base. For an empty path it returns base without attributes.
 func (m *Mount) walk(ctx context.Context, names []string) (h proto.Handle, a proto.Attr, err error) {
 	h = m.base
 	for _, name := range names {
@@ -173,7 +174,7 @@ func (m *Mount) walk(ctx context.Context, names []string) (h proto.Handle, a pro
 	return h, a, err
 }
 
-// MakeFolder makes the share's folder, with those above it.
+// MakeFolder creates the share's folder, and any missing folders above it.
 func (m *Mount) MakeFolder(ctx context.Context) error {
 	for i, name := range m.rest {
 		dir, _, err := m.walk(ctx, m.rest[:i])

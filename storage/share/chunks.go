@@ -9,7 +9,7 @@ import (
 // parallelChunks is how many requests of one read or write are in flight.
 const parallelChunks = 8
 
-// InChunks calls f for the parts of n bytes, some at a time, until one fails.
+// InChunks splits n bytes into chunks, and calls f for several of them at a time. It stops after the first error.
 func InChunks(n, chunk int, f func(from, to int) error) error {
 	if n <= chunk {
 		return f(0, n)

@@ -29,8 +29,8 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 // Config says how a share is reached.
 type Config struct {
 	Address
-	Password string // of SMB
-	Dial     Dialer // nil: that of the operating system
+	Password string // only for SMB
+	Dial     Dialer // nil: dial through the operating system
 	// Timeout is how long an operation waits for a server that is silent, restarts or asks for a delay.
 	Timeout time.Duration
 }
@@ -38,7 +38,7 @@ type Config struct {
 // Address is a parsed URL.
 type Address struct {
 	Scheme string
-	User   string // of SMB, perhaps as DOMAIN;USER
+	User   string // only for SMB; may be DOMAIN;USER
 	Host   string
 	Port   string // "": the default
 	Path   string // clean, and with a leading slash. For SMB its first element is the share
@@ -83,7 +83,7 @@ func (a Address) String() string {
 	return u.String()
 }
 
-// Export is an NFS export or an SMB share that a server lists. All of it is text from the server.
+// Export is an NFS export or an SMB share that a server lists. Its fields are untrusted text from the server.
 type Export struct {
 	Path    string // as in Address
 	Comment string // the clients that may mount an export; the remark of a share

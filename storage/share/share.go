@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Errors beside fs.ErrNotExist, fs.ErrExist and fs.ErrPermission. Clients wrap them with details.
+// The errors of an FS, in addition to fs.ErrNotExist, fs.ErrExist and fs.ErrPermission. Clients wrap them with details.
 var (
 	ErrNoSpace = errors.New("the share is full")
 	ErrTooMany = errors.New("the folder has too many entries")
@@ -41,14 +41,14 @@ type FS interface {
 	Open(ctx context.Context, name string) (File, error)
 	// WriteFile makes a new file. It does not use data after it has returned.
 	WriteFile(ctx context.Context, name string, data []byte) error
-	// Rename replaces a file of the new name, unless it is exclusive.
+	// Rename replaces a file that has the new name. With exclusive it fails instead.
 	Rename(ctx context.Context, from, to string, exclusive bool) error
-	// Remove takes a file, and RemoveDir an empty folder.
+	// Remove deletes a file, and RemoveDir deletes an empty folder.
 	Remove(ctx context.Context, name string) error
 	RemoveDir(ctx context.Context, dir string) error
-	// MakeDir makes one folder. For "." it makes all that are missing below the export or share.
+	// MakeDir creates one folder. For "." it creates all missing folders of the path below the export or share.
 	MakeDir(ctx context.Context, dir string) error
-	// Space returns the bytes of the file system, and those that this client can still use.
+	// Space returns the size of the file system, and how many bytes this client can still use.
 	Space(ctx context.Context) (total, free uint64, err error)
 	// Close ends the connections. Operations in flight and later ones fail.
 	Close()
@@ -56,7 +56,7 @@ type FS interface {
 
 // File is open for reading. It stays usable across a restart of the server.
 type File interface {
-	// ReadAt is that of io.ReaderAt with a context. Several may run at once.
+	// ReadAt behaves like io.ReaderAt.ReadAt, but ends with ctx. Several calls may run at once.
 	ReadAt(ctx context.Context, p []byte, offset int64) (int, error)
 	// Info describes the file as it was when it was opened.
 	Info() Info

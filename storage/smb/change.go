@@ -13,8 +13,8 @@ import (
 	"ringo/storage/smb/wire"
 )
 
-// change runs an operation once, and flushes the folders of some names. It opens these first, which also finds
-// out whether an idle connection still works.
+// change runs an operation, which it never repeats, and then flushes the parent folders of the names. It opens these
+// folders first. That also tests an idle connection before the operation is sent.
 func (f folder) change(ctx context.Context, operation func(context.Context, *mount) error, names ...string) error {
 	var dirs []string
 	for _, name := range names {
@@ -31,7 +31,7 @@ func (f folder) change(ctx context.Context, operation func(context.Context, *mou
 			case err == nil:
 				defer h.Close(ctx)
 				open = append(open, h)
-			case !errors.Is(err, fs.ErrPermission): // else the operation decides
+			case !errors.Is(err, fs.ErrPermission): // without permission for the folder, the operation may still succeed
 				return err
 			}
 		}
@@ -39,7 +39,8 @@ func (f folder) change(ctx context.Context, operation func(context.Context, *mou
 			return unrepeatable(f.explainChange(m, err))
 		}
 		for _, h := range open {
-			// Some servers refuse to flush a folder, each with another status.
+			// Some servers refuse to flush a folder, and their statuses differ. So only a lost connection or a storage
+			// error counts.
 			switch err := h.Flush(ctx); {
 			case wire.StatusOf(err).Later():
 				return unrepeatable(fmt.Errorf("%w: %v", wire.ErrLost, err))

@@ -14,7 +14,7 @@ import (
 	"ringo/storage/smb/wire"
 )
 
-// writeAttempts is how often a file is sent to a server that keeps restarting.
+// writeAttempts is how many times a file is sent to a server that keeps restarting.
 const writeAttempts = 4
 
 // file implements share.File. It opens its name again on each new connection.
@@ -23,7 +23,7 @@ type file struct {
 	name    string
 	access  wire.Access
 	info    share.Info
-	opening chan struct{} // a token for the one that opens it again
+	opening chan struct{} // a mutex, held while the file is reopened
 	handle  atomic.Pointer[wire.File]
 	closed  atomic.Bool
 }
@@ -47,7 +47,7 @@ func (f folder) Open(ctx context.Context, name string) (share.File, error) {
 
 func (f *file) Info() share.Info { return f.info }
 
-// Close waits for the server only briefly. Until that has closed the file, nobody can replace it.
+// Close waits briefly for the server to close the file, since nobody can replace the file until then.
 func (f *file) Close() {
 	ctx, cancel := context.WithTimeout(f.life, conflictTime)
 	defer cancel()
@@ -62,7 +62,7 @@ func (f *file) close(ctx context.Context) error {
 	return nil
 }
 
-// use runs an operation that may be repeated.
+// use runs an operation on the file's handle. The operation must be safe to repeat.
 func (f *file) use(ctx context.Context, operation func(context.Context, *wire.File) error) error {
 	return f.named(ctx, f.name, func(ctx context.Context, m *mount) error {
 		h, err := f.on(ctx, m)
@@ -73,7 +73,7 @@ func (f *file) use(ctx context.Context, operation func(context.Context, *wire.Fi
 	})
 }
 
-// on returns the handle of a connection.
+// on returns the file's handle on a connection, and reopens the file if the connection is new.
 func (f *file) on(ctx context.Context, m *mount) (*wire.File, error) {
 	select {
 	case f.opening <- struct{}{}:
@@ -155,7 +155,8 @@ func (f folder) WriteFile(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
-// store writes and flushes. It reports false if the server may have restarted, and lost a part, meanwhile.
+// store writes data and flushes it. It reports false if the connection has changed meanwhile, since the server may then
+// have restarted and lost a part.
 func (f *file) store(ctx context.Context, data []byte) (stored bool, err error) {
 	first := f.handle.Load()
 	err = share.InChunks(len(data), wire.Chunk, func(from, to int) error {

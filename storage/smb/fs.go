@@ -55,7 +55,8 @@ func (f folder) path(name string) string {
 	return strings.ReplaceAll(name, "/", `\`)
 }
 
-// named runs an operation on a valid name, and adds that to an error about the file.
+// named checks a name, and runs an operation. If the operation fails with an error about that file, named prefixes the
+// error with the name.
 func (f folder) named(ctx context.Context, name string, operation func(context.Context, *mount) error) error {
 	if !valid(name) {
 		return fmt.Errorf("%q: %w", name, fs.ErrInvalid)
@@ -67,7 +68,7 @@ func (f folder) named(ctx context.Context, name string, operation func(context.C
 	return fmt.Errorf("%q: %w", name, err)
 }
 
-// patiently repeats a request for a moment while it fails with one of some statuses.
+// patiently repeats a request for a moment while it fails with one of the given statuses.
 func patiently(ctx context.Context, request func() error, conflicts ...wire.Status) error {
 	for pause := firstPause; ; pause *= 2 {
 		err := request()
@@ -88,7 +89,7 @@ func (f folder) open(ctx context.Context, m *mount, name string, access wire.Acc
 	return h, err
 }
 
-// inspect opens a name for an operation that may be repeated.
+// inspect opens a name, and runs an operation on it. The operation must be safe to repeat.
 func (f folder) inspect(ctx context.Context, name string, access wire.Access, mode wire.Mode, operation func(context.Context, *wire.File) error) error {
 	return f.named(ctx, name, func(ctx context.Context, m *mount) error {
 		h, err := f.open(ctx, m, name, access, wire.Existing|mode)

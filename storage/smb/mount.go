@@ -56,7 +56,8 @@ func newServer(c share.Config) (server, error) {
 	return server{c, rand.Reader}, nil
 }
 
-// mount connects to a share. Without a user it is anonymous, as Samba expects, or else Windows' account Guest.
+// mount connects to a share. Without a user it first logs on anonymously, as Samba expects, and then as Guest, as
+// Windows expects.
 func (s server) mount(caller context.Context, name string) (*mount, error) {
 	ctx, cancel := context.WithTimeout(caller, mountTimeout)
 	defer cancel()

@@ -16,7 +16,7 @@ import (
 const (
 	cacheMagic  = "RINGOCAC"
 	cacheHeader = 16
-	// cachePiece is written at a time, so that a change of the text does not wait long.
+	// cachePiece is how many bytes one write has, so that a change of the text never waits long for the disk.
 	cachePiece = 256 << 10
 )
 
@@ -25,7 +25,7 @@ func (s *Store) CacheCapacity() int { return max(int(s.SpareSize())-cacheHeader,
 
 func (s *Store) cacheStart() uint64 { return slotSize(s.disk) - s.SpareSize() }
 
-// WriteCache replaces the cache. After an error or a crash there may be none.
+// WriteCache replaces the cache. After an error or a crash the store may have no cache at all.
 func (s *Store) WriteCache(data []byte) error {
 	if len(data) > s.CacheCapacity() {
 		return block.ErrRange
@@ -43,7 +43,7 @@ func (s *Store) WriteCache(data []byte) error {
 	return block.Sync(s.disk)
 }
 
-// ReadCache returns nil if there is none, or if it cannot be read whole.
+// ReadCache returns the cached data. It returns nil if there is no cache, or if it is damaged or unreadable.
 func (s *Store) ReadCache() []byte {
 	head := make([]byte, unit)
 	if block.ReadAt(s.disk, head, s.cacheStart()) != nil || string(head[:len(cacheMagic)]) != cacheMagic {

@@ -10,16 +10,16 @@ import (
 	"ringo/storage/block"
 )
 
-// Copy is the store on one disk of a Mirror. It belongs to one Mirror, once.
+// A Copy is the store on one disk of a Mirror. It joins only one Mirror, and only once.
 type Copy struct {
 	// Lost is called when the mirror goes on without the copy, before that save returns. It must not
 	// block, and may be nil.
 	Lost func(error)
 
 	store *Store
-	found slot // when it was opened
+	found slot // the newest slot when the copy was opened
 	left  atomic.Bool
-	// current says that it has the mirror's text and spare area. The mirror's lock protects it.
+	// current says that the copy has the mirror's text and spare area. The mirror's lock protects it.
 	current bool
 }
 
@@ -44,17 +44,18 @@ func OpenCopy(d block.Disk) (*Copy, error) {
 // Text returns the copy's text, which must not be changed.
 func (c *Copy) Text() []byte { return c.store.Text() }
 
-// Supersedes reports whether the copy had all completed saves of another when they were opened.
+// Supersedes reports whether c contains all completed saves of o. It compares both as they were when they were opened.
 func (c *Copy) Supersedes(o *Copy) bool { return c.found.supersedes(&o.found) }
 
-// Includes reports whether the copy, when it was opened, descended from a result of Mirror.Branch.
+// Includes reports whether the copy's history, when it was opened, contained a branch that Mirror.Branch once returned.
 func (c *Copy) Includes(branch uint64) bool { return c.found.history.has(branch) }
 
 // Leave takes the copy out of its mirror. It does not wait for a save.
 func (c *Copy) Leave() { c.left.Store(true) }
 
-// Newest returns the copy with the latest text, and its rivals: those that have gone on without it. If there
-// are any, newest is the one that supersedes most, and then has most saves. There must be a copy.
+// Newest returns the copy with the latest text, and its rivals: the copies that were saved to while it was missing. If
+// there are rivals, newest is the copy that supersedes the most others, and among these the one with the most saves.
+// copies must not be empty.
 func Newest(copies []*Copy) (newest *Copy, rivals []*Copy) {
 	supersedes := func(c *Copy) (n int) {
 		for _, o := range copies {

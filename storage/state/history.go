@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// history lists the last branches of a mirrored text, the oldest first; zeroes follow. A branch is a random
-// number. A new one begins whenever a text is saved without a disk that may have the last. So two disks
-// whose last branch is the same have the same completed saves.
+// history lists the last branches of a mirrored text, the oldest first, padded with zeroes. A branch is a random
+// number. A new branch begins whenever a text is saved without a disk that may have the last branch. So two disks with
+// the same last branch have the same completed saves.
 type history [56]uint64
 
 const (
-	// keptBranches stay in a history when all disks have the text.
+	// keptBranches is how many of the newest branches a history keeps once all disks have the text.
 	keptBranches = 8
-	// anchorBranches stay in a full history. A disk that has been missing all the time has one of them.
+	// anchorBranches is how many of the oldest branches a full history keeps. A disk that has been missing all the time
+	// has one of them as its last, and so is still recognized as outdated.
 	anchorBranches = 16
 )
 
@@ -24,7 +25,7 @@ func (h *history) list() []uint64 {
 	return h[:]
 }
 
-// last is 0 for an empty history.
+// last returns the newest branch, or 0 for an empty history.
 func (h *history) last() uint64 {
 	if list := h.list(); len(list) > 0 {
 		return list[len(list)-1]
@@ -32,9 +33,10 @@ func (h *history) last() uint64 {
 	return 0
 }
 
-// has reports whether a branch is in the history. 0 always is.
+// has reports whether a branch is in the history. Every history has branch 0.
 func (h *history) has(branch uint64) bool { return branch == 0 || slices.Contains(h[:], branch) }
 
+// fork begins a new branch. A full history drops its oldest branch after the anchors.
 func (h *history) fork() {
 	n := len(h.list())
 	if n == len(h) {
@@ -44,6 +46,7 @@ func (h *history) fork() {
 	h[n] = rand.Uint64() | 1
 }
 
+// trim drops all but the last keptBranches.
 func (h *history) trim() {
 	list := h.list()
 	clear(h[copy(h[:], list[max(len(list)-keptBranches, 0):]):])

@@ -7,8 +7,8 @@ import (
 	"ringo/storage/block"
 )
 
-// LogSize is the size of the area for the node's log. It lies before the spare area, and a long text
-// overwrites it likewise.
+// LogSize is the size of the area for the node's log. That area lies before the spare area, and a long text overwrites
+// both.
 func (s *Store) LogSize() uint64 { return s.SpareSize() }
 
 // ReadLog reads from the log area. The result has one element, or for a Mirror one for each disk.
@@ -31,10 +31,11 @@ func (s *Store) WriteLog(p []byte, offset uint64) error {
 	return block.Sync(s.disk)
 }
 
-// LogSize is Store.LogSize.
+// LogSize returns the size of the log area on each disk.
 func (m *Mirror) LogSize() uint64 { return m.geometry.Load().LogSize() }
 
-// ReadLog is Store.ReadLog. The disks differ if one has been missing. It fails only if none can be read.
+// ReadLog reads the log area of each disk. The results differ if a disk has been missing. It fails only if no disk can
+// be read.
 func (m *Mirror) ReadLog(offset, length uint64) (all [][]byte, err error) {
 	m.mu.Lock()
 	m.prune()
@@ -53,7 +54,7 @@ func (m *Mirror) ReadLog(offset, length uint64) (all [][]byte, err error) {
 	return nil, err
 }
 
-// WriteLog is Store.WriteLog. It begins no branch, so disks do not diverge by the log alone.
+// WriteLog writes to the log area of all disks. It begins no branch, so the log alone never makes disks diverge.
 func (m *Mirror) WriteLog(p []byte, offset uint64) error {
 	p = slices.Clone(p) // a disk that is given up may still read it
 	m.mu.Lock()

@@ -41,10 +41,10 @@ type Keeper interface {
 	WriteCache(data []byte) error
 }
 
-// Mirror is a Store on several disks of one size. It goes on without a disk that fails, and records that, so
-// the disk is known to be outdated when it returns. Any goroutine may use it.
+// A Mirror keeps one text on several disks of the same size. When a disk fails, the mirror goes on without it and
+// records that, so the disk is known to be outdated when it returns. Any goroutine may use it.
 type Mirror struct {
-	geometry atomic.Pointer[Store] // of any copy, for sizes only
+	geometry atomic.Pointer[Store] // the store of any copy, used only for its sizes
 	branch   atomic.Uint64
 	want     atomic.Int32
 
@@ -52,12 +52,12 @@ type Mirror struct {
 	copies []*Copy
 	text   []byte
 	slot   slot // has the generation and the history of the last attempt to save
-	// forks says that a disk outside copies may have the last branch.
+	// forks says that the next save must begin a new branch, because a disk outside copies may have the last one.
 	forks bool
 }
 
-// NewMirror returns the mirror of the newest of some copies and of those that it supersedes. want is how
-// many disks it has, with the missing ones. Without copies it keeps its text in memory until one joins.
+// NewMirror returns a mirror of the newest copy and the copies that it supersedes. want is how many disks the mirror
+// should have, including missing ones. A mirror without copies keeps its text in memory until a copy joins.
 func NewMirror(copies []*Copy, want int) *Mirror {
 	m := &Mirror{forks: true}
 	m.SetCount(want)
@@ -81,23 +81,23 @@ func NewMirror(copies []*Copy, want int) *Mirror {
 	return m
 }
 
-// SetCount changes how many disks the mirror has, with the missing ones.
+// SetCount changes how many disks the mirror should have, including missing ones.
 func (m *Mirror) SetCount(want int) { m.want.Store(int32(want)) }
 
 // Branch identifies the set of disks that has the last save. A copy that lacks it is outdated.
 func (m *Mirror) Branch() uint64 { return m.branch.Load() }
 
-// Text is Store.Text.
+// Text returns the text that was saved last. The caller must not change it.
 func (m *Mirror) Text() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.text
 }
 
-// Capacity is Store.Capacity. The mirror must have had a copy.
+// Capacity returns the length of the longest text that fits. The mirror must have had a copy.
 func (m *Mirror) Capacity() uint64 { return m.geometry.Load().Capacity() }
 
-// Save is Store.Save. It succeeds if one disk has the text.
+// Save writes a text to all disks. It succeeds if at least one disk has stored it.
 func (m *Mirror) Save(text []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -118,14 +118,14 @@ func (m *Mirror) Repair() error {
 	return m.save(m.text)
 }
 
-// Accepts reports whether Join would overwrite a copy.
+// Accepts reports whether the mirror supersedes a copy, so that Join would overwrite it.
 func (m *Mirror) Accepts(c *Copy) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.slot.supersedes(&c.found)
 }
 
-// Join adds a copy and brings it up to date. It refuses one that has gone on alone with ErrDiverged.
+// Join adds a copy and brings it up to date. It fails with ErrDiverged if the copy has saves that the mirror lacks.
 func (m *Mirror) Join(c *Copy) error {
 	if c.found.generation == 0 {
 		if err := EraseLog(c.store); err != nil {
@@ -150,6 +150,8 @@ func (m *Mirror) Join(c *Copy) error {
 	return nil
 }
 
+// save writes a text to all copies. It returns only when the disks that have the text also record, by a new branch,
+// that the others lack it. The caller holds mu.
 func (m *Mirror) save(text []byte) error {
 	for {
 		m.prune()
@@ -165,7 +167,7 @@ func (m *Mirror) save(text []byte) error {
 		if err := m.each(func(c *Copy) error { return c.save(text, spares[c], next.generation, next.history) }); err != nil {
 			return err
 		}
-		if !m.forks { // else the others have yet to record that a disk lacks the text
+		if !m.forks { // if a disk has dropped out, the others need another save, on a new branch
 			break
 		}
 	}
@@ -201,7 +203,8 @@ func (m *Mirror) spares() map[*Copy][]byte {
 	return spares
 }
 
-// each runs a write on all copies at once, and drops those on which it fails. If it fails on all, they stay.
+// each runs a write on all copies at once, and drops the copies on which it fails. If it fails on all of them, none is
+// dropped.
 func (m *Mirror) each(write func(*Copy) error) (err error) {
 	type result struct {
 		copy *Copy
@@ -240,7 +243,8 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 	return nil
 }
 
-// writeAside runs a write that is no save. A disk that misses it is recorded as outdated.
+// writeAside writes to the spare area or the cache of all disks. If a disk misses the write, a save follows, which
+// records that disk as outdated.
 func (m *Mirror) writeAside(write func(*Store) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -254,16 +258,16 @@ func (m *Mirror) writeAside(write func(*Store) error) error {
 	return m.save(m.text)
 }
 
-// SpareSize is Store.SpareSize.
+// SpareSize returns the size of the spare area on each disk.
 func (m *Mirror) SpareSize() uint64 { return m.geometry.Load().SpareSize() }
 
-// WriteSpare is Store.WriteSpare.
+// WriteSpare writes to the spare area of all disks.
 func (m *Mirror) WriteSpare(p []byte, offset uint64) error {
 	p = slices.Clone(p) // a disk that is given up may still read it
 	return m.writeAside(func(s *Store) error { return s.WriteSpare(p, offset) })
 }
 
-// ReadSpare is Store.ReadSpare.
+// ReadSpare reads the spare area from the first current disk that answers.
 func (m *Mirror) ReadSpare(p []byte, offset uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -280,16 +284,16 @@ func (m *Mirror) readSpare(p []byte, offset uint64) error {
 	return err
 }
 
-// CacheCapacity is Store.CacheCapacity.
+// CacheCapacity returns the length of the longest data that WriteCache takes.
 func (m *Mirror) CacheCapacity() int { return m.geometry.Load().CacheCapacity() }
 
-// WriteCache is Store.WriteCache.
+// WriteCache replaces the cache on all disks.
 func (m *Mirror) WriteCache(data []byte) error {
 	data = slices.Clone(data)
 	return m.writeAside(func(s *Store) error { return s.WriteCache(data) })
 }
 
-// ReadCache is Store.ReadCache.
+// ReadCache returns the first intact cache on a current disk, or nil.
 func (m *Mirror) ReadCache() (data []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

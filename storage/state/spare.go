@@ -39,7 +39,8 @@ func (s *Store) writeBehindText(slot int, p []byte, offset uint64) error {
 	return s.writeArea(slot, slotSize(s.disk)-s.SpareSize(), p, offset)
 }
 
-// writeArea is writeBehindText for the SpareSize bytes from start.
+// writeArea writes at an offset within an area of SpareSize bytes, which begins at start in a slot. It fails if the
+// slot's text reaches into the area.
 func (s *Store) writeArea(slot int, start uint64, p []byte, offset uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

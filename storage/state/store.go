@@ -34,7 +34,7 @@ type Store struct {
 	text []byte
 	at   int // the slot that holds it
 	slot slot
-	// lengths are those of the texts that the slots may hold.
+	// lengths has, for each slot, the length of the longest text that it may hold.
 	lengths [2]uint64
 }
 
@@ -59,7 +59,7 @@ func Create(d block.Disk) (*Store, error) {
 // After a read error there is no store: its next change would overwrite the newest text.
 func Open(d block.Disk) (*Store, error) { return open(d, false) }
 
-// open is Open. With skipBad, a slot with a bad sector counts as damaged.
+// open reads the store on a disk. With skipBad, a slot with a bad sector counts as damaged instead of failing the call.
 func open(d block.Disk, skipBad bool) (*Store, error) {
 	skip := func(err error) bool { return skipBad && errors.Is(err, block.ErrMedium) }
 	if d.Info().Size < MinSize {

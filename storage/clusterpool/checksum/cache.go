@@ -11,7 +11,7 @@ type cache struct {
 
 type cached struct {
 	page *Page
-	slot **cached // that points to it
+	slot **cached // the pointer in its segment that refers to it
 	used bool
 }
 
@@ -47,10 +47,10 @@ func (c *cache) free() *cached {
 
 var freePages = sync.Pool{New: func() any { return new(Page) }}
 
-// NewPage returns a page with any content.
+// NewPage returns a page from a pool. Its content is undefined.
 func NewPage() *Page { return freePages.Get().(*Page) }
 
-// FreePage gives a page up. It may be nil.
+// FreePage returns a page to the pool. p may be nil.
 func FreePage(p *Page) {
 	if p != nil {
 		freePages.Put(p)

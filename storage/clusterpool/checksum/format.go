@@ -19,20 +19,22 @@ const (
 	PageSize = 4096
 	perPage  = PageSize / sectorSize * perSector
 
-	// SegmentSize is the unit in which they are written. It has those of SegmentData bytes.
+	// SegmentSize is the unit in which checksums are written. One segment covers SegmentData bytes of data.
 	SegmentSize     = 64 << 10
 	SegmentData     = perSegment * Block
 	pagesPerSegment = SegmentSize / PageSize
 	perSegment      = pagesPerSegment * perPage
 )
 
-// Sum is the checksum of a block, or one of three other values.
+// Sum is the checksum of a block, or one of the three special values below.
 type Sum uint32
 
 const (
-	// Unknown says that the block has no checksum: it was not written since the volume got them, or that is lost.
+	// Unknown says that the block has no checksum. Either it was not written since the volume got checksums, or its
+	// checksum is lost.
 	Unknown Sum = iota
-	// Unverified says that its checksum was in a bad sector. That is no reason to doubt the block, which gets a new one.
+	// Unverified says that the block's checksum was in a bad sector. That is no reason to doubt the block, which gets a
+	// new checksum.
 	Unverified
 	// Exempt is never stored. It is for blocks that the caller does not verify.
 	Exempt
@@ -44,12 +46,12 @@ type Page [PageSize]byte
 // Segment is the stored form of the checksums of SegmentData bytes.
 type Segment [SegmentSize]byte
 
-// sectorSum is the checksum of the sector with a number among all sectors of checksums.
+// sectorSum computes the checksum of one sector of a segment. number counts all sectors of the volume's checksums.
 func (s Salt) sectorSum(number uint64, sector []byte) uint32 {
 	return crc32.Update((s >> 32).seed(number), castagnoli, sector[4:sectorSize])
 }
 
-// generation returns that of a sector; 0 if it is not valid.
+// generation returns a sector's generation, or 0 if the sector is not valid.
 func (s Salt) generation(number uint64, sector []byte) uint64 {
 	if binary.LittleEndian.Uint32(sector) != s.sectorSum(number, sector) {
 		return 0
@@ -57,7 +59,7 @@ func (s Salt) generation(number uint64, sector []byte) uint64 {
 	return binary.LittleEndian.Uint64(sector[8:])
 }
 
-// oldest returns the lowest generation among whole sectors at an offset of the checksums.
+// oldest returns the lowest generation among some whole sectors. offset is their position in the volume's checksums.
 func (s Salt) oldest(offset uint64, sectors []byte) uint64 {
 	least := ^uint64(0)
 	for at := 0; at < len(sectors); at += sectorSize {
@@ -66,7 +68,7 @@ func (s Salt) oldest(offset uint64, sectors []byte) uint64 {
 	return least
 }
 
-// seal makes all sectors of a segment valid.
+// seal writes the generation and the checksum into each sector of a segment.
 func (s Salt) seal(number uint64, segment *Segment, generation uint64) {
 	for at := 0; at < SegmentSize; at += sectorSize {
 		sector := segment[at:]
@@ -77,11 +79,11 @@ func (s Salt) seal(number uint64, segment *Segment, generation uint64) {
 
 // merged describes the result of merge.
 type merged struct {
-	oldest, newest uint64 // generations of its sectors
-	uneven         bool   // the copies differ, or the sectors do in their generation
+	oldest, newest uint64 // the lowest and the highest generation of its sectors
+	uneven         bool   // the copies differ, or the sectors have different generations
 }
 
-// Copy is what one leg has of a segment.
+// Copy is a segment as one leg has it.
 type Copy struct {
 	*Segment
 	Unreadable [pagesPerSegment]bool
@@ -89,7 +91,8 @@ type Copy struct {
 
 func (c *Copy) sector(at int) []byte { return c.Segment[at : at+sectorSize] }
 
-// merge takes the newest copy of each sector of a segment that is valid, and has at least a generation.
+// merge builds a segment from the copies of several legs. For each sector it takes the newest valid copy whose
+// generation is at least least.
 func (s Salt) merge(number uint64, to *Segment, copies []Copy, least uint64) merged {
 	m := merged{oldest: ^uint64(0)}
 	for at := 0; at < SegmentSize; at += sectorSize {
@@ -115,8 +118,8 @@ func (s Salt) merge(number uint64, to *Segment, copies []Copy, least uint64) mer
 	return m
 }
 
-// rescue fills a sector that has no valid copy. One that still has the segment's generation has most of its checksums too,
-// and each of them proves itself by matching.
+// rescue fills a sector that has no valid copy. A damaged copy that still shows the segment's generation probably has
+// most of its checksums too. Using them is safe, since a checksum counts only if the data matches it.
 func rescue(to *Segment, at int, copies []Copy, generation uint64) {
 	for _, c := range copies {
 		if !c.Unreadable[at/PageSize] && generation > 0 && binary.LittleEndian.Uint64(c.sector(at)[8:]) == generation {

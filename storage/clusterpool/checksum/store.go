@@ -2,7 +2,8 @@ package checksum
 
 import "slices"
 
-// Full reports whether the updates have used up their memory, so that a segment must be stored before the next write.
+// Full reports whether the pending updates have reached their memory limit. A segment must then be stored before the
+// next write.
 func (t *Table) Full() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -23,7 +24,8 @@ func (t *Table) IsDirty(number uint64) bool {
 	return t.segment(number).dirty
 }
 
-// NextDirty returns up to n dirty segments, in turn: those that have collected updates for the longest time.
+// NextDirty returns up to n dirty segments. It goes round the volume, so each segment collects updates for as long as
+// possible.
 func (t *Table) NextDirty(n int) (numbers []uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,8 +51,8 @@ func (t *Table) EachPending(f func(offset uint64)) {
 	}
 }
 
-// Seal turns the stored content of a segment into the next one, which has its updates. It returns the offset of
-// one of their blocks, if there are any.
+// Seal applies the pending updates to the stored content of a segment, and gives it the next generation. If there were
+// any updates, it returns the offset of one updated block.
 func (t *Table) Seal(number uint64, content *Segment) (offset uint64, changed bool) {
 	t.mu.Lock()
 	s := t.segment(number)
@@ -67,7 +69,7 @@ func (t *Table) Seal(number uint64, content *Segment) (offset uint64, changed bo
 	return offset, changed
 }
 
-// Forget drops the updates of a segment whose blocks the volume does not have any more.
+// Forget drops the pending updates of a segment that lies beyond the end of the volume.
 func (t *Table) Forget(number uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -78,7 +80,7 @@ func (t *Table) Forget(number uint64) {
 	t.setDirty(s, false)
 }
 
-// Stored says that all legs have what Seal has made. Later updates stay.
+// Stored tells the table that all legs have the content that Seal has made. Updates that came later stay pending.
 func (t *Table) Stored(number uint64, content *Segment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -4,22 +4,22 @@ import "hash/crc32"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Salt is random for each volume, so that nothing is valid that an earlier user of its slabs has left.
+// Salt is random for each volume, so that no checksum is valid that an earlier user of its slabs has left behind.
 type Salt uint64
 
-// seed differs between any two positions that are less than 2^32 apart.
+// seed returns the initial CRC for a position. It differs for any two positions that are less than 2^32 apart.
 func (s Salt) seed(position uint64) uint32 { return uint32(position) ^ uint32(s) }
 
 func finish(crc uint32) Sum { return max(Sum(crc), Exempt+1) }
 
-// Of returns the checksum of the block with a number.
+// Of computes the checksum of a block. number is the block's position in the volume.
 func (s Salt) Of(number uint64, block []byte) Sum {
 	return finish(crc32.Update(s.seed(number), castagnoli, block[:Block]))
 }
 
 // Blocks reads pieces of any lengths block by block.
 type Blocks struct {
-	Piece  []byte // what is left of the current one
+	Piece  []byte // what is left of the current piece
 	Pieces [][]byte
 }
 
@@ -61,7 +61,8 @@ func (s Salt) Compute(first uint64, b *Blocks, sums []Sum) {
 	}
 }
 
-// computeThree takes no block unless each of the next three lies in one piece.
+// computeThree computes the checksums of the next three blocks at once. If one of them spans pieces, it consumes
+// nothing and reports false.
 func (s Salt) computeThree(first uint64, b *Blocks, sums *[3]Sum) bool {
 	var blocks [3]*[Block]byte
 	ahead := *b
@@ -79,8 +80,8 @@ func (s Salt) computeThree(first uint64, b *Blocks, sums *[3]Sum) bool {
 // Batch is how many checksums are computed at a time, on the stack.
 const Batch = 48
 
-// Matches reports whether pieces, which are whole blocks from a number on, have the checksums. A block whose
-// checksum is Unknown matches unless strict is set.
+// Matches reports whether some whole blocks have the wanted checksums. first is the number of the first block. A block
+// whose checksum is Unknown matches unless strict is set.
 func (s Salt) Matches(first uint64, pieces [][]byte, want []Sum, strict bool) bool {
 	var batch [Batch]Sum
 	for b := (Blocks{Pieces: pieces}); len(want) > 0; {

@@ -7,12 +7,12 @@ import (
 	"ringo/memory/budget"
 )
 
-// The memory of a table, for each segment of its volume. With a segment's own record it is under 64 MiB for each TiB.
+// The memory that a table may use for each segment of its volume. The sum is under 64 MiB for each TiB.
 const (
 	recordBytes  = 600
 	cacheBytes   = 1400
 	pendingBytes = 1900
-	// A small volume gets the memory of so many segments.
+	// A smaller volume gets as much memory as a volume of leastSegments.
 	leastSegments = 128
 )
 
@@ -23,24 +23,24 @@ type Table struct {
 	account *budget.Account
 
 	mu       sync.Mutex // protects the fields below, and the segments
-	segments []*segment // nil for one that was not used yet
+	segments []*segment // nil for a segment that was not used yet
 	cache    cache
 	pending  int    // bytes of all updates
 	dirty    int    // segments that have to be stored
-	cursor   int    // of NextDirty
+	cursor   int    // the last segment that NextDirty has looked at
 	covered  uint64 // segments for which memory is charged
 }
 
-// segment is what is known of one.
+// segment is what the table knows about one segment.
 type segment struct {
 	// updates take precedence over what is stored. Each list is sorted.
 	updates [pagesPerSegment][]update
 	cached  [pagesPerSegment]*cached
-	// loaded says that all copies were compared. From then on a sector that is older than oldest is the
+	// loaded says that the legs' copies were compared. From then on, a sector with a generation below oldest is the
 	// result of a lost write.
 	loaded         bool
 	oldest, newest uint64
-	blank          bool // no leg has a valid sector of it, or a bad one
+	blank          bool // it was never written: no leg has a valid sector of it, or an unreadable one
 	dirty          bool
 }
 
@@ -55,7 +55,7 @@ const updateBytes = 8
 // NewTable returns the table of a volume of size 0. account may be nil.
 func NewTable(salt Salt, account *budget.Account) *Table { return &Table{Salt: salt, account: account} }
 
-// Grow gives the table the memory for a volume of a size.
+// Grow raises the table's memory limit to suit a volume of the given size, and charges the account.
 func (t *Table) Grow(size uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,7 +65,7 @@ func (t *Table) Grow(size uint64) {
 	}
 }
 
-// Close ends the charge for its memory.
+// Close returns the table's memory to the account.
 func (t *Table) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,7 +73,7 @@ func (t *Table) Close() {
 	t.covered, t.account = 0, nil
 }
 
-// segment returns one by its number. The caller holds mu.
+// segment returns the segment with a number, and creates its record if necessary. The caller holds mu.
 func (t *Table) segment(number uint64) *segment {
 	if number >= uint64(len(t.segments)) {
 		t.segments = append(t.segments, make([]*segment, number+1-uint64(len(t.segments)))...)
@@ -84,7 +84,7 @@ func (t *Table) segment(number uint64) *segment {
 	return t.segments[number]
 }
 
-// locate returns the segment of a block, its page there, and its place in that. The caller holds mu.
+// locate returns a block's segment, its page in the segment, and its index in the page. The caller holds mu.
 func (t *Table) locate(block uint64) (s *segment, page int, n uint32) {
 	return t.segment(block / perSegment), int(block % perSegment / perPage), uint32(block % perPage)
 }
@@ -102,7 +102,7 @@ func search(list []update, n uint32) int {
 	return low
 }
 
-// Record sets the checksums of blocks from a number on.
+// Record sets the checksums of consecutive blocks, starting with block number first.
 func (t *Table) Record(first uint64, sums []Sum) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,14 +133,15 @@ func (t *Table) setDirty(s *segment, dirty bool) {
 	s.dirty = dirty
 }
 
-// Miss says what Lookup lacks.
+// A Miss names the page that Lookup has not found in memory.
 type Miss struct {
-	Offset uint64 // of a page, among the checksums
-	// Single says that a read of this page alone may do. Otherwise its segment has to be loaded.
+	Offset uint64 // of the page, in the volume's checksums
+	// Single says that reading this one page may be enough. Otherwise its whole segment has to be loaded.
 	Single bool
 }
 
-// Lookup fills in the checksums of blocks from a number on, if they are all in memory.
+// Lookup fills in the checksums of consecutive blocks, starting with block number first. It fails unless all are in
+// memory.
 func (t *Table) Lookup(first uint64, sums []Sum) (m Miss, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -163,7 +164,8 @@ func (t *Table) lookup(first uint64, sums []Sum) (m Miss, ok bool) {
 	return Miss{}, true
 }
 
-// overlay fills in the checksums of a page's blocks from the nth on. It fails if it needs stored, and that is nil.
+// overlay fills in the checksums of a page's blocks from the nth on. Pending updates take precedence over the stored
+// page. It fails if it needs the stored page and that is nil.
 func overlay(sums []Sum, n uint32, stored *Page, list []update) bool {
 	list = list[search(list, n):]
 	for i := range sums {
@@ -179,7 +181,8 @@ func overlay(sums []Sum, n uint32, stored *Page, list []update) bool {
 	return true
 }
 
-// LookupWith is Lookup after the page of a Miss was read. It keeps or frees the page, which is from NewPage.
+// LookupWith repeats a Lookup after the caller has read the page of its Miss. It caches the page unless it is damaged
+// or outdated. It takes ownership of p, which is from NewPage.
 func (t *Table) LookupWith(first uint64, sums []Sum, m Miss, p *Page) bool {
 	generation := t.oldest(m.Offset, p[:])
 	t.mu.Lock()
@@ -209,7 +212,8 @@ func (t *Table) Current(number uint64, c *Segment) bool {
 	return s.loaded && generation > 0 && generation >= s.oldest
 }
 
-// Load merges the copies of a segment. If they differ, it becomes dirty.
+// Load merges the legs' copies of a segment into to. If the copies differ, the segment becomes dirty, so that the next
+// store repairs them.
 func (t *Table) Load(number uint64, to *Segment, copies []Copy) {
 	t.mu.Lock()
 	s := t.segment(number)
@@ -224,7 +228,7 @@ func (t *Table) Load(number uint64, to *Segment, copies []Copy) {
 	s.refresh(to)
 }
 
-// refresh gives the cached pages the content of their segment.
+// refresh updates the cached pages of a segment from its content.
 func (s *segment) refresh(content *Segment) {
 	for page, c := range s.cached {
 		if c != nil {
@@ -233,7 +237,7 @@ func (s *segment) refresh(content *Segment) {
 	}
 }
 
-// LookupIn is Lookup for blocks of a segment that was just read. It caches their pages.
+// LookupIn fills in the checksums of consecutive blocks from a segment that was just read, and caches their pages.
 func (t *Table) LookupIn(first uint64, sums []Sum, content *Segment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

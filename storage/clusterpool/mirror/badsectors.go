@@ -37,7 +37,7 @@ func (e *UnreadableError) Unwrap() error { return e.Err }
 type ErrorPolicy struct {
 	// Unused reports whether a range holds nothing, and need not be copied. It may be nil.
 	Unused func(offset, length uint64) bool
-	// Holds reports whether a block is certain to be in use. Only then is its damage reported. It may be nil.
+	// Holds reports whether a block is certainly in use. Damage is reported only for such blocks. It may be nil.
 	Holds func(offset uint64) bool
 	// Skip leaves other sectors out too, as a BadRange. The caller stores BadRanges before it relies on the copy.
 	Skip bool
@@ -121,7 +121,7 @@ func (m *Mirror) source(offset, length uint64, tried []*Leg) (*Leg, error) {
 	}
 }
 
-// lacks reports whether a range has a sector that only another leg may hold.
+// lacks reports whether a range has a bad sector whose content only a leg other than l may hold.
 func (m *Mirror) lacks(l *Leg, offset, length uint64) bool {
 	for _, holder := range m.bad.within(offset, length) {
 		if holder != l.ID {

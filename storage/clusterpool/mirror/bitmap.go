@@ -168,8 +168,9 @@ func (b *bitmap) encode(bits *[pageData]byte, page int) []byte {
 	return out
 }
 
-// load reads the pages for so many bytes. A region is marked if any current leg says so. Each has all
-// marks that count, so one that cannot be read does no harm. If each has a bad sector, all regions count as marked.
+// load reads the bitmap for a mirror of the given size. A region is marked if any current leg says so. Every current
+// leg has all the marks that matter, so one unreadable bitmap does no harm. Where all legs have a bad sector, its
+// regions count as marked.
 func (b *bitmap) load(size uint64) error {
 	legs, n := b.mirror.legs.Load(), b.pagesFor(size)
 	copies := make([][]byte, legs.current)
@@ -231,7 +232,7 @@ func (m *Mirror) Sweep() error {
 			p.touched[at] |= mask
 		}
 	}
-	m.locks.each(keep) // first, since a write records its checksums before it unlocks
+	m.locks.each(keep) // before the table, since a write records its checksums before it unlocks
 	if c := m.checksums.Load(); c != nil {
 		c.EachPending(func(offset uint64) { keep(offset, 1) })
 	}

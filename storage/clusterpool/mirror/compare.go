@@ -7,14 +7,15 @@ import (
 	"ringo/storage/block"
 )
 
-// judgedBlock is the size and the alignment of what a Judge ranks.
+// judgedBlock is the size and the alignment of the blocks that a Judge ranks.
 const judgedBlock = 4096
 
-// Judge knows the metadata of the mirror's user, which has checksums.
+// A Judge knows where the mirror's user keeps its metadata. That metadata has checksums of its own, so the Judge can
+// tell a sound copy from a damaged one.
 type Judge interface {
 	// Next returns the first range of metadata that ends after an offset.
 	Next(offset uint64) (start, end uint64)
-	// Rank is higher for the better of two copies of a block.
+	// Rank rates one copy of a block. The better copy gets the higher rank.
 	Rank(offset uint64, block []byte) uint64
 }
 
@@ -24,11 +25,12 @@ var ErrDamaged = errors.New("its metadata is damaged")
 // comparison is the result of compare.
 type comparison struct {
 	best     []byte
-	damaged  map[*Leg]DamageError // counts the blocks that are worse or unreadable
-	from, to uint64               // the range that has them
+	damaged  map[*Leg]DamageError // for each leg, its blocks that rank lower or are unreadable
+	from, to uint64               // the range that covers all damaged blocks
 }
 
-// compare takes the best copy of each block of a range. It returns nil if no leg gives one of them.
+// compare reads a range of metadata from the current legs, and takes the best copy of each block. It returns nil if
+// some block cannot be read from any leg.
 func (m *Mirror) compare(offset, length uint64) *comparison {
 	all := m.readEach(m.quickLegs(), dataOf, offset, length)
 	defer free(all)
@@ -69,7 +71,7 @@ func (m *Mirror) isMetadata(offset uint64) bool {
 	return !data
 }
 
-// rank is Judge.Rank for any block.
+// rank returns the Judge's rank for a block of metadata, and 0 for a block of data.
 func (m *Mirror) rank(offset uint64, block []byte) uint64 {
 	if !m.isMetadata(offset) {
 		return 0
@@ -77,7 +79,8 @@ func (m *Mirror) rank(offset uint64, block []byte) uint64 {
 	return m.c.Judge.Rank(offset, block)
 }
 
-// comparable reports whether a range is whole blocks of metadata that several legs have.
+// comparable reports whether a range consists of whole blocks of metadata, and there are several current legs to
+// compare.
 func (m *Mirror) comparable(offset, length uint64) bool {
 	if m.c.Judge == nil || m.legs.Load().current < 2 {
 		return false
@@ -96,7 +99,7 @@ func (j *job) readMetadata() error {
 	c := m.compare(j.offset, j.length)
 	m.buffers.give(j.length)
 	if c == nil {
-		return j.readSlowly(nil, nil) // it waits, or finds the error
+		return j.readSlowly(nil, nil) // it waits for a leg, or returns the error
 	}
 	for _, piece := range j.read.Pieces {
 		c.best = c.best[copy(piece, c.best):]
@@ -114,8 +117,8 @@ func (j *job) readMetadata() error {
 	return nil
 }
 
-// improve replaces the metadata in a locked range, as one leg has given it, by better copies of other legs. It
-// reports whether there were any.
+// improve takes a locked range that was read from one leg. Where another leg has better metadata, it copies that
+// metadata into the buffer. It reports whether it has changed the buffer.
 func (m *Mirror) improve(buffer []byte, offset uint64) (changed bool) {
 	limit := (offset + uint64(len(buffer))) / judgedBlock * judgedBlock
 	for at := (offset + judgedBlock - 1) / judgedBlock * judgedBlock; m.c.Judge != nil && at < limit; {

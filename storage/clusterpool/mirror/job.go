@@ -19,7 +19,7 @@ type job struct {
 	// while a write reads its pieces.
 	request *block.Request // nil once it is completed
 	aborted bool
-	private bool // it is a read whose pieces no leg has
+	private bool // a read that uses the mirror's own buffers, so no leg has its pieces
 	index   int  // in Mirror.active
 	copying sync.Mutex
 
@@ -34,12 +34,12 @@ type job struct {
 	piece          [1][]byte // of its chunk
 	run            func()    // writeInTurn, kept since a go statement would allocate it each time
 
-	sums *checksums // nil unless it verifies or records them
-	// The fields below are those of a verified read.
+	sums *checksums // nil unless the job verifies or records checksums
+	// Only a verified read uses the fields below.
 	want     []checksum.Sum
-	left     atomic.Int32 // of read and pageRead
+	left     atomic.Int32 // how many of read and pageRead are in flight
 	miss     checksum.Miss
-	page     *checksum.Page // nil unless it is read
+	page     *checksum.Page // nil unless pageRead is in use
 	pageRead block.Request
 	pageSelf [1]*block.Request
 }
@@ -67,7 +67,7 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	case r.Length == 0:
 		j.end(nil, nil)
 	case r.Op != block.Read:
-		start, end := wholeBlocks(r.Offset, r.Length) // the mirror may get checksums while it waits
+		start, end := wholeBlocks(r.Offset, r.Length) // whole blocks, since the mirror may get checksums while the write waits
 		m.locks.add(&j.lock, start, end-start)
 		if !j.writeAtOnce() {
 			if j.run == nil {

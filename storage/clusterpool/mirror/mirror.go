@@ -21,16 +21,17 @@ type Config struct {
 	// Drop is called when a write has failed on a leg and succeeded on another. It returns nil when the
 	// leg is detached for good, and an error if the write has to fail instead, as on the last current one.
 	Drop func(l *Leg, cause error) error
-	// Repair is called with a *DamageError for a leg. It says whether the range is to be rewritten from another.
+	// Repair reports a *DamageError of a leg. If it returns true, the mirror rewrites the range from another leg.
 	Repair func(l *Leg, cause error) bool
 	// Lost, unless it is nil, is called when no leg has a sound copy of a block.
 	Lost func(cause error)
 	// StoreBadRanges makes BadRanges stable, before a write that has shortened them is answered.
 	StoreBadRanges func() error
-	// Judge, unless it is nil, has metadata read from all current legs, except those that are Absent.
+	// With a Judge, the mirror reads metadata from all current legs and compares it. It does not wait for a leg that is
+	// Absent. Judge may be nil.
 	Judge  Judge
 	Absent func(*Leg) bool
-	// Account has the memory of the checksums. It may be nil.
+	// Account is charged for the memory of the checksums. It may be nil.
 	Account *budget.Account
 }
 
@@ -39,7 +40,8 @@ type Leg struct {
 	ID           uint32
 	Data, Bitmap block.Disk
 	Sums         block.Disk // the segments of the checksums, one after the other
-	// Slow, unless it is nil, reports whether the leg is to be left out where all are read as a precaution.
+	// Slow reports whether the leg answers slowly. A read that compares the legs only as a precaution leaves it out.
+	// Slow may be nil.
 	Slow func() bool
 	// Distance ranks the legs for reads, the lowest first. It must be cheap.
 	Distance func() int
@@ -152,9 +154,8 @@ func (m *Mirror) Track() error {
 	return err
 }
 
-// Load reads the bitmaps of the attached legs for a size, and begins to track. With unequal, their
-// last writer has stopped with writes in flight, or has not stored its checksums. It is called before the first
-// write, and after UseChecksums.
+// Load reads the bitmaps of the attached legs, and starts tracking writes. unequal says that the last writer stopped
+// with writes in flight, or without storing its checksums. Call Load after UseChecksums and before the first write.
 func (m *Mirror) Load(size uint64, unequal bool) error {
 	if err := m.bitmap.load(size); err != nil {
 		return err
@@ -267,7 +268,7 @@ func (m *Mirror) currentLegs() []*Leg {
 	return slices.Clone(legs.all[:legs.current])
 }
 
-// quickLegs is currentLegs without the slow ones, unless all are slow.
+// quickLegs returns the current legs that are not slow. If all are slow, it returns all.
 func (m *Mirror) quickLegs() []*Leg {
 	if quick := slices.DeleteFunc(m.currentLegs(), func(l *Leg) bool { return l.Slow != nil && l.Slow() }); len(quick) > 0 {
 		return quick

@@ -23,7 +23,7 @@ type reading struct {
 
 func (r *reading) block(i int) []byte { return r.data[i*judgedBlock:][:judgedBlock] }
 
-// failure returns an error that is not that of a bad sector; nil if there is none.
+// failure returns the first error other than a bad sector, or nil.
 func (r *reading) failure() error {
 	if i := slices.IndexFunc(r.errs, func(err error) bool { return err != nil && !errors.Is(err, block.ErrMedium) }); i >= 0 {
 		return r.errs[i]
@@ -31,7 +31,7 @@ func (r *reading) failure() error {
 	return nil
 }
 
-// readBlocks reads a range, and after a medium error each of its blocks.
+// readBlocks reads a range. After a medium error it reads each block by itself, to learn which ones are bad.
 func readBlocks(l *Leg, d block.Disk, offset, length uint64) *reading {
 	b := layer.NewBuffer(length)
 	r, n := &reading{leg: l, buffer: b, data: b.Bytes}, int(length/judgedBlock)
@@ -43,9 +43,10 @@ func readBlocks(l *Leg, d block.Disk, offset, length uint64) *reading {
 	return r
 }
 
-// readEach reads a range from legs that are not absent. The nearest is first in the result, which the caller frees.
+// readEach reads a range from each of the legs, and gives up on legs that become absent. The result is sorted by
+// distance, the nearest leg first. The caller frees it.
 func (m *Mirror) readEach(legs []*Leg, disk func(*Leg) block.Disk, offset, length uint64) (all []*reading) {
-	if len(legs) == 1 { // there is nothing to go on with
+	if len(legs) == 1 { // without this leg there would be no result, so it is never absent
 		return []*reading{readBlocks(legs[0], disk(legs[0]), offset, length)}
 	}
 	absent := func(l *Leg) bool { return m.c.Absent != nil && m.c.Absent(l) }

@@ -16,34 +16,37 @@ var ErrChecksum = fmt.Errorf("%w: the data does not match its checksum", block.E
 
 // DamageError says where a leg is damaged.
 type DamageError struct {
-	Offset uint64 // of the first block
-	// Wrong and Unreadable count the blocks that it has returned with other content, and those with a medium error.
+	Offset uint64 // of the first damaged block
+	// Wrong counts the blocks that the leg has returned with wrong content. Unreadable counts the blocks with a medium
+	// error.
 	Wrong, Unreadable uint64
-	Err               error // of the first block: ErrChecksum, ErrDamaged, or the leg's
+	Err               error // for the first damaged block: ErrChecksum, ErrDamaged, or the leg's own error
 }
 
 func (e *DamageError) Error() string { return e.Err.Error() }
 func (e *DamageError) Unwrap() error { return e.Err }
 
-// Findings counts blocks in use.
+// Findings counts the damaged blocks that a scrub has found. Only blocks in use count.
 type Findings struct {
-	Repaired  uint64 // some leg had no sound copy, and another had
+	Repaired  uint64 // a leg was rewritten from a sound copy on another
 	Lost      uint64 // no leg has a sound copy
 	Differing uint64 // the legs differ, and there is no checksum to choose by
 }
 
-// Add adds other findings.
+// Add adds the counts of o to f.
 func (f *Findings) Add(o Findings) {
 	f.Repaired, f.Lost, f.Differing = f.Repaired+o.Repaired, f.Lost+o.Lost, f.Differing+o.Differing
 }
 
-// reconciliation compares the legs in a locked range of whole blocks.
+// A reconciliation reads a locked range of whole blocks from all legs, chooses the right copy of each block, and
+// rewrites the legs that lack it.
 type reconciliation struct {
 	*Mirror
-	sums   *checksums // nil if the mirror has none
+	sums   *checksums // nil if the mirror has no checksums
 	buffer []byte     // gets the best copy of each block
 	offset uint64
-	// holds is ErrorPolicy.Holds; nil for a request, which needs all its blocks.
+	// holds reports whether a block is in use, as ErrorPolicy.Holds does. It is nil for a guest's request, where every
+	// block counts as in use.
 	holds func(offset uint64) bool
 
 	want     []checksum.Sum
@@ -54,18 +57,18 @@ type reconciliation struct {
 
 	Findings
 	failure    error // why a block is lost
-	unreadable bool  // buffer lacks a block, even a wrong copy of it
+	unreadable bool  // some block could not be read from any leg, so buffer has a gap
 }
 
-// rewrite is a part of the buffer that some leg lacks.
+// A rewrite is a part of the buffer that has to be written to the legs other than from.
 type rewrite struct {
 	start, end uint64
 	from       *Leg
 	equalizes  bool // the legs differ there after a crash, and none is damaged
 }
 
-// run reads all attached legs, also those that are being resynced: a block that matches its checksum is right,
-// whichever leg has it. It repairs the legs if the owner allows that.
+// run reads all attached legs, including legs that are being resynced: a block that matches its checksum is right,
+// whichever leg has it. Then it repairs the legs, if the owner allows that.
 func (r *reconciliation) run() (err error) {
 	legs := r.legs.Load()
 	r.current, r.want = legs.all[:legs.current], make([]checksum.Sum, len(r.buffer)/checksum.Block)
@@ -89,7 +92,8 @@ func (r *reconciliation) run() (err error) {
 	return r.repair()
 }
 
-// expect gets the checksums. If a block in use has no copy that matches, its checksum may be what is wrong.
+// expect fills in r.want with the expected checksums. If no copy of a block in use matches, the checksum itself may be
+// wrong, so expect reads the checksums again from all legs.
 func (r *reconciliation) expect() error {
 	if r.sums == nil {
 		r.exempt(r.offset, r.want)
@@ -118,8 +122,8 @@ func (r *reconciliation) isCurrent(c *reading, i int) bool {
 	return slices.Contains(r.current, c.leg) && !r.lacks(c.leg, r.at(i), checksum.Block)
 }
 
-// proven returns the nearest copy of a block that matches its checksum; nil if there is none. A checksum that may be
-// behind proves no outdated copy.
+// proven returns the nearest copy of a block that matches its checksum, or nil. In an unequal region the checksum may
+// predate the last write, so a match there counts only on a current leg.
 func (r *reconciliation) proven(i int) *reading {
 	for _, c := range r.readings {
 		if r.want[i] > checksum.Exempt && c.errs[i] == nil && r.sums.Of(r.at(i)/checksum.Block, c.block(i)) == r.want[i] &&
@@ -130,7 +134,8 @@ func (r *reconciliation) proven(i int) *reading {
 	return nil
 }
 
-// vote returns the copy of a block that most current legs have, or the best one of metadata. The nearest wins a tie.
+// vote chooses a copy of a block without a checksum. For metadata the highest rank wins. Otherwise the content that
+// most current legs have wins, and the nearest leg breaks a tie.
 func (r *reconciliation) vote(i int) (best *reading, votes, voters int) {
 	at, rank := r.at(i), uint64(0)
 	counts := func(c *reading) bool { return c.errs[i] == nil && r.isCurrent(c, i) }
@@ -163,7 +168,7 @@ func (r *reconciliation) settleBlock(i int) {
 	best, votes, voters := r.vote(i)
 	if best == nil {
 		r.unreadable = true
-		if r.sums != nil && r.isUnequal(at, 1) { // its checksum may be behind
+		if r.sums != nil && r.isUnequal(at, 1) { // its checksum may predate the last write
 			r.sums.Record(at/checksum.Block, []checksum.Sum{checksum.Unverified})
 		}
 		r.lose(i, block.ErrMedium)
@@ -172,7 +177,7 @@ func (r *reconciliation) settleBlock(i int) {
 	copy(to, best.block(i))
 	switch w := r.want[i]; {
 	case w == checksum.Exempt:
-	case r.isUnequal(at, 1): // its checksum may be behind, and no write was answered where the legs differ
+	case r.isUnequal(at, 1): // the checksum may predate the last write, which was never answered if the legs differ
 	case w > checksum.Exempt || w == checksum.Unknown && r.sums != nil && r.sums.complete.Load() && votes < 2:
 		r.lose(i, ErrChecksum)
 		return
@@ -188,7 +193,7 @@ func (r *reconciliation) settleBlock(i int) {
 	r.compareWith(best, i)
 }
 
-// lose notes a block without a sound copy.
+// lose records that a block has no sound copy, unless the block is unused.
 func (r *reconciliation) lose(i int, cause error) {
 	if !r.inUse(i) {
 		return
@@ -231,7 +236,8 @@ func (r *reconciliation) compareWith(best *reading, i int) {
 	}
 }
 
-// noteDamage counts a block against a leg, unless that has failed as a whole.
+// noteDamage counts a damaged block against a leg, and reports whether it did. A leg that has failed as a whole is not
+// counted.
 func (r *reconciliation) noteDamage(c *reading, i int) bool {
 	cause := c.errs[i]
 	if cause == nil {
@@ -255,7 +261,7 @@ func (r *reconciliation) noteDamage(c *reading, i int) bool {
 
 // repair reports the damage, and rewrites what some legs lack.
 func (r *reconciliation) repair() error {
-	writes := r.tracking.Load() // a reader does not
+	writes := r.tracking.Load() // false for a reader
 	for _, c := range r.readings {
 		if d := r.damage[c.leg]; d != nil {
 			writes = r.c.Repair(c.leg, d) && writes
@@ -268,7 +274,7 @@ func (r *reconciliation) repair() error {
 		w := r.rewrites[i]
 		data := r.buffer[w.start-r.offset : w.end-r.offset]
 		err := r.restore(block.Request{Op: block.Write, Offset: w.start, Length: w.end - w.start, Pieces: [][]byte{data}}, w.from)
-		if err != nil && (w.equalizes || r.holds != nil) { // a read has its data, and the next one tries again
+		if err != nil && (w.equalizes || r.holds != nil) { // a read has its data anyway, and the next read tries the repair again
 			return err
 		}
 	}

@@ -42,10 +42,10 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 			due = append(due, region)
 		}
 	}
-	var segments uint64 // of checksums, that the leg has got or does not need
+	var segments uint64 // segments of checksums below this number are on the leg, or not needed there
 	for i, region := range due {
 		l.Copied = region * m.c.Region
-		if m.bad.count.Load() > 0 { // the next owner may not know of them
+		if m.bad.count.Load() > 0 { // the next owner may not know of the bad sectors
 			l.Copied = 0
 		}
 		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
@@ -81,7 +81,7 @@ func (m *Mirror) resyncRegion(l *Leg, region, size uint64, segments *uint64) err
 	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error { return m.copyVerified(c, buffer, at, l.write) })
 }
 
-// writer gets a part of a copy. from is a leg that has all of it already, or nil.
+// A writer receives one part of a range that is being copied. from is a leg that has this part already, or nil.
 type writer func(r block.Request, from *Leg) error
 
 // copyRange reads a range from a current leg other than except, and passes it to write as requests.
@@ -89,7 +89,7 @@ func (m *Mirror) copyRange(offset, length uint64, except *Leg, write writer) err
 	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error { return m.copySectors(buffer, at, except, write) })
 }
 
-// eachChunk calls withChunk for the parts of a range.
+// eachChunk splits a range into chunks, and calls f for each one through withChunk.
 func (m *Mirror) eachChunk(offset, length uint64, f func(buffer []byte, at uint64) error) (err error) {
 	for end := offset + length; offset < end && err == nil; offset += maxChunk {
 		err = m.withChunk(offset, min(end-offset, maxChunk), func(buffer []byte) error { return f(buffer, offset) })
@@ -97,7 +97,7 @@ func (m *Mirror) eachChunk(offset, length uint64, f func(buffer []byte, at uint6
 	return err
 }
 
-// withChunk calls f with a buffer for a range. Guests' writes to the range wait meanwhile.
+// withChunk locks a range, and calls f with a buffer of its size. Guests' writes to the range wait meanwhile.
 func (m *Mirror) withChunk(offset, n uint64, f func(buffer []byte) error) error {
 	lock := m.locks.enqueue(offset, n)
 	lock.wait()
@@ -116,7 +116,7 @@ func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write wr
 	r := block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{buffer}}
 	from, err := m.readAny(buffer, offset, except)
 	if err == nil && except == nil && m.improve(buffer, offset) {
-		from = nil // no leg has all of it
+		from = nil // the buffer now mixes blocks of several legs
 	}
 	switch unused := m.policy.Load().Unused; {
 	case err == nil && m.bad.within(offset, n) != nil:
@@ -162,8 +162,8 @@ func (m *Mirror) readAny(buffer []byte, offset uint64, except *Leg) (from *Leg, 
 	}
 }
 
-// restore gives all legs a locked range that some lack: damaged metadata, or bad sectors that have turned out to
-// be readable.
+// restore writes a locked range to the legs that lack it. It serves for damaged blocks, and for bad sectors that have
+// turned out to be readable.
 func (m *Mirror) restore(r block.Request, from *Leg) error {
 	if err := m.bitmap.mark(m.regions(r.Offset, r.Length)); err != nil { // for the legs that are out
 		return err
@@ -205,14 +205,15 @@ func (m *Mirror) equalizeRange(offset, length uint64) error {
 	return m.copyRange(offset, length, nil, m.writeOthers)
 }
 
-// writeOthers is the writer for all legs.
+// writeOthers is a writer that writes to all legs except from.
 func (m *Mirror) writeOthers(r block.Request, from *Leg) error { return m.writeAll(r, dataOf, from) }
 
 func (m *Mirror) isUnequal(offset, length uint64) bool {
 	return m.unequal.count.Load() > 0 && m.unequal.overlaps(m.regions(offset, length))
 }
 
-// equalizeFor prepares a read. If a region has a bad sector, it equalizes only the range itself.
+// equalizeFor equalizes the regions that a read touches. If a region has a bad sector, it equalizes only the range of
+// the read.
 func (m *Mirror) equalizeFor(offset, length uint64) error {
 	for region, end := m.regions(offset, length); region < end; region++ {
 		err := m.equalize(region)

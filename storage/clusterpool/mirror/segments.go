@@ -14,17 +14,18 @@ import (
 // parallelStores is how many segments StoreChecksums has in flight.
 const parallelStores = 8
 
-// checksums is the state of a mirror that has them.
+// checksums holds a mirror's checksums, and the locks of their segments.
 type checksums struct {
 	*checksum.Table
-	// complete says that each block in use has one, so a block without one is damaged.
+	// complete says that each block in use has a checksum. A block without one then counts as damaged.
 	complete atomic.Bool
-	// segments is locked by number, while one is read whole or written.
+	// segments locks a segment, by its number, while it is read as a whole or written.
 	segments rangeLocks
 }
 
-// UseChecksums has all reads verified and all writes recorded from now on. The legs have their Sums, and a writer
-// has called Track or Load. A table that the mirror had before is dropped, with what it has not stored.
+// UseChecksums makes the mirror verify all reads and record the checksums of all writes from now on. Each leg must have
+// its Sums, and a writer must call Track or Load too. An earlier table is dropped, together with the checksums that it
+// has not stored.
 func (m *Mirror) UseChecksums(salt uint64, complete bool) {
 	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
 	c.complete.Store(complete)
@@ -44,7 +45,7 @@ func (m *Mirror) HasChecksums() bool { return m.checksums.Load() != nil }
 // CompleteChecksums says that a scrub has given each block in use its checksum.
 func (m *Mirror) CompleteChecksums() { m.checksums.Load().complete.Store(true) }
 
-// Refund ends the charge for the memory of a mirror that is not used any more.
+// Refund returns the memory of the checksums to Config.Account. Call it when the mirror is no longer used.
 func (m *Mirror) Refund() {
 	m.refunded.Store(true)
 	if c := m.checksums.Load(); c != nil {
@@ -54,7 +55,7 @@ func (m *Mirror) Refund() {
 
 func sumsOf(l *Leg) block.Disk { return l.Sums }
 
-// withSegment calls f with a buffer for a segment, which is locked meanwhile.
+// withSegment locks a segment, and calls f with a buffer for it.
 func (c *checksums) withSegment(number uint64, f func(*checksum.Segment) error) error {
 	turn := c.segments.enqueue(number, 1)
 	turn.wait()
@@ -64,8 +65,9 @@ func (c *checksums) withSegment(number uint64, f func(*checksum.Segment) error) 
 	return f((*checksum.Segment)(b.Bytes))
 }
 
-// readSegment reads a segment that is locked. The first time, and with compare, it reads all legs: one that has
-// lost a write of data and that of its checksum looks sound by itself.
+// readSegment reads a segment that the caller has locked. It reads from several legs the first time, and whenever
+// compare is set. One leg would not do: if it has lost both a write of data and the write of its checksum, it looks
+// sound by itself.
 func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, compare bool) error {
 	loaded, blank := c.Known(number)
 	if blank && !compare {
@@ -106,7 +108,8 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 	return nil
 }
 
-// expected fills in the checksums of a locked range. With compare it reads them anew from all legs.
+// expected fills want with the checksums of a locked range. With compare it bypasses the cache, and reads them from all
+// legs.
 func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, compare bool) error {
 	for at, rest := offset, want; len(rest) > 0; {
 		number, first := at/checksum.SegmentData, at/checksum.Block
@@ -116,7 +119,7 @@ func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, comp
 			continue
 		}
 		err := c.withSegment(number, func(s *checksum.Segment) error {
-			if _, ok := c.Lookup(first, some); ok && !compare { // the last holder has read it
+			if _, ok := c.Lookup(first, some); ok && !compare { // whoever held the lock before has read it
 				return nil
 			}
 			err := m.readSegment(c, number, s, compare)
@@ -133,7 +136,8 @@ func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, comp
 	return nil
 }
 
-// exempt excepts the blocks of metadata, which has checksums of its own, and those of unverified regions.
+// exempt marks the blocks in want that are not verified: metadata, which has checksums of its own, and the regions of
+// SkipMarked.
 func (m *Mirror) exempt(offset uint64, want []checksum.Sum) {
 	for i := range want {
 		if at := offset + uint64(i)*checksum.Block; m.isMetadata(at) || m.unverified.overlaps(m.regions(at, 1)) {
@@ -142,7 +146,8 @@ func (m *Mirror) exempt(offset uint64, want []checksum.Sum) {
 	}
 }
 
-// record computes the checksums of whole blocks that all legs have got. Their range is locked.
+// record computes the checksums of whole blocks that were written to all legs, and enters them in the table. The caller
+// has locked their range.
 func (c *checksums) record(offset uint64, data []byte) {
 	var batch [checksum.Batch]checksum.Sum
 	for first, b := offset/checksum.Block, (checksum.Blocks{Piece: data}); len(b.Piece) > 0; {
@@ -153,10 +158,10 @@ func (c *checksums) record(offset uint64, data []byte) {
 	}
 }
 
-// storeSegment writes a segment to all legs, if it is dirty or always.
+// storeSegment writes a segment to all legs. Unless always is set, it skips a segment that is not dirty.
 func (m *Mirror) storeSegment(c *checksums, number uint64, always bool) error {
 	return c.withSegment(number, func(s *checksum.Segment) error {
-		if number*checksum.SegmentData >= m.Size() { // the owner may free what the legs have there
+		if number*checksum.SegmentData >= m.Size() { // the volume has shrunk, and the owner may free the slabs there
 			c.Forget(number)
 			return nil
 		}
@@ -166,7 +171,8 @@ func (m *Mirror) storeSegment(c *checksums, number uint64, always bool) error {
 		if err := m.readSegment(c, number, s, false); err != nil {
 			return err
 		}
-		// A leg that is out gets the segment with any of its marked regions. A scrub marks none by itself.
+		// A stale leg gets a segment only when its resync copies a marked region of that segment. A scrub changes
+		// checksums without marking anything, so one region is marked here.
 		if offset, changed := c.Seal(number, s); changed {
 			if err := m.bitmap.mark(m.regions(offset, 1)); err != nil {
 				return err
@@ -181,10 +187,10 @@ func (m *Mirror) storeSegment(c *checksums, number uint64, always bool) error {
 	})
 }
 
-// StoreChecksums makes the checksums of all writes stable that have been answered.
+// StoreChecksums makes the checksums of all answered writes stable.
 func (m *Mirror) StoreChecksums() error { return m.StoreSomeChecksums(int(^uint(0) >> 1)) }
 
-// StoreSomeChecksums writes at most so many segments, and leaves the others for its next calls.
+// StoreSomeChecksums writes at most the given number of dirty segments. The others wait for later calls.
 func (m *Mirror) StoreSomeChecksums(segments int) error {
 	c := m.checksums.Load()
 	if c == nil {

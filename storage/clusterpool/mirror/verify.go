@@ -11,14 +11,14 @@ import (
 	"ringo/storage/layer"
 )
 
-// wholeBlocks returns the smallest range of whole blocks that has another.
+// wholeBlocks rounds a range outwards to whole blocks.
 func wholeBlocks(offset, length uint64) (start, end uint64) {
 	return offset &^ (checksum.Block - 1), (offset + length + checksum.Block - 1) &^ (checksum.Block - 1)
 }
 
 func (j *job) isAligned() bool { return (j.offset|j.length)%checksum.Block == 0 }
 
-// needsVerifying reports whether a range has more than metadata, and whether it has any.
+// needsVerifying reports whether a range contains any data, which is verified, and whether it contains any metadata.
 func (m *Mirror) needsVerifying(offset, length uint64) (data, metadata bool) {
 	if m.c.Judge == nil {
 		return true, false
@@ -27,8 +27,9 @@ func (m *Mirror) needsVerifying(offset, length uint64) (data, metadata bool) {
 	return offset < start || offset+length > end, offset+length > start
 }
 
-// beginVerified sends a read into the request's own pieces. A page of checksums that is not cached is read at
-// the same time, from another leg if that is as near.
+// beginVerified starts a read that is verified when it completes. The fast path reads straight into the request's
+// pieces. If the page with the checksums is not cached, it is read at the same time, from another leg if one is as
+// near.
 func (j *job) beginVerified(queue int, plain bool) {
 	m := j.mirror
 	if !plain || !j.isAligned() || j.length > maxVerified || m.unverified.count.Load() > 0 {
@@ -52,10 +53,10 @@ func (j *job) beginVerified(queue int, plain bool) {
 	j.leg.Data.Submit(queue, j.self[:])
 }
 
-// maxVerified is the longest read that is verified where it completes.
+// maxVerified is the longest read that takes the fast path, on which the completing goroutine verifies it.
 const maxVerified = 4 << 20
 
-// beside returns another current leg that is as near as one; if there is none, that one.
+// beside returns another current leg that is at least as near as l. If there is none, it returns l.
 func (m *Mirror) beside(l *Leg) *Leg {
 	legs := m.legs.Load()
 	for _, o := range legs.all[:legs.current] {
@@ -66,8 +67,8 @@ func (m *Mirror) beside(l *Leg) *Leg {
 	return l
 }
 
-// verify ends a read when its data and its checksums have arrived. A mismatch proves nothing yet: the guest may
-// have changed its buffer, or written to the range.
+// verify completes a read whose data and checksums have arrived. A mismatch proves nothing yet, since the guest may
+// have changed its buffer or written to the range. So the read is repeated into the mirror's own buffers.
 func (j *job) verify(b *burst.Burst) {
 	first, ok := j.offset/checksum.Block, true
 	if j.page != nil {
@@ -111,7 +112,7 @@ func (j *job) readPrivately(damaged bool) {
 	}()
 }
 
-// fill gives the request its part of a buffer, unless it was given back.
+// fill copies the part of a buffer that the request has asked for into its pieces, unless the request was aborted.
 func (j *job) fill(buffer []byte, offset uint64) error {
 	j.copying.Lock()
 	defer j.copying.Unlock()
@@ -126,8 +127,8 @@ func (j *job) fill(buffer []byte, offset uint64) error {
 	return nil
 }
 
-// readSound reads a locked range of whole blocks. It fails unless each is verified, or needs no checksum yet.
-// damaged says that the nearest leg has just failed to read it.
+// readSound reads a locked range of whole blocks. It fails unless each block matches its checksum or needs none yet.
+// damaged says that the nearest leg has just failed to read the range, so all legs are read at once.
 func (m *Mirror) readSound(c *checksums, buffer []byte, offset uint64, damaged bool) error {
 	if !damaged {
 		if sound, err := m.readNearest(c, buffer, offset, c.complete.Load()); sound || err != nil {
@@ -141,7 +142,8 @@ func (m *Mirror) readSound(c *checksums, buffer []byte, offset uint64, damaged b
 	return r.failure
 }
 
-// readNearest reads a locked range of whole blocks from one leg, and reports whether that is enough.
+// readNearest reads a locked range of whole blocks from the nearest leg that answers. It reports whether the data
+// matches its checksums. If not, the caller has to reconcile the legs.
 func (m *Mirror) readNearest(c *checksums, buffer []byte, offset uint64, strict bool) (sound bool, err error) {
 	n := uint64(len(buffer))
 	if m.isUnequal(offset, n) || m.bad.within(offset, n) != nil {
@@ -167,8 +169,8 @@ func (m *Mirror) readNearest(c *checksums, buffer []byte, offset uint64, strict 
 	}
 }
 
-// copyVerified is copySectors for a mirror with checksums. A block without a sound copy is copied as it is, and
-// fails its checksum on each leg. It leaves ranges with unreadable sectors to copySectors.
+// copyVerified reads a locked range, verifies it, and passes it to write. A block without a sound copy is copied as it
+// is, and so fails its checksum on each leg. A range with unreadable sectors is left to copySectors.
 func (m *Mirror) copyVerified(c *checksums, buffer []byte, offset uint64, write writer) error {
 	n := uint64(len(buffer))
 	sound, err := m.readNearest(c, buffer, offset, false)
@@ -198,8 +200,8 @@ func (m *Mirror) newBackground(c *checksums, buffer []byte, offset uint64) *reco
 	return &reconciliation{Mirror: m, sums: c, buffer: buffer, offset: offset, holds: holds}
 }
 
-// recoverRange is equalizeRange for a mirror with checksums, which it computes anew. Where the legs differ, one
-// that matches the stored checksum wins.
+// recoverRange equalizes a range after a crash, and computes its checksums again. Where the legs differ, a copy that
+// matches the stored checksum wins.
 func (m *Mirror) recoverRange(c *checksums, offset, length uint64) error {
 	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error {
 		if err := m.makeRoom(c); err != nil {
@@ -213,7 +215,7 @@ func (m *Mirror) recoverRange(c *checksums, offset, length uint64) error {
 	})
 }
 
-// makeRoom waits until the table has room for more checksums.
+// makeRoom stores one segment if the checksums in memory have reached their limit.
 func (m *Mirror) makeRoom(c *checksums) error {
 	if !c.Full() {
 		return nil
@@ -221,8 +223,8 @@ func (m *Mirror) makeRoom(c *checksums) error {
 	return m.StoreSomeChecksums(1)
 }
 
-// Scrub reads a range of whole blocks from all legs, repairs those that are damaged, and gives blocks without a
-// checksum one. holds is as in ErrorPolicy. The mirror is tracking, unless it has one leg and no checksums.
+// Scrub reads a range of whole blocks from all legs, repairs damaged copies, and computes missing checksums. holds
+// reports whether a block is in use. The mirror must be tracking writes, unless it has one leg and no checksums.
 func (m *Mirror) Scrub(offset, length uint64, holds func(offset uint64) bool) (f Findings, err error) {
 	c := m.checksums.Load()
 	err = m.eachChunk(offset, length, func(buffer []byte, at uint64) error {
@@ -239,8 +241,8 @@ func (m *Mirror) Scrub(offset, length uint64, holds func(offset uint64) bool) (f
 	return f, err
 }
 
-// ScrubChecksums compares the legs' copies of the checksums of the data at an offset. The next store repairs them.
-// It returns the offset at which other checksums begin.
+// ScrubChecksums compares the legs' copies of the segment that covers an offset. If they differ, the next store repairs
+// them. It returns the first offset that the following segment covers.
 func (m *Mirror) ScrubChecksums(offset uint64) (next uint64, err error) {
 	number := offset / checksum.SegmentData
 	if c := m.checksums.Load(); c != nil {
@@ -249,8 +251,8 @@ func (m *Mirror) ScrubChecksums(offset uint64) (next uint64, err error) {
 	return (number + 1) * checksum.SegmentData, err
 }
 
-// SkipMarked has the marked regions read without verification, for a reader of a stale leg: their checksums may be
-// behind there.
+// SkipMarked turns verification off for the marked regions. A reader of a stale leg needs that, since the leg's
+// checksums may be older than its data there.
 func (m *Mirror) SkipMarked() error {
 	if err := m.bitmap.load(m.Size()); err != nil {
 		return err

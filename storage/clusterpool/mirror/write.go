@@ -131,7 +131,8 @@ func (j *job) writeChunk(offset, n uint64) error {
 	return j.wrote(offset, n, err)
 }
 
-// readEdges reads the blocks of a chunk that the write covers only in part: from and to are where it begins and ends there.
+// readEdges completes the first and the last block of a chunk with their old content, so that their checksums can be
+// computed. The write covers the bytes of the chunk between from and to.
 func (j *job) readEdges(chunk []byte, offset, from, to uint64) error {
 	last := uint64(len(chunk)) - checksum.Block
 	if from > 0 {

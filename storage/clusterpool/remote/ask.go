@@ -11,7 +11,7 @@ import (
 // Answerer answers the Question of a Hello with any value that JSON can encode.
 type Answerer func(question json.RawMessage) (any, error)
 
-// Ask sends one question in the place of a route, decodes the answer, and closes conn.
+// Ask uses a connection for one question instead of a route. It decodes the answer, and closes conn.
 func Ask(ctx context.Context, conn net.Conn, question, answer any) (err error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()

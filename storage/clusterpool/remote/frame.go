@@ -90,7 +90,7 @@ func (f *frame) dataBytes() uint64 {
 type Hello struct {
 	LUN    uint64 `json:"lun"`
 	Number uint32 `json:"number"`
-	// Question stands in the place of the route; see Ask.
+	// Question is set instead of the LUN and the route; see Ask.
 	Question json.RawMessage `json:"question,omitempty"`
 }
 

@@ -8,18 +8,18 @@ import (
 	"ringo/storage/catalog"
 )
 
-// probeAfter is how many intervals a slow LUN has had no request before it is probed. Reads avoid it, so nothing
-// else may show that it has recovered. Sooner probes could clear a disk that is slow only for writes.
+// probeAfter is how many intervals a slow LUN must be idle before it is probed. Reads avoid a slow LUN, so only a probe
+// may show that it has recovered. Probing sooner could clear a disk that is slow only for writes.
 const probeAfter = 3
 
 // Slow reports whether reads should avoid the LUN.
 func (r *Router) Slow() bool { return r.slow.Load() }
 
-// measure judges the latency of the LUN until the router ends.
+// measure updates the LUN's latency, and whether it counts as slow, until the router ends.
 func (r *Router) measure() {
 	var l block.LatencyMonitor
 	_, lun := r.lun()
-	far := lun.Site != "" && r.env.Site != "" && lun.Site != r.env.Site // the distance is no fault; the nodes of its site judge it
+	far := lun.Site != "" && r.env.Site != "" && lun.Site != r.env.Site // distance is no fault; the nodes of the LUN's own site judge it
 	probes := prober{router: r, done: make(chan struct{}, 1)}
 	probes.done <- struct{}{}
 	for probing := false; wait.Sleep(r.life, block.LatencyInterval); {
@@ -53,7 +53,7 @@ func (r *Router) logLatency(l block.LatencyMonitor) {
 type prober struct {
 	router *Router
 	count  uint64
-	done   chan struct{} // has an entry while no read is in flight
+	done   chan struct{} // holds a token while no read is in flight
 }
 
 func (p *prober) send() {

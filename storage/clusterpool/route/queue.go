@@ -164,7 +164,7 @@ func (w *request) Guarded(f func()) { block.Guarded(w.original, f) }
 
 func (w *request) finish(err error, b *burst.Burst) {
 	r := w.original
-	if err != nil && r.Op == block.Flush && errors.Is(err, errRemoved) { // its port is not revoked, so it has no slab there
+	if err != nil && r.Op == block.Flush && errors.Is(err, errRemoved) { // the port is not revoked, so its volume has no slab on the removed LUN
 		err = nil
 	}
 	*w = request{}

@@ -26,7 +26,7 @@ const (
 	// growthLimit is how long a request waits for a size that another node has seen. Transports poll it
 	// every 10 s.
 	growthLimit = 30 * time.Second
-	// holdLimit is that of a LUN that is no block.Restarter.
+	// holdLimit is how long requests wait for a route, unless the LUN is a block.Restarter.
 	holdLimit = 2 * time.Minute
 )
 
@@ -42,7 +42,7 @@ type Router struct {
 	events  wait.Signal // anything that the router's goroutines wait for, besides the catalog
 	queue   queue
 	paths   paths
-	slow    atomic.Bool // that of latency, for each read
+	slow    atomic.Bool // a copy of latency.Slow that each read can check without the lock
 
 	mu         sync.Mutex    // protects the fields below
 	route      catalog.Route // the last one that was committed; Number is 0 while it is given up
@@ -168,7 +168,7 @@ type Status struct {
 	Why        error                // it has no direct route
 	Size       uint64               // of the LUN, in bytes; 0 before the first route
 	Redirected uint64               // bytes that went through peers
-	Latency    block.LatencyMonitor // of this node's requests, and of those that it forwards
+	Latency    block.LatencyMonitor // covers this node's requests, and the ones that it forwards
 	Bytes      uint64               // that this node has read and written, also for its peers
 }
 

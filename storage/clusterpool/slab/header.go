@@ -25,10 +25,11 @@ type Header struct {
 	Slab     Size       `json:"slab"`
 	Copies   int        `json:"copies"`
 	Era      uint32     `json:"era,omitempty"`
-	KeyID    string     `json:"keyID,omitempty"` // of an encrypted pool
+	KeyID    string     `json:"keyID,omitempty"` // set only in an encrypted pool
 }
 
-// version keeps releases without encryption from adopting an encrypted pool.
+// version returns the format version to write. Version 2 keeps releases without encryption from adopting an encrypted
+// pool.
 func (h *Header) version() uint32 {
 	if h.KeyID != "" {
 		return 2

@@ -5,10 +5,11 @@ import (
 	"ringo/storage/clusterpool/checksum"
 )
 
-// Layout says where the disk of a volume's private pool and its checksums lie in a leg, from DataOffset on.
+// Layout says where a volume's data and its checksums lie in a leg. The data is the disk of the volume's private pool.
+// Offsets count from DataOffset.
 //
-// Each segment of checksums lies before its data. A volume that got its checksums later keeps its first Base bytes
-// where they were, and has their segments after them.
+// Each segment of checksums lies right before its data. A volume that got its checksums later keeps its first Base
+// bytes where they were, and the segments for these bytes follow them.
 type Layout struct {
 	Slab      Size
 	Checksums bool
@@ -24,7 +25,7 @@ func segmentsFor(bytes uint64) uint64 {
 	return (bytes + checksum.SegmentData - 1) / checksum.SegmentData
 }
 
-// data returns where a byte of the disk lies, and how many bytes at most follow it there.
+// data maps an offset of the data to an offset in the leg. length is how many bytes are contiguous from there.
 func (l *Layout) data(offset uint64) (at, length uint64) {
 	switch {
 	case !l.Checksums:
@@ -35,13 +36,13 @@ func (l *Layout) data(offset uint64) (at, length uint64) {
 	return offset + (offset/checksum.SegmentData+1)*checksum.SegmentSize, checksum.SegmentData - offset%checksum.SegmentData
 }
 
-// sums is data for a byte of the checksums.
+// sums maps an offset of the checksums to an offset in the leg. length is how many bytes are contiguous from there.
 func (l *Layout) sums(offset uint64) (at, length uint64) {
 	segment := offset / checksum.SegmentSize
 	return offset + max(l.Base, segment*checksum.SegmentData), checksum.SegmentSize - offset%checksum.SegmentSize
 }
 
-// Data is how many bytes a leg of so many slabs has for its disk.
+// Data returns how many bytes of data fit in a leg of the given length.
 func (l *Layout) Data(slabs uint32) uint64 {
 	const stride = checksum.SegmentData + checksum.SegmentSize
 	room := l.Slab.Data(slabs)
@@ -51,7 +52,7 @@ func (l *Layout) Data(slabs uint32) uint64 {
 	return max(min(room, l.Base), room/stride*checksum.SegmentData+max(room%stride, checksum.SegmentSize)-checksum.SegmentSize)
 }
 
-// Slabs is the length of the shortest leg that has so many bytes for its disk, and their checksums.
+// Slabs returns the length of the shortest leg that holds the given bytes of data and their checksums.
 func (l *Layout) Slabs(data uint64) uint32 {
 	if l.Checksums {
 		data = max(data, l.Base)
@@ -60,7 +61,7 @@ func (l *Layout) Slabs(data uint64) uint32 {
 	return l.Slab.Slabs(data)
 }
 
-// sumsSize is how many bytes of checksums a leg of so many slabs has.
+// sumsSize returns how many bytes of checksums a leg of the given length holds.
 func (l *Layout) sumsSize(slabs uint32) uint64 {
 	if !l.Checksums || slabs < l.Slabs(0) {
 		return 0

@@ -61,7 +61,7 @@ func (l *Leg) SetRuns(runs []catalog.Run, lun func(catalog.ID) block.Disk) {
 	l.table.Store(t)
 }
 
-// SetLayout says where its data and its checksums are. A new leg has no checksums.
+// SetLayout says where the leg's data and checksums lie. Until it is called, the leg has no checksums.
 func (l *Leg) SetLayout(layout Layout) { l.layout.Store(&layout) }
 
 // Length counts the leg's slabs.
@@ -111,7 +111,7 @@ func (l *Leg) Unlabel(era uint32, clock uint64) error {
 	return l.size.writeLabels(first.disk, first.Run, Label{Era: era, Clock: clock})
 }
 
-// Deallocate gives the space of the leg's slabs back to the file systems that have its LUNs.
+// Deallocate discards the leg's slabs on LUNs that are sparse files, so that their file systems get the space back.
 func (l *Leg) Deallocate() error {
 	for _, r := range l.table.Load().runs {
 		for n, info := r.First, r.disk.Info(); n < r.First+r.Count && info.InFile && info.Discard; n++ {
@@ -128,8 +128,8 @@ type LegHeader struct {
 	catalog.Description
 	Incomplete bool       `json:"incomplete,omitempty"`
 	Generation Generation `json:"generation"`
-	// Current are the numbers of the current legs. In the header of a current leg they are never
-	// fewer than the catalog has. A leg whose own header does not name it is being resynced.
+	// Current lists the numbers of the current legs. The header of a current leg never lists fewer legs than the
+	// catalog does. A leg that its own header does not list is being resynced.
 	Current    []uint32           `json:"current"`
 	Trashed    bool               `json:"trashed,omitempty"`
 	Unreadable []catalog.BadRange `json:"unreadable,omitempty"`
@@ -192,7 +192,8 @@ func (l *Leg) ReadHeader() (*LegHeader, error) {
 // WriteHeader replaces the leg's header in both slots.
 func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h, h.version()) }
 
-// version keeps releases before 0.4 from a volume that they would misread.
+// version returns the format version to write. Version 2 keeps releases before 0.4 from misreading a volume with
+// checksums or encryption.
 func (h *LegHeader) version() uint32 {
 	if h.Checksums.Salt != 0 || h.Key != "" {
 		return 2

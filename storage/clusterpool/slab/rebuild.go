@@ -95,13 +95,14 @@ func assemble(number uint32, places map[uint32]place) catalog.Leg {
 	return g
 }
 
-// headers is what the legs of one volume say.
+// headers is what the headers of one volume's legs say.
 type headers struct {
-	copies map[uint32]*Leg // whose own headers name them: each has a state that the volume once had
-	newest *LegHeader      // of those
-	// latest is the newest of all. It may be that of a leg that was being resynced, which has no such state.
+	copies map[uint32]*Leg // the legs that their own headers list: each holds a state that the volume once had
+	newest *LegHeader      // the newest header among copies
+	// latest is the newest header of any leg. That leg may have been in a resync, and then holds no consistent state.
 	latest *LegHeader
-	// idle are the legs that cannot have gone on alone: they were being resynced, or their first header was cut short.
+	// idle has the legs that cannot have been written without the others: they were being resynced, or the write of
+	// their first header was interrupted.
 	idle   map[uint32]bool
 	damage error
 }
@@ -135,8 +136,8 @@ func newer(a, b *LegHeader) *LegHeader {
 	return a
 }
 
-// describe reads the headers of a volume's legs. The newest that is on a copy names the current legs; the others
-// will be copied anew. The result is nil for a volume that was never complete.
+// describe reads the headers of a volume's legs. The newest header on a consistent leg says which legs are current; the
+// other legs will be copied again. The result is nil for a volume that was never complete.
 func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk, whole Whole) (*Found, error) {
 	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
 	all, err := readHeaders(p, id, legs, disk)

@@ -11,7 +11,8 @@ import (
 	"ringo/storage/layer"
 )
 
-// Version is the newest format that this package reads. A header has the oldest that can hold it.
+// Version is the newest format that this package reads. Each header is written with the oldest version that can express
+// it.
 const Version = 2
 
 const (

@@ -9,11 +9,11 @@ import (
 	"ringo/storage/layer"
 )
 
-// view is a part of a leg as a disk, which is also a block.Aborter.
+// A view presents a part of a leg as a disk.
 type view struct {
 	leg   *Leg
 	start uint64
-	// size and locate are methods of Layout. They are nil for all bytes of the leg from start on.
+	// size and locate are methods of Layout. If they are nil, the view covers all bytes of the leg from start on.
 	size   func(l *Layout, slabs uint32) uint64
 	locate func(l *Layout, offset uint64) (at, length uint64)
 }
@@ -24,10 +24,10 @@ func (l *Leg) From(offset uint64) block.Disk { return &view{leg: l, start: offse
 // Data returns the disk of the volume's private pool.
 func (l *Leg) Data() block.Disk { return &view{l, DataOffset, (*Layout).Data, (*Layout).data} }
 
-// Sums returns the segments of its checksums, one after the other.
+// Sums returns a disk that has the segments of the leg's checksums, one after the other.
 func (l *Leg) Sums() block.Disk { return &view{l, DataOffset, (*Layout).sumsSize, (*Layout).sums} }
 
-// LUNAt returns the LUN that has a byte of Data; 0 if none has.
+// LUNAt returns the LUN that holds the byte at an offset of Data, or 0 if the leg is too short.
 func (l *Leg) LUNAt(offset uint64) catalog.ID {
 	at, _ := l.layout.Load().data(offset)
 	if t, position := l.table.Load(), uint32((DataOffset+at)/uint64(l.size)); position < t.length {

@@ -19,18 +19,19 @@ import (
 )
 
 const (
-	// attemptTimeout bounds one round of questions to peers and servers, and retryInterval is between two.
+	// attemptTimeout limits one round of questions to peers and Tang servers. retryInterval is the pause between two
+	// rounds.
 	attemptTimeout = 4 * time.Second
 	retryInterval  = 2 * time.Second
 	briefWait      = 100 * time.Millisecond
 )
 
-// Sources are a node's means to unlock pools. The zero value has none.
+// Sources are the places where a node can get the keys of its pools. The zero value has none.
 type Sources struct {
 	Vault *Vault
-	// Client returns one for a Tang server; nil while the node has no network.
+	// Client returns an HTTP client for a Tang server, or nil while the node has no network.
 	Client func(origin *url.URL) *http.Client
-	// Members names the nodes that may have keys; nil stands for all that the catalog knows.
+	// Members lists the nodes that may ask for keys and be asked. If it is nil, all nodes of the catalog count.
 	Members func() []string
 }
 
@@ -38,7 +39,7 @@ type Sources struct {
 type Env struct {
 	Sources
 	Node    string
-	Catalog uint64 // identifies the Log among those of the node
+	Catalog uint64 // tells this Log from the node's other catalogs
 	Log     catalog.Log
 	// Dial connects to a peer, which calls Answer.
 	Dial         func(ctx context.Context, peer string) (net.Conn, error)
@@ -52,9 +53,9 @@ type Keyring struct {
 	change wait.Signal   // a key has come, or an attempt has ended
 
 	mu         sync.Mutex              // protects the fields below
-	keys       map[string]*poolkey.Key // by ID. None is forgotten, since an NVRAM may be sealed with it.
+	keys       map[string]*poolkey.Key // by ID; never forgotten, since an NVRAM may be sealed with one
 	reasons    map[string]string       // why the last attempt has failed, by the ID of the key
-	begun      uint64                  // attempts
+	begun      uint64                  // counts the attempts that have begun
 	ended      uint64
 	storeError error
 }
@@ -64,14 +65,14 @@ func New(env Env) *Keyring {
 	return &Keyring{env: env, hurry: make(chan struct{}, 1), keys: map[string]*poolkey.Key{}, reasons: map[string]string{}}
 }
 
-// Key returns that with an ID, or nil.
+// Key returns the key with the given ID, or nil.
 func (r *Keyring) Key(id string) *poolkey.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.keys[id]
 }
 
-// Add unlocks the pools that have a key, also future ones.
+// Add enters a key. That unlocks the pools that use it, including pools that are created later.
 func (r *Keyring) Add(k *poolkey.Key) {
 	r.mu.Lock()
 	r.keys[k.ID()] = k
@@ -88,7 +89,8 @@ func (r *Keyring) wake() {
 	}
 }
 
-// Await is Key, but waits for one more attempt if that is missing; only briefly if the last one has failed.
+// Await returns the key with the given ID. If the key is missing, Await waits for one more attempt to get it, and
+// returns nil if that fails. If the last attempt has failed already, it waits only briefly.
 func (r *Keyring) Await(ctx context.Context, id string) *poolkey.Key {
 	if k := r.Key(id); k != nil {
 		return k
@@ -126,7 +128,7 @@ func (r *Keyring) WhyLocked(id string) string {
 	return r.reasons[id]
 }
 
-// StoreError says why the node has not stored what the unlock methods need, or nil.
+// StoreError returns the error of the last Sync, or nil.
 func (r *Keyring) StoreError() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,7 +138,7 @@ func (r *Keyring) StoreError() error {
 // Run unlocks pools and keeps the vault in line with their methods, until ctx ends.
 func (r *Keyring) Run(ctx context.Context) {
 	var seen map[string]*catalog.Encryption
-	var number uint16 // of this node, which its shares need
+	var number uint16 // this node's number in the catalog, which its shares depend on
 	var retry <-chan time.Time
 	for due := true; ctx.Err() == nil; {
 		s, newer := r.env.Log.State()
@@ -160,7 +162,7 @@ func (r *Keyring) Run(ctx context.Context) {
 	}
 }
 
-// encryptions returns those of all pools, which are nil for the plain ones.
+// encryptions returns the Encryption of each pool, which is nil for a plain pool.
 func encryptions(s *catalog.State) map[string]*catalog.Encryption {
 	all := map[string]*catalog.Encryption{}
 	for name, p := range s.Pools {
@@ -197,7 +199,7 @@ type source struct {
 	get  func(context.Context) (*poolkey.Key, error)
 }
 
-// attempt asks all sources of a pool at once.
+// attempt tries to unlock one pool. It tries the stored key first, and then asks all other sources at once.
 func (r *Keyring) attempt(ctx context.Context, s *catalog.State, p *catalog.Pool) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -227,12 +229,12 @@ func (r *Keyring) attempt(ctx context.Context, s *catalog.State, p *catalog.Pool
 		all.Go(func() { try(i+1, sources[i]) })
 	}
 	all.Wait()
-	if len(s.LUNsOf(p.Name)) > 0 { // else it is being made
+	if len(s.LUNsOf(p.Name)) > 0 { // a pool without LUNs is still being created
 		r.noteFailure(p, slices.DeleteFunc(failures, func(text string) bool { return text == "" }))
 	}
 }
 
-// noteFailure keeps the reasons if the pool is still locked, and logs the first.
+// noteFailure records why a pool is still locked. It logs only the first failed attempt.
 func (r *Keyring) noteFailure(p *catalog.Pool, failures []string) {
 	const most = 4
 	why := strings.Join(failures[:min(len(failures), most)], "; ")

@@ -31,7 +31,7 @@ type Method struct {
 	Passphrase      string
 }
 
-// Prepare returns the catalog's record of a method, if that can work on this node.
+// Prepare checks that a method can work on this node, and returns its record for the catalog.
 func (r *Keyring) Prepare(ctx context.Context, k *poolkey.Key, m Method) (catalog.UnlockMethod, error) {
 	record := catalog.UnlockMethod{ID: rand.Text(), Kind: m.Kind}
 	if err := r.check(m); err != nil {
@@ -90,7 +90,8 @@ func (r *Keyring) server(address string) (tang.Server, error) {
 	return s, nil
 }
 
-// bind wraps the key with a secret of the method's server, and tries to get it back.
+// bind wraps the key with a secret from the method's Tang server. It then recovers the key once, to prove that the
+// method works.
 func (r *Keyring) bind(ctx context.Context, k *poolkey.Key, m *catalog.UnlockMethod) error {
 	ctx, cancel := context.WithTimeout(ctx, bindTimeout)
 	defer cancel()

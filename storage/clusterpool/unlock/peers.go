@@ -47,11 +47,12 @@ func (r *Keyring) Answer(peer string, text json.RawMessage) (any, error) {
 	if k := r.Key(q.KeyID); k != nil {
 		return answer{Key: k.Bytes()}, nil
 	}
-	share, _ := r.stored(s.Pools[q.Pool], catalog.Peers) // it has none then
+	share, _ := r.stored(s.Pools[q.Pool], catalog.Peers) // after an error this node has no share to offer
 	return answer{Share: share}, nil
 }
 
-// peerSources asks each other member. A share gives the key with this node's own, or with that of another peer.
+// peerSources returns a source for each other member. A locked peer answers with its share, which yields the key
+// together with this node's share or another peer's.
 func (r *Keyring) peerSources(s *catalog.State, p *catalog.Pool) (all []source) {
 	shares := &shareSet{keyID: p.KeyID()}
 	if own, _ := r.stored(p, catalog.Peers); own != nil {
@@ -88,7 +89,7 @@ type shareSet struct {
 	shares [][]byte
 }
 
-// add returns the key if a share gives it with an earlier one.
+// add enters a share. It returns the key if the share and an earlier one yield it.
 func (c *shareSet) add(share []byte) (*poolkey.Key, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,7 +20,8 @@ func methodOf(p *catalog.Pool, kind catalog.UnlockKind) *catalog.UnlockMethod {
 	return nil
 }
 
-// stored returns what this node keeps for the method of a kind; nil if the pool has none.
+// stored returns what this node has stored for a pool's method of the given kind, or nil if the pool has no such
+// method.
 func (r *Keyring) stored(p *catalog.Pool, kind catalog.UnlockKind) ([]byte, error) {
 	m := methodOf(p, kind)
 	if m == nil {
@@ -46,7 +47,8 @@ func (r *Keyring) storedSource(p *catalog.Pool) *source {
 	}}
 }
 
-// Sync stores what the methods of the unlocked pools need, and deletes what removed ones have needed.
+// Sync updates the vault. It stores the keys and shares that the methods of unlocked pools need, and deletes the ones
+// of removed methods.
 func (r *Keyring) Sync() error {
 	err := r.env.Vault.change(func(all map[string]secret) {
 		s, _ := r.env.Log.State()
@@ -75,7 +77,8 @@ func (r *Keyring) Sync() error {
 	return err
 }
 
-// valueFor returns what this node stores for a method; nil if that is nothing, or not known yet.
+// valueFor returns the key or share that this node stores for a method. It returns nil if the method needs none, or if
+// the pool is locked.
 func (r *Keyring) valueFor(s *catalog.State, p *catalog.Pool, m catalog.UnlockMethod) []byte {
 	switch k, number := r.Key(p.KeyID()), s.Nodes[r.env.Node]; {
 	case k == nil:

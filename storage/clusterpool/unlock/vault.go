@@ -15,7 +15,7 @@ var ErrNoStore = errors.New("this node has no node.state, in which it could stor
 type Store interface {
 	// PoolSecrets returns the text, which is empty at first. It fails with ErrNoStore if none can be kept.
 	PoolSecrets() ([]byte, error)
-	// SetPoolSecrets replaces it, and overwrites all earlier ones.
+	// SetPoolSecrets replaces the text, and overwrites all earlier versions on the disk.
 	SetPoolSecrets([]byte) error
 }
 
@@ -30,7 +30,8 @@ func NewVault(s Store) *Vault { return &Vault{store: s, turn: make(chan struct{}
 
 // secret is what a node stores for one unlock method.
 type secret struct {
-	// Catalog and Clock say where the method was seen. A catalog that is older has not removed it.
+	// Catalog and Clock say in which catalog, and when, the method was seen. A node that is still replaying an older
+	// state of the catalog must not take the method for removed.
 	Catalog uint64 `json:"catalog"`
 	Clock   uint64 `json:"clock"`
 	Value   []byte `json:"value"`
@@ -49,7 +50,8 @@ func (v *Vault) load() (map[string]secret, error) {
 	return all, err
 }
 
-// change edits the secrets, and stores them if they differ. Those that cannot be read are replaced.
+// change edits the secrets, and stores them if they have changed. If the stored ones cannot be read, it starts from
+// none.
 func (v *Vault) change(edit func(map[string]secret)) error {
 	if v != nil {
 		v.turn <- struct{}{}

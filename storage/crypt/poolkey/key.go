@@ -17,7 +17,7 @@ const size = 32
 // ErrWrong says that a recovery key, a passphrase or another key does not open something.
 var ErrWrong = errcode.Invalid.New("the key is wrong", "")
 
-// Key is that of a pool. Printing or marshalling it shows no secret.
+// Key is the key of a pool. Printing or marshalling it reveals no secret.
 type Key struct {
 	secret *[size]byte // fmt prints the address of a nested pointer
 	id     string
@@ -27,7 +27,7 @@ func newKey(secret []byte) *Key {
 	return &Key{(*[size]byte)(secret), hex.EncodeToString(derive(secret, "id")[:16])}
 }
 
-// FromBytes is the inverse of Bytes, for the key with an ID.
+// FromBytes is the inverse of Bytes. It fails with ErrWrong unless the key has the given ID.
 func FromBytes(secret []byte, id string) (*Key, error) {
 	if len(secret) != size {
 		return nil, ErrWrong
@@ -48,7 +48,8 @@ func (k *Key) ID() string { return k.id }
 // Format implements fmt.Formatter.
 func (k Key) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "pool key %s", k.id) }
 
-// Seal encrypts and authenticates a text, for one purpose.
+// Seal encrypts and authenticates a text. Each purpose has a derived key of its own, so a sealed text cannot be used
+// for another purpose.
 func (k *Key) Seal(purpose string, plain []byte) []byte {
 	return newAEAD(k.secret[:], purpose).Seal(nil, nil, plain, nil)
 }
@@ -67,7 +68,7 @@ func (k *Key) Wrap(secret []byte) []byte {
 	return newAEAD(secret, "wrap").Seal(nil, nil, k.secret[:], nil)
 }
 
-// Unwrap is the inverse of Wrap, for the key with an ID.
+// Unwrap is the inverse of Wrap. It fails with ErrWrong unless the key has the given ID.
 func Unwrap(secret, wrapped []byte, id string) (*Key, error) {
 	plain, err := newAEAD(secret, "wrap").Open(nil, nil, wrapped, nil)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// iterations of PBKDF2-HMAC-SHA256 for a new passphrase. A function that needs much memory would take it
+	// iterations is the count of PBKDF2-HMAC-SHA256 for a new passphrase. A memory-hard function would take its memory
 	// from the VMs.
 	iterations    = 1_000_000
 	maxIterations = 100 * iterations
@@ -24,7 +24,7 @@ func (k *Key) WrapWithPassphrase(passphrase string) []byte {
 	return slices.Concat(header, k.Wrap(stretch(passphrase, header)))
 }
 
-// UnwrapWithPassphrase is the inverse of WrapWithPassphrase, for the key with an ID.
+// UnwrapWithPassphrase is the inverse of WrapWithPassphrase. It fails with ErrWrong unless the key has the given ID.
 func UnwrapWithPassphrase(passphrase string, wrapped []byte, id string) (*Key, error) {
 	if len(wrapped) < headerSize || binary.LittleEndian.Uint32(wrapped) > maxIterations {
 		return nil, ErrWrong

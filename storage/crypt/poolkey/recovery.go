@@ -13,7 +13,7 @@ import (
 	"ringo/api/errcode"
 )
 
-// A recovery key is 32 random bytes and 3 of their SHA-256, in Crockford's base 32.
+// A recovery key is 32 random bytes, followed by the first 3 bytes of their SHA-256, in Crockford's base 32.
 const (
 	checkBytes = 3
 	characters = (size + checkBytes) * 8 / 5
@@ -28,7 +28,7 @@ var (
 // ErrMalformed says that a text is no recovery key. No error quotes the text.
 var ErrMalformed = errcode.Invalid.New("it is not the recovery key of a pool", "")
 
-// NewRecoveryKey returns a random one.
+// NewRecoveryKey returns a random recovery key.
 func NewRecoveryKey() string {
 	secret := make([]byte, size)
 	_, _ = rand.Read(secret) // it never fails
@@ -44,13 +44,14 @@ func withCheck(secret []byte) []byte {
 	return slices.Concat(secret, sum[:checkBytes])
 }
 
-// CheckRecoveryKey says why a text is no recovery key. Case, dashes and white space do not count.
+// CheckRecoveryKey returns an error unless a text is a well-formed recovery key. It ignores case, dashes and white
+// space.
 func CheckRecoveryKey(text string) error {
 	_, err := FromRecoveryKey(text, 0)
 	return err
 }
 
-// FromRecoveryKey derives the key of the pool with an ID.
+// FromRecoveryKey derives a pool's key from the recovery key and the pool's ID.
 func FromRecoveryKey(text string, pool uint64) (*Key, error) {
 	text = lookalikes.Replace(strings.Map(func(r rune) rune {
 		if r == '-' || r == '\ufeff' || unicode.IsSpace(r) {

@@ -12,7 +12,7 @@ const shareSize = 2 + size + 1
 
 var prime = new(big.Int).Add(new(big.Int).Lsh(big.NewInt(1), 8*size), big.NewInt(297))
 
-// Share returns that of a holder, who is not 0. Only shares of one set combine.
+// Share returns a holder's share of the key. holder must not be 0. Only shares with the same set can be combined.
 func (k *Key) Share(set string, holder uint16) []byte {
 	if holder == 0 {
 		panic("poolkey: share 0 is the key")
@@ -25,7 +25,7 @@ func (k *Key) Share(set string, holder uint16) []byte {
 	return share
 }
 
-// Combine returns the key with an ID from the shares of two holders.
+// Combine computes a key from the shares of two holders. It fails with ErrWrong unless the key has the given ID.
 func Combine(a, b []byte, id string) (*Key, error) {
 	if len(a) != shareSize || len(b) != shareSize {
 		return nil, ErrWrong

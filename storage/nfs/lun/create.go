@@ -16,11 +16,11 @@ import (
 	"ringo/storage/share"
 )
 
-// sizeUnit divides the size of a new LUN.
+// A LUN's size is rounded down to a multiple of sizeUnit.
 const sizeUnit = 1 << 20
 
-// Create makes a LUN, or grows one that exists. With the size 0 a new one gets the space that is free on the share,
-// or as much of that as one file can have.
+// Create creates a LUN, or grows an existing one. With size 0, a new LUN gets all free space of the share, up to the
+// largest file that the server allows. made reports whether the LUN is new.
 func Create(ctx context.Context, c Config, size uint64) (made bool, err error) {
 	m, err := c.server().Mount(ctx, nfs.Version4)
 	if err != nil {
@@ -53,7 +53,7 @@ func Delete(ctx context.Context, c Config) error {
 	return errors.Join(err, m.Remove(ctx, folder, dirName(c.Number), proto.Directory))
 }
 
-// create may be repeated after any of its steps.
+// create builds a LUN's folder. It can be repeated after an interruption at any step, and creates the id file last.
 func create(ctx context.Context, m *nfs.Mount, number uint16, size uint64) error {
 	if err := m.MakeFolder(ctx); err != nil {
 		return err
@@ -93,7 +93,8 @@ func create(ctx context.Context, m *nfs.Mount, number uint16, size uint64) error
 	return err
 }
 
-// fill gives a file the size of the free space.
+// fill sets a file's size to the free space of the share. If the server refuses so large a file, it halves the size
+// until the server agrees.
 func fill(ctx context.Context, m *nfs.Mount, data proto.Handle) error {
 	_, free, err := m.Space(ctx, data)
 	for size := min(free, 1<<50); err == nil; size /= 2 {

@@ -16,13 +16,13 @@ const (
 	dirPrefix = "ringo-lun-"
 	dataName  = "data"
 	idPrefix  = "id-"
-	// maxEntries bounds a LUN's directory.
+	// maxEntries is the most entries that are read from a LUN's directory.
 	maxEntries = 4096
 )
 
 func dirName(number uint16) string { return fmt.Sprint(dirPrefix, number) }
 
-// marker is a kind of name that stands for a key.
+// A marker is the prefix of a file name that says in which state a key is.
 type marker string
 
 const (
@@ -36,7 +36,7 @@ func (m marker) of(key uint64) string { return fmt.Sprintf("%s%016x", m, key) }
 // listing is the content of a LUN's directory.
 type listing []proto.Entry
 
-// keys returns those that have a marker, in ascending order.
+// keys returns the keys that have a marker, in ascending order.
 func (l listing) keys(m marker) (all []uint64) {
 	for _, e := range l {
 		digits, _ := strings.CutPrefix(e.Name, string(m))
@@ -48,7 +48,8 @@ func (l listing) keys(m marker) (all []uint64) {
 	return all
 }
 
-// id returns the name of the file that identifies the LUN; "" if its creation has not ended.
+// id returns the name of the file that identifies the LUN, or "" if the LUN's creation is incomplete. If two nodes have
+// each created one, the lowest name counts.
 func (l listing) id() (name string) {
 	for _, e := range l {
 		if strings.HasPrefix(e.Name, idPrefix) && (name == "" || e.Name < name) {
@@ -58,7 +59,7 @@ func (l listing) id() (name string) {
 	return name
 }
 
-// directory is that of a LUN, on one connection.
+// directory is a LUN's directory, as one connection sees it.
 type directory struct {
 	*nfs.Mount
 	dir, id proto.Handle
@@ -72,7 +73,8 @@ func (d directory) list(ctx context.Context) (l listing, err error) {
 	return l, err
 }
 
-// change runs a change that has its effect also if it fails with some status.
+// change runs a change of the directory. The status harmless counts as success, since it says that the change was made
+// already.
 func change(ctx context.Context, harmless proto.Status, f func() error) error {
 	if err := patiently(ctx, f); !errors.Is(err, harmless) {
 		return err
@@ -88,7 +90,8 @@ func (d directory) remove(ctx context.Context, name string) error {
 	return change(ctx, proto.ErrNoEntry, func() error { return d.Remove(ctx, d.dir, name, proto.Regular) })
 }
 
-// replace adds a name before it removes another. RENAME does nothing between two links of one file.
+// replace renames a marker by adding the new name before it removes the old one. RENAME would not do: between two links
+// of one file it does nothing.
 func (d directory) replace(ctx context.Context, from, to string) error {
 	if err := d.add(ctx, to); err != nil {
 		return err

@@ -12,8 +12,9 @@ import (
 	"ringo/storage/share"
 )
 
-// confirmsPerClaim is how often one claim is tried. Linux keeps each for a lease, and other servers repeat their
-// first answer to it.
+// confirmsPerClaim is how many times one claim is confirmed before a new one is made. Linux keeps each claim for a
+// whole lease, so new ones are costly. Other servers repeat their first answer to a claim, so an old one never
+// succeeds.
 const confirmsPerClaim = 20
 
 // Register implements block.Registry.
@@ -47,16 +48,17 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 	return nil
 }
 
-// tryExpel is expel without waiting. A node that cannot commit its routes registers one key after the other, which
-// nobody evicts.
+// tryExpel makes one attempt to expel this node's previous key. Without it the retired keys would pile up: a node that
+// cannot commit its routes registers one key after the other, and nobody evicts them.
 func (l *link) tryExpel(ctx context.Context, key uint64) {
 	claim, err := l.Session.Claim(ctx, l.owner(key))
 	if err == nil && l.Session.Confirm(ctx, claim, "", nil, 0) == nil {
-		_ = l.remove(ctx, retired.of(key)) // else the next Evict does
+		_ = l.remove(ctx, retired.of(key)) // if this fails, the next Evict removes it
 	}
 }
 
-// enter lists a key in the place of the last one.
+// enter lists key as registered, and retires last, the node's previous key. If nobody holds the reservation, key takes
+// it.
 func (d directory) enter(ctx context.Context, key, last uint64) error {
 	if err := d.add(ctx, registered.of(key)); err != nil {
 		return err
@@ -65,7 +67,7 @@ func (d directory) enter(ctx context.Context, key, last uint64) error {
 	switch {
 	case err != nil:
 		return err
-	case slices.Contains(l.keys(retired), key): // the new client has replaced that one
+	case slices.Contains(l.keys(retired), key): // the new client has replaced the retired one
 		err = d.remove(ctx, retired.of(key))
 	}
 	if err == nil && len(l.keys(holder)) == 0 {
@@ -77,7 +79,7 @@ func (d directory) enter(ctx context.Context, key, last uint64) error {
 	return d.retire(ctx, l, last, key)
 }
 
-// retire takes a key from the list. Another one inherits its reservation.
+// retire marks a registered key as retired. If the key holds the reservation, heir inherits it.
 func (d directory) retire(ctx context.Context, l listing, key, heir uint64) error {
 	if slices.Contains(l.keys(holder), key) {
 		if err := d.replace(ctx, holder.of(key), holder.of(heir)); err != nil {
@@ -114,7 +116,7 @@ func (r *Registry) Sweep(ctx context.Context, keys ...uint64) error {
 	return r.preempt(ctx, keys, false)
 }
 
-// preempt replaces the clients of keys, and with all those of the retired keys too.
+// preempt fences the given keys by replacing their clients. With all, it also replaces the clients of all retired keys.
 func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 	l := r.link.Load()
 	w := l.registered()
@@ -132,7 +134,8 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 		r.fenced(w)
 		return block.ErrFenced
 	}
-	var listed []uint64 // a full share may take no new name, so these are taken from the list only after their end
+	// A full share may refuse the name of a retired key. Such a key stays listed until its client is replaced.
+	var listed []uint64
 	for _, key := range keys {
 		if err := l.retire(ctx, entries, key, w.key); errors.Is(err, share.ErrNoSpace) {
 			listed = append(listed, key)
@@ -163,7 +166,7 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 	return nil
 }
 
-// expel replaces the client of a key, and forgets the key.
+// expel replaces the client of a key, and then removes the key's retired marker.
 func (l *link) expel(ctx context.Context, by *nfs4.Session, key uint64) error {
 	if err := replaceClient(ctx, by, l.owner(key), func(c nfs4.Claim) error { return by.Confirm(ctx, c, "", nil, 0) }); err != nil {
 		return err
@@ -171,7 +174,7 @@ func (l *link) expel(ctx context.Context, by *nfs4.Session, key uint64) error {
 	return l.remove(ctx, retired.of(key))
 }
 
-// replaceClient claims an owner ID, and has confirm try that until the server agrees.
+// replaceClient claims an owner ID, and calls confirm until the server accepts the claim.
 func replaceClient(ctx context.Context, by *nfs4.Session, owner string, confirm func(nfs4.Claim) error) error {
 	var claim nfs4.Claim
 	left := 0
@@ -190,7 +193,7 @@ func replaceClient(ctx context.Context, by *nfs4.Session, owner string, confirm 
 	})
 }
 
-// WaiveAborts implements block.Waiver. The server's word is never missing for good, so there is nothing to waive.
+// WaiveAborts implements block.Waiver. An NFS server always confirms a fence in the end, so there is nothing to waive.
 func (r *Registry) WaiveAborts(context.Context) (bool, error) { return false, nil }
 
 // Release preempts all keys, and ends the reservation.

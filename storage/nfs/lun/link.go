@@ -20,20 +20,20 @@ import (
 const (
 	sector   = 512
 	physical = 4096
-	// A request that the server puts off is repeated after a pause between these.
+	// A request that the server has delayed is repeated after a pause, which grows from firstPause to lastPause.
 	firstPause = 10 * time.Millisecond
 	lastPause  = 200 * time.Millisecond
 )
 
-// link is one connection to a LUN. The mount's own session reads, and another one writes.
+// A link is one connection to a LUN. Reads use the mount's own session. Writes use the session of the registered key.
 type link struct {
 	directory
 	data     proto.Handle
 	transfer uint64 // the most bytes of a request
 	info     atomic.Pointer[block.Info]
-	// writer is that of the last Register on this connection.
+	// writer is the session of the last Register on this connection.
 	writer      atomic.Pointer[writer]
-	flying      atomic.Int32 // requests
+	flying      atomic.Int32 // counts the requests in flight
 	keepsBlocks atomic.Bool  // the server cannot deallocate
 }
 
@@ -52,13 +52,13 @@ func (l *link) registered() *writer {
 	return nil
 }
 
-// owner is the owner ID of a key's client.
+// owner returns the owner ID of a key's client. All releases must agree on it, or they cannot fence each other.
 func (l *link) owner(key uint64) string { return fmt.Sprintf("ringo/%s/%016x", l.info.Load().WWN, key) }
 
-// patiently repeats an operation for as long as the server puts it off, and ctx lasts.
+// patiently repeats an operation for as long as the server delays it, or until ctx ends.
 func patiently(ctx context.Context, f func() error) error {
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		// Two nodes that preempt each other must not keep step.
+		// The pause is random, so that two nodes that preempt each other do not stay in step.
 		if err := f(); !proto.StatusOf(err).Later() || !wait.Sleep(ctx, pause/2+rand.N(pause/2)) {
 			return err
 		}

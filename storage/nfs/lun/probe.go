@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// probeRounds is how often a server that shows no sign of waiting must pass.
+	// probeRounds is how many times a server must pass the probe if it never delays the replacement.
 	probeRounds = 8
 	// probeStreams is how many requests of the victim are in flight.
 	probeStreams = 4
 )
 
-// ProbeDrain implements block.DrainProber. It replaces a client that is busy with long requests, and reads the
-// sector in the same request. If that changes afterwards, a write has outlived its client.
+// ProbeDrain implements block.DrainProber. It replaces a client that is busy writing to a sector, and reads the sector
+// in the same request. If the sector changes afterwards, a write has outlived its client.
 func (r *Registry) ProbeDrain(ctx context.Context, offset uint64) error {
 	l := r.link.Load()
 	for range probeRounds {
@@ -33,14 +33,14 @@ func (r *Registry) ProbeDrain(ctx context.Context, offset uint64) error {
 	return nil
 }
 
-// probeOnce reports whether the server has put the replacement off.
+// probeOnce runs one round of the probe. waited says that the server has delayed the replacement.
 func (r *Registry) probeOnce(ctx context.Context, l *link, offset uint64) (waited bool, err error) {
 	conn, err := r.config.Load().server().Dial(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer conn.Close()
-	owner := l.owner(rand.Uint64() >> 2) // the upper bits of a route's key are 01
+	owner := l.owner(rand.Uint64() >> 2) // no route has this key, since their upper bits are 01
 	v := &victim{data: l.data, offset: offset, busy: make(chan struct{}), stamp: rand.Uint64()}
 	if v.Session, err = nfs4.OpenMinor(ctx, conn, owner, l.Session.Minor()); err != nil {
 		return false, err
@@ -80,7 +80,7 @@ type victim struct {
 	errs     [probeStreams]error
 }
 
-// begin returns when the server is at work.
+// begin starts the writes, and returns when the server has answered the first.
 func (v *victim) begin(ctx context.Context) {
 	answered := sync.OnceFunc(func() { close(v.busy) })
 	for i := range v.errs {

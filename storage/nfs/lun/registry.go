@@ -21,7 +21,7 @@ const (
 	// answerLimit is how long a server that is alive may take for a request.
 	answerLimit    = time.Minute
 	connectTimeout = 10 * time.Second
-	// The pause between two attempts to connect grows from the first to the last.
+	// The pause between two attempts to connect doubles from firstReconnect to lastReconnect.
 	firstReconnect, lastReconnect = 100 * time.Millisecond, 2 * time.Second
 	// pollInterval is how often the key and the size are checked, which also renews the leases.
 	pollInterval = time.Second
@@ -46,7 +46,7 @@ func (c Config) server() nfs.Server {
 	}}
 }
 
-// path describes the one path, which is down for a reason unless that is nil.
+// path describes the LUN's only path. down says why it is down, and is nil if it works.
 func (c Config) path(down error) block.Path {
 	p := block.Path{Portal: c.Share.NFSServer(), State: "active"}
 	if down != nil {
@@ -65,11 +65,11 @@ type Registry struct {
 	link    atomic.Pointer[link] // the last one; it may have failed
 	changed atomic.Pointer[func()]
 	space   atomic.Pointer[Space]
-	key     atomic.Uint64 // of the last Register
+	key     atomic.Uint64 // the key of the last Register
 	why     atomic.Pointer[error]
 }
 
-// Space is that of the share, in bytes.
+// Space is the size and the free space of the share, in bytes.
 type Space struct{ Total, Free uint64 }
 
 // Open makes one attempt to connect to a LUN that exists.
@@ -179,7 +179,7 @@ func (r *Registry) up() *link {
 // Info implements block.Disk.
 func (r *Registry) Info() block.Info { return *r.link.Load().info.Load() }
 
-// Space returns that of the share, as of the last poll.
+// Space returns the share's space as of the last poll.
 func (r *Registry) Space() Space { return *r.space.Load() }
 
 // State implements block.Registry.

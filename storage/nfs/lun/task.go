@@ -16,13 +16,13 @@ import (
 	"ringo/storage/share"
 )
 
-// maxDelays is how often the server may put a request off, before that goes back to its user.
+// maxDelays is how many times the server may delay a request before the request fails back to its sender.
 const maxDelays = 100
 
 // zeroes is the data of WriteZeroes. DEALLOCATE would be cheaper, but nothing says that it is stable.
 var zeroes [64 << 10]byte
 
-// task carries out a request, by one compound after the other.
+// A task carries out one request. A long request takes several compounds, one after the other.
 type task struct {
 	compound nfs4.Compound
 	registry *Registry
@@ -30,8 +30,8 @@ type task struct {
 	writer   *writer // nil for a read
 	request  *block.Request
 	delays   int
-	done     uint64   // bytes
-	asked    uint64   // by the compound in flight
+	done     uint64   // bytes that are transferred
+	asked    uint64   // bytes of the compound in flight
 	pieces   [][]byte // of that compound
 }
 
@@ -176,7 +176,8 @@ func (t *task) Failed(err error) {
 	t.finish(err, nil)
 }
 
-// notSent is the error of a task whose last compound has had no effect.
+// notSent returns the error for a task whose last compound has had no effect. If earlier compounds were carried out,
+// the request as a whole counts as unanswered.
 func (t *task) notSent(why error) error {
 	if t.done > 0 {
 		return fmt.Errorf("%w: %v", block.ErrUnanswered, why)

@@ -36,7 +36,7 @@ func procedure(number uint32) rpc.Procedure {
 	return rpc.Procedure{Program: proto.Program, Version: 3, Number: number}
 }
 
-// results takes the status with which all results begin.
+// results checks the status with which every reply begins.
 func results(d *xdr.Decoder, err error) (*xdr.Decoder, error) {
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func optionalAttr(d *xdr.Decoder) proto.Attr {
 	return proto.Attr{}
 }
 
-// skipChange passes a wcc_data.
+// skipChange skips a wcc_data.
 func skipChange(d *xdr.Decoder) {
 	if d.Bool() {
 		d.Fixed(24)
@@ -174,7 +174,7 @@ func (c Client) Read(ctx context.Context, file proto.Handle, p []byte, offset ui
 	}
 	defer proto.ReadBuffers.Put(buffer)
 	optionalAttr(d)
-	d.Uint32() // the data has its length too
+	d.Uint32() // the count, which the data repeats
 	end = d.Bool()
 	return copy(p, d.Opaque(len(p))), end, d.Err()
 }
@@ -270,7 +270,7 @@ func (c Client) Space(ctx context.Context, file proto.Handle) (total, free uint6
 	}
 	optionalAttr(d)
 	total = d.Uint64()
-	d.Uint64() // includes what only the server's root may use
+	d.Uint64() // the free bytes, including the ones reserved for root
 	free = d.Uint64()
 	return total, min(free, total), d.Err()
 }

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// PortMapperPort is where a server tells the port of its MOUNT service.
+	// PortMapperPort is the port of the service that knows the MOUNT service's port.
 	PortMapperPort = 111
 
 	portMapperProgram = 100000
@@ -22,7 +22,8 @@ func mountProcedure(number uint32) rpc.Procedure {
 	return rpc.Procedure{Program: mountProgram, Version: 3, Number: number}
 }
 
-// MountPort asks a port mapper for the TCP port of the MOUNT service. Without one it returns rpc.ErrProgram.
+// MountPort asks a port mapper for the TCP port of the MOUNT service. If there is no such service, it returns
+// rpc.ErrProgram.
 func MountPort(ctx context.Context, c *rpc.Conn) (int, error) {
 	const getPort, tcp = 3, 6
 	var args xdr.Encoder
@@ -71,7 +72,7 @@ func Mount(ctx context.Context, c *rpc.Conn, path string) (proto.Handle, error) 
 	return h, d.Err()
 }
 
-// Export is a directory with the clients that may mount it; none means all.
+// Export is an exported directory with the clients that may mount it. An empty list means all clients.
 type Export struct {
 	Path    string
 	Clients []string

@@ -26,7 +26,7 @@ const (
 	maxBitmap = 8   // words
 )
 
-// attrs are the values of all attributes that are ever asked for. Those that the server lacks are zero.
+// attrs has a field for each attribute that this client ever asks for. An attribute that the server lacks stays zero.
 type attrs struct {
 	proto.Attr
 	maxRead, maxWrite, spaceAvail, spaceTotal uint64
@@ -49,7 +49,7 @@ func decodeBitmap(d *xdr.Decoder) (mask uint64) {
 	return mask
 }
 
-// decodeAttrs reads an fattr4, which may have no more than what was asked for.
+// decodeAttrs reads an fattr4. It fails the decoder if the server has sent an attribute that was not asked for.
 func decodeAttrs(d *xdr.Decoder, asked uint64) (a attrs) {
 	mask := decodeBitmap(d)
 	v := xdr.NewDecoder(d.Opaque(maxAttrs))
@@ -101,13 +101,13 @@ func (s *Session) Space(ctx context.Context, file proto.Handle) (total, free uin
 	return total, free, err
 }
 
-// AttrAndSpace is Attr and Space in one request.
+// AttrAndSpace returns a file's attributes and the space of its file system, with one request.
 func (s *Session) AttrAndSpace(ctx context.Context, file proto.Handle) (attr proto.Attr, total, free uint64, err error) {
 	a, err := s.getAttrs(ctx, file, fileAttrs|attrSpaceAvail|attrSpaceTotal)
 	return a.Attr, a.spaceTotal, min(a.spaceAvail, a.spaceTotal), err
 }
 
-// MaxTransfer returns the most that one READ or WRITE can move: a multiple of 4096 bytes.
+// MaxTransfer returns the most bytes that one READ or WRITE can transfer. The result is a multiple of 4096.
 func (s *Session) MaxTransfer(ctx context.Context, file proto.Handle) (int, error) {
 	a, err := s.getAttrs(ctx, file, attrMaxRead|attrMaxWrite)
 	n := uint64(s.maxMessage - overhead)
@@ -146,6 +146,6 @@ func (s *Session) Writable(ctx context.Context, dir proto.Handle) (bool, error) 
 		return false, err
 	}
 	expect(d, opPutFH, opAccess)
-	d.Uint32() // what the server can tell
+	d.Uint32() // the access bits that the server can check
 	return d.Uint32()&extend != 0, d.Err()
 }

@@ -45,15 +45,16 @@ const unstable, fileSync = 0, 2
 
 // Compound is a COMPOUND request. It may be reused when its Handler has been called.
 type Compound struct {
-	// Handler gets the results after those of SEQUENCE. If an operation fails, it gets only that status.
+	// Handler gets the results that follow the result of SEQUENCE. If an operation fails, Handler.Failed gets its
+	// status.
 	Handler rpc.Handler
-	// Urgent puts it ahead of those that wait for a slot.
+	// Urgent puts the request ahead of the others that wait for a slot.
 	Urgent bool
 
 	call    rpc.Call
 	session *Session
 	slot    int
-	next    *Compound // among those that wait
+	next    *Compound // in the list of requests that wait for a slot
 }
 
 // reset begins a request without a tag.
@@ -74,8 +75,8 @@ func (c *Compound) op(code uint32) *xdr.Encoder {
 // PutFH selects the file for the next operations.
 func (c *Compound) PutFH(file proto.Handle) { c.op(opPutFH).String(string(file)) }
 
-// anonymous is the state ID of a client that has not opened the file. bypass is that for reads that Linux
-// serves during its grace period too.
+// The special state IDs of RFC 8881. anonymous serves for I/O on a file that the client has not opened. With bypass,
+// Linux serves reads during its grace period too.
 var (
 	anonymous [16]byte
 	bypass    = [16]byte{255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255}
@@ -110,14 +111,14 @@ func (c *Compound) WriteCopy(offset uint64, p []byte, stable bool) {
 // Deallocate adds a DEALLOCATE, which needs version 4.2.
 func (c *Compound) Deallocate(offset, n uint64) { c.io(opDeallocate, &anonymous, offset).Uint64(n) }
 
-// expect passes the heads of successful results. Only the last of them may have more.
+// expect skips the opcode and the status of each successful result. Only the last of these results may have a body.
 func expect(d *xdr.Decoder, codes ...uint32) {
 	for _, code := range codes {
 		d.Require(d.Uint64() == uint64(code)<<32)
 	}
 }
 
-// ReadResult takes the results of PutFH and Read. n bytes of data follow in the record.
+// ReadResult decodes the results of PutFH and Read. n bytes of data follow in the record.
 func ReadResult(r *rpc.Record, asked int) (n int, end bool, err error) {
 	d, err := r.Decode(24)
 	if err != nil {
@@ -128,7 +129,7 @@ func ReadResult(r *rpc.Record, asked int) (n int, end bool, err error) {
 	return n, end, d.Err()
 }
 
-// WriteResult takes the results of PutFH and Write.
+// WriteResult decodes the results of PutFH and Write.
 func WriteResult(r *rpc.Record, asked int) (proto.Written, error) {
 	d, err := r.Decode(32)
 	if err != nil {

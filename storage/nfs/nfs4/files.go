@@ -113,8 +113,8 @@ func (s *Session) Commit(ctx context.Context, file proto.Handle) (uint64, error)
 	return verifier, d.Err()
 }
 
-// completeReclaim must precede a client's first OPEN. It is sent no earlier, since the server then remembers the
-// client, and after a restart waits a whole grace period for it.
+// completeReclaim sends RECLAIM_COMPLETE, which must precede a client's first OPEN. It is sent no earlier than that:
+// from then on the server remembers the client, and after a restart waits a whole grace period for it.
 func (s *Session) completeReclaim(ctx context.Context) error {
 	const completeAlready = proto.Status(10054)
 	if s.reclaimed.Load() {
@@ -162,11 +162,11 @@ func (s *Session) Create(ctx context.Context, dir proto.Handle, name string) (pr
 	args = c.op(opClose)
 	args.Uint32(0)
 	args.Fixed(state)
-	_ = s.Do(ctx, c) // the file exists, and is closed with the client at the latest
+	_ = s.Do(ctx, c) // the file exists anyway, and the end of the client closes it
 	return h, nil
 }
 
-// skipNoDelegation passes an open_delegation4. A client without a back channel gets no delegation.
+// skipNoDelegation skips an open_delegation4, which must be empty: a client without a back channel gets no delegation.
 func skipNoDelegation(d *xdr.Decoder) {
 	const none, noneExtended, contention, resource = 0, 3, 1, 2
 	kind := d.Uint32()
@@ -195,7 +195,7 @@ func (s *Session) Remove(ctx context.Context, dir proto.Handle, name string, _ p
 	return s.Do(ctx, c)
 }
 
-// between begins a request with a saved and a current file.
+// between begins a request that sets a saved and a current file handle, as RENAME and LINK need.
 func (s *Session) between(saved, current proto.Handle) *Compound {
 	c := s.begin(saved)
 	c.op(opSaveFH)

@@ -12,25 +12,26 @@ import (
 )
 
 const (
-	// maxMessage is what a session asks for: 1 MiB of data, and room for the rest.
+	// maxMessage is the size of requests and replies that a session asks for: 1 MiB of data, and room for the headers.
 	maxMessage = 1<<20 + overhead
 	overhead   = 1 << 10
 	maxOps     = 16
-	// leastOps are those of RENAME with its SEQUENCE.
+	// leastOps is the number of operations in the longest request that is needed: RENAME with its SEQUENCE and file
+	// handles.
 	leastOps = 5
 )
 
 // ErrVersion says that a server has neither version 4.1 nor 4.2.
 var ErrVersion = errors.New("the server does not offer NFS 4.1")
 
-// Claim is a client ID that the server has not confirmed yet. Its confirmation ends an earlier client of the same
-// owner, with all its sessions: to the server that client has restarted (RFC 8881, section 18.35.4).
+// A Claim is a client ID that the server has not confirmed yet. Confirming it ends any earlier client with the same
+// owner ID, and all its sessions, since the server assumes that this client has restarted (RFC 8881, section 18.35.4).
 type Claim struct {
 	client   uint64
 	sequence uint32
 }
 
-// Open makes a client for an owner, in the newest minor version that the server has.
+// Open creates a client with an owner ID and its session, in the newest minor version that the server supports.
 func Open(ctx context.Context, conn *rpc.Conn, owner string) (*Session, error) {
 	for _, minor := range []uint32{2, 1} {
 		s, err := OpenMinor(ctx, conn, owner, minor)
@@ -44,7 +45,7 @@ func Open(ctx context.Context, conn *rpc.Conn, owner string) (*Session, error) {
 	return nil, ErrVersion
 }
 
-// OpenMinor is Open in a given minor version.
+// OpenMinor creates a client with an owner ID and its session, in the given minor version.
 func OpenMinor(ctx context.Context, conn *rpc.Conn, owner string, minor uint32) (*Session, error) {
 	s := &Session{Conn: conn, minor: minor}
 	d, err := s.alone(ctx, func(c *Compound) { c.exchangeID(owner) })
@@ -69,7 +70,7 @@ func OpenMinor(ctx context.Context, conn *rpc.Conn, owner string, minor uint32) 
 	return s, nil
 }
 
-// alone sends one operation outside of the session.
+// alone sends one operation without SEQUENCE, outside the session.
 func (s *Session) alone(ctx context.Context, add func(*Compound)) (*xdr.Decoder, error) {
 	c := new(Compound)
 	c.reset(s.minor)
@@ -87,7 +88,7 @@ func (s *Session) alone(ctx context.Context, add func(*Compound)) (*xdr.Decoder,
 func (c *Compound) exchangeID(owner string) {
 	const useNonPNFS, noProtection, noImplementationID = 0x10000, 0, 0
 	args := c.op(opExchangeID)
-	args.Uint64(rand.Uint64()) // the verifier of this start
+	args.Uint64(rand.Uint64()) // a new verifier, as after a restart of the client
 	args.String(owner)
 	args.Uint32(useNonPNFS, noProtection, noImplementationID)
 }
@@ -97,7 +98,7 @@ func decodeClaim(d *xdr.Decoder) (Claim, error) {
 	expect(d, opExchangeID)
 	claim := Claim{client: d.Uint64(), sequence: d.Uint32()}
 	if d.Uint32()&confirmed != 0 {
-		return claim, proto.ErrClientInUse // it has ignored the new verifier
+		return claim, proto.ErrClientInUse // the server has ignored the new verifier
 	}
 	return claim, d.Err()
 }
@@ -125,7 +126,7 @@ func decodeChannel(d *xdr.Decoder) (c channel) {
 	return c
 }
 
-// Claim begins to replace the client of an owner.
+// Claim sends EXCHANGE_ID for another client's owner ID, which is the first step in replacing that client.
 func (s *Session) Claim(ctx context.Context, owner string) (Claim, error) {
 	c := s.begin("")
 	c.exchangeID(owner)
@@ -136,10 +137,11 @@ func (s *Session) Claim(ctx context.Context, owner string) (Claim, error) {
 	return decodeClaim(d)
 }
 
-// Confirm ends the client that a Claim replaces. It is sent in this session, so it fails if this client was
-// replaced first. Linux answers proto.ErrDelay while a request of the old client is running.
+// Confirm sends CREATE_SESSION for a Claim, which ends the client that the claim replaces. The request belongs to this
+// session, so it fails if this client was replaced first. Linux answers proto.ErrDelay while a request of the old
+// client is running.
 //
-// Unless p is empty, the same request then fills it from a file.
+// If p is not empty, the same request then reads p from the file at the offset.
 func (s *Session) Confirm(ctx context.Context, claim Claim, file proto.Handle, p []byte, offset uint64) error {
 	c := s.begin("")
 	c.createSession(claim, 1)
@@ -163,7 +165,7 @@ func (s *Session) Confirm(ctx context.Context, claim Claim, file proto.Handle, p
 	return d.Err()
 }
 
-// Destroy ends the session and its client, if the server lets it. Otherwise they end with their lease.
+// Destroy ends the session and its client. If the server refuses, both end when their lease expires.
 func (s *Session) Destroy(ctx context.Context) {
 	if _, err := s.alone(ctx, func(c *Compound) { c.op(opDestroySession).Fixed(s.id[:]) }); err == nil {
 		_, _ = s.alone(ctx, func(c *Compound) { c.op(opDestroyClientID).Uint64(s.client) })

@@ -15,20 +15,20 @@ import (
 
 const maxSlots = 64
 
-// Session is a client of a server with its one session. It implements proto.Client. Any goroutine may use it.
+// A Session is one NFS client with its only session. It implements proto.Client. Any goroutine may use it.
 type Session struct {
 	Conn  *rpc.Conn
 	minor uint32
 	channel
 	client    uint64
-	opens     atomic.Uint64 // counts them, for a new owner each
+	opens     atomic.Uint64 // counts the OPENs, so that each gets a new open owner
 	reclaimed atomic.Bool
 
 	mu          sync.Mutex
 	busy        uint64 // a bit for each slot
 	target      int    // how many slots the server wants used
 	sequences   [maxSlots]uint32
-	first, last *Compound // wait for a slot
+	first, last *Compound // the requests that wait for a slot
 }
 
 // channel is what CREATE_SESSION has granted.
@@ -45,7 +45,8 @@ func (s *Session) Minor() uint32 { return s.minor }
 // MaxOps is how many operations a request may have after Begin.
 func (s *Session) MaxOps() int { return s.maxOps - 1 }
 
-// Begin starts a request in c. It always names the session's last slot as its highest, so the server retires none.
+// Begin starts a request in c with SEQUENCE. It always names the session's last slot as the highest in use, so that the
+// server retires no slot.
 func (s *Session) Begin(c *Compound) {
 	const dontCache = 0
 	c.reset(s.minor)
@@ -74,7 +75,7 @@ func (s *Session) Submit(c *Compound) {
 	}
 }
 
-// take gives a request the lowest free slot. The caller holds mu.
+// take gives a request the lowest free slot, and reports whether there was one. The caller holds mu.
 func (s *Session) take(c *Compound) bool {
 	if c.slot = bits.TrailingZeros64(^s.busy); c.slot >= s.target {
 		return false
@@ -84,7 +85,8 @@ func (s *Session) take(c *Compound) bool {
 	return true
 }
 
-// release frees a slot, and sends what has waited. If the server has taken the request, it has told a target.
+// release frees a slot, and sends requests that have waited for one. taken says that the server has accepted the
+// SEQUENCE; target is then the number of slots that it wants used.
 func (s *Session) release(slot int, taken bool, target int) {
 	s.mu.Lock()
 	s.busy &^= 1 << slot
@@ -115,10 +117,11 @@ func (s *Session) abandon(slot int) {
 	}
 }
 
-// sequenced is a Compound as the rpc.Handler that takes the result of SEQUENCE.
+// sequenced wraps a Compound as an rpc.Handler. It consumes the result of SEQUENCE, and passes the rest to the
+// Compound's own Handler.
 type sequenced Compound
 
-// released is the slot of a request whose slot is free again.
+// released is the value of Compound.slot once the slot is free again.
 const released = -1
 
 func (c *sequenced) Answered(r *rpc.Record) error {
@@ -161,7 +164,7 @@ func (c *sequenced) Failed(err error) {
 	c.Handler.Failed(err)
 }
 
-// begin returns a new request, which begins with a file unless that is empty.
+// begin returns a new urgent request. It starts with PUTFH, unless file is empty.
 func (s *Session) begin(file proto.Handle) *Compound {
 	c := &Compound{Urgent: true}
 	s.Begin(c)
@@ -171,7 +174,7 @@ func (s *Session) begin(file proto.Handle) *Compound {
 	return c
 }
 
-// do sends a request, and waits for its results. buffer is that of rpc.NewReply.
+// do sends a request, and waits for its results. It reads them into buffer, which may be nil; see rpc.NewReply.
 func (s *Session) do(ctx context.Context, c *Compound, buffer []byte) (*xdr.Decoder, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -182,7 +185,7 @@ func (s *Session) do(ctx context.Context, c *Compound, buffer []byte) (*xdr.Deco
 	return reply.Wait(ctx)
 }
 
-// Do sends a request that Begin has started, and waits for its success.
+// Do sends a request that Begin has started, waits for the reply, and discards the results.
 func (s *Session) Do(ctx context.Context, c *Compound) error {
 	_, err := s.do(ctx, c, nil)
 	return err

@@ -22,10 +22,10 @@ const (
 // Modes of new files and directories.
 const FileMode, DirMode = 0o600, 0o700
 
-// Handle names a file at a server, also after its restart.
+// A Handle identifies a file on a server. It usually stays valid when the server restarts.
 type Handle string
 
-// Type is that of a file.
+// Type is the type of a file, such as regular or directory.
 type Type uint32
 
 // The types that matter here.
@@ -48,7 +48,7 @@ type Entry struct {
 	Attr
 }
 
-// ValidName reports whether a server may have such a name in a directory.
+// ValidName reports whether a name that a server has listed is a possible directory entry.
 func ValidName(name string) bool { return name != "" && !strings.ContainsAny(name, "/\x00") }
 
 // Cursor is a position in a directory. The zero value is its start.
@@ -65,16 +65,16 @@ type Written struct {
 	Verifier uint64
 }
 
-// Client is a connection in one version of the protocol. It repeats nothing. If a call ends with its context,
-// the buffers that it was given are not used any more.
+// Client offers the file operations of one connection, in either version of the protocol. It never repeats a request.
+// Once a call has returned because its context ended, the Client no longer uses the call's buffers.
 type Client interface {
 	Attr(ctx context.Context, file Handle) (Attr, error)
 	Lookup(ctx context.Context, dir Handle, name string) (Handle, Attr, error)
 	// ReadDir returns a page of entries, and advances the cursor.
 	ReadDir(ctx context.Context, dir Handle, at *Cursor) ([]Entry, error)
-	// Chunk returns the most that Read and Write take in the file system of a file.
+	// Chunk returns the most bytes that one Read or Write can transfer in a file's file system.
 	Chunk(ctx context.Context, file Handle) (int, error)
-	// Read may return less than len(p) also before the end.
+	// Read may return fewer than len(p) bytes even before the end of the file.
 	Read(ctx context.Context, file Handle, p []byte, offset uint64) (n int, end bool, err error)
 	Write(ctx context.Context, file Handle, p []byte, offset uint64, stable bool) (Written, error)
 	Commit(ctx context.Context, file Handle) (verifier uint64, err error)

@@ -8,10 +8,11 @@ import (
 	"ringo/storage/share"
 )
 
-// Status is an error code of NFS or of its MOUNT protocol. The versions agree on those that they share.
+// Status is an error code of NFS or of its MOUNT protocol. Where versions 3 and 4 both have a code, they give it the
+// same number.
 type Status uint32
 
-// The codes that are told apart.
+// The codes that the client tells apart.
 const (
 	ErrPerm          Status = 1
 	ErrNoEntry       Status = 2
@@ -87,7 +88,7 @@ func (s Status) Error() string {
 // Is maps a code to the errors of io/fs and storage/share.
 func (s Status) Is(target error) bool { return target == statuses[s].kind }
 
-// Err returns nil for success.
+// Err returns the status as an error, or nil for success.
 func (s Status) Err() error {
 	if s == 0 {
 		return nil
@@ -101,10 +102,10 @@ func StatusOf(err error) Status {
 	return s
 }
 
-// Later reports whether the server asks for the same request after a pause.
+// Later reports whether the server asks the client to repeat the request after a pause.
 func (s Status) Later() bool { return s == ErrDelay || s == ErrGrace }
 
-// SessionLost reports whether the server has refused a request because it no longer has its client.
+// SessionLost reports whether the server has refused a request because it no longer knows the client or its session.
 func (s Status) SessionLost() bool {
 	return s == ErrBadSession || s == ErrDeadSession || s == ErrStaleClient || s == ErrExpired
 }

@@ -15,7 +15,7 @@ var (
 	ErrUnanswered = errors.New("the connection was lost before the answer")
 )
 
-// Errors with which a server rejects a call. It has had no effect.
+// Errors with which a server rejects a call. A rejected call has had no effect.
 var (
 	ErrProgram = errors.New("the server does not offer this program or version")
 	ErrAuth    = errors.New("the server rejects the credentials")
@@ -33,7 +33,7 @@ type Call struct {
 	Handler Handler
 
 	sending sync.Mutex // held while Args and Data are read
-	sent    int        // the watchdog's tick then
+	sent    int        // the watchdog's tick when it was sent
 }
 
 // Handler gets the outcome of a call. It must not block.
@@ -89,7 +89,7 @@ func (w *Reply) Wait(ctx context.Context) (*xdr.Decoder, error) {
 	}
 }
 
-// Do makes a call and waits for its results. buffer is that of NewReply.
+// Do makes a call and waits for its results. It reads them into buffer, which may be nil; see NewReply.
 func (c *Conn) Do(ctx context.Context, p Procedure, args xdr.Encoder, buffer []byte) (*xdr.Decoder, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

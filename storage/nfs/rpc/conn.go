@@ -15,17 +15,17 @@ import (
 type Limits struct {
 	// Answer is how long one call may take.
 	Answer time.Duration
-	// Silence, if it is not 0, is how long the server may answer none of the calls in flight. It does not count
-	// while TCP shows that the server is alive, as one whose disks are spinning up.
+	// Silence is how long the server may leave all calls in flight unanswered; 0 means no limit. The limit does not
+	// apply while the server acknowledges TCP segments, as a NAS does whose disks are spinning up.
 	Silence time.Duration
-	// Ping is called during a silence, so that TCP has something to send.
+	// Ping is the procedure that is called during a silence, so that the server has TCP segments to acknowledge.
 	Ping Procedure
 }
 
 // Conn is a connection to a server. Any goroutine may use it.
 type Conn struct {
 	conn   net.Conn
-	closed chan struct{} // closed with err
+	closed chan struct{} // closed when err is set
 	ended  chan struct{} // closed when all calls have their outcome
 
 	mu      sync.Mutex
@@ -82,7 +82,7 @@ func (c *Conn) Send(call *Call) {
 	}
 }
 
-// Fail ends the connection for a reason, unless it has ended. It does not wait.
+// Fail ends the connection with the given reason, unless it has ended already. It does not wait for the calls.
 func (c *Conn) Fail(why error) {
 	c.mu.Lock()
 	first := c.err == nil
@@ -96,7 +96,7 @@ func (c *Conn) Fail(why error) {
 		return
 	}
 	if l, ok := c.conn.(interface{ SetLinger(int) error }); ok {
-		_ = l.SetLinger(0) // calls that are given up are not sent any more
+		_ = l.SetLinger(0) // so that TCP does not deliver calls that were given up
 	}
 	_ = c.conn.Close()
 }
@@ -120,7 +120,7 @@ func (c *Conn) Err() error {
 // LocalAddr is the address by which the server knows this client.
 func (c *Conn) LocalAddr() net.Addr { return c.conn.LocalAddr() }
 
-// watch enforces the limits. It counts ticks, so that no call reads the clock.
+// watch is the watchdog that enforces the limits. It counts ticks, so that no call has to read the clock.
 func (c *Conn) watch(limits Limits) {
 	period := cmp.Or(limits.Silence, limits.Answer) / 6
 	ticker := time.NewTicker(period)

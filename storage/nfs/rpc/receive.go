@@ -13,12 +13,12 @@ import (
 
 const (
 	receiveBuffer = 64 << 10
-	// maxRecord bounds an answer, with the marks of its fragments.
+	// maxRecord is the size of the longest reply, including its record marks.
 	maxRecord = 2 << 20
 	maxAuth   = 400
 )
 
-// Record is an answer while it arrives. It is valid during Handler.Answered.
+// A Record reads a reply while it arrives. It is valid only during Handler.Answered.
 type Record struct {
 	in     *inplace.Reader
 	bursts burst.Series
@@ -29,10 +29,10 @@ type Record struct {
 	head   [maxAuth + 12]byte
 }
 
-// Burst is for the requests that the answer completes.
+// Burst returns the burst in which to complete the requests that this reply answers.
 func (r *Record) Burst() *burst.Burst { return r.bursts.Burst() }
 
-// Take returns at most n bytes, which last until the next call; none at the record's end.
+// Take returns up to n bytes of the reply, which stay valid until the next call. At the record's end it returns none.
 func (r *Record) Take(n int) ([]byte, error) {
 	for r.left == 0 {
 		if r.last {
@@ -53,7 +53,7 @@ func (r *Record) Take(n int) ([]byte, error) {
 	return p, err
 }
 
-// Decode returns a decoder of the next n bytes, or of fewer at the record's end. It lasts until the next
+// Decode returns a decoder for the next n bytes, or for fewer at the record's end. The decoder is valid until the next
 // call. n is at most 400.
 func (r *Record) Decode(n int) (xdr.Decoder, error) {
 	p, err := r.Take(n)
@@ -95,7 +95,7 @@ func (c *Conn) receive() (interrupted *Call, err error) {
 	return interrupted, err
 }
 
-// answer passes a record to its call, and returns that if it has no outcome yet.
+// answer passes one reply to its call's Handler. If that fails, it returns the call, which still needs its outcome.
 func (c *Conn) answer(r *Record) (*Call, error) {
 	const typeReply = 1
 	d, err := r.Decode(20)
@@ -133,7 +133,8 @@ func (c *Conn) answer(r *Record) (*Call, error) {
 	return nil, nil
 }
 
-// rejection reads the rest of a reply's header, of which d has three words.
+// rejection reads the rest of a reply's header; d holds the three words after the message type. The first result says
+// why the server has rejected the call, and is nil if the server has accepted it.
 func (r *Record) rejection(d *xdr.Decoder) (rejection, err error) {
 	const denied, authError, success, programUnavailable, programMismatch = 1, 1, 0, 1, 2
 	if d.Uint32() == denied {

@@ -9,7 +9,7 @@ import (
 
 const (
 	sendBuffer = 64 << 10
-	// directBytes is the length from which a piece is worth a write of its own.
+	// directBytes is the length from which a piece is written directly instead of being copied to the buffer.
 	directBytes  = 16 << 10
 	lastFragment = 1 << 31
 	// CallHeader is the size of a call without its arguments.
@@ -24,7 +24,7 @@ const credentials = "\x00\x00\x00\x01\x00\x00\x00\x1c" + "\x00\x00\x00\x00" + "\
 // sender gathers calls into few writes.
 type sender struct {
 	conn   net.Conn
-	cork   cork.Conn // nil if conn is none
+	cork   cork.Conn // nil if conn cannot be corked
 	corked bool
 	buffer xdr.Encoder
 	err    error // of the first write that failed

@@ -53,7 +53,7 @@ type Decoder struct {
 	failed bool
 }
 
-// NewDecoder reads p, of which its results are slices.
+// NewDecoder returns a decoder that reads p. The slices that it returns point into p.
 func NewDecoder(p []byte) Decoder { return Decoder{rest: p} }
 
 // Err returns ErrMalformed after a failure.

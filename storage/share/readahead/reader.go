@@ -10,14 +10,14 @@ import (
 
 const (
 	chunkSize = 256 << 10
-	// ahead is how many chunks are fetched beyond the one that a sequential reader is in.
+	// ahead is how many chunks are fetched in advance for a sequential reader.
 	ahead     = 4
 	maxChunks = ahead + 2
 	// idleTime is how long after the last read the chunks are dropped.
 	idleTime = 10 * time.Second
 )
 
-// HeapBytes is the most that a Reader holds.
+// HeapBytes is the most memory that a Reader uses.
 const HeapBytes = maxChunks * chunkSize
 
 // Fetch fills p from an offset of the file. It returns soon after ctx has ended. Several run at once.
@@ -46,7 +46,7 @@ type chunk struct {
 // New makes a reader, which holds no memory until it is used.
 func New(size uint64, fetch Fetch) *Reader { return &Reader{size: size, fetch: fetch} }
 
-// ReadAt fills p. When ctx ends first the fetches go on, so that the same read succeeds later.
+// ReadAt fills p. If ctx ends first, the fetches continue, so that the same read can succeed later.
 func (r *Reader) ReadAt(ctx context.Context, p []byte, at uint64) error {
 	if at > r.size || uint64(len(p)) > r.size-at {
 		return io.ErrUnexpectedEOF
@@ -62,7 +62,7 @@ func (r *Reader) ReadAt(ctx context.Context, p []byte, at uint64) error {
 		}
 		if c.err != nil {
 			r.mu.Lock()
-			r.trim(0) // the others may have failed too, and the cause may pass
+			r.trim(0) // other chunks may have failed too, and the cause may be temporary
 			r.mu.Unlock()
 			return c.err
 		}
@@ -72,7 +72,8 @@ func (r *Reader) ReadAt(ctx context.Context, p []byte, at uint64) error {
 	return nil
 }
 
-// want returns a chunk. It fetches the next ones too if the one before was read.
+// want returns a chunk, which may still be in flight. If the previous chunk is cached, the reader is sequential, and
+// want also starts fetching the next chunks.
 func (r *Reader) want(index uint64) *chunk {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -44,7 +44,8 @@ func Negotiate() []byte {
 	return append(le.AppendUint32(le.AppendUint32([]byte(signature), 1), flags), make([]byte, 16)...)
 }
 
-// Authenticate answers a challenge, and returns the session key. now is a FILETIME, for a server that sends none.
+// Authenticate answers a challenge, and returns the session key. now is the time as a FILETIME, which is used if the
+// challenge has no timestamp.
 func (a Account) Authenticate(challenge []byte, nonce [8]byte, now uint64) (message, key []byte, err error) {
 	if len(challenge) < 48 || !bytes.HasPrefix(challenge, []byte(signature+"\x02\x00\x00\x00")) {
 		return nil, nil, errChallenge

@@ -62,7 +62,7 @@ type Conn struct {
 	credits  int
 	inFlight int // credits
 	calls    map[u64]*call
-	changed  chan struct{} // closed when credits arrive
+	changed  chan struct{} // closed and replaced when credits arrive
 }
 
 // call is a request in flight.
@@ -81,7 +81,7 @@ type message []byte
 func (m message) status() Status { return Status(le.Uint32(m[atStatus:])) }
 func (m message) body() []byte   { return m[headerSize:] }
 
-// NewConn takes over a connection, and ends it when a request has had no answer for some time.
+// NewConn takes over a connection. It ends the connection when a request has had no reply for the time answer.
 func NewConn(conn net.Conn, answer time.Duration, random io.Reader) *Conn {
 	c := &Conn{conn: conn, answer: answer, random: random, queue: make(chan []byte, window), credits: 1, calls: map[u64]*call{}, changed: make(chan struct{})}
 	c.life, c.end = context.WithCancelCause(context.Background())
@@ -108,7 +108,8 @@ func (c *Conn) Fail(cause error) {
 	}
 }
 
-// reserve waits for a credit, and takes as many of them as it can get for a payload.
+// reserve starts a call. It waits for at least one credit, and takes as many as the payload needs and the server has
+// granted.
 func (c *Conn) reserve(ctx context.Context, command u16, payload int) (*call, error) {
 	for ctx.Err() == nil && c.Err() == nil {
 		c.mu.Lock()
@@ -160,7 +161,7 @@ func (c *Conn) send(q *call, body, data []byte) {
 	binary.BigEndian.PutUint32(frame, u32(len(frame)-4))
 	select {
 	case c.queue <- frame:
-	default: // it has answered requests that it has not read
+	default: // the server has answered requests that it cannot have read
 		c.Fail(ErrMalformed)
 	}
 }
@@ -178,7 +179,8 @@ func (c *Conn) transmit() {
 	}
 }
 
-// await returns a reply whose body has some size at least. With a Status as the error it returns the reply too.
+// await waits for the reply to a call, whose body must have at least size bytes. If the error is a Status, the reply is
+// returned too.
 func (c *Conn) await(ctx context.Context, q *call, size int) (m message, err error) {
 	select {
 	case m = <-q.reply:
@@ -247,7 +249,7 @@ func (c *Conn) deliver(m message) (err error) {
 	case len(m) < headerSize || string(m[:4]) != magic || m[atFlags]&flagResponse == 0 || le.Uint32(m[atNext:]) != 0:
 		return ErrMalformed
 	}
-	interim := m.status() == pending && m[atFlags]&flagAsync != 0 // which is never signed
+	interim := m.status() == pending && m[atFlags]&flagAsync != 0 // an interim reply is never signed
 	if k != nil && !sealed && !interim && !k.verify(m) {
 		if m.status().Unwrap() == errSessionLost { // the server no longer has the key
 			return m.status()

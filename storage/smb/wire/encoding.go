@@ -33,7 +33,7 @@ func Pack(fields ...any) (b []byte) {
 	return b
 }
 
-// part returns a range that the server has named.
+// part returns a range of b whose offset and length come from the server, or fails if the range is out of bounds.
 func part[O, L u8 | u16 | u32](b []byte, offset O, length L) ([]byte, error) {
 	if length == 0 {
 		return nil, nil

@@ -32,10 +32,10 @@ const (
 	Delete         Access = 0x10000
 )
 
-// Mode is the disposition of a CREATE, and above it the options.
+// Mode holds the disposition of a CREATE in its lower half, and the options in its upper half.
 type Mode uint64
 
-// Existing or New, perhaps with one of the others.
+// A Mode is Existing or New, optionally combined with Folder or NoFolder.
 const (
 	Existing Mode = 1
 	New      Mode = 2
@@ -86,7 +86,7 @@ func (c *Conn) Open(ctx context.Context, path string, access Access, mode Mode) 
 	return f, err
 }
 
-// Close closes the file, also if the context has ended; then it does not wait.
+// Close closes the file. If ctx has ended, it still sends the request, but does not wait for the reply.
 func (f *File) Close(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() {
@@ -191,7 +191,7 @@ func (f *File) List(ctx context.Context) (some []share.Info, err error) {
 	return nil, ErrMalformed
 }
 
-// Space returns the bytes of the file system, and those that the user can still take.
+// Space returns the size of the file system, and how many bytes the user can still use.
 func (f *File) Space(ctx context.Context) (total, free uint64, err error) {
 	b, err := output(f.Conn.exchange(ctx, cmdQueryInfo, 8, u16(41), u8(infoFileSystem), u8(classFullSize), u32(32), u64(0), u64(0), f.id, u8(0)))
 	if err != nil {
@@ -212,11 +212,11 @@ func (f *File) set(ctx context.Context, class u8, value []byte) error {
 	return err
 }
 
-// Rename needs the right Delete.
+// Rename renames the file, which must be open with the right Delete.
 func (f *File) Rename(ctx context.Context, path string, replace bool) error {
 	name := UTF16(path)
 	return f.set(ctx, classRename, Pack(replace, make([]byte, 15), u32(len(name)), name, u16(0)))
 }
 
-// Delete takes effect when the file is closed. It needs the right Delete.
+// Delete marks the file for deletion when it is closed. It must be open with the right Delete.
 func (f *File) Delete(ctx context.Context) error { return f.set(ctx, classDisposition, []byte{1}) }

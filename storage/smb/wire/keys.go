@@ -83,7 +83,7 @@ func (k *keys) sign(m []byte) {
 	copy(m[atSignature:], k.mac(m))
 }
 
-// verify clears the signature of a message.
+// verify checks the signature of a message. As a side effect it zeroes the signature in m.
 func (k *keys) verify(m []byte) bool {
 	signature := [tagSize]byte(m[atSignature:])
 	clear(m[atSignature:headerSize])

@@ -25,7 +25,7 @@ const (
 
 var dialects = []u16{dialect202, dialect210, dialect300, dialect302, dialect311}
 
-// Refusals of a logon or a share, beside a Status.
+// Errors that refuse a logon or a share without being a Status.
 var (
 	ErrGuest    = errors.New("the server would let the user in only as a guest")
 	ErrNoCipher = errors.New("the server demands encryption, which needs a user, SMB 3, and AES-GCM or AES-128-CCM")
@@ -41,7 +41,7 @@ type terms struct {
 	maxTransact, maxRead, maxWrite int
 }
 
-// handshake is an exchange whose request enters the transcript.
+// handshake exchanges one message, and adds the request to the transcript for pre-authentication integrity.
 func (c *Conn) handshake(ctx context.Context, command u16, size int, fields ...any) (message, error) {
 	q, err := c.reserve(ctx, command, 0)
 	if err != nil {
