@@ -52,7 +52,7 @@ func (m *Manager) Test(vm string, p v1.FirewallProbe) (v1.FirewallVerdict, error
 	return x, nil
 }
 
-func keyOf(p v1.FirewallProbe) (k conntrack.Key, d conntrack.Direction, err error) {
+func keyOf(p v1.FirewallProbe) (k conntrack.Tuple, d conntrack.Direction, err error) {
 	peer, err := netip.ParseAddr(p.Peer)
 	if err != nil || peer.Zone() != "" {
 		return k, d, fault.Field("peer", "found %s, expected one IP address", limits.Quote(p.Peer))
@@ -72,7 +72,7 @@ func keyOf(p v1.FirewallProbe) (k conntrack.Key, d conntrack.Direction, err erro
 	if len(service.Ranges) == 0 || hasPorts && r.First != r.Last {
 		return k, d, fault.Field("service", "found %s, expected that of one packet, such as tcp/22, udp/53, ping or gre", service.Name)
 	}
-	k = conntrack.Key{Remote: conntrack.AddrOf(peer), Protocol: r.Protocol, IPv6: peer.Is6()}
+	k = conntrack.Tuple{Remote: conntrack.AddrOf(peer), Protocol: r.Protocol, IPv6: peer.Is6()}
 	if hasPorts {
 		k.LocalPort, k.RemotePort = ephemeralPort, r.First
 	}

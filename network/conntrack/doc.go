@@ -1,11 +1,18 @@
 // Package conntrack tracks the connections of guests, for the firewall and for NAT.
 //
-// Connections are described from the guest's side, so both directions of one have the same Key. A
-// Table has a fixed size and allocates nothing after New. Established connections are never evicted,
-// and a single source can fill three quarters of a table at most.
+// The terms are netfilter's. A Tuple identifies a connection. The direction of its first packet is the
+// original direction, and the other one is the reply direction. A connection is assured once both sides have
+// shown that they take part. Unlike netfilter, a tuple names the guest's end and the remote end instead of
+// a source and a destination, so one tuple serves both directions. With NAT an entry has a second, translated
+// tuple.
 //
-// Fragments are not reassembled: the first one has the verdict for the rest of its datagram. TCP's
-// windows are not tracked, except that a reset must be near the last acknowledgement.
+// A Table has a fixed size, and allocates nothing after New. An established connection is never evicted.
+// A single source can fill at most three quarters of a table.
+//
+// Fragments are not reassembled: the verdict on the first fragment holds for the rest of its datagram. TCP's
+// windows are not tracked, except that an RST or a FIN must be near the last acknowledgement.
+//
+// docs/internals/firewall.md has the states, the timeouts and the format of exported connections.
 //
 // Imports allowed: network/ether, network/packet.
 //

@@ -6,26 +6,25 @@ import (
 	"time"
 )
 
-// RecordSize is that of an exported connection. In network byte order it has the local and the remote
-// address (16 each), their ports (2 each), the VLAN (2), the protocol, 1 for IPv6, the direction, the
-// progress, the seconds since the last packet (4), and the last acknowledgements out and in (4 each).
+// RecordSize is the size of one exported connection. docs/internals/firewall.md has the format.
 const RecordSize = 54
 
-// Export appends the connections that have not ended, for a live migration. Aliases and marks are left out.
+// Export appends a record for each connection that is not closed or reset, for a live migration or a checkpoint.
+// Translated tuples and generations are left out.
 func (t *Table) Export(b []byte, now time.Duration) []byte {
 	at := seconds(now)
 	b = slices.Grow(b, t.used*RecordSize)
-	for s := states - 1; s >= answered; s-- { // the most valuable first, for a smaller table
+	for s := states - 1; s >= answered; s-- { // the most valuable first, in case the destination's table is smaller
 		for id := t.lists[s].oldest; id != None; id = t.conns[id].newer {
 			if c := &t.conns[id]; !c.expired(at) {
-				b = appendRecord(b, t.Key(id), c, at)
+				b = appendRecord(b, t.Tuple(id), c, at)
 			}
 		}
 	}
 	return b
 }
 
-func appendRecord(b []byte, k *Key, c *Conn, now int32) []byte {
+func appendRecord(b []byte, k *Tuple, c *Conn, now int32) []byte {
 	for _, w := range [...]uint64{k.Local.Hi, k.Local.Lo, k.Remote.Hi, k.Remote.Lo} {
 		b = be.AppendUint64(b, w)
 	}
@@ -34,29 +33,29 @@ func appendRecord(b []byte, k *Key, c *Conn, now int32) []byte {
 	if k.IPv6 {
 		ipv6 = 1
 	}
-	b = append(b, k.Protocol, ipv6, byte(c.Direction), byte(c.progress))
+	b = append(b, k.Protocol, ipv6, byte(c.Original), byte(c.status))
 	return be.AppendUint32(be.AppendUint32(be.AppendUint32(b, uint32(now-c.seen)), c.acks[0]), c.acks[1])
 }
 
-// Import adds exported connections. Each counts against the share of its remote address, but is not refused for
-// that, since its last table has admitted it. It returns how many found no room.
+// Import adds exported connections, and returns how many have found no room. Each counts against the share of its
+// remote address. None is refused for exceeding that share, since the source's table has admitted it.
 func (t *Table) Import(records []byte, now time.Duration) (lost int, err error) {
 	if len(records)%RecordSize != 0 {
 		return 0, fmt.Errorf("%d bytes are no list of connections", len(records))
 	}
 	at := seconds(now)
 	for b := range slices.Chunk(records, RecordSize) {
-		k := Key{
+		k := Tuple{
 			Local: addr6(b), Remote: addr6(b[16:]), LocalPort: be.Uint16(b[32:]), RemotePort: be.Uint16(b[34:]),
 			VLAN: be.Uint16(b[36:]), Protocol: b[38], IPv6: b[39] != 0,
 		}
 		c := Conn{
-			Direction: Direction(b[40] & 1), progress: progress(b[41]), share: t.ShareOf(k.Remote),
+			Original: Direction(b[40] & 1), status: status(b[41]), share: t.ShareOf(k.Remote),
 			acks: [2]uint32{be.Uint32(b[46:]), be.Uint32(b[50:])},
 		}
-		s := c.progress.state(k.Protocol)
+		s := c.status.state(k.Protocol)
 		age := int32(min(be.Uint32(b[42:]), uint32(timeouts[s])))
-		if t.keys.find(&k) == None && t.insert(&k, c, s, at-age) == None {
+		if t.tuples.find(&k) == None && t.insert(&k, c, s, at-age) == None {
 			lost++
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Kind is what a packet can be to a connection.
+// Kind says how a packet can relate to a connection.
 type Kind uint8
 
 // The kinds.
@@ -17,8 +17,8 @@ const (
 	Untracked                 // ICMP that is neither a query nor an error; its type is the Service
 	Opening                   // a SYN or an ICMP request
 	Data                      // belongs to a connection, or starts one
-	Answer                    // only belongs to one: SYN-ACK, FIN, RST, an ICMP reply
-	Error                     // an ICMP error, with the Key of the packet that it quotes
+	Answer                    // can only belong to an existing connection: SYN-ACK, FIN, RST, an ICMP reply
+	Error                     // an ICMP error; it has the Tuple of the packet that it quotes
 	LaterFragment             // has no transport header
 )
 
@@ -32,16 +32,16 @@ const (
 	URG
 )
 
-// Headers are what the tracker reads of a packet.
+// Headers holds the fields of a packet that connection tracking needs.
 type Headers struct {
-	Key
+	Tuple
 	Kind      Kind
 	Direction Direction
-	Flags     uint8 // TCP's
+	Flags     uint8 // TCP's flags; 0 for other protocols
 	HopLimit  uint8
 	Seq, Ack  uint32
 	At        int // where the transport header begins in the packet's Head
-	// Fragment: the packet has the bytes from Offset to End of the datagram ID.
+	// If Fragment is set, the packet has the bytes from Offset to End of the datagram with this ID.
 	Fragment    bool
 	ID          uint32
 	Offset, End int
@@ -49,7 +49,8 @@ type Headers struct {
 
 var be = binary.BigEndian
 
-// Parse reads the copied headers of a packet. vlan only separates equal addresses on a trunk.
+// Parse reads the copied headers of a packet. vlan serves only to tell apart equal addresses in different VLANs of a
+// trunk.
 func (h *Headers) Parse(p *packet.Packet, d Direction, vlan uint16) {
 	*h = Headers{Direction: d}
 	h.VLAN = vlan
@@ -81,7 +82,7 @@ func (h *Headers) Parse(p *packet.Packet, d Direction, vlan uint16) {
 	h.Kind = h.transport(ip[header:min(total, len(ip))], total-header) // padding is no header
 }
 
-// transport reads the beginning b of a payload of some size.
+// transport parses the transport header. b is the beginning of the IP payload, and size is the payload's full length.
 func (h *Headers) transport(b []byte, size int) Kind {
 	switch h.Protocol {
 	case packet.ProtocolTCP:
@@ -104,12 +105,12 @@ func (h *Headers) transport(b []byte, size int) Kind {
 
 var kindByFlags = [2 * ACK]Kind{SYN: Opening, ACK: Data, SYN | ACK: Answer, FIN | ACK: Answer, RST: Answer, RST | ACK: Answer}
 
-// Datagram is the key under which the fragments of the packet's datagram are tracked. No connection
-// has it, since the upper bits of its VLAN are set.
-func (h *Headers) Datagram() Key {
-	k := h.Key
+// FragmentTuple returns the tuple under which the fragments of the packet's datagram are tracked. No connection can
+// have this tuple, since the upper bits of its VLAN are set.
+func (h *Headers) FragmentTuple() Tuple {
+	k := h.Tuple
 	id := h.ID
-	if !h.IPv6 { // there the protocol is part of the identity
+	if !h.IPv6 { // in IPv4 the protocol is part of a datagram's identity
 		id |= uint32(h.Protocol) << 16
 	}
 	k.LocalPort, k.RemotePort, k.Protocol = uint16(id>>16), uint16(id), headerFragment

@@ -2,7 +2,7 @@ package conntrack
 
 import "ringo/network/packet"
 
-// ProtocolICMP is that of IPv4.
+// ProtocolICMP is the protocol number of ICMP for IPv4.
 const ProtocolICMP = 1
 
 // Types of ICMP's requests.
@@ -14,7 +14,7 @@ const (
 
 const icmpSize = 8
 
-// icmpType says what a message is, and for a query which request it is or answers.
+// icmpType classifies an ICMP type. For a request or a reply it also returns the type of the request.
 func icmpType(ipv6 bool, t uint8) (kind Kind, request uint8) {
 	switch {
 	case ipv6 && t == Echo6, !ipv6 && (t == Echo || t == Timestamp):
@@ -41,7 +41,7 @@ func (h *Headers) icmp(b []byte) Kind {
 	return Error
 }
 
-// icmpPorts sets the ports for a message that goes in a direction.
+// icmpPorts sets the tuple's ports from an ICMP message that travels in the direction d.
 func (h *Headers) icmpPorts(b []byte, d Direction) Kind {
 	if len(b) < icmpSize || h.IPv6 != (h.Protocol == packet.ProtocolICMPv6) {
 		return Invalid
@@ -59,8 +59,8 @@ func (h *Headers) icmpPorts(b []byte, d Direction) Kind {
 	return kind
 }
 
-// quoted takes the Key from the packet that an error quotes. That went the other way, and the error
-// must be for its sender.
+// quoted sets the Tuple from the packet that an ICMP error quotes, and reports whether the quote is valid. The quoted
+// packet travelled the other way, and the error must be addressed to its sender.
 func (h *Headers) quoted(ip []byte) bool {
 	var q Headers
 	back, header := h.Direction^1, 0
@@ -82,6 +82,6 @@ func (h *Headers) quoted(ip []byte) bool {
 		}
 	}
 	q.VLAN = h.VLAN
-	h.Key = q.Key
+	h.Tuple = q.Tuple
 	return true
 }

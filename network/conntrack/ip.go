@@ -22,8 +22,8 @@ const (
 	optionStrictRoute = 137
 )
 
-// ipv4 reads the header of a packet that goes in a direction. It returns its length, or 0 if it is
-// invalid, and that of the packet.
+// ipv4 parses the IPv4 header of a packet that travels in the direction d. It returns the lengths of the header and of
+// the whole packet. The header's length is 0 if it is invalid.
 func (h *Headers) ipv4(ip []byte, d Direction) (header, total int) {
 	if len(ip) < packet.IPv4Size || ip[0]>>4 != 4 {
 		return 0, 0
@@ -56,8 +56,8 @@ func plainOptions(b []byte) bool {
 	return true
 }
 
-// ipv6 is like ipv4, with the extension headers. It leaves in End how many of their bytes are part of
-// a first fragment.
+// ipv6 parses the IPv6 header and the extension headers, and returns the same lengths as ipv4. For a first fragment it
+// sets End to the length of the extension headers that belong to the fragment's data.
 func (h *Headers) ipv6(ip []byte, d Direction) (header, total int) {
 	if len(ip) < packet.IPv6Size || ip[0]>>4 != 6 {
 		return 0, 0

@@ -6,7 +6,7 @@ import (
 	"ringo/network/packet"
 )
 
-// ID is an entry of a Table. It is valid until the next call that adds or finds another entry.
+// An ID identifies an entry of a Table. It is valid until the next call that adds or finds another entry.
 type ID int32
 
 // None is no entry.
@@ -14,58 +14,62 @@ const None ID = 0
 
 // Conn is the entry of a connection.
 type Conn struct {
-	Mark      uint32    // for the table's user; 0 in a new entry
-	Direction Direction // of its first packet
+	// Generation identifies the state of the table's user under which the connection was admitted: a firewall's rules,
+	// or a NAT guest's run. The user sets it, and compares it to notice that this state has changed. It is 0 in a new
+	// or imported entry.
+	Generation uint32
+	Original   Direction // the direction of its first packet
 
 	state        state
-	progress     progress
+	status       status
 	share        Share
-	seen         int32     // in seconds
-	acks         [2]uint32 // the last one in each direction; during the handshake, the one that is due
+	seen         int32     // the time of its last packet, in seconds
+	acks         [2]uint32 // the last acknowledgement in each direction; during the handshake, the expected one
 	older, newer ID        // in the list of its state
 }
 
-// Share stands for the source that an entry counts against. Sources may have the same one.
+// A Share is an account against which entries are counted, so that one source cannot fill the table. Several sources
+// may have the same share.
 type Share uint16
 
 const shares = 1024
 
-// list has the entries of a state, in the order of their last packets, and so of their expiry.
+// A list has the entries of one state. They are ordered by their last packets, and therefore by their expiry.
 type list struct{ oldest, newest ID }
 
 // Config describes a table.
 type Config struct {
 	Size int // entries
-	// Aliases gives each entry a second key, such as the one that NAT translates the first to.
-	Aliases bool
+	// NAT gives each entry a second tuple, to which the first is translated.
+	NAT bool
 }
 
 // Cost is the memory of such a table, in bytes.
 func (c Config) Cost() uint64 {
 	const conn, slot, head, fixed = 32, 48, 4, 8 << 10
 	index := (c.Size+1)*slot + buckets(c.Size)*head
-	if c.Aliases {
+	if c.NAT {
 		index *= 2
 	}
 	return uint64((c.Size+1)*conn + index + fixed)
 }
 
-// Table has connections. Its user locks it. The times of its calls never go back.
+// A Table holds connections. Its user provides the locking, and passes times that never decrease.
 type Table struct {
-	conns         []Conn // by ID
-	keys, aliases index
-	lists         [states]list
-	used          int           // entries that are not free
-	active        int           // those that are not spare either
-	shares        [shares]int32 // parts of active
-	swept         int32         // when no entry was left to expire
+	conns              []Conn // by ID
+	tuples, translated index
+	lists              [states]list
+	used               int           // entries that are not free
+	active             int           // entries that are neither free nor spare
+	shares             [shares]int32 // the active entries of each share
+	swept              int32         // the last second in which all expired entries were removed
 }
 
 // New makes an empty table.
 func New(c Config) *Table {
-	t := &Table{conns: make([]Conn, c.Size+1), keys: newIndex(c.Size), swept: -1}
-	if c.Aliases {
-		t.aliases = newIndex(c.Size)
+	t := &Table{conns: make([]Conn, c.Size+1), tuples: newIndex(c.Size), swept: -1}
+	if c.NAT {
+		t.translated = newIndex(c.Size)
 	}
 	for id := range c.Size {
 		t.push(ID(id+1), free)
@@ -76,7 +80,7 @@ func New(c Config) *Table {
 // Size is how many entries the table holds.
 func (t *Table) Size() int { return len(t.conns) - 1 }
 
-// Len counts the entries.
+// Len removes the expired entries, and counts the others.
 func (t *Table) Len(now time.Duration) int {
 	t.expire(seconds(now), t.used)
 	return t.used
@@ -85,21 +89,23 @@ func (t *Table) Len(now time.Duration) int {
 // Conn returns an entry.
 func (t *Table) Conn(id ID) *Conn { return &t.conns[id] }
 
-// Key returns the key of an entry.
-func (t *Table) Key(id ID) *Key { return &t.keys.slots[id].key }
+// Tuple returns the tuple of an entry.
+func (t *Table) Tuple(id ID) *Tuple { return &t.tuples.slots[id].tuple }
 
-// Alias returns what SetAlias was given.
-func (t *Table) Alias(id ID) *Key { return &t.aliases.slots[id].key }
+// Translated returns the tuple that SetTranslated has given an entry.
+func (t *Table) Translated(id ID) *Tuple { return &t.translated.slots[id].tuple }
 
-// SetAlias gives a new entry its second key, which no other has.
-func (t *Table) SetAlias(id ID, k *Key) { t.aliases.add(id, k) }
+// SetTranslated gives a new entry its translated tuple. No other connection may have the same one.
+func (t *Table) SetTranslated(id ID, k *Tuple) { t.translated.add(id, k) }
 
-// Find returns the entry with a key, or None.
-func (t *Table) Find(k *Key, now time.Duration) ID { return t.unexpired(t.keys.find(k), seconds(now)) }
+// Find returns the entry with a tuple, or None.
+func (t *Table) Find(k *Tuple, now time.Duration) ID {
+	return t.unexpired(t.tuples.find(k), seconds(now))
+}
 
-// FindAlias is Find by the second key.
-func (t *Table) FindAlias(k *Key, now time.Duration) ID {
-	return t.unexpired(t.aliases.find(k), seconds(now))
+// FindTranslated returns the entry with a translated tuple, or None.
+func (t *Table) FindTranslated(k *Tuple, now time.Duration) ID {
+	return t.unexpired(t.translated.find(k), seconds(now))
 }
 
 func (t *Table) unexpired(id ID, now int32) ID {
@@ -114,27 +120,28 @@ func (c *Conn) expired(now int32) bool { return now-c.seen > timeouts[c.state] }
 
 // ShareOf returns the share of an address.
 func (t *Table) ShareOf(a Addr) Share {
-	return Share(fold(a.Hi^t.keys.seed[0], a.Lo^t.keys.seed[1]) % shares)
+	return Share(fold(a.Hi^t.tuples.seed[0], a.Lo^t.tuples.seed[1]) % shares)
 }
 
-// Add makes an entry for the first packet of a connection, whose key has none. It returns None if
+// Add creates an entry for the first packet of a connection. Its tuple must not have an entry yet. Add returns None if
 // there is no room.
 func (t *Table) Add(h *Headers, s Share, now time.Duration) ID {
-	c := Conn{Direction: h.Direction, share: s % shares}
-	if h.Protocol == packet.ProtocolTCP && h.Kind == Data { // its handshake was before the table
-		c.progress, c.acks[h.Direction&1] = confirmed, h.Ack
+	c := Conn{Original: h.Direction, share: s % shares}
+	if h.Protocol == packet.ProtocolTCP && h.Kind == Data { // picked up in mid-stream: the table has missed the handshake
+		c.status, c.acks[h.Direction&1] = assured, h.Ack
 	}
 	if t.exceeds(c.share, seconds(now)) {
 		return None
 	}
-	return t.insert(&h.Key, c, c.progress.state(h.Protocol), seconds(now))
+	return t.insert(&h.Tuple, c, c.status.state(h.Protocol), seconds(now))
 }
 
-// AddDatagram notes that a first fragment was passed on. It returns the entry of its datagram, or None.
+// AddDatagram records that a first fragment was passed on. It returns the entry for the datagram's later fragments, or
+// None if there is no room. In such an entry, acks[0] is the offset at which the first fragment ends.
 func (t *Table) AddDatagram(h *Headers, s Share, now time.Duration) ID {
-	k, c := h.Datagram(), Conn{Direction: h.Direction, share: s % shares}
+	k, c := h.FragmentTuple(), Conn{Original: h.Direction, share: s % shares}
 	if id := t.Find(&k, now); id != None {
-		c.acks = t.conns[id].acks // the receiver may have kept either
+		c.acks = t.conns[id].acks // a second first fragment: the receiver may have kept either, so the longer counts
 		t.Remove(id)
 	}
 	c.acks[0] = max(c.acks[0], uint32(h.End))
@@ -144,10 +151,10 @@ func (t *Table) AddDatagram(h *Headers, s Share, now time.Duration) ID {
 	return t.insert(&k, c, fragment, seconds(now))
 }
 
-// FindDatagram returns the entry for a later fragment. It is None unless the first fragment was passed
-// on, and this one cannot overwrite it.
+// FindDatagram returns the entry for a later fragment. It returns None unless the first fragment was passed on, and
+// this fragment does not overlap it.
 func (t *Table) FindDatagram(h *Headers, now time.Duration) ID {
-	k := h.Datagram()
+	k := h.FragmentTuple()
 	id := t.Find(&k, now)
 	if id != None && uint32(h.Offset) < t.conns[id].acks[0] {
 		return None
@@ -155,8 +162,8 @@ func (t *Table) FindDatagram(h *Headers, now time.Duration) ID {
 	return id
 }
 
-// exceeds reports whether a share may have no more entries. The last quarter of the table is for those with less
-// than a sixteenth of it.
+// exceeds reports whether a share is refused another entry. The last quarter of the table is kept for shares that hold
+// at most a sixteenth of it.
 func (t *Table) exceeds(s Share, now int32) bool {
 	if now != t.swept {
 		t.expire(now, expireAtOnce)
@@ -165,7 +172,7 @@ func (t *Table) exceeds(s Share, now int32) bool {
 	return t.active >= size-size/4 && int(t.shares[s]) > size/16
 }
 
-func (t *Table) insert(k *Key, c Conn, s state, seen int32) ID {
+func (t *Table) insert(k *Tuple, c Conn, s state, seen int32) ID {
 	id := t.vacate()
 	if id == None {
 		return None
@@ -174,12 +181,12 @@ func (t *Table) insert(k *Key, c Conn, s state, seen int32) ID {
 	c.seen = seen
 	t.conns[id] = c
 	t.push(id, s)
-	t.keys.add(id, k)
+	t.tuples.add(id, k)
 	t.used++
 	return id
 }
 
-// expireAtOnce bounds the work for one packet.
+// expireAtOnce is the most entries that one packet removes, which limits its latency.
 const expireAtOnce = 8
 
 // expire removes up to n entries that are too old.
@@ -196,7 +203,7 @@ func (t *Table) expire(now int32, n int) {
 	t.swept = now
 }
 
-// vacate returns a free entry, or None.
+// vacate returns a free entry, and evicts one if necessary. It returns None if no entry may be evicted.
 func (t *Table) vacate() ID {
 	for s := free; s < firstKept; s++ {
 		if id := t.lists[s].oldest; id != None {
@@ -211,13 +218,13 @@ func (t *Table) vacate() ID {
 
 // Remove frees an entry.
 func (t *Table) Remove(id ID) {
-	t.keys.remove(id)
-	t.aliases.remove(id)
+	t.tuples.remove(id)
+	t.translated.remove(id)
 	t.move(id, free, 0)
 	t.used--
 }
 
-// move makes an entry the newest of a state.
+// move puts an entry at the newest end of a state's list.
 func (t *Table) move(id ID, s state, now int32) {
 	t.unlink(id)
 	t.conns[id].seen = now

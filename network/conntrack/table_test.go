@@ -12,7 +12,7 @@ import (
 )
 
 func TestCostIsWhatATableTakes(t *testing.T) {
-	for _, c := range []Config{{Size: 50_000}, {Size: 50_000, Aliases: true}} {
+	for _, c := range []Config{{Size: 50_000}, {Size: 50_000, NAT: true}} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		table := New(c)
@@ -34,7 +34,7 @@ func (t *Table) check(test *testing.T) {
 			all++
 			if c.state != free {
 				used++
-				require.True(test, t.keys.find(t.Key(id)) == id && t.aliases.find(t.Alias(id)) == id)
+				require.True(test, t.tuples.find(t.Tuple(id)) == id && t.translated.find(t.Translated(id)) == id)
 			}
 			if c.state >= firstPending {
 				active++
@@ -47,25 +47,25 @@ func (t *Table) check(test *testing.T) {
 }
 
 func TestRandomTraffic(t *testing.T) {
-	r, table, now := rand.New(rand.NewPCG(1, 2)), New(Config{Size: 64, Aliases: true}), time.Duration(0)
-	kept, refused := map[Key]bool{}, 0
+	r, table, now := rand.New(rand.NewPCG(1, 2)), New(Config{Size: 64, NAT: true}), time.Duration(0)
+	kept, refused := map[Tuple]bool{}, 0
 	for i := range 50_000 {
 		now += time.Duration(r.IntN(100)) * time.Millisecond
-		h := Headers{Key: Key{Remote: Addr{Lo: r.Uint64N(20)}, RemotePort: uint16(r.IntN(5)), Protocol: packet.ProtocolUDP}, Kind: Data, Direction: Direction(r.IntN(2))}
+		h := Headers{Tuple: Tuple{Remote: Addr{Lo: r.Uint64N(20)}, RemotePort: uint16(r.IntN(5)), Protocol: packet.ProtocolUDP}, Kind: Data, Direction: Direction(r.IntN(2))}
 		if r.IntN(4) > 0 {
 			h.Protocol, h.Flags = packet.ProtocolTCP, []uint8{SYN, SYN | ACK, ACK, ACK, FIN | ACK, RST}[r.IntN(6)]
 			h.Kind = kindByFlags[h.Flags]
 		}
-		id := table.Find(&h.Key, now)
-		require.False(t, id == None && kept[h.Key], "an established connection is lost")
+		id := table.Find(&h.Tuple, now)
+		require.False(t, id == None && kept[h.Tuple], "an established connection is lost")
 		if id != None {
 			table.Update(id, &h, now)
-			kept[h.Key] = table.conns[id].state == established
+			kept[h.Tuple] = table.conns[id].state == established
 		} else if id = table.Add(&h, table.ShareOf(h.Remote), now); id != None {
-			alias := h.Key
-			alias.Local.Lo = 1
-			table.SetAlias(id, &alias)
-			require.Equal(t, id, table.FindAlias(&alias, now))
+			translated := h.Tuple
+			translated.Local.Lo = 1
+			table.SetTranslated(id, &translated)
+			require.Equal(t, id, table.FindTranslated(&translated, now))
 		} else {
 			refused++
 		}

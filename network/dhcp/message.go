@@ -81,7 +81,7 @@ func read(b []byte, hardware ether.MAC) (*message, error) {
 	return readMessage(b)
 }
 
-// readMessage reads one of either side, of at least atOptions bytes.
+// readMessage parses a message of a client or a server. b has at least atOptions bytes.
 func readMessage(b []byte) (*message, error) {
 	if binary.BigEndian.Uint32(b[atCookie:]) != cookie {
 		return nil, errMessage

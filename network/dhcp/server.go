@@ -10,7 +10,7 @@ import (
 	"ringo/network/ether"
 )
 
-// What only a server reads or writes.
+// Message types, options and fields that only a server uses.
 const (
 	inform kind = 8
 
@@ -27,7 +27,7 @@ const (
 // Purpose is what a client wants of a server.
 type Purpose int
 
-// The purposes. A release has none, since leases are kept.
+// The purposes. DHCPRELEASE has none, since the server keeps a lease anyway.
 const (
 	Discovering Purpose = 1 + iota // it looks for an address
 	Requesting                     // it takes or renews Address
@@ -41,14 +41,14 @@ var purposes = map[kind]Purpose{discover: Discovering, request: Requesting, decl
 type Request struct {
 	Purpose Purpose
 	Address netip.Addr
-	Server  netip.Addr // the one that is meant; the zero value is any
+	Server  netip.Addr // the server that the client addresses; the zero value means any
 
 	header   []byte // up to the end of the hardware address
 	clientID []byte
 }
 
-// ReadRequest reads a frame with an IPv4 header without options, and UDP. It refuses what comes through a relay
-// or is for another MAC address than the sender's.
+// ReadRequest parses a client's frame, whose IPv4 header has no options. It refuses a relayed message, and a message
+// for another MAC address than the sender's.
 func ReadRequest(frame []byte) (*Request, bool) {
 	b, from, ok := unwrap(frame)
 	if !ok || len(b) < atOptions || b[0] != bootRequest || b[1] != ethernet || int(b[2]) != len(from) ||
@@ -81,8 +81,8 @@ type Server struct {
 	LeaseTime time.Duration
 }
 
-// Grant returns the frame with an offer or an acknowledgement. For Informing, address is the zero value. host
-// is told to the client if it is a valid host name.
+// Grant returns the frame with an offer or an acknowledgement. For Informing, address is the zero value. The client is
+// told host as its name, if that is a valid host name.
 func (s *Server) Grant(q *Request, address netip.Addr, host string) []byte {
 	k := ack
 	if q.Purpose == Discovering {
@@ -145,7 +145,7 @@ func (s *Server) finish(b []byte, to netip.Addr) []byte {
 	return frame
 }
 
-// appendOption leaves out an empty one.
+// appendOption appends an option, unless its value is empty.
 func appendOption(b []byte, option byte, value []byte) []byte {
 	if len(value) == 0 {
 		return b

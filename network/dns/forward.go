@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxUpstreams = 3               // that one query tries
-	answerTime   = 3 * time.Second // of each
+	maxUpstreams = 3               // how many servers one query tries
+	answerTime   = 3 * time.Second // how long each of them may take
 )
 
 var errMessage = errors.New("not the expected DNS message")
@@ -24,7 +24,7 @@ type Upstream struct {
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// forward asks the upstreams by udp or tcp, beginning with the one that has answered last.
+// forward sends a query to the upstream servers, by "udp" or "tcp". It begins with the server that has answered last.
 func (s *Server) forward(ctx context.Context, network string, q *query) []byte {
 	list, first := s.Upstreams(), int(s.preferred.Load())
 	q.limitSize()

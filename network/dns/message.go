@@ -43,13 +43,14 @@ type query struct {
 	kind, class uint16
 }
 
-// readQuery is nil for what deserves no answer. A code other than noError is the answer.
+// readQuery parses a guest's message. It returns nil for a message that gets no answer. A code other than noError is
+// the error to answer with.
 func readQuery(b []byte) (*query, code) {
 	if len(b) < headerSize || be.Uint16(b[2:])&flagAnswer != 0 {
 		return nil, formatError
 	}
 	q := &query{message: b, end: headerSize}
-	if be.Uint16(b[2:])&opcodeBits != 0 { // an update would come from the node's address
+	if be.Uint16(b[2:])&opcodeBits != 0 { // a forwarded update would seem to come from the node itself
 		return q, notImplemented
 	}
 	at := headerSize
@@ -67,7 +68,7 @@ func readQuery(b []byte) (*query, code) {
 	return q, noError
 }
 
-// lower changes only ASCII letters.
+// lower returns a copy of b with its ASCII letters in lower case.
 func lower(b []byte) []byte {
 	b = slices.Clone(b)
 	for i, c := range b {
@@ -85,7 +86,8 @@ func (q *query) limitSize() {
 	}
 }
 
-// isAnsweredBy compares the ID and the question, which an error may lack.
+// isAnsweredBy reports whether b answers the query. It compares the ID and the question; an error answer may omit the
+// question.
 func (q *query) isAnsweredBy(b []byte, id uint16) bool {
 	if len(b) < headerSize || be.Uint16(b) != id || be.Uint16(b[2:])&flagAnswer == 0 {
 		return false
@@ -93,7 +95,7 @@ func (q *query) isAnsweredBy(b []byte, id uint16) bool {
 	return be.Uint16(b[4:]) == 0 || len(b) >= q.end && bytes.Equal(lower(b[headerSize:q.end]), lower(q.message[headerSize:q.end]))
 }
 
-// answer makes one without records.
+// answer builds an answer without records.
 func (q *query) answer(c code, flags uint16) []byte {
 	b := slices.Clone(q.message[:q.end])
 	be.PutUint16(b[2:], be.Uint16(b[2:])&(opcodeBits|flagRecursionDesired)|flagAnswer|flagRecursionAvailable|flags|uint16(c))
@@ -104,7 +106,7 @@ func (q *query) answer(c code, flags uint16) []byte {
 	return b
 }
 
-// record makes an authoritative answer, which has the record if the query is for its type.
+// record builds an authoritative answer. It contains the record only if the query asks for this type.
 func (q *query) record(kind uint16, data []byte) []byte {
 	const questionName = 0xC000 | headerSize
 	b := q.answer(noError, flagAuthoritative)

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// Forwarded queries and TCP connections are bounded for each VM, and in all. A connection counts as several.
+	// The limits on forwarded queries in flight, for each VM and in total. A TCP connection counts as connectionWeight
+	// queries.
 	maxOfVM, maxInAll = 32, 512
 	connectionWeight  = 8
 
@@ -41,7 +42,7 @@ type Server struct {
 type Stats struct {
 	Queries uint64
 	Failed  uint64 // no upstream has answered
-	Dropped uint64 // their VM had too many open; connections too
+	Dropped uint64 // queries and connections refused because too many were open
 }
 
 // Stats returns the counters.
@@ -49,11 +50,11 @@ func (s *Server) Stats() Stats {
 	return Stats{s.counts.queries.Load(), s.counts.failed.Load(), s.counts.dropped.Load()}
 }
 
-// admit counts some load against the VM with an address, until done is called. done is nil if there is no room. The
-// last quarter is for VMs without any load.
+// admit charges a query or a connection to the VM that has the address from, until done is called. It returns nil if a
+// limit is reached. The last quarter of the total is kept for VMs that have nothing open.
 func (s *Server) admit(from net.Addr, weight int) (done func()) {
-	source, _ := netip.ParseAddrPort(from.String()) // without one it counts as no VM's
-	vm := s.Hosts.Holder(source.Addr().Unmap())
+	source, _ := netip.ParseAddrPort(from.String()) // an unparsable address belongs to no VM
+	vm := s.Hosts.VMAt(source.Addr().Unmap())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.load[vm]+weight > maxOfVM || s.total+weight > maxInAll || s.load[vm] > 0 && s.total >= maxInAll-maxInAll/4 {
@@ -74,7 +75,8 @@ func (s *Server) admit(from net.Addr, weight int) (done func()) {
 	}
 }
 
-// resolve returns the answer that needs no upstream, else the query to forward, else neither.
+// resolve handles a guest's message as far as it can without an upstream server. It returns either the answer or the
+// query to forward. For a message that gets no answer it returns neither.
 func (s *Server) resolve(message []byte) (answer []byte, forward *query) {
 	q, c := readQuery(message)
 	if q == nil {
@@ -159,7 +161,7 @@ func (s *Server) serve(ctx context.Context, c net.Conn) error {
 	}
 }
 
-// abort closes a connection so that nothing of it is kept, since guests decide how many there are.
+// abort resets a connection, so that it leaves no state behind. Guests decide how many connections there are.
 func abort(c net.Conn) {
 	if l, ok := c.(interface{ SetLinger(int) error }); ok {
 		_ = l.SetLinger(0)

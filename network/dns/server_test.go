@@ -20,7 +20,7 @@ func (h hosts) Lookup(vm string) (netip.Addr, bool) {
 	return a, ok
 }
 
-func (h hosts) Holder(a netip.Addr) string {
+func (h hosts) VMAt(a netip.Addr) string {
 	for vm := range h {
 		if h[vm] == a {
 			return vm

@@ -8,13 +8,13 @@ import (
 
 // Hosts knows the VMs of a network.
 type Hosts interface {
-	// Lookup takes a name in lower case. A VM that is known may have no address.
+	// Lookup returns the address of a VM, whose name is in lower case. A known VM may have no address.
 	Lookup(vm string) (a netip.Addr, known bool)
-	// Holder is "" for an address of no VM.
-	Holder(a netip.Addr) (vm string)
+	// VMAt returns the VM that has an address, or "".
+	VMAt(a netip.Addr) (vm string)
 }
 
-// local answers a query for a VM's name or address; nil for any other.
+// local answers a query for a VM's name or address. It returns nil for any other query.
 func (s *Server) local(q *query) []byte {
 	name := strings.Join(q.labels, ".")
 	vm, inDomain := strings.CutSuffix(name, "."+s.Domain)
@@ -27,8 +27,8 @@ func (s *Server) local(q *query) []byte {
 	switch isReverse = isReverse && s.Subnet.Contains(a); {
 	case name == s.Domain:
 		return q.record(typeA, nil)
-	case isReverse && s.Hosts.Holder(a) != "":
-		return q.record(typePTR, encodeName(s.Hosts.Holder(a)+"."+s.Domain))
+	case isReverse && s.Hosts.VMAt(a) != "":
+		return q.record(typePTR, encodeName(s.Hosts.VMAt(a)+"."+s.Domain))
 	case isReverse, inDomain:
 		return q.answer(nameError, flagAuthoritative)
 	}
@@ -46,7 +46,7 @@ func reverseOf(labels []string) (netip.Addr, bool) {
 	return a, err == nil
 }
 
-// encodeName is nil for a name with an empty label.
+// encodeName returns a name in wire format, or nil if it has an empty label.
 func encodeName(name string) (b []byte) {
 	for label := range strings.SplitSeq(name, ".") {
 		if label == "" {

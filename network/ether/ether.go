@@ -55,9 +55,10 @@ type Frame struct {
 	Offload
 	// Priority lets it take the room that a NIC keeps for the node's own frames. Only the switch sets it.
 	Priority bool
-	// Routed: the node passes it on for a guest. It gets no priority, and keeps Valid.
+	// Routed says that the node's NAT router forwards the frame for a guest. It gets no priority, and keeps Valid.
 	Routed bool
-	// Checked: package network/packet has checked Offload, and the headers are a copy that no guest can change.
+	// Checked says that package network/packet has validated Offload, and that the headers are a copy that no guest can
+	// change.
 	Checked bool
 	// Flow is the sender's hash of its connection, the same for all its frames; 0 is unknown.
 	Flow uint32
@@ -86,7 +87,7 @@ type Port interface {
 
 // Rated is a Link that may know its speed.
 type Rated interface {
-	// Speed is in Mbit/s; 0 if it is not known.
+	// Speed returns the speed in Mbit/s, or 0 if it is unknown.
 	Speed() int
 }
 

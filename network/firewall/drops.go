@@ -21,25 +21,26 @@ const (
 
 // Drop describes a dropped packet.
 type Drop struct {
-	conntrack.Key
+	conntrack.Tuple
 	Direction conntrack.Direction
 	Kind      conntrack.Kind
 	Reason    Reason
 }
 
-// dropLog has the first drops since it was read.
+// dropLog lists the first few drops since it was last read.
 type dropLog struct {
 	drops [8]Drop
-	count int // also those that found no room
+	count int // includes the drops that did not fit in the list
 }
 
-// dropped counts a drop. Broadcasts of neighbours are not listed, since they would crowd out the rest. The lock is held.
+// dropped counts a drop, and lists it if the policy has Log. Broadcasts of neighbours are not listed, since they would
+// crowd out the rest. The caller holds the lock.
 func (f *Filter) dropped(why Reason, h *conntrack.Headers, broadcast bool) {
 	f.drops[why]++
 	l := &f.log
 	if f.policy.Log && !broadcast {
 		if l.count < len(l.drops) {
-			l.drops[l.count] = Drop{h.Key, h.Direction, h.Kind, why}
+			l.drops[l.count] = Drop{h.Tuple, h.Direction, h.Kind, why}
 		}
 		l.count++
 	}

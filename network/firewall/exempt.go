@@ -17,8 +17,8 @@ const (
 	listenerReport2        = 143
 )
 
-// isDiscovery reports whether an untracked packet is a host's part of neighbour discovery or MLD. Their hop
-// limits keep them on the link.
+// isDiscovery reports whether an untracked packet is one that a host needs for neighbour discovery or MLD. The required
+// hop limits ensure that it comes from the same link.
 func isDiscovery(h *conntrack.Headers) bool {
 	if h.Protocol != packet.ProtocolICMPv6 || h.Fragment {
 		return false
@@ -39,8 +39,8 @@ func isDiscovery(h *conntrack.Headers) bool {
 	return false
 }
 
-// isDHCPClient reports whether a packet is from or for the guest's client of DHCP or DHCPv6. Its answers
-// cannot be tracked, since they do not come from the address that was asked.
+// isDHCPClient reports whether a packet is from or to the guest's DHCP or DHCPv6 client. Such an exchange cannot be
+// tracked, since the answer does not come from the address that was asked.
 func isDHCPClient(h *conntrack.Headers) bool {
 	if h.IPv6 {
 		return h.Protocol == packet.ProtocolUDP && h.LocalPort == 546 && h.RemotePort == 547
@@ -48,5 +48,5 @@ func isDHCPClient(h *conntrack.Headers) bool {
 	return h.Protocol == packet.ProtocolUDP && h.LocalPort == 68 && h.RemotePort == 67
 }
 
-// Exempt reports whether packets with a key pass whatever the rules say.
-func Exempt(k *conntrack.Key) bool { return isDHCPClient(&conntrack.Headers{Key: *k}) }
+// Exempt reports whether packets with a tuple pass whatever the rules say.
+func Exempt(k *conntrack.Tuple) bool { return isDHCPClient(&conntrack.Headers{Tuple: *k}) }

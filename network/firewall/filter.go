@@ -14,14 +14,14 @@ type Filter struct {
 
 	mu         sync.Mutex
 	policy     Policy
-	generation uint32 // of policy; the Mark of the connections that it allows
+	generation uint32 // counts the policies; a connection that this one allows has it as its Generation
 	table      *conntrack.Table
 	now        time.Duration // when the lock was taken
 	drops      [reasons]uint64
 	log        dropLog
 }
 
-// New makes a filter that tracks up to so many connections. clock never goes back, and may be coarse.
+// New returns a filter that tracks up to the given number of connections. clock must never go back, and may be coarse.
 func New(p Policy, connections int, clock func() time.Duration) *Filter {
 	return &Filter{clock: clock, policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections})}
 }
@@ -42,7 +42,8 @@ func (f *Filter) SetPolicy(p Policy) {
 	f.generation++
 }
 
-// Passes decides on a frame to the guest if inbound, else from it. vlan is 0 unless the guest sees a tag.
+// Passes decides whether a frame may pass. inbound says that it goes to the guest. vlan is 0 unless the guest sees a
+// tag.
 func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16) bool {
 	d := conntrack.Out
 	if inbound {
@@ -70,7 +71,7 @@ func (f *Filter) check(p *packet.Packet, h *conntrack.Headers) Reason {
 			why = Denied
 		}
 	case conntrack.Error:
-		if id := f.table.Find(&h.Key, f.now); id == conntrack.None || !f.stillAllowed(id) {
+		if id := f.table.Find(&h.Tuple, f.now); id == conntrack.None || !f.stillAllowed(id) {
 			why = f.ifRules(h, NoConnection)
 		}
 	case conntrack.LaterFragment:
@@ -91,7 +92,7 @@ func (f *Filter) check(p *packet.Packet, h *conntrack.Headers) Reason {
 	return why
 }
 
-// ifRules drops a packet only in a direction that has rules.
+// ifRules returns why if the packet's direction has rules. In a direction without rules everything passes.
 func (f *Filter) ifRules(h *conntrack.Headers, why Reason) Reason {
 	if len(f.policy.Chains[h.Direction&1]) == 0 {
 		return passed
@@ -102,12 +103,12 @@ func (f *Filter) ifRules(h *conntrack.Headers, why Reason) Reason {
 // tracked decides on a packet that may belong to a connection.
 func (f *Filter) tracked(h *conntrack.Headers) Reason {
 	t := f.table
-	id := t.Find(&h.Key, f.now)
+	id := t.Find(&h.Tuple, f.now)
 	if id == conntrack.None {
 		return f.open(h)
 	}
 	c := t.Conn(id)
-	if h.Kind == conntrack.Opening && (c.Ended() || c.Direction != h.Direction) { // it is no reply, whatever its ports
+	if h.Kind == conntrack.Opening && (c.Ended() || c.Original != h.Direction) { // a new connection, whatever its ports
 		if !f.meetsRules(h) {
 			return Denied
 		}
@@ -117,7 +118,7 @@ func (f *Filter) tracked(h *conntrack.Headers) Reason {
 	if h.Flags&conntrack.SYN != 0 && c.Ended() { // it answers a SYN that was dropped
 		return f.ifRules(h, NoConnection)
 	}
-	if c.Mark != f.generation && !f.stillAllowed(id) {
+	if c.Generation != f.generation && !f.stillAllowed(id) {
 		t.Block(id, f.now)
 		return Denied
 	}
@@ -125,7 +126,7 @@ func (f *Filter) tracked(h *conntrack.Headers) Reason {
 	return passed
 }
 
-// open decides on a packet without a connection.
+// open decides on a packet that belongs to no tracked connection.
 func (f *Filter) open(h *conntrack.Headers) Reason {
 	switch {
 	case h.Kind == conntrack.Answer:
@@ -143,26 +144,26 @@ func (f *Filter) add(h *conntrack.Headers) Reason {
 	if id == conntrack.None {
 		return TableFull
 	}
-	f.table.Conn(id).Mark = f.generation
+	f.table.Conn(id).Generation = f.generation
 	return passed
 }
 
 // meetsRules reports whether the rules allow a packet, and counts the hit.
 func (f *Filter) meetsRules(h *conntrack.Headers) bool {
-	v := f.policy.Decide(&h.Key, h.Direction)
+	v := f.policy.Decide(&h.Tuple, h.Direction)
 	if v.Chain != nil {
 		v.Chain.hits[v.Rule].Add(1)
 	}
 	return v.Allow
 }
 
-// stillAllowed reports whether the present rules allow a connection.
+// stillAllowed reports whether the current rules allow a connection. It evaluates them only once after each change.
 func (f *Filter) stillAllowed(id conntrack.ID) bool {
 	c := f.table.Conn(id)
-	if c.Mark != f.generation && f.policy.Decide(f.table.Key(id), c.Direction).Allow {
-		c.Mark = f.generation
+	if c.Generation != f.generation && f.policy.Decide(f.table.Tuple(id), c.Original).Allow {
+		c.Generation = f.generation
 	}
-	return c.Mark == f.generation
+	return c.Generation == f.generation
 }
 
 // Export encodes the connections as records of conntrack.RecordSize.
@@ -172,8 +173,8 @@ func (f *Filter) Export() []byte {
 	return f.table.Export(nil, f.now)
 }
 
-// Import takes whole records of Export, and returns how many found no room. Their connections meet this
-// filter's rules.
+// Import adds the connections that Export has encoded, and returns how many have found no room. Each is checked against
+// this filter's rules with its next packet.
 func (f *Filter) Import(records []byte) (lost int, err error) {
 	f.lock()
 	defer f.mu.Unlock()

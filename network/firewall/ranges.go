@@ -9,14 +9,14 @@ import (
 	"ringo/network/conntrack"
 )
 
-// number is an address or a service.
+// number is an address, or a protocol with a port, as an integer of 128 bits.
 type number = conntrack.Addr
 
 func compare(a, b number) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
 // span says that a rule, or a Set, matches the numbers from first to last.
 type span struct {
-	owner       int // the rules come first, then the Sets
+	owner       int // the index of the rule; the Sets are numbered after the rules
 	first, last number
 }
 
@@ -26,16 +26,17 @@ type ranges struct {
 	sets   [][]uint64 // a bit for each rule; equal ones share their memory
 }
 
-// edge is where a span begins (+1), or the number after its end (-1).
+// An edge is a number at which a span begins (step +1), or the number after its end (step -1).
 type edge struct {
 	at          number
 	owner, step int
 }
 
-// words is the length of a bit set.
+// words returns how many words a bit set of the given size needs.
 func words(size int) int { return (size + 63) / 64 }
 
-// newRanges takes in users the rules that name each Set.
+// newRanges divides the numbers at the edges of all spans. users has, for each Set, the bit set of the rules that name
+// it.
 func newRanges(spans []span, rules int, users [][]uint64) ranges {
 	edges := make([]edge, 0, 2*len(spans))
 	for _, s := range spans {
@@ -49,7 +50,7 @@ func newRanges(spans []span, rules int, users [][]uint64) ranges {
 
 	var r ranges
 	open, own, set := make([]int, rules+len(users)), make([]uint64, words(rules)), make([]uint64, words(rules))
-	var inSets []int // those that have the number
+	var inSets []int // the Sets that contain the current number
 	known, name := map[string][]uint64{}, []byte(nil)
 	for at := (number{}); ; at = edges[0].at {
 		for ; len(edges) > 0 && edges[0].at == at; edges = edges[1:] {

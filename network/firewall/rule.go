@@ -18,8 +18,8 @@ type Service struct {
 // Rule allows or denies new connections.
 type Rule struct {
 	Allow bool
-	// Services, and Peers with Sets, are what it matches, unless AnyService or AnyPeer is set. A peer is the
-	// remote address.
+	// The rule matches a connection to one of Services whose remote address is in Peers or Sets. AnyService and AnyPeer
+	// each lift one of the two conditions.
 	Services            []Service
 	Peers               []netip.Prefix
 	Sets                []*Set
@@ -39,7 +39,8 @@ type Chain struct {
 	peers4, peers6 ranges
 }
 
-// Compile makes a chain. It goes on counting the hits of last, which is nil or has as many rules.
+// Compile builds a chain from rules. last is nil, or the previous chain with the same number of rules, whose hit
+// counters the new chain continues.
 func Compile(name string, rules []Rule, last *Chain) *Chain {
 	c := &Chain{Name: name, hits: make([]atomic.Uint64, len(rules))}
 	if last != nil {
@@ -55,7 +56,7 @@ func Compile(name string, rules []Rule, last *Chain) *Chain {
 			}
 		}
 	}
-	var users [][]uint64 // of each Set
+	var users [][]uint64 // for each Set, the rules that name it
 	places := map[*Set]int{}
 	for i, r := range rules {
 		c.allow = append(c.allow, r.Allow)
@@ -93,11 +94,12 @@ func prefixSpan(owner int, p netip.Prefix) span {
 	return span{owner, first, last}
 }
 
-// Hits counts the packets that have met a rule: one for each allowed connection, and each denied packet.
+// Hits returns how many packets a rule has decided: the first packet of each allowed connection, and each denied
+// packet.
 func (c *Chain) Hits(rule int) uint64 { return c.hits[rule].Load() }
 
-// match returns the first rule for a connection that is opened in a direction, or -1.
-func (c *Chain) match(k *conntrack.Key, d conntrack.Direction) int {
+// match returns the index of the first rule that matches a connection, or -1. d is the connection's original direction.
+func (c *Chain) match(k *conntrack.Tuple, d conntrack.Direction) int {
 	peers := &c.peers4
 	if k.IPv6 {
 		peers = &c.peers6
@@ -115,7 +117,7 @@ func (c *Chain) match(k *conntrack.Key, d conntrack.Direction) int {
 // Policy has the chains of a NIC by direction. A direction with a chain drops what no rule allows.
 type Policy struct {
 	Chains [2][]*Chain
-	Log    bool // Filter.Dropped lists dropped packets
+	Log    bool // makes Filter.Dropped list dropped packets
 }
 
 // Verdict is the decision on a new connection.
@@ -125,8 +127,8 @@ type Verdict struct {
 	Rule  int
 }
 
-// Decide returns the verdict on a connection that is opened in a direction. It counts no hit.
-func (p *Policy) Decide(k *conntrack.Key, d conntrack.Direction) Verdict {
+// Decide returns the verdict on a new connection whose original direction is d. It counts no hit.
+func (p *Policy) Decide(k *conntrack.Tuple, d conntrack.Direction) Verdict {
 	chains := p.Chains[d&1]
 	for _, c := range chains {
 		if i := c.match(k, d); i >= 0 {

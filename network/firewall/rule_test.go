@@ -71,7 +71,7 @@ func FuzzClassifier(f *testing.F) {
 				return (x.AnyPeer || slices.ContainsFunc(peers, func(p netip.Prefix) bool { return p.Contains(peer) })) &&
 					(x.AnyService || slices.ContainsFunc(x.Services, func(s Service) bool { return s.Protocol == protocol && s.First <= port && port <= s.Last }))
 			})
-			k := conntrack.Key{Remote: conntrack.AddrOf(peer), IPv6: peer.Is6(), Protocol: protocol, LocalPort: port}
+			k := conntrack.Tuple{Remote: conntrack.AddrOf(peer), IPv6: peer.Is6(), Protocol: protocol, LocalPort: port}
 			require.Equal(t, want, c.match(&k, in), "%v %d/%d", peer, protocol, port)
 		}
 	})

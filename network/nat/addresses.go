@@ -11,51 +11,53 @@ import (
 	"ringo/network/ether"
 )
 
-// NIC is that of a VM on a NAT network.
+// NIC describes a VM's NIC on a NAT network.
 type NIC struct {
 	VM      string
 	MAC     ether.MAC
 	Running bool
-	// Reserved addresses are only for the NICs that have them here. DHCP gives the first one.
+	// Reserved addresses can be used only by the NICs that list them here. DHCP offers the first one.
 	Reserved []netip.Addr
-	// Seeded addresses are reserved too, and come first, unless another running VM uses them or any NIC has them in
-	// Reserved. The VM's owner has chosen them.
+	// Seeded addresses were chosen by the VM's owner. They count as reserved, and come before Reserved. An address is
+	// skipped if another running VM uses it, or another NIC has it in Reserved.
 	Seeded []netip.Addr
-	// Allowed has all addresses that the switch lets it use; none is any.
+	// Allowed lists the addresses that the switch lets the NIC use. An empty list allows all.
 	Allowed []netip.Prefix
 }
 
 const (
-	maxStatic    = 16 // addresses that a guest has taken by itself
+	maxStatic    = 16 // addresses that one guest may take without DHCP
 	maxExtraMACs = 64 // of a network
 )
 
 // guest is a NIC, or an extra MAC address of one, which has no VM.
 type guest struct {
 	NIC
-	id        uint32 // changes when it stops
-	share     conntrack.Share
-	lease     addr // 0 if there was none left
-	usesLease bool
-	static    []addr // the oldest first
-	seen      time.Duration
-	limiter   limiter
-	toLocal   limiter
+	// generation is unique in the router, and changes when the guest stops. So a connection never reaches a later user
+	// of its address.
+	generation uint32
+	share      conntrack.Share
+	lease      addr // 0 if no address was left
+	usesLease  bool
+	static     []addr // the oldest first
+	seen       time.Duration
+	limiter    limiter
+	toLocal    limiter
 
-	nextWarning time.Duration // of a conflict
+	nextWarning time.Duration // the earliest time for the next warning about a conflict
 }
 
-// addressTable says who has which address of a subnet. Nothing of it is stored: leases follow from
-// the MAC addresses, and static addresses are learned from frames.
+// addressTable says which guest has which address of a subnet. It is never stored: leases follow from the MAC
+// addresses, and static addresses are learned from frames.
 type addressTable struct {
-	holders []*guest // by the offset in the subnet
-	nics    []*guest
-	extras  []*guest
-	byMAC   map[ether.MAC]*guest
-	byName  map[string]*guest // the first NIC of a VM, by its name as it is and in lower case
+	byAddress []*guest // by the offset in the subnet
+	nics      []*guest
+	extras    []*guest
+	byMAC     map[ether.MAC]*guest
+	byName    map[string]*guest // the first NIC of a VM, by its name as it is and in lower case
 }
 
-// address is the one that stands for the guest's name.
+// address returns the address to which the guest's name resolves.
 func (g *guest) address() addr {
 	if !g.usesLease && len(g.static) > 0 {
 		return g.static[0]
@@ -80,50 +82,51 @@ func (g *guest) mayLease(a addr) bool {
 	return len(g.Allowed) == 0 || slices.ContainsFunc(g.Allowed, func(p netip.Prefix) bool { return p.Contains(a.ip()) })
 }
 
-// holder is nil for an address that nobody has, also outside the subnet.
-func (in *Inside) holder(a addr) *guest {
-	if at := uint(a - in.subnet.base); at < uint(len(in.holders)) {
-		return in.holders[at]
+// guestAt returns the guest that has an address. It returns nil if the address is free or outside the subnet.
+func (in *Inside) guestAt(a addr) *guest {
+	if at := uint(a - in.subnet.base); at < uint(len(in.byAddress)) {
+		return in.byAddress[at]
 	}
 	return nil
 }
 
 func (in *Inside) isForGuests(a addr) bool { return a > in.gateway && a < in.subnet.broadcast() }
-func (in *Inside) isFree(a addr) bool      { return in.isForGuests(a) && in.holder(a) == nil }
+func (in *Inside) isFree(a addr) bool      { return in.isForGuests(a) && in.guestAt(a) == nil }
 
-// give takes an address from its holder. g may be nil.
-func (in *Inside) give(a addr, g *guest) {
-	if last := in.holder(a); last != nil {
+// assign takes an address from the guest that has it, and gives it to g. If g is nil, the address becomes free.
+func (in *Inside) assign(a addr, g *guest) {
+	if last := in.guestAt(a); last != nil {
 		last.static = slices.DeleteFunc(last.static, func(b addr) bool { return a == b })
 		if last.lease == a && !last.reserves(a) {
 			last.lease, last.usesLease = 0, false
 		}
 	}
-	in.holders[a-in.subnet.base] = g
+	in.byAddress[a-in.subnet.base] = g
 }
 
 // setLease replaces a guest's lease. a may be 0.
 func (in *Inside) setLease(g *guest, a addr) {
-	if in.holder(g.lease) == g && !g.reserves(g.lease) {
-		in.give(g.lease, nil)
+	if in.guestAt(g.lease) == g && !g.reserves(g.lease) {
+		in.assign(g.lease, nil)
 	}
 	if a != 0 {
-		in.give(a, g)
+		in.assign(a, g)
 	}
 	g.lease = a
 }
 
-func (r *Router) nextID() uint32 {
-	r.guestID++
-	return r.guestID
+func (r *Router) nextGeneration() uint32 {
+	r.generation++
+	return r.generation
 }
 
-// setNICs makes the table anew. Reservations come first, then what guests have already.
+// setNICs rebuilds the address table. It assigns reserved addresses first, then the addresses that guests already had,
+// and then new leases.
 func (in *Inside) setNICs(list []NIC) {
 	list = in.withSeeded(list)
 	last := in.byMAC
 	in.nics, in.byMAC, in.byName = nil, map[ether.MAC]*guest{}, map[string]*guest{}
-	clear(in.holders)
+	clear(in.byAddress)
 	for _, n := range list {
 		if in.byMAC[n.MAC] == nil {
 			in.addNIC(n, last[n.MAC])
@@ -141,7 +144,8 @@ func (in *Inside) setNICs(list []NIC) {
 	}
 }
 
-// withSeeded returns a list in which the seeded addresses that take nothing from others are reserved.
+// withSeeded returns a copy of list in which each seeded address is reserved, unless that would take it from another
+// NIC.
 func (in *Inside) withSeeded(list []NIC) []NIC {
 	reserved, running := map[netip.Addr]bool{}, map[ether.MAC]bool{}
 	for _, n := range list {
@@ -157,7 +161,7 @@ func (in *Inside) withSeeded(list []NIC) []NIC {
 			if reserved[a] {
 				return !slices.Contains(n.Reserved, a)
 			}
-			h := in.holder(addrFrom(a))
+			h := in.guestAt(addrFrom(a))
 			return h != nil && h.MAC != n.MAC && h.Running && running[h.MAC] && (h.usesLease || h.lease != addrFrom(a))
 		}
 		if seeded := slices.DeleteFunc(slices.Clone(n.Seeded), taken); len(seeded) > 0 {
@@ -167,13 +171,13 @@ func (in *Inside) withSeeded(list []NIC) []NIC {
 	return list
 }
 
-// addNIC enters a NIC with its reservations. g is what had its MAC address before, or nil.
+// addNIC enters a NIC with its reservations. g is the guest that had its MAC address before, or nil.
 func (in *Inside) addNIC(n NIC, g *guest) {
 	if g == nil {
 		g = &guest{static: make([]addr, 0, maxStatic)}
 	}
-	if g.id == 0 || g.Running && !n.Running {
-		g.id, g.usesLease, g.static = in.router.nextID(), false, g.static[:0]
+	if g.generation == 0 || g.Running && !n.Running {
+		g.generation, g.usesLease, g.static = in.router.nextGeneration(), false, g.static[:0]
 	}
 	n.Reserved = slices.DeleteFunc(slices.Clone(n.Reserved), func(a netip.Addr) bool { return !in.isForGuests(addrFrom(a)) })
 	g.NIC, in.nics, in.byMAC[n.MAC] = n, append(in.nics, g), g
@@ -183,8 +187,8 @@ func (in *Inside) addNIC(n NIC, g *guest) {
 		}
 	}
 	for _, a := range n.Reserved {
-		if other := in.holder(addrFrom(a)); other == nil || n.Running && !other.Running {
-			in.holders[addrFrom(a)-in.subnet.base] = g
+		if other := in.guestAt(addrFrom(a)); other == nil || n.Running && !other.Running {
+			in.byAddress[addrFrom(a)-in.subnet.base] = g
 		}
 	}
 }
@@ -193,12 +197,12 @@ func (in *Inside) addNIC(n NIC, g *guest) {
 func (in *Inside) restore(g *guest) {
 	take := func(a addr) bool {
 		if in.isFree(a) {
-			in.holders[a-in.subnet.base] = g
+			in.byAddress[a-in.subnet.base] = g
 		}
-		return in.holder(a) == g
+		return in.guestAt(a) == g
 	}
 	if was := g.lease; len(g.Reserved) > 0 && !g.reserves(was) || len(g.Reserved) == 0 && !(g.mayLease(was) && take(was)) {
-		if other := in.holder(was); other != nil && other != g && g.usesLease {
+		if other := in.guestAt(was); other != nil && other != g && g.usesLease {
 			in.log("%v is reserved for VM %s now; %v is cut off until it renews its lease", was.ip(), other.VM, g)
 		}
 		g.lease, g.usesLease = 0, false
@@ -217,12 +221,14 @@ func (g *guest) String() string {
 	return "VM " + g.VM
 }
 
-// choose finds an address for a lease, other than not; 0 if there is none. The search begins at a hash of the MAC
-// address, which must never change. It comes last to the first eighth of the subnet, which is meant for static
-// addresses. If all are taken, a running VM gets one that no other running VM has leased.
+// choose finds an address other than not for a lease. It returns 0 if there is none.
+//
+// The search begins at a hash of the MAC address. That hash must never change, since leases are not stored. The first
+// eighth of the subnet is meant for static addresses, so it is searched last. If no address is free, a running VM gets
+// one that is neither reserved nor leased by another running VM.
 func (in *Inside) choose(g *guest, not addr) (spare addr) {
 	first, end := in.gateway+1, in.subnet.broadcast()
-	pool := max(first, in.subnet.base+addr(len(in.holders)/8))
+	pool := max(first, in.subnet.base+addr(len(in.byAddress)/8))
 	sum := sha256.Sum256(g.MAC[:])
 	start := addrAt(sum[:]) % (end - pool)
 	for i := range end - first {
@@ -230,7 +236,7 @@ func (in *Inside) choose(g *guest, not addr) (spare addr) {
 		if i < end-pool {
 			a = pool + (start+i)%(end-pool)
 		}
-		switch h := in.holder(a); {
+		switch h := in.guestAt(a); {
 		case a == not || !g.mayLease(a):
 		case h == nil:
 			return a
@@ -241,7 +247,8 @@ func (in *Inside) choose(g *guest, not addr) (spare addr) {
 	return spare
 }
 
-// guestOf returns the guest with a MAC address; nil if the network has too many extra ones.
+// guestOf returns the guest with a MAC address, and adds one for an unknown address. It returns nil if the network has
+// too many extra MAC addresses.
 func (in *Inside) guestOf(mac ether.MAC) *guest {
 	if g := in.byMAC[mac]; g != nil {
 		return g
@@ -254,35 +261,37 @@ func (in *Inside) guestOf(mac ether.MAC) *guest {
 		}
 		idle := in.extras[i]
 		for in.setLease(idle, 0); len(idle.static) > 0; {
-			in.give(idle.static[0], nil)
+			in.assign(idle.static[0], nil)
 		}
 		delete(in.byMAC, idle.MAC)
 		in.extras = slices.Delete(in.extras, i, i+1)
 	}
-	g := &guest{NIC: NIC{MAC: mac, Running: true}, id: r.nextID(), seen: r.now}
+	g := &guest{NIC: NIC{MAC: mac, Running: true}, generation: r.nextGeneration(), seen: r.now}
 	in.extras, in.byMAC[mac] = append(in.extras, g), g
 	return g
 }
 
-// claim returns the guest that uses an address; nil if it may not. It may take a free one. By ARP it may also take
-// a static one, or one that both have reserved, as failover between guests needs.
+// claim handles a guest that uses the address a. It returns the guest, or nil if the guest may not use the address.
+//
+// A guest may take any free address. By ARP it may also take another guest's static address, or an address that both
+// have reserved. Failover between guests needs that.
 func (in *Inside) claim(mac ether.MAC, a addr, byARP bool) *guest {
 	if !in.isForGuests(a) {
 		return nil
 	}
-	last, g := in.holder(a), in.guestOf(mac)
+	last, g := in.guestAt(a), in.guestOf(mac)
 	switch {
 	case g == nil:
 		return nil
 	case g == last:
 	case last == nil, byARP && last.lease != a && !last.reserves(a):
 		if len(g.static) == maxStatic {
-			in.give(g.static[0], nil)
+			in.assign(g.static[0], nil)
 		}
-		in.give(a, g)
+		in.assign(a, g)
 		g.static = append(g.static, a)
 	case byARP && g.reserves(a):
-		in.give(a, g)
+		in.assign(a, g)
 	default:
 		if now := in.router.now; now >= g.nextWarning {
 			g.nextWarning = now + time.Hour

@@ -18,8 +18,8 @@ type arp struct {
 	sender, target addr
 }
 
-func (w *work) readARP() (m arp, ok bool) {
-	b := w.packet.Head[atIP:]
+func (pc *packetContext) readARP() (m arp, ok bool) {
+	b := pc.packet.Head[atIP:]
 	if len(b) < arpSize || be.Uint64(b)>>16 != ethernetAndIPv4 {
 		return m, false
 	}
@@ -27,9 +27,9 @@ func (w *work) readARP() (m arp, ok bool) {
 	return m, !m.mac.IsGroup()
 }
 
-// sendARP makes a message the reply.
-func (w *work) sendARP(l *link, to ether.MAC, m arp) {
-	b := w.beginReply(l, to, packet.TypeARP, atIP+arpSize)
+// sendARP sets an ARP message as the context's reply.
+func (pc *packetContext) sendARP(l *link, to ether.MAC, m arp) {
+	b := pc.beginReply(l, to, packet.TypeARP, atIP+arpSize)
 	be.PutUint64(b, ethernetAndIPv4<<16|uint64(m.operation))
 	copy(b[8:], m.mac[:])
 	be.PutUint32(b[14:], uint32(m.sender))
@@ -39,7 +39,7 @@ func (w *work) sendARP(l *link, to ether.MAC, m arp) {
 	be.PutUint32(b[24:], uint32(m.target))
 }
 
-// ask broadcasts a request for an address.
-func (w *work) ask(l *link, sender, target addr) {
-	w.sendARP(l, ether.Broadcast, arp{arpRequest, l.mac, sender, target})
+// ask broadcasts an ARP request for an address.
+func (pc *packetContext) ask(l *link, sender, target addr) {
+	pc.sendARP(l, ether.Broadcast, arp{arpRequest, l.mac, sender, target})
 }

@@ -15,15 +15,15 @@ const (
 )
 
 // serveDHCP answers a client. A MAC address gets one lease, whatever its messages say. The lock is held.
-func (in *Inside) serveDHCP(w *work) {
-	if w.headers.Fragment {
+func (in *Inside) serveDHCP(pc *packetContext) {
+	if pc.headers.Fragment {
 		return
 	}
-	g := in.guestOf(w.packet.Source())
-	if g == nil || !g.limiter.allows(w.now) {
+	g := in.guestOf(pc.packet.Source())
+	if g == nil || !g.limiter.allows(pc.now) {
 		return
 	}
-	q, ok := dhcp.ReadRequest(w.copyTo(make([]byte, min(w.packet.Len, heldSize))))
+	q, ok := dhcp.ReadRequest(pc.copyTo(make([]byte, min(pc.packet.Len, heldSize))))
 	if !ok || q.Server.IsValid() && q.Server != in.gateway.ip() {
 		return
 	}
@@ -31,9 +31,9 @@ func (in *Inside) serveDHCP(w *work) {
 		MAC: in.link.mac, Address: netip.PrefixFrom(in.gateway.ip(), in.prefix.Bits()),
 		Domain: in.settings.Domain, MTU: in.link.mtu, LeaseTime: LeaseTime,
 	}
-	g.seen = w.now
-	if w.reply = in.answerDHCP(&server, q, g); w.reply != nil {
-		w.replyTo = &in.link
+	g.seen = pc.now
+	if pc.reply = in.answerDHCP(&server, q, g); pc.reply != nil {
+		pc.replyTo = &in.link
 	}
 }
 
@@ -47,7 +47,7 @@ func (in *Inside) answerDHCP(s *dhcp.Server, q *dhcp.Request, g *guest) (frame [
 		if in.mayHave(g, g.lease) {
 			return s.Grant(q, g.lease.ip(), g.VM)
 		}
-	case dhcp.Requesting: // also for the address that it had on another node
+	case dhcp.Requesting: // this may be the address that it had on another node
 		if !in.mayHave(g, wanted) {
 			return s.Refuse(q)
 		}
@@ -66,6 +66,6 @@ func (in *Inside) answerDHCP(s *dhcp.Server, q *dhcp.Request, g *guest) (frame [
 
 // mayHave reports whether a guest can get an address by DHCP.
 func (in *Inside) mayHave(g *guest, a addr) bool {
-	h := in.holder(a)
+	h := in.guestAt(a)
 	return in.isForGuests(a) && g.mayLease(a) && (h == nil || h == g)
 }

@@ -1,10 +1,14 @@
 // Package nat is the IPv4 router of NAT networks. It translates TCP, UDP and ICMP queries to the
 // node's address, forwards ports, and serves DHCP.
 //
-// A Router has one Inside for each NAT network, which is a port of that network's switch, and one
-// Outside for each network that is a way out, which sees the node's frames before its TCP/IP stack.
-// Frames are translated in their sender's call, without allocation. Only their copied headers change,
-// so offloads stay. One lock guards all state, and no frame is sent while it is held.
+// A Router has one Inside for each NAT network. An Inside is a port of that network's switch. The Router also has
+// one Outside for each network through which guests leave. An Outside sees the node's frames before the node's
+// TCP/IP stack does.
+//
+// A frame is translated in its sender's call, without allocation. Only the copy of its headers changes, so its
+// offloads stay valid. One lock guards all state, and no frame is sent while it is held.
+//
+// docs/internals/nat.md has the invariants and the failure cases.
 //
 // Imports allowed: network/conntrack, network/dhcp, network/ether, network/offload, network/packet.
 //

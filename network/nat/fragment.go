@@ -25,7 +25,8 @@ type fragmenter struct {
 
 var fragmenters = sync.Pool{New: func() any { return new(fragmenter) }}
 
-// sendFragments sends a packet through an empty batch, which first does what offloads have left undone.
+// sendFragments fragments a packet. It sends the packet through the empty batch b first, which computes checksums and
+// cuts segments that were left to an offload.
 func sendFragments(b *offload.Batch, p *packet.Packet, to *link, mtu int) {
 	f := fragmenters.Get().(*fragmenter)
 	f.to, f.mtu = to, mtu

@@ -21,32 +21,32 @@ const (
 	quoteSize = 64
 )
 
-// sender is where a packet came from, for an error about it.
-type sender struct {
+// A returnPath leads back to a packet's sender, for an ICMP error.
+type returnPath struct {
 	link    *link
 	router  addr // the source of the error
 	limiter *limiter
 }
 
-// beginReply starts a frame of some size in the work's room.
-func (w *work) beginReply(l *link, to ether.MAC, etherType uint16, size int) []byte {
+// beginReply starts a reply frame of the given size, and returns the part behind its Ethernet header.
+func (pc *packetContext) beginReply(l *link, to ether.MAC, etherType uint16, size int) []byte {
 	const minFrame = 60
-	w.replyTo, w.reply = l, w.room[:max(size, minFrame)]
-	clear(w.reply)
-	copy(w.reply, to[:])
-	copy(w.reply[6:], l.mac[:])
-	be.PutUint16(w.reply[12:], etherType)
-	return w.reply[atIP:size]
+	pc.replyTo, pc.reply = l, pc.room[:max(size, minFrame)]
+	clear(pc.reply)
+	copy(pc.reply, to[:])
+	copy(pc.reply[6:], l.mac[:])
+	be.PutUint16(pc.reply[12:], etherType)
+	return pc.reply[atIP:size]
 }
 
 // refuse answers the packet, which is not translated yet, with an ICMP error.
-func (w *work) refuse(s sender, e icmpError, mtu int) {
-	if k := w.headers.Kind; k == conntrack.Error || k == conntrack.Untracked || k == conntrack.LaterFragment || !s.limiter.allows(w.now) {
+func (pc *packetContext) refuse(s returnPath, e icmpError, mtu int) {
+	if k := pc.headers.Kind; k == conntrack.Error || k == conntrack.Untracked || k == conntrack.LaterFragment || !s.limiter.allows(pc.now) {
 		return
 	}
-	head := w.packet.Head
+	head := pc.packet.Head
 	quote := head[atIP:min(len(head), atIP+quoteSize)]
-	ip := w.beginReply(s.link, w.packet.Source(), packet.TypeIPv4, atTransport+icmpSize+len(quote))
+	ip := pc.beginReply(s.link, pc.packet.Source(), packet.TypeIPv4, atTransport+icmpSize+len(quote))
 	ip[0], ip[8], ip[9] = 0x45, 64, conntrack.ProtocolICMP
 	be.PutUint16(ip[2:], uint16(len(ip)))
 	be.PutUint32(ip[12:], uint32(s.router))
@@ -59,14 +59,14 @@ func (w *work) refuse(s sender, e icmpError, mtu int) {
 	setChecksum(icmp, 2)
 }
 
-// checkHop refuses a packet that its TTL or its size keeps from a link.
-func (w *work) checkHop(s sender, to *link) Drop {
-	if w.headers.HopLimit <= 1 {
-		w.refuse(s, timeExceeded, 0)
+// checkHop refuses a packet whose TTL has run out, or that is too large for the next link and must not be fragmented.
+func (pc *packetContext) checkHop(s returnPath, to *link) Drop {
+	if pc.headers.HopLimit <= 1 {
+		pc.refuse(s, timeExceeded, 0)
 		return Expired
 	}
-	if w.packet.Largest() > to.mtu && be.Uint16(w.packet.Head[atFragment:])&dontFragment != 0 {
-		w.refuse(s, fragmentationNeeded, to.mtu)
+	if pc.packet.Largest() > to.mtu && be.Uint16(pc.packet.Head[atFragment:])&dontFragment != 0 {
+		pc.refuse(s, fragmentationNeeded, to.mtu)
 		return TooLarge
 	}
 	return passed

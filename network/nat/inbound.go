@@ -8,11 +8,12 @@ import (
 	"ringo/network/packet"
 )
 
-// FirstOwnPort is the lowest source port of the node's own connections. No forward may have one from there
-// up to FirstPort.
+// FirstOwnPort is the lowest source port of the node's own connections. No forward may use a port between FirstOwnPort
+// and FirstPort.
 const FirstOwnPort = 10000
 
-// Input takes the frames for the node's port, and passes those that are not for guests on to host.
+// Input receives all frames for the node's port. It routes the frames that are for guests, and passes the others on to
+// host.
 func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	first := 0
 	for first < len(frames) && o.isForNode(&frames[first]) {
@@ -21,31 +22,32 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	if first == len(frames) {
 		return host.Send(frames)
 	}
-	w := o.router.begin()
-	defer o.router.end(w)
-	rest := 0 // the first frame that nobody has got yet
+	pc := o.router.begin()
+	defer o.router.end(pc)
+	rest := 0 // the first frame that is neither routed nor passed on yet
 	for i := first; i < len(frames); i++ {
-		if f := &frames[i]; i > first && o.isForNode(f) || !w.open(f, conntrack.In, o.id) {
+		if f := &frames[i]; i > first && o.isForNode(f) || !pc.open(f, conntrack.In, o.id) {
 			continue
 		}
-		if w.packet.Type == packet.TypeARP {
-			o.readARP(w)
-		} else if o.decide(w) {
-			w.send(i == len(frames)-1)
+		if pc.packet.Type == packet.TypeARP {
+			o.readARP(pc)
+		} else if o.decide(pc) {
+			pc.send(i == len(frames)-1)
 			if rest < i {
 				taken += host.Send(frames[rest:i])
 			}
 			taken, rest = taken+1, i+1
 		}
 	}
-	w.flush()
+	pc.flush()
 	if rest < len(frames) {
 		taken += host.Send(frames[rest:])
 	}
 	return taken
 }
 
-// isForNode knows the node's own traffic, so that storage and heartbeats do not wait for the router's lock.
+// isForNode recognizes most of the node's own traffic by its port alone, so that storage and heartbeats do not wait for
+// the router's lock.
 func (o *Outside) isForNode(f *ether.Frame) bool {
 	if len(f.Pieces) == 0 || len(f.Pieces[0]) < atTransport+4 {
 		return false
@@ -61,53 +63,53 @@ func (o *Outside) isForNode(f *ether.Frame) bool {
 	return to.Port >= FirstOwnPort || slices.Contains(o.listening, to)
 }
 
-func (o *Outside) readARP(w *work) {
-	m, ok := w.readARP()
+func (o *Outside) readARP(pc *packetContext) {
+	m, ok := pc.readARP()
 	if !ok {
 		return
 	}
 	o.router.mu.Lock()
-	awaited := o.learn(m, w.now)
+	awaited := o.learn(m, pc.now)
 	o.router.mu.Unlock()
 	if awaited {
 		o.release(m.sender)
 	}
 }
 
-// decide reports whether a packet is for a guest, who may not get it all the same.
-func (o *Outside) decide(w *work) bool {
-	if !w.isPlain() || w.packet.Destination() != o.link.mac || w.headers.Kind == conntrack.Untracked {
+// decide reports whether a packet is meant for a guest. If so, it has either forwarded or dropped the packet.
+func (o *Outside) decide(pc *packetContext) bool {
+	if !pc.isPlain() || pc.packet.Destination() != o.link.mac || pc.headers.Kind == conntrack.Untracked {
 		return false
 	}
-	r, h := o.router, &w.headers
+	r, h := o.router, &pc.headers
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.now = max(r.now, w.now)
+	r.now = max(r.now, pc.now)
 	if h.Kind == conntrack.LaterFragment {
-		return o.laterFragment(w)
+		return o.laterFragment(pc)
 	}
-	if id := r.table.FindAlias(&h.Key, r.now); id != conntrack.None {
-		to, c := addrOf(r.table.Key(id).Local), r.table.Conn(id)
-		in := insideOf(r.insides, to) // sweep leaves no connection without one
-		if g := in.holder(to); g != nil && g.id == c.Mark && (h.Kind != conntrack.Opening || !c.Ended()) {
+	if id := r.table.FindTranslated(&h.Tuple, r.now); id != conntrack.None {
+		to, c := addrOf(r.table.Tuple(id).Local), r.table.Conn(id)
+		in := insideOf(r.insides, to) // never nil: sweep removes the connections of a closed network
+		if g := in.guestAt(to); g != nil && g.generation == c.Generation && (h.Kind != conntrack.Opening || !c.Ended()) {
 			if h.Kind != conntrack.Error {
 				r.table.Update(id, h, r.now)
 			}
-			in.drops[o.enter(w, in, g, id)]++
+			in.drops[o.translateInbound(pc, in, g, id)]++
 			return true
 		}
 		r.table.Remove(id)
 	}
-	in, f := o.forwardOf(&h.Key)
+	in, f := o.forwardOf(&h.Tuple)
 	if f == nil || !o.owns(addrOf(h.Local)) {
 		return false
 	}
-	in.drops[o.accept(w, in, f)]++
+	in.drops[o.openForwarded(pc, in, f)]++
 	return true
 }
 
-// forwardOf finds the forward of a key's local port, and its network.
-func (o *Outside) forwardOf(k *conntrack.Key) (*Inside, *forward) {
+// forwardOf finds the forward for a tuple's local port, and the network to which it leads.
+func (o *Outside) forwardOf(k *conntrack.Tuple) (*Inside, *forward) {
 	for _, in := range o.router.insides {
 		if in.via == o && len(in.forwards) > 0 {
 			if f := in.forwards[Service{uint16(k.Protocol), k.LocalPort}]; f != nil {
@@ -118,13 +120,13 @@ func (o *Outside) forwardOf(k *conntrack.Key) (*Inside, *forward) {
 	return nil, nil
 }
 
-func (o *Outside) sender(w *work) sender {
-	return sender{&o.link, addrAt(w.packet.Head[atDestination:]), &o.limiter}
+func (o *Outside) returnPath(pc *packetContext) returnPath {
+	return returnPath{&o.link, addrAt(pc.packet.Head[atDestination:]), &o.limiter}
 }
 
-// accept opens a connection through a forward.
-func (o *Outside) accept(w *work, in *Inside, f *forward) Drop {
-	r, h := o.router, w.headers
+// openForwarded opens a connection from outside through a forward, and translates its first packet.
+func (o *Outside) openForwarded(pc *packetContext, in *Inside, f *forward) Drop {
+	r, h := o.router, pc.headers
 	t, from, to := r.table, addrOf(h.Remote), in.target(&f.Forward)
 	if !from.isUnicast() || o.owns(from) || insideOf(r.insides, from) != nil {
 		return Spoofed
@@ -132,20 +134,20 @@ func (o *Outside) accept(w *work, in *Inside, f *forward) Drop {
 	if h.Kind != conntrack.Opening && (h.Kind != conntrack.Data || h.Protocol == packet.ProtocolTCP) {
 		return NoConnection
 	}
-	g := in.holder(to)
+	g := in.guestAt(to)
 	if g == nil && to != 0 { // a guest with a static address may not have sent anything yet
-		if o.limiter.allows(w.now) {
-			w.ask(&in.link, in.gateway, to)
+		if o.limiter.allows(pc.now) {
+			pc.ask(&in.link, in.gateway, to)
 		}
 		return Unresolved
 	}
 	if g == nil || !g.Running {
-		w.refuse(o.sender(w), portUnreachable, 0)
+		pc.refuse(o.returnPath(pc), portUnreachable, 0)
 		return Unresolved
 	}
 	h.Local, h.LocalPort, h.VLAN = to.key(), f.To, 0
-	if id := t.Find(&h.Key, r.now); id != conntrack.None { // by another port of the node
-		if c := t.Conn(id); h.Protocol == packet.ProtocolTCP && !c.Ended() && c.Mark == g.id {
+	if id := t.Find(&h.Tuple, r.now); id != conntrack.None { // the same peer reaches this guest port through another port of the node
+		if c := t.Conn(id); h.Protocol == packet.ProtocolTCP && !c.Ended() && c.Generation == g.generation {
 			return NoConnection
 		}
 		t.Remove(id)
@@ -154,51 +156,54 @@ func (o *Outside) accept(w *work, in *Inside, f *forward) Drop {
 	if id == conntrack.None {
 		return TableFull
 	}
-	t.Conn(id).Mark = g.id
-	t.SetAlias(id, &w.headers.Key)
+	t.Conn(id).Generation = g.generation
+	t.SetTranslated(id, &pc.headers.Tuple)
 	f.accepted++
-	return o.enter(w, in, g, id)
+	return o.translateInbound(pc, in, g, id)
 }
 
-// enter translates a packet of a connection for its guest. The entry for later fragments has the guest's
-// address as Mark.
-func (o *Outside) enter(w *work, in *Inside, g *guest, id conntrack.ID) Drop {
-	if why := w.checkHop(o.sender(w), &in.link); why != passed {
+// translateInbound translates the destination of a packet from outside, and forwards it to its guest. For a first
+// fragment it adds an entry for the later fragments, whose translated tuple has the guest's address.
+func (o *Outside) translateInbound(pc *packetContext, in *Inside, g *guest, id conntrack.ID) Drop {
+	if why := pc.checkHop(o.returnPath(pc), &in.link); why != passed {
 		return why
 	}
 	r := o.router
-	k := r.table.Key(id)
-	w.translate(destination, k, min(in.link.mtu, o.link.mtu))
+	k := r.table.Tuple(id)
+	pc.translate(destination, k, min(in.link.mtu, o.link.mtu))
 	to := addrOf(k.Local)
-	if w.headers.Fragment {
-		if id = r.table.AddDatagram(&w.headers, guestShares+g.share, r.now); id == conntrack.None {
+	if pc.headers.Fragment {
+		if id = r.table.AddDatagram(&pc.headers, guestShares+g.share, r.now); id == conntrack.None {
 			return TableFull
 		}
-		r.table.Conn(id).Mark = uint32(to)
+		translated := *r.table.Tuple(id)
+		translated.Local = to.key()
+		r.table.SetTranslated(id, &translated)
 	}
-	w.countHop()
-	w.forward(&in.link, g.MAC)
+	pc.countHop()
+	pc.forward(&in.link, g.MAC)
 	return passed
 }
 
-// laterFragment follows the first one of its datagram, and reports whether that was for a guest.
-func (o *Outside) laterFragment(w *work) bool {
+// laterFragment forwards a fragment to the guest that has got the first fragment of its datagram. It reports false if
+// no guest has.
+func (o *Outside) laterFragment(pc *packetContext) bool {
 	r := o.router
-	id := r.table.FindDatagram(&w.headers, r.now)
+	id := r.table.FindDatagram(&pc.headers, r.now)
 	if id == conntrack.None {
 		return false
 	}
-	to := addr(r.table.Conn(id).Mark)
+	to := addrOf(r.table.Translated(id).Local)
 	in := insideOf(r.insides, to)
-	if in == nil || in.holder(to) == nil {
+	if in == nil || in.guestAt(to) == nil {
 		return false
 	}
-	why := w.checkHop(o.sender(w), &in.link)
+	why := pc.checkHop(o.returnPath(pc), &in.link)
 	in.drops[why]++
 	if why == passed {
-		setAddress(w.packet.Head[atIP:], destination, to)
-		w.countHop()
-		w.forward(&in.link, in.holder(to).MAC)
+		setAddress(pc.packet.Head[atIP:], destination, to)
+		pc.countHop()
+		pc.forward(&in.link, in.guestAt(to).MAC)
 	}
 	return true
 }

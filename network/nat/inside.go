@@ -11,15 +11,16 @@ import (
 	"ringo/network/packet"
 )
 
-// Settings are what can change of a NAT network.
+// Settings are the properties of a NAT network that can change.
 type Settings struct {
-	Via    *Outside // nil: there is no way out
+	Via    *Outside // nil: guests cannot reach the outside
 	MTU    int
-	Domain string // that DHCP tells
-	// NICs are all that belong to the network. Where two would get the same address, the earlier one does.
+	Domain string // the domain name that DHCP announces
+	// NICs lists all NICs on the network. If two would get the same address, the earlier one gets it.
 	NICs     []NIC
 	Forwards []Forward
-	// Guests open no connection to these, nor to the node's addresses on Via or to the router's other networks.
+	// Guests may open no connection to these targets. The node's addresses on Via and the router's other networks are
+	// always forbidden.
 	Forbidden []Target
 }
 
@@ -34,7 +35,7 @@ type target struct {
 	port uint16
 }
 
-// Forward passes connections to a port of the node on to a guest.
+// A Forward passes connections that arrive at a port of the node on to a guest.
 type Forward struct {
 	Protocol uint8
 	Port     uint16
@@ -67,12 +68,12 @@ type Inside struct {
 	drops [drops]uint64
 }
 
-// AddInside makes the gateway of a subnet from /16 to /30, which has the first address. log is called with
-// the router's lock held.
+// AddInside adds the gateway of a subnet, whose prefix is /16 to /30. The gateway has the subnet's first address. log
+// is called with the router's lock held.
 func (r *Router) AddInside(port ether.Port, mac ether.MAC, prefix netip.Prefix, log func(string, ...any)) *Inside {
 	s := subnetFrom(prefix)
 	in := &Inside{router: r, link: link{port: port, mac: mac}, prefix: prefix, subnet: s, gateway: s.base + 1, log: log}
-	in.holders, in.byMAC = make([]*guest, ^s.mask+1), map[ether.MAC]*guest{}
+	in.byAddress, in.byMAC = make([]*guest, ^s.mask+1), map[ether.MAC]*guest{}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.insides = append(r.insides, in)
@@ -89,10 +90,11 @@ func (in *Inside) Close() {
 	r.sweep()
 }
 
-// Configure replaces the settings, and keeps their lists. Connections that they allow go on.
+// Configure replaces the settings. It keeps the slices in s, so the caller must not change them. Connections that the
+// new settings allow continue.
 func (in *Inside) Configure(s Settings) {
 	r, via := in.router, s.Via
-	s.Via = nil // it is compared by identity
+	s.Via = nil // via is compared by identity, not deeply
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if via == in.via && reflect.DeepEqual(s, in.settings) {
@@ -121,7 +123,7 @@ func (in *Inside) Configure(s Settings) {
 	r.sweep()
 }
 
-// Lookup returns the address of a running VM, whatever the case of its name. known is true for a stopped one too.
+// Lookup returns the address of a running VM. It ignores the case of the name. known is true for a stopped VM too.
 func (in *Inside) Lookup(vm string) (a netip.Addr, known bool) {
 	in.router.mu.Lock()
 	defer in.router.mu.Unlock()
@@ -132,11 +134,11 @@ func (in *Inside) Lookup(vm string) (a netip.Addr, known bool) {
 	return a, g != nil
 }
 
-// Holder returns the VM that has an address; "" if none has.
-func (in *Inside) Holder(a netip.Addr) (vm string) {
+// VMAt returns the VM that has an address, or "".
+func (in *Inside) VMAt(a netip.Addr) (vm string) {
 	in.router.mu.Lock()
 	defer in.router.mu.Unlock()
-	if g := in.holder(addrFrom(a)); g != nil {
+	if g := in.guestAt(addrFrom(a)); g != nil {
 		return g.VM
 	}
 	return ""
@@ -152,12 +154,12 @@ func insideOf(list []*Inside, a addr) *Inside {
 }
 
 // allows reports whether a guest may open a connection. The lock is held.
-func (in *Inside) allows(k *conntrack.Key) bool {
+func (in *Inside) allows(k *conntrack.Tuple) bool {
 	to := addrOf(k.Remote)
 	if !to.isUnicast() || insideOf(in.router.insides, to) != nil || in.via.owns(to) || slices.Contains(in.via.broadcasts, to) {
 		return false
 	}
-	if k.RemotePort == dhcpPort && k.Protocol == packet.ProtocolUDP { // the server would take it for the node
+	if k.RemotePort == dhcpPort && k.Protocol == packet.ProtocolUDP { // a DHCP server outside would take the guest for the node
 		return false
 	}
 	for _, t := range in.forbidden {
@@ -173,23 +175,23 @@ func (in *Inside) target(f *Forward) addr {
 	if f.Address.IsValid() {
 		return addrFrom(f.Address)
 	}
-	if g := in.byName[f.VM]; g != nil && in.holder(g.address()) == g { // another VM may have reserved it too
+	if g := in.byName[f.VM]; g != nil && in.guestAt(g.address()) == g { // another VM may have reserved it too
 		return g.address()
 	}
 	return 0
 }
 
-// keeps reports whether the settings allow a connection. The lock is held.
-func (in *Inside) keeps(id conntrack.ID) bool {
+// stillAllows reports whether the current settings allow an existing connection. The lock is held.
+func (in *Inside) stillAllows(id conntrack.ID) bool {
 	t := in.router.table
-	c, k, alias := t.Conn(id), t.Key(id), t.Alias(id)
-	g := in.holder(addrOf(k.Local))
-	if g == nil || g.id != c.Mark || in.via == nil || in.via.id != alias.VLAN || !in.via.owns(addrOf(alias.Local)) {
+	c, k, translated := t.Conn(id), t.Tuple(id), t.Translated(id)
+	g := in.guestAt(addrOf(k.Local))
+	if g == nil || g.generation != c.Generation || in.via == nil || in.via.id != translated.VLAN || !in.via.owns(addrOf(translated.Local)) {
 		return false
 	}
-	if c.Direction == conntrack.Out {
+	if c.Original == conntrack.Out {
 		return in.allows(k)
 	}
-	f := in.forwards[Service{uint16(k.Protocol), alias.LocalPort}]
+	f := in.forwards[Service{uint16(k.Protocol), translated.LocalPort}]
 	return f != nil && f.To == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g)
 }

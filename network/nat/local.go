@@ -6,33 +6,33 @@ import (
 	"ringo/network/packet"
 )
 
-// DNSPort is the only one that guests reach at the gateway, besides DHCP's.
+// DNSPort is the only port of the gateway that guests can reach, apart from the DHCP port.
 const DNSPort = 53
 
-// anyGuest is what Local says that every guest's MAC address is. The real one is filled in for each frame,
-// so the stack's neighbour cache is never stale, and no guest can poison it.
+// anyGuest is the MAC address that Local reports for every guest. The router fills in the real address for each frame.
+// So the stack's neighbour cache is never stale, and no guest can poison it.
 var anyGuest = ether.MAC{2, 0, 0, 0, 0, 1}
 
-// Local is the link for a TCP/IP stack with the gateway's MAC and IP address. That gets pings and DNS, from
-// checked sources.
+// Local returns the link for a TCP/IP stack that has the gateway's MAC and IP address. The stack gets only pings and
+// DNS queries, and their sources are checked.
 func (in *Inside) Local() ether.Link { return localLink{in} }
 
 // toGateway decides on a packet for the gateway's address.
-func (in *Inside) toGateway(w *work, g *guest, back sender) Drop {
-	h := &w.headers
+func (in *Inside) toGateway(pc *packetContext, g *guest, back returnPath) Drop {
+	h := &pc.headers
 	ping := h.Protocol == conntrack.ProtocolICMP && h.RemotePort == conntrack.Echo && h.Kind == conntrack.Opening
 	dns := h.Protocol != conntrack.ProtocolICMP && h.RemotePort == DNSPort && h.Kind != conntrack.Error
 	if ping || dns {
-		if !g.toLocal.allowsUpTo(localPerSecond, w.now) {
+		if !g.toLocal.allowsUpTo(localPerSecond, pc.now) {
 			return OverRate
 		}
-		w.to = in.local
+		pc.to = in.local
 		return passed
 	}
 	if h.Kind == conntrack.Error { // about an answer that came late
 		return passed
 	}
-	w.refuse(back, portUnreachable, 0)
+	pc.refuse(back, portUnreachable, 0)
 	return Forbidden
 }
 
@@ -46,29 +46,29 @@ func (l localLink) Features() ether.Features {
 // Send implements ether.Port.
 func (l localLink) Send(frames []ether.Frame) int {
 	r := l.in.router
-	w := r.begin()
-	defer r.end(w)
+	pc := r.begin()
+	defer r.end(pc)
 	for i := range frames {
-		if w.open(&frames[i], conntrack.In, 0) {
-			l.decide(w)
-			w.send(false)
+		if pc.open(&frames[i], conntrack.In, 0) {
+			l.decide(pc)
+			pc.send(false)
 		}
 	}
-	w.flush()
+	pc.flush()
 	return len(frames)
 }
 
-func (l localLink) decide(w *work) {
+func (l localLink) decide(pc *packetContext) {
 	in := l.in
 	in.router.mu.Lock()
 	defer in.router.mu.Unlock()
-	if w.packet.Type == packet.TypeARP {
-		if m, ok := w.readARP(); ok && m.operation == arpRequest && m.target != in.gateway && in.local != nil {
-			w.sendARP(in.local, m.mac, arp{arpReply, anyGuest, m.target, m.sender})
+	if pc.packet.Type == packet.TypeARP {
+		if m, ok := pc.readARP(); ok && m.operation == arpRequest && m.target != in.gateway && in.local != nil {
+			pc.sendARP(in.local, m.mac, arp{arpReply, anyGuest, m.target, m.sender})
 		}
-	} else if w.isPlain() {
-		if g := in.holder(addrAt(w.packet.Head[atDestination:])); g != nil {
-			w.forward(&in.link, g.MAC)
+	} else if pc.isPlain() {
+		if g := in.guestAt(addrAt(pc.packet.Head[atDestination:])); g != nil {
+			pc.forward(&in.link, g.MAC)
 		}
 	}
 }

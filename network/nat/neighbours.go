@@ -27,7 +27,8 @@ type neighbour struct {
 	due    time.Duration // of the next request
 }
 
-// neighbours is a set-associative cache. Only answers enter it, so a scan of unused addresses evicts nothing.
+// neighbours is a set-associative ARP cache. Only a machine that has sent ARP gets an entry, so a scan of unused
+// addresses evicts nothing.
 type neighbours [256][4]neighbour
 
 func (c *neighbours) set(a addr) *[4]neighbour { return &c[byte(a^a>>8)] }
@@ -62,43 +63,45 @@ type heldFrame struct {
 	since   time.Duration
 	asked   bool // an ARP request has left for it
 	sending bool
-	frames  [1]ether.Frame // of length 0 if it was too large to keep
+	frames  [1]ether.Frame // of length 0 if the frame was too large to keep
 	pieces  [1][]byte
 	data    [heldSize]byte
 }
 
-// resolve finds the next hop of a guest's packet. If that is unknown it asks, and holds the packet. The lock is held.
-func (o *Outside) resolve(w *work, in *Inside, g *guest, own, hop addr) (ether.MAC, bool) {
+// resolve returns the MAC address of a packet's next hop. If the address is unknown, it sends an ARP request, holds the
+// packet, and reports false. The lock is held.
+func (o *Outside) resolve(pc *packetContext, in *Inside, g *guest, own, hop addr) (ether.MAC, bool) {
 	n := o.neighbours.find(hop)
 	switch {
 	case n == nil:
-	case w.now < n.due:
+	case pc.now < n.due:
 		return n.mac, true
 	case n.probes < maxProbes:
-		n.probes, n.due = n.probes+1, w.now+probeInterval
-		w.ask(&o.link, own, hop)
+		n.probes, n.due = n.probes+1, pc.now+probeInterval
+		pc.ask(&o.link, own, hop)
 		return n.mac, true
 	default:
 		*n = neighbour{}
 	}
-	kept, ask := o.router.hold(w, in, g, hop)
+	kept, ask := o.router.hold(pc, in, g, hop)
 	if !kept {
 		in.drops[Unresolved]++
 	}
 	if ask {
-		w.ask(&o.link, own, hop)
+		pc.ask(&o.link, own, hop)
 	}
 	return ether.MAC{}, false
 }
 
-// hold keeps a copy of the packet. ask says that nobody has asked for the hop yet, and the guest may. A VM at its
-// limit loses its oldest frame. The lock is held.
-func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) {
+// hold keeps a copy of the packet until its next hop answers. ask says that the caller should send an ARP request: none
+// is pending for the hop, and the guest is within its rate. A VM that has reached its limit of held frames loses its
+// oldest frame if it asks, and the new frame otherwise. The lock is held.
+func (r *Router) hold(pc *packetContext, in *Inside, g *guest, hop addr) (kept, ask bool) {
 	var slot, oldest *heldFrame
 	own, first := 0, true
 	for i := range r.held {
 		h := &r.held[i]
-		if h.from != nil && !h.sending && w.now-h.since >= probeInterval {
+		if h.from != nil && !h.sending && pc.now-h.since >= probeInterval {
 			h.drop()
 		}
 		if h.from == nil {
@@ -115,7 +118,7 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) 
 			}
 		}
 	}
-	ask = first && g.limiter.allows(w.now)
+	ask = first && g.limiter.allows(pc.now)
 	if own >= maxHeldShare {
 		slot = nil
 		if ask {
@@ -129,11 +132,11 @@ func (r *Router) hold(w *work, in *Inside, g *guest, hop addr) (kept, ask bool) 
 	slot.from = in
 	slot.guest = g
 	slot.hop = hop
-	slot.since = w.now
+	slot.since = pc.now
 	slot.asked = ask
 	slot.frames[0] = ether.Frame{}
-	if p := &w.packet; p.Len <= heldSize {
-		slot.pieces[0] = w.copyTo(slot.data[:])
+	if p := &pc.packet; p.Len <= heldSize {
+		slot.pieces[0] = pc.copyTo(slot.data[:])
 		slot.frames[0] = ether.Frame{Pieces: slot.pieces[:], Len: p.Len, Offload: p.Offload, Flow: p.Flow}
 	}
 	return slot.frames[0].Len != 0, ask
@@ -146,8 +149,8 @@ func (h *heldFrame) drop() {
 	h.from, h.guest = nil, nil
 }
 
-// learn takes the sender of an ARP message that is known, awaited, or talks to the node. It reports whether frames
-// wait for it. The lock is held.
+// learn enters the sender of an ARP message in the cache, if the sender is known already, frames wait for it, or it
+// talks to the node. It reports whether frames wait for it. The lock is held.
 func (o *Outside) learn(m arp, now time.Duration) (awaited bool) {
 	if m.sender == 0 {
 		return false

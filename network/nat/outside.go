@@ -18,7 +18,7 @@ type Service struct {
 	Port     uint16
 }
 
-// Outside is a network through which guests leave with the node's address.
+// An Outside is a network on which guests' packets leave with the node's address.
 type Outside struct {
 	router    *Router
 	id        uint16
@@ -37,11 +37,11 @@ type Outside struct {
 type route struct {
 	subnet
 	via addr // 0: the destination is on the link
-	own addr // the node's address for it
+	own addr // the node's source address on this route
 }
 
-// AddOutside takes the node's own port on a network. Frames for that port must go through Input.
-// listening are the node's services, which no forward has.
+// AddOutside adds the node's own port on a network. From then on, frames for that port must go through Input. listening
+// lists the node's own services, whose ports no forward uses.
 func (r *Router) AddOutside(port ether.Port, mac ether.MAC, listening ...Service) *Outside {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -61,8 +61,8 @@ func (o *Outside) Close() {
 	r.outsides = slices.DeleteFunc(r.outsides, func(other *Outside) bool { return other == o })
 }
 
-// Configure takes the node's addresses and routes, without regard to those of IPv6. Connections of an address
-// that is gone end.
+// Configure sets the node's addresses and routes, and ignores the IPv6 ones. Connections that use a removed address
+// end.
 func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
 	addresses = slices.DeleteFunc(slices.Clone(addresses), func(p netip.Prefix) bool { return !p.Addr().Is4() })
 	var own, broadcasts []addr
@@ -94,7 +94,7 @@ func (o *Outside) Configure(addresses []netip.Prefix, routes []Route) {
 	}
 }
 
-// Reserve keeps guests from some source ports, which the node has used since before it was confined to lower ones.
+// Reserve keeps guests off some source ports. The node's connections that are older than NAT may still use these ports.
 func (o *Outside) Reserve(ports []uint16) {
 	o.router.mu.Lock()
 	defer o.router.mu.Unlock()
@@ -103,7 +103,7 @@ func (o *Outside) Reserve(ports []uint16) {
 
 func (o *Outside) owns(a addr) bool { return slices.Contains(o.addresses, a) }
 
-// routeTo is nil if there is no route, or no Outside.
+// routeTo returns the route to an address, or nil if there is none. o may be nil.
 func (o *Outside) routeTo(a addr) *route {
 	for i := 0; o != nil && i < len(o.routes); i++ {
 		if o.routes[i].contains(a) {

@@ -19,7 +19,7 @@ const (
 // delta is what a change adds to a ones' complement sum.
 type delta uint32
 
-// set16 changes a word of a header.
+// set16 changes a word of a header, and returns the change of the checksum.
 func set16(field []byte, v uint16) delta {
 	old := be.Uint16(field)
 	be.PutUint16(field, v)
@@ -37,10 +37,11 @@ func (d delta) fold() uint16 {
 	return uint16(d>>16 + d)
 }
 
-// adjust updates a checksum, so that a wrong one stays wrong.
+// adjust applies the change to a checksum field. It does not recompute the checksum, so a wrong one stays wrong.
 func (d delta) adjust(field []byte) { be.PutUint16(field, ^(d + delta(^be.Uint16(field))).fold()) }
 
-// adjustTransport is adjust that never gives 0, which UDP takes for no checksum.
+// adjustTransport applies the change to a transport checksum. It never writes 0, which in UDP means that there is no
+// checksum.
 func (d delta) adjustTransport(field []byte) {
 	d.adjust(field)
 	if be.Uint16(field) == 0 {
@@ -48,7 +49,7 @@ func (d delta) adjustTransport(field []byte) {
 	}
 }
 
-// setChecksum computes the checksum of b, which is at an offset in it.
+// setChecksum computes the checksum of b, and stores it at an offset in b.
 func setChecksum(b []byte, at int) {
 	be.PutUint16(b[at:], 0)
 	be.PutUint16(b[at:], ^offload.Sum(0, b))
@@ -73,7 +74,7 @@ func setEndpoint(ip []byte, s side, a addr, port uint16, partial bool) {
 	if ip[9] == packet.ProtocolUDP {
 		at = 6
 	}
-	if len(transport) < at+2 { // an ICMP error quotes no more
+	if len(transport) < at+2 { // the quote in an ICMP error may end before the checksum
 		return
 	}
 	field := transport[at:]
@@ -84,13 +85,14 @@ func setEndpoint(ip []byte, s side, a addr, port uint16, partial bool) {
 	}
 }
 
-// translate gives one side of the packet the local end of a key. mtu is the smaller one of both links.
-func (w *work) translate(s side, k *conntrack.Key, mtu int) {
-	p, a := &w.packet, addrOf(k.Local)
+// translate replaces the packet's source or destination by the local end of a tuple. In an ICMP error it also
+// translates the quoted packet. mtu is the smaller MTU of the two links.
+func (pc *packetContext) translate(s side, k *conntrack.Tuple, mtu int) {
+	p, a := &pc.packet, addrOf(k.Local)
 	ip := p.Head[atIP:]
-	if w.headers.Kind != conntrack.Error {
+	if pc.headers.Kind != conntrack.Error {
 		setEndpoint(ip, s, a, k.LocalPort, p.Checksum)
-		if w.headers.Flags&conntrack.SYN != 0 {
+		if pc.headers.Flags&conntrack.SYN != 0 {
 			clampMSS(ip[packet.IPv4Size:], uint16(mtu-packet.IPv4Size-packet.TCPSize), p.Checksum)
 		}
 		return
@@ -128,10 +130,11 @@ func clampMSS(tcp []byte, limit uint16, partial bool) {
 	}
 }
 
-// countHop decrements the TTL, and takes away the DSCPs from CS6 on, by which switches know the node's heartbeats.
-func (w *work) countHop() {
+// countHop decrements the TTL. It also clears any DSCP from CS6 on, since switches recognize the node's heartbeats by
+// these values.
+func (pc *packetContext) countHop() {
 	const networkControl, ecn = 48 << 2, 3
-	ip := w.packet.Head[atIP:atTransport]
+	ip := pc.packet.Head[atIP:atTransport]
 	d := set16(ip[8:], be.Uint16(ip[8:])-0x100)
 	if ip[1] >= networkControl {
 		d += set16(ip, be.Uint16(ip)&(0xFF00|ecn))
@@ -140,7 +143,7 @@ func (w *work) countHop() {
 }
 
 // setID changes the identification of the packet's datagram.
-func (w *work) setID(id uint16) {
-	ip := w.packet.Head[atIP:]
+func (pc *packetContext) setID(id uint16) {
+	ip := pc.packet.Head[atIP:]
 	set16(ip[4:], id).adjust(ip[10:])
 }

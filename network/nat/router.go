@@ -12,63 +12,64 @@ import (
 )
 
 const (
-	// FirstPort is the lowest source port of a translated connection. The node's own are below it.
+	// FirstPort is the lowest source port of a translated connection. The node's own connections use ports below it.
 	FirstPort = 24000
-	// MaxConnections is the size of a router's table. There are more ports, so that no guest can use up
-	// those to one server.
+	// MaxConnections is the size of a router's table. There are more source ports than entries, so no guest can use up
+	// the ports towards one server.
 	MaxConnections = 32768
 )
 
 var (
 	be          = binary.BigEndian
-	tableConfig = conntrack.Config{Size: MaxConnections, Aliases: true}
+	tableConfig = conntrack.Config{Size: MaxConnections, NAT: true}
 )
 
-// Router has the connections of a node's NAT networks, whose subnets do not overlap. An entry's key is
-// as the guest sees it, and its Mark is the guest's id. Its alias is as the outside sees it, with
-// the id of the Outside as VLAN.
+// A Router tracks the connections of all NAT networks of a node. Their subnets do not overlap.
+//
+// A connection's tuple has the guest's address and port. Its translated tuple has the node's address and port, and the
+// id of the Outside in the place of a VLAN. Its Generation is the generation of the guest that it belongs to.
 type Router struct {
-	clock  func() time.Duration
-	failed func(reason any, stack []byte)
-	spare  atomic.Pointer[work] // cheaper than works, while there is one sender
-	works  sync.Pool            // of *work
+	clock    func() time.Duration
+	failed   func(reason any, stack []byte)
+	spare    atomic.Pointer[packetContext] // cheaper than contexts while there is only one sender
+	contexts sync.Pool                     // of *packetContext
 
-	mu       sync.Mutex
-	now      time.Duration // of the last frame; those of several senders may be out of order
-	table    *conntrack.Table
-	insides  []*Inside
-	outsides []*Outside
-	shares   map[string]conntrack.Share // by the names of running VMs
-	held     [maxHeld]heldFrame
-	guestID  uint32 // the last one
-	ipID     uint16 // of the last fragmented datagram
+	mu         sync.Mutex
+	now        time.Duration // the latest time of any frame; senders read the clock before they lock
+	table      *conntrack.Table
+	insides    []*Inside
+	outsides   []*Outside
+	shares     map[string]conntrack.Share // by the names of running VMs
+	held       [maxHeld]heldFrame
+	generation uint32 // the last generation that a guest has got
+	ipID       uint16 // the IP identification of the last datagram that left in fragments
 }
 
 // Cost is the memory of a router, in bytes.
 func Cost() uint64 { return tableConfig.Cost() + maxHeld*(heldSize+256) }
 
-// New makes a router without networks. failed gets a panic, which has cost some frames.
+// New returns a router without networks. If routing panics, the frames of that call are lost, and failed is called.
 func New(clock func() time.Duration, failed func(reason any, stack []byte)) *Router {
 	r := &Router{clock: clock, failed: failed, table: conntrack.New(tableConfig)}
-	r.works.New = func() any { return new(work) }
+	r.contexts.New = func() any { return new(packetContext) }
 	return r
 }
 
 // sweep removes the connections that the settings no longer allow. The lock is held.
 func (r *Router) sweep() {
 	for id := range r.table.Connections {
-		if in := insideOf(r.insides, addrOf(r.table.Key(id).Local)); in == nil || !in.keeps(id) {
+		if in := insideOf(r.insides, addrOf(r.table.Tuple(id).Local)); in == nil || !in.stillAllows(id) {
 			r.table.Remove(id)
 		}
 	}
 }
 
-// guestShares is how many shares there are for connections that guests open. As many again are for
-// those through forwards, so that a flood from outside leaves a guest its own. Share 0 is for MAC
-// addresses that are no NIC's own.
+// guestShares is the number of shares for connections that guests open. There are as many again for connections that
+// come in through forwards, so that a flood from outside cannot use up a guest's own share. Share 0 is for extra MAC
+// addresses.
 const guestShares = 512
 
-// assignShares gives each running VM the share that the fewest others have. The lock is held.
+// assignShares gives each newly running VM the share that the fewest other VMs have. The lock is held.
 func (r *Router) assignShares() {
 	last := r.shares
 	r.shares = map[string]conntrack.Share{}
@@ -100,7 +101,7 @@ type addr uint32
 func addrOf(a conntrack.Addr) addr { return addr(a.Lo) }
 func addrAt(b []byte) addr         { return addr(be.Uint32(b)) }
 
-// addrFrom is 0 for what is no IPv4 address.
+// addrFrom converts an IPv4 address. It returns 0 for any other.
 func addrFrom(a netip.Addr) addr {
 	if !a.Is4() {
 		return 0
@@ -128,7 +129,7 @@ func subnetFrom(p netip.Prefix) subnet {
 func (s subnet) contains(a addr) bool { return a&s.mask == s.base }
 func (s subnet) broadcast() addr      { return s.base | ^s.mask }
 
-// limiter bounds the work that the node does for somebody.
+// A limiter counts events in the current second, to limit the work that a guest or the outside can cause.
 type limiter struct {
 	second time.Duration
 	used   int

@@ -17,22 +17,23 @@ const (
 	Forbidden         // guests may not reach its destination
 	NoRoute           // there is no way out for it
 	Unresolved        // the next hop or the target of a forward does not answer ARP, or is off
-	NoConnection      // it belongs to none, and opens none
+	NoConnection      // it belongs to no connection, and cannot open one
 	TableFull         // its VM has too many connections
-	TooLarge          // for the next link, and must not be fragmented
-	Expired           // its TTL
+	TooLarge          // it exceeds the next link's MTU, and must not be fragmented
+	Expired           // its TTL has run out
 	Invalid           // malformed, with IP options, or of a protocol that is not translated
-	OverRate          // one of too many for the gateway itself
+	OverRate          // its guest sends too many packets to the gateway itself
 	drops
 )
 
 // Lease is an address of a guest.
 type Lease struct {
-	Address netip.Addr // the zero value: none was left for the NIC
+	Address netip.Addr // the zero value: no address was left for the NIC
 	VM      string     // "" for an extra MAC address
 	MAC     ether.MAC
 	Running bool
-	// Reserved: its NIC's definition has it. Static: the guest has taken it by itself. InUse: it was seen with it.
+	// Reserved says that the NIC's definition lists the address. Static says that the guest has taken it without DHCP.
+	// InUse says that the guest was seen with it.
 	Reserved, Static, InUse bool
 }
 
@@ -51,7 +52,7 @@ type Status struct {
 	Drops       [drops]uint64 // by reason
 }
 
-// Status counts the connections, which takes a pass over the table.
+// Status returns the network's state. Counting its connections takes a pass over the whole table.
 func (in *Inside) Status() Status {
 	s, r := Status{Leases: in.Leases()}, in.router
 	now := r.clock()
@@ -66,16 +67,16 @@ func (in *Inside) Status() Status {
 		}
 		s.Forwards = append(s.Forwards, x)
 	}
-	r.table.Len(r.now) // which removes the expired ones
+	r.table.Len(r.now) // removes the expired entries
 	for id := range r.table.Connections {
-		if in.subnet.contains(addrOf(r.table.Key(id).Local)) && !r.table.Conn(id).Ended() {
+		if in.subnet.contains(addrOf(r.table.Tuple(id).Local)) && !r.table.Conn(id).Ended() {
 			s.Connections++
 		}
 	}
 	return s
 }
 
-// Leases lists the addresses of the NICs in their order, and then those of extra MAC addresses.
+// Leases lists the addresses of the NICs in their order, and then the addresses of extra MAC addresses.
 func (in *Inside) Leases() (all []Lease) {
 	in.router.mu.Lock()
 	defer in.router.mu.Unlock()
@@ -86,7 +87,7 @@ func (in *Inside) Leases() (all []Lease) {
 			static.Address, static.Static, static.InUse = a.ip(), true, true
 			all = append(all, static)
 		}
-		if in.holder(g.lease) == g {
+		if in.guestAt(g.lease) == g {
 			l.Address, l.Reserved, l.InUse = g.lease.ip(), g.reserves(g.lease), g.usesLease
 		}
 		if l.InUse || len(g.static) == 0 && g.VM != "" {

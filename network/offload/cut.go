@@ -7,7 +7,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Flags of TCP that do not stand in every segment.
+// TCP flags that belong only to the first or the last segment.
 const (
 	tcpFIN = 1 << 0
 	tcpPSH = 1 << 3
@@ -42,7 +42,7 @@ func newCutter(p *packet.Packet) cutter {
 	return c
 }
 
-// sumWithout adds up a header without the words at some offsets.
+// sumWithout returns the sum of a header without the words at the given offsets.
 func sumWithout(header []byte, offsets ...uint16) uint64 {
 	total := swapped(fold(plainSum(header)))
 	for _, at := range offsets {
@@ -51,8 +51,7 @@ func sumWithout(header []byte, offsets ...uint16) uint64 {
 	return total
 }
 
-// cut makes frames of SegmentSize bytes of payload each, the last one of what is
-// left.
+// cut splits a packet into frames with SegmentSize bytes of payload each. The last frame has the rest.
 func (b *Batch) cut(p *packet.Packet) {
 	c, load := newCutter(p), behind(p, int(p.HeaderLen))
 	left := p.Len - int(p.HeaderLen)
@@ -82,7 +81,7 @@ func (b *Batch) cut(p *packet.Packet) {
 	}
 }
 
-// network makes the IP header that of a segment.
+// network updates a copy of the IP header for one segment.
 func (c *cutter) network(s segment, ip []byte) {
 	length := uint16(len(ip) + s.size)
 	if c.Type == packet.TypeIPv6 {
@@ -96,7 +95,8 @@ func (c *cutter) network(s segment, ip []byte) {
 	put16(h[10:], ^fold(c.ipSum+uint64(length)+uint64(id)))
 }
 
-// transport makes the TCP or UDP header that of a segment, and returns its sum without the checksum.
+// transport updates a copy of the TCP or UDP header for one segment. It returns the header's sum without the checksum
+// field.
 func (c *cutter) transport(s segment, header []byte) uint64 {
 	if c.Segment == ether.UDP {
 		length := uint16(len(header) + s.size)

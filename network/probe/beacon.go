@@ -31,7 +31,7 @@ type Beacon struct {
 	MTU    int
 }
 
-// Heard says which beacons of a peer have arrived.
+// Heard says whether a peer's small beacons have arrived, and whether its full-sized ones have.
 type Heard struct{ Small, Full bool }
 
 type token = [sha256.Size]byte

@@ -10,19 +10,20 @@ import (
 	"ringo/network/ether"
 )
 
-// Path leads to an address by the MAC address of that or of a router.
+// A Path leads from a local address to another address. NextHop is the MAC address of the destination or of a router.
 type Path struct {
 	From, To netip.Addr
 	NextHop  ether.MAC
 }
 
-// Echoes is what has become of some echo requests.
+// Echoes is the result of some echo requests.
 type Echoes struct {
-	// RoundTrips has one for each request; 0 if it got no reply of its size.
+	// RoundTrips has the round-trip time of each request, or 0 if no reply of its size has come.
 	RoundTrips []time.Duration
-	// Reached says that the address has replied, if only to the small requests that follow those.
+	// Reached says that the address has replied, even if only to one of the small requests that Echo sends last.
 	Reached bool
-	// Router has reported that a request is too large for its next link, or else that the address is unreachable.
+	// Router is a router that has answered with an error. With TooBig, a request was too large for its next link.
+	// Otherwise the address is unreachable.
 	Router netip.Addr
 	TooBig bool
 }
@@ -35,7 +36,7 @@ type answer struct {
 	tooBig         bool
 }
 
-// icmpTypes are those of one version of IP.
+// icmpTypes holds the message types of ICMP or of ICMPv6.
 type icmpTypes struct{ request, reply, unreachable, expired byte }
 
 func typesOf(a netip.Addr) icmpTypes {
@@ -45,7 +46,7 @@ func typesOf(a netip.Addr) icmpTypes {
 	return icmpTypes{128, 129, 1, 3}
 }
 
-// parseAnswer finds an answer to the requests with an identifier.
+// parseAnswer parses a frame as an answer to one of the requests with the given identifier.
 func parseAnswer(frame []byte, path Path, id uint16) (answer, bool) {
 	const fragmentationNeeded, packetTooBig = 4, 2
 	p, ok := icmpOf(frame)
@@ -69,14 +70,14 @@ func parseAnswer(frame []byte, path Path, id uint16) (answer, bool) {
 }
 
 const (
-	// trailers are small requests after the others. Once one is answered, the others had their chance, so a
-	// lost one does not cost all of Patience.
+	// trailers is how many small requests follow the real ones. Once a trailer is answered, an unanswered request is
+	// known to be lost, and Echo need not wait for all of Patience.
 	trailers = 2
-	// reordering is how much later than a trailer's reply another may come, besides its round trip.
+	// reordering is how long Echo waits for other replies after a trailer's reply, in addition to one round trip.
 	reordering = 200 * time.Millisecond
 )
 
-// Echo sends requests of some sizes, none below MinSize, with an interval between them.
+// Echo sends one request of each size, with an interval between them. No size may be below MinSize.
 func (h Host) Echo(ctx context.Context, path Path, sizes []int, interval time.Duration) (e Echoes) {
 	id, asked := uint16(rand.Uint32()), len(sizes)
 	found, stop := watch(h.Wire, func(frame []byte) (answer, bool) { return parseAnswer(frame, path, id) })
@@ -113,7 +114,8 @@ func (h Host) Echo(ctx context.Context, path Path, sizes []int, interval time.Du
 	return e
 }
 
-// Largest searches for the largest packet up to a size that comes back. The smallest is known to.
+// Largest finds the size of the largest echo that is answered, up to size. The caller has checked that the smallest
+// echo is.
 func (h Host) Largest(ctx context.Context, path Path, size int) int {
 	const steps, repeats, interval = 8, 2, 5 * time.Millisecond
 	passes, fails := MinSize(path.To), size+1

@@ -11,7 +11,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Wire is where a node has its address.
+// A Wire sends and receives raw frames on the link where a node has its address.
 type Wire interface {
 	// Emit sends a frame.
 	Emit(frame []byte)
@@ -37,7 +37,7 @@ var (
 	broadcast = ether.MAC{0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF}
 )
 
-// MinSize is that of the smallest echo to an address, as a whole IP packet.
+// MinSize returns the size of the smallest echo request to an address, including its IP header.
 func MinSize(to netip.Addr) int {
 	if to.Is4() {
 		return ipv4Size + icmpSize
@@ -52,7 +52,7 @@ func frameOf(to, from ether.MAC, kind uint16, payload ...[]byte) []byte {
 	return append(f, make([]byte, max(0, minimum-len(f)))...)
 }
 
-// checksum is that of RFC 1071.
+// checksum computes the Internet checksum (RFC 1071).
 func checksum(b []byte) uint16 {
 	sum := uint32(0)
 	for i, x := range b {
@@ -106,7 +106,7 @@ func parseICMP(ip []byte) (p icmp, ok bool) {
 	return p, true
 }
 
-// icmpOf is parseICMP for a frame, which must have the whole packet.
+// icmpOf parses the ICMP packet in a frame. It fails unless the frame has the whole packet.
 func icmpOf(frame []byte) (icmp, bool) {
 	if len(frame) < packet.HeaderSize || be.Uint16(frame[12:]) != packet.TypeIPv4 && be.Uint16(frame[12:]) != packet.TypeIPv6 {
 		return icmp{}, false
@@ -115,7 +115,8 @@ func icmpOf(frame []byte) (icmp, bool) {
 	return p, ok && p.size <= len(frame)-packet.HeaderSize
 }
 
-// watch returns what parse finds in the frames that arrive. What is not read in time is dropped.
+// watch parses each frame that arrives, and sends the results to a channel. If the channel is full, results are
+// dropped.
 func watch[T any](w Wire, parse func(frame []byte) (T, bool)) (found <-chan T, stop func()) {
 	c := make(chan T, 256)
 	return c, w.Watch(func(frame []byte) {
@@ -128,7 +129,7 @@ func watch[T any](w Wire, parse func(frame []byte) (T, bool)) (found <-chan T, s
 	})
 }
 
-// collect passes what is found to take for some time, or until that says that it has enough.
+// collect passes results to take until the time limit, or until take reports that it has enough.
 func collect[T any](ctx context.Context, found <-chan T, limit time.Duration, take func(T) (enough bool)) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -139,7 +140,7 @@ func collect[T any](ctx context.Context, found <-chan T, limit time.Duration, ta
 				return
 			}
 		case <-timer.C:
-			for range len(found) { // a busy node has not looked in time
+			for range len(found) { // results that arrived in time, while a busy node did not run this goroutine
 				take(<-found)
 			}
 			return

@@ -12,7 +12,7 @@ import (
 
 const (
 	solicitations = 3
-	// secondAnswer is how long another machine with the same address may take after the first.
+	// secondAnswer is how long Owners waits after the first answer, in case another machine has the same address.
 	secondAnswer = 50 * time.Millisecond
 	maxOwners    = 8
 
@@ -20,8 +20,8 @@ const (
 	solicitation, advertisement = 135, 136
 )
 
-// Owners asks who has an address on the link, and returns the others that answer. If target is from, the
-// question is a probe for a duplicate, which changes nobody's cache.
+// Owners asks which other machines on the link have an address, and returns their MAC addresses. If target is from, it
+// sends a duplicate address probe, which changes nobody's cache.
 func (h Host) Owners(ctx context.Context, from, target netip.Addr) (all []ether.MAC) {
 	found, stop := watch(h.Wire, func(frame []byte) (ether.MAC, bool) { return claim(frame, target) })
 	defer stop()

@@ -17,7 +17,7 @@ const (
 	lastInterval  = 1024 * time.Second
 	patience      = 5 * time.Second
 	samples       = 4 // questions at a time; the fastest answer counts
-	// outage is how long no server may answer before that is a problem.
+	// outage is how long all servers may be silent before Problem reports it.
 	outage = time.Minute
 
 	// maxSlew is how much faster or slower the clock runs to make up for an error, in
@@ -53,13 +53,13 @@ type Client struct {
 	failing atomic.Pointer[failure] // nil while a server answers
 }
 
-// failure is a time in which none of some servers has answered.
+// failure records since when none of a list of servers has answered.
 type failure struct {
 	servers []string
 	since   time.Time
 }
 
-// Problem says that no server answers. Any goroutine may call it.
+// Problem returns an error if no server has answered for a while. Any goroutine may call it.
 func (c *Client) Problem() error {
 	if f := c.failing.Load(); f != nil && time.Since(f.since) >= outage && slices.Equal(f.servers, c.Servers()) {
 		return fmt.Errorf("no time server answers, so the clock may drift: %s", strings.Join(f.servers, ", "))
@@ -95,7 +95,7 @@ func (c *Client) Run(ctx context.Context) {
 	}
 }
 
-// pause waits until the next question. That comes early after a failure, and when the servers change.
+// pause waits until the next query is due. That is sooner after a failure, and when the list of servers changes.
 func (c *Client) pause(ctx context.Context, servers []string, failed bool) {
 	left := c.interval
 	if failed {

@@ -156,7 +156,7 @@ func dialTCP(ctx context.Context, k *core, to netip.AddrPort, control bool) (net
 	return newConn(k, e, &queue, false), nil
 }
 
-// bindReserved gives an endpoint one of the reserved ports that bulk connections do not use.
+// bindReserved binds an endpoint to one of the reserved ports that bulk connections do not use.
 func bindReserved(e tcpip.Endpoint) error {
 	const ports = reservedport.Last - bulk.LastReservedPort
 	for i, first := 0, rand.N(ports); i < ports; i++ {
@@ -203,7 +203,8 @@ func markControl(e tcpip.Endpoint) {
 	_ = e.SetSockOptInt(tcpip.IPv6TrafficClassOption, networkControl)
 }
 
-// MarkControl makes an accepted connection like one of Control, unless it is Bulk.
+// MarkControl marks an accepted connection as network control, as Dial does for Control. It has no effect on a Bulk
+// connection.
 func MarkControl(accepted net.Conn) {
 	if c, ok := accepted.(*conn); ok {
 		c.core.guard(func() { markControl(c.endpoint) })

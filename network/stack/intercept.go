@@ -10,12 +10,13 @@ import (
 	"ringo/network/tcp"
 )
 
-// LastSharedPort is the last source port of a stack that shares its addresses with an Interceptor.
+// LastSharedPort is the highest source port that a stack uses while it shares its addresses with an Interceptor.
 const LastSharedPort = 23999
 
 // Interceptor shares the addresses of a stack, as NAT does.
 type Interceptor interface {
-	// Input gets all frames first, and passes the stack's on to it. It returns as Send does.
+	// Input gets all arriving frames first, and passes on the ones that are meant for the stack. It returns how many
+	// frames were taken, as Send does.
 	Input(frames []ether.Frame, stack ether.Port) int
 }
 
@@ -32,7 +33,7 @@ func (p *intercepted) Features() ether.Features { return p.takes }
 // Send implements ether.Port.
 func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames, p.stack) }
 
-// Intercept sets the stack's Interceptor; nil is none.
+// Intercept sets the stack's Interceptor. nil removes it.
 func (s *Stack) Intercept(by Interceptor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,7 +43,8 @@ func (s *Stack) Intercept(by Interceptor) {
 	}
 }
 
-// HighPorts lists the ports above LastSharedPort that are in use. Connections keep them when an Interceptor comes.
+// HighPorts lists the ports above LastSharedPort that are in use. Connections that were opened before Intercept keep
+// such ports.
 func (s *Stack) HighPorts() (ports []uint16) {
 	s.mu.Lock()
 	k := s.core
@@ -57,7 +59,7 @@ func (s *Stack) HighPorts() (ports []uint16) {
 	return ports
 }
 
-// connect has the link send to the present core. The lock is held.
+// connect makes the link deliver its frames to the current core. The caller holds the lock.
 func (s *Stack) connect() {
 	k, last := s.core, uint16(0xFFFF)
 	var to ether.Port = &demux{bulk: k.bulk, intake: k.intake, counts: &s.counts}
@@ -68,7 +70,7 @@ func (s *Stack) connect() {
 	s.config.Link.Connect(to)
 }
 
-// Routing returns the static and the leased addresses, and their routes with those by the gateways.
+// Routing returns the static and the leased addresses, and all routes, including a default route for each gateway.
 func (s *Stack) Routing() ([]netip.Prefix, []Route) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -65,7 +65,7 @@ func (l *listener) serve(k *core) error {
 	if err != nil {
 		return fmt.Errorf("port %d: %s", l.port, err)
 	}
-	e.SocketOptions().SetReuseAddress(true) // or the connections of an earlier listener keep the port, also in TIME-WAIT
+	e.SocketOptions().SetReuseAddress(true) // otherwise an earlier listener's connections block the port, even in TIME-WAIT
 	if err = e.Bind(tcpip.FullAddress{Port: l.port}); err == nil {
 		err = e.Listen(backlog)
 	}

@@ -13,7 +13,7 @@ import (
 	"ringo/network/ether"
 )
 
-// watchers get the frames for netstack too.
+// watchers are the functions that see each frame that netstack gets.
 type watchers struct {
 	mu   sync.Mutex // for changes
 	list atomic.Pointer[[]*func([]byte)]
@@ -37,8 +37,8 @@ func (w *watchers) show(frame []byte) {
 	}
 }
 
-// Watch calls see with each frame that arrives, but for those of Bulk connections, until stop. The frames are
-// not checked. see must not block or keep them.
+// Watch calls see with each frame that arrives, until stop is called. Frames of Bulk connections are left out. The
+// frames are not validated. see must not block or keep a frame.
 func (s *Stack) Watch(see func(frame []byte)) (stop func()) {
 	w := &s.now().watchers
 	w.change(func(list []*func([]byte)) []*func([]byte) { return append(list, &see) })
@@ -53,7 +53,8 @@ func (s *Stack) Emit(frame []byte) {
 // MAC is the stack's own address.
 func (s *Stack) MAC() ether.MAC { return s.config.MAC }
 
-// Route returns the source address for packets to an address, and the router or the address itself.
+// Route returns the source address and the next hop for packets to an address. The next hop is a router, or the address
+// itself.
 func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
 	k := s.now()
 	k.guard(func() {
@@ -70,7 +71,7 @@ func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
 	return local, nextHop, ok
 }
 
-// Gateways are the routers of all routes, from wherever they come.
+// Gateways returns the routers of all routes, whether they are static or learned.
 func (s *Stack) Gateways() (all []netip.Addr) {
 	for _, r := range s.now().GetRouteTable() {
 		if a := addrOf(r.Gateway); a.IsValid() && !slices.Contains(all, a) {
@@ -80,7 +81,7 @@ func (s *Stack) Gateways() (all []netip.Addr) {
 	return all
 }
 
-// IsRefused reports whether Dial by tcp has failed because the port is closed.
+// IsRefused reports whether a Dial by TCP has failed because the port is closed.
 func IsRefused(err error) bool {
 	e, ok := errors.AsType[*net.OpError](err)
 	return ok && e.Err.Error() == new(tcpip.ErrConnectionRefused).String()

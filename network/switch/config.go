@@ -20,7 +20,7 @@ type Config struct {
 	UplinkVLAN uint16
 	// Aggregate: uplinks are Blocked until SetUses says otherwise. Without it they are Backup.
 	Aggregate bool
-	// Static: they are Distributing from the start, as in a port channel without LACP.
+	// Static says that the uplinks are Distributing from the start, as in a port channel without LACP.
 	Static bool
 	// Hash spreads flows over the uplinks that are Distributing.
 	Hash ether.Layers
@@ -31,7 +31,7 @@ type PortConfig struct {
 	Name string
 	// Group tells apart the networks that share a switch. It means nothing to the switch.
 	Group string
-	// MTU is the port's own, up to the switch's; 0 is that.
+	// MTU is the port's own MTU, at most the switch's. 0 means the switch's MTU.
 	MTU int
 	// Filter decides on each frame from and for the port; it may be nil.
 	Filter Filter
@@ -57,8 +57,8 @@ type PortConfig struct {
 	Tagged []uint16
 	// Isolated ports reach only those that are not, and the uplinks.
 	Isolated bool
-	// Priority is for the node's own port: its frames get ether.Frame.Priority, but for those that
-	// are to be cut, which are bulk data. All with the DSCP CS6 get it, and the 802.1p priority 6.
+	// Priority is for the node's own port. Its frames get ether.Frame.Priority, except for frames that need
+	// segmentation, which are bulk data. Frames with the DSCP CS6 always get it, and also the 802.1p priority 6.
 	Priority bool
 	// Send and Receive limit what the port's owner sends and gets.
 	Send, Receive Rate
@@ -77,8 +77,8 @@ type PortConfig struct {
 
 // Filter is the firewall of a port. Several goroutines may call it.
 type Filter interface {
-	// Passes decides on a frame for the port if inbound, else from it. vlan is 0 for the port's
-	// untagged one.
+	// Passes decides whether a frame may pass. inbound says that it goes to the port. vlan is 0 for the port's untagged
+	// VLAN.
 	Passes(p *packet.Packet, inbound bool, vlan uint16) bool
 }
 

@@ -32,7 +32,7 @@ type lane struct {
 	batch offload.Batch
 }
 
-// forward takes frames from a port with the policy r to where they belong, and counts them in sent.
+// forward delivers frames that come from a port with the policy r, and counts them in sent.
 func (s *Switch) forward(from *Port, r *policy, sent *flow, frames []ether.Frame) {
 	w := s.works.Get().(*work)
 	w.sw = s

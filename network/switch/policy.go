@@ -54,8 +54,8 @@ func (r *policy) keeps(k key) bool {
 // After an error nothing has changed.
 func (p *Port) Reconfigure(c PortConfig) error { return p.MoveTo(p.policy.Load().sw, c) }
 
-// MoveTo is Reconfigure, and makes the port one of a switch. Its owner stays connected, and sees the link
-// go down and up if the group is another one, so that it asks DHCP again.
+// MoveTo reconfigures a port like Reconfigure, and moves it to the switch s. Its owner stays connected. If the Group
+// changes, the owner sees the link go down and up, so that a guest asks DHCP again.
 func (p *Port) MoveTo(s *Switch, c PortConfig) error {
 	c.Name, c.MAC = p.name, p.policy.Load().guard.mac
 	if err := c.check(); err != nil {
@@ -85,7 +85,8 @@ func (p *Port) change(next *policy) error {
 	return nil
 }
 
-// changes is held for a change of a policy, which alone takes the locks of two switches.
+// changes serializes all changes of policies. They are the only code that holds the locks of two switches, so these
+// cannot deadlock.
 var changes sync.Mutex
 
 func (p *Port) replacePolicy(next *policy) (last *policy, err error) {

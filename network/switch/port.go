@@ -33,7 +33,7 @@ var _ ether.Link = (*Port)(nil)
 // Name is the port's name.
 func (p *Port) Name() string { return p.name }
 
-// Group is that of the port's configuration.
+// Group returns the port's PortConfig.Group.
 func (p *Port) Group() string { return p.policy.Load().group }
 
 // lock takes the lock of the port's switch, and returns the switch. The port does not move while it is held.

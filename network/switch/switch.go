@@ -49,8 +49,7 @@ func New(c Config) (*Switch, error) {
 	return s, nil
 }
 
-// Reconfigure takes MTU, Hash, Aggregate and Static of c. The last two hold for the uplinks that are added
-// from now on.
+// Reconfigure applies MTU, Hash, Aggregate and Static of c. The last two affect only uplinks that are added later.
 func (s *Switch) Reconfigure(c Config) error {
 	c, err := c.complete()
 	if err != nil {
@@ -84,7 +83,8 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	return p, nil
 }
 
-// addPort appends to the list, of which no reader sees more than it has loaded. The lock is held.
+// addPort appends a port to the list. It need not copy the list, since a reader never looks beyond the length that it
+// has loaded. The caller holds the lock.
 func (s *Switch) addPort(p *Port) {
 	s.ports.Store(new(append(*s.ports.Load(), p)))
 	if p.policy.Load().promiscuous {
@@ -92,7 +92,7 @@ func (s *Switch) addPort(p *Port) {
 	}
 }
 
-// listPromiscuous follows a change of a port that is or was promiscuous. The lock is held.
+// listPromiscuous rebuilds the list of promiscuous ports. The caller holds the lock.
 func (s *Switch) listPromiscuous() {
 	if some := slices.DeleteFunc(s.Ports(), func(p *Port) bool { return !p.policy.Load().promiscuous }); len(some) > 0 {
 		s.promiscuous.Store(&some)

@@ -9,7 +9,8 @@ import (
 	"ringo/internal/reservedport"
 )
 
-// LastReservedPort ends this package's half of the reserved source ports. The host's other TCP has the rest.
+// LastReservedPort is the last reserved source port that this package uses. The host's other TCP stack uses the
+// reserved ports above it.
 const LastReservedPort = (reservedport.First + reservedport.Last) / 2
 
 // connectTime is how long Dial waits at most.

@@ -42,7 +42,7 @@ func TestRulesShareTheirAddressSets(t *testing.T) {
 
 	v := &bundle.VM{NICs: []bundle.NIC{{Firewall: []string{"web"}}}}
 	for peer, want := range map[string]bool{"10.3.255.1": true, "11.0.0.1": true, "10.0.0.2": false} {
-		k := conntrack.Key{Remote: conntrack.AddrOf(netip.MustParseAddr(peer)), Protocol: 6, LocalPort: 1000}
+		k := conntrack.Tuple{Remote: conntrack.AddrOf(netip.MustParseAddr(peer)), Protocol: 6, LocalPort: 1000}
 		require.Equal(t, want, m.Decide(v, 0, &k, conntrack.In).Allow, peer)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// Addr is an IP address as a number. One of IPv4 is in the lower half of Lo.
+// Addr is an IP address as a number. An IPv4 address is in the lower half of Lo.
 type Addr struct{ Hi, Lo uint64 }
 
 // AddrOf converts an address.
@@ -32,7 +32,7 @@ func (a Addr) IP(ipv6 bool) netip.Addr {
 	return netip.AddrFrom4([4]byte(b[12:]))
 }
 
-// Direction is that of a packet, or of the packet that has opened a connection.
+// Direction says whether a packet leaves the guest or arrives there.
 type Direction uint8
 
 // The directions, as the guest sees them.
@@ -41,10 +41,11 @@ const (
 	In
 )
 
-// Key names a connection. Local is the guest's end. An ICMP query has its identifier as the port
-// of the side that asks, and the request's type as that of the other. Other protocols than TCP and
-// UDP have no ports.
-type Key struct {
+// A Tuple identifies a connection. Local is the guest's end, so packets in both directions have the same tuple.
+//
+// For an ICMP query, the port of the side that asks is the query's identifier, and the other port is the request's
+// type. Protocols other than TCP, UDP and ICMP have no ports.
+type Tuple struct {
 	Local, Remote         Addr
 	LocalPort, RemotePort uint16
 	VLAN                  uint16
@@ -52,34 +53,34 @@ type Key struct {
 	IPv6                  bool
 }
 
-// rest is the fields besides the addresses and IPv6.
-func (k *Key) rest() uint64 {
+// rest packs the fields other than the addresses and IPv6 into one word.
+func (k *Tuple) rest() uint64 {
 	return uint64(k.LocalPort) | uint64(k.RemotePort)<<16 | uint64(k.VLAN)<<32 | uint64(k.Protocol)<<48
 }
 
-// equal is ==, which would call the runtime.
-func (k *Key) equal(o *Key) bool {
+// equal compares two tuples. The operator == would call into the runtime.
+func (k *Tuple) equal(o *Tuple) bool {
 	return k.LocalPort == o.LocalPort && k.RemotePort == o.RemotePort && k.Remote == o.Remote && k.Local == o.Local &&
 		k.VLAN == o.VLAN && k.Protocol == o.Protocol && k.IPv6 == o.IPv6
 }
 
-// Service is the destination port of a packet in a direction, or the type of its ICMP request.
-func (k *Key) Service(d Direction) uint16 {
+// Service returns the destination port of a packet in the direction d, or the type of its ICMP request.
+func (k *Tuple) Service(d Direction) uint16 {
 	if d == Out {
 		return k.RemotePort
 	}
 	return k.LocalPort
 }
 
-// Source is the sender of a packet in a direction.
-func (k *Key) Source(d Direction) Addr {
+// Source returns the sender of a packet in the direction d.
+func (k *Tuple) Source(d Direction) Addr {
 	if d == Out {
 		return k.Local
 	}
 	return k.Remote
 }
 
-func (k *Key) setAddresses(d Direction, source, destination Addr) {
+func (k *Tuple) setAddresses(d Direction, source, destination Addr) {
 	if d == Out {
 		k.Local, k.Remote = source, destination
 	} else {
@@ -87,7 +88,7 @@ func (k *Key) setAddresses(d Direction, source, destination Addr) {
 	}
 }
 
-func (k *Key) setPorts(d Direction, source, destination uint16) {
+func (k *Tuple) setPorts(d Direction, source, destination uint16) {
 	if d == Out {
 		k.LocalPort, k.RemotePort = source, destination
 	} else {
