@@ -38,7 +38,99 @@ var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 var replaceable = []string{"e1000", "igb", "vmxnet3"}
 
 // optionNames are the options that users may set.
-var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "nested", "iommu", "driver-vm", "x2apic", "power", "power-button", "attach", "watchdog", "report", "selftest", "metrics", "with", "without", "evict", "emulated"}
+//
+// The comments are the rows of docs/reference/boot-options.md. Each has the syntax on its first line, then
+// the meaning, then the default.
+var optionNames = []string{
+	// panic=halt|reboot
+	// What the node does after a fatal error. `node.onpanic: reboot` in the bundle has the same effect as `reboot`.
+	// Default: halt.
+	"panic",
+	// maxcpus=N
+	// The most CPUs that Ringo starts.
+	// Default: 512.
+	"maxcpus",
+	// smt=on|off
+	// `off` uses only one thread of each core, which prevents leaks between sibling threads.
+	// Default: on.
+	"smt",
+	// console=com1|com2|com3|com4|spcr|screen
+	// The serial port of the [console](console.md). `spcr` is the port that the firmware uses, or else COM1.
+	// `screen` uses no serial port, only the screen and the keyboard.
+	// Default: spcr.
+	"console",
+	// mitigations=auto|no-barrier|off|all
+	// Which [mitigations of speculative execution](threat-model.md) are used.
+	// Default: auto.
+	"mitigations",
+	// nested=on|off
+	// `off` forbids [nested virtualization](../operate/nested.md) on this node.
+	// Default: on.
+	"nested",
+	// iommu=on|off
+	// With `on`, the machine's [IOMMU](../internals/drivers.md#iommu), if it has one, confines each device's DMA.
+	// Default: on.
+	"iommu",
+	// driver-vm=DRIVER,...
+	// Gives the cards of these native drivers to [driver VMs](../operate/driver-vms.md) instead. The drivers are
+	// `e1000`, `igb` and `vmxnet3`.
+	// Default: none.
+	"driver-vm",
+	// x2apic=on|off
+	// Whether the local APICs run in x2APIC mode.
+	// Default: [depends on the machine](../internals/nucleus.md#events-and-interrupts).
+	"x2apic",
+	// power=balanced|performance|firmware
+	// The policy for the processor's [frequency and idle states](hardware.md#frequency-idle-and-the-power-button).
+	// Default: balanced.
+	"power",
+	// power-button=on|off
+	// With `on`, the power button shuts the node down. `off` leaves the button and ACPI's mode to the firmware.
+	// Default: on.
+	"power-button",
+	// attach=yes|no
+	// With `yes`, the console attaches to the first VM that starts by itself.
+	// Default: yes.
+	"attach",
+	// watchdog=SECONDS|off
+	// The machine resets itself if it [hangs](../internals/drivers.md#the-watchdog) for this long. The range is 3 to
+	// 600 seconds.
+	// Default: 60.
+	"watchdog",
+	// report
+	// Prints [a report of the machine's hardware](hardware.md#a-report), and each step of the boot.
+	// Default: off.
+	"report",
+	// selftest
+	// Runs the [self-test](../operate/self-test.md) instead of the node, without the watchdog.
+	// Default: off.
+	"selftest",
+	// metrics
+	// Prints a line `ringo-metrics {...}` in JSON when the node is up, and when a VM starts or ends. `make bench`
+	// reads these lines.
+	// Default: off.
+	"metrics",
+	// with=FEATURE,...
+	// Turns on VT-x features that are off by default: [`posted-interrupts`](../internals/vmx.md#posted-interrupts),
+	// [`vmm-bus-lock-detection`](threat-model.md#keeping-the-machine-for-others), and under another hypervisor
+	// [`virtual-interrupt-delivery`](../internals/emulators.md#kvm-inside-the-emulators).
+	// Default: none.
+	"with",
+	// without=FEATURE,...
+	// For tests: treats these [VT-x features](../internals/vmx.md) as absent. `invariant-tsc` selects [another
+	// clock](../internals/nucleus.md#time).
+	// Default: none.
+	"without",
+	// evict=random
+	// For tests: continuously evicts random pages of [dynamic VMs](../operate/memory.md#dynamic-memory).
+	// Default: off.
+	"evict",
+	// emulated=on|off
+	// For tests on AMD-V: applies the workarounds for an emulated processor when the emulator is hidden
+	// [below another hypervisor](../internals/emulators.md#kvm-inside-the-emulators).
+	// Default: off.
+	"emulated",
+}
 
 // optionName is what comes before the value of a word, or "..." if that is no name.
 func optionName(word string) string {

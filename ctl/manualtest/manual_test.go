@@ -22,6 +22,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	keys := readSchema(t)
 	generators := map[string]func(t *testing.T, args []string) string{
 		"keys": keys.table, "commands": commands, "routes": routes, "codes": errorCodes, "limits": inputLimits, "alerts": alertKinds,
+		"metrics": metrics, "options": bootOptions,
 	}
 	pages, err := filepath.Glob("../../docs/reference/*.md")
 	require.NoError(t, err)

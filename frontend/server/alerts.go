@@ -55,12 +55,12 @@ func (s *Server) alertMetrics(e *exposition) {
 	for _, a := range s.control.Alerts.List().Open {
 		open[a.Severity]++
 	}
-	e.metric("ringo_alerts", "gauge", "Open alerts of the cluster, by severity.")
+	e.metric("ringo_alerts", "gauge", "Open alerts of the cluster, by severity.", "severity")
 	for _, severity := range []health.Severity{health.Warning, health.Critical} {
-		e.value("ringo_alerts", open[string(severity)], "severity", string(severity))
+		e.value(open[string(severity)], string(severity))
 	}
-	e.metric("ringo_alert_queue", "gauge", "Events of alerts that a receiver has yet to get.")
+	e.metric("ringo_alert_queue", "gauge", "Events of alerts that a receiver has yet to get.", "receiver")
 	for _, r := range s.control.Alerts.Receivers() {
-		e.value("ringo_alert_queue", float64(r.Queued), "receiver", r.Name)
+		e.value(float64(r.Queued), r.Name)
 	}
 }

@@ -122,10 +122,10 @@ func backupJobRoutes(r *routes, c *control.Control) {
 func (s *Server) backupMetrics(e *exposition) {
 	all := slices.DeleteFunc(s.control.BackupJobs.Status(), func(x v1.BackupStatus) bool { return x.Node != s.cfg.Keys.Name })
 	gauge := func(name, help string, value func(v1.BackupStatus) (float64, bool)) {
-		e.metric(name, "gauge", help)
+		e.metric(name, "gauge", help, "vm", "backup_job")
 		for _, x := range all {
 			if v, ok := value(x); ok {
-				e.value(name, v, "vm", x.VM, "backup_job", x.Job)
+				e.value(v, x.VM, x.Job)
 			}
 		}
 	}

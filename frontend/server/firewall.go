@@ -79,24 +79,23 @@ func (s *Server) firewallMetrics(e *exposition) {
 		d := v.Definition()
 		for i := range d.NICs {
 			if f := networks.Firewall(s.cfg.Node.Networks, d, i); f != nil {
-				all = append(all, nic{f, []string{"vm", d.Name, "nic", strconv.Itoa(i)}})
+				all = append(all, nic{f, []string{d.Name, strconv.Itoa(i)}})
 			}
 		}
 	}
-	e.metric("ringo_firewall_connections", "gauge", "Connections that the firewall of a NIC tracks.")
+	e.metric("ringo_firewall_connections", "gauge", "Connections that the firewall of a NIC tracks.", "vm", "nic")
 	for _, n := range all {
-		e.value("ringo_firewall_connections", float64(n.Connections), n.labels...)
+		e.value(float64(n.Connections), n.labels...)
 	}
-	e.metric("ringo_firewall_connections_limit", "gauge", "Connections that the firewall of a NIC can track.")
+	e.metric("ringo_firewall_connections_limit", "gauge", "Connections that the firewall of a NIC can track.", "vm", "nic")
 	for _, n := range all {
-		e.value("ringo_firewall_connections_limit", float64(n.Limit), n.labels...)
+		e.value(float64(n.Limit), n.labels...)
 	}
-	const dropped = "ringo_firewall_dropped_packets_total"
-	e.metric(dropped, "counter", "Packets that the firewall of a NIC has dropped, by reason.")
+	e.metric("ringo_firewall_dropped_packets_total", "counter", "Packets that the firewall of a NIC has dropped. The reason is denied, no-connection, invalid or table-full.", "vm", "nic", "reason")
 	for _, n := range all {
 		counts := []uint64{n.Denied, n.NoConnection, n.Invalid, n.TableFull}
 		for i, reason := range []string{"denied", "no-connection", "invalid", "table-full"} {
-			e.value(dropped, float64(counts[i]), append(n.labels, "reason", reason)...)
+			e.value(float64(counts[i]), append(n.labels, reason)...)
 		}
 	}
 }

@@ -18,16 +18,16 @@ func amounts(d *v1.DynamicMemory) []amount {
 
 // overcommitMetrics adds what the node has for dynamic VMs, and their sum.
 func overcommitMetrics(e *exposition, n *v1.Node) {
-	e.metric("ringo_overcommit_bytes", "gauge", "What the node has for dynamic VMs beside their reservations.")
+	e.metric("ringo_overcommit_bytes", "gauge", "Memory for dynamic VMs beyond their reservations. The kind is lent, wanted, swap or unbacked-limit.", "kind")
 	if o := n.Memory.Overcommit; o != nil {
 		for _, a := range []amount{{"lent", o.Lent}, {"wanted", o.Wanted}, {"swap", o.Swap}, {"unbacked-limit", o.UnbackedLimit}} {
-			e.value("ringo_overcommit_bytes", float64(a.bytes), "kind", a.kind)
+			e.value(float64(a.bytes), a.kind)
 		}
 	}
-	e.metric("ringo_dynamic_memory_bytes", "gauge", "Memory of all dynamic VMs.")
+	e.metric("ringo_dynamic_memory_bytes", "gauge", "Memory of all dynamic VMs together, by kind.", "kind")
 	if d := n.Load.Dynamic; d != nil {
 		for _, a := range amounts(d) {
-			e.value("ringo_dynamic_memory_bytes", float64(a.bytes), "kind", a.kind)
+			e.value(float64(a.bytes), a.kind)
 		}
 	}
 }
@@ -41,10 +41,10 @@ func dynamicVMMetrics(e *exposition, all []v1.VM) {
 			}
 		}
 	}
-	e.metric("ringo_vm_dynamic_memory_bytes", "gauge", "Memory of a dynamic VM.")
+	e.metric("ringo_vm_dynamic_memory_bytes", "gauge", "Memory of a dynamic VM, by kind.", "vm", "kind")
 	each(func(vm string, d *v1.DynamicMemory) {
 		for _, a := range amounts(d) {
-			e.value("ringo_vm_dynamic_memory_bytes", float64(a.bytes), "vm", vm, "kind", a.kind)
+			e.value(float64(a.bytes), vm, a.kind)
 		}
 	})
 	for _, m := range []struct {
@@ -52,11 +52,11 @@ func dynamicVMMetrics(e *exposition, all []v1.VM) {
 		value            func(*v1.DynamicMemory) float64
 	}{
 		{"ringo_vm_memory_evicted_bytes_total", "counter", "Memory of a VM that has left RAM.", func(d *v1.DynamicMemory) float64 { return float64(d.Evicted) }},
-		{"ringo_vm_memory_refaulted_bytes_total", "counter", "Memory of a VM that was fetched back.", func(d *v1.DynamicMemory) float64 { return float64(d.Refaulted) }},
+		{"ringo_vm_memory_refaulted_bytes_total", "counter", "Memory of a VM that was brought back into RAM.", func(d *v1.DynamicMemory) float64 { return float64(d.Refaulted) }},
 		{"ringo_vm_memory_stall_seconds_total", "counter", "Time for which a VM's accesses have waited for memory.", func(d *v1.DynamicMemory) float64 { return d.Stalled }},
-		{"ringo_vm_memory_waiting", "gauge", "1 if the VM is waiting for memory.", func(d *v1.DynamicMemory) float64 { return oneIf(d.Waiting) }},
+		{"ringo_vm_memory_waiting", "gauge", "1 if the VM has waited for memory for most of the last second.", func(d *v1.DynamicMemory) float64 { return oneIf(d.Waiting) }},
 	} {
-		e.metric(m.name, m.kind, m.help)
-		each(func(vm string, d *v1.DynamicMemory) { e.value(m.name, m.value(d), "vm", vm) })
+		e.metric(m.name, m.kind, m.help, "vm")
+		each(func(vm string, d *v1.DynamicMemory) { e.value(m.value(d), vm) })
 	}
 }

@@ -13,17 +13,17 @@ func bondMetrics(e *exposition, all []v1.Network) {
 			}
 		}
 	}
-	e.metric("ringo_uplink_state", "gauge", "1 for the state of an uplink, with its bond's mode and its LACP partner.")
+	e.metric("ringo_uplink_state", "gauge", "Always 1. The labels give an uplink's state, its bond's mode and its LACP partner.", "network", "nic", "mode", "state", "partner")
 	each(func(n *v1.Network, m *v1.BondMember) {
 		partner := ""
 		if m.Partner != nil {
 			partner = m.Partner.System
 		}
-		e.value("ringo_uplink_state", 1, "network", n.Name, "nic", m.NIC, "mode", n.Bond.Mode, "state", m.State, "partner", partner)
+		e.value(1, n.Name, m.NIC, n.Bond.Mode, m.State, partner)
 	})
-	e.metric("ringo_uplink_bytes_total", "counter", "Bytes that an uplink has sent to the outside, and received from there.")
+	e.metric("ringo_uplink_bytes_total", "counter", "Bytes through one uplink. The way is sent or received.", "network", "nic", "way")
 	each(func(n *v1.Network, m *v1.BondMember) {
-		e.value("ringo_uplink_bytes_total", float64(m.Traffic.BytesSent), "network", n.Name, "nic", m.NIC, "way", "sent")
-		e.value("ringo_uplink_bytes_total", float64(m.Traffic.BytesReceived), "network", n.Name, "nic", m.NIC, "way", "received")
+		e.value(float64(m.Traffic.BytesSent), n.Name, m.NIC, "sent")
+		e.value(float64(m.Traffic.BytesReceived), n.Name, m.NIC, "received")
 	})
 }

@@ -9,19 +9,19 @@ import (
 // poolMetrics adds the pools, and this node's routes to the LUNs of cluster pools.
 func (s *Server) poolMetrics(e *exposition) {
 	pools := s.control.Volumes.Pools()
-	e.metric("ringo_pool_bytes", "gauge", "Space in a pool of volumes.")
+	e.metric("ringo_pool_bytes", "gauge", "Space in a pool. The kind is total or free.", "pool", "kind")
 	for _, p := range pools {
-		e.value("ringo_pool_bytes", float64(p.Size), "pool", p.Name, "kind", "total")
-		e.value("ringo_pool_bytes", float64(p.Free), "pool", p.Name, "kind", "free")
+		e.value(float64(p.Size), p.Name, "total")
+		e.value(float64(p.Free), p.Name, "free")
 	}
 	pools = slices.DeleteFunc(pools, func(p v1.Pool) bool { return p.Copies == 0 })
-	e.metric("ringo_pool_degraded_volumes", "gauge", "Volumes of a cluster pool that lack a current copy.")
+	e.metric("ringo_pool_degraded_volumes", "gauge", "Volumes of a cluster pool that lack a current copy.", "pool")
 	for _, p := range pools {
-		e.value("ringo_pool_degraded_volumes", float64(p.DegradedVolumes), "pool", p.Name)
+		e.value(float64(p.DegradedVolumes), p.Name)
 	}
-	e.metric("ringo_pool_resync_left_bytes", "gauge", "Bytes that the running resyncs of a cluster pool have yet to copy.")
+	e.metric("ringo_pool_resync_left_bytes", "gauge", "Bytes that the running resyncs of a cluster pool have yet to copy.", "pool")
 	for _, p := range pools {
-		e.value("ringo_pool_resync_left_bytes", float64(p.ResyncLeft), "pool", p.Name)
+		e.value(float64(p.ResyncLeft), p.Name)
 	}
 	s.integrityMetrics(e, pools)
 
@@ -37,36 +37,36 @@ func (s *Server) poolMetrics(e *exposition) {
 			}
 		}
 	}
-	e.metric("ringo_lun_route", "gauge", "1 for the state of the node's route to a LUN of a cluster pool; that to another node's disk is redirected.")
+	e.metric("ringo_lun_route", "gauge", "1 for the current state of the node's route to a LUN of a cluster pool: direct, redirected or none. The route to another node's disk is always redirected.", "pool", "lun", "state")
 	for _, r := range routes {
 		for _, state := range []string{v1.RouteDirect, v1.RouteRedirected, v1.RouteNone} {
-			e.value("ringo_lun_route", oneIf(r.State == state), "pool", r.pool, "lun", r.lun, "state", state)
+			e.value(oneIf(r.State == state), r.pool, r.lun, state)
 		}
 	}
-	e.metric("ringo_lun_redirected_bytes_total", "counter", "Bytes of the node's I/O to a LUN that went through other nodes.")
+	e.metric("ringo_lun_redirected_bytes_total", "counter", "Bytes of the node's I/O to a LUN that went through other nodes.", "pool", "lun")
 	for _, r := range routes {
-		e.value("ringo_lun_redirected_bytes_total", float64(r.Redirected), "pool", r.pool, "lun", r.lun)
+		e.value(float64(r.Redirected), r.pool, r.lun)
 	}
 }
 
 // integrityMetrics adds what checksums and scrubs have found.
 func (s *Server) integrityMetrics(e *exposition, pools []v1.Pool) {
 	pools = slices.DeleteFunc(slices.Clone(pools), func(p v1.Pool) bool { return p.Integrity == nil })
-	e.metric("ringo_pool_damaged_volumes", "gauge", "Volumes that have a block without a sound copy.")
+	e.metric("ringo_pool_damaged_volumes", "gauge", "Volumes that have a block without an intact copy.", "pool")
 	for _, p := range pools {
-		e.value("ringo_pool_damaged_volumes", float64(len(p.Integrity.Damaged)), "pool", p.Name)
+		e.value(float64(len(p.Integrity.Damaged)), p.Name)
 	}
-	e.metric("ringo_pool_scrub_end_timestamp_seconds", "gauge", "When the last scrub of a pool ended; absent while one runs.")
+	e.metric("ringo_pool_scrub_end_timestamp_seconds", "gauge", "When the last scrub of a pool ended; absent while one runs.", "pool")
 	for _, p := range pools {
 		if ended := p.Integrity.Scrub.Ended; ended != nil {
-			e.value("ringo_pool_scrub_end_timestamp_seconds", float64(ended.Unix()), "pool", p.Name)
+			e.value(float64(ended.Unix()), p.Name)
 		}
 	}
-	e.metric("ringo_lun_bad_blocks_total", "counter", "Blocks that a LUN or disk of a pool has returned with wrong content, or could not read.")
+	e.metric("ringo_lun_bad_blocks_total", "counter", "Blocks that a LUN or disk of a pool has returned with wrong content (the kind checksum), or could not read (the kind read).", "pool", "lun", "kind")
 	for _, p := range pools {
 		for _, l := range s.control.Volumes.LUNs(p.Name) {
-			e.value("ringo_lun_bad_blocks_total", float64(l.ChecksumErrors), "pool", p.Name, "lun", l.Name, "kind", "checksum")
-			e.value("ringo_lun_bad_blocks_total", float64(l.ReadErrors), "pool", p.Name, "lun", l.Name, "kind", "read")
+			e.value(float64(l.ChecksumErrors), p.Name, l.Name, "checksum")
+			e.value(float64(l.ReadErrors), p.Name, l.Name, "read")
 		}
 	}
 }

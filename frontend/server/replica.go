@@ -71,14 +71,14 @@ func (s *Server) replicaNode(r *http.Request) string {
 // replicaMetrics adds the replicas that this node looks after.
 func (s *Server) replicaMetrics(e *exposition) {
 	all := s.control.Replicas.Own()
-	e.metric("ringo_replica_age_seconds", "gauge", "Time since the instant that a replica holds; absent until its first sync is complete.")
+	e.metric("ringo_replica_age_seconds", "gauge", "Age of a replica's newest recovery point. One node of the standby reports it, once the first sync is complete.", "replica")
 	for _, r := range all {
 		if r.Age != nil {
-			e.value("ringo_replica_age_seconds", *r.Age, "replica", r.Name)
+			e.value(*r.Age, r.Name)
 		}
 	}
-	e.metric("ringo_replica_full_copies_total", "counter", "Disks that were copied in full although the replica had them.")
+	e.metric("ringo_replica_full_copies_total", "counter", "Disks that were copied in full although the replica had them.", "replica")
 	for _, r := range all {
-		e.value("ringo_replica_full_copies_total", float64(r.FullCopies), "replica", r.Name)
+		e.value(float64(r.FullCopies), r.Name)
 	}
 }
