@@ -72,10 +72,10 @@ func (c *copier) spans(l *leaving, list []span) error {
 	return nil
 }
 
-// nextData is block.NextData, rounded outwards to holeAlign. Everything past the end of the disk
+// nextData is Disk.NextData, rounded outwards to holeAlign. Everything past the end of the disk
 // counts as data, so that a read fails if the disk has shrunk.
 func nextData(d block.Disk, at uint64) span {
-	start, length := block.NextData(d, at)
+	start, length := d.NextData(at)
 	if length == 0 {
 		return span{start, ^uint64(0)}
 	}

@@ -23,7 +23,7 @@ type searched struct {
 
 func (s *searched) NextData(at uint64) (start, length uint64) {
 	s.searches++
-	return block.NextData(s.Disk, at)
+	return s.Disk.NextData(at)
 }
 
 func (s *searched) Submit(queue int, batch []*block.Request) {

@@ -173,7 +173,7 @@ func (v *volume) write(p []byte, at uint64) error {
 func (v *volume) Zero(at, length uint64) error {
 	sector := uint64(v.disk.Info().Sector)
 	for end := at + length; at < end; {
-		start, n := block.NextData(v.disk, at/sector*sector)
+		start, n := v.disk.NextData(at / sector * sector)
 		if n == 0 || start >= end {
 			break
 		}

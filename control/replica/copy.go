@@ -149,7 +149,7 @@ func (w *writer) has(data []byte, at uint64) bool {
 // hasZeroes is has for a range of zeroes.
 func (w *writer) hasZeroes(at, end uint64) bool {
 	for at < end {
-		start, n := block.NextData(w.to, at)
+		start, n := w.to.NextData(at)
 		if n == 0 || start >= end {
 			break
 		}

@@ -6,7 +6,6 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/storage/block"
 )
 
 const (
@@ -113,7 +112,7 @@ func (m *Manager) overwritten(k disk, successor *disk) (lost, data uint64, err e
 	}
 	defer d.Close()
 	var from, to uint64 // the first change that may end behind at
-	for at, n := block.NextData(d, 0); n > 0; at, n = block.NextData(d, at) {
+	for at, n := d.NextData(0); n > 0; at, n = d.NextData(at) {
 		data += n
 		for end := at + n; at < end; at = min(to, end) {
 			if to <= at {

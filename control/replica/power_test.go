@@ -79,6 +79,10 @@ func (p *powered) Submit(queue int, batch []*block.Request) {
 	}
 }
 
+func (p *powered) Abort(func(*block.Request) bool)           {}
+func (p *powered) NextData(at uint64) (start, length uint64) { return block.AllData(p, at) }
+func (p *powered) OnResize(func())                           {}
+
 // restartAfterCut restarts a single node if its disk has lost power, and reports whether it has.
 func (s *side) restartAfterCut() bool {
 	content := s.disk.afterCut()

@@ -108,4 +108,4 @@ func (f stagedFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // NextData implements sparse.Mapped.
-func (f stagedFile) NextData(at uint64) (start, length uint64) { return block.NextData(f.disk, at) }
+func (f stagedFile) NextData(at uint64) (start, length uint64) { return f.disk.NextData(at) }

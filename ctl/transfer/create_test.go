@@ -49,6 +49,10 @@ func (d *thin) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (d *thin) Abort(func(*block.Request) bool)           {}
+func (d *thin) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *thin) OnResize(func())                           {}
+
 func (d *thin) do(r *block.Request) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -43,6 +43,10 @@ func (a *array) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (a *array) Abort(func(*block.Request) bool)           {}
+func (a *array) NextData(at uint64) (start, length uint64) { return block.AllData(a, at) }
+func (a *array) OnResize(func())                           {}
+
 func (a *array) Close() error { return nil }
 
 // wire is a link whose other end is the test.

@@ -126,8 +126,8 @@ func (q *Queue) abort() {
 	q.mu.Lock()
 	d := cmp.Or(q.former, q.disk)
 	q.mu.Unlock()
-	if a, ok := d.(block.Aborter); ok && q.Busy() {
-		a.Abort(q.owns)
+	if d != nil && q.Busy() {
+		d.Abort(q.owns)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"ringo/devices/diskio"
 	"ringo/devices/dma"
 	"ringo/devices/pci"
-	"ringo/storage/block"
 )
 
 var le = binary.LittleEndian
@@ -97,9 +96,7 @@ func New(h dma.Host, cfg Config) *Controller {
 		}
 	}
 	c.Reset()
-	if r, ok := cfg.Disk.(block.Resizer); ok {
-		r.OnResize(c.noteResize)
-	}
+	cfg.Disk.OnResize(c.noteResize)
 	return c
 }
 
@@ -137,9 +134,7 @@ func (c *Controller) disable() {
 
 // Close ends what the disk tells.
 func (c *Controller) Close() error {
-	if r, ok := c.cfg.Disk.(block.Resizer); ok {
-		r.OnResize(nil)
-	}
+	c.cfg.Disk.OnResize(nil)
 	return c.Engine.Close()
 }
 

@@ -240,5 +240,5 @@ func (p *port) Failed() bool {
 	return p.load(regCMD)&(cmdStart|cmdRuns) != cmdStart|cmdRuns || !p.linked()
 }
 
-// Abort implements diskio.Device. A reset does it later.
-func (p *port) Abort(int, int) error { return nil }
+// AbortCommand implements diskio.Device. A reset does it later.
+func (p *port) AbortCommand(int, int) error { return nil }

@@ -13,7 +13,7 @@ const (
 	resetsApart   = 10
 )
 
-// Abort implements block.Aborter. Requests without a command come back at once, those
+// Abort implements block.Disk. Requests without a command come back at once, those
 // with one when the device has ended it.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	for _, q := range d.c.queues {
@@ -46,7 +46,7 @@ func (c *Controller) abortDue() error {
 			if c.dead.Load() || !q.beginAbort(id) {
 				continue
 			}
-			err := c.dev.Abort(i, id)
+			err := c.dev.AbortCommand(i, id)
 			q.endAbort(id)
 			if err != nil {
 				return err

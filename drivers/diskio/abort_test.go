@@ -49,7 +49,7 @@ func (d *device) Next() (slot int, err error, ok bool) {
 	return 0, err, ok
 }
 
-func (d *device) Abort(int, int) error {
+func (d *device) AbortCommand(int, int) error {
 	d.change(func() { d.aborts++ })
 	<-d.proceed
 	return nil

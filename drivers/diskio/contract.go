@@ -66,8 +66,8 @@ type Device interface {
 	// Gone says that it was unplugged, Failed that it needs a reset.
 	Gone() bool
 	Failed() bool
-	// Abort ends a command early if it can. An error asks for a reset.
-	Abort(queue, slot int) error
+	// AbortCommand ends a command early if it can. An error asks for a reset.
+	AbortCommand(queue, slot int) error
 	// Stop ends all that the device does: it then uses no memory. Start makes it and
 	// its queues work again.
 	Stop() error

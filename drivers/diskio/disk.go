@@ -101,6 +101,12 @@ func (d *Disk) Settle() {
 	}
 }
 
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. No driver notices a change of the size.
+func (d *Disk) OnResize(func()) {}
+
 // Close implements block.Disk.
 func (d *Disk) Close() error {
 	if d.closed.Swap(true) {

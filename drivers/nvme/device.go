@@ -18,8 +18,8 @@ func (c *Controller) Failed() bool {
 	return c.regs.Load32(regCSTS)&(cstsReady|cstsFatal) != cstsReady
 }
 
-// Abort implements diskio.Device.
-func (c *Controller) Abort(queue, slot int) error {
+// AbortCommand implements diskio.Device.
+func (c *Controller) AbortCommand(queue, slot int) error {
 	_, err := c.admin.do(command{op: adminAbort, dword: [6]uint32{uint32(slot)<<16 | uint32(queue+1)}})
 	if errors.Is(err, errSilent) {
 		return err

@@ -136,8 +136,8 @@ func (a *adapter) Gone() bool   { return a.device.Gone() }
 func (a *adapter) Failed() bool { return a.queue.corrupt.Load() }
 func (a *adapter) Isolate()     { a.device.Disable() }
 
-// Abort implements diskio.Device. The command then completes with hostAbortQueue.
-func (a *adapter) Abort(_, slot int) error {
+// AbortCommand implements diskio.Device. The command then completes with hostAbortQueue.
+func (a *adapter) AbortCommand(_, slot int) error {
 	a.command(cmdAbort, uint32(contextOf(slot)), 0, a.queue.targets[slot].Load(), 0)
 	return nil
 }

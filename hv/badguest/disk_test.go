@@ -83,7 +83,7 @@ func (c *controller) work(aborts bool) {
 	}
 }
 
-func (c *controller) Abort(int, int) error {
+func (c *controller) AbortCommand(int, int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for round := c.rounds; round == c.rounds; {

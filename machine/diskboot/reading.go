@@ -29,8 +29,8 @@ func (r *reading) giveBack() {
 	r.mu.Lock()
 	now := r.now
 	r.mu.Unlock()
-	if a, ok := r.Disk.(block.Aborter); ok && now != nil {
-		a.Abort(func(q *block.Request) bool { return q == now })
+	if now != nil {
+		r.Disk.Abort(func(q *block.Request) bool { return q == now })
 	}
 }
 

@@ -22,10 +22,8 @@ type Disk struct {
 }
 
 var (
-	_ block.Aborter  = (*Disk)(nil)
 	_ block.Freezer  = (*Disk)(nil)
 	_ block.Recaller = (*Disk)(nil)
-	_ block.Resizer  = (*Disk)(nil)
 )
 
 // Disk puts the Gate in front of a disk.
@@ -146,12 +144,10 @@ func (d *Disk) Recall(mine func(*block.Request) bool) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	abort(d.takeHeld(mine))
-	if a, ok := d.Disk.(block.Aborter); ok {
-		a.Abort(byGuest(mine))
-	}
+	d.Disk.Abort(byGuest(mine))
 }
 
 // takeHeld removes writes from the Gate.
@@ -171,11 +167,4 @@ func (d *Disk) takeHeld(mine func(*block.Request) bool) (taken []*request) {
 	}
 	g.writes = slices.DeleteFunc(g.writes, take)
 	return taken
-}
-
-// OnResize implements block.Resizer.
-func (d *Disk) OnResize(f func()) {
-	if r, ok := d.Disk.(block.Resizer); ok {
-		r.OnResize(f)
-	}
 }

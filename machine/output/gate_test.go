@@ -38,6 +38,7 @@ type recorder struct {
 }
 
 func (d *recorder) Submit(_ int, batch []*block.Request) { d.got = append(d.got, batch...) }
+func (d *recorder) Abort(func(*block.Request) bool)      {}
 func (d *recorder) Complete(r *block.Request, _ bool)    { d.got = append(d.got, r) }
 
 func begin(g *Gate) *Hold {

@@ -59,10 +59,13 @@ func (d plugged) Submit(queue int, batch []*block.Request) {
 }
 
 func (d plugged) Abort(mine func(*block.Request) bool) {
-	if a, ok := d.Disk.(block.Aborter); ok && !d.out.Load() {
-		a.Abort(mine)
+	if !d.out.Load() {
+		d.Disk.Abort(mine)
 	}
 }
+
+// NextData hides the holes of the RAM disk, since a real disk shows none.
+func (d plugged) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
 
 // Close leaves the disk to the next node.
 func (d plugged) Close() error { return nil }

@@ -66,9 +66,6 @@ func (d exportDisk) ReadAt(p []byte, at int64) (int, error) {
 	return len(p), nil
 }
 
-// NextData implements sparse.Mapped.
-func (d exportDisk) NextData(at uint64) (start, length uint64) { return block.NextData(d.Disk, at) }
-
 // isBackup reports whether an export has taken a snapshot. The node deletes such a snapshot when it is
 // of no more use, so it keeps nothing from moving.
 func isBackup(name string) bool { return strings.HasPrefix(name, v1.BackupSnapshot) }
@@ -403,12 +400,10 @@ func (e *Export) Disk(i int, from uint64, changes bool) (func(io.Writer) error, 
 // AbortReads fails the reads that wait for their disks. Those of a guest that shares one go on.
 func (e *Export) AbortReads() {
 	for _, d := range e.disks {
-		if a, ok := d.Disk.(block.Aborter); ok {
-			a.Abort(func(r *block.Request) bool {
-				_, own := e.reads.Load(r)
-				return own
-			})
-		}
+		d.Disk.Abort(func(r *block.Request) bool {
+			_, own := e.reads.Load(r)
+			return own
+		})
 	}
 }
 

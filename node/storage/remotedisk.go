@@ -75,7 +75,7 @@ func (k *remoteDisk) enqueue(r *block.Request) bool {
 	return true
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (k *remoteDisk) Abort(mine func(*block.Request) bool) {
 	var aborted []*block.Request
 	k.mu.Lock()
@@ -94,6 +94,12 @@ func (k *remoteDisk) Abort(mine func(*block.Request) bool) {
 		r.Finish(block.ErrAborted, false)
 	}
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (k *remoteDisk) NextData(at uint64) (start, length uint64) { return block.AllData(k, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (k *remoteDisk) OnResize(func()) {}
 
 // Close implements block.Disk.
 func (k *remoteDisk) Close() error {

@@ -90,12 +90,18 @@ func (p *pendingImage) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (p *pendingImage) Abort(mine func(*block.Request) bool) {
 	if image := p.image.Load(); image != nil {
 		image.Abort(mine)
 	}
 }
+
+// NextData implements block.Disk. It reports no holes, since the image may not be loaded yet.
+func (p *pendingImage) NextData(at uint64) (start, length uint64) { return block.AllData(p, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (p *pendingImage) OnResize(func()) {}
 
 // Close implements block.Disk.
 func (p *pendingImage) Close() (err error) {

@@ -78,7 +78,7 @@ type BatchCompleter interface {
 	CompleteBatch(batch []*Request) int
 }
 
-// Info describes a disk. Size may change while the disk is in use; see Resizer.
+// Info describes a disk. Size may change while the disk is in use; see Disk.OnResize.
 type Info struct {
 	Size     uint64 // bytes, a multiple of Sector
 	Sector   uint32 // unit of requests: 512 or 4096 bytes
@@ -97,6 +97,9 @@ type Info struct {
 // Disk is a range of bytes that outlives its users' crashes. All methods may be
 // called by several goroutines at once. Its dynamic type can be compared, as a
 // pointer can, because layers ask whether two parts lie on the same disk.
+//
+// Every method is required, even where a disk has nothing to do. So a layer cannot silently lose
+// an ability of the disk below it. A layer that keeps offsets and content can embed Forward.
 type Disk interface {
 	// Info returns the disk's current properties.
 	Info() Info
@@ -104,6 +107,28 @@ type Disk interface {
 	// It never waits for the medium and never fails: an invalid request completes with an error.
 	// The slice itself stays the caller's. Requests may complete in any order.
 	Submit(queue int, batch []*Request)
+	// Abort asks the disk to complete requests in flight soon. A request that it gives up completes
+	// with ErrAborted. After that the disk does not touch the request's Pieces, and none of its data
+	// reaches the medium behind a later request. A VM that is paused or migrated aborts its
+	// requests, and submits them again.
+	//
+	// Abort itself promises nothing: a disk that cannot give a request up lets it run to its end.
+	// So the caller always waits for the completions.
+	//
+	// The disk may have other users, so mine selects the requests. It is called for some requests in
+	// flight, perhaps with a lock held, and must only read them.
+	Abort(mine func(*Request) bool)
+	// NextData returns the first range from at on that may hold data. Everything between at and
+	// start reads as zeroes, considering the requests that had completed before the call. The range
+	// may hold zeroes too, and more data may follow it without a hole. After the last data, start is
+	// the size of the disk and length is 0. Both are multiples of the sector if at is one.
+	//
+	// It may wait for the medium. A range whose state cannot be determined counts as data, so that
+	// a read reports the error. A disk that knows no holes returns AllData.
+	NextData(at uint64) (start, length uint64)
+	// OnResize makes the disk call f after each change of its size, on any goroutine. It replaces
+	// the previous function, and nil ends the calls. A disk of a fixed size ignores it.
+	OnResize(f func())
 	// Close releases the disk's resources. Requests in flight complete first; later ones complete
 	// with ErrGone.
 	Close() error
@@ -113,12 +138,6 @@ type Disk interface {
 type Settler interface {
 	Disk
 	Settle()
-}
-
-// Resizer is a Disk whose size may change. It calls f after each change, on
-// any goroutine; nil ends that.
-type Resizer interface {
-	OnResize(f func())
 }
 
 // Check validates a request. Every disk calls it first, so that all reject the same requests.

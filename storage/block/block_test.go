@@ -36,6 +36,10 @@ func (r *ram) Submit(_ int, batch []*Request) {
 	}
 }
 
+func (r *ram) Abort(func(*Request) bool)                 {}
+func (r *ram) NextData(at uint64) (start, length uint64) { return AllData(r, at) }
+func (r *ram) OnResize(func())                           {}
+
 func newRAM(n int) *ram {
 	return &ram{Info{Size: uint64(n), Sector: 512, Queues: 1}, make([]byte, n)}
 }

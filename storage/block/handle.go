@@ -72,9 +72,7 @@ func (h *Handle) Replace(next func(old *Handle) Disk) bool {
 	old.OnResize(nil)
 	d := next(old)
 	h.backend.Store(&backend{d, d.Close})
-	if r, ok := d.(Resizer); ok {
-		r.OnResize(h.resized)
-	}
+	d.OnResize(h.resized)
 	return true
 }
 
@@ -137,24 +135,20 @@ func (h *Handle) count(batch []*Request) {
 // changes reports whether a request alters the disk.
 func (r *Request) changes() bool { return r.Op != Read && r.Op != Flush }
 
-// Abort forwards to the disk, if that is an Aborter.
+// Abort implements Disk.
 func (h *Handle) Abort(mine func(*Request) bool) {
-	if a, ok := h.Backend().(Aborter); ok {
-		a.Abort(func(r *Request) bool { return mine(original(r)) })
-	}
+	h.Backend().Abort(func(r *Request) bool { return mine(original(r)) })
 }
 
-// NextData implements Sparse.
-func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.Backend(), at) }
+// NextData implements Disk.
+func (h *Handle) NextData(at uint64) (start, length uint64) { return h.Backend().NextData(at) }
 
-// OnResize forwards to the disk, if that is a Resizer.
+// OnResize implements Disk. The function stays in place when Replace changes the disk.
 func (h *Handle) OnResize(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.resized = f
-	if r, ok := h.Backend().(Resizer); ok {
-		r.OnResize(f)
-	}
+	h.Backend().OnResize(f)
 }
 
 // Close releases the disk.

@@ -13,7 +13,11 @@ type heldDisk struct{ held []*Request }
 
 func (d *heldDisk) Info() Info                     { return Info{Size: 1 << 20, Sector: 512} }
 func (d *heldDisk) Submit(_ int, batch []*Request) { d.held = append(d.held, batch...) }
-func (d *heldDisk) Close() error                   { return nil }
+
+func (d *heldDisk) Abort(func(*Request) bool)                 {}
+func (d *heldDisk) NextData(at uint64) (start, length uint64) { return AllData(d, at) }
+func (d *heldDisk) OnResize(func())                           {}
+func (d *heldDisk) Close() error                              { return nil }
 
 type completions struct{ all []*Request }
 

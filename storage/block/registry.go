@@ -39,6 +39,13 @@ type Registry interface {
 	Evict(ctx context.Context, keys ...uint64) error
 	// Sweep preempts keys under which no command is in flight. It resets nothing.
 	Sweep(ctx context.Context, keys ...uint64) error
+	// ProbeDrain tests that a preemption waits for the victim's running writes, and fails with
+	// ErrLateWrite if it does not. It may overwrite the sector at offset. If the protocol itself
+	// promises that, there is nothing to test.
+	ProbeDrain(ctx context.Context, offset uint64) error
+	// RestartTime returns how long requests should wait for a server that restarts. It is 0 for a
+	// target that is expected to have a second controller, and so no long outage.
+	RestartTime() time.Duration
 	// Disconnect drops the connections that have requests in flight, which fail with ErrUnanswered.
 	Disconnect()
 	// State returns the state of the paths.
@@ -58,19 +65,7 @@ type UncheckedWriter interface {
 }
 
 // ErrLateWrite is the failure of ProbeDrain.
-var ErrLateWrite = errors.New("the server carries out writes of a node after it has confirmed that node's preemption, as NFS-Ganesha does; VM disks need a server that waits for them, such as that of the Linux kernel")
-
-// DrainProber is a Registry whose protocol does not promise that a preemption waits for running writes.
-type DrainProber interface {
-	// ProbeDrain tests that with one sector, whose content is undefined afterwards.
-	ProbeDrain(ctx context.Context, offset uint64) error
-}
-
-// Restarter is a Registry whose server has no partner that takes over, so that a restart is a long outage.
-type Restarter interface {
-	// RestartTime is how long requests should wait for it.
-	RestartTime() time.Duration
-}
+var ErrLateWrite = errors.New("the server carries out writes of a node after it has confirmed that node's preemption, as NFS-Ganesha does; VM disks need a server that waits for them, such as the Linux kernel's")
 
 // RegistryState counts the paths of a Registry.
 type RegistryState struct {

@@ -41,8 +41,8 @@ type reader struct{ d Disk }
 // Reader gives the disk as an io.ReaderAt, whose reads need not be aligned. It has NextData too.
 func Reader(d Disk) io.ReaderAt { return reader{d} }
 
-// NextData implements Sparse.
-func (r reader) NextData(at uint64) (start, length uint64) { return NextData(r.d, at) }
+// NextData returns the next range that may hold data; see Disk.NextData.
+func (r reader) NextData(at uint64) (start, length uint64) { return r.d.NextData(at) }
 
 // ReadAt reads the whole sectors that cover p.
 func (r reader) ReadAt(p []byte, off int64) (int, error) {

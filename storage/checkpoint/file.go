@@ -105,7 +105,7 @@ func (f *File) Restore(to Content, progress func(done uint64) error) (state []by
 	read := func(from, size uint64, give func(at uint64, p []byte) error) error {
 		buf, blank := make([]byte, align), make([]byte, align)
 		for at := uint64(0); at < size; at += align {
-			next, _ := block.NextData(f.disk, from+at) // memory has a large gap
+			next, _ := f.disk.NextData(from + at) // memory has a large gap
 			if at = max(at, (max(next, from)-from)/align*align); at >= size {
 				break
 			}

@@ -255,7 +255,7 @@ func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(
 func eachData(d block.Disk, f func(offset uint64, data []byte) error) error {
 	buffer := layer.NewBuffer(1 << 20)
 	defer buffer.Free()
-	for at, n := block.NextData(d, 0); n > 0; at, n = block.NextData(d, at) {
+	for at, n := d.NextData(0); n > 0; at, n = d.NextData(at) {
 		data := buffer.Bytes[:min(n, uint64(len(buffer.Bytes)))]
 		if err := block.ReadAt(d, data, at); err != nil {
 			return err

@@ -50,7 +50,7 @@ func (p *Pool) openThick(ctx context.Context, name string, size uint64) (block.D
 func fillHoles(ctx context.Context, d block.Disk) error {
 	zeroes, size := make([]byte, maxExtent), d.Info().Size
 	for at := uint64(0); at < size; {
-		data, length := block.NextData(d, at)
+		data, length := d.NextData(at)
 		if length == 0 {
 			data = size
 		}
@@ -72,11 +72,4 @@ func (d thickDisk) Info() block.Info {
 	info := d.Disk.Info()
 	info.Discard, info.Zeroes = false, false
 	return info
-}
-
-// Abort implements block.Aborter.
-func (d thickDisk) Abort(mine func(*block.Request) bool) {
-	if a, ok := d.Disk.(block.Aborter); ok {
-		a.Abort(mine)
-	}
 }

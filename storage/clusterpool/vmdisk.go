@@ -288,7 +288,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	var aborted []*block.Request
 	d.mu.Lock()
@@ -308,7 +308,7 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 	}
 }
 
-// NextData implements block.Sparse.
+// NextData implements block.Disk.
 func (d *Disk) NextData(at uint64) (start, length uint64) {
 	if h := d.handle.Load(); h != nil {
 		return h.NextData(at)
@@ -317,7 +317,7 @@ func (d *Disk) NextData(at uint64) (start, length uint64) {
 	return start, d.info.Size - start
 }
 
-// OnResize implements block.Resizer.
+// OnResize implements block.Disk.
 func (d *Disk) OnResize(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

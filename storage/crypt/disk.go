@@ -35,6 +35,12 @@ func (d *Disk) Info() block.Info {
 	return info
 }
 
+// NextData implements block.Disk. A hole of the disk below would decrypt to noise, not to zeroes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk.
+func (d *Disk) OnResize(f func()) { d.below.OnResize(f) }
+
 // Close implements block.Disk.
 func (d *Disk) Close() error { return nil }
 
@@ -67,21 +73,15 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	batches.Put(list)
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.quota.abort(mine)
-	d.abortBelow(func(r *block.Request) bool {
+	d.below.Abort(func(r *block.Request) bool {
 		if j, ok := r.Done.(*job); ok {
 			return j.disk == d && mine(j.request)
 		}
 		return mine(r)
 	})
-}
-
-func (d *Disk) abortBelow(mine func(*block.Request) bool) {
-	if a, ok := d.below.(block.Aborter); ok {
-		a.Abort(mine)
-	}
 }
 
 // convert encrypts or decrypts whole sectors that lie at an offset, and copies those that are plaintext.

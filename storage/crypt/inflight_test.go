@@ -29,6 +29,9 @@ func (d *stalled) Submit(_ int, batch []*block.Request) {
 	d.held, d.submitted = append(d.held, batch...), d.submitted+len(batch)
 }
 
+func (d *stalled) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *stalled) OnResize(func())                           {}
+
 func (d *stalled) Abort(mine func(*block.Request) bool) { d.finish(mine, block.ErrAborted) }
 
 func (d *stalled) finish(which func(*block.Request) bool, err error) (bytes uint64) {

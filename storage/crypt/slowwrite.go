@@ -137,7 +137,7 @@ func (j *job) await() error {
 		}
 		repeated = true
 		q.mu.Unlock()
-		j.disk.abortBelow(func(r *block.Request) bool { return r == &j.below })
+		j.disk.below.Abort(func(r *block.Request) bool { return r == &j.below })
 		q.mu.Lock()
 	}
 	return j.below.Err

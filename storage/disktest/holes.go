@@ -8,12 +8,12 @@ import (
 	"ringo/storage/block"
 )
 
-// Data gives the start and the end of each range that block.NextData calls data. Adjacent ranges
+// Data gives the start and the end of each range that NextData calls data. Adjacent ranges
 // are joined.
 func Data(t require.TestingT, d block.Disk) (list [][2]uint64) {
 	info := d.Info()
 	for at := uint64(0); ; {
-		start, length := block.NextData(d, at)
+		start, length := d.NextData(at)
 		if length == 0 {
 			require.Equal(t, info.Size, start)
 			return list

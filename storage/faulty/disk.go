@@ -70,6 +70,15 @@ func (d *Disk) Info() block.Info {
 	}
 }
 
+// Abort implements block.Disk. It gives no request up.
+func (d *Disk) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Disk) OnResize(func()) {}
+
 // Close waits for the late requests.
 func (d *Disk) Close() error {
 	d.ran.Wait()

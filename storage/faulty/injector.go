@@ -16,7 +16,7 @@ var (
 )
 
 // Injector wraps a disk, and counts, delays, holds and fails its requests, in that order. It passes
-// requests on one by one, and hides the disk's optional interfaces. Its exported fields are set
+// requests on one by one, and behaves like a simple disk without holes or aborts. Its exported fields are set
 // before the first request.
 type Injector struct {
 	block.Disk
@@ -156,7 +156,7 @@ type Abortable struct{ *Injector }
 // Hung returns a disk whose requests complete only when they are aborted or released.
 func Hung(d block.Disk) Abortable { return Abortable{(&Injector{Disk: d}).Hold(All)} }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d Abortable) Abort(mine func(*block.Request) bool) {
 	var aborted []queued
 	d.mu.Lock()
@@ -172,3 +172,9 @@ func (d Abortable) Abort(mine func(*block.Request) bool) {
 		q.Finish(block.ErrAborted, false)
 	}
 }
+
+// Abort implements block.Disk. It gives no request up; see Abortable.
+func (d *Injector) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It hides the holes of the disk below, so that every read meets the faults.
+func (d *Injector) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }

@@ -18,7 +18,7 @@ func (d *largeSectors) Info() block.Info {
 
 func (d *largeSectors) NextData(at uint64) (start, length uint64) {
 	unit := uint64(d.sector)
-	start, length = block.NextData(d.Disk, at)
+	start, length = d.Disk.NextData(at)
 	end := (start + length + unit - 1) / unit * unit
 	start = max(start/unit*unit, min(at, start))
 	return start, end - start

@@ -67,5 +67,14 @@ func (d *Disk) do(r *block.Request) error {
 	return nil
 }
 
+// Abort implements block.Disk. A system call cannot be interrupted.
+func (d *Disk) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Disk) OnResize(func()) {}
+
 // Close closes the file.
 func (d *Disk) Close() error { return d.f.Close() }

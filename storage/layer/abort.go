@@ -2,14 +2,13 @@ package layer
 
 import "ringo/storage/block"
 
-// Abort aborts, on a disk below, the parts of the requests that mine selects (block.Aborter). A
+// Abort aborts, on a disk below, the parts of the requests that mine selects. A
 // Worker's own I/O continues: it changes more than one request's data.
 func (g *Gate) Abort(below block.Disk, mine func(*block.Request) bool) {
-	a, ok := below.(block.Aborter)
-	if !ok {
+	if below == nil { // such as the base of a volume that has none
 		return
 	}
-	a.Abort(func(part *block.Request) bool {
+	below.Abort(func(part *block.Request) bool {
 		j, ok := part.Done.(*Job)
 		return ok && j.gate == g && mine(j.request)
 	})

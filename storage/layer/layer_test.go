@@ -24,6 +24,10 @@ func (h *held) Submit(_ int, batch []*block.Request) {
 	h.list = append(h.list, batch...)
 }
 
+func (h *held) Abort(func(*block.Request) bool)           {}
+func (h *held) NextData(at uint64) (start, length uint64) { return block.AllData(h, at) }
+func (h *held) OnResize(func())                           {}
+
 // results counts completions.
 type results []error
 
@@ -141,6 +145,10 @@ func (i *instant) Submit(_ int, batch []*block.Request) {
 		r.Finish(nil, false)
 	}
 }
+
+func (i *instant) Abort(func(*block.Request) bool)           {}
+func (i *instant) NextData(at uint64) (start, length uint64) { return block.AllData(i, at) }
+func (i *instant) OnResize(func())                           {}
 
 func TestNoAllocations(t *testing.T) {
 	if disktest.Race {

@@ -76,9 +76,7 @@ func (m *member) lose() {
 }
 
 func (m *member) abort() {
-	if a, ok := m.disk.Disk.(block.Aborter); ok {
-		a.Abort(func(*block.Request) bool { return true })
-	}
+	m.disk.Disk.Abort(func(*block.Request) bool { return true })
 }
 
 func (m *member) close() error {
@@ -118,10 +116,11 @@ func (g gate) Submit(queue int, batch []*block.Request) {
 }
 
 func (g gate) Abort(mine func(*block.Request) bool) {
-	if a, ok := g.member.data.(block.Aborter); ok {
-		a.Abort(mine)
-	}
+	g.member.data.Abort(mine)
 }
+
+func (g gate) NextData(at uint64) (start, length uint64) { return block.AllData(g, at) }
+func (g gate) OnResize(f func())                         { g.member.data.OnResize(f) }
 
 // open implements clusterpool.Env.Open.
 func (p *Pool) open(ctx context.Context, l *catalog.LUN, _ int) (block.Registry, func() error, error) {

@@ -40,7 +40,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// read reads one part after the other, so that an abort has only one request to find.
+// read reads one part after the other.
 func (d *Disk) read(r *block.Request) error {
 	at := r.Offset
 	for _, p := range r.Pieces {
@@ -68,6 +68,15 @@ func (d *Disk) readBelow(p []byte, at uint64) error {
 	_, err := block.Reader(d.below).ReadAt(p, int64(at))
 	return err
 }
+
+// Abort implements block.Disk. A read runs to its end.
+func (d *Disk) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Disk) OnResize(func()) {}
 
 // Close implements block.Disk. The disk below stays open.
 func (d *Disk) Close() error { return nil }

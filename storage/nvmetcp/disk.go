@@ -40,10 +40,8 @@ type Disk struct {
 }
 
 var (
-	_ block.Shared  = (*Disk)(nil)
-	_ block.Waiver  = (*Disk)(nil)
-	_ block.Aborter = (*Disk)(nil)
-	_ block.Resizer = (*Disk)(nil)
+	_ block.Shared = (*Disk)(nil)
+	_ block.Waiver = (*Disk)(nil)
 )
 
 // relay carries a user's request through its attempts.
@@ -238,7 +236,7 @@ func (d *Disk) dispatch() {
 	}
 }
 
-// Abort implements block.Aborter. A controller that keeps such a request for long is given up.
+// Abort implements block.Disk. A controller that keeps such a request for long is given up.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -258,6 +256,9 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 	})
 }
 
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
 // Close implements block.Disk. It waits until no lost write can land behind one of the namespace's
 // next user, but not longer than requests are held.
 func (d *Disk) Close() error {
@@ -276,7 +277,7 @@ func (d *Disk) Close() error {
 	return nil
 }
 
-// OnResize implements block.Resizer.
+// OnResize implements block.Disk.
 func (d *Disk) OnResize(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

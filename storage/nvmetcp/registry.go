@@ -46,6 +46,15 @@ func (g *Registry) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+// Abort implements block.Disk. Only Disconnect gives requests up, and only a fence ends them for certain.
+func (g *Registry) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (g *Registry) NextData(at uint64) (start, length uint64) { return block.AllData(g, at) }
+
+// OnResize implements block.Disk. A Registry reports a new size through OnChange.
+func (g *Registry) OnResize(func()) {}
+
 // Close implements block.Disk. The key stays registered.
 func (g *Registry) Close() error {
 	g.close()
@@ -274,3 +283,9 @@ func (g *Registry) unkey(key uint64) {
 	g.mu.Unlock()
 	g.changed()
 }
+
+// ProbeDrain implements block.Registry. The protocol itself promises that a preemption ends the victim's writes.
+func (g *Registry) ProbeDrain(context.Context, uint64) error { return nil }
+
+// RestartTime implements block.Registry.
+func (g *Registry) RestartTime() time.Duration { return 0 }

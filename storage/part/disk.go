@@ -54,19 +54,22 @@ func (p *Disk) check(r *block.Request) error {
 	return p.info.Check(r)
 }
 
-// Abort implements block.Aborter, if the disk below does.
+// Abort implements block.Disk.
 func (p *Disk) Abort(mine func(*block.Request) bool) { p.gate.Abort(p.below, mine) }
 
-// NextData implements block.Sparse.
+// NextData implements block.Disk.
 func (p *Disk) NextData(at uint64) (start, length uint64) {
 	size := p.info.Size
-	start, length = block.NextData(p.below, p.start+min(at, size))
+	start, length = p.below.NextData(p.start + min(at, size))
 	if length == 0 || start >= p.start+size {
 		return size, 0
 	}
 	start -= p.start
 	return start, min(length, size-start)
 }
+
+// OnResize implements block.Disk. A range keeps its size when the disk below grows.
+func (p *Disk) OnResize(func()) {}
 
 // Close waits for the requests under way.
 func (p *Disk) Close() error {

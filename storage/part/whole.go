@@ -34,15 +34,16 @@ func (w *Whole) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// Abort implements block.Aborter, if the disk does.
+// Abort implements block.Disk.
 func (w *Whole) Abort(mine func(*block.Request) bool) {
-	if a, ok := w.below.(block.Aborter); ok {
-		a.Abort(mine)
-	}
+	w.below.Abort(mine)
 }
 
-// NextData implements block.Sparse.
-func (w *Whole) NextData(at uint64) (start, length uint64) { return block.NextData(w.below, at) }
+// NextData implements block.Disk.
+func (w *Whole) NextData(at uint64) (start, length uint64) { return w.below.NextData(at) }
+
+// OnResize implements block.Disk.
+func (w *Whole) OnResize(f func()) { w.below.OnResize(f) }
 
 // Close waits for the requests under way.
 func (w *Whole) Close() error {

@@ -57,7 +57,7 @@ func (d *Disk) nextDataOver(at, size uint64) (start, length uint64) {
 			return at, end - at
 		}
 		if slot == 0 && at < p.baseSize() {
-			if start, length := block.NextData(p.elastic.Base, at); length > 0 && start < end {
+			if start, length := p.elastic.Base.NextData(at); length > 0 && start < end {
 				from, to := max(at, start/sector*sector), min((start+length+sector-1)/sector*sector, end)
 				return from, to - from
 			}

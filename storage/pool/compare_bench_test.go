@@ -52,6 +52,10 @@ func (d *zeroless) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (d *zeroless) Abort(func(*block.Request) bool)           {}
+func (d *zeroless) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *zeroless) OnResize(func())                           {}
+
 type diskReader struct{ block.Disk }
 
 func (d diskReader) ReadAt(p []byte, at int64) (int, error) {

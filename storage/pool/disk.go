@@ -97,7 +97,7 @@ func (d *Disk) OnResize(f func()) {
 	d.resized.Store(&f)
 }
 
-// NextData implements block.Sparse. A range ends with its leaf of the map at the latest.
+// NextData implements block.Disk. A range ends with its leaf of the map at the latest.
 func (d *Disk) NextData(at uint64) (start, length uint64) {
 	extent, size := d.pool.extent, d.size.Load()
 	if at >= size {
@@ -114,7 +114,7 @@ func (d *Disk) NextData(at uint64) (start, length uint64) {
 	return start, min(uint64(first+count)*extent, size) - start
 }
 
-// Abort implements block.Aborter, if the disk below does. In a pool of a fixed size, the copies and
+// Abort implements block.Disk. In a pool of a fixed size, the copies and
 // zeroes of whole extents go on.
 func (d *Disk) Abort(mine func(*block.Request) bool) { d.tasks.abort(mine) }
 

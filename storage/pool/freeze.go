@@ -216,10 +216,3 @@ func (g *guardedDisk) Submit(queue int, batch []*block.Request) {
 		r.Finish(errAbandoned, false)
 	}
 }
-
-// Abort implements block.Aborter.
-func (g *guardedDisk) Abort(mine func(*block.Request) bool) {
-	if a, ok := g.Disk.(block.Aborter); ok {
-		a.Abort(mine)
-	}
-}

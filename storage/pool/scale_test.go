@@ -59,6 +59,10 @@ func (d *hollow) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (d *hollow) Abort(func(*block.Request) bool)           {}
+func (d *hollow) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *hollow) OnResize(func())                           {}
+
 // population is volumes v0, v1 and so on, whose runs take turns in the pool. Between two snapshots
 // another hundredth of each was overwritten.
 type population struct{ volumes, extents, run, snapshots uint32 }
@@ -196,6 +200,10 @@ func (d *headsOnly) Submit(_ int, batch []*block.Request) {
 		r.Finish(nil, false)
 	}
 }
+
+func (d *headsOnly) Abort(func(*block.Request) bool)           {}
+func (d *headsOnly) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *headsOnly) OnResize(func())                           {}
 
 // sequential returns a disk with an elastic pool, whose volume a was written from start to end.
 func sequential(t testing.TB, extent, size uint64) block.Disk {

@@ -151,7 +151,7 @@ func (m *Image) abandon(err error) error {
 // Info implements block.Disk.
 func (m *Image) Info() block.Info { return m.info }
 
-// Abort implements block.Aborter, if the disks below do, for requests that change no
+// Abort implements block.Disk, if the disks below do, for requests that change no
 // table.
 func (m *Image) Abort(mine func(*block.Request) bool) {
 	m.gate.Abort(m.below, mine)
@@ -159,6 +159,9 @@ func (m *Image) Abort(mine func(*block.Request) bool) {
 		m.gate.Abort(m.backing, mine)
 	}
 }
+
+// OnResize implements block.Disk. An image is not resized while it is open.
+func (m *Image) OnResize(func()) {}
 
 // Close makes everything stable.
 func (m *Image) Close() error {

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-
-	"ringo/storage/block"
 )
 
 // prepare makes an image ready to be written.
@@ -84,7 +82,7 @@ func (c refCounter) tables(m *Image) error {
 		}
 		c.add(m, place, m.cluster())
 		if data < place {
-			data, _ = block.NextData(m.below, place)
+			data, _ = m.below.NextData(place)
 		}
 		if data >= place+m.cluster() {
 			continue

@@ -2,7 +2,7 @@ package qcow2
 
 import "ringo/storage/block"
 
-// NextData implements block.Sparse. A range ends with its L2 table at the latest.
+// NextData implements block.Disk. A range ends with its L2 table at the latest.
 func (m *Image) NextData(at uint64) (start, length uint64) {
 	for size := m.info.Size; at < size; {
 		end := min((at/m.covered+1)*m.covered, size)
@@ -75,7 +75,7 @@ func (m *Image) backingData(at, end uint64) (start, length uint64) {
 	if at >= m.backingSize {
 		return end, 0
 	}
-	start, length = block.NextData(m.backing, at)
+	start, length = m.backing.NextData(at)
 	if length == 0 || start >= end {
 		return end, 0
 	}

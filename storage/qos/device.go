@@ -79,7 +79,7 @@ func (d *Device) Join(name string, disk block.Disk) *Share {
 		first, d.taken = len(d.taken), append(d.taken, false)
 	}
 	d.taken[first] = true
-	return &Share{below: below{disk}, party: p, first: first}
+	return &Share{Forward: block.Forward{Below: disk}, party: p, first: first}
 }
 
 // leave follows the close of one of a party's disks.

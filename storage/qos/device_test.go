@@ -18,7 +18,7 @@ import (
 
 // medium is a device that serves requests in order, on some channels at once. It keeps no data.
 type medium struct {
-	below
+	block.Forward
 	small time.Duration // that a request of 4 KiB takes; others take in proportion to their cost
 	mu    sync.Mutex
 	free  []time.Time // when each channel is
@@ -26,7 +26,7 @@ type medium struct {
 }
 
 func newMedium(channels int, small time.Duration) *medium {
-	return &medium{below: below{ram.NewBytes(make([]byte, 8<<20), false)}, small: small, free: make([]time.Time, channels)}
+	return &medium{Forward: block.Forward{Below: ram.NewBytes(make([]byte, 8<<20), false)}, small: small, free: make([]time.Time, channels)}
 }
 
 func (m *medium) takes(r *block.Request) time.Duration {
@@ -152,7 +152,7 @@ func (c results) Complete(r *block.Request, _ bool) { c <- r.Err }
 
 // stuck is a disk whose requests complete only by Abort.
 type stuck struct {
-	below
+	block.Forward
 	held []*block.Request
 }
 
@@ -173,7 +173,7 @@ func (s *stuck) Abort(mine func(*block.Request) bool) {
 
 func TestAbortAndClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk, d := &stuck{below: newMedium(1, 0).below}, NewDevice()
+		disk, d := &stuck{Forward: newMedium(1, 0).Forward}, NewDevice()
 		a, got := d.Join("a", disk), make(results, 8)
 		read := func(s *Share, size uint64) {
 			s.Submit(0, []*block.Request{{Length: size, Pieces: [][]byte{make([]byte, size)}, Done: got}})

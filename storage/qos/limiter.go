@@ -19,7 +19,7 @@ type Limits struct {
 
 // Limiter is a disk that is held to Limits. Requests over them wait, in order.
 type Limiter struct {
-	below
+	block.Forward
 	epoch time.Time
 	// bypass is set while there is no limit and nothing waits: Submit then takes no lock.
 	bypass atomic.Bool
@@ -57,7 +57,7 @@ func (b *bucket) take(now time.Duration, n uint64) {
 
 // NewLimiter puts limits on a disk.
 func NewLimiter(d block.Disk, c Limits) *Limiter {
-	l := &Limiter{below: below{d}, epoch: time.Now()}
+	l := &Limiter{Forward: block.Forward{Below: d}, epoch: time.Now()}
 	l.timer = time.AfterFunc(time.Hour, l.release)
 	l.timer.Stop()
 	l.SetLimits(c)
@@ -96,7 +96,7 @@ func (l *Limiter) admit(r *block.Request, now time.Duration) bool {
 // Submit implements block.Disk.
 func (l *Limiter) Submit(queue int, batch []*block.Request) {
 	if l.bypass.Load() {
-		l.disk.Submit(queue, batch)
+		l.Below.Submit(queue, batch)
 		return
 	}
 	l.submitLimited(queue, batch)
@@ -124,7 +124,7 @@ func (l *Limiter) submitLimited(queue int, batch []*block.Request) {
 	l.throttled.set(len(l.waiting) > 0, now)
 	l.mu.Unlock()
 	if n > 0 {
-		l.disk.Submit(queue, batch[:n])
+		l.Below.Submit(queue, batch[:n])
 	}
 }
 
@@ -144,7 +144,7 @@ func (l *Limiter) release() {
 	l.mu.Unlock()
 	for i, w := range ready {
 		ready[i] = delayed{}
-		block.Guarded(w.request, func() { l.disk.Submit(w.queue, []*block.Request{w.request}) })
+		block.Guarded(w.request, func() { l.Below.Submit(w.queue, []*block.Request{w.request}) })
 	}
 }
 
@@ -173,10 +173,10 @@ func (l *Limiter) cancel(mine func(*block.Request) bool, err error) {
 // Recall implements block.Recaller.
 func (l *Limiter) Recall(mine func(*block.Request) bool) { l.cancel(mine, block.ErrAborted) }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (l *Limiter) Abort(mine func(*block.Request) bool) {
 	l.Recall(mine)
-	l.below.Abort(mine)
+	l.Below.Abort(mine)
 }
 
 // Throttled is for how long requests have waited, however many at a time.
@@ -193,4 +193,12 @@ func (l *Limiter) Close() error {
 	l.mu.Unlock()
 	l.cancel(func(*block.Request) bool { return true }, block.ErrGone)
 	return nil
+}
+
+// dataBytes is how many bytes a request transfers.
+func dataBytes(r *block.Request) uint64 {
+	if r.Op > block.Write {
+		return 0
+	}
+	return r.Length
 }

@@ -155,7 +155,7 @@ func (p *party) pump() {
 		b.list = p.fill(b.list, s, queue)
 		p.mu.Unlock()
 		if len(b.list) > 0 {
-			block.Guarded(b.list[0], func() { b.submit(s.disk, queue) })
+			block.Guarded(b.list[0], func() { b.submit(s.Below, queue) })
 			b.list = b.list[:0] // also after a panic
 		}
 	}

@@ -2,18 +2,18 @@ package qos
 
 import "ringo/storage/block"
 
-type priority struct{ below }
+type priority struct{ block.Forward }
 
 // Priority returns a disk whose requests have block.Request.Priority. It is for small writes that
 // the node needs in time, such as those of the cluster's log.
-func Priority(d block.Disk) block.Disk { return &priority{below{d}} }
+func Priority(d block.Disk) block.Disk { return &priority{block.Forward{Below: d}} }
 
 // Submit implements block.Disk.
 func (p *priority) Submit(queue int, batch []*block.Request) {
 	for _, r := range batch {
 		r.Priority = true
 	}
-	p.disk.Submit(queue, batch)
+	p.Below.Submit(queue, batch)
 }
 
 // Close implements block.Disk.

@@ -9,7 +9,7 @@ import (
 
 // Share is a disk of one party of a Device.
 type Share struct {
-	below
+	block.Forward
 	party  *party
 	first  int         // the queue below that its queue 0 is mapped to
 	closed atomic.Bool // set under the party's lock
@@ -20,7 +20,7 @@ type Share struct {
 func (s *Share) Submit(queue int, requests []*block.Request) {
 	queue += s.first
 	if !s.party.device.shared.Load() && !s.closed.Load() {
-		s.disk.Submit(queue, requests)
+		s.Below.Submit(queue, requests)
 		return
 	}
 	for len(requests) > 0 {
@@ -51,7 +51,7 @@ func (s *Share) enqueue(queue int, requests []*block.Request) (n int, err error)
 	b.list = p.fill(b.list, s, queue)
 	p.wake()
 	p.mu.Unlock()
-	b.submit(s.disk, queue)
+	b.submit(s.Below, queue)
 	return n, err
 }
 
@@ -67,7 +67,7 @@ func (s *Share) check(r *block.Request) error {
 	return info.Check(r)
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (s *Share) Abort(mine func(*block.Request) bool) {
 	var over []*job
 	p := s.party
@@ -91,7 +91,7 @@ func (s *Share) Abort(mine func(*block.Request) bool) {
 	for _, j := range over {
 		j.finish(nil)
 	}
-	s.below.Abort(func(r *block.Request) bool {
+	s.Below.Abort(func(r *block.Request) bool {
 		if t, ok := r.Done.(*part); ok {
 			return t.job.share == s && mine(t.job.request)
 		}

@@ -37,6 +37,15 @@ func info(size uint64, model string, readOnly bool) block.Info {
 // Info implements block.Disk.
 func (d *Bytes) Info() block.Info { return d.info }
 
+// Abort implements block.Disk. Requests complete within Submit.
+func (d *Bytes) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Bytes) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Bytes) OnResize(func()) {}
+
 // Close ends the use of the slice.
 func (d *Bytes) Close() error {
 	d.closed.Store(true)

@@ -1,6 +1,6 @@
 package ram
 
-// NextData implements block.Sparse. A range ends with its chunk at the latest.
+// NextData implements block.Disk. A range ends with its chunk at the latest.
 func (d *Sparse) NextData(at uint64) (start, length uint64) {
 	for size := d.info.Size; at < size; {
 		end := min((at/chunkSize+1)*chunkSize, size)

@@ -70,6 +70,12 @@ func (d *Sparse) Submit(_ int, batch []*block.Request) {
 	block.FinishAll(batch)
 }
 
+// Abort implements block.Disk. Requests complete within Submit.
+func (d *Sparse) Abort(func(*block.Request) bool) {}
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Sparse) OnResize(func()) {}
+
 // Close gives all frames back.
 func (d *Sparse) Close() error {
 	if d.closed.Swap(true) {

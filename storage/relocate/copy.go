@@ -88,7 +88,7 @@ func (m *Move) plan(spans chan<- span, progress func(done, total uint64)) {
 
 // nextData returns the next range with data, or an empty one at none.
 func nextData(d block.Disk, at, none uint64) span {
-	if start, length := block.NextData(d, at); length > 0 {
+	if start, length := d.NextData(at); length > 0 {
 		return span{start, start + length}
 	}
 	return span{none, none}

@@ -74,7 +74,7 @@ func (e *emulator) writeZeroes(r *block.Request) error {
 	return nil
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (e *emulator) Abort(mine func(*block.Request) bool) {
 	e.Handle.Abort(func(r *block.Request) bool {
 		z, ok := r.Done.(*zeroWriter)

@@ -93,10 +93,10 @@ func (m *mirror) current() block.Disk {
 
 func (m *mirror) Info() block.Info { return m.current().Info() }
 
-// NextData implements block.Sparse.
-func (m *mirror) NextData(at uint64) (start, length uint64) { return block.NextData(m.current(), at) }
+// NextData implements block.Disk.
+func (m *mirror) NextData(at uint64) (start, length uint64) { return m.current().NextData(at) }
 
-// OnResize implements block.Resizer.
+// OnResize implements block.Disk.
 func (m *mirror) OnResize(f func()) { m.from.OnResize(f) }
 
 func (m *mirror) Submit(queue int, batch []*block.Request) {
@@ -115,7 +115,7 @@ func (m *mirror) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (m *mirror) Abort(mine func(*block.Request) bool) {
 	m.mu.Lock()
 	for op := range m.running {
@@ -127,8 +127,8 @@ func (m *mirror) Abort(mine func(*block.Request) bool) {
 	only := m.only
 	m.mu.Unlock()
 	(*Move)(m).abortCalls()
-	if a, ok := only.(block.Aborter); ok {
-		a.Abort(mine)
+	if only != nil {
+		only.Abort(mine)
 	}
 }
 

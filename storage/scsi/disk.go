@@ -45,11 +45,9 @@ type Disk struct {
 }
 
 var (
-	_ block.Disk    = (*Disk)(nil)
-	_ block.Aborter = (*Disk)(nil)
-	_ block.Resizer = (*Disk)(nil)
-	_ block.Waiver  = (*Disk)(nil)
-	_ block.Shared  = (*Disk)(nil)
+	_ block.Disk   = (*Disk)(nil)
+	_ block.Waiver = (*Disk)(nil)
+	_ block.Shared = (*Disk)(nil)
 )
 
 // Open logs in and returns the LUN as a disk. ctx bounds only the opening.
@@ -247,7 +245,7 @@ func (d *Disk) finishIn(over list, b *burst.Burst) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.mu.Lock()
 	over := d.waiting.take(func(t *task) bool { return mine(t.request) })
@@ -270,6 +268,9 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.mu.Unlock()
 	d.finish(over)
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
 
 // Close implements block.Disk. Requests that the target does not complete are aborted after a
 // timeout.
@@ -296,7 +297,7 @@ func (d *Disk) Close() error {
 	return nil
 }
 
-// OnResize implements block.Resizer.
+// OnResize implements block.Disk.
 func (d *Disk) OnResize(f func()) {
 	d.mu.Lock()
 	d.resized = f

@@ -60,6 +60,15 @@ func (r *Registry) Info() block.Info {
 // Submit implements block.Disk.
 func (r *Registry) Submit(queue int, requests []*block.Request) { r.d.Submit(queue, requests) }
 
+// Abort implements block.Disk. Only Disconnect gives requests up, and only a fence ends them for certain.
+func (r *Registry) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (r *Registry) NextData(at uint64) (start, length uint64) { return block.AllData(r, at) }
+
+// OnResize implements block.Disk. A Registry reports a new size through OnChange.
+func (r *Registry) OnResize(func()) {}
+
 // Close implements block.Disk. The registrations stay.
 func (r *Registry) Close() error { return r.d.Close() }
 
@@ -235,3 +244,9 @@ func (r *Registry) loggedIn(_ context.Context, p *path, s *Session) error {
 }
 
 func (*Registry) reconnecting(context.Context, *path) {}
+
+// ProbeDrain implements block.Registry. The protocol itself promises that a preemption ends the victim's writes.
+func (r *Registry) ProbeDrain(context.Context, uint64) error { return nil }
+
+// RestartTime implements block.Registry.
+func (r *Registry) RestartTime() time.Duration { return 0 }

@@ -108,20 +108,23 @@ func (d *Disk) next() (r *block.Request) {
 	return r
 }
 
-// Abort implements block.Aborter for the requests that have passed through. The others go on.
+// Abort implements block.Disk for the requests that have passed through. The others go on.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.changes.Abort(d.below, mine)
 	d.others.Abort(d.below, mine)
 }
 
-// NextData implements block.Sparse.
+// NextData implements block.Disk.
 func (d *Disk) NextData(at uint64) (start, length uint64) {
-	start, length = block.NextData(d.below, d.roundDown(at))
+	start, length = d.below.NextData(d.roundDown(at))
 	if length == 0 || start >= at {
 		return start, length
 	}
 	return at, start + length - at
 }
+
+// OnResize implements block.Disk. The size is fixed.
+func (d *Disk) OnResize(func()) {}
 
 // Close waits for the requests under way.
 func (d *Disk) Close() error {

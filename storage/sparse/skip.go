@@ -11,7 +11,7 @@ type Skipper interface {
 
 // Mapped is an io.ReaderAt that knows its holes.
 type Mapped interface {
-	// NextData is that of block.Sparse.
+	// NextData returns the next range that may hold data, as block.Disk.NextData does.
 	NextData(at uint64) (start, length uint64)
 }
 

@@ -48,10 +48,13 @@ func Pattern(seed byte, offset uint64, n int) []byte {
 // Info implements block.Disk.
 func (d *Disk) Info() block.Info { return d.Properties }
 
+// NextData implements block.Disk.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
 // Close implements block.Disk.
 func (d *Disk) Close() error { return nil }
 
-// OnResize implements block.Resizer.
+// OnResize implements block.Disk.
 func (d *Disk) OnResize(f func()) { d.onResize = f }
 
 // Resize changes the size.
@@ -94,7 +97,7 @@ func (d *Disk) Release() int {
 	return len(all)
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	for _, r := range d.take(func(r *block.Request) bool { return !d.Deaf && mine(r) }) {
 		r.Finish(block.ErrAborted, false)

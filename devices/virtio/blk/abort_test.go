@@ -30,6 +30,9 @@ func (d *lateDisk) Submit(queue int, batch []*block.Request) {
 	}
 }
 
+func (d *lateDisk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *lateDisk) OnResize(func())                           {}
+
 func (d *lateDisk) Abort(mine func(*block.Request) bool) {
 	d.lock.Lock()
 	defer d.lock.Unlock()

@@ -98,9 +98,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 		m.device.Queue(i).AllowPolling()
 		m.device.Queue(i).ReportInFlight()
 	}
-	if r, ok := c.Disk.(block.Resizer); ok {
-		r.OnResize(m.device.ConfigChanged)
-	}
+	c.Disk.OnResize(m.device.ConfigChanged)
 	return m.device, nil
 }
 
@@ -118,16 +116,12 @@ func (m *model) Reset() { m.writeback.Store(true) }
 // Close unsubscribes from the disk's notifications.
 func (m *model) Close() {
 	m.retry.Stop()
-	if r, ok := m.disk.(block.Resizer); ok {
-		r.OnResize(nil)
-	}
+	m.disk.OnResize(nil)
 }
 
-// Abort cancels the disk's requests in flight, if it supports that.
+// Abort asks the disk to give up this device's requests in flight.
 func (m *model) Abort() {
-	if a, ok := m.disk.(block.Aborter); ok {
-		a.Abort(m.owns)
-	}
+	m.disk.Abort(m.owns)
 }
 
 // Recall cancels the requests that wait in the disk's throttle.

@@ -48,6 +48,8 @@ func (d *disk) Submit(_ int, batch []*block.Request) {
 	d.do(batch)
 }
 
+func (d *disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
 func (d *disk) do(batch []*block.Request) {
 	for i, r := range batch {
 		err := d.info.Check(r)

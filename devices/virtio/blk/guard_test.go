@@ -33,6 +33,10 @@ func (d *faultyDisk) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (d *faultyDisk) Abort(func(*block.Request) bool)           {}
+func (d *faultyDisk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+func (d *faultyDisk) OnResize(func())                           {}
+
 // TestPanicUnderADelayedRequest: it fails the device, as it does on the vCPU, and not the machine.
 func TestPanicUnderADelayedRequest(t *testing.T) {
 	shared := func(d block.Disk) block.Disk {

@@ -49,6 +49,9 @@ func (c *crowd) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+func (c *crowd) NextData(at uint64) (start, length uint64) { return block.AllData(c, at) }
+func (c *crowd) OnResize(func())                           {}
+
 func (c *crowd) Abort(func(*block.Request) bool) {}
 
 // TestStorm: two vCPUs use a queue each, requests come back on other goroutines,

@@ -55,7 +55,6 @@ type entry struct {
 
 var (
 	_ block.Settler = (*Disk)(nil)
-	_ block.Aborter = (*Disk)(nil)
 )
 
 func newDisk(c *Card, name string, u *scsi.Unit) *Disk {
@@ -204,7 +203,7 @@ func (d *Disk) withdraw(mine func(*block.Request) bool) (over []*block.Request) 
 	return over
 }
 
-// Abort implements block.Aborter. A request whose command is in flight ends with that command.
+// Abort implements block.Disk. A request whose command is in flight ends with that command.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.mu.Lock()
 	over := d.withdraw(mine)
@@ -227,6 +226,12 @@ func (d *Disk) Settle() {
 		d.idle.Wait()
 	}
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (d *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk. The disk keeps the size with which it was found.
+func (d *Disk) OnResize(func()) {}
 
 // Close implements block.Disk. Requests that wait for a path are aborted after closeTimeout.
 func (d *Disk) Close() error {

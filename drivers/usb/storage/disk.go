@@ -26,7 +26,6 @@ type Disk struct {
 
 var (
 	_ block.Settler = (*Disk)(nil)
-	_ block.Aborter = (*Disk)(nil)
 )
 
 // job is a request with its disk.
@@ -86,7 +85,7 @@ func (k *Disk) enqueue(r *block.Request, closing bool) error {
 	return nil
 }
 
-// Abort implements block.Aborter. A request that the device is executing ends with its current
+// Abort implements block.Disk. A request that the device is executing ends with its current
 // command.
 func (k *Disk) Abort(mine func(*block.Request) bool) {
 	d := k.device
@@ -117,6 +116,12 @@ func (k *Disk) Settle() {
 		d.finished.Wait()
 	}
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (k *Disk) NextData(at uint64) (start, length uint64) { return block.AllData(k, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (k *Disk) OnResize(func()) {}
 
 // Close implements block.Disk. It flushes the device's cache, since power may go next.
 func (k *Disk) Close() error {

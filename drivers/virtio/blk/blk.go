@@ -153,10 +153,10 @@ func (d *Disk) release() {
 	d.v.Free(heads...)
 }
 
-// Gone, Failed, Abort, Stop, Isolate and Start implement diskio.Device.
-func (d *Disk) Gone() bool           { return d.v.PCI.Gone() }
-func (d *Disk) Failed() bool         { return d.v.Failed() }
-func (d *Disk) Abort(int, int) error { return nil } // there is no such request
-func (d *Disk) Stop() error          { return d.v.Reset() }
-func (d *Disk) Isolate()             { d.v.PCI.Disable() }
-func (d *Disk) Start() error         { return d.v.Restart() }
+// Gone, Failed, AbortCommand, Stop, Isolate and Start implement diskio.Device.
+func (d *Disk) Gone() bool                  { return d.v.PCI.Gone() }
+func (d *Disk) Failed() bool                { return d.v.Failed() }
+func (d *Disk) AbortCommand(int, int) error { return nil } // there is no such request
+func (d *Disk) Stop() error                 { return d.v.Reset() }
+func (d *Disk) Isolate()                    { d.v.PCI.Disable() }
+func (d *Disk) Start() error                { return d.v.Restart() }

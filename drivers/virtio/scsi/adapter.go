@@ -76,10 +76,10 @@ func (a *adapter) setUp(host *scsi.Adapter) ([]pci.Interrupt, error) {
 	return irqs, v.Ready()
 }
 
-// Gone, Failed, Abort, Stop, Isolate and Start implement diskio.Device.
-func (a *adapter) Gone() bool           { return a.v.PCI.Gone() }
-func (a *adapter) Failed() bool         { return a.v.Failed() }
-func (a *adapter) Abort(int, int) error { return nil } // a reset does it later
-func (a *adapter) Stop() error          { return a.v.Reset() }
-func (a *adapter) Isolate()             { a.v.PCI.Disable() }
-func (a *adapter) Start() error         { return a.v.Restart() }
+// Gone, Failed, AbortCommand, Stop, Isolate and Start implement diskio.Device.
+func (a *adapter) Gone() bool                  { return a.v.PCI.Gone() }
+func (a *adapter) Failed() bool                { return a.v.Failed() }
+func (a *adapter) AbortCommand(int, int) error { return nil } // a reset does it later
+func (a *adapter) Stop() error                 { return a.v.Reset() }
+func (a *adapter) Isolate()                    { a.v.PCI.Disable() }
+func (a *adapter) Start() error                { return a.v.Restart() }

@@ -125,10 +125,8 @@ func (p *probe) fence(ctx context.Context) error {
 	if !bytes.Equal(now, last) {
 		return fmt.Errorf("%w: it has refused the write of a preempted node, and carried it out", ErrNotEnforced)
 	}
-	if d, ok := p.a.(block.DrainProber); ok {
-		if err := d.ProbeDrain(ctx, p.at); err != nil {
-			return err
-		}
+	if err := p.a.ProbeDrain(ctx, p.at); err != nil {
+		return err
 	}
 	return p.writeByA(ctx, p.pattern(3))
 }

@@ -212,7 +212,7 @@ func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
 	return true
 }
 
-// Abort implements block.Aborter. A write that it ends still goes to all legs, from the mirror's copy
+// Abort implements block.Disk. A write that it ends still goes to all legs, from the mirror's copy
 // of its data, and later ones wait for it.
 func (m *Mirror) Abort(mine func(*block.Request) bool) {
 	m.mu.Lock()
@@ -228,7 +228,7 @@ func (m *Mirror) Abort(mine func(*block.Request) bool) {
 	}
 	for _, l := range m.legs.Load().all {
 		m.direct.Abort(l.Data, mine)
-		abort(l, func(r *block.Request) bool { // also its reads of checksums, which go to the same LUNs
+		l.Data.Abort(func(r *block.Request) bool { // also its reads of checksums, which go to the same LUNs
 			j, ok := r.Done.(*job)
 			return ok && slices.Contains(jobs, j)
 		})
@@ -237,13 +237,7 @@ func (m *Mirror) Abort(mine func(*block.Request) bool) {
 
 // Recall takes the reads back that wait for a leg, so that they try another.
 func (m *Mirror) Recall(l *Leg) {
-	abort(l, func(r *block.Request) bool { return r.Op == block.Read })
-}
-
-func abort(l *Leg, mine func(*block.Request) bool) {
-	if a, ok := l.Data.(block.Aborter); ok {
-		a.Abort(mine)
-	}
+	l.Data.Abort(func(r *block.Request) bool { return r.Op == block.Read })
 }
 
 // Drain waits until the requests that are in flight, or were aborted, have ended.
@@ -255,6 +249,12 @@ func (m *Mirror) Drain() {
 		m.drained.Wait()
 	}
 }
+
+// NextData implements block.Disk. Only the private pool above knows the holes.
+func (m *Mirror) NextData(at uint64) (start, length uint64) { return block.AllData(m, at) }
+
+// OnResize implements block.Disk. Its only user sets the size itself, by SetSize.
+func (m *Mirror) OnResize(func()) {}
 
 // Close implements block.Disk. The legs stay open.
 func (m *Mirror) Close() error {

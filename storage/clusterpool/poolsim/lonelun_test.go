@@ -57,7 +57,7 @@ func (c *content) wasOnce(d block.Disk) error {
 	stamps, newest := map[uint64]uint64{}, uint64(0)
 	var want [sectorSize]byte
 	buffer := make([]byte, extentSectors*sectorSize)
-	for at, n := block.NextData(d, 0); n > 0; at, n = block.NextData(d, at) {
+	for at, n := d.NextData(0); n > 0; at, n = d.NextData(at) {
 		data := buffer[:min(n, uint64(len(buffer)))]
 		if err := block.ReadAt(d, data, at); err != nil {
 			return err

@@ -247,6 +247,15 @@ func (i *initiator) Disconnect() {
 	})
 }
 
+// Abort implements block.Disk. Only Disconnect gives requests up, and only a fence ends them for certain.
+func (i *initiator) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (i *initiator) NextData(at uint64) (start, length uint64) { return block.AllData(i, at) }
+
+// OnResize implements block.Disk. A Registry reports a new size through OnChange.
+func (i *initiator) OnResize(func()) {}
+
 // Close implements block.Disk.
 func (i *initiator) Close() error {
 	i.lun.locked(i.close)
@@ -378,3 +387,9 @@ func (i *initiator) preempt(ctx context.Context, keys []uint64, abort bool) erro
 	}
 	return err
 }
+
+// ProbeDrain implements block.Registry. The protocol itself promises that a preemption ends the victim's writes.
+func (i *initiator) ProbeDrain(context.Context, uint64) error { return nil }
+
+// RestartTime implements block.Registry.
+func (i *initiator) RestartTime() time.Duration { return 0 }

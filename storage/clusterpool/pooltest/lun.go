@@ -243,6 +243,15 @@ func (d inspector) Submit(_ int, batch []*block.Request) {
 	}
 }
 
+// Abort implements block.Disk. Requests complete within Submit.
+func (d inspector) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk.
+func (d inspector) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
+
+// OnResize implements block.Disk.
+func (d inspector) OnResize(func()) {}
+
 func (inspector) Close() error { return nil }
 
 func (l *LUN) info() block.Info {

@@ -173,6 +173,15 @@ func (c *Client) Submit(_ int, batch []*block.Request) {
 // Disconnect ends the connection.
 func (c *Client) Disconnect() { c.fail(net.ErrClosed) }
 
+// Abort implements block.Disk. The peer may still carry a request out, so only a change of the route can end it.
+func (c *Client) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (c *Client) NextData(at uint64) (start, length uint64) { return block.AllData(c, at) }
+
+// OnResize implements block.Disk. A new size is reported like any other change of the connection.
+func (c *Client) OnResize(func()) {}
+
 // Close is Disconnect, and waits until all requests have completed.
 func (c *Client) Close() error {
 	c.Disconnect()

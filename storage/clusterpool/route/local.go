@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ringo/storage/block"
 	"ringo/storage/burst"
@@ -72,14 +73,21 @@ func (d *Local) Evict(context.Context, ...uint64) error { return nil }
 // Sweep implements block.Registry.
 func (d *Local) Sweep(context.Context, ...uint64) error { return nil }
 
+// ProbeDrain implements block.Registry. No other node writes to the disk.
+func (d *Local) ProbeDrain(context.Context, uint64) error { return nil }
+
+// RestartTime implements block.Registry.
+func (d *Local) RestartTime() time.Duration { return 0 }
+
 // Disconnect implements block.Registry.
-func (d *Local) Disconnect() {
-	if a, ok := d.Disk.(block.Aborter); ok {
-		a.Abort(func(r *block.Request) bool {
-			w, ok := r.Done.(*localRequest)
-			return ok && w.disk == d
-		})
-	}
+func (d *Local) Disconnect() { d.Abort(func(*block.Request) bool { return true }) }
+
+// Abort implements block.Disk.
+func (d *Local) Abort(mine func(*block.Request) bool) {
+	d.Disk.Abort(func(r *block.Request) bool {
+		w, ok := r.Done.(*localRequest)
+		return ok && w.disk == d && mine(w.original)
+	})
 }
 
 // State implements block.Registry.

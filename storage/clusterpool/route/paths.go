@@ -110,8 +110,8 @@ func (p *paths) up() (block.Registry, time.Duration) {
 // holdLimit is how long requests wait for a route before they fail.
 func (p *paths) holdLimit() time.Duration {
 	registry, _ := p.get()
-	if r, ok := registry.(block.Restarter); ok {
-		return r.RestartTime()
+	if registry != nil && registry.RestartTime() > 0 {
+		return registry.RestartTime()
 	}
 	return holdLimit
 }

@@ -7,7 +7,7 @@ import (
 	"ringo/storage/catalog"
 )
 
-// Port is one user's access to a LUN. It implements block.Disk and block.Aborter.
+// Port is one user's access to a LUN. It implements block.Disk.
 type Port struct {
 	queue   *queue
 	allowed func(*catalog.State) bool
@@ -34,7 +34,7 @@ func (p *Port) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// Abort implements block.Aborter for the requests that are held. One of them may be in doubt, but no
+// Abort implements block.Disk for the requests that are held. One of them may be in doubt, but no
 // later one is sent before its route is closed.
 func (p *Port) Abort(mine func(*block.Request) bool) {
 	p.queue.failHeld(func(w *request) error {
@@ -44,6 +44,12 @@ func (p *Port) Abort(mine func(*block.Request) bool) {
 		return nil
 	})
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (p *Port) NextData(at uint64) (start, length uint64) { return block.AllData(p, at) }
+
+// OnResize implements block.Disk. Users of a LUN take its size from the catalog.
+func (p *Port) OnResize(func()) {}
 
 // Close fails the held requests and all later ones. It does not wait for those in flight.
 func (p *Port) Close() error {

@@ -26,7 +26,7 @@ const (
 	// growthLimit is how long a request waits for a size that another node has seen. Transports poll it
 	// every 10 s.
 	growthLimit = 30 * time.Second
-	// holdLimit is how long requests wait for a route, unless the LUN is a block.Restarter.
+	// holdLimit is how long requests wait for a route, unless the LUN has a RestartTime.
 	holdLimit = 2 * time.Minute
 )
 

@@ -102,6 +102,8 @@ func (e *endOfLeg) Submit(queue int, batch []*block.Request) {
 	}
 }
 
+func (e *endOfLeg) NextData(at uint64) (start, length uint64) { return block.AllData(e, at) }
+
 func (e *endOfLeg) Close() error { return e.luns[0].Close() }
 
 func TestLegIsADisk(t *testing.T) {

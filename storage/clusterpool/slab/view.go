@@ -97,12 +97,18 @@ func (v *view) place(t *table, layout *Layout, j *layer.Job, r *block.Request) {
 	}
 }
 
-// Abort implements block.Aborter.
+// Abort implements block.Disk.
 func (v *view) Abort(mine func(*block.Request) bool) {
 	for _, d := range v.leg.table.Load().luns {
 		v.leg.gate.Abort(d, mine)
 	}
 }
+
+// NextData implements block.Disk. It knows no holes.
+func (v *view) NextData(at uint64) (start, length uint64) { return block.AllData(v, at) }
+
+// OnResize implements block.Disk. The leg's user changes the size itself, by SetRuns.
+func (v *view) OnResize(func()) {}
 
 // Close implements block.Disk. The LUNs stay open.
 func (v *view) Close() error { return nil }

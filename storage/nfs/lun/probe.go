@@ -21,7 +21,7 @@ const (
 	probeStreams = 4
 )
 
-// ProbeDrain implements block.DrainProber. It replaces a client that is busy writing to a sector, and reads the sector
+// ProbeDrain implements block.Registry. It replaces a client that is busy writing to a sector, and reads the sector
 // in the same request. If the sector changes afterwards, a write has outlived its client.
 func (r *Registry) ProbeDrain(ctx context.Context, offset uint64) error {
 	l := r.link.Load()

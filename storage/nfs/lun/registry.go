@@ -211,7 +211,7 @@ func (r *Registry) SetAddress(a share.Address) {
 	}
 }
 
-// RestartTime implements block.Restarter.
+// RestartTime implements block.Registry.
 func (r *Registry) RestartTime() time.Duration { return restartTime }
 
 // OnChange implements block.Registry.
@@ -223,6 +223,15 @@ func (r *Registry) Disconnect() {
 		l.Conn.Fail(errors.New("its requests were given up"))
 	}
 }
+
+// Abort implements block.Disk. Only Disconnect gives requests up, and only a fence ends them for certain.
+func (r *Registry) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (r *Registry) NextData(at uint64) (start, length uint64) { return block.AllData(r, at) }
+
+// OnResize implements block.Disk. A Registry reports a new size through OnChange.
+func (r *Registry) OnResize(func()) {}
 
 // Close implements block.Disk. The key stays listed.
 func (r *Registry) Close() error {

@@ -24,6 +24,15 @@ var _ block.Shared = (*Node)(nil)
 // Info implements block.Disk.
 func (n *Node) Info() block.Info { return n.lun.medium.Info() }
 
+// Abort implements block.Disk. It gives no request up.
+func (n *Node) Abort(func(*block.Request) bool) {}
+
+// NextData implements block.Disk. It knows no holes.
+func (n *Node) NextData(at uint64) (start, length uint64) { return block.AllData(n, at) }
+
+// OnResize implements block.Disk. The size is fixed.
+func (n *Node) OnResize(func()) {}
+
 // Close implements block.Disk.
 func (n *Node) Close() error {
 	n.lun.mu.Lock()
