@@ -5,38 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"sync/atomic"
 	"time"
 
-	"ringo/internal/wait"
 	"ringo/storage/nfs/proto"
 	"ringo/storage/nfs/rpc"
 	"ringo/storage/nfs/xdr"
 	"ringo/storage/share"
 )
 
-const (
-	// maxOperations is how many run at once. It bounds the memory of their buffers.
-	maxOperations = 32
-	firstPause    = 20 * time.Millisecond
-	lastPause     = 2 * time.Second
-	// mountTimeout bounds one attempt to connect.
-	mountTimeout = 30 * time.Second
-	// withdrawalTime is how long a server that stops or starts may refuse an export that it has.
-	withdrawalTime = 20 * time.Second
-)
+// mountTimeout limits one attempt to connect.
+const mountTimeout = 30 * time.Second
 
-// connection keeps a Mount, and repeats operations across its losses.
+// connection adds the rules of NFS to a share.Connection: how to mount, and which errors allow another attempt.
 type connection struct {
-	server     Server
-	life       context.Context
-	end        context.CancelFunc
-	operations chan struct{} // a token for each that runs
-	mounting   chan struct{} // a token for the one that connects; it guards versions and refused
-	versions   Versions      // one of them after the first mount, since handles belong to a version
-	refused    time.Time     // since when the server refuses a share that has worked
-	mount      atomic.Pointer[Mount]
+	*share.Connection[Mount]
+	protocol *protocol
 }
 
 func newServer(c share.Config) Server {
@@ -45,50 +28,38 @@ func newServer(c share.Config) Server {
 }
 
 func newConnection(c share.Config) *connection {
-	k := &connection{server: newServer(c), operations: make(chan struct{}, maxOperations), mounting: make(chan struct{}, 1), versions: Version3 | Version4}
-	k.life, k.end = context.WithCancel(context.Background())
-	return k
+	p := &protocol{server: newServer(c), versions: Version3 | Version4}
+	return &connection{share.NewConnection(p, "NFS", p.server.Timeout), p}
 }
 
-// connected returns the mount, or makes one.
-func (k *connection) connected(ctx context.Context) (*Mount, error) {
-	if m := k.mount.Load(); m != nil && m.Conn.Err() == nil {
-		return m, nil
-	}
-	select {
-	case k.mounting <- struct{}{}:
-		defer func() { <-k.mounting }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if m := k.mount.Load(); m != nil && m.Conn.Err() == nil {
-		return m, nil
-	}
-	if k.life.Err() != nil {
-		return nil, fs.ErrClosed
-	}
-	limited, cancel := context.WithTimeout(ctx, mountTimeout)
-	defer cancel()
-	m, err := k.server.Mount(limited, k.versions)
-	if !errors.Is(err, share.ErrRefused) || k.mount.Load() == nil {
-		k.refused = time.Time{}
-	} else if k.refused.IsZero() {
-		k.refused = time.Now()
-	}
-	switch {
-	case err == nil:
-	case !errors.Is(err, share.ErrUnreachable) && (limited.Err() != nil || isLost(err) || time.Since(k.refused) < withdrawalTime):
-		return nil, fmt.Errorf("%w: %v", share.ErrUnreachable, err)
-	default:
-		return nil, err
-	}
-	k.versions = Version3
-	if m.Session != nil {
-		k.versions = Version4
-	}
-	k.mount.Store(m)
-	return m, nil
+// protocol implements share.Protocol.
+type protocol struct {
+	server Server
+	// versions are the versions that Mount may use. After the first mount only its version is left, since the
+	// handles of open files belong to it.
+	versions Versions
 }
+
+func (p *protocol) Mount(ctx context.Context) (m *Mount, final bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, mountTimeout)
+	defer cancel()
+	m, err = p.server.Mount(ctx, p.versions)
+	if err != nil {
+		if !errors.Is(err, share.ErrUnreachable) && (ctx.Err() != nil || isLost(err)) {
+			err = fmt.Errorf("%w: %v", share.ErrUnreachable, err)
+		}
+		return nil, false, err
+	}
+	p.versions = Version3
+	if m.Session != nil {
+		p.versions = Version4
+	}
+	return m, false, nil
+}
+
+func (*protocol) Busy(err error) bool { return proto.StatusOf(err).Later() }
+func (*protocol) Works(m *Mount) bool { return m.Conn.Err() == nil }
+func (*protocol) Unmount(m *Mount)    { m.Close() }
 
 func isLost(err error) bool {
 	return errors.Is(err, rpc.ErrNotSent) || errors.Is(err, rpc.ErrUnanswered)
@@ -99,64 +70,23 @@ type repetition bool
 
 const repeatable, once repetition = true, false
 
-// do runs an operation within the timeout. It waits for a server that is busy, and for one that has worked before.
-func (k *connection) do(caller context.Context, again repetition, operation func(context.Context, *Mount) error) error {
-	ctx, cancel := context.WithTimeout(caller, k.server.Timeout)
-	defer cancel()
-	defer context.AfterFunc(k.life, cancel)()
-	last := errors.New("the NFS server has not answered")
-	select {
-	case k.operations <- struct{}{}:
-		defer func() { <-k.operations }()
-	case <-ctx.Done():
-	}
-	for pause := firstPause; ctx.Err() == nil && k.life.Err() == nil; pause = min(2*pause, lastPause) {
-		m, err := k.connected(ctx)
-		if err == nil {
-			err = operation(ctx, m)
-		}
+// do runs an operation, and repeats it while the server is busy or restarts.
+func (k *connection) do(ctx context.Context, kind repetition, operation func(context.Context, *Mount) error) error {
+	return k.Do(ctx, func(ctx context.Context, m *Mount) (again bool, err error) {
+		err = operation(ctx, m)
 		switch status := proto.StatusOf(err); {
-		case err == nil:
-			return nil
-		case ctx.Err() != nil:
-			continue
-		case errors.Is(err, xdr.ErrMalformed):
-			return err
-		case m == nil && (status.Later() || errors.Is(err, share.ErrUnreachable) && k.mount.Load() != nil):
-		case m == nil:
-			return err
-		case errors.Is(err, rpc.ErrUnanswered) && again == once:
-			return fmt.Errorf("%w: %v", share.ErrUnreachable, err)
+		case err == nil || ctx.Err() != nil || errors.Is(err, xdr.ErrMalformed):
+			return false, err
+		case errors.Is(err, rpc.ErrUnanswered) && kind == once:
+			return false, fmt.Errorf("%w: %v", share.ErrUnreachable, err)
 		case isLost(err) || status.Later():
-		case status.SessionLost():
-			m.Conn.Fail(err)
-		case status.HandleLost() && m.exportLost(ctx):
-			m.Conn.Fail(err)
+			return true, err
+		case status.SessionLost(), status.HandleLost() && m.exportLost(ctx):
+			m.Conn.Fail(err) // so that the next attempt mounts again
+			return true, err
 		case errors.Is(err, rpc.ErrAuth):
-			return k.server.explain(ctx, m.Conn, err)
-		default:
-			return err
+			return false, k.protocol.server.explain(ctx, m.Conn, err)
 		}
-		last = err
-		wait.Sleep(ctx, pause)
-	}
-	switch {
-	case caller.Err() != nil:
-		return fmt.Errorf("%v: %w", last, caller.Err())
-	case k.life.Err() != nil:
-		return fs.ErrClosed
-	case errors.Is(last, share.ErrUnreachable):
-		return last
-	}
-	return fmt.Errorf("%w for %v: %v", share.ErrUnreachable, k.server.Timeout, last)
-}
-
-// Close implements share.FS.
-func (k *connection) Close() {
-	k.end()
-	k.mounting <- struct{}{}
-	defer func() { <-k.mounting }()
-	if m := k.mount.Load(); m != nil {
-		m.Close()
-	}
+		return false, err
+	})
 }

@@ -6,6 +6,6 @@
 //
 // storage/nfs/lun makes a LUN of a file on a share.
 //
-// Imports allowed: internal/limits, internal/reservedport, internal/wait, storage/nfs/nfs3, storage/nfs/nfs4,
+// Imports allowed: internal/limits, internal/reservedport, storage/nfs/nfs3, storage/nfs/nfs4,
 // storage/nfs/proto, storage/nfs/rpc, storage/nfs/xdr, storage/share.
 package nfs

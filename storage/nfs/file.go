@@ -54,7 +54,7 @@ func (f *file) ReadAt(ctx context.Context, p []byte, offset int64) (int, error) 
 	}
 	var mu sync.Mutex
 	n := len(p)
-	err := share.InChunks(n, f.mount.Load().chunk, func(from, to int) error {
+	err := share.InChunks(n, f.Current().chunk, func(from, to int) error {
 		return f.do(ctx, repeatable, func(ctx context.Context, m *Mount) error {
 			got, err := f.read(ctx, m, p[from:to], uint64(offset)+uint64(from))
 			mu.Lock()
@@ -128,7 +128,7 @@ func (f folder) WriteFile(ctx context.Context, name string, data []byte) error {
 // then have lost a part.
 func (f folder) store(ctx context.Context, h proto.Handle, data []byte) (stored bool, err error) {
 	var mu sync.Mutex
-	verifiers, chunk := map[uint64]bool{}, f.mount.Load().chunk
+	verifiers, chunk := map[uint64]bool{}, f.Current().chunk
 	err = share.InChunks(len(data), chunk, func(from, to int) error {
 		return f.do(ctx, repeatable, func(ctx context.Context, m *Mount) error {
 			for from < to {

@@ -164,11 +164,11 @@ func TestRestartIsADelay(t *testing.T) {
 		require.ErrorContains(t, err, "was replaced on the server")
 
 		s.Set(func(o *options) { o.Withdrawn = true })
-		for _, want := range []time.Duration{withdrawalTime, 0} {
+		for _, want := range []time.Duration{share.WithdrawalTime, 0} {
 			began := time.Now()
 			_, err = f.Stat(t.Context(), "b")
 			require.ErrorIs(t, err, share.ErrRefused)
-			require.InDelta(t, want, time.Since(began), float64(lastPause))
+			require.InDelta(t, want, time.Since(began), float64(share.LastPause))
 		}
 	})
 }

@@ -39,7 +39,7 @@ func startNAS(t *testing.T, commands ...string) (vm *targettest.VM, at func(path
 // openIn opens a share in one version of the protocol.
 func openIn(t *testing.T, c share.Config, v Versions) share.FS {
 	f := open(t, c)
-	f.(folder).versions = v
+	f.(folder).protocol.versions = v
 	return f
 }
 

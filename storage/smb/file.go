@@ -49,7 +49,7 @@ func (f *file) Info() share.Info { return f.info }
 
 // Close waits briefly for the server to close the file, since nobody can replace the file until then.
 func (f *file) Close() {
-	ctx, cancel := context.WithTimeout(f.life, conflictTime)
+	ctx, cancel := context.WithTimeout(f.Life(), conflictTime)
 	defer cancel()
 	_ = f.close(ctx)
 }

@@ -70,7 +70,7 @@ func (f folder) named(ctx context.Context, name string, operation func(context.C
 
 // patiently repeats a request for a moment while it fails with one of the given statuses.
 func patiently(ctx context.Context, request func() error, conflicts ...wire.Status) error {
-	for pause := firstPause; ; pause *= 2 {
+	for pause := share.FirstPause; ; pause *= 2 {
 		err := request()
 		if pause > conflictTime || !slices.Contains(conflicts, wire.StatusOf(err)) || !wait.Sleep(ctx, pause) {
 			return err

@@ -53,9 +53,8 @@ func TestForgedRepliesAreRefused(t *testing.T) {
 					forge(reply)
 					faithful(conn, n, request, reply)
 				}))
-				m, err := f.connected(t.Context())
-				require.NoError(t, err)
-				_, err = m.Open(t.Context(), "", 0, wire.Existing)
+				require.NoError(t, f.do(t.Context(), func(context.Context, *mount) error { return nil }))
+				_, err := f.Current().Open(t.Context(), "", 0, wire.Existing)
 				if name != "guest" {
 					require.ErrorIs(t, err, wire.ErrSignature, "%s, %s", name, how)
 				}
