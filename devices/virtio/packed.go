@@ -137,12 +137,19 @@ func (r *packed) arm(w *memory.Windows) bool {
 	return r.next.available(uint16(table.Load64(off) >> 48))
 }
 
-func (r *packed) disarm(w *memory.Windows) bool {
-	if r.event {
+func (r *packed) suppress(w *memory.Windows, n uint16) bool {
+	switch {
+	case !r.event:
+		return false
+	case n == allEntries:
 		r.armed = position{at: r.size} // next is never there
 		w.At(areaDevice).Store32(0, eventDisable<<16)
+	default:
+		r.armed = r.next
+		r.armed.advance(n, r.size)
+		w.At(areaDevice).Store32(0, r.armed.bits()|eventDesc<<16)
 	}
-	return r.event
+	return true
 }
 
 // use advances past a chain, and returns the offset and the second half of its used descriptor.

@@ -11,7 +11,7 @@ import "ringo/devices/dma"
 
 const maxPollBackoff = 1024
 
-// polling is a queue's part of this. Queue.serving guards it.
+// polling is the state of a queue that a vCPU may poll. Queue.serving guards it.
 type polling struct {
 	hooks   *dma.Polled // nil unless the queue may be polled
 	awaited bool        // the driver may be waiting for the chains
@@ -23,17 +23,18 @@ type polling struct {
 	backoff int
 }
 
-// AllowPolling is for a queue whose Model takes all chains as soon as they are available.
+// AllowPolling lets a vCPU poll the queue. Its Model must take all chains as soon as they are available.
 func (q *Queue) AllowPolling() {
 	if q.device.host.PollOffer != nil {
 		q.polling.hooks = &dma.Polled{Begin: q.beginPolling, Poll: q.poll}
 	}
 }
 
-// ReportInFlight is for a queue of requests whose completion a driver waits for.
+// ReportInFlight tells the notifying vCPU when the queue has requests in flight. Call it for a queue whose driver
+// waits for the completions, so that the vCPU can halt without a second exit.
 func (q *Queue) ReportInFlight() { q.polling.awaited = q.device.host.PollOffer != nil }
 
-// notified is serve for a notification of the driver.
+// notified serves the queue after a notification of the driver, and may offer it to the vCPU for polling.
 func (q *Queue) notified() {
 	if !q.Begin() {
 		return
@@ -57,7 +58,7 @@ func (q *Queue) beginPolling() bool {
 	if p.on {
 		return false
 	}
-	p.on, p.paid, p.batch = q.disarm(), false, max(p.taken, 1)
+	p.on, p.paid, p.batch = q.suppress(allEntries), false, max(p.taken, 1)
 	if !p.on {
 		p.end()
 	}
@@ -66,7 +67,7 @@ func (q *Queue) beginPolling() bool {
 
 func (q *Queue) poll(last bool) (more bool) {
 	p := &q.polling
-	if !q.Begin() { // whatever lets the device run again serves its queues
+	if !q.Begin() { // the device is paused, and serves its queues when it resumes
 		q.serving.Lock()
 		defer q.serving.Unlock()
 		p.end()
@@ -77,7 +78,7 @@ func (q *Queue) poll(last bool) (more bool) {
 	q.device.model.Serve(q) // and arms the ring
 	pays := p.taken >= 2*p.batch
 	p.paid = p.paid || pays
-	if more = pays && !last && q.disarm(); !more {
+	if more = pays && !last && q.suppress(allEntries); !more {
 		p.end()
 	}
 	return more
@@ -90,17 +91,4 @@ func (p *polling) end() {
 		p.backoff = min(2*p.backoff+1, maxPollBackoff)
 	}
 	p.on, p.skip = false, p.backoff/2 // one failure among successes costs nothing
-}
-
-// disarm turns notifications off until the ring is next found empty. serving is held.
-func (q *Queue) disarm() bool {
-	if !q.live || !q.device.running.Load() || !q.device.function.Master() {
-		return false
-	}
-	section, ok := q.in.TryOpen()
-	if !ok {
-		return false
-	}
-	defer q.device.host.Memory.Leave(section)
-	return q.ring.disarm(q.in)
 }

@@ -26,10 +26,9 @@ type ring interface {
 	// arm reports whether a chain is available. If not, the driver notifies when it
 	// makes the next one available.
 	arm(w *memory.Windows) bool
-	// postpone lets the driver make n more entries available without a notification, until the next arm.
-	postpone(w *memory.Windows, n uint16)
-	// disarm asks for no notification until the next arm. It reports false without VIRTIO_F_EVENT_IDX.
-	disarm(w *memory.Windows) bool
+	// suppress lets the driver make n more entries available without a notification, until the next arm. n may be
+	// allEntries. It reports false without VIRTIO_F_EVENT_IDX.
+	suppress(w *memory.Windows, n uint16) bool
 	// publish gives chains back, shows them to the driver together, and reports whether it wants
 	// an interrupt for them.
 	publish(w *memory.Windows, chains []*Chain) bool

@@ -82,9 +82,9 @@ func (r *split) arm(w *memory.Windows) bool {
 	return w.At(areaDriver).Load16(ringIndex) != r.next
 }
 
-func (r *split) disarm(w *memory.Windows) bool {
+func (r *split) suppress(w *memory.Windows, n uint16) bool {
 	if r.event {
-		r.armed = r.next - 1
+		r.armed = r.next + n // for allEntries just behind next, where the driver never gets
 		w.At(areaDevice).Store16(ringStart+8*uint64(r.size), r.armed)
 	}
 	return r.event
