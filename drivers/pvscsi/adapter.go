@@ -10,6 +10,7 @@ import (
 	"ringo/drivers/dma"
 	"ringo/drivers/pci"
 	"ringo/drivers/scsi"
+	"ringo/internal/scsiproto"
 )
 
 // Match reports whether a device is such an adapter.
@@ -96,7 +97,7 @@ func (a *adapter) targets() (n int, reported bool) {
 	page := &dma.View[controllerPage](m.Bytes)[0]
 	page.hostStatus = hostInvalidParameter
 	a.command(cmdConfig, uint32(m.Addr), uint32(m.Addr>>32), 0, configControllerAddress, configPageController, 0)
-	if page.hostStatus != hostSuccess || page.scsiStatus != scsi.StatusGood {
+	if page.hostStatus != hostSuccess || page.scsiStatus != scsiproto.StatusGood {
 		return defaultTargets, false
 	}
 	return int(page.phys), true

@@ -3,7 +3,7 @@
 // queues it also scans the targets and makes the disks; a driver supplies an Adapter and its
 // Queues.
 //
-// Imports allowed: drivers/diskio, drivers/dma, drivers/pci, storage/block.
+// Imports allowed: drivers/diskio, drivers/dma, drivers/pci, internal/scsiproto, storage/block.
 //
 // Sources: SCSI Block Commands - 4 (SBC-4), SCSI Primary Commands - 5 (SPC-5) and SCSI
 // Architecture Model - 5 (SAM-5), by the names of commands and pages.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/drivers/diskio"
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -118,7 +119,7 @@ func ProbeBasic(execute Executor) (u Unit, err error) {
 	case u.Removable:
 		u.Cache = false
 	default:
-		_, err := p.ask(CDB{opSynchronizeCache}, 0)
+		_, err := p.ask(CDB{scsiproto.OpSynchronizeCache10}, 0)
 		u.Cache = err == nil
 	}
 	return u, nil
@@ -134,7 +135,9 @@ func ProbeCapacity(execute Executor) (u Unit, err error) {
 }
 
 // IsOptional reports whether ProbeBasic succeeds although the command fails.
-func (c *CDB) IsOptional() bool { return c[0] == opModeSense6 || c[0] == opSynchronizeCache }
+func (c *CDB) IsOptional() bool {
+	return c[0] == scsiproto.OpModeSense6 || c[0] == scsiproto.OpSynchronizeCache10
+}
 
 func (p *prober) basicCapacity(u *Unit) error {
 	large, err := p.capacity10(u)
@@ -147,7 +150,7 @@ func (p *prober) basicCapacity(u *Unit) error {
 // identify reads the standard INQUIRY data, and waits until the unit is ready.
 func (p *prober) identify(u *Unit) error {
 	const length = 36
-	b, err := p.ask(CDB{opInquiry, 4: length}, length)
+	b, err := p.ask(CDB{scsiproto.OpInquiry, 4: length}, length)
 	if err != nil {
 		return err
 	}
@@ -161,51 +164,53 @@ func (p *prober) identify(u *Unit) error {
 
 // awaitReady starts a unit that is stopped.
 func (p *prober) awaitReady() error {
-	_, err := p.ask(CDB{opTestUnitReady}, 0)
+	_, err := p.ask(CDB{scsiproto.OpTestUnitReady}, 0)
 	if errors.Is(err, ErrStopped) {
 		if _, err = p.ask(StartUnit(), 0); err == nil {
-			_, err = p.ask(CDB{opTestUnitReady}, 0)
+			_, err = p.ask(CDB{scsiproto.OpTestUnitReady}, 0)
 		}
 	}
 	return err
 }
 
-// capacity10 also reports whether the unit has more sectors than this command can tell.
-func (p *prober) capacity10(u *Unit) (large bool, err error) {
-	b, err := p.ask(CDB{opReadCapacity10}, 8)
+// capacity10 reads the unit's size by READ CAPACITY (10). It reports whether the unit is too large for this command.
+func (p *prober) capacity10(u *Unit) (tooLarge bool, err error) {
+	b, err := p.ask(scsiproto.ReadCapacity10(), scsiproto.Capacity10Length)
 	if err != nil {
 		return false, err
 	}
-	last := binary.BigEndian.Uint32(b)
-	return last == 1<<32-1, u.setCapacity(uint64(last), binary.BigEndian.Uint32(b[4:]), 0)
+	c, tooLarge := scsiproto.ParseCapacity10([scsiproto.Capacity10Length]byte(b))
+	return tooLarge, u.setCapacity(c)
 }
 
-// capacity16 also reports whether the unit is thin provisioned.
+// capacity16 reads the unit's size by READ CAPACITY (16). It reports whether the unit is thin provisioned.
 func (p *prober) capacity16(u *Unit) (thin bool, err error) {
-	const length = 32
-	b, err := p.ask(CDB{opServiceActionIn, actionReadCapacity16, 13: length}, length)
+	b, err := p.ask(scsiproto.ReadCapacity16(), scsiproto.Capacity16Length)
 	if err != nil {
 		return false, err
 	}
-	u.UnmappedZero = b[14]&(1<<6) != 0
-	return b[14]&(1<<7) != 0, u.setCapacity(binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:]), b[13]&0xf)
+	c := scsiproto.ParseCapacity16([scsiproto.Capacity16Length]byte(b))
+	u.UnmappedZero = c.UnmappedZero
+	return c.Thin, u.setCapacity(c)
 }
 
-func (u *Unit) setCapacity(last uint64, sector uint32, physicalShift uint8) error {
-	if sector != 512 && sector != 4096 {
-		return fmt.Errorf("its sectors have %d bytes, not 512 or 4096", sector)
+func (u *Unit) setCapacity(c scsiproto.Capacity) error {
+	if c.Sector != 512 && c.Sector != 4096 {
+		return fmt.Errorf("its sectors have %d bytes, not 512 or 4096", c.Sector)
 	}
-	if last >= 1<<50 {
-		return fmt.Errorf("it reports %d as its last sector", last)
+	if c.LastSector >= 1<<50 {
+		return fmt.Errorf("it reports %d as its last sector", c.LastSector)
 	}
-	u.Sector, u.Size, u.Physical = sector, (last+1)*uint64(sector), sector<<min(physicalShift, 12)
+	u.Sector = c.Sector
+	u.Size = (c.LastSector + 1) * uint64(c.Sector)
+	u.Physical = c.Sector << min(c.PhysicalShift, 12)
 	return nil
 }
 
 // page returns a page of vital product data without its header, or nil.
 func (p *prober) page(code byte) []byte {
 	const evpd, length = 1, 255
-	b, err := p.ask(CDB{opInquiry, evpd, code, 4: length}, length)
+	b, err := p.ask(CDB{scsiproto.OpInquiry, evpd, code, 4: length}, length)
 	if err != nil || b[1] != code {
 		return nil
 	}
@@ -223,7 +228,7 @@ const (
 func (p *prober) modes(u *Unit, page, length byte) bool {
 	const writeProtected, dpoFUA, subpageFormat, writeCache = 1 << 7, 1 << 4, 1 << 6, 1 << 2
 	u.Cache = true
-	b, err := p.ask(CDB{opModeSense6, 2: page, 4: length}, int(length))
+	b, err := p.ask(CDB{scsiproto.OpModeSense6, 2: page, 4: length}, int(length))
 	if err != nil {
 		return false
 	}
@@ -269,7 +274,7 @@ func wwn(b []byte) (name string) {
 // luns returns the logical units of a target. One that cannot list them has LUN 0.
 func (p *prober) luns() (list []uint16, err error) {
 	const length = 4096
-	b, err := p.ask(CDB{opReportLUNs, 8: length >> 8}, length)
+	b, err := p.ask(CDB{scsiproto.OpReportLUNs, 8: length >> 8}, length)
 	if errors.Is(err, ErrNoTarget) || errors.Is(err, errTimeout) {
 		return nil, err
 	}

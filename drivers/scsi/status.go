@@ -5,27 +5,8 @@ import (
 	"fmt"
 
 	"ringo/drivers/diskio"
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
-)
-
-// Status codes.
-const (
-	StatusGood           = 0x00 // Linux: SAM_STAT_GOOD
-	StatusCheckCondition = 0x02 // Linux: SAM_STAT_CHECK_CONDITION
-	statusBusy           = 0x08 // Linux: SAM_STAT_BUSY
-	statusConflict       = 0x18 // Linux: SAM_STAT_RESERVATION_CONFLICT
-	statusTaskSetFull    = 0x28 // Linux: SAM_STAT_TASK_SET_FULL
-)
-
-// Sense keys.
-const (
-	keyRecovered      = 1 // Linux: RECOVERED_ERROR
-	keyNotReady       = 2 // Linux: NOT_READY
-	keyMediumError    = 3 // Linux: MEDIUM_ERROR
-	keyHardwareError  = 4 // Linux: HARDWARE_ERROR
-	keyIllegalRequest = 5 // Linux: ILLEGAL_REQUEST
-	keyUnitAttention  = 6 // Linux: UNIT_ATTENTION
-	keyDataProtect    = 7 // Linux: DATA_PROTECT
 )
 
 // Additional sense codes, and qualifiers of the code above them.
@@ -69,13 +50,13 @@ var ErrNoTarget = fmt.Errorf("%w: no SCSI target at this address", block.ErrGone
 // command may be repeated.
 func Result(cdb *CDB, status byte, data []byte) error {
 	switch status {
-	case StatusGood:
+	case scsiproto.StatusGood:
 		return nil
-	case StatusCheckCondition:
-	case statusBusy, statusTaskSetFull:
+	case scsiproto.StatusCheckCondition:
+	case scsiproto.StatusBusy, scsiproto.StatusTaskSetFull:
 		return fmt.Errorf("%w: SCSI status %#02x; %w", block.ErrMedium, status, diskio.ErrBusy)
-	case statusConflict:
-		if cdb[0] == opTestUnitReady { // the unit is there, and another host has reserved it for now
+	case scsiproto.StatusReservationConflict:
+		if cdb[0] == scsiproto.OpTestUnitReady { // the unit is there, and another host has reserved it for now
 			return nil
 		}
 		return fmt.Errorf("%w: SCSI reservation conflict", block.ErrMedium)
@@ -86,15 +67,15 @@ func Result(cdb *CDB, status byte, data []byte) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: SCSI check condition without sense data; %w", block.ErrMedium, diskio.ErrAgain)
-	case s.deferred && s.key == keyRecovered: // this command was not executed
+	case s.Deferred && s.Key == scsiproto.KeyRecoveredError: // this command was not executed
 		return fmt.Errorf("%w: deferred %v; %w", block.ErrMedium, s, diskio.ErrAgain)
-	case s.deferred: // an earlier write is lost, which a retry would hide
+	case s.Deferred: // an earlier write is lost, which a retry would hide
 		return fmt.Errorf("%w: %w %v", block.ErrMedium, errDeferred, s)
-	case s.key == keyRecovered:
+	case s.Key == scsiproto.KeyRecoveredError:
 		return nil
-	case cdb[0] == opTestUnitReady && s.key == keyHardwareError:
+	case cdb[0] == scsiproto.OpTestUnitReady && s.Key == scsiproto.KeyHardwareError:
 		return nil // as in Linux, the next command decides: some adapters fail this one alone
-	case cdb[0] == opSynchronizeCache && s.key == keyIllegalRequest && (s.asc == ascInvalidOpcode || s.asc == ascInvalidField):
+	case cdb[0] == scsiproto.OpSynchronizeCache10 && s.Key == scsiproto.KeyIllegalRequest && (s.ASC() == ascInvalidOpcode || s.ASC() == ascInvalidField):
 		return nil // the unit has no cache that could be flushed
 	}
 	kind, detail := s.classify()
@@ -116,75 +97,64 @@ type Event struct {
 // EventOf returns the event of a status and its sense data.
 func EventOf(status byte, data []byte) (e Event) {
 	s, ok := parseSense(data)
-	if status != StatusCheckCondition || !ok {
+	if status != scsiproto.StatusCheckCondition || !ok {
 		return e
 	}
-	if s.key == keyUnitAttention {
-		e.Changed = s.asc == ascMediumChanged || s.asc == ascReset || s.asc == ascTargetChanged || s.asc == ascParameters && s.ascq == ascqModes
-		e.PowerOn = s.asc == ascReset && s.ascq == ascqPowerOn
+	if s.Key == scsiproto.KeyUnitAttention {
+		e.Changed = s.ASC() == ascMediumChanged || s.ASC() == ascReset || s.ASC() == ascTargetChanged || s.ASC() == ascParameters && s.ASCQ() == ascqModes
+		e.PowerOn = s.ASC() == ascReset && s.ASCQ() == ascqPowerOn
 	}
-	e.Deferred = s.deferred && s.key != keyRecovered
+	e.Deferred = s.Deferred && s.Key != scsiproto.KeyRecoveredError
 	return e
 }
 
-// sense is the essence of sense data.
-type sense struct {
-	key, asc, ascq byte
-	deferred       bool
+// sense is parsed sense data, with the meaning that it has for a local disk.
+type sense struct{ scsiproto.Sense }
+
+func parseSense(data []byte) (sense, bool) {
+	s, ok := scsiproto.ParseSense(data)
+	return sense{s}, ok
 }
 
 func (s sense) String() string {
-	return fmt.Sprintf("SCSI sense key %X, code %02X/%02X", s.key, s.asc, s.ascq)
-}
-
-// parseSense reads the fixed and the descriptor format.
-func parseSense(data []byte) (s sense, ok bool) {
-	var b [14]byte
-	n := copy(b[:], data)
-	switch format := b[0] & 0x7f; format {
-	case 0x70, 0x71:
-		return sense{b[2] & 0xf, b[12], b[13], format == 0x71}, n > 2
-	case 0x72, 0x73:
-		return sense{b[1] & 0xf, b[2], b[3], format == 0x73}, n > 1
-	}
-	return s, false
+	return fmt.Sprintf("SCSI sense key %X, code %02X/%02X", s.Key, s.ASC(), s.ASCQ())
 }
 
 var errChanged = fmt.Errorf("%w; %w", ErrMediumChanged, diskio.ErrAgain)
 
 // classify returns the error of storage/block, and what else callers may ask for.
 func (s sense) classify() (kind, detail error) {
-	switch s.key {
-	case keyNotReady:
+	switch s.Key {
+	case scsiproto.KeyNotReady:
 		switch {
-		case s.asc == ascNoMedium:
+		case s.ASC() == ascNoMedium:
 			return block.ErrGone, ErrNoMedium
-		case s.asc == ascNotReady && s.ascq == ascqNeedsStart:
+		case s.ASC() == ascNotReady && s.ASCQ() == ascqNeedsStart:
 			return block.ErrMedium, ErrStopped
-		case s.asc == ascNotReady && (s.ascq == ascqStandby || s.ascq == ascqUnavailable):
+		case s.ASC() == ascNotReady && (s.ASCQ() == ascqStandby || s.ASCQ() == ascqUnavailable):
 			return block.ErrMedium, ErrStandby
-		case s.asc == ascNotReady && s.ascq != ascqNeedsOperator:
+		case s.ASC() == ascNotReady && s.ASCQ() != ascqNeedsOperator:
 			return block.ErrMedium, diskio.ErrBusy
 		}
-	case keyMediumError:
+	case scsiproto.KeyMediumError:
 		return block.ErrMedium, nil
-	case keyIllegalRequest:
-		switch s.asc {
+	case scsiproto.KeyIllegalRequest:
+		switch s.ASC() {
 		case ascOutOfRange:
 			return block.ErrRange, nil
 		case ascNoSuchLUN:
 			return block.ErrGone, nil
 		}
 		return block.ErrUnsupported, nil
-	case keyUnitAttention:
-		switch s.asc {
+	case scsiproto.KeyUnitAttention:
+		switch s.ASC() {
 		case ascMediumChanged:
 			return block.ErrMedium, errChanged
 		case ascNoMedium:
 			return block.ErrGone, ErrNoMedium
 		}
-	case keyDataProtect:
-		if s.asc == ascWriteProtected && s.ascq == ascqNoSpace {
+	case scsiproto.KeyDataProtect:
+		if s.ASC() == ascWriteProtected && s.ASCQ() == ascqNoSpace {
 			return block.ErrNoSpace, nil
 		}
 		return block.ErrReadOnly, nil

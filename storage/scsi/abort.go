@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -24,7 +25,7 @@ func (s *Session) preemptAbort(key, victim uint64) error {
 		f, sensed := errors.AsType[*senseError](err)
 		switch {
 		case err == nil, errors.Is(err, block.ErrFenced), errors.Is(err, block.ErrUnsupported):
-		case sensed && (f.key == keyAttention || f.portUnavailable()):
+		case sensed && (f.Key == scsiproto.KeyUnitAttention || f.portUnavailable()):
 		default:
 			s.d.config.Aborts.SetDoubt(true)
 		}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"time"
+
+	"ringo/internal/scsiproto"
 )
 
 // rank orders paths by their ALUA state; lower is better.
@@ -30,7 +32,7 @@ func (s *Session) readRank(group uint16) (rank, error) {
 	}
 	const groups = 0x0a
 	b := make([]byte, 4096)
-	c := CDB{0: serviceIn12, 1: groups}
+	c := CDB{0: scsiproto.OpMaintenanceIn, 1: groups}
 	binary.BigEndian.PutUint32(c[6:], uint32(len(b)))
 	for end := time.Now().Add(s.d.config.Timeouts.Connect); ; {
 		n, err := s.Exec(c, b)
@@ -68,7 +70,7 @@ var errPortUnavailable = errors.New("the target takes no requests by this portal
 // portUnavailable reports whether the sense data says that the port is in standby, unavailable or
 // transitioning.
 func (s sense) portUnavailable() bool {
-	return s.key == keyNotReady && (s.code == codeStandby || s.code == codeNoPath || s.code == codeTransition)
+	return s.Key == scsiproto.KeyNotReady && (s.Code == codeStandby || s.Code == codeNoPath || s.Code == codeTransition)
 }
 
 // isPortUnavailable reports whether a command has failed because of the ALUA state of its port.

@@ -18,5 +18,5 @@
 //
 // Sources: SAM-5, SPC-4, SBC-3.
 //
-// Imports allowed: storage/block, storage/burst.
+// Imports allowed: internal/scsiproto, storage/block, storage/burst.
 package scsi

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -124,7 +125,7 @@ func (r *Registry) WriteUnchecked(ctx context.Context, sector []byte, offset uin
 	err := block.ErrNotSent
 	for _, s := range r.sessions(func(s *Session) bool { return s.up() && s.enrolled != 0 }) {
 		err = s.repeatAborted(ctx, func(s *Session) error {
-			_, err := s.Exec(blocks(write16, offset/size, 1), nil, sector)
+			_, err := s.Exec(blocks(scsiproto.OpWrite16, offset/size, 1), nil, sector)
 			return err
 		})
 		if !errors.Is(err, block.ErrFenced) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/testkit/memnet"
@@ -82,7 +83,7 @@ func TestWhatAFailedFenceLeavesRegistered(t *testing.T) {
 			var unreadable atomic.Bool
 			target, config := newTarget(t, func(target *memtarget.Target) {
 				target.Override = func(_ int, cdb []byte) *memtarget.Status {
-					return map[bool]*memtarget.Status{true: {Status: 2, Key: 4}}[cdb[0] == reserveIn && unreadable.Load()]
+					return map[bool]*memtarget.Status{true: {Status: 2, Key: 4}}[cdb[0] == scsiproto.OpPersistentReserveIn && unreadable.Load()]
 				}
 			})
 			if c.otherType {
@@ -127,7 +128,7 @@ func TestFenceThatStopsHalfwayLeavesAProvisionalKey(t *testing.T) {
 			_, c := newTarget(t, func(target *memtarget.Target) {
 				target.ResetResponse = rejected
 				target.Override = func(_ int, cdb []byte) *memtarget.Status {
-					if cdb[0] != reserveOut {
+					if cdb[0] != scsiproto.OpPersistentReserveOut {
 						return nil
 					}
 					return map[bool]*memtarget.Status{true: {Status: 2, Key: 4}}[stopped.Swap(stopped.Load() || cdb[1] == actPreemptAbort)]
@@ -215,7 +216,7 @@ func TestWriteWaitsForAFence(t *testing.T) {
 		proceed := make(chan struct{})
 		_, c := newTarget(t, func(target *memtarget.Target) {
 			target.Override = func(_ int, cdb []byte) *memtarget.Status {
-				if cdb[0] == reserveOut {
+				if cdb[0] == scsiproto.OpPersistentReserveOut {
 					<-proceed
 				}
 				return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -53,12 +54,12 @@ func (s *Session) repeat(c CDB, writes bool, attempt func() (int, error)) (n int
 			return n, block.ErrFenced
 		case time.Now().After(end):
 			return n, err
-		case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
+		case why.Key == scsiproto.KeyUnitAttention || why.Key == scsiproto.KeyAbortedCommand || why.Key == scsiproto.KeyRecoveredError:
 			atOnce++
 			if atOnce > maxTries {
 				return n, err
 			}
-		case why.key == keyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && !writes:
+		case why.Key == scsiproto.KeyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && !writes:
 			select {
 			case <-s.gone:
 				return n, err
@@ -73,7 +74,7 @@ func (s *Session) repeat(c CDB, writes bool, attempt func() (int, error)) (n int
 // inquire reads the standard INQUIRY data.
 func (s *Session) inquire(u *lunInfo) (isDisk bool, err error) {
 	about := make([]byte, 96)
-	n, err := s.Exec(CDB{0: inquiry, 4: byte(len(about))}, about)
+	n, err := s.Exec(CDB{0: scsiproto.OpInquiry, 4: byte(len(about))}, about)
 	if err != nil {
 		return false, fmt.Errorf("INQUIRY: %w", err)
 	}
@@ -124,7 +125,7 @@ func (s *Session) scan() error {
 
 // identify reads the properties that only an active path reports.
 func (s *Session) identify(u *lunInfo) error {
-	if _, err := s.Exec(CDB{0: testUnitReady}, nil); err != nil {
+	if _, err := s.Exec(CDB{0: scsiproto.OpTestUnitReady}, nil); err != nil {
 		return fmt.Errorf("the LUN is not ready: %w", err)
 	}
 	if err := s.readModes(u); err != nil {
@@ -136,7 +137,7 @@ func (s *Session) identify(u *lunInfo) error {
 // page reads a VPD page; nil if the LUN does not have it.
 func (s *Session) page(number byte) ([]byte, error) {
 	b := make([]byte, 1024)
-	n, err := s.Exec(CDB{0: inquiry, 1: 1, 2: number, 3: 4}, b)
+	n, err := s.Exec(CDB{0: scsiproto.OpInquiry, 1: 1, 2: number, 3: 4}, b)
 	if errors.Is(err, block.ErrUnsupported) {
 		return nil, nil
 	}
@@ -225,7 +226,7 @@ func portName(b []byte) string {
 func (s *Session) readModes(u *lunInfo) error {
 	const caching, protected, knowsFUA, writeCache = 0x08, 0x80, 0x10, 0x04
 	b := make([]byte, 64)
-	n, err := s.Exec(CDB{0: modeSense, 2: caching, 8: byte(len(b))}, b)
+	n, err := s.Exec(CDB{0: scsiproto.OpModeSense10, 2: caching, 8: byte(len(b))}, b)
 	u.info.Cache = true
 	if errors.Is(err, block.ErrUnsupported) || errors.Is(err, block.ErrFenced) {
 		return nil // the target may answer only the reservation's holder
@@ -245,12 +246,13 @@ func (s *Session) readModes(u *lunInfo) error {
 
 // readCapacity reads the sector size and the capacity, and converts the limits to bytes.
 func (s *Session) readCapacity(u *lunInfo) error {
-	b := make([]byte, 32)
-	n, err := s.Exec(CDB{0: serviceIn16, 1: readCapacity16, 13: byte(len(b))}, b)
+	var b [scsiproto.Capacity16Length]byte
+	n, err := s.Exec(scsiproto.ReadCapacity16(), b[:])
 	if err != nil {
 		return fmt.Errorf("READ CAPACITY(16): %w", err)
 	}
-	last, sector := binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:])
+	c := scsiproto.ParseCapacity16(b)
+	last, sector := c.LastSector, c.Sector
 	if n < 12 || sector != 512 && sector != 4096 {
 		return fmt.Errorf("it has sectors of %d bytes, want 512 or 4096", sector)
 	}
@@ -259,9 +261,8 @@ func (s *Session) readCapacity(u *lunInfo) error {
 	}
 	size := uint64(sector)
 	u.info.Size, u.info.Sector = (last+1)*size, sector
-	u.info.Physical = sector << min(b[13]&0xf, 7)
-	const thin, zeroes = 0x80, 0x40
-	if b[14]&thin == 0 {
+	u.info.Physical = sector << min(c.PhysicalShift, 7)
+	if !c.Thin {
 		u.unmap, u.sameUnmaps = 0, false
 	}
 	hasSame := u.writeSame != 0 || u.sameUnmaps
@@ -274,7 +275,7 @@ func (s *Session) readCapacity(u *lunInfo) error {
 		u.unmap = limit(u.unmap, size, maxUnmap)
 	}
 	// Unmapped sectors must read as zeroes, or WriteZeroes may not unmap.
-	u.sameUnmaps = u.sameUnmaps && b[14]&zeroes != 0
+	u.sameUnmaps = u.sameUnmaps && c.UnmappedZero
 	u.info.Discard = u.unmap != 0 || u.sameUnmaps
 	u.info.Zeroes = u.writeSame != 0
 	u.info.Queues = 1

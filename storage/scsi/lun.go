@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
+	"ringo/internal/scsiproto"
 )
 
 // ErrNoLUN says that the target has no disk with the LUN.
@@ -56,7 +57,7 @@ func (s *Session) addresses() (all []uint16, err error) {
 // reportLUNs reads up to most entries by REPORT LUNS.
 func (s *Session) reportLUNs(most int) ([]byte, error) {
 	b := make([]byte, 8+8*most)
-	c := CDB{0: reportLUNs}
+	c := CDB{0: scsiproto.OpReportLUNs}
 	binary.BigEndian.PutUint32(c[6:], uint32(len(b)))
 	n, err := s.Exec(c, b)
 	if err != nil || n < 8 {

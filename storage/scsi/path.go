@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -200,7 +201,7 @@ func (s *Session) poll() {
 			return
 		case <-time.After(wait):
 		}
-		_, _ = s.ExecOnce(CDB{0: testUnitReady}, nil)
+		_, _ = s.ExecOnce(CDB{0: scsiproto.OpTestUnitReady}, nil)
 		s.d.mu.Lock()
 		if s.alua {
 			s.rescan()

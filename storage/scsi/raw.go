@@ -43,5 +43,5 @@ func SenseOf(err error) (key byte, code uint16, ok bool) {
 	if !ok {
 		return 0, 0, false
 	}
-	return f.key, f.code, true
+	return f.Key, f.Code, true
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -228,7 +229,7 @@ func (r *Registry) tick(s *Session, now time.Time) {
 	}
 	for _, t := range s.tasks {
 		if t != nil && now.Sub(t.sent) >= r.d.config.Timeouts.NopInterval && s.used < s.slots()-1 {
-			s.internal.push(&task{cdb: CDB{0: testUnitReady}, reply: make(chan struct{}, 1)})
+			s.internal.push(&task{cdb: CDB{0: scsiproto.OpTestUnitReady}, reply: make(chan struct{}, 1)})
 			s.more.Signal()
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -42,13 +43,13 @@ func reserveOutCommand(action byte, key, other uint64, flags byte) (c CDB, param
 	p[20] = flags
 	binary.BigEndian.PutUint64(p, key)
 	binary.BigEndian.PutUint64(p[8:], other)
-	return CDB{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, p
+	return CDB{0: scsiproto.OpPersistentReserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, p
 }
 
 // unregistered recognises LIO's answer to RESERVE, RELEASE or CLEAR by a session without a
 // registration, where SPC has RESERVATION CONFLICT.
 func (s sense) unregistered(c CDB) bool {
-	return c[0] == reserveOut && c[1] <= actClear && s.key == keyNotReady && s.code == codeLinkFailure
+	return c[0] == scsiproto.OpPersistentReserveOut && c[1] <= actClear && s.Key == scsiproto.KeyNotReady && s.Code == codeLinkFailure
 }
 
 // register registers a key for the session; 0 unregisters. It asks the target to keep reservations
@@ -78,7 +79,7 @@ func (s *Session) readReservation() (f block.Fences, err error) {
 	const readKeys, readReservation = 0, 1
 	b := make([]byte, 8+8*1024)
 	read := func(action byte) ([]byte, error) {
-		n, err := s.Exec(CDB{0: reserveIn, 1: action, 7: byte(len(b) >> 8), 8: byte(len(b))}, b)
+		n, err := s.Exec(CDB{0: scsiproto.OpPersistentReserveIn, 1: action, 7: byte(len(b) >> 8), 8: byte(len(b))}, b)
 		if err != nil {
 			return nil, fmt.Errorf("the target does not report the LUN's reservations: %w", err)
 		}

@@ -4,36 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
-)
-
-// SCSI operation codes.
-const (
-	testUnitReady   = 0x00
-	inquiry         = 0x12
-	unmap           = 0x42
-	modeSense       = 0x5a
-	reserveIn       = 0x5e
-	reserveOut      = 0x5f
-	read16          = 0x88
-	compareAndWrite = 0x89
-	write16         = 0x8a
-	syncCache16     = 0x91
-	writeSame16     = 0x93
-	serviceIn16     = 0x9e // with readCapacity16
-	reportLUNs      = 0xa0
-	serviceIn12     = 0xa3
-	readCapacity16  = 0x10
-)
-
-// Status of a command.
-const (
-	statusGood     = 0x00
-	statusCheck    = 0x02
-	statusBusy     = 0x08
-	statusConflict = 0x18
-	statusFull     = 0x28
-	statusAborted  = 0x40
 )
 
 // CDB is a command descriptor block.
@@ -47,24 +19,10 @@ func blocks(op byte, at uint64, n uint32) (c CDB) {
 	return c
 }
 
-// Sense keys.
-const (
-	keyRecovered  = 1
-	keyNotReady   = 2
-	keyHardware   = 4
-	keyAttention  = 6
-	keyAborted    = 11
-	keyMiscompare = 14
-)
+// sense is the sense data of a failed command, with the meaning that it has on a SAN.
+type sense struct{ scsiproto.Sense }
 
-// sense is the sense data of a failed command: key, and ASC with ASCQ.
-type sense struct {
-	key      byte
-	code     uint16
-	deferred bool // it is about an earlier command, and this one was not carried out
-}
-
-// Codes that we act on.
+// Additional sense codes, each with its qualifier.
 const (
 	codeCapacity     = 0x2a09 // capacity data has changed
 	codeLinkFailure  = 0x0800 // logical unit communication failure
@@ -76,40 +34,28 @@ const (
 	codeUnregistered = 0x2a05 // registrations preempted
 )
 
-// parseSense reads sense data in either format.
-func parseSense(b []byte) (s sense) {
-	if len(b) == 0 {
-		return s
-	}
-	kind := b[0] & 0x7f
-	s.deferred = kind == 0x71 || kind == 0x73
-	switch {
-	case kind <= 0x71 && len(b) >= 14:
-		s.key, s.code = b[2]&0xf, binary.BigEndian.Uint16(b[12:])
-	case kind <= 0x71 && len(b) >= 3:
-		s.key = b[2] & 0xf
-	case len(b) >= 4:
-		s.key, s.code = b[1]&0xf, binary.BigEndian.Uint16(b[2:])
-	}
-	return s
+// parseSense reads sense data. The result is zero if there is none, or if it is invalid.
+func parseSense(data []byte) sense {
+	s, _ := scsiproto.ParseSense(data)
+	return sense{s}
 }
 
 // err wraps the matching error of package block.
 func (s sense) err() error {
-	return fmt.Errorf("%w: SCSI sense key %d, code %#04x", s.blockError(), s.key, s.code)
+	return fmt.Errorf("%w: SCSI sense key %d, code %#04x", s.blockError(), s.Key, s.Code)
 }
 
 func (s sense) blockError() error {
 	switch {
-	case s.code>>8 == 0x20 || s.code>>8 == 0x24 || s.code>>8 == 0x26: // opcode, field in CDB, field in list
+	case s.ASC() == 0x20 || s.ASC() == 0x24 || s.ASC() == 0x26: // opcode, field in CDB, field in list
 		return block.ErrUnsupported
-	case s.code>>8 == 0x21: // LBA out of range
+	case s.ASC() == 0x21: // LBA out of range
 		return block.ErrRange
-	case s.code>>8 == 0x25: // logical unit not supported
+	case s.ASC() == 0x25: // logical unit not supported
 		return block.ErrGone
-	case s.code == 0x2707: // space allocation failed
+	case s.Code == 0x2707: // space allocation failed
 		return block.ErrNoSpace
-	case s.key == 7: // data protect
+	case s.Key == scsiproto.KeyDataProtect:
 		return block.ErrReadOnly
 	}
 	return block.ErrMedium

@@ -182,7 +182,7 @@ func (s *Session) Aborted(slot int) {
 
 // Attention handles a unit attention that has come without a command. The session is locked.
 func (s *Session) Attention(senseData []byte) {
-	s.unitAttention(parseSense(senseData).code, s.sequence)
+	s.unitAttention(parseSense(senseData).Code, s.sequence)
 }
 
 // Overdue reports whether a command or its abort has been in flight for too long. The session is

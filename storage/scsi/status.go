@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -17,25 +18,25 @@ const errorRetries = 5
 // complete handles the status of a command. It returns the task if that has ended.
 func (s *Session) complete(t *task, status byte, why sense) *task {
 	s.release(t)
-	if status == statusCheck && why.key == keyRecovered && !why.deferred {
-		status = statusGood
+	if status == scsiproto.StatusCheckCondition && why.Key == scsiproto.KeyRecoveredError && !why.Deferred {
+		status = scsiproto.StatusGood
 	}
-	if status == statusBusy || status == statusFull || why.key == keyAttention || why.portUnavailable() {
+	if status == scsiproto.StatusBusy || status == scsiproto.StatusTaskSetFull || why.Key == scsiproto.KeyUnitAttention || why.portUnavailable() {
 		t.effects--
 	}
 	switch {
-	case status == statusGood:
+	case status == scsiproto.StatusGood:
 		s.succeeded()
-	case status == statusFull:
+	case status == scsiproto.StatusTaskSetFull:
 		s.taskSetFull()
-	case why.key == keyAttention:
-		s.unitAttention(why.code, t.sequence)
+	case why.Key == scsiproto.KeyUnitAttention:
+		s.unitAttention(why.Code, t.sequence)
 	}
 	switch {
 	case t.request == nil:
 		t.err = statusError(status, why)
 		return t
-	case status == statusGood && t.got == t.n:
+	case status == scsiproto.StatusGood && t.got == t.n:
 		t.done, t.tries = t.done+t.covers, 0
 		if !t.prepare(&s.d.lun) {
 			return t
@@ -57,26 +58,26 @@ func (s *Session) shouldRetry(t *task, status byte, why sense) bool {
 		s.rescan()
 		return true // on another path, or until it has waited for too long
 	}
-	if status == statusBusy || status == statusFull || why.key == keyNotReady && why.code>>8 == 0x04 {
-		if status != statusFull {
+	if status == scsiproto.StatusBusy || status == scsiproto.StatusTaskSetFull || why.Key == scsiproto.KeyNotReady && why.ASC() == 0x04 {
+		if status != scsiproto.StatusTaskSetFull {
 			s.backOff()
 		}
 		if t.since.IsZero() {
 			t.since = time.Now()
 		}
 		limit := s.d.config.Timeouts.Command
-		if why.key == keyNotReady {
+		if why.Key == scsiproto.KeyNotReady {
 			limit = max(limit, s.d.config.Timeouts.NoPath)
 		}
 		return time.Since(t.since) < limit
 	}
 	t.tries, t.since = t.tries+1, time.Time{}
 	switch {
-	case status == statusConflict:
+	case status == scsiproto.StatusReservationConflict:
 		return s.d.policy.conflict(s, t)
-	case status == statusGood || status == statusAborted:
-	case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
-	case why.key == keyHardware || why.key == keyNotReady: // as for a failure of the target's back end
+	case status == scsiproto.StatusGood || status == scsiproto.StatusTaskAborted:
+	case why.Key == scsiproto.KeyUnitAttention || why.Key == scsiproto.KeyAbortedCommand || why.Key == scsiproto.KeyRecoveredError:
+	case why.Key == scsiproto.KeyHardwareError || why.Key == scsiproto.KeyNotReady: // as for a failure of the target's back end
 		s.backOff() // which leaves it to another path
 		return t.tries <= errorRetries
 	default:
@@ -91,15 +92,15 @@ var errBusy = errors.New("the target is busy")
 // statusError converts a SCSI status to an error; nil for GOOD.
 func statusError(status byte, why sense) error {
 	switch status {
-	case statusGood:
+	case scsiproto.StatusGood:
 		return nil
-	case statusCheck:
+	case scsiproto.StatusCheckCondition:
 		return &senseError{why}
-	case statusConflict:
+	case scsiproto.StatusReservationConflict:
 		return block.ErrFenced
-	case statusBusy, statusFull:
+	case scsiproto.StatusBusy, scsiproto.StatusTaskSetFull:
 		return fmt.Errorf("%w: %w: SCSI status %#02x", block.ErrMedium, errBusy, status)
-	case statusAborted:
+	case scsiproto.StatusTaskAborted:
 		return fmt.Errorf("%w: %w", block.ErrMedium, errTaskAborted)
 	}
 	return fmt.Errorf("%w: SCSI status %#02x", block.ErrMedium, status)

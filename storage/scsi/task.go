@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 	"ringo/storage/burst"
 )
@@ -106,14 +107,14 @@ func (t *task) prepare(u *lunInfo) bool {
 		return false
 	case r.Op == block.Flush || rest == 0:
 		t.sync = true
-		t.cdb = blocks(syncCache16, 0, 0)
+		t.cdb = blocks(scsiproto.OpSynchronizeCache16, 0, 0)
 		return u.info.Cache && (r.Op == block.Flush || r.FUA && (r.Op == block.WriteZeroes || t.cached))
 	case r.Op <= block.Write:
 		t.covers = min(rest, u.transfer)
-		t.cdb = blocks(read16, at, uint32(t.covers/sector))
+		t.cdb = blocks(scsiproto.OpRead16, at, uint32(t.covers/sector))
 		t.pieces, t.from, t.n = r.Pieces, t.done, uint32(t.covers)
 		if r.Op == block.Write {
-			t.write, t.cdb[0] = true, write16
+			t.write, t.cdb[0] = true, scsiproto.OpWrite16
 		}
 		if r.FUA && u.fua && t.write {
 			t.cdb[1] = 1 << 3
@@ -125,7 +126,7 @@ func (t *task) prepare(u *lunInfo) bool {
 		t.unmap(at, uint32(t.covers/sector))
 	default:
 		t.covers = min(rest, u.writeSame)
-		t.cdb = blocks(writeSame16, at, uint32(t.covers/sector))
+		t.cdb = blocks(scsiproto.OpWriteSame16, at, uint32(t.covers/sector))
 		if u.sameUnmaps && (r.Unmap || r.Op == block.Discard) {
 			t.cdb[1] = 1 << 3
 		}
@@ -142,7 +143,7 @@ func (t *task) unmap(at uint64, n uint32) {
 	binary.BigEndian.PutUint16(t.param[2:], 16)
 	binary.BigEndian.PutUint64(t.param[8:], at)
 	binary.BigEndian.PutUint32(t.param[16:], n)
-	t.cdb = CDB{0: unmap, 8: byte(len(t.param))}
+	t.cdb = CDB{0: scsiproto.OpUnmap, 8: byte(len(t.param))}
 	t.send(t.param[:])
 }
 

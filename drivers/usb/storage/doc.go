@@ -2,7 +2,7 @@
 // that is a disk with a medium is a block.Disk. A device executes one command at a time, and its
 // data is copied, so an unplugged device never holds memory of a request.
 //
-// Imports allowed: drivers/diskio, drivers/scsi, drivers/usb, storage/block.
+// Imports allowed: drivers/diskio, drivers/scsi, drivers/usb, internal/scsiproto, storage/block.
 //
 // Sources: Universal Serial Bus Mass Storage Class, Bulk-Only Transport 1.0; the Linux kernel's
 // drivers/usb/storage/transport.c and scsiglue.c for how devices depart from it.

@@ -10,6 +10,7 @@ import (
 	"ringo/drivers/diskio"
 	"ringo/drivers/scsi"
 	"ringo/drivers/usb"
+	"ringo/internal/scsiproto"
 	"ringo/storage/block"
 )
 
@@ -117,7 +118,7 @@ func (t *transport) execute(lun uint8, cdb *scsi.CDB, in bool, n int) (int, erro
 		if err != nil {
 			return 0, fmt.Errorf("%w: %w", errTransport, err)
 		}
-		if err := scsi.Result(cdb, scsi.StatusCheckCondition, t.bulk.Buffer()[senseAt:][:got]); err != nil {
+		if err := scsi.Result(cdb, scsiproto.StatusCheckCondition, t.bulk.Buffer()[senseAt:][:got]); err != nil {
 			return 0, err
 		}
 	}
