@@ -4,7 +4,7 @@
 // Each block of 4096 bytes has a CRC-32C, which is seeded with its position. The checksums of 62 MiB form a
 // segment of 64 KiB. A segment is always written whole and with a higher generation, and may be read by the
 // page. Each of its sectors is valid by itself, so a torn write loses nothing.
-// docs/internals/cluster-pool-format.md has the layout.
+// docs/internals/checksums.md has the layout and the rules.
 //
 // Imports allowed: memory/budget.
 package checksum

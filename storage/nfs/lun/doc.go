@@ -16,6 +16,7 @@
 //	holder-KEY   the holder of the reservation
 //
 // No fence depends on those names: Evict replaces the clients of its keys whether they are listed or not.
+// docs/internals/nfs.md has the invariants and the failure cases.
 //
 // Imports allowed: internal/wait, storage/block, storage/burst, storage/layer, storage/nfs, storage/nfs/nfs4,
 // storage/nfs/proto, storage/nfs/rpc, storage/share.
