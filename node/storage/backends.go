@@ -78,11 +78,12 @@ func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 	return h, nil
 }
 
-// Share charges the requests to an open volume to a user's share of its host disk or local pool, if it has one.
+// Share makes an open volume's requests count against a user's fair share of the host disk or local pool on which the
+// volume lies. It does nothing for other volumes.
 func (s *Backends) Share(h *block.Handle, volume, user string) {
 	if p := s.pools.Local(volume); p != nil {
 		s.pools.disks.Share(h, p.ID, user)
-	} else if home, err := s.pools.Find(poolOf(volume)); err == nil { // it is open, so home.on is set for good
+	} else if home, err := s.pools.Find(poolOf(volume)); err == nil { // the volume is open, so home.on no longer changes
 		s.pools.disks.Share(h, home.on, user)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// CloudInit makes the disk that a VM's cloud-init reads, for one run. macs are those of its NICs.
+// CloudInit builds the disk that a VM's cloud-init reads, for one run. macs are the MAC addresses of the VM's NICs.
 func (s *Backends) CloudInit(b *bundle.Bundle, v *bundle.VM, macs []string) (*block.Handle, error) {
 	image, err := cloudinit.Disk(v, macs, func(name string) ([]byte, error) { return fileOf(b, name) })
 	if err != nil {

@@ -47,8 +47,8 @@ func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
 	return s.clusterStores[name].Pool
 }
 
-// SlabPool is ClusterPool for all pools of slabs: it also returns a local pool that is open. Use it for what
-// follows from the format, and ClusterPool for what follows from other nodes' access.
+// SlabPool returns a cluster pool or an open local pool, which have the same format. Use it for whatever depends on
+// that format. Use ClusterPool for whatever depends on other nodes having access.
 func (s *Pools) SlabPool(name string) *clusterpool.Pool {
 	if p := s.Local(name); p != nil {
 		return p.now.Load().volumes
@@ -66,7 +66,8 @@ func (s *Pools) SlabPools() (names []string) {
 	return append(names, slices.DeleteFunc(s.clusterPools(), func(name string) bool { return s.ClusterPool(name) == nil })...)
 }
 
-// Manager returns the manager of a pool, by its name or a volume's POOL/NAME; nil unless SlabPool has it.
+// Manager returns the manager of a cluster pool or an open local pool, and otherwise nil. pool is a pool's name or a
+// volume's POOL/NAME.
 func (s *Pools) Manager(pool string) *clusterpool.Manager {
 	if p := s.Local(pool); p != nil {
 		if open, err := p.Use(); err == nil {
@@ -79,7 +80,7 @@ func (s *Pools) Manager(pool string) *clusterpool.Manager {
 	return s.Cluster()
 }
 
-// Managers returns the managers of the local pools that are open, and that of the cluster.
+// Managers returns the managers of the open local pools, and the cluster's manager.
 func (s *Pools) Managers() (all []*clusterpool.Manager) {
 	for _, p := range s.Locals() {
 		if open, err := p.Use(); err == nil {
@@ -92,7 +93,7 @@ func (s *Pools) Managers() (all []*clusterpool.Manager) {
 	return all
 }
 
-// ClusterHas reports whether a local pool or one of the cluster may have the disk with a header.
+// ClusterHas reports whether a disk with the given header may belong to a local pool or a cluster pool.
 func (s *Pools) ClusterHas(h *slab.Header) bool {
 	closed := func(p *LocalPool) bool { return p.ID == localpool.IDOf(h) && p.now.Load().pool == nil }
 	return slices.ContainsFunc(s.Locals(), closed) || slices.ContainsFunc(s.Managers(), func(m *clusterpool.Manager) bool { return m.MayHave(h) })
@@ -186,7 +187,7 @@ func Degraded(m *clusterpool.Manager, pool string) []*catalog.Volume {
 	})
 }
 
-// Copies returns the most copies that any of some volumes should have; 0 if all are in plain pools.
+// Copies returns the highest number of copies that any of the volumes should have. It is 0 if all are in plain pools.
 func (s *Pools) Copies(volumes ...string) (most int) {
 	for _, full := range volumes {
 		if p := s.SlabPool(full); p != nil {

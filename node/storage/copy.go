@@ -16,7 +16,7 @@ type CopyKind int
 
 // The kinds.
 const (
-	LinkedIfTemplate CopyKind = iota // a linked clone of a template volume in its own pool, else Full
+	LinkedIfTemplate CopyKind = iota // a linked clone if the source is a template in the same pool, and otherwise Full
 	Full
 	Linked // within one pool; in a cluster pool the source must be sealed
 )
@@ -54,8 +54,8 @@ func (s *Pools) CopyVolume(from, to string, kind CopyKind, o pool.CopyOptions) e
 	return s.FillVolume(to, d, func(r io.Reader) io.Reader { return &copyReader{r, d.Info().Size, closeSource, o.Progress} })
 }
 
-// copyReader reports the bytes that it reads, and withholds the last ones unless confirm succeeds. What was read
-// from a cluster volume is valid only if that can be closed.
+// copyReader reports the progress of a copy, and withholds the last bytes until confirm has succeeded. Data that was
+// read from a cluster volume is valid only if the volume can then be closed without an error.
 type copyReader struct {
 	source   io.Reader
 	left     uint64
@@ -99,7 +99,7 @@ func (s *Pools) IsSealed(full string) bool {
 	return err == nil && snapshot == "" && v.Sealed
 }
 
-// LinkedClones returns the volumes that need a volume. Those of a plain pool need none.
+// LinkedClones returns the volumes that depend on a template. A volume in a plain pool never has any.
 func (s *Pools) LinkedClones(full string) []string {
 	p, name, _ := s.Volume(full)
 	if shared, ok := p.(clusterStore); ok {

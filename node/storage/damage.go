@@ -8,10 +8,10 @@ import (
 	"ringo/storage/catalog"
 )
 
-// errorTime is how long a disk that has returned a bad block is a problem.
+// errorTime is how long a disk is reported as a problem after it has returned a bad block.
 const errorTime = 24 * time.Hour
 
-// BadBlocks counts, by the name of a whole disk, the wrong and unreadable blocks that pools have found on it.
+// BadBlocks counts the wrong and unreadable blocks that pools have found, by the name of the whole disk.
 func (s *Pools) BadBlocks() map[string]uint64 {
 	byLUN, byDisk := map[uint64]uint64{}, map[string]uint64{}
 	for _, m := range s.Managers() {
@@ -21,7 +21,7 @@ func (s *Pools) BadBlocks() map[string]uint64 {
 			}
 		}
 	}
-	if len(byLUN) > 0 { // the catalog has only the names that the disks once had
+	if len(byLUN) > 0 { // find the disks by their headers, since the catalog's names may be outdated
 		for _, h := range s.disks.Headers() {
 			byDisk[h.At.Host().Name] += byLUN[h.LUN()]
 		}

@@ -13,8 +13,8 @@ import (
 	"ringo/storage/localpool"
 )
 
-// Draft is a local pool that is being created or adopted, and that ringo.yaml does not have yet. It ends with
-// Define or with Close.
+// A Draft is a local pool that is being created or adopted, and is not in ringo.yaml yet. It ends with Define or with
+// Close.
 type Draft struct {
 	*localpool.Pool
 	pools *Pools
@@ -30,8 +30,10 @@ func (s *Pools) NewDraft(name string) (*Draft, error) {
 	return &Draft{localpool.New(s.localEnv(name, heap), name), s, heap}, nil
 }
 
-// AdoptDraft opens the local pool on some disks; see localpool.Adopt. If ringo.yaml has that pool under the name,
-// it must be one that cannot be used; it is open afterwards, and the draft is nil.
+// AdoptDraft opens the local pool on the given disks; see localpool.Adopt.
+//
+// If ringo.yaml already has that pool, the name must match, and the pool must be closed. AdoptDraft then opens it in
+// place, and returns no draft.
 func (s *Pools) AdoptDraft(name string, disks []string, force bool) (*Draft, error) {
 	if err := s.Level().Require(release.Level04, "a local pool of several disks"); err != nil {
 		return nil, err
@@ -63,7 +65,7 @@ func (s *Pools) AdoptDraft(name string, disks []string, force bool) (*Draft, err
 	known := all[i]
 	switch open, _ := known.Use(); {
 	case open != nil && !slices.ContainsFunc(headers, func(h slab.Header) bool { return open.Manager.MayHave(&h) }):
-		return nil, localpool.ErrNoCatalog // they were removed, and become a pool with another ID
+		return nil, localpool.ErrNoCatalog // the disks were removed from it, and become a pool with another ID
 	case open != nil:
 		return nil, errcode.Conflict.Errorf("%s is in pool %s; to adopt it as another pool, take it out first with: ringoctl pool remove", disks[0], known.Name)
 	case known.Name != name:
@@ -92,7 +94,8 @@ func (d *Draft) Define(store func() error) error {
 	return errors.Join(err, d.Close())
 }
 
-// offer sets the pool that Apply takes instead of opening it, and returns the one that it has not taken.
+// offer sets the draft that Apply takes over instead of opening its pool again. It returns the previous draft, unless
+// Apply has taken that one.
 func (s *Pools) offer(d *Draft) (last *Draft) {
 	s.opening.Lock()
 	defer s.opening.Unlock()

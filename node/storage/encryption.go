@@ -22,10 +22,10 @@ import (
 // ErrDecrypts says that data would leave its encryption without the user's consent.
 var ErrDecrypts = errcode.Decrypts.Suggest("the data would be stored in plaintext", remedy.AllowDecryption)
 
-// SetTangClient gives the pools their way to Tang servers, once the node has a network.
+// SetTangClient sets how the pools reach Tang servers. It is called once the node has a network.
 func (s *Pools) SetTangClient(f func(origin *url.URL) *http.Client) { s.tangClient.Store(&f) }
 
-// UnlockSources returns clusterpool.Env.Unlock.
+// UnlockSources returns the value for clusterpool.Env.Unlock.
 func (s *Pools) UnlockSources() unlock.Sources {
 	return unlock.Sources{Vault: s.Vault, Client: func(origin *url.URL) *http.Client {
 		if f := s.tangClient.Load(); f != nil {
@@ -35,7 +35,8 @@ func (s *Pools) UnlockSources() unlock.Sources {
 	}}
 }
 
-// keyID returns that of a pool, by its name or a volume's POOL/NAME; empty unless it is known to be encrypted.
+// keyID returns the ID of a pool's key, or "" if the pool is not known to be encrypted. pool is a pool's name or a
+// volume's POOL/NAME.
 func (s *Pools) keyID(pool string) string {
 	name, _, _ := strings.Cut(pool, "/")
 	if m := s.Manager(name); m != nil {
@@ -44,10 +45,10 @@ func (s *Pools) keyID(pool string) string {
 	return ""
 }
 
-// Encrypted reports whether a pool is, by its name or a volume's POOL/NAME.
+// Encrypted reports whether a pool is encrypted. pool is a pool's name or a volume's POOL/NAME.
 func (s *Pools) Encrypted(pool string) bool { return s.keyID(pool) != "" }
 
-// CheckUnlocked fails for a locked pool, by its name or a volume's POOL/NAME.
+// CheckUnlocked fails if a pool is locked. pool is a pool's name or a volume's POOL/NAME.
 func (s *Pools) CheckUnlocked(pool string) (err error) {
 	name, _, _ := strings.Cut(pool, "/")
 	if m := s.Manager(name); m != nil {
@@ -56,8 +57,8 @@ func (s *Pools) CheckUnlocked(pool string) (err error) {
 	return err
 }
 
-// CheckStaysEncrypted refuses a copy from an encrypted pool to a volume of a plain one, or to a LUN or a device,
-// for which to is empty.
+// CheckStaysEncrypted refuses a copy from an encrypted pool to an unencrypted destination. to is a volume, or "" for a
+// LUN or a device.
 func (s *Pools) CheckStaysEncrypted(from, to string) error {
 	if !s.Encrypted(from) || s.Encrypted(to) {
 		return nil
@@ -68,7 +69,7 @@ func (s *Pools) CheckStaysEncrypted(from, to string) error {
 	return fmt.Errorf("%s is encrypted, and the destination is not: %w", from, ErrDecrypts)
 }
 
-// WrittenVolumes returns those that any of some definitions writes to.
+// WrittenVolumes returns the volumes to which any of the VMs may write.
 func WrittenVolumes(definitions ...*bundle.VM) (volumes []string) {
 	for _, d := range definitions {
 		for _, k := range d.Disks {
@@ -80,7 +81,7 @@ func WrittenVolumes(definitions ...*bundle.VM) (volumes []string) {
 	return volumes
 }
 
-// EncryptedPoolOf names the first encrypted pool of some volumes; empty if they have none.
+// EncryptedPoolOf returns the name of the first encrypted pool that holds one of the volumes, or "".
 func (s *Pools) EncryptedPoolOf(volumes []string) (name string) {
 	if i := slices.IndexFunc(volumes, s.Encrypted); i >= 0 {
 		name, _, _ = strings.Cut(volumes[i], "/")
@@ -88,8 +89,8 @@ func (s *Pools) EncryptedPoolOf(volumes []string) (name string) {
 	return name
 }
 
-// NVRAMKeyID returns the key for the NVRAM of a VM that writes to some volumes; empty for none. While the pool of
-// one is unknown, as after a start, the last key stays.
+// NVRAMKeyID returns the ID of the key that seals the NVRAM of a VM which writes to the given volumes. It is "" if the
+// NVRAM needs no seal. While the pool of some volume is unknown, as it is right after a boot, the result is last.
 func (s *Pools) NVRAMKeyID(volumes []string, last string) string {
 	if name := s.EncryptedPoolOf(volumes); name != "" {
 		return s.keyID(name)
@@ -103,7 +104,7 @@ func (s *Pools) NVRAMKeyID(volumes []string, last string) string {
 	return ""
 }
 
-// Key returns that with an ID, or an error that wraps clusterpool.ErrLocked.
+// Key returns the pool key with the given ID, or an error that wraps clusterpool.ErrLocked.
 func (s *Pools) Key(id string) (*poolkey.Key, error) {
 	for _, m := range s.Managers() {
 		if k := m.Keys().Key(id); k != nil {
@@ -141,7 +142,8 @@ func (s *Pools) OpenNVRAM(stored []byte) ([]byte, error) {
 	return nvram.Open(stored, k)
 }
 
-// SealNVRAM returns a record as it is stored outside a pool, for a VM that writes to some volumes.
+// SealNVRAM returns an NVRAM record in the form in which it is stored outside a pool. The record is sealed if one of
+// the volumes to which its VM writes is encrypted.
 func (s *Pools) SealNVRAM(content []byte, volumes []string) ([]byte, error) {
 	id := s.NVRAMKeyID(volumes, "")
 	if id == "" || !nvram.NeedsSeal(content) {
@@ -154,7 +156,7 @@ func (s *Pools) SealNVRAM(content []byte, volumes []string) ([]byte, error) {
 	return nvram.Seal(content, k), nil
 }
 
-// WhyLocked is the problem of a locked pool; empty for any other.
+// WhyLocked describes why a pool is locked. It returns "" for a pool that is not.
 func WhyLocked(m *clusterpool.Manager, p *catalog.Pool) string {
 	if m == nil || p.KeyID() == "" || m.Keys().Key(p.KeyID()) != nil {
 		return ""
@@ -170,7 +172,8 @@ func (s *Pools) EncryptionProblems() (all []health.Problem) {
 	for _, m := range s.Managers() {
 		state := m.State()
 		for _, name := range slices.Sorted(maps.Keys(state.Pools)) {
-			// A first attempt is no problem yet, and the reasons would change the text too often.
+			// A pool is no problem before its first attempt has failed. The text omits the reasons, since they change
+			// too often.
 			if m.Locked(name) && m.Keys().WhyLocked(state.Pools[name].KeyID()) != "" {
 				all = append(all, health.Criticalf(health.PoolLocked, "pool "+name, "the encrypted pool %s is locked, so its VMs cannot start; see ringoctl pool show %[1]s, or unlock it with ringoctl pool unlock %[1]s", name))
 			}

@@ -22,7 +22,7 @@ import (
 // reopenInterval is the time between two attempts to open a local pool whose disks are missing.
 const reopenInterval = 5 * time.Second
 
-// LocalPool is a pool of ringo.yaml that has an ID: slabs on any number of the node's disks.
+// A LocalPool is a pool of ringo.yaml that has an ID. It can span and mirror any number of the node's disks.
 type LocalPool struct {
 	Name, ID string
 
@@ -31,10 +31,10 @@ type LocalPool struct {
 	cancel context.CancelFunc // ends the attempts to open it
 }
 
-// localState is an open pool, or why there is none.
+// localState holds the open pool, or the reason why it is not open.
 type localState struct {
 	pool    *localpool.Pool
-	volumes *clusterpool.Pool // always the same, so that its stores are equal
+	volumes *clusterpool.Pool // created once, so that two Stores of the pool compare as equal
 	err     error
 }
 
@@ -53,7 +53,7 @@ func (p *LocalPool) set(open *localpool.Pool, err error) {
 	switch {
 	case err == nil:
 		p.now.Store(&localState{pool: open, volumes: open.Manager.Pool(p.Name)})
-	case errors.Is(err, localpool.ErrNoDisk), errors.Is(err, localpool.ErrOutdated): // a disk may be late
+	case errors.Is(err, localpool.ErrNoDisk), errors.Is(err, localpool.ErrOutdated): // a disk may still appear
 		p.now.Store(&localState{err: unknownYet{fmt.Errorf("pool %s: %w", p.Name, err)}})
 	default:
 		p.now.Store(&localState{err: errcode.Conflict.Errorf("pool %s: %w", p.Name, err)})
@@ -67,7 +67,7 @@ func (s *Pools) Locals() []*LocalPool {
 	return s.locals
 }
 
-// Local returns the local pool of a name, or of a volume's POOL/NAME; nil if there is none.
+// Local returns a local pool, or nil. name is a pool's name or a volume's POOL/NAME.
 func (s *Pools) Local(name string) *LocalPool {
 	all := s.Locals()
 	if i := slices.IndexFunc(all, func(p *LocalPool) bool { return p.Name == poolOf(name) }); i >= 0 {
@@ -90,7 +90,7 @@ func (s *Pools) localEnv(name string, heap *budget.Account) localpool.Env {
 	return env
 }
 
-// applyLocals is Apply for the pools with an ID.
+// applyLocals opens the local pools that are new in list, and closes the ones that it no longer has.
 func (s *Pools) applyLocals(list []bundle.Pool) (err error) {
 	s.opening.Lock()
 	defer s.opening.Unlock()
@@ -119,7 +119,8 @@ func (s *Pools) applyLocals(list []bundle.Pool) (err error) {
 	return err
 }
 
-// openLocal takes the pool that Draft.Define offers, or opens it, or keeps trying. The caller holds opening.
+// openLocal opens a local pool, or takes it over from Draft.Define. If the pool cannot be opened, it keeps trying in
+// the background. The caller holds opening.
 func (s *Pools) openLocal(d bundle.Pool) *LocalPool {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &LocalPool{Name: d.Name, ID: d.ID, cancel: cancel}

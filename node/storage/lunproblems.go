@@ -61,7 +61,8 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 	return all
 }
 
-// lostRemedy does not propose to replace a disk only because its node or its array is down.
+// lostRemedy returns the advice for an unreachable LUN. If only its node or its array may be down, the advice is to
+// bring that back first.
 func lostRemedy(l *catalog.LUN, replace string) string {
 	next := replace + ", or rebuild its copies in free room now with: ringoctl pool rebuild " + l.Pool
 	switch l.Node {
@@ -73,7 +74,8 @@ func lostRemedy(l *catalog.LUN, replace string) string {
 	return "if node " + l.Node + " is down, bring it back; otherwise " + next
 }
 
-// slowRemedy does not propose to fail a pool's only LUN, which has all its data.
+// slowRemedy returns the advice for a slow LUN. It does not suggest failing a pool's only LUN, which holds all its
+// data.
 func slowRemedy(s *catalog.State, l *catalog.LUN, fail, next string) string {
 	if len(s.LUNsOf(l.Pool)) == 1 {
 		return "check its load and its health, or " + next
@@ -81,7 +83,7 @@ func slowRemedy(s *catalog.State, l *catalog.LUN, fail, next string) string {
 	return "take it out of use with: " + fail + "; " + next
 }
 
-// hasNamesake reports whether a disk that answers has got the name of another.
+// hasNamesake reports whether another disk, which works, has the same name as l.
 func hasNamesake(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) bool {
 	return slices.ContainsFunc(s.LUNsOf(l.Pool), func(o *catalog.LUN) bool { return o.ID != l.ID && o.String() == l.String() && m.Route(o.ID).Ready })
 }

@@ -27,7 +27,7 @@ import (
 
 // Pools are those of a node. Any goroutine may use them.
 type Pools struct {
-	// Level returns that of the node. It is set before the first use.
+	// Level returns the node's release level. It is set before the first use.
 	Level func() release.Level
 	// LocalEnv is the node's part of the environment of local pools. It is set before the first use.
 	LocalEnv clusterpool.Env
@@ -39,7 +39,7 @@ type Pools struct {
 	swaps  sync.Map // the names of the volumes that are open as swap
 	proven atomic.Bool
 
-	defining oplock.Mutex // one Draft is offered at a time
+	defining oplock.Mutex // ensures that only one Draft is offered at a time
 	opening  oplock.Mutex // held while a local pool is opened or closed; protects offered
 	offered  *Draft
 
@@ -64,7 +64,7 @@ func (s *Pools) List() []*Pool {
 	return s.all
 }
 
-// Find gives the plain pool of a name.
+// Find returns the plain pool with the given name.
 func (s *Pools) Find(name string) (*Pool, error) {
 	for _, p := range s.List() {
 		if p.Name == name {
@@ -78,7 +78,7 @@ func (s *Pools) Find(name string) (*Pool, error) {
 	return nil, s.noPool(name)
 }
 
-// Unusable returns why pools of ringo.yaml cannot be used, by their names.
+// Unusable returns, for each pool of ringo.yaml that cannot be used, the reason.
 func (s *Pools) Unusable() map[string]error {
 	all := map[string]error{}
 	for _, p := range s.List() {
@@ -91,7 +91,7 @@ func (s *Pools) Unusable() map[string]error {
 	return all
 }
 
-// AnyUnreadable reports whether a pool of ringo.yaml may be there and is not open.
+// AnyUnreadable reports whether some pool of ringo.yaml is not open, although it may exist.
 func (s *Pools) AnyUnreadable() bool {
 	return slices.ContainsFunc(s.List(), (*Pool).Unreadable) || slices.ContainsFunc(s.Locals(), func(p *LocalPool) bool { return p.now.Load().err != nil })
 }

@@ -32,7 +32,7 @@ type remoteDisk struct {
 
 	mu      sync.Mutex
 	queue   []*block.Request   // the first one is being served
-	abandon context.CancelFunc // ends the read for that one
+	abandon context.CancelFunc // cancels the read for the first request
 }
 
 func newRemoteDisk(name string, size uint64, sector uint32, open func(context.Context) (remoteReader, error)) *remoteDisk {
@@ -133,7 +133,7 @@ func (k *remoteDisk) serve() {
 				k.whileServed(ctx, func() { scatter(r.Pieces, done, part) })
 			}
 		}
-		if err != nil && ctx.Err() == nil && reader != nil { // the target may have other settings by now
+		if err != nil && ctx.Err() == nil && reader != nil { // reconnect, since the server's settings may have changed
 			reader.Close()
 			reader = nil
 		}
@@ -144,7 +144,7 @@ func (k *remoteDisk) serve() {
 	}
 }
 
-// next begins to serve the first request. ctx ends when that is aborted.
+// next begins to serve the first request. ctx ends when that request is aborted.
 func (k *remoteDisk) next() (ctx context.Context, r *block.Request, at, length uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -178,7 +178,7 @@ func (k *remoteDisk) finish(ctx context.Context, r *block.Request, err error) {
 	}
 }
 
-// scatter copies data into pieces, from an offset in them on.
+// scatter copies data into pieces, starting at the given offset within them.
 func scatter(pieces [][]byte, at uint64, data []byte) {
 	for _, p := range pieces {
 		skip := min(at, uint64(len(p)))

@@ -8,8 +8,8 @@ import (
 	"ringo/storage/block"
 )
 
-// OpenSharedMedium gives a VM an ISO image on a share, without asking its server. failed is told why a read
-// has failed. The caller closes the medium.
+// OpenSharedMedium gives a VM an ISO image on a share. It does not contact the server yet. failed is called with the
+// error of each failed read. The caller closes the medium.
 func OpenSharedMedium(m *shares.Manager, vm, full string, iso shares.ISO, failed func(error)) (*block.Handle, error) {
 	use, err := m.Open(shares.NameOf(full), hostdisk.VMUser(vm))
 	if err != nil {
@@ -24,7 +24,7 @@ func OpenSharedMedium(m *shares.Manager, vm, full string, iso shares.ISO, failed
 	}), nil
 }
 
-// reporting is a reader that tells of its failures.
+// reporting is a reader that passes its errors to failed too.
 type reporting struct {
 	remoteReader
 	failed func(error)

@@ -25,18 +25,18 @@ type Layer struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 	Size uint64 `json:"size"`
-	// Base is the index of the snapshot on which it is built, unless it is the first layer.
+	// Base is the index in History of the snapshot on which this layer is built. The first layer has none.
 	Base int `json:"base"`
 	// Bytes estimates the data that is read to copy it. It changes while a VM runs.
 	Bytes uint64 `json:"bytes"`
 }
 
-// SnapshotOf returns the name that a snapshot has as one of another volume.
+// SnapshotOf returns the name of a snapshot's copy, which belongs to another volume.
 func SnapshotOf(volume, snapshot string) string {
 	return volume + snapshot[strings.LastIndex(snapshot, "@"):]
 }
 
-// Plan describes the copy of a volume and of some of its snapshots, the oldest first.
+// Plan describes how a volume and some of its snapshots are copied. The snapshots are given oldest first.
 func Plan(pools *storage.Pools, from, to string, snapshots []string) (*Chain, error) {
 	p, _, err := pools.Volume(from)
 	if err != nil {
@@ -64,11 +64,11 @@ func Plan(pools *storage.Pools, from, to string, snapshots []string) (*Chain, er
 	return c, err
 }
 
-// maxCandidates bounds the comparisons for one snapshot.
+// maxCandidates is the most earlier snapshots with which one snapshot is compared.
 const maxCandidates = 8
 
-// candidates returns the snapshots on which layer i may be built, the newest first. If possible they are not
-// larger, since a volume of a cluster pool does not shrink.
+// candidates returns the snapshots on which layer i may be built, the newest first. It avoids snapshots that are larger
+// than the layer, since a volume of a cluster pool cannot shrink.
 func (c *Chain) candidates(i int) (all []int) {
 	size := c.Layers()[i].Size
 	for b := i - 1; b >= 0 && len(all) < maxCandidates; b-- {
@@ -82,7 +82,7 @@ func (c *Chain) candidates(i int) (all []int) {
 	return all
 }
 
-// chooseBase finds the snapshot from which snapshot i differs least. After a revert that is not the one before.
+// chooseBase finds the snapshot from which snapshot i differs least. After a revert, that is not the previous snapshot.
 func (c *Chain) chooseBase(p storage.Store, i int) error {
 	l, least := &c.History[i], ^uint64(0)
 	for _, b := range c.candidates(i) {
@@ -117,7 +117,7 @@ func (c *Chain) HistoryBytes() (n uint64) {
 	return n
 }
 
-// Space is the least that the copy takes in a pool.
+// Space returns the least space that the copy takes in a pool.
 func (c *Chain) Space() uint64 { return max(c.Bytes, c.HistoryBytes()) }
 
 // eachChange calls f for the ranges in which snapshot i may differ from snapshot b.
@@ -136,7 +136,7 @@ func (c *Chain) eachChange(p storage.Store, b, i int, f func(at, n uint64) error
 	return err
 }
 
-// Send gives a sink what Build needs for snapshot i.
+// Send passes the changes of snapshot i to a sink. Build applies them at the destination.
 func (c *Chain) Send(ctx context.Context, pools *storage.Pools, i int, to relocate.Sink) error {
 	p, name, err := pools.Volume(c.History[i].From)
 	if err != nil {
@@ -156,9 +156,11 @@ func (c *Chain) Send(ctx context.Context, pools *storage.Pools, i int, to reloca
 // FirstSize is the size with which the copy is created.
 func (c *Chain) FirstSize() uint64 { return c.Layers()[0].Size }
 
-// Build gives the copy, which exists and is empty, its snapshots and its size. fill passes on what Send gives. The
-// result names the snapshots that were made, also after an error. The volume has the content of one of them
-// afterwards.
+// Build gives the copy its snapshots and its final size. The copy must exist and be empty. fill delivers what Send has
+// produced for snapshot i.
+//
+// The result names the snapshots that were made, even after an error. Afterwards the volume has the content of one of
+// them, and Update gives it its own.
 func (c *Chain) Build(pools *storage.Pools, fill func(i int, to relocate.Sink) error) (made []string, err error) {
 	p, volume, err := pools.Volume(c.To)
 	if err != nil {
@@ -197,7 +199,7 @@ func (c *Chain) Build(pools *storage.Pools, fill func(i int, to relocate.Sink) e
 	return made, err
 }
 
-// Update writes to the copy where it differs from what fill gives, and makes that stable.
+// Update writes the data that fill delivers to the copy, wherever the copy differs, and flushes it.
 func (c *Chain) Update(pools *storage.Pools, fill func(relocate.Sink) error) error {
 	p, name, err := pools.Volume(c.To)
 	if err != nil {

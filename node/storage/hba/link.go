@@ -21,8 +21,8 @@ const (
 	silence = 15 * time.Second
 	// maxFailures is how many reads or writes the adapter may end, one after the other, without any answer.
 	maxFailures = 3
-	// disconnectGrace is how long Disconnect waits for commands before it has the driver VM restarted,
-	// which stalls all LUNs of the card. Linux aborts them at their timeout, which takes lpfc up to 60 s.
+	// disconnectGrace is how long Disconnect waits for commands to end. Then it has the driver VM restarted, which
+	// stalls all LUNs of the card. Linux aborts a command at its timeout, and lpfc takes up to 60 s for that.
 	disconnectGrace = (transferTimeout + 60 + 5) * time.Second
 )
 

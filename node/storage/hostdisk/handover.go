@@ -7,7 +7,7 @@ import (
 	"ringo/node/errdefs"
 )
 
-// RemoveUnused takes some disks off the list: all of them, or none if one is open.
+// RemoveUnused removes the selected disks from the list. If one of them is open, it removes none.
 func (s *Disks) RemoveUnused(which func(*Disk) bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -20,5 +20,5 @@ func (s *Disks) RemoveUnused(which func(*Disk) bool) error {
 	return nil
 }
 
-// CheckForGuest refuses a whole disk for its content, as OpenForGuest does.
+// CheckForGuest fails if a whole disk's content forbids giving it to a guest. OpenForGuest makes the same check.
 func (s *Disks) CheckForGuest(d Disk) error { return s.checkForGuest(d.Name, Location{&d, 0}) }

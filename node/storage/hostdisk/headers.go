@@ -30,7 +30,7 @@ type Header struct {
 	Settings bool
 }
 
-// LUN returns the ID that a local pool or a cluster pool knows the location by, or 0.
+// LUN returns the ID that the location has in a local pool or a cluster pool, or 0.
 func (h *Header) LUN() uint64 { return uint64(h.lun.LUN) }
 
 // Peek opens a location for reading beside its user, whose requests Close does not wait for.
@@ -233,7 +233,7 @@ func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.
 	return d, err
 }
 
-// OpenLUN is OpenForClusterPool, and also returns where the disk is.
+// OpenLUN opens a disk like OpenForClusterPool, and also returns its location.
 func (s *Disks) OpenLUN(name string, id uint64, user string) (Location, *block.Handle, error) {
 	l, err := s.Find(name)
 	if id != 0 {

@@ -30,7 +30,8 @@ const (
 type Monitor struct {
 	Disks        *Disks
 	Infof, Warnf func(format string, args ...any)
-	// ReportsLatency, unless it is nil, selects the users that report by themselves that their disks are slow.
+	// ReportsLatency says whether a disk's user reports a slow disk by itself, so that the monitor need not. It may be
+	// nil.
 	ReportsLatency func(user string) bool
 
 	mu        sync.Mutex
@@ -145,7 +146,7 @@ type Reading struct {
 	Latency  *block.LatencyMonitor // nil if its driver does not measure it
 }
 
-// Readings has one for each disk. It waits for none.
+// Readings returns the last reading of each disk. It does not wait for any disk.
 func (m *Monitor) Readings() (all []Reading) {
 	disks := m.Disks.List()
 	m.mu.Lock()
@@ -161,7 +162,7 @@ func (m *Monitor) Readings() (all []Reading) {
 	return all
 }
 
-// Problems has one for each disk with findings, and one for each that is slow.
+// Problems reports each disk that has SMART findings, and each that is slow.
 func (m *Monitor) Problems() (all []health.Problem) {
 	for _, r := range m.Readings() {
 		if m.isSlow(&r) {

@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 )
 
-// forgetSlowness is how long a disk without requests stays slow.
+// forgetSlowness is how long an idle disk still counts as slow.
 const forgetSlowness = 10 * time.Minute
 
 // measure follows the latency of all disks until ctx ends.
@@ -32,7 +32,7 @@ func (m *Monitor) measure(ctx context.Context) {
 	}
 }
 
-// isSlow reports whether a disk is slow, and nobody else says so.
+// isSlow reports whether a disk is slow, unless its user reports that by itself.
 func (m *Monitor) isSlow(r *Reading) bool {
 	return r.Latency != nil && r.Latency.Slow && (m.ReportsLatency == nil || !m.ReportsLatency(m.Disks.user(r.Name)))
 }

@@ -7,7 +7,7 @@ import (
 	"ringo/storage/clusterpool/slab"
 )
 
-// SlabHeaders returns those of the disks and partitions that are, or were, in local pools and cluster pools.
+// SlabHeaders returns the headers of all disks and partitions that are, or were, in a local pool or a cluster pool.
 func (s *Disks) SlabHeaders() (all []slab.Header) {
 	for _, h := range s.Headers() {
 		if h.lun.LUN != 0 {
@@ -17,7 +17,7 @@ func (s *Disks) SlabHeaders() (all []slab.Header) {
 	return all
 }
 
-// SlabHeader reads that of one location.
+// SlabHeader reads the location's header of a local pool or a cluster pool.
 func (l Location) SlabHeader() (*slab.Header, error) {
 	d, err := l.Peek()
 	if err != nil {
@@ -27,12 +27,12 @@ func (l Location) SlabHeader() (*slab.Header, error) {
 	return slab.ReadHeader(d)
 }
 
-// StableName returns a name of a location that does not depend on the other disks; empty if it has none.
+// StableName returns a name for a location that does not depend on which other disks are present, or "".
 func (s *Disks) StableName(l Location) string {
 	return append(stableNames(s.List(), l), "")[0]
 }
 
-// Branch returns what NoteBranch has stored for a local pool; 0 if nothing.
+// Branch returns the branch that NoteBranch has stored for a local pool, or 0.
 func (s *Disks) Branch(id string) (branch uint64) {
 	for _, r := range s.inventory.Get().Pools {
 		if _, err := fmt.Sscanf(r.ID, id+"/%x", &branch); r.Device == "" && err == nil {

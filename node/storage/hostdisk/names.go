@@ -199,10 +199,10 @@ func describe(disks []Disk, l Location) string {
 // Describe is describe among the host's disks.
 func (s *Disks) Describe(l Location) string { return describe(s.List(), l) }
 
-// Whole is all of the location's disk.
+// Whole returns the location of the whole disk on which l lies.
 func (l Location) Whole() Location { return l.Partition(0) }
 
-// Partition is one of the location's disk.
+// Partition returns the location of a partition of the disk on which l lies.
 func (l Location) Partition(number int) Location { return Location{l.disk, number} }
 
 // Host is the disk that the location lies on.

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// OnSameDisk reports whether two names are those of one disk, or of its partitions.
+// OnSameDisk reports whether two names refer to the same disk, or to partitions of the same disk.
 func (s *Disks) OnSameDisk(a, b string) bool {
 	x, errA := s.Find(a)
 	y, errB := s.Find(b)
 	return errA == nil && errB == nil && x.disk.same(y.disk)
 }
 
-// same reports whether two disks are one, perhaps through two controllers. USB bridges invent WWNs and
-// serial numbers, so theirs prove nothing.
+// same reports whether two entries are the same disk, perhaps seen through two controllers. USB bridges invent WWNs and
+// serial numbers, so these prove nothing for a USB disk.
 func (d *Disk) same(o *Disk) bool {
 	if d.Name == o.Name {
 		return true
@@ -25,7 +25,8 @@ func (d *Disk) same(o *Disk) bool {
 	return strings.Trim(a.WWN, "0") != "" && a.WWN == b.WWN && a.Serial == b.Serial && a.Model == b.Model && a.Size == b.Size
 }
 
-// isLaterPath reports whether a disk is in the list before. Its stable names mean that entry.
+// isLaterPath reports whether disks[i] is a second path to a disk that is earlier in the list. The disk's stable names
+// refer to the earlier entry.
 func isLaterPath(disks []Disk, i int) bool {
 	return slices.ContainsFunc(disks[:i], func(d Disk) bool { return d.same(&disks[i]) })
 }

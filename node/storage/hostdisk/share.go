@@ -9,7 +9,7 @@ import (
 	"ringo/storage/qos"
 )
 
-// Share charges a handle's requests to a user's share of what it lies on: a host disk, or a local pool.
+// Share makes a handle's requests count against a user's fair share of host, which is a host disk or a local pool.
 func (s *Disks) Share(h *block.Handle, host any, user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -134,7 +134,7 @@ func (s *Disks) idleUser(l Location, pools []bundle.Pool, vms []*bundle.VM) stri
 		return at.overlaps(l)
 	}
 	for _, p := range pools {
-		if p.Device == "" { // a local pool has its disks by their headers
+		if p.Device == "" { // a local pool finds its disks by their headers
 			continue
 		}
 		if at, err := s.FindPool(p.Name, p.Device); means(p.Device, at, err) {

@@ -17,20 +17,21 @@ import (
 
 const (
 	discoveryTimeout = 25 * time.Second
-	// MaxDiscovered bounds the targets of a discovery, and the LUNs of each.
+	// MaxDiscovered is the most targets that a discovery returns, and the most LUNs of each.
 	MaxDiscovered = 128
 	// discoveryLogins is how many targets are asked for their LUNs at once.
 	discoveryLogins = 4
-	// discoveryInstance keeps the sessions of discoveries apart from those of scans.
+	// discoveryInstance gives discoveries other session IDs than scans have.
 	discoveryInstance = 2 * scanInstance
 )
 
-// Query says where and as whom a node looks for targets.
+// A Query says at which portal a node looks for targets, and with which identity.
 type Query struct {
 	Portal    string // HOST:PORT
 	NVMe      bool
 	Initiator string // "": the node's default
-	// Auth is for the targets. Discovery is for the list of them; without it, Auth is tried if the portal asks.
+	// Auth is for the logins at the targets. Discovery is for the discovery session. If Discovery is empty and the
+	// portal demands authentication, Auth is tried.
 	Auth, Discovery iscsi.Auth
 }
 
@@ -38,7 +39,7 @@ type Query struct {
 type Discovered struct {
 	block.Target
 	Units          []block.Unit
-	WithoutDigests bool  // it takes no login with them
+	WithoutDigests bool  // the target refuses a login with digests
 	Err            error // why its LUNs are not known
 }
 
@@ -49,7 +50,8 @@ type Discovery struct {
 	Partial   bool // there are more targets or LUNs
 }
 
-// Discover lists the targets of a portal, and logs in at each. It connects to no host that the portal names.
+// Discover lists the targets of a portal, and logs in at each to list its LUNs. It connects only to the host of the
+// query, never to another host that the portal names.
 func (m *Manager) Discover(ctx context.Context, q Query) (Discovery, error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()

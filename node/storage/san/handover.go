@@ -10,7 +10,7 @@ import (
 	"ringo/storage/block"
 )
 
-// reservationsOf are those of the LUNs that a VM writes to.
+// reservationsOf returns the reservations of the LUNs to which a VM writes.
 func (m *Manager) reservationsOf(v *Owner) (all []*reservation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -22,8 +22,9 @@ func (m *Manager) reservationsOf(v *Owner) (all []*reservation) {
 	return all
 }
 
-// Unreserve releases the LUNs of a paused VM whose HA is turned on or off: neither kind of owner preempts the
-// other's key, so a crash must not leave it. It fails on a target without reservations, which failover needs.
+// Unreserve releases the LUNs of a paused VM whose HA is being turned on or off. Neither kind of owner preempts the
+// other kind's key, so a crash must not leave the old key behind. It fails on a target without reservations, since
+// failover needs them.
 func (m *Manager) Unreserve(ctx context.Context, v *Owner) error {
 	for _, r := range m.reservationsOf(v) {
 		r.op.Lock()
@@ -39,8 +40,8 @@ func (m *Manager) Unreserve(ctx context.Context, v *Owner) error {
 	return nil
 }
 
-// SetHA follows Unreserve. It reserves the LUNs of a VM without HA, and leaves those of an HA VM to the
-// cluster; see Writable.
+// SetHA is called after Unreserve. For a VM without HA it reserves the LUNs again. For an HA VM the cluster does that;
+// see Writable.
 func (m *Manager) SetHA(ctx context.Context, v *Owner, ha bool) {
 	m.mu.Lock()
 	v.HA = ha
@@ -60,8 +61,8 @@ func (m *Manager) SetHA(ctx context.Context, v *Owner, ha bool) {
 	}
 }
 
-// TakeOver reserves the LUNs of a VM without HA that has migrated here, and preempts its source. It tries until
-// ctx ends.
+// TakeOver reserves the LUNs of a VM without HA that has migrated to this node, and preempts the source's key. It
+// retries until ctx ends.
 func (m *Manager) TakeOver(ctx context.Context, v *Owner) error {
 	for _, r := range m.reservationsOf(v) {
 		for err := r.preempt(ctx); err != nil; err = r.preempt(ctx) {

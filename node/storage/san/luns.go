@@ -50,7 +50,7 @@ type Manager struct {
 	aborts map[unit]*aborts
 
 	scans   map[string]*scan // the last one of each SAN
-	scanned uint8            // counts them, and wraps
+	scanned uint8            // counts the scans, and wraps around
 }
 
 // NewManager makes a manager without open LUNs.
@@ -76,8 +76,8 @@ type lun struct {
 	// Manager.mu guards the rest.
 	device      device       // nil while it is being opened
 	disk        disk         // the same, unless it is open as a block.Registry
-	writer      *Owner       // that writes to it, under a reservation; nil if nobody does
-	reservation *reservation // of the writer
+	writer      *Owner       // the VM that writes to it, under a reservation; nil if none does
+	reservation *reservation // the writer's reservation
 	lost        error        // why it lacks that reservation now
 }
 

@@ -12,10 +12,11 @@ import (
 	"ringo/storage/share"
 )
 
-// releaser is the user of a LUN during Release.
+// releaser is the name under which Release uses a LUN.
 const releaser = "the release of its reservation"
 
-// A share under a pool counts as almost full from this part on, and as full with less than so many bytes free.
+// A share that holds a pool's LUN counts as almost full from almostFullPercent on, and as full with less than fullBytes
+// free.
 const almostFullPercent, fullBytes = 90, 16 << 20
 
 var errOnlyInPools = errors.New("a LUN on a share serves only a cluster pool")
@@ -38,7 +39,7 @@ func (m *Manager) onShare(ctx context.Context, name string, f func(context.Conte
 	return nil
 }
 
-// Create makes a LUN on a share, or grows it. A new one of the size 0 gets the share's free space.
+// Create creates a LUN on a share, or grows it. With size 0, a new LUN gets the share's free space.
 func (m *Manager) Create(ctx context.Context, name string, size uint64) (made bool, err error) {
 	err = m.onShare(ctx, name, func(ctx context.Context, c nfslun.Config) (err error) {
 		made, err = nfslun.Create(ctx, c, size)
@@ -72,7 +73,7 @@ func (m *Manager) releaseOnShare(ctx context.Context, name string, inUse func(ke
 	return errors.Join(err, free())
 }
 
-// ShareShortage says that a share under a pool is full or almost full; "" if none is.
+// ShareShortage returns a message if a share that holds a LUN of the pool is full or almost full, and otherwise "".
 func (m *Manager) ShareShortage(pool string) string {
 	for _, p := range m.fullShares() {
 		if p.Object == "pool "+pool {
@@ -82,7 +83,8 @@ func (m *Manager) ShareShortage(pool string) string {
 	return ""
 }
 
-// fullShares reports the shares that other data may fill before their pools notice it.
+// fullShares reports the shares that are full or almost full. A LUN is a sparse file, so other data can fill its share
+// while the pool still shows free space.
 func (m *Manager) fullShares() (all []health.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -60,9 +60,9 @@ func (m *Manager) guardOf(v *Owner, u *lun) Guard {
 	return m.ownGuard(u)
 }
 
-// OpenForVM opens the LUN of a disk, reserved unless it is read-only or multi-writer. While the
-// VM arrives by live migration, the source keeps the reservation: TakeOver takes it later, or
-// the cluster by Writable.
+// OpenForVM opens the LUN of a VM's disk, and reserves it unless the disk is read-only or multi-writer. While the VM is
+// arriving by live migration, the source keeps the reservation. It is taken later, by TakeOver or, for an HA VM, by the
+// cluster through Writable.
 func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	name := v.VM
 	u, err := m.open(m.env.Life, d.SAN, hostdisk.VMUser(name))

@@ -24,7 +24,7 @@ const (
 	scanTimeout = 15 * time.Second
 	// scanInterval is the least time between two scans of a SAN, since any viewer can ask for one.
 	scanInterval = 2 * time.Second
-	// scanInstance gives scans sessions of their own, apart from those of open LUNs and fencing probes.
+	// scanInstance gives scans other session IDs than open LUNs and fencing probes have.
 	scanInstance = 1 << 20
 )
 
@@ -40,7 +40,7 @@ type scan struct {
 	san     bundle.SAN
 	done    chan struct{}
 	ended   time.Time
-	portals []portalScan // those of the scan before, until each has its result
+	portals []portalScan // each keeps the previous scan's result until it has a new one
 }
 
 type portalScan struct {
@@ -48,7 +48,7 @@ type portalScan struct {
 	units []block.Unit
 }
 
-// Scan asks all SANs for their LUNs. When ctx ends first, the last results stand in for slow portals.
+// Scan asks all SANs for their LUNs. If ctx ends first, a slow portal is reported with its previous result.
 func (m *Manager) Scan(ctx context.Context) []Scanned { return m.scan(ctx, false) }
 
 func (m *Manager) scan(ctx context.Context, withShares bool) (all []Scanned) {
@@ -80,7 +80,7 @@ func (m *Manager) scan(ctx context.Context, withShares bool) (all []Scanned) {
 	return all
 }
 
-// Unused lists the LUNs of Scan and of the shares that Devices lacks.
+// Unused scans the SANs and the shares, and lists the LUNs that this node does not have open.
 func (m *Manager) Unused(ctx context.Context) (all []hostdisk.Device) {
 	for _, s := range m.scan(ctx, true) {
 		all = append(all, s.LUNs...)
@@ -91,7 +91,8 @@ func (m *Manager) Unused(ctx context.Context) (all []hostdisk.Device) {
 	})
 }
 
-// beginScan returns a scan that runs or has just ended, or else a new one. The lock is held.
+// beginScan returns the SAN's scan if one is running or has just ended, and otherwise starts a new one. The lock is
+// held.
 func (m *Manager) beginScan(san bundle.SAN, node string) *scan {
 	s, last := &scan{san: san, done: make(chan struct{})}, m.scans[san.Name]
 	switch {
@@ -114,7 +115,8 @@ func (m *Manager) beginScan(san bundle.SAN, node string) *scan {
 	return s
 }
 
-// run scans the portals at once. A login with the ISID of another would end that, so each has its own instance.
+// run scans all portals at once. Each gets its own instance, since a login with another session's ISID would end that
+// session.
 func (m *Manager) run(s *scan, initiator string, serial uint8) {
 	ctx, cancel := context.WithTimeout(m.env.Life, scanTimeout)
 	defer cancel()
@@ -158,7 +160,8 @@ func (m *Manager) list(ctx context.Context, u *lun, portal, instance int) ([]blo
 	return iscsi.List(ctx, c)
 }
 
-// listPort lists what the adapters have found. Only an open LUN tells its size, so one without a user is opened.
+// listPort lists the LUNs that the adapters have found at one port. Only an open LUN tells its size, so an unused LUN
+// is opened briefly.
 func (m *Manager) listPort(ctx context.Context, s *bundle.SAN, port int) (all []block.Unit, err error) {
 	for _, number := range m.HBAs.LUNs(s.WWPNs[port]) {
 		unit := block.Unit{Number: number, Path: block.Path{Portal: bundle.FormatWWPNs(s.WWPNs)[port], State: "active"}}

@@ -15,7 +15,8 @@ import (
 // aborts is the record of a LUN, which is kept while the LUN is closed.
 type aborts struct {
 	block.AbortRecord
-	name    string // under which the LUN was last opened; Manager.mu guards it, and onShare
+	// name is the name under which the LUN was last opened. Manager.mu guards it and onShare.
+	name    string
 	onShare bool
 }
 

@@ -22,7 +22,7 @@ type File struct {
 	name    string
 	verify  func(context.Context, share.File) error
 
-	turn    chan struct{} // a lock that a context can give up on; guards current
+	turn    chan struct{} // a mutex whose wait can be cancelled; guards current
 	current *opened
 }
 
@@ -60,7 +60,8 @@ func (m *Manager) open(ctx context.Context, full string) (*opened, error) {
 	return o, nil
 }
 
-// newFile returns a file that is opened at its first read. verify tells whether it is the expected one.
+// newFile returns a file that is opened at its first read. verify checks, at each opening, that it is the expected
+// file.
 func (m *Manager) newFile(full string, verify func(context.Context, share.File) error) *File {
 	return &File{manager: m, name: full, verify: verify, turn: make(chan struct{}, 1)}
 }
@@ -108,7 +109,8 @@ func (f *File) acquire(ctx context.Context) (*opened, error) {
 	return f.current, nil
 }
 
-// ReadAt fills p. A failure that the server has answered is tried once more, since it may be of the open file only.
+// ReadAt fills p. If the server answers with an error, ReadAt reopens the file and tries once more, since the error may
+// concern only the open handle.
 func (f *File) ReadAt(ctx context.Context, p []byte, at uint64) error {
 	for retried := false; ; retried = true {
 		o, err := f.acquire(ctx)
@@ -125,7 +127,8 @@ func (f *File) ReadAt(ctx context.Context, p []byte, at uint64) error {
 	}
 }
 
-// CheckUnchanged opens the file again, and fails unless it is the expected one. Reads do not notice a write to it.
+// CheckUnchanged opens the file again, and fails unless it is still the expected one. Reads alone do not notice that
+// somebody has written to the file.
 func (f *File) CheckUnchanged(ctx context.Context) error {
 	o, err := f.manager.open(ctx, f.name)
 	if err != nil {
@@ -146,7 +149,7 @@ func readFull(ctx context.Context, f share.File, p []byte, at uint64) error {
 	}
 }
 
-// Close is called when no read is in flight.
+// Close closes the file. No read may be in flight.
 func (f *File) Close() {
 	if f.current != nil {
 		f.current.release()
@@ -154,7 +157,8 @@ func (f *File) Close() {
 	}
 }
 
-// IsOutage reports whether an error is of the whole share, and may pass. A NAS that starts refuses for a while.
+// IsOutage reports whether an error concerns the whole share, and may be temporary. That includes a refusal, since a
+// NAS refuses for a while after it starts.
 func IsOutage(err error) bool {
 	return errors.Is(err, share.ErrUnreachable) || errors.Is(err, share.ErrRefused)
 }

@@ -19,14 +19,14 @@ import (
 var ErrNoISO = errcode.Invalid.New("it is no ISO image", "")
 
 const (
-	// ProbeTime lets a NAS spin its disks up.
+	// ProbeTime is how long Probe waits, which is enough for a NAS to spin up its disks.
 	ProbeTime = 25 * time.Second
-	// quickTime is how long a start or a migration waits for a share, and downTime how long for one that has
-	// failed to answer within downMemory.
+	// A start or a migration waits for a share for quickTime. If the share has failed to answer within the last
+	// downMemory, it waits only for downTime.
 	quickTime, downTime, downMemory = 5 * time.Second, 250 * time.Millisecond, 30 * time.Second
-	// freshTime is how long a probe stands in for the next.
+	// freshTime is how long ProbeQuickly reuses the result of a probe.
 	freshTime = 5 * time.Second
-	// retryTime is between two reads during an outage.
+	// retryTime is the pause between two reads during an outage.
 	retryTime = 2 * time.Second
 	maxKnown  = 1024
 
@@ -36,8 +36,8 @@ const (
 
 // ISO identifies the content of an ISO image.
 type ISO struct {
-	Size uint64 `json:"size"` // of its whole blocks
-	Sum  string `json:"sum"`  // of its start
+	Size uint64 `json:"size"` // rounded down to whole blocks
+	Sum  string `json:"sum"`  // the SHA-256 of its first isoHead bytes
 }
 
 type knownISO struct {
@@ -60,7 +60,7 @@ func identify(ctx context.Context, f share.File) (ISO, error) {
 	return ISO{size, fmt.Sprintf("%x", sha256.Sum256(head))}, nil
 }
 
-// IsUnusable reports whether the error of a probe is the server's answer that it has no such ISO image.
+// IsUnusable reports whether a probe has failed because there is no such ISO image, and not because of an outage.
 func IsUnusable(err error) bool {
 	return !IsOutage(err) && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrNoISO) || errors.Is(err, ErrNoShare))
 }
@@ -68,7 +68,8 @@ func IsUnusable(err error) bool {
 // Probe reads what identifies an ISO image, within ProbeTime.
 func (m *Manager) Probe(full string) (ISO, error) { return m.probe(full, ProbeTime) }
 
-// ProbeQuickly is Probe for those that must not wait long. Many calls in a row wait only once for a hung share.
+// ProbeQuickly probes an image for a caller that must not wait long. Many calls in a row wait only once for a share
+// that hangs.
 func (m *Manager) ProbeQuickly(full string) (ISO, error) {
 	m.mu.Lock()
 	last, limit := m.known[full], quickTime
@@ -111,7 +112,7 @@ func (m *Manager) probe(full string, limit time.Duration) (iso ISO, err error) {
 	return ISO{}, fmt.Errorf("%s: %w", full, err)
 }
 
-// Silence turns the end of a caller's time limit into share.ErrUnreachable.
+// Silence converts context.DeadlineExceeded to share.ErrUnreachable.
 func Silence(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, share.ErrUnreachable) {
 		return share.ErrUnreachable
@@ -119,7 +120,7 @@ func Silence(err error) error {
 	return err
 }
 
-// remember is called with the lock held.
+// remember records an image, and forgets arbitrary others if there are too many. The caller holds the lock.
 func (m *Manager) remember(full string, k knownISO) {
 	for other := range m.known {
 		if len(m.known) < maxKnown {
@@ -137,7 +138,7 @@ func (m *Manager) Expect(full string, iso ISO) {
 	m.remember(full, knownISO{ISO: iso})
 }
 
-// Known returns what an image was when it was last probed or expected.
+// Known returns the identity that an image had when it was last probed or expected.
 func (m *Manager) Known(full string) (ISO, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,13 +146,15 @@ func (m *Manager) Known(full string) (ISO, bool) {
 	return k.ISO, ok
 }
 
-// ISOReader reads an ISO image ahead, and waits out outages. One goroutine at a time may use it.
+// An ISOReader reads an ISO image with read-ahead, and waits while the share is unreachable. One goroutine at a time
+// may use it.
 type ISOReader struct {
 	*readahead.Reader
 	file *File
 }
 
-// ReadISO returns a reader of an image that fails if the file has another content. It does not ask the server yet.
+// ReadISO returns a reader for an image. Its reads fail if the file is not the wanted image. It does not contact the
+// server yet.
 func (m *Manager) ReadISO(full string, want ISO) *ISOReader {
 	f := m.newFile(full, func(ctx context.Context, f share.File) error {
 		got, err := identify(ctx, f)

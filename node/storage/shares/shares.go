@@ -67,13 +67,13 @@ func NewManager(env Env) *Manager {
 	}
 }
 
-// Config says how this node reaches a URL.
+// Config returns the configuration with which this node reaches a URL.
 func (m *Manager) Config(url, password string) (share.Config, error) {
 	a, err := share.ParseURL(url)
 	return share.Config{Address: a, Password: password, Dial: m.env.Dial}, err
 }
 
-// Connect returns a client of its own for a URL, which need not be in ringo.yaml. The caller closes it.
+// Connect returns a new, unshared client for a URL, which need not be in ringo.yaml. The caller closes it.
 func (m *Manager) Connect(url, password string) (share.FS, error) {
 	c, err := m.Config(url, password)
 	if err != nil {
@@ -104,9 +104,10 @@ func (m *Manager) Find(name string) (*bundle.Share, error) {
 	return nil, fmt.Errorf("%w: %s", ErrNoShare, limits.Quote(name))
 }
 
-// Open returns a share as it is defined now; a later change of its URL or secret does not reach the result. The
-// caller closes it, which does not end the operations of others. A user, such as "VM web", keeps the share from
-// being removed until then; "" is for short uses.
+// Open returns a share as it is defined now. A later change of its URL or secret does not affect the result. The caller
+// closes it, which does not disturb other users.
+//
+// user, such as "VM web", keeps the share from being removed while it is open. It is "" for a short use.
 func (m *Manager) Open(name, user string) (share.FS, error) {
 	m.Apply()
 	m.mu.Lock()
@@ -164,7 +165,7 @@ func (m *Manager) Users(name string) (all []string) {
 	return slices.Compact(all)
 }
 
-// Check refuses a ringo.yaml that lacks a share which has users.
+// Check refuses a new ringo.yaml that would remove a share which is in use.
 func (m *Manager) Check(next *bundle.Bundle) error {
 	for _, s := range m.Defined() {
 		if users := m.Users(s.Name); next.Share(s.Name) == nil && len(users) > 0 {
@@ -191,7 +192,7 @@ func (m *Manager) Apply() {
 	}
 }
 
-// Close ends all clients, also those that are in use.
+// Close ends all clients, including the ones that are in use.
 func (m *Manager) Close() {
 	m.mu.Lock()
 	all := map[*client]bool{}

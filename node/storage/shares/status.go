@@ -12,7 +12,7 @@ import (
 	"ringo/node/log"
 )
 
-// watchInterval is between two checks of the shares that are in use.
+// watchInterval is the time between two checks of the shares that are in use.
 const watchInterval = 15 * time.Second
 
 // Space asks the server of a share for its size and its free bytes, until ctx ends.

@@ -170,7 +170,7 @@ func (c *Card) Unplug() {
 // Plug brings the link up.
 func (c *Card) Plug() { c.connect((*ringtest.VM).Add) }
 
-// Map is Plug for a LUN that the array maps after the login: only a rescan finds it.
+// Map connects the card like Plug, but as if the array had mapped the LUN after the login. Only a rescan finds it then.
 func (c *Card) Map() { c.connect((*ringtest.VM).Map) }
 
 func (c *Card) connect(add func(*ringtest.VM, ringtest.Path)) {
