@@ -108,7 +108,7 @@ func (p *port) signature() uint32 {
 	return 0x0000_0101
 }
 
-// resetDevice is the drive's part of a reset of the link, which preserves the settings that software has made.
+// resetDevice resets the drive after a reset of the link. The settings that software has made are preserved.
 func (p *port) resetDevice() {
 	p.failedTag, p.failedTaskFile, p.failedLBA = 0, 0, 0
 	p.taskFile, p.unannounced = p.diagnosis(), true

@@ -17,11 +17,11 @@ type Real struct {
 
 	mu      sync.Mutex
 	paused  bool
-	catchUp bool          // Resume counts the pause
+	catchUp bool          // Resume adds the length of the pause
 	at      time.Duration // Now at the last Pause, Resume or Set
 	since   time.Time     // when that was
 	timers  map[*realTimer]struct{}
-	calls   *devices.Calls // of the timers' functions; they begin under mu
+	calls   *devices.Calls // the running calls of the timers' functions; they begin under mu
 }
 
 // Alarm is a timer as time.AfterFunc makes it.
@@ -107,7 +107,7 @@ func (c *Real) Resume() {
 	}
 }
 
-// CatchUp makes the next Resume continue as if the clock had not stopped.
+// CatchUp makes the next Resume continue as if the clock had never stopped.
 func (c *Real) CatchUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -58,11 +58,12 @@ func (e *Engine) Busy() bool { return slices.ContainsFunc(e.queues, (*Queue).Bus
 // patience is how long Pause waits for requests before it aborts them.
 const patience = 500 * time.Millisecond
 
-// Pause returns when only frozen disks have requests. Those that take long are aborted, and kept.
+// Pause returns when only frozen disks have requests in flight. Requests that take long are aborted, and kept for the
+// Resume.
 func (e *Engine) Pause(ctx context.Context) error {
 	e.running.Store(false)
 	var draining []*Queue
-	cancelling := slices.ContainsFunc(e.queues, (*Queue).isCancelling) // which cannot be saved
+	cancelling := slices.ContainsFunc(e.queues, (*Queue).isCancelling) // such a state cannot be saved
 	for _, q := range e.queues {
 		q.settle()
 		if q.Busy() && (cancelling || !q.freeze()) {

@@ -143,7 +143,7 @@ func (q *Queue) isCancelling() bool {
 	return q.stale != 0
 }
 
-// freeze reports whether the disk keeps its requests during this pause.
+// freeze asks the disk to keep its requests in flight during this pause, and reports whether it does.
 func (q *Queue) freeze() bool {
 	q.mu.Lock()
 	f, ok := q.disk.(block.Freezer)

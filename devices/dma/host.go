@@ -16,7 +16,7 @@ type Host struct {
 	Budget *budget.Account
 	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
 	Meter *devices.Meter
-	// PollOffer, if set, takes busy queues.
+	// PollOffer is where a device offers a busy queue to a vCPU for polling. It may be nil.
 	PollOffer *PollOffer
 	// Log, if set, is told once what a driver did wrong.
 	Log func(format string, args ...any)

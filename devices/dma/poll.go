@@ -4,18 +4,19 @@ import "sync/atomic"
 
 // Polled is a queue that a vCPU's thread can poll, so that the driver need not notify it.
 type Polled struct {
-	// Begin turns the driver's notifications off, or reports that it cannot.
+	// Begin turns the driver's notifications off, and reports whether it could.
 	Begin func() bool
-	// Poll serves the queue, and reports whether polling goes on. If not, and always with last, notifications
-	// are on again.
+	// Poll serves the queue, and reports whether polling continues. If it does not, notifications are on again. last
+	// ends the polling in any case.
 	Poll func(last bool) (more bool)
 }
 
-// InFlight is offered instead of a queue that is not to be polled, but has requests that an interrupt will complete.
+// InFlight is offered instead of a queue that should not be polled, but has requests in flight. It tells the vCPU that
+// an interrupt is coming.
 var InFlight = new(Polled)
 
-// PollOffer passes a busy queue from the device that was notified to the vCPU that has done so. It does no harm
-// if an offer is lost, or taken by another vCPU.
+// A PollOffer passes a busy queue from the notified device to the vCPU that has notified it. It does no harm if an
+// offer is lost, or taken by another vCPU.
 type PollOffer struct{ queue atomic.Pointer[Polled] }
 
 // Make offers a queue.

@@ -72,7 +72,7 @@ func (h *HPET) store(reg, v, lanes uint64) {
 		ran := h.running()
 		h.config = uint8(merge(uint64(h.config), v, lanes)) & (configEnable | configLegacy)
 		if h.running() != ran {
-			h.setCounter(h.seen) // a counter that runs on would lose the time since it was read
+			h.setCounter(h.seen) // only then: setting a running counter would lose the time since it was read
 		}
 	case reg == regStatus:
 		h.status &^= uint8(v)

@@ -40,7 +40,7 @@ type Clock struct {
 	baseTime int64  // ns there; of a paused clock, the time
 
 	ranTSC  uint64 // baseTSC before the last Pause
-	ranTime int64  // baseTime, likewise
+	ranTime int64  // baseTime before the last Pause
 	undone  bool   // the next Resume has nothing to do
 }
 
@@ -84,7 +84,7 @@ func (c *Clock) SetTSCHz(hz uint64) {
 // between their TSCs is the same at both ends.
 func (c *Clock) now() int64 { return c.at(c.cfg.TSC()) }
 
-// at is the system time at a value of the host's TSC.
+// at returns the guest's system time at a value of the host's TSC.
 func (c *Clock) at(tsc uint64) int64 {
 	if c.paused {
 		return c.baseTime
@@ -110,8 +110,9 @@ func (c *Clock) Pause(context.Context) error {
 	return nil
 }
 
-// UndoPause precedes the Resume after a checkpoint, which has paused a running clock and changed no TSC.
-// The guest is not told of that pause, or its lockup detectors would never fire.
+// UndoPause makes the last Pause invisible to the guest. It is called before the Resume after a checkpoint, which has
+// paused a running clock and changed no TSC. If the guest were told of each such pause, its lockup detectors would
+// never fire.
 func (c *Clock) UndoPause() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -67,8 +67,8 @@ func (l *LAPIC) CatchUp(ticks uint64) {
 	l.ns -= min(l.ns, apic.Nanos(l.a, ticks))
 }
 
-// UndoPause precedes the Resume after a checkpoint. The timer stays armed as it was, so a periodic one
-// keeps its phase.
+// UndoPause is called before the Resume after a checkpoint. The timer stays armed as it was, so a periodic timer keeps
+// its phase.
 func (l *LAPIC) UndoPause() { l.paused = false }
 
 // Resume lets the timer run on. Area.TSCOffset is right already.

@@ -54,8 +54,9 @@ func newFunction(host passthrough.Function, c Config) *function {
 	return f
 }
 
-// recover sets the function up again if its driver has reset it through the vendor's registers. A driver
-// then rewrites the header, as mlx4 and tg3 do, or compares it with a copy; the emulated one has not changed.
+// recover sets the host's function up again if the guest's driver has reset it through the vendor's registers. It is
+// called at each access to the command register, since such a driver then rewrites the header, as mlx4 and tg3 do, or
+// compares it with a copy. The emulated header has not changed.
 func (f *function) recover() {
 	f.mu.Lock()
 	switch {
@@ -63,7 +64,7 @@ func (f *function) recover() {
 	case f.host.Recover():
 		f.forget()
 	case f.master && f.guest.Master():
-		f.host.SetMaster(true) // some resets clear only this
+		f.host.SetMaster(true) // some resets clear only bus mastering
 	}
 	f.mu.Unlock()
 	f.follow()

@@ -17,14 +17,14 @@ const (
 	completionTimeout = 0x1f   // Linux: PCI_EXP_DEVCTL2_COMP_TIMEOUT | PCI_EXP_DEVCTL2_COMP_TMOUT_DIS
 )
 
-// tuning is Device Control and Device Control 2 of a trusted guest, whose driver sets them for its card:
-// smartpqi and cxgb4 raise the completion timeout, and tg3 turns relaxed ordering off.
+// tuning holds Device Control and Device Control 2 for a trusted guest. Drivers set these registers to suit their
+// cards: smartpqi and cxgb4 raise the completion timeout, and tg3 turns relaxed ordering off.
 type tuning struct {
-	at               [2]int // 0: the guest cannot tune that register
+	at               [2]int // the registers' offsets; 0 if the guest cannot tune that register
 	initial, applied [2]uint16
 }
 
-// newTuning shows the hardware's values in the guest's PCI Express capability.
+// newTuning copies the hardware's values into the guest's PCI Express capability.
 func newTuning(r reader, c *pci.Capability) (t tuning) {
 	hardware := func(reg int) uint16 { return uint16(r.word(uint32(c.At + reg))) }
 	show := func(reg int, v uint16) {
@@ -32,7 +32,7 @@ func newTuning(r reader, c *pci.Capability) (t tuning) {
 	}
 	t.at[0], t.initial[0] = c.At+expressDevCtl, hardware(expressDevCtl)&devCtlShown
 	show(expressDevCtl, t.initial[0])
-	show(expressDevCap, t.initial[0]>>5&7) // the payload size in use is the largest
+	show(expressDevCap, t.initial[0]>>5&7) // the largest supported payload size is shown as the one in use
 	if len(c.Body) >= expressDevCtl2 {
 		t.at[1], t.initial[1] = c.At+expressDevCtl2, hardware(expressDevCtl2)&completionTimeout
 		show(expressDevCtl2, t.initial[1])

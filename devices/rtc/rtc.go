@@ -20,11 +20,12 @@ type RTC struct {
 	catchUp bool   // lost periodic interrupts are made up
 
 	mu    sync.Mutex
-	at    instant // of the operation that holds mu
+	at    instant // when the operation that holds mu has read the clock
 	state state
 }
 
-// instant is one reading of the clock. Flags and the timer follow from the same one, so no event falls between them.
+// An instant is one reading of the clock. The flags and the timer are computed from the same reading, so no event falls
+// between them.
 type instant struct {
 	now  time.Duration
 	wall time.Time

@@ -62,7 +62,7 @@ func (d *Device) Restore(from snapshot.Schema, dec *snapshot.Decoder) error {
 	return nil
 }
 
-// trimZeros cuts off the zeros at the end, fast enough for each checkpoint.
+// trimZeros cuts off trailing zeros. It compares 128 bytes at a time, since it runs at each checkpoint.
 func trimZeros(p []byte) []byte {
 	var zeros [128]byte
 	for bytes.HasSuffix(p, zeros[:]) {

@@ -19,7 +19,7 @@ const (
 
 // coalescing is the state of a queue that batches its notifications.
 type coalescing struct {
-	turns atomic.Int32  // since the last halt, up to busyTurns
+	turns atomic.Int32  // counts the turns since the last halt, up to busyTurns
 	timer devices.Timer // made at its first use; Queue.serving guards it
 }
 

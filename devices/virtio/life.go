@@ -23,7 +23,7 @@ type Aborter interface{ Abort() }
 // to be kept.
 type Recaller interface{ Recall() }
 
-// Freezer is a Model that can keep its chains during a checkpoint; see block.Freezer. If Freeze returns
+// A Freezer is a Model that can keep its chains in flight during a checkpoint; see block.Freezer. If Freeze returns
 // true, it has called keep for each of them.
 type Freezer interface {
 	Freeze(keep func(*Chain)) bool
@@ -140,8 +140,8 @@ func (d *Device) Pause(ctx context.Context) error {
 	return nil
 }
 
-// freeze reports whether the Model keeps its chains during this pause. A reset must end first, since
-// it cannot be saved.
+// freeze asks the Model to keep its chains during this pause, and reports whether it does. It does not ask during a
+// reset, which has to end first since it cannot be saved.
 func (d *Device) freeze() bool {
 	d.mu.Lock()
 	resetting := d.resetting
@@ -182,7 +182,7 @@ func (d *Device) drain(ctx context.Context) error {
 		case <-d.drained:
 		case <-late:
 			d.abort()
-			late = nil // it misses a request that is between two layers of a disk
+			late = nil // abort again later: an abort misses a request that is between two layers of a disk
 		case <-ctx.Done():
 			return fmt.Errorf("requests are still under way: %w", ctx.Err())
 		}

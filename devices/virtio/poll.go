@@ -2,10 +2,11 @@ package virtio
 
 import "ringo/devices/dma"
 
-// Adaptive polling. A driver with many independent requests notifies for each, and each time its vCPU exits. So
-// after a notification that vCPU may turn notifications off and poll the queue, for as long as it runs. That pays
-// if a poll finds the work of several notifications. It only delays a driver that waits for each answer, so after
-// each attempt that did not pay, twice as many notifications pass before the next.
+// Adaptive polling. A driver with many independent requests notifies for each of them, and each notification is an
+// exit. So after a notification the vCPU may turn notifications off, and poll the queue for as long as it runs.
+//
+// Polling pays if one poll finds the work of several notifications. For a driver that waits for each answer it only
+// adds delay. So after each attempt that did not pay, twice as many notifications pass before the next attempt.
 //
 // A vCPU ends its polling before it does anything else in Go, so a paused device has notifications on.
 
@@ -16,7 +17,7 @@ type polling struct {
 	hooks   *dma.Polled // nil unless the queue may be polled
 	awaited bool        // the driver may be waiting for the chains
 	on      bool
-	paid    bool // in this attempt
+	paid    bool // some poll of this attempt has paid
 	taken   int  // chains since the last notification or poll
 	batch   int  // chains of the notification that began the attempt
 	skip    int  // notifications until the next attempt
@@ -67,7 +68,7 @@ func (q *Queue) beginPolling() bool {
 
 func (q *Queue) poll(last bool) (more bool) {
 	p := &q.polling
-	if !q.Begin() { // the device is paused, and serves its queues when it resumes
+	if !q.Begin() { // the device cannot run now; whatever lets it run again also serves its queues
 		q.serving.Lock()
 		defer q.serving.Unlock()
 		p.end()
@@ -75,7 +76,7 @@ func (q *Queue) poll(last bool) (more bool) {
 	}
 	defer q.endServe()
 	p.taken = 0
-	q.device.model.Serve(q) // and arms the ring
+	q.device.model.Serve(q) // this also arms the ring
 	pays := p.taken >= 2*p.batch
 	p.paid = p.paid || pays
 	if more = pays && !last && q.suppress(allEntries); !more {

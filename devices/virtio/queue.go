@@ -64,7 +64,7 @@ type Queue struct {
 	waiting  atomic.Int32 // kept and again
 	requeued atomic.Bool  // the next deferred turn takes what is kept
 
-	frozen []*Chain // that the Model keeps during this pause
+	frozen []*Chain // the chains that the Model keeps during this pause
 
 	coalescing coalescing
 }

@@ -8,7 +8,7 @@ import (
 	"ringo/snapshot"
 )
 
-// The registers have 32 bits. Other accesses read 0, and write nothing.
+// The registers have 32 bits. An access of another size reads 0, and writes nothing.
 const (
 	RegControl   = 0  // 1 while it runs; a start begins a countdown
 	RegTimeout   = 4  // ticks of a countdown
@@ -24,8 +24,8 @@ const (
 	firstTimeout           = 60
 )
 
-// Watchdog is the device. It counts ticks and not the clock's time, which leaps after a pause or a
-// restore: the guest has not run then.
+// Watchdog is the device. It counts ticks instead of reading the clock. The clock leaps after a pause or a restore, and
+// the guest had no chance to feed the watchdog in that time.
 type Watchdog struct {
 	devices.Passive
 
@@ -39,7 +39,7 @@ type Watchdog struct {
 	nextTick         time.Duration // while it runs
 }
 
-// New makes a stopped watchdog. It stops again when it expires, and calls onExpiry without a lock.
+// New returns a stopped watchdog. When it expires, it stops again and calls onExpiry, with no lock held.
 func New(clock devices.Clock, onExpiry func()) *Watchdog {
 	w := &Watchdog{clock: clock, onExpiry: onExpiry}
 	w.timer = clock.NewTimer(w.tick)
@@ -50,7 +50,7 @@ func New(clock devices.Clock, onExpiry func()) *Watchdog {
 // Name is "watchdog".
 func (w *Watchdog) Name() string { return "watchdog" }
 
-// Reset stops it, so that firmware has all the time that it needs.
+// Reset stops the watchdog, so that the firmware has all the time that it needs.
 func (w *Watchdog) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

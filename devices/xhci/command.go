@@ -69,7 +69,7 @@ func (c *Controller) enableSlot() (id uint8, code uint32) {
 	return 0, codeNoSlots
 }
 
-// input is an input context, up to the last endpoint that the controller can have.
+// input is an input context. It has room for the highest endpoint that the controller supports.
 type input struct {
 	drop, add uint32 // a bit for each entry
 	entries   [maxEndpoint + 1]contextEntry
@@ -163,7 +163,7 @@ func (c *Controller) endpointCommand(id uint8, t *trb) uint32 {
 	case kind == typeResetEndpoint && e.state == endpointHalted:
 	case kind == typeSetDequeue && e.state == endpointStopped:
 		e.ring, e.progress = ringOf(t.parameter), progress{}
-	case kind == typeStopEndpoint && e.job != nil: // the driver must learn how far it has got
+	case kind == typeStopEndpoint && e.job != nil: // the driver must learn how far the transfer has got
 		e.job.cancel()
 		c.host.stopping = true
 		return codePending

@@ -21,7 +21,7 @@ func (c *Controller) writeInterrupter(off uint64, v uint32) {
 	switch off {
 	case regManagement:
 		c.management = c.management&^v&interruptPending | v&interruptEnabled
-	case regModeration: // a pointer makes few events, and the host's controller moderates the others
+	case regModeration: // ignored: a tablet causes few events, and the host's controller moderates the others
 		c.moderation = v
 	case regTableSize:
 		c.tableSize = v & 0xFFFF
@@ -52,7 +52,7 @@ func (c *Controller) openSegment() bool {
 	return c.length != 0
 }
 
-// hasRoom reports whether the ring takes n more events, or is at least half empty.
+// hasRoom reports whether the ring has room for n more events, or is at least half empty.
 func (i *interrupter) hasRoom(n int) bool {
 	if i.length == 0 {
 		return true

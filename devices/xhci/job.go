@@ -12,11 +12,11 @@ import (
 // Bounds of the work for one job.
 const (
 	maxJobTRBs = 64
-	maxSkipped = 4096 // TRBs in a row that transfer nothing
+	maxSkipped = 4096 // consecutive TRBs that transfer nothing
 )
 
-// job is a transfer on the host: a control transfer, or the next part of a transfer descriptor (TD). Its
-// TRBs stay on the ring until it has ended.
+// A job is one transfer on the host: a control transfer, or the next part of a transfer descriptor (TD). Its TRBs stay
+// on the ring until it has ended.
 type job struct {
 	slot, index uint8
 	trbs        int
@@ -31,9 +31,9 @@ type job struct {
 
 // progress is how far an endpoint has got in its current TD.
 type progress struct {
-	offset      uint32 // bytes of the TRB at the dequeue pointer
+	offset      uint32 // bytes transferred of the TRB at the dequeue pointer
 	sum         uint32 // bytes since the last event data TRB
-	short, told bool   // a short packet has ended the TD, and has had its event
+	short, told bool   // short: a short packet has ended the TD; told: its event is posted
 }
 
 func (t *trb) hasData() bool { return t.kind() == typeNormal || t.kind() == typeData }
@@ -75,8 +75,8 @@ func (p *passthrough) start(id, index uint8) {
 	}
 }
 
-// gather reads the TRBs of the next job without consuming them, and returns its length. A part of a TD
-// consists of whole packets, so that the device sees one transfer.
+// gather reads the TRBs of the next job without consuming them, and returns the job's length. If a job covers only a
+// part of a TD, it consists of whole packets, so that the device sees one transfer.
 func (p *passthrough) gather(e *endpoint, control bool, limit uint32, trbs []trb) (_ []trb, length, code uint32) {
 	for position, offset := e.ring, e.offset; len(trbs) < maxJobTRBs && length <= limit; offset = 0 {
 		if !p.running() {
@@ -131,17 +131,17 @@ func (p *passthrough) fetch(data []byte, trbs []trb, offset uint32) {
 	}
 }
 
-// finish consumes the TRBs of a job as far as it has got. It reads them again: a driver that has changed
-// them meanwhile harms only its own data.
+// finish consumes as many of a job's TRBs as it has transferred. It reads the TRBs again, which is safe: a driver that
+// has changed them meanwhile harms only its own data.
 func (p *passthrough) finish(j *job) {
 	e := &p.slots[j.slot-1].endpoints[j.index]
 	e.job = nil
 	control, canceled := j.index == controlEndpoint, errors.Is(j.err, context.Canceled)
-	if control && canceled { // it starts anew
+	if control && canceled { // a control transfer cannot resume, so it starts again
 		return
 	}
 	data := j.data[:j.n]
-	if j.err != nil && !canceled && j.n == len(j.data) { // the error needs a TRB of this job
+	if j.err != nil && !canceled && j.n == len(j.data) { // the error must be reported at a TRB of this job
 		data = nil
 	}
 	endsShort := j.err == nil && (control || j.n < len(j.data))
@@ -201,7 +201,7 @@ func (p *passthrough) skip(id, index uint8) {
 	}
 }
 
-// halt reports an error at the dequeue pointer.
+// halt halts an endpoint, and reports the error at its dequeue pointer.
 func (p *passthrough) halt(id, index uint8, code uint32) {
 	s := &p.slots[id-1]
 	e := &s.endpoints[index]

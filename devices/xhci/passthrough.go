@@ -11,16 +11,17 @@ import (
 	"ringo/memory"
 )
 
-// ErrAssigned is part of the error for what a VM with USB devices of the host cannot do.
+// ErrAssigned says that an operation is impossible for a VM with USB devices of the host.
 var ErrAssigned = errcode.Conflict.New("a VM with an assigned USB device cannot do that", "")
 
 const (
-	// bufferBytes is what the transfers in flight may take before further ones get only smallBuffer.
+	// bufferBytes is the memory for the data of all transfers in flight. Beyond that, each further transfer gets only
+	// smallBuffer.
 	bufferBytes = 1 << 20
 	smallBuffer = usbdev.MaxControl
-	jobBytes    = 8 << 10 // the stack of its goroutine
+	jobBytes    = 8 << 10 // the stack of a job's goroutine
 
-	// PassthroughMemory is the worst-case heap of a controller of NewPassthrough.
+	// PassthroughMemory is the most heap that a controller from NewPassthrough uses.
 	PassthroughMemory = bufferBytes + slots*(maxEndpoint+1)*(smallBuffer+jobBytes)
 )
 
@@ -31,15 +32,15 @@ type passthrough struct {
 	log        func(format string, args ...any)
 
 	devices     [usbdev.MaxDevices]usbdev.Device // as the ports show them
-	jobs        []*job                           // at most one for each endpoint, even over resets
+	jobs        []*job                           // at most one for each endpoint, even across resets
 	buffered    int                              // bytes of their data
-	blocked     bool                             // one that has ended waits for the driver
-	stopping    bool                             // a Stop Endpoint command waits for one
+	blocked     bool                             // a job has ended, and waits until the driver can take its events
+	stopping    bool                             // a Stop Endpoint command waits for a job to end
 	nextWarning time.Duration
 }
 
-// NewPassthrough makes a halted controller for the devices of an assignment, which stays the caller's.
-// It has no tablet, and its state cannot be saved.
+// NewPassthrough returns a halted controller for the devices of an assignment. The caller still owns the assignment.
+// The controller has no tablet, and its state cannot be saved.
 func NewPassthrough(mem memory.Guest, clock devices.Clock, a usbdev.Assignment, log func(format string, args ...any)) *Controller {
 	c := newController("xhci-passthrough", mem, clock, usbdev.MaxDevices)
 	c.host = &passthrough{Controller: c, assignment: a, log: log}
@@ -60,8 +61,8 @@ func (p *passthrough) warn(format string, args ...any) {
 // wake schedules service. It needs no lock.
 func (p *passthrough) wake() { p.timer.Reset(0) }
 
-// service tells the guest what has happened on the host. It is a timer's function, so a paused VM's
-// memory stays untouched.
+// service tells the guest what has happened on the host. It runs as the function of a VM's timer, so it never touches
+// the memory of a paused VM.
 func (p *passthrough) service() {
 	p.lock()
 	defer p.unlock()
@@ -109,7 +110,7 @@ func (p *passthrough) updatePorts() {
 	}
 }
 
-// portOf returns that of a socket's two ports at which a device appears.
+// portOf returns the port at which a device appears: its socket's port for USB 2, or the one for USB 3.
 func (p *passthrough) portOf(socket int, d usbdev.Device) int {
 	if d.Speed() == usbdev.Super {
 		socket += p.sockets
@@ -117,7 +118,7 @@ func (p *passthrough) portOf(socket int, d usbdev.Device) int {
 	return socket + 1
 }
 
-// deviceAt returns the device at a port of any number, or nil.
+// deviceAt returns the device at a port, or nil. The port number need not be valid.
 func (p *passthrough) deviceAt(port int) usbdev.Device {
 	for socket, d := range p.devices {
 		if d != nil && p.portOf(socket, d) == port {
@@ -127,7 +128,7 @@ func (p *passthrough) deviceAt(port int) usbdev.Device {
 	return nil
 }
 
-// resetDevices follows a reset of the controller.
+// resetDevices resets and reconnects all devices after a reset of the controller.
 func (p *passthrough) resetDevices() {
 	for socket, d := range p.devices {
 		if d != nil {
@@ -139,7 +140,7 @@ func (p *passthrough) resetDevices() {
 	p.wake()
 }
 
-// review follows each change by the driver. It cancels the jobs whose endpoints are gone.
+// review runs after each change by the driver. It cancels the jobs whose endpoints are gone.
 func (p *passthrough) review() {
 	for _, j := range p.jobs {
 		if !p.isCurrent(j) {

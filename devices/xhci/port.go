@@ -32,7 +32,7 @@ const (
 	linkResume   = 15
 )
 
-// portStatus is PORTSC after a device has connected, or with the speed 0 disconnected. Only a port of USB 3
+// portStatus returns PORTSC after a device has connected. Speed 0 means that it has disconnected. Only a USB 3 port
 // enables itself.
 func portStatus(speed usbdev.Speed) uint32 {
 	v := portPower | portConnected | portConnectChanged | uint32(speed)<<portSpeedShift

@@ -106,7 +106,7 @@ func (c *Controller) next(r *ring) (t trb, ok bool) {
 	return t, false
 }
 
-// peek returns an endpoint's next TRB, and moves its dequeue pointer past the links before that.
+// peek returns an endpoint's next TRB. It moves the dequeue pointer past any link TRBs before that TRB.
 func (c *Controller) peek(e *endpoint) (t trb, ok bool) {
 	position := e.ring
 	if t, ok = c.next(&position); ok {

@@ -41,11 +41,11 @@ type endpoint struct {
 
 	// These are not saved: the tablet completes a descriptor at once.
 	progress
-	packet uint32 // its maximum size
+	packet uint32 // the endpoint's maximum packet size
 	job    *job   // in flight
 }
 
-// endpoint finds one by its index; nil if that is out of range.
+// endpoint returns the endpoint with an index, or nil if the index is out of range.
 func (s *slot) endpoint(index uint8) *endpoint {
 	if index == 0 || index > maxEndpoint {
 		return nil
@@ -53,7 +53,7 @@ func (s *slot) endpoint(index uint8) *endpoint {
 	return &s.endpoints[index]
 }
 
-// dataEndpoints has a bit for each index that Configure Endpoint can add.
+// dataEndpoints returns a mask of the endpoint indices that Configure Endpoint can add.
 func (c *Controller) dataEndpoints() uint32 {
 	if c.host != nil {
 		return ^uint32(3)
@@ -61,7 +61,7 @@ func (c *Controller) dataEndpoints() uint32 {
 	return 1 << reportEndpoint
 }
 
-// dropEndpoints disables those with a bit in a mask.
+// dropEndpoints disables the endpoints whose bits are set in a mask.
 func (c *Controller) dropEndpoints(s *slot, mask uint32) {
 	for index := range uint8(len(s.endpoints)) {
 		if mask&c.dataEndpoints()>>index&1 != 0 {

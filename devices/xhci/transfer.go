@@ -110,8 +110,8 @@ func (c *Controller) complete(id, index uint8, td []trb, data []byte) {
 	}
 }
 
-// retire posts the event that a consumed TRB asks for (xHCI section 4.10.1). After a short packet one event
-// tells of it, and then only event data follows.
+// retire posts the event that a consumed TRB asks for (xHCI section 4.10.1). A short packet is reported by one event.
+// After it, only event data TRBs cause events in this TD.
 func (c *Controller) retire(id, index uint8, t *trb) {
 	const maxSum = 1<<24 - 1
 	e := c.slots[id-1].endpoint(index)

@@ -15,10 +15,10 @@ type Controller struct {
 	function pci.Function
 	memory   memory.Guest
 	clock    devices.Clock
-	timer    devices.Timer // delivers the tablet's reports, or the results of host
-	// Each socket has a port of USB 2 and one of USB 3. Those of USB 2 come first.
+	timer    devices.Timer // delivers the tablet's reports, or the results of the host's devices
+	// Each socket has one port for USB 2 and one for USB 3. The USB 2 ports are numbered first.
 	sockets int
-	host    *passthrough // nil: it has the tablet
+	host    *passthrough // nil for a controller with the tablet
 
 	pointer pointer
 

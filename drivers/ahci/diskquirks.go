@@ -17,12 +17,12 @@ const (
 	noTrim
 	shortTransfers // it fails commands of more than 1024 sectors
 	shortTrims     // it hangs in a TRIM of more than 128 MiB
-	vendor197      // that attribute does not count unreadable sectors
+	vendor197      // attribute 197 does not count unreadable sectors
 	vendor198
 )
 
-// quirkyDisks has patterns of model and firmware, separated by bars. The facts are those of Linux 6.12's
-// libata and of smartmontools' drive database.
+// quirkyDisks lists patterns for the model and the firmware, with alternatives separated by bars. The facts come from
+// libata in Linux 6.12, and from the drive database of smartmontools.
 var quirkyDisks = []struct {
 	models, firmware string
 	quirks           diskQuirks
@@ -43,7 +43,7 @@ var quirkyDisks = []struct {
 	{"OCZ?AGILITY|OCZ?ONYX|OCZ?VERTEX|OCZ?VERTEX-TURBO|CRUCIAL_CT*M225|Corsair CSSD-V*GB2|Patriot?Torqx*", "*", vendor197 | vendor198},
 }
 
-// quirksOf returns those of the disk with this IDENTIFY data.
+// quirksOf returns the quirks of the disk with the given IDENTIFY data.
 func quirksOf(id []byte) (q diskQuirks) {
 	for _, d := range quirkyDisks {
 		if matchesAny(d.models, text(id[54:94])) && matchesAny(d.firmware, text(id[46:54])) {

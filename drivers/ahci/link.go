@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Time limits of a port. The last three are what Linux's libata grants over its attempts.
+// Time limits of a port. The last three equal what Linux's libata allows over all its attempts.
 const (
 	presenceTime = 20 * time.Millisecond // for a device to answer COMRESET; SATA allows 10 ms
 	linkTime     = time.Second           // for the link to come up after that
 	readyTime    = 10 * time.Second      // for a spinning disk to get ready
-	spinUpTime   = time.Minute           // for one that may be at rest
+	spinUpTime   = time.Minute           // for a disk that may be spun down
 	commandTime  = 30 * time.Second      // for IDENTIFY DEVICE and READ LOG EXT
 	flushTime    = time.Minute           // for FLUSH CACHE EXT and STANDBY IMMEDIATE
 

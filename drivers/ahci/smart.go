@@ -41,7 +41,7 @@ const (
 	attributeOffline     = 198
 )
 
-// attributes names the common ones. Only the low bytes of their raw values hold the count or the temperature.
+// attributes names the common SMART attributes. Only the low bytes of a raw value hold the count or the temperature.
 var attributes = map[uint8]struct {
 	name  string
 	bytes int
@@ -53,7 +53,8 @@ var attributes = map[uint8]struct {
 	199: {"crc-errors", 4},
 }
 
-// parseAttribute reads an entry of the table of attributes. vendors says that the disk gives it a meaning of its own.
+// parseAttribute reads one entry of the table of attributes. vendors says that the disk gives this attribute a meaning
+// of its own.
 func parseAttribute(entry []byte, vendors bool) block.Attribute {
 	const rawBytes = 6
 	a, known := attributes[entry[0]]

@@ -17,10 +17,10 @@ type Disk struct {
 	shift   uint8
 	closed  atomic.Bool
 	onClose func()
-	meters  []paddedMeter // by queue, whose lock protects each
+	meters  []paddedMeter // one for each queue, protected by that queue's lock
 }
 
-// paddedMeter shares no cache line with that of another queue.
+// paddedMeter keeps the meters of different queues in different cache lines.
 type paddedMeter struct {
 	block.Meter
 	_ [64]byte

@@ -14,7 +14,7 @@ const (
 	abortTicks = 30
 )
 
-// timeout returns the age at which an operation's command is aborted. The values are those of Linux's sd.
+// timeout returns the age at which an operation's command is aborted. Linux's sd uses the same values.
 func (o *operation) timeout() uint32 {
 	switch {
 	case o.r.Op == block.WriteZeroes:

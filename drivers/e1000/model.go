@@ -56,8 +56,8 @@ func features(d *pci.Device) ether.Features {
 	return ether.Features{Checksum: true, TCP4: cuts, TCP6: cuts && !is8254x(d), MTU: nicio.MaxMTU}
 }
 
-// shortestFrame is the length to which the driver pads. As in Linux, the cards for PCI Express pad the rest
-// themselves: an emulated one may take a driver's padding for payload, and send a wrong TCP checksum.
+// shortestFrame returns the length to which the driver pads a frame. As in Linux, the PCI Express cards do most of the
+// padding themselves. An emulated card may take the driver's padding for payload, and send a wrong TCP checksum.
 func shortestFrame(d *pci.Device) int {
 	if is8254x(d) {
 		return 60

@@ -32,7 +32,7 @@ func Devices(t *Text, all []*pci.Device) {
 	}
 }
 
-// Names returns vendor and product of each device in words, as far as they are known.
+// Names returns the names of each device's vendor and product, as far as they are known.
 func Names(all []*pci.Device) map[pci.Address]string {
 	var ids []pcinames.ID
 	for _, d := range all {

@@ -33,7 +33,8 @@ func System(smbios []byte) (model, serial string) {
 	return strings.Join(stringsAt(smbios, 1, 4, 5), " "), strings.Join(stringsAt(smbios, 1, 7), "")
 }
 
-// stringsAt returns the strings that some fields of the first structure of a type refer to.
+// stringsAt finds the first SMBIOS structure of a type, and returns the strings to which its fields at the given
+// offsets refer.
 func stringsAt(smbios []byte, kind byte, offsets ...int) (words []string) {
 	fields, texts := structure(smbios, kind)
 	for _, at := range offsets {

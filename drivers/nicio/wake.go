@@ -2,11 +2,12 @@ package nicio
 
 // Waker is Hardware with Wake-on-LAN.
 type Waker interface {
-	// ArmWake puts a silenced card into the low-power state in which it signals a magic packet.
+	// ArmWake puts a stopped card into the low-power state in which a magic packet wakes the machine.
 	ArmWake()
 }
 
-// ArmWake closes a card that has Wake-on-LAN, and arms that for the machine's power-off.
+// ArmWake prepares a card for the machine's power-off. If it supports Wake-on-LAN, ArmWake closes the card and enables
+// that.
 func (c *Card) ArmWake() {
 	if w, ok := c.hw.(Waker); ok {
 		_ = c.Close() // it cannot fail

@@ -5,8 +5,8 @@ import "time"
 const (
 	// watchEvery is how often the card is looked at without an interrupt.
 	watchEvery = time.Second
-	// patience is how many times in a row nothing may have left a card that has
-	// something to send. Linux's drivers allow 5 s too.
+	// patience is for how many consecutive checks a card may send nothing although it has frames queued. That makes 5
+	// s, as in Linux's drivers.
 	patience = 5
 )
 

@@ -16,10 +16,11 @@ type admin struct {
 }
 
 const (
-	// adminPatience is how long an admin command may take, and shutdownTime a shutdown. Linux grants as much.
+	// adminPatience is how long an admin command may take, and shutdownTime how long a shutdown may take. Linux allows
+	// the same.
 	adminPatience = time.Minute
 	shutdownTime  = time.Minute
-	// abortTime is shorter, since a VM that pauses waits for it.
+	// abortTime is the limit for an Abort command. It is shorter, since a VM that is being paused waits for it.
 	abortTime = 10 * time.Second
 )
 

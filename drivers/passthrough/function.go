@@ -139,7 +139,7 @@ func (f *function) Recover() bool {
 		return false
 	}
 	f.Restore(f.state)
-	_ = f.SetInterrupts(passthrough.NoInterrupts) // which cannot fail
+	_ = f.SetInterrupts(passthrough.NoInterrupts) // turning them off cannot fail
 	return true
 }
 

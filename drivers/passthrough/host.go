@@ -133,7 +133,7 @@ func (h *Host) Devices() []passthrough.Device {
 			Address: d.Address.String(), Vendor: d.Vendor, Product: d.Product, Class: d.Class, Group: d.group, Reset: d.reset,
 			Driver: d.nativeDriver(), Owner: h.owners[d.group], Refusal: h.refusal(d, false), DriverVMRefusal: h.refusal(d, true),
 		}
-		if hostUse(d) != "" { // beside a driver VM
+		if hostUse(d) != "" { // the host still uses it, beside a driver VM
 			all[i].Owner = ""
 		}
 		if d.SRIOV != nil {
@@ -225,7 +225,8 @@ func (h *Host) release(a *assignment, broken error) {
 	}
 }
 
-// members returns the devices of the groups of an assignment. A driver VM leaves alone those that it can.
+// members returns the devices in the IOMMU groups of an assignment. For a driver VM it omits the devices that are
+// separable from the assigned functions.
 func (h *Host) members(a *assignment) (all []*device) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

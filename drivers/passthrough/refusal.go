@@ -27,7 +27,7 @@ func (h *Host) refusal(d *device, driverVM bool) string {
 		case other.group != d.group:
 		case other.broken != nil:
 			return fmt.Sprintf("restart the node: %v", other.broken)
-		case driverVM && !d.inseparable(other): // it serves the node, which would otherwise lack the card
+		case driverVM && !d.inseparable(other): // a driver VM serves the node, which would otherwise lack the card
 		case use != "" && other != d:
 			return fmt.Sprintf("%v is in its isolation group, and %s; try another slot", other.Address, use)
 		case other.family != nil && !driverVM:
@@ -41,8 +41,8 @@ func (h *Host) refusal(d *device, driverVM bool) string {
 	return hostUse(d) // last, since node.pci can take it from its driver
 }
 
-// inseparable reports whether whoever has d also has another device of its group: d's reset reaches that, or
-// the IOMMU cannot tell them apart.
+// inseparable reports whether whoever gets d also controls another device of its group. That is so if d's reset reaches
+// the other device, or if the IOMMU cannot tell the two apart.
 func (d *device) inseparable(other *device) bool {
 	theirs := other.Requesters()
 	return slices.Contains(d.bus, other) || slices.ContainsFunc(d.Requesters(), func(r uint16) bool { return slices.Contains(theirs, r) })

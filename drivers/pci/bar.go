@@ -40,7 +40,7 @@ func (d *Device) BAR(i int) (BAR, error) {
 		return BAR{}, fmt.Errorf("%v does not answer", d)
 	case !implemented:
 		return BAR{}, fmt.Errorf("%v: base address register %d: %w", d, i, ErrAbsent)
-	case b.Ports && !validPort(b.Addr): // a server has too few ports for all slots, and drivers prefer memory
+	case b.Ports && !validPort(b.Addr): // common on a server, which has too few I/O ports for all slots; drivers prefer memory
 		return b, fmt.Errorf("%v: the firmware gave base address register %d no address: %w", d, i, ErrAbsent)
 	case b.Addr == 0:
 		return b, fmt.Errorf("%v: the firmware gave base address register %d no address", d, i)
@@ -50,8 +50,8 @@ func (d *Device) BAR(i int) (BAR, error) {
 
 func validPort(addr uint64) bool { return addr != 0 && addr <= 0xffff }
 
-// decoding returns the command bits that enable the BARs. Ports without an address stay off: they would
-// answer in the place of the chip set's.
+// decoding returns the command bits that enable the BARs. I/O ports stay off if a BAR for them has no address, since
+// the device would then answer at the chip set's ports.
 func (d *Device) decoding() uint16 {
 	for i := uint32(0); i < nBARs; i++ {
 		switch low := d.Config.Load32(regBAR0 + 4*i); {

@@ -18,7 +18,7 @@ const (
 	bridgeOld                       // of PCI: it speaks for itself
 )
 
-// kindOf reads the kind from the PCI Express capability. way are the bridges above d.
+// kindOf reads a bridge's kind from its PCI Express capability. way lists the bridges above d.
 func kindOf(d *Device, way []Bridge) bridgeKind {
 	switch kind, express := d.expressType(); {
 	case !express && hidesExpress(d) && len(way) > 0 && way[len(way)-1].kind == bridgePort:

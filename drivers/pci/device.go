@@ -92,7 +92,7 @@ func (d *Device) Enable() {
 // bridge returns access to the configuration space of one of d.Bridges.
 func (d *Device) bridge(b Bridge) *Device { return bridgeAt(d.m, b.Address) }
 
-// port returns the last of d.Bridges.
+// port returns the bridge directly above d.
 func (d *Device) port() *Device { return d.bridge(d.Bridges[len(d.Bridges)-1]) }
 
 func bridgeAt(m Machine, a Address) *Device {

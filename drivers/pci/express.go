@@ -88,8 +88,8 @@ func (d *Device) acceptsLTR() bool {
 	return c != 0 && d.Config.Load16(c+expressFlags)&15 >= 2 && d.Config.Load16(c+expressDevCtl2)&devCtl2LTR != 0
 }
 
-// PrepareLink applies the workarounds that a driver in a VM cannot, since it sees neither the link nor the
-// root port. Many drivers turn link power management off for their cards: igc, e1000e, r8169, mpt3sas.
+// PrepareLink applies the workarounds that a driver in a VM cannot apply, since it sees neither the link nor the root
+// port. For example, igc, e1000e, r8169 and mpt3sas turn link power management off for their cards.
 func (d *Device) PrepareLink() {
 	if d.PF != nil || len(d.Bridges) == 0 {
 		return
@@ -105,8 +105,8 @@ func (d *Device) PrepareLink() {
 	}
 }
 
-// Tune takes from values of Device Control and Device Control 2 what concerns the function alone: the size
-// of its read requests, its completion timeout, and relaxed ordering if s allows that.
+// Tune applies a guest's values of Device Control and Device Control 2, as far as they concern only this function.
+// These are the size of its read requests, its completion timeout, and relaxed ordering if s has that enabled.
 func (d *Device) Tune(s *State, control, control2 uint16) {
 	const largest = 5 << 12 // 4 KiB
 	size := max(min(control&devCtlReadSize, largest), s.control&devCtlPayload<<7)

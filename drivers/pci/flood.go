@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The nucleus limits the rate of interrupts. A device that is at that limit for floodTime of a floodInterval
-// is logged, once in floodSilence.
+// The nucleus limits the rate of interrupts. A device is logged if it is at that limit for floodTime within one
+// floodInterval. It is logged at most once in floodSilence.
 const (
 	floodInterval = 10 * time.Second
 	floodTime     = 3 * time.Second
@@ -23,20 +23,20 @@ type floodWatch struct {
 
 type flood struct {
 	messages []Message
-	limited  time.Duration // in this interval
+	limited  time.Duration // time at the limit in this interval
 	driver   string
 	logged   time.Time
 }
 
-// collect adds what the messages have counted.
+// collect adds the time that the device's interrupts have spent at their limit.
 func (f *flood) collect() {
 	for _, m := range f.messages {
 		f.limited += m.Limited()
 	}
 }
 
-// WatchFloods has the interrupts of some devices and their virtual functions checked until stop is closed.
-// None of them has interrupts yet.
+// WatchFloods checks the interrupts of some devices and their virtual functions for floods, until stop is closed. Call
+// it before any of them has interrupts.
 func WatchFloods(devices []*Device, log func(string), stop <-chan struct{}) {
 	w := &floodWatch{devices: map[*Device]*flood{}}
 	for _, d := range devices {

@@ -15,8 +15,8 @@ const (
 	strapNoPeers = 3 << 8
 )
 
-// pchRegisters returns the registers of a root port's chip set, or nil if it is no such port or the
-// firmware hides them.
+// pchRegisters returns the registers of a root port's chip set. It returns nil if d is not a root port of such a chip
+// set, or if the firmware hides the registers.
 func (d *Device) pchRegisters() Registers {
 	if kind, _ := d.expressType(); kind != typeRootPort || !pchPort(d) {
 		return nil

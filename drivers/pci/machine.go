@@ -63,9 +63,9 @@ func Attend(i Interrupt, f func() (more bool)) {
 type Message interface {
 	Interrupt
 	Message() (addr uint64, data uint32)
-	// SetAssigned gives it the rate limit of a device that a VM controls.
+	// SetAssigned gives the interrupt the rate limit for a device that a VM controls.
 	SetAssigned()
-	// Limited returns for how long it was at its rate limit since the last call.
+	// Limited returns how long the interrupt has been at its rate limit since the last call.
 	Limited() time.Duration
 }
 

@@ -30,14 +30,15 @@ func byRange(vendor uint16, ranges []idRange) match {
 
 // Isolation.
 var (
-	// wideACS: the root ports of Intel's 100 and 200 series have ACS registers of 32 bits.
+	// wideACS matches the root ports of Intel's 100 and 200 series, whose ACS registers have 32 bits.
 	wideACS = byRange(vendorIntel, []idRange{{0x9d10, 0x9d1b}, {0xa110, 0xa11f}, {0xa167, 0xa16a}, {0xa290, 0xa29f}, {0xa2e7, 0xa2ee}})
-	// pchPort: those of the 5 to 9 series, C600 and C610 have the chip set's own registers instead of ACS.
+	// pchPort matches the root ports of Intel's 5 to 9 series, C600 and C610. They have registers in the chip set
+	// instead of ACS.
 	pchPort = byRange(vendorIntel, []idRange{
 		{0x1c10, 0x1c1f}, {0x1d10, 0x1d1e}, {0x1e10, 0x1e1f}, {0x3b42, 0x3b51}, {0x8c10, 0x8c1f}, {0x8c90, 0x8c9e},
 		{0x8d10, 0x8d1e}, {0x9c10, 0x9c1b}, {0x9c90, 0x9c9b},
 	})
-	// noPeerTraffic: NICs without ACS whose vendors state that no function reaches another.
+	// noPeerTraffic matches NICs without ACS whose vendors state that no function can reach another.
 	noPeerTraffic = anyOf(
 		ByID(vendorIntel,
 			0x105e, 0x105f, 0x1060, 0x10a7, 0x10a9, 0x10c6, 0x10c9, 0x10d6, 0x10d9, 0x10db, 0x10dd, 0x10e1, 0x10e6, 0x10e7, 0x10e8,
@@ -52,10 +53,10 @@ var (
 
 // Requester IDs.
 var (
-	// usesFunction1: SATA controllers that send DMA as function 1, whether or not that exists: Marvell's
-	// 88SE91xx and 88SE92xx, and HighPoint's and Plextor's products with these chips.
+	// usesFunction1 matches SATA controllers that send DMA as function 1, whether or not that function exists. These
+	// are Marvell's 88SE91xx and 88SE92xx, and HighPoint's and Plextor's products with these chips.
 	usesFunction1 = anyOf(byRange(0x1b4b, []idRange{{0x9100, 0x92ff}}), ByID(0x1103, 0x0642, 0x0645), ByID(0x1c28, 0x0122))
-	// hidesExpress: bridges from PCI Express to PCI without the capability that says so.
+	// hidesExpress matches bridges from PCI Express to PCI that lack the PCI Express capability.
 	hidesExpress = anyOf(ByID(vendorASMedia, 0x1080), ByID(0x10e3, 0x8113), ByID(0x1283, 0x8892, 0x8893), ByID(vendorIntel, 0x244e))
 )
 
@@ -67,18 +68,19 @@ func usesDevice1(d *Device) bool {
 
 // Resets.
 var (
-	// brokenFLR: functions that offer FLR, and hang with it, or hang the machine.
+	// brokenFLR matches functions that offer FLR, but then hang, or hang the machine.
 	brokenFLR = anyOf(ByID(vendorAMD, 0x1487, 0x148c, 0x149c, 0x1502, 0x17f0, 0x7901), ByID(vendorIntel, 0x1502, 0x1503), ByID(0x14c3, 0x0616, 0x7925))
-	// brokenBusReset: the same for a reset of their bus.
+	// brokenBusReset matches functions that do not survive a reset of their bus.
 	brokenBusReset = anyOf(
 		ByID(vendorASMedia, 0x1164), ByID(0x168c, 0x0030, 0x0032, 0x0033, 0x0034, 0x003c, 0x003e), ByID(0x17cb, 0x0308, 0x1103, 0x1107),
 		byRange(0x10de, []idRange{{0x2340, 0x237f}}),
 	)
-	// slowFLR: NVMe disks that never get ready if they are enabled within 250 ms after an FLR has ended.
+	// slowFLR matches NVMe disks that never become ready if they are enabled within 250 ms after an FLR.
 	slowFLR = anyOf(ByID(vendorIntel, 0x0953, 0x0a54), ByID(0x025e, 0xf1ac))
-	// disableBeforeFLR: Samsung's SM961 and PM961 may vanish if their NVMe controller is enabled at an FLR.
+	// disableBeforeFLR matches Samsung's SM961 and PM961, which may vanish if their NVMe controller is enabled at an
+	// FLR.
 	disableBeforeFLR = ByID(0x144d, 0xa804)
-	// activeDuringFLR: Chelsio's T4 hangs unless it can finish its DMA and its messages.
+	// activeDuringFLR matches Chelsio's T4, which hangs in an FLR unless it can finish its DMA and its messages.
 	activeDuringFLR = byRange(vendorChelsio, []idRange{{0x4000, 0x4fff}})
 )
 
@@ -89,10 +91,10 @@ func ignoresD3(d *Device) bool {
 
 // Transactions.
 var (
-	// msiNeedsINTx: Interrupt Disable stops the MSI of Broadcom's 5714, 5715 and 5780 too.
+	// msiNeedsINTx matches Broadcom's 5714, 5715 and 5780, on which Interrupt Disable also stops MSI.
 	msiNeedsINTx = ByID(vendorBroadcom, 0x1668, 0x1669, 0x166a, 0x166b, 0x1678, 0x1679)
-	// slowRelaxedOrdering: the root ports of Xeon E5 v3 and v4.
+	// slowRelaxedOrdering matches the root ports of Xeon E5 v3 and v4, which relaxed ordering slows down.
 	slowRelaxedOrdering = byRange(vendorIntel, []idRange{{0x2f01, 0x2f0e}, {0x6f01, 0x6f0e}})
-	// dropsAttributes: Chelsio's T5 does not copy the attributes of a request into its completion.
+	// dropsAttributes matches Chelsio's T5, which does not copy the attributes of a request into its completion.
 	dropsAttributes = byRange(vendorChelsio, []idRange{{0x5400, 0x54ff}})
 )

@@ -10,11 +10,13 @@ const (
 	resetTime = 100 * time.Millisecond // before a function may be accessed again
 	// readyTime is how long it may then take to answer. Linux grants as much.
 	readyTime = time.Minute
-	// selfResetTime is the same after a reset by a guest's driver; mlx4 grants as much.
+	// selfResetTime is how long a function may take to answer after a guest's driver has reset it. mlx4 allows the
+	// same.
 	selfResetTime = 2 * time.Second
 	drainTime     = 700 * time.Millisecond // for pending transactions, as in Linux
 	slowFLRTime   = 250 * time.Millisecond
-	// powerTime follows a change of the power state: the specification's 10 ms are too few for Ryzen's xHCI.
+	// powerTime is the pause after a change of the power state. The specification's 10 ms are too short for Ryzen's
+	// xHCI.
 	powerTime = 20 * time.Millisecond
 
 	capAdvanced     = 0x13   // conventional PCI's FLR; Linux: PCI_CAP_ID_AF
@@ -70,7 +72,7 @@ func (d *Device) FLR(s *State) error {
 	return d.recover(s, "a function-level reset")
 }
 
-// disableNVMe clears CC.EN, and waits for CSTS.RDY to follow for as long as CAP.TO says.
+// disableNVMe clears CC.EN, and waits until CSTS.RDY is clear too, for at most the time in CAP.TO.
 func (d *Device) disableNVMe() {
 	const capabilities, config, status, enableAndShutdown = 0, 0x14, 0x1c, 0xc001
 	r, err := d.Registers(0)
@@ -93,7 +95,7 @@ func poll(limit time.Duration, done func() bool) bool {
 	return true
 }
 
-// Drain is Disable, and gives the function time to complete the requests that it has begun.
+// Drain disables the function, and gives it time to complete the requests that it has begun.
 func (d *Device) Drain() {
 	d.Disable()
 	express, advanced := d.Capability(CapExpress), d.Capability(capAdvanced)
@@ -103,8 +105,8 @@ func (d *Device) Drain() {
 	})
 }
 
-// answers reports whether a reset is over. The vendor ID would not do: that reads as 1 while the function
-// asks for a retry.
+// answers reports whether the function answers again after a reset. The vendor ID would not show that, since it reads
+// as 1 while the function asks for a retry.
 func (d *Device) answers() bool { return d.Config.Load32(regCommand) != ^uint32(0) }
 
 // recover waits until the function answers after a reset, and restores it.
@@ -116,8 +118,8 @@ func (d *Device) recover(s *State, after string) error {
 	return nil
 }
 
-// Forgot reports whether the function has lost a State, as at a reset through its vendor's registers. It
-// waits for the end of such a reset.
+// Forgot reports whether the function has lost the state s, as it does in a reset through its vendor's registers. If
+// such a reset is still running, Forgot waits for its end.
 func (d *Device) Forgot(s *State) bool {
 	if !poll(selfResetTime, d.answers) {
 		return false
@@ -135,8 +137,8 @@ func (d *Device) Forgot(s *State) bool {
 // SurvivesBusReset reports whether the bridge above the function may reset it.
 func (d *Device) SurvivesBusReset() bool { return !brokenBusReset(d) }
 
-// muteSlot keeps a port from reporting that its link goes down, until the result is called. Firmware
-// that handles hot-plug would take the card for removed.
+// muteSlot keeps a port from reporting that its link goes down, until unmute is called. Otherwise firmware that handles
+// hot-plug would assume that the card was removed.
 func (d *Device) muteSlot() (unmute func()) {
 	const hasSlot = 1 << 8
 	c := d.Capability(CapExpress)

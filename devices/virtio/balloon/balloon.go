@@ -183,7 +183,7 @@ func (m *model) inflate(c *virtio.Chain) bool {
 	return done
 }
 
-// eachPage calls f with the pages whose numbers the chain holds, and spends work for each 256. It
+// eachPage calls f for each page whose number the chain holds. It charges work to the turn for every 256 pages, and
 // returns false if the turn ends first.
 func (m *model) eachPage(c *virtio.Chain, work int, f func(memory.GPA)) bool {
 	size := virtio.Len(c.Out) &^ 3

@@ -28,7 +28,8 @@ type Config struct {
 	Link  ether.Link // stays the caller's, who closes it after the device
 	MAC   ether.MAC
 	Pairs int // of queues, 1 to MaxPairs: one for each vCPU is best
-	// Coalesce batches the frames of a busy driver. It needs a pair for each vCPU, and calls of Halted.
+	// Coalesce batches the frames of a busy driver. The device then needs a queue pair for each vCPU, and Halted must
+	// be called when a vCPU halts.
 	Coalesce bool
 }
 

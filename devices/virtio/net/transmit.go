@@ -15,7 +15,7 @@ const sendBatch = 64
 // memory.
 const dynamicBatch = 16
 
-// With Config.Coalesce, a busy driver notifies for about so many bytes, or for so many frames.
+// With Config.Coalesce, a busy driver notifies after about coalesceBytes, or after coalesceFrames if that comes first.
 const (
 	coalesceBytes  = 192 << 10
 	coalesceFrames = 48

@@ -198,7 +198,7 @@ func (i *Interrupt) SetAssigned() { i.Assigned.Store(true) }
 // Limited implements pci.Message.
 func (i *Interrupt) Limited() time.Duration { return time.Duration(i.AtLimit.Swap(0)) }
 
-// LastMSI returns the interrupt that MSI has given last.
+// LastMSI returns the interrupt that MSI has returned last.
 func (m *Machine) LastMSI() *Interrupt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
