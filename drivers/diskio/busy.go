@@ -5,7 +5,7 @@ import "time"
 const (
 	// busyDelay is the time after which commands that ended with ErrBusy are sent again.
 	busyDelay = 20 * time.Millisecond
-	// busyTicks is for how many ticks of the watchdog one command is repeated while the device is busy, as in Linux's
+	// busyTicks is for how many ticks of the watch one command is repeated while the device is busy, as in Linux's
 	// sd.
 	busyTicks = 180
 )

@@ -217,9 +217,9 @@ func (d *Device) Save() *State {
 	}
 	save(d.ExtendedCapability(extLTR), 4, 6) // before it is enabled in the second control register
 	save(d.ExtendedCapability(extACS), acsControl)
-	// The firmware masks the errors that it would otherwise take for fatal.
+	// Save the error masks too. The firmware masks the errors that it would otherwise treat as fatal.
 	save(d.ExtendedCapability(extAER), 0x08, 0x0a, 0x0c, 0x0e, 0x14, 0x18)
-	if c := d.ExtendedCapability(extResize); c != 0 && c+8 < 0x1000 { // the sizes that it has chosen
+	if c := d.ExtendedCapability(extResize); c != 0 && c+8 < 0x1000 { // the BAR sizes that the firmware has chosen
 		for i := range min(uint32(d.Config.Load16(c+8)>>5&7), nBARs) {
 			save(c, 8+8*i)
 		}
@@ -238,7 +238,7 @@ func (d *Device) Save() *State {
 
 // Restore writes a State back.
 func (d *Device) Restore(s *State) {
-	if s.portLTR { // a port clears this when its link goes down, and then takes a report for an error
+	if s.portLTR { // a port clears this when its link goes down, and then treats a latency report as an error
 		d.port().setExpress(expressDevCtl2, devCtl2LTR, devCtl2LTR)
 	}
 	for _, w := range s.words {

@@ -2,8 +2,8 @@ package pci
 
 import "ringo/nucleus"
 
-// tcgConfig is configuration space in a QEMU whose other CPUs must wait while a device's memory
-// decoding is switched.
+// tcgConfig is configuration space under QEMU's emulator. There the other CPUs must wait while a device's memory
+// decoding is switched on or off.
 type tcgConfig struct{ remapper }
 
 func (c tcgConfig) Store16(off uint32, v uint16) {

@@ -101,7 +101,7 @@ func ReadHealth(logSense func(page uint8) ([]byte, error)) (h block.Health, err 
 	return h, nil
 }
 
-// counters are the log parameters that begin with a number.
+// counters lists the log parameters whose values begin with a number.
 var counters = []struct {
 	name    string
 	page    uint8

@@ -20,7 +20,7 @@ const (
 	// ReadyTime is how long a unit may be busy or becoming ready when it is probed.
 	ReadyTime = 20 * time.Second
 	readyPoll = 100 * time.Millisecond
-	// spinUpTime is ReadyTime for a USB disk, which may have got its power only now.
+	// spinUpTime replaces ReadyTime for a USB disk, which may only just have got power.
 	spinUpTime = 100 * time.Second
 	// probeTries bounds the repetitions of a command: unit attentions queue up.
 	probeTries = 8
@@ -42,7 +42,7 @@ type Executor func(cdb CDB, data []byte) error
 type Unit struct {
 	block.Info
 	FUA bool
-	// Removable says that its medium can be changed.
+	// Removable says that the unit's medium can be changed.
 	Removable bool
 	// UnmappedZero says that unmapped sectors read as zeros.
 	UnmappedZero bool
@@ -101,11 +101,11 @@ func Probe(execute Executor) (u Unit, err error) {
 	return u, nil
 }
 
-// ProbeBasic is Probe with only the commands and lengths that common operating systems send to
-// USB devices, many of which hang on others. It reads no vital product data.
+// ProbeBasic probes a USB device. It uses only the commands and lengths that common operating systems send, since many
+// such devices hang on others. It reads no vital product data.
 //
-// Without the caching page, a stick or a card counts as write-through, as in Linux. A fixed disk is
-// flushed if it accepts that, since many enclosures hide the cache of their drive.
+// A stick or a card without the caching page counts as write-through, as in Linux. A fixed disk is flushed if it
+// accepts the command, since many enclosures hide the cache of their drive.
 func ProbeBasic(execute Executor) (u Unit, err error) {
 	p := &prober{execute, time.Now().Add(spinUpTime)}
 	if err := p.identify(&u); err != nil {
@@ -125,7 +125,7 @@ func ProbeBasic(execute Executor) (u Unit, err error) {
 	return u, nil
 }
 
-// ProbeCapacity is the part of ProbeBasic that waits for the unit and reads its size.
+// ProbeCapacity waits until a unit is ready, and reads only its size.
 func ProbeCapacity(execute Executor) (u Unit, err error) {
 	p := &prober{execute, time.Now().Add(spinUpTime)}
 	if err = p.awaitReady(); err == nil {
@@ -134,7 +134,7 @@ func ProbeCapacity(execute Executor) (u Unit, err error) {
 	return u, err
 }
 
-// IsOptional reports whether ProbeBasic succeeds although the command fails.
+// IsOptional reports whether ProbeBasic succeeds even if this command fails.
 func (c *CDB) IsOptional() bool {
 	return c[0] == scsiproto.OpModeSense6 || c[0] == scsiproto.OpSynchronizeCache10
 }
@@ -162,7 +162,7 @@ func (p *prober) identify(u *Unit) error {
 	return p.awaitReady()
 }
 
-// awaitReady starts a unit that is stopped.
+// awaitReady waits until the unit is ready, and starts it if it is stopped.
 func (p *prober) awaitReady() error {
 	_, err := p.ask(CDB{scsiproto.OpTestUnitReady}, 0)
 	if errors.Is(err, ErrStopped) {

@@ -71,7 +71,7 @@ type Link interface {
 	Listen(e Endpoint) (Pipe, error)
 	// OpenBulk opens a pair of bulk endpoints. A device has one at most, and then no Pipe.
 	OpenBulk(in, out Endpoint) (Bulk, error)
-	// Raw gives access to all endpoints. It is called once, in place of Listen and OpenBulk.
+	// Raw gives access to all endpoints. It is called once, instead of Listen and OpenBulk.
 	Raw() Raw
 	// BecomeHub says that the device is one, with how many ports, and how long its
 	// translator thinks, as its descriptor has it.
@@ -82,11 +82,12 @@ type Link interface {
 
 // Raw carries the transfers of a guest's driver. All calls must have returned before the Link is closed.
 type Raw interface {
-	// Control and Transfer are those of usbdev.Device. An endpoint that is not enabled stalls.
+	// Control and Transfer behave like the methods of usbdev.Device. An endpoint that is not enabled stalls.
 	Control(ctx context.Context, r Request, data []byte) (int, error)
 	Transfer(ctx context.Context, endpoint uint8, data []byte) (int, error)
-	// Reconfigure replaces sanitized endpoints in the controller, and sends the request that does so in
-	// the device. It cancels their transfers. After an error the old ones stay. Calls must not overlap.
+	// Reconfigure drops and adds endpoints in the controller, and sends r, which makes the same change in the device.
+	// The endpoints must be sanitized. Their transfers are cancelled. After an error the old endpoints stay. Calls must
+	// not overlap.
 	Reconfigure(ctx context.Context, drop, add []Endpoint, r Request) error
 }
 

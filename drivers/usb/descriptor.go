@@ -55,14 +55,15 @@ const (
 	transferInterrupt   = 3 // Linux: USB_ENDPOINT_XFER_INT
 )
 
-// IsInterrupt reports whether that is its transfer type.
+// IsInterrupt reports whether e is an interrupt endpoint.
 func (e Endpoint) IsInterrupt() bool { return e.Attributes&transferType == transferInterrupt }
 
-// IsIsochronous reports whether that is its transfer type.
+// IsIsochronous reports whether e is an isochronous endpoint.
 func (e Endpoint) IsIsochronous() bool { return e.Attributes&transferType == transferIsochronous }
 
-// Sanitized returns a bulk or interrupt endpoint within the limits of a speed, and false for any other.
-// Some low-speed devices have bulk endpoints, which USB forbids; they work as interrupt endpoints.
+// Sanitized returns a copy of a bulk or interrupt endpoint whose values are within the limits of a speed. It reports
+// false for any other endpoint. Some low-speed devices have bulk endpoints, which USB forbids; these become interrupt
+// endpoints.
 func (e Endpoint) Sanitized(speed Speed) (Endpoint, bool) {
 	ok := e.Address&0xf != 0 && e.PacketSize() > 0 && e.Attributes&transferType >= transferBulk
 	limit := 1024

@@ -19,7 +19,7 @@ type Device struct {
 	Unplugged <-chan struct{}
 	// Ready tells that its driver has started it. That counts for Host.Settled.
 	Ready func()
-	// Revoked, unless nil, is closed when its driver is to give it up, by returning ErrReset.
+	// Revoked is closed when the driver must give the device up, which it does by returning ErrReset. It may be nil.
 	Revoked <-chan struct{}
 
 	speed               Speed
@@ -71,10 +71,10 @@ func packetSize(l Link, speed Speed) (int, error) {
 	return 0, fmt.Errorf("its endpoint 0 has packets of %d bytes, which its speed does not allow", size)
 }
 
-// Speed is that of its link.
+// Speed returns the speed of the device's link.
 func (d *Device) Speed() Speed { return d.speed }
 
-// Configuration returns the interfaces of the configuration with a number, and none for 0.
+// Configuration returns the interfaces of the configuration with the given number. Configuration 0 has none.
 func (d *Device) Configuration(number uint8) ([]Interface, error) {
 	const maxConfigurations = 8
 	switch number {
@@ -91,7 +91,7 @@ func (d *Device) Configuration(number uint8) ([]Interface, error) {
 	return nil, ErrStall
 }
 
-// configuration reads the one with an index.
+// configuration reads the configuration descriptor with the given index.
 func configuration(l Link, index uint8) (number uint8, all []Interface, err error) {
 	b, err := read(l, descriptor(kindConfiguration, index, 0), configurationLength)
 	if err != nil {

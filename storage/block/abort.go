@@ -5,11 +5,11 @@ import (
 	"iter"
 )
 
-// ErrAborted says that Abort ended a request. It may have been carried out, in part or in whole.
+// ErrAborted says that Abort has ended a request. The request may have been carried out, in part or in whole.
 var ErrAborted = errors.New("the request was given back before it was done")
 
-// Recaller is a Disk that delays requests on purpose. Recall completes the requests that it has not
-// begun with ErrAborted, at once. mine is as for Disk.Abort.
+// A Recaller is a Disk that delays requests on purpose. Recall at once completes the requests that it has not begun,
+// with ErrAborted. mine selects the requests, as in Disk.Abort.
 type Recaller interface {
 	Recall(mine func(*Request) bool)
 }

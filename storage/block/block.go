@@ -88,7 +88,7 @@ type Info struct {
 	Cache    bool // writes are stable only after Flush
 	Discard  bool
 	Zeroes   bool   // WriteZeroes is cheaper than Write
-	InFile   bool   // it is a sparse file, so what is discarded is free for other files
+	InFile   bool   // it is a sparse file, so discarded space is free for other files
 	Model    string // for display
 	Serial   string
 	WWN      string // world wide name in hexadecimal; empty if the driver knows none

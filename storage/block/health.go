@@ -14,7 +14,7 @@ type Health struct {
 type Attribute struct {
 	Name  string // one of the constants, where the value has that meaning and unit
 	Value uint64
-	// ID, Normalized and Worst are those of an ATA attribute.
+	// ID, Normalized and Worst are set only for an ATA attribute.
 	ID, Normalized, Worst uint8
 }
 

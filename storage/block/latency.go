@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// Latency is measured on a sample of a handle's requests, one at a time, so that the others cost nothing.
+// Latency holds the totals of a handle's timed requests. Only a sample is timed, one request at a time, so that the
+// others cost nothing.
 type Latency struct {
 	Requests uint64
-	// Total includes the time so far of a request that is still in flight, so a disk that hangs is seen.
+	// Total includes the time so far of a request that is still in flight, so that a hanging disk shows.
 	Total time.Duration
 }
 
@@ -19,12 +20,13 @@ type timer struct {
 	armed atomic.Bool // the next request is timed
 
 	mu      sync.Mutex
-	left    int       // requests that are to be timed after the present one
+	left    int       // how many more requests to time after the current one
 	started time.Time // zero unless one is in flight
 	done    Latency
 }
 
-// TimeRequests has the next n requests timed that are not submitted while another one is.
+// TimeRequests makes the handle time n more requests. It skips requests that are submitted while a timed one is in
+// flight.
 func (h *Handle) TimeRequests(n int) {
 	t := &h.timer
 	t.mu.Lock()
@@ -45,10 +47,10 @@ func (h *Handle) Latency() Latency {
 	return l
 }
 
-// armNext is called with mu.
+// armNext decides whether the next request is timed. The caller holds mu.
 func (t *timer) armNext() { t.armed.Store(t.left > 0 && t.started.IsZero()) }
 
-// wrap replaces the last request of a batch, which waits longest, by one that is timed.
+// wrap replaces the last request of a batch by a timed copy. The last one waits longest.
 func (t *timer) wrap(batch []*Request) []*Request {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 
 // Counters describe the requests that a disk has completed.
 type Counters struct {
-	Requests, Bytes uint64 // Bytes are those of reads and writes
+	Requests, Bytes uint64 // Bytes counts only reads and writes
 	Errors          uint64
 	// Samples is how many reads and writes were timed, and Sampled the sum of their latencies.
 	Samples uint64
@@ -30,8 +30,8 @@ const (
 	skippedRequests = 63
 )
 
-// Meter counts the requests of one queue, and times one of them at a time. While the disk is slow it leaves no
-// pause between them, so Sampled is about the time for which the queue was busy. The queue's lock protects it.
+// A Meter counts the requests of one queue, and times one of them at a time. While the disk is slow it times them
+// without a gap, so Sampled is about the time for which the queue was busy. The queue's lock protects it.
 type Meter struct {
 	counters Counters
 	skip     int
@@ -83,7 +83,7 @@ func (m *Meter) record(r *Request, err error) {
 	}
 }
 
-// isFault reports whether an error is the disk's, and not its user's.
+// isFault reports whether an error is the disk's fault, as opposed to a request that was refused or aborted.
 func isFault(err error) bool {
 	for _, refusal := range [...]error{ErrAborted, ErrUnsupported, ErrRange, ErrReadOnly, ErrFenced, ErrNotSent} {
 		if errors.Is(err, refusal) {

@@ -5,26 +5,28 @@ import "time"
 const (
 	// LatencyInterval is the time between two calls of LatencyMonitor.Update.
 	LatencyInterval = 5 * time.Second
-	// slowService is the service time from which an interval counts as slow. A hard disk needs 5 to 25 ms. The
-	// time that requests wait behind each other is not a part of it.
+	// slowService is the mean service time from which an interval counts as slow. A hard disk needs 5 to 25 ms. The
+	// service time excludes the time that requests wait behind each other.
 	slowService = 50 * time.Millisecond
-	// serviceBytes count as one more request.
+	// Each serviceBytes of data count as one more request.
 	serviceBytes = 256 << 10
-	// A disk is slow after slowIntervals in a row, and has recovered after soundIntervals.
+	// A disk counts as slow after slowIntervals slow intervals in a row, and as recovered after soundIntervals sound
+	// ones.
 	slowIntervals  = 3
 	soundIntervals = 6
-	// pauseIntervals without a sample end a row of slow ones: a disk that sleeps between requests is not slow.
+	// After pauseIntervals without a sample, the count of slow intervals starts again. A disk that sleeps between
+	// requests is not slow.
 	pauseIntervals = 3
 )
 
 // LatencyMonitor follows a disk's Counters, and judges whether it is slow.
 type LatencyMonitor struct {
 	Counters
-	Mean time.Duration // of the samples in the last interval that had any
+	Mean time.Duration // the mean latency in the last interval that had samples
 	Slow bool
 	Idle int // intervals since the last sample
 
-	row int // intervals that contradict Slow
+	row int // consecutive intervals that contradict Slow
 }
 
 // Update takes the counters at the end of an interval.

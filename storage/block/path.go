@@ -9,7 +9,7 @@ type Path struct {
 	Why    string // why it is down, or is avoided although it is up
 }
 
-// Target is an iSCSI target or an NVMe subsystem, as a portal lists it. All of it is text from there.
+// Target is an iSCSI target or an NVMe subsystem, as a portal lists it. Its fields are untrusted text from the portal.
 type Target struct {
 	Name    string
 	Portals []string // HOST:PORT
@@ -18,7 +18,7 @@ type Target struct {
 // Unit is a LUN or a namespace as one portal of a target lists it.
 type Unit struct {
 	Number uint16
-	Info   Info // without a size if the portal does not tell it
+	Info   Info // its Size is 0 if the portal does not tell it
 	Path   Path
 }
 

@@ -102,7 +102,8 @@ func (f *trackedRequest) Complete(r *Request, more bool) {
 // Guarded implements Guard.
 func (f *trackedRequest) Guarded(do func()) { Guarded(f.original, do) }
 
-// original unwraps a trackedRequest and a timedRequest.
+// original returns the request that a trackedRequest or a timedRequest stands for. It returns any other request as it
+// is.
 func original(r *Request) *Request {
 	if f, ok := r.Done.(*trackedRequest); ok {
 		r = f.original

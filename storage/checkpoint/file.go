@@ -76,7 +76,7 @@ func (f *File) Finish(state []byte) error {
 	return f.WriteHeader()
 }
 
-// WriteHeader makes all stable, and then writes About.
+// WriteHeader flushes the content, and then writes the header with About.
 func (f *File) WriteHeader() error {
 	b, err := f.format()
 	if err == nil {

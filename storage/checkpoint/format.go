@@ -51,7 +51,7 @@ type About struct {
 	Node string `json:"node,omitempty"`
 	// Renamed is set in the copy that a rename of the VM has made.
 	Renamed Rename `json:"renamed,omitzero"`
-	// Moved is set in the copy that the move of a disk or of the VM has made.
+	// Moved is set in a copy of the checkpoint that was made when a disk or the VM moved.
 	Moved Move   `json:"moved,omitzero"`
 	Notes string `json:"notes,omitempty"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
@@ -74,9 +74,9 @@ type Rename struct {
 	Node string `json:"node,omitempty"`
 }
 
-// Move tells a copy from its original.
+// Move tells a copy of a checkpoint from its original.
 type Move struct {
-	Count int `json:"count"` // of the copies since the snapshot was taken
+	Count int `json:"count"` // how many times it was copied since the snapshot was taken
 	// To is the destination of a migration that has made the copy in a cluster pool.
 	To string `json:"to,omitempty"`
 }

@@ -19,21 +19,21 @@ type Target interface {
 	Zero(at, length uint64) error
 }
 
-// run is a range of the disk, and where a file has it.
+// A run is a range of the disk, with the offset at which a file stores it.
 type run struct{ at, offset, length uint64 }
 
-// applier copies the extents of an image. A delta has its grains in the order in which the guest has first
-// written them, so they are collected, and read in the order of the file.
+// applier copies the extents of an image. A delta stores its grains in the order in which the guest first wrote them.
+// So the applier collects the extents, and reads them in the order of the file.
 type applier struct {
 	to     Target
 	buffer []byte
 	runs   []run
-	file   File // of runs, from its beginning
+	file   File // the whole file in which runs lie
 	part   uint64
 	zeroes run // not yet written
 }
 
-// Apply writes what the image has over a disk that holds its parent, in no particular order.
+// Apply writes the image's content onto a disk that holds its parent's content. It writes in no particular order.
 func (m *Image) Apply(to Target) error {
 	a := &applier{to: to, buffer: make([]byte, applyBuffer)}
 	if err := m.walk(&walker{emit: a.add, zero: a.addZeroes, size: m.Size, room: m.stored}); err != nil {
@@ -144,8 +144,8 @@ func (c Chain) Head(n uint64) ([]byte, error) {
 	return head, nil
 }
 
-// Within returns a base image that reads as zeroes outside some ranges, which are not read then. next
-// returns the first range that ends behind an offset, or a length of 0.
+// Within restricts a base image to some ranges. The result reads as zeroes everywhere else, without reading the file
+// there. next returns the first range that ends after an offset, or a length of 0 if there is none.
 func (m *Image) Within(next func(at uint64) (start, length uint64, err error)) *Image {
 	part := *m
 	part.walk = func(w *walker) error {

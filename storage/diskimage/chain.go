@@ -14,15 +14,15 @@ import (
 // maxParentPath is how much of the path of a parent is kept.
 const maxParentPath = 1024
 
-// parent is what a differencing image needs.
+// parent describes the parent of a differencing image.
 type parent struct {
-	refusal error // for a reader of single images
+	refusal error // the error for a caller that reads only single images
 	link    func() (link, error)
 }
 
 // link identifies a parent.
 type link struct {
-	paths  []string // as the child has them; some may be empty
+	paths  []string // as the child records them; some may be empty
 	ids    []string // the parent has one of them; nil if the format has none
 	format Format
 }
@@ -36,15 +36,16 @@ func FormatOf(name string) Format {
 
 // Tree has the files of a chain.
 type Tree struct {
-	// Open is asked only for names that are valid by fs.ValidPath.
+	// Open opens a file. It is called only with names that fs.ValidPath accepts.
 	Open func(name string) (File, error)
-	// ParentOf, if it is set and returns a name, replaces the paths that an image has of its parent.
+	// ParentOf may override the paths that an image records for its parent, by returning a name. It may be nil.
 	ParentOf func(child string) string
-	// Extents, if it is set, is how many more extents the descriptors may have, which are kept in memory.
+	// Extents is a budget for the extents of VMDK descriptors, which are kept in memory. Each descriptor lowers it. It
+	// may be nil.
 	Extents *int
 }
 
-// Layer is an image of a chain. It has what differs from the layers before it.
+// A Layer is one image of a chain. It holds what differs from the layers before it.
 type Layer struct {
 	*Image
 	Name string // of its file
@@ -53,11 +54,11 @@ type Layer struct {
 // Chain is a disk: a base image, and the differencing images over it, the newest last.
 type Chain []Layer
 
-// Size is that of the disk.
+// Size returns the size of the disk.
 func (c Chain) Size() uint64 { return c[len(c)-1].Size }
 
-// OpenChain opens an image and its parents, and checks their tables. If above is not "", it must be one of
-// the parents, and the result has only the layers over it.
+// OpenChain opens an image and its parents, and checks their tables. If above is not "", it must name one of the
+// parents, and the result has only the layers that are newer than that parent.
 func (t Tree) OpenChain(name string, format Format, above string) (Chain, error) {
 	c, err := t.Follow(name, format, above)
 	for _, l := range c {
@@ -71,7 +72,8 @@ func (t Tree) OpenChain(name string, format Format, above string) (Chain, error)
 	return c, nil
 }
 
-// Follow is OpenChain without the check of the tables, for the names and sizes alone.
+// Follow opens a chain like OpenChain, but does not check its tables. It serves callers that need only the names and
+// the sizes.
 func (t Tree) Follow(name string, format Format, above string) (c Chain, err error) {
 	if name == above {
 		return nil, nil
@@ -87,7 +89,7 @@ func (t Tree) Follow(name string, format Format, above string) (c Chain, err err
 		case len(c) == limits.ChainImages:
 			return nil, unsupported("its chain has more than %d images; delete some snapshots of its VM", limits.ChainImages)
 		}
-		if l.flat { // that takes no read
+		if l.flat { // checking a flat image reads nothing
 			if err := l.check(l.stored); err != nil {
 				return nil, l.explain(name, err)
 			}
@@ -108,7 +110,7 @@ func (t Tree) Follow(name string, format Format, above string) (c Chain, err err
 	return c, nil
 }
 
-// explain names the layer in its error, unless it is the one that was asked for.
+// explain adds the layer's name to an error, unless the layer is the image that the caller has asked for.
 func (l Layer) explain(top string, err error) error {
 	if err == nil || l.Name == top {
 		return err
@@ -116,7 +118,8 @@ func (l Layer) explain(top string, err error) error {
 	return fmt.Errorf("its parent %.200q: %w", l.Name, err)
 }
 
-// parentOf takes the first file at the possible places that is the state which the child was made of.
+// parentOf opens a layer's parent. Among the possible places, it takes the first file that is still in the state from
+// which the child was made.
 func (t Tree) parentOf(child Layer) (Layer, error) {
 	l, err := child.parent.link()
 	if err != nil {
@@ -144,8 +147,9 @@ func (t Tree) parentOf(child Layer) (Layer, error) {
 	return Layer{}, missing
 }
 
-// places returns where in the tree the parent of a file in dir may be. A path of the other host is tried
-// without more and more of its folders, if the parent can be told from a namesake.
+// places lists where in the tree the parent of a file in dir may be. The recorded path is a path on the other host, so
+// it is also tried with more and more of its leading folders removed. That is done only if the format has IDs that tell
+// the parent from another file of the same name.
 func (l link) places(dir string) (all []string) {
 	const maxFolders = 8
 	add := func(name string) {

@@ -27,7 +27,7 @@ type Card struct {
 
 	mu    sync.Mutex
 	disks map[identity]*Disk
-	// restarting is set from the card's reset until the next run has scanned it, at scannedAt.
+	// restarting is true from the card's reset until the next run has scanned it. scannedAt is when it last changed.
 	restarting bool
 	scannedAt  time.Time
 }
@@ -85,7 +85,8 @@ func (c *Card) setRestarting(on bool) {
 	c.restarting, c.scannedAt = on, time.Now()
 }
 
-// settled reports whether the card's paths have had NoPathTimeout to come back since its last restart.
+// settled reports whether NoPathTimeout has passed since the card's last restart, so that its paths have had time to
+// come back.
 func (c *Card) settled() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -39,7 +39,7 @@ type Disk struct {
 	path     *path     // nil while there is none
 	lostWith *path     // a write that was sent through it may still be executed
 	card     *Card     // of the last path
-	downAt   time.Time // when that has ended
+	downAt   time.Time // when the last path has ended
 	noPath   *time.Timer
 	expired  bool // there was no path for too long
 

@@ -23,7 +23,7 @@ type Fabric struct {
 	local   map[unit]bool      // LUNs of claimed targets that stay local disks
 	paths   map[*Nexus]bool    // true if a SAN may use it
 	ports   map[*Card][]uint64 // as each card has last listed them
-	runs    map[*Card]*Run     // that has listed them
+	runs    map[*Card]*Run     // the run that has listed each card's ports
 	shared  map[identity]*Disk // the local disks that any card may have a path to
 	changed chan struct{}
 }
@@ -162,7 +162,7 @@ func (f *Fabric) setPorts(r *Run, list []scsiring.PathInfo) {
 	f.ports[r.card], f.runs[r.card] = ports, r
 }
 
-// share returns the disk that another card has found with the same identity, or else a new one.
+// share returns the disk with the same identity if another card has found one, and otherwise creates it.
 func (f *Fabric) share(p *scsiring.PathInfo, id identity, create func() *Disk) (d *Disk, known bool) {
 	if f == nil || unitOf(p).target == 0 || strings.Trim(id.wwn, "0") == "" {
 		return create(), false

@@ -13,8 +13,8 @@ import (
 const (
 	// NoPathTimeout is how long requests wait for a path. Then they fail until there is one.
 	NoPathTimeout = 2 * time.Minute
-	// RestartTimeout is how much longer they wait at most while the card's driver VM restarts. Linux gives
-	// the firmware 180 s in megaraid_sas, smartpqi and aacraid, 300 s in mpt3sas, and 510 s in mpi3mr.
+	// RestartTimeout is how much longer requests may wait while the card's driver VM restarts. Linux allows the
+	// firmware 180 s in megaraid_sas, smartpqi and aacraid, 300 s in mpt3sas, and 510 s in mpi3mr.
 	RestartTimeout = 10 * time.Minute
 )
 

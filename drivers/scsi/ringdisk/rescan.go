@@ -10,10 +10,10 @@ import (
 	"ringo/internal/scsiring"
 )
 
-// rescanWait is how long Rescan waits for a card. LUNs that it finds later are added then.
+// rescanWait is how long Rescan waits for a card. LUNs that the card finds later are still added.
 const rescanWait = 5 * time.Second
 
-// Rescan has all cards look for LUNs that were mapped since they logged in; Linux does not by itself.
+// Rescan makes all cards look for LUNs that were mapped since they logged in. Linux does not do that by itself.
 func (f *Fabric) Rescan(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, rescanWait)
 	defer cancel()
@@ -39,7 +39,7 @@ func (r *Run) rescan(ctx context.Context) {
 	}
 }
 
-// serveRescans runs one rescan at a time, for all who wait when it begins.
+// serveRescans runs one rescan at a time. Each rescan serves all callers that are waiting when it begins.
 func (r *Run) serveRescans() {
 	for warned := false; ; {
 		done := make(chan struct{})

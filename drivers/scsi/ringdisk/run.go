@@ -68,8 +68,8 @@ func (r *Run) Close() {
 	r.card.setRestarting(!r.notReset.Load())
 }
 
-// Abandon is Close for a card that could not be reset, and so may still execute the commands. It reports
-// whether a disk or a SAN has used the run.
+// Abandon closes the run of a card that could not be reset, and so may still execute its commands. It reports whether a
+// disk or a SAN has used the run.
 func (r *Run) Abandon() (used bool) {
 	r.notReset.Store(true)
 	r.Close()

@@ -42,7 +42,7 @@ type Keyboard struct {
 	dark   bool // it has no lamps
 }
 
-// find returns the interface of a keyboard, with its endpoint.
+// find returns a device's keyboard interface and its endpoint.
 func find(d *usb.Device) (number uint8, e usb.Endpoint, ok bool) {
 	for _, f := range d.Interfaces {
 		if f.Class == classHID && f.Subclass == subclassBoot && f.Protocol == protocolKeys && f.Alternate == 0 {
@@ -54,7 +54,7 @@ func find(d *usb.Device) (number uint8, e usb.Endpoint, ok bool) {
 	return 0, e, false
 }
 
-// Match reports whether Open takes a device.
+// Match reports whether Open accepts a device.
 func Match(d *usb.Device) bool {
 	_, _, ok := find(d)
 	return ok

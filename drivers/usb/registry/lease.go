@@ -60,8 +60,8 @@ func (l *lease) endSession() {
 	}
 }
 
-// Reset implements usbdev.Device. Guests reset a port several times while they enumerate it, so a
-// device that has only given its descriptors is spared that.
+// Reset implements usbdev.Device. Guests reset a port several times while they enumerate it. So the reset is skipped if
+// the device has only been asked for its descriptors since the last one.
 func (l *lease) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -80,7 +80,7 @@ func (l *lease) Transfer(ctx context.Context, endpoint uint8, data []byte) (int,
 	return l.do(ctx, func(ctx context.Context, s *session) (int, error) { return s.raw.Transfer(ctx, endpoint, data) })
 }
 
-// do runs a transfer, which the end of its session cancels.
+// do runs a transfer, and cancels it if its session ends.
 func (l *lease) do(ctx context.Context, transfer func(context.Context, *session) (int, error)) (n int, err error) {
 	s, err := l.join(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (l *lease) do(ctx context.Context, transfer func(context.Context, *session)
 	return n, err
 }
 
-// join waits for a session, and counts a transfer in it.
+// join waits for a session, and registers a transfer with it.
 func (l *lease) join(ctx context.Context) (*session, error) {
 	for !l.isClosed() {
 		if ctx.Err() != nil {

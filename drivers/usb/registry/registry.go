@@ -13,7 +13,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Identity is what a device reports of itself. Its texts are not trusted.
+// Identity is what a device reports about itself. Its texts are not trusted.
 type Identity struct {
 	Vendor, Product uint16
 	Name, Serial    string
@@ -30,10 +30,10 @@ type Device struct {
 	Controller, Path string
 	// Starting says that the host's driver has not probed it yet.
 	Starting bool
-	Disks    []block.Disk // that the host's driver has found
+	Disks    []block.Disk // the disks that the host's driver has found on it
 }
 
-// Port is where it is plugged in.
+// Port names where the device is plugged in.
 func (d *Device) Port() string { return d.Controller + "/" + d.Path }
 
 // Registry is safe for concurrent use. Its zero value is empty.
@@ -53,10 +53,10 @@ type entry struct {
 	lease     *lease
 }
 
-// Watch fires when Devices may have changed.
+// Watch returns a watch that fires when the result of Devices may have changed.
 func (r *Registry) Watch() *wait.Watch { return r.changed.Watch() }
 
-// Devices lists them by port.
+// Devices lists the devices, sorted by port.
 func (r *Registry) Devices() (all []Device) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,8 +94,8 @@ func (r *Registry) find(is func(*entry) bool) *entry {
 	return nil
 }
 
-// Wrap returns the usb.Host of a controller whose devices are registered. Those that are not leased
-// go to native, and disks returns what that has found on one.
+// Wrap returns a usb.Host that enters a controller's devices in the registry. Devices that are not leased go to the
+// host's drivers in native. disks returns the disks that these drivers have found on a device.
 func (r *Registry) Wrap(controller string, native usb.Host, disks func(*usb.Device) []block.Disk) usb.Host {
 	h := native
 	h.Problem = func(where string, err error) {
@@ -137,7 +137,7 @@ func identify(d *usb.Device) Identity {
 	return id
 }
 
-// enter registers a device after each enumeration, and returns its lease if that continues.
+// enter registers a device after each enumeration. It returns the device's lease, if that lease continues.
 func (r *Registry) enter(controller string, d *usb.Device) (*entry, *lease) {
 	id := identify(d)
 	r.mu.Lock()

@@ -25,15 +25,15 @@ const (
 	remoteWakeup      = 1 << 5 // Linux: USB_CONFIG_ATT_WAKEUP
 )
 
-// session is a leased device from one port reset to the next. It keeps the controller's endpoints
-// equal to those that the guest has selected in the device.
+// A session is the life of a leased device from one port reset to the next. It keeps the controller's endpoints in line
+// with the endpoints that the guest has selected in the device.
 type session struct {
 	device    *usb.Device
 	raw       usb.Raw
 	life      context.Context
 	end       context.CancelFunc
 	transfers sync.WaitGroup
-	used      atomic.Bool // the device may have left the state after a reset
+	used      atomic.Bool // the device may no longer be in its reset state
 
 	turn     usb.Turn        // held during a control transfer; guards the fields below
 	settings []usb.Interface // all alternate settings of the configuration
@@ -45,8 +45,9 @@ type activeEndpoint struct {
 	owner uint8 // the number of its interface
 }
 
-// control performs a guest's request. It stalls those that could disturb other devices on the bus: a new
-// address, and the device's features, which are test modes, link power management and remote wake-up.
+// control performs a guest's control request. It stalls the requests that could disturb other devices on the bus:
+// setting an address, and setting a feature of the device. Such features are test modes, link power management and
+// remote wake-up.
 func (s *session) control(ctx context.Context, r usb.Request, data []byte) (int, error) {
 	s.turn.Lock()
 	defer s.turn.Unlock()
@@ -116,7 +117,7 @@ func (s *session) setInterface(ctx context.Context, r usb.Request) error {
 	return err
 }
 
-// activate appends the valid bulk and interrupt endpoints of a setting whose addresses are free.
+// activate appends a setting's valid bulk and interrupt endpoints to active, unless their addresses are taken.
 func (s *session) activate(active []activeEndpoint, f usb.Interface) []activeEndpoint {
 	for _, e := range f.Endpoints {
 		e, ok := e.Sanitized(s.device.Speed())

@@ -32,8 +32,8 @@ var (
 	errRemoved = fmt.Errorf("%w: its medium was removed", block.ErrGone)
 )
 
-// device is a mass storage device for as long as it stays plugged in and with the host. Its worker executes the
-// requests of all its disks.
+// A device is a mass storage device, for as long as it stays plugged in and belongs to the host. Its worker executes
+// the requests of all its disks.
 type device struct {
 	port      string
 	serial    string
@@ -181,7 +181,7 @@ func (d *device) command(k *Disk, c *diskio.Command, data *cursor) error {
 			if resets == maxResets && d.dead == nil {
 				return fmt.Errorf("%w: %w", block.ErrMedium, err)
 			}
-		case k.removable && (errors.Is(err, scsi.ErrNoMedium) || errors.Is(err, scsi.ErrMediumChanged) && k.used): // else left from its start
+		case k.removable && (errors.Is(err, scsi.ErrNoMedium) || errors.Is(err, scsi.ErrMediumChanged) && k.used): // before its first use, the report is left over from the device's start
 			k.removed = errRemoved
 		case errors.Is(err, scsi.ErrStopped) && tries < maxTries: // some enclosures spin their disk down
 			tries++
@@ -206,7 +206,7 @@ func (d *device) recover(err error) {
 		d.lose(errUnplugged)
 		return
 	}
-	// Only the first reset is free: package usb gives up a device that fails after each.
+	// Only the first reset does not count as a failure, so package usb gives up on a device that fails after each.
 	for late, why := time.After(returnTime), fmt.Errorf("%w; %w", err, usb.ErrReset); ; why = err {
 		d.release(why)
 		select {
@@ -224,8 +224,8 @@ func (d *device) recover(err error) {
 	}
 }
 
-// verify checks the disks' sizes after a reset. That takes the unit attentions of the reset, which on
-// many devices look like a change of the medium.
+// verify checks that the disks have the same sizes after a reset. That also consumes the reset's unit attentions, which
+// on many devices look like a change of the medium.
 func (d *device) verify() error {
 	deadline := time.Now().Add(mediumTime)
 	for _, k := range d.disks {

@@ -13,7 +13,7 @@ type Disk struct {
 	device    *device
 	lun       uint8
 	info      block.Info
-	removable bool // its medium is
+	removable bool // its medium can be changed
 
 	// Protected by the device's lock.
 	closed   bool

@@ -19,7 +19,7 @@ const (
 	enumerationTime = 5 * time.Second
 	// startTime is how long it waits at most.
 	startTime = enumerationTime + commandTimeout
-	// scanDelay is the time that a device gets before its first command, as in Linux.
+	// scanDelay is the pause before a device's first command, as in Linux.
 	scanDelay = time.Second
 )
 
@@ -35,7 +35,7 @@ type Set struct {
 	settled chan struct{}
 
 	mu      sync.Mutex
-	devices []*device // the last one at each port, probed or not
+	devices []*device // the latest device at each port, whether or not it is probed
 }
 
 // NewSet returns the set of a controller that has just been started.
@@ -44,8 +44,8 @@ func NewSet() *Set { return &Set{began: time.Now(), settled: make(chan struct{})
 // Settled is the usb.Host's function of that name, for the controller's first start.
 func (s *Set) Settled() { close(s.settled) }
 
-// Disks waits for the devices that were connected at the start, and returns their disks by port
-// and LUN. DisksOf has those that come later.
+// Disks waits for the devices that were connected at the start, and returns their disks by port and LUN. For devices
+// that are plugged in later, use DisksOf.
 func (s *Set) Disks() (all []*Disk) {
 	s.await(enumerationTime)
 	s.mu.Lock()
@@ -110,7 +110,8 @@ func (s *Set) Drive(u *usb.Device, report func(disks int, unused error)) error {
 	return <-t.released
 }
 
-// find returns nil for a device that has been plugged in, or has returned from a VM. The caller holds mu.
+// find returns the known device for u. It returns nil if u was just plugged in, or has returned from a VM. The caller
+// holds mu.
 func (s *Set) find(u *usb.Device) *device {
 	for _, d := range s.devices {
 		if d.unplugged == u.Unplugged && d.revoked == u.Revoked {
@@ -120,7 +121,7 @@ func (s *Set) find(u *usb.Device) *device {
 	return nil
 }
 
-// enter returns the same device after each port reset.
+// enter returns the device for u, and creates it if necessary. The device stays the same across port resets.
 func (s *Set) enter(u *usb.Device) *device {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -44,10 +44,10 @@ const (
 )
 
 const (
-	// commandTimeout and flushTimeout bound each phase of a command. They are those of Linux.
+	// commandTimeout and flushTimeout limit each phase of a command. Linux uses the same values.
 	commandTimeout = 30 * time.Second
 	flushTimeout   = 2 * commandTimeout
-	// mediumTime is how long a device may report no medium: some sticks do while they start.
+	// mediumTime is how long a device may report that it has no medium. Some sticks do that while they start.
 	mediumTime = time.Second
 	mediumPoll = 250 * time.Millisecond
 )
@@ -209,9 +209,10 @@ type probeCommand struct{ lun, op uint8 }
 
 var errFatal = errors.New("the device hangs when it is probed")
 
-// probe probes a logical unit, and waits for its medium until a deadline. fatal, unless nil, has the
-// commands that are not sent. A command that needs a port reset joins them, with usb.ErrReset, if
-// the device can be used without it.
+// probe probes a logical unit, and waits for its medium until a deadline.
+//
+// fatal lists the commands that have made this device hang, which are not sent again; it may be nil. If another command
+// hangs, and the device is usable without it, probe adds it to fatal and returns usb.ErrReset.
 func (t *transport) probe(lun uint8, how func(scsi.Executor) (scsi.Unit, error), deadline time.Time, fatal map[probeCommand]bool) (scsi.Unit, error) {
 	var broken error
 	execute := func(cdb scsi.CDB, data []byte) error {

@@ -71,7 +71,7 @@ func (l *link) Control(r usb.Request, data []byte) (int, error) {
 	return l.perform(ctx, r, data)
 }
 
-// perform is Control for the holder of using. It returns errLate when ctx ends.
+// perform carries out a control transfer. The caller holds using. It returns errLate when ctx ends.
 func (l *link) perform(ctx context.Context, r usb.Request, data []byte) (int, error) {
 	if len(data) > bulkInAt-dataAt {
 		return 0, errors.New("the request is too long")
@@ -141,7 +141,7 @@ func (l *link) restart(e *endpoint, why error) error {
 	return l.skip(e)
 }
 
-// stop stops an endpoint. It fails unless that is running.
+// stop stops an endpoint. It fails if the endpoint is not running.
 func (l *link) stop(e *endpoint) error {
 	_, err := l.command(trb{control: trbStopEndpoint | uint32(e.id)<<endpointShift}, l.slot)
 	return err

@@ -22,7 +22,7 @@ type rawEndpoint struct {
 	endpoint
 	trbs, buffer dma.Block
 	turn         usb.Turn      // guards the ring, the buffer and enabled
-	preempt      chan struct{} // cancels the transfer that has the turn
+	preempt      chan struct{} // cancels the transfer that holds turn
 	enabled      bool
 }
 
@@ -33,7 +33,7 @@ func (l *link) Raw() usb.Raw {
 	return r
 }
 
-// contextIndex returns that of an endpoint address.
+// contextIndex returns the device context index of an endpoint address.
 func contextIndex(address uint8) int { return int(address&0xf)*2 + int(address>>7) }
 
 // Control implements usb.Raw.
@@ -101,7 +101,7 @@ func (r *raw) memory() (all []dma.Block) {
 	return all
 }
 
-// seize takes the turn, and cancels transfers for that.
+// seize takes the endpoint's turn, and cancels any transfer that holds it.
 func (e *rawEndpoint) seize() {
 	for {
 		select {
@@ -112,7 +112,8 @@ func (e *rawEndpoint) seize() {
 	}
 }
 
-// replace disables the endpoints whose turns are held, and enables some of them with a reset data toggle.
+// replace disables the endpoints in the mask held, whose turns the caller holds. It then enables the endpoints in add,
+// with their data toggles reset.
 func (r *raw) replace(held uint32, add []usb.Endpoint) error {
 	var dropped, added uint32
 	last := r.control.id
@@ -187,8 +188,8 @@ func (r *raw) Transfer(ctx context.Context, address uint8, data []byte) (int, er
 	return n, err
 }
 
-// await waits for the end of the TRB at an address. To cancel it, it stops the endpoint: the event of
-// the TRB precedes that of the command, and tells how far it has got (xHCI section 4.6.9).
+// await waits until the TRB at an address has ended. To cancel the TRB, it stops the endpoint. The TRB's event then
+// comes before the command's event, and tells how far the transfer has got (xHCI section 4.6.9).
 func (r *raw) await(ctx context.Context, e *rawEndpoint, at uint64, length int) (int, error) {
 	for canceled := false; !canceled; {
 		select {
@@ -232,8 +233,8 @@ func outcome(t trb, at uint64, length int) (n int, ended bool, err error) {
 	}
 }
 
-// discard removes a failed or canceled transfer from the ring. Unless the device has stalled, the data
-// toggle stays, as it does in the device.
+// discard removes a failed or canceled transfer from the ring. Unless the device has stalled, the controller keeps its
+// data toggle, because the device does too.
 func (r *raw) discard(e *rawEndpoint, why error) error {
 	if !errors.Is(why, context.Canceled) {
 		reset := trb{control: trbResetEndpoint | uint32(e.id)<<endpointShift}

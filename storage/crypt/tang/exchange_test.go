@@ -41,5 +41,5 @@ func TestBindTakesASignedAdvertisement(t *testing.T) {
 	require.Equal(t, client.times(scalar).bytes(), secret)
 
 	_, err = answering(t, "<html>").Recover(t.Context(), binding)
-	require.ErrorContains(t, err, "its answer is not that of a Tang server")
+	require.ErrorContains(t, err, "it does not answer like a Tang server")
 }

@@ -26,7 +26,7 @@ type jwk struct {
 	Y          string   `json:"y"`
 }
 
-// thumbprint is that of RFC 7638, with SHA-256.
+// thumbprint computes the key's thumbprint with SHA-256 (RFC 7638).
 func (k *jwk) thumbprint() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, `{"crv":%q,"kty":%q,"x":%q,"y":%q}`, k.Curve, k.Type, k.X, k.Y))
 	return b64.EncodeToString(sum[:])
@@ -53,7 +53,7 @@ func (k *jwk) verifies(text, signature string) bool {
 	return err == nil && ecdsa.Verify(key, sum[:], new(big.Int).SetBytes(raw[:coordinateSize]), new(big.Int).SetBytes(raw[coordinateSize:]))
 }
 
-// point is on P-521. Only the deprecated methods of crypto/elliptic add points.
+// point is a point on P-521. The standard library can add points only by the deprecated methods of crypto/elliptic.
 type point struct{ x, y *big.Int }
 
 // arithmetic is the part of elliptic.Curve that the exchange needs.

@@ -20,7 +20,8 @@ const (
 	// maxSignatures bounds the work for an advertisement.
 	maxSignatures = 16
 	pointSize     = 1 + 2*coordinateSize
-	// BindingSize is the length of a binding: the server's point, then the client's. It is no secret.
+	// BindingSize is the length of a binding, which is the server's point followed by the client's. A binding is no
+	// secret.
 	BindingSize = 2 * pointSize
 )
 
@@ -42,7 +43,7 @@ func ParseURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// Bind returns a new secret, and the binding from which Recover gets it again.
+// Bind returns a new secret, and the binding with which Recover can get it back.
 func (s Server) Bind(ctx context.Context, thumbprint string) (secret, binding []byte, err error) {
 	server, err := s.exchangeKey(ctx, thumbprint)
 	if err != nil {
@@ -52,7 +53,7 @@ func (s Server) Bind(ctx context.Context, thumbprint string) (secret, binding []
 	return server.times(scalar).bytes(), slices.Concat(server.bytes(), client.bytes()), nil
 }
 
-// Recover returns the secret of a binding. A false server can only make it wrong.
+// Recover returns the secret of a binding. A false server can make the result wrong, but cannot learn the secret.
 func (s Server) Recover(ctx context.Context, binding []byte) ([]byte, error) {
 	if len(binding) != BindingSize {
 		return nil, errors.New("the binding is damaged")
@@ -74,13 +75,14 @@ func (s Server) Recover(ctx context.Context, binding []byte) ([]byte, error) {
 	return p.minus(server.times(scalar)).bytes(), nil
 }
 
-// signature is one of a JWS (RFC 7515, section 7.2).
+// signature is one signature of a JWS (RFC 7515, section 7.2).
 type signature struct {
 	Protected string `json:"protected"`
 	Signature string `json:"signature"`
 }
 
-// exchangeKey returns the advertised key for the exchange, if the key with a thumbprint has signed it.
+// exchangeKey fetches the server's advertisement, and returns its key for the exchange. The advertisement must be
+// signed by the key with the given thumbprint.
 func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, error) {
 	var signed struct {
 		Payload string `json:"payload"`
@@ -94,7 +96,7 @@ func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, erro
 		Keys []jwk `json:"keys"`
 	}
 	payload, _ := b64.DecodeString(signed.Payload)
-	_ = json.Unmarshal(payload, &set) // the keys are checked
+	_ = json.Unmarshal(payload, &set) // a failure leaves no keys, which is checked below
 	signs := func(k jwk) bool { return slices.Contains(k.Operations, "verify") }
 	exchange, first := slices.IndexFunc(set.Keys, func(k jwk) bool { return k.Algorithm == "ECMR" }), slices.IndexFunc(set.Keys, signs)
 	if exchange < 0 || first < 0 || len(signed.Signatures) > maxSignatures {
@@ -112,7 +114,7 @@ func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, erro
 	return set.Keys[exchange].point()
 }
 
-// call posts a key, or gets if that is nil.
+// call sends a POST with a key, or a GET if key is nil, and decodes the answer.
 func (s Server) call(ctx context.Context, path string, key *jwk, answer any) error {
 	method, body := http.MethodGet, []byte(nil)
 	if key != nil {
@@ -140,7 +142,7 @@ func (s Server) call(ctx context.Context, path string, key *jwk, answer any) err
 	case r.StatusCode != http.StatusOK:
 		return fmt.Errorf("it answers with the HTTP status %d", r.StatusCode)
 	case json.NewDecoder(io.LimitReader(r.Body, maxAnswer)).Decode(answer) != nil:
-		return errors.New("its answer is not that of a Tang server")
+		return errors.New("it does not answer like a Tang server")
 	}
 	return nil
 }

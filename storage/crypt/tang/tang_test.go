@@ -87,7 +87,7 @@ func TestErrorsNameTheirCause(t *testing.T) {
 	_, p := newPair()
 	s, offCurve := answering(t, "<html>"), make([]byte, pointSize)
 	_, _, err := s.Bind(t.Context(), "x")
-	require.ErrorContains(t, err, "its answer is not that of a Tang server")
+	require.ErrorContains(t, err, "it does not answer like a Tang server")
 	for _, binding := range [][]byte{nil, append(p.bytes(), offCurve...), append(offCurve, p.bytes()...)} {
 		_, err = s.Recover(t.Context(), binding)
 		require.ErrorContains(t, err, "the binding is damaged")

@@ -10,7 +10,8 @@ import (
 // portable works on any processor.
 type portable struct{ data, tweak cipher.Block }
 
-// blocks hold the intermediate values. A local array would escape to the heap, and a guest can read dst.
+// blocks is a pool of buffers for the intermediate values. A local array would escape to the heap, and dst cannot serve
+// because a guest can read it.
 var blocks = sync.Pool{New: func() any { return new([aes.BlockSize]byte) }}
 
 func newPortable(key *[KeySize]byte) engine {

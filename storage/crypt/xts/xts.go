@@ -2,10 +2,10 @@ package xts
 
 import "fmt"
 
-// KeySize is the length of a key: that for the data, then that for the tweak.
+// KeySize is the length of a key, which is the key for the data followed by the key for the tweak.
 const KeySize = 64
 
-// MinSector is the smallest sector. All others are multiples of it.
+// MinSector is the smallest sector size. All sector sizes are multiples of it.
 const MinSector = 512
 
 // Cipher encrypts and decrypts sectors of one size. Any goroutine may use it, and it does not allocate.
@@ -27,7 +27,7 @@ func New(key *[KeySize]byte, sector int) *Cipher {
 	return &Cipher{engines()[0](key), sector}
 }
 
-// Encrypt encrypts the sectors of src, of which the first has a number. dst is src, or does not overlap it.
+// Encrypt encrypts the sectors in src. number is the number of the first sector. dst must be src, or not overlap it.
 func (c *Cipher) Encrypt(dst, src []byte, number uint64) { c.run(dst, src, number, false) }
 
 // Decrypt is the inverse of Encrypt.

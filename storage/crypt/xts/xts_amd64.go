@@ -33,7 +33,8 @@ func subWord(w uint32) uint32
 //go:noescape
 func invMixColumns(key *[16]byte)
 
-// leaf7ECX returns the register of CPUID that has VAES. Package cpu reports that only with AVX-512.
+// leaf7ECX returns ECX of CPUID leaf 7, which has the bit for VAES. Package cpu reports VAES only together with
+// AVX-512.
 func leaf7ECX() uint32
 
 // engines returns the implementations that work on this processor, the fastest first. Each must agree with

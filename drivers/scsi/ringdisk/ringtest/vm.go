@@ -33,7 +33,7 @@ type VM struct {
 
 	mu     sync.Mutex
 	paths  map[uint32]Path
-	mapped []Path // that the next rescan finds
+	mapped []Path // the paths that the next rescan finds
 	frozen bool
 }
 
