@@ -8,11 +8,12 @@
 #                                        that release's boot disks
 set -eu
 
-# Releases 0.3, 0.2 and 0.1, in that order. qemu-tests/cases/upgraderelease_test.go has the same list.
-RELEASES="51955e2c 140b9c87 d24fb62"
+# Releases 0.4, 0.3, 0.2 and 0.1, in that order. qemu-tests/cases/upgraderelease_test.go has the same list.
+RELEASES="6a4c0055 51955e2c 140b9c87 d24fb62"
 
 commit_of() {
 	case $1 in
+	6a4c0055) echo 6a4c00559d5cac189eb78538d2a95dbedc930570 ;;
 	51955e2c) echo 51955e2c72f958c2a50266329a764d04cb7dfe78 ;;
 	140b9c87) echo 140b9c87097ace772c9bd6dc1b545bb18ef95a60 ;;
 	d24fb62) echo d24fb6286a15804a7801deb39f61ebcc643a36c9 ;;

@@ -61,7 +61,7 @@ func (m *Member) CheckFinalize() error {
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.requireKnown("would be locked out", state.FeatureLevels); err != nil {
+	if err := s.requireKnown("would be locked out", state.FeaturesOf(release.Newest)...); err != nil {
 		return err
 	}
 	var onTrial []string

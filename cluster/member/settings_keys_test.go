@@ -57,3 +57,17 @@ func TestRelease03GetsNoNewKey(t *testing.T) {
 		require.ErrorIs(t, a.SetSettings(t.Context(), "", "logins: [{name: sso, parameters: [prompt=consent]}]"), member.ErrEarlierVersion)
 	})
 }
+
+func TestAMemberOfRelease04HoldsUpTheFinalization(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		require.NoError(t, a.View(func(v agent.View) {
+			v.Members["c"].Features = slices.DeleteFunc(state.Features(), func(feature string) bool {
+				return state.LevelOf(feature) > release.Level04
+			})
+		}))
+		err := a.Finalize(t.Context())
+		require.ErrorIs(t, err, member.ErrEarlierVersion)
+		require.ErrorContains(t, err, "runs on c")
+	})
+}

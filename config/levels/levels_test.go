@@ -47,22 +47,24 @@ func documented(page string) (keys []string) {
 	return keys
 }
 
-// A key that the last release lacks must have the newest level, and no other key may.
+// A key's level is above a release's level if, and only if, that release lacks the key.
 func TestEachNewKeyHasItsLevel(t *testing.T) {
 	const page = "docs/reference/bundle.md"
-	released, err := exec.Command("git", "show", "51955e2c:"+page).Output()
-	if err != nil {
-		t.Skipf("this checkout does not have the last release: %v", err)
-	}
 	now, err := os.ReadFile("../../" + page)
 	require.NoError(t, err)
-	old := documented(string(released))
-	require.Greater(t, len(old), 100)
-	for _, key := range documented(string(now)) {
-		if level := Added(nil, []byte(key+": x")).Level; level == release.Newest {
-			require.NotContains(t, old, key)
-		} else {
-			require.Contains(t, old, key, "keys.go lacks it")
+	for commit, level := range map[string]release.Level{"51955e2c": release.Level03, "6a4c0055": release.Level04} {
+		released, err := exec.Command("git", "show", commit+":"+page).Output()
+		if err != nil {
+			t.Skipf("this checkout does not have release %v: %v", level, err)
+		}
+		old := documented(string(released))
+		require.Greater(t, len(old), 100)
+		for _, key := range documented(string(now)) {
+			if Added(nil, []byte(key+": x")).Level > level {
+				require.NotContains(t, old, key, "release %v has it", level)
+			} else {
+				require.Contains(t, old, key, "keys.go lacks it")
+			}
 		}
 	}
 }

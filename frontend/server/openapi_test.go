@@ -35,7 +35,7 @@ func TestReleasedAPIStays(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	text := s.read(s.browser(), "/v1/openapi.json")
-	for _, release := range []string{"d24fb62", "140b9c87", "51955e2c"} {
+	for _, release := range []string{"d24fb62", "140b9c87", "51955e2c", "6a4c0055"} {
 		require.Empty(t, breakingChanges(parseAPI(t, apiOfRelease(t, release)), parseAPI(t, text)), release)
 	}
 }

@@ -17,9 +17,10 @@ const (
 	Level02
 	Level03
 	Level04
+	Level05
 
-	// Newest is that of Number, and of a new installation.
-	Newest = Level04
+	// Newest is the level of release Number. A new installation starts with it.
+	Newest = Level05
 )
 
 // String returns the number of the release.
@@ -28,7 +29,7 @@ func (l Level) String() string { return fmt.Sprintf("0.%d", int(l)) }
 // ErrNotFinal says that something needs a higher level.
 var ErrNotFinal = errcode.EarlierVersion.Suggest("the upgrade is not final", remedy.Finalize)
 
-// Require fails if a level is below the one that something needs.
+// Require fails with ErrNotFinal if l is below the level that a feature needs. what names the feature.
 func (l Level) Require(needed Level, what string) error {
 	if l >= needed {
 		return nil

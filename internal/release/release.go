@@ -4,8 +4,8 @@ import "runtime/debug"
 
 // Only the commit of a release sets Final. The next one raises Number.
 const (
-	Number = "0.4"
-	Final  = true
+	Number = "0.5"
+	Final  = false
 )
 
 // CommitLength is how many digits of a commit a version has.

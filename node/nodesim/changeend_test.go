@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/release"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -56,7 +56,7 @@ func (c *changer) upgrade() {
 			m.released = false
 			m.start()
 			c.settle()
-			if l := m.up.Load().node.Level(); l != release.Newest-1 {
+			if l := m.up.Load().node.Level(); l != c.layout.released {
 				c.failf("%s has the level %v before the finalization", m.name, l)
 			}
 			c.must(c.machines[0], http.MethodPost, "/v1/cluster/finalize", v1.Finalize{})
@@ -65,7 +65,7 @@ func (c *changer) upgrade() {
 			}
 		}
 	}
-	c.layout.released = false
+	c.layout.released = 0
 	for _, m := range c.machines {
 		m.level = 0 // a node that is installed again has the newest
 	}

@@ -10,8 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	definitions "ringo/config/settings"
+	"ringo/internal/release"
 	"ringo/storage/pool"
 )
 
@@ -68,7 +69,7 @@ func (c *changer) namesakeLeftCheckpoints(v *modelVM) bool {
 
 func (c *changer) changeProtection(v *modelVM) change {
 	running := c.rand.IntN(2) == 0
-	refused := running && c.layout.released // it needs the newest level
+	refused := running && c.layout.below(release.Level04)
 	switch {
 	case v.node == "":
 		again := c.changeProtection
@@ -95,7 +96,7 @@ func (c *changer) migrate(v *modelVM) change {
 		return change{}
 	}
 	return change{
-		what: "migrate to " + to, runs: c.rand.IntN(2) == 0, refused: c.layout.released, send: c.request(http.MethodPost, v.path()+"/move", v1.Move{To: to}),
+		what: "migrate to " + to, runs: c.rand.IntN(2) == 0, refused: c.layout.below(release.Level04), send: c.request(http.MethodPost, v.path()+"/move", v1.Move{To: to}),
 		apply: func(v *modelVM, _ *machine) { v.node = to },
 	}
 }
@@ -163,7 +164,7 @@ func (c *changer) removeDisk(v *modelVM) change {
 func (c *changer) moveVolume(v *modelVM) change {
 	to := v1.DiskMove{Volume: c.unique(poolName + "/v"), DeleteSource: c.rand.IntN(2) == 0}
 	return change{
-		what: "move a disk", runs: c.layout.released || c.rand.IntN(2) == 0, refused: len(v.snapshots) > 0 && c.layout.released, send: c.request(http.MethodPost, v.path()+"/disks/0/move", to),
+		what: "move a disk", runs: c.layout.below(release.Level04) || c.rand.IntN(2) == 0, refused: len(v.snapshots) > 0 && c.layout.below(release.Level04), send: c.request(http.MethodPost, v.path()+"/disks/0/move", to),
 		apply: func(v *modelVM, _ *machine) {
 			for name, then := range v.taken {
 				if then.disks[0] == v.disks[0] {

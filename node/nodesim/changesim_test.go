@@ -8,8 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/internal/release"
 	"ringo/testkit/nodeseeds"
 )
 
@@ -34,9 +35,12 @@ type changer struct {
 // runChanges is the course of a seed whose faults are aimed at the commits of an administrator's changes.
 func runChanges(w *world, seed uint64) {
 	defer w.end()
-	l := layout{kind: pick(w, []int{oneArray, twoArrays, twoArrays, ownDisks}), nodes: 3, released: seed > nodeseeds.Release}
+	l := layout{kind: pick(w, []int{oneArray, twoArrays, twoArrays, ownDisks}), nodes: 3}
+	if seed > nodeseeds.Release03 {
+		l.released = releaseOfSeed(seed).level
+	}
 	l.memory = 128 * mib // for all VMs on one node
-	if l.released && l.kind == ownDisks {
+	if l.released != 0 && l.kind == ownDisks {
 		l.kind = twoArrays
 	}
 	w.build(l)
@@ -44,7 +48,7 @@ func runChanges(w *world, seed uint64) {
 	c.install()
 	lasting := w.rand.IntN(2 * changesPerSeed)
 	for i := 0; i < changesPerSeed && !w.failed.Load(); i++ {
-		if i == lasting && !l.released {
+		if i == lasting && l.released == 0 {
 			defer c.failForGood()()
 		}
 		v := pick(w, c.vms)
@@ -58,7 +62,7 @@ func (c *changer) install() {
 	a, b := c.machines[0], c.machines[1]
 	c.define(a, "web", false, func(d *v1.Definition) {
 		d.Machine, d.Memory = "ringo-3", 8*mib
-		if !c.layout.released {
+		if !c.layout.below(release.Level04) {
 			d.Machine, d.Nested = "ringo-4", true
 		}
 	})

@@ -53,7 +53,7 @@ type layout struct {
 	latency   time.Duration // of a read or write at an array
 	nas       bool          // the first array is an NFS server
 	lan       bool          // the nodes have an uplink to world.lan, and the kernel ledger
-	released  bool          // the last node runs the released version
+	released  release.Level // the last node runs this release, and the cluster has its level; 0 if all are current
 
 	unlock catalog.UnlockKind // of an encrypted pool
 }
@@ -120,8 +120,8 @@ func (w *world) build(l layout) {
 	for i := range l.nodes {
 		site := l.site(i, l.nodes)
 		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", shares+"san:\n"+sans).Replace(settings))
-		if l.released { // the others have been updated
-			m.released, m.level = i == l.nodes-1, release.Newest-1
+		if l.released != 0 { // the others have been updated
+			m.released, m.level = i == l.nodes-1, l.released
 		}
 		w.net.place(m.address, site)
 		w.machines = append(w.machines, m)
@@ -213,3 +213,6 @@ func (w *world) installOnPool() {
 	w.runGuests()
 	time.Sleep(8 * time.Second)
 }
+
+// below reports whether the cluster's level is below the one that a feature needs.
+func (l layout) below(needed release.Level) bool { return l.released != 0 && l.released < needed }

@@ -15,11 +15,29 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/testkit/deterministic"
+	"ringo/testkit/nodeseeds"
 )
 
-// releaseCommit is the released version.
-const releaseCommit = "51955e2c"
+// releasedVersion is a release that can be linked into the simulation.
+type releasedVersion struct {
+	commit string
+	level  release.Level
+}
+
+var (
+	release04 = releasedVersion{"6a4c0055", release.Level04}
+	release03 = releasedVersion{"51955e2c", release.Level03}
+)
+
+// releaseOfSeed returns the version that one member runs in a seed above nodeseeds.Release03.
+func releaseOfSeed(seed uint64) releasedVersion {
+	if seed > nodeseeds.Release04 {
+		return release04
+	}
+	return release03
+}
 
 // releasedBoot is a machine's run of the released version, whose types this package cannot name.
 type releasedBoot struct {
@@ -29,13 +47,13 @@ type releasedBoot struct {
 	cutPower func()
 }
 
-// buildWithRelease links the source of the released version into the simulation, as the module released.
-func buildWithRelease(t *testing.T) simulation {
-	git := exec.CommandContext(t.Context(), "git", "archive", releaseCommit)
+// buildWithRelease links the source of a released version into the simulation, as the module released.
+func buildWithRelease(t *testing.T, version releasedVersion) simulation {
+	git := exec.CommandContext(t.Context(), "git", "archive", version.commit)
 	git.Dir = "../.."
 	archive, err := git.Output()
 	if err != nil {
-		t.Skipf("this checkout does not have commit %s, the last release: %v", releaseCommit, err)
+		t.Skipf("this checkout does not have release %v: %v", version.level, err)
 	}
 	dir := t.TempDir()
 	unpackAsModule(t, archive, filepath.Join(dir, "released"))
@@ -89,10 +107,10 @@ func unpackAsModule(t *testing.T, archive []byte, dir string) {
 	}))
 }
 
-func TestReleaseIsThatOfTheScript(t *testing.T) {
+func TestTheLastReleaseIsSimulated(t *testing.T) {
 	script, err := os.ReadFile("../../scripts/released.sh")
 	require.NoError(t, err)
-	require.Contains(t, string(script), releaseCommit)
+	require.Contains(t, string(script), `RELEASES="`+release04.commit)
 }
 
 // checkSameState fails if a member of the released version has made another state of the same log.
@@ -101,7 +119,9 @@ func (w *world) checkSameState(old *releasedBoot, now *state.State) {
 	if err != nil || theirs.Sum != now.Sum {
 		return
 	}
-	theirs.Policy.Level = now.Policy.Level // it drops that, and no change depends on it
+	if w.layout.below(release.Level04) {
+		theirs.Policy.Level = now.Policy.Level // such a release drops it, and no change depends on it
+	}
 	if a, b := theirs.Encode(), now.Encode(); !bytes.Equal(a, b) {
 		w.failf("the released version has the state\n%s\nand this one\n%s", a, b)
 	}

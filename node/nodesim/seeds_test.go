@@ -75,21 +75,25 @@ func TestSeeds(t *testing.T) {
 	}
 	s := build(t)
 	for _, k := range nodeseeds.Kinds {
-		if k.Base != nodeseeds.Release {
+		if k.Base < nodeseeds.Release03 {
 			s.runKind(t, k)
 		}
 	}
 }
 
-// TestSeedsWithRelease runs the seeds in which one member is of the released version.
+// TestSeedsWithRelease runs the seeds in which one member is of a released version.
 func TestSeedsWithRelease(t *testing.T) {
 	tier.Long(t)
-	buildWithRelease(t).runKind(t, nodeseeds.Kinds[len(nodeseeds.Kinds)-1])
+	for _, k := range nodeseeds.Kinds {
+		if k.Base >= nodeseeds.Release03 {
+			buildFor(t, k.Base+1).runKind(t, k)
+		}
+	}
 }
 
 func buildFor(t *testing.T, seed uint64) simulation {
-	if seed > nodeseeds.Release {
-		return buildWithRelease(t)
+	if seed > nodeseeds.Release03 {
+		return buildWithRelease(t, releaseOfSeed(seed))
 	}
 	return build(t)
 }

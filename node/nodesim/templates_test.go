@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
+	"ringo/internal/release"
 )
 
 // unlessAbsent is for the repetition of a request that may have taken effect.
@@ -22,7 +23,7 @@ func (c *changer) renameVolume(v *modelVM) change {
 		return change{}
 	}
 	from, to := v.disks[0], c.unique(poolName+"/v")
-	refused := len(v.snapshots) > 0 || c.layout.released
+	refused := len(v.snapshots) > 0 || c.layout.below(release.Level04)
 	return change{
 		what: "rename a volume", refused: refused, partial: !refused, apply: func(v *modelVM, _ *machine) { v.disks[0] = to },
 		send: func(m *machine, _ func()) error {
@@ -34,7 +35,7 @@ func (c *changer) renameVolume(v *modelVM) change {
 // cloneTemplate converts a VM to a template, makes a linked clone of its disks, deletes that, and converts it back.
 // Wherever a fault interrupts that, the VM has to run with its data afterwards.
 func (c *changer) cloneTemplate(v *modelVM) change {
-	if c.dead != nil || c.layout.released || len(v.snapshots) > 0 || slices.Contains(v.disks, rawDisk) {
+	if c.dead != nil || c.layout.below(release.Level04) || len(v.snapshots) > 0 || slices.Contains(v.disks, rawDisk) {
 		return change{}
 	}
 	clone := c.unique("linked")

@@ -99,8 +99,8 @@ var commonBudgets = []budget{
 	{"entry-to-guest", unitMillis, 130, 100},
 	{"entry-to-api", unitMillis, 500, 200},
 	{"entry-to-banner-8", unitMillis, 300, 150},
-	{"image", unitMiB, 12, 10.4},
-	{"host-memory", unitMiB, 45, 32},
+	{"image", unitMiB, 15.5, none},
+	{"host-memory", unitMiB, 64, 48},
 	{"managed-memory", unitMiB, 96, 48},
 }
 

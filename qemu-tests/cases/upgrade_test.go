@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	qt "ringo/qemu-tests"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/testkit/sshtest"
@@ -79,10 +79,16 @@ func TestUpgradePair(t *testing.T) {
 	}
 }
 
-// TestUpgradeBack updates a cluster of the last release, works with it, and goes back, before it does so for good.
-// A third node has a replica of its VM, and takes each image first.
+// TestUpgradeBack updates a cluster, works with it, and goes back, before it updates the cluster for good.
+// A third node has a replica of its VM, and takes each image first. Releases before 0.3 have no replicas.
 func TestUpgradeBack(t *testing.T) {
-	from := releases[0]
+	t.Parallel()
+	for _, from := range releases[:2] {
+		t.Run(from.name, func(t *testing.T) { upgradeAndGoBack(t, from) })
+	}
+}
+
+func upgradeAndGoBack(t *testing.T, from release) {
 	s := from.cluster(t, "nodes-upgrade-back", 3)
 	tie, sftp := serveQuorumDisk(t, &s), sshtest.Start(t, lab.Build)
 	from.runWithOutsiders(t, s, 1, func(u *upgrade) []upgradeStep {
@@ -113,8 +119,11 @@ func TestUpgradeBack(t *testing.T) {
 			restart,
 			copies,
 			{"take a snapshot with the new version", func() error { return u.snapshot("new") }},
-			{"a key of the new version is refused", func() error {
+			{"a key of release 0.4 is accepted only at its level", func() error {
 				_, err := two.Alerts().SetReceiver(u.ctx, "pager", v1.Receiver{Webhook: "https://pager.invalid/", Template: `{"key": "{{id}}"}`})
+				if from.levels {
+					return err
+				}
 				if err == nil || !strings.Contains(err.Error(), "not final") {
 					return fmt.Errorf("the answer is: %v", err)
 				}

@@ -13,7 +13,8 @@ const (
 	Suspension    = 1_980_000
 	FaultTolerant = 1_990_000
 	Changes       = 2_000_000
-	Release       = 3_000_000
+	Release03     = 3_000_000
+	Release04     = 3_500_000
 
 	end = 4_000_000
 )
@@ -42,7 +43,8 @@ var Kinds = []Kind{
 	{"node-suspension", "HA is suspended and resumed between the faults", Suspension, 0, 30, 3_000},
 	{"node-ft", "a fault-tolerant VM", FaultTolerant, 3, 4 * FaultTolerantPlots, 40 * FaultTolerantPlots},
 	{"node-change", "faults aimed at changes", Changes, 3, 100, 10_000},
-	{"node-release", "the same with a member of the last release", Release, 0, 30, 3_000},
+	{"node-release-0.3", "the same with a member of release 0.3", Release03, 0, 30, 3_000},
+	{"node-release", "the same with a member of the last release", Release04, 0, 30, 3_000},
 }
 
 // SoakBase returns the seed above which a soak begins that skips so many. The offset wraps around within the kind.

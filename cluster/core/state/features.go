@@ -85,9 +85,13 @@ const FeatureCloudInitUser = "cloud-init-user"
 // forward for the users of those directories.
 const FeatureLogins = "logins"
 
-// FeatureLevels is known to members that keep Policy.Level. It is the number of their newest level; what came
-// with release 0.4 or later has no feature of its own.
-const FeatureLevels = "0.4"
+// From release 0.4 on, a member announces the number of each level that it knows. What came with such a release
+// has no feature of its own.
+const (
+	// FeatureLevels is known to members that keep Policy.Level.
+	FeatureLevels  = "0.4"
+	featureLevel05 = "0.5"
+)
 
 // features has those of each release.
 var features = map[release.Level][]string{
@@ -97,6 +101,7 @@ var features = map[release.Level][]string{
 		FeaturePartialExtents, FeatureSANSessions, FeatureShutdown, FeatureBackupJobs, FeatureAlerts, FeatureLogins, FeaturePlacement,
 	},
 	release.Level04: {FeatureLevels},
+	release.Level05: {featureLevel05},
 }
 
 // FeaturesOf returns those that came with a release.
